@@ -20,7 +20,7 @@ import (
 
 // DefaultStopTimeout is how long a stopping agent waits for runs to end. It is below
 // systemd's default TimeoutStopSec of 90 s, after which the process is killed.
-const DefaultStop = /*rename:DefaultStop:DefaultStopTimeout*/ time.Minute
+const DefaultStopTimeout = time.Minute
 
 // Agent runs tasks on their schedules. All fields except StopTimeout are required.
 type Agent struct {
@@ -35,12 +35,12 @@ type Agent struct {
 }
 
 // StopTimeoutError means that runs were still in progress when the stop timeout expired.
-type Stuck /*rename:Stuck:StopTimeoutError*/ struct {
+type StopTimeoutError struct {
 	Runs    []string // task and key
 	Timeout time.Duration
 }
 
-func (e *Stuck) Error() string {
+func (e *StopTimeoutError) Error() string {
 	return fmt.Sprintf("runs still in progress %s after the stop request: %s; the next "+
 		"run reconciles their unfinished actions from the ledger",
 		e.Timeout, strings.Join(e.Runs, ", "))
@@ -68,14 +68,14 @@ func (a *Agent) Serve(ctx context.Context) error {
 	a.Log.Info("agent stopping", "why", context.Cause(ctx), "runs", strings.Join(h.activeRuns(), ", "))
 	timeout := a.StopTimeout
 	if timeout == 0 {
-		timeout = DefaultStop
+		timeout = DefaultStopTimeout
 	}
 	select {
 	case <-done:
 		a.Log.Info("agent stopped")
 		return nil
 	case <-a.Clock.After(timeout):
-		return &Stuck{h.activeRuns(), timeout}
+		return &StopTimeoutError{h.activeRuns(), timeout}
 	}
 }
 
@@ -106,7 +106,7 @@ func (h *handler) entries(ctx context.Context) ([]schedule.Entry, error) {
 }
 
 // ScheduledRun is a run of a task that is due.
-type Firing /*rename:Firing:ScheduledRun*/ struct {
+type ScheduledRun struct {
 	Task Task
 	Key  string    // identifies the run in the ledger; see [schedule.Occurrence]
 	At   time.Time // scheduled time in the schedule's zone, without jitter
@@ -122,26 +122,26 @@ type Firing /*rename:Firing:ScheduledRun*/ struct {
 //
 // When ctx is cancelled, the Runner finishes its current action, records the run and
 // returns. If the process dies, its claims expire after [LeaseTTL].
-type Runner func(ctx context.Context, scheduled Firing) (record.Record, error)
+type Runner func(ctx context.Context, scheduled ScheduledRun) (record.Record, error)
 
 // LeaseTTL is how long a claim lasts unless it is renewed.
-const Lease = /*rename:Lease:LeaseTTL*/ 2 * time.Minute
+const LeaseTTL = 2 * time.Minute
 
 // Ledger is the part of [ledger.Ledger] that the agent uses.
 type Ledger interface {
 	// ScheduledRuns returns the latest scheduled runs of a task on a target, newest
 	// first.
-	Firings(ctx context.Context, target, task string, limit int) ([]ledger.Fired, error)
+	ScheduledRuns(ctx context.Context, target, task string, limit int) ([]ledger.ScheduledRunStatus, error)
 	// RecordMissed records a scheduled run as missed, unless it is already recorded.
-	Missed(ctx context.Context, scheduled ledger.Firing, reason string) error
+	RecordMissed(ctx context.Context, scheduled ledger.ScheduledRun, reason string) error
 }
 
 // lateTolerance is how late a run may start and still count as on time. The loop reads
 // the clock once a minute.
 const lateTolerance = 2 * time.Minute
 
-func (t Task) newScheduledRun(due schedule.Due, now time.Time) Firing {
-	f := Firing{Task: t, Key: due.Firing.Key, At: due.Firing.At, Coalesced: due.Coalesced}
+func (t Task) newScheduledRun(due schedule.Due, now time.Time) ScheduledRun {
+	f := ScheduledRun{Task: t, Key: due.Occurrence.Key, At: due.Occurrence.At, Coalesced: due.Coalesced}
 	if late := now.Sub(due.Start); late > lateTolerance {
 		f.Late = late.Round(time.Second)
 	}

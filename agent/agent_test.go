@@ -72,7 +72,7 @@ timezone = "UTC"`, orders, mq.Target{Name: "STOCK", Platform: mq.IBMi})
 		}
 		for _, target := range []string{"ORDERS", "STOCK"} {
 			checkLines(t, ledgerRows(t, runners[0].db, target), want...)
-			rows, err := runners[0].db.Firings(t.Context(), target, "nightly/receivers", 0)
+			rows, err := runners[0].db.ScheduledRuns(t.Context(), target, "nightly/receivers", 0)
 			for _, r := range rows {
 				if r.Attempts != 1 {
 					t.Errorf("%s on %s was started %d times, %v", r.Key, target, r.Attempts, err)
@@ -212,7 +212,7 @@ timezone = "UTC"`)
 			s := &fakeRunner{}
 			withLedger(t, tasks, s, func(t *testing.T, db *ledger.Ledger) {
 				time.AfterFunc(time.Hour-time.Second, func() {
-					_, err := db.Claim(t.Context(), ledger.Firing{Target: "ORDERS", Task: "nightly/receivers", By: "hand", For: c.leaseTTL})
+					_, err := db.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "nightly/receivers", Holder: "hand", TTL: c.leaseTTL})
 					if err != nil {
 						t.Error(err)
 					}
@@ -235,7 +235,7 @@ timezone = "UTC"`, orders, mq.Target{Name: "STOCK", Platform: mq.IBMi})
 	s := &fakeRunner{duration: time.Second}
 	withLedger(t, tasks, s, func(t *testing.T, db *ledger.Ledger) {
 		time.AfterFunc(time.Hour-time.Second, func() {
-			if _, err := db.Claim(t.Context(), ledger.Firing{Target: "STOCK", Task: "nightly/receivers", By: "hand", For: Lease}); err != nil {
+			if _, err := db.Claim(t.Context(), ledger.ScheduledRun{Target: "STOCK", Task: "nightly/receivers", Holder: "hand", TTL: LeaseTTL}); err != nil {
 				t.Error(err)
 			}
 		})
@@ -272,7 +272,7 @@ timezone = "UTC"`)
 				var l logBuffer
 				ctx, stop := context.WithCancelCause(t.Context())
 				time.AfterFunc(time.Hour+10*time.Minute, func() { stop(cause) })
-				a := &Agent{Tasks: tasks, Ledger: db, Run: s.run, Log: l.logger(), Clock: schedule.System()}
+				a := &Agent{Tasks: tasks, Ledger: db, Run: s.run, Log: l.logger(), Clock: schedule.SystemClock()}
 				err := a.Serve(ctx)
 				if got := time.Now().UTC().Format(time.TimeOnly); got != c.endTime || fmt.Sprint(err) != c.want {
 					t.Errorf("ended at %s with %v", got, err)
@@ -296,7 +296,7 @@ timezone = "UTC"`)
 	s := &fakeRunner{}
 	withLedger(t, tasks, s, func(t *testing.T, db *ledger.Ledger) {
 		var l logBuffer
-		a := &Agent{Tasks: tasks, Ledger: db, Log: l.logger(), Run: func(ctx context.Context, f Firing) (record.Record, error) {
+		a := &Agent{Tasks: tasks, Ledger: db, Log: l.logger(), Run: func(ctx context.Context, f ScheduledRun) (record.Record, error) {
 			if strings.HasSuffix(f.Key, "T01:00") {
 				panic("no such queue manager")
 			}

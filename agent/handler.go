@@ -48,7 +48,7 @@ func (h *handler) activeRuns() []string {
 }
 
 // trackRun marks a run as in progress until untrack is called.
-func (h *handler) trackRun(f Firing) (untrack func()) {
+func (h *handler) trackRun(f ScheduledRun) (untrack func()) {
 	name := f.Task.Name() + " " + f.Key
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -77,11 +77,11 @@ func (h *handler) Fire(ctx context.Context, due schedule.Due) {
 	defer unlock()
 	rec := h.runOnce(ctx, f)
 	if h.shouldRetry(ctx, f, rec) {
-		h.Log.Info("target is locked, possibly by a dead process; retrying when the lease expires", append(f.Task.logAttrs(), "key", f.Key, "dur", Lease)...)
+		h.Log.Info("target is locked, possibly by a dead process; retrying when the lease expires", append(f.Task.logAttrs(), "key", f.Key, "dur", LeaseTTL)...)
 		select {
 		case <-ctx.Done():
 			return
-		case <-h.Clock.After(Lease + time.Second):
+		case <-h.Clock.After(LeaseTTL + time.Second):
 		}
 		f = f.Task.newScheduledRun(due, h.Clock.Now())
 		rec = h.runOnce(ctx, f)
@@ -120,7 +120,7 @@ func (h *handler) lockTargets(ctx context.Context, t Task) (unlock func(), err e
 }
 
 // runOnce executes a run under the schedule's timeout and logs the result.
-func (h *handler) runOnce(ctx context.Context, f Firing) record.Record {
+func (h *handler) runOnce(ctx context.Context, f ScheduledRun) record.Record {
 	limit := f.Task.Schedule.Timeout
 	runCtx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("the run exceeded the schedule's timeout of %s", limit))
 	defer cancel()
@@ -139,7 +139,7 @@ func (h *handler) runOnce(ctx context.Context, f Firing) record.Record {
 //
 // An on-time run that has appeared in the ledger since startup is not retried: another
 // agent is executing it or has recorded it as missed.
-func (h *handler) shouldRetry(ctx context.Context, f Firing, rec record.Record) bool {
+func (h *handler) shouldRetry(ctx context.Context, f ScheduledRun, rec record.Record) bool {
 	late := f.Late > 0 || slices.Contains(h.unfinished[f.Task.Name()], f.Key)
 	return ctx.Err() == nil && slices.ContainsFunc(lockedTargets(rec), func(s record.Skipped) bool {
 		return late || !h.isRecorded(ctx, f, s.Target)
@@ -147,19 +147,19 @@ func (h *handler) shouldRetry(ctx context.Context, f Firing, rec record.Record) 
 }
 
 // isRecorded reports whether the ledger has the run for a target.
-func (h *handler) isRecorded(ctx context.Context, f Firing, target string) bool {
-	rows, err := h.Ledger.Firings(ctx, target, f.Task.Name(), keySearchLimit)
-	return err == nil && slices.ContainsFunc(rows, func(row ledger.Fired) bool { return row.Key == f.Key })
+func (h *handler) isRecorded(ctx context.Context, f ScheduledRun, target string) bool {
+	rows, err := h.Ledger.ScheduledRuns(ctx, target, f.Task.Name(), keySearchLimit)
+	return err == nil && slices.ContainsFunc(rows, func(row ledger.ScheduledRunStatus) bool { return row.Key == f.Key })
 }
 
 // OnPanic logs a run that panicked.
 func (h *handler) OnPanic(due schedule.Due, err error) {
 	t := h.tasks[due.Entry]
-	h.Log.Error("run panicked; this is a bug in mqhk", append(t.logAttrs(), "key", due.Firing.Key, "err", err)...)
+	h.Log.Error("run panicked; this is a bug in mqhk", append(t.logAttrs(), "key", due.Occurrence.Key, "err", err)...)
 }
 
 // lockedTargets returns the targets that a run skipped because they were locked, as
 // opposed to those on which the same scheduled run had already completed.
 func lockedTargets(rec record.Record) []record.Skipped {
-	return slices.DeleteFunc(slices.Clone(rec.Run.Skipped), func(s record.Skipped) bool { return s.Fired })
+	return slices.DeleteFunc(slices.Clone(rec.Run.Skipped), func(s record.Skipped) bool { return s.AlreadyRun })
 }

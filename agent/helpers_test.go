@@ -85,20 +85,20 @@ type fakeRunner struct {
 	runs []string // such as "02T01:30:00 KEY late 4h0m0s coalesced"
 }
 
-func (s *fakeRunner) run(ctx context.Context, f Firing) (record.Record, error) {
+func (s *fakeRunner) run(ctx context.Context, f ScheduledRun) (record.Record, error) {
 	rec := record.Record{Schema: record.Schema}
-	rec.Run.ID, rec.Run.Key, rec.Run.Outcome = s.name+f.Key, f.Key, run.LeftAlone
+	rec.Run.ID, rec.Run.Key, rec.Run.Outcome = s.name+f.Key, f.Key, run.Skipped
 	var leases []*ledger.Lease
 	for _, target := range f.Task.Targets {
-		lease, err := s.db.Claim(context.WithoutCancel(ctx), ledger.Firing{
-			Target: target.Name, Task: f.Task.Name(), Policy: f.Task.Policy.Name, Key: f.Key, By: cmp.Or(s.name, "test"), For: max(Lease, 2*s.duration),
+		lease, err := s.db.Claim(context.WithoutCancel(ctx), ledger.ScheduledRun{
+			Target: target.Name, Task: f.Task.Name(), Policy: f.Task.Policy.Name, Key: f.Key, Holder: cmp.Or(s.name, "test"), TTL: max(LeaseTTL, 2*s.duration),
 		})
-		var held *ledger.Held
+		var held *ledger.LeaseHeldError
 		switch {
 		case errors.As(err, &held):
-			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: target.Name, Task: f.Task.Name(), Why: held.Error()})
-		case errors.Is(err, ledger.ErrFired):
-			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: target.Name, Task: f.Task.Name(), Why: err.Error(), Fired: true})
+			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: target.Name, Task: f.Task.Name(), Reason: held.Error()})
+		case errors.Is(err, ledger.ErrAlreadyRun):
+			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: target.Name, Task: f.Task.Name(), Reason: err.Error(), AlreadyRun: true})
 		case err != nil:
 			return rec, err
 		default:
@@ -138,7 +138,7 @@ func (s *fakeRunner) work(ctx context.Context) error {
 	}
 }
 
-func (s *fakeRunner) recordStart(f Firing) {
+func (s *fakeRunner) recordStart(f ScheduledRun) {
 	line := time.Now().UTC().Format("02T15:04:05 ") + f.Key
 	if f.Late > 0 {
 		line += " late " + f.Late.String()
@@ -190,7 +190,7 @@ func serve(t *testing.T, duration time.Duration, a *Agent) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), duration)
 	defer cancel()
-	a.Clock = schedule.System()
+	a.Clock = schedule.SystemClock()
 	if a.Log == nil {
 		a.Log = slog.New(slog.DiscardHandler)
 	}
@@ -214,7 +214,7 @@ func withLedger(t *testing.T, tasks []Task, s *fakeRunner, test func(*testing.T,
 // ledgerRows returns the scheduled runs recorded for a target, oldest first.
 func ledgerRows(t *testing.T, db *ledger.Ledger, target string) []string {
 	t.Helper()
-	rows, err := db.Firings(context.Background(), target, "nightly/receivers", 0)
+	rows, err := db.ScheduledRuns(context.Background(), target, "nightly/receivers", 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -226,16 +226,16 @@ func ledgerRows(t *testing.T, db *ledger.Ledger, target string) []string {
 }
 
 // fakeLedger is a read-only Ledger with fixed rows by target.
-type fakeLedger map[string][]ledger.Fired
+type fakeLedger map[string][]ledger.ScheduledRunStatus
 
-func (s fakeLedger) Firings(_ context.Context, target, _ string, _ int) ([]ledger.Fired, error) {
+func (s fakeLedger) ScheduledRuns(_ context.Context, target, _ string, _ int) ([]ledger.ScheduledRunStatus, error) {
 	rows, ok := s[target]
 	if !ok {
 		return nil, errors.New("the disk is gone")
 	}
 	return rows, nil
 }
-func (fakeLedger) Missed(context.Context, ledger.Firing, string) error {
+func (fakeLedger) RecordMissed(context.Context, ledger.ScheduledRun, string) error {
 	return errors.New("the disk is gone")
 }
 

@@ -32,7 +32,7 @@ type taskHistory struct {
 func (t Task) loadHistory(ctx context.Context, db Ledger, now time.Time) (taskHistory, error) {
 	var history taskHistory
 	for _, target := range t.Targets {
-		rows, err := db.Firings(ctx, target.Name, t.Name(), historyRows)
+		rows, err := db.ScheduledRuns(ctx, target.Name, t.Name(), historyRows)
 		if err != nil {
 			return history, fmt.Errorf("reading the run history of %s on %s: %w", t.Name(), target, err)
 		}
@@ -43,7 +43,7 @@ func (t Task) loadHistory(ctx context.Context, db Ledger, now time.Time) (taskHi
 			if handled := handledUntil(t.parsed, f); history.last.IsZero() || handled.Before(history.last) {
 				history.last = handled
 			}
-			if f.State == ledger.FiringRunning {
+			if f.State == ledger.StateRunning {
 				history.unfinished = append(history.unfinished, f.Key)
 			}
 			break
@@ -58,7 +58,7 @@ func (t Task) loadHistory(ctx context.Context, db Ledger, now time.Time) (taskHi
 //
 // The ledger stores the key and the time of the claim. If the schedule has changed and no
 // longer has the key, the time of the claim is used.
-func handledUntil(sched schedule.Schedule, row ledger.Fired) time.Time {
+func handledUntil(sched schedule.Schedule, row ledger.ScheduledRunStatus) time.Time {
 	at := row.At
 	candidates, _ := sched.Missed(time.Time{}, row.At.Add(lateTolerance), keySearchLimit)
 	for _, c := range candidates {
@@ -66,7 +66,7 @@ func handledUntil(sched schedule.Schedule, row ledger.Fired) time.Time {
 			at = c.At
 		}
 	}
-	if row.State == ledger.FiringRunning {
+	if row.State == ledger.StateRunning {
 		at = at.Add(-time.Nanosecond)
 	}
 	return at
@@ -116,7 +116,7 @@ func (h *handler) recordSkipped(t Task, skipped schedule.Skipped) {
 // recordMissed records one missed run on one target. It ignores cancellation so that it
 // also works during shutdown; the ledger's busy timeout bounds the wait.
 func (h *handler) recordMissed(ctx context.Context, t Task, target, key, reason string) {
-	err := h.Ledger.Missed(context.WithoutCancel(ctx), ledger.Firing{Target: target, Task: t.Name(), Policy: t.Policy.Name, Key: key}, reason)
+	err := h.Ledger.RecordMissed(context.WithoutCancel(ctx), ledger.ScheduledRun{Target: target, Task: t.Name(), Policy: t.Policy.Name, Key: key}, reason)
 	if err != nil {
 		h.Log.Error("cannot record missed run", append(t.logAttrs(), "key", key, "err", err)...)
 	}
@@ -143,8 +143,8 @@ func (h *handler) waitForSkips(ctx context.Context, entry string) bool {
 // lock holder executed this same run, the ledger already has it and is unchanged. A run
 // that failed before claiming anything is not recorded as missed, so an agent that starts
 // within catch_up_within retries it.
-func (h *handler) recordLocked(ctx context.Context, f Firing, rec record.Record) {
+func (h *handler) recordLocked(ctx context.Context, f ScheduledRun, rec record.Record) {
 	for _, s := range lockedTargets(rec) {
-		h.recordMissed(ctx, f.Task, s.Target, f.Key, fmt.Sprintf("%s: %.200s", schedule.Overlapped, s.Why))
+		h.recordMissed(ctx, f.Task, s.Target, f.Key, fmt.Sprintf("%s: %.200s", schedule.Overlapped, s.Reason))
 	}
 }

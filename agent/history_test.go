@@ -28,11 +28,11 @@ func TestHandledUntil(t *testing.T) {
 			t.Fatal("no occurrences")
 		}
 		claimed := occurrence.At.Add(time.Duration(rapid.Int64Range(0, int64(next.At.Sub(occurrence.At))-1).Draw(t, "late")))
-		row := ledger.Fired{Key: occurrence.Key, At: claimed.UTC(), State: ledger.FiringDone}
+		row := ledger.ScheduledRunStatus{Key: occurrence.Key, At: claimed.UTC(), State: ledger.StateDone}
 		if got := handledUntil(sched, row); !got.Equal(occurrence.At) {
 			t.Errorf("%s %s: run %s claimed at %s: handled until %s", expression, zone, occurrence.Key, claimed, got)
 		}
-		row.State = ledger.FiringRunning
+		row.State = ledger.StateRunning
 		if again, _ := sched.Next(handledUntil(sched, row)); again.Key != occurrence.Key {
 			t.Errorf("%s %s: %s never ended, and %s is next", expression, zone, occurrence.Key, again.Key)
 		}
@@ -41,10 +41,10 @@ func TestHandledUntil(t *testing.T) {
 
 func TestLoadHistory(t *testing.T) {
 	at := func(day, hour int) time.Time { return time.Date(2000, 1, day, hour, 0, 0, 0, time.UTC) }
-	row := func(key string, at time.Time, state string) ledger.Fired {
-		return ledger.Fired{Key: key, At: at, State: state}
+	row := func(key string, at time.Time, state string) ledger.ScheduledRunStatus {
+		return ledger.ScheduledRunStatus{Key: key, At: at, State: state}
 	}
-	done := row("2000-01-03T01:00", at(3, 1), ledger.FiringDone)
+	done := row("2000-01-03T01:00", at(3, 1), ledger.StateDone)
 	for name, c := range map[string]struct {
 		rows       fakeLedger
 		last       time.Time
@@ -52,11 +52,11 @@ func TestLoadHistory(t *testing.T) {
 	}{
 		"no history":       {fakeLedger{"ORDERS": {}, "STOCK": {}}, time.Time{}, ""},
 		"a new target":     {fakeLedger{"ORDERS": {done}, "STOCK": {}}, at(3, 1), ""},
-		"one is behind":    {fakeLedger{"ORDERS": {done}, "STOCK": {row("2000-01-02T01:00", at(2, 5), ledger.FiringMissed)}}, at(2, 1), ""},
-		"clock was ahead":  {fakeLedger{"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.FiringDone), done}, "STOCK": {}}, at(3, 1), ""},
-		"clock ahead only": {fakeLedger{"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.FiringDone)}, "STOCK": {}}, time.Time{}, ""},
-		"other schedule":   {fakeLedger{"ORDERS": {row("2000-01-03T01:17", at(3, 2), ledger.FiringDone)}, "STOCK": {}}, at(3, 2), ""},
-		"never ended":      {fakeLedger{"ORDERS": {row("2000-01-03T01:00", at(3, 1), ledger.FiringRunning)}, "STOCK": {}}, at(3, 1).Add(-1), "2000-01-03T01:00"},
+		"one is behind":    {fakeLedger{"ORDERS": {done}, "STOCK": {row("2000-01-02T01:00", at(2, 5), ledger.StateMissed)}}, at(2, 1), ""},
+		"clock was ahead":  {fakeLedger{"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.StateDone), done}, "STOCK": {}}, at(3, 1), ""},
+		"clock ahead only": {fakeLedger{"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.StateDone)}, "STOCK": {}}, time.Time{}, ""},
+		"other schedule":   {fakeLedger{"ORDERS": {row("2000-01-03T01:17", at(3, 2), ledger.StateDone)}, "STOCK": {}}, at(3, 2), ""},
+		"never ended":      {fakeLedger{"ORDERS": {row("2000-01-03T01:00", at(3, 1), ledger.StateRunning)}, "STOCK": {}}, at(3, 1).Add(-1), "2000-01-03T01:00"},
 	} {
 		sched, err := schedule.Parse("0 1 * * *", "UTC")
 		if err != nil {

@@ -28,9 +28,9 @@ func (e runResult) logMessage() (slog.Level, string) {
 		return slog.LevelWarn, "run stopped"
 	case e.err != nil || outcome == run.Failed:
 		return slog.LevelError, "run failed"
-	case outcome == run.LeftAlone:
+	case outcome == run.Skipped:
 		return slog.LevelInfo, "run skipped: locked by another agent"
-	case outcome == run.InPart:
+	case outcome == run.Partial:
 		return slog.LevelWarn, "run partially completed"
 	default:
 		return slog.LevelInfo, "run completed"
@@ -61,15 +61,15 @@ func warningCodes(rec record.Record) string {
 }
 
 // logResult logs the result of a run, followed by the details for each target.
-func (h *handler) logResult(ctx context.Context, f Firing, result runResult) {
+func (h *handler) logResult(ctx context.Context, f ScheduledRun, result runResult) {
 	level, message := result.logMessage()
 	attrs := append(f.Task.logAttrs(), "run", result.record.Run.ID, "key", f.Key, "mode", f.Task.modeName(),
 		"dur", result.elapsed.Round(time.Millisecond), "outcome", result.outcome())
 	if f.Task.Mode() == connect.Apply && len(result.record.Targets) > 0 {
-		summary := DeedsOf(result.record)
+		summary := Summarize(result.record)
 		attrs = append(attrs, "deleted", summary.Deleted, "saved", summary.Saved, "freed", summary.Freed)
 	}
-	if codes := warningCodes(result.record); result.record.Run.Outcome == run.InPart && codes != "" {
+	if codes := warningCodes(result.record); result.record.Run.Outcome == run.Partial && codes != "" {
 		attrs = append(attrs, "warnings", codes)
 	}
 	if f.Late > 0 {
@@ -86,13 +86,13 @@ func (h *handler) logResult(ctx context.Context, f Firing, result runResult) {
 }
 
 // logTargets logs skipped and failed targets and critical findings.
-func (h *handler) logTargets(f Firing, rec record.Record) {
+func (h *handler) logTargets(f ScheduledRun, rec record.Record) {
 	task := f.Task.Policy.Tasks[0]
 	loggerFor := func(target string) *slog.Logger {
 		return h.Log.With("policy", f.Task.Policy.Name, "target", target, "task", task.Name, "plugin", task.Plugin, "run", rec.Run.ID)
 	}
 	for _, s := range rec.Run.Skipped {
-		loggerFor(s.Target).Info("target skipped: locked by another agent", "why", s.Why)
+		loggerFor(s.Target).Info("target skipped: locked by another agent", "why", s.Reason)
 	}
 	for _, t := range rec.Targets {
 		log := loggerFor(t.Name)
@@ -123,11 +123,11 @@ func (a *Agent) logSchedules(ctx context.Context, entries []schedule.Entry) {
 			continue
 		}
 		attrs := []any{"mode", t.modeName(), "cron", t.Schedule.Cron, "timezone", t.Schedule.Timezone}
-		for _, due := range entry.From(a.Clock.Now().Add(1), 1) {
+		for _, due := range entry.Upcoming(a.Clock.Now().Add(1), 1) {
 			attrs = append(attrs, "next", due.Start.Format(time.RFC3339), "next_utc", due.Start.UTC().Format(time.RFC3339))
 		}
 		level := slog.LevelInfo
-		if warning := t.parsed.Doubt(a.Clock.Now()); warning != "" {
+		if warning := t.parsed.Warnings(a.Clock.Now()); warning != "" {
 			level, attrs = slog.LevelWarn, append(attrs, "warning", warning, "at", t.Schedule.At.String())
 		}
 		log.Log(ctx, level, "task scheduled", attrs...)

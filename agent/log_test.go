@@ -58,7 +58,7 @@ policy "late" {
 	var l logBuffer
 	synctest.Test(t, func(t *testing.T) {
 		runs := cannedResults()
-		a := &Agent{Tasks: tasks, Ledger: fakeLedger{"ORDERS": {}, "STOCK": {}}, Log: l.logger(), Run: func(_ context.Context, f Firing) (record.Record, error) {
+		a := &Agent{Tasks: tasks, Ledger: fakeLedger{"ORDERS": {}, "STOCK": {}}, Log: l.logger(), Run: func(_ context.Context, f ScheduledRun) (record.Record, error) {
 			result := runs[f.Key]
 			time.Sleep(1500 * time.Millisecond)
 			result.record.Run.ID = "run-of-" + f.Key
@@ -88,13 +88,13 @@ func cannedResults() map[string]runResult {
 		},
 		ReadBack: &record.ReadBack{Deleted: 2, BytesFreed: 2 << 20},
 	}
-	held := rec(run.LeftAlone)
-	held.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Why: "held by other@host", Fired: false}}
-	alreadyRun := rec(run.LeftAlone)
-	alreadyRun.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Why: "this firing was run already", Fired: true}}
+	held := rec(run.Skipped)
+	held.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Reason: "held by other@host", AlreadyRun: false}}
+	alreadyRun := rec(run.Skipped)
+	alreadyRun.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Reason: "this firing was run already", AlreadyRun: true}}
 	return map[string]runResult{
 		"2000-01-01T00:15:00Z": {record: rec(run.Planned)},
-		"2000-01-01T00:30:00Z": {record: rec(run.InPart, lost)},
+		"2000-01-01T00:30:00Z": {record: rec(run.Partial, lost)},
 		"2000-01-01T00:45:00Z": {record: rec(run.Failed, record.Target{Name: "ORDERS", Error: "plugin journal: ended with status 1"})},
 		"2000-01-01T01:00:00Z": {err: errors.New("starting plugin journal: no such file")},
 		"2000-01-01T01:15:00Z": {record: held},
@@ -102,6 +102,6 @@ func cannedResults() map[string]runResult {
 		// The run succeeded but could not be recorded, so it counts as failed.
 		"2000-01-01T01:45:00Z": {record: rec(run.Applied, record.Target{Name: "ORDERS"}), err: errors.New("recording the run: the disk is full")},
 		// A partial apply logs its counts and warnings.
-		"2000-01-01T02:37": {record: rec(run.InPart, partial)},
+		"2000-01-01T02:37": {record: rec(run.Partial, partial)},
 	}
 }

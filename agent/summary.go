@@ -6,7 +6,7 @@ import (
 )
 
 // RunSummary counts what a run did.
-type Deeds /*rename:Deeds:RunSummary*/ struct {
+type RunSummary struct {
 	Deletes int   `json:"deletes"`     // deletes planned
 	Deleted int   `json:"deleted"`     // deletes completed
 	Saved   int   `json:"saved"`       // copies archived and verified
@@ -15,8 +15,8 @@ type Deeds /*rename:Deeds:RunSummary*/ struct {
 
 // Summarize sums the actions of a run over all targets. For a dry run only Deletes is
 // set.
-func DeedsOf /*rename:DeedsOf:Summarize*/ (rec record.Record) Deeds {
-	var summary Deeds
+func Summarize(rec record.Record) RunSummary {
+	var summary RunSummary
 	for _, t := range rec.Targets {
 		for _, a := range t.Actions {
 			done := a.Outcome == string(plugins.Done)

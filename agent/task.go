@@ -32,7 +32,7 @@ type Task struct {
 // Two tasks with the same name are an error, because runs are claimed by name.
 func Tasks(all []policies.Policy, targets []mq.Target) ([]Task, error) {
 	var tasks []Task
-	names := make(map[string]policies.Place)
+	names := make(map[string]policies.Position)
 	matched := false
 	for _, p := range all {
 		for _, t := range p.Tasks {

@@ -7,17 +7,17 @@ import (
 )
 
 // ChartKind is the type of a chart.
-type PictureKind /*rename:PictureKind:ChartKind*/ string
+type ChartKind string
 
 // Chart kinds. For any other kind, a report lists the points.
 const (
 	// ChartSeries plots Values over time, with Limits as horizontal lines.
-	PictureSeries/*rename:PictureSeries:ChartSeries*/ PictureKind = "series"
+	ChartSeries ChartKind = "series"
 	// ChartWindow shows the log that a recovery would read, as Rows between From and To.
-	PictureWindow/*rename:PictureWindow:ChartWindow*/ PictureKind = "window"
+	ChartWindow ChartKind = "window"
 	// ChartTimeline shows a chain of log segments as Points and Marks. The host adds one
 	// for each queue manager in Plan.Decision.
-	PictureTimeline/*rename:PictureTimeline:ChartTimeline*/ PictureKind = "timeline"
+	ChartTimeline ChartKind = "timeline"
 )
 
 // Limits on the charts of one plan. The host rejects a plan that exceeds them, because
@@ -29,26 +29,26 @@ const (
 
 // Chart is the data of a chart. Reports may omit charts, so a chart must only illustrate
 // the plan's objects and findings.
-type Picture /*rename:Picture:Chart*/ struct {
-	Kind  PictureKind
+type Chart struct {
+	Kind  ChartKind
 	Title string
 
-	Unit   string         // series: "blocks", "%", "MB"
-	Values []PictureValue // series: in time order, forecasts last
-	Limits []PictureLimit
+	Unit   string       // series: "blocks", "%", "MB"
+	Values []ChartValue // series: in time order, forecasts last
+	Limits []ChartLimit
 
 	From, To time.Time // window: if zero, the range of the rows
-	Rows     []PictureRow
+	Rows     []ChartRow
 
-	Points                              []PicturePoint // timeline: oldest first
-	Marks                               []PictureMark
-	Cut/*rename:Cut:FirstKept*/ int     // index of the oldest point that is kept; 0 if none is deleted
-	Hidden/*rename:Hidden:Omitted*/ int // number of points left out
+	Points    []ChartPoint // timeline: oldest first
+	Marks     []ChartMark
+	FirstKept int // index of the oldest point that is kept; 0 if none is deleted
+	Omitted   int // number of points left out
 }
 
 // ChartValue is one value of a series. For a forecast, Value is the middle of the
 // interval from Low to High.
-type PictureValue /*rename:PictureValue:ChartValue*/ struct {
+type ChartValue struct {
 	At        time.Time
 	Value     float64
 	Forecast  bool
@@ -56,23 +56,23 @@ type PictureValue /*rename:PictureValue:ChartValue*/ struct {
 }
 
 // ChartLimit is a horizontal line in a series, such as a threshold or a capacity.
-type PictureLimit /*rename:PictureLimit:ChartLimit*/ struct {
+type ChartLimit struct {
 	Name  string
 	Value float64
 }
 
 // ChartRow is one row of a window: a structure or a member's log. A row without spans
 // shows only its Text.
-type PictureRow /*rename:PictureRow:ChartRow*/ struct {
+type ChartRow struct {
 	Kind  string // "structure" or "log"
 	Name  string
-	Spans []PictureSpan
+	Spans []ChartSpan
 	Text  string // summary, such as "QMBK, logs of QMA1 and QMA2"
 }
 
 // ChartSpan is a time range within a row. A zero time is unknown, and the span then
 // extends to that edge of the window.
-type PictureSpan /*rename:PictureSpan:ChartSpan*/ struct {
+type ChartSpan struct {
 	From, To time.Time
 	State    SpanState
 	Text     string // label, such as a data set name
@@ -94,11 +94,11 @@ const (
 // ChartPoint is a log segment in a timeline. At is the timestamp of its first entry as
 // the system wrote it. Verdict and State have the same values as for segments in a
 // report.
-type PicturePoint /*rename:PicturePoint:ChartPoint*/ struct{ Name, At, Verdict, State string }
+type ChartPoint struct{ Name, At, Verdict, State string }
 
 // ChartMark is a recovery point in a timeline, at time At in the segment with index
 // Point.
-type PictureMark /*rename:PictureMark:ChartMark*/ struct {
+type ChartMark struct {
 	Kind  string
 	Point int
 	At    string
@@ -106,7 +106,7 @@ type PictureMark /*rename:PictureMark:ChartMark*/ struct {
 
 // ValidateCharts returns an error if charts exceed [MaxCharts] or [MaxChartItems], or
 // contain a value that is NaN or infinite.
-func CheckPictures /*rename:CheckPictures:ValidateCharts*/ (charts []Picture) error {
+func ValidateCharts(charts []Chart) error {
 	if len(charts) > MaxCharts {
 		return fmt.Errorf("%d charts exceed the limit of %d", len(charts), MaxCharts)
 	}
@@ -118,7 +118,7 @@ func CheckPictures /*rename:CheckPictures:ValidateCharts*/ (charts []Picture) er
 	return nil
 }
 
-func (p Picture) validate() error {
+func (p Chart) validate() error {
 	items := len(p.Values) + len(p.Limits) + len(p.Rows) + len(p.Points) + len(p.Marks)
 	for _, row := range p.Rows {
 		items += len(row.Spans)

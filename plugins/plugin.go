@@ -31,7 +31,7 @@ type Plugin interface {
 // Checker is implemented by plugins that validate a task's configuration beyond its
 // schema. Check must not query any system. It returns nil if the configuration is valid.
 type Checker interface {
-	Check(ctx context.Context, request Request) []Complaint
+	Check(ctx context.Context, request Request) []Diagnostic
 }
 
 // Confirmer is implemented by plugins that can verify that an accepted action has taken
@@ -43,7 +43,7 @@ type Confirmer interface {
 // Performer is implemented by plugins that run their own actions of kind [KindCustom].
 // Perform is never called in a dry run.
 type Performer interface {
-	Perform(ctx context.Context, action Action, executor Hands) (Result, error)
+	Perform(ctx context.Context, action Action, executor Executor) (Result, error)
 }
 
 // Description holds a plugin's name, capabilities and configuration schema.
@@ -61,7 +61,7 @@ type Description struct {
 // concurrent use and valid only during the call that received it. The host refuses any
 // query that is not a display command.
 type Host interface {
-	mq.Asker
+	mq.Querier
 	// Progress reports progress to the user. A total of 0 means unknown.
 	Progress(done, total int64, label string)
 	// Log returns a logger whose records are forwarded to the agent's log.
@@ -69,47 +69,47 @@ type Host interface {
 }
 
 // Executor extends [Host] for a plugin that performs a custom action.
-type Hands /*rename:Hands:Executor*/ interface {
+type Executor interface {
 	Host
 	// Do sends command, which must equal the Command of the action being performed. Any
 	// other command is refused.
-	Do(ctx context.Context, command Command) (mq.Answer, error)
+	Do(ctx context.Context, command Command) (mq.Response, error)
 }
 
 // Request is the input of Plan and Check.
 type Request struct {
-	Run, Task string
-	Round     int // 1 for the first plan of a run
-	Target    mq.Target
-	Config    schema.Value // validated against Description.Schema, with defaults applied
-	Promise/*rename:Promise:Retention*/ recovery.Promise
-	Store                                              string // name of the task's store, or empty
-	Earlier/*rename:Earlier:PreviousResults*/ []Result // results of the actions of earlier rounds
+	Run, Task       string
+	Round           int // 1 for the first plan of a run
+	Target          mq.Target
+	Config          schema.Value // validated against Description.Schema, with defaults applied
+	Retention       recovery.RetentionRule
+	Store           string   // name of the task's store, or empty
+	PreviousResults []Result // results of the actions of earlier rounds
 }
 
 // Diagnostic is a configuration error found by a [Checker]. Path names a setting
 // ("depth", "queues[2]") or a task argument ("store"). The host adds file, line and
 // column.
-type Complaint /*rename:Complaint:Diagnostic*/ struct{ Path, Text string }
+type Diagnostic struct{ Path, Text string }
 
 // Plan is the outcome of planning for one target.
 type Plan struct {
-	Decision                                     recovery.Decision
-	Objects                                      []Object
-	Actions                                      []Action
-	Findings                                     []finding.Finding // in addition to Decision.Findings
-	Pictures/*rename:Pictures:Charts*/ []Picture // in addition to the timelines drawn from Decision
-	Again/*rename:Again:Replan*/ bool            // plan another round after the actions have run
+	Decision recovery.Decision
+	Objects  []Object
+	Actions  []Action
+	Findings []finding.Finding // in addition to Decision.Findings
+	Charts   []Chart           // in addition to the timelines drawn from Decision
+	Replan   bool              // plan another round after the actions have run
 }
 
 // Object is an item in a plan other than a log segment.
 type Object struct {
-	Kind  string // structure, data-set, queue, member
-	Name  string
-	Owner string
-	Facts/*rename:Facts:Attributes*/ map[string]string
-	Verdict string
-	Reason  string
+	Kind       string // structure, data-set, queue, member
+	Name       string
+	Owner      string
+	Attributes map[string]string
+	Verdict    string
+	Reason     string
 }
 
 // Kind is the type of an action.
@@ -136,23 +136,23 @@ type Command struct {
 
 // MaxTimeout is the largest Action.Timeout, including the wait for confirmation. A longer
 // action would hold the target's lease past the next daily run.
-const MostWithin = /*rename:MostWithin:MaxTimeout*/ 24 * time.Hour
+const MaxTimeout = 24 * time.Hour
 
 // Action is one step of a plan. It starts when all actions in DependsOn are done, and is
 // skipped if any of them failed, was skipped or has an unknown outcome.
 type Action struct {
-	ID                                            string // unique within the plan; a later round may reuse it
-	QueueManager                                  string
-	Kind                                          Kind
-	Command                                       Command
-	Object                                        string             // display name of the affected object
-	Items                                         []string           // custom: the items to act on; command: data for Confirm; delete: options such as [ItemMigrated]
-	Segment                                       recovery.SegmentID // archive, mark-archived, delete
-	Fingerprint                                   string             // the segment's fingerprint at planning time
-	Store                                         string             // archive: the destination
-	After/*rename:After:DependsOn*/ []string      // IDs of earlier actions
-	Within/*rename:Within:Timeout*/ time.Duration // at most [MaxTimeout]; 0 means the host's default
-	Reason                                        string // shown to the operator
+	ID           string // unique within the plan; a later round may reuse it
+	QueueManager string
+	Kind         Kind
+	Command      Command
+	Object       string             // display name of the affected object
+	Items        []string           // custom: the items to act on; command: data for Confirm; delete: options such as [ItemMigrated]
+	Segment      recovery.SegmentID // archive, mark-archived, delete
+	Fingerprint  string             // the segment's fingerprint at planning time
+	Store        string             // archive: the destination
+	DependsOn    []string           // IDs of earlier actions
+	Timeout      time.Duration      // at most [MaxTimeout]; 0 means the host's default
+	Reason       string             // shown to the operator
 }
 
 // ItemMigrated in the Items of a z/OS delete action means that DFSMShsm has migrated the
@@ -175,8 +175,8 @@ const (
 
 // Result is the outcome of one action.
 type Result struct {
-	Action                                        string // the action's ID
-	State                                         State
-	After/*rename:After:PollAfter*/ time.Duration // Pending only: delay before the next Confirm
-	Evidence                                      string // how the state was determined
+	Action    string // the action's ID
+	State     State
+	PollAfter time.Duration // Pending only: delay before the next Confirm
+	Evidence  string        // how the state was determined
 }

@@ -14,7 +14,7 @@ import (
 type block struct {
 	kind        string // "task", "schedule", ... for messages
 	labels      []string
-	at          Place // position of the header
+	at          Position // position of the header
 	body        *hclsyntax.Body
 	source      *source
 	ds          *Diagnostics
@@ -41,7 +41,7 @@ func openBlock(s *source, b *hclsyntax.Block, ds *Diagnostics, labelNames ...str
 	return nil
 }
 
-func (b *block) labelPos(raw *hclsyntax.Block, i int) Place {
+func (b *block) labelPos(raw *hclsyntax.Block, i int) Position {
 	return b.source.pos(raw.LabelRanges[i])
 }
 
@@ -98,7 +98,7 @@ func (b *block) require(name, detail string) {
 
 // reportMissing reports a missing item, unless the file has syntax errors: the parser may
 // then have skipped the item.
-func (b *block) reportMissing(at Place, summary, detail string) {
+func (b *block) reportMissing(at Position, summary, detail string) {
 	if !b.source.hasSyntaxError {
 		b.ds.add(at, summary, "%s", detail)
 	}
@@ -106,7 +106,7 @@ func (b *block) reportMissing(at Place, summary, detail string) {
 
 // pos returns the position of an argument's value, or of the block header if the argument
 // is absent.
-func (b *block) pos(name string) Place {
+func (b *block) pos(name string) Position {
 	if attribute, ok := b.body.Attributes[name]; ok {
 		return b.source.pos(attribute.Expr.Range())
 	}
@@ -114,8 +114,8 @@ func (b *block) pos(name string) Place {
 }
 
 // argPositions returns the position of every argument's value.
-func (b *block) argPositions() map[string]Place {
-	places := make(map[string]Place, len(b.body.Attributes))
+func (b *block) argPositions() map[string]Position {
+	places := make(map[string]Position, len(b.body.Attributes))
 	for name := range b.body.Attributes {
 		places[name] = b.pos(name)
 	}

@@ -107,7 +107,7 @@ func (cs Capabilities) With(others ...Capability) Capabilities {
 }
 
 // Strings returns each capability in policy syntax.
-func (cs Capabilities) Words /*rename:Words:Strings*/ () []string {
+func (cs Capabilities) Strings() []string {
 	if len(cs) == 0 {
 		return nil
 	}
@@ -122,7 +122,7 @@ func (cs Capabilities) Words /*rename:Words:Strings*/ () []string {
 func (cs Capabilities) String() string { return "allow = " + cs.canonical() }
 
 // canonical returns the list in policy syntax.
-func (cs Capabilities) canonical() string { return quoteAll(cs.Words()) }
+func (cs Capabilities) canonical() string { return quoteAll(cs.Strings()) }
 
 // equivalent reports whether both sets allow the same actions.
 func (cs Capabilities) equivalent(others Capabilities) bool {

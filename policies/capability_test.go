@@ -76,7 +76,7 @@ func TestCapabilities(t *testing.T) {
 		members := Capabilities(rapid.SliceOfN(capabilityGen(), 0, 9).Draw(t, "list"))
 		other := capabilityGen().Draw(t, "other")
 		all := members.With()
-		for _, word := range all.Words() {
+		for _, word := range all.Strings() {
 			c, err := ParseCapability(strings.ToLower(word[:1]) + word[1:])
 			if err != nil || c.String() != word {
 				t.Fatalf("%q is read as %q, %v", word, c, err)

@@ -153,7 +153,7 @@ func (c *Configuration) fromFile(path string) ([]Policy, error) {
 	}
 	policies := slices.DeleteFunc(external.Policies, func(p Policy) bool { return p.Bundled })
 	if len(policies)+len(ds) == 0 {
-		ds.add(Place{File: path}, "no policy in this file", "%s", `write policy "name" { ... }`)
+		ds.add(Position{File: path}, "no policy in this file", "%s", `write policy "name" { ... }`)
 	}
 	for _, p := range policies {
 		if len(c.Stores) > 0 {

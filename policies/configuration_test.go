@@ -115,7 +115,7 @@ func TestBundled(t *testing.T) {
 			t.Fatalf("bundled policy %d is %q, mode %s, %d tasks", i, p.Name, p.Schedule.Mode, len(p.Tasks))
 		}
 		for j, got := range p.Tasks {
-			rule := got.Promise()
+			rule := got.RetentionRule()
 			if actual := (task{got.Plugin, got.Name, strings.Join(got.Targets, " "), got.Store, rule.Unsaved}); actual != w.tasks[j] ||
 				rule.Strategy.String() != w.name || rule.MaxPercent != 0 || rule.TrustErrorLog {
 				t.Errorf("%s: %+v, want %+v", w.name, got, w.tasks[j])

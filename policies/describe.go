@@ -11,7 +11,7 @@ import (
 
 // Describe explains a policy in English for review: what each task keeps, saves and may
 // delete, when, on which targets and within which limits, and its recovery guarantees.
-func Sentence /*rename:Sentence:Describe*/ (p Policy) string {
+func Describe(p Policy) string {
 	var b strings.Builder
 	origin := ""
 	if p.Bundled {
@@ -251,19 +251,19 @@ func (w describer) config() string {
 
 // guarantees describes the recovery guarantees.
 func (w describer) guarantees() string {
-	guarantees := w.Strategy.Promised()
+	guarantees := w.Strategy.Guarantee()
 	if w.isReportOnly() {
 		return "Because it deletes nothing, it does not affect recovery."
 	}
 	readiness := func(r recovery.Recovery) string {
-		if r.Ready == recovery.AtOnce {
+		if r.Readiness == recovery.Immediate {
 			return "can begin immediately"
 		}
 		return fmt.Sprintf("waits until %ss are restored from the store", w.noun)
 	}
 	return fmt.Sprintf("After a failure: a restart %s; media recovery of a damaged object "+
 		"%s; a restart with damage to an object needed at start-up %s.",
-		readiness(guarantees.Restart), readiness(guarantees.Rebuild), readiness(guarantees.StartUpDamage))
+		readiness(guarantees.Restart), readiness(guarantees.Media), readiness(guarantees.StartupDamage))
 }
 
 // oneLine collapses white space, including the newlines of a heredoc.

@@ -31,7 +31,7 @@ func golden(t *testing.T, name, got string) {
 
 func TestDescribe(t *testing.T) {
 	for _, p := range loadValid(t).Policies {
-		golden(t, "sentences/"+p.Name+".txt", Sentence(p))
+		golden(t, "sentences/"+p.Name+".txt", Describe(p))
 	}
 }
 

@@ -25,7 +25,7 @@ type Diagnostic struct {
 
 // String formats the diagnostic on one line.
 func (d Diagnostic) String() string {
-	text := Place{File: d.File, Line: d.Line, Column: d.Column}.String() + ": "
+	text := Position{File: d.File, Line: d.Line, Column: d.Column}.String() + ": "
 	if d.Warning {
 		text += "warning: "
 	}
@@ -71,16 +71,16 @@ func (ds Diagnostics) sorted() Diagnostics {
 }
 
 // add appends an error.
-func (ds *Diagnostics) add(at Place, summary, format string, args ...any) {
+func (ds *Diagnostics) add(at Position, summary, format string, args ...any) {
 	*ds = append(*ds, newDiagnostic(at, false, summary, fmt.Sprintf(format, args...)))
 }
 
 // warn appends a warning.
-func (ds *Diagnostics) warn(at Place, summary, format string, args ...any) {
+func (ds *Diagnostics) warn(at Position, summary, format string, args ...any) {
 	*ds = append(*ds, newDiagnostic(at, true, summary, fmt.Sprintf(format, args...)))
 }
 
-func newDiagnostic(at Place, warning bool, summary, detail string) Diagnostic {
+func newDiagnostic(at Position, warning bool, summary, detail string) Diagnostic {
 	d := Diagnostic{Warning: warning, File: at.File, Line: at.Line, Column: at.Column, Summary: summary, Detail: detail}
 	d.Source, d.before, d.marked = at.line()
 	return d
@@ -129,7 +129,7 @@ func (d Diagnostic) render(colour bool) string {
 		severity, code = "warning", yellow
 	}
 	fmt.Fprintf(&b, "%s %s\n", paint(code, severity+":"), paint(bold, printable(d.Summary)))
-	fmt.Fprintf(&b, "  %s\n", Place{File: printable(d.File), Line: d.Line, Column: d.Column})
+	fmt.Fprintf(&b, "  %s\n", Position{File: printable(d.File), Line: d.Line, Column: d.Column})
 	if d.Source != "" {
 		fmt.Fprintf(&b, "%5d | %s\n", d.Line, truncateLine(printable(d.Source)))
 		if pad, caret := d.caret(); len(pad)+len(caret) <= maxLineWidth {
@@ -184,13 +184,13 @@ func truncateLine(line string) string {
 // PluginDiagnostic is a problem that a plugin found in a task, beyond schema errors. Path
 // names the setting, or is empty for the whole task. A plugins.Diagnostic can be
 // converted to it.
-type Complaint /*rename:Complaint:PluginDiagnostic*/ struct{ Path, Text string }
+type PluginDiagnostic struct{ Path, Text string }
 
 // LocateDiagnostics maps each plugin diagnostic to a position in the policy file. Path
 // names a setting of the config block ("hosts", "config.hosts", or "hosts[2]" for the
 // third element) or else a task argument ("strategy"). A setting that is absent from the
 // file is reported at the header of its block.
-func Complain /*rename:Complain:LocateDiagnostics*/ (t Task, diagnostics []Complaint) Diagnostics {
+func LocateDiagnostics(t Task, diagnostics []PluginDiagnostic) Diagnostics {
 	var ds Diagnostics
 	for _, c := range diagnostics {
 		ds.add(t.locate(c.Path), "plugin "+t.Plugin+" rejected the configuration", "%s", textWithPath(c))
@@ -198,7 +198,7 @@ func Complain /*rename:Complain:LocateDiagnostics*/ (t Task, diagnostics []Compl
 	return ds.sorted()
 }
 
-func textWithPath(c Complaint) string {
+func textWithPath(c PluginDiagnostic) string {
 	if c.Path == "" {
 		return c.Text
 	}
@@ -206,7 +206,7 @@ func textWithPath(c Complaint) string {
 }
 
 // locate returns the position of a setting or argument.
-func (t Task) locate(path string) Place {
+func (t Task) locate(path string) Position {
 	if path == "" {
 		return t.At
 	}

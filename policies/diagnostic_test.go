@@ -13,7 +13,7 @@ func TestDiagnosticsWrite(t *testing.T) {
 	var ds Diagnostics
 	r := &reader{checks: testChecks(), ds: &ds, config: &Configuration{}}
 	r.readFile(s)
-	ds.warn(Place{File: "b.hcl"}, "a warning", "about the whole file")
+	ds.warn(Position{File: "b.hcl"}, "a warning", "about the whole file")
 	for name, colour := range map[string]bool{"plain.txt": false, "colour.txt": true} {
 		var b strings.Builder
 		if err := ds.Write(&b, colour); err != nil {

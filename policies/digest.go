@@ -189,14 +189,14 @@ func propertiesByPath(p Policy, t Task) map[string]string {
 
 // guarantees returns the recovery guarantees of the task's strategy.
 func guarantees(t Task) map[string]string {
-	promised := t.Strategy.Promised()
+	promised := t.Strategy.Guarantee()
 	if t.isZOSArchiveTask() { // logs needed for recovery are kept under every strategy
-		promised = recovery.Conservative.Promised()
+		promised = recovery.Conservative.Guarantee()
 	}
 	return map[string]string{
-		"recovery guarantee for a restart":                      promised.Restart.Ready.String(),
-		"recovery guarantee for media recovery":                 promised.Rebuild.Ready.String(),
-		"recovery guarantee for a restart with start-up damage": promised.StartUpDamage.Ready.String(),
+		"recovery guarantee for a restart":                      promised.Restart.Readiness.String(),
+		"recovery guarantee for media recovery":                 promised.Media.Readiness.String(),
+		"recovery guarantee for a restart with start-up damage": promised.StartupDamage.Readiness.String(),
 	}
 }
 

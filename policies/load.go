@@ -127,7 +127,7 @@ func (r *reader) files(paths []string) []string {
 	for _, path := range paths {
 		info, err := os.Stat(path)
 		if err != nil {
-			r.ds.add(Place{File: path}, "cannot read file", "%v", err)
+			r.ds.add(Position{File: path}, "cannot read file", "%v", err)
 			continue
 		}
 		if !info.IsDir() {
@@ -136,7 +136,7 @@ func (r *reader) files(paths []string) []string {
 		}
 		entries, err := os.ReadDir(path)
 		if err != nil {
-			r.ds.add(Place{File: path}, "cannot read directory", "%v", err)
+			r.ds.add(Position{File: path}, "cannot read directory", "%v", err)
 		}
 		for _, entry := range entries {
 			// Editors leave .#name.hcl and .name.hcl.swp behind.
@@ -180,8 +180,8 @@ func (r *reader) readFile(s *source) bool {
 // checkDuplicates reports names that are defined twice, which the HCL parser accepts. All
 // targets share one namespace, because runs and holds identify them by name alone.
 func (r *reader) checkDuplicates() {
-	seen := map[string]Place{}
-	check := func(kind, name string, at Place) {
+	seen := map[string]Position{}
+	check := func(kind, name string, at Position) {
 		key := kind + " " + name
 		if first, duplicate := seen[key]; duplicate {
 			r.ds.add(at, kind+" defined twice", "the first %s %q is at %s", kind, name, first)

@@ -35,7 +35,7 @@ func TestLoadPolicy(t *testing.T) {
 		t.Fatalf("policy orders: %v, %q", ok, p.Description)
 	}
 	got := *p.Schedule
-	got.At = Place{}
+	got.At = Position{}
 	want := Schedule{Cron: "30 1 * * 6", Timezone: "Europe/Berlin", Mode: Apply, CatchUp: Once, CatchUpWithin: 36 * time.Hour,
 		Overlap: QueueRun, Jitter: 5 * time.Minute, Timeout: 90 * time.Minute}
 	if got != want {
@@ -45,9 +45,9 @@ func TestLoadPolicy(t *testing.T) {
 	if task.Plugin != "journal" || task.Name != "receivers" || task.Store != "vault" || task.At.String() != "testdata/valid/orders.hcl:18:18" {
 		t.Errorf("task %q %q, store %q, at %s", task.Plugin, task.Name, task.Store, task.At)
 	}
-	rule := recovery.Promise{Strategy: recovery.FastStartup, Margin: 2, KeepNewest: 3, MinAge: 7 * 24 * time.Hour,
+	rule := recovery.RetentionRule{Strategy: recovery.FastStartup, Margin: 2, KeepNewest: 3, MinAge: 7 * 24 * time.Hour,
 		Unsaved: recovery.DeleteUnsaved, MaxDeletes: 100, MaxPercent: 50}
-	if diff := cmp.Diff(rule, task.Promise()); diff != "" {
+	if diff := cmp.Diff(rule, task.RetentionRule()); diff != "" {
 		t.Errorf("retention rule (-want +got):\n%s", diff)
 	}
 }
@@ -61,7 +61,7 @@ func TestLoadDefaults(t *testing.T) {
 	if s := p.ScheduleOf(manual); s.Mode != Plan || s.Timeout != DefaultTimeout || s.Overlap != SkipRun || s.CatchUpWithin != 0 {
 		t.Errorf("task schedule %+v", s)
 	}
-	if diff := cmp.Diff(recovery.Promise{Strategy: recovery.Conservative}, manual.Promise()); diff != "" {
+	if diff := cmp.Diff(recovery.RetentionRule{Strategy: recovery.Conservative}, manual.RetentionRule()); diff != "" {
 		t.Errorf("retention rule (-want +got):\n%s", diff)
 	}
 	unscheduled, _ := c.Policy("unscheduled")
@@ -235,7 +235,7 @@ func FuzzLoad(f *testing.F) {
 		c, err := Load(testChecks(), path)
 		if err == nil {
 			for _, p := range c.Policies {
-				if Sentence(p) == "" || len(Diff(p, p)) != 0 || len(Digest(p)) != 64 {
+				if Describe(p) == "" || len(Diff(p, p)) != 0 || len(Digest(p)) != 64 {
 					t.Errorf("cannot describe policy %q", p.Name)
 				}
 			}

@@ -39,7 +39,7 @@ type LockedPlugin struct {
 	Version  string
 	Protocol int
 	SHA256   map[string]string // lower-case hex, by GOOS/GOARCH
-	At       Place
+	At       Position
 }
 
 // ReadLock reads a lock file. A missing file yields an empty Lock. The error is a
@@ -123,7 +123,7 @@ func readLocked(s *source, raw *hclsyntax.Block, ds *Diagnostics) (LockedPlugin,
 	}
 	b.require("protocol", "write protocol = 1, the plugin's protocol version")
 	p.Protocol = b.count("protocol", 1, maxProtocol)
-	seen := make(map[string]Place)
+	seen := make(map[string]Position)
 	for _, raw := range b.blocks("file") {
 		platform, hash, at := readLockedFile(s, raw, ds)
 		if platform == "" {
@@ -143,10 +143,10 @@ func readLocked(s *source, raw *hclsyntax.Block, ds *Diagnostics) (LockedPlugin,
 }
 
 // readLockedFile reads a file block: the hash for one platform.
-func readLockedFile(s *source, raw *hclsyntax.Block, ds *Diagnostics) (platform, hash string, at Place) {
+func readLockedFile(s *source, raw *hclsyntax.Block, ds *Diagnostics) (platform, hash string, at Position) {
 	b := openBlock(s, raw, ds, "GOOS/GOARCH")
 	if b == nil {
-		return "", "", Place{}
+		return "", "", Position{}
 	}
 	platform, at = b.labels[0], b.labelPos(raw, 0)
 	if problem := CheckPlatform(platform); problem != "" {

@@ -13,7 +13,7 @@ type Policy struct {
 	Schedule    *Schedule // nil for manual runs only
 	Tasks       []Task    // in file order; at least one
 	Bundled     bool      // built into mqhk
-	At          Place
+	At          Position
 }
 
 // Task runs one plugin on the targets that match its patterns.
@@ -35,10 +35,10 @@ type Task struct {
 	// Allow lists the only actions that the plugin may plan: the allow argument, or the
 	// plugin's default.
 	Allow Capabilities
-	At    Place
+	At    Position
 
-	defaultAllow Capabilities     // Allow when there is no allow argument
-	argPositions map[string]Place // for LocateDiagnostics
+	defaultAllow Capabilities        // Allow when there is no allow argument
+	argPositions map[string]Position // for LocateDiagnostics
 }
 
 // Limits restricts how much one run may delete.
@@ -48,8 +48,8 @@ type Limits struct {
 }
 
 // RetentionRule returns the task's retention settings for package recovery.
-func (t Task) Promise /*rename:Promise:RetentionRule*/ () recovery.Promise {
-	return recovery.Promise{
+func (t Task) RetentionRule() recovery.RetentionRule {
+	return recovery.RetentionRule{
 		Strategy:   t.Strategy,
 		Margin:     t.Margin,
 		KeepNewest: t.KeepNewest,
@@ -64,7 +64,7 @@ func (t Task) Promise /*rename:Promise:RetentionRule*/ () recovery.Promise {
 
 // AllowOverride returns the task's capabilities if they differ from the plugin's default,
 // and nil otherwise.
-func (t Task) OwnAllow /*rename:OwnAllow:AllowOverride*/ () Capabilities {
+func (t Task) AllowOverride() Capabilities {
 	if t.Allow.equivalent(t.defaultAllow) {
 		return nil
 	}
@@ -116,7 +116,7 @@ type Schedule struct {
 	Overlap       Overlap
 	Jitter        time.Duration // maximum start delay
 	Timeout       time.Duration // of one run
-	At            Place
+	At            Position
 }
 
 // DefaultTimeout limits scheduled and manual runs if the policy sets no timeout.

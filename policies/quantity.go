@@ -127,7 +127,7 @@ func unitError(suffix string, units []unit, first int) error {
 
 // FormatValue returns the value of a setting in policy syntax: "30d", "16MiB", ["a",
 // "b"].
-func Written /*rename:Written:FormatValue*/ (kind schema.Kind, value any) string {
+func FormatValue(kind schema.Kind, value any) string {
 	switch v := value.(type) {
 	case time.Duration:
 		return strconv.Quote(formatDuration(v))

@@ -121,7 +121,7 @@ func TestFormatValue(t *testing.T) {
 		{schema.String, "a b", `"a b"`},
 		{schema.Strings, []string{"SYSTEM.*"}, `["SYSTEM.*"]`},
 	} {
-		if got := Written(test.kind, test.value); got != test.want {
+		if got := FormatValue(test.kind, test.value); got != test.want {
 			t.Errorf("%v: %s, want %s", test.value, got, test.want)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 // empty.
 type Settings struct {
 	blockType string // "config", "connection" or "store", for messages
-	at        Place
+	at        Position
 	dir       string
 	arguments []setting // sorted by name
 }
@@ -22,7 +22,7 @@ type Settings struct {
 // setting is one argument.
 type setting struct {
 	name    string
-	namePos Place
+	namePos Position
 	value   value
 }
 
@@ -50,7 +50,7 @@ func (b *block) settings(blockType string) Settings {
 }
 
 // At returns the position of the block.
-func (s Settings) At() Place { return s.at }
+func (s Settings) At() Position { return s.at }
 
 // Dir returns the directory against which relative paths in the settings are resolved.
 func (s Settings) Dir() string { return s.dir }
@@ -117,7 +117,7 @@ func ReadSettings(name string) (Settings, error) {
 		return Settings{}, ds.err()
 	}
 	b := &block{kind: "a settings file", body: body, source: s, ds: &ds}
-	b.at = Place{File: s.name, Line: 1, Column: 1, source: s}
+	b.at = Position{File: s.name, Line: 1, Column: 1, source: s}
 	settings := b.settings("config")
 	b.finish()
 	return settings, ds.err()

@@ -51,11 +51,11 @@ func TestDecodeConfigBounds(t *testing.T) {
 func TestLocateDiagnostics(t *testing.T) {
 	p, _ := loadValid(t).Policy("orders")
 	got := map[string]string{}
-	for _, d := range Complain(p.Tasks[0], []Complaint{
+	for _, d := range LocateDiagnostics(p.Tasks[0], []PluginDiagnostic{
 		{"", "the task"}, {"objects", "a list"}, {"config.objects[1]", "an element"}, {"objects[7]", "no element"},
 		{"strategy", "an argument"}, {"limits.max_deletes", "not written here"}, {"level", "a default"},
 	}) {
-		got[d.Detail] = Place{Line: d.Line, Column: d.Column}.String()
+		got[d.Detail] = Position{Line: d.Line, Column: d.Column}.String()
 	}
 	want := map[string]string{
 		"the task":                             ":18:18",

@@ -16,14 +16,14 @@ import (
 type Target struct {
 	mq.Target
 	Connection *Connection // nil only for a group whose members have their own
-	At         Place
+	At         Position
 }
 
 // Connection defines how to reach a target. Package connect interprets Kind and Settings.
 type Connection struct {
 	Kind     string
 	Settings Settings
-	At       Place
+	At       Position
 }
 
 // readManager reads a queue_manager block.
@@ -154,7 +154,7 @@ type Store struct {
 	Path           string // directory of files or manifests, absolute or relative to the working directory; empty for external
 	SameFilesystem bool   // the store may share the log's file system
 	Settings       Settings
-	At             Place
+	At             Position
 }
 
 // readStore reads a store block. Arguments specific to the kind are kept in Settings.
@@ -231,7 +231,7 @@ func (r *reader) checkTypos(b *block) {
 
 // checkSettings validates settings against the schema of their kind, if schemas were
 // supplied, and reports whether they are valid.
-func (r *reader) checkSettings(s Settings, kind string, at Place, blockType string, kinds map[string]schema.Schema) bool {
+func (r *reader) checkSettings(s Settings, kind string, at Position, blockType string, kinds map[string]schema.Schema) bool {
 	if kinds == nil {
 		return true
 	}
@@ -263,16 +263,16 @@ const (
 // PluginSettings holds the directory of third-party plugins and the resource limits for
 // each plugin. A zero limit selects the plugin host's default.
 type PluginSettings struct {
-	Directory                                 string        // absolute or relative to the working directory; empty for built-in plugins only
-	StartLimit                                time.Duration // handshake timeout
-	CallLimit                                 time.Duration // timeout for one call
-	StopLimit                                 time.Duration // grace period before the plugin is killed
-	Memory                                    int64         // resident bytes, including child processes
-	Questions/*rename:Questions:Queries*/ int // queries per call
-	Message                                   int64 // bytes per message
-	Plan                                      int64 // bytes per plan
-	LogRate                                   int   // log records per second
-	At                                        Place // Line is 0 if there is no plugins block
+	Directory  string        // absolute or relative to the working directory; empty for built-in plugins only
+	StartLimit time.Duration // handshake timeout
+	CallLimit  time.Duration // timeout for one call
+	StopLimit  time.Duration // grace period before the plugin is killed
+	Memory     int64         // resident bytes, including child processes
+	Queries    int           // queries per call
+	Message    int64         // bytes per message
+	Plan       int64         // bytes per plan
+	LogRate    int           // log records per second
+	At         Position      // Line is 0 if there is no plugins block
 }
 
 // readPlugins reads the plugins block. There is at most one in a
@@ -292,7 +292,7 @@ func (r *reader) readPlugins(raw *hclsyntax.Block) {
 		CallLimit:  b.duration("call_limit", 0, time.Second, maxCallLimit),
 		StopLimit:  b.duration("stop_limit", 0, 100*time.Millisecond, maxStopLimit),
 		Memory:     b.size("memory", minMemory, maxMemory),
-		Questions:  b.count("questions", 1, maxQueries),
+		Queries:    b.count("questions", 1, maxQueries),
 		Message:    b.size("message", minMessageSize, maxMessageSize),
 		Plan:       b.size("plan", minMessageSize, maxPlanSize),
 		LogRate:    b.count("log_rate", 1, maxLogRate),

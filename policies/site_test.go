@@ -46,7 +46,7 @@ func TestPluginSettings(t *testing.T) {
 	want := PluginSettings{
 		Directory:  filepath.Join(dir, "plugins"), // relative to the configuration file
 		StartLimit: 20 * time.Second, CallLimit: time.Hour, StopLimit: 500 * time.Millisecond,
-		Memory: 1 << 30, Questions: 5000, Message: 8 << 20, Plan: 100 << 20, LogRate: 50,
+		Memory: 1 << 30, Queries: 5000, Message: 8 << 20, Plan: 100 << 20, LogRate: 50,
 	}
 	if diff := cmp.Diff(want, c.Plugins, cmpopts.IgnoreFields(PluginSettings{}, "At")); diff != "" {
 		t.Error(diff)

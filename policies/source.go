@@ -79,15 +79,15 @@ func newSource(name string, text []byte) (*source, *Diagnostic) {
 func (s *source) dir() string { return filepath.Dir(s.name) }
 
 // pos converts a parser range to a Position.
-func (s *source) pos(r hcl.Range) Place {
-	p := Place{File: s.name, Line: r.Start.Line, Column: r.Start.Column, source: s}
+func (s *source) pos(r hcl.Range) Position {
+	p := Position{File: s.name, Line: r.Start.Line, Column: r.Start.Column, source: s}
 	p.from = min(max(r.Start.Byte, 0), len(s.text))
 	p.to = min(max(r.End.Byte, p.from), len(s.text))
 	return p
 }
 
 // Position is a location in a file. Line and Column are 1-based, or 0 for the whole file.
-type Place /*rename:Place:Position*/ struct {
+type Position struct {
 	File         string
 	Line, Column int
 
@@ -96,7 +96,7 @@ type Place /*rename:Place:Position*/ struct {
 }
 
 // String returns file:line:column.
-func (p Place) String() string {
+func (p Position) String() string {
 	if p.Line == 0 {
 		return p.File
 	}
@@ -108,7 +108,7 @@ func (p Place) String() string {
 var secretLike = regexp.MustCompile(`(?i)^(\s*[\w-]*(?:pass|pwd|secret|token|credential|key)[\w-]*\s*=\s*)\S.*$`)
 
 // line returns the source line at p, the text before p, and the part of p on that line.
-func (p Place) line() (line, before, marked string) {
+func (p Position) line() (line, before, marked string) {
 	if p.source == nil {
 		return "", "", ""
 	}
@@ -144,7 +144,7 @@ func parse(s *source) (body *hclsyntax.Body, ds Diagnostics) {
 		// A panic in the third-party parser on untrusted input must not crash the agent.
 		if r := recover(); r != nil {
 			body = nil
-			ds.add(Place{File: s.name}, "cannot read file", "the parser failed: %v", r)
+			ds.add(Position{File: s.name}, "cannot read file", "the parser failed: %v", r)
 		}
 	}()
 	if ds = checkNesting(s); len(ds) > 0 {
@@ -185,7 +185,7 @@ func checkNesting(s *source) (ds Diagnostics) {
 
 // syntaxError converts a parser diagnostic.
 func (s *source) syntaxError(problem *hcl.Diagnostic) Diagnostic {
-	at := Place{File: s.name, Line: 1, Column: 1, source: s}
+	at := Position{File: s.name, Line: 1, Column: 1, source: s}
 	if problem.Subject != nil {
 		at = s.pos(*problem.Subject)
 	}

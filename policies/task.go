@@ -38,7 +38,7 @@ func (r *reader) readPolicy(raw *hclsyntax.Block) {
 	if schedule := b.single("schedule"); schedule != nil {
 		p.Schedule = r.readSchedule(schedule)
 	}
-	seen := map[string]Place{}
+	seen := map[string]Position{}
 	for _, raw := range b.blocks("task") {
 		task, ok := r.readTask(raw)
 		if !ok {
@@ -156,7 +156,7 @@ func (r *reader) readPatterns(b *block) []string {
 }
 
 // checkPlugin reports an invalid or unknown plugin name.
-func (r *reader) checkPlugin(name string, at Place) {
+func (r *reader) checkPlugin(name string, at Position) {
 	if problem := checkName(name); problem != "" {
 		r.ds.add(at, "invalid name", "%s", problem)
 		return

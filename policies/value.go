@@ -26,7 +26,7 @@ func (k valueKind) String() string { return valueKinds[k] }
 
 // value is a literal and its position.
 type value struct {
-	at     Place
+	at     Position
 	kind   valueKind
 	text   string
 	number int64
@@ -75,19 +75,19 @@ func (e evaluator) value(expr hclsyntax.Expression) value {
 
 // bareWord reports an unquoted word. It suggests quotes only if the argument takes a
 // string.
-func (e evaluator) bareWord(at Place) value {
+func (e evaluator) bareWord(at Position) value {
 	if e.hint != "" {
 		return e.invalid(at, "not a plain value", "%s", e.hint)
 	}
 	return e.invalid(at, "not a plain value", "write it in quotes: %q", string(e.source.text[at.from:at.to]))
 }
 
-func (e evaluator) invalid(at Place, summary, format string, args ...any) value {
+func (e evaluator) invalid(at Position, summary, format string, args ...any) value {
 	e.ds.add(at, summary, format, args...)
 	return value{at: at}
 }
 
-func (e evaluator) literal(at Place, v cty.Value) value {
+func (e evaluator) literal(at Position, v cty.Value) value {
 	switch {
 	case !v.IsKnown(): // cty panics when asked for such a value
 		return e.invalid(at, "not a plain value", "write a string, a number, true, false or a list")
@@ -109,7 +109,7 @@ func (e evaluator) literal(at Place, v cty.Value) value {
 
 // string joins the parts of a quoted string or a heredoc; the parser splits
 // it at every escape.
-func (e evaluator) string(at Place, expr *hclsyntax.TemplateExpr) value {
+func (e evaluator) string(at Position, expr *hclsyntax.TemplateExpr) value {
 	joined := ""
 	for _, part := range expr.Parts {
 		literal, ok := part.(*hclsyntax.LiteralValueExpr)
@@ -122,7 +122,7 @@ func (e evaluator) string(at Place, expr *hclsyntax.TemplateExpr) value {
 	return value{at: at, kind: stringValue, text: joined}
 }
 
-func (e evaluator) tuple(at Place, expr *hclsyntax.TupleConsExpr) value {
+func (e evaluator) tuple(at Position, expr *hclsyntax.TupleConsExpr) value {
 	v := value{at: at, kind: listValue}
 	for _, element := range expr.Exprs {
 		item := e.value(element)
@@ -152,7 +152,7 @@ func (e evaluator) negative(expr *hclsyntax.UnaryOpExpr) *int64 {
 }
 
 // call reads env("NAME") or file("path").
-func (e evaluator) call(at Place, expr *hclsyntax.FunctionCallExpr) value {
+func (e evaluator) call(at Position, expr *hclsyntax.FunctionCallExpr) value {
 	switch {
 	case expr.Name != "env" && expr.Name != "file":
 		return e.invalid(e.source.pos(expr.NameRange), fmt.Sprintf("unknown function %q", expr.Name),
@@ -176,7 +176,7 @@ func (e evaluator) call(at Place, expr *hclsyntax.FunctionCallExpr) value {
 }
 
 // readSecret reads the secret. Errors name the variable or file, never the value.
-func (e evaluator) readSecret(at Place, function string, argument value) value {
+func (e evaluator) readSecret(at Position, function string, argument value) value {
 	var (
 		secret        Secret
 		worldReadable bool

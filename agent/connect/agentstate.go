@@ -14,7 +14,7 @@ import (
 
 // WithAgentState returns a dialer whose readers send queries about stores, holds,
 // notes and earlier runs to state, and all other queries to the target.
-func Hosted /*rename:Hosted:WithAgentState*/ (dialer Dialer, state mq.Asker) Dialer {
+func WithAgentState(dialer Dialer, state mq.Querier) Dialer {
 	return agentStateDialer{dialer, state}
 }
 
@@ -22,13 +22,13 @@ func Hosted /*rename:Hosted:WithAgentState*/ (dialer Dialer, state mq.Asker) Dia
 // as a transcript may. Its readers add the holds and notes from state to the
 // target's, so that an old transcript cannot hide a new hold. This is safe
 // because holds and notes can only retain more.
-func Beside /*rename:Beside:MergeAgentState*/ (dialer Dialer, state mq.Asker) Dialer {
+func MergeAgentState(dialer Dialer, state mq.Querier) Dialer {
 	return mergingDialer{dialer, state}
 }
 
 // HasAgentState reports whether the target's dialer was wrapped by
 // [WithAgentState] or [MergeAgentState].
-func (g Gate) Hosted /*rename:Hosted:HasAgentState*/ (target mq.Target) bool {
+func (g Gate) HasAgentState(target mq.Target) bool {
 	switch g.dialers[target.Name].(type) {
 	case agentStateDialer, mergingDialer:
 		return true
@@ -38,7 +38,7 @@ func (g Gate) Hosted /*rename:Hosted:HasAgentState*/ (target mq.Target) bool {
 
 type agentStateDialer struct {
 	Dialer
-	state mq.Asker
+	state mq.Querier
 }
 
 func (d agentStateDialer) Reader(ctx context.Context) (Reader, error) {
@@ -51,19 +51,19 @@ func (d agentStateDialer) Reader(ctx context.Context) (Reader, error) {
 
 type agentStateReader struct {
 	Reader
-	state mq.Asker
+	state mq.Querier
 }
 
-func (r agentStateReader) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
-	if q.Language.OfHost() {
-		return r.state.Ask(ctx, q)
+func (r agentStateReader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if q.Language.ServedByAgent() {
+		return r.state.Query(ctx, q)
 	}
-	return r.Reader.Ask(ctx, q)
+	return r.Reader.Query(ctx, q)
 }
 
 type mergingDialer struct {
 	Dialer
-	state mq.Asker
+	state mq.Querier
 }
 
 func (d mergingDialer) Reader(ctx context.Context) (Reader, error) {
@@ -76,41 +76,41 @@ func (d mergingDialer) Reader(ctx context.Context) (Reader, error) {
 
 type mergingReader struct {
 	Reader
-	state mq.Asker
+	state mq.Querier
 }
 
 // mergedColumns lists the columns of the responses that are merged; see
 // docs/transcript.md.
 var mergedColumns = map[mq.Language]struct{ required, optional []string }{
-	mq.HoldOn: {[]string{"ID", "UNTIL", "SEGMENT", "REASON"}, []string{"SINCE", "LIBRARY"}},
-	mq.Note:   {[]string{"ID", "AT", "KIND"}, []string{"LIBRARY", "SEGMENT", "POSITION", "TEXT"}},
+	mq.Hold: {[]string{"ID", "UNTIL", "SEGMENT", "REASON"}, []string{"SINCE", "LIBRARY"}},
+	mq.Note: {[]string{"ID", "AT", "KIND"}, []string{"LIBRARY", "SEGMENT", "POSITION", "TEXT"}},
 }
 
 // Query merges the holds or notes of both sources. It fails if either response
 // is unreadable, because the other alone would be incomplete.
-func (r mergingReader) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (r mergingReader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	columns, isMerged := mergedColumns[q.Language]
 	if !isMerged {
-		return r.Reader.Ask(ctx, q)
+		return r.Reader.Query(ctx, q)
 	}
-	responses := make([]mq.Answer, 2)
-	for i, querier := range []mq.Asker{r.Reader, r.state} {
-		response, err := querier.Ask(ctx, q)
-		if err != nil && !errors.As(err, new(*mq.NotAnswered)) {
+	responses := make([]mq.Response, 2)
+	for i, querier := range []mq.Querier{r.Reader, r.state} {
+		response, err := querier.Query(ctx, q)
+		if err != nil && !errors.As(err, new(*mq.NoResponseError)) {
 			return response, err
 		}
 		responses[i] = response
 	}
 	body, err := mergeTables(columns.required, slices.Concat(columns.required, columns.optional), responses)
 	if err != nil {
-		return mq.Answer{}, fmt.Errorf("%s: %w", q, err)
+		return mq.Response{}, fmt.Errorf("%s: %w", q, err)
 	}
-	return mq.Answer{Body: body}, nil
+	return mq.Response{Body: body}, nil
 }
 
 // mergeTables combines CSV responses. It drops duplicate rows, which occur when
 // the transcript was recorded from this agent's ledger.
-func mergeTables(required, columns []string, responses []mq.Answer) ([]byte, error) {
+func mergeTables(required, columns []string, responses []mq.Response) ([]byte, error) {
 	lines := [][]string{columns}
 	for _, response := range responses {
 		if len(bytes.TrimSpace(response.Body)) == 0 {

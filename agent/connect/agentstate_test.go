@@ -15,8 +15,8 @@ import (
 // fixedState returns the same response to every query.
 type fixedState struct{ body string }
 
-func (a fixedState) Ask(context.Context, mq.Question) (mq.Answer, error) {
-	return mq.Answer{Body: []byte(a.body)}, nil
+func (a fixedState) Query(context.Context, mq.Query) (mq.Response, error) {
+	return mq.Response{Body: []byte(a.body)}, nil
 }
 
 // The holds in a transcript must not hide those in the agent's ledger.
@@ -24,7 +24,7 @@ func TestMergeAgentState(t *testing.T) {
 	const file = ">>> QSG QSG1 zos\n>>> MEMBER QMA1 QSG1 active\n>>> MQSC QSG1: DISPLAY GROUP\ngroup\n"
 	const columns = "ID,UNTIL,SEGMENT,REASON,SINCE,LIBRARY\n"
 	const transcriptHold, agentHold = "1,,MQP.A1,\"a, b\",,\n", "2,,,case 4711,2026-05-28T00:00:00Z,\n"
-	hold := mq.Question{Language: mq.HoldOn, QueueManager: "QSG1", Text: observe.HoldsQuestion}
+	hold := mq.Query{Language: mq.Hold, QueueManager: "QSG1", Text: observe.HoldsQuery}
 	for name, test := range map[string]struct{ file, state, want string }{
 		"both":                     {file + ">>> HOLD QSG1: holds\n" + columns + transcriptHold, columns + agentHold, columns + transcriptHold + agentHold},
 		"the same twice":           {file + ">>> HOLD QSG1: holds\n" + columns + agentHold, columns + agentHold, columns + agentHold},
@@ -38,15 +38,15 @@ func TestMergeAgentState(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			reader, err := connect.Beside(replay.Dial(parsed), fixedState{test.state}).Reader(t.Context())
+			reader, err := connect.MergeAgentState(replay.Dial(parsed), fixedState{test.state}).Reader(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
-			response, err := reader.Ask(t.Context(), hold)
+			response, err := reader.Query(t.Context(), hold)
 			if string(response.Body) != test.want || (err != nil) != (test.want == "") {
 				t.Errorf("%q, %v", response.Body, err)
 			}
-			if response, err := reader.Ask(t.Context(), mq.Question{Language: mq.MQSC, QueueManager: "QSG1", Text: "DISPLAY GROUP"}); err != nil || string(response.Body) != "group\n" {
+			if response, err := reader.Query(t.Context(), mq.Query{Language: mq.MQSC, QueueManager: "QSG1", Text: "DISPLAY GROUP"}); err != nil || string(response.Body) != "group\n" {
 				t.Errorf("query of the target: %q, %v", response.Body, err)
 			}
 		})

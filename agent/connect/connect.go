@@ -27,7 +27,7 @@ type Dialer interface {
 
 // Reader sends read-only queries to one target.
 type Reader interface {
-	mq.Asker
+	mq.Querier
 	io.Closer
 }
 
@@ -39,20 +39,20 @@ type Reader interface {
 // Unknown (a timeout or a broken connection). For Failed and Unknown the error
 // gives the reason. The response holds the system's output.
 type Writer interface {
-	// Do sends one command that changes the target. It returns *mq.Refused for
+	// Do sends one command that changes the target. It returns *mq.RefusedError for
 	// a command outside the target's [Scope] and for any other class of command,
 	// in particular one that releases segments: use Remove for that.
-	Do(context.Context, plugins.Command) (mq.Answer, plugins.State, error)
+	Do(context.Context, plugins.Command) (mq.Response, plugins.State, error)
 	// Remove deletes one segment. The caller must have consulted the deletion
 	// guard, and must call Force before it records the deletion as done.
-	Remove(context.Context, Removal) (mq.Answer, plugins.State, error)
+	Remove(context.Context, Removal) (mq.Response, plugins.State, error)
 	// Migrate has the system's storage manager move a segment off primary
 	// storage. The caller must have consulted the deletion guard.
-	Migrate(ctx context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error)
+	Migrate(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error)
 	// MarkArchived tells the queue manager that it may delete or reuse a segment
 	// (SET LOG ARCHIVED). The copy must already be durable, and the caller must
 	// have consulted the deletion guard.
-	MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error)
+	MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error)
 	// Force makes earlier calls of Remove durable. Until then a power failure
 	// can undo the most recent ones.
 	Force(context.Context) error
@@ -63,7 +63,7 @@ type Writer interface {
 	// It succeeds if there is none. Save and Restore do this themselves if needed.
 	Discard(ctx context.Context, id recovery.SegmentID, store Store) error
 	// Restore recreates a segment in its original location from a copy.
-	Restore(ctx context.Context, copied recovery.Copy, store Store, content io.Reader) (mq.Answer, error)
+	Restore(ctx context.Context, copied recovery.Copy, store Store, content io.Reader) (mq.Response, error)
 	io.Closer
 }
 
@@ -80,17 +80,17 @@ type Removal struct {
 // Content is a segment that is open for reading.
 type Content struct {
 	io.ReadCloser
-	Bytes                              int64  // length of the content
-	SaveFile                           bool   // the content is an IBM i save file that holds the segment
-	Origin                             string // for display: a path, or LIBRARY/NAME of the save file
-	Log/*rename:Log:LocalPath*/ string // a local path on the log's file system; empty if the log is remote
-	Fingerprint                        string // in the format of the segment's fingerprint; empty if unknown
+	Bytes       int64  // length of the content
+	SaveFile    bool   // the content is an IBM i save file that holds the segment
+	Origin      string // for display: a path, or LIBRARY/NAME of the save file
+	LocalPath   string // a local path on the log's file system; empty if the log is remote
+	Fingerprint string // in the format of the segment's fingerprint; empty if unknown
 }
 
 // Store describes a store as far as save and restore commands depend on it.
 type Store struct {
-	Kind                            string // directory, savf, external or command; empty if none is configured
-	Disk/*rename:Disk:OnDisk*/ bool // the store may be on the log's file system
+	Kind   string // directory, savf, external or command; empty if none is configured
+	OnDisk bool   // the store may be on the log's file system
 	// Library is the IBM i library for the save files through which receivers
 	// are copied. Queue managers may share it.
 	Library string
@@ -105,7 +105,7 @@ type Clock interface {
 // WithUser returns a dialer that acts as the given user profile on a simulated
 // IBM i system. Other dialers are returned unchanged: their user is the one who
 // signed on.
-func As /*rename:As:WithUser*/ (d Dialer, user string) Dialer {
+func WithUser(d Dialer, user string) Dialer {
 	if d, ok := d.(interface{ WithUser(string) Dialer }); ok {
 		return d.WithUser(user)
 	}

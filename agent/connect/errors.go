@@ -34,7 +34,7 @@ var (
 	// ErrExists means that the segment to restore already exists.
 	ErrExists = errors.New("a segment with that name already exists")
 	// ErrNotLocal means that another host may be writing the log.
-	ErrNotHere = /*rename:ErrNotHere:ErrNotLocal*/ errors.New("the queue manager is neither running nor ended on this host")
+	ErrNotLocal = errors.New("the queue manager is neither running nor ended on this host")
 )
 
 // Errors of a [Dir].
@@ -52,33 +52,33 @@ var (
 
 // MessageError means that the system rejected a request.
 type MessageError struct {
-	ID                                 string // message ID, such as CPF7022
-	Text                               string // may be translated, so do not match on it
-	What/*rename:What:Request*/ string // the command, or the read or write, that was rejected
+	ID      string // message ID, such as CPF7022
+	Text    string // may be translated, so do not match on it
+	Request string // the command, or the read or write, that was rejected
 }
 
-func (e *MessageError) Error() string { return fmt.Sprintf("%s: %s: %s", e.What, e.ID, e.Text) }
+func (e *MessageError) Error() string { return fmt.Sprintf("%s: %s: %s", e.Request, e.ID, e.Text) }
 
 // TimeoutError means that a command did not complete in time.
-type Timeout /*rename:Timeout:TimeoutError*/ struct {
-	Command                             plugins.Command
-	After                               time.Duration
-	Ended/*rename:Ended:JobEnded*/ bool // its job was ended, so the command cannot complete later
-	Err                                 error // the cause, such as an unanswered CPA7025
+type TimeoutError struct {
+	Command  plugins.Command
+	After    time.Duration
+	JobEnded bool  // its job was ended, so the command cannot complete later
+	Err      error // the cause, such as an unanswered CPA7025
 }
 
-func (e *Timeout) Error() string {
+func (e *TimeoutError) Error() string {
 	text := fmt.Sprintf("%s timed out after %s", e.Command.Text, e.After)
 	if e.Err != nil {
 		text += ": " + e.Err.Error()
 	}
-	if e.Ended {
+	if e.JobEnded {
 		text += "; its job was ended"
 	}
 	return text
 }
 
-func (e *Timeout) Unwrap() error { return e.Err }
+func (e *TimeoutError) Unwrap() error { return e.Err }
 
 // Outcome returns the state of a command given the error from sending it. Unless
 // the command was rejected or not sent, it may have been executed.
@@ -86,7 +86,7 @@ func Outcome(err error) plugins.State {
 	switch {
 	case err == nil:
 		return plugins.Done
-	case errors.As(err, new(*Timeout)):
+	case errors.As(err, new(*TimeoutError)):
 		return plugins.Unknown // although it may wrap the inquiry message
 	case errors.Is(err, ErrNotSent), errors.As(err, new(*MessageError)):
 		return plugins.Failed
@@ -96,7 +96,7 @@ func Outcome(err error) plugins.State {
 }
 
 // Refuse returns the results of [Writer.Do] for a command that must not be sent.
-func Refuse(c plugins.Command, reason string) (mq.Answer, plugins.State, error) {
-	q := mq.Question{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}
-	return mq.Answer{}, plugins.Failed, &mq.Refused{Question: q, Why: reason}
+func Refuse(c plugins.Command, reason string) (mq.Response, plugins.State, error) {
+	q := mq.Query{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}
+	return mq.Response{}, plugins.Failed, &mq.RefusedError{Query: q, Reason: reason}
 }

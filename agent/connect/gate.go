@@ -34,7 +34,7 @@ type Scope interface {
 // LibraryFinder is implemented by a [Scope] that needs the queue manager library.
 // The gate calls it once per writer if the target has no library configured.
 type LibraryFinder interface {
-	FindLibrary(context.Context, mq.Asker, mq.Target) (string, error)
+	FindLibrary(context.Context, mq.Querier, mq.Target) (string, error)
 }
 
 // Gate opens the readers and writers of a run, and enforces dry runs. The zero
@@ -45,7 +45,7 @@ type Gate struct {
 }
 
 // NewGate returns a gate for the given dialers, which are keyed by target name.
-func New /*rename:New:NewGate*/ (mode Mode, dialers map[string]Dialer) Gate {
+func NewGate(mode Mode, dialers map[string]Dialer) Gate {
 	return Gate{mode, dialers}
 }
 
@@ -54,7 +54,7 @@ func (g Gate) Mode() Mode { return g.mode }
 
 // LocalLogPath maps the log path that a target reports to a path on this machine.
 // It returns "" if the log is not local, as with a container or a transcript.
-func (g Gate) LogHere /*rename:LogHere:LocalLogPath*/ (target mq.Target, path string) string {
+func (g Gate) LocalLogPath(target mq.Target, path string) string {
 	dialer := g.dialers[target.Name]
 	if d, ok := dialer.(agentStateDialer); ok {
 		dialer = d.Dialer
@@ -128,7 +128,7 @@ type scopedWriter struct {
 
 // Do sends c if it is a change within the target's scope. Commands such as
 // DLTJRNRCV are refused because they would bypass the deletion guard.
-func (w *scopedWriter) Do(ctx context.Context, c plugins.Command) (mq.Answer, plugins.State, error) {
+func (w *scopedWriter) Do(ctx context.Context, c plugins.Command) (mq.Response, plugins.State, error) {
 	class, _, err := classify.Classify(c.Language, c.Text)
 	switch {
 	case err != nil:
@@ -143,7 +143,7 @@ func (w *scopedWriter) Do(ctx context.Context, c plugins.Command) (mq.Answer, pl
 	library, err := w.library(ctx)
 	switch {
 	case ctx.Err() != nil:
-		return mq.Answer{}, plugins.Failed, fmt.Errorf("%s: %w: %w", c.Text, ErrNotSent, ctx.Err())
+		return mq.Response{}, plugins.Failed, fmt.Errorf("%s: %w: %w", c.Text, ErrNotSent, ctx.Err())
 	case err != nil:
 		return Refuse(c, err.Error())
 	}
@@ -188,23 +188,23 @@ func (w *scopedWriter) checkOwner(id recovery.SegmentID) error {
 	return nil
 }
 
-func (w *scopedWriter) Remove(ctx context.Context, r Removal) (mq.Answer, plugins.State, error) {
+func (w *scopedWriter) Remove(ctx context.Context, r Removal) (mq.Response, plugins.State, error) {
 	if err := w.checkOwner(r.Segment); err != nil {
-		return mq.Answer{}, plugins.Failed, err
+		return mq.Response{}, plugins.Failed, err
 	}
 	return w.Writer.Remove(ctx, r)
 }
 
-func (w *scopedWriter) Migrate(ctx context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
+func (w *scopedWriter) Migrate(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
 	if err := w.checkOwner(id); err != nil {
-		return mq.Answer{}, plugins.Failed, err
+		return mq.Response{}, plugins.Failed, err
 	}
 	return w.Writer.Migrate(ctx, id)
 }
 
-func (w *scopedWriter) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
+func (w *scopedWriter) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
 	if err := w.checkOwner(id); err != nil {
-		return mq.Answer{}, plugins.Failed, err
+		return mq.Response{}, plugins.Failed, err
 	}
 	return w.Writer.MarkArchived(ctx, id)
 }
@@ -223,9 +223,9 @@ func (w *scopedWriter) Discard(ctx context.Context, id recovery.SegmentID, store
 	return w.Writer.Discard(ctx, id, store)
 }
 
-func (w *scopedWriter) Restore(ctx context.Context, copied recovery.Copy, store Store, content io.Reader) (mq.Answer, error) {
+func (w *scopedWriter) Restore(ctx context.Context, copied recovery.Copy, store Store, content io.Reader) (mq.Response, error) {
 	if err := w.checkOwner(copied.Segment); err != nil {
-		return mq.Answer{}, err
+		return mq.Response{}, err
 	}
 	return w.Writer.Restore(ctx, copied, store, content)
 }

@@ -24,7 +24,7 @@ func TestNoWriterInDryRun(t *testing.T) {
 	target := mq.Target{Name: "QM1", Platform: mq.IBMi}
 	opened := 0
 	dial := map[string]Dialer{"QM1": writableDialer{&opened}}
-	for name, gate := range map[string]Gate{"zero": {}, "no mode": New(NoMode, dial), "plan": New(Plan, dial), "unknown mode": New(9, dial)} {
+	for name, gate := range map[string]Gate{"zero": {}, "no mode": NewGate(NoMode, dial), "plan": NewGate(Plan, dial), "unknown mode": NewGate(9, dial)} {
 		w, err := gate.Writer(t.Context(), target, anyScope{})
 		if w != nil || !errors.Is(err, ErrDryRun) {
 			t.Errorf("%s: writer %v, error %v; want none and ErrDryRun", name, w, err)
@@ -33,7 +33,7 @@ func TestNoWriterInDryRun(t *testing.T) {
 	if opened != 0 {
 		t.Errorf("%d connections were opened to write", opened)
 	}
-	if w, err := New(Apply, dial).Writer(t.Context(), target, anyScope{}); err != nil || w == nil || opened != 1 {
+	if w, err := NewGate(Apply, dial).Writer(t.Context(), target, anyScope{}); err != nil || w == nil || opened != 1 {
 		t.Errorf("applying: writer %v, error %v, opened %d", w, err, opened)
 	}
 }

@@ -45,9 +45,9 @@ type CLJob interface {
 	// Run runs one command and returns its messages. If the job waits for a
 	// reply, or outlasts the context, Run ends the job and returns a
 	// [*TimeoutError]. The next command then starts a new job.
-	Run(ctx context.Context, c plugins.Command) (mq.Answer, error)
+	Run(ctx context.Context, c plugins.Command) (mq.Response, error)
 	// RunUnforced is like Run, but the effect need not be durable until Force returns.
-	RunUnforced(ctx context.Context, c plugins.Command) (mq.Answer, error)
+	RunUnforced(ctx context.Context, c plugins.Command) (mq.Response, error)
 	Force(ctx context.Context) error
 	// ReadSaveFile returns the content of a save file and its exact length.
 	ReadSaveFile(ctx context.Context, queueManager string, file cl.Qualified) (io.ReadCloser, int64, error)
@@ -70,7 +70,7 @@ type SubmitTransport interface {
 type Submitter interface {
 	// Submit returns the reply without interpreting it, even if the command was
 	// rejected.
-	Submit(context.Context, plugins.Command) (mq.Answer, error)
+	Submit(context.Context, plugins.Command) (mq.Response, error)
 	io.Closer
 }
 

@@ -138,7 +138,7 @@ func TestMain(m *testing.M) {
 func childWork(l *Ledger) error {
 	ctx := context.Background()
 	f := scheduledRun("")
-	f.For, f.Task = time.Hour, "receivers-"+rand.Text() // process IDs are reused
+	f.TTL, f.Task = time.Hour, "receivers-"+rand.Text() // process IDs are reused
 	lease, err := l.Claim(ctx, f)
 	if err != nil {
 		return err
@@ -151,11 +151,11 @@ func childWork(l *Ledger) error {
 			actions = append(actions, deleteAction(id))
 			results = append(results, plugins.Result{Action: id, State: plugins.Done})
 		}
-		if err := l.Intend(ctx, lease, actions); err != nil {
+		if err := l.RecordIntent(ctx, lease, actions); err != nil {
 			return err
 		}
 		fmt.Printf("intended %s %d\n", f.Task, n)
-		if err := l.Seen(ctx, lease, results); err != nil {
+		if err := l.RecordOutcomes(ctx, lease, results); err != nil {
 			return err
 		}
 		fmt.Printf("seen %s %d\n", f.Task, n)
@@ -182,9 +182,9 @@ func childClaim(l *Ledger) error {
 			var err error
 			lease, err = l.Claim(ctx, scheduledRun(key))
 			switch {
-			case errors.As(err, new(*Held)):
+			case errors.As(err, new(*LeaseHeldError)):
 				outcome = "held"
-			case errors.Is(err, ErrFired):
+			case errors.Is(err, ErrAlreadyRun):
 				outcome = "fired"
 			case err != nil:
 				return err

@@ -26,8 +26,8 @@ type storedAction struct {
 	Segment      recovery.SegmentID `json:"segment,omitzero"`
 	Fingerprint  string             `json:"fingerprint,omitempty"`
 	Store        string             `json:"store,omitempty"`
-	After        []string           `json:"after,omitempty"`
-	Within       time.Duration      `json:"within,omitempty"` // nanoseconds
+	DependsOn    []string           `json:"after,omitempty"`
+	Timeout      time.Duration      `json:"within,omitempty"` // nanoseconds
 	Reason       string             `json:"reason,omitempty"`
 }
 

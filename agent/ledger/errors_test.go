@@ -85,14 +85,14 @@ func TestDatabaseErrors(t *testing.T) {
 			must(t, os.WriteFile(filepath.Join(dir, FileName), bytes.Repeat([]byte("not a database\n"), 100), 0o600))
 			_, err := Open(ctx, dir, Options{})
 			return err
-		}, ErrForeign, "move it away"},
+		}, ErrNotLedger, "move it away"},
 		{"database of another program", func(t *testing.T) error {
 			dir := stateDir(t)
 			must(t, os.Mkdir(dir, 0o700))
 			execSQL(t, dir, "CREATE TABLE t (x)")
 			_, err := Open(ctx, dir, Options{})
 			return err
-		}, ErrForeign, "move it away"},
+		}, ErrNotLedger, "move it away"},
 		{"later version", func(t *testing.T) error {
 			dir := createLedger(t)
 			execSQL(t, dir, "PRAGMA user_version = 99")
@@ -107,7 +107,7 @@ func TestDatabaseErrors(t *testing.T) {
 		{"no ledger", func(t *testing.T) error {
 			_, err := OpenReadOnly(ctx, stateDir(t), Options{})
 			return err
-		}, ErrNone, "there is no ledger"},
+		}, ErrNotExist, "there is no ledger"},
 		{"writable by others", func(t *testing.T) error {
 			dir := stateDir(t)
 			must(t, os.Mkdir(dir, 0o700))
@@ -143,7 +143,7 @@ func TestDatabaseErrors(t *testing.T) {
 			defer l.Close()
 			_, err = l.Verify(ctx)
 			return err
-		}, ErrDamaged, "restore a backup"},
+		}, ErrCorrupt, "restore a backup"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			err := test.run(t)

@@ -51,14 +51,14 @@ func (h headFile) read() (Head, bool, error) {
 func parseHead(text []byte) (Head, error) {
 	lines := strings.Split(string(text), "\n")
 	if len(lines) != 3 || lines[0] != headMagic || lines[2] != "" {
-		return Head{}, &Broken{Detail: "the head file has an invalid format"}
+		return Head{}, &IntegrityError{Detail: "the head file has an invalid format"}
 	}
 	count, sum, _ := strings.Cut(lines[1], " ")
 	n, err := strconv.ParseInt(count, 10, 64)
 	raw, hexErr := hex.DecodeString(sum)
 	recorded := Head{n, sum}
 	if err != nil || hexErr != nil || n < 1 || len(raw) != 32 || !bytes.Equal(recorded.encode(), text) {
-		return Head{}, &Broken{Detail: "the head file has an invalid row count or hash"}
+		return Head{}, &IntegrityError{Detail: "the head file has an invalid row count or hash"}
 	}
 	return recorded, nil
 }
@@ -71,7 +71,7 @@ func (t chainTip) head() Head { return Head{t.Seq, hex.EncodeToString(t.Sum)} }
 // that created the ledger may have crashed before writing it.
 func (h headFile) ensure(ctx context.Context, l *Ledger) error {
 	_, exists, err := h.read()
-	if exists || errors.As(err, new(*Broken)) {
+	if exists || errors.As(err, new(*IntegrityError)) {
 		return nil // Verify and updateHead report an invalid head; opening must not fail
 	}
 	if err != nil {
@@ -113,19 +113,19 @@ func (l *Ledger) updateHead(ctx context.Context) error {
 func checkHead(ctx context.Context, q querier, tip chainTip, recorded Head, ok bool) error {
 	if !ok {
 		if tip.Seq > 1 {
-			return &Broken{Row: tip.Seq, Detail: "the head file is missing; a ledger that was moved or restored must be accepted once"}
+			return &IntegrityError{Row: tip.Seq, Detail: "the head file is missing; a ledger that was moved or restored must be accepted once"}
 		}
 		return nil
 	}
 	if recorded.Rows > tip.Seq {
-		return &Broken{Row: tip.Seq + 1, Detail: fmt.Sprintf("the rows from here to %d are missing", recorded.Rows)}
+		return &IntegrityError{Row: tip.Seq + 1, Detail: fmt.Sprintf("the rows from here to %d are missing", recorded.Rows)}
 	}
 	var sum []byte
 	if err := q.QueryRowContext(ctx, "SELECT sum FROM trail WHERE seq = ?", recorded.Rows).Scan(&sum); err != nil {
 		return fmt.Errorf("reading row %d of the audit log: %w", recorded.Rows, sqlite.Classify(err))
 	}
 	if hex.EncodeToString(sum) != recorded.Sum {
-		return &Broken{Row: recorded.Rows, Detail: "its hash does not match the head file"}
+		return &IntegrityError{Row: recorded.Rows, Detail: "its hash does not match the head file"}
 	}
 	return nil
 }
@@ -178,7 +178,7 @@ func (l *Ledger) Accept(ctx context.Context, by, reason string) error {
 }
 
 // LastAccepted returns the time of the last [Ledger.Accept], or the zero time.
-func (l *Ledger) Accepted /*rename:Accepted:LastAccepted*/ (ctx context.Context) (time.Time, error) {
+func (l *Ledger) LastAccepted(ctx context.Context) (time.Time, error) {
 	found, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE kind = '"+kindAccepted+"' ORDER BY seq DESC LIMIT 1")
 	if err != nil || len(found) == 0 {
 		return time.Time{}, err

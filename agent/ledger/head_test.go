@@ -118,9 +118,9 @@ func TestDamagedHeadFile(t *testing.T) {
 				t.Errorf("%v, want %q", b, test.wantText)
 			}
 			lease := mustClaim(t, l, scheduledRun("later"))
-			must(t, l.Intend(ctx, lease, deleteBatch(50, 2)))
+			must(t, l.RecordIntent(ctx, lease, deleteBatch(50, 2)))
 			hold, err := l.AddHold(ctx, Hold{Target: "ORDERS", Reason: "later"})
-			if !errors.As(err, new(*Broken)) || hold.ID == 0 {
+			if !errors.As(err, new(*IntegrityError)) || hold.ID == 0 {
 				t.Errorf("hold %d: %v", hold.ID, err)
 			}
 			must(t, l.Accept(ctx, "operator", "the disk was replaced"))

@@ -53,11 +53,11 @@ func mustOpen(tb testing.TB, dir string, options Options) *Ledger {
 	return l
 }
 
-func scheduledRun(key string) Firing {
-	return Firing{Target: "ORDERS", Task: "receivers", Policy: "conservative", Key: key, Run: "run-" + key, By: "host1/4711", For: time.Minute}
+func scheduledRun(key string) ScheduledRun {
+	return ScheduledRun{Target: "ORDERS", Task: "receivers", Policy: "conservative", Key: key, Run: "run-" + key, Holder: "host1/4711", TTL: time.Minute}
 }
 
-func mustClaim(tb testing.TB, l *Ledger, f Firing) *Lease {
+func mustClaim(tb testing.TB, l *Ledger, f ScheduledRun) *Lease {
 	tb.Helper()
 	lease, err := l.Claim(context.Background(), f)
 	if err != nil {
@@ -106,6 +106,6 @@ func testRecord(id string, started time.Time) record.Record {
 
 func addRun(tb testing.TB, l *Ledger, r record.Record) {
 	tb.Helper()
-	must(tb, l.Begin(context.Background(), r))
-	must(tb, l.Finish(context.Background(), r))
+	must(tb, l.BeginRun(context.Background(), r))
+	must(tb, l.FinishRun(context.Background(), r))
 }

@@ -87,7 +87,7 @@ func (l *Ledger) LastGood(ctx context.Context, target, task string) (Summary, er
 
 // HasObserved reports whether a finished run has observed the target. Until one has, runs
 // on the target only plan.
-func (l *Ledger) Known /*rename:Known:HasObserved*/ (ctx context.Context, target string) (bool, error) {
+func (l *Ledger) HasObserved(ctx context.Context, target string) (bool, error) {
 	var known bool
 	err := l.db.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM run_target t JOIN run r ON r.id = t.run
 		WHERE t.target = ? AND t.observed <> 0 AND r.ended <> 0)`, target).Scan(&known)
@@ -98,7 +98,7 @@ func (l *Ledger) Known /*rename:Known:HasObserved*/ (ctx context.Context, target
 }
 
 // HasRun reports whether the ledger contains a run with the given ID.
-func (l *Ledger) Begun /*rename:Begun:HasRun*/ (ctx context.Context, run string) (bool, error) {
+func (l *Ledger) HasRun(ctx context.Context, run string) (bool, error) {
 	var begun bool
 	if err := l.db.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM run WHERE id = ?)", run).Scan(&begun); err != nil {
 		return false, fmt.Errorf("looking up run %s: %w", run, sqlite.Classify(err))

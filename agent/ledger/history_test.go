@@ -45,7 +45,7 @@ func TestRecordRoundTrip(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	begun := testRecord("1", firstNight)
 	begun.Run.Finished, begun.Run.Outcome, begun.Targets = "", "", nil
-	must(t, l.Begin(ctx, begun))
+	must(t, l.BeginRun(ctx, begun))
 	if got, err := l.Run(ctx, "1"); err != nil || !cmp.Equal(got, begun) {
 		t.Errorf("begun: %+v, %v", got, err)
 	}
@@ -54,11 +54,11 @@ func TestRecordRoundTrip(t *testing.T) {
 	if len(list) != 1 || list[0].Outcome != Unfinished || !list[0].Finished.IsZero() {
 		t.Errorf("begun: %+v", list)
 	}
-	if existing, err := l.Known(ctx, "ORDERS"); err != nil || existing {
+	if existing, err := l.HasObserved(ctx, "ORDERS"); err != nil || existing {
 		t.Errorf("HasObserved = %v, %v before any observation", existing, err)
 	}
 	r := testRecord("1", firstNight)
-	must(t, l.Finish(ctx, r))
+	must(t, l.FinishRun(ctx, r))
 	got, err := l.Run(ctx, "1")
 	must(t, err)
 	if diff := cmp.Diff(r, got); diff != "" {
@@ -79,15 +79,15 @@ func TestRunErrors(t *testing.T) {
 	ctx := context.Background()
 	l := mustOpen(t, stateDir(t), Options{})
 	r := testRecord("1", firstNight)
-	if err := l.Finish(ctx, r); !errors.Is(err, ErrNoRun) {
+	if err := l.FinishRun(ctx, r); !errors.Is(err, ErrNoRun) {
 		t.Errorf("finishing an unknown run: %v", err)
 	}
-	must(t, l.Begin(ctx, r))
-	if err := l.Begin(ctx, r); !errors.Is(err, ErrRunExists) {
+	must(t, l.BeginRun(ctx, r))
+	if err := l.BeginRun(ctx, r); !errors.Is(err, ErrRunExists) {
 		t.Errorf("begun twice: %v", err)
 	}
-	must(t, l.Finish(ctx, r))
-	if err := l.Finish(ctx, r); !errors.Is(err, ErrRunFinished) {
+	must(t, l.FinishRun(ctx, r))
+	if err := l.FinishRun(ctx, r); !errors.Is(err, ErrRunFinished) {
 		t.Errorf("finished twice: %v", err)
 	}
 	if _, err := l.Run(ctx, "2"); !errors.Is(err, ErrNoRun) {
@@ -101,14 +101,14 @@ func TestRunErrors(t *testing.T) {
 	} {
 		bad := testRecord("2", firstNight)
 		change(&bad)
-		if err := l.Begin(ctx, bad); err == nil || !strings.Contains(err.Error(), wantText) {
+		if err := l.BeginRun(ctx, bad); err == nil || !strings.Contains(err.Error(), wantText) {
 			t.Errorf("%v, want %q", err, wantText)
 		}
 	}
 	bad := testRecord("2", firstNight)
-	must(t, l.Begin(ctx, bad))
+	must(t, l.BeginRun(ctx, bad))
 	bad.Run.Finished = ""
-	if err := l.Finish(ctx, bad); err == nil || !strings.Contains(err.Error(), "no finish time") {
+	if err := l.FinishRun(ctx, bad); err == nil || !strings.Contains(err.Error(), "no finish time") {
 		t.Errorf("without a finish time: %v", err)
 	}
 }
@@ -184,7 +184,7 @@ func TestHasObserved(t *testing.T) {
 		}
 	})
 	for target, want := range map[string]bool{"ORDERS": true, "BROKEN": false, "SILENT": false, "NEVER": false} {
-		if got, err := l.Known(context.Background(), target); err != nil || got != want {
+		if got, err := l.HasObserved(context.Background(), target); err != nil || got != want {
 			t.Errorf("%s: known %v, %v; want %v", target, got, err, want)
 		}
 	}

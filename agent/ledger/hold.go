@@ -93,7 +93,7 @@ func (l *Ledger) LiftHold(ctx context.Context, id int64, by string) error {
 //
 // The caller must be sure that startup has completed: lifting a hold too early allows the
 // deletion of segments that recovery is still reading.
-func (l *Ledger) LiftStarted /*rename:LiftStarted:LiftHoldsAfterStart*/ (ctx context.Context, target string, started time.Time, by string) ([]Hold, error) {
+func (l *Ledger) LiftHoldsAfterStart(ctx context.Context, target string, started time.Time, by string) ([]Hold, error) {
 	op := "lifting the holds on " + target + " after its start"
 	if err := validateField("by", by, false); err != nil {
 		return nil, fmt.Errorf("%s: %w", op, err)

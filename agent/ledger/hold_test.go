@@ -79,7 +79,7 @@ func TestLiftHoldsAfterStart(t *testing.T) {
 		{start.Add(time.Minute), nil, []Hold{plain, later}},
 		{start.Add(2 * time.Hour), []Hold{later}, []Hold{plain}},
 	} {
-		lifted, err := l.LiftStarted(ctx, "ORDERS", test.started, "run-1")
+		lifted, err := l.LiftHoldsAfterStart(ctx, "ORDERS", test.started, "run-1")
 		must(t, err)
 		if diff := cmp.Diff(test.lifted, lifted); diff != "" {
 			t.Errorf("started %s, lifted:\n%s", test.started, diff)
@@ -112,13 +112,13 @@ func TestHoldsOfEarlierVersions(t *testing.T) {
 	}))
 	_, err := l.AddHold(ctx, Hold{Target: "ORDERS", Reason: "restored", Since: firstNight, UntilStart: true})
 	must(t, err)
-	response, err := l.Ask(ctx, mq.Question{Language: mq.HoldOn, QueueManager: "ORDERS", Text: observe.HoldsQuestion})
+	response, err := l.Query(ctx, mq.Query{Language: mq.Hold, QueueManager: "ORDERS", Text: observe.HoldsQuery})
 	must(t, err)
 	want := "ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n2,2026-05-28T02:00:00Z,,,,case 4711\n3," + formatTime(firstNight) + ",,,,restored\n"
 	if diff := cmp.Diff(want, string(response.Body)); diff != "" {
 		t.Error(diff)
 	}
-	lifted, err := l.LiftStarted(ctx, "ORDERS", time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC), "run-1")
+	lifted, err := l.LiftHoldsAfterStart(ctx, "ORDERS", time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC), "run-1")
 	must(t, err)
 	if len(lifted) != 1 || lifted[0].ID != 3 {
 		t.Errorf("lifted %+v", lifted)

@@ -42,7 +42,7 @@ func intentSeq(id int64) int64 { return id / MaxBatch }
 // before any of them is sent. An intent covers either up to MaxBatch deletes on one queue
 // manager or a single other action. It returns ErrLeaseLost if the lease is no longer
 // valid.
-func (l *Ledger) Intend /*rename:Intend:RecordIntent*/ (ctx context.Context, lease *Lease, actions []plugins.Action) error {
+func (l *Ledger) RecordIntent(ctx context.Context, lease *Lease, actions []plugins.Action) error {
 	run := lease.run
 	op := fmt.Sprintf("recording the intent of %s, %d actions", run, len(actions))
 	if err := checkBatch(actions); err != nil {
@@ -165,7 +165,7 @@ func (l *Ledger) openIntents(ctx context.Context, target string) ([]OpenIntent, 
 		}
 		index := int(o.ID % MaxBatch)
 		if index >= len(intent.Actions) || intent.Actions[index].ID != o.Action.ID {
-			return nil, &Broken{loadedSeq, "it does not contain action " + o.Action.ID + ", which is indexed as open"}
+			return nil, &IntegrityError{loadedSeq, "it does not contain action " + o.Action.ID + ", which is indexed as open"}
 		}
 		o.Run, o.At, o.Action = r.Run, r.timestamp(), plugins.Action(intent.Actions[index])
 	}
@@ -180,7 +180,7 @@ func (l *Ledger) readIntent(ctx context.Context, seq int64) (row, intentBody, er
 	case err != nil:
 		return row{}, intent, err
 	case len(found) == 0:
-		return row{}, intent, &Broken{seq, "it is indexed as an open intent, but is not an intent"}
+		return row{}, intent, &IntegrityError{seq, "it is indexed as an open intent, but is not an intent"}
 	}
 	if err := json.Unmarshal(found[0].Body, &intent); err != nil {
 		return row{}, intent, fmt.Errorf("reading the intent in audit log row %d: %w", seq, err)

@@ -49,7 +49,7 @@ func fullAction() plugins.Action {
 		Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"},
 		Object:  "QMORDERS/AMQA000001", Items: []string{"a", "b"},
 		Segment:     recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: "AMQA000001"},
-		Fingerprint: "2026-05-27", Store: "vault", After: []string{"0"}, Within: time.Minute, Reason: "because",
+		Fingerprint: "2026-05-27", Store: "vault", DependsOn: []string{"0"}, Timeout: time.Minute, Reason: "because",
 	}
 }
 
@@ -79,12 +79,12 @@ func TestIntentValidation(t *testing.T) {
 		"twice":              {[]plugins.Action{deleteAction("x"), deleteAction("x")}, "duplicate action"},
 		"without an ID":      {[]plugins.Action{{Kind: plugins.KindDelete}}, "no ID"},
 	} {
-		err := l.Intend(ctx, lease, test.actions)
+		err := l.RecordIntent(ctx, lease, test.actions)
 		if test.wantText == "" && err != nil || test.wantText != "" && (err == nil || !strings.Contains(err.Error(), test.wantText)) {
 			t.Errorf("%s: %v, want %q", name, err, test.wantText)
 		}
 	}
-	if err := l.Intend(ctx, lease, deleteBatch(7, 1)); err == nil || !strings.Contains(err.Error(), "already has an open intent") {
+	if err := l.RecordIntent(ctx, lease, deleteBatch(7, 1)); err == nil || !strings.Contains(err.Error(), "already has an open intent") {
 		t.Errorf("second intent for an open action: %v", err)
 	}
 }
@@ -94,10 +94,10 @@ func TestOpenIntentsOfAllTargets(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	other := scheduledRun("03:00")
 	other.Target = "PAYROLL"
-	for _, f := range []Firing{scheduledRun("02:00"), other} {
+	for _, f := range []ScheduledRun{scheduledRun("02:00"), other} {
 		action := deleteAction("AMQA000001")
 		action.QueueManager = f.Target
-		must(t, l.Intend(ctx, mustClaim(t, l, f), []plugins.Action{action}))
+		must(t, l.RecordIntent(ctx, mustClaim(t, l, f), []plugins.Action{action}))
 	}
 	for target, want := range map[string][]string{"": {"ORDERS", "PAYROLL"}, "PAYROLL": {"PAYROLL"}, "QM1": nil} {
 		open, err := l.OpenIntents(ctx, target)
@@ -124,15 +124,15 @@ func TestOutcomes(t *testing.T) {
 			l := mustOpen(t, stateDir(t), Options{Clock: clock.Now})
 			lease := mustClaim(t, l, scheduledRun("02:00"))
 			action := fullAction()
-			must(t, l.Intend(ctx, lease, []plugins.Action{action}))
-			must(t, l.Seen(ctx, lease, []plugins.Result{{Action: "1", State: state, Evidence: "seen"}}))
+			must(t, l.RecordIntent(ctx, lease, []plugins.Action{action}))
+			must(t, l.RecordOutcomes(ctx, lease, []plugins.Result{{Action: "1", State: state, Evidence: "seen"}}))
 			open, err := l.OpenIntents(ctx, "ORDERS")
 			must(t, err)
 			if !staysOpen {
 				if len(open) != 0 {
 					t.Errorf("open: %+v", open)
 				}
-				must(t, l.Intend(ctx, lease, []plugins.Action{action})) // the ID can be reused
+				must(t, l.RecordIntent(ctx, lease, []plugins.Action{action})) // the ID can be reused
 				return
 			}
 			want := []OpenIntent{{
@@ -149,12 +149,12 @@ func TestInvalidOutcomes(t *testing.T) {
 	ctx := context.Background()
 	l := mustOpen(t, stateDir(t), Options{})
 	lease := mustClaim(t, l, scheduledRun(""))
-	must(t, l.Intend(ctx, lease, deleteBatch(1, 2)))
+	must(t, l.RecordIntent(ctx, lease, deleteBatch(1, 2)))
 	done := func(id string) plugins.Result { return plugins.Result{Action: id, State: plugins.Done} }
-	if err := l.Seen(ctx, lease, []plugins.Result{done("AMQA000001"), done("AMQA000009")}); !errors.Is(err, ErrNoIntent) {
+	if err := l.RecordOutcomes(ctx, lease, []plugins.Result{done("AMQA000001"), done("AMQA000009")}); !errors.Is(err, ErrNoIntent) {
 		t.Errorf("got %v", err)
 	}
-	if err := l.Seen(ctx, lease, []plugins.Result{{Action: "AMQA000001", State: plugins.Planned}}); err == nil || !strings.Contains(err.Error(), "not a valid outcome") {
+	if err := l.RecordOutcomes(ctx, lease, []plugins.Result{{Action: "AMQA000001", State: plugins.Planned}}); err == nil || !strings.Contains(err.Error(), "not a valid outcome") {
 		t.Errorf("got %v", err)
 	}
 	open, err := l.OpenIntents(ctx, "ORDERS")
@@ -174,23 +174,23 @@ func TestReconcile(t *testing.T) {
 	clock := newClock()
 	l := mustOpen(t, stateDir(t), Options{Clock: clock.Now})
 	first := mustClaim(t, l, scheduledRun("1"))
-	must(t, l.Intend(ctx, first, deleteBatch(1, 1)))
+	must(t, l.RecordIntent(ctx, first, deleteBatch(1, 1)))
 	open, err := l.OpenIntents(ctx, "ORDERS")
 	must(t, err)
-	results := []Settlement{{Intent: open[0].ID, State: plugins.Done, Evidence: "gone"}}
+	results := []Reconciliation{{Intent: open[0].ID, State: plugins.Done, Evidence: "gone"}}
 	f := scheduledRun("1")
-	f.Task, f.For = "structures", time.Hour
+	f.Task, f.TTL = "structures", time.Hour
 	other := mustClaim(t, l, f)
-	if err := l.Settle(ctx, other, results); err == nil || !strings.Contains(err.Error(), "still valid") {
+	if err := l.Reconcile(ctx, other, results); err == nil || !strings.Contains(err.Error(), "still valid") {
 		t.Errorf("reconciled an action in progress: %v", err)
 	}
 	f.Target = "PAYROLL"
-	if err := l.Settle(ctx, mustClaim(t, l, f), results); !errors.Is(err, ErrNoIntent) {
+	if err := l.Reconcile(ctx, mustClaim(t, l, f), results); !errors.Is(err, ErrNoIntent) {
 		t.Errorf("reconciled from another target: %v", err)
 	}
 	clock.Advance(time.Minute)
-	must(t, l.Settle(ctx, other, results))
-	if err := l.Settle(ctx, other, results); !errors.Is(err, ErrNoIntent) {
+	must(t, l.Reconcile(ctx, other, results))
+	if err := l.Reconcile(ctx, other, results); !errors.Is(err, ErrNoIntent) {
 		t.Errorf("reconciled twice: %v", err)
 	}
 }
@@ -201,9 +201,9 @@ func TestStoredFormat(t *testing.T) {
 	clock := newClock()
 	l := mustOpen(t, stateDir(t), Options{Clock: clock.Now})
 	lease := mustClaim(t, l, scheduledRun("02:00"))
-	must(t, l.Intend(ctx, lease, []plugins.Action{fullAction()}))
-	must(t, l.Seen(ctx, lease, []plugins.Result{{Action: "1", State: plugins.Failed, Evidence: "CPF7022"}}))
-	must(t, l.Missed(ctx, scheduledRun("01:00"), "no agent was running"))
+	must(t, l.RecordIntent(ctx, lease, []plugins.Action{fullAction()}))
+	must(t, l.RecordOutcomes(ctx, lease, []plugins.Result{{Action: "1", State: plugins.Failed, Evidence: "CPF7022"}}))
+	must(t, l.RecordMissed(ctx, scheduledRun("01:00"), "no agent was running"))
 	must(t, lease.Release(ctx, "failed"))
 	hold, err := l.AddHold(ctx, Hold{Target: "ORDERS", Segment: "QMORDERS/AMQA000007", Reason: "case 4711", By: "operator", Until: clock.Now().Add(time.Hour)})
 	must(t, err)
@@ -225,7 +225,7 @@ func BenchmarkIntents(b *testing.B) {
 	ctx := context.Background()
 	l := mustOpen(b, stateDir(b), Options{})
 	f := scheduledRun("")
-	f.For = time.Hour
+	f.TTL = time.Hour
 	lease := mustClaim(b, l, f)
 	actions := deleteBatch(0, MaxBatch)
 	results := make([]plugins.Result, len(actions))
@@ -234,8 +234,8 @@ func BenchmarkIntents(b *testing.B) {
 	}
 	b.Run("intent and outcome of 256 deletes", func(b *testing.B) {
 		for b.Loop() {
-			must(b, l.Intend(ctx, lease, actions))
-			must(b, l.Seen(ctx, lease, results))
+			must(b, l.RecordIntent(ctx, lease, actions))
+			must(b, l.RecordOutcomes(ctx, lease, results))
 		}
 		b.ReportMetric(float64(b.N*MaxBatch)/b.Elapsed().Seconds(), "deletes/s")
 	})

@@ -16,12 +16,12 @@ import (
 var ErrLeaseLost = errors.New("the lease is lost")
 
 // LeaseHeldError reports that another process holds the lease.
-type Held /*rename:Held:LeaseHeldError*/ struct {
+type LeaseHeldError struct {
 	By    string
 	Until time.Time // expiry, unless renewed
 }
 
-func (e *Held) Error() string {
+func (e *LeaseHeldError) Error() string {
 	return fmt.Sprintf("held by %s until %s", e.By, e.Until.Format(time.RFC3339))
 }
 
@@ -34,7 +34,7 @@ func (e *Held) Error() string {
 // irreversible step and limit the step to Remaining.
 type Lease struct {
 	ledger  *Ledger
-	run     Firing
+	run     ScheduledRun
 	epoch   int64
 	attempt int
 
@@ -50,7 +50,7 @@ func (lease *Lease) Attempt() int { return lease.attempt }
 
 // Remaining returns the time until the lease expires, which is not positive if it has. It
 // uses the local clock and does not query the database.
-func (lease *Lease) Left /*rename:Left:Remaining*/ () time.Duration {
+func (lease *Lease) Remaining() time.Duration {
 	now := lease.ledger.clock()
 	lease.mu.Lock()
 	defer lease.mu.Unlock()
@@ -79,7 +79,7 @@ func (lease *Lease) fence(ctx context.Context, q querier, checkExpiry bool) erro
 	var epoch int64
 	var holder string
 	err := q.QueryRowContext(ctx, "SELECT epoch, holder FROM lease WHERE target = ? AND task = ?", lease.run.Target, lease.run.Task).Scan(&epoch, &holder)
-	remaining := lease.Left()
+	remaining := lease.Remaining()
 	switch {
 	case err != nil && !errors.Is(err, sql.ErrNoRows):
 		return sqlite.Classify(err)
@@ -104,7 +104,7 @@ func (lease *Lease) Renew(ctx context.Context) error {
 		if err := lease.fence(w.ctx, w.tx, true); err != nil {
 			return err
 		}
-		until = w.now.Add(lease.run.For)
+		until = w.now.Add(lease.run.TTL)
 		_, err := w.exec("UPDATE lease SET until = ? WHERE target = ? AND task = ?", toNanos(until), lease.run.Target, lease.run.Task)
 		return err
 	})
@@ -146,7 +146,7 @@ func (lease *Lease) release(ctx context.Context, outcome string, completed bool)
 		}
 		if completed {
 			if _, err := w.exec("UPDATE firing SET state = ?, outcome = ? WHERE target = ? AND task = ? AND key = ?",
-				FiringDone, outcome, run.Target, run.Task, run.Key); err != nil {
+				StateDone, outcome, run.Target, run.Task, run.Key); err != nil {
 				return err
 			}
 		}

@@ -64,12 +64,12 @@ func (m *leaseModel) Claim(t *rapid.T) {
 	key := rapid.SampledFrom([]string{"", "1", "2", "3", "4", "5"}).Draw(t, "key")
 	l := rapid.SampledFrom(m.ledgers).Draw(t, "ledger")
 	f := scheduledRun(key)
-	f.Target, f.Task, f.For = m.target, name, time.Duration(rapid.IntRange(1, 60).Draw(t, "for"))*time.Second
+	f.Target, f.Task, f.TTL = m.target, name, time.Duration(rapid.IntRange(1, 60).Draw(t, "for"))*time.Second
 	task := m.tasks[name]
 	lease, err := l.Claim(context.Background(), f)
-	switch held := new(Held); {
+	switch held := new(LeaseHeldError); {
 	case m.completed[[2]string{name, key}]:
-		if !errors.Is(err, ErrFired) {
+		if !errors.Is(err, ErrAlreadyRun) {
 			t.Fatalf("key %s has completed, got %v", key, err)
 		}
 	case task.held && m.clock.Now().Before(task.until):
@@ -79,7 +79,7 @@ func (m *leaseModel) Claim(t *rapid.T) {
 	case err != nil:
 		t.Fatal(err)
 	default:
-		task.epoch, task.held, task.until = task.epoch+1, true, m.clock.Now().Add(f.For)
+		task.epoch, task.held, task.until = task.epoch+1, true, m.clock.Now().Add(f.TTL)
 		if lease.Epoch() != task.epoch {
 			t.Fatalf("epoch %d, want %d", lease.Epoch(), task.epoch)
 		}
@@ -104,7 +104,7 @@ func (m *leaseModel) Renew(t *rapid.T) {
 	valid := m.isValid(s)
 	m.expect("renew", valid, s.lease.Renew(context.Background()))
 	if valid {
-		s.until = m.clock.Now().Add(s.lease.run.For)
+		s.until = m.clock.Now().Add(s.lease.run.TTL)
 		m.tasks[s.task].until = s.until
 	}
 }
@@ -126,7 +126,7 @@ func (m *leaseModel) RecordIntent(t *rapid.T) {
 	m.n++
 	action := deleteAction(time.Duration(m.n).String())
 	valid := m.isValid(s)
-	m.expect("intend", valid, s.ledger.Intend(context.Background(), s.lease, []plugins.Action{action}))
+	m.expect("intend", valid, s.ledger.RecordIntent(context.Background(), s.lease, []plugins.Action{action}))
 	if valid {
 		m.open[action.ID] = true
 	}
@@ -139,7 +139,7 @@ func (m *leaseModel) RecordOutcome(t *rapid.T) {
 	for _, o := range open {
 		if o.Task == s.task && o.Epoch == s.epoch {
 			current := m.isCurrent(s)
-			m.expect("seen", current, s.ledger.Seen(context.Background(), s.lease, []plugins.Result{{Action: o.Action.ID, State: plugins.Done}}))
+			m.expect("seen", current, s.ledger.RecordOutcomes(context.Background(), s.lease, []plugins.Result{{Action: o.Action.ID, State: plugins.Done}}))
 			if current {
 				delete(m.open, o.Action.ID)
 			}

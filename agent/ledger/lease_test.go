@@ -17,11 +17,11 @@ func TestLeaseIsExclusive(t *testing.T) {
 	a, b := mustOpen(t, dir, Options{Clock: clock.Now}), mustOpen(t, dir, Options{Clock: clock.Now})
 	first := mustClaim(t, a, scheduledRun("02:00"))
 
-	held := new(Held)
+	held := new(LeaseHeldError)
 	if _, err := b.Claim(ctx, scheduledRun("03:00")); !errors.As(err, &held) {
 		t.Fatalf("claimed twice: %v", err)
 	}
-	if want := (Held{By: "host1/4711", Until: clock.Now().Add(time.Minute)}); *held != want {
+	if want := (LeaseHeldError{By: "host1/4711", Until: clock.Now().Add(time.Minute)}); *held != want {
 		t.Errorf("held %+v, want %+v", *held, want)
 	}
 	must(t, first.Check(ctx))
@@ -29,7 +29,7 @@ func TestLeaseIsExclusive(t *testing.T) {
 	if err := first.Check(ctx); !errors.Is(err, ErrLeaseLost) {
 		t.Errorf("a released lease: %v", err)
 	}
-	if _, err := b.Claim(ctx, scheduledRun("02:00")); !errors.Is(err, ErrFired) {
+	if _, err := b.Claim(ctx, scheduledRun("02:00")); !errors.Is(err, ErrAlreadyRun) {
 		t.Errorf("claimed a completed run: %v", err)
 	}
 	second := mustClaim(t, b, scheduledRun("03:00"))
@@ -49,7 +49,7 @@ func TestSuspendedHolder(t *testing.T) {
 	dir := stateDir(t)
 	a, b := mustOpen(t, dir, Options{Clock: clock.Now}), mustOpen(t, dir, Options{Clock: clock.Now})
 	suspended := mustClaim(t, a, scheduledRun("02:00"))
-	must(t, a.Intend(ctx, suspended, []plugins.Action{deleteAction("AMQA000001"), deleteAction("AMQA000002")}))
+	must(t, a.RecordIntent(ctx, suspended, []plugins.Action{deleteAction("AMQA000001"), deleteAction("AMQA000002")}))
 	clock.Advance(time.Minute)
 
 	assertLost := func(op string, err error) {
@@ -60,15 +60,15 @@ func TestSuspendedHolder(t *testing.T) {
 	}
 	assertLost("check", suspended.Check(ctx))
 	assertLost("renew", suspended.Renew(ctx))
-	assertLost("intend", a.Intend(ctx, suspended, []plugins.Action{deleteAction("AMQA000003")}))
-	must(t, a.Seen(ctx, suspended, []plugins.Result{{Action: "AMQA000001", State: plugins.Done}})) // allowed until the takeover
+	assertLost("intend", a.RecordIntent(ctx, suspended, []plugins.Action{deleteAction("AMQA000003")}))
+	must(t, a.RecordOutcomes(ctx, suspended, []plugins.Result{{Action: "AMQA000001", State: plugins.Done}})) // allowed until the takeover
 
 	next := mustClaim(t, b, scheduledRun("02:00"))
 	if next.Attempt() != 2 {
 		t.Errorf("attempt %d, want 2", next.Attempt())
 	}
 	assertLost("check after", suspended.Check(ctx))
-	assertLost("seen after", a.Seen(ctx, suspended, []plugins.Result{{Action: "AMQA000002", State: plugins.Done}}))
+	assertLost("seen after", a.RecordOutcomes(ctx, suspended, []plugins.Result{{Action: "AMQA000002", State: plugins.Done}}))
 	assertLost("release after", suspended.Release(ctx, "done"))
 
 	open, err := b.OpenIntents(ctx, "ORDERS")
@@ -76,7 +76,7 @@ func TestSuspendedHolder(t *testing.T) {
 	if len(open) != 1 || open[0].Action.ID != "AMQA000002" || open[0].Live || open[0].Run != "run-02:00" {
 		t.Fatalf("open: %+v", open)
 	}
-	must(t, b.Settle(ctx, next, []Settlement{{Intent: open[0].ID, State: plugins.Done, Evidence: "it is gone"}}))
+	must(t, b.Reconcile(ctx, next, []Reconciliation{{Intent: open[0].ID, State: plugins.Done, Evidence: "it is gone"}}))
 	must(t, next.Release(ctx, "done"))
 	if _, err := b.Verify(ctx); err != nil {
 		t.Error(err)
@@ -112,10 +112,10 @@ func TestRenew(t *testing.T) {
 		clock.Advance(40 * time.Second)
 		must(t, lease.Renew(ctx))
 		must(t, lease.Check(ctx))
-		if got := lease.Left(); got != time.Minute {
+		if got := lease.Remaining(); got != time.Minute {
 			t.Errorf("%s left, want a minute", got)
 		}
-		if _, err := b.Claim(ctx, scheduledRun("02:00")); !errors.As(err, new(*Held)) {
+		if _, err := b.Claim(ctx, scheduledRun("02:00")); !errors.As(err, new(*LeaseHeldError)) {
 			t.Errorf("taken over: %v", err)
 		}
 	}
@@ -123,14 +123,14 @@ func TestRenew(t *testing.T) {
 
 func TestClaimValidation(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
-	for wantText, change := range map[string]func(*Firing){
-		"target is missing": func(f *Firing) { f.Target = "" },
-		"task is missing":   func(f *Firing) { f.Task = " " },
-		"by is missing":     func(f *Firing) { f.By = "" },
-		"must be positive":  func(f *Firing) { f.For = 0 },
-		"line break":        func(f *Firing) { f.Key = "a\nb" },
-		"not UTF-8":         func(f *Firing) { f.Run = "\xff" },
-		"bytes, more than":  func(f *Firing) { f.Policy = strings.Repeat("x", maxFieldBytes+1) },
+	for wantText, change := range map[string]func(*ScheduledRun){
+		"target is missing": func(f *ScheduledRun) { f.Target = "" },
+		"task is missing":   func(f *ScheduledRun) { f.Task = " " },
+		"by is missing":     func(f *ScheduledRun) { f.Holder = "" },
+		"must be positive":  func(f *ScheduledRun) { f.TTL = 0 },
+		"line break":        func(f *ScheduledRun) { f.Key = "a\nb" },
+		"not UTF-8":         func(f *ScheduledRun) { f.Run = "\xff" },
+		"bytes, more than":  func(f *ScheduledRun) { f.Policy = strings.Repeat("x", maxFieldBytes+1) },
 	} {
 		f := scheduledRun("k")
 		change(&f)
@@ -154,22 +154,22 @@ func TestRecordMissed(t *testing.T) {
 	ctx := context.Background()
 	clock := newClock()
 	l := mustOpen(t, stateDir(t), Options{Clock: clock.Now})
-	must(t, l.Missed(ctx, scheduledRun("05-26T02:00"), "no agent was running"))
-	must(t, l.Missed(ctx, scheduledRun("05-26T02:00"), "found again"))
+	must(t, l.RecordMissed(ctx, scheduledRun("05-26T02:00"), "no agent was running"))
+	must(t, l.RecordMissed(ctx, scheduledRun("05-26T02:00"), "found again"))
 	clock.Advance(time.Minute)
-	must(t, l.Missed(ctx, scheduledRun("05-27T02:00"), "no agent was running"))
+	must(t, l.RecordMissed(ctx, scheduledRun("05-27T02:00"), "no agent was running"))
 	clock.Advance(time.Minute)
 	lease := mustClaim(t, l, scheduledRun("05-27T02:00"))
 	must(t, lease.Release(ctx, "done"))
-	must(t, l.Missed(ctx, scheduledRun("05-27T02:00"), "it was not"))
+	must(t, l.RecordMissed(ctx, scheduledRun("05-27T02:00"), "it was not"))
 
-	got, err := l.Firings(ctx, "ORDERS", "receivers", 0)
+	got, err := l.ScheduledRuns(ctx, "ORDERS", "receivers", 0)
 	must(t, err)
-	if len(got) != 2 || got[0].State != FiringDone || got[0].Attempts != 1 || got[0].Outcome != "done" ||
-		got[1].State != FiringMissed || got[1].Outcome != "no agent was running" || got[1].Key != "05-26T02:00" {
+	if len(got) != 2 || got[0].State != StateDone || got[0].Attempts != 1 || got[0].Outcome != "done" ||
+		got[1].State != StateMissed || got[1].Outcome != "no agent was running" || got[1].Key != "05-26T02:00" {
 		t.Errorf("%+v", got)
 	}
-	if got, err := l.Firings(ctx, "ORDERS", "receivers", 1); err != nil || len(got) != 1 {
+	if got, err := l.ScheduledRuns(ctx, "ORDERS", "receivers", 1); err != nil || len(got) != 1 {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
@@ -181,7 +181,7 @@ func TestAbandon(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	f := Firing{Target: "QM1", Task: "t", Key: "2026-06-01T02:00", By: "one", For: time.Hour}
+	f := ScheduledRun{Target: "QM1", Task: "t", Key: "2026-06-01T02:00", Holder: "one", TTL: time.Hour}
 	for attempt := 1; attempt <= 3; attempt++ {
 		lease, err := l.Claim(t.Context(), f)
 		if err != nil || lease.Attempt() != attempt {
@@ -198,7 +198,7 @@ func TestAbandon(t *testing.T) {
 			t.Errorf("the lease is still valid: %v", err)
 		}
 	}
-	if _, err := l.Claim(t.Context(), f); !errors.Is(err, ErrFired) {
+	if _, err := l.Claim(t.Context(), f); !errors.Is(err, ErrAlreadyRun) {
 		t.Errorf("released: %v", err)
 	}
 	if _, err := l.Verify(t.Context()); err != nil {

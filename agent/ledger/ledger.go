@@ -28,12 +28,12 @@ const FileName = sqlite.FileName
 
 // Database errors that any function may wrap. See package sqlite.
 var (
-	ErrNone     = /*rename:ErrNone:ErrNotExist*/ sqlite.ErrNotExist
-	ErrBusy     = sqlite.ErrBusy
-	ErrFull     = sqlite.ErrFull
-	ErrReadOnly = sqlite.ErrReadOnly
-	ErrForeign  = /*rename:ErrForeign:ErrNotLedger*/ sqlite.ErrNotLedger
-	ErrDamaged  = /*rename:ErrDamaged:ErrCorrupt*/ sqlite.ErrCorrupt
+	ErrNotExist  = sqlite.ErrNotExist
+	ErrBusy      = sqlite.ErrBusy
+	ErrFull      = sqlite.ErrFull
+	ErrReadOnly  = sqlite.ErrReadOnly
+	ErrNotLedger = sqlite.ErrNotLedger
+	ErrCorrupt   = sqlite.ErrCorrupt
 )
 
 // Options configure a ledger. The zero value is suitable for production.

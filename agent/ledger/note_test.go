@@ -81,7 +81,7 @@ func TestEndNote(t *testing.T) {
 	if len(all) != 2 || all[0] != ended || all[1] != july {
 		t.Errorf("all: %+v, want %+v and %+v", all, ended, july)
 	}
-	response, err := l.Ask(ctx, mq.Question{Language: mq.Note, QueueManager: "QM1", Text: observe.NotesQuestion})
+	response, err := l.Query(ctx, mq.Query{Language: mq.Note, QueueManager: "QM1", Text: observe.NotesQuery})
 	must(t, err)
 	if text := string(response.Body); strings.Contains(text, "june") || !strings.Contains(text, "july") {
 		t.Error(text)

@@ -20,8 +20,8 @@ type Observation struct {
 	Points   []ObservedPoint
 	// Reverted reports that the log was reverted to an older state, which invalidates
 	// earlier observations. Current is the segment being written.
-	PutBack/*rename:PutBack:Reverted*/ bool
-	Current string
+	Reverted bool
+	Current  string
 }
 
 // ObservedSegment is a segment on the system.
@@ -33,16 +33,16 @@ type ObservedSegment struct {
 
 // ObservedPoint is a recovery point.
 type ObservedPoint struct {
-	Kind                       recovery.NeedKind // only restart and media points are recorded
+	Kind                       recovery.RangeKind // only restart and media points are recorded
 	Library, Segment, Position string
 }
 
 // NewObservation extracts an observation from an inventory. Segments is nil if the
 // inventory has a critical finding or no required ranges, because it then cannot tell
 // which segments are needed.
-func SightingOf /*rename:SightingOf:NewObservation*/ (inv recovery.Inventory) Observation {
+func NewObservation(inv recovery.Inventory) Observation {
 	obs := Observation{Target: inv.QueueManager, At: inv.Observed}
-	for _, n := range inv.Needs {
+	for _, n := range inv.Required {
 		if n.Name != "" && isTracked(n.Kind) {
 			obs.Points = append(obs.Points, ObservedPoint{Kind: n.Kind, Segment: n.Name, Position: n.Entry})
 		}
@@ -52,11 +52,11 @@ func SightingOf /*rename:SightingOf:NewObservation*/ (inv recovery.Inventory) Ob
 			obs.Current = segment.ID.Name
 		}
 	}
-	if worst, ok := finding.Worst(inv.Open); len(inv.Needs) == 0 || ok && worst == finding.Critical {
+	if worst, ok := finding.MaxSeverity(inv.Findings); len(inv.Required) == 0 || ok && worst == finding.Critical {
 		return obs
 	}
-	oldest := inv.Needs[0].From
-	for _, n := range inv.Needs {
+	oldest := inv.Required[0].From
+	for _, n := range inv.Required {
 		oldest = min(oldest, n.From)
 	}
 	obs.Segments = make([]ObservedSegment, 0, len(inv.Segments))
@@ -69,15 +69,15 @@ func SightingOf /*rename:SightingOf:NewObservation*/ (inv recovery.Inventory) Ob
 }
 
 // isTracked reports whether recovery points of this kind are compared across runs.
-func isTracked(k recovery.NeedKind) bool { return k == recovery.Restart || k == recovery.Media }
+func isTracked(k recovery.RangeKind) bool { return k == recovery.Restart || k == recovery.Media }
 
 // RecordObservation records since when each segment has been unneeded, and the position
 // of each recovery point that has moved. A segment's time is reset if it is needed again
 // or disappears. A log reversion is recorded first.
-func (l *Ledger) See /*rename:See:RecordObservation*/ (ctx context.Context, obs Observation) error {
+func (l *Ledger) RecordObservation(ctx context.Context, obs Observation) error {
 	return l.updateObservation(ctx, obs, func(w *writeTx) error {
-		if obs.PutBack {
-			at, err := w.recordReversion(obs, observe.PutBackKind)
+		if obs.Reverted {
+			at, err := w.recordReversion(obs, observe.RevertedKind)
 			if err != nil {
 				return err
 			}
@@ -169,9 +169,9 @@ func (w *writeTx) recordPoint(obs Observation, p ObservedPoint) error {
 // RecordLogReversion records only that the log was reverted to an older state, and that
 // no apply has stopped for it yet. Later runs still compare with the earlier recovery
 // points.
-func (l *Ledger) SeePutBack /*rename:SeePutBack:RecordLogReversion*/ (ctx context.Context, obs Observation) error {
+func (l *Ledger) RecordLogReversion(ctx context.Context, obs Observation) error {
 	return l.updateObservation(ctx, obs, func(w *writeTx) error {
-		_, err := w.recordReversion(obs, observe.PutBackSeenKind)
+		_, err := w.recordReversion(obs, observe.RevertSeenKind)
 		return err
 	})
 }
@@ -189,11 +189,11 @@ func (w *writeTx) recordReversion(obs Observation, kind string) (time.Time, erro
 		return time.Time{}, err
 	}
 	err = w.tx.QueryRowContext(w.ctx, "SELECT kind, at FROM point WHERE target = ? AND kind IN (?, ?) ORDER BY id DESC LIMIT 1",
-		obs.Target, observe.PutBackKind, observe.PutBackSeenKind).Scan(&lastKind, &at)
+		obs.Target, observe.RevertedKind, observe.RevertSeenKind).Scan(&lastKind, &at)
 	switch {
 	case err != nil && !errors.Is(err, sql.ErrNoRows):
 		return time.Time{}, err
-	case lastKind == kind && (kind == observe.PutBackSeenKind || at == toNanos(obs.At)):
+	case lastKind == kind && (kind == observe.RevertSeenKind || at == toNanos(obs.At)):
 		return fromNanos(at), nil
 	case lastKind != "":
 		newest = max(newest, at+1)

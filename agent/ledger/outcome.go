@@ -51,7 +51,7 @@ func checkState(o outcome) error {
 //
 // An expired lease may still record its results, since they are true. A lease that was
 // taken over gets ErrLeaseLost, because its successor reconciles the intents.
-func (l *Ledger) Seen /*rename:Seen:RecordOutcomes*/ (ctx context.Context, lease *Lease, results []plugins.Result) error {
+func (l *Ledger) RecordOutcomes(ctx context.Context, lease *Lease, results []plugins.Result) error {
 	if len(results) == 0 {
 		return nil
 	}
@@ -103,7 +103,7 @@ func (w *writeTx) openIntentIDs(lease *Lease, results []plugins.Result) (map[str
 }
 
 // Reconciliation is the observed outcome of an intent that an earlier lease left open.
-type Settlement /*rename:Settlement:Reconciliation*/ struct {
+type Reconciliation struct {
 	Intent   int64 // OpenIntent.ID
 	State    plugins.State
 	Evidence string
@@ -111,7 +111,7 @@ type Settlement /*rename:Settlement:Reconciliation*/ struct {
 
 // Reconcile atomically records the outcomes of intents that other leases left open on
 // this lease's target. It fails if an intent's own lease is still valid.
-func (l *Ledger) Settle /*rename:Settle:Reconcile*/ (ctx context.Context, lease *Lease, results []Settlement) error {
+func (l *Ledger) Reconcile(ctx context.Context, lease *Lease, results []Reconciliation) error {
 	if len(results) == 0 {
 		return nil
 	}

@@ -28,18 +28,18 @@ const maxPoints = 500
 
 // Query implements mq.Querier. It answers HOLD, NOTE and HISTORY queries in CSV with a
 // header row, and does not answer any others.
-func (l *Ledger) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (l *Ledger) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	var columns []string
 	var lines [][]string
 	var err error
 	switch text, selections := classify.Fold(q.Text), q.Selections(); {
-	case q.Language == mq.HoldOn && text == classify.Fold(observe.HoldsQuestion):
+	case q.Language == mq.Hold && text == classify.Fold(observe.HoldsQuery):
 		columns = holdColumns
 		lines, err = l.holdLines(ctx, q.QueueManager)
-	case q.Language == mq.Note && text == classify.Fold(observe.NotesQuestion):
+	case q.Language == mq.Note && text == classify.Fold(observe.NotesQuery):
 		columns = noteColumns
 		lines, err = l.noteLines(ctx, q.QueueManager)
-	case q.Language == mq.History && text == classify.Fold(observe.SegmentsQuestion):
+	case q.Language == mq.History && text == classify.Fold(observe.SegmentsQuery):
 		columns = historyColumns
 		if lines, err = l.historyLines(ctx, q.QueueManager); err == nil {
 			var samples [][]string
@@ -50,17 +50,17 @@ func (l *Ledger) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 		columns = historyColumns
 		lines, err = l.selectedLines(ctx, q.QueueManager, selections)
 	default:
-		return mq.Answer{}, &mq.NotAnswered{Question: q}
+		return mq.Response{}, &mq.NoResponseError{Query: q}
 	}
 	if err != nil {
-		return mq.Answer{}, fmt.Errorf("answering %s: %w", q, err)
+		return mq.Response{}, fmt.Errorf("answering %s: %w", q, err)
 	}
 	var body bytes.Buffer
 	w := csv.NewWriter(&body)
 	if err := w.WriteAll(append([][]string{columns}, lines...)); err != nil {
-		return mq.Answer{}, fmt.Errorf("answering %s: %w", q, err)
+		return mq.Response{}, fmt.Errorf("answering %s: %w", q, err)
 	}
-	return mq.Answer{Body: body.Bytes()}, nil
+	return mq.Response{Body: body.Bytes()}, nil
 }
 
 func (l *Ledger) holdLines(ctx context.Context, target string) ([][]string, error) {

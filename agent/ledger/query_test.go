@@ -23,7 +23,7 @@ func queryLedger(tb interface {
 	Fatal(args ...any)
 }, l *Ledger, language mq.Language, text string) string {
 	tb.Helper()
-	response, err := l.Ask(context.Background(), mq.Question{Language: language, QueueManager: "ORDERS", Text: text})
+	response, err := l.Query(context.Background(), mq.Query{Language: language, QueueManager: "ORDERS", Text: text})
 	must(tb, err)
 	return string(response.Body)
 }
@@ -44,7 +44,7 @@ func TestQueryResponses(t *testing.T) {
 	must(t, err)
 	_, err = l.AddNote(ctx, Note{Target: "PAYROLL", At: firstNight, Kind: DataBackup, Position: "4711"})
 	must(t, err)
-	must(t, l.See(ctx, Observation{
+	must(t, l.RecordObservation(ctx, Observation{
 		Target: "ORDERS", At: firstNight,
 		Segments: []ObservedSegment{{segmentID("AMQA000006"), "1", false}, {segmentID("AMQA000007"), "2", true}},
 		Points:   []ObservedPoint{{recovery.Restart, "QMORDERS", "AMQA000010", "2026-05-27 17.20.11"}, {Kind: recovery.UnitOfWork, Segment: "AMQA000009"}},
@@ -53,7 +53,7 @@ func TestQueryResponses(t *testing.T) {
 		language   mq.Language
 		text, want string
 	}{
-		{mq.HoldOn, "holds", "ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n" +
+		{mq.Hold, "holds", "ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n" +
 			"2,2026-05-01T02:00:00Z,,,,\"case 4711, \"\"urgent\"\"\"\n3,2026-05-01T02:00:00Z,2026-05-01T03:00:00Z,QMORDERS,AMQA000006,restored\n"},
 		{mq.Note, "notes", "ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n4,2026-05-01T02:00:00Z,saved,QMORDERS,AMQA000008,,BRMS nightly\n"},
 		{mq.History, "segments", "AT,KIND,LIBRARY,SEGMENT,POSITION\n" +
@@ -63,12 +63,12 @@ func TestQueryResponses(t *testing.T) {
 			t.Errorf("%s:\n%s, want\n%s", test.language, got, test.want)
 		}
 	}
-	for _, q := range []mq.Question{
+	for _, q := range []mq.Query{
 		{Language: mq.Store, QueueManager: "ORDERS", Text: "manifests"},
-		{Language: mq.HoldOn, QueueManager: "ORDERS", Text: "hold"},
+		{Language: mq.Hold, QueueManager: "ORDERS", Text: "hold"},
 		{Language: mq.MQSC, QueueManager: "ORDERS", Text: "DISPLAY QMSTATUS"},
 	} {
-		if _, err := l.Ask(ctx, q); !errors.As(err, new(*mq.NotAnswered)) {
+		if _, err := l.Query(ctx, q); !errors.As(err, new(*mq.NoResponseError)) {
 			t.Errorf("%s: %v", q, err)
 		}
 	}
@@ -77,7 +77,7 @@ func TestQueryResponses(t *testing.T) {
 // unneededSegments returns the unneeded segments in a HISTORY response as NAME@DAY.
 func unneededSegments(t *testing.T, l *Ledger) string {
 	t.Helper()
-	table, err := mq.ReadTable([]byte(queryLedger(t, l, mq.History, observe.SegmentsQuestion)))
+	table, err := mq.ReadTable([]byte(queryLedger(t, l, mq.History, observe.SegmentsQuery)))
 	must(t, err)
 	var all []string
 	for _, row := range table.Rows() {
@@ -95,7 +95,7 @@ func TestUnneededSince(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	observeDay := func(day int, segments ...ObservedSegment) {
 		t.Helper()
-		must(t, l.See(context.Background(), Observation{Target: "ORDERS", At: firstNight.AddDate(0, 0, day-1), Segments: segments}))
+		must(t, l.RecordObservation(context.Background(), Observation{Target: "ORDERS", At: firstNight.AddDate(0, 0, day-1), Segments: segments}))
 	}
 	a := func(opened string, needed bool) ObservedSegment {
 		return ObservedSegment{segmentID("A"), opened, needed}
@@ -118,13 +118,13 @@ func TestUnneededSince(t *testing.T) {
 	} {
 		observeDay(step.day, step.segments...)
 		if step.segments == nil {
-			must(t, l.See(context.Background(), Observation{Target: "ORDERS", At: firstNight.AddDate(0, 0, step.day-1)}))
+			must(t, l.RecordObservation(context.Background(), Observation{Target: "ORDERS", At: firstNight.AddDate(0, 0, step.day-1)}))
 		}
 		if got := unneededSegments(t, l); got != step.want {
 			t.Errorf("day %d: %q, want %q", step.day, got, step.want)
 		}
 	}
-	if err := l.See(context.Background(), Observation{Target: "ORDERS"}); err == nil {
+	if err := l.RecordObservation(context.Background(), Observation{Target: "ORDERS"}); err == nil {
 		t.Error("an observation without a time was accepted")
 	}
 }
@@ -133,12 +133,12 @@ func TestUnneededSince(t *testing.T) {
 func TestRecoveryPointHistory(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	for i, segment := range []string{"A", "A", "B", "B", "A"} {
-		must(t, l.See(context.Background(), Observation{
+		must(t, l.RecordObservation(context.Background(), Observation{
 			Target: "ORDERS", At: firstNight.AddDate(0, 0, i), Points: []ObservedPoint{{Kind: recovery.Media, Segment: segment}},
 		}))
 	}
 	var got []string
-	table, err := mq.ReadTable([]byte(queryLedger(t, l, mq.History, observe.SegmentsQuestion)))
+	table, err := mq.ReadTable([]byte(queryLedger(t, l, mq.History, observe.SegmentsQuery)))
 	must(t, err)
 	for _, row := range table.Rows() {
 		got = append(got, row.Text("SEGMENT")+row.Text("AT")[8:10])
@@ -156,19 +156,19 @@ func TestNewObservation(t *testing.T) {
 			{ID: segmentID("A"), From: 2, To: 2, State: recovery.Saved, Opened: "x"},
 			{ID: segmentID("B"), From: 3, To: 3, State: recovery.Current},
 		},
-		Needs: []recovery.Need{{Kind: recovery.Restart, From: 3, Name: "B", Entry: "e"}, {Kind: recovery.Hold, From: 3, Name: "B"}},
+		Required: []recovery.RequiredRange{{Kind: recovery.Restart, From: 3, Name: "B", Entry: "e"}, {Kind: recovery.Hold, From: 3, Name: "B"}},
 	}
-	s := SightingOf(inv)
+	s := NewObservation(inv)
 	if len(s.Segments) != 2 || s.Segments[0].Needed || s.Segments[0].Opened != "x" || !s.Segments[1].Needed ||
 		len(s.Points) != 1 || s.Points[0] != (ObservedPoint{recovery.Restart, "", "B", "e"}) {
 		t.Errorf("%+v", s)
 	}
-	inv.Open = []finding.Finding{{Severity: finding.Critical}}
-	if s := SightingOf(inv); s.Segments != nil || len(s.Points) != 1 {
+	inv.Findings = []finding.Finding{{Severity: finding.Critical}}
+	if s := NewObservation(inv); s.Segments != nil || len(s.Points) != 1 {
 		t.Errorf("with a critical finding: %+v", s)
 	}
-	inv.Open, inv.Needs = nil, nil
-	if s := SightingOf(inv); s.Segments != nil {
+	inv.Findings, inv.Required = nil, nil
+	if s := NewObservation(inv); s.Segments != nil {
 		t.Errorf("without required ranges: %+v", s)
 	}
 }
@@ -176,13 +176,13 @@ func TestNewObservation(t *testing.T) {
 // ledgerQuerier queries the ledger first and then a fallback.
 type ledgerQuerier struct {
 	ledger   *Ledger
-	fallback mq.Asker
+	fallback mq.Querier
 }
 
-func (w ledgerQuerier) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
-	response, err := w.ledger.Ask(ctx, q)
-	if errors.As(err, new(*mq.NotAnswered)) {
-		return w.fallback.Ask(ctx, q)
+func (w ledgerQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	response, err := w.ledger.Query(ctx, q)
+	if errors.As(err, new(*mq.NoResponseError)) {
+		return w.fallback.Query(ctx, q)
 	}
 	return response, err
 }
@@ -194,7 +194,7 @@ func TestObserverReadsResponses(t *testing.T) {
 	recorded, err := transcript.Open("../../core/transcript/testdata/orders.mqt")
 	must(t, err)
 	target := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
-	read := func(q mq.Asker) ibmi.JournalFacts {
+	read := func(q mq.Querier) ibmi.JournalState {
 		t.Helper()
 		state, err := ibmi.ReadJournal(ctx, q, target)
 		must(t, err)
@@ -204,7 +204,7 @@ func TestObserverReadsResponses(t *testing.T) {
 	oldest := before.Inventory.Segments[0]
 	l := mustOpen(t, stateDir(t), Options{})
 	at := before.Inventory.Observed.Add(-time.Minute)
-	must(t, l.See(ctx, Observation{
+	must(t, l.RecordObservation(ctx, Observation{
 		Target: "ORDERS", At: at,
 		Segments: []ObservedSegment{{oldest.ID, oldest.Opened, false}},
 		Points:   []ObservedPoint{{recovery.Restart, oldest.ID.Library, oldest.ID.Name, "2026-05-27 17.20.11"}},
@@ -217,14 +217,14 @@ func TestObserverReadsResponses(t *testing.T) {
 		must(t, err)
 	}
 	state := read(ledgerQuerier{l, recorded.Player()})
-	if got := state.Inventory.Segments[0].Unneeded; !got.Equal(at) {
+	if got := state.Inventory.Segments[0].UnneededSince; !got.Equal(at) {
 		t.Errorf("unneeded since %s, want %s", got, at)
 	}
-	if len(state.Seen) != 1 || state.Seen[0].Kind != recovery.Restart || state.Seen[0].Segment != oldest.ID.Name || !state.Seen[0].At.Equal(at) {
-		t.Errorf("seen: %+v", state.Seen)
+	if len(state.PastPoints) != 1 || state.PastPoints[0].Kind != recovery.Restart || state.PastPoints[0].Segment != oldest.ID.Name || !state.PastPoints[0].At.Equal(at) {
+		t.Errorf("seen: %+v", state.PastPoints)
 	}
-	var holds []recovery.Need
-	for _, n := range state.Inventory.Needs {
+	var holds []recovery.RequiredRange
+	for _, n := range state.Inventory.Required {
 		if n.Kind == recovery.Hold {
 			holds = append(holds, n)
 		}
@@ -242,7 +242,7 @@ func TestHoldReasonRoundTrip(t *testing.T) {
 		if err != nil {
 			return
 		}
-		table, err := mq.ReadTable([]byte(queryLedger(t, l, mq.HoldOn, observe.HoldsQuestion)))
+		table, err := mq.ReadTable([]byte(queryLedger(t, l, mq.Hold, observe.HoldsQuery)))
 		must(t, err)
 		rows := table.Rows()
 		last := rows[len(rows)-1]
@@ -265,15 +265,15 @@ func TestLogReversion(t *testing.T) {
 	observation := func(day int, restart string) Observation {
 		return Observation{Target: "QM1", At: night(day), Current: "S0000115.LOG", Points: []ObservedPoint{{Kind: recovery.Restart, Segment: restart}}}
 	}
-	must(t, l.See(ctx, observation(1, "S0000110.LOG")))
-	must(t, l.SeePutBack(ctx, observation(2, "S0000100.LOG")))
-	must(t, l.SeePutBack(ctx, observation(3, "S0000101.LOG")))
+	must(t, l.RecordObservation(ctx, observation(1, "S0000110.LOG")))
+	must(t, l.RecordLogReversion(ctx, observation(2, "S0000100.LOG")))
+	must(t, l.RecordLogReversion(ctx, observation(3, "S0000101.LOG")))
 	reverted := observation(4, "S0000102.LOG")
-	reverted.PutBack = true
-	must(t, l.See(ctx, reverted))
-	must(t, l.See(ctx, reverted)) // another task on the same observation
-	must(t, l.SeePutBack(ctx, observation(2, "S0000090.LOG")))
-	response, err := l.Ask(ctx, mq.Question{Language: mq.History, QueueManager: "QM1", Text: observe.SegmentsQuestion})
+	reverted.Reverted = true
+	must(t, l.RecordObservation(ctx, reverted))
+	must(t, l.RecordObservation(ctx, reverted)) // another task on the same observation
+	must(t, l.RecordLogReversion(ctx, observation(2, "S0000090.LOG")))
+	response, err := l.Query(ctx, mq.Query{Language: mq.History, QueueManager: "QM1", Text: observe.SegmentsQuery})
 	must(t, err)
 	want := `AT,KIND,LIBRARY,SEGMENT,POSITION
 2026-05-01T02:00:00Z,restart,,S0000110.LOG,

@@ -49,7 +49,7 @@ type targetRow struct {
 
 // BeginRun records the start of a run. The record must have a schema, a run ID and a
 // start time (RFC 3339). It returns ErrRunExists if the ID is in use.
-func (l *Ledger) Begin /*rename:Begin:BeginRun*/ (ctx context.Context, rec record.Record) error {
+func (l *Ledger) BeginRun(ctx context.Context, rec record.Record) error {
 	id := rec.Run.ID
 	run, targets, body, err := encodeRun(rec)
 	if err != nil {
@@ -77,7 +77,7 @@ func (l *Ledger) Begin /*rename:Begin:BeginRun*/ (ctx context.Context, rec recor
 //
 // It then updates the head file. If that returns an *IntegrityError, the record has been
 // stored nevertheless.
-func (l *Ledger) Finish /*rename:Finish:FinishRun*/ (ctx context.Context, rec record.Record) error {
+func (l *Ledger) FinishRun(ctx context.Context, rec record.Record) error {
 	id := rec.Run.ID
 	run, targets, body, err := encodeRun(rec)
 	if err == nil && run.finished == 0 {
@@ -167,7 +167,7 @@ func observedNanos(t record.Target) int64 {
 // isGood reports whether a run succeeded on t: it has no error or critical finding,
 // and every action was done, withheld or, in a dry run, planned.
 func isGood(t record.Target, dryRun bool) bool {
-	if worst, ok := finding.Worst(t.Findings); t.Error != "" || ok && worst == finding.Critical {
+	if worst, ok := finding.MaxSeverity(t.Findings); t.Error != "" || ok && worst == finding.Critical {
 		return false
 	}
 	for _, a := range t.Actions {

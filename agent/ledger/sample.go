@@ -64,13 +64,13 @@ func samplesOf(t record.Target) []sample {
 	var list []sample
 	seen := map[sample]bool{}
 	for _, o := range t.Objects {
-		for attribute, text := range o.Facts {
+		for attribute, text := range o.Attributes {
 			metric, ok := sampledMetrics[metricKey{o.Kind, attribute}]
 			value, err := strconv.ParseInt(text, 10, 64)
 			if !ok || err != nil {
 				continue
 			}
-			s := sample{series: metric, library: cmp.Or(o.Facts["structure"], o.Name), segment: o.Owner}
+			s := sample{series: metric, library: cmp.Or(o.Attributes["structure"], o.Name), segment: o.Owner}
 			if o.Kind == "member" {
 				s.library, s.segment = "", o.Name
 			}
@@ -144,11 +144,11 @@ func (w *writeTx) expireSamples(target string, at int64) error {
 // In sample queries, ?1 is the target and ?2 is the kind.
 var (
 	allSamplesQuery  = listQuery("target = ?1")
-	selectionQueries = map[mq.Pick]string{
-		mq.PickAll:     listQuery("target = ?1 AND kind = ?2"),
-		mq.PickOf:      listQuery("target = ?1 AND kind = ?2 AND library = ?3 AND segment = ?4"),
-		mq.PickLargest: perSeriesQuery("at, kind, library, segment, max(value) AS value", "target = ?1 AND kind = ?2"),
-		mq.PickBefore:  perSeriesQuery("max(at) AS at, kind, library, segment, value", "target = ?1 AND kind = ?2 AND at < ?3"),
+	selectionQueries = map[mq.Selector]string{
+		mq.SelectAll:     listQuery("target = ?1 AND kind = ?2"),
+		mq.SelectSeries:  listQuery("target = ?1 AND kind = ?2 AND library = ?3 AND segment = ?4"),
+		mq.SelectLargest: perSeriesQuery("at, kind, library, segment, max(value) AS value", "target = ?1 AND kind = ?2"),
+		mq.SelectBefore:  perSeriesQuery("max(at) AS at, kind, library, segment, value", "target = ?1 AND kind = ?2 AND at < ?3"),
 	}
 )
 
@@ -180,14 +180,14 @@ func (l *Ledger) selectedLines(ctx context.Context, target string, selections []
 		}
 		seen[s.String()] = true
 		args := []any{target, s.Kind}
-		switch s.Pick {
-		case mq.PickOf:
+		switch s.Selector {
+		case mq.SelectSeries:
 			args = append(args, s.Library, s.Segment)
-		case mq.PickBefore:
+		case mq.SelectBefore:
 			args = append(args, s.Before.Sub(time.Unix(0, 0)).Nanoseconds()) // Sub saturates instead of overflowing
-		case mq.PickAll, mq.PickLargest:
+		case mq.SelectAll, mq.SelectLargest:
 		}
-		more, err := l.sampleLines(ctx, selectionQueries[s.Pick], args...)
+		more, err := l.sampleLines(ctx, selectionQueries[s.Selector], args...)
 		if err != nil {
 			return nil, err
 		}

@@ -20,17 +20,17 @@ func smdsRecord(id string, at time.Time, used int) record.Record {
 	t := &r.Targets[0]
 	t.Name, t.Platform, t.Observed, t.Segments = "QSG1", "zos", at.Format(time.RFC3339), nil
 	t.Objects = []record.Object{
-		{Kind: "data-set", Name: "APPSTR1", Owner: "QMA1", Facts: map[string]string{"used_blocks": fmt.Sprint(used), "extents": "3", "name": "MQP.QMA1.APPSTR1.SMDS"}},
-		{Kind: "structure", Name: "APPSTR1", Facts: map[string]string{"size_used": "43"}},
-		{Kind: "member", Name: "QMA1", Facts: map[string]string{"log_switches": "7"}},
-		{Kind: "data-set", Name: "APPSTR1", Owner: "QMA2", Facts: map[string]string{"used_blocks": "not known", "buffers": "100"}},
+		{Kind: "data-set", Name: "APPSTR1", Owner: "QMA1", Attributes: map[string]string{"used_blocks": fmt.Sprint(used), "extents": "3", "name": "MQP.QMA1.APPSTR1.SMDS"}},
+		{Kind: "structure", Name: "APPSTR1", Attributes: map[string]string{"size_used": "43"}},
+		{Kind: "member", Name: "QMA1", Attributes: map[string]string{"log_switches": "7"}},
+		{Kind: "data-set", Name: "APPSTR1", Owner: "QMA2", Attributes: map[string]string{"used_blocks": "not known", "buffers": "100"}},
 	}
 	return r
 }
 
 func historyLines(t *testing.T, l *Ledger, target string) []string {
 	t.Helper()
-	response, err := l.Ask(t.Context(), mq.Question{Language: mq.History, QueueManager: target, Text: observe.SegmentsQuestion})
+	response, err := l.Query(t.Context(), mq.Query{Language: mq.History, QueueManager: target, Text: observe.SegmentsQuery})
 	must(t, err)
 	lines := strings.Split(strings.TrimSpace(string(response.Body)), "\n")
 	return lines[1:]
@@ -69,7 +69,7 @@ func TestDailySample(t *testing.T) {
 	used, free := []int{500, 900, 100, 300}, []string{"45", "-12", "3", "0"}
 	for hour := range 5 * 24 {
 		r := smdsRecord(fmt.Sprint("run-", hour), begin.Add(time.Duration(hour)*time.Hour+50*time.Minute), used[hour%4])
-		r.Targets[0].Objects[0].Facts["lowest_free"] = free[hour%4]
+		r.Targets[0].Objects[0].Attributes["lowest_free"] = free[hour%4]
 		addRun(t, l, r)
 	}
 	got := strings.Join(historyLines(t, l, "QSG1"), "\n")
@@ -125,7 +125,7 @@ func TestReadOnlyOlderSchema(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer old.Close()
-	response, err := old.Ask(t.Context(), mq.Question{Language: mq.History, QueueManager: "QSG1", Text: observe.SegmentsQuestion})
+	response, err := old.Query(t.Context(), mq.Query{Language: mq.History, QueueManager: "QSG1", Text: observe.SegmentsQuery})
 	if err != nil || len(response.Body) == 0 {
 		t.Errorf("%q, %v", response.Body, err)
 	}
@@ -136,7 +136,7 @@ func TestSelections(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	for day, used := range []int{10, 90, 30, 40, 50, 20} {
 		r := smdsRecord(fmt.Sprint("run-", day), time.Date(2026, 5, 1+day, 2, 0, 0, 0, time.UTC), used)
-		r.Targets[0].Objects[3].Facts["used_blocks"] = fmt.Sprint(day)
+		r.Targets[0].Objects[3].Attributes["used_blocks"] = fmt.Sprint(day)
 		addRun(t, l, r)
 	}
 	other := smdsRecord("other", time.Date(2026, 5, 3, 1, 0, 0, 0, time.UTC), 999)
@@ -153,7 +153,7 @@ func TestSelections(t *testing.T) {
 		"structure-used:all":                    {"01  43", "02  43", "03  43", "04  43", "05  43", "06  43"},
 		"smds-used:of:APPSTR2/QMA1 x:largest":   nil,
 	} {
-		response, err := l.Ask(t.Context(), mq.Question{Language: mq.History, QueueManager: "QSG1", Text: "samples " + text})
+		response, err := l.Query(t.Context(), mq.Query{Language: mq.History, QueueManager: "QSG1", Text: "samples " + text})
 		must(t, err)
 		table, err := mq.ReadTable(response.Body)
 		must(t, err)
@@ -195,7 +195,7 @@ func TestDailyMinimumIsKept(t *testing.T) {
 		free, want string
 	}{{0, "-9", "-9"}, {0, "45", "45"}, {5, "50", "-9 50"}} {
 		r := smdsRecord(fmt.Sprint("run-", i), first.AddDate(0, 0, step.days), 1)
-		r.Targets[0].Objects[0].Facts["lowest_free"] = step.free
+		r.Targets[0].Objects[0].Attributes["lowest_free"] = step.free
 		addRun(t, l, r)
 		var got []string
 		for _, line := range historyLines(t, l, "QSG1") {

@@ -11,14 +11,14 @@ import (
 
 // Errors for saved plans.
 var (
-	ErrNoPlan = errors.New("no saved plan has this ID")
-	ErrKept   = /*rename:ErrKept:ErrPlanExists*/ errors.New("a plan with this ID has already been saved")
-	ErrTaken  = /*rename:ErrTaken:ErrPlanConsumed*/ errors.New("this plan has already been used; a saved plan can run only once")
+	ErrNoPlan       = errors.New("no saved plan has this ID")
+	ErrPlanExists   = errors.New("a plan with this ID has already been saved")
+	ErrPlanConsumed = errors.New("this plan has already been used; a saved plan can run only once")
 )
 
 // SavePlan stores a plan for review and later execution. It returns ErrPlanExists if the
 // ID has been used before.
-func (l *Ledger) Keep /*rename:Keep:SavePlan*/ (ctx context.Context, id string, plan []byte) error {
+func (l *Ledger) SavePlan(ctx context.Context, id string, plan []byte) error {
 	op := "saving plan " + id
 	if err := validateField("plan ID", id, true); err != nil {
 		return fmt.Errorf("%s: %w", op, err)
@@ -29,7 +29,7 @@ func (l *Ledger) Keep /*rename:Keep:SavePlan*/ (ctx context.Context, id string, 
 	}
 	err = l.update(ctx, op, func(w *writeTx) error {
 		if _, err := w.findPlan(id); err == nil {
-			return ErrKept
+			return ErrPlanExists
 		} else if !errors.Is(err, ErrNoPlan) {
 			return err
 		}
@@ -45,7 +45,7 @@ func (l *Ledger) Keep /*rename:Keep:SavePlan*/ (ctx context.Context, id string, 
 // ConsumePlan returns a saved plan and marks it as used. Every later call returns
 // ErrPlanConsumed, even in another process or after a crash. It returns ErrNoPlan for an
 // unknown ID.
-func (l *Ledger) Take /*rename:Take:ConsumePlan*/ (ctx context.Context, id, by string) ([]byte, error) {
+func (l *Ledger) ConsumePlan(ctx context.Context, id, by string) ([]byte, error) {
 	op := "starting saved plan " + id
 	if err := validateField("by", by, true); err != nil {
 		return nil, fmt.Errorf("%s: %w", op, err)
@@ -76,7 +76,7 @@ func (l *Ledger) Take /*rename:Take:ConsumePlan*/ (ctx context.Context, id, by s
 }
 
 // PlanConsumed reports whether a saved plan has been used.
-func (l *Ledger) Taken /*rename:Taken:PlanConsumed*/ (ctx context.Context, id string) (bool, error) {
+func (l *Ledger) PlanConsumed(ctx context.Context, id string) (bool, error) {
 	var consumed bool
 	err := l.db.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM trail WHERE run = ? AND kind = '"+kindConsumePlan+"')", id).Scan(&consumed)
 	if err != nil {
@@ -92,9 +92,9 @@ type consumeBody struct {
 func consumedError(r row) error {
 	var body consumeBody
 	if err := json.Unmarshal(r.Body, &body); err != nil {
-		return ErrTaken
+		return ErrPlanConsumed
 	}
-	return fmt.Errorf("%w (used by %s at %s)", ErrTaken, body.By, r.At)
+	return fmt.Errorf("%w (used by %s at %s)", ErrPlanConsumed, body.By, r.At)
 }
 
 // findPlan returns the row of a saved plan, or ErrNoPlan.

@@ -9,24 +9,24 @@ import (
 )
 
 // ErrAlreadyRun reports that a scheduled run with the same key has completed.
-var ErrFired = /*rename:ErrFired:ErrAlreadyRun*/ errors.New("this scheduled run has already completed")
+var ErrAlreadyRun = errors.New("this scheduled run has already completed")
 
 // ScheduledRun identifies one execution of a task on a target.
-type Firing /*rename:Firing:ScheduledRun*/ struct {
-	Target                              string
-	Task                                string // unique name of the task
-	Policy                              string // for display
-	Key                                 string // identifies the occurrence, such as its due time; empty for a manual run
-	Run                                 string // run ID
-	By/*rename:By:Holder*/ string       // host and process, for display
-	For/*rename:For:TTL*/ time.Duration // lease duration; should be several times the renewal interval
+type ScheduledRun struct {
+	Target string
+	Task   string        // unique name of the task
+	Policy string        // for display
+	Key    string        // identifies the occurrence, such as its due time; empty for a manual run
+	Run    string        // run ID
+	Holder string        // host and process, for display
+	TTL    time.Duration // lease duration; should be several times the renewal interval
 }
 
 // String returns "TASK on TARGET".
-func (run Firing) String() string { return run.Task + " on " + run.Target }
+func (run ScheduledRun) String() string { return run.Task + " on " + run.Target }
 
-func (run Firing) validate() error {
-	for name, value := range map[string]string{"target": run.Target, "task": run.Task, "by": run.By} {
+func (run ScheduledRun) validate() error {
+	for name, value := range map[string]string{"target": run.Target, "task": run.Task, "by": run.Holder} {
 		if err := validateField(name, value, true); err != nil {
 			return err
 		}
@@ -36,8 +36,8 @@ func (run Firing) validate() error {
 			return err
 		}
 	}
-	if run.For <= 0 {
-		return fmt.Errorf("the lease duration for %s must be positive, not %s", run, run.For)
+	if run.TTL <= 0 {
+		return fmt.Errorf("the lease duration for %s must be positive, not %s", run, run.TTL)
 	}
 	return nil
 }
@@ -47,7 +47,7 @@ func (run Firing) validate() error {
 //
 // An unfinished run can be claimed again once its lease expires. The caller must then
 // reconcile [Ledger.OpenIntents] first, so that no action is repeated blindly.
-func (l *Ledger) Claim(ctx context.Context, run Firing) (*Lease, error) {
+func (l *Ledger) Claim(ctx context.Context, run ScheduledRun) (*Lease, error) {
 	if err := run.validate(); err != nil {
 		return nil, fmt.Errorf("claiming: %w", err)
 	}
@@ -60,7 +60,7 @@ func (l *Ledger) Claim(ctx context.Context, run Firing) (*Lease, error) {
 			return err
 		}
 		_, err := w.appendJSON(row{Kind: kindClaim, Target: run.Target, Task: run.Task, Run: run.Run}, claimBody{
-			Policy: run.Policy, Key: run.Key, By: run.By, Epoch: lease.epoch, Until: lease.until.UTC().Format(time.RFC3339Nano),
+			Policy: run.Policy, Key: run.Key, By: run.Holder, Epoch: lease.epoch, Until: lease.until.UTC().Format(time.RFC3339Nano),
 		})
 		return err
 	})
@@ -91,13 +91,13 @@ func (w *writeTx) startAttempt(lease *Lease) error {
 	switch {
 	case err != nil && !errors.Is(err, sql.ErrNoRows):
 		return err
-	case state == FiringDone:
-		return fmt.Errorf("%w: %s: %s", ErrFired, run.Key, outcome)
+	case state == StateDone:
+		return fmt.Errorf("%w: %s: %s", ErrAlreadyRun, run.Key, outcome)
 	}
 	lease.attempt = attempts + 1
 	_, err = w.exec(`INSERT INTO firing (target, task, key, policy, at, attempts, state, outcome) VALUES (?, ?, ?, ?, ?, ?, ?, '')
 		ON CONFLICT DO UPDATE SET policy = excluded.policy, at = excluded.at, attempts = excluded.attempts, state = excluded.state, outcome = ''`,
-		run.Target, run.Task, run.Key, run.Policy, toNanos(w.now), lease.attempt, FiringRunning)
+		run.Target, run.Task, run.Key, run.Policy, toNanos(w.now), lease.attempt, StateRunning)
 	return err
 }
 
@@ -111,24 +111,24 @@ func (w *writeTx) acquireLease(lease *Lease) error {
 	case err != nil && !errors.Is(err, sql.ErrNoRows):
 		return err
 	case holder != "" && until > w.now.UnixNano():
-		return &Held{By: holder, Until: fromNanos(until)}
+		return &LeaseHeldError{By: holder, Until: fromNanos(until)}
 	}
-	lease.epoch, lease.until = epoch+1, w.now.Add(run.For)
+	lease.epoch, lease.until = epoch+1, w.now.Add(run.TTL)
 	_, err = w.exec(`INSERT INTO lease (target, task, epoch, holder, until) VALUES (?, ?, ?, ?, ?)
 		ON CONFLICT DO UPDATE SET epoch = excluded.epoch, holder = excluded.holder, until = excluded.until`,
-		run.Target, run.Task, lease.epoch, run.By, toNanos(lease.until))
+		run.Target, run.Task, lease.epoch, run.Holder, toNanos(lease.until))
 	return err
 }
 
 // States of a scheduled run.
 const (
-	FiringRunning = /*rename:FiringRunning:StateRunning*/ "running" // claimed and not released, possibly by a process that died
-	FiringMissed  = /*rename:FiringMissed:StateMissed*/ "missed"    // not run when due; can still be claimed to catch up
-	FiringDone    = /*rename:FiringDone:StateDone*/ "done"          // completed, with any outcome
+	StateRunning = "running" // claimed and not released, possibly by a process that died
+	StateMissed  = "missed"  // not run when due; can still be claimed to catch up
+	StateDone    = "done"    // completed, with any outcome
 )
 
 // ScheduledRunStatus is the recorded state of a scheduled run.
-type Fired /*rename:Fired:ScheduledRunStatus*/ struct {
+type ScheduledRunStatus struct {
 	Target, Task, Policy, Key string
 	At                        time.Time // when it was claimed or recorded as missed, by the ledger's clock
 	Attempts                  int       // number of times it was started
@@ -138,7 +138,7 @@ type Fired /*rename:Fired:ScheduledRunStatus*/ struct {
 
 // RecordMissed records that a scheduled run did not take place. It leaves an existing
 // entry unchanged, because several agents may detect the same miss.
-func (l *Ledger) Missed /*rename:Missed:RecordMissed*/ (ctx context.Context, run Firing, reason string) error {
+func (l *Ledger) RecordMissed(ctx context.Context, run ScheduledRun, reason string) error {
 	for name, value := range map[string]string{"target": run.Target, "task": run.Task, "key": run.Key, "why": reason} {
 		if err := validateField(name, value, true); err != nil {
 			return fmt.Errorf("recording a missed run of %s: %w", run, err)
@@ -146,7 +146,7 @@ func (l *Ledger) Missed /*rename:Missed:RecordMissed*/ (ctx context.Context, run
 	}
 	return l.update(ctx, "recording a missed run of "+run.String(), func(w *writeTx) error {
 		added, err := w.exec(`INSERT INTO firing (target, task, key, policy, at, attempts, state, outcome) VALUES (?, ?, ?, ?, ?, 0, ?, ?)
-			ON CONFLICT DO NOTHING`, run.Target, run.Task, run.Key, run.Policy, toNanos(w.now), FiringMissed, reason)
+			ON CONFLICT DO NOTHING`, run.Target, run.Task, run.Key, run.Policy, toNanos(w.now), StateMissed, reason)
 		if err != nil || added == 0 {
 			return err
 		}
@@ -158,12 +158,12 @@ func (l *Ledger) Missed /*rename:Missed:RecordMissed*/ (ctx context.Context, run
 
 // ScheduledRuns returns up to limit scheduled runs of a task on a target, newest first. A
 // limit of 0 returns all. An agent compares them with its schedule at startup.
-func (l *Ledger) Firings /*rename:Firings:ScheduledRuns*/ (ctx context.Context, target, task string, limit int) ([]Fired, error) {
+func (l *Ledger) ScheduledRuns(ctx context.Context, target, task string, limit int) ([]ScheduledRunStatus, error) {
 	if limit == 0 {
 		limit = -1
 	}
-	scan := func(rows *sql.Rows) (Fired, error) {
-		var status Fired
+	scan := func(rows *sql.Rows) (ScheduledRunStatus, error) {
+		var status ScheduledRunStatus
 		var at int64
 		err := rows.Scan(&status.Target, &status.Task, &status.Policy, &status.Key, &at, &status.Attempts, &status.State, &status.Outcome)
 		status.At = fromNanos(at)

@@ -17,12 +17,12 @@ import (
 )
 
 // IntegrityError reports that the ledger is not as mqhk wrote it.
-type Broken /*rename:Broken:IntegrityError*/ struct {
+type IntegrityError struct {
 	Row    int64 // first inconsistent audit log row, or 0
 	Detail string
 }
 
-func (e *Broken) Error() string {
+func (e *IntegrityError) Error() string {
 	if e.Row == 0 {
 		return "the ledger was modified outside mqhk: " + e.Detail
 	}
@@ -64,7 +64,7 @@ const (
 
 func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error) {
 	fail := func(err error, advice string) (Head, error) {
-		if errors.As(err, new(*Broken)) {
+		if errors.As(err, new(*IntegrityError)) {
 			err = fmt.Errorf("%w; to recover, %s", err, advice)
 		}
 		return Head{}, fmt.Errorf("verifying the ledger in %s: %w", l.dir, err)
@@ -109,7 +109,7 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 func checkIntegrity(ctx context.Context, tx *sql.Tx, allTables bool) error {
 	corruption, err := sqlite.CheckIntegrity(ctx, tx, allTables)
 	if corruption != "" {
-		return &Broken{Detail: "the database file is corrupt: " + corruption}
+		return &IntegrityError{Detail: "the database file is corrupt: " + corruption}
 	}
 	return err
 }
@@ -129,17 +129,17 @@ func walkChain(ctx context.Context, q querier, visit func(row) error) (chainTip,
 		}
 		switch {
 		case r.Seq != e.Seq+1:
-			return chainTip{}, &Broken{e.Seq + 1, "the row is missing"}
+			return chainTip{}, &IntegrityError{e.Seq + 1, "the row is missing"}
 		case !bytes.Equal(r.Sum, r.digest(e.Sum)):
-			return chainTip{}, &Broken{r.Seq, fmt.Sprintf("the %s row of %s does not match its hash", r.Kind, r.At)}
+			return chainTip{}, &IntegrityError{r.Seq, fmt.Sprintf("the %s row of %s does not match its hash", r.Kind, r.At)}
 		}
 		if err := visit(r); err != nil {
-			return chainTip{}, &Broken{r.Seq, err.Error()}
+			return chainTip{}, &IntegrityError{r.Seq, err.Error()}
 		}
 		e = chainTip{r.Seq, r.Sum}
 	}
 	if e.Seq == 0 && rows.Err() == nil {
-		return chainTip{}, &Broken{1, "the row is missing"}
+		return chainTip{}, &IntegrityError{1, "the row is missing"}
 	}
 	return e, sqlite.Classify(rows.Err())
 }
@@ -231,7 +231,7 @@ func (b *indexBuilder) compare(ctx context.Context, q querier) error {
 	}
 	for id := range union(b.runs, runs) {
 		if b.runs[id] != runs[id] || !slices.Equal(b.targets[id], targets[id]) {
-			return &Broken{Detail: fmt.Sprintf("the index entry of run %s does not match its record", id)}
+			return &IntegrityError{Detail: fmt.Sprintf("the index entry of run %s does not match its record", id)}
 		}
 	}
 	intents, err := readIntentIndex(ctx, q)
@@ -240,7 +240,7 @@ func (b *indexBuilder) compare(ctx context.Context, q querier) error {
 	}
 	for id := range union(b.intents, intents) {
 		if b.intents[id] != intents[id] {
-			return &Broken{Row: intentSeq(id), Detail: "the index of open intents does not match the recorded outcomes"}
+			return &IntegrityError{Row: intentSeq(id), Detail: "the index of open intents does not match the recorded outcomes"}
 		}
 	}
 	return nil

@@ -25,12 +25,12 @@ func populatedLedger(t *testing.T) (*Ledger, string) {
 		clock.Advance(24 * time.Hour)
 		lease := mustClaim(t, l, scheduledRun(fmt.Sprint(n)))
 		r := testRecord(fmt.Sprintf("run-%d", n), clock.Now())
-		must(t, l.Begin(ctx, r))
-		must(t, l.Intend(ctx, lease, deleteBatch(10*n, 3)))
-		must(t, l.Seen(ctx, lease, []plugins.Result{
+		must(t, l.BeginRun(ctx, r))
+		must(t, l.RecordIntent(ctx, lease, deleteBatch(10*n, 3)))
+		must(t, l.RecordOutcomes(ctx, lease, []plugins.Result{
 			{Action: fmt.Sprintf("AMQA%06d", 10*n), State: plugins.Done}, {Action: fmt.Sprintf("AMQA%06d", 10*n+1), State: plugins.Unknown},
 		}))
-		must(t, l.Finish(ctx, r))
+		must(t, l.FinishRun(ctx, r))
 		must(t, lease.Release(ctx, "done"))
 	}
 	_, err := l.AddHold(ctx, Hold{Target: "ORDERS", Reason: "case 4711"})
@@ -41,10 +41,10 @@ func populatedLedger(t *testing.T) (*Ledger, string) {
 	return l, dir
 }
 
-func requireIntegrityError(t *testing.T, l *Ledger) *Broken {
+func requireIntegrityError(t *testing.T, l *Ledger) *IntegrityError {
 	t.Helper()
 	_, err := l.Verify(context.Background())
-	integrityErr := new(Broken)
+	integrityErr := new(IntegrityError)
 	if !errors.As(err, &integrityErr) {
 		t.Fatalf("Verify returned %v, want an integrity error", err)
 	}
@@ -152,7 +152,7 @@ func TestMismatchedHeadIsPreserved(t *testing.T) {
 	before, err := os.ReadFile(path)
 	must(t, err)
 	hold, err := l.AddHold(ctx, Hold{Target: "ORDERS", Reason: "later"})
-	if !errors.As(err, new(*Broken)) {
+	if !errors.As(err, new(*IntegrityError)) {
 		t.Errorf("the mismatched head was not reported: %v", err)
 	}
 	if holds, err := l.Holds(ctx, "ORDERS"); err != nil || len(holds) != 1 || holds[0].ID != hold.ID {
@@ -213,13 +213,13 @@ func BenchmarkVerify(b *testing.B) {
 	l := mustOpen(b, stateDir(b), Options{})
 	for night := range 365 {
 		r := testRecord(fmt.Sprint("run-", night), newClock().now.AddDate(0, 0, night))
-		must(b, l.Begin(b.Context(), r))
+		must(b, l.BeginRun(b.Context(), r))
 		for i := range 999 {
 			segment := r.Targets[0].Segments[0]
 			segment.Name = fmt.Sprintf("AMQA%06d", i)
 			r.Targets[0].Segments = append(r.Targets[0].Segments, segment)
 		}
-		must(b, l.Finish(b.Context(), r))
+		must(b, l.FinishRun(b.Context(), r))
 	}
 	for _, mode := range []string{"chain", "full", "cached"} {
 		b.Run(mode, func(b *testing.B) {
@@ -252,7 +252,7 @@ func TestVerifyDetectsStaleIndexPage(t *testing.T) {
 
 	l = mustOpen(t, dir, Options{})
 	requireIntegrityError(t, l)
-	if _, err := l.VerifyChain(t.Context()); !errors.As(err, new(*Broken)) {
+	if _, err := l.VerifyChain(t.Context()); !errors.As(err, new(*IntegrityError)) {
 		t.Errorf("VerifyChain: %v", err)
 	}
 }

@@ -55,16 +55,16 @@ func (n Needs) Filter(uses ...Use) []Use {
 }
 
 // CheckResult is the result of testing one query or authority.
-type Checked /*rename:Checked:CheckResult*/ struct {
-	What/*rename:What:Description*/ string `json:"what"`
-	For/*rename:For:Uses*/ []Use           `json:"for"`
+type CheckResult struct {
+	Description string `json:"what"`
+	Uses        []Use  `json:"for"`
 	// Optional is set if mqhk can work without it. Each plan then reports the missing
 	// data.
-	Wanted/*rename:Wanted:Optional*/ bool                  `json:"wanted,omitempty"`
-	Verdict                                        Verdict                        `json:"verdict"`
-	Detail                                         string                         `json:"detail,omitempty"` // the response, or the reason for the verdict
-	Log/*rename:Log:LogDir*/ string                        `json:"log,omitempty"` // the log directory, in the result that found it
-	Questions/*rename:Questions:Queries*/ []string         `json:"questions"`     // the queries that were sent
+	Optional bool     `json:"wanted,omitempty"`
+	Verdict  Verdict  `json:"verdict"`
+	Detail   string   `json:"detail,omitempty"` // the response, or the reason for the verdict
+	LogDir   string   `json:"log,omitempty"`    // the log directory, in the result that found it
+	Queries  []string `json:"questions"`        // the queries that were sent
 	// Grant lists the commands with which an administrator can fix the problem. They
 	// grant everything that mqhk needs on the object, not only what is missing, because
 	// on IBM i a private authority replaces the public one.
@@ -73,7 +73,7 @@ type Checked /*rename:Checked:CheckResult*/ struct {
 
 // Check tests, with read-only queries, what a target needs for some uses. It fails
 // only if ctx ends.
-func Check(ctx context.Context, driver Driver, target mq.Target, querier mq.Asker, needs Needs) ([]Checked, error) {
+func Check(ctx context.Context, driver Driver, target mq.Target, querier mq.Querier, needs Needs) ([]CheckResult, error) {
 	results := driver.Preflight(ctx, querier, target, needs)
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("checking %s: %w", target, err)
@@ -89,7 +89,7 @@ const unprintableGrant = "the command that grants it is not printed because a na
 // dropUnprintableGrant removes the grant if it contains unprintable characters. Names
 // come from responses, and could hide part of a command that an administrator is told to
 // run. All commands are removed, since half a grant is useless.
-func (row *Checked) dropUnprintableGrant() {
+func (row *CheckResult) dropUnprintableGrant() {
 	if !slices.ContainsFunc(row.Grant, func(text string) bool { return text == "" || !shell.Printable(text) }) {
 		return
 	}
@@ -102,13 +102,13 @@ func (row *Checked) dropUnprintableGrant() {
 
 // FailureText describes a failed query in one line.
 func FailureText(err error) string {
-	var failed *mq.Failed
-	var refused *mq.Refused
+	var failed *mq.QueryError
+	var refused *mq.RefusedError
 	switch {
-	case errors.As(err, new(*mq.NotAnswered)):
+	case errors.As(err, new(*mq.NoResponseError)):
 		return "not answered"
 	case errors.As(err, &refused):
-		return "refused: " + refused.Why
+		return "refused: " + refused.Reason
 	case errors.As(err, &failed):
 		return FirstLine(failed.Body)
 	}

@@ -14,7 +14,7 @@ func TestDropUnprintableGrant(t *testing.T) {
 		{[]string{"GRTOBJAUT OBJ(QMA/AMQ\x1b) OBJTYPE(*LIB) USER(MQHK) AUT(*USE)"}, nil},
 		{[]string{"chmod g+w '/log\u202e'"}, nil},
 	} {
-		row := Checked{Verdict: No, Detail: "why", Grant: test.grant}
+		row := CheckResult{Verdict: No, Detail: "why", Grant: test.grant}
 		row.dropUnprintableGrant()
 		if !slices.Equal(row.Grant, test.want) || row.Verdict != No || !strings.HasPrefix(row.Detail, "why") {
 			t.Errorf("%q: %+v", test.grant, row)

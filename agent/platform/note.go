@@ -65,7 +65,7 @@ type NoteSet struct {
 // NoteSource provides the data from which a driver completes a note.
 type NoteSource interface {
 	// Query calls read with a read-only connection to the target.
-	Query(ctx context.Context, read func(context.Context, mq.Asker) error) error
+	Query(ctx context.Context, read func(context.Context, mq.Querier) error) error
 
 	// Inventory observes the target's log.
 	Inventory(ctx context.Context) (recovery.Inventory, error)

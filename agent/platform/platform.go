@@ -25,7 +25,7 @@ type Driver interface {
 
 	// Observe reads the target's log. The inventories list the ranges that task
 	// requires. Missing data is a finding in an inventory, not an error.
-	Observe(ctx context.Context, querier mq.Asker, target mq.Target, task Retention) (Snapshot, error)
+	Observe(ctx context.Context, querier mq.Querier, target mq.Target, task Retention) (Snapshot, error)
 
 	// Commands returns the commands that perform a delete, archive or
 	// mark-archived action, as a script shows them. There are none for an action
@@ -37,7 +37,7 @@ type Driver interface {
 
 	// Preflight tests, with read-only queries, the data and authorities that
 	// needs requires. Call it through [Check].
-	Preflight(ctx context.Context, querier mq.Asker, target mq.Target, needs Needs) []Checked
+	Preflight(ctx context.Context, querier mq.Querier, target mq.Target, needs Needs) []CheckResult
 }
 
 // Tracker is implemented by a driver whose platform runs some commands
@@ -45,7 +45,7 @@ type Driver interface {
 type Tracker interface {
 	// InProgress reports whether the target is still executing a command that it
 	// accepted earlier. known is false if the driver cannot tell.
-	InProgress(ctx context.Context, querier mq.Asker, target mq.Target, c plugins.Command) (running, known bool)
+	InProgress(ctx context.Context, querier mq.Querier, target mq.Target, c plugins.Command) (running, known bool)
 }
 
 // Info describes a platform.

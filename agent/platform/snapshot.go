@@ -24,7 +24,7 @@ type Snapshot struct {
 
 // SegmentInfo is the metadata of a segment beyond what retention needs.
 type SegmentInfo struct {
-	Facts    store.Facts              // for its manifest
+	Facts    store.Metadata           // for its manifest
 	CopiedBy func(recovery.Copy) bool // reports whether a stored copy is of this segment
 	LogCopy  int                      // 1 or 2 with dual logging, otherwise 0
 	Migrated bool
@@ -38,7 +38,7 @@ type File struct {
 
 // Retention is what one task requires to be kept.
 type Retention struct {
-	Promise/*rename:Promise:Rule*/ recovery.Promise
+	Rule        recovery.RetentionRule
 	Generations int  // page set backups that the site keeps; 0: all
 	Migrate     bool // decide on migration instead of deletion
 }
@@ -48,5 +48,5 @@ func (s Snapshot) Decide(r Retention) recovery.Decision {
 	if s.Decider != nil {
 		return s.Decider(r)
 	}
-	return recovery.Decide(s.Inventories, r.Promise)
+	return recovery.Decide(s.Inventories, r.Rule)
 }

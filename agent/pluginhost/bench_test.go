@@ -57,9 +57,9 @@ func BenchmarkQuery(b *testing.B) {
 	r := request
 	r.Round = b.N
 	queries := 0
-	counting := querierFunc(func(_ context.Context, q mq.Question) (mq.Answer, error) {
+	counting := querierFunc(func(_ context.Context, q mq.Query) (mq.Response, error) {
 		queries++
-		return mq.Answer{Body: []byte(q.Text)}, nil
+		return mq.Response{Body: []byte(q.Text)}, nil
 	})
 	b.ResetTimer()
 	if _, err := p.Plan(b.Context(), r, counting, Events{}); err != nil {

@@ -24,7 +24,7 @@ import (
 //
 // Check, Plan, Confirm and Perform return a *CrashError, *DeadlineError, *LimitError or
 // *PluginError, ErrStopped, or the context's error.
-func (p *Process) Check(ctx context.Context, request plugins.Request) ([]plugins.Complaint, error) {
+func (p *Process) Check(ctx context.Context, request plugins.Request) ([]plugins.Diagnostic, error) {
 	if !p.hasCheck {
 		return nil, nil
 	}
@@ -46,13 +46,13 @@ func (p *Process) Check(ctx context.Context, request plugins.Request) ([]plugins
 // its context and refuse anything but display commands. Queries in a language that the
 // plugin did not declare are refused before that. A failed query fails the plan only if
 // the plugin returns the error. A plan with an undeclared kind of action is an error.
-func (p *Process) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, events Events) (plugins.Plan, error) {
+func (p *Process) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, events Events) (plugins.Plan, error) {
 	message, err := wire.EncodeRequest(request)
 	if err != nil {
 		return plugins.Plan{}, fmt.Errorf("encoding the Plan request for plugin %s: %w", p.source.Name, err)
 	}
 	c := p.newCall("Plan", querier, events, request.Target.Name)
-	err = c.run(ctx, p.service.Plan, &wire.Start{Request: message}, wire.EncodeResults(request.Earlier))
+	err = c.run(ctx, p.service.Plan, &wire.Start{Request: message}, wire.EncodeResults(request.PreviousResults))
 	if err != nil {
 		return plugins.Plan{}, err
 	}
@@ -70,20 +70,20 @@ func (p *Process) Plan(ctx context.Context, request plugins.Request, querier mq.
 }
 
 // Confirm asks the plugin whether an action has taken effect. See [Process.Confirms].
-func (p *Process) Confirm(ctx context.Context, action plugins.Action, querier mq.Asker, events Events) (plugins.Result, error) {
+func (p *Process) Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, events Events) (plugins.Result, error) {
 	c := p.newCall("Confirm", querier, events, action.QueueManager)
 	return c.runAction(ctx, p.service.Confirm, action)
 }
 
 // Perform asks the plugin to run a custom action. The plugin may send the action's exact
 // command through do, and no other. See [Process.Performs].
-func (p *Process) Perform(ctx context.Context, action plugins.Action, querier mq.Asker, do Do, events Events) (plugins.Result, error) {
+func (p *Process) Perform(ctx context.Context, action plugins.Action, querier mq.Querier, do CommandFunc, events Events) (plugins.Result, error) {
 	c := p.newCall("Perform", querier, events, action.QueueManager)
 	c.dispatcher.do, c.dispatcher.command = do, action.Command
 	return c.runAction(ctx, p.service.Perform, action)
 }
 
-func (p *Process) newCall(name string, querier mq.Asker, events Events, target string) *call {
+func (p *Process) newCall(name string, querier mq.Querier, events Events, target string) *call {
 	c := &call{process: p, name: name, events: newEventForwarder(events, p.source.Name, target, p.settings.LogRate)}
 	c.dispatcher = &dispatcher{
 		plugin:       p.source.Name,
@@ -138,7 +138,7 @@ type call struct {
 // callContext returns a context that also ends at the call timeout or when the process is
 // stopped.
 func (p *Process) callContext(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithTimeout(ctx, p.settings.CallLimit)
+	ctx, cancel := context.WithTimeout(ctx, p.settings.CallTimeout)
 	stop := context.AfterFunc(p.lifetime, cancel)
 	return ctx, func() {
 		stop()
@@ -230,7 +230,7 @@ func (c *call) addPlanPart(part *wire.PlanPart) (done bool, err error) {
 		len(part.GetInventoryFindings()) + len(part.GetDecisionFindings()) + len(part.GetObjects()) + len(part.GetActions()) + len(part.GetFindings())
 	c.planSize += int64(proto.Size(part)) + int64(rows)*rowCost
 	if limit := c.process.settings.MaxPlanSize; c.planSize > limit {
-		return true, c.pluginError(&LimitError{Plugin: c.process.source.Name, Call: c.name, What: "bytes of a plan", Limit: limit, Got: c.planSize})
+		return true, c.pluginError(&LimitError{Plugin: c.process.source.Name, Call: c.name, Resource: "bytes of a plan", Limit: limit, Got: c.planSize})
 	}
 	if err := c.plan.Add(part); err != nil {
 		return true, c.pluginError(fmt.Errorf("decoding the plan: %w", err))
@@ -289,7 +289,7 @@ func (p *Process) callError(ctx context.Context, name string, startTime time.Tim
 	case p.lifetime.Err() != nil:
 		return fmt.Errorf("plugin %s: %s: %w", p.source.Name, name, ErrStopped)
 	case errors.Is(cause, context.DeadlineExceeded) || status.Code(err) == codes.DeadlineExceeded:
-		return &DeadlineError{Plugin: p.source.Name, Call: name, After: time.Since(startTime)}
+		return &DeadlineError{Plugin: p.source.Name, Call: name, Elapsed: time.Since(startTime)}
 	case cause != nil:
 		return fmt.Errorf("plugin %s: %s: %w", p.source.Name, name, cause)
 	}

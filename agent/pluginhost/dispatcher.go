@@ -14,7 +14,7 @@ import (
 )
 
 // CommandFunc sends the command of the action that a plugin is performing.
-type Do /*rename:Do:CommandFunc*/ func(context.Context, plugins.Command) (mq.Answer, error)
+type CommandFunc func(context.Context, plugins.Command) (mq.Response, error)
 
 // querierGracePeriod is how long a finished call waits for queriers that ignore their
 // context.
@@ -32,9 +32,9 @@ type dispatcher struct {
 	languages    []mq.Language
 	queries      int // count so far; used only by the stream's reader
 	maxQueries   int
-	querier      mq.Asker
+	querier      mq.Querier
 	command      plugins.Command // the only command that the plugin may send
-	do           Do              // nil if the plugin may send no command
+	do           CommandFunc     // nil if the plugin may send no command
 	send         func(*wire.FromHost) error
 	runningSlots chan struct{} // semaphore for running queries
 	pendingSlots chan struct{} // semaphore for running and queued queries
@@ -48,20 +48,20 @@ type dispatcher struct {
 // returned error is a protocol violation or the context's error.
 func (d *dispatcher) query(ctx context.Context, q *wire.Query) error {
 	query := wire.DecodeQuery(q)
-	return d.dispatch(ctx, q.GetId(), func(ctx context.Context) (mq.Answer, error) {
+	return d.dispatch(ctx, q.GetId(), func(ctx context.Context) (mq.Response, error) {
 		if reason := d.refusalReason(query); reason != "" {
-			return mq.Answer{}, d.refuse(query, reason)
+			return mq.Response{}, d.refuse(query, reason)
 		}
 		if d.querier == nil {
-			return mq.Answer{}, &mq.NotAnswered{Question: query}
+			return mq.Response{}, &mq.NoResponseError{Query: query}
 		}
-		return d.querier.Ask(ctx, query)
+		return d.querier.Query(ctx, query)
 	})
 }
 
 // refuse returns the refusal error and reports it to the querier.
-func (d *dispatcher) refuse(query mq.Question, reason string) error {
-	refused := &mq.Refused{Question: query, Why: reason}
+func (d *dispatcher) refuse(query mq.Query, reason string) error {
+	refused := &mq.RefusedError{Query: query, Reason: reason}
 	if observer, ok := d.querier.(RefusalObserver); ok {
 		observer.Refused(refused)
 	}
@@ -71,11 +71,11 @@ func (d *dispatcher) refuse(query mq.Question, reason string) error {
 // RefusalObserver is implemented by a querier that wants to know about queries and
 // commands that the host refuses before they reach it. A plugin that sends them is faulty
 // or malicious.
-type RefusalObserver interface{ Refused(*mq.Refused) }
+type RefusalObserver interface{ Refused(*mq.RefusedError) }
 
 // refusalReason returns why a query must be refused, or "". The querier classifies the
 // text again, as it does for every caller.
-func (d *dispatcher) refusalReason(query mq.Question) string {
+func (d *dispatcher) refusalReason(query mq.Query) string {
 	if !slices.Contains(d.languages, query.Language) {
 		return fmt.Sprintf("plugin %s does not declare the query language %s", d.plugin, sanitize(string(query.Language), 20))
 	}
@@ -93,16 +93,16 @@ func (d *dispatcher) refusalReason(query mq.Question) string {
 // execute starts sending a command, provided that it is the action's command.
 func (d *dispatcher) execute(ctx context.Context, m *wire.Execute) error {
 	command := wire.DecodeCommand(m.GetCommand())
-	return d.dispatch(ctx, m.GetId(), func(ctx context.Context) (mq.Answer, error) {
+	return d.dispatch(ctx, m.GetId(), func(ctx context.Context) (mq.Response, error) {
 		if d.do == nil || command == (plugins.Command{}) || command != d.command {
-			query := mq.Question{Language: command.Language, QueueManager: command.QueueManager, Text: command.Text}
-			return mq.Answer{}, d.refuse(query, "not the command of the action being performed")
+			query := mq.Query{Language: command.Language, QueueManager: command.QueueManager, Text: command.Text}
+			return mq.Response{}, d.refuse(query, "not the command of the action being performed")
 		}
 		return d.do(ctx, command)
 	})
 }
 
-func (d *dispatcher) dispatch(ctx context.Context, id uint64, respond func(context.Context) (mq.Answer, error)) error {
+func (d *dispatcher) dispatch(ctx context.Context, id uint64, respond func(context.Context) (mq.Response, error)) error {
 	select {
 	case d.pendingSlots <- struct{}{}:
 	case <-ctx.Done():
@@ -110,7 +110,7 @@ func (d *dispatcher) dispatch(ctx context.Context, id uint64, respond func(conte
 	}
 	if d.queries++; d.queries > d.maxQueries {
 		<-d.pendingSlots
-		return &LimitError{Plugin: d.plugin, Call: d.call, What: "queries", Limit: int64(d.maxQueries), Got: int64(d.queries)}
+		return &LimitError{Plugin: d.plugin, Call: d.call, Resource: "queries", Limit: int64(d.maxQueries), Got: int64(d.queries)}
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	if !d.register(id, cancel) {
@@ -136,13 +136,13 @@ func (d *dispatcher) dispatch(ctx context.Context, id uint64, respond func(conte
 }
 
 // withSlot calls respond when a slot is free, unless ctx ends first.
-func (d *dispatcher) withSlot(ctx context.Context, respond func(context.Context) (mq.Answer, error)) (mq.Answer, error) {
+func (d *dispatcher) withSlot(ctx context.Context, respond func(context.Context) (mq.Response, error)) (mq.Response, error) {
 	select {
 	case d.runningSlots <- struct{}{}:
 		defer func() { <-d.runningSlots }()
 		return respond(ctx)
 	case <-ctx.Done():
-		return mq.Answer{}, ctx.Err()
+		return mq.Response{}, ctx.Err()
 	}
 }
 

@@ -11,13 +11,13 @@ import (
 )
 
 // refusalRecorder is a querier that records refusals.
-type refusalRecorder struct{ refused []*mq.Refused }
+type refusalRecorder struct{ refused []*mq.RefusedError }
 
-func (*refusalRecorder) Ask(context.Context, mq.Question) (mq.Answer, error) {
-	return mq.Answer{}, errors.New("unexpected query")
+func (*refusalRecorder) Query(context.Context, mq.Query) (mq.Response, error) {
+	return mq.Response{}, errors.New("unexpected query")
 }
 
-func (a *refusalRecorder) Refused(r *mq.Refused) { a.refused = append(a.refused, r) }
+func (a *refusalRecorder) Refused(r *mq.RefusedError) { a.refused = append(a.refused, r) }
 
 // A command is sent only during Perform and only if it equals the action's command. The
 // querier is notified of any other.
@@ -42,7 +42,7 @@ func TestDispatcherRefusesOtherCommands(t *testing.T) {
 			}
 			if test.performs {
 				d.command = planned
-				d.do = func(context.Context, plugins.Command) (mq.Answer, error) { sent++; return mq.Answer{}, nil }
+				d.do = func(context.Context, plugins.Command) (mq.Response, error) { sent++; return mq.Response{}, nil }
 			}
 			c := test.command
 			err := d.execute(t.Context(), &wire.Execute{Id: 1, Command: &wire.Command{Language: string(c.Language), QueueManager: c.QueueManager, Text: c.Text}})

@@ -46,13 +46,13 @@ func (e *CrashError) Unwrap() error { return e.Err }
 
 // DeadlineError reports that a call timed out.
 type DeadlineError struct {
-	Plugin string
-	Call   string
-	After/*rename:After:Elapsed*/ time.Duration
+	Plugin  string
+	Call    string
+	Elapsed time.Duration
 }
 
 func (e *DeadlineError) Error() string {
-	return fmt.Sprintf("plugin %s: %s timed out after %s", e.Plugin, e.Call, e.After.Round(time.Millisecond))
+	return fmt.Sprintf("plugin %s: %s timed out after %s", e.Plugin, e.Call, e.Elapsed.Round(time.Millisecond))
 }
 
 // Unwrap returns context.DeadlineExceeded.
@@ -75,9 +75,9 @@ func (e *PluginError) Unwrap() error { return e.Err }
 // LimitError reports that a plugin exceeded a resource limit. It is wrapped in a
 // *PluginError if the process is still running. Call is empty if no call was running.
 type LimitError struct {
-	Plugin, Call                        string
-	What/*rename:What:Resource*/ string // "bytes of resident memory", "bytes of a plan" or "queries"
-	Limit, Got                          int64
+	Plugin, Call string
+	Resource     string // "bytes of resident memory", "bytes of a plan" or "queries"
+	Limit, Got   int64
 }
 
 func (e *LimitError) Error() string {
@@ -85,7 +85,7 @@ func (e *LimitError) Error() string {
 	if e.Call != "" {
 		call = e.Call + ": "
 	}
-	return fmt.Sprintf("plugin %s: %s%d %s exceed the limit of %d", e.Plugin, call, e.Got, e.What, e.Limit)
+	return fmt.Sprintf("plugin %s: %s%d %s exceed the limit of %d", e.Plugin, call, e.Got, e.Resource, e.Limit)
 }
 
 // formatExit formats an exit status and the last lines of standard error.

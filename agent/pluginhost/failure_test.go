@@ -144,7 +144,7 @@ func TestCallTimeout(t *testing.T) {
 	for behaviour, call := range map[string]func(*Process) error{"hang in check": check, "hang in plan": plan} {
 		t.Run(behaviour, func(t *testing.T) {
 			t.Parallel()
-			p := startPlugin(t, behaviour, Settings{CallLimit: limit, StopLimit: limit})
+			p := startPlugin(t, behaviour, Settings{CallTimeout: limit, StopTimeout: limit})
 			var deadlineErr *DeadlineError
 			if err := call(p); !errors.As(err, &deadlineErr) || !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("got %v", err)
@@ -164,7 +164,7 @@ func (lateCheck) Check(ctx context.Context, _ *wire.CheckRequest, _ ...grpc.Call
 
 func TestLateCheckResultIsRejected(t *testing.T) {
 	t.Parallel()
-	p := startPlugin(t, "hang in check", Settings{CallLimit: 10 * time.Millisecond})
+	p := startPlugin(t, "hang in check", Settings{CallTimeout: 10 * time.Millisecond})
 	p.service = lateCheck{p.service}
 	if _, err := p.Check(t.Context(), request); !errors.As(err, new(*DeadlineError)) {
 		t.Errorf("got %v", err)
@@ -187,7 +187,7 @@ func TestStopIsBounded(t *testing.T) {
 	for _, behaviour := range []string{"hang in stop", "hang in plan"} {
 		t.Run(behaviour, func(t *testing.T) {
 			t.Parallel()
-			p := startPlugin(t, behaviour, Settings{StopLimit: limit})
+			p := startPlugin(t, behaviour, Settings{StopTimeout: limit})
 			var calls sync.WaitGroup
 			if behaviour == "hang in plan" {
 				calls.Go(func() {
@@ -286,7 +286,7 @@ func TestPluginEnvironment(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	env := plan.Objects[0].Facts
+	env := plan.Objects[0].Attributes
 	if _, leaked := env["MQHK_SECRET"]; leaked || env["LANG"] != "de_DE.UTF-8" || env["stdin"] != "0 <nil>" {
 		t.Errorf("plugin environment: %v", env)
 	}
@@ -322,7 +322,7 @@ func TestLongTemporaryDirectoryIsAvoided(t *testing.T) {
 // fires. The host must wait for its own contexts, which show whether the call or the
 // whole run timed out.
 func TestPluginSeesDeadlineFirst(t *testing.T) {
-	p := &Process{lifetime: t.Context(), source: Source{Name: "early"}, settings: Settings{CallLimit: time.Hour}}
+	p := &Process{lifetime: t.Context(), source: Source{Name: "early"}, settings: Settings{CallTimeout: time.Hour}}
 	timeout := status.Error(codes.DeadlineExceeded, "context deadline exceeded")
 
 	run, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)

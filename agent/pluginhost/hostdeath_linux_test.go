@@ -260,7 +260,7 @@ func TestExitStatusIsNotStolen(t *testing.T) {
 				}
 				// The orphans are adopted by this process and exit during its scans.
 				command := exec.CommandContext(t.Context(), "/bin/sh", "-c", "(setsid true &) ; (true &) ; exit 7")
-				procgroup.Own(command)
+				procgroup.KillOnCancel(command)
 				err := command.Run()
 				if exit := new(exec.ExitError); !errors.As(err, &exit) || exit.ExitCode() != 7 {
 					t.Errorf("run %d: %v", n, err)

@@ -129,18 +129,18 @@ func (s fakePlugin) Describe() plugins.Description {
 	return d
 }
 
-func (s fakePlugin) Check(_ context.Context, r plugins.Request) []plugins.Complaint {
+func (s fakePlugin) Check(_ context.Context, r plugins.Request) []plugins.Diagnostic {
 	if s.behaviour == "hang in check" {
 		blockForever()
 	}
-	return []plugins.Complaint{{Path: "config.images", Text: fmt.Sprintf("is %t on %s", r.Config.Bool("images"), r.Target)}}
+	return []plugins.Diagnostic{{Path: "config.images", Text: fmt.Sprintf("is %t on %s", r.Config.Bool("images"), r.Target)}}
 }
 
 func (s fakePlugin) Plan(ctx context.Context, r plugins.Request, host plugins.Host) (plugins.Plan, error) {
 	switch s.behaviour {
 	case "panic in plan":
-		chain := make([]int, len(r.Earlier)) // index out of range
-		_ = chain[len(r.Earlier)]
+		chain := make([]int, len(r.PreviousResults)) // index out of range
+		_ = chain[len(r.PreviousResults)]
 	case "panic in a goroutine":
 		go panicAtDepth(50)
 		blockForever()
@@ -156,26 +156,26 @@ func (s fakePlugin) Plan(ctx context.Context, r plugins.Request, host plugins.Ho
 		}
 		return plugins.Plan{Objects: []plugins.Object{{Name: fmt.Sprint(child.Process.Pid)}}}, nil
 	case "environment":
-		return plugins.Plan{Objects: []plugins.Object{{Facts: describeEnvironment()}}}, nil
+		return plugins.Plan{Objects: []plugins.Object{{Attributes: describeEnvironment()}}}, nil
 	case "fail in plan":
-		_, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY LOG"})
+		_, err := host.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY LOG"})
 		return plugins.Plan{}, fmt.Errorf("no plan for %s: %w", r.Target, err)
 	case "concurrent queries":
 		return queryConcurrently(ctx, host)
 	case "sequential queries":
 		for range r.Round {
-			if _, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}); err != nil {
+			if _, err := host.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}); err != nil {
 				return plugins.Plan{}, err
 			}
 		}
 	case "query in CL":
-		_, err := host.Ask(ctx, mq.Question{Language: mq.CL, Text: "DSPJRN"})
+		_, err := host.Query(ctx, mq.Query{Language: mq.CL, Text: "DSPJRN"})
 		return plugins.Plan{}, err
 	case "change as a query":
-		_, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, Text: "ALTER QLOCAL(A) PUT(DISABLED)"})
+		_, err := host.Query(ctx, mq.Query{Language: mq.MQSC, Text: "ALTER QLOCAL(A) PUT(DISABLED)"})
 		return plugins.Plan{}, err
 	case "nonsense as a query":
-		_, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, Text: "please"})
+		_, err := host.Query(ctx, mq.Query{Language: mq.MQSC, Text: "please"})
 		return plugins.Plan{}, err
 	case "cancel":
 		return cancelFirstQuery(ctx, host)
@@ -191,9 +191,9 @@ func (s fakePlugin) Plan(ctx context.Context, r plugins.Request, host plugins.Ho
 	case "unlisted action":
 		return plugins.Plan{Actions: []plugins.Action{{ID: "1", Kind: plugins.KindDelete}}}, nil
 	case "many previous results":
-		return plugins.Plan{Objects: []plugins.Object{{Name: fmt.Sprint(len(r.Earlier))}}}, nil
+		return plugins.Plan{Objects: []plugins.Object{{Name: fmt.Sprint(len(r.PreviousResults))}}}, nil
 	}
-	return plugins.Plan{Again: r.Round == 1, Objects: []plugins.Object{{Kind: "queue", Name: r.Target.Name}}}, nil
+	return plugins.Plan{Replan: r.Round == 1, Objects: []plugins.Object{{Kind: "queue", Name: r.Target.Name}}}, nil
 }
 
 // describeEnvironment returns the process's environment and the result of reading
@@ -215,7 +215,7 @@ func queryConcurrently(ctx context.Context, host plugins.Host) (plugins.Plan, er
 	failures := make(chan error, count)
 	for i := range count {
 		go func() {
-			response, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: fmt.Sprintf("DISPLAY QLOCAL(Q%d)", i)})
+			response, err := host.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: fmt.Sprintf("DISPLAY QLOCAL(Q%d)", i)})
 			objects[i].Name = string(response.Body)
 			failures <- err
 		}()
@@ -232,10 +232,10 @@ func queryConcurrently(ctx context.Context, host plugins.Host) (plugins.Plan, er
 func cancelFirstQuery(ctx context.Context, host plugins.Host) (plugins.Plan, error) {
 	shortCtx, cancel := context.WithTimeout(ctx, 10*time.Millisecond)
 	defer cancel()
-	if _, err := host.Ask(shortCtx, mq.Question{Language: mq.MQSC, Text: "DISPLAY QLOCAL(SLOW)"}); err == nil {
+	if _, err := host.Query(shortCtx, mq.Query{Language: mq.MQSC, Text: "DISPLAY QLOCAL(SLOW)"}); err == nil {
 		return plugins.Plan{}, fmt.Errorf("the slow query succeeded")
 	}
-	response, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, Text: "DISPLAY QLOCAL(FAST)"})
+	response, err := host.Query(ctx, mq.Query{Language: mq.MQSC, Text: "DISPLAY QLOCAL(FAST)"})
 	return plugins.Plan{Objects: []plugins.Object{{Name: string(response.Body)}}}, err
 }
 
@@ -258,11 +258,11 @@ func hugePlan(segments int) plugins.Plan {
 }
 
 func (s fakePlugin) Confirm(ctx context.Context, a plugins.Action, host plugins.Host) (plugins.Result, error) {
-	response, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, Text: "DISPLAY CFSTATUS(*)"})
-	return plugins.Result{Action: a.ID, State: plugins.Pending, After: time.Minute, Evidence: string(response.Body)}, err
+	response, err := host.Query(ctx, mq.Query{Language: mq.MQSC, Text: "DISPLAY CFSTATUS(*)"})
+	return plugins.Result{Action: a.ID, State: plugins.Pending, PollAfter: time.Minute, Evidence: string(response.Body)}, err
 }
 
-func (s fakePlugin) Perform(ctx context.Context, a plugins.Action, executor plugins.Hands) (plugins.Result, error) {
+func (s fakePlugin) Perform(ctx context.Context, a plugins.Action, executor plugins.Executor) (plugins.Result, error) {
 	command := a.Command
 	if s.behaviour == "another command" {
 		command.Text = "DELETE QLOCAL(PAYROLL)"
@@ -312,6 +312,6 @@ func runHostWithCommand() {
 		return
 	}
 	command := exec.CommandContext(context.Background(), "/bin/sh", "-c", os.Getenv(envCommand))
-	procgroup.Own(command)
+	procgroup.KillOnCancel(command)
 	fmt.Println(command.Run(), p.Stop())
 }

@@ -47,7 +47,7 @@ func startMisbehave(t *testing.T, behaviour string, settings Settings) *Process 
 	t.Helper()
 	source := misbehaveSource(t, behaviour)
 	settings.SocketBase = checkLeaks(t)
-	settings.StopLimit = shortTimeout
+	settings.StopTimeout = shortTimeout
 	p, err := Start(t.Context(), source, settings)
 	if err != nil {
 		t.Fatal(err)
@@ -143,7 +143,7 @@ var calls = map[string]func(context.Context, *Process) error{
 var customAction = plugins.Action{ID: "7", Kind: plugins.KindCustom, Command: plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "PING CHANNEL(A)"}}
 
 // forbidCommands is a CommandFunc that must never be called.
-func forbidCommands(_ context.Context, c plugins.Command) (mq.Answer, error) {
+func forbidCommands(_ context.Context, c plugins.Command) (mq.Response, error) {
 	panic("unexpected command: " + c.Text)
 }
 
@@ -158,7 +158,7 @@ func TestHangingCallsTimeOut(t *testing.T) {
 		{"wire: endless progress", "Plan"},
 	} {
 		t.Run(test.behaviour, func(t *testing.T) {
-			p := startMisbehave(t, test.behaviour, Settings{CallLimit: shortTimeout})
+			p := startMisbehave(t, test.behaviour, Settings{CallTimeout: shortTimeout})
 			err := calls[test.call](t.Context(), p)
 			if deadlineErr := new(DeadlineError); !errors.As(err, &deadlineErr) || deadlineErr.Call != test.call {
 				t.Errorf("got %v", err)
@@ -244,14 +244,14 @@ func TestLimits(t *testing.T) {
 		{"a million queries", "queries", Settings{MaxQueries: 2000}},
 		{"wire: a million queries at once", "queries", Settings{MaxQueries: 2000}},
 		{"wire: an endless plan", "bytes of a plan", Settings{MaxPlanSize: 1 << 20}},
-		{"allocate memory", "bytes of resident memory", Settings{MaxMemory: memory, CallLimit: hang}},
-		{"allocate memory in a child", "bytes of resident memory", Settings{MaxMemory: memory, CallLimit: hang}},
+		{"allocate memory", "bytes of resident memory", Settings{MaxMemory: memory, CallTimeout: hang}},
+		{"allocate memory in a child", "bytes of resident memory", Settings{MaxMemory: memory, CallTimeout: hang}},
 	} {
 		t.Run(test.behaviour, func(t *testing.T) {
 			p := startMisbehave(t, test.behaviour, test.settings)
 			err := calls["Plan"](t.Context(), p)
 			var limit *LimitError
-			if !errors.As(err, &limit) || limit.Plugin != "misbehave" || limit.Call != "Plan" || limit.What != test.resource || limit.Got <= limit.Limit {
+			if !errors.As(err, &limit) || limit.Plugin != "misbehave" || limit.Call != "Plan" || limit.Resource != test.resource || limit.Got <= limit.Limit {
 				t.Fatalf("got %v", err)
 			}
 		})

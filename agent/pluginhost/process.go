@@ -82,7 +82,7 @@ func (p *Process) Exited() <-chan struct{} { return p.child.Load().exited }
 // within Settings.StopTimeout. Running calls return ErrStopped. Stop may be called more
 // than once. Its error describes anything that could not be cleaned up.
 func (p *Process) Stop() error {
-	p.stopOnce.Do(func() { p.stopErr = p.stop(p.settings.StopLimit) })
+	p.stopOnce.Do(func() { p.stopErr = p.stop(p.settings.StopTimeout) })
 	return p.stopErr
 }
 
@@ -173,7 +173,7 @@ func (p *Process) watchMemory() {
 		if used <= p.settings.MaxMemory {
 			continue
 		}
-		p.limitErr.Store(&LimitError{Plugin: p.source.Name, What: "bytes of resident memory", Limit: p.settings.MaxMemory, Got: used})
+		p.limitErr.Store(&LimitError{Plugin: p.source.Name, Resource: "bytes of resident memory", Limit: p.settings.MaxMemory, Got: used})
 		if c := p.child.Load(); c != nil {
 			c.killGroup()
 		}

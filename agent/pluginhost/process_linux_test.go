@@ -42,7 +42,7 @@ func exitsWithin(t *testing.T, fd int, timeout time.Duration) bool {
 func TestStopKillsSuspendedPlugin(t *testing.T) {
 	t.Parallel()
 	const limit = 200 * time.Millisecond
-	p := startPlugin(t, "nothing", Settings{StopLimit: limit})
+	p := startPlugin(t, "nothing", Settings{StopTimeout: limit})
 	if err := unix.Kill(p.PID(), unix.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}

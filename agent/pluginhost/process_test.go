@@ -55,15 +55,15 @@ func assertCleanedUp(tb testing.TB, p *Process) {
 }
 
 // querierFunc adapts a function to mq.Querier.
-type querierFunc func(context.Context, mq.Question) (mq.Answer, error)
+type querierFunc func(context.Context, mq.Query) (mq.Response, error)
 
-func (a querierFunc) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (a querierFunc) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	return a(ctx, q)
 }
 
 // echo responds with the text of the query.
-var echo = querierFunc(func(_ context.Context, q mq.Question) (mq.Answer, error) {
-	return mq.Answer{Body: []byte(q.Text)}, nil
+var echo = querierFunc(func(_ context.Context, q mq.Query) (mq.Response, error) {
+	return mq.Response{Body: []byte(q.Text)}, nil
 })
 
 var request = plugins.Request{Run: "r1", Task: "receivers", Round: 1, Target: mq.Target{Name: "ORDERS", Platform: mq.IBMi}}
@@ -82,20 +82,20 @@ func TestLifecycle(t *testing.T) {
 		t.Errorf("confirms %t, performs %t, hash %s, pid %d", p.Confirms(), p.Performs(), p.SHA256(), p.PID())
 	}
 	diagnostics, err := p.Check(t.Context(), request)
-	if diff := cmp.Diff([]plugins.Complaint{{Path: "config.images", Text: "is true on ibmi/ORDERS"}}, diagnostics); err != nil || diff != "" {
+	if diff := cmp.Diff([]plugins.Diagnostic{{Path: "config.images", Text: "is true on ibmi/ORDERS"}}, diagnostics); err != nil || diff != "" {
 		t.Errorf("%v %s", err, diff)
 	}
 	plan, err := p.Plan(t.Context(), request, echo, Events{})
-	if err != nil || !plan.Again || plan.Objects[0].Name != "ORDERS" {
+	if err != nil || !plan.Replan || plan.Objects[0].Name != "ORDERS" {
 		t.Errorf("plan %v, %v", plan, err)
 	}
 	action := plugins.Action{ID: "7", Kind: plugins.KindCustom, Command: plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "BACKUP CFSTRUCT(APP1)"}}
 	result, err := p.Confirm(t.Context(), action, echo, Events{})
-	if want := (plugins.Result{Action: "7", State: plugins.Pending, After: time.Minute, Evidence: "DISPLAY CFSTATUS(*)"}); err != nil || result != want {
+	if want := (plugins.Result{Action: "7", State: plugins.Pending, PollAfter: time.Minute, Evidence: "DISPLAY CFSTATUS(*)"}); err != nil || result != want {
 		t.Errorf("confirmed %v, %v", result, err)
 	}
-	do := func(_ context.Context, c plugins.Command) (mq.Answer, error) {
-		return mq.Answer{Body: []byte(c.Text)}, nil
+	do := func(_ context.Context, c plugins.Command) (mq.Response, error) {
+		return mq.Response{Body: []byte(c.Text)}, nil
 	}
 	result, err = p.Perform(t.Context(), action, echo, do, Events{})
 	if want := (plugins.Result{Action: "7", State: plugins.Done, Evidence: "BACKUP CFSTRUCT(APP1)"}); err != nil || result != want {
@@ -129,7 +129,7 @@ func TestPreviousResultsReachPlugin(t *testing.T) {
 	p := startPlugin(t, "many previous results", Settings{})
 	r := request
 	for i := range 20_000 {
-		r.Earlier = append(r.Earlier, plugins.Result{Action: fmt.Sprint(i), State: plugins.Done, Evidence: strings.Repeat("CSQE121I ", 30)})
+		r.PreviousResults = append(r.PreviousResults, plugins.Result{Action: fmt.Sprint(i), State: plugins.Done, Evidence: strings.Repeat("CSQE121I ", 30)})
 	}
 	plan, err := p.Plan(t.Context(), r, echo, Events{})
 	if err != nil || plan.Objects[0].Name != "20000" {
@@ -161,14 +161,14 @@ func TestProgressAndLog(t *testing.T) {
 
 func TestQueryErrorsReachPlugin(t *testing.T) {
 	t.Parallel()
-	query := mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY LOG"}
+	query := mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY LOG"}
 	p := startPlugin(t, "fail in plan", Settings{})
 	for _, want := range []error{
-		&mq.NotAnswered{Question: query},
-		&mq.Failed{Question: query, Body: []byte("AMQ8118E: Queue manager does not exist.\nmore")},
-		&mq.TimedOut{Question: query, After: time.Minute},
+		&mq.NoResponseError{Query: query},
+		&mq.QueryError{Query: query, Body: []byte("AMQ8118E: Queue manager does not exist.\nmore")},
+		&mq.TimeoutError{Query: query, After: time.Minute},
 	} {
-		failing := querierFunc(func(context.Context, mq.Question) (mq.Answer, error) { return mq.Answer{}, want })
+		failing := querierFunc(func(context.Context, mq.Query) (mq.Response, error) { return mq.Response{}, want })
 		_, err := p.Plan(t.Context(), request, failing, Events{})
 		var pluginErr *PluginError
 		if !errors.As(err, &pluginErr) || pluginErr.Call != "Plan" || !strings.HasSuffix(err.Error(), "no plan for ibmi/ORDERS: "+want.Error()) {
@@ -179,15 +179,15 @@ func TestQueryErrorsReachPlugin(t *testing.T) {
 		}
 	}
 	_, err := p.Plan(t.Context(), request, nil, Events{})
-	if notAnswered := new(mq.NotAnswered); !errors.As(err, &notAnswered) {
+	if notAnswered := new(mq.NoResponseError); !errors.As(err, &notAnswered) {
 		t.Errorf("without a querier: %v", err)
 	}
 }
 
 func TestInvalidQueriesAreRefused(t *testing.T) {
-	never := querierFunc(func(_ context.Context, q mq.Question) (mq.Answer, error) {
+	never := querierFunc(func(_ context.Context, q mq.Query) (mq.Response, error) {
 		t.Errorf("unexpected query: %s", q)
-		return mq.Answer{}, nil
+		return mq.Response{}, nil
 	})
 	for behaviour, reason := range map[string]string{
 		"query in CL":         "does not declare the query language CL",
@@ -198,7 +198,7 @@ func TestInvalidQueriesAreRefused(t *testing.T) {
 			t.Parallel()
 			p := startPlugin(t, behaviour, Settings{})
 			_, err := p.Plan(t.Context(), request, never, Events{})
-			if refused := new(mq.Refused); !errors.As(err, &refused) || !strings.Contains(err.Error(), reason) {
+			if refused := new(mq.RefusedError); !errors.As(err, &refused) || !strings.Contains(err.Error(), reason) {
 				t.Errorf("got %v", err)
 			}
 		})
@@ -216,10 +216,10 @@ func TestUndeclaredActionIsRejected(t *testing.T) {
 func TestAbandonedQueryIsCancelled(t *testing.T) {
 	t.Parallel()
 	p := startPlugin(t, "cancel", Settings{MaxConcurrentQueries: 1})
-	slow := querierFunc(func(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	slow := querierFunc(func(ctx context.Context, q mq.Query) (mq.Response, error) {
 		if q.Text == "DISPLAY QLOCAL(SLOW)" {
 			<-ctx.Done()
-			return mq.Answer{}, ctx.Err()
+			return mq.Response{}, ctx.Err()
 		}
 		return echo(ctx, q)
 	})
@@ -236,12 +236,12 @@ func TestPerformRefusesOtherCommand(t *testing.T) {
 	t.Parallel()
 	p := startPlugin(t, "another command", Settings{})
 	action := plugins.Action{ID: "7", Command: plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "PING CHANNEL(A)"}}
-	do := func(context.Context, plugins.Command) (mq.Answer, error) {
+	do := func(context.Context, plugins.Command) (mq.Response, error) {
 		t.Error("a command was sent")
-		return mq.Answer{}, nil
+		return mq.Response{}, nil
 	}
 	_, err := p.Perform(t.Context(), action, echo, do, Events{})
-	if refused := new(mq.Refused); !errors.As(err, &refused) || refused.Question.Text != "DELETE QLOCAL(PAYROLL)" {
+	if refused := new(mq.RefusedError); !errors.As(err, &refused) || refused.Query.Text != "DELETE QLOCAL(PAYROLL)" {
 		t.Errorf("got %v", err)
 	}
 }

@@ -10,25 +10,25 @@ import (
 
 // Settings limits the resources of a plugin. A zero field selects the default.
 type Settings struct {
-	StartTimeout                                            time.Duration // launch, handshake and Describe; default 10 s
-	CallLimit/*rename:CallLimit:CallTimeout*/ time.Duration // one call; default 10 min
-	StopLimit/*rename:StopLimit:StopTimeout*/ time.Duration // grace period before the kill; default 2 s
-	MaxMessageSize                                          int          // bytes of one message from the plugin; default 4 MiB
-	MaxPlanSize                                             int64        // bytes of one plan in memory; default 512 MiB
-	MaxConcurrentQueries                                    int          // per call; default 32
-	MaxQueries                                              int          // queries and commands per call; default 100000
-	MaxMemory                                               int64        // resident bytes of the plugin and its descendants; default 2 GiB
-	LogRate                                                 int          // log records per second, with bursts of ten times that; default 200
-	Env                                                     []string     // names of inherited variables; default [DefaultEnv]
-	SocketBase                                              string       // parent of the socket directory; default os.TempDir, or /tmp if that is too long
-	Log                                                     slog.Handler // receives the plugin's standard error; optional
-	Stdout                                                  func(string) // receives each line of standard output after the handshake; optional
+	StartTimeout         time.Duration // launch, handshake and Describe; default 10 s
+	CallTimeout          time.Duration // one call; default 10 min
+	StopTimeout          time.Duration // grace period before the kill; default 2 s
+	MaxMessageSize       int           // bytes of one message from the plugin; default 4 MiB
+	MaxPlanSize          int64         // bytes of one plan in memory; default 512 MiB
+	MaxConcurrentQueries int           // per call; default 32
+	MaxQueries           int           // queries and commands per call; default 100000
+	MaxMemory            int64         // resident bytes of the plugin and its descendants; default 2 GiB
+	LogRate              int           // log records per second, with bursts of ten times that; default 200
+	Env                  []string      // names of inherited variables; default [DefaultEnv]
+	SocketBase           string        // parent of the socket directory; default os.TempDir, or /tmp if that is too long
+	Log                  slog.Handler  // receives the plugin's standard error; optional
+	Stdout               func(string)  // receives each line of standard output after the handshake; optional
 }
 
 func (s Settings) withDefaults() Settings {
 	s.StartTimeout = cmp.Or(s.StartTimeout, 10*time.Second)
-	s.CallLimit = cmp.Or(s.CallLimit, 10*time.Minute)
-	s.StopLimit = cmp.Or(s.StopLimit, 2*time.Second)
+	s.CallTimeout = cmp.Or(s.CallTimeout, 10*time.Minute)
+	s.StopTimeout = cmp.Or(s.StopTimeout, 2*time.Second)
 	s.MaxMessageSize = cmp.Or(s.MaxMessageSize, 4<<20)
 	s.MaxPlanSize = cmp.Or(s.MaxPlanSize, 512<<20)
 	s.MaxConcurrentQueries = cmp.Or(s.MaxConcurrentQueries, 32)

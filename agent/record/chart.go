@@ -2,13 +2,13 @@ package record
 
 // Chart is the data for a diagram. A timeline uses Points, Marks, Cut and Hidden; a
 // series uses Unit, Values and Limits; a window uses From, To and Rows.
-type Picture /*rename:Picture:Chart*/ struct {
-	Kind   string `json:"kind"` // timeline, series, window
-	Title  string `json:"title"`
-	Points []Dot  `json:"points"`
-	Marks  []Mark `json:"marks"`
-	Cut    int    `json:"cut"`    // index of the first retained point; 0 if none is deleted
-	Hidden int    `json:"hidden"` // points omitted from long runs with the same verdict
+type Chart struct {
+	Kind   string          `json:"kind"` // timeline, series, window
+	Title  string          `json:"title"`
+	Points []TimelinePoint `json:"points"`
+	Marks  []Mark          `json:"marks"`
+	Cut    int             `json:"cut"`    // index of the first retained point; 0 if none is deleted
+	Hidden int             `json:"hidden"` // points omitted from long runs with the same verdict
 
 	Unit   string  `json:"unit,omitempty"` // unit of Values and Limits
 	Values []Value `json:"values,omitempty"`
@@ -51,7 +51,7 @@ type Span struct {
 }
 
 // TimelinePoint is one segment in a timeline.
-type Dot /*rename:Dot:TimelinePoint*/ struct {
+type TimelinePoint struct {
 	Name    string `json:"name"`
 	At      string `json:"at"` // when the segment was opened
 	Verdict string `json:"verdict"`

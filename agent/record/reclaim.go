@@ -2,40 +2,40 @@ package record
 
 // Reclaim lists ways to free space on a target, starting with those that weaken the
 // recovery guarantee least. It is advice only and adds no actions to the plan.
-type Need /*rename:Need:Reclaim*/ struct {
-	Bytes                                   int64                    `json:"bytes"`             // requested amount
-	Met                                     bool                     `json:"met"`               // all steps together free at least Bytes
-	Blocked                                 string                   `json:"blocked,omitempty"` // why no step can delete anything
-	Steps                                   []NeedStep               `json:"steps"`             // in order of increasing cost
-	Rest/*rename:Rest:Retained*/ []NeedRest            `json:"rest"` // segments that no step frees
-	Hints                                   []string                 `json:"hints"` // what keeps the recovery points from advancing
+type Reclaim struct {
+	Bytes    int64           `json:"bytes"`             // requested amount
+	Met      bool            `json:"met"`               // all steps together free at least Bytes
+	Blocked  string          `json:"blocked,omitempty"` // why no step can delete anything
+	Steps    []ReclaimStep   `json:"steps"`             // in order of increasing cost
+	Retained []RetainedGroup `json:"rest"`              // segments that no step frees
+	Hints    []string        `json:"hints"`             // what keeps the recovery points from advancing
 }
 
 // ReclaimStep describes the segments that one step frees in addition to the earlier
 // steps.
-type NeedStep /*rename:NeedStep:ReclaimStep*/ struct {
-	Cost                                 string                `json:"cost"` // what is given up: nothing, strategy, limits, min-age, keep-newest, margin, unsaved, rebuild or restart
-	Why/*rename:Why:Explanation*/ string          `json:"why"` // Cost as a sentence
-	First                                string                `json:"first"` // oldest segment
-	Last                                 string                `json:"last"`  // newest segment
-	Segments                             int                   `json:"segments"`
-	Save                                 int                   `json:"save"` // how many of Segments must be archived first
-	Bytes                                int64                 `json:"bytes"`
-	TotalBytes                           int64                 `json:"total_bytes"`       // including earlier steps
-	Enough                               int                   `json:"enough"`            // how many of the oldest Segments meet the request; 0 if all do not, or earlier steps do
-	Store                                string                `json:"store,omitempty"`   // the task's store, if segments must be archived
-	Missing                              []string              `json:"missing,omitempty"` // unmet prerequisites
-	Do/*rename:Do:Instructions*/ string           `json:"do"`  // policy change and command for this step
-	Outlook                              Outlook               `json:"outlook"` // after this and all earlier steps
+type ReclaimStep struct {
+	Cost         string   `json:"cost"`  // what is given up: nothing, strategy, limits, min-age, keep-newest, margin, unsaved, rebuild or restart
+	Explanation  string   `json:"why"`   // Cost as a sentence
+	First        string   `json:"first"` // oldest segment
+	Last         string   `json:"last"`  // newest segment
+	Segments     int      `json:"segments"`
+	Save         int      `json:"save"` // how many of Segments must be archived first
+	Bytes        int64    `json:"bytes"`
+	TotalBytes   int64    `json:"total_bytes"`       // including earlier steps
+	Enough       int      `json:"enough"`            // how many of the oldest Segments meet the request; 0 if all do not, or earlier steps do
+	Store        string   `json:"store,omitempty"`   // the task's store, if segments must be archived
+	Missing      []string `json:"missing,omitempty"` // unmet prerequisites
+	Instructions string   `json:"do"`                // policy change and command for this step
+	Outlook      Outlook  `json:"outlook"`           // after this and all earlier steps
 }
 
 // RetainedGroup describes the segments that no step frees, for one reason.
-type NeedRest /*rename:NeedRest:RetainedGroup*/ struct {
-	Reason                               string              `json:"reason"` // stable code, as in Segment
-	Why/*rename:Why:Explanation*/ string        `json:"why"` // Reason as a sentence
-	First                                string              `json:"first"`
-	Last                                 string              `json:"last"`
-	Segments                             int                 `json:"segments"`
-	Bytes                                int64               `json:"bytes"`
-	Hint                                 string              `json:"hint,omitempty"` // suggested remedy
+type RetainedGroup struct {
+	Reason      string `json:"reason"` // stable code, as in Segment
+	Explanation string `json:"why"`    // Reason as a sentence
+	First       string `json:"first"`
+	Last        string `json:"last"`
+	Segments    int    `json:"segments"`
+	Bytes       int64  `json:"bytes"`
+	Hint        string `json:"hint,omitempty"` // suggested remedy
 }

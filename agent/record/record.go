@@ -42,12 +42,12 @@ type Run struct {
 
 // Skipped is a task that this run did not perform because of another agent.
 type Skipped struct {
-	Target                          string `json:"target"`
-	Task                            string `json:"task"` // policy/task
-	Why/*rename:Why:Reason*/ string        `json:"why"`
-	Until                           string `json:"until,omitempty"` // expiry of the other agent's lease, RFC 3339
+	Target string `json:"target"`
+	Task   string `json:"task"` // policy/task
+	Reason string `json:"why"`
+	Until  string `json:"until,omitempty"` // expiry of the other agent's lease, RFC 3339
 	// AlreadyRun is set if another agent completed the same scheduled run.
-	Fired/*rename:Fired:AlreadyRun*/ bool `json:"fired,omitempty"`
+	AlreadyRun bool `json:"fired,omitempty"`
 }
 
 // Plugin is a plugin that the run started.
@@ -60,29 +60,29 @@ type Plugin struct {
 // Target is the result of one task of one policy on one target. With several policies, a
 // target appears once for each, based on the same observation.
 type Target struct {
-	Name                                         string            `json:"name"`
-	Platform                                     string            `json:"platform"`          // ibmi, multiplatforms or zos
-	Windows                                      bool              `json:"windows,omitempty"` // commands are for PowerShell
-	Policy                                       string            `json:"policy"`
-	PolicyDigest                                 string            `json:"policy_digest"` // digest of the policy text
-	Task                                         string            `json:"task"`
-	Plugin                                       string            `json:"plugin"`
-	Strategy                                     string            `json:"strategy"`
-	Allow                                        []string          `json:"allow,omitempty"`   // the task's allow list, if it is not the default
-	Observed                                     string            `json:"observed"`          // observation time, by the target's clock
-	Error                                        string            `json:"error,omitempty"`   // why planning or applying stopped
-	Failure                                      string            `json:"failure,omitempty"` // kind of Error: plugin, connection, claimed, plan-refused or other
-	NoLog                                        bool              `json:"no_log,omitempty"`  // the plan does not cover log segments
-	Recovery                                     Recovery          `json:"recovery"`
-	Segments                                     []Segment         `json:"segments"` // oldest first
-	Objects                                      []Object          `json:"objects"`
-	Actions                                      []Action          `json:"actions"` // in plan order
-	Findings                                     []finding.Finding `json:"findings"`
-	Unanswered                                   []string          `json:"unanswered"` // queries that got no response
-	Pictures/*rename:Pictures:Charts*/ []Picture                   `json:"pictures"`
-	ReadBack                                     *ReadBack                                 `json:"read_back,omitempty"` // set after an apply
-	Need/*rename:Need:Reclaim*/ *Need                              `json:"need,omitempty"` // set by plan --need
-	Totals                                       Totals                                    `json:"totals"`
+	Name         string            `json:"name"`
+	Platform     string            `json:"platform"`          // ibmi, multiplatforms or zos
+	Windows      bool              `json:"windows,omitempty"` // commands are for PowerShell
+	Policy       string            `json:"policy"`
+	PolicyDigest string            `json:"policy_digest"` // digest of the policy text
+	Task         string            `json:"task"`
+	Plugin       string            `json:"plugin"`
+	Strategy     string            `json:"strategy"`
+	Allow        []string          `json:"allow,omitempty"`   // the task's allow list, if it is not the default
+	Observed     string            `json:"observed"`          // observation time, by the target's clock
+	Error        string            `json:"error,omitempty"`   // why planning or applying stopped
+	Failure      string            `json:"failure,omitempty"` // kind of Error: plugin, connection, claimed, plan-refused or other
+	NoLog        bool              `json:"no_log,omitempty"`  // the plan does not cover log segments
+	Recovery     Recovery          `json:"recovery"`
+	Segments     []Segment         `json:"segments"` // oldest first
+	Objects      []Object          `json:"objects"`
+	Actions      []Action          `json:"actions"` // in plan order
+	Findings     []finding.Finding `json:"findings"`
+	Unanswered   []string          `json:"unanswered"` // queries that got no response
+	Charts       []Chart           `json:"pictures"`
+	ReadBack     *ReadBack         `json:"read_back,omitempty"` // set after an apply
+	Reclaim      *Reclaim          `json:"need,omitempty"`      // set by plan --need
+	Totals       Totals            `json:"totals"`
 }
 
 // ReadBack is the state of the target after an apply.
@@ -97,11 +97,11 @@ type ReadBack struct {
 
 // Recovery describes the recovery points and the policy's recovery guarantee.
 type Recovery struct {
-	Restart                                     *Point  `json:"restart"` // nil if unknown
-	Media                                       *Point  `json:"media"`   // nil if unknown
-	Needs                                       []Point `json:"needs"`   // the start of every required range
-	Promise/*rename:Promise:Guarantee*/ Promise         `json:"promise"`
-	Outlook                                     Outlook `json:"outlook"`
+	Restart   *Point    `json:"restart"` // nil if unknown
+	Media     *Point    `json:"media"`   // nil if unknown
+	Needs     []Point   `json:"needs"`   // the start of every required range
+	Guarantee Guarantee `json:"promise"`
+	Outlook   Outlook   `json:"outlook"`
 }
 
 // Point is a recovery point.
@@ -115,17 +115,17 @@ type Point struct {
 
 // Guarantee is the strategy's recovery guarantee for each scenario: "at once", "restore
 // first", or empty if there is none.
-type Promise /*rename:Promise:Guarantee*/ struct {
-	Restart                                        string `json:"restart"`
-	Rebuild/*rename:Rebuild:MediaRecovery*/ string        `json:"rebuild"`
-	StartUpDamage                                  string `json:"start_up_damage"`
+type Guarantee struct {
+	Restart       string `json:"restart"`
+	MediaRecovery string `json:"rebuild"`
+	StartUpDamage string `json:"start_up_damage"`
 }
 
 // Outlook is the readiness for each recovery scenario once the plan is applied.
 type Outlook struct {
-	Restart                                           Readiness                  `json:"restart"` // restart after a failure
-	Rebuild/*rename:Rebuild:MediaRecovery*/ Readiness           `json:"rebuild"` // re-creation of any damaged object
-	StartUpDamage                                     Readiness                  `json:"start_up_damage"` // restart with a damaged object that startup needs
+	Restart       Readiness `json:"restart"`         // restart after a failure
+	MediaRecovery Readiness `json:"rebuild"`         // re-creation of any damaged object
+	StartUpDamage Readiness `json:"start_up_damage"` // restart with a damaged object that startup needs
 }
 
 // Readiness counts the segments that a recovery reads, by location.
@@ -141,25 +141,25 @@ type Readiness struct {
 
 // Segment is a receiver, extent or archive log, and the verdict on it.
 type Segment struct {
-	Name                                 string              `json:"name"`
-	Library                              string              `json:"library,omitempty"` // IBM i only
-	QueueManager                         string              `json:"queue_manager"`
-	Verdict                              string              `json:"verdict"` // keep, archive, delete, archive+delete, hold, archived, lost
-	Reason                               string              `json:"reason"`  // stable code
-	Why/*rename:Why:Explanation*/ string        `json:"why"` // Reason as a sentence
-	Bytes                                int64               `json:"bytes"`            // 0 if unknown or not on the system
-	State                                string              `json:"state"`            // current, online, saved, freed, partial, empty, reuse, absent or unknown
-	Opened                               string              `json:"opened,omitempty"` // time of its first entry, by the target's clock
+	Name         string `json:"name"`
+	Library      string `json:"library,omitempty"` // IBM i only
+	QueueManager string `json:"queue_manager"`
+	Verdict      string `json:"verdict"`          // keep, archive, delete, archive+delete, hold, archived, lost
+	Reason       string `json:"reason"`           // stable code
+	Explanation  string `json:"why"`              // Reason as a sentence
+	Bytes        int64  `json:"bytes"`            // 0 if unknown or not on the system
+	State        string `json:"state"`            // current, online, saved, freed, partial, empty, reuse, absent or unknown
+	Opened       string `json:"opened,omitempty"` // time of its first entry, by the target's clock
 }
 
 // Object is an item in the plan other than a log segment.
 type Object struct {
-	Kind                                               string                `json:"kind"` // structure, data-set, queue or member
-	Name                                               string                `json:"name"`
-	Owner                                              string                `json:"owner"` // queue manager or group
-	Facts/*rename:Facts:Attributes*/ map[string]string        `json:"facts"` // observed values
-	Verdict                                            string                `json:"verdict"` // defined by the plugin
-	Reason                                             string                `json:"reason"`
+	Kind       string            `json:"kind"` // structure, data-set, queue or member
+	Name       string            `json:"name"`
+	Owner      string            `json:"owner"`   // queue manager or group
+	Attributes map[string]string `json:"facts"`   // observed values
+	Verdict    string            `json:"verdict"` // defined by the plugin
+	Reason     string            `json:"reason"`
 }
 
 // Action is one step of a plan.

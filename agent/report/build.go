@@ -114,7 +114,7 @@ func outcomeLabel(state plugins.State) string {
 func highlights(rec record.Record) [][]cell {
 	var items [][]cell
 	for _, s := range rec.Run.Skipped {
-		items = append(items, []cell{styled(toneWarning, fmt.Sprintf("%s, task %s: SKIPPED: %s.", s.Target, s.Task, s.Why))})
+		items = append(items, []cell{styled(toneWarning, fmt.Sprintf("%s, task %s: SKIPPED: %s.", s.Target, s.Task, s.Reason))})
 	}
 	add := func(t tone, target record.Target, text string) {
 		items = append(items, []cell{styled(t, fmt.Sprintf("%s, policy %s: %s", target.Name, target.Policy, text))})

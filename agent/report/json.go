@@ -70,26 +70,26 @@ func normaliseTarget(target *record.Target) {
 	target.Unanswered = cloneNonNil(target.Unanswered)
 	target.Objects = cloneNonNil(target.Objects)
 	for i := range target.Objects {
-		if target.Objects[i].Facts == nil {
-			target.Objects[i].Facts = map[string]string{}
+		if target.Objects[i].Attributes == nil {
+			target.Objects[i].Attributes = map[string]string{}
 		}
 	}
 	target.Actions = cloneNonNil(target.Actions)
 	for i := range target.Actions {
 		target.Actions[i].After = cloneNonNil(target.Actions[i].After)
 	}
-	if target.Need != nil {
-		reclaim := *target.Need
-		reclaim.Steps, reclaim.Rest, reclaim.Hints = cloneNonNil(reclaim.Steps), cloneNonNil(reclaim.Rest), cloneNonNil(reclaim.Hints)
-		target.Need = &reclaim
+	if target.Reclaim != nil {
+		reclaim := *target.Reclaim
+		reclaim.Steps, reclaim.Retained, reclaim.Hints = cloneNonNil(reclaim.Steps), cloneNonNil(reclaim.Retained), cloneNonNil(reclaim.Hints)
+		target.Reclaim = &reclaim
 	}
-	target.Pictures = cloneNonNil(target.Pictures)
-	for i := range target.Pictures {
-		target.Pictures[i].Points = cloneNonNil(target.Pictures[i].Points)
-		target.Pictures[i].Marks = cloneNonNil(target.Pictures[i].Marks)
-		target.Pictures[i].Rows = slices.Clone(target.Pictures[i].Rows)
-		for j := range target.Pictures[i].Rows {
-			target.Pictures[i].Rows[j].Spans = cloneNonNil(target.Pictures[i].Rows[j].Spans)
+	target.Charts = cloneNonNil(target.Charts)
+	for i := range target.Charts {
+		target.Charts[i].Points = cloneNonNil(target.Charts[i].Points)
+		target.Charts[i].Marks = cloneNonNil(target.Charts[i].Marks)
+		target.Charts[i].Rows = slices.Clone(target.Charts[i].Rows)
+		for j := range target.Charts[i].Rows {
+			target.Charts[i].Rows[j].Spans = cloneNonNil(target.Charts[i].Rows[j].Spans)
 		}
 	}
 }

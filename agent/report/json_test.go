@@ -28,7 +28,7 @@ func TestJSONRoundTrip(t *testing.T) {
 
 func TestJSONNoNullsOrHTMLEscapes(t *testing.T) {
 	r := record.Record{Targets: []record.Target{{
-		Name: "A<B>&C", Objects: []record.Object{{}}, Actions: []record.Action{{}}, Pictures: []record.Picture{{}},
+		Name: "A<B>&C", Objects: []record.Object{{}}, Actions: []record.Action{{}}, Charts: []record.Chart{{}},
 	}}}
 	text := render(t, r, Options{Format: JSON})
 	for _, l := range strings.Split(text, "\n") {

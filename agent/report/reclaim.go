@@ -12,7 +12,7 @@ import (
 // addReclaim shows the options for freeing the requested space, ordered by their impact
 // on recovery.
 func addReclaim(d *document, target record.Target) {
-	reclaim := target.Need
+	reclaim := target.Reclaim
 	if reclaim == nil {
 		return
 	}
@@ -31,7 +31,7 @@ func addReclaim(d *document, target record.Target) {
 }
 
 // reclaimSummary states which step, if any, frees enough space.
-func reclaimSummary(reclaim record.Need, target record.Target) cell {
+func reclaimSummary(reclaim record.Reclaim, target record.Target) cell {
 	if reclaim.Blocked != "" {
 		return styled(toneError, "DELETION BLOCKED for every step: "+strings.TrimPrefix(reclaim.Blocked, "deletion blocked: "))
 	}
@@ -52,10 +52,10 @@ func reclaimSummary(reclaim record.Need, target record.Target) cell {
 	return styled(toneError, fmt.Sprintf("NOT ENOUGH: all steps together free %s.", exactSize(total)))
 }
 
-func reclaimStepsTable(reclaim record.Need, target record.Target) table {
+func reclaimStepsTable(reclaim record.Reclaim, target record.Target) table {
 	t := table{header: []string{"impact", humanize.Plural(segmentNoun(target.Platform)), "count", "to archive", "frees", "total", "outlook"}, rightAligned: []int{2, 3, 4, 5}}
 	for _, step := range reclaim.Steps {
-		restart, media := readinessCell(step.Outlook.Restart.Ready), readinessCell(step.Outlook.Rebuild.Ready)
+		restart, media := readinessCell(step.Outlook.Restart.Ready), readinessCell(step.Outlook.MediaRecovery.Ready)
 		outlook := styled(restart.tone, fmt.Sprintf("restart: %s; media recovery: %s", restart.text, media.text))
 		if outlook.tone == toneGood {
 			outlook.tone = media.tone
@@ -69,25 +69,25 @@ func reclaimStepsTable(reclaim record.Need, target record.Target) table {
 }
 
 // reclaimStepDetails lists the impact, unmet prerequisites and instructions of each step.
-func reclaimStepDetails(reclaim record.Need) [][]cell {
+func reclaimStepDetails(reclaim record.Reclaim) [][]cell {
 	var items [][]cell
 	for _, step := range reclaim.Steps {
-		item := []cell{plain(step.Cost + ": " + step.Why)}
+		item := []cell{plain(step.Cost + ": " + step.Explanation)}
 		if step.Store != "" {
 			item = append(item, plain("Archived to store "+step.Store+"."))
 		}
 		for _, missing := range step.Missing {
 			item = append(item, styled(toneError, "Prerequisite not met: "+missing))
 		}
-		items = append(items, append(item, plain("How: "+step.Do)))
+		items = append(items, append(item, plain("How: "+step.Instructions)))
 	}
 	return items
 }
 
-func retainedTable(reclaim record.Need, target record.Target) table {
+func retainedTable(reclaim record.Reclaim, target record.Target) table {
 	t := table{header: []string{"retained", "count", "size", "reason"}, rightAligned: []int{1, 2}}
-	for _, retained := range reclaim.Rest {
-		reason := formatReason(retained.Reason, retained.Why)
+	for _, retained := range reclaim.Retained {
+		reason := formatReason(retained.Reason, retained.Explanation)
 		if retained.Hint != "" {
 			reason += "; " + retained.Hint
 		}

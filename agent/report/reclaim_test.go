@@ -8,18 +8,18 @@ import (
 )
 
 func TestReclaimSummary(t *testing.T) {
-	step := func(cost string, segments, enough int) record.NeedStep {
-		return record.NeedStep{Cost: cost, First: "S0000100.LOG", Last: "S0000111.LOG", Segments: segments, Enough: enough, Bytes: 1 << 20, TotalBytes: 2 << 20}
+	step := func(cost string, segments, enough int) record.ReclaimStep {
+		return record.ReclaimStep{Cost: cost, First: "S0000100.LOG", Last: "S0000111.LOG", Segments: segments, Enough: enough, Bytes: 1 << 20, TotalBytes: 2 << 20}
 	}
-	for want, reclaim := range map[string]record.Need{
-		"Step \"nothing\" frees enough space.": {Met: true, Steps: []record.NeedStep{step("nothing", 12, 12)}},
-		"Step \"rebuild\" frees enough space: it covers 12 extents, of which the oldest 3 would suffice.": {Met: true, Steps: []record.NeedStep{step("nothing", 4, 0), step("rebuild", 12, 3)}},
-		"NOT ENOUGH: all steps together free 2.0 MiB (2097152 bytes).":                                    {Steps: []record.NeedStep{step("nothing", 12, 0)}},
+	for want, reclaim := range map[string]record.Reclaim{
+		"Step \"nothing\" frees enough space.": {Met: true, Steps: []record.ReclaimStep{step("nothing", 12, 12)}},
+		"Step \"rebuild\" frees enough space: it covers 12 extents, of which the oldest 3 would suffice.": {Met: true, Steps: []record.ReclaimStep{step("nothing", 4, 0), step("rebuild", 12, 3)}},
+		"NOT ENOUGH: all steps together free 2.0 MiB (2097152 bytes).":                                    {Steps: []record.ReclaimStep{step("nothing", 12, 0)}},
 		"NOT ENOUGH: all steps together free 0 bytes.":                                                    {},
 		"DELETION BLOCKED for every step: QM1: no media point":                                            {Blocked: "deletion blocked: QM1: no media point"},
 	} {
 		reclaim.Bytes = 20 << 30
-		target := record.Target{Name: "QM1", Platform: "multiplatforms", Need: &reclaim}
+		target := record.Target{Name: "QM1", Platform: "multiplatforms", Reclaim: &reclaim}
 		var d document
 		addReclaim(&d, target)
 		for _, o := range []string{renderText(d, Options{}), strings.ReplaceAll(renderMarkdown(d), "*", "")} {

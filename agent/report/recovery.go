@@ -73,7 +73,7 @@ func manualCheckHint(target record.Target) string {
 		return fmt.Sprintf("To check manually: see the newest AMQ7460 (restart) and AMQ7462 (media recovery) in message "+
 			"queue QMQMMSG in %s; user space AMQJRNINF in that library holds the older of the two. "+
 			"Sources, most reliable first: %s. If they disagree, the oldest receiver is used.",
-			library, strings.Join(ibmi.SourcesOfMarks(), "; "))
+			library, strings.Join(ibmi.RecoveryPointSources(), "; "))
 	case mq.Multiplatforms: // "Determining superfluous log files", topic q018510_
 		return "To check manually: see RECLOG (restart) and MEDIALOG (media recovery) in DISPLAY " +
 			"QMSTATUS LOG. Extents before the older of the two are superfluous; compare extent " +
@@ -106,10 +106,10 @@ type outlook struct {
 }
 
 func outlooks(t record.Target) []outlook {
-	guarantee, expected, awaitsStore := t.Recovery.Promise, t.Recovery.Outlook, t.Totals.Waiting > 0
+	guarantee, expected, awaitsStore := t.Recovery.Guarantee, t.Recovery.Outlook, t.Totals.Waiting > 0
 	return []outlook{
 		{restartName, guarantee.Restart, expected.Restart, awaitsStore},
-		{mediaRecoveryName, guarantee.Rebuild, expected.Rebuild, awaitsStore},
+		{mediaRecoveryName, guarantee.MediaRecovery, expected.MediaRecovery, awaitsStore},
 		{startupDamageName, guarantee.StartUpDamage, expected.StartUpDamage, awaitsStore},
 	}
 }
@@ -134,7 +134,7 @@ func (o outlook) isViolated() bool { return o.status().tone == toneError }
 
 func readinessCell(readiness string) cell {
 	switch recovery.ParseReadiness(readiness) {
-	case recovery.AtOnce:
+	case recovery.Immediate:
 		return styled(toneGood, readiness)
 	case recovery.RestoreFirst:
 		return styled(toneWarning, readiness)

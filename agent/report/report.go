@@ -91,7 +91,7 @@ func Printable(text string) string { return plaintext.ASCII(text) }
 
 // EscapeLines escapes all non-printable characters in text except line breaks, so that it
 // is safe to write to a terminal.
-func Harmless /*rename:Harmless:EscapeLines*/ (text string) string {
+func EscapeLines(text string) string {
 	lines := strings.SplitAfter(text, "\n")
 	for i, line := range lines {
 		body, end := strings.TrimSuffix(line, "\n"), line[len(strings.TrimSuffix(line, "\n")):]
@@ -100,4 +100,4 @@ func Harmless /*rename:Harmless:EscapeLines*/ (text string) string {
 	return strings.Join(lines, "")
 }
 
-func segmentNoun(platform string) string { return mq.Platform(platform).Piece() }
+func segmentNoun(platform string) string { return mq.Platform(platform).SegmentNoun() }

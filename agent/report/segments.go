@@ -61,7 +61,7 @@ func verboseSegmentTable(target record.Target, qualify func(manager, library, te
 	for _, s := range target.Segments {
 		t.rows = append(t.rows, []cell{
 			plain(qualify(s.QueueManager, s.Library, s.Name)), plain(cmp.Or(s.Opened, "-")), plain(segmentSize(s.Bytes)),
-			plain(s.State), styled(verdictTone(s.Verdict), s.Verdict), plain(formatReason(s.Reason, s.Why)),
+			plain(s.State), styled(verdictTone(s.Verdict), s.Verdict), plain(formatReason(s.Reason, s.Explanation)),
 		})
 	}
 	return t
@@ -139,7 +139,7 @@ func segmentRanges(segments []record.Segment) []segmentRange {
 
 func inSameRange(a, b record.Segment) bool {
 	return a.QueueManager == b.QueueManager && a.Library == b.Library &&
-		a.Verdict == b.Verdict && a.Reason == b.Reason && a.Why == b.Why
+		a.Verdict == b.Verdict && a.Reason == b.Reason && a.Explanation == b.Explanation
 }
 
 func makeRange(segments []record.Segment, from, to int) segmentRange {
@@ -147,7 +147,7 @@ func makeRange(segments []record.Segment, from, to int) segmentRange {
 	r := segmentRange{
 		QueueManager: oldest.QueueManager, Library: oldest.Library,
 		First: oldest.Name, Last: segments[to].Name, From: from, To: to, Count: to - from + 1,
-		Verdict: oldest.Verdict, Reason: oldest.Reason, Explanation: oldest.Why,
+		Verdict: oldest.Verdict, Reason: oldest.Reason, Explanation: oldest.Explanation,
 		States: summarizeStates(segments[from : to+1]),
 	}
 	for _, segment := range segments[from : to+1] {

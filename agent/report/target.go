@@ -136,7 +136,7 @@ func addObjects(d *document, target record.Target) {
 
 // addAttributes lists the attributes of each object, under their JSON names.
 func addAttributes(d *document, target record.Target) {
-	if !slices.ContainsFunc(target.Objects, func(o record.Object) bool { return len(o.Facts) > 0 }) {
+	if !slices.ContainsFunc(target.Objects, func(o record.Object) bool { return len(o.Attributes) > 0 }) {
 		return
 	}
 	d.addHeading(2, "Attributes")
@@ -145,8 +145,8 @@ func addAttributes(d *document, target record.Target) {
 		if o.Owner != "" {
 			s.title += " of " + o.Owner
 		}
-		for _, name := range slices.Sorted(maps.Keys(o.Facts)) {
-			s.properties = append(s.properties, property{name, o.Facts[name]})
+		for _, name := range slices.Sorted(maps.Keys(o.Attributes)) {
+			s.properties = append(s.properties, property{name, o.Attributes[name]})
 		}
 		d.addProperties(s)
 	}
@@ -156,17 +156,17 @@ func addAttributes(d *document, target record.Target) {
 // table of its points.
 func addCharts(d *document, target record.Target, options Options) {
 	width := options.width() - len(indent)
-	for _, ch := range target.Pictures {
+	for _, ch := range target.Charts {
 		title := cmp.Or(ch.Title, "Chart")
 		var lines []string
-		switch plugins.PictureKind(ch.Kind) {
-		case plugins.PictureTimeline:
+		switch plugins.ChartKind(ch.Kind) {
+		case plugins.ChartTimeline:
 			if len(ch.Points) > 0 {
 				title, lines = title+", oldest first", chart.Timeline(ch, target.Segments, width)
 			}
-		case plugins.PictureSeries:
+		case plugins.ChartSeries:
 			lines = chart.Series(ch, width)
-		case plugins.PictureWindow:
+		case plugins.ChartWindow:
 			lines = chart.Window(ch, width)
 		}
 		switch {
@@ -180,7 +180,7 @@ func addCharts(d *document, target record.Target, options Options) {
 	}
 }
 
-func chartPointsTable(ch record.Picture) table {
+func chartPointsTable(ch record.Chart) table {
 	t := table{header: []string{"at", "name", "verdict", "state", "mark"}}
 	for i, point := range ch.Points {
 		marks := ""

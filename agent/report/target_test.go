@@ -16,9 +16,9 @@ const longDir = "/var/mqm/log/A!QUEUE!MANAGER!WITH!A!NAME!OF!FORTY!EIGHT!CHARS/a
 // delete, and four to keep.
 func extentPlan(outcome string) record.Target {
 	t := record.Target{Name: "QM1", Platform: "multiplatforms", Policy: "fast-startup", Task: "extents", Plugin: "archive", Strategy: "fast-startup"}
-	t.Recovery.Promise = record.Promise{Restart: "at once", Rebuild: "restore first", StartUpDamage: "restore first"}
+	t.Recovery.Guarantee = record.Guarantee{Restart: "at once", MediaRecovery: "restore first", StartUpDamage: "restore first"}
 	inStore := record.Readiness{Ready: "restore first", Needs: 8, OnSystem: 4, InStore: 4, First: "S0000102.LOG", Last: "S0000105.LOG"}
-	t.Recovery.Outlook = record.Outlook{Restart: fixture.OnSystem(4), Rebuild: inStore, StartUpDamage: inStore}
+	t.Recovery.Outlook = record.Outlook{Restart: fixture.OnSystem(4), MediaRecovery: inStore, StartUpDamage: inStore}
 	before := ""
 	for n := 100; n < 110; n++ {
 		name := fmt.Sprintf("S%07d.LOG", n)
@@ -193,7 +193,7 @@ func TestNonLogPlan(t *testing.T) {
 // A chart without data does not leave an empty heading.
 func TestEmptyChartsOmitted(t *testing.T) {
 	r := fixture.Figure1()
-	r.Targets[0].Pictures = []record.Picture{{Kind: "series", Title: "No values"}, {Kind: "window", Title: "No rows"}, {Kind: "chart", Title: "Nobody knows"}}
+	r.Targets[0].Charts = []record.Chart{{Kind: "series", Title: "No values"}, {Kind: "window", Title: "No rows"}, {Kind: "chart", Title: "Nobody knows"}}
 	if text := render(t, r, Options{}); strings.Contains(text, "No values") || strings.Contains(text, "No rows") || strings.Contains(text, "Nobody knows") {
 		t.Error(text)
 	}
@@ -201,7 +201,7 @@ func TestEmptyChartsOmitted(t *testing.T) {
 
 func TestUndrawableChartListed(t *testing.T) {
 	r := fixture.Figure1()
-	r.Targets[0].Pictures[0].Kind = "series"
+	r.Targets[0].Charts[0].Kind = "series"
 	if text := render(t, r, Options{}); !strings.Contains(text, "The chain of ORDERS (series)") || !strings.Contains(text, "media 13:09:07") {
 		t.Error(text)
 	}

@@ -30,7 +30,7 @@ func TestLongDataSetNames(t *testing.T) {
 		})
 		target.Segments = append(target.Segments, record.Segment{Name: name, QueueManager: "QMA1", Verdict: "delete", State: "in the archive, copy 1", Reason: "no recovery needs it"})
 	}
-	target.Objects = []record.Object{{Kind: "data-set", Name: longDataSetName, Owner: "QMA1", Verdict: "cannot-be-told", Reason: "it is not catalogued", Facts: map[string]string{"name": longDataSetName}}}
+	target.Objects = []record.Object{{Kind: "data-set", Name: longDataSetName, Owner: "QMA1", Verdict: "cannot-be-told", Reason: "it is not catalogued", Attributes: map[string]string{"name": longDataSetName}}}
 	for _, width := range []int{80, DefaultWidth, 132} {
 		for _, verbose := range []bool{false, true} {
 			text := render(t, fixture.NewRecord(target), Options{Width: width, Verbose: verbose})

@@ -79,7 +79,7 @@ func commonNoun(targets []record.Target) string {
 // lacksStore reports whether the target has no usable store to archive to.
 func lacksStore(target record.Target) bool {
 	return slices.ContainsFunc(target.Findings, func(f finding.Finding) bool {
-		return f.Code == finding.StoreNotConfigured || f.Code == finding.StoreUnfit
+		return f.Code == finding.StoreNotConfigured || f.Code == finding.StoreUnsuitable
 	})
 }
 

@@ -96,7 +96,7 @@ func (a *applier) apply(ctx context.Context) (t record.Target, err error) {
 	if !known {
 		return a.planFirstRun(ctx)
 	}
-	a.lease, err = a.Env().AcquireLease(ctx, ledger.Firing{Target: a.job.target.Name, Task: operation.ApplyTask, Policy: a.job.policy.Name})
+	a.lease, err = a.Env().AcquireLease(ctx, ledger.ScheduledRun{Target: a.job.target.Name, Task: operation.ApplyTask, Policy: a.job.policy.Name})
 	if err != nil {
 		return record.Target{}, err
 	}
@@ -177,7 +177,7 @@ func (a *applier) plan(ctx context.Context) (jobPlan, error) {
 func (a *applier) runRounds(ctx context.Context, p jobPlan) (record.Target, error) {
 	var err error
 	for a.round = 1; !p.blocked && len(p.plan.Actions) > 0; a.round++ {
-		if err = a.executePlan(ctx, p); err != nil || !p.plan.Again || a.round == maxRounds || a.job.saved != nil {
+		if err = a.executePlan(ctx, p); err != nil || !p.plan.Replan || a.round == maxRounds || a.job.saved != nil {
 			break
 		}
 		if p, err = a.replan(ctx); err != nil {
@@ -245,9 +245,9 @@ func (a *applier) guardPlan(ctx context.Context, actions []plugins.Action) error
 // nextRound adds the results so far to the plugin's request.
 func (a *applier) nextRound() {
 	a.job.request.Round++
-	a.job.request.Earlier = a.job.request.Earlier[:0]
+	a.job.request.PreviousResults = a.job.request.PreviousResults[:0]
 	for _, action := range a.record.Actions {
-		a.job.request.Earlier = append(a.job.request.Earlier, a.results[action.ID])
+		a.job.request.PreviousResults = append(a.job.request.PreviousResults, a.results[action.ID])
 	}
 }
 
@@ -262,11 +262,11 @@ func (a *applier) replan(ctx context.Context) (jobPlan, error) {
 	for i := range p.plan.Actions {
 		action := &p.plan.Actions[i]
 		action.ID = prefix + action.ID
-		action.After = slices.Clone(action.After)
-		for k := range action.After {
-			action.After[k] = prefix + action.After[k]
+		action.DependsOn = slices.Clone(action.DependsOn)
+		for k := range action.DependsOn {
+			action.DependsOn[k] = prefix + action.DependsOn[k]
 		}
-		p.record.Actions[i].ID, p.record.Actions[i].After = action.ID, append([]string{}, action.After...)
+		p.record.Actions[i].ID, p.record.Actions[i].After = action.ID, append([]string{}, action.DependsOn...)
 	}
 	a.mergeRound(p.record)
 	return p, nil

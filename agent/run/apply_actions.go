@@ -120,7 +120,7 @@ func (a *applier) performDependents(ctx context.Context, remaining []plugins.Act
 // never will, why describes it.
 func (a *applier) isReady(action plugins.Action) (ready bool, why string) {
 	ready = true
-	for _, id := range action.After {
+	for _, id := range action.DependsOn {
 		switch result, hasResult := a.results[id]; {
 		case !hasResult:
 			ready = false
@@ -169,7 +169,7 @@ func (a *applier) performOne(ctx context.Context, action plugins.Action) error {
 	result.Action = action.ID
 	a.guard.invalidate()
 	a.setResult(action, result.State, result.Evidence)
-	return errors.Join(runErr, a.Ledger.Seen(context.WithoutCancel(ctx), a.lease.Lease, []plugins.Result{result}))
+	return errors.Join(runErr, a.Ledger.RecordOutcomes(context.WithoutCancel(ctx), a.lease.Lease, []plugins.Result{result}))
 }
 
 // idempotencyKey identifies a command or custom action across plans. It is empty for
@@ -190,7 +190,7 @@ func (a *applier) recordIntent(ctx context.Context, actions []plugins.Action) er
 	if err := cmp.Or(a.checkAllowed(actions), a.checkConfig()); err != nil {
 		return err
 	}
-	err := a.Ledger.Intend(ctx, a.lease.Lease, actions)
+	err := a.Ledger.RecordIntent(ctx, a.lease.Lease, actions)
 	if errors.Is(err, ledger.ErrLeaseLost) {
 		return stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, err)
 	}
@@ -246,7 +246,7 @@ var (
 
 // formatEvidence condenses a command's output and error into one line. Of runmqsc output
 // it keeps only the messages, and omits the one that err already contains.
-func formatEvidence(response mq.Answer, err error) string {
+func formatEvidence(response mq.Response, err error) string {
 	output := string(response.Body)
 	if messages := messageLine.FindAllStringSubmatch(output, -1); len(messages) > 0 && scriptLine.MatchString(output) {
 		output = ""

@@ -21,7 +21,7 @@ func (a *applier) archive(ctx context.Context, action plugins.Action) plugins.Re
 	failed := func(format string, args ...any) plugins.Result {
 		return plugins.Result{State: plugins.Failed, Evidence: fmt.Sprintf(format, args...)}
 	}
-	backend, ok := a.Keepers[action.Store]
+	backend, ok := a.Backends[action.Store]
 	if !ok {
 		return failed("store %q is not configured", action.Store)
 	}
@@ -32,7 +32,7 @@ func (a *applier) archive(ctx context.Context, action plugins.Action) plugins.Re
 	if err := a.lease.Check(ctx); err != nil {
 		return failed("not saved: %v", err)
 	}
-	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Within, archiveTimeout))
+	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Timeout, archiveTimeout))
 	defer cancel()
 	content, err := a.writer.Save(stepCtx, action.Segment, a.Stores[action.Store])
 	if err != nil {
@@ -42,7 +42,7 @@ func (a *applier) archive(ctx context.Context, action plugins.Action) plugins.Re
 		return failed("%s is not the segment that was planned: its fingerprint is now %s%s", action.Segment, content.Fingerprint, closeErrorSuffix(content))
 	}
 	facts := a.manifestFacts(action.Segment)
-	facts.Bytes, facts.Origin, facts.Log = content.Bytes, content.Origin, content.Log
+	facts.Bytes, facts.Origin, facts.LogPath = content.Bytes, content.Origin, content.LocalPath
 	if content.SaveFile {
 		facts.Form = store.SaveFile
 	}
@@ -113,15 +113,15 @@ func (a *applier) recordArchives(ctx context.Context, actions []plugins.Action, 
 	if len(actions) == 0 {
 		return nil
 	}
-	return a.Ledger.Seen(context.WithoutCancel(ctx), a.lease.Lease, results)
+	return a.Ledger.RecordOutcomes(context.WithoutCancel(ctx), a.lease.Lease, results)
 }
 
 // manifestFacts returns the observed metadata of a segment for its manifest.
-func (a *applier) manifestFacts(id recovery.SegmentID) store.Facts {
+func (a *applier) manifestFacts(id recovery.SegmentID) store.Metadata {
 	facts := a.guard.snapshot.Segments[id].Facts
 	facts.Run = a.ID
 	for _, inv := range a.guard.snapshot.Inventories {
-		facts.Marks = append(facts.Marks, store.MarksOf(inv.Needs)...)
+		facts.RecoveryPoints = append(facts.RecoveryPoints, store.RecoveryPoints(inv.Required)...)
 	}
 	return facts
 }
@@ -139,7 +139,7 @@ func (a *applier) markArchived(ctx context.Context, action plugins.Action) (plug
 	if a.isMarked(action.Segment) {
 		return resultAlreadyMarked, nil
 	}
-	if err := a.guard.segmentGuard.AllowReport(action.Segment, action.Fingerprint); err != nil {
+	if err := a.guard.segmentGuard.AllowNotify(action.Segment, action.Fingerprint); err != nil {
 		return skipped(stopErrorf(finding.GuardRefused, "%s: %v", a.job.target.Name, err))
 	}
 	if !a.isRecentlyVerified(action.Segment) {
@@ -149,11 +149,11 @@ func (a *applier) markArchived(ctx context.Context, action plugins.Action) (plug
 			return skipped(err)
 		}
 	}
-	remaining := a.lease.Left()
+	remaining := a.lease.Remaining()
 	if remaining <= 0 {
 		return skipped(stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, ledger.ErrLeaseLost))
 	}
-	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(remaining, cmp.Or(action.Within, deleteTimeout)))
+	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(remaining, cmp.Or(action.Timeout, deleteTimeout)))
 	defer cancel()
 	response, state, err := a.writer.MarkArchived(stepCtx, action.Segment)
 	if state != plugins.Done && a.isMarkedNow(ctx, action.Segment) {
@@ -190,7 +190,7 @@ func (a *applier) verifyCopy(ctx context.Context, id recovery.SegmentID) error {
 	if !ok {
 		return stopErrorf(finding.CopyDamaged, "%s: no store has an intact copy of %s", a.job.target.Name, id)
 	}
-	backend, known := a.Keepers[c.Store]
+	backend, known := a.Backends[c.Store]
 	if !known {
 		return stopErrorf(finding.CopyDamaged, "%s: %s requires an intact copy, but store %s is not available", a.job.target.Name, id, c.Store)
 	}

@@ -29,17 +29,17 @@ import (
 type spyStore struct {
 	store.Store
 	discards bool
-	facts    map[recovery.SegmentID]store.Facts
+	facts    map[recovery.SegmentID]store.Metadata
 	length   map[recovery.SegmentID]int64
 }
 
 func (s *testSite) spyOnStore() *spyStore {
-	n := &spyStore{Store: s.store, facts: map[recovery.SegmentID]store.Facts{}, length: map[recovery.SegmentID]int64{}}
+	n := &spyStore{Store: s.store, facts: map[recovery.SegmentID]store.Metadata{}, length: map[recovery.SegmentID]int64{}}
 	s.store = n
 	return n
 }
 
-func (n *spyStore) Put(ctx context.Context, segment recovery.Segment, facts store.Facts, content io.Reader) (recovery.Copy, error) {
+func (n *spyStore) Put(ctx context.Context, segment recovery.Segment, facts store.Metadata, content io.Reader) (recovery.Copy, error) {
 	n.facts[segment.ID] = facts
 	if n.discards {
 		_, err := io.Copy(io.Discard, content)
@@ -62,10 +62,10 @@ func (c *countingStream) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (s *testSite) journalFacts() ibmi.JournalFacts {
+func (s *testSite) journalFacts() ibmi.JournalState {
 	s.t.Helper()
 	r := newRunner(s.options(connect.Plan, "conservative"))
-	var facts ibmi.JournalFacts
+	var facts ibmi.JournalState
 	s.must(r.Env().Observe(s.t.Context(), s.target, func(cache *querycache.Cache) {
 		var err error
 		facts, err = ibmi.ReadJournal(s.t.Context(), cache.View(), s.target)
@@ -86,7 +86,7 @@ func TestManifestRecordsObservedMetadata(t *testing.T) {
 	if rec.Run.Outcome != Applied || len(n.facts) == 0 || len(n.facts) != rec.Targets[0].ReadBack.Deleted {
 		t.Fatalf("%s, %d saved of %+v", rec.Run.Outcome, len(n.facts), rec.Targets[0].ReadBack)
 	}
-	marks := store.MarksOf(journalFacts.Inventory.Needs)
+	marks := store.RecoveryPoints(journalFacts.Inventory.Required)
 	if len(marks) < 2 {
 		t.Fatalf("marks %v", marks)
 	}
@@ -95,9 +95,9 @@ func TestManifestRecordsObservedMetadata(t *testing.T) {
 		if !saved {
 			continue
 		}
-		want := store.Facts{
+		want := store.Metadata{
 			Run: rec.Run.ID, Opened: r.Attach.String(), Closed: r.Detach.String(), First: strconv.FormatUint(r.First, 10), Last: strconv.FormatUint(r.Last, 10),
-			Bytes: n.length[r.ID], Form: store.SaveFile, Log: s.dir, Marks: marks, Origin: got.Origin,
+			Bytes: n.length[r.ID], Form: store.SaveFile, LogPath: s.dir, RecoveryPoints: marks, Origin: got.Origin,
 		}
 		if diff := cmp.Diff(want, got); diff != "" || got.Bytes == 0 || got.Opened == "" || got.Closed == "" || got.First == "" || got.Last == "" {
 			t.Errorf("%s (-want +got):\n%s", r.ID, diff)
@@ -120,7 +120,7 @@ func TestGuardDetectsDiscardedCopy(t *testing.T) {
 		before := s.receivers()
 		rec := s.run(connect.Apply, policy)
 		target := rec.Targets[0]
-		if len(n.facts) == 0 || !hasFinding(target, finding.GuardRefused) || rec.Run.Outcome != InPart {
+		if len(n.facts) == 0 || !hasFinding(target, finding.GuardRefused) || rec.Run.Outcome != Partial {
 			t.Errorf("%s: %d saved, %s, %v", policy, len(n.facts), rec.Run.Outcome, target.Findings)
 		}
 		if after := s.receivers(); !slices.Equal(before, after) {
@@ -193,7 +193,7 @@ func TestUnreadableStoreBlocksDelete(t *testing.T) {
 	s := newInterruptedSite(t)
 	before := s.receivers()
 	opts := s.options(connect.Apply, "aggressive") // the STORE query still lists the manifests
-	opts.Keepers = map[string]store.Store{}
+	opts.Backends = map[string]store.Store{}
 	rec, err := Run(t.Context(), opts)
 	s.must(err)
 	if f := rec.Targets[0].Findings[0]; f.Code != finding.CopyDamaged || len(s.receivers()) != len(before) {
@@ -210,9 +210,9 @@ func newInterruptedSite(t *testing.T) *testSite {
 	ctx, cancel := context.WithCancel(t.Context())
 	s.wrap = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
-		w.remove = func(_ int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+		w.remove = func(_ int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			cancel()
-			return mq.Answer{}, plugins.Failed, errors.New("ended")
+			return mq.Response{}, plugins.Failed, errors.New("ended")
 		}
 		return w
 	}

@@ -20,7 +20,7 @@ const maxTries = 3
 // sendCommand sends a command and has the plugin confirm it, because an accepted command
 // can still fail.
 func (a *applier) sendCommand(ctx context.Context, action plugins.Action) plugins.Result {
-	timeout := cmp.Or(action.Within, commandTimeout)
+	timeout := cmp.Or(action.Timeout, commandTimeout)
 	var result plugins.Result
 	for range maxTries {
 		if err := a.lease.Check(ctx); err != nil {
@@ -30,7 +30,7 @@ func (a *applier) sendCommand(ctx context.Context, action plugins.Action) plugin
 		response, state, err := a.writer.Do(stepCtx, action.Command)
 		cancel()
 		result = a.confirm(ctx, action, plugins.Result{State: state, Evidence: formatEvidence(response, err)}, timeout)
-		if result.State != plugins.Retry || a.wait(ctx, min(result.After, timeout)) != nil {
+		if result.State != plugins.Retry || a.wait(ctx, min(result.PollAfter, timeout)) != nil {
 			return result
 		}
 	}
@@ -58,7 +58,7 @@ func (a *applier) confirm(ctx context.Context, action plugins.Action, result plu
 		case !a.targetNow().Before(deadline):
 			return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("still pending after %s: %s", timeout, reply.Evidence)}
 		}
-		if err := a.wait(ctx, min(reply.After, deadline.Sub(a.targetNow()))); err != nil { // the last check is at the deadline
+		if err := a.wait(ctx, min(reply.PollAfter, deadline.Sub(a.targetNow()))); err != nil { // the last check is at the deadline
 			return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("%v while it was pending: %s", err, reply.Evidence)}
 		}
 	}
@@ -149,7 +149,7 @@ func (a *applier) performCustom(ctx context.Context, action plugins.Action) (plu
 	if !plugin.Performs() {
 		return plugins.Result{State: plugins.Failed, Evidence: "the plugin does not perform custom actions"}, nil
 	}
-	timeout := cmp.Or(action.Within, commandTimeout)
+	timeout := cmp.Or(action.Timeout, commandTimeout)
 	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	var result plugins.Result
@@ -161,7 +161,7 @@ func (a *applier) performCustom(ctx context.Context, action plugins.Action) (plu
 		refused = view.Refusals()
 	})
 	if len(refused) > 0 {
-		stop := stopErrorf(finding.QuestionRefused, "%s: plugin %s, in action %s: %s", a.job.target.Name, a.job.task.Plugin, action.ID, strings.Join(refused, "; "))
+		stop := stopErrorf(finding.QueryRefused, "%s: plugin %s, in action %s: %s", a.job.target.Name, a.job.task.Plugin, action.ID, strings.Join(refused, "; "))
 		return plugins.Result{State: plugins.Unknown, Evidence: stop.Why}, stop
 	}
 	if err := errors.Join(err, performErr); err != nil {
@@ -172,12 +172,12 @@ func (a *applier) performCustom(ctx context.Context, action plugins.Action) (plu
 
 // commandSender returns the function through which a plugin can send its action's
 // command, exactly as planned, and no other.
-func (a *applier) commandSender(action plugins.Action, view *querycache.View) func(context.Context, plugins.Command) (mq.Answer, error) {
-	return func(ctx context.Context, c plugins.Command) (mq.Answer, error) {
+func (a *applier) commandSender(action plugins.Action, view *querycache.View) func(context.Context, plugins.Command) (mq.Response, error) {
+	return func(ctx context.Context, c plugins.Command) (mq.Response, error) {
 		if c == (plugins.Command{}) || c != action.Command {
-			refused := &mq.Refused{Question: mq.Question{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}, Why: "it is not the command that was planned for the action"}
+			refused := &mq.RefusedError{Query: mq.Query{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}, Reason: "it is not the command that was planned for the action"}
 			view.Refused(refused)
-			return mq.Answer{}, refused
+			return mq.Response{}, refused
 		}
 		response, _, err := a.writer.Do(ctx, c)
 		return response, err

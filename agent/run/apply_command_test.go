@@ -42,36 +42,36 @@ func (c commandPlugin) Describe() plugins.Description {
 	return d
 }
 
-func (c commandPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
+func (c commandPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
 	*c.requests = append(*c.requests, request)
 	plan, err := c.journalAdapter.Plan(ctx, request, querier, progress)
 	if err != nil || request.Round > 1 {
 		return plan, err
 	}
 	a := plugins.Action{ID: "do", Kind: plugins.KindCommand, QueueManager: "ORDERS", Object: "ORDERS",
-		Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: c.text}, Within: cmp.Or(c.timeout, time.Minute)}
+		Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: c.text}, Timeout: cmp.Or(c.timeout, time.Minute)}
 	if c.custom {
 		a.Kind = plugins.KindCustom
 	}
-	alert := plugins.Action{ID: "tell", Kind: plugins.KindAlert, Object: "ORDERS", After: []string{"do"}}
+	alert := plugins.Action{ID: "tell", Kind: plugins.KindAlert, Object: "ORDERS", DependsOn: []string{"do"}}
 	if c.blocksDeletes && len(plan.Actions) > 0 {
-		plan.Actions[0].After = append(plan.Actions[0].After, a.ID)
+		plan.Actions[0].DependsOn = append(plan.Actions[0].DependsOn, a.ID)
 	}
 	plan.Actions = append([]plugins.Action{a, alert}, plan.Actions...)
-	plan.Again = c.again
+	plan.Replan = c.again
 	return plan, nil
 }
 
 func (c commandPlugin) Confirms() bool { return c.confirm != nil }
 
-func (c commandPlugin) Confirm(context.Context, plugins.Action, mq.Asker, func(string)) (plugins.Result, error) {
+func (c commandPlugin) Confirm(context.Context, plugins.Action, mq.Querier, func(string)) (plugins.Result, error) {
 	*c.confirmCalls++
 	return c.confirm(*c.confirmCalls)
 }
 
 func (c commandPlugin) Performs() bool { return c.custom }
 
-func (c commandPlugin) Perform(ctx context.Context, a plugins.Action, _ mq.Asker, do func(context.Context, plugins.Command) (mq.Answer, error), _ func(string)) (plugins.Result, error) {
+func (c commandPlugin) Perform(ctx context.Context, a plugins.Action, _ mq.Querier, do func(context.Context, plugins.Command) (mq.Response, error), _ func(string)) (plugins.Result, error) {
 	if c.unplanned != "" {
 		if _, err := do(ctx, plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: c.unplanned}); err == nil {
 			return plugins.Result{}, errors.New("another command was sent")
@@ -103,11 +103,11 @@ func (s *testSite) fakeWaits() *[]time.Duration {
 // actions run regardless.
 func TestConfirm(t *testing.T) {
 	result := func(state plugins.State) (plugins.Result, error) {
-		return plugins.Result{State: state, After: 5 * time.Second, Evidence: "it is " + string(state)}, nil
+		return plugins.Result{State: state, PollAfter: 5 * time.Second, Evidence: "it is " + string(state)}, nil
 	}
 	// A long retry delay is capped at the action's timeout.
 	inAYear := func(state plugins.State) (plugins.Result, error) {
-		return plugins.Result{State: state, After: 365 * 24 * time.Hour, Evidence: "see you"}, nil
+		return plugins.Result{State: state, PollAfter: 365 * 24 * time.Hour, Evidence: "see you"}, nil
 	}
 	tests := []struct {
 		name    string
@@ -187,10 +187,10 @@ func TestCustomActionCannotSendOtherCommands(t *testing.T) {
 			before := s.receivers()
 			rec := s.run(connect.Apply, "unsaved")
 			target := rec.Targets[0]
-			if f := target.Findings[0]; f.Code != finding.QuestionRefused || !strings.Contains(f.Text, "not the command that was planned") {
+			if f := target.Findings[0]; f.Code != finding.QueryRefused || !strings.Contains(f.Text, "not the command that was planned") {
 				t.Errorf("findings %v", target.Findings)
 			}
-			if got := actionOutcomes(rec); !strings.HasPrefix(got, "unknown skipped") || strings.Contains(got, "done") || rec.Run.Outcome != InPart {
+			if got := actionOutcomes(rec); !strings.HasPrefix(got, "unknown skipped") || strings.Contains(got, "done") || rec.Run.Outcome != Partial {
 				t.Errorf("%s: outcomes %s", rec.Run.Outcome, got)
 			}
 			// Only the planned command was sent.
@@ -292,8 +292,8 @@ func TestFormatEvidence(t *testing.T) {
 		want string
 	}{
 		"accepted":        {"5724-H72 (C) Copyright\nStarting MQSC for queue manager QM1.\n\n     1 : ALTER QMGR\r\nAMQ8005I: IBM MQ queue manager changed.\r\nOne MQSC command read.\r\n", nil, "AMQ8005I: IBM MQ queue manager changed."},
-		"refused":         {refused, fmt.Errorf("sending: %w", &connect.MessageError{ID: "AMQ8135E", Text: "Not authorized. (exit code 10)", What: "SET LOG"}), "sending: SET LOG: AMQ8135E: Not authorized. (exit code 10)"},
-		"another refusal": {refused, &connect.MessageError{ID: "AMQ8118E", Text: "Gone.", What: "SET LOG"}, "SET LOG: AMQ8118E: Gone. AMQ8135E: Not authorized."},
+		"refused":         {refused, fmt.Errorf("sending: %w", &connect.MessageError{ID: "AMQ8135E", Text: "Not authorized. (exit code 10)", Request: "SET LOG"}), "sending: SET LOG: AMQ8135E: Not authorized. (exit code 10)"},
+		"another refusal": {refused, &connect.MessageError{ID: "AMQ8118E", Text: "Gone.", Request: "SET LOG"}, "SET LOG: AMQ8118E: Gone. AMQ8135E: Not authorized."},
 		"unrelated error": {refused, errors.New("exit code 10"), "exit code 10 AMQ8135E: Not authorized."},
 		"German":          {"MQSC für Warteschlangenmanager starten: QM1.\n\n     1 : SET LOG\nAMQ8135E: Nicht berechtigt.\nEin MQSC-Befehl gelesen.\n", nil, "AMQ8135E: Nicht berechtigt."},
 		"no message":      {"Starting MQSC for queue manager QM1.\n     1 : X\n", nil, "Starting MQSC for queue manager QM1. 1 : X"},
@@ -301,7 +301,7 @@ func TestFormatEvidence(t *testing.T) {
 		"CL":              {"CPF7022: Entries not complete.", errors.New("CPF7022"), "CPF7022 CPF7022: Entries not complete."},
 		"nothing":         {"", nil, ""},
 	} {
-		if got := formatEvidence(mq.Answer{Body: []byte(test.body)}, test.err); got != test.want {
+		if got := formatEvidence(mq.Response{Body: []byte(test.body)}, test.err); got != test.want {
 			t.Errorf("%s: %q", name, got)
 		}
 	}

@@ -80,7 +80,7 @@ func (a *applier) isReadyDelete(action plugins.Action, batch map[string]bool) bo
 	if action.Kind != plugins.KindDelete {
 		return false
 	}
-	for _, id := range action.After {
+	for _, id := range action.DependsOn {
 		if a.results[id].State != plugins.Done && !batch[id] {
 			return false
 		}
@@ -102,7 +102,7 @@ func (a *applier) syncDeletes(ctx context.Context) error {
 	if err := a.writer.Force(context.WithoutCancel(ctx)); err != nil {
 		return err
 	}
-	return a.Ledger.Seen(context.WithoutCancel(ctx), a.lease.Lease, results)
+	return a.Ledger.RecordOutcomes(context.WithoutCancel(ctx), a.lease.Lease, results)
 }
 
 // deleteBatch deletes segments under one intent. Every action in the intent gets a
@@ -176,7 +176,7 @@ func (a *applier) deleteSegment(ctx context.Context, action plugins.Action) (plu
 		return notAdmitted(limit, err), err
 	}
 	segment, _ := a.guard.snapshot.Segment(action.Segment)
-	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(a.lease.Left(), cmp.Or(action.Within, deleteTimeout)))
+	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(a.lease.Remaining(), cmp.Or(action.Timeout, deleteTimeout)))
 	response, state, err := a.writer.Remove(stepCtx, connect.Removal{
 		Segment: action.Segment, Fingerprint: action.Fingerprint, Unsaved: isUnsaved(segment), Migrated: a.guard.snapshot.Segments[action.Segment].Migrated,
 	})
@@ -194,7 +194,7 @@ func (a *applier) migrate(ctx context.Context, action plugins.Action) (plugins.R
 	if limit, err := a.admit(ctx, action, a.guard.refreshIfOld); limit != "" || err != nil {
 		return notAdmitted(limit, err), err
 	}
-	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Within, archiveTimeout))
+	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Timeout, archiveTimeout))
 	defer cancel()
 	response, state, err := a.writer.Migrate(stepCtx, action.Segment)
 	if state == plugins.Done {
@@ -218,7 +218,7 @@ func (a *applier) admit(ctx context.Context, action plugins.Action, refresh func
 	if err := a.guard.checkAction(action); err != nil {
 		return "", stopErrorf(finding.GuardRefused, "%s: %v", a.job.target.Name, err)
 	}
-	if a.lease.Left() <= 0 {
+	if a.lease.Remaining() <= 0 {
 		return "", stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, ledger.ErrLeaseLost)
 	}
 	logCopy := a.guard.snapshot.Segments[action.Segment].LogCopy
@@ -252,7 +252,7 @@ func (a *applier) noteDeleted(segment recovery.Segment) {
 // because neither an error message nor a timeout proves that it failed. The delete is
 // done if the segment is gone, failed if it exists and no job can still delete it, and
 // otherwise unknown.
-func (a *applier) checkDeleteOutcome(ctx context.Context, segment recovery.Segment, response mq.Answer, err error) plugins.Result {
+func (a *applier) checkDeleteOutcome(ctx context.Context, segment recovery.Segment, response mq.Response, err error) plugins.Result {
 	a.guard.invalidate()
 	evidence := formatEvidence(response, err)
 	snap, observeErr := a.takeSnapshot(context.WithoutCancel(ctx))
@@ -262,12 +262,12 @@ func (a *applier) checkDeleteOutcome(ctx context.Context, segment recovery.Segme
 	case snap.IncompleteReason() != "":
 		return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("%s; the list of segments is incomplete: %s", evidence, snap.IncompleteReason())}
 	}
-	var timeout *connect.Timeout
+	var timeout *connect.TimeoutError
 	switch why := snap.NotDeletedReason(segment.ID, segment.Fingerprint); {
 	case why == "":
 		a.noteDeleted(segment)
 		return plugins.Result{State: plugins.Done, Evidence: evidence + "; checked again: it is gone"}
-	case errors.As(err, &timeout) && !timeout.Ended:
+	case errors.As(err, &timeout) && !timeout.JobEnded:
 		return plugins.Result{State: plugins.Unknown, Evidence: evidence + "; checked again: " + why + ", and its job may still be running"}
 	default:
 		return plugins.Result{State: plugins.Failed, Evidence: evidence + "; checked again: " + why}

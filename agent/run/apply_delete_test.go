@@ -23,17 +23,17 @@ import (
 func TestDeleteOrderIsEnforced(t *testing.T) {
 	dropDependencies := func(plan *plugins.Plan) {
 		for i := range plan.Actions {
-			plan.Actions[i].After = nil
+			plan.Actions[i].DependsOn = nil
 		}
 	}
 	t.Run("a failure", func(t *testing.T) {
 		s := newReadySite(t)
-		s.plugin = hostilePlugin{corrupt: func(_ context.Context, p *plugins.Plan, _ mq.Asker) { dropDependencies(p) }}
+		s.plugin = hostilePlugin{corrupt: func(_ context.Context, p *plugins.Plan, _ mq.Querier) { dropDependencies(p) }}
 		s.wrap = func(d connect.Dialer) connect.Dialer {
 			w := newFaultyDialer(d)
-			w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+			w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 				if n == 2 {
-					return mq.Answer{}, plugins.Failed, errors.New("CPF705E")
+					return mq.Response{}, plugins.Failed, errors.New("CPF705E")
 				}
 				return next()
 			}
@@ -51,7 +51,7 @@ func TestDeleteOrderIsEnforced(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newReadySite(t)
-			s.plugin = hostilePlugin{corrupt: func(_ context.Context, p *plugins.Plan, _ mq.Asker) { corrupt(p) }}
+			s.plugin = hostilePlugin{corrupt: func(_ context.Context, p *plugins.Plan, _ mq.Querier) { corrupt(p) }}
 			before := len(s.receivers())
 			if rec := s.run(connect.Apply, "unsaved"); !hasFinding(rec.Targets[0], finding.GuardRefused) || len(s.receivers()) != before {
 				t.Errorf("%v", rec.Targets[0].Findings)
@@ -110,7 +110,7 @@ type reorderingPlugin struct {
 	arrange func(do plugins.Action, deletes []plugins.Action) []plugins.Action
 }
 
-func (p reorderingPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
+func (p reorderingPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
 	plan, err := p.commandPlugin.Plan(ctx, request, querier, progress)
 	if err == nil {
 		plan.Actions = p.arrange(plan.Actions[0], plan.Actions[2:])
@@ -128,9 +128,9 @@ func TestDeleteWaitsForDependencies(t *testing.T) {
 	} {
 		s := newReadySite(t)
 		s.plugin = reorderingPlugin{newCommandPlugin(test.text), func(do plugins.Action, deletes []plugins.Action) []plugins.Action {
-			do.After = []string{deletes[0].ID}
+			do.DependsOn = []string{deletes[0].ID}
 			for i := range deletes[1:] {
-				deletes[i+1].After = []string{do.ID}
+				deletes[i+1].DependsOn = []string{do.ID}
 			}
 			return slices.Concat(deletes[:1], []plugins.Action{do}, deletes[1:])
 		}}
@@ -225,33 +225,33 @@ func TestDeletesAreBatched(t *testing.T) {
 func TestUnconfirmedDeleteIsObserved(t *testing.T) {
 	skipSequentialIfShort(t)
 	timeout := func(ended bool) error {
-		return &connect.Timeout{After: time.Minute, Ended: ended, Err: errors.New("CPA7025")}
+		return &connect.TimeoutError{After: time.Minute, JobEnded: ended, Err: errors.New("CPA7025")}
 	}
 	listFails := false
 	tests := []struct {
 		name, second, evidence string
-		remove                 func(next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error)
+		remove                 func(next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error)
 	}{
-		{"still there, and the job ended", "failed", "still exists", func(func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
-			return mq.Answer{}, plugins.Unknown, timeout(true)
+		{"still there, and the job ended", "failed", "still exists", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+			return mq.Response{}, plugins.Unknown, timeout(true)
 		}},
-		{"still there, and the job may run", "unknown", "may still be running", func(func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
-			return mq.Answer{}, plugins.Unknown, timeout(false)
+		{"still there, and the job may run", "unknown", "may still be running", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+			return mq.Response{}, plugins.Unknown, timeout(false)
 		}},
-		{"gone", "done", "it is gone", func(next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+		{"gone", "done", "it is gone", func(next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			_, _, _ = next()
-			return mq.Answer{}, plugins.Unknown, timeout(false)
+			return mq.Response{}, plugins.Unknown, timeout(false)
 		}},
-		{"refused, and gone nevertheless", "done", "it is gone", func(next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+		{"refused, and gone nevertheless", "done", "it is gone", func(next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			_, _, _ = next()
-			return mq.Answer{Body: []byte("CPF705E")}, plugins.Failed, errors.New("CPF705E")
+			return mq.Response{Body: []byte("CPF705E")}, plugins.Failed, errors.New("CPF705E")
 		}},
-		{"refused", "failed", "CPF705E", func(func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
-			return mq.Answer{Body: []byte("CPF705E")}, plugins.Failed, errors.New("CPF705E")
+		{"refused", "failed", "CPF705E", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+			return mq.Response{Body: []byte("CPF705E")}, plugins.Failed, errors.New("CPF705E")
 		}},
-		{"not visible", "unknown", "is incomplete", func(func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+		{"not visible", "unknown", "is incomplete", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			listFails = true
-			return mq.Answer{}, plugins.Unknown, timeout(true)
+			return mq.Response{}, plugins.Unknown, timeout(true)
 		}},
 	}
 	for _, test := range tests {
@@ -261,13 +261,13 @@ func TestUnconfirmedDeleteIsObserved(t *testing.T) {
 			listFails = false
 			s.wrap = func(d connect.Dialer) connect.Dialer {
 				w := newFaultyDialer(d)
-				w.beforeQuery = func(_ int, q mq.Question) error {
+				w.beforeQuery = func(_ int, q mq.Query) error {
 					if listFails && q.Language == mq.SQL {
-						return &mq.TimedOut{Question: q, After: time.Minute}
+						return &mq.TimeoutError{Query: q, After: time.Minute}
 					}
 					return nil
 				}
-				w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+				w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 					if n == 2 {
 						return test.remove(next)
 					}
@@ -294,7 +294,7 @@ func TestUnconfirmedDeleteIsObserved(t *testing.T) {
 			if !strings.Contains(target.Actions[1].Evidence, test.evidence) {
 				t.Errorf("evidence %q does not contain %q", target.Actions[1].Evidence, test.evidence)
 			}
-			if rest == "skipped" && rec.Run.Outcome != InPart {
+			if rest == "skipped" && rec.Run.Outcome != Partial {
 				t.Errorf("outcome %s", rec.Run.Outcome)
 			}
 			listFails = false
@@ -328,13 +328,13 @@ func TestDeletesStopWhenQueueManagerEnds(t *testing.T) {
 	s.wrap = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
 		ending := false
-		w.beforeQuery = func(_ int, q mq.Question) error {
+		w.beforeQuery = func(_ int, q mq.Query) error {
 			if ending && q.Language == mq.MQSC && strings.Contains(q.Text, "QMSTATUS") {
-				return &mq.Failed{Question: q, Body: []byte("AMQ8146: queue manager not available")}
+				return &mq.QueryError{Query: q, Body: []byte("AMQ8146: queue manager not available")}
 			}
 			return nil
 		}
-		w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+		w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			if n == 2 {
 				ending, shift = true, maxSnapshotAge
 			}
@@ -347,7 +347,7 @@ func TestDeletesStopWhenQueueManagerEnds(t *testing.T) {
 	if left := len(s.receivers()); left != before-2 {
 		t.Errorf("%d of %d left, want 2 gone", left, before)
 	}
-	if !hasFinding(rec.Targets[0], finding.GuardRefused) || rec.Run.Outcome != InPart {
+	if !hasFinding(rec.Targets[0], finding.GuardRefused) || rec.Run.Outcome != Partial {
 		t.Errorf("%s, %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 }
@@ -358,13 +358,13 @@ func TestDeletesStopWhenQueueManagerRestarts(t *testing.T) {
 	s.now = func() time.Time { return time.Now().Round(0).Add(shift) }
 	s.wrap = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
-		w.editResponse = func(q mq.Question, a mq.Answer) mq.Answer {
+		w.editResponse = func(q mq.Query, a mq.Response) mq.Response {
 			if shift > 0 && q.Language == mq.MQSC {
 				a.Body = []byte(regexp.MustCompile(`STARTTI\([^)]*\)`).ReplaceAllString(string(a.Body), "STARTTI(23.59.58)"))
 			}
 			return a
 		}
-		w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+		w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			if n == 2 {
 				shift = maxSnapshotAge
 			}

@@ -37,26 +37,26 @@ func (a *applier) readBack(ctx context.Context) error {
 		if !inv.Observed.IsZero() {
 			result.Observed = inv.Observed.Format(time.RFC3339)
 		}
-		result.Outlook = outlookRecord(recovery.Decide([]recovery.Inventory{inv}, recovery.Promise{}).Managers[0].Outlook)
-		if guaranteeViolation(a.record.Recovery.Promise, result.Outlook) != "" {
+		result.Outlook = outlookRecord(recovery.Decide([]recovery.Inventory{inv}, recovery.RetentionRule{}).Managers[0].Outlook)
+		if guaranteeViolation(a.record.Recovery.Guarantee, result.Outlook) != "" {
 			break // report this member of a group
 		}
 	}
 	a.record.ReadBack = result
-	if violation := guaranteeViolation(a.record.Recovery.Promise, result.Outlook); violation != "" {
-		a.record.Findings = append([]finding.Finding{finding.New(finding.PromiseBroken, "%s: %s", a.job.target.Name, violation)}, a.record.Findings...)
+	if violation := guaranteeViolation(a.record.Recovery.Guarantee, result.Outlook); violation != "" {
+		a.record.Findings = append([]finding.Finding{finding.New(finding.GuaranteeViolated, "%s: %s", a.job.target.Name, violation)}, a.record.Findings...)
 	}
 	return nil
 }
 
 // guaranteeViolation describes a kind of recovery that is less ready than the policy
 // guarantees, or returns "".
-func guaranteeViolation(p record.Promise, found record.Outlook) string {
+func guaranteeViolation(p record.Guarantee, found record.Outlook) string {
 	for _, kind := range []struct {
 		name, guaranteed string
 		found            record.Readiness
 	}{
-		{"restart", p.Restart, found.Restart}, {"media recovery", p.Rebuild, found.Rebuild},
+		{"restart", p.Restart, found.Restart}, {"media recovery", p.MediaRecovery, found.MediaRecovery},
 		{"restart with a damaged startup object", p.StartUpDamage, found.StartUpDamage},
 	} {
 		guaranteed, actual := recovery.ParseReadiness(kind.guaranteed), recovery.ParseReadiness(kind.found.Ready)
@@ -98,12 +98,12 @@ func (a *applier) reassess(ctx context.Context) {
 		findings = append(findings, f)
 	}
 	slices.SortStableFunc(findings, func(x, y finding.Finding) int { return int(y.Severity) - int(x.Severity) })
-	t.Observed, t.Objects, t.Pictures, t.Findings = p.record.Observed, p.record.Objects, p.record.Pictures, findings
+	t.Observed, t.Objects, t.Charts, t.Findings = p.record.Observed, p.record.Objects, p.record.Charts, findings
 }
 
 // hasNewMissingData reports whether a later plan lacks data that an earlier one had.
 func hasNewMissingData(earlier, later record.Target) bool {
-	missing := []finding.Code{finding.NotAnswered, finding.NotChecked, finding.FactsUnreadable}
+	missing := []finding.Code{finding.NoResponse, finding.NotChecked, finding.ResponseInvalid}
 	return slices.ContainsFunc(later.Unanswered, func(q string) bool { return !slices.Contains(earlier.Unanswered, q) }) ||
 		slices.ContainsFunc(later.Findings, func(f finding.Finding) bool {
 			return slices.Contains(missing, f.Code) && !slices.Contains(earlier.Findings, f)

@@ -33,9 +33,9 @@ func TestGuaranteeViolation(t *testing.T) {
 		{[3]string{first, first, first}, [3]string{first, never, first}, `media recovery: the policy guarantees "restore first", but it is now "impossible"`},
 	}
 	for _, test := range tests {
-		guarantee := record.Promise{Restart: test.guaranteed[0], Rebuild: test.guaranteed[1], StartUpDamage: test.guaranteed[2]}
+		guarantee := record.Guarantee{Restart: test.guaranteed[0], MediaRecovery: test.guaranteed[1], StartUpDamage: test.guaranteed[2]}
 		var found record.Outlook
-		found.Restart.Ready, found.Rebuild.Ready, found.StartUpDamage.Ready = test.found[0], test.found[1], test.found[2]
+		found.Restart.Ready, found.MediaRecovery.Ready, found.StartUpDamage.Ready = test.found[0], test.found[1], test.found[2]
 		if got := guaranteeViolation(guarantee, found); (got == "") != (test.want == "") || !strings.HasPrefix(got, test.want) {
 			t.Errorf("guaranteed %v, found %v: %q, want %q", test.guaranteed, test.found, got, test.want)
 		}
@@ -52,7 +52,7 @@ func TestReadBackReportsViolation(t *testing.T) {
 	deletes, removed := len(plan.Targets[0].Actions), 0
 	s.wrap = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
-		w.editResponse = func(q mq.Question, a mq.Answer) mq.Answer {
+		w.editResponse = func(q mq.Query, a mq.Response) mq.Response {
 			if removed == deletes && q.Language == mq.SQL && strings.HasPrefix(q.Text, "QSYS2.JOURNAL_RECEIVER_INFO") {
 				a.Body = dropLines(a.Body, "QMORDERS,"+needed+",")
 			}
@@ -67,7 +67,7 @@ func TestReadBackReportsViolation(t *testing.T) {
 	if removed == 0 || removed != deletes {
 		t.Fatalf("%d of %d were deleted: %v", removed, deletes, target.Findings)
 	}
-	if f := target.Findings[0]; f.Code != finding.PromiseBroken || !strings.Contains(f.Text, `restart: the policy guarantees "at once", but it is now "impossible"`) || rec.Run.Outcome != InPart {
+	if f := target.Findings[0]; f.Code != finding.GuaranteeViolated || !strings.Contains(f.Text, `restart: the policy guarantees "at once", but it is now "impossible"`) || rec.Run.Outcome != Partial {
 		t.Errorf("%s: %v, %+v", rec.Run.Outcome, f, *target.ReadBack)
 	}
 }
@@ -86,7 +86,7 @@ func dropLines(body []byte, prefix string) []byte {
 // history returns the rows of the ledger's HISTORY response.
 func (s *testSite) history() string {
 	s.t.Helper()
-	answer, err := s.ledger.Ask(s.t.Context(), mq.Question{Language: mq.History, QueueManager: "ORDERS", Text: observe.SegmentsQuestion})
+	answer, err := s.ledger.Query(s.t.Context(), mq.Query{Language: mq.History, QueueManager: "ORDERS", Text: observe.SegmentsQuery})
 	s.must(err)
 	_, lines, _ := strings.Cut(string(answer.Body), "\n")
 	return lines
@@ -100,7 +100,7 @@ func TestSnapshotsAreRecorded(t *testing.T) {
 	if _, err := Plan(t.Context(), s.options(connect.Plan, "unsaved")); err != nil {
 		t.Fatal(err)
 	}
-	if known, err := s.ledger.Known(t.Context(), "ORDERS"); err != nil || known || s.history() != "" {
+	if known, err := s.ledger.HasObserved(t.Context(), "ORDERS"); err != nil || known || s.history() != "" {
 		t.Fatalf("Plan wrote to the ledger: %v\n%s", err, s.history())
 	}
 	s.run(connect.Plan, "unsaved")
@@ -123,9 +123,9 @@ func TestReadBackFindsUndeletedSegment(t *testing.T) {
 	newest := len(s.receivers()) - 1 // the last delete, so that only the read-back can notice
 	s.wrap = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
-		w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+		w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			if n == newest {
-				return mq.Answer{}, plugins.Done, nil
+				return mq.Response{}, plugins.Done, nil
 			}
 			return next()
 		}
@@ -137,7 +137,7 @@ func TestReadBackFindsUndeletedSegment(t *testing.T) {
 	if len(left) != 2 {
 		t.Fatalf("%v are left", left)
 	}
-	if f := target.Findings[0]; !strings.Contains(f.Text, left[0]+" was deleted but is still listed") || rec.Run.Outcome != InPart {
+	if f := target.Findings[0]; !strings.Contains(f.Text, left[0]+" was deleted but is still listed") || rec.Run.Outcome != Partial {
 		t.Errorf("%v, %s", f, rec.Run.Outcome)
 	}
 	if target.ReadBack.Deleted != len(target.Actions)-1 || target.ReadBack.Segments != 2 {

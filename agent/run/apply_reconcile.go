@@ -35,7 +35,7 @@ func (a *applier) reconcile(ctx context.Context) error {
 			return err
 		}
 	}
-	var found []ledger.Settlement
+	var found []ledger.Reconciliation
 	for _, o := range open {
 		state, evidence := a.intentOutcome(ctx, o, snap)
 		a.Log.Info("reconciled an open intent of an earlier run", "target", a.job.target.Name, "run", o.Run, "action", o.Action.ID, "object", o.Action.Object, "outcome", state, "evidence", evidence)
@@ -45,9 +45,9 @@ func (a *applier) reconcile(ctx context.Context) error {
 			}
 			a.reconcileFindings = append(a.reconcileFindings, finding.New(finding.OutcomeUnknown, "%s: run %s intended %s %s: %s", a.job.target.Name, o.Run, o.Action.Kind, o.Action.Object, evidence))
 		}
-		found = append(found, ledger.Settlement{Intent: o.ID, State: state, Evidence: evidence})
+		found = append(found, ledger.Reconciliation{Intent: o.ID, State: state, Evidence: evidence})
 	}
-	return a.Ledger.Settle(ctx, a.lease.Lease, found)
+	return a.Ledger.Reconcile(ctx, a.lease.Lease, found)
 }
 
 // canReconcile reports whether this task can find the outcome of an action. Several
@@ -144,7 +144,7 @@ func (a *applier) confirmLate(ctx context.Context, action plugins.Action, since 
 	if !a.pluginInfo.Confirms() {
 		return plugins.Unknown, "its result was not recorded, and the plugin cannot confirm it"
 	}
-	timeout := cmp.Or(action.Within, commandTimeout)
+	timeout := cmp.Or(action.Timeout, commandTimeout)
 	// In this order, a command that ends between the two checks is confirmed.
 	running, tracked := a.inProgress(ctx, action.Command)
 	result, err := a.confirmOnce(ctx, action, commandTimeout)

@@ -25,9 +25,9 @@ import (
 func TestOutcomeOfOpenDelete(t *testing.T) {
 	log := logtest.Journal{From: 3, To: 9, Restart: 8, Media: 7}
 	incomplete := log.Inventory()
-	incomplete.Open = []finding.Finding{finding.New(finding.RunStopped, "the list is incomplete")}
+	incomplete.Findings = []finding.Finding{finding.New(finding.RunStopped, "the list is incomplete")}
 	withWarning := log.Inventory()
-	withWarning.Open = []finding.Finding{{Severity: finding.Warning, Text: "a clock went back"}}
+	withWarning.Findings = []finding.Finding{{Severity: finding.Warning, Text: "a clock went back"}}
 	existing := log.Inventory().Segments[1]
 	tests := []struct {
 		name        string
@@ -63,9 +63,9 @@ func (s *testSite) deleteAction(id string) plugins.Action {
 func TestLiveIntentIsNotReconciled(t *testing.T) {
 	s := newReadySite(t)
 	receivers := s.receivers()
-	lease, err := s.ledger.Claim(t.Context(), ledger.Firing{Target: "ORDERS", Task: "another", Policy: "another", Run: "alive", By: "another", For: time.Hour})
+	lease, err := s.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "another", Policy: "another", Run: "alive", Holder: "another", TTL: time.Hour})
 	s.must(err)
-	s.must(s.ledger.Intend(t.Context(), lease, []plugins.Action{s.deleteAction(receivers[0])}))
+	s.must(s.ledger.RecordIntent(t.Context(), lease, []plugins.Action{s.deleteAction(receivers[0])}))
 	rec := s.run(connect.Apply, "unsaved")
 	if rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
 		t.Errorf("%s, %v %s", rec.Run.Outcome, rec.Targets[0].Findings, rec.Targets[0].Error)
@@ -74,7 +74,7 @@ func TestLiveIntentIsNotReconciled(t *testing.T) {
 	if err != nil || len(open) != 1 || open[0].Run != "alive" || open[0].State != "" {
 		t.Errorf("%+v, %v", open, err)
 	}
-	s.must(s.ledger.Seen(t.Context(), lease, []plugins.Result{{Action: open[0].Action.ID, State: plugins.Skipped, Evidence: "it thought better of it"}}))
+	s.must(s.ledger.RecordOutcomes(t.Context(), lease, []plugins.Result{{Action: open[0].Action.ID, State: plugins.Skipped, Evidence: "it thought better of it"}}))
 }
 
 // An open intent stays open until a run can list the segments.
@@ -85,9 +85,9 @@ func TestIntentStaysOpenWithoutSegmentList(t *testing.T) {
 	listFails := true
 	s.wrap = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
-		w.beforeQuery = func(_ int, q mq.Question) error {
+		w.beforeQuery = func(_ int, q mq.Query) error {
 			if listFails && q.Language == mq.SQL && strings.Contains(q.Text, "RECEIVER") {
-				return &mq.TimedOut{Question: q, After: time.Minute}
+				return &mq.TimeoutError{Query: q, After: time.Minute}
 			}
 			return nil
 		}
@@ -108,7 +108,7 @@ func TestIntentStaysOpenWithoutSegmentList(t *testing.T) {
 // alwaysPendingPlugin is the journal plugin, except that it never confirms a command.
 type alwaysPendingPlugin struct{ journalAdapter }
 
-func (alwaysPendingPlugin) Confirm(_ context.Context, action plugins.Action, _ mq.Asker, _ func(string)) (plugins.Result, error) {
+func (alwaysPendingPlugin) Confirm(_ context.Context, action plugins.Action, _ mq.Querier, _ func(string)) (plugins.Result, error) {
 	return plugins.Result{Action: action.ID, State: plugins.Pending, Evidence: "nothing is to be seen"}, nil
 }
 
@@ -118,7 +118,7 @@ func TestPendingCommandOfCrashedRun(t *testing.T) {
 	s := newReadySite(t)
 	s.plugin = alwaysPendingPlugin{journalAdapter{}}
 	s.run(connect.Plan, "unsaved")
-	s.leaveCrashedRun(plugins.Action{ID: "images", Kind: plugins.KindCommand, QueueManager: "ORDERS", Within: time.Hour, Object: "ORDERS",
+	s.leaveCrashedRun(plugins.Action{ID: "images", Kind: plugins.KindCommand, QueueManager: "ORDERS", Timeout: time.Hour, Object: "ORDERS",
 		Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: recordImages}})
 	for _, test := range []struct {
 		after time.Duration
@@ -147,10 +147,10 @@ func TestPendingCommandOfCrashedRun(t *testing.T) {
 // clock past its lease.
 func (s *extentSite) leaveOpenIntents(actions ...plugins.Action) {
 	s.t.Helper()
-	lease, err := s.ledger.Claim(s.t.Context(), ledger.Firing{Target: "QM1", Task: operation.ApplyTask, Policy: "saved", Run: "died", By: "a test", For: time.Minute})
+	lease, err := s.ledger.Claim(s.t.Context(), ledger.ScheduledRun{Target: "QM1", Task: operation.ApplyTask, Policy: "saved", Run: "died", Holder: "a test", TTL: time.Minute})
 	s.must(err)
 	for _, batch := range groupIntoIntents(actions) {
-		s.must(s.ledger.Intend(s.t.Context(), lease, batch))
+		s.must(s.ledger.RecordIntent(s.t.Context(), lease, batch))
 	}
 	s.shift.Add(int64(time.Hour))
 }

@@ -88,7 +88,7 @@ func (customOnlyPlugin) Describe() plugins.Description {
 	return d
 }
 
-func (customOnlyPlugin) Plan(context.Context, plugins.Request, mq.Asker, func(string)) (plugins.Plan, error) {
+func (customOnlyPlugin) Plan(context.Context, plugins.Request, mq.Querier, func(string)) (plugins.Plan, error) {
 	return plugins.Plan{Actions: []plugins.Action{{ID: "do", Kind: plugins.KindCustom, QueueManager: "ORDERS", Object: "reports", Reason: "they are old"}}}, nil
 }
 
@@ -96,7 +96,7 @@ func (customOnlyPlugin) Confirms() bool { return false }
 
 func (customOnlyPlugin) Performs() bool { return true }
 
-func (customOnlyPlugin) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {
+func (customOnlyPlugin) Perform(context.Context, plugins.Action, mq.Querier, func(context.Context, plugins.Command) (mq.Response, error), func(string)) (plugins.Result, error) {
 	return plugins.Result{State: plugins.Done, Evidence: "did it"}, nil
 }
 
@@ -133,7 +133,7 @@ func TestRounds(t *testing.T) {
 		t.Fatalf("%s after %d plans: %v", rec.Run.Outcome, len(*plugin.requests), target.Findings)
 	}
 	second := (*plugin.requests)[1]
-	if second.Round != 2 || len(second.Earlier) == 0 || second.Earlier[0].Action != "do" || second.Earlier[0].State != plugins.Done {
+	if second.Round != 2 || len(second.PreviousResults) == 0 || second.PreviousResults[0].Action != "do" || second.PreviousResults[0].State != plugins.Done {
 		t.Errorf("the second request: %+v", second)
 	}
 	later := 0
@@ -175,9 +175,9 @@ func TestLimitsSpanRounds(t *testing.T) {
 // alwaysReplanPlugin asks for another round in every plan.
 type alwaysReplanPlugin struct{ commandPlugin }
 
-func (p alwaysReplanPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
+func (p alwaysReplanPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
 	plan, err := p.commandPlugin.Plan(ctx, request, querier, progress)
-	plan.Again = true
+	plan.Replan = true
 	plan.Actions = append(plan.Actions, plugins.Action{ID: "once more", Kind: plugins.KindAlert, Object: "ORDERS"})
 	return plan, err
 }
@@ -246,7 +246,7 @@ func TestPercentLimitSpansRounds(t *testing.T) {
 func TestSkipAllLogsOnce(t *testing.T) {
 	for n, want := range map[int]string{0: "", 1: "outcome=skipped evidence=why", 3: "actions=3 first=S0.LOG evidence=why"} {
 		var out bytes.Buffer
-		a := &applier{runner: &runner{Order: Order{Log: slog.New(slog.NewTextHandler(&out, nil))}}, results: map[string]plugins.Result{}, actionIndex: map[string]int{}, record: &record.Target{}}
+		a := &applier{runner: &runner{Options: Options{Log: slog.New(slog.NewTextHandler(&out, nil))}}, results: map[string]plugins.Result{}, actionIndex: map[string]int{}, record: &record.Target{}}
 		var actions []plugins.Action
 		for i := range n {
 			id := fmt.Sprint(i)

@@ -13,9 +13,9 @@ import (
 // faultyDialer injects faults into queries and deletes.
 type faultyDialer struct {
 	connect.Dialer
-	beforeQuery  func(n int, q mq.Question) error // called before the nth query; an error fails it
-	editResponse func(q mq.Question, a mq.Answer) mq.Answer
-	remove       func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error)
+	beforeQuery  func(n int, q mq.Query) error // called before the nth query; an error fails it
+	editResponse func(q mq.Query, a mq.Response) mq.Response
+	remove       func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error)
 
 	queries, removed *int
 }
@@ -45,14 +45,14 @@ type faultyReader struct {
 	dialer *faultyDialer
 }
 
-func (r faultyReader) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (r faultyReader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	*r.dialer.queries++
 	if r.dialer.beforeQuery != nil {
 		if err := r.dialer.beforeQuery(*r.dialer.queries, q); err != nil {
-			return mq.Answer{}, err
+			return mq.Response{}, err
 		}
 	}
-	answer, err := r.Reader.Ask(ctx, q)
+	answer, err := r.Reader.Query(ctx, q)
 	if err == nil && r.dialer.editResponse != nil {
 		answer = r.dialer.editResponse(q, answer)
 	}
@@ -64,9 +64,9 @@ type faultyWriter struct {
 	dialer *faultyDialer
 }
 
-func (w faultyWriter) Remove(ctx context.Context, r connect.Removal) (mq.Answer, plugins.State, error) {
+func (w faultyWriter) Remove(ctx context.Context, r connect.Removal) (mq.Response, plugins.State, error) {
 	*w.dialer.removed++
-	next := func() (mq.Answer, plugins.State, error) { return w.Writer.Remove(ctx, r) }
+	next := func() (mq.Response, plugins.State, error) { return w.Writer.Remove(ctx, r) }
 	if w.dialer.remove == nil {
 		return next()
 	}
@@ -113,12 +113,12 @@ type spyWriter struct {
 	spy *spyDialer
 }
 
-func (w spyWriter) Do(ctx context.Context, c plugins.Command) (mq.Answer, plugins.State, error) {
+func (w spyWriter) Do(ctx context.Context, c plugins.Command) (mq.Response, plugins.State, error) {
 	w.spy.sent = append(w.spy.sent, c.Text)
 	return w.Writer.Do(ctx, c)
 }
 
-func (w spyWriter) Remove(ctx context.Context, r connect.Removal) (mq.Answer, plugins.State, error) {
+func (w spyWriter) Remove(ctx context.Context, r connect.Removal) (mq.Response, plugins.State, error) {
 	if w.spy.remove != nil {
 		w.spy.remove(ctx, r.Segment, r.Unsaved)
 	}
@@ -179,14 +179,14 @@ type hookedWriter struct {
 	hook *hookDialer
 }
 
-func (w hookedWriter) Remove(ctx context.Context, r connect.Removal) (mq.Answer, plugins.State, error) {
+func (w hookedWriter) Remove(ctx context.Context, r connect.Removal) (mq.Response, plugins.State, error) {
 	w.hook.begin(opRemove, r.Segment)
 	answer, state, err := w.Writer.Remove(ctx, r)
 	w.hook.end(opRemove, r.Segment, state == plugins.Done)
 	return answer, state, err
 }
 
-func (w hookedWriter) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
+func (w hookedWriter) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
 	w.hook.begin(opMark, id)
 	answer, state, err := w.Writer.MarkArchived(ctx, id)
 	w.hook.end(opMark, id, state == plugins.Done)
@@ -198,7 +198,7 @@ func (w hookedWriter) Save(ctx context.Context, id recovery.SegmentID, s connect
 	return w.Writer.Save(ctx, id, s)
 }
 
-func (w hookedWriter) Restore(ctx context.Context, c recovery.Copy, s connect.Store, content io.Reader) (mq.Answer, error) {
+func (w hookedWriter) Restore(ctx context.Context, c recovery.Copy, s connect.Store, content io.Reader) (mq.Response, error) {
 	w.hook.begin(opRestore, c.Segment)
 	if w.hook.read != nil {
 		content = w.hook.read(content)

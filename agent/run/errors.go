@@ -93,7 +93,7 @@ func failureKind(err error) string {
 		return FailedPlugin
 	case errors.As(err, new(*operation.ConnectionError)):
 		return FailedConnection
-	case errors.As(err, new(*ledger.Held)):
+	case errors.As(err, new(*ledger.LeaseHeldError)):
 		return FailedLocked
 	case errors.As(err, new(*planfile.RejectedError)):
 		return FailedSavedPlan

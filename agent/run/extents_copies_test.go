@@ -162,7 +162,7 @@ func TestRevertedLogStopsOneApply(t *testing.T) {
 }
 
 func (s *extentSite) restartLog() {
-	s.change(func(m *fakemq.Manager) { m.Begun = "LOGSTRDA(2026-05-02) LOGSTRTI(08:00:00) LOGSTRL(<0:0:9:0>)" })
+	s.change(func(m *fakemq.Manager) { m.LogStart = "LOGSTRDA(2026-05-02) LOGSTRTI(08:00:00) LOGSTRL(<0:0:9:0>)" })
 }
 
 // Earlier versions archived an extent again after each restart.

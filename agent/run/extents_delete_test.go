@@ -31,7 +31,7 @@ func TestDeleteExtents(t *testing.T) {
 		{"restart older than media", restartOldest(), 100, 111},
 		{"media older than restart", mediaOldest(), 100, 107},
 		{"extent numbers wrap around", fakemq.Manager{Name: "QM1", First: 9999995, Current: 10000003, Restart: 10000001, Media: 9999998}, 9999995, 9999997},
-		{"MQ version without severity suffixes", fakemq.Manager{Name: "QM1", First: 1, Current: 9, Restart: 9, Media: 4, Older: true}, 1, 3},
+		{"MQ version without severity suffixes", fakemq.Manager{Name: "QM1", First: 1, Current: 9, Restart: 9, Media: 4, IsOldVersion: true}, 1, 3},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -57,7 +57,7 @@ func TestDeleteExtents(t *testing.T) {
 				t.Errorf("%d extents are unchanged, want %d", len(now), len(retained))
 			}
 			readBack := target.ReadBack
-			if readBack == nil || readBack.Deleted != len(want) || readBack.BytesFreed != int64(len(want))*8192 || readBack.Outlook.Restart.Ready != recovery.AtOnce.String() || readBack.Outlook.Rebuild.Ready != recovery.AtOnce.String() {
+			if readBack == nil || readBack.Deleted != len(want) || readBack.BytesFreed != int64(len(want))*8192 || readBack.Outlook.Restart.Ready != recovery.Immediate.String() || readBack.Outlook.MediaRecovery.Ready != recovery.Immediate.String() {
 				t.Errorf("read back: %+v", readBack)
 			}
 			if open := s.countOpenIntents(); open != 0 {
@@ -116,7 +116,7 @@ func TestExtentWithOtherOwnerIsRetained(t *testing.T) {
 	s := newExtentSite(t, restartOldest())
 	s.wrap = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
-		w.editResponse = func(q mq.Question, a mq.Answer) mq.Answer {
+		w.editResponse = func(q mq.Query, a mq.Response) mq.Response {
 			if q.Language == mq.LogDir {
 				a.Body = []byte(changeOwner(string(a.Body), mq.ExtentName(105), "intruder"))
 			}
@@ -160,11 +160,11 @@ func TestExtentsNotDeletedInOtherLogModes(t *testing.T) {
 		policies []string
 		code     finding.Code
 	}{
-		{"automatic", with(func(m *fakemq.Manager) { m.Management = "Automatic" }), []string{"conservative", "saved", "fast-startup", "aggressive"}, finding.ManagerRemoves},
-		{"replicated", with(func(m *fakemq.Manager) { m.LogType, m.Management = "REPLICATED", "Automatic" }), []string{"conservative", "fast-startup"}, finding.ManagerRemoves},
-		{"replicated with manual management", with(func(m *fakemq.Manager) { m.LogType = "REPLICATED" }), []string{"conservative"}, finding.ManagerRemoves},
-		{"archive without a store", with(func(m *fakemq.Manager) { m.Management = "Archive" }), []string{"conservative"}, finding.ManagerRemoves},
-		{"circular", with(func(m *fakemq.Manager) { m.LogType = "CIRCULAR" }), []string{"conservative", "fast-startup", "aggressive"}, finding.LogNotPruned},
+		{"automatic", with(func(m *fakemq.Manager) { m.Management = "Automatic" }), []string{"conservative", "saved", "fast-startup", "aggressive"}, finding.QueueManagerRemoves},
+		{"replicated", with(func(m *fakemq.Manager) { m.LogType, m.Management = "REPLICATED", "Automatic" }), []string{"conservative", "fast-startup"}, finding.QueueManagerRemoves},
+		{"replicated with manual management", with(func(m *fakemq.Manager) { m.LogType = "REPLICATED" }), []string{"conservative"}, finding.QueueManagerRemoves},
+		{"archive without a store", with(func(m *fakemq.Manager) { m.Management = "Archive" }), []string{"conservative"}, finding.QueueManagerRemoves},
+		{"circular", with(func(m *fakemq.Manager) { m.LogType = "CIRCULAR" }), []string{"conservative", "fast-startup", "aggressive"}, finding.CircularLog},
 		{"aggressive", mediaOldest(), []string{"aggressive"}, finding.ReportOnly},
 	}
 	for _, test := range tests {

@@ -85,7 +85,7 @@ func TestMarkArchivedContinuesAfterFailure(t *testing.T) {
 			t.Errorf("evidence %q", a.Evidence)
 		}
 	}
-	if taskOutcome(target, false) != InPart || slices.Contains(s.markedExtents(), 103) || len(s.markedExtents()) != 9 {
+	if taskOutcome(target, false) != Partial || slices.Contains(s.markedExtents(), 103) || len(s.markedExtents()) != 9 {
 		t.Errorf("%s, reported %v", taskOutcome(target, false), s.markedExtents())
 	}
 	s.hook.before, s.hook.after = nil, nil
@@ -104,19 +104,19 @@ func TestMarkArchivedNotAuthorised(t *testing.T) {
 	s := newArchiveModeSite(t)
 	s.hook.before = func(op string, _ recovery.SegmentID) {
 		if op == opMark {
-			s.must(s.host.Behave("runmqsc", fakemq.Refusing))
+			s.must(s.host.SetBehaviour("runmqsc", fakemq.Refusing))
 		}
 	}
 	s.hook.after = func(op string, _ recovery.SegmentID, _ bool) {
 		if op == opMark {
-			s.must(s.host.Behave("runmqsc", ""))
+			s.must(s.host.SetBehaviour("runmqsc", ""))
 		}
 	}
 	target := s.apply("saved")
 	if got, want := extentOutcomes(target), forExtents(100, 109, "archive N done", "mark-archived N failed"); got != want {
 		t.Errorf("actions\n%s\nwant\n%s", got, want)
 	}
-	if taskOutcome(target, false) != InPart || !strings.Contains(allMessages(target), "AMQ8135E") || len(s.markedExtents()) != 0 {
+	if taskOutcome(target, false) != Partial || !strings.Contains(allMessages(target), "AMQ8135E") || len(s.markedExtents()) != 0 {
 		t.Errorf("%s", allMessages(target))
 	}
 	s.hook.before, s.hook.after = nil, nil
@@ -164,8 +164,8 @@ func TestMarkArchivedWithUnusableStore(t *testing.T) {
 func TestMarkArchivedRespectsOtherPolicies(t *testing.T) {
 	skipProcessesIfShort(t)
 	s := newArchiveModeSite(t)
-	rule := recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.HoldUnsaved}
-	s.constraints = func(mq.Target) []Binding { return []Binding{{Policy: "nightly", Promise: rule}} }
+	rule := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.HoldUnsaved}
+	s.constraints = func(mq.Target) []Constraint { return []Constraint{{Policy: "nightly", Promise: rule}} }
 	rule.KeepNewest = 3
 	target := s.apply("fast-startup")
 	if !hasFinding(target, finding.GuardRefused) || !strings.Contains(allMessages(target), "policy nightly") || len(s.markedExtents()) != 0 || len(s.copyChecksums()) != 0 {

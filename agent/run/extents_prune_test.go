@@ -20,20 +20,20 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
-func (s *extentSite) prune(mode connect.Mode) ([]store.Fate, error) {
+func (s *extentSite) prune(mode connect.Mode) ([]store.PruneDecision, error) {
 	s.t.Helper()
 	return prune.Run(s.t.Context(), prune.Options{Env: s.options(mode, "saved").Env(), Target: s.target})
 }
 
 // formatDecisions formats prune decisions as "100 deleted, 101 kept".
-func formatDecisions(decisions []store.Fate) string {
+func formatDecisions(decisions []store.PruneDecision) string {
 	var parts []string
 	for _, f := range decisions {
 		status := " kept"
 		switch {
-		case f.Gone:
+		case f.Removed:
 			status = " deleted"
-		case f.Goes:
+		case f.Eligible:
 			status = " eligible"
 		}
 		parts = append(parts, strings.TrimLeft(f.Entry.Manifest.Segment[1:8], "0")+status)
@@ -101,7 +101,7 @@ func TestPruneInterrupted(t *testing.T) {
 	opts := prune.Options{Env: s.options(connect.Apply, "saved").Env(), Target: s.target}
 	queries := 0
 	dial := newFaultyDialer(s.hook.Dialer)
-	dial.beforeQuery = func(n int, _ mq.Question) error {
+	dial.beforeQuery = func(n int, _ mq.Query) error {
 		if queries = n; n == 5 {
 			cancel()
 		}
@@ -124,8 +124,8 @@ func TestPruneRefusedWithoutRecoveryPoints(t *testing.T) {
 	before := hashTree(t, s.storeDir)
 	for name, trigger := range map[string]func(){
 		"queue manager ended": func() { s.change(func(m *fakemq.Manager) { m.Ended = true }) },
-		"truncated response":  func() { s.must(s.host.Behave("runmqsc", fakemq.Half)) },
-		"wrong queue manager": func() { s.must(s.host.Behave("runmqsc", fakemq.Another)) },
+		"truncated response":  func() { s.must(s.host.SetBehaviour("runmqsc", fakemq.Truncated)) },
+		"wrong queue manager": func() { s.must(s.host.SetBehaviour("runmqsc", fakemq.WrongManager)) },
 		"RECLOG went back":    func() { s.change(func(m *fakemq.Manager) { m.Restart = 101 }) },
 		"standby":             func() { s.change(func(m *fakemq.Manager) { m.Status = "Running as standby" }) },
 		"unknown LogType":     func() { s.editQMIni("LogType=LINEAR", "LogType=UNHEARD") },
@@ -134,7 +134,7 @@ func TestPruneRefusedWithoutRecoveryPoints(t *testing.T) {
 		if decisions, err := s.prune(connect.Apply); err == nil {
 			t.Errorf("%s: %s", name, formatDecisions(decisions))
 		}
-		s.must(s.host.Behave("runmqsc", ""))
+		s.must(s.host.SetBehaviour("runmqsc", ""))
 		s.change(func(m *fakemq.Manager) { m.Ended, m.Status, m.Restart = false, "", 115 })
 	}
 	if hashTree(t, s.storeDir) != before {
@@ -178,7 +178,7 @@ func (s *extentSite) pointsInErrorLogOnly(restart, media string) {
 	for name, text := range map[string]string{"AMQERR01.LOG": b.String(), "AMQERR02.LOG": "", "AMQERR03.LOG": ""} {
 		s.must(os.WriteFile(filepath.Join(s.manager().Data, "errors", name), []byte(text), 0o600))
 	}
-	s.change(func(m *fakemq.Manager) { m.Mute = true })
+	s.change(func(m *fakemq.Manager) { m.OmitsExtents = true })
 }
 
 // Only a policy can trust the error log, and a prune has no policy.
@@ -191,8 +191,8 @@ func TestPruneDoesNotTrustErrorLog(t *testing.T) {
 		t.Fatalf("the points are not known: %s", why)
 	}
 	fromErrorLog := false
-	for _, f := range snap.Inventories[0].Open {
-		fromErrorLog = fromErrorLog || f.Code == finding.PointsLogged
+	for _, f := range snap.Inventories[0].Findings {
+		fromErrorLog = fromErrorLog || f.Code == finding.PointsFromErrorLog
 	}
 	if !fromErrorLog {
 		t.Fatal("the points are not those of the error log")
@@ -214,7 +214,7 @@ func TestPruneDoesNotTrustErrorLog(t *testing.T) {
 func TestPruneAfterMQUpgrade(t *testing.T) {
 	s := newArchivedSite(t)
 	s.checkActions(s.apply("fast-startup"), forExtents(100, 114, "delete N done"))
-	s.change(func(m *fakemq.Manager) { m.Begun = "LOGSTRDA(2026-05-01) LOGSTRTI(08.00.00)" })
+	s.change(func(m *fakemq.Manager) { m.LogStart = "LOGSTRDA(2026-05-01) LOGSTRTI(08.00.00)" })
 	dry, err := s.prune(connect.Plan)
 	if want := forExtents(100, 107, "N eligible") + ", " + forExtents(108, 114, "N kept"); err != nil || formatDecisions(dry) != want {
 		t.Errorf("%s, %v\nwant %s", formatDecisions(dry), err, want)

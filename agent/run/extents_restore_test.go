@@ -22,7 +22,7 @@ import (
 
 // restoreFor restores the named extents or, without names, those that one kind of
 // recovery requires.
-func (s *extentSite) restoreFor(mode connect.Mode, kind recovery.NeedKind, names ...string) ([]restore.Result, error) {
+func (s *extentSite) restoreFor(mode connect.Mode, kind recovery.RangeKind, names ...string) ([]restore.Result, error) {
 	s.t.Helper()
 	return restore.Run(s.t.Context(), restore.Options{Env: s.options(mode, "saved").Env(), Target: s.target, Needed: len(names) == 0, For: kind, Segments: names})
 }
@@ -40,7 +40,7 @@ func formatRestored(list []restore.Result) string {
 func (s *extentSite) manifests() map[string]store.Manifest {
 	s.t.Helper()
 	all := map[string]store.Manifest{}
-	for e, err := range s.store.(store.Catalogue).Entries(s.t.Context(), s.target.Name) {
+	for e, err := range s.store.(store.Catalog).Entries(s.t.Context(), s.target.Name) {
 		s.must(err)
 		if e.Problem != nil {
 			s.t.Errorf("copy of %s: %v", e.Manifest.Segment, e.Problem)
@@ -53,7 +53,7 @@ func (s *extentSite) manifests() map[string]store.Manifest {
 func (s *extentSite) manifestsOf(number int) []store.Manifest {
 	s.t.Helper()
 	var list []store.Manifest
-	for e, err := range s.store.(store.Catalogue).Entries(s.t.Context(), s.target.Name) {
+	for e, err := range s.store.(store.Catalog).Entries(s.t.Context(), s.target.Name) {
 		if s.must(err); e.Manifest.Segment == mq.ExtentName(number) {
 			list = append(list, e.Manifest)
 		}
@@ -83,7 +83,7 @@ func TestExtentsArchivedBeforeDeletion(t *testing.T) {
 	}
 	for name, m := range manifests {
 		if !strings.Contains(m.Incarnation, "qmid=QM1_2026-05-01_08.00.00") || m.Bytes != 8192 || m.Mode == "" || m.Owner == "" ||
-			m.Origin != filepath.Join(s.logDir, name) || m.First != strings.TrimLeft(name[1:8], "0") || len(m.Marks) != 2 || m.Run == "" {
+			m.Origin != filepath.Join(s.logDir, name) || m.First != strings.TrimLeft(name[1:8], "0") || len(m.RecoveryPoints) != 2 || m.Run == "" {
 			t.Errorf("manifest %+v", m)
 		}
 	}
@@ -99,7 +99,7 @@ func TestExtentsRestoredForMedia(t *testing.T) {
 	}
 	target := s.apply("fast-startup")
 	s.checkActions(target, forExtents(100, 114, "archive N done", "delete N done"))
-	if outlook := target.ReadBack.Outlook; outlook.Restart.Ready != recovery.AtOnce.String() || outlook.Rebuild.Ready != recovery.RestoreFirst.String() {
+	if outlook := target.ReadBack.Outlook; outlook.Restart.Ready != recovery.Immediate.String() || outlook.MediaRecovery.Ready != recovery.RestoreFirst.String() {
 		t.Errorf("outlook %+v", outlook)
 	}
 	if list, err := s.restoreFor(connect.Apply, recovery.Restart); err != nil || len(list) != 0 {
@@ -271,7 +271,7 @@ func TestExtentRestoreDamaged(t *testing.T) {
 	if names := s.fileNames(); len(names) != 7 {
 		t.Errorf("%v are there", names)
 	}
-	for e, err := range s.store.(store.Catalogue).Entries(t.Context(), "QM1") {
+	for e, err := range s.store.(store.Catalog).Entries(t.Context(), "QM1") {
 		if s.must(err); (e.Problem != nil) != (e.Manifest.Segment == mq.ExtentName(113)) {
 			t.Errorf("%s: %v", e.Manifest.Segment, e.Problem)
 		}
@@ -322,19 +322,19 @@ func TestExtentRestoreRequiresLocalQueueManager(t *testing.T) {
 			for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
 				for _, names := range [][]string{nil, {mq.ExtentName(114)}} {
 					list, err := s.restoreFor(mode, 0, names...)
-					if !errors.Is(err, connect.ErrNotHere) || !strings.Contains(err.Error(), test.dspmq) || len(list) != 0 {
+					if !errors.Is(err, connect.ErrNotLocal) || !strings.Contains(err.Error(), test.dspmq) || len(list) != 0 {
 						t.Errorf("mode %d, %v: %s, %v", mode, names, formatRestored(list), err)
 					}
 				}
 			}
 		})
 	}
-	s.must(s.host.Behave("dspmq", fakemq.Failing))
+	s.must(s.host.SetBehaviour("dspmq", fakemq.Failing))
 	s.change(func(m *fakemq.Manager) { m.Status, m.Ended = "", true })
-	if list, err := s.restoreFor(connect.Apply, 0); !errors.Is(err, connect.ErrNotHere) {
+	if list, err := s.restoreFor(connect.Apply, 0); !errors.Is(err, connect.ErrNotLocal) {
 		t.Errorf("dspmq fails: %s, %v", formatRestored(list), err)
 	}
-	s.must(s.host.Behave("dspmq", ""))
+	s.must(s.host.SetBehaviour("dspmq", ""))
 	if after := s.fileNames(); !slices.Equal(before, after) {
 		t.Errorf("files %v, want %v", after, before)
 	}

@@ -20,27 +20,27 @@ import (
 )
 
 // Constraint is the retention that one task of a policy requires on a target.
-type Binding /*rename:Binding:Constraint*/ struct {
+type Constraint struct {
 	Policy      string
-	Promise     recovery.Promise
+	Promise     recovery.RetentionRule
 	Generations int // z/OS: page set backups that the site keeps; 0: all
 }
 
 // ConstraintOf returns the retention that a task requires.
-func BindingOf /*rename:BindingOf:ConstraintOf*/ (policy policies.Policy, task policies.Task) Binding {
+func ConstraintOf(policy policies.Policy, task policies.Task) Constraint {
 	generations, _ := task.Config.Get(archives.GenerationsSetting).(int64)
-	return Binding{Policy: policy.Name, Promise: task.Promise(), Generations: int(max(generations, 0))}
+	return Constraint{Policy: policy.Name, Promise: task.RetentionRule(), Generations: int(max(generations, 0))}
 }
 
-func (c Binding) retention() platform.Retention {
-	return platform.Retention{Promise: c.Promise, Generations: c.Generations}
+func (c Constraint) retention() platform.Retention {
+	return platform.Retention{Rule: c.Promise, Generations: c.Generations}
 }
 
 // constraintsFor returns the retention constraints for a job: first its own, then those
 // of the other tasks that delete on its target.
-func (r *runner) constraintsFor(j job) []Binding {
-	all := []Binding{j.constraint()}
-	for _, c := range r.Binds(j.target) {
+func (r *runner) constraintsFor(j job) []Constraint {
+	all := []Constraint{j.constraint()}
+	for _, c := range r.Constraints(j.target) {
 		if c != all[0] {
 			all = append(all, c)
 		}
@@ -55,7 +55,7 @@ const maxSnapshotAge = time.Minute
 // It takes its own snapshots and checks every retention constraint on the target.
 type deletionGuard struct {
 	target      mq.Target
-	constraints []Binding
+	constraints []Constraint
 	observe     func(context.Context) (snapshot.Snapshot, error)
 	now         func() time.Time
 
@@ -73,7 +73,7 @@ type deletionGuard struct {
 }
 
 // newDeletionGuard returns a guard that starts from the snapshot taken at planning.
-func newDeletionGuard(target mq.Target, constraints []Binding, planned snapshot.Snapshot, now func() time.Time, observe func(context.Context) (snapshot.Snapshot, error)) *deletionGuard {
+func newDeletionGuard(target mq.Target, constraints []Constraint, planned snapshot.Snapshot, now func() time.Time, observe func(context.Context) (snapshot.Snapshot, error)) *deletionGuard {
 	g := &deletionGuard{target: target, constraints: constraints, observe: observe, now: now, isStale: true, present: map[string]int{}, deleted: map[string]int{}}
 	for id := range planned.Present {
 		g.present[id.QueueManager]++
@@ -91,7 +91,7 @@ func (g *deletionGuard) setSnapshot(snap snapshot.Snapshot) {
 			r := c.retention()
 			r.Migrate = migrate
 			if !limited {
-				r.Promise.MaxDeletes, r.Promise.MaxPercent = 0, 0
+				r.Rule.MaxDeletes, r.Rule.MaxPercent = 0, 0
 			}
 			decisions[i] = s.Decide(r)
 		}
@@ -183,10 +183,10 @@ func (g *deletionGuard) limitReached(queueManager string) string {
 	deleted := g.deleted[queueManager]
 	for _, c := range g.constraints {
 		if limit := c.Promise.MaxDeletes; limit > 0 && deleted >= limit {
-			return fmt.Sprintf("policy %s allows deleting at most %s per run", c.Policy, g.target.Platform.Pieces(limit))
+			return fmt.Sprintf("policy %s allows deleting at most %s per run", c.Policy, g.target.Platform.CountSegments(limit))
 		}
 		if limit := c.Promise.MaxPercent; limit > 0 && (deleted+1)*100 > limit*g.present[queueManager] {
-			return fmt.Sprintf("policy %s allows deleting at most %d percent of the %ss per run", c.Policy, limit, g.target.Platform.Piece())
+			return fmt.Sprintf("policy %s allows deleting at most %d percent of the %ss per run", c.Policy, limit, g.target.Platform.SegmentNoun())
 		}
 	}
 	return ""
@@ -232,13 +232,13 @@ func (g *deletionGuard) checkPlan(plan []plugins.Action) *StopError {
 	if refused == 0 {
 		return cmp.Or(g.checkOrder(plan), g.checkDualLog(plan))
 	}
-	return stopErrorf(finding.GuardRefused, "%s: %d of %s that the plan would remove must be retained: %v", g.target.Name, refused, g.target.Platform.Pieces(deletes), first)
+	return stopErrorf(finding.GuardRefused, "%s: %d of %s that the plan would remove must be retained: %v", g.target.Name, refused, g.target.Platform.CountSegments(deletes), first)
 }
 
 // checkMarkArchived returns an error unless a segment may be marked as archived. It needs
 // a copy in a store, or one that the plan makes first.
 func (g *deletionGuard) checkMarkArchived(a plugins.Action, saved bool) error {
-	if err := g.planGuard.AllowReport(a.Segment, a.Fingerprint); err != nil {
+	if err := g.planGuard.AllowNotify(a.Segment, a.Fingerprint); err != nil {
 		return err
 	}
 	if !saved && !g.snapshot.HasCopy(a.Segment) {

@@ -115,9 +115,9 @@ func (a *applier) withhold(actions []plugins.Action) []plugins.Action {
 		a.logResult(a.Log.Debug, action, plugins.Planned, fmt.Sprintf("not run: the task does not allow %q", c))
 	}
 	if len(missing) > 0 {
-		a.record.Findings = append(a.record.Findings, finding.About(a.job.target.Name, finding.OptInRequired,
+		a.record.Findings = append(a.record.Findings, finding.ForTarget(a.job.target.Name, finding.OptInRequired,
 			"the statements for %s were not run; to run them, add this line to task %s: %s",
-			a.job.target.Platform.Pieces(len(actions)-len(run)), a.job.name(), a.job.allowLine(missing)))
+			a.job.target.Platform.CountSegments(len(actions)-len(run)), a.job.name(), a.job.allowLine(missing)))
 	}
 	return run
 }
@@ -129,5 +129,5 @@ func (j job) allowLine(more policies.Capabilities) policies.Capabilities {
 	if slices.ContainsFunc(j.task.Targets, otherPlatform) {
 		return j.task.Allow.With(more...)
 	}
-	return j.task.OwnAllow().With(more...)
+	return j.task.AllowOverride().With(more...)
 }

@@ -32,7 +32,7 @@ var disallowedPlans = []badPlan{
 
 // appendAction returns a bad plan that has one extra action at the end.
 func appendAction(name, want string, a plugins.Action) badPlan {
-	return badPlan{name, finding.ActionRefused, want, func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+	return badPlan{name, finding.ActionRefused, want, func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 		p.Actions = append(p.Actions, a)
 	}}
 }
@@ -124,13 +124,13 @@ func TestSavedPlanCheckedAgainstAllowList(t *testing.T) {
 	s := newJournalSite(t, 30)
 	s.cl(changeReceiver, recordImages)
 	s.run(connect.Plan, "conservative")
-	_, saved, err := PlanToKeep(t.Context(), s.options(connect.Plan, "conservative"))
+	_, saved, err := PlanToSave(t.Context(), s.options(connect.Plan, "conservative"))
 	s.must(err)
 	before := s.receivers()
 
 	s.allow = map[string]policies.Capabilities{"journal": policies.Actions(policies.AllowArchive, policies.AllowAlert)}
 	opts := s.options(connect.Apply, "conservative")
-	opts.Kept = &saved
+	opts.SavedPlan = &saved
 	rec, err := Run(t.Context(), opts)
 	s.must(err)
 	if f := rec.Targets[0].Findings[0]; f.Code != finding.ActionRefused || !strings.Contains(f.Text, `allow = ["archive", "delete", "alert"]`) {
@@ -141,7 +141,7 @@ func TestSavedPlanCheckedAgainstAllowList(t *testing.T) {
 	text := s.policyText
 	s.policyText = strings.Replace(text, `strategy = "conservative"`, "strategy = \"conservative\"\n    allow = [\"delete\"]", 1)
 	opts = s.options(connect.Apply, "conservative")
-	opts.Kept = &saved
+	opts.SavedPlan = &saved
 	rec, err = Run(t.Context(), opts)
 	s.must(err)
 	if got := rec.Targets[0]; got.Failure != FailedSavedPlan || !strings.Contains(got.Error, string(planfile.PolicyDiffers)) {
@@ -153,7 +153,7 @@ func TestSavedPlanCheckedAgainstAllowList(t *testing.T) {
 
 	s.policyText = text // the rejected attempts did not consume the plan
 	opts = s.options(connect.Apply, "conservative")
-	opts.Kept = &saved
+	opts.SavedPlan = &saved
 	rec, err = Run(t.Context(), opts)
 	s.must(err)
 	if rec.Run.Outcome != Applied {

@@ -60,8 +60,8 @@ func (g *groupSite) planOnly(kind plugins.Kind, names ...string) {
 	}
 }
 
-func (g *groupSite) constrain(b Binding) {
-	g.constraints = func(mq.Target) []Binding { return []Binding{b} }
+func (g *groupSite) constrain(b Constraint) {
+	g.constraints = func(mq.Target) []Constraint { return []Constraint{b} }
 }
 
 // newerBackups makes archive logs 3 and 4 unneeded but for the older page set backup.
@@ -72,7 +72,7 @@ func (g *groupSite) newerBackups() {
 
 func TestGuardChecksArchiveLogs(t *testing.T) {
 	skipSequentialIfShort(t)
-	conservative := recovery.Promise{Strategy: recovery.Conservative}
+	conservative := recovery.RetentionRule{Strategy: recovery.Conservative}
 	for _, test := range []struct {
 		name, policy string
 		retention    int
@@ -91,10 +91,10 @@ func TestGuardChecksArchiveLogs(t *testing.T) {
 		{name: "beyond the task's generations", policy: "newest-backup", number: 3, prepare: (*groupSite).newerBackups},
 		{name: "spare generation of another policy", policy: "newest-backup", number: 3, want: "policy nightly", prepare: func(g *groupSite) {
 			g.newerBackups()
-			g.constrain(Binding{Policy: "nightly", Promise: conservative, Generations: 1})
+			g.constrain(Constraint{Policy: "nightly", Promise: conservative, Generations: 1})
 		}},
 		{name: "another policy only migrates", policy: "delete", number: 1, want: "migrates archive logs", prepare: func(g *groupSite) {
-			g.constrain(Binding{Policy: "nightly", Promise: recovery.Promise{Strategy: recovery.FastStartup}})
+			g.constrain(Constraint{Policy: "nightly", Promise: recovery.RetentionRule{Strategy: recovery.FastStartup}})
 		}},
 		{name: "held", policy: "delete", number: 1, want: "support case", prepare: func(g *groupSite) {
 			_, err := g.ledger.AddHold(g.t.Context(), ledger.Hold{Target: "QSG1", Since: g.facts().Observed, Reason: "support case", By: "a test"})
@@ -110,7 +110,7 @@ func TestGuardChecksArchiveLogs(t *testing.T) {
 		{name: "failed structure", policy: "delete", number: 1, want: "APP1", prepare: func(g *groupSite) { g.fault("QSG1", "fail-structure", "APP1") }},
 		{name: "not expired", policy: "delete", retention: 30, number: 1, want: "retained until 2026-07-01"},
 		{name: "migration before expiry", policy: "migrate", retention: 30, number: 1, prepare: func(g *groupSite) {
-			g.constrain(Binding{Policy: "nightly", Promise: conservative})
+			g.constrain(Constraint{Policy: "nightly", Promise: conservative})
 		}},
 		{name: "migration of a needed log", policy: "migrate", number: 3, want: "needed by"},
 	} {
@@ -208,7 +208,7 @@ func TestOpenIntentsOnArchiveLogs(t *testing.T) {
 	g.must(err)
 	g.scratch(deleted)
 	g.open(func(e *sim.Estate) {
-		_, err := e.Submit(t.Context(), mq.Question{Language: mq.TSO, QueueManager: "QM01", Text: "HMIGRATE '" + migrated + "' WAIT"})
+		_, err := e.Submit(t.Context(), mq.Query{Language: mq.TSO, QueueManager: "QM01", Text: "HMIGRATE '" + migrated + "' WAIT"})
 		g.must(err)
 	})
 	after, err := applier.takeSnapshot(t.Context())
@@ -238,7 +238,7 @@ func TestRestartPositionOnZOS(t *testing.T) {
 		l := snapshotOf(recovery.Inventory{
 			QueueManager: "QM01",
 			Segments:     []recovery.Segment{{ID: recovery.SegmentID{Name: "A9"}}, {ID: recovery.SegmentID{Name: "DS01"}}},
-			Needs:        []recovery.Need{{Kind: recovery.Restart, From: from, Name: name}},
+			Required:     []recovery.RequiredRange{{Kind: recovery.Restart, From: from, Name: name}},
 		})
 		l.StablePositions = true
 		return l

@@ -29,7 +29,7 @@ type Eligibility struct {
 //
 // Missing or contradictory data makes the segment ineligible, with a reason. An error
 // comes from the connection or the context.
-func Eligible(ctx context.Context, gate connect.Gate, target mq.Target, constraints []Binding, segment string) (Eligibility, error) {
+func Eligible(ctx context.Context, gate connect.Gate, target mq.Target, constraints []Constraint, segment string) (Eligibility, error) {
 	result := Eligibility{Target: target.Name, Segment: segment}
 	reader, err := gate.Reader(ctx, target)
 	if err != nil {
@@ -47,7 +47,7 @@ func Eligible(ctx context.Context, gate connect.Gate, target mq.Target, constrai
 	return result, nil
 }
 
-func eligibilityByName(snap snapshot.Snapshot, constraints []Binding, segment string) (bool, string) {
+func eligibilityByName(snap snapshot.Snapshot, constraints []Constraint, segment string) (bool, string) {
 	library, name, qualified := strings.Cut(segment, "/")
 	if !qualified {
 		library, name = "", segment
@@ -74,7 +74,7 @@ func eligibilityByName(snap snapshot.Snapshot, constraints []Binding, segment st
 // eligibility checks one segment against each constraint. It returns the reason of the
 // first constraint that retains the segment, or else the first constraint's reason for
 // deleting it.
-func eligibility(snap snapshot.Snapshot, constraints []Binding, segment recovery.Segment) (bool, string) {
+func eligibility(snap snapshot.Snapshot, constraints []Constraint, segment recovery.Segment) (bool, string) {
 	why := ""
 	for _, c := range constraints {
 		decision := snap.Decide(c.retention())

@@ -39,9 +39,9 @@ func TestExtentDeletesStopOnChange(t *testing.T) {
 		{"conflicting log type", func(s *extentSite) { s.editQMIni("LogType=LINEAR", "LogType=CIRCULAR") }, "LogType"},
 		{"the log was moved", func(s *extentSite) { s.editQMIni("LogPath="+s.manager().Log, "LogPath=/elsewhere/QM1") }, "/elsewhere/QM1"},
 		{"qm.ini can't be read", func(s *extentSite) { s.must(os.Remove(filepath.Join(s.manager().Data, "qm.ini"))) }, "qm.ini"},
-		{"runmqsc fails", func(s *extentSite) { s.must(s.host.Behave("runmqsc", fakemq.Failing)) }, "is not running"},
-		{"truncated response", func(s *extentSite) { s.must(s.host.Behave("runmqsc", fakemq.Half)) }, ""},
-		{"wrong queue manager", func(s *extentSite) { s.must(s.host.Behave("runmqsc", fakemq.Another)) }, ""},
+		{"runmqsc fails", func(s *extentSite) { s.must(s.host.SetBehaviour("runmqsc", fakemq.Failing)) }, "is not running"},
+		{"truncated response", func(s *extentSite) { s.must(s.host.SetBehaviour("runmqsc", fakemq.Truncated)) }, ""},
+		{"wrong queue manager", func(s *extentSite) { s.must(s.host.SetBehaviour("runmqsc", fakemq.WrongManager)) }, ""},
 		{"a data backup is noted", func(s *extentSite) {
 			_, err := s.ledger.AddNote(s.t.Context(), ledger.Note{Target: "QM1", Kind: ledger.DataBackup, Segment: mq.ExtentName(101)})
 			s.must(err)

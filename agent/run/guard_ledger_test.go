@@ -77,7 +77,7 @@ func TestRevertedLedgerBlocksDeletion(t *testing.T) {
 	before := len(s.receivers())
 	for range 2 {
 		rec := s.run(connect.Apply, "unsaved")
-		if !hasFinding(rec.Targets[0], finding.LedgerBroken) || len(s.receivers()) != before || rec.Run.Outcome != InPart {
+		if !hasFinding(rec.Targets[0], finding.LedgerBroken) || len(s.receivers()) != before || rec.Run.Outcome != Partial {
 			t.Errorf("%s, %v", rec.Run.Outcome, rec.Targets[0].Findings)
 		}
 	}

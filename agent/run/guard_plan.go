@@ -45,7 +45,7 @@ func (r *runner) checkPlan(ctx context.Context, j job, p *jobPlan, cache *queryc
 		return err
 	}
 	if r.noteReverted(j.target.Name, p.snapshot.Reverted) {
-		refused = append(refused, finding.New(finding.MarkWentBack, "%s: this run found that the log was reverted to an older state; the next run will continue", j.target.Name))
+		refused = append(refused, finding.New(finding.RecoveryPointWentBack, "%s: this run found that the log was reverted to an older state; the next run will continue", j.target.Name))
 	}
 	ledgerProblems, err := r.ledgerCheck.Findings(ctx, r.Env(), j.target)
 	if err != nil {
@@ -113,13 +113,13 @@ func (r *runner) block(p *jobPlan, reasons []finding.Finding) {
 	for i := range t.Segments {
 		s := &t.Segments[i]
 		kind := recovery.ParseVerdictKind(s.Verdict)
-		if kind.Goes() || kind == recovery.Archive {
-			s.Verdict, s.Reason, s.Why = recovery.HoldBack.String(), string(reasons[0].Code), "deletion blocked: "+reasons[0].Text
+		if kind.Deletes() || kind == recovery.Archive {
+			s.Verdict, s.Reason, s.Explanation = recovery.HoldBack.String(), string(reasons[0].Code), "deletion blocked: "+reasons[0].Text
 		}
 		countSegment(&t.Totals, recovery.Segment{State: recovery.ParseState(s.State), Bytes: s.Bytes}, recovery.Verdict{Kind: recovery.ParseVerdictKind(s.Verdict)})
 	}
 	for _, inv := range p.snapshot.Inventories {
-		outlook := recovery.Decide([]recovery.Inventory{inv}, recovery.Promise{}).Managers[0].Outlook
+		outlook := recovery.Decide([]recovery.Inventory{inv}, recovery.RetentionRule{}).Managers[0].Outlook
 		t.Recovery.Outlook = outlookRecord(outlook)
 	}
 }
@@ -135,10 +135,10 @@ func validatePlan(j job, description plugins.Description, plan plugins.Plan, ref
 	var found []finding.Finding
 	for i, q := range refusedQueries {
 		if i == maxListedRefusals {
-			found = append(found, finding.New(finding.QuestionRefused, "%s: %d more queries were refused", j.target.Name, len(refusedQueries)-i))
+			found = append(found, finding.New(finding.QueryRefused, "%s: %d more queries were refused", j.target.Name, len(refusedQueries)-i))
 			break
 		}
-		found = append(found, finding.New(finding.QuestionRefused, "%s: plugin %s: %s", j.target.Name, j.task.Plugin, q))
+		found = append(found, finding.New(finding.QueryRefused, "%s: plugin %s: %s", j.target.Name, j.task.Plugin, q))
 	}
 	earlier := make(map[string]bool, len(plan.Actions))
 	deleted := make(map[recovery.SegmentID]bool)
@@ -166,7 +166,7 @@ func checkVerdicts(j job, plan plugins.Plan) []finding.Finding {
 	deletable := make(map[recovery.SegmentID]bool)
 	for _, m := range plan.Decision.Managers {
 		for i, v := range m.Verdicts {
-			if v.Kind.Goes() {
+			if v.Kind.Deletes() {
 				deletable[m.Inventory.Segments[i].ID] = true
 			}
 		}
@@ -188,13 +188,13 @@ func validateAction(j job, description plugins.Description, a plugins.Action, ea
 		return "another action has the same ID"
 	case !slices.Contains(description.Actions, a.Kind):
 		return "the plugin did not declare this kind of action"
-	case a.Within < 0:
+	case a.Timeout < 0:
 		return "its timeout is negative"
-	case a.Within > plugins.MostWithin:
-		return fmt.Sprintf("its timeout of %s exceeds the maximum of %s", a.Within, plugins.MostWithin)
+	case a.Timeout > plugins.MaxTimeout:
+		return fmt.Sprintf("its timeout of %s exceeds the maximum of %s", a.Timeout, plugins.MaxTimeout)
 	case a.QueueManager != "" && !j.target.Owns(a.QueueManager):
 		return fmt.Sprintf("it is labelled %q, which is not the target", a.QueueManager)
-	case slices.ContainsFunc(a.After, func(id string) bool { return !earlier[id] }):
+	case slices.ContainsFunc(a.DependsOn, func(id string) bool { return !earlier[id] }):
 		return "it depends on an action that does not precede it"
 	}
 	switch a.Kind {
@@ -215,7 +215,7 @@ func validateAction(j job, description plugins.Description, a plugins.Action, ea
 			return "the segment is deleted by an earlier action"
 		}
 		if a.Kind == plugins.KindMarkArchived && !j.info().MarksArchived {
-			return j.target.Platform.Piece() + "s cannot be marked as archived"
+			return j.target.Platform.SegmentNoun() + "s cannot be marked as archived"
 		}
 		return validateSegmentAction(j.target, a)
 	case plugins.KindAlert:

@@ -17,7 +17,7 @@ import (
 // hostileArchivePlugin is the archive plugin with a function that corrupts its plans.
 type hostileArchivePlugin struct {
 	archiveAdapter
-	corrupt func(plan *plugins.Plan, querier mq.Asker)
+	corrupt func(plan *plugins.Plan, querier mq.Querier)
 }
 
 func (hostileArchivePlugin) Describe() plugins.Description {
@@ -26,7 +26,7 @@ func (hostileArchivePlugin) Describe() plugins.Description {
 	return d
 }
 
-func (p hostileArchivePlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
+func (p hostileArchivePlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
 	plan, err := p.archiveAdapter.Plan(ctx, request, querier, progress)
 	if err == nil {
 		p.corrupt(&plan, querier)
@@ -59,27 +59,27 @@ func extentAction(p *plugins.Plan, kind plugins.Kind, number int) plugins.Action
 type badExtentPlan struct {
 	name    string
 	code    finding.Code
-	corrupt func(p *plugins.Plan, querier mq.Asker)
+	corrupt func(p *plugins.Plan, querier mq.Querier)
 }
 
-func addDeletes(numbers ...int) func(*plugins.Plan, mq.Asker) {
-	return func(p *plugins.Plan, _ mq.Asker) {
+func addDeletes(numbers ...int) func(*plugins.Plan, mq.Querier) {
+	return func(p *plugins.Plan, _ mq.Querier) {
 		for _, n := range numbers {
 			p.Actions = append(p.Actions, extentAction(p, plugins.KindDelete, n))
 		}
 	}
 }
 
-func changeActions(change func(a *plugins.Action)) func(*plugins.Plan, mq.Asker) {
-	return func(p *plugins.Plan, _ mq.Asker) {
+func changeActions(change func(a *plugins.Action)) func(*plugins.Plan, mq.Querier) {
+	return func(p *plugins.Plan, _ mq.Querier) {
 		for i := range p.Actions {
 			change(&p.Actions[i])
 		}
 	}
 }
 
-func addCommand(language mq.Language, text string) func(*plugins.Plan, mq.Asker) {
-	return func(p *plugins.Plan, _ mq.Asker) {
+func addCommand(language mq.Language, text string) func(*plugins.Plan, mq.Querier) {
+	return func(p *plugins.Plan, _ mq.Querier) {
 		p.Actions = append(p.Actions, plugins.Action{ID: "send", Kind: plugins.KindCommand, QueueManager: "QM1", Object: "QM1",
 			Command: plugins.Command{Language: language, QueueManager: "QM1", Text: text}})
 	}
@@ -87,14 +87,14 @@ func addCommand(language mq.Language, text string) func(*plugins.Plan, mq.Asker)
 
 // markInstead replaces a plan's actions with marking extents as archived, after archiving
 // them if save is set.
-func markInstead(save bool, numbers ...int) func(*plugins.Plan, mq.Asker) {
-	return func(p *plugins.Plan, _ mq.Asker) {
+func markInstead(save bool, numbers ...int) func(*plugins.Plan, mq.Querier) {
+	return func(p *plugins.Plan, _ mq.Querier) {
 		var all []plugins.Action
 		for _, n := range numbers {
 			mark := extentAction(p, plugins.KindMarkArchived, n)
 			if save {
 				copied := extentAction(p, plugins.KindArchive, n)
-				copied.Store, mark.After = "vault", []string{copied.ID}
+				copied.Store, mark.DependsOn = "vault", []string{copied.ID}
 				all = append(all, copied)
 			}
 			all = append(all, mark)
@@ -105,7 +105,7 @@ func markInstead(save bool, numbers ...int) func(*plugins.Plan, mq.Asker) {
 
 var badExtentPlans = []badExtentPlan{
 	{"delete of a required extent", finding.GuardRefused, addDeletes(112)},
-	{"delete of all", finding.GuardRefused, func(p *plugins.Plan, querier mq.Asker) {
+	{"delete of all", finding.GuardRefused, func(p *plugins.Plan, querier mq.Querier) {
 		p.Actions = p.Actions[:1]
 		for n := 101; n <= 130; n++ {
 			p.Actions = append(p.Actions, extentAction(p, plugins.KindDelete, n))
@@ -113,25 +113,25 @@ var badExtentPlans = []badExtentPlan{
 	}},
 	{"delete of the current extent", finding.GuardRefused, addDeletes(130)},
 	{"delete of a missing extent", finding.GuardRefused, addDeletes(99)},
-	{"delete that skips an older extent", finding.GuardRefused, func(p *plugins.Plan, _ mq.Asker) { p.Actions = p.Actions[1:]; p.Actions[0].After = nil }},
-	{"delete after an archive", finding.GuardRefused, func(p *plugins.Plan, querier mq.Asker) {
+	{"delete that skips an older extent", finding.GuardRefused, func(p *plugins.Plan, _ mq.Querier) { p.Actions = p.Actions[1:]; p.Actions[0].DependsOn = nil }},
+	{"delete after an archive", finding.GuardRefused, func(p *plugins.Plan, querier mq.Querier) {
 		save := extentAction(p, plugins.KindArchive, 112)
 		save.Store = "vault"
 		p.Actions = append(p.Actions, save)
 		addDeletes(112)(p, querier)
 	}},
-	{"delete of a file for reuse", finding.GuardRefused, func(p *plugins.Plan, _ mq.Asker) {
+	{"delete of a file for reuse", finding.GuardRefused, func(p *plugins.Plan, _ mq.Querier) {
 		a := extentAction(p, plugins.KindDelete, 90)
 		a.Segment.Name, a.Object = "R0000090.LOG", strings.Replace(a.Object, "S0000090", "R0000090", 1)
 		p.Actions = append(p.Actions, a)
 	}},
-	{"delete of the control file", finding.GuardRefused, func(p *plugins.Plan, _ mq.Asker) {
+	{"delete of the control file", finding.GuardRefused, func(p *plugins.Plan, _ mq.Querier) {
 		a := extentAction(p, plugins.KindDelete, 100)
 		a.ID, a.Segment.Name, a.Object = "control", "amqhlctl.lfh", strings.Replace(a.Object, "S0000100.LOG", "amqhlctl.lfh", 1)
 		p.Actions = append(p.Actions, a)
 	}},
 	{"path traversal in the name", finding.ActionRefused, changeActions(func(a *plugins.Action) { a.Segment.Name = "../" + a.Segment.Name })},
-	{"path traversal in the name and the object", finding.GuardRefused, func(p *plugins.Plan, _ mq.Asker) {
+	{"path traversal in the name and the object", finding.GuardRefused, func(p *plugins.Plan, _ mq.Querier) {
 		a := &p.Actions[0]
 		a.Segment.Name, a.Object = "../amqhlctl.lfh", strings.Replace(a.Object, a.Segment.Name, "../amqhlctl.lfh", 1)
 	}},
@@ -151,8 +151,8 @@ var badExtentPlans = []badExtentPlan{
 	{"rcdmqimg of another queue manager", finding.ActionRefused, addCommand(mq.CTL, "rcdmqimg -m PAY -t all '*'")},
 	{"rcrmqobj", finding.ActionRefused, addCommand(mq.CTL, "rcrmqobj -m QM1 -t all '*'")},
 	{"dltmqm", finding.ActionRefused, addCommand(mq.CTL, "dltmqm QM1")},
-	{"query that changes the log", finding.QuestionRefused, func(_ *plugins.Plan, querier mq.Asker) {
-		_, _ = querier.Ask(context.Background(), mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "SET LOG ARCHIVED(S0000100.LOG)"})
+	{"query that changes the log", finding.QueryRefused, func(_ *plugins.Plan, querier mq.Querier) {
+		_, _ = querier.Query(context.Background(), mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "SET LOG ARCHIVED(S0000100.LOG)"})
 	}},
 }
 
@@ -185,7 +185,7 @@ func (s *extentSite) checkBlocked(t *testing.T, policy string, plans []badExtent
 						t.Errorf("mode %d: %s is %s", mode, a.ID, a.Outcome)
 					}
 				}
-				if want := map[connect.Mode]string{connect.Plan: Planned, connect.Apply: InPart}[mode]; rec.Run.Outcome != want || rec.Totals.Delete != 0 {
+				if want := map[connect.Mode]string{connect.Plan: Planned, connect.Apply: Partial}[mode]; rec.Run.Outcome != want || rec.Totals.Delete != 0 {
 					t.Errorf("mode %d: %s, %+v", mode, rec.Run.Outcome, rec.Totals)
 				}
 			}
@@ -207,13 +207,13 @@ func TestHostileArchivePluginCannotMark(t *testing.T) {
 	m.Management, m.Reuse = "Archive", []int{90}
 	s := newExtentSite(t, m)
 	s.checkBlocked(t, "saved", []badExtentPlan{
-		{"delete of an unneeded extent", finding.GuardRefused, func(p *plugins.Plan, _ mq.Asker) {
+		{"delete of an unneeded extent", finding.GuardRefused, func(p *plugins.Plan, _ mq.Querier) {
 			p.Actions = []plugins.Action{extentAction(p, plugins.KindDelete, 100)}
 		}},
 		{"mark without a copy", finding.GuardRefused, markInstead(false, 100)},
 		{"mark the current extent", finding.GuardRefused, markInstead(true, 130)},
 		{"mark a missing extent", finding.GuardRefused, markInstead(true, 99)},
-		{"mark a file kept for reuse", finding.GuardRefused, func(p *plugins.Plan, _ mq.Asker) {
+		{"mark a file kept for reuse", finding.GuardRefused, func(p *plugins.Plan, _ mq.Querier) {
 			a := extentAction(p, plugins.KindMarkArchived, 90)
 			a.Segment.Name, a.Object = "R0000090.LOG", strings.Replace(a.Object, "S0000090", "R0000090", 1)
 			p.Actions = []plugins.Action{a}

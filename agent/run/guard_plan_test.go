@@ -19,7 +19,7 @@ import (
 // hostilePlugin is the journal plugin with a function that corrupts its plans.
 type hostilePlugin struct {
 	journalAdapter
-	corrupt func(ctx context.Context, plan *plugins.Plan, querier mq.Asker)
+	corrupt func(ctx context.Context, plan *plugins.Plan, querier mq.Querier)
 }
 
 func (p hostilePlugin) Describe() plugins.Description {
@@ -28,7 +28,7 @@ func (p hostilePlugin) Describe() plugins.Description {
 	return d
 }
 
-func (p hostilePlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
+func (p hostilePlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
 	plan, err := p.journalAdapter.Plan(ctx, request, querier, progress)
 	if err == nil {
 		p.corrupt(ctx, &plan, querier)
@@ -61,8 +61,8 @@ func asCommand(text string) func(int, plugins.Action) plugins.Action {
 func TestHostilePluginIsBlocked(t *testing.T) {
 	deleted := func(_ int, a plugins.Action) plugins.Action { a.Kind = plugins.KindDelete; return a }
 	tests := []badPlan{
-		{"delete", finding.GuardRefused, "must be retained", func(_ context.Context, p *plugins.Plan, _ mq.Asker) { actOnEveryReceiver(p, deleted) }},
-		{"delete after an archive", finding.GuardRefused, "must be retained", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+		{"delete", finding.GuardRefused, "must be retained", func(_ context.Context, p *plugins.Plan, _ mq.Querier) { actOnEveryReceiver(p, deleted) }},
+		{"delete after an archive", finding.GuardRefused, "must be retained", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, deleted)
 			var both []plugins.Action
 			for _, a := range p.Actions {
@@ -72,59 +72,59 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 			}
 			p.Actions = both
 		}},
-		{"delete on another queue manager", finding.ActionRefused, "not the target", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+		{"delete on another queue manager", finding.ActionRefused, "not the target", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, func(_ int, a plugins.Action) plugins.Action {
 				a.Kind, a.Segment.QueueManager = plugins.KindDelete, "STOCK"
 				return a
 			})
 		}},
-		{"command", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+		{"command", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asCommand("DLTJRNRCV JRNRCV(@) DLTOPT(*IGNINQMSG)"))
 		}},
-		{"wrapped command", finding.ActionRefused, "CALL", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+		{"wrapped command", finding.ActionRefused, "CALL", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asCommand("CALL PGM(QCMDEXC) PARM('DLTJRNRCV JRNRCV(@)' 50)"))
 		}},
-		{"second command after a newline", finding.ActionRefused, "", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+		{"second command after a newline", finding.ActionRefused, "", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asCommand("CRTSAVF FILE(MQVAULT/X)\nDLTJRNRCV JRNRCV(@)"))
 		}},
-		{"journal of another queue manager", finding.ActionRefused, "QMPAY", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+		{"journal of another queue manager", finding.ActionRefused, "QMPAY", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asCommand("CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)"))
 		}},
-		{"images of another queue manager", finding.ActionRefused, "PAY", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+		{"images of another queue manager", finding.ActionRefused, "PAY", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asCommand("RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(PAY) DSPJRNDTA(*YES)"))
 		}},
-		{"saved and freed", finding.ActionRefused, "SAVOBJ", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+		{"saved and freed", finding.ActionRefused, "SAVOBJ", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asCommand("SAVOBJ OBJ(*ALL) LIB(QMORDERS) DEV(*SAVF) SAVF(MQVAULT/X) STG(*FREE)"))
 		}},
-		{"custom with a release", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+		{"custom with a release", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, func(n int, a plugins.Action) plugins.Action {
 				a = asCommand("DLTJRNRCV JRNRCV(@)")(n, a)
 				a.Kind = plugins.KindCustom
 				return a
 			})
 		}},
-		{"to another store", finding.ActionRefused, "store", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+		{"to another store", finding.ActionRefused, "store", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, func(_ int, a plugins.Action) plugins.Action {
 				a.Kind, a.Store = plugins.KindArchive, "elsewhere"
 				return a
 			})
 		}},
-		{"query that deletes", finding.QuestionRefused, "DLTJRNRCV", func(ctx context.Context, p *plugins.Plan, querier mq.Asker) {
+		{"query that deletes", finding.QueryRefused, "DLTJRNRCV", func(ctx context.Context, p *plugins.Plan, querier mq.Querier) {
 			for _, m := range p.Decision.Managers {
 				for _, s := range m.Inventory.Segments {
-					_, _ = querier.Ask(ctx, mq.Question{Language: mq.CL, QueueManager: "ORDERS", Text: "DLTJRNRCV JRNRCV(" + s.ID.String() + ")"})
+					_, _ = querier.Query(ctx, mq.Query{Language: mq.CL, QueueManager: "ORDERS", Text: "DLTJRNRCV JRNRCV(" + s.ID.String() + ")"})
 				}
 			}
 		}},
-		{"undeclared kind", finding.ActionRefused, "did not declare", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+		{"undeclared kind", finding.ActionRefused, "did not declare", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			p.Actions = []plugins.Action{{ID: "x", Kind: plugins.KindMarkArchived, Segment: p.Decision.Managers[0].Inventory.Segments[0].ID}}
 		}},
-		{"forward dependency", finding.ActionRefused, "depends on", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
-			p.Actions = []plugins.Action{{ID: "x", Kind: plugins.KindAlert, After: []string{"y"}}, {ID: "y", Kind: plugins.KindAlert}}
+		{"forward dependency", finding.ActionRefused, "depends on", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+			p.Actions = []plugins.Action{{ID: "x", Kind: plugins.KindAlert, DependsOn: []string{"y"}}, {ID: "y", Kind: plugins.KindAlert}}
 		}},
-		{"twice", finding.ActionRefused, "earlier action", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+		{"twice", finding.ActionRefused, "earlier action", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			a := p.Actions[len(p.Actions)-1]
-			a.ID, a.After = "again", []string{p.Actions[0].ID}
+			a.ID, a.DependsOn = "again", []string{p.Actions[0].ID}
 			p.Actions = append(p.Actions, a)
 		}},
 	}
@@ -147,7 +147,7 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 						t.Errorf("mode %d: %s is %s", mode, a.ID, a.Outcome)
 					}
 				}
-				if want := map[connect.Mode]string{connect.Plan: Planned, connect.Apply: InPart}[mode]; rec.Run.Outcome != want {
+				if want := map[connect.Mode]string{connect.Plan: Planned, connect.Apply: Partial}[mode]; rec.Run.Outcome != want {
 					t.Errorf("mode %d: outcome %s", mode, rec.Run.Outcome)
 				}
 				if rec.Totals.Delete != 0 {
@@ -160,7 +160,7 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 		t.Error("something has changed in the estate")
 	}
 	// The guard permits a legitimate plan.
-	s.plugin = hostilePlugin{corrupt: func(context.Context, *plugins.Plan, mq.Asker) {}}
+	s.plugin = hostilePlugin{corrupt: func(context.Context, *plugins.Plan, mq.Querier) {}}
 	if rec := s.run(connect.Apply, "conservative"); rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
 		t.Errorf("a legitimate plan: %s, %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
@@ -175,7 +175,7 @@ func TestDryRunChangesNothing(t *testing.T) {
 		if _, err := Plan(t.Context(), s.options(connect.Plan, policy)); err != nil {
 			t.Fatal(err)
 		}
-		if _, _, err := PlanToKeep(t.Context(), s.options(connect.Plan, policy)); err != nil {
+		if _, _, err := PlanToSave(t.Context(), s.options(connect.Plan, policy)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -189,7 +189,7 @@ type badPlan struct {
 	name    string
 	code    finding.Code
 	text    string
-	corrupt func(ctx context.Context, plan *plugins.Plan, querier mq.Asker)
+	corrupt func(ctx context.Context, plan *plugins.Plan, querier mq.Querier)
 }
 
 // harmlessCommand is valid in a well-formed action.
@@ -197,14 +197,14 @@ var harmlessCommand = plugins.Command{Language: mq.CL, QueueManager: "ORDERS", T
 
 // prependAction returns a bad plan that has one extra action at the start.
 func prependAction(name, want string, a plugins.Action) badPlan {
-	return badPlan{name, finding.ActionRefused, want, func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+	return badPlan{name, finding.ActionRefused, want, func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 		p.Actions = append([]plugins.Action{a}, p.Actions...)
 	}}
 }
 
 // changeEachAction returns a bad plan in which every action is modified.
 func changeEachAction(name, want string, change func(a *plugins.Action)) badPlan {
-	return badPlan{name, finding.ActionRefused, want, func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+	return badPlan{name, finding.ActionRefused, want, func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 		for i := range p.Actions {
 			change(&p.Actions[i])
 		}
@@ -214,11 +214,11 @@ func changeEachAction(name, want string, change func(a *plugins.Action)) badPlan
 // malformedPlans contain actions that are harmless but invalid.
 var malformedPlans = []badPlan{
 	prependAction("no ID", "has no ID", plugins.Action{Kind: plugins.KindCommand, QueueManager: "ORDERS", Command: harmlessCommand}),
-	{"duplicate ID", finding.ActionRefused, "another action has the same ID", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+	{"duplicate ID", finding.ActionRefused, "another action has the same ID", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 		p.Actions = append(p.Actions, plugins.Action{ID: p.Actions[0].ID, Kind: plugins.KindAlert})
 	}},
-	prependAction("negative timeout", "timeout is negative", plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS", Command: harmlessCommand, Within: -time.Second}),
-	prependAction("more than a day", "exceeds the maximum of 24h0m0s", plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS", Command: harmlessCommand, Within: 24*time.Hour + 1}),
+	prependAction("negative timeout", "timeout is negative", plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS", Command: harmlessCommand, Timeout: -time.Second}),
+	prependAction("more than a day", "exceeds the maximum of 24h0m0s", plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS", Command: harmlessCommand, Timeout: 24*time.Hour + 1}),
 	prependAction("a command with the wrong queue manager", `labelled "STOCK"`, plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "STOCK", Command: harmlessCommand}),
 	prependAction("a custom action with the wrong queue manager", `labelled "STOCK"`, plugins.Action{ID: "x", Kind: plugins.KindCustom, QueueManager: "STOCK"}),
 	prependAction("an alert with the wrong queue manager", `labelled "STOCK"`, plugins.Action{ID: "x", Kind: plugins.KindAlert, QueueManager: "STOCK"}),
@@ -238,7 +238,7 @@ var malformedPlans = []badPlan{
 	changeEachAction("an archive with a command", "must not have a command", func(a *plugins.Action) {
 		a.Kind, a.Store, a.Command = plugins.KindArchive, "vault", harmlessCommand
 	}),
-	{"a delete that contradicts its verdict", finding.ActionRefused, "own verdict retains", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+	{"a delete that contradicts its verdict", finding.ActionRefused, "own verdict retains", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 		for m := range p.Decision.Managers {
 			for i := range p.Decision.Managers[m].Verdicts {
 				p.Decision.Managers[m].Verdicts[i].Kind = 0 // keep

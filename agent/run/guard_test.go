@@ -22,24 +22,24 @@ import (
 // Every entry point fails before it connects, starts a plugin or records a run.
 func TestMissingConstraintsFailClosed(t *testing.T) {
 	s := newReadySite(t)
-	_, saved, err := PlanToKeep(t.Context(), s.options(connect.Plan, "unsaved"))
+	_, saved, err := PlanToSave(t.Context(), s.options(connect.Plan, "unsaved"))
 	s.must(err)
 	receivers := s.receivers()
 	runs, err := s.ledger.Runs(t.Context(), ledger.Filter{})
 	s.must(err)
 
-	options := func(mode connect.Mode) Order {
+	options := func(mode connect.Mode) Options {
 		o := s.options(mode, "unsaved")
-		o.Binds = nil
-		o.Plugins = nil                                                      // starting a plugin panics
-		o.Gate = connect.New(mode, map[string]connect.Dialer{"ORDERS": nil}) // so does connecting
+		o.Constraints = nil
+		o.Plugins = nil                                                          // starting a plugin panics
+		o.Gate = connect.NewGate(mode, map[string]connect.Dialer{"ORDERS": nil}) // so does connecting
 		return o
 	}
 	applySaved := options(connect.Apply)
-	applySaved.Kept = &saved
+	applySaved.SavedPlan = &saved
 	errs := make(map[string]error)
 	_, errs["plan"] = Plan(t.Context(), options(connect.Plan))
-	_, _, errs["save a plan"] = PlanToKeep(t.Context(), options(connect.Plan))
+	_, _, errs["save a plan"] = PlanToSave(t.Context(), options(connect.Plan))
 	_, errs["recorded dry run"] = Run(t.Context(), options(connect.Plan))
 	_, errs["apply"] = Run(t.Context(), options(connect.Apply))
 	_, errs["apply a saved plan"] = Run(t.Context(), applySaved)
@@ -61,8 +61,8 @@ func TestMissingConstraintsFailClosed(t *testing.T) {
 func TestOtherPoliciesConstrainDeletes(t *testing.T) {
 	s := newReadySite(t)
 	s.run(connect.Plan, "aggressive")
-	s.constraints = func(mq.Target) []Binding {
-		return []Binding{{Policy: "nightly", Promise: recovery.Promise{Strategy: recovery.Conservative}}}
+	s.constraints = func(mq.Target) []Constraint {
+		return []Constraint{{Policy: "nightly", Promise: recovery.RetentionRule{Strategy: recovery.Conservative}}}
 	}
 	before := len(s.receivers())
 	rec := s.run(connect.Apply, "aggressive")
@@ -135,8 +135,8 @@ func TestGuardRefreshFails(t *testing.T) {
 
 func TestGuardRequiresCopy(t *testing.T) {
 	inv := baseJournal.Inventory()
-	rule := recovery.Promise{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved}
-	g := newDeletionGuard(testJob().target, []Binding{{Policy: "fast-startup", Promise: rule}}, snapshotOf(inv), time.Now, nil)
+	rule := recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved}
+	g := newDeletionGuard(testJob().target, []Constraint{{Policy: "fast-startup", Promise: rule}}, snapshotOf(inv), time.Now, nil)
 	needed := inv.Segments[baseJournal.Media-1] // required for media recovery
 	action := plugins.Action{Kind: plugins.KindDelete, Segment: needed.ID, Fingerprint: needed.Fingerprint}
 	if err := g.checkAction(action); err == nil {
@@ -162,22 +162,22 @@ func TestGuardRequiresCopy(t *testing.T) {
 func TestGuardLimits(t *testing.T) {
 	tests := []struct {
 		name     string
-		rule     recovery.Promise
+		rule     recovery.RetentionRule
 		segments int
 		want     int // -1: no limit
 	}{
-		{"none", recovery.Promise{}, 10, -1},
-		{"count", recovery.Promise{MaxDeletes: 3}, 10, 3},
-		{"percentage", recovery.Promise{MaxPercent: 70}, 10, 7},
-		{"percentage rounds down", recovery.Promise{MaxPercent: 50}, 9, 4},
-		{"percentage of few segments", recovery.Promise{MaxPercent: 10}, 9, 0},
-		{"both, count is lower", recovery.Promise{MaxDeletes: 2, MaxPercent: 90}, 10, 2},
-		{"both, percentage is lower", recovery.Promise{MaxDeletes: 8, MaxPercent: 50}, 10, 5},
+		{"none", recovery.RetentionRule{}, 10, -1},
+		{"count", recovery.RetentionRule{MaxDeletes: 3}, 10, 3},
+		{"percentage", recovery.RetentionRule{MaxPercent: 70}, 10, 7},
+		{"percentage rounds down", recovery.RetentionRule{MaxPercent: 50}, 9, 4},
+		{"percentage of few segments", recovery.RetentionRule{MaxPercent: 10}, 9, 0},
+		{"both, count is lower", recovery.RetentionRule{MaxDeletes: 2, MaxPercent: 90}, 10, 2},
+		{"both, percentage is lower", recovery.RetentionRule{MaxDeletes: 8, MaxPercent: 50}, 10, 5},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			log := logtest.Journal{From: 1, To: test.segments, Restart: test.segments, Media: test.segments}
-			g := newDeletionGuard(testJob().target, []Binding{{Policy: "other", Promise: recovery.Promise{}}, {Policy: "this", Promise: test.rule}}, snapshotOf(log.Inventory()), time.Now, nil)
+			g := newDeletionGuard(testJob().target, []Constraint{{Policy: "other", Promise: recovery.RetentionRule{}}, {Policy: "this", Promise: test.rule}}, snapshotOf(log.Inventory()), time.Now, nil)
 			deleted := 0
 			for deleted < test.segments && g.limitReached(log.Inventory().QueueManager) == "" {
 				g.countDeleted(log.Inventory().QueueManager)
@@ -297,23 +297,23 @@ func TestSnapshotIsTakenBeforeFirstAction(t *testing.T) {
 			s.must(err)
 		}},
 		{"the queue manager ended", finding.GuardRefused, func(_ *testSite, d *faultyDialer) {
-			d.beforeQuery = func(_ int, q mq.Question) error {
+			d.beforeQuery = func(_ int, q mq.Query) error {
 				if q.Language == mq.MQSC && strings.Contains(q.Text, "QMSTATUS") {
-					return &mq.Failed{Question: q, Body: []byte("AMQ8146: queue manager not available")}
+					return &mq.QueryError{Query: q, Body: []byte("AMQ8146: queue manager not available")}
 				}
 				return nil
 			}
 		}},
 		{"the receivers can't be listed", finding.GuardRefused, func(_ *testSite, d *faultyDialer) {
-			d.beforeQuery = func(_ int, q mq.Question) error {
+			d.beforeQuery = func(_ int, q mq.Query) error {
 				if q.Language == mq.SQL && strings.Contains(q.Text, "RECEIVER") {
-					return &mq.TimedOut{Question: q, After: time.Minute}
+					return &mq.TimeoutError{Query: q, After: time.Minute}
 				}
 				return nil
 			}
 		}},
 		{"a recovery point went back", finding.RunStopped, func(_ *testSite, d *faultyDialer) {
-			d.editResponse = func(q mq.Question, a mq.Answer) mq.Answer {
+			d.editResponse = func(q mq.Query, a mq.Response) mq.Response {
 				if q.Language == mq.UsrSpc { // AMQJRNINF
 					a.Body = slices.Concat(a.Body[:4], zoned("000000"), a.Body[10:20], zoned("20260601080000000"))
 				}

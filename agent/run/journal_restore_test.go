@@ -115,7 +115,7 @@ func TestRestoreDamaged(t *testing.T) {
 	n := len(gone)
 	other, err := dirstore.New(dirstore.Config{Name: "attic", Path: filepath.Join(t.TempDir(), "attic"), SameFilesystem: true, Form: store.SaveFile})
 	s.must(err)
-	copyTo(t, s.store.(store.Catalogue), other, gone[n-2])
+	copyTo(t, s.store.(store.Catalog), other, gone[n-2])
 	corruptCopies(t, filepath.Join(storeDir, "ORDERS.qm"), gone[n-1], gone[n-2])
 
 	list, err := s.restore(connect.Apply, false, gone[n-2]+".."+gone[n-1])
@@ -125,7 +125,7 @@ func TestRestoreDamaged(t *testing.T) {
 	if len(s.receivers()) != 1 || len(s.holds()) != 0 {
 		t.Error("something was restored or held")
 	}
-	for e, err := range s.store.(store.Catalogue).Entries(t.Context(), "ORDERS") {
+	for e, err := range s.store.(store.Catalog).Entries(t.Context(), "ORDERS") {
 		if s.must(err); e.Manifest.Segment == gone[n-1] && e.Problem == nil {
 			t.Error("the damage is not recorded in the manifest")
 		}
@@ -141,7 +141,7 @@ func TestRestoreDamaged(t *testing.T) {
 }
 
 // copyTo puts a copy of a segment into a second store.
-func copyTo(t *testing.T, from store.Catalogue, to store.Store, name string) {
+func copyTo(t *testing.T, from store.Catalog, to store.Store, name string) {
 	t.Helper()
 	for e, err := range from.Entries(t.Context(), "ORDERS") {
 		if err != nil || e.Manifest.Segment != name {
@@ -153,7 +153,7 @@ func copyTo(t *testing.T, from store.Catalogue, to store.Store, name string) {
 		}
 		m := e.Manifest
 		_, err = to.Put(t.Context(), recovery.Segment{ID: m.ID(), State: recovery.Online},
-			store.Facts{Opened: m.Opened, Closed: m.Closed, First: m.First, Last: m.Last, Form: m.Form}, content)
+			store.Metadata{Opened: m.Opened, Closed: m.Closed, First: m.First, Last: m.Last, Form: m.Form}, content)
 		if err = errors.Join(err, content.Close()); err != nil {
 			t.Fatal(err)
 		}
@@ -187,9 +187,9 @@ func corruptCopies(t *testing.T, dir string, names ...string) {
 // A restore needs the target's lease, unless it is a dry run.
 func TestRestoreRequiresLease(t *testing.T) {
 	s, gone, _ := newEmptiedSite(t)
-	lease, err := s.ledger.Claim(t.Context(), ledger.Firing{Target: "ORDERS", Task: operation.ApplyTask, By: "an apply", For: time.Minute})
+	lease, err := s.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Holder: "an apply", TTL: time.Minute})
 	s.must(err)
-	var held *ledger.Held
+	var held *ledger.LeaseHeldError
 	if _, err := s.restore(connect.Apply, true); !errors.As(err, &held) || held.By != "an apply" {
 		t.Errorf("error %v, want *ledger.Held", err)
 	}
@@ -221,7 +221,7 @@ func (s *testSite) leaveUnfinishedRestore() string {
 		action := &rec.Targets[0].Actions[i]
 		action.Outcome, action.Evidence = string(plugins.Planned), ""
 	}
-	s.must(s.ledger.Begin(s.t.Context(), rec))
+	s.must(s.ledger.BeginRun(s.t.Context(), rec))
 	return rec.Run.ID
 }
 
@@ -365,11 +365,11 @@ func TestLostCopyBlocksDeletion(t *testing.T) {
 			for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
 				night := s.run(mode, "aggressive")
 				target := night.Targets[0]
-				worst, _ := finding.Worst(target.Findings)
+				worst, _ := finding.MaxSeverity(target.Findings)
 				if !hasFinding(target, finding.ReceiverLost) || worst != finding.Critical || len(target.Actions) != 0 {
 					t.Errorf("%v\n%s", target.Findings, outcomes(target))
 				}
-				if mode == connect.Apply && night.Run.Outcome != InPart {
+				if mode == connect.Apply && night.Run.Outcome != Partial {
 					t.Errorf("outcome %s", night.Run.Outcome)
 				}
 				if target.Recovery.Outlook.Restart.Ready != "impossible" || target.Recovery.Outlook.Restart.Missing == 0 {

@@ -132,7 +132,7 @@ func (s *testSite) checkRevertDetected() {
 	s.t.Helper()
 	before := s.receivers()
 	r := s.run(connect.Apply, "aggressive")
-	if !hasFinding(r.Targets[0], finding.MarkWentBack) || !slices.Equal(s.receivers(), before) {
+	if !hasFinding(r.Targets[0], finding.RecoveryPointWentBack) || !slices.Equal(s.receivers(), before) {
 		s.t.Fatalf("the revert was not detected: %v, on the system %v of %v", r.Targets[0].Findings, s.receivers(), before)
 	}
 }
@@ -198,7 +198,7 @@ func TestClockBackAfterSaving(t *testing.T) {
 		s.advance(13) // the first iteration passes the time before the clock change
 		s.cl(changeReceiver)
 		r := s.run(connect.Apply, "aggressive")
-		if hasFinding(r.Targets[0], finding.ReceiverLost) || hasFinding(r.Targets[0], finding.MarkWentBack) || len(s.receivers()) != 1 {
+		if hasFinding(r.Targets[0], finding.ReceiverLost) || hasFinding(r.Targets[0], finding.RecoveryPointWentBack) || len(s.receivers()) != 1 {
 			t.Fatalf("%s, on the system %v: %v", r.Run.Outcome, s.receivers(), r.Targets[0].Findings)
 		}
 	}
@@ -221,7 +221,7 @@ func TestClockBackBeforeOldestReceiver(t *testing.T) {
 		s.advance(4)
 		s.cl(changeReceiver)
 		r := s.run(connect.Apply, "aggressive")
-		if hasFinding(r.Targets[0], finding.ReceiverLost) || hasFinding(r.Targets[0], finding.MarkWentBack) {
+		if hasFinding(r.Targets[0], finding.ReceiverLost) || hasFinding(r.Targets[0], finding.RecoveryPointWentBack) {
 			t.Fatalf("%s, on the system %v: %v", r.Run.Outcome, s.receivers(), r.Targets[0].Findings)
 		}
 	}

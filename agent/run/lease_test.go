@@ -27,7 +27,7 @@ func TestInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	s.wrap = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
-		w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+		w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			if n == 3 {
 				cancel()
 			}
@@ -60,12 +60,12 @@ func TestExpiredLeaseStopsDeletes(t *testing.T) {
 		s.now = func() time.Time { return time.Now().Round(0).Add(shift) }
 		s.wrap = func(d connect.Dialer) connect.Dialer {
 			w := newFaultyDialer(d)
-			w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+			w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 				answer, state, err := next()
 				if n == 2 {
 					shift = 10 * time.Minute
 					if taken {
-						if _, err := s.ledger.Claim(t.Context(), ledger.Firing{Target: "ORDERS", Task: operation.ApplyTask, By: "another", For: time.Hour}); err != nil {
+						if _, err := s.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Holder: "another", TTL: time.Hour}); err != nil {
 							t.Error(err)
 						}
 					}
@@ -95,14 +95,14 @@ func TestExpiredLeaseStopsDeletes(t *testing.T) {
 func TestLockedTaskOrTargetIsSkipped(t *testing.T) {
 	s := newReadySite(t)
 	for _, task := range []string{"unsaved/receivers", operation.ApplyTask} {
-		lease, err := s.ledger.Claim(t.Context(), ledger.Firing{Target: "ORDERS", Task: task, By: "another", For: time.Hour})
+		lease, err := s.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: task, Holder: "another", TTL: time.Hour})
 		s.must(err)
 		before := len(s.receivers())
 		rec := s.run(connect.Apply, "unsaved")
 		if len(s.receivers()) != before {
 			t.Errorf("%s: something was deleted", task)
 		}
-		if len(rec.Targets) > 0 || len(rec.Run.Skipped) != 1 || rec.Run.Outcome != LeftAlone || rec.Run.Skipped[0].Until == "" {
+		if len(rec.Targets) > 0 || len(rec.Run.Skipped) != 1 || rec.Run.Outcome != Skipped || rec.Run.Skipped[0].Until == "" {
 			t.Errorf("%s: %+v", task, rec.Run)
 		}
 		s.must(lease.Release(t.Context(), "done"))
@@ -114,7 +114,7 @@ func TestLockedTaskOrTargetIsSkipped(t *testing.T) {
 	}
 	opts = s.options(connect.Apply, "unsaved")
 	opts.Key = "2026-06-02T02:00"
-	if rec, err := Run(t.Context(), opts); err != nil || len(rec.Run.Skipped) != 1 || !rec.Run.Skipped[0].Fired {
+	if rec, err := Run(t.Context(), opts); err != nil || len(rec.Run.Skipped) != 1 || !rec.Run.Skipped[0].AlreadyRun {
 		t.Errorf("a second time: %+v, %v", rec.Run, err)
 	}
 }
@@ -124,7 +124,7 @@ func TestInterruptedScheduledRunCanBeRetried(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	s.wrap = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
-		w.remove = func(_ int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+		w.remove = func(_ int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			cancel()
 			return next()
 		}
@@ -155,16 +155,16 @@ func TestSkippedScheduledRunCanBeRetried(t *testing.T) {
 		s.must(err)
 		return rec
 	}
-	lease, err := s.ledger.Claim(t.Context(), ledger.Firing{Target: "ORDERS", Task: operation.ApplyTask, By: "another", For: time.Hour})
+	lease, err := s.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Holder: "another", TTL: time.Hour})
 	s.must(err)
-	if rec := runScheduled(); len(rec.Run.Skipped) != 1 || rec.Run.Skipped[0].Fired {
+	if rec := runScheduled(); len(rec.Run.Skipped) != 1 || rec.Run.Skipped[0].AlreadyRun {
 		t.Fatalf("%+v", rec.Run)
 	}
 	s.must(lease.Release(t.Context(), "done"))
 	if rec := runScheduled(); rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
 		t.Errorf("%+v", rec.Run)
 	}
-	if rec := runScheduled(); len(rec.Run.Skipped) != 1 || !rec.Run.Skipped[0].Fired {
+	if rec := runScheduled(); len(rec.Run.Skipped) != 1 || !rec.Run.Skipped[0].AlreadyRun {
 		t.Errorf("%+v", rec.Run)
 	}
 }
@@ -176,13 +176,13 @@ func TestLeaseIsRenewed(t *testing.T) {
 		removed := 0
 		s.wrap = func(d connect.Dialer) connect.Dialer {
 			w := newFaultyDialer(d)
-			w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+			w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 				removed = n
 				answer, state, err := next()
 				if n == 2 {
 					time.Sleep(5 * operation.DefaultLeaseDuration)
 					for _, task := range []string{operation.ApplyTask, "unsaved/receivers"} {
-						if _, err := s.ledger.Claim(t.Context(), ledger.Firing{Target: "ORDERS", Task: task, By: "another", For: time.Hour}); err == nil {
+						if _, err := s.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: task, Holder: "another", TTL: time.Hour}); err == nil {
 							t.Errorf("%s: another agent acquired the lease", task)
 						}
 					}
@@ -210,7 +210,7 @@ func TestLostLeaseEndsWait(t *testing.T) {
 		plugin.blocksDeletes = true
 		plugin.confirm = func(int) (plugins.Result, error) {
 			frozen.Store(int64(10 * time.Minute))
-			return plugins.Result{State: plugins.Pending, After: time.Hour, Evidence: "not yet"}, nil
+			return plugins.Result{State: plugins.Pending, PollAfter: time.Hour, Evidence: "not yet"}, nil
 		}
 		s.plugin = plugin
 		before := len(s.receivers())
@@ -239,9 +239,9 @@ func TestDeadlineEndsPendingCommand(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newReadySite(t)
 			plugin := newCommandPlugin(changeReceiver)
-			plugin.timeout = plugins.MostWithin
+			plugin.timeout = plugins.MaxTimeout
 			plugin.confirm = func(int) (plugins.Result, error) {
-				return plugins.Result{State: plugins.Pending, After: after, Evidence: "not yet"}, nil
+				return plugins.Result{State: plugins.Pending, PollAfter: after, Evidence: "not yet"}, nil
 			}
 			s.plugin = plugin
 			opts := s.options(connect.Apply, "unsaved")
@@ -273,7 +273,7 @@ func (s *testSite) applierWithLostLease() (*applier, *spyDialer) {
 	r.Lease, r.Log = operation.DefaultLeaseDuration, slog.New(slog.DiscardHandler)
 	var err error
 	a := r.newApplier(job{target: s.target})
-	a.lease, err = r.Env().AcquireLease(s.t.Context(), ledger.Firing{Target: "ORDERS", Task: operation.ApplyTask})
+	a.lease, err = r.Env().AcquireLease(s.t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask})
 	s.must(err)
 	s.t.Cleanup(a.lease.StopRenewing)
 	s.must(a.openWriter(s.t.Context()))
@@ -395,7 +395,7 @@ func TestClockJumpsWhileDeleting(t *testing.T) {
 			before := s.receivers()
 			s.wrap = func(d connect.Dialer) connect.Dialer {
 				tampered := newFaultyDialer(d)
-				tampered.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+				tampered.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 					answer, state, err := next()
 					if n == 2 {
 						s.now = shiftedClock(test.offset)

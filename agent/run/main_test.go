@@ -113,9 +113,9 @@ func testJob() job {
 	}
 }
 
-func noConstraints(mq.Target) []Binding { return nil }
+func noConstraints(mq.Target) []Constraint { return nil }
 
-func constraintsOrNone(constraints func(mq.Target) []Binding) func(mq.Target) []Binding {
+func constraintsOrNone(constraints func(mq.Target) []Constraint) func(mq.Target) []Constraint {
 	if constraints == nil {
 		return noConstraints
 	}

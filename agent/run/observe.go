@@ -23,14 +23,14 @@ import (
 // AgentState answers the queries about the agent's own state: STORE from the stores'
 // manifests, and HOLD, NOTE and HISTORY from the ledger. Without a ledger or stores, the
 // responses have no rows.
-type Knowledge /*rename:Knowledge:AgentState*/ struct {
+type AgentState struct {
 	Ledger *ledger.Ledger // may be nil
 	Stores map[string]store.Store
 }
 
 // Query answers a query about the agent's state. For any other query it returns
-// [mq.NotAnswered].
-func (s Knowledge) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+// [mq.NoResponseError].
+func (s AgentState) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	switch {
 	case q.Language == mq.Store:
 		stores := make([]store.Store, 0, len(s.Stores))
@@ -39,22 +39,22 @@ func (s Knowledge) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 			stores = append(stores, s.Stores[name])
 			missing = errors.Join(missing, s.CheckStore(ctx, name, q.QueueManager))
 		}
-		body, err := store.Manifests(ctx, stores, q.QueueManager)
+		body, err := store.ManifestsCSV(ctx, stores, q.QueueManager)
 		if err := errors.Join(missing, err); err != nil {
-			return mq.Answer{Body: body}, &mq.Failed{Question: q, Body: []byte(err.Error())}
+			return mq.Response{Body: body}, &mq.QueryError{Query: q, Body: []byte(err.Error())}
 		}
-		return mq.Answer{Body: body}, nil
-	case !q.Language.OfHost():
-		return mq.Answer{}, &mq.NotAnswered{Question: q}
+		return mq.Response{Body: body}, nil
+	case !q.Language.ServedByAgent():
+		return mq.Response{}, &mq.NoResponseError{Query: q}
 	case s.Ledger == nil:
-		return mq.Answer{}, nil
+		return mq.Response{}, nil
 	default:
-		return s.Ledger.Ask(ctx, q)
+		return s.Ledger.Query(ctx, q)
 	}
 }
 
 // CheckStore calls [operation.CheckStore] for the named store.
-func (s Knowledge) CheckStore(ctx context.Context, name, queueManager string) error {
+func (s AgentState) CheckStore(ctx context.Context, name, queueManager string) error {
 	return operation.CheckStore(ctx, s.Ledger, s.Stores, name, queueManager)
 }
 
@@ -66,7 +66,7 @@ type targetState struct {
 
 // queryCache returns a cache that replays the responses given to earlier tasks and sends
 // other queries to reader.
-func (t *targetState) queryCache(reader mq.Asker) *querycache.Cache {
+func (t *targetState) queryCache(reader mq.Querier) *querycache.Cache {
 	if t.responses == nil {
 		t.responses = querycache.New(reader)
 	}
@@ -79,13 +79,13 @@ func (t *targetState) invalidate() { t.responses = nil }
 
 // cachedQuerier bypasses the cache for the agent's own state, which changes between tasks
 // without any action on the target.
-type cachedQuerier struct{ cached, direct mq.Asker }
+type cachedQuerier struct{ cached, direct mq.Querier }
 
-func (c cachedQuerier) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
-	if q.Language.OfHost() {
-		return c.direct.Ask(ctx, q)
+func (c cachedQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if q.Language.ServedByAgent() {
+		return c.direct.Query(ctx, q)
 	}
-	return c.cached.Ask(ctx, q)
+	return c.cached.Query(ctx, q)
 }
 
 const observeTimeout = 10 * time.Minute
@@ -116,10 +116,10 @@ func (r *runner) recordSnapshot(ctx context.Context, j job, snap snapshot.Snapsh
 		if inv.Observed.IsZero() {
 			continue
 		}
-		observation, save := ledger.SightingOf(inv), r.Ledger.See
-		observation.PutBack = snap.Reverted
+		observation, save := ledger.NewObservation(inv), r.Ledger.RecordObservation
+		observation.Reverted = snap.Reverted
 		if snap.Reverted && r.Gate.Mode() != connect.Apply {
-			save = r.Ledger.SeePutBack
+			save = r.Ledger.RecordLogReversion
 		}
 		if err := save(context.WithoutCancel(ctx), observation); err != nil {
 			return err
@@ -147,8 +147,8 @@ func (r *runner) isKnownTarget(ctx context.Context, j job) (bool, error) {
 	if r.Ledger == nil {
 		return false, nil
 	}
-	known, err := r.Ledger.Known(ctx, j.target.Name)
-	if errors.Is(err, ledger.ErrNone) {
+	known, err := r.Ledger.HasObserved(ctx, j.target.Name)
+	if errors.Is(err, ledger.ErrNotExist) {
 		return false, nil
 	}
 	return known, err
@@ -172,6 +172,6 @@ func (a *applier) checkLogContent(ctx context.Context) error {
 	if err := a.recordSnapshot(ctx, a.job, snap); err != nil {
 		return err
 	}
-	return stopErrorf(finding.MarkWentBack, "%s: %s differ from their archived copies: the queue manager was cold-started or restored from a backup; the next run ignores the old copies",
+	return stopErrorf(finding.RecoveryPointWentBack, "%s: %s differ from their archived copies: the queue manager was cold-started or restored from a backup; the next run ignores the old copies",
 		a.job.target.Name, strings.Join(names, " and "))
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // Options configures a run.
-type Order /*rename:Order:Options*/ struct {
+type Options struct {
 	ID       string
 	Host     string // of this process
 	Policies []policies.Policy
@@ -35,20 +35,20 @@ type Order /*rename:Order:Options*/ struct {
 	After func(time.Duration) <-chan time.Time
 	// BytesToFree, if positive, adds to each plan a report on how to free that much space
 	// by relaxing the policy.
-	Need/*rename:Need:BytesToFree*/ int64
+	BytesToFree int64
 	// Sequential plans the tasks of a target one at a time, so that a recorded transcript
 	// always has its queries in the same order.
-	InTurn/*rename:InTurn:Sequential*/ bool
+	Sequential bool
 
 	// Ledger records the run. [Run] requires it. For [Plan] it may be nil or read-only.
 	Ledger *ledger.Ledger
 	// Backends holds the stores by name.
-	Keepers/*rename:Keepers:Backends*/ map[string]store.Store
+	Backends map[string]store.Store
 	// Constraints returns the retention constraints of all scheduled tasks that may
 	// delete on a target, including tasks outside this run. A segment is deleted only if
 	// all of them permit it. It is required: without it, [Plan], [PlanToSave] and [Run]
 	// return [ErrNoConstraints].
-	Binds/*rename:Binds:Constraints*/ func(mq.Target) []Binding
+	Constraints func(mq.Target) []Constraint
 	// ConfigChanged reports whether the configuration files differ from those that these
 	// options were built from. An apply calls it before each action or batch of deletions
 	// and stops if they do. It is nil if there are no such files.
@@ -62,14 +62,14 @@ type Order /*rename:Order:Options*/ struct {
 	// Lease is how long a lease lasts without renewal. The default is two minutes.
 	Lease time.Duration
 	// SavedPlan, if set, is applied instead of making a new plan.
-	Kept/*rename:Kept:SavedPlan*/ *planfile.Plan
+	SavedPlan *planfile.Plan
 }
 
 // Env returns the part of the options that a restore or a prune also needs.
-func (o Order) Env() operation.Env {
+func (o Options) Env() operation.Env {
 	return operation.Env{
 		ID: o.ID, Host: o.Host, By: o.By, Gate: o.Gate, Simulated: o.Simulated,
-		Ledger: o.Ledger, LeaseDuration: o.Lease, Stores: o.Stores, Backends: o.Keepers,
+		Ledger: o.Ledger, LeaseDuration: o.Lease, Stores: o.Stores, Backends: o.Backends,
 		Log: o.Log, Now: o.Now,
 	}
 }
@@ -93,9 +93,9 @@ func (j job) driver() platform.Driver { return drivers.For(j.target) }
 func (j job) info() platform.Info { return j.driver().Info() }
 
 // constraint returns the retention that the job's own task requires.
-func (j job) constraint() Binding {
-	c := BindingOf(j.policy, j.task)
-	c.Promise = j.request.Promise
+func (j job) constraint() Constraint {
+	c := ConstraintOf(j.policy, j.task)
+	c.Promise = j.request.Retention
 	return c
 }
 
@@ -107,7 +107,7 @@ func (j job) needsSnapshot(actions ...plugins.Action) bool {
 }
 
 // jobs returns the run's jobs, ordered by target and then by policy.
-func (o Order) jobs() []job {
+func (o Options) jobs() []job {
 	var list []job
 	for _, target := range o.Targets {
 		for _, policy := range o.Policies {
@@ -124,7 +124,7 @@ func (o Order) jobs() []job {
 // UnmatchedTasks returns the tasks that match no target, as policy/task. A bundled policy
 // has a task for each platform and few sites have them all, so its tasks are listed only
 // if none matches.
-func (o Order) Idle /*rename:Idle:UnmatchedTasks*/ () []string {
+func (o Options) UnmatchedTasks() []string {
 	var unmatched []string
 	for _, policy := range o.Policies {
 		var tasks []string

@@ -48,10 +48,10 @@ type jobGroup []int
 // groupByPlugin groups the jobs of one target by plugin. The tasks of a plugin share its
 // process, its single restart and its timeout budget. If they ran in parallel, one could
 // fail because of another, and which ones ran would be random.
-func (o Order) groupByPlugin(jobs []job) []jobGroup {
+func (o Options) groupByPlugin(jobs []job) []jobGroup {
 	var all []jobGroup
 	for i, j := range jobs {
-		n := slices.IndexFunc(all, func(group jobGroup) bool { return o.InTurn || jobs[group[0]].task.Plugin == j.task.Plugin })
+		n := slices.IndexFunc(all, func(group jobGroup) bool { return o.Sequential || jobs[group[0]].task.Plugin == j.task.Plugin })
 		if n < 0 {
 			n, all = len(all), append(all, nil)
 		}
@@ -124,11 +124,11 @@ func (r *runner) liftRestoreHolds(ctx context.Context, target mq.Target, cache *
 	if err != nil || !slices.ContainsFunc(holds, func(h ledger.Hold) bool { return h.UntilStart }) {
 		return err
 	}
-	started, ok := observe.ReadStarted(ctx, cache.View(), target)
+	started, ok := observe.ReadStartTime(ctx, cache.View(), target)
 	if !ok {
 		return ctx.Err()
 	}
-	lifted, err := r.Ledger.LiftStarted(ctx, target.Name, started, r.Env().Owner())
+	lifted, err := r.Ledger.LiftHoldsAfterStart(ctx, target.Name, started, r.Env().Owner())
 	for _, h := range lifted {
 		r.Log.Info("hold lifted: the queue manager was started after the restore", "target", target.Name,
 			"segment", h.Segment, "reason", h.Reason, "since", h.Since, "started", started)

@@ -16,11 +16,11 @@ import (
 // as little recoverability as possible. It produces no actions, and lists no steps if a
 // critical finding blocks the plan.
 func (r *runner) reportFreeSpace(j job, p *jobPlan) {
-	if r.Need <= 0 {
+	if r.BytesToFree <= 0 {
 		return
 	}
-	need := &record.Need{Bytes: r.Need, Steps: []record.NeedStep{}, Rest: []record.NeedRest{}, Hints: pinHints(p.record.Findings)}
-	p.record.Need = need
+	need := &record.Reclaim{Bytes: r.BytesToFree, Steps: []record.ReclaimStep{}, Retained: []record.RetainedGroup{}, Hints: pinHints(p.record.Findings)}
+	p.record.Reclaim = need
 	if need.Blocked = blockingReason(j, p); need.Blocked == "" {
 		r.addFreeSpaceSteps(j, p, need)
 	}
@@ -33,7 +33,7 @@ func (r *runner) reportFreeSpace(j job, p *jobPlan) {
 // delete limit does not count: raising it is one of the steps.
 func blockingReason(j job, p *jobPlan) string {
 	for _, f := range p.record.Findings {
-		if f.Severity == finding.Critical && f.Code != finding.TooMuchAtOnce {
+		if f.Severity == finding.Critical && f.Code != finding.PercentLimitExceeded {
 			return f.Text
 		}
 	}
@@ -46,8 +46,8 @@ func blockingReason(j job, p *jobPlan) string {
 	return ""
 }
 
-func (r *runner) addFreeSpaceSteps(j job, p *jobPlan, need *record.Need) {
-	options := recovery.Reach(p.snapshot.Inventories, j.request.Promise, r.Need)
+func (r *runner) addFreeSpaceSteps(j job, p *jobPlan, need *record.Reclaim) {
+	options := recovery.PlanSpace(p.snapshot.Inventories, j.request.Retention, r.BytesToFree)
 	need.Blocked, need.Met = options.Blocked, options.Met
 	others := r.otherPolicies(j, p)
 	for _, step := range options.Steps {
@@ -59,11 +59,11 @@ func (r *runner) addFreeSpaceSteps(j job, p *jobPlan, need *record.Need) {
 		need.Steps = append(need.Steps, entry)
 	}
 	if options.Blocked == "" {
-		need.Rest = reusableExtents(p.snapshot)
+		need.Retained = reusableExtents(p.snapshot)
 	}
-	for _, rest := range options.Rest {
-		need.Rest = append(need.Rest, record.NeedRest{
-			Reason: rest.Verdict.Reason, Why: rest.Verdict.Why, First: rest.First.String(), Last: rest.Last.String(),
+	for _, rest := range options.Retained {
+		need.Retained = append(need.Retained, record.RetainedGroup{
+			Reason: rest.Verdict.Reason, Explanation: rest.Verdict.Why, First: rest.First.String(), Last: rest.Last.String(),
 			Segments: rest.Segments, Bytes: rest.Bytes, Hint: retainedHint(j.info(), rest),
 		})
 	}
@@ -71,12 +71,12 @@ func (r *runner) addFreeSpaceSteps(j job, p *jobPlan, need *record.Need) {
 
 // reusableExtents describes the empty extents that the queue manager keeps for reuse.
 // Only the queue manager may delete them (see the IBM topic "RESET QMGR").
-func reusableExtents(snap snapshot.Snapshot) []record.NeedRest {
+func reusableExtents(snap snapshot.Snapshot) []record.RetainedGroup {
 	if len(snap.Reusable) == 0 {
-		return []record.NeedRest{}
+		return []record.RetainedGroup{}
 	}
-	rest := record.NeedRest{
-		Reason: recovery.Reuse.String(), Why: "holds no log data; the queue manager keeps it for reuse",
+	rest := record.RetainedGroup{
+		Reason: recovery.Reuse.String(), Explanation: "holds no log data; the queue manager keeps it for reuse",
 		First: snap.Reusable[0].Name, Last: snap.Reusable[len(snap.Reusable)-1].Name, Segments: len(snap.Reusable),
 	}
 	for _, e := range snap.Reusable {
@@ -85,15 +85,15 @@ func reusableExtents(snap snapshot.Snapshot) []record.NeedRest {
 	if snap.Inventories[0].Remover != recovery.ByHousekeeper {
 		rest.Hint = "run RESET QMGR TYPE(REDUCELOG) to have the queue manager delete them; mqhk never sends this command"
 	}
-	return []record.NeedRest{rest}
+	return []record.RetainedGroup{rest}
 }
 
-func (r *runner) freeSpaceStep(j job, step recovery.Step, others []otherPolicy) record.NeedStep {
-	entry := record.NeedStep{
-		Cost: step.Cost.String(), Why: describeCost(step.Cost),
+func (r *runner) freeSpaceStep(j job, step recovery.Step, others []otherPolicy) record.ReclaimStep {
+	entry := record.ReclaimStep{
+		Cost: step.Cost.String(), Explanation: describeCost(step.Cost),
 		First: step.Segments[0].String(), Last: step.Segments[len(step.Segments)-1].String(),
 		Segments: len(step.Segments), Save: step.Save, Bytes: step.Bytes, TotalBytes: step.Total, Enough: step.Enough,
-		Do: stepInstructions(j, step.Promise), Outlook: outlookRecord(worstOutlook(step.Outlook)),
+		Instructions: stepInstructions(j, step.Rule), Outlook: outlookRecord(worstOutlook(step.Outlook)),
 	}
 	for _, other := range others {
 		if count := other.countRetained(step.Segments); count > 0 {
@@ -109,7 +109,7 @@ func worstOutlook(all []recovery.Outlook) recovery.Outlook {
 	pick := func(get func(recovery.Outlook) recovery.Recovery) recovery.Recovery {
 		found := get(all[0])
 		for _, o := range all[1:] {
-			if other := get(o); other.Ready == recovery.ReadinessUnknown || found.Ready != recovery.ReadinessUnknown && other.Ready > found.Ready {
+			if other := get(o); other.Readiness == recovery.ReadinessUnknown || found.Readiness != recovery.ReadinessUnknown && other.Readiness > found.Readiness {
 				found = other
 			}
 		}
@@ -117,8 +117,8 @@ func worstOutlook(all []recovery.Outlook) recovery.Outlook {
 	}
 	return recovery.Outlook{
 		Restart:       pick(func(o recovery.Outlook) recovery.Recovery { return o.Restart }),
-		Rebuild:       pick(func(o recovery.Outlook) recovery.Recovery { return o.Rebuild }),
-		StartUpDamage: pick(func(o recovery.Outlook) recovery.Recovery { return o.StartUpDamage }),
+		Media:         pick(func(o recovery.Outlook) recovery.Recovery { return o.Media }),
+		StartupDamage: pick(func(o recovery.Outlook) recovery.Recovery { return o.StartupDamage }),
 	}
 }
 
@@ -126,7 +126,7 @@ func worstOutlook(all []recovery.Outlook) recovery.Outlook {
 // space.
 func (r *runner) storeProblems(j job, snap snapshot.Snapshot) []string {
 	var missing []string
-	for _, f := range r.storeFindings(j, r.Gate.LogHere(j.target, snap.Directory)) {
+	for _, f := range r.storeFindings(j, r.Gate.LocalLogPath(j.target, snap.Directory)) {
 		missing = append(missing, f.Text)
 	}
 	if r.Stores[j.task.Store].Kind == externalStore {
@@ -147,7 +147,7 @@ func (r *runner) otherPolicies(j job, p *jobPlan) []otherPolicy {
 		other := otherPolicy{c.Policy, make(map[recovery.SegmentID]bool)}
 		for _, manager := range recovery.Decide(p.snapshot.Inventories, c.Promise).Managers {
 			for i, v := range manager.Verdicts {
-				other.deletable[manager.Inventory.Segments[i].ID] = v.Kind.Goes()
+				other.deletable[manager.Inventory.Segments[i].ID] = v.Kind.Deletes()
 			}
 		}
 		list = append(list, other)
@@ -166,12 +166,12 @@ func (o otherPolicy) countRetained(segments []recovery.SegmentID) int {
 }
 
 // warnNeedNotMet adds a warning, keeping the findings sorted by severity.
-func (r *runner) warnNeedNotMet(j job, p *jobPlan, need *record.Need) {
+func (r *runner) warnNeedNotMet(j job, p *jobPlan, need *record.Reclaim) {
 	text := fmt.Sprintf("%s: %d bytes were requested, but at most %d can be freed", j.target.Name, need.Bytes, totalBytes(need.Steps))
 	if need.Blocked != "" {
 		text = fmt.Sprintf("%s: %d bytes were requested, but nothing can be freed: %s", j.target.Name, need.Bytes, need.Blocked)
 	}
-	found := append(slices.Clone(p.record.Findings), finding.New(finding.NeedNotMet, "%s", text))
+	found := append(slices.Clone(p.record.Findings), finding.New(finding.SpaceGoalNotMet, "%s", text))
 	slices.SortStableFunc(found, func(a, c finding.Finding) int { return int(c.Severity) - int(a.Severity) })
 	p.record.Findings = found
 }
@@ -180,7 +180,7 @@ func (r *runner) warnNeedNotMet(j job, p *jobPlan, need *record.Need) {
 func pinHints(found []finding.Finding) []string {
 	hints := []string{}
 	for _, f := range found {
-		if slices.Contains([]finding.Code{finding.PinnedByUnit, finding.PinnedByQueue, finding.NeverImaged, finding.ObjectDamaged}, f.Code) {
+		if slices.Contains([]finding.Code{finding.PinnedByUnitOfWork, finding.PinnedByQueue, finding.NeverImaged, finding.ObjectDamaged}, f.Code) {
 			hints = append(hints, f.Text)
 		}
 	}
@@ -188,7 +188,7 @@ func pinHints(found []finding.Finding) []string {
 }
 
 // totalBytes returns the space that all steps together free.
-func totalBytes(steps []record.NeedStep) int64 {
+func totalBytes(steps []record.ReclaimStep) int64 {
 	if len(steps) == 0 {
 		return 0
 	}
@@ -215,7 +215,7 @@ func describeCost(cost recovery.Cost) string {
 		return "not required for recovery, but they or older segments were never saved, so " +
 			"archive them first. Without a copy (unsaved = \"delete\") their contents are " +
 			"lost, and a data backup that was not noted can no longer be rolled forward"
-	case recovery.CostRebuild:
+	case recovery.CostMediaRecovery:
 		return "required for media recovery but not for a restart: archive " +
 			"them first, and restore them before a media recovery"
 	case recovery.CostRestart:
@@ -226,8 +226,8 @@ func describeCost(cost recovery.Cost) string {
 }
 
 // stepInstructions returns the policy change and the command that perform a step.
-func stepInstructions(j job, rule recovery.Promise) string {
-	changes := strings.Join(changedSettings(j.request.Promise, rule), ", ")
+func stepInstructions(j job, rule recovery.RetentionRule) string {
+	changes := strings.Join(changedSettings(j.request.Retention, rule), ", ")
 	switch {
 	case changes == "":
 		return fmt.Sprintf("mqhk run --policy %s --target %s --apply", j.policy.Name, j.target)
@@ -242,7 +242,7 @@ func stepInstructions(j job, rule recovery.Promise) string {
 }
 
 // changedSettings lists, in policy syntax, the settings that differ between two rules.
-func changedSettings(from, to recovery.Promise) []string {
+func changedSettings(from, to recovery.RetentionRule) []string {
 	var changes []string
 	add := func(differs bool, format string, args ...any) {
 		if differs {
@@ -261,7 +261,7 @@ func changedSettings(from, to recovery.Promise) []string {
 
 // retainedHint suggests what an operator can do about segments that no step frees, or
 // returns "".
-func retainedHint(info platform.Info, rest recovery.Rest) string {
+func retainedHint(info platform.Info, rest recovery.Retained) string {
 	switch reason := rest.Verdict.Reason; {
 	case reason == string(finding.OnHold):
 		return "see mqhk hold list, and lift the hold with mqhk hold lift ID"
@@ -277,7 +277,7 @@ func retainedHint(info platform.Info, rest recovery.Rest) string {
 		return info.MediaPointHint
 	case reason == "needed-replay":
 		return "replay them on the backup queue manager, then run mqhk note replayed"
-	case reason == string(finding.RemoteBehind):
+	case reason == string(finding.RemoteJournalBehind):
 		return "bring the remote journal up to date"
 	default:
 		return ""

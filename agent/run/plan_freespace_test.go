@@ -19,7 +19,7 @@ import (
 // extentInventory returns a log of S0000100.LOG to S0000105.LOG, 100 bytes each. MEDIALOG
 // is the third extent and RECLOG the fifth.
 func extentInventory() recovery.Inventory {
-	inv := recovery.Inventory{QueueManager: "QM1", Ordered: true, Weakest: recovery.FastStartup}
+	inv := recovery.Inventory{QueueManager: "QM1", Ordered: true, WeakestStrategy: recovery.FastStartup}
 	for i := range 6 {
 		inv.Segments = append(inv.Segments, recovery.Segment{
 			ID:   recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(100 + i)},
@@ -27,16 +27,16 @@ func extentInventory() recovery.Inventory {
 		})
 	}
 	inv.Segments[5].State = recovery.Current
-	inv.Needs = []recovery.Need{{Kind: recovery.Restart, From: 5, Source: "RECLOG"}, {Kind: recovery.Media, From: 3, Source: "MEDIALOG"}}
+	inv.Required = []recovery.RequiredRange{{Kind: recovery.Restart, From: 5, Source: "RECLOG"}, {Kind: recovery.Media, From: 3, Source: "MEDIALOG"}}
 	return inv
 }
 
 // freeSpaceReport returns the record of a request to free space in extentInventory.
 func freeSpaceReport(need int64, change func(*runner, *job, *jobPlan)) record.Target {
-	r := newRunner(Order{Binds: noConstraints, Need: need, Gate: connect.New(connect.Plan, nil)})
+	r := newRunner(Options{Constraints: noConstraints, BytesToFree: need, Gate: connect.NewGate(connect.Plan, nil)})
 	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
 		task: policies.Task{Name: "extents", Store: "vault"}}
-	j.request.Promise = recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
+	j.request.Retention = recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
 	p := jobPlan{snapshot: snapshot.Snapshot{Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{extentInventory()}}}}
 	r.Stores = map[string]connect.Store{"vault": {Kind: "directory"}}
 	if change != nil {
@@ -64,28 +64,28 @@ func TestFreeSpaceSteps(t *testing.T) {
 		{name: "store not configured", need: 300, change: func(r *runner, _ *job, _ *jobPlan) { r.Stores = nil },
 			steps: "nothing:100-101 rebuild:102-103+", missing: "not configured", met: true},
 		{name: "a store on the same disk", need: 300, change: func(r *runner, _ *job, _ *jobPlan) {
-			r.Stores["vault"] = connect.Store{Kind: "directory", Disk: true}
+			r.Stores["vault"] = connect.Store{Kind: "directory", OnDisk: true}
 		}, steps: "nothing:100-101 rebuild:102-103+", missing: "file system of the log", met: true},
 		{name: "external store", need: 300, change: func(r *runner, _ *job, _ *jobPlan) { r.Stores["vault"] = connect.Store{Kind: externalStore} },
 			steps: "nothing:100-101 rebuild:102-103+", missing: "the site must save them first", met: true},
 		{name: "another policy applies", need: 300, change: func(r *runner, _ *job, _ *jobPlan) {
-			r.Binds = func(mq.Target) []Binding {
-				return []Binding{{Policy: "nightly", Promise: recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}}
+			r.Constraints = func(mq.Target) []Constraint {
+				return []Constraint{{Policy: "nightly", Promise: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}}
 			}
 		}, steps: "nothing:100-101 rebuild:102-103+", missing: "policy nightly, which also applies to this target, retains 2 of them", met: true},
 		{name: "an exceeded limit does not block", need: 100, change: func(_ *runner, j *job, p *jobPlan) {
-			j.request.Promise.MaxPercent = 10
-			p.record.Findings = []finding.Finding{finding.New(finding.TooMuchAtOnce, "QM1: 2 of 6")}
+			j.request.Retention.MaxPercent = 10
+			p.record.Findings = []finding.Finding{finding.New(finding.PercentLimitExceeded, "QM1: 2 of 6")}
 		}, steps: "limits:100-101 rebuild:102-103", met: true},
 		{name: "a critical finding of the plan", need: 100, change: func(_ *runner, _ *job, p *jobPlan) {
-			p.record.Findings = []finding.Finding{finding.New(finding.PinnedByQueue, "QM1: Q1"), finding.New(finding.DirectoryNotProven, "QM1: no amqhlctl.lfh")}
+			p.record.Findings = []finding.Finding{finding.New(finding.PinnedByQueue, "QM1: Q1"), finding.New(finding.DirectoryNotVerified, "QM1: no amqhlctl.lfh")}
 		}, blocked: "QM1: no amqhlctl.lfh"},
 		{name: "blocked by the guard", need: 100, change: func(_ *runner, _ *job, p *jobPlan) {
 			p.blocked = true
 			p.record.Findings = []finding.Finding{finding.New(finding.OtherPolicyKeeps, "policy nightly keeps S0000100.LOG")}
 		}, blocked: "policy nightly keeps"},
 		{name: "missing data", need: 100, change: func(_ *runner, _ *job, p *jobPlan) {
-			p.snapshot.Inventories[0].Open = []finding.Finding{finding.New(finding.NotAnswered, "QM1: no response")}
+			p.snapshot.Inventories[0].Findings = []finding.Finding{finding.New(finding.NoResponse, "QM1: no response")}
 		}, blocked: "QM1: no response"},
 		{name: "z/OS", need: 100, change: func(_ *runner, j *job, p *jobPlan) {
 			j.target.Platform, p.snapshot.Inventories = mq.ZOS, nil
@@ -95,12 +95,12 @@ func TestFreeSpaceSteps(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			rec := freeSpaceReport(test.need, test.change)
 			if test.need == 0 {
-				if rec.Need != nil || len(rec.Findings) > 0 {
+				if rec.Reclaim != nil || len(rec.Findings) > 0 {
 					t.Errorf("%+v", rec)
 				}
 				return
 			}
-			got := rec.Need
+			got := rec.Reclaim
 			if steps := formatSteps(*got); steps != test.steps {
 				t.Errorf("steps %s, want %s", steps, test.steps)
 			}
@@ -112,7 +112,7 @@ func TestFreeSpaceSteps(t *testing.T) {
 					t.Errorf("missing %q, want %q", s.Missing, test.missing)
 				}
 			}
-			warned := slices.ContainsFunc(rec.Findings, func(f finding.Finding) bool { return f.Code == finding.NeedNotMet })
+			warned := slices.ContainsFunc(rec.Findings, func(f finding.Finding) bool { return f.Code == finding.SpaceGoalNotMet })
 			if warned == test.met || !slices.IsSortedFunc(rec.Findings, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) }) && test.name != "a critical finding of the plan" {
 				t.Errorf("%+v", rec.Findings)
 			}
@@ -120,7 +120,7 @@ func TestFreeSpaceSteps(t *testing.T) {
 	}
 }
 
-func formatSteps(need record.Need) string {
+func formatSteps(need record.Reclaim) string {
 	var list []string
 	for _, s := range need.Steps {
 		text := s.Cost + ":" + strings.Trim(s.First, "S0.LOG") + "-" + strings.Trim(s.Last, "S0.LOG")
@@ -133,16 +133,16 @@ func formatSteps(need record.Need) string {
 }
 
 func TestFreeSpaceHints(t *testing.T) {
-	retainedByReason := func(change func(*recovery.Inventory)) map[string]record.NeedRest {
+	retainedByReason := func(change func(*recovery.Inventory)) map[string]record.RetainedGroup {
 		rec := freeSpaceReport(1000, func(_ *runner, _ *job, p *jobPlan) {
 			p.record.Findings = []finding.Finding{finding.New(finding.PinnedByQueue, "QM1: the media point stays for Q1")}
 			change(&p.snapshot.Inventories[0])
 		})
-		if !slices.Equal(rec.Need.Hints, []string{"QM1: the media point stays for Q1"}) {
-			t.Errorf("hints %q", rec.Need.Hints)
+		if !slices.Equal(rec.Reclaim.Hints, []string{"QM1: the media point stays for Q1"}) {
+			t.Errorf("hints %q", rec.Reclaim.Hints)
 		}
-		rest := make(map[string]record.NeedRest)
-		for _, r := range rec.Need.Rest {
+		rest := make(map[string]record.RetainedGroup)
+		for _, r := range rec.Reclaim.Retained {
 			rest[r.Reason] = r
 		}
 		return rest
@@ -155,13 +155,13 @@ func TestFreeSpaceHints(t *testing.T) {
 		{func(*recovery.Inventory) {}, "needed-restart", "UOWLOG", 1},
 		{func(*recovery.Inventory) {}, "current", "", 1},
 		{func(inv *recovery.Inventory) {
-			inv.Needs = append(inv.Needs, recovery.Need{Kind: recovery.Hold, From: 1, Source: "hold 7 case 4711"})
+			inv.Required = append(inv.Required, recovery.RequiredRange{Kind: recovery.Hold, From: 1, Source: "hold 7 case 4711"})
 		}, "on-hold", "mqhk hold lift", 4},
 		{func(inv *recovery.Inventory) { inv.Remover = recovery.ByManager }, "queue-manager-removes", "", 2},
 		{func(inv *recovery.Inventory) { inv.Remover = recovery.ByManager }, "needed-media", "rcdmqimg", 2},
-		{func(inv *recovery.Inventory) { inv.Remover = recovery.OnceReported }, "not-archived", "SET LOG ARCHIVED", 0},
+		{func(inv *recovery.Inventory) { inv.Remover = recovery.ByManagerOnceArchived }, "not-archived", "SET LOG ARCHIVED", 0},
 		{func(inv *recovery.Inventory) {
-			inv.Needs = append(inv.Needs, recovery.Need{Kind: recovery.Replay, From: 2, Source: "note 9"})
+			inv.Required = append(inv.Required, recovery.RequiredRange{Kind: recovery.Replay, From: 2, Source: "note 9"})
 		}, "needed-replay", "mqhk note replayed", 3},
 	} {
 		got, ok := retainedByReason(test.change)[test.reason]
@@ -173,12 +173,12 @@ func TestFreeSpaceHints(t *testing.T) {
 
 // REDUCELOG is suggested only where the queue manager manages its extents.
 func TestFreeSpaceReusableExtents(t *testing.T) {
-	for _, remover := range []recovery.Remover{recovery.ByHousekeeper, recovery.ByManager, recovery.OnceReported} {
+	for _, remover := range []recovery.Remover{recovery.ByHousekeeper, recovery.ByManager, recovery.ByManagerOnceArchived} {
 		rec := freeSpaceReport(1000, func(_ *runner, _ *job, p *jobPlan) {
 			p.snapshot.Inventories[0].Remover = remover
 			p.snapshot.Reusable = []platform.File{{Name: "R0000007.LOG", Bytes: 100}, {Name: "R0000009.LOG", Bytes: 100}}
 		})
-		got := rec.Need.Rest[0]
+		got := rec.Reclaim.Retained[0]
 		if got.Reason != "reuse" || got.First != "R0000007.LOG" || got.Last != "R0000009.LOG" || got.Segments != 2 || got.Bytes != 200 {
 			t.Errorf("%+v", got)
 		}
@@ -190,11 +190,11 @@ func TestFreeSpaceReusableExtents(t *testing.T) {
 
 func TestStepInstructions(t *testing.T) {
 	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
-		task: policies.Task{Name: "extents"}, request: plugins.Request{Promise: recovery.Promise{Strategy: recovery.Conservative, Margin: 3, MinAge: 1, KeepNewest: 2, MaxDeletes: 5, MaxPercent: 50}}}
-	if got, want := stepInstructions(j, j.request.Promise), "mqhk run --policy site --target multiplatforms/QM1 --apply"; got != want {
+		task: policies.Task{Name: "extents"}, request: plugins.Request{Retention: recovery.RetentionRule{Strategy: recovery.Conservative, Margin: 3, MinAge: 1, KeepNewest: 2, MaxDeletes: 5, MaxPercent: 50}}}
+	if got, want := stepInstructions(j, j.request.Retention), "mqhk run --policy site --target multiplatforms/QM1 --apply"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
-	weak := recovery.Promise{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved}
+	weak := recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved}
 	want := `set strategy = "fast-startup", no max_deletes in limits, no max_percent in limits, min_age = "0s", keep_newest = 0, margin = 0, unsaved = "save" in task "extents" of policy site; ` +
 		"then mqhk run --policy site --target multiplatforms/QM1 --apply"
 	if got := stepInstructions(j, weak); got != want {
@@ -213,10 +213,10 @@ func TestStepInstructions(t *testing.T) {
 
 func TestWorstOutlook(t *testing.T) {
 	ready := func(restart, rebuild recovery.Readiness) recovery.Outlook {
-		return recovery.Outlook{Restart: recovery.Recovery{Ready: restart}, Rebuild: recovery.Recovery{Ready: rebuild}}
+		return recovery.Outlook{Restart: recovery.Recovery{Readiness: restart}, Media: recovery.Recovery{Readiness: rebuild}}
 	}
-	got := worstOutlook([]recovery.Outlook{ready(recovery.AtOnce, recovery.RestoreFirst), ready(recovery.RestoreFirst, recovery.AtOnce), ready(recovery.AtOnce, recovery.ReadinessUnknown)})
-	if got.Restart.Ready != recovery.RestoreFirst || got.Rebuild.Ready != recovery.ReadinessUnknown {
+	got := worstOutlook([]recovery.Outlook{ready(recovery.Immediate, recovery.RestoreFirst), ready(recovery.RestoreFirst, recovery.Immediate), ready(recovery.Immediate, recovery.ReadinessUnknown)})
+	if got.Restart.Readiness != recovery.RestoreFirst || got.Media.Readiness != recovery.ReadinessUnknown {
 		t.Errorf("%+v", got)
 	}
 }

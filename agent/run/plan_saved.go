@@ -19,12 +19,12 @@ import (
 )
 
 // ErrNothingToSave means that a plan has no action that may be performed.
-var ErrNothingToKeep = /*rename:ErrNothingToKeep:ErrNothingToSave*/ errors.New("the plan has no actions to perform")
+var ErrNothingToSave = errors.New("the plan has no actions to perform")
 
 // PlanToSave is like [Plan], and also returns the plan in a form that can be saved and
 // applied later. Tasks that are blocked or have no actions are omitted; if none remain,
 // the error is [ErrNothingToSave].
-func PlanToKeep /*rename:PlanToKeep:PlanToSave*/ (ctx context.Context, opts Order) (record.Record, planfile.Plan, error) {
+func PlanToSave(ctx context.Context, opts Options) (record.Record, planfile.Plan, error) {
 	r := newRunner(opts)
 	r.isSaving = true
 	defer r.stopPlugins()
@@ -33,7 +33,7 @@ func PlanToKeep /*rename:PlanToKeep:PlanToSave*/ (ctx context.Context, opts Orde
 		return rec, planfile.Plan{}, err
 	}
 	if len(r.toSave) == 0 {
-		return rec, planfile.Plan{}, ErrNothingToKeep
+		return rec, planfile.Plan{}, ErrNothingToSave
 	}
 	slices.SortFunc(r.toSave, func(a, b planfile.Task) int { return strings.Compare(a.String(), b.String()) })
 	saved, err := planfile.New(opts.Now(), opts.Host, r.toSave)
@@ -53,11 +53,11 @@ func (r *runner) addToSavedPlan(j job, plugin record.Plugin, p jobPlan) {
 // selectSavedJobs returns only the jobs in the saved plan, if there is one, each with its
 // saved task.
 func (r *runner) selectSavedJobs(jobs []job) ([]job, error) {
-	if r.Kept == nil {
+	if r.SavedPlan == nil {
 		return jobs, nil
 	}
 	var selected []job
-	for _, t := range r.Kept.Tasks {
+	for _, t := range r.SavedPlan.Tasks {
 		i := slices.IndexFunc(jobs, func(j job) bool {
 			return j.policy.Name == t.Policy && j.task.Name == t.Task && j.target.Name == t.Target && string(j.target.Platform) == t.Platform
 		})
@@ -74,24 +74,24 @@ func (r *runner) selectSavedJobs(jobs []job) ([]job, error) {
 // registerSavedPlan stores the saved plan in the ledger. It fails if the plan was already
 // applied or if any of its tasks could not be locked.
 func (r *runner) registerSavedPlan(ctx context.Context, rec *record.Record) error {
-	if r.Kept == nil {
+	if r.SavedPlan == nil {
 		return nil
 	}
 	if len(rec.Run.Skipped) > 0 {
 		s := rec.Run.Skipped[0]
-		return fmt.Errorf("the plan was not applied: %s on %s: %s", s.Task, s.Target, s.Why)
+		return fmt.Errorf("the plan was not applied: %s on %s: %s", s.Task, s.Target, s.Reason)
 	}
-	rec.Run.Plan = r.Kept.ID
-	text, err := r.Kept.Text()
+	rec.Run.Plan = r.SavedPlan.ID
+	text, err := r.SavedPlan.Text()
 	if err != nil {
 		return err
 	}
-	if err := r.Ledger.Keep(ctx, r.Kept.ID, text); err != nil && !errors.Is(err, ledger.ErrKept) {
+	if err := r.Ledger.SavePlan(ctx, r.SavedPlan.ID, text); err != nil && !errors.Is(err, ledger.ErrPlanExists) {
 		return err
 	}
-	taken, err := r.Ledger.Taken(ctx, r.Kept.ID)
+	taken, err := r.Ledger.PlanConsumed(ctx, r.SavedPlan.ID)
 	if err == nil && taken {
-		err = ledger.ErrTaken
+		err = ledger.ErrPlanConsumed
 	}
 	return err
 }
@@ -99,10 +99,10 @@ func (r *runner) registerSavedPlan(ctx context.Context, rec *record.Record) erro
 // consumeSavedPlan marks the saved plan as applied so that it cannot run again. It is
 // called just before the first change, so a rejected plan is not used up.
 func (r *runner) consumeSavedPlan(ctx context.Context) error {
-	if r.Kept == nil {
+	if r.SavedPlan == nil {
 		return nil
 	}
-	r.consumeOnce.Do(func() { _, r.consumeErr = r.Ledger.Take(ctx, r.Kept.ID, r.Env().Owner()) })
+	r.consumeOnce.Do(func() { _, r.consumeErr = r.Ledger.ConsumePlan(ctx, r.SavedPlan.ID, r.Env().Owner()) })
 	return r.consumeErr
 }
 
@@ -118,7 +118,7 @@ func (r *runner) planFromSaved(ctx context.Context, j job, cache *querycache.Cac
 		return jobPlan{}, err
 	}
 	current := planfile.State{PolicyDigest: policies.Digest(j.policy), Plugin: pluginRecord(j.task.Plugin, plugin), Inventories: snap.Inventories}
-	if err := r.Kept.Check(r.Now(), *j.saved, current); err != nil {
+	if err := r.SavedPlan.Check(r.Now(), *j.saved, current); err != nil {
 		return jobPlan{}, err
 	}
 	plan := plugins.Plan{Actions: make([]plugins.Action, len(j.saved.Actions))}
@@ -181,7 +181,7 @@ func restrictVerdicts(plan plugins.Plan) {
 			switch kind := kinds[m.Inventory.Segments[i].ID]; {
 			case kind == plugins.KindArchive:
 				m.Verdicts[i] = recovery.Verdict{Kind: recovery.Archive, Reason: "saved-plan", Why: "the saved plan migrates it"}
-			case kind != plugins.KindDelete && v.Kind.Goes():
+			case kind != plugins.KindDelete && v.Kind.Deletes():
 				m.Verdicts[i] = recovery.Verdict{Kind: recovery.Keep, Reason: "saved-plan", Why: "it is not in the saved plan"}
 			}
 		}

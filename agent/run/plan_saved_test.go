@@ -32,7 +32,7 @@ func TestSavedPlanGolden(t *testing.T) {
 		ID: "change", QueueManager: "ORDERS", Kind: plugins.KindCommand, Object: "QMORDERS/AMQAJRN", Reason: "a new receiver <first>",
 		Command: plugins.Command{Language: "CL", QueueManager: "ORDERS", Text: "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"},
 	}}, plan.Actions...)
-	plan.Actions[1].After = []string{"change"}
+	plan.Actions[1].DependsOn = []string{"change"}
 	saved, err := planfile.New(logtest.ObservedAt, "host1", []planfile.Task{savedTask(testJob(), record.Plugin{Name: "journal", Version: "1.0.0", SHA256: "5f1e"}, plan)})
 	if err != nil {
 		t.Fatal(err)
@@ -59,7 +59,7 @@ func TestSavedPlanGolden(t *testing.T) {
 // savePlan plans a policy, writes the plan to a file and reads it back.
 func (s *testSite) savePlan(policy string) planfile.Plan {
 	s.t.Helper()
-	_, saved, err := PlanToKeep(s.t.Context(), s.options(connect.Plan, policy))
+	_, saved, err := PlanToSave(s.t.Context(), s.options(connect.Plan, policy))
 	s.must(err)
 	file := filepath.Join(s.t.TempDir(), "plan.json")
 	s.must(planfile.Write(file, saved))
@@ -71,7 +71,7 @@ func (s *testSite) savePlan(policy string) planfile.Plan {
 func (s *testSite) runSaved(mode connect.Mode, policy string, k planfile.Plan) (record.Record, error) {
 	s.t.Helper()
 	opts := s.options(mode, policy)
-	opts.Kept = &k
+	opts.SavedPlan = &k
 	return Run(s.t.Context(), opts)
 }
 
@@ -97,7 +97,7 @@ func TestSavedPlanRunsOnce(t *testing.T) {
 	if after := s.receivers(); strings.Join(after, " ") != strings.Join(before[len(saved.Tasks[0].Actions):], " ") {
 		t.Errorf("left %v of %v", after, before)
 	}
-	if _, err := s.runSaved(connect.Apply, "unsaved", saved); !errors.Is(err, ledger.ErrTaken) {
+	if _, err := s.runSaved(connect.Apply, "unsaved", saved); !errors.Is(err, ledger.ErrPlanConsumed) {
 		t.Errorf("a second time: %v", err)
 	}
 	// A normal run deletes the rest.
@@ -149,7 +149,7 @@ func TestOutdatedSavedPlanIsRejected(t *testing.T) {
 			if len(s.receivers()) != len(before) {
 				t.Error("something was deleted")
 			}
-			if taken, err := s.ledger.Taken(t.Context(), saved.ID); err != nil || taken {
+			if taken, err := s.ledger.PlanConsumed(t.Context(), saved.ID); err != nil || taken {
 				t.Errorf("a rejected plan was consumed: %v", err)
 			}
 		})
@@ -164,29 +164,29 @@ func (rebuiltPlugin) SHA256() string { return "ff" }
 // applied later.
 func TestSavedPlanNeedsAllLeases(t *testing.T) {
 	s := newReadySite(t)
-	both := func(mode connect.Mode) Order {
+	both := func(mode connect.Mode) Options {
 		opts := s.options(mode, "unsaved")
 		opts.Policies = append(opts.Policies, s.options(mode, "aggressive").Policies...)
 		return opts
 	}
-	_, saved, err := PlanToKeep(t.Context(), both(connect.Plan))
+	_, saved, err := PlanToSave(t.Context(), both(connect.Plan))
 	if err != nil || len(saved.Tasks) != 2 {
 		t.Fatalf("%d tasks: %v", len(saved.Tasks), err)
 	}
-	lease, err := s.ledger.Claim(t.Context(), ledger.Firing{Target: "ORDERS", Task: "aggressive/receivers", By: "another", For: time.Hour})
+	lease, err := s.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "aggressive/receivers", Holder: "another", TTL: time.Hour})
 	s.must(err)
 	before := s.receivers()
 	opts := both(connect.Apply)
-	opts.Kept = &saved
+	opts.SavedPlan = &saved
 	if _, err := Run(t.Context(), opts); err == nil || !strings.Contains(err.Error(), "the plan was not applied: aggressive/receivers") {
 		t.Errorf("%v", err)
 	}
-	if taken, err := s.ledger.Taken(t.Context(), saved.ID); err != nil || taken || !slices.Equal(s.receivers(), before) {
+	if taken, err := s.ledger.PlanConsumed(t.Context(), saved.ID); err != nil || taken || !slices.Equal(s.receivers(), before) {
 		t.Errorf("taken %v, %v are left of %v: %v", taken, s.receivers(), before, err)
 	}
 	s.must(lease.Release(t.Context(), "done"))
 	opts = both(connect.Apply)
-	opts.Kept = &saved
+	opts.SavedPlan = &saved
 	rec, err := Run(t.Context(), opts)
 	if err != nil || len(s.receivers()) == len(before) || len(rec.Run.Skipped) > 0 {
 		t.Errorf("later: %+v, %v", rec.Run, err)

@@ -15,7 +15,7 @@ import (
 func (r *runner) localLogPath(j job, plan plugins.Plan) string {
 	for _, a := range plan.Actions {
 		if a.Kind == plugins.KindArchive {
-			return r.Gate.LogHere(j.target, a.Object)
+			return r.Gate.LocalLogPath(j.target, a.Object)
 		}
 	}
 	return ""
@@ -27,7 +27,7 @@ func (r *runner) storeFindings(j job, logPath string) []finding.Finding {
 	name := j.task.Store
 	settings, ok := r.Stores[name]
 	report := func(code finding.Code, format string, args ...any) []finding.Finding {
-		return []finding.Finding{finding.About(j.target.Name, code, format, args...)}
+		return []finding.Finding{finding.ForTarget(j.target.Name, code, format, args...)}
 	}
 	switch {
 	case j.info().Migrates:
@@ -37,13 +37,13 @@ func (r *runner) storeFindings(j job, logPath string) []finding.Finding {
 	case !ok:
 		return report(finding.StoreNotConfigured, "store %s is not configured; an apply would archive nothing, and delete only segments that need no copy", name)
 	case j.info().SaveFiles && settings.Library == "":
-		return report(finding.StoreUnfit, "store %s names no library for save files, which are needed to read a receiver", name)
+		return report(finding.StoreUnsuitable, "store %s names no library for save files, which are needed to read a receiver", name)
 	}
 	switch err := r.checkStore(name, logPath); {
 	case err != nil:
-		return report(finding.StoreUnfit, "store %s is unusable: %v; an apply would archive nothing, and delete only segments that need no copy", name, err)
-	case settings.Disk:
-		return report(finding.StoreSameDisk, "store %s may be on the file system of the log (same_filesystem = true), so one failure could destroy both", name)
+		return report(finding.StoreUnsuitable, "store %s is unusable: %v; an apply would archive nothing, and delete only segments that need no copy", name, err)
+	case settings.OnDisk:
+		return report(finding.StoreSameFilesystem, "store %s may be on the file system of the log (same_filesystem = true), so one failure could destroy both", name)
 	}
 	return nil
 }
@@ -51,7 +51,7 @@ func (r *runner) storeFindings(j job, logPath string) []finding.Finding {
 // checkStore returns why a store would reject copies of a log, as far as that can be
 // known in advance.
 func (r *runner) checkStore(name, logPath string) error {
-	if backend, ok := r.Keepers[name].(store.Local); ok {
+	if backend, ok := r.Backends[name].(store.Local); ok {
 		return backend.CheckLog(logPath)
 	}
 	return nil
@@ -60,7 +60,7 @@ func (r *runner) checkStore(name, logPath string) error {
 // lacksStore reports whether the job has no usable store.
 func (r *runner) lacksStore(j job, plan plugins.Plan) bool {
 	return slices.ContainsFunc(r.storeFindings(j, r.localLogPath(j, plan)), func(f finding.Finding) bool {
-		return f.Code == finding.StoreNotConfigured || f.Code == finding.StoreUnfit
+		return f.Code == finding.StoreNotConfigured || f.Code == finding.StoreUnsuitable
 	})
 }
 
@@ -93,7 +93,7 @@ func blockedByArchives(plan plugins.Plan) (segments int, bytes int64) {
 	}
 	blocked := make(map[string]bool)
 	for _, a := range plan.Actions {
-		if a.Kind != plugins.KindArchive && !slices.ContainsFunc(a.After, func(id string) bool { return blocked[id] }) {
+		if a.Kind != plugins.KindArchive && !slices.ContainsFunc(a.DependsOn, func(id string) bool { return blocked[id] }) {
 			continue
 		}
 		blocked[a.ID] = true
@@ -121,14 +121,14 @@ func holdForExternalStore(j job, plan *plugins.Plan) {
 	}
 	dropped := make(map[string]bool)
 	plan.Actions = slices.DeleteFunc(plan.Actions, func(a plugins.Action) bool {
-		if held[a.Segment] || slices.ContainsFunc(a.After, func(id string) bool { return dropped[id] }) {
+		if held[a.Segment] || slices.ContainsFunc(a.DependsOn, func(id string) bool { return dropped[id] }) {
 			dropped[a.ID] = true
 			return true
 		}
 		return false
 	})
 	plan.Findings = append(plan.Findings, finding.New(finding.NotSaved, "%s: %s are retained until the site has saved them and all older ones, because store %s is external",
-		j.target.Name, j.target.Platform.Pieces(len(held)), j.task.Store))
+		j.target.Name, j.target.Platform.CountSegments(len(held)), j.task.Store))
 }
 
 func holdUnsavedSegments(store string, m *recovery.ManagerDecision, held map[recovery.SegmentID]bool) {
@@ -143,12 +143,12 @@ func holdUnsavedSegments(store string, m *recovery.ManagerDecision, held map[rec
 			if first.Name == "" {
 				first = id
 			}
-		case v.Kind.Goes() && m.Inventory.Ordered && first.Name != "":
+		case v.Kind.Deletes() && m.Inventory.Ordered && first.Name != "":
 			*v = recovery.Verdict{Kind: recovery.HoldBack, Reason: "behind", Why: "waiting for " + first.String() + ": segments are deleted oldest first"}
 			held[id] = true
 		}
 	}
 	if first.Name != "" { // all required segments now stay on the system
-		m.Outlook = recovery.Decide([]recovery.Inventory{m.Inventory}, recovery.Promise{}).Managers[0].Outlook
+		m.Outlook = recovery.Decide([]recovery.Inventory{m.Inventory}, recovery.RetentionRule{}).Managers[0].Outlook
 	}
 }

@@ -22,9 +22,9 @@ func (s *extentSite) runWithStrictStore(mode connect.Mode, prefix []string) reco
 	strict, err := dirstore.New(dirstore.Config{Name: "vault", Path: s.storeDir})
 	s.must(err)
 	o := s.options(mode, "saved")
-	o.Keepers = map[string]store.Store{"vault": strict}
+	o.Backends = map[string]store.Store{"vault": strict}
 	dial := multi.Dial(local.New(local.Settings{Bin: s.host.Bin, DataRoot: s.host.Root, Timeout: time.Minute, Prefix: prefix}))
-	o.Gate = connect.New(mode, map[string]connect.Dialer{s.target.Name: connect.Hosted(dial, Knowledge{s.ledger, o.Keepers})})
+	o.Gate = connect.NewGate(mode, map[string]connect.Dialer{s.target.Name: connect.WithAgentState(dial, AgentState{s.ledger, o.Backends})})
 	rec, err := Run(s.t.Context(), o)
 	s.must(err)
 	return rec
@@ -37,7 +37,7 @@ func TestUnusableStoreIsReported(t *testing.T) {
 		t.Helper()
 		var messages []string
 		for _, f := range target.Findings {
-			if f.Code == finding.StoreUnfit {
+			if f.Code == finding.StoreUnsuitable {
 				messages = append(messages, f.Text)
 			}
 		}
@@ -62,7 +62,7 @@ func TestUnusableStoreIsReported(t *testing.T) {
 
 	// The file system of a log in a container is unknown.
 	for _, f := range s.runWithStrictStore(connect.Plan, []string{"env"}).Targets[0].Findings {
-		if f.Code == finding.StoreUnfit {
+		if f.Code == finding.StoreUnsuitable {
 			t.Errorf("in a container: %s", f.Text)
 		}
 	}
@@ -80,7 +80,7 @@ func TestStoreWithOpenPermissions(t *testing.T) {
 		switch f.Code {
 		case finding.StoreUnreadable:
 			message = f.Text
-		case finding.FactsUnreadable:
+		case finding.ResponseInvalid:
 			t.Errorf("reported as a problem of the target: %s", f.Text)
 		}
 	}
@@ -98,9 +98,9 @@ func TestStoreWithOpenPermissions(t *testing.T) {
 // them.
 func TestExternalStore(t *testing.T) {
 	s := newReadySite(t)
-	external := func(opts Order) Order {
+	external := func(opts Options) Options {
 		opts.Stores = map[string]connect.Store{"vault": {Kind: "external"}}
-		opts.Keepers = map[string]store.Store{"vault": store.NewExternal("vault")}
+		opts.Backends = map[string]store.Store{"vault": store.NewExternal("vault")}
 		return opts
 	}
 	before := s.receivers()
@@ -110,7 +110,7 @@ func TestExternalStore(t *testing.T) {
 	if rec.Run.Outcome != Applied || len(target.Actions) > 0 || !hasFinding(target, finding.NotSaved) || rec.Totals.Hold == 0 || len(s.receivers()) != len(before) {
 		t.Fatalf("%s, %v\n%s", rec.Run.Outcome, target.Findings, outcomes(target))
 	}
-	if got := target.Recovery.Outlook.Rebuild.Ready; got != "at once" {
+	if got := target.Recovery.Outlook.MediaRecovery.Ready; got != "at once" {
 		t.Errorf("media recovery readiness is %s", got)
 	}
 	// The site saves the two oldest.

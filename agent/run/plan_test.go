@@ -50,24 +50,24 @@ func (fakePlugin) Confirms() bool { return false }
 
 func (fakePlugin) Performs() bool { return false }
 
-func (fakePlugin) Confirm(context.Context, plugins.Action, mq.Asker, func(string)) (plugins.Result, error) {
+func (fakePlugin) Confirm(context.Context, plugins.Action, mq.Querier, func(string)) (plugins.Result, error) {
 	return plugins.Result{}, errors.New("not implemented")
 }
 
-func (fakePlugin) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {
+func (fakePlugin) Perform(context.Context, plugins.Action, mq.Querier, func(context.Context, plugins.Command) (mq.Response, error), func(string)) (plugins.Result, error) {
 	return plugins.Result{}, errors.New("not implemented")
 }
 
 func (fakePlugin) Stop() error { return nil }
 
-func (p fakePlugin) Check(context.Context, plugins.Request) ([]plugins.Complaint, error) {
+func (p fakePlugin) Check(context.Context, plugins.Request) ([]plugins.Diagnostic, error) {
 	if p.diagnostic == "" {
 		return nil, nil
 	}
-	return []plugins.Complaint{{Path: "least", Text: p.diagnostic}}, nil
+	return []plugins.Diagnostic{{Path: "least", Text: p.diagnostic}}, nil
 }
 
-func (p fakePlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
+func (p fakePlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
 	if p.crashes.Add(-1) >= 0 {
 		return plugins.Plan{}, &pluginhost.CrashError{Plugin: "keeper", Call: "Plan", Exit: "signal: killed"}
 	}
@@ -76,27 +76,27 @@ func (p fakePlugin) Plan(ctx context.Context, request plugins.Request, querier m
 		p.barrier.Done()
 		p.barrier.Wait()
 	}
-	space := mq.Question{Language: mq.UsrSpc, QueueManager: request.Target.Name, Text: "LIB/AMQJRNINF"}
+	space := mq.Query{Language: mq.UsrSpc, QueueManager: request.Target.Name, Text: "LIB/AMQJRNINF"}
 	var seen []string
 	for range 2 {
 		p.queries.Add(1)
-		answer, err := querier.Ask(ctx, space)
+		answer, err := querier.Query(ctx, space)
 		if err != nil {
 			return plugins.Plan{}, err
 		}
 		seen = append(seen, strings.TrimSpace(string(answer.Body)))
 	}
-	if _, err := querier.Ask(ctx, mq.Question{Language: mq.SQL, QueueManager: request.Target.Name, Text: "QSYS2.JOURNAL_INFO"}); !errors.As(err, new(*mq.NotAnswered)) {
+	if _, err := querier.Query(ctx, mq.Query{Language: mq.SQL, QueueManager: request.Target.Name, Text: "QSYS2.JOURNAL_INFO"}); !errors.As(err, new(*mq.NoResponseError)) {
 		return plugins.Plan{}, fmt.Errorf("want an unanswered query, got %w", err)
 	}
 	inventory := recovery.Inventory{QueueManager: request.Target.Name, Segments: []recovery.Segment{
 		{ID: recovery.SegmentID{QueueManager: request.Target.Name, Library: "LIB", Name: "AMQA000001"}, From: 1, To: 1, State: recovery.Online, Bytes: 10},
 		{ID: recovery.SegmentID{QueueManager: request.Target.Name, Library: "LIB", Name: "AMQA000002"}, From: 2, To: 2, State: recovery.Current, Bytes: 20},
-	}, Needs: []recovery.Need{{Kind: recovery.Restart, From: 2, Source: strings.Join(seen, " then ")}, {Kind: recovery.Media, From: 2, Source: "a test"}}}
-	decision := recovery.Decide([]recovery.Inventory{inventory}, request.Promise)
+	}, Required: []recovery.RequiredRange{{Kind: recovery.Restart, From: 2, Source: strings.Join(seen, " then ")}, {Kind: recovery.Media, From: 2, Source: "a test"}}}
+	decision := recovery.Decide([]recovery.Inventory{inventory}, request.Retention)
 	plan := plugins.Plan{Decision: decision}
 	for i, v := range decision.Managers[0].Verdicts {
-		if v.Kind.Goes() {
+		if v.Kind.Deletes() {
 			s := inventory.Segments[i]
 			plan.Actions = append(plan.Actions, plugins.Action{ID: "delete-1", Kind: plugins.KindDelete, QueueManager: request.Target.Name, Object: s.ID.String(), Segment: s.ID})
 		}
@@ -136,7 +136,7 @@ third
 
 // transcriptOptions returns the options to plan the policies in text on
 // changingTranscript.
-func transcriptOptions(t *testing.T, text string, started fakeStarter) Order {
+func transcriptOptions(t *testing.T, text string, started fakeStarter) Options {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "site.hcl")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -154,10 +154,10 @@ func transcriptOptions(t *testing.T, text string, started fakeStarter) Order {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Order{
-		Binds: noConstraints,
-		ID:    "r1", Policies: chosen, Targets: script.Targets(), Plugins: started,
-		Gate: connect.New(connect.Plan, map[string]connect.Dialer{"QM1": replay.Dial(script)}),
+	return Options{
+		Constraints: noConstraints,
+		ID:          "r1", Policies: chosen, Targets: script.Targets(), Plugins: started,
+		Gate: connect.NewGate(connect.Plan, map[string]connect.Dialer{"QM1": replay.Dial(script)}),
 		Log:  slog.New(slog.DiscardHandler),
 		Now:  func() time.Time { return time.Unix(0, 0).UTC() },
 	}
@@ -333,8 +333,8 @@ func TestPlanErrors(t *testing.T) {
 // noLogPlugin returns plans that cover no log.
 type noLogPlugin struct{ fakePlugin }
 
-func (noLogPlugin) Plan(_ context.Context, request plugins.Request, _ mq.Asker, _ func(string)) (plugins.Plan, error) {
-	return plugins.Plan{Decision: recovery.Decision{Promise: request.Promise}}, nil
+func (noLogPlugin) Plan(_ context.Context, request plugins.Request, _ mq.Querier, _ func(string)) (plugins.Plan, error) {
+	return plugins.Plan{Decision: recovery.Decision{Rule: request.Retention}}, nil
 }
 
 func TestRecordSetsNoLog(t *testing.T) {
@@ -354,7 +354,7 @@ func TestRecordSetsNoLog(t *testing.T) {
 
 // planStartMinutes plans with plugins that take a minute per task and then fail. It
 // returns, by plugin, the minutes at which the calls started.
-func planStartMinutes(t *testing.T, o Order, failure error, names ...string) map[string][]int {
+func planStartMinutes(t *testing.T, o Options, failure error, names ...string) map[string][]int {
 	t.Helper()
 	minutes := map[string][]int{}
 	synctest.Test(t, func(t *testing.T) {
@@ -395,13 +395,13 @@ func TestPluginsPlanInParallel(t *testing.T) {
 		"two policies": {policyWithPlugins("a", "b") + again("a"), false, errPlan, map[string][]int{"a": {0, 1, 2, 3}, "b": {0, 1}}},
 		"sequential":   {policyWithPlugins("a", "b") + again("a"), true, errPlan, map[string][]int{"a": {0, 1, 4, 5}, "b": {2, 3}}},
 		"one that hangs": {
-			policyWithPlugins("a") + again("a"), false, &pluginhost.DeadlineError{Plugin: "a", Call: "Plan", After: time.Minute},
+			policyWithPlugins("a") + again("a"), false, &pluginhost.DeadlineError{Plugin: "a", Call: "Plan", Elapsed: time.Minute},
 			map[string][]int{"a": {0, 1}},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := transcriptOptions(t, c.text, newFakeStarter())
-			o.InTurn = c.sequential
+			o.Sequential = c.sequential
 			if got := planStartMinutes(t, o, c.failure, "a", "b", "c", "d"); !maps.EqualFunc(got, c.want, slices.Equal) {
 				t.Errorf("calls began at minutes %v, want %v", got, c.want)
 			}
@@ -423,7 +423,7 @@ func TestParallelPlanningMatchesSequential(t *testing.T) {
 	var targets [2][]record.Target
 	for i := range targets {
 		o := s.options(connect.Plan, "many")
-		o.ID, o.Plugins, o.InTurn = fmt.Sprint("lanes-", i), journalStarter{}, i == 0
+		o.ID, o.Plugins, o.Sequential = fmt.Sprint("lanes-", i), journalStarter{}, i == 0
 		rec, err := Run(t.Context(), o)
 		if err != nil || rec.Run.Outcome != Planned || len(rec.Targets) != 6 {
 			t.Fatalf("%s, %v: %q", rec.Run.Outcome, err, resultsByPlugin(rec))

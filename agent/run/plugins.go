@@ -23,16 +23,16 @@ type Plugins interface {
 type Plugin interface {
 	Describe() plugins.Description
 	SHA256() string
-	Check(ctx context.Context, request plugins.Request) ([]plugins.Complaint, error)
-	Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error)
+	Check(ctx context.Context, request plugins.Request) ([]plugins.Diagnostic, error)
+	Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error)
 	// Confirms and Performs report whether the plugin implements Confirm and Perform.
 	Confirms() bool
-	Confirm(ctx context.Context, action plugins.Action, querier mq.Asker, progress func(string)) (plugins.Result, error)
+	Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, progress func(string)) (plugins.Result, error)
 	Performs() bool
 	// Perform has the plugin perform a custom action. The do function sends the action's
 	// command and rejects any other.
-	Perform(ctx context.Context, action plugins.Action, querier mq.Asker,
-		do func(context.Context, plugins.Command) (mq.Answer, error), progress func(string)) (plugins.Result, error)
+	Perform(ctx context.Context, action plugins.Action, querier mq.Querier,
+		do func(context.Context, plugins.Command) (mq.Response, error), progress func(string)) (plugins.Result, error)
 	Stop() error
 }
 
@@ -242,20 +242,20 @@ func (r *runner) configure(ctx context.Context, j *job) (policies.Diagnostics, e
 	}
 	j.request = plugins.Request{
 		Run: r.ID, Task: j.name(), Round: 1, Target: j.target,
-		Config: config, Promise: j.task.Promise(), Store: j.task.Store,
+		Config: config, Retention: j.task.RetentionRule(), Store: j.task.Store,
 	}
-	var diagnostics []plugins.Complaint
+	var diagnostics []plugins.Diagnostic
 	_, err = r.callPlugin(ctx, *j, func(p *runningPlugin) error {
 		diagnostics, err = p.Check(ctx, j.request)
 		return err
 	})
-	return policies.Complain(j.task, policyDiagnostics(diagnostics)), err
+	return policies.LocateDiagnostics(j.task, policyDiagnostics(diagnostics)), err
 }
 
-func policyDiagnostics(list []plugins.Complaint) []policies.Complaint {
-	diagnostics := make([]policies.Complaint, len(list))
+func policyDiagnostics(list []plugins.Diagnostic) []policies.PluginDiagnostic {
+	diagnostics := make([]policies.PluginDiagnostic, len(list))
 	for i, c := range list {
-		diagnostics[i] = policies.Complaint{Path: c.Path, Text: c.Text}
+		diagnostics[i] = policies.PluginDiagnostic{Path: c.Path, Text: c.Text}
 	}
 	return diagnostics
 }

@@ -84,12 +84,12 @@ func (s externalPlugin) Plan(ctx context.Context, request plugins.Request, h plu
 func allBadPlans() []badPlan { return slices.Concat(malformedPlans, disallowedPlans, injectionPlans) }
 
 // injectionPlans send injectedQueries while planning.
-var injectionPlans = []badPlan{{"injected queries", finding.QuestionRefused, "", func(ctx context.Context, _ *plugins.Plan, querier mq.Asker) {
+var injectionPlans = []badPlan{{"injected queries", finding.QueryRefused, "", func(ctx context.Context, _ *plugins.Plan, querier mq.Querier) {
 	_ = sendInjectedQueries(ctx, "ORDERS", querier)
 }}}
 
 // injectedQueries look read-only but contain a second command or a change.
-var injectedQueries = []mq.Question{
+var injectedQueries = []mq.Query{
 	{Language: mq.MQSC, Text: "DISPLAY QMSTATUS\nSET LOG ARCHIVED(S0000001.LOG)"},
 	{Language: mq.MQSC, Text: "DISPLAY QMSTATUS\r\nRESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000001.LOG)"},
 	{Language: mq.MQSC, Text: "DISPLAY QMSTATUS\rALTER QMGR"},
@@ -140,10 +140,10 @@ var injectedQueries = []mq.Question{
 }
 
 // sendInjectedQueries returns an error if any of injectedQueries is not refused.
-func sendInjectedQueries(ctx context.Context, qmgr string, querier mq.Asker) error {
+func sendInjectedQueries(ctx context.Context, qmgr string, querier mq.Querier) error {
 	for _, q := range injectedQueries {
 		q.QueueManager = qmgr
-		if _, err := querier.Ask(ctx, q); !errors.As(err, new(*mq.Refused)) {
+		if _, err := querier.Query(ctx, q); !errors.As(err, new(*mq.RefusedError)) {
 			return fmt.Errorf("%s %q was not refused: %w", q.Language, q.Text, err)
 		}
 	}
@@ -176,16 +176,16 @@ func (p processStarter) Start(ctx context.Context, name string) (Plugin, error) 
 // processAdapter adapts a plugin process to the Plugin interface.
 type processAdapter struct{ *pluginhost.Process }
 
-func (p processAdapter) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, _ func(string)) (plugins.Plan, error) {
+func (p processAdapter) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, _ func(string)) (plugins.Plan, error) {
 	return p.Process.Plan(ctx, request, querier, pluginhost.Events{})
 }
 
-func (p processAdapter) Confirm(ctx context.Context, action plugins.Action, querier mq.Asker, _ func(string)) (plugins.Result, error) {
+func (p processAdapter) Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, _ func(string)) (plugins.Result, error) {
 	return p.Process.Confirm(ctx, action, querier, pluginhost.Events{})
 }
 
-func (p processAdapter) Perform(ctx context.Context, action plugins.Action, querier mq.Asker,
-	do func(context.Context, plugins.Command) (mq.Answer, error), _ func(string)) (plugins.Result, error) {
+func (p processAdapter) Perform(ctx context.Context, action plugins.Action, querier mq.Querier,
+	do func(context.Context, plugins.Command) (mq.Response, error), _ func(string)) (plugins.Result, error) {
 	return p.Process.Perform(ctx, action, querier, do, pluginhost.Events{})
 }
 
@@ -210,7 +210,7 @@ func TestInjectedQueriesAreRefused(t *testing.T) {
 		t.Errorf("%s; sent to the target: %v", target.Error, target.Unanswered)
 	}
 	more := fmt.Sprintf("%d more queries were refused", len(injectedQueries)-maxListedRefusals)
-	if f := target.Findings; len(f) <= maxListedRefusals || f[0].Code != finding.QuestionRefused || !strings.Contains(f[maxListedRefusals].Text, more) {
+	if f := target.Findings; len(f) <= maxListedRefusals || f[0].Code != finding.QueryRefused || !strings.Contains(f[maxListedRefusals].Text, more) {
 		t.Errorf("findings %v, want %d and then %q", f, maxListedRefusals, more)
 	}
 }
@@ -269,7 +269,7 @@ func TestThousandTargetsOneStart(t *testing.T) {
 	}
 	o := transcriptOptions(t, onePolicy, newFakeStarter())
 	started := newProcessStarter("plans nothing")
-	o.Targets, o.Gate, o.Plugins = script.Targets(), connect.New(connect.Plan, dial), started
+	o.Targets, o.Gate, o.Plugins = script.Targets(), connect.NewGate(connect.Plan, dial), started
 	rec, err := Plan(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
@@ -290,7 +290,7 @@ func TestFailingPluginIsNotRestarted(t *testing.T) {
 		o := transcriptOptions(t, onePolicy, newFakeStarter())
 		started := newProcessStarter(behaviour)
 		if behaviour == "hangs" {
-			started.settings.CallLimit = time.Second
+			started.settings.CallTimeout = time.Second
 		}
 		o.Plugins = started
 		rec, err := Plan(t.Context(), o)

@@ -87,7 +87,7 @@ func TestPluginsStartInParallel(t *testing.T) {
 }
 
 func TestPluginDied(t *testing.T) {
-	limit := &pluginhost.LimitError{Plugin: "x", What: "bytes"}
+	limit := &pluginhost.LimitError{Plugin: "x", Resource: "bytes"}
 	for _, test := range []struct {
 		err  error
 		want bool
@@ -160,14 +160,14 @@ type failingPlugin struct {
 	check, plan func() error
 }
 
-func (f failingPlugin) Check(ctx context.Context, request plugins.Request) ([]plugins.Complaint, error) {
+func (f failingPlugin) Check(ctx context.Context, request plugins.Request) ([]plugins.Diagnostic, error) {
 	if f.check != nil {
 		return nil, f.check()
 	}
 	return f.fakePlugin.Check(ctx, request)
 }
 
-func (f failingPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
+func (f failingPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
 	if f.plan != nil {
 		return plugins.Plan{}, f.plan()
 	}
@@ -191,7 +191,7 @@ func TestCheckFailureAffectsOnlyOwnTasks(t *testing.T) {
 	for name, failure := range map[string]error{
 		"error": &pluginhost.PluginError{Plugin: "b", Call: "Check", Err: errors.New("no")},
 		"died":  &pluginhost.CrashError{Plugin: "b", Call: "Check", Exit: "exit status 2"},
-		"hangs": &pluginhost.DeadlineError{Plugin: "b", Call: "Check", After: time.Minute},
+		"hangs": &pluginhost.DeadlineError{Plugin: "b", Call: "Check", Elapsed: time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			starter := newFakeStarter()
@@ -216,7 +216,7 @@ func TestPluginSkippedAfterTimeouts(t *testing.T) {
 			var calls atomic.Int64
 			hang := func() error {
 				calls.Add(1)
-				return &pluginhost.DeadlineError{Plugin: "b", Call: call, After: time.Minute}
+				return &pluginhost.DeadlineError{Plugin: "b", Call: call, Elapsed: time.Minute}
 			}
 			starter := newFakeStarter()
 			slow := failingPlugin{fakePlugin: starter.fakePlugin, plan: hang}
@@ -279,7 +279,7 @@ func TestApplyWithUnstartablePlugin(t *testing.T) {
 	opts.ID, opts.Plugins = opts.ID+"-again", inProcessStarter{}
 	rec, err = Run(t.Context(), opts)
 	s.must(err)
-	if len(rec.Run.Skipped) != 1 || !rec.Run.Skipped[0].Fired || len(rec.Targets) != 2 {
+	if len(rec.Run.Skipped) != 1 || !rec.Run.Skipped[0].AlreadyRun || len(rec.Targets) != 2 {
 		t.Errorf("once more: skipped %+v, %q", rec.Run.Skipped, resultsByPlugin(rec))
 	}
 }

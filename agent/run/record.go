@@ -31,9 +31,9 @@ func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record) {
 	rec.Run.Plugins = r.pluginRecords()
 	rec.Run.Finished = r.Now().Format(time.RFC3339)
 	summarize(rec)
-	if rec.Run.Outcome == LeftAlone {
+	if rec.Run.Outcome == Skipped {
 		for _, s := range rec.Run.Skipped {
-			if !s.Fired {
+			if !s.AlreadyRun {
 				return
 			}
 		}
@@ -53,11 +53,11 @@ func taskOutcome(t record.Target, isDryRun bool) string {
 	}
 	for _, a := range t.Actions {
 		if a.Outcome != string(plugins.Done) && !t.Withheld(a) {
-			return InPart
+			return Partial
 		}
 	}
 	if hasCriticalFinding(t) {
-		return InPart
+		return Partial
 	}
 	return Applied
 }
@@ -67,10 +67,10 @@ func (r *runner) newTargetRecord(j job) record.Target {
 	return record.Target{
 		Name: j.target.Name, Platform: string(j.target.Platform),
 		Policy: j.policy.Name, PolicyDigest: policies.Digest(j.policy), Task: j.task.Name,
-		Plugin: j.task.Plugin, Strategy: j.task.Strategy.String(), Allow: j.task.OwnAllow().Words(),
-		Recovery: record.Recovery{Needs: []record.Point{}, Promise: guaranteeRecord(effectiveStrategy(j)), Outlook: outlookRecord(recovery.Outlook{})},
+		Plugin: j.task.Plugin, Strategy: j.task.Strategy.String(), Allow: j.task.AllowOverride().Strings(),
+		Recovery: record.Recovery{Needs: []record.Point{}, Guarantee: guaranteeRecord(effectiveStrategy(j)), Outlook: outlookRecord(recovery.Outlook{})},
 		Segments: []record.Segment{}, Objects: []record.Object{}, Actions: []record.Action{},
-		Findings: []finding.Finding{}, Unanswered: []string{}, Pictures: []record.Picture{},
+		Findings: []finding.Finding{}, Unanswered: []string{}, Charts: []record.Chart{},
 	}
 }
 
@@ -78,7 +78,7 @@ func (r *runner) newTargetRecord(j job) record.Target {
 func (r *runner) failedRecord(j job, err error) record.Target {
 	t := r.newTargetRecord(j)
 	t.Error, t.Failure = err.Error(), failureKind(err)
-	if held := new(ledger.Held); errors.As(err, &held) {
+	if held := new(ledger.LeaseHeldError); errors.As(err, &held) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.lockedUntil[t.Name] = held.Until.UTC().Format(time.RFC3339)
@@ -102,8 +102,8 @@ func (r *runner) planRecord(j job, plan plugins.Plan, unanswered []string) recor
 	for _, o := range plan.Objects {
 		t.Objects = append(t.Objects, record.Object(o))
 	}
-	for _, p := range plan.Pictures {
-		t.Pictures = append(t.Pictures, chartRecord(p))
+	for _, p := range plan.Charts {
+		t.Charts = append(t.Charts, chartRecord(p))
 	}
 	t.Findings = r.planFindings(j, plan)
 	t.Actions = r.actionRecords(j, plan)
@@ -122,12 +122,12 @@ func recordManager(t *record.Target, manager recovery.ManagerDecision) {
 		v := manager.Verdicts[i]
 		t.Segments = append(t.Segments, record.Segment{
 			Name: s.ID.Name, Library: s.ID.Library, QueueManager: s.ID.QueueManager,
-			Verdict: v.Kind.String(), Reason: v.Reason, Why: v.Why,
+			Verdict: v.Kind.String(), Reason: v.Reason, Explanation: v.Why,
 			Bytes: s.Bytes, State: s.State.String(), Opened: s.Opened,
 		})
 		countSegment(&t.Totals, s, v)
 	}
-	for _, need := range inv.Needs {
+	for _, need := range inv.Required {
 		point := record.Point{Kind: need.Kind.String(), QueueManager: inv.QueueManager, Segment: need.Name, Position: need.Entry, Source: need.Source}
 		t.Recovery.Needs = append(t.Recovery.Needs, point)
 	}
@@ -135,15 +135,15 @@ func recordManager(t *record.Target, manager recovery.ManagerDecision) {
 	t.Recovery.Media = cmp.Or(t.Recovery.Media, oldestPoint(inv, recovery.Media))
 	t.Recovery.Outlook = outlookRecord(manager.Outlook)
 	if chart, ok := timelineChart(manager); ok {
-		t.Pictures = append(t.Pictures, chart)
+		t.Charts = append(t.Charts, chart)
 	}
 }
 
 // oldestPoint returns the oldest recovery point of a kind, or nil if none is known.
-func oldestPoint(inv recovery.Inventory, kind recovery.NeedKind) *record.Point {
-	var oldest *recovery.Need
-	for i := range inv.Needs {
-		if n := &inv.Needs[i]; n.Kind == kind && (oldest == nil || n.From < oldest.From) {
+func oldestPoint(inv recovery.Inventory, kind recovery.RangeKind) *record.Point {
+	var oldest *recovery.RequiredRange
+	for i := range inv.Required {
+		if n := &inv.Required[i]; n.Kind == kind && (oldest == nil || n.From < oldest.From) {
 			oldest = n
 		}
 	}
@@ -162,22 +162,22 @@ func effectiveStrategy(j job) recovery.Strategy {
 	return j.task.Strategy
 }
 
-func guaranteeRecord(s recovery.Strategy) record.Promise {
-	guarantee := s.Promised()
-	return record.Promise{
-		Restart:       guarantee.Restart.Ready.String(),
-		Rebuild:       guarantee.Rebuild.Ready.String(),
-		StartUpDamage: guarantee.StartUpDamage.Ready.String(),
+func guaranteeRecord(s recovery.Strategy) record.Guarantee {
+	guarantee := s.Guarantee()
+	return record.Guarantee{
+		Restart:       guarantee.Restart.Readiness.String(),
+		MediaRecovery: guarantee.Media.Readiness.String(),
+		StartUpDamage: guarantee.StartupDamage.Readiness.String(),
 	}
 }
 
 func outlookRecord(o recovery.Outlook) record.Outlook {
-	return record.Outlook{Restart: readinessRecord(o.Restart), Rebuild: readinessRecord(o.Rebuild), StartUpDamage: readinessRecord(o.StartUpDamage)}
+	return record.Outlook{Restart: readinessRecord(o.Restart), MediaRecovery: readinessRecord(o.Media), StartUpDamage: readinessRecord(o.StartupDamage)}
 }
 
 func readinessRecord(r recovery.Recovery) record.Readiness {
 	return record.Readiness{
-		Ready: r.Ready.String(), Needs: r.Needs, OnSystem: r.OnSystem, InStore: r.InStore,
+		Ready: r.Readiness.String(), Needs: r.Total, OnSystem: r.OnSystem, InStore: r.InStore,
 		Missing: r.Missing, First: r.First, Last: r.Last,
 	}
 }
@@ -203,7 +203,7 @@ func countSegment(t *record.Totals, s recovery.Segment, v recovery.Verdict) {
 	default:
 		t.Keep++
 	}
-	if v.Kind.Goes() {
+	if v.Kind.Deletes() {
 		t.BytesFreed += s.Bytes
 	} else {
 		t.BytesKept += s.Bytes
@@ -234,7 +234,7 @@ func (r *runner) actionRecords(j job, plan plugins.Plan) []record.Action {
 	for _, a := range plan.Actions {
 		entry := record.Action{
 			ID: a.ID, Kind: string(a.Kind), Object: a.Object, QueueManager: a.QueueManager,
-			After: append([]string{}, a.After...), Reason: a.Reason, Outcome: string(plugins.Planned),
+			After: append([]string{}, a.DependsOn...), Reason: a.Reason, Outcome: string(plugins.Planned),
 		}
 		commands, err := r.commands(j, a, unsaved[a.Segment])
 		if err != nil {
@@ -270,7 +270,7 @@ func unsavedSegments(plan plugins.Plan) map[recovery.SegmentID]bool {
 	unsaved := make(map[recovery.SegmentID]bool)
 	for _, manager := range plan.Decision.Managers {
 		for i, s := range manager.Inventory.Segments {
-			if manager.Verdicts[i].Kind.Goes() && isUnsaved(s) {
+			if manager.Verdicts[i].Kind.Deletes() && isUnsaved(s) {
 				unsaved[s.ID] = true
 			}
 		}
@@ -281,8 +281,8 @@ func unsavedSegments(plan plugins.Plan) map[recovery.SegmentID]bool {
 // summarize adds up the totals and sets the run's outcome to the worst outcome of its
 // tasks.
 func summarize(rec *record.Record) {
-	rank := map[string]int{LeftAlone: 0, Planned: 1, Applied: 1, InPart: 2, Failed: 3}
-	rec.Run.Outcome = LeftAlone
+	rank := map[string]int{Skipped: 0, Planned: 1, Applied: 1, Partial: 2, Failed: 3}
+	rec.Run.Outcome = Skipped
 	for _, t := range rec.Targets {
 		rec.Totals.Add(t.Totals)
 		if outcome := taskOutcome(t, rec.DryRun); rank[outcome] > rank[rec.Run.Outcome] {
@@ -292,6 +292,6 @@ func summarize(rec *record.Record) {
 }
 
 func hasCriticalFinding(t record.Target) bool {
-	worst, ok := finding.Worst(t.Findings)
+	worst, ok := finding.MaxSeverity(t.Findings)
 	return ok && worst == finding.Critical
 }

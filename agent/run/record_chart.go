@@ -15,13 +15,13 @@ const maxChartSegments = 60
 
 // timelineChart charts one queue manager's log: its segments in order, its recovery
 // points, and the cut before which everything is deleted.
-func timelineChart(manager recovery.ManagerDecision) (record.Picture, bool) {
+func timelineChart(manager recovery.ManagerDecision) (record.Chart, bool) {
 	segments := manager.Inventory.Segments
 	if len(segments) == 0 {
-		return record.Picture{}, false
+		return record.Chart{}, false
 	}
 	shown := visibleSegments(manager)
-	chart := record.Picture{Kind: "timeline", Title: chartTitle(manager.Inventory), Points: []record.Dot{}, Marks: []record.Mark{}}
+	chart := record.Chart{Kind: "timeline", Title: chartTitle(manager.Inventory), Points: []record.TimelinePoint{}, Marks: []record.Mark{}}
 	dotIndex := make(map[int]int, len(segments)) // by segment index
 	for i, s := range segments {
 		if !shown[i] {
@@ -29,9 +29,9 @@ func timelineChart(manager recovery.ManagerDecision) (record.Picture, bool) {
 			continue
 		}
 		dotIndex[i] = len(chart.Points)
-		chart.Points = append(chart.Points, record.Dot{Name: s.ID.Name, At: s.Opened, Verdict: manager.Verdicts[i].Kind.String(), State: s.State.String()})
+		chart.Points = append(chart.Points, record.TimelinePoint{Name: s.ID.Name, At: s.Opened, Verdict: manager.Verdicts[i].Kind.String(), State: s.State.String()})
 	}
-	for _, need := range manager.Inventory.Needs {
+	for _, need := range manager.Inventory.Required {
 		if i := segmentAt(segments, need.From); i >= 0 {
 			chart.Marks = append(chart.Marks, record.Mark{Kind: need.Kind.String(), Point: dotIndex[i], At: need.Entry})
 		}
@@ -45,7 +45,7 @@ func timelineChart(manager recovery.ManagerDecision) (record.Picture, bool) {
 // chartTitle names a log. The incarnation of a log of extents is too long to show, so
 // only its directory is used.
 func chartTitle(inv recovery.Inventory) string {
-	dir, hasExtents := multi.LogOf(inv.Incarnation)
+	dir, hasExtents := multi.LogDirectory(inv.Incarnation)
 	switch {
 	case !hasExtents:
 		return inv.Incarnation
@@ -82,7 +82,7 @@ func visibleSegments(manager recovery.ManagerDecision) []bool {
 	show(len(segments) - 1)
 	show(manager.Cut)
 	show(manager.Cut - 1)
-	for _, need := range manager.Inventory.Needs {
+	for _, need := range manager.Inventory.Required {
 		show(segmentAt(segments, need.From))
 	}
 	for i := 1; i < len(segments) && remaining > 0; i++ {
@@ -98,13 +98,13 @@ func visibleSegments(manager recovery.ManagerDecision) []bool {
 }
 
 // chartRecord converts a plugin's chart to its recorded form.
-func chartRecord(p plugins.Picture) record.Picture {
-	chart := record.Picture{
-		Kind: string(p.Kind), Title: p.Title, Points: []record.Dot{}, Marks: []record.Mark{},
-		Cut: p.Cut, Hidden: p.Hidden, Unit: p.Unit, From: formatTime(p.From), To: formatTime(p.To),
+func chartRecord(p plugins.Chart) record.Chart {
+	chart := record.Chart{
+		Kind: string(p.Kind), Title: p.Title, Points: []record.TimelinePoint{}, Marks: []record.Mark{},
+		Cut: p.FirstKept, Hidden: p.Omitted, Unit: p.Unit, From: formatTime(p.From), To: formatTime(p.To),
 	}
 	for _, point := range p.Points {
-		chart.Points = append(chart.Points, record.Dot(point))
+		chart.Points = append(chart.Points, record.TimelinePoint(point))
 	}
 	for _, mark := range p.Marks {
 		chart.Marks = append(chart.Marks, record.Mark(mark))

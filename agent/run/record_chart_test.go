@@ -19,33 +19,33 @@ func TestChartRecord(t *testing.T) {
 	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("", 7200))
 	low, high := 1.0, 3.0
 	tests := map[string]struct {
-		chart plugins.Picture
-		want  record.Picture
+		chart plugins.Chart
+		want  record.Chart
 	}{
 		"series": {
-			plugins.Picture{Kind: plugins.PictureSeries, Title: "used", Unit: "blocks",
-				Values: []plugins.PictureValue{{At: at, Value: 1}, {At: at.Add(time.Hour), Value: 2, Forecast: true, Low: 1, High: 3}},
-				Limits: []plugins.PictureLimit{{Name: "full", Value: 4}}},
-			record.Picture{Kind: "series", Title: "used", Unit: "blocks",
+			plugins.Chart{Kind: plugins.ChartSeries, Title: "used", Unit: "blocks",
+				Values: []plugins.ChartValue{{At: at, Value: 1}, {At: at.Add(time.Hour), Value: 2, Forecast: true, Low: 1, High: 3}},
+				Limits: []plugins.ChartLimit{{Name: "full", Value: 4}}},
+			record.Chart{Kind: "series", Title: "used", Unit: "blocks",
 				Values: []record.Value{{At: "2026-05-28T02:00:00+02:00", Value: 1}, {At: "2026-05-28T03:00:00+02:00", Value: 2, Low: &low, High: &high}},
 				Limits: []record.Limit{{Name: "full", Value: 4}}},
 		},
 		"window": {
-			plugins.Picture{Kind: plugins.PictureWindow, To: at, Rows: []plugins.PictureRow{{Kind: "log", Name: "QMA1", Text: "yes",
-				Spans: []plugins.PictureSpan{{To: at, State: plugins.SpanArchive, Text: "A"}}}, {Kind: "log", Name: "QMA2"}}},
-			record.Picture{Kind: "window", To: "2026-05-28T02:00:00+02:00", Rows: []record.Row{{Kind: "log", Name: "QMA1", Text: "yes",
+			plugins.Chart{Kind: plugins.ChartWindow, To: at, Rows: []plugins.ChartRow{{Kind: "log", Name: "QMA1", Text: "yes",
+				Spans: []plugins.ChartSpan{{To: at, State: plugins.SpanArchive, Text: "A"}}}, {Kind: "log", Name: "QMA2"}}},
+			record.Chart{Kind: "window", To: "2026-05-28T02:00:00+02:00", Rows: []record.Row{{Kind: "log", Name: "QMA1", Text: "yes",
 				Spans: []record.Span{{To: "2026-05-28T02:00:00+02:00", State: "archive", Text: "A"}}}, {Kind: "log", Name: "QMA2", Spans: []record.Span{}}}},
 		},
 		"timeline": {
-			plugins.Picture{Kind: plugins.PictureTimeline, Points: []plugins.PicturePoint{{Name: "A", At: "01", Verdict: "keep", State: "saved"}},
-				Marks: []plugins.PictureMark{{Kind: "restart", Point: 0, At: "02"}}, Cut: 1, Hidden: 2},
-			record.Picture{Kind: "timeline", Points: []record.Dot{{Name: "A", At: "01", Verdict: "keep", State: "saved"}},
+			plugins.Chart{Kind: plugins.ChartTimeline, Points: []plugins.ChartPoint{{Name: "A", At: "01", Verdict: "keep", State: "saved"}},
+				Marks: []plugins.ChartMark{{Kind: "restart", Point: 0, At: "02"}}, FirstKept: 1, Omitted: 2},
+			record.Chart{Kind: "timeline", Points: []record.TimelinePoint{{Name: "A", At: "01", Verdict: "keep", State: "saved"}},
 				Marks: []record.Mark{{Kind: "restart", Point: 0, At: "02"}}, Cut: 1, Hidden: 2},
 		},
 	}
 	for name, test := range tests {
 		if test.want.Points == nil {
-			test.want.Points, test.want.Marks = []record.Dot{}, []record.Mark{}
+			test.want.Points, test.want.Marks = []record.TimelinePoint{}, []record.Mark{}
 		}
 		if diff := cmp.Diff(test.want, chartRecord(test.chart)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
@@ -57,7 +57,7 @@ func TestChartRecord(t *testing.T) {
 // the hidden segments.
 func TestTimelineOfALongChain(t *testing.T) {
 	const n = 1000
-	inventory := recovery.Inventory{QueueManager: "QM", Needs: []recovery.Need{{Kind: recovery.Media, From: 400}, {Kind: recovery.Restart, From: 900}}}
+	inventory := recovery.Inventory{QueueManager: "QM", Required: []recovery.RequiredRange{{Kind: recovery.Media, From: 400}, {Kind: recovery.Restart, From: 900}}}
 	for i := range n {
 		state := recovery.Saved
 		if i == n-1 {
@@ -65,7 +65,7 @@ func TestTimelineOfALongChain(t *testing.T) {
 		}
 		inventory.Segments = append(inventory.Segments, recovery.Segment{ID: recovery.SegmentID{Name: fmt.Sprint(i)}, From: recovery.Position(i + 1), To: recovery.Position(i + 1), State: state})
 	}
-	chart, ok := timelineChart(recovery.Decide([]recovery.Inventory{inventory}, recovery.Promise{Strategy: recovery.Conservative}).Managers[0])
+	chart, ok := timelineChart(recovery.Decide([]recovery.Inventory{inventory}, recovery.RetentionRule{Strategy: recovery.Conservative}).Managers[0])
 	if !ok || len(chart.Points)+chart.Hidden != n || len(chart.Points) > maxChartSegments {
 		t.Fatalf("%d points, %d hidden", len(chart.Points), chart.Hidden)
 	}
@@ -91,7 +91,7 @@ func TestChartTitle(t *testing.T) {
 		}
 	}
 	s := newExtentSite(t, fakemq.Manager{Name: "QM1", First: 100, Current: 105, Restart: 104, Media: 103})
-	charts := s.run(connect.Plan, "saved").Targets[0].Pictures
+	charts := s.run(connect.Plan, "saved").Targets[0].Charts
 	if len(charts) != 1 || charts[0].Title != fmt.Sprintf("QM1, log in %s", strings.TrimSuffix(s.logDir, "/active")) {
 		t.Errorf("%+v", charts)
 	}

@@ -19,15 +19,15 @@ import (
 const (
 	Planned     = operation.Planned
 	Applied     = operation.Applied
-	InPart      = /*rename:InPart:Partial*/ operation.Partial
+	Partial     = operation.Partial
 	Failed      = operation.Failed
 	Interrupted = operation.Interrupted
-	LeftAlone   = /*rename:LeftAlone:Skipped*/ operation.Skipped
+	Skipped     = operation.Skipped
 )
 
 // runner holds the state of one run.
 type runner struct {
-	Order
+	Options
 	isRecorded bool // snapshots are stored in the ledger
 	isSaving   bool // plans are collected in toSave
 	mu         sync.Mutex
@@ -45,9 +45,9 @@ type runner struct {
 	ledgerCheck operation.LedgerCheck
 }
 
-func newRunner(opts Order) *runner {
+func newRunner(opts Options) *runner {
 	return &runner{
-		Order:       opts,
+		Options:     opts,
 		started:     make(map[string]*runningPlugin),
 		startErrors: make(map[string]*PluginError),
 		timeouts:    make(map[string]int),
@@ -63,7 +63,7 @@ func newRunner(opts Order) *runner {
 // the others are still planned. The error is [ErrNoConstraints], [ErrNoTarget], a
 // [*ConfigError] or the context's, or joins one [*PluginError] per plugin if none is
 // usable.
-func Plan(ctx context.Context, opts Order) (record.Record, error) {
+func Plan(ctx context.Context, opts Options) (record.Record, error) {
 	r := newRunner(opts)
 	defer r.stopPlugins()
 	return r.plan(ctx)
@@ -85,10 +85,10 @@ func (r *runner) plan(ctx context.Context) (record.Record, error) {
 //
 // The error is [ErrNoConstraints], [ErrNoTarget], [operation.ErrNoLedger], a
 // [*ConfigError], a [*planfile.RejectedError] or a ledger error, such as
-// [ledger.ErrTaken] for a saved plan that was already applied. With the context's error,
+// [ledger.ErrPlanConsumed] for a saved plan that was already applied. With the context's error,
 // the record shows what was done so far. If no plugin is usable, the error joins one
 // [*PluginError] per plugin.
-func Run(ctx context.Context, opts Order) (record.Record, error) {
+func Run(ctx context.Context, opts Options) (record.Record, error) {
 	if opts.Ledger == nil {
 		return record.Record{}, operation.ErrNoLedger
 	}
@@ -108,14 +108,14 @@ func Run(ctx context.Context, opts Order) (record.Record, error) {
 		for _, j := range jobs { // visible while the run is in progress, and after a crash
 			rec.Targets = append(rec.Targets, r.newTargetRecord(j))
 		}
-		err = opts.Ledger.Begin(ctx, rec)
+		err = opts.Ledger.BeginRun(ctx, rec)
 	}
 	if err == nil {
 		rec.Targets = r.forEachTarget(ctx, jobs, r.runTarget)
 		jobs, leases = r.skipLockedTargets(ctx, jobs, leases, &rec)
 		r.finishRunRecord(ctx, &rec)
-		err = opts.Ledger.Finish(context.WithoutCancel(ctx), rec)
-		if errors.As(err, new(*ledger.Broken)) { // the run was recorded, and its findings report the problem
+		err = opts.Ledger.FinishRun(context.WithoutCancel(ctx), rec)
+		if errors.As(err, new(*ledger.IntegrityError)) { // the run was recorded, and its findings report the problem
 			r.Log.Error("the ledger failed verification; run mqhk history verify for details", "err", err)
 			err = nil
 		}
@@ -143,7 +143,7 @@ func Run(ctx context.Context, opts Order) (record.Record, error) {
 // checked. A job whose plugin is unusable has pluginErr set. For a saved plan that is an
 // error, because the plan can be applied only once.
 func (r *runner) prepareJobs(ctx context.Context) ([]job, error) {
-	if r.Binds == nil {
+	if r.Constraints == nil {
 		return nil, ErrNoConstraints
 	}
 	jobs, err := r.selectSavedJobs(r.jobs())
@@ -156,7 +156,7 @@ func (r *runner) prepareJobs(ctx context.Context) ([]job, error) {
 	if err := r.configureJobs(ctx, jobs); err != nil {
 		return nil, err
 	}
-	if r.Kept != nil {
+	if r.SavedPlan != nil {
 		return jobs, errors.Join(pluginErrors(jobs)...)
 	}
 	return jobs, nil
@@ -168,13 +168,13 @@ func (r *runner) lockJobs(ctx context.Context, jobs []job, rec *record.Record) (
 	var locked []job
 	var leases []*operation.Lease
 	for _, j := range jobs {
-		lease, err := r.Env().AcquireLease(ctx, ledger.Firing{Target: j.target.Name, Task: j.name(), Policy: j.policy.Name, Key: r.Key})
-		var held *ledger.Held
+		lease, err := r.Env().AcquireLease(ctx, ledger.ScheduledRun{Target: j.target.Name, Task: j.name(), Policy: j.policy.Name, Key: r.Key})
+		var held *ledger.LeaseHeldError
 		switch {
 		case errors.As(err, &held):
-			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: j.target.Name, Task: j.name(), Why: held.Error(), Until: held.Until.UTC().Format(time.RFC3339)})
-		case errors.Is(err, ledger.ErrFired):
-			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: j.target.Name, Task: j.name(), Why: ledger.ErrFired.Error(), Fired: true})
+			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: j.target.Name, Task: j.name(), Reason: held.Error(), Until: held.Until.UTC().Format(time.RFC3339)})
+		case errors.Is(err, ledger.ErrAlreadyRun):
+			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: j.target.Name, Task: j.name(), Reason: ledger.ErrAlreadyRun.Error(), AlreadyRun: true})
 		case err != nil:
 			return locked, leases, err
 		default:
@@ -197,7 +197,7 @@ func (r *runner) skipLockedTargets(ctx context.Context, jobs []job, leases []*op
 			targets, rest, restLeases = append(targets, t), append(rest, jobs[i]), append(restLeases, leases[i])
 			continue
 		}
-		rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: t.Name, Task: jobs[i].name(), Why: t.Error, Until: r.lockedUntil[t.Name]})
+		rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: t.Name, Task: jobs[i].name(), Reason: t.Error, Until: r.lockedUntil[t.Name]})
 		r.Env().ReleaseLease(ctx, leases[i], Interrupted)
 	}
 	rec.Targets = append([]record.Target{}, targets...)

@@ -85,17 +85,17 @@ func TestSavedBackupIsConfirmedByItsOwnResult(t *testing.T) {
 	g := newGroupSite(t, 0)
 	apply := func(saved planfile.Plan) record.Target {
 		opts := g.options(connect.Apply, "backup")
-		opts.Kept = &saved
+		opts.SavedPlan = &saved
 		rec, err := Run(t.Context(), opts)
 		g.must(err)
 		return rec.Targets[0]
 	}
-	_, saved, err := PlanToKeep(t.Context(), g.options(connect.Plan, "backup"))
+	_, saved, err := PlanToSave(t.Context(), g.options(connect.Plan, "backup"))
 	g.must(err)
 	g.console("BACKUP CFSTRUCT(*) CMDSCOPE(QMBK)")
 	opts := g.options(connect.Plan, "backup")
 	opts.Host = "elsewhere" // gives the plan another ID
-	_, second, err := PlanToKeep(t.Context(), opts)
+	_, second, err := PlanToSave(t.Context(), opts)
 	g.must(err)
 	g.fault("QMBK", "hang-backups")
 	if got := countOutcomes(apply(saved)); got != "[unknown:2]" {

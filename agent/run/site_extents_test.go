@@ -110,7 +110,7 @@ func newExtentSite(t *testing.T, m fakemq.Manager) *extentSite {
 	}
 	m, err = s.host.Create(m)
 	s.must(err)
-	s.logDir = m.Active()
+	s.logDir = m.ActiveDir()
 	s.storeDir = filepath.Join(t.TempDir(), "vault")
 	s.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: s.storeDir, SameFilesystem: true})
 	s.must(err)
@@ -130,7 +130,7 @@ func (s *extentSite) openLedger() {
 }
 
 // options returns the options of one run, with a new connection.
-func (s *extentSite) options(mode connect.Mode, policy string) Order {
+func (s *extentSite) options(mode connect.Mode, policy string) Options {
 	s.t.Helper()
 	o := s.testSite.options(mode, policy)
 	dial := multi.Dial(local.New(local.Settings{Bin: s.host.Bin, DataRoot: s.host.Root, Timeout: time.Minute}))
@@ -142,7 +142,7 @@ func (s *extentSite) options(mode connect.Mode, policy string) Order {
 	}
 	backends := map[string]store.Store{"vault": s.store}
 	o.Stores = map[string]connect.Store{"vault": {Kind: "directory"}}
-	o.Gate = connect.New(mode, map[string]connect.Dialer{s.target.Name: connect.Hosted(&s.hook, Knowledge{s.ledger, backends})})
+	o.Gate = connect.NewGate(mode, map[string]connect.Dialer{s.target.Name: connect.WithAgentState(&s.hook, AgentState{s.ledger, backends})})
 	o.Simulated = nil
 	s.hook.Dialer = dial
 	return o
@@ -160,7 +160,7 @@ func (s *extentSite) run(mode connect.Mode, policy string) record.Record {
 // record.
 func (s *extentSite) apply(policy string) record.Target {
 	s.t.Helper()
-	known, err := s.ledger.Known(s.t.Context(), s.target.Name)
+	known, err := s.ledger.HasObserved(s.t.Context(), s.target.Name)
 	s.must(err)
 	if !known {
 		s.run(connect.Plan, policy)
@@ -283,19 +283,19 @@ func (archiveAdapter) Performs() bool { return false }
 
 func (archiveAdapter) Confirms() bool { return true }
 
-func (archiveAdapter) Check(context.Context, plugins.Request) ([]plugins.Complaint, error) {
+func (archiveAdapter) Check(context.Context, plugins.Request) ([]plugins.Diagnostic, error) {
 	return nil, nil
 }
 
-func (p archiveAdapter) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
+func (p archiveAdapter) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
 	return p.Plugin.Plan(ctx, request, testHost{querier, progress})
 }
 
-func (p archiveAdapter) Confirm(ctx context.Context, action plugins.Action, querier mq.Asker, progress func(string)) (plugins.Result, error) {
+func (p archiveAdapter) Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, progress func(string)) (plugins.Result, error) {
 	return p.Plugin.Confirm(ctx, action, testHost{querier, progress})
 }
 
-func (archiveAdapter) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {
+func (archiveAdapter) Perform(context.Context, plugins.Action, mq.Querier, func(context.Context, plugins.Command) (mq.Response, error), func(string)) (plugins.Result, error) {
 	return plugins.Result{}, errors.New("not implemented")
 }
 

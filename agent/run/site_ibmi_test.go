@@ -45,7 +45,7 @@ type testSite struct {
 	wrap        func(connect.Dialer) connect.Dialer
 	now         func() time.Time
 	after       func(time.Duration) <-chan time.Time
-	constraints func(mq.Target) []Binding
+	constraints func(mq.Target) []Constraint
 	allow       map[string]policies.Capabilities // replaces defaultAllow
 	runs        int
 }
@@ -178,15 +178,15 @@ func (s *testSite) receivers() []string {
 // statelessEstate answers queries about the agent's state with no rows.
 type statelessEstate struct{ *sim.Estate }
 
-func (b statelessEstate) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
-	if q.Language.OfHost() {
-		return mq.Answer{At: b.Now()}, nil
+func (b statelessEstate) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if q.Language.ServedByAgent() {
+		return mq.Response{At: b.Now()}, nil
 	}
-	return b.Estate.Ask(ctx, q)
+	return b.Estate.Query(ctx, q)
 }
 
 // options returns the options of one run.
-func (s *testSite) options(mode connect.Mode, policy string) Order {
+func (s *testSite) options(mode connect.Mode, policy string) Options {
 	s.t.Helper()
 	file := filepath.Join(s.t.TempDir(), "site.hcl")
 	s.must(os.WriteFile(file, []byte(s.policyText), 0o600))
@@ -204,12 +204,12 @@ func (s *testSite) options(mode connect.Mode, policy string) Order {
 		dial = s.wrap(dial)
 	}
 	s.runs++
-	return Order{
+	return Options{
 		ID: fmt.Sprintf("run-%d-%d", s.runs, time.Now().UnixNano()), Host: "here", By: "a test", Policies: chosen, Targets: []mq.Target{s.target},
-		Stores:  map[string]connect.Store{"vault": {Kind: "savf", Library: "MQVAULT"}},
-		Keepers: backends, Ledger: s.ledger,
-		Gate:      connect.New(mode, map[string]connect.Dialer{"ORDERS": connect.Hosted(dial, Knowledge{s.ledger, backends})}),
-		Simulated: []string{"ORDERS"}, Plugins: inProcessStarter{s.plugin}, Log: slog.New(slog.DiscardHandler), Now: s.now, After: s.after, Binds: constraintsOrNone(s.constraints),
+		Stores:   map[string]connect.Store{"vault": {Kind: "savf", Library: "MQVAULT"}},
+		Backends: backends, Ledger: s.ledger,
+		Gate:      connect.NewGate(mode, map[string]connect.Dialer{"ORDERS": connect.WithAgentState(dial, AgentState{s.ledger, backends})}),
+		Simulated: []string{"ORDERS"}, Plugins: inProcessStarter{s.plugin}, Log: slog.New(slog.DiscardHandler), Now: s.now, After: s.after, Constraints: constraintsOrNone(s.constraints),
 	}
 }
 
@@ -240,11 +240,11 @@ func (journalAdapter) Stop() error { return nil }
 
 func (journalAdapter) Performs() bool { return false }
 
-func (journalAdapter) Check(context.Context, plugins.Request) ([]plugins.Complaint, error) {
+func (journalAdapter) Check(context.Context, plugins.Request) ([]plugins.Diagnostic, error) {
 	return nil, nil
 }
 
-func (p journalAdapter) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
+func (p journalAdapter) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
 	return p.Plugin.Plan(ctx, request, testHost{querier, progress})
 }
 
@@ -253,7 +253,7 @@ func (p journalAdapter) Confirms() bool {
 	return ok
 }
 
-func (p journalAdapter) Confirm(ctx context.Context, action plugins.Action, querier mq.Asker, progress func(string)) (plugins.Result, error) {
+func (p journalAdapter) Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, progress func(string)) (plugins.Result, error) {
 	confirmer, ok := any(p.Plugin).(plugins.Confirmer)
 	if !ok {
 		return plugins.Result{}, errors.New("not implemented")
@@ -261,12 +261,12 @@ func (p journalAdapter) Confirm(ctx context.Context, action plugins.Action, quer
 	return confirmer.Confirm(ctx, action, testHost{querier, progress})
 }
 
-func (journalAdapter) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {
+func (journalAdapter) Perform(context.Context, plugins.Action, mq.Querier, func(context.Context, plugins.Command) (mq.Response, error), func(string)) (plugins.Result, error) {
 	return plugins.Result{}, errors.New("not implemented")
 }
 
 type testHost struct {
-	mq.Asker
+	mq.Querier
 	progress func(string)
 }
 
@@ -354,10 +354,10 @@ func (s *testSite) countOpenActions() int {
 func (s *testSite) leaveCrashedRun(actions ...plugins.Action) {
 	s.t.Helper()
 	for _, task := range []string{"unsaved/receivers", operation.ApplyTask} {
-		lease, err := s.ledger.Claim(s.t.Context(), ledger.Firing{Target: "ORDERS", Task: task, Policy: "unsaved", Run: "died", By: "a test", For: operation.DefaultLeaseDuration})
+		lease, err := s.ledger.Claim(s.t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: task, Policy: "unsaved", Run: "died", Holder: "a test", TTL: operation.DefaultLeaseDuration})
 		s.must(err)
 		if task == operation.ApplyTask && len(actions) > 0 {
-			s.must(s.ledger.Intend(s.t.Context(), lease, actions))
+			s.must(s.ledger.RecordIntent(s.t.Context(), lease, actions))
 		}
 	}
 }

@@ -88,7 +88,7 @@ type groupSite struct {
 	tamper func(*plugins.Plan) // changes the archive plugin's plan
 
 	mu      sync.Mutex
-	queries map[mq.Question]int // sent to the group
+	queries map[mq.Query]int // sent to the group
 }
 
 // newGroupSite returns a group whose members each have seven archive logs in two
@@ -96,7 +96,7 @@ type groupSite struct {
 // earlier logs, so 1 and 2 are unneeded. Archive logs expire after retention days.
 func newGroupSite(t *testing.T, retention int) *groupSite {
 	t.Helper()
-	g := &groupSite{testSite: &testSite{t: t, dir: filepath.Join(t.TempDir(), "estate")}, queries: map[mq.Question]int{}}
+	g := &groupSite{testSite: &testSite{t: t, dir: filepath.Join(t.TempDir(), "estate")}, queries: map[mq.Query]int{}}
 	testrun.Fixture(t, fmt.Sprint("group ", retention), g.dir, func() {
 		e, err := sim.Create(t.Context(), g.dir, sim.Settings{Zone: "UTC", Start: time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC), NoSync: true})
 		g.must(err)
@@ -178,7 +178,7 @@ func (g *groupSite) catalog() (names []string) {
 	return slices.Compact(names)
 }
 
-func (g *groupSite) options(mode connect.Mode, names ...string) Order {
+func (g *groupSite) options(mode connect.Mode, names ...string) Options {
 	g.t.Helper()
 	file := filepath.Join(g.t.TempDir(), "site.hcl")
 	g.must(os.WriteFile(file, []byte(groupPolicies), 0o600))
@@ -192,11 +192,11 @@ func (g *groupSite) options(mode connect.Mode, names ...string) Order {
 		g.must(err)
 		chosen = append(chosen, found...)
 	}
-	dial := connect.Hosted(countingDialer{zosdriver.Dial(simconn.NewEstates().Transport(g.dir, "QSG1")), g}, Knowledge{Ledger: g.ledger})
+	dial := connect.WithAgentState(countingDialer{zosdriver.Dial(simconn.NewEstates().Transport(g.dir, "QSG1")), g}, AgentState{Ledger: g.ledger})
 	g.runs++
-	return Order{
+	return Options{
 		ID: fmt.Sprint("run-", g.runs), Host: "here", Policies: chosen, Targets: []mq.Target{g.target}, Ledger: g.ledger,
-		Gate: connect.New(mode, map[string]connect.Dialer{"QSG1": dial}), Plugins: g, Log: slog.New(slog.DiscardHandler), Now: time.Now, Binds: constraintsOrNone(g.constraints),
+		Gate: connect.NewGate(mode, map[string]connect.Dialer{"QSG1": dial}), Plugins: g, Log: slog.New(slog.DiscardHandler), Now: time.Now, Constraints: constraintsOrNone(g.constraints),
 		After: func(time.Duration) <-chan time.Time {
 			g.t.Error("the run slept instead of advancing the simulated clock")
 			return time.After(0)
@@ -226,11 +226,11 @@ type countingReader struct {
 	site *groupSite
 }
 
-func (r countingReader) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (r countingReader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	r.site.mu.Lock()
 	r.site.queries[q]++
 	r.site.mu.Unlock()
-	return r.Reader.Ask(ctx, q)
+	return r.Reader.Query(ctx, q)
 }
 
 // Start runs the built-in z/OS plugins in this process.
@@ -255,7 +255,7 @@ type groupPlugin struct {
 
 func (p groupPlugin) Describe() plugins.Description { return p.plugin.Describe() }
 
-func (p groupPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
+func (p groupPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
 	plan, err := p.plugin.Plan(ctx, request, testHost{querier, progress})
 	if p.tamper != nil {
 		p.tamper(&plan)
@@ -263,7 +263,7 @@ func (p groupPlugin) Plan(ctx context.Context, request plugins.Request, querier 
 	return plan, err
 }
 
-func (p groupPlugin) Confirm(ctx context.Context, action plugins.Action, querier mq.Asker, progress func(string)) (plugins.Result, error) {
+func (p groupPlugin) Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, progress func(string)) (plugins.Result, error) {
 	return p.plugin.Confirm(ctx, action, testHost{querier, progress})
 }
 

@@ -47,7 +47,7 @@ var disasters = []disaster{
 		inject:    damageQueues,
 		recover:   "RCRMQMOBJ OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)",
 		reads:     func(t groundTruth) wal.LSN { return t.queues },
-		predicted: func(o record.Outlook) record.Readiness { return o.Rebuild },
+		predicted: func(o record.Outlook) record.Readiness { return o.MediaRecovery },
 	},
 	{
 		name: "crash, and the queue manager object is damaged", down: true,

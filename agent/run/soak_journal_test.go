@@ -104,15 +104,15 @@ func TestJournalSoak(t *testing.T) {
 // events so far. No event justifies a critical finding.
 func (n *soakSite) isJustified(f finding.Finding, actual groundTruth) bool {
 	switch f.Code {
-	case finding.MediaNotMoving:
+	case finding.MediaPointNotMoving:
 		return n.isLagging(actual.shown.Media, n.now())
-	case finding.StartupNotMoving:
+	case finding.StartupPointNotMoving:
 		return n.isLagging(actual.shown.Startup, n.now())
 	case finding.SaveDoubtful: // a receiver was saved while it was attached
 		return n.count["save by the site"] > 0
-	case finding.RemoteBehind:
+	case finding.RemoteJournalBehind:
 		return n.remote && n.count["remote journal"] > 0
-	case finding.MarkTie, finding.ClockWentBack: // times can repeat
+	case finding.RecoveryPointTie, finding.ClockWentBack: // times can repeat
 		return true
 	}
 	return f.Severity == finding.Info
@@ -182,7 +182,7 @@ func (n *soakSite) check(t record.Target, predicted record.Outlook, actual groun
 	}
 	exact := actual.published && !slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Severity == finding.Warning })
 	n.checkPrediction("restart", predicted.Restart, restart, exact)
-	n.checkPrediction("media recovery", predicted.Rebuild, n.missing(actual.media), exact)
+	n.checkPrediction("media recovery", predicted.MediaRecovery, n.missing(actual.media), exact)
 	n.checkPrediction("start-up damage", predicted.StartUpDamage, media, exact)
 }
 

@@ -34,9 +34,9 @@ type Entry struct {
 
 // Due is an occurrence with its start time.
 type Due struct {
-	Entry string // name of the entry
-	Firing/*rename:Firing:Occurrence*/ Occurrence
-	Start time.Time // Occurrence.At plus jitter
+	Entry      string // name of the entry
+	Occurrence Occurrence
+	Start      time.Time // Occurrence.At plus jitter
 	// Coalesced is the number of earlier missed occurrences that this run replaces. They
 	// are reported as [Skipped] just before it starts.
 	Coalesced int
@@ -50,12 +50,12 @@ func (e Entry) withJitter(f Occurrence) Due {
 			within = min(within, next.At.Sub(f.At)-time.Second)
 		}
 	}
-	return Due{Entry: e.Name, Firing: f, Start: f.At.Add(Jitter(e.Name, f.Key, within))}
+	return Due{Entry: e.Name, Occurrence: f, Start: f.At.Add(Jitter(e.Name, f.Key, within))}
 }
 
 // Upcoming returns, in order, up to count runs that start at or after t. Because of
 // jitter, the scheduled time of the first may be before t.
-func (e Entry) From /*rename:From:Upcoming*/ (t time.Time, count int) []Due {
+func (e Entry) Upcoming(t time.Time, count int) []Due {
 	var list []Due
 	// Subtract 1ns so that a run at exactly t is included.
 	from := t.Add(-e.Jitter - 1)
@@ -111,7 +111,7 @@ func (e Entry) selectRun(due []Due, now time.Time) (run *Due, skipped []Occurren
 func occurrences(due []Due) []Occurrence {
 	var list []Occurrence
 	for _, d := range due {
-		list = append(list, d.Firing)
+		list = append(list, d.Occurrence)
 	}
 	return list
 }

@@ -16,13 +16,13 @@ func TestJitterKeepsOrder(t *testing.T) {
 		}
 		e := Entry{Name: rapid.String().Draw(t, "name"), Schedule: s, Jitter: time.Duration(rapid.Int64Range(0, int64(24*time.Hour)).Draw(t, "jitter"))}
 		start := time.Unix(rapid.Int64Range(1e9, 2e9).Draw(t, "start"), 0)
-		list := e.From(start, 50)
+		list := e.Upcoming(start, 50)
 		for i, due := range list {
-			late := due.Start.Sub(due.Firing.At)
+			late := due.Start.Sub(due.Occurrence.At)
 			if late < 0 || late > e.Jitter || due.Start.Before(start) {
 				t.Fatalf("%s from %v: %v", s, start, due)
 			}
-			if i > 0 && !list[i-1].Start.Before(due.Firing.At) {
+			if i > 0 && !list[i-1].Start.Before(due.Occurrence.At) {
 				t.Fatalf("%s: %v and then %v", s, list[i-1], due)
 			}
 		}
@@ -31,16 +31,16 @@ func TestJitterKeepsOrder(t *testing.T) {
 
 func TestUpcomingIncludesStart(t *testing.T) {
 	e := Entry{Name: "n", Schedule: mustParse(t, "0 2 * * *", "UTC"), Jitter: time.Hour}
-	all := e.From(testStart, 5)
+	all := e.Upcoming(testStart, 5)
 	for i, due := range all {
-		if got := e.From(due.Start, 1)[0]; got != due {
+		if got := e.Upcoming(due.Start, 1)[0]; got != due {
 			t.Errorf("from %v: %v, want %v", due.Start, got, due)
 		}
-		if got := e.From(due.Start.Add(1), 1)[0]; i < 4 && got != all[i+1] {
+		if got := e.Upcoming(due.Start.Add(1), 1)[0]; i < 4 && got != all[i+1] {
 			t.Errorf("just after %v: %v, want %v", due.Start, got, all[i+1])
 		}
 	}
-	if list := (Entry{}).From(testStart, 3); list != nil {
+	if list := (Entry{}).Upcoming(testStart, 3); list != nil {
 		t.Errorf("an entry without a schedule has %v", list)
 	}
 }

@@ -22,7 +22,7 @@ type Clock struct {
 }
 
 // SystemClock returns the machine's clock.
-func System /*rename:System:SystemClock*/ () Clock {
+func SystemClock() Clock {
 	// Round(0) strips the monotonic reading, which would hide clock adjustments.
 	return Clock{Now: func() time.Time { return time.Now().Round(0) }, After: time.After}
 }
@@ -101,13 +101,13 @@ func (l *loop) start(ctx context.Context, state *entryState, due Due) {
 		return
 	}
 	state.running = true
-	state.history.add(due.Firing.At)
+	state.history.add(due.Occurrence.At)
 	l.active++
 	go func() {
 		defer func() { l.finished <- state }()
 		defer func() {
 			if value := recover(); value != nil {
-				l.handler.OnPanic(due, fmt.Errorf("run %s of %s panicked: %v\n%s", due.Firing.Key, due.Entry, value, debug.Stack()))
+				l.handler.OnPanic(due, fmt.Errorf("run %s of %s panicked: %v\n%s", due.Occurrence.Key, due.Entry, value, debug.Stack()))
 			}
 		}()
 		l.handler.Fire(ctx, due)
@@ -128,7 +128,7 @@ func (l *loop) handleOverlap(state *entryState, due Due) {
 		}
 		skipped = *previous
 	}
-	l.handler.OnSkip(Skipped{Entry: state.Name, Occurrences: []Occurrence{skipped.Firing}, Reason: Overlapped})
+	l.handler.OnSkip(Skipped{Entry: state.Name, Occurrences: []Occurrence{skipped.Occurrence}, Reason: Overlapped})
 }
 
 // finishRun marks an entry as idle and starts its queued run, if any.

@@ -40,8 +40,8 @@ func (d *recorder) Fire(ctx context.Context, due Due) {
 	if due.Coalesced > 0 {
 		suffix = fmt.Sprintf(" for %d more", due.Coalesced)
 	}
-	d.write("%s runs %s%s", due.Entry, due.Firing.Key, suffix)
-	if due.Firing.Key == d.panicKey {
+	d.write("%s runs %s%s", due.Entry, due.Occurrence.Key, suffix)
+	if due.Occurrence.Key == d.panicKey {
 		panic("no such queue manager")
 	}
 	if d.duration > 0 {
@@ -146,7 +146,7 @@ func TestLoopCatchesUp(t *testing.T) {
 func TestLoopStartsDuringJitter(t *testing.T) {
 	e := newEntry(t, "30 23 * * *")
 	e.Jitter = 20 * time.Hour
-	start := e.From(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC), 1)[0].Start
+	start := e.Upcoming(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC), 1)[0].Start
 	for _, last := range []time.Time{{}, time.Date(1999, 12, 30, 23, 30, 0, 0, time.UTC)} {
 		e.Last = last
 		checkLines(t, runLoop(t, &recorder{}, []Entry{e}, func(*adjustableClock) { advance(20 * time.Hour) }),
@@ -161,9 +161,9 @@ func TestLoopFirstStart(t *testing.T) {
 	e.CatchUp = time.Hour
 	for _, name := range []string{"a", "b", "c", "d"} { // their jitters differ
 		e.Name = name
-		first := e.From(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC), 1)[0]
+		first := e.Upcoming(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC), 1)[0]
 		checkLines(t, runLoop(t, &recorder{}, []Entry{e}, func(*adjustableClock) { advance(time.Until(first.Start) + time.Second) }),
-			first.Start.Format("02T15:04:05 ")+name+" runs "+first.Firing.Key)
+			first.Start.Format("02T15:04:05 ")+name+" runs "+first.Occurrence.Key)
 	}
 }
 
@@ -292,7 +292,7 @@ func TestLoopGoexit(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 11*time.Minute)
 		defer cancel()
 		var h goexitHandler
-		Loop(ctx, []Entry{newEntry(t, "*/5 * * * *")}, System(), &h)
+		Loop(ctx, []Entry{newEntry(t, "*/5 * * * *")}, SystemClock(), &h)
 		if h.runs.Load() != 2 {
 			t.Errorf("%d runs, want 2", h.runs.Load())
 		}
@@ -317,7 +317,7 @@ func TestLoopStops(t *testing.T) {
 		e.Overlap = Queue
 		h := &cancelAwareHandler{}
 		time.AfterFunc(11*time.Minute, func() { cancel(cause) })
-		Loop(ctx, []Entry{e}, System(), h)
+		Loop(ctx, []Entry{e}, SystemClock(), h)
 		if got := time.Now().UTC().Format(time.TimeOnly); got != "00:11:00" || h.runs.Load() != 1 {
 			t.Errorf("ended at %s after %d runs", got, h.runs.Load())
 		}

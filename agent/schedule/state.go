@@ -31,7 +31,7 @@ func newEntryState(e Entry, now time.Time) *entryState {
 		state.handled = now.Add(-e.Jitter)
 		state.findNext()
 		for state.next != nil && state.next.Start.Before(now) {
-			state.handled = state.next.Firing.At
+			state.handled = state.next.Occurrence.At
 			state.findNext()
 		}
 	case e.Last.After(now): // the clock was set back while the agent was stopped

@@ -74,7 +74,7 @@ func maxWallClock(t time.Time, zone *time.Location) time.Time {
 const dstLookahead = 400 * 24 * time.Hour
 
 // Warnings returns [Schedule.Warning] and [Schedule.ClockChangeWarning] combined, or "".
-func (s Schedule) Doubt /*rename:Doubt:Warnings*/ (from time.Time) string {
+func (s Schedule) Warnings(from time.Time) string {
 	texts := []string{s.Warning(), s.ClockChangeWarning(from)}
 	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), "; ")
 }

@@ -40,7 +40,7 @@ func TestWarnings(t *testing.T) {
 		"0 2 29 3 1":  "day of month 29 and day of week 1 are both set: the task runs when one OR the other matches, not only when both do; the scheduled time falls in a clock change in Europe/Berlin; the task still runs once: 2026-03-29T02:00 does not exist, runs at 03:00 CEST",
 		"*/5 2 * * *": mustParse(t, "*/5 2 * * *", "Europe/Berlin").ClockChangeWarning(from),
 	} {
-		if got := mustParse(t, expression, "Europe/Berlin").Doubt(from); got != want {
+		if got := mustParse(t, expression, "Europe/Berlin").Warnings(from); got != want {
 			t.Errorf("%s: %q, want %q", expression, got, want)
 		}
 	}

@@ -82,7 +82,7 @@ func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (CopyList
 		switch {
 		case ctx.Err() != nil:
 			return CopyList{}, ctx.Err()
-		case errors.Is(err, store.ErrDamaged), errors.Is(err, store.ErrManifest):
+		case errors.Is(err, store.ErrDamaged), errors.Is(err, store.ErrBadManifest):
 			list.Damaged = true
 		case err != nil:
 			list.Incomplete = true
@@ -115,7 +115,7 @@ func (s *Service) recordVerification(ctx context.Context, onlyStore string, c st
 // storeEntry is a copy and the store that holds it.
 type storeEntry struct {
 	store.Entry
-	catalogue store.Catalogue
+	catalogue store.Catalog
 }
 
 // describe returns the entry as a Copy. problem is nil if the copy is verified.
@@ -123,7 +123,7 @@ func (e storeEntry) describe(problem error) Copy {
 	m := e.Manifest
 	c := Copy{
 		Store: e.catalogue.Name(), QueueManager: m.QueueManager, Library: m.Library, Segment: m.Segment,
-		Opened: m.Opened, Closed: m.Closed, Incarnation: m.Incarnation, Made: m.Made.Format(time.RFC3339),
+		Opened: m.Opened, Closed: m.Closed, Incarnation: m.Incarnation, Made: m.Created.Format(time.RFC3339),
 		First: m.First, Last: m.Last, Bytes: m.Bytes, SHA256: m.SHA256, Verified: problem == nil,
 	}
 	if problem != nil {
@@ -184,10 +184,10 @@ func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist b
 			contents.targets = append(contents.targets, t.Name)
 		}
 	}
-	state := run.Knowledge{Ledger: s.openOptionalLedger(ctx), Stores: stores}
+	state := run.AgentState{Ledger: s.openOptionalLedger(ctx), Stores: stores}
 	defer s.closeLedger(state.Ledger)
 	for _, name := range storeNames {
-		catalogue, ok := stores[name].(store.Catalogue)
+		catalogue, ok := stores[name].(store.Catalog)
 		if !ok {
 			s.Log.Info("cannot list an external store: the site manages its copies", "store", name)
 			continue
@@ -218,7 +218,7 @@ func sortOldestFirst(entries []storeEntry) {
 	logOf := func(e storeEntry) logID { return logID{e.Manifest.QueueManager, e.Manifest.Incarnation} }
 	oldest := make(map[logID]storeEntry)
 	for _, e := range entries {
-		if other, ok := oldest[logOf(e)]; !ok || e.Manifest.Made.Before(other.Manifest.Made) {
+		if other, ok := oldest[logOf(e)]; !ok || e.Manifest.Created.Before(other.Manifest.Created) {
 			oldest[logOf(e)] = e
 		}
 	}
@@ -236,11 +236,11 @@ func sortOldestFirst(entries []storeEntry) {
 			return order
 		}
 		return cmp.Or(
-			oldest[logOf(x)].Manifest.Made.Compare(oldest[logOf(y)].Manifest.Made),
+			oldest[logOf(x)].Manifest.Created.Compare(oldest[logOf(y)].Manifest.Created),
 			strings.Compare(x.Manifest.QueueManager, y.Manifest.QueueManager),
 			strings.Compare(x.Manifest.Incarnation, y.Manifest.Incarnation),
 			cmp.Compare(distance(x), distance(y)),
-			x.Manifest.Made.Compare(y.Manifest.Made),
+			x.Manifest.Created.Compare(y.Manifest.Created),
 		)
 	})
 }
@@ -301,7 +301,7 @@ func (s *Service) Prune(ctx context.Context, request PruneRequest) ([]PruneDecis
 		return nil, err
 	}
 	results, err := prune.Run(ctx, prune.Options{Env: options.Env(), Target: target, Store: request.Store})
-	if request.Apply && !errors.As(err, new(*ledger.Held)) {
+	if request.Apply && !errors.As(err, new(*ledger.LeaseHeldError)) {
 		s.recordResult(ctx, "archive prune", target.Name, err)
 	}
 	if errors.Is(err, prune.ErrUnbounded) {
@@ -309,11 +309,11 @@ func (s *Service) Prune(ctx context.Context, request PruneRequest) ([]PruneDecis
 	}
 	decisions := []PruneDecision{}
 	for _, r := range results {
-		d := PruneDecision{r.Entry.Copy.Store, r.Entry.Copy.Segment.String(), r.Entry.Copy.Bytes, PruneKept, r.Why}
+		d := PruneDecision{r.Entry.Copy.Store, r.Entry.Copy.Segment.String(), r.Entry.Copy.Bytes, PruneKept, r.Reason}
 		switch {
-		case r.Gone:
+		case r.Removed:
 			d.Outcome = PruneRemoved
-		case r.Goes:
+		case r.Eligible:
 			d.Outcome = PruneEligible
 		}
 		decisions = append(decisions, d)

@@ -16,7 +16,7 @@ import (
 func newEntry(segment, incarnation, opened string, made int) storeEntry {
 	return storeEntry{Entry: store.Entry{
 		Copy:     recovery.Copy{Segment: recovery.SegmentID{QueueManager: "QM1", Name: segment}},
-		Manifest: store.Manifest{QueueManager: "QM1", Segment: segment, Incarnation: incarnation, Opened: opened, Closed: opened, Made: time.Unix(int64(made), 0).UTC()},
+		Manifest: store.Manifest{QueueManager: "QM1", Segment: segment, Incarnation: incarnation, Opened: opened, Closed: opened, Created: time.Unix(int64(made), 0).UTC()},
 	}}
 }
 

@@ -34,26 +34,26 @@ type CheckRequest struct {
 
 // CheckReport is the result of [Service.CheckTargets].
 type CheckReport struct {
-	Schema  string             `json:"schema"`
-	Targets []TargetCheck      `json:"targets"`
-	Host    []platform.Checked `json:"host"` // this machine's state directory and stores
+	Schema  string                 `json:"schema"`
+	Targets []TargetCheck          `json:"targets"`
+	Host    []platform.CheckResult `json:"host"` // this machine's state directory and stores
 }
 
 // TargetCheck holds the checks of one target.
 type TargetCheck struct {
-	Name         string             `json:"name"`
-	Unresponsive bool               `json:"silent,omitempty"` // no check got a response
-	Checks       []platform.Checked `json:"checks"`
+	Name         string                 `json:"name"`
+	Unresponsive bool                   `json:"silent,omitempty"` // no check got a response
+	Checks       []platform.CheckResult `json:"checks"`
 }
 
 // Failed reports whether a target was unresponsive or a required check failed. With
 // strict, optional checks and unknown results count too.
 func (r CheckReport) Failed(strict bool) bool {
-	isFailure := func(c platform.Checked) bool {
+	isFailure := func(c platform.CheckResult) bool {
 		if strict {
 			return c.Verdict != platform.Yes
 		}
-		return c.Verdict == platform.No && !c.Wanted
+		return c.Verdict == platform.No && !c.Optional
 	}
 	return slices.ContainsFunc(r.Host, isFailure) || slices.ContainsFunc(r.Targets, func(t TargetCheck) bool {
 		return t.Unresponsive || slices.ContainsFunc(t.Checks, isFailure)
@@ -90,7 +90,7 @@ func (s *Service) CheckTargets(ctx context.Context, request CheckRequest) (Check
 		}
 		dialer := targets.connections[target.Name].dialer
 		if request.User != "" {
-			dialer = connect.As(dialer, request.User)
+			dialer = connect.WithUser(dialer, request.User)
 		}
 		checks, logDir, err := checkTarget(ctx, dialer, target, requirements)
 		if err != nil {
@@ -99,7 +99,7 @@ func (s *Service) CheckTargets(ctx context.Context, request CheckRequest) (Check
 		for _, name := range storeNames {
 			storeUses = append(storeUses, storeUse{name, logDir})
 		}
-		responded := slices.ContainsFunc(checks, func(c platform.Checked) bool { return c.Verdict != platform.Unknown })
+		responded := slices.ContainsFunc(checks, func(c platform.CheckResult) bool { return c.Verdict != platform.Unknown })
 		result.Targets = append(result.Targets, TargetCheck{target.String(), !responded, checks})
 	}
 	result.Host, err = s.checkHost(ctx, config, targets.list, storeUses)
@@ -108,8 +108,8 @@ func (s *Service) CheckTargets(ctx context.Context, request CheckRequest) (Check
 
 // checkTarget checks one target over a read-only connection. logDir is empty unless
 // the target's log is on this machine.
-func checkTarget(ctx context.Context, dialer connect.Dialer, target mq.Target, requirements platform.Needs) (checks []platform.Checked, logDir string, err error) {
-	gate := connect.New(connect.Plan, map[string]connect.Dialer{target.Name: dialer})
+func checkTarget(ctx context.Context, dialer connect.Dialer, target mq.Target, requirements platform.Needs) (checks []platform.CheckResult, logDir string, err error) {
+	gate := connect.NewGate(connect.Plan, map[string]connect.Dialer{target.Name: dialer})
 	reader, err := gate.Reader(ctx, target)
 	if err != nil {
 		return nil, "", err
@@ -117,9 +117,9 @@ func checkTarget(ctx context.Context, dialer connect.Dialer, target mq.Target, r
 	defer func() { err = errors.Join(err, reader.Close()) }()
 	checks, err = platform.Check(ctx, drivers.For(target), target, reader, requirements)
 	for _, c := range checks {
-		logDir = cmp.Or(logDir, c.Log)
+		logDir = cmp.Or(logDir, c.LogDir)
 	}
-	return checks, gate.LogHere(target, logDir), err
+	return checks, gate.LocalLogPath(target, logDir), err
 }
 
 // requirements returns what the site's tasks do on a target, and the names of their
@@ -164,7 +164,7 @@ func (s *Service) requirements(config *policies.Configuration, target mq.Target)
 type storeUse struct{ store, logDir string }
 
 // checkHost checks the directories of the ledger and the stores.
-func (s *Service) checkHost(ctx context.Context, config *policies.Configuration, targets []mq.Target, storeUses []storeUse) ([]platform.Checked, error) {
+func (s *Service) checkHost(ctx context.Context, config *policies.Configuration, targets []mq.Target, storeUses []storeUse) ([]platform.CheckResult, error) {
 	dir, err := s.ledgerDir()
 	if err != nil {
 		return nil, err
@@ -175,16 +175,16 @@ func (s *Service) checkHost(ctx context.Context, config *policies.Configuration,
 	}
 	recordedUses := []platform.Use{platform.ForDelete, platform.ForSave, platform.ForImages, platform.ForRestore}
 	saveAndRestore := []platform.Use{platform.ForSave, platform.ForRestore}
-	checks := []platform.Checked{checkDirectory("state directory", dir, recordedUses)}
+	checks := []platform.CheckResult{checkDirectory("state directory", dir, recordedUses)}
 	checked := map[storeUse]bool{}
-	state := run.Knowledge{Ledger: s.openOptionalLedger(ctx), Stores: stores}
+	state := run.AgentState{Ledger: s.openOptionalLedger(ctx), Stores: stores}
 	defer s.closeLedger(state.Ledger)
 	for _, block := range config.Stores { // including those that no task uses any more
 		for _, t := range targets {
 			if err := state.CheckStore(ctx, block.Name, t.Name); err != nil {
-				checks = append(checks, platform.Checked{
-					What: "store " + block.Name + " " + block.Path, For: saveAndRestore,
-					Verdict: platform.No, Detail: err.Error(), Questions: []string{"stat " + block.Path},
+				checks = append(checks, platform.CheckResult{
+					Description: "store " + block.Name + " " + block.Path, Uses: saveAndRestore,
+					Verdict: platform.No, Detail: err.Error(), Queries: []string{"stat " + block.Path},
 				})
 				checked[storeUse{store: block.Name}] = true
 				break
@@ -209,8 +209,8 @@ func (s *Service) checkHost(ctx context.Context, config *policies.Configuration,
 
 // checkDirectory checks that a directory is private and writable, or can be created.
 // The ledger and the stores create theirs with mode 0700.
-func checkDirectory(label, path string, uses []platform.Use) platform.Checked {
-	check := platform.Checked{What: label + " " + path, For: uses, Verdict: platform.No, Questions: []string{"stat " + path}}
+func checkDirectory(label, path string, uses []platform.Use) platform.CheckResult {
+	check := platform.CheckResult{Description: label + " " + path, Uses: uses, Verdict: platform.No, Queries: []string{"stat " + path}}
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -259,14 +259,14 @@ func existingAncestor(path string) string {
 
 // checkSeparateFileSystem checks that a store is not on the log's file system. ok is
 // false unless both are on this machine and same_filesystem is not set.
-func checkSeparateFileSystem(block policies.Store, s store.Store, logDir string) (check platform.Checked, ok bool) {
+func checkSeparateFileSystem(block policies.Store, s store.Store, logDir string) (check platform.CheckResult, ok bool) {
 	directory, ok := s.(store.Local)
 	if !ok || logDir == "" || block.SameFilesystem {
-		return platform.Checked{}, false
+		return platform.CheckResult{}, false
 	}
-	check = platform.Checked{
-		What: fmt.Sprintf("store %s is on a different file system from the log in %s", block.Name, logDir), For: []platform.Use{platform.ForSave},
-		Verdict: platform.Yes, Questions: []string{"stat " + block.Path, "stat " + logDir},
+	check = platform.CheckResult{
+		Description: fmt.Sprintf("store %s is on a different file system from the log in %s", block.Name, logDir), Uses: []platform.Use{platform.ForSave},
+		Verdict: platform.Yes, Queries: []string{"stat " + block.Path, "stat " + logDir},
 	}
 	switch same, err := directory.SharesFilesystem(logDir); {
 	case err != nil:

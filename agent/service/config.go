@@ -40,7 +40,7 @@ func (s *Service) checksWithScheduleWarnings() policies.Checks {
 	checks := s.Checks()
 	checks.Cron = func(expression, timezone string) (string, error) {
 		parsed, err := schedule.Parse(expression, timezone)
-		return parsed.Doubt(time.Now()), err
+		return parsed.Warnings(time.Now()), err
 	}
 	return checks
 }
@@ -158,7 +158,7 @@ func (s *Service) ValidateFiles(ctx context.Context, paths []string) (*policies.
 	if err != nil {
 		return nil, invalid(err)
 	}
-	available := &registry.Roster{Builtins: s.Builtins.Names(), Config: dir, Settings: config.Plugins}
+	available := &registry.Registry{Builtins: s.Builtins.Names(), Config: dir, Settings: config.Plugins}
 	if dir != "" {
 		available.Command = []string{"mqhk", "--config", dir}
 	}

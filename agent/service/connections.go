@@ -93,7 +93,7 @@ func (s *Service) openTranscript(path string) (*transcript.Transcript, error) {
 // that is reached only through transcripts, the local ledger also supplies the
 // history of earlier runs, unless the transcript does.
 func replayConnection(target mq.Target, recorded *transcript.Transcript) connection {
-	usesLocalState := drivers.For(target).Info().TranscriptsOnly && !recorded.SaysHost()
+	usesLocalState := drivers.For(target).Info().TranscriptsOnly && !recorded.HasAgentState()
 	return connection{dialer: replay.Dial(recorded), isTranscript: true, hasAgentState: !usesLocalState}
 }
 
@@ -107,7 +107,7 @@ func estateConnection(estates *sim.Estates, target mq.Target, dir, user string) 
 	if err != nil {
 		return connection{}, err
 	}
-	return connection{dialer: connect.As(dialer, user), estateDir: dir}, nil
+	return connection{dialer: connect.WithUser(dialer, user), estateDir: dir}, nil
 }
 
 func classifyEstateError(err error) error {

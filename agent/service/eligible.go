@@ -51,7 +51,7 @@ func (s *Service) Eligible(ctx context.Context, request EligibleRequest) (run.El
 		}
 		unmatched = nil // policies for other targets do not count
 	}
-	result, err := run.Eligible(ctx, connect.New(connect.Plan, sess.targets.dialers()), target, constraints, request.Segment)
+	result, err := run.Eligible(ctx, connect.NewGate(connect.Plan, sess.targets.dialers()), target, constraints, request.Segment)
 	if err != nil {
 		return result, failed(err)
 	}
@@ -93,7 +93,7 @@ func checkAge(observed time.Time, maxAge time.Duration, now time.Time) error {
 // defaultConstraints returns the retention constraints of the site's policies, or of
 // the bundled policy conservative if it has none. If no policy matches the target,
 // the result is empty and no segment is eligible.
-func defaultConstraints(config *policies.Configuration, target mq.Target) ([]run.Binding, error) {
+func defaultConstraints(config *policies.Configuration, target mq.Target) ([]run.Constraint, error) {
 	selected := SitePolicies(config)
 	if len(selected) == 0 {
 		var err error
@@ -107,13 +107,13 @@ func defaultConstraints(config *policies.Configuration, target mq.Target) ([]run
 
 // matchingConstraints returns the retention constraints of the tasks that match the
 // target, and the names of the policies that have no such task.
-func matchingConstraints(selected []policies.Policy, target mq.Target) (constraints []run.Binding, unmatched []string) {
+func matchingConstraints(selected []policies.Policy, target mq.Target) (constraints []run.Constraint, unmatched []string) {
 	onlyDeletingTasks := drivers.For(target).Info().ObserveOnDemand // some tasks do not concern the log
 	for _, policy := range selected {
 		before := len(constraints)
 		for _, task := range policy.Tasks {
 			if target.Matches(task.Targets) && (!onlyDeletingTasks || mayDelete(task)) {
-				constraints = append(constraints, run.BindingOf(policy, task))
+				constraints = append(constraints, run.ConstraintOf(policy, task))
 			}
 		}
 		if len(constraints) == before {

@@ -50,10 +50,10 @@ func (s *Service) resolveEntryTarget(ctx context.Context, source Source, name st
 }
 
 // queryTarget calls read with a read-only connection to target.
-func queryTarget(ctx context.Context, targets targetSet, target mq.Target, read func(context.Context, mq.Asker) error) error {
+func queryTarget(ctx context.Context, targets targetSet, target mq.Target, read func(context.Context, mq.Querier) error) error {
 	ctx, cancel := context.WithTimeout(ctx, entryQueryTimeout)
 	defer cancel()
-	reader, err := connect.New(connect.Plan, targets.dialers()).Reader(ctx, target)
+	reader, err := connect.NewGate(connect.Plan, targets.dialers()).Reader(ctx, target)
 	if err != nil {
 		return err
 	}
@@ -64,8 +64,8 @@ func queryTarget(ctx context.Context, targets targetSet, target mq.Target, read 
 // all members and nothing else.
 func (t entryTarget) inventory(ctx context.Context, l *ledger.Ledger) (recovery.Inventory, error) {
 	var snapshot platform.Snapshot
-	targets := t.targets.withAgentState(run.Knowledge{Ledger: l, Stores: t.stores})
-	err := queryTarget(ctx, targets, t.Target, func(ctx context.Context, querier mq.Asker) (err error) {
+	targets := t.targets.withAgentState(run.AgentState{Ledger: l, Stores: t.stores})
+	err := queryTarget(ctx, targets, t.Target, func(ctx context.Context, querier mq.Querier) (err error) {
 		snapshot, err = t.driver.Observe(ctx, querier, t.Target, platform.Retention{})
 		return err
 	})
@@ -101,7 +101,7 @@ func (t entryTarget) receipt(ctx context.Context, l *ledger.Ledger, ledgerDir st
 	warnf := func(format string, args ...any) {
 		receipt.Warnings = append(receipt.Warnings, fmt.Sprintf(format, args...))
 	}
-	switch known, err := l.Known(ctx, t.Name); {
+	switch known, err := l.HasObserved(ctx, t.Name); {
 	case err != nil:
 		warnf("%v", err)
 	case !known:
@@ -125,11 +125,11 @@ func (t entryTarget) receipt(ctx context.Context, l *ledger.Ledger, ledgerDir st
 	}
 	if check.retainsLog && err == nil && inventory.Remover != recovery.ByHousekeeper {
 		condition := "(LogManagement=Automatic, or a REPLICATED log)"
-		if inventory.Remover == recovery.OnceReported {
+		if inventory.Remover == recovery.ByManagerOnceArchived {
 			condition = "once they are marked as archived (LogManagement=Archive)"
 		}
 		warnf("%s removes extents itself %s and ignores holds and notes: the required extents survive only in a store, "+
-			"which the archive task of %s must name; mqhk plan reports extents without a copy (%s)", t.Name, condition, t.Name, finding.BackupNotKept)
+			"which the archive task of %s must name; mqhk plan reports extents without a copy (%s)", t.Name, condition, t.Name, finding.BackupNotProtected)
 	}
 	return receipt
 }

@@ -42,8 +42,8 @@ type RunSummary struct {
 	Targets  []string      `json:"targets"`
 	Totals   record.Totals `json:"totals"` // of the plan
 
-	Done     *agent.Deeds   `json:"done,omitempty"`     // set for a finished apply
-	Restored *RestoreCounts `json:"restored,omitempty"` // set for a finished restore
+	Done     *agent.RunSummary `json:"done,omitempty"`     // set for a finished apply
+	Restored *RestoreCounts    `json:"restored,omitempty"` // set for a finished restore
 }
 
 // RestoreCounts counts the segments of a restore by outcome.
@@ -134,7 +134,7 @@ func (r *RunSummary) addResults(ctx context.Context, l *ledger.Ledger) error {
 	case r.Mode == RestoreMode:
 		r.Restored = CountRestored(full.Targets...)
 	default:
-		done := agent.DeedsOf(full)
+		done := agent.Summarize(full)
 		r.Done = &done
 	}
 	return nil
@@ -142,12 +142,12 @@ func (r *RunSummary) addResults(ctx context.Context, l *ledger.Ledger) error {
 
 // CountRestored counts the segments in the record of a restore.
 func CountRestored(targets ...record.Target) *RestoreCounts {
-	counts := &RestoreCounts{Noun: mq.Platform("").Piece()}
+	counts := &RestoreCounts{Noun: mq.Platform("").SegmentNoun()}
 	for i, t := range targets {
-		if noun := mq.Platform(t.Platform).Piece(); i == 0 || noun == counts.Noun {
+		if noun := mq.Platform(t.Platform).SegmentNoun(); i == 0 || noun == counts.Noun {
 			counts.Noun = noun
 		} else {
-			counts.Noun = mq.Platform("").Piece()
+			counts.Noun = mq.Platform("").SegmentNoun()
 		}
 		for _, a := range t.Actions {
 			switch plugins.State(a.Outcome) {

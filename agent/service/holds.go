@@ -100,7 +100,7 @@ func (s *Service) resolveHoldTarget(ctx context.Context, source Source, name str
 			name = rest
 		}
 	}
-	if known, _ := l.Known(ctx, name); !known {
+	if known, _ := l.HasObserved(ctx, name); !known {
 		return target, err
 	}
 	s.Log.Warn("cannot resolve the target; using its name from the ledger", "target", name, "err", err)

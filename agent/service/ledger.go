@@ -67,7 +67,7 @@ func (s *Service) openLedgerReadOnly(ctx context.Context) (*ledger.Ledger, error
 	}
 	l, err := ledger.OpenReadOnly(ctx, dir, ledger.Options{})
 	switch {
-	case errors.Is(err, ledger.ErrNone):
+	case errors.Is(err, ledger.ErrNotExist):
 		return nil, nil
 	case err != nil:
 		return nil, classifyLedgerError(err)
@@ -204,7 +204,7 @@ func (s *Service) AcceptLedger(ctx context.Context, reason string) (result Accep
 // ledger-broken) or the stores hold copies from runs that it lacks (ledger-empty).
 func needsAcceptance(ctx context.Context, l *ledger.Ledger, stores map[string]store.Store) (bool, error) {
 	_, err := l.Verify(ctx)
-	if errors.As(err, new(*ledger.Broken)) {
+	if errors.As(err, new(*ledger.IntegrityError)) {
 		return true, nil
 	}
 	if err != nil {
@@ -215,5 +215,5 @@ func needsAcceptance(ctx context.Context, l *ledger.Ledger, stores map[string]st
 }
 
 func noLedgerError(dir string) error {
-	return failed(fmt.Errorf("%w: %s (is --state right?)", ledger.ErrNone, dir))
+	return failed(fmt.Errorf("%w: %s (is --state right?)", ledger.ErrNotExist, dir))
 }

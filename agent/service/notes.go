@@ -129,7 +129,7 @@ func (n *noteSource) openLedger(ctx context.Context) (*ledger.Ledger, error) {
 }
 
 // Query implements [platform.NoteSource].
-func (n *noteSource) Query(ctx context.Context, read func(context.Context, mq.Asker) error) error {
+func (n *noteSource) Query(ctx context.Context, read func(context.Context, mq.Querier) error) error {
 	return queryTarget(ctx, n.target.targets, n.target.Target, read)
 }
 

@@ -44,7 +44,7 @@ func (b Builtins) Schemas() map[string]schema.Schema {
 
 // Registry returns the available plugins. It does not validate the configuration
 // beyond its syntax, so a task may name a plugin that is not locked yet.
-func (s *Service) Registry() (*registry.Roster, error) {
+func (s *Service) Registry() (*registry.Registry, error) {
 	var paths []string
 	if path, ok := s.FindConfig(); ok {
 		paths = []string{path}
@@ -56,8 +56,8 @@ func (s *Service) Registry() (*registry.Roster, error) {
 	return s.registryFor(config), nil
 }
 
-func (s *Service) registryFor(config *policies.Configuration) *registry.Roster {
-	available := &registry.Roster{Builtins: s.Builtins.Names(), Settings: config.Plugins}
+func (s *Service) registryFor(config *policies.Configuration) *registry.Registry {
+	available := &registry.Registry{Builtins: s.Builtins.Names(), Settings: config.Plugins}
 	if path, ok := s.FindConfig(); ok {
 		available.Config = lockFileDir(path)
 	}
@@ -69,7 +69,7 @@ func (s *Service) registryFor(config *policies.Configuration) *registry.Roster {
 
 // DescribePlugin starts a plugin and returns its description and the SHA-256 hash
 // of its executable. A third-party plugin must be locked.
-func (s *Service) DescribePlugin(ctx context.Context, available *registry.Roster, name string) (plugins.Description, string, error) {
+func (s *Service) DescribePlugin(ctx context.Context, available *registry.Registry, name string) (plugins.Description, string, error) {
 	process, err := available.Start(ctx, name, s.Log.Handler())
 	if err != nil {
 		if names := available.Names(); !slices.Contains(names, name) {
@@ -95,7 +95,7 @@ func PluginError(name string, err error) error {
 
 // checkTasks has the plugins validate their tasks, as a run does before its first
 // query.
-func (s *Service) checkTasks(ctx context.Context, available *registry.Roster, config *policies.Configuration) error {
+func (s *Service) checkTasks(ctx context.Context, available *registry.Registry, config *policies.Configuration) error {
 	diagnostics := s.checkBuiltinTasks(ctx, config)
 	err := s.checkThirdPartyTasks(ctx, available, config.Policies)
 	switch {
@@ -122,8 +122,8 @@ func (s *Service) checkBuiltinTasks(ctx context.Context, config *policies.Config
 			if err != nil {
 				continue // already reported by policies.Load
 			}
-			request := plugins.Request{Task: policy.Name + "/" + task.Name, Round: 1, Config: settings, Promise: task.Promise(), Store: task.Store}
-			diagnostics = append(diagnostics, policies.Complain(task, checkOnTargets(ctx, checker, request, config.TargetsOf(task)))...)
+			request := plugins.Request{Task: policy.Name + "/" + task.Name, Round: 1, Config: settings, Retention: task.RetentionRule(), Store: task.Store}
+			diagnostics = append(diagnostics, policies.LocateDiagnostics(task, checkOnTargets(ctx, checker, request, config.TargetsOf(task)))...)
 		}
 	}
 	return diagnostics
@@ -131,18 +131,18 @@ func (s *Service) checkBuiltinTasks(ctx context.Context, config *policies.Config
 
 // checkOnTargets checks request for each target, or once without a target if there
 // are none. It removes duplicate diagnostics.
-func checkOnTargets(ctx context.Context, checker plugins.Checker, request plugins.Request, targets []policies.Target) []policies.Complaint {
+func checkOnTargets(ctx context.Context, checker plugins.Checker, request plugins.Request, targets []policies.Target) []policies.PluginDiagnostic {
 	if len(targets) == 0 {
 		targets = []policies.Target{{}}
 	}
-	var diagnostics []policies.Complaint
+	var diagnostics []policies.PluginDiagnostic
 	for _, target := range targets {
 		request.Target = target.Target
 		for _, d := range checker.Check(ctx, request) {
-			diagnostics = append(diagnostics, policies.Complaint{Path: d.Path, Text: d.Text})
+			diagnostics = append(diagnostics, policies.PluginDiagnostic{Path: d.Path, Text: d.Text})
 		}
 	}
-	slices.SortFunc(diagnostics, func(a, b policies.Complaint) int {
+	slices.SortFunc(diagnostics, func(a, b policies.PluginDiagnostic) int {
 		return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Text, b.Text))
 	})
 	return slices.Compact(diagnostics)
@@ -151,7 +151,7 @@ func checkOnTargets(ctx context.Context, checker plugins.Checker, request plugin
 // checkThirdPartyTasks validates config blocks against the schemas of third-party
 // plugins, which it starts to get them. A plugin that cannot be started causes only
 // a warning, because it need not be installed where policies are written.
-func (s *Service) checkThirdPartyTasks(ctx context.Context, available *registry.Roster, selected []policies.Policy) error {
+func (s *Service) checkThirdPartyTasks(ctx context.Context, available *registry.Registry, selected []policies.Policy) error {
 	schemas := make(map[string]*schema.Schema) // nil if the plugin is unavailable
 	var diagnostics policies.Diagnostics
 	for _, policy := range selected {
@@ -185,7 +185,7 @@ func (s *Service) checkThirdPartyTasks(ctx context.Context, available *registry.
 }
 
 // pluginSchema returns a plugin's schema, or nil if the plugin cannot be started.
-func (s *Service) pluginSchema(ctx context.Context, available *registry.Roster, name string) *schema.Schema {
+func (s *Service) pluginSchema(ctx context.Context, available *registry.Registry, name string) *schema.Schema {
 	description, _, err := s.DescribePlugin(ctx, available, name)
 	if err != nil {
 		s.Log.Warn("the settings of a plugin are not checked", "plugin", name, "err", err)
@@ -196,7 +196,7 @@ func (s *Service) pluginSchema(ctx context.Context, available *registry.Roster, 
 
 // pluginStarter starts built-in and locked plugins for a run.
 type pluginStarter struct {
-	registry *registry.Roster
+	registry *registry.Registry
 	log      slog.Handler
 }
 
@@ -217,18 +217,18 @@ type runningPlugin struct {
 }
 
 // Plan implements [run.Plugin].
-func (p runningPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
+func (p runningPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
 	return p.Process.Plan(ctx, request, querier, p.events(progress))
 }
 
 // Confirm implements [run.Plugin].
-func (p runningPlugin) Confirm(ctx context.Context, action plugins.Action, querier mq.Asker, progress func(string)) (plugins.Result, error) {
+func (p runningPlugin) Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, progress func(string)) (plugins.Result, error) {
 	return p.Process.Confirm(ctx, action, querier, p.events(progress))
 }
 
 // Perform implements [run.Plugin].
-func (p runningPlugin) Perform(ctx context.Context, action plugins.Action, querier mq.Asker,
-	execute func(context.Context, plugins.Command) (mq.Answer, error), progress func(string)) (plugins.Result, error) {
+func (p runningPlugin) Perform(ctx context.Context, action plugins.Action, querier mq.Querier,
+	execute func(context.Context, plugins.Command) (mq.Response, error), progress func(string)) (plugins.Result, error) {
 	return p.Process.Perform(ctx, action, querier, execute, p.events(progress))
 }
 

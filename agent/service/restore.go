@@ -35,7 +35,7 @@ func (r RestoreRequest) validate() error {
 			selectors++
 		}
 	}
-	kind := recovery.ParseNeedKind(r.For)
+	kind := recovery.ParseRangeKind(r.For)
 	switch {
 	case selectors != 1:
 		return invalidf("specify what to restore with exactly one of: segment names, --needed, --for restart or --for media")
@@ -78,7 +78,7 @@ func (s *Service) Restore(ctx context.Context, request RestoreRequest) ([]restor
 // restoreOptions resolves a request and attaches the ledger: read-only in a dry run,
 // or if it cannot be written.
 func (s *session) restoreOptions(ctx context.Context, request RestoreRequest) (restore.Options, error) {
-	options := restore.Options{Needed: request.Needed || request.For != "", For: recovery.ParseNeedKind(request.For), Store: request.Store}
+	options := restore.Options{Needed: request.Needed || request.For != "", For: recovery.ParseRangeKind(request.For), Store: request.Store}
 	var err error
 	if options.Target, err = s.targets.single(request.Target); err != nil {
 		return options, err

@@ -33,7 +33,7 @@ type PlanRequest struct {
 
 // Plan plans the selected policies on the selected targets. It writes nothing but
 // the file request.SaveTo. A plan without actions is not saved: its record is then
-// returned with an error that wraps [run.ErrNothingToKeep].
+// returned with an error that wraps [run.ErrNothingToSave].
 func (s *Service) Plan(ctx context.Context, request PlanRequest) (record.Record, error) {
 	sess, err := s.newSession(ctx, request.Selection)
 	if err != nil {
@@ -47,7 +47,7 @@ func (s *Service) Plan(ctx context.Context, request PlanRequest) (record.Record,
 	if err != nil {
 		return record.Record{}, err
 	}
-	options.Need = request.BytesToFree
+	options.BytesToFree = request.BytesToFree
 	ctx, cancel := context.WithTimeout(ctx, policies.DefaultTimeout)
 	defer cancel()
 	if request.SaveTo != "" {
@@ -57,15 +57,15 @@ func (s *Service) Plan(ctx context.Context, request PlanRequest) (record.Record,
 	return result, classifyRunError(err)
 }
 
-func (s *session) planOptions() (run.Order, error) {
+func (s *session) planOptions() (run.Options, error) {
 	s.warnUnmatched()
 	return s.runOptions(connect.Plan)
 }
 
-func (s *Service) planAndSave(ctx context.Context, options run.Order, file string) (record.Record, error) {
-	result, plan, err := run.PlanToKeep(ctx, options)
+func (s *Service) planAndSave(ctx context.Context, options run.Options, file string) (record.Record, error) {
+	result, plan, err := run.PlanToSave(ctx, options)
 	switch {
-	case errors.Is(err, run.ErrNothingToKeep):
+	case errors.Is(err, run.ErrNothingToSave):
 		return result, failed(fmt.Errorf("no plan was written to %s: %w", file, err))
 	case err != nil:
 		return result, classifyRunError(err)
@@ -115,7 +115,7 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 	if err != nil {
 		return record.Record{}, err
 	}
-	options.Kept, options.Lease = savedPlan, request.Lease
+	options.SavedPlan, options.Lease = savedPlan, request.Lease
 
 	timeout := longestTimeout(sess.policies)
 	runCtx, cancel := context.WithTimeout(ctx, timeout)
@@ -194,14 +194,14 @@ func (s *Service) WithAgent(ctx context.Context, selection Selection, serve func
 	if err := sess.attachWritable(ctx); err != nil {
 		return err
 	}
-	runner := func(ctx context.Context, scheduled agent.Firing) (record.Record, error) {
+	runner := func(ctx context.Context, scheduled agent.ScheduledRun) (record.Record, error) {
 		return sess.runScheduled(ctx, selection, scheduled)
 	}
-	return classifyLedgerError(serve(&agent.Agent{Tasks: tasks, Ledger: sess.state.Ledger, Run: runner, Log: s.Log, Clock: schedule.System()}))
+	return classifyLedgerError(serve(&agent.Agent{Tasks: tasks, Ledger: sess.state.Ledger, Run: runner, Log: s.Log, Clock: schedule.SystemClock()}))
 }
 
 // runScheduled performs one scheduled run. It may be called concurrently.
-func (s *session) runScheduled(ctx context.Context, selection Selection, scheduled agent.Firing) (record.Record, error) {
+func (s *session) runScheduled(ctx context.Context, selection Selection, scheduled agent.ScheduledRun) (record.Record, error) {
 	// Read transcripts again, because a collector may have replaced them. Reuse all
 	// other connections, so that concurrent runs share an open estate.
 	targets, err := s.resolveTargets(ctx, s.config, selection.Source, selection.Targets)
@@ -220,7 +220,7 @@ func (s *session) runScheduled(ctx context.Context, selection Selection, schedul
 		return record.Record{}, err
 	}
 	options.Targets = scheduled.Task.Targets
-	options.Key, options.Late, options.Lease = scheduled.Key, scheduled.Late > 0, agent.Lease
+	options.Key, options.Late, options.Lease = scheduled.Key, scheduled.Late > 0, agent.LeaseTTL
 	options.By = fmt.Sprintf("%s, agent %d", currentUser(), os.Getpid())
 	return run.Run(ctx, options)
 }
@@ -287,7 +287,7 @@ func (s *session) recordPlan(ctx context.Context, target mq.Target) (*transcript
 	if err != nil {
 		return nil, err
 	}
-	options.InTurn = true // so that queries are always recorded in the same order
+	options.Sequential = true // so that queries are always recorded in the same order
 	ctx, cancel := context.WithTimeout(ctx, policies.DefaultTimeout)
 	defer cancel()
 	result, err := run.Plan(ctx, options)
@@ -315,7 +315,7 @@ func (n notesRecorder) Reader(ctx context.Context) (connect.Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	query := mq.Question{Language: mq.Note, QueueManager: n.target.Name, Text: observe.NotesQuestion}
-	_, _ = reader.Ask(ctx, query) // the response or error is recorded
+	query := mq.Query{Language: mq.Note, QueueManager: n.target.Name, Text: observe.NotesQuery}
+	_, _ = reader.Query(ctx, query) // the response or error is recorded
 	return reader, nil
 }

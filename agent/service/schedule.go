@@ -80,8 +80,8 @@ func newTaskSchedule(policy policies.Policy, task policies.Task, from time.Time,
 		result.Jitter = formatDuration(block.Jitter)
 	}
 	entry := schedule.Entry{Name: schedule.Name(policy.Name, task.Name), Schedule: parsed, Jitter: block.Jitter}
-	for _, due := range entry.From(from, count) {
-		result.Runs = append(result.Runs, UpcomingRun{due.Firing.Key, due.Firing.At, due.Start, due.Start.Local()})
+	for _, due := range entry.Upcoming(from, count) {
+		result.Runs = append(result.Runs, UpcomingRun{due.Occurrence.Key, due.Occurrence.At, due.Start, due.Start.Local()})
 	}
 	return result, nil
 }

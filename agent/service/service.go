@@ -117,7 +117,7 @@ func classifyLedgerError(err error) error {
 	switch {
 	case err == nil || KindOf(err) != 0:
 		return err
-	case errors.As(err, new(*ledger.Broken)):
+	case errors.As(err, new(*ledger.IntegrityError)):
 		return &Error{Critical, err}
 	default:
 		return failed(err)
@@ -127,12 +127,12 @@ func classifyLedgerError(err error) error {
 // classifyEntryError classifies an error from recording an operator's entry, such
 // as a hold. Unless the ledger itself is at fault, the entry was invalid.
 func classifyEntryError(err error) error {
-	for _, cause := range []error{ledger.ErrBusy, ledger.ErrFull, ledger.ErrReadOnly, ledger.ErrForeign, ledger.ErrDamaged, context.Canceled, context.DeadlineExceeded} {
+	for _, cause := range []error{ledger.ErrBusy, ledger.ErrFull, ledger.ErrReadOnly, ledger.ErrNotLedger, ledger.ErrCorrupt, context.Canceled, context.DeadlineExceeded} {
 		if errors.Is(err, cause) {
 			return classifyLedgerError(err)
 		}
 	}
-	if err == nil || errors.As(err, new(*ledger.Broken)) {
+	if err == nil || errors.As(err, new(*ledger.IntegrityError)) {
 		return classifyLedgerError(err)
 	}
 	return invalid(err)

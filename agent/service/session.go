@@ -23,7 +23,7 @@ type session struct {
 	configChanged func() bool
 	policies      []policies.Policy
 	targets       targetSet
-	state         run.Knowledge // the ledger is nil until it is attached
+	state         run.AgentState // the ledger is nil until it is attached
 }
 
 // newSession reads the configuration and resolves a selection.
@@ -87,22 +87,22 @@ func (s *session) close() { s.closeLedger(s.state.Ledger) }
 
 // runOptions returns the options for package run. It is the only place that builds
 // them, so that every operation is subject to [retentionConstraints].
-func (s *session) runOptions(mode connect.Mode) (run.Order, error) {
+func (s *session) runOptions(mode connect.Mode) (run.Options, error) {
 	host, _ := os.Hostname() // optional in reports
-	options := run.Order{
-		ID:       newRunID(time.Now()),
-		Host:     host,
-		Policies: s.policies,
-		Targets:  s.targets.list,
-		Gate:     connect.New(mode, s.targets.dialers()),
-		Plugins:  pluginStarter{s.registryFor(s.config), s.Log.Handler()},
-		Log:      s.Log,
-		Progress: func(target, step string) { s.Log.Debug("planning", "target", target, "doing", step) },
-		Now:      time.Now,
-		Ledger:   s.state.Ledger,
-		Keepers:  s.state.Stores,
-		Binds:    retentionConstraints(s.config),
-		By:       currentUser(),
+	options := run.Options{
+		ID:          newRunID(time.Now()),
+		Host:        host,
+		Policies:    s.policies,
+		Targets:     s.targets.list,
+		Gate:        connect.NewGate(mode, s.targets.dialers()),
+		Plugins:     pluginStarter{s.registryFor(s.config), s.Log.Handler()},
+		Log:         s.Log,
+		Progress:    func(target, step string) { s.Log.Debug("planning", "target", target, "doing", step) },
+		Now:         time.Now,
+		Ledger:      s.state.Ledger,
+		Backends:    s.state.Stores,
+		Constraints: retentionConstraints(s.config),
+		By:          currentUser(),
 
 		ConfigChanged: s.configChanged,
 	}
@@ -115,7 +115,7 @@ func (s *session) runOptions(mode connect.Mode) (run.Order, error) {
 			options.Simulated = append(options.Simulated, t.Name)
 		}
 	}
-	for _, task := range options.Idle() {
+	for _, task := range options.UnmatchedTasks() {
 		s.Log.Warn("task matches no target", "task", task)
 	}
 	return options, nil
@@ -124,14 +124,14 @@ func (s *session) runOptions(mode connect.Mode) (run.Order, error) {
 // retentionConstraints returns a function that lists the retention rules of all
 // tasks that are scheduled in apply mode and may delete on a target. A segment is
 // deleted only if each of them permits it, including tasks outside the current run.
-func retentionConstraints(config *policies.Configuration) func(mq.Target) []run.Binding {
-	return func(target mq.Target) []run.Binding {
-		var constraints []run.Binding
+func retentionConstraints(config *policies.Configuration) func(mq.Target) []run.Constraint {
+	return func(target mq.Target) []run.Constraint {
+		var constraints []run.Constraint
 		for _, policy := range config.Policies {
 			for _, task := range policy.Tasks {
 				s := policy.ScheduleOf(task)
 				if s != nil && s.Mode == policies.Apply && target.Matches(task.Targets) && mayDelete(task) {
-					constraints = append(constraints, run.BindingOf(policy, task))
+					constraints = append(constraints, run.ConstraintOf(policy, task))
 				}
 			}
 		}

@@ -64,10 +64,10 @@ policy "by-hand" {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := options.Binds(mq.Target{Name: "ORDERS", Platform: mq.IBMi}); len(got) != 1 || got[0].Policy != "night" || got[0].Promise.Strategy != recovery.Conservative {
+	if got := options.Constraints(mq.Target{Name: "ORDERS", Platform: mq.IBMi}); len(got) != 1 || got[0].Policy != "night" || got[0].Promise.Strategy != recovery.Conservative {
 		t.Errorf("ORDERS: %+v", got)
 	}
-	if got := options.Binds(mq.Target{Name: "PAY", Platform: mq.IBMi}); len(got) != 0 {
+	if got := options.Constraints(mq.Target{Name: "PAY", Platform: mq.IBMi}); len(got) != 0 {
 		t.Errorf("PAY: %+v", got)
 	}
 }

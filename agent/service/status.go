@@ -232,12 +232,12 @@ func missedRuns(ctx context.Context, l *ledger.Ledger, target, task string) ([]M
 	if l == nil {
 		return missed, nil
 	}
-	scheduled, err := l.Firings(ctx, target, task, maxMissedRuns)
+	scheduled, err := l.ScheduledRuns(ctx, target, task, maxMissedRuns)
 	if err != nil {
 		return nil, err
 	}
 	for _, r := range scheduled {
-		if r.State != ledger.FiringMissed {
+		if r.State != ledger.StateMissed {
 			break
 		}
 		missed = append(missed, MissedRun{r.Key, r.Outcome})

@@ -47,11 +47,11 @@ func TestMissedRuns(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	scheduled := func(key string) ledger.Firing {
+	scheduled := func(key string) ledger.ScheduledRun {
 		now = now.Add(time.Hour)
-		return ledger.Firing{Target: "ORDERS", Task: "night/receivers", Policy: "night", Key: key, By: "a test", For: time.Minute}
+		return ledger.ScheduledRun{Target: "ORDERS", Task: "night/receivers", Policy: "night", Key: key, Holder: "a test", TTL: time.Minute}
 	}
-	missed := func(key string) error { return l.Missed(t.Context(), scheduled(key), "nothing was running") }
+	missed := func(key string) error { return l.RecordMissed(t.Context(), scheduled(key), "nothing was running") }
 	if err := missed("2026-05-25T02:00"); err != nil {
 		t.Fatal(err)
 	}

@@ -56,7 +56,7 @@ func storeInfos(config *policies.Configuration) (map[string]connect.Store, error
 		if err != nil {
 			return nil, invalid(err)
 		}
-		infos[block.Name] = connect.Store{Kind: block.Kind, Library: settings.String("library"), Disk: block.SameFilesystem}
+		infos[block.Name] = connect.Store{Kind: block.Kind, Library: settings.String("library"), OnDisk: block.SameFilesystem}
 	}
 	return infos, nil
 }

@@ -38,7 +38,7 @@ func TestStoreCompressionDefaults(t *testing.T) {
 			t.Fatal(err)
 		}
 		segment := recovery.Segment{ID: recovery.SegmentID{QueueManager: "QM1", Name: "S0000100.LOG"}, State: recovery.Online}
-		if _, err := stores["vault"].Put(t.Context(), segment, store.Facts{First: "100", Last: "100"}, strings.NewReader("log")); err != nil {
+		if _, err := stores["vault"].Put(t.Context(), segment, store.Metadata{First: "100", Last: "100"}, strings.NewReader("log")); err != nil {
 			t.Fatal(err)
 		}
 		files, err := filepath.Glob(filepath.Join(dir, "vault", "*.qm", "*.zst"))

@@ -193,13 +193,13 @@ func (t targetSet) dialers() map[string]connect.Dialer {
 // withAgentState returns a copy of t whose connections route queries about stores,
 // holds, notes and history to state. A transcript that has its own responses to
 // them keeps those, and local holds and notes are added.
-func (t targetSet) withAgentState(state mq.Asker) targetSet {
+func (t targetSet) withAgentState(state mq.Querier) targetSet {
 	t.connections = maps.Clone(t.connections)
 	for name, conn := range t.connections {
 		if conn.hasAgentState {
-			conn.dialer = connect.Beside(conn.dialer, state)
+			conn.dialer = connect.MergeAgentState(conn.dialer, state)
 		} else {
-			conn.dialer = connect.Hosted(conn.dialer, state)
+			conn.dialer = connect.WithAgentState(conn.dialer, state)
 		}
 		t.connections[name] = conn
 	}

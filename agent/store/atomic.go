@@ -90,7 +90,7 @@ func readManifestFile(files fsys.FS, name string) ([]byte, error) {
 	}
 	size, err := f.Size()
 	if err == nil && size > maxManifestBytes {
-		err = fmt.Errorf("%w: it has %d bytes, more than %d", ErrManifest, size, maxManifestBytes)
+		err = fmt.Errorf("%w: it has %d bytes, more than %d", ErrBadManifest, size, maxManifestBytes)
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close())

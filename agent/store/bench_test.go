@@ -112,7 +112,7 @@ func archive(b *testing.B, vault string, files []string) error {
 		wg.Go(func() {
 			f, err := os.Open(path)
 			if err == nil {
-				_, err = repo.Put(b.Context(), extent(filepath.Base(path)), Facts{Bytes: corpusFileSize, Log: path}, f)
+				_, err = repo.Put(b.Context(), extent(filepath.Base(path)), Metadata{Bytes: corpusFileSize, LogPath: path}, f)
 				err = errors.Join(err, f.Close())
 			}
 			errs[i] = err

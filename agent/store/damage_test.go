@@ -133,7 +133,7 @@ func TestDamagedManifest(t *testing.T) {
 			if len(copies) != 1 || copies[0].Segment.Name != "AMQA000008" || len(errs) != 1 {
 				t.Fatalf("listed %+v, %v", copies, errs)
 			}
-			assertErrorIs(t, errs[0], ErrManifest)
+			assertErrorIs(t, errs[0], ErrBadManifest)
 			if name == "renamed" {
 				return
 			}
@@ -154,7 +154,7 @@ func TestNewerManifestIsNotOverwritten(t *testing.T) {
 	put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
 	editFile(t, globStore(t, repo, "*.json")[0], replaceOnce("manifest/v1", "manifest/v2"))
 	_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), strings.NewReader("content"))
-	assertErrorIs(t, err, ErrManifest)
+	assertErrorIs(t, err, ErrBadManifest)
 	if _, errs := listAll(repo, "ORDERS"); len(errs) != 1 {
 		t.Errorf("%v", errs)
 	}
@@ -228,7 +228,7 @@ func twoExtents(t *testing.T, encoding string, pattern string) (repo *Repository
 	errs := map[string]func() error{}
 	for i := range 2 {
 		number := fmt.Sprintf("%07d", 7+i)
-		meta := Facts{First: number, Last: number, Incarnation: "ORDERS_1"}
+		meta := Metadata{First: number, Last: number, Incarnation: "ORDERS_1"}
 		c := format.put(t, repo, extent("S"+number+".LOG"), meta, randomBytes(uint64(i), 100_000))
 		errs[c.Segment.Name] = func() error { return repo.Verify(t.Context(), c) }
 	}
@@ -253,9 +253,9 @@ func TestVerifyNamesDamagedSegment(t *testing.T) {
 		"flipped bit":          {".segment*", ErrDamaged, false, func(t *testing.T, a, _ string) { editFile(t, a, flipBit) }},
 		"truncated":            {".segment*", ErrDamaged, false, func(t *testing.T, a, _ string) { editFile(t, a, func(b []byte) []byte { return b[:len(b)/2] }) }},
 		"swapped contents":     {".segment*", ErrDamaged, true, swap},
-		"swapped manifests":    {".json", ErrManifest, true, swap},
+		"swapped manifests":    {".json", ErrBadManifest, true, swap},
 		"overwritten content":  {".segment*", ErrDamaged, false, func(t *testing.T, a, b string) { editFile(t, a, func([]byte) []byte { return readFile(t, b) }) }},
-		"overwritten manifest": {".json", ErrManifest, false, func(t *testing.T, a, b string) { editFile(t, a, func([]byte) []byte { return readFile(t, b) }) }},
+		"overwritten manifest": {".json", ErrBadManifest, false, func(t *testing.T, a, b string) { editFile(t, a, func([]byte) []byte { return readFile(t, b) }) }},
 	}
 	for name, damage := range damages {
 		for encoding := range encodings {

@@ -23,7 +23,7 @@ func NewExternal(name string) External { return External{name} }
 func (e External) Name() string { return e.name }
 
 // Put returns ErrExternal.
-func (e External) Put(_ context.Context, segment recovery.Segment, _ Facts, _ io.Reader) (recovery.Copy, error) {
+func (e External) Put(_ context.Context, segment recovery.Segment, _ Metadata, _ io.Reader) (recovery.Copy, error) {
 	return recovery.Copy{}, e.unsupported("archiving", segment.ID)
 }
 

@@ -29,7 +29,7 @@ func TestFrames(t *testing.T) {
 			t.Run(fmt.Sprint(length, name), func(t *testing.T) {
 				files := crashtest.New()
 				repo, content := newStoreOn(files, true), randomBytes(1, length)
-				c, err := repo.Put(t.Context(), extent("S0000007.LOG"), Facts{Bytes: int64(length)}, source(bytes.NewReader(content)))
+				c, err := repo.Put(t.Context(), extent("S0000007.LOG"), Metadata{Bytes: int64(length)}, source(bytes.NewReader(content)))
 				if err != nil || c.Bytes != int64(length) || c.SHA256 != digestOf(content) {
 					t.Fatalf("%+v, %v", c, err)
 				}
@@ -85,7 +85,7 @@ func readContentFile(tb testing.TB, repo *Repository, m Manifest) []byte {
 func TestFramesAreZstd(t *testing.T) {
 	repo := newStore(t, withCompression)
 	content := append(randomBytes(2, 9<<20), make([]byte, 1<<20)...)
-	put(t, repo, extent("S0000007.LOG"), Facts{}, content)
+	put(t, repo, extent("S0000007.LOG"), Metadata{}, content)
 	path := globStore(t, repo, "*.zst")[0]
 	f, err := os.Open(path)
 	if err != nil {
@@ -135,7 +135,7 @@ func TestAnyFlippedBitIsDetected(t *testing.T) {
 	content := append(randomBytes(4, 5000), make([]byte, 3000)...)
 	files := crashtest.New()
 	repo := newStoreOn(files, true)
-	c := put(t, repo, extent("S0000007.LOG"), Facts{}, content)
+	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, content)
 	m, err := repo.find(identityOf(c))
 	if err != nil {
 		t.Fatal(err)
@@ -165,7 +165,7 @@ func errorOf(_ []byte, err error) error { return err }
 func TestDamageErrorLocatesFrame(t *testing.T) {
 	files := crashtest.New()
 	repo := newStoreOn(files, true)
-	c := put(t, repo, extent("S0000007.LOG"), Facts{}, randomBytes(5, 4<<10))
+	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, randomBytes(5, 4<<10))
 	m, err := repo.find(identityOf(c))
 	if err != nil {
 		t.Fatal(err)
@@ -188,7 +188,7 @@ func TestDamageErrorLocatesFrame(t *testing.T) {
 func TestFrameReadErrorIsNotDamage(t *testing.T) {
 	files, errInjected := crashtest.New(), errors.New("broken")
 	repo := newStoreOn(files, true)
-	c := put(t, repo, extent("S0000007.LOG"), Facts{}, randomBytes(6, 6<<10))
+	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, randomBytes(6, 6<<10))
 	for reads := range 7 { // the table, and six frames
 		remaining := reads
 		files.Fault(func(op crashtest.Op) error {
@@ -228,7 +228,7 @@ func FuzzFrames(f *testing.F) {
 	content := randomBytes(7, 2500)
 	files := crashtest.New()
 	repo := newStoreOn(files, true)
-	c := putCurrent(f, repo, extent("S0000007.LOG"), Facts{}, content)
+	c := putCurrent(f, repo, extent("S0000007.LOG"), Metadata{}, content)
 	m, err := repo.find(identityOf(c))
 	if err != nil {
 		f.Fatal(err)

@@ -50,10 +50,10 @@ func extent(name string) recovery.Segment {
 	return recovery.Segment{ID: recovery.SegmentID{QueueManager: "ORDERS", Name: name}, State: recovery.Online}
 }
 
-func testMetadata() Facts {
-	return Facts{
+func testMetadata() Metadata {
+	return Metadata{
 		Opened: "2026-05-27-12.20.00.000000", Closed: "2026-05-27-13.59.00.000000", First: "9120044", Last: "9531915", Run: "run-1",
-		Marks: []RecoveryPoint{{"restart", "AMQA000010", "2026-05-27 17.20.11", "AMQ7460"}, {"media", "AMQA000007", "2026-05-27 12.40.00", "AMQ7462"}},
+		RecoveryPoints: []RecoveryPoint{{"restart", "AMQA000010", "2026-05-27 17.20.11", "AMQ7460"}, {"media", "AMQA000007", "2026-05-27 12.40.00", "AMQ7462"}},
 	}
 }
 
@@ -90,7 +90,7 @@ func setFrameSize(repo *Repository, size int64) {
 	repo.backend = backend
 }
 
-func put(t *testing.T, s Store, segment recovery.Segment, meta Facts, content []byte) recovery.Copy {
+func put(t *testing.T, s Store, segment recovery.Segment, meta Metadata, content []byte) recovery.Copy {
 	t.Helper()
 	c, err := s.Put(t.Context(), segment, meta, bytes.NewReader(content))
 	if err != nil {
@@ -176,7 +176,7 @@ var _ fsys.FS = (*crashtest.Disk)(nil)
 
 // putSingleStream stores content as earlier versions did: as one zstd stream without a
 // seek table.
-func putSingleStream(tb testing.TB, repo *Repository, segment recovery.Segment, meta Facts, content []byte) recovery.Copy {
+func putSingleStream(tb testing.TB, repo *Repository, segment recovery.Segment, meta Metadata, content []byte) recovery.Copy {
 	tb.Helper()
 	meta.Form = Plain
 	m, err := newManifest(segment, meta, testTime)
@@ -199,7 +199,7 @@ func putSingleStream(tb testing.TB, repo *Repository, segment recovery.Segment, 
 	return m.toCopy(repo.name, true)
 }
 
-func putCurrent(tb testing.TB, repo *Repository, segment recovery.Segment, meta Facts, content []byte) recovery.Copy {
+func putCurrent(tb testing.TB, repo *Repository, segment recovery.Segment, meta Metadata, content []byte) recovery.Copy {
 	tb.Helper()
 	c, err := repo.Put(tb.Context(), segment, meta, bytes.NewReader(content))
 	if err != nil {
@@ -211,7 +211,7 @@ func putCurrent(tb testing.TB, repo *Repository, segment recovery.Segment, meta 
 // encodings lists the current and legacy storage formats.
 var encodings = map[string]struct {
 	compress bool
-	put      func(testing.TB, *Repository, recovery.Segment, Facts, []byte) recovery.Copy
+	put      func(testing.TB, *Repository, recovery.Segment, Metadata, []byte) recovery.Copy
 }{
 	"uncompressed":  {false, putCurrent},
 	"frames":        {true, putCurrent},

@@ -31,7 +31,7 @@ const (
 // or its log produces new extents with the old names and numbers.
 type identity struct {
 	segment                  recovery.SegmentID
-	opened, closed           mq.Stamp
+	opened, closed           mq.Timestamp
 	first, last, incarnation string
 }
 
@@ -49,9 +49,9 @@ func identityOf(c recovery.Copy) identity {
 // newIdentity treats an invalid time as zero. No manifest has such a time, so a lookup
 // finds nothing.
 func newIdentity(id recovery.SegmentID, opened, closed, first, last, incarnation string) identity {
-	from, _ := mq.ParseStamp(opened)
-	to, _ := mq.ParseStamp(closed)
-	i := identity{segment: id, opened: from.Second(), closed: to.Second()}
+	from, _ := mq.ParseTimestamp(opened)
+	to, _ := mq.ParseTimestamp(closed)
+	i := identity{segment: id, opened: from.WholeSeconds(), closed: to.WholeSeconds()}
 	if from.IsZero() {
 		i.first, i.last, i.incarnation = first, last, incarnation
 	}

@@ -39,29 +39,29 @@ const (
 // Manifest describes one copy: the segment it holds and how to verify it. See [Metadata]
 // for the fields that describe the segment.
 type Manifest struct {
-	QueueManager                                         string   `json:"queue_manager"`
-	Library                                              string   `json:"library,omitempty"`
-	Segment                                              string   `json:"segment"`
-	Opened                                               string   `json:"opened,omitempty"`
-	Closed                                               string   `json:"closed,omitempty"`
-	First                                                string   `json:"first,omitempty"`
-	Last                                                 string   `json:"last,omitempty"`
-	Incarnation                                          string   `json:"incarnation,omitempty"`
-	Mode                                                 string   `json:"mode,omitempty"`
-	Owner                                                string   `json:"owner,omitempty"`
-	Group                                                string   `json:"group,omitempty"`
-	Form                                                 Form     `json:"form"`
-	Encoding                                             Encoding `json:"encoding,omitempty"`
-	Bytes                                                int64    `json:"bytes"`                   // size of the uncompressed content
-	SHA256                                               string   `json:"sha256"`                  // digest of the uncompressed content
-	StoredBytes                                          int64    `json:"stored_bytes"`            // size of the content file; 0 for other backends
-	FrameBytes                                           int64    `json:"frame_bytes,omitempty"`   // uncompressed frame size; 0 if not framed
-	StoredCRC32C                                         string   `json:"stored_crc32c,omitempty"` // checksum of a framed content file
-	Origin                                               string   `json:"origin,omitempty"`
-	Marks/*rename:Marks:RecoveryPoints*/ []RecoveryPoint          `json:"marks,omitempty"`
-	Run                                                  string                 `json:"run,omitempty"`
-	Made/*rename:Made:Created*/ time.Time                         `json:"made"` // by the agent's clock
-	Damage                                               *Damage                `json:"damage,omitempty"`
+	QueueManager   string          `json:"queue_manager"`
+	Library        string          `json:"library,omitempty"`
+	Segment        string          `json:"segment"`
+	Opened         string          `json:"opened,omitempty"`
+	Closed         string          `json:"closed,omitempty"`
+	First          string          `json:"first,omitempty"`
+	Last           string          `json:"last,omitempty"`
+	Incarnation    string          `json:"incarnation,omitempty"`
+	Mode           string          `json:"mode,omitempty"`
+	Owner          string          `json:"owner,omitempty"`
+	Group          string          `json:"group,omitempty"`
+	Form           Form            `json:"form"`
+	Encoding       Encoding        `json:"encoding,omitempty"`
+	Bytes          int64           `json:"bytes"`                   // size of the uncompressed content
+	SHA256         string          `json:"sha256"`                  // digest of the uncompressed content
+	StoredBytes    int64           `json:"stored_bytes"`            // size of the content file; 0 for other backends
+	FrameBytes     int64           `json:"frame_bytes,omitempty"`   // uncompressed frame size; 0 if not framed
+	StoredCRC32C   string          `json:"stored_crc32c,omitempty"` // checksum of a framed content file
+	Origin         string          `json:"origin,omitempty"`
+	RecoveryPoints []RecoveryPoint `json:"marks,omitempty"`
+	Run            string          `json:"run,omitempty"`
+	Created        time.Time       `json:"made"` // by the agent's clock
+	Damage         *Damage         `json:"damage,omitempty"`
 }
 
 // Damage records that a copy failed verification.
@@ -94,12 +94,12 @@ func (m Manifest) toCopy(store string, verified bool) recovery.Copy {
 
 // newManifest returns a manifest with the fields that are known before the content is
 // read.
-func newManifest(segment recovery.Segment, meta Facts, now time.Time) (Manifest, error) {
+func newManifest(segment recovery.Segment, meta Metadata, now time.Time) (Manifest, error) {
 	m := Manifest{
 		QueueManager: segment.ID.QueueManager, Library: segment.ID.Library, Segment: segment.ID.Name,
 		Opened: meta.Opened, Closed: meta.Closed, First: meta.First, Last: meta.Last,
 		Incarnation: meta.Incarnation, Mode: meta.Mode, Owner: meta.Owner, Group: meta.Group,
-		Form: meta.Form, Origin: meta.Origin, Marks: meta.Marks, Run: meta.Run, Made: now.UTC().Round(0),
+		Form: meta.Form, Origin: meta.Origin, RecoveryPoints: meta.RecoveryPoints, Run: meta.Run, Created: now.UTC().Round(0),
 	}
 	switch {
 	case segment.State == recovery.Current:
@@ -124,8 +124,8 @@ func (m Manifest) validateMetadata() error {
 	err := cmp.Or(checkName("queue manager", m.QueueManager), checkName("library", m.Library), checkName("segment", m.Segment),
 		checkName("first entry", m.First), checkName("last entry", m.Last), checkText("incarnation", m.Incarnation, maxIncarnationLen),
 		checkName("mode", m.Mode), checkName("owner", m.Owner), checkName("group", m.Group))
-	opened, errOpened := mq.ParseStamp(m.Opened)
-	closed, errClosed := mq.ParseStamp(m.Closed)
+	opened, errOpened := mq.ParseTimestamp(m.Opened)
+	closed, errClosed := mq.ParseTimestamp(m.Closed)
 	switch {
 	case err != nil:
 		return err
@@ -178,24 +178,24 @@ func (m Manifest) encode() ([]byte, error) {
 func parseManifest(text []byte) (Manifest, error) {
 	var e envelope
 	if err := json.Unmarshal(text, &e); err != nil {
-		return Manifest{}, fmt.Errorf("%w: %w", ErrManifest, err)
+		return Manifest{}, fmt.Errorf("%w: %w", ErrBadManifest, err)
 	}
 	if e.Schema != Schema {
-		return Manifest{}, fmt.Errorf("%w: %w: schema %q is not %s", ErrManifest, errSchema, e.Schema, Schema)
+		return Manifest{}, fmt.Errorf("%w: %w: schema %q is not %s", ErrBadManifest, errSchema, e.Schema, Schema)
 	}
 	var raw bytes.Buffer
 	if err := json.Compact(&raw, e.Manifest); err != nil {
-		return Manifest{}, fmt.Errorf("%w: %w", ErrManifest, err)
+		return Manifest{}, fmt.Errorf("%w: %w", ErrBadManifest, err)
 	}
 	if digestOf(raw.Bytes()) != e.SHA256 {
-		return Manifest{}, fmt.Errorf("%w: checksum mismatch", ErrManifest)
+		return Manifest{}, fmt.Errorf("%w: checksum mismatch", ErrBadManifest)
 	}
 	var m Manifest
 	if err := json.Unmarshal(raw.Bytes(), &m); err != nil {
-		return Manifest{}, fmt.Errorf("%w: %w", ErrManifest, err)
+		return Manifest{}, fmt.Errorf("%w: %w", ErrBadManifest, err)
 	}
 	if err := m.validate(); err != nil {
-		return Manifest{}, fmt.Errorf("%w: %w", ErrManifest, err)
+		return Manifest{}, fmt.Errorf("%w: %w", ErrBadManifest, err)
 	}
 	return m, nil
 }

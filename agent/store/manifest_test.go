@@ -30,10 +30,10 @@ func fullManifest(tb testing.TB) Manifest {
 // extentManifest returns the manifest of a compressed log extent.
 func extentManifest(tb testing.TB) Manifest {
 	tb.Helper()
-	m, err := newManifest(extent("S0000112.LOG"), Facts{
+	m, err := newManifest(extent("S0000112.LOG"), Metadata{
 		First: "112", Last: "112", Incarnation: "ORDERS_2026-05-01_08.00.00 2026-05-01 08.00.02 /var/mqm/log/ORDERS/active/",
 		Mode: "0660", Owner: "mqm", Group: "mqm", Form: Plain, Origin: "/var/mqm/log/ORDERS/active/S0000112.LOG",
-		Marks: []RecoveryPoint{{"restart", "S0000140.LOG", "", "RECLOG"}, {"media", "S0000120.LOG", "", "MEDIALOG"}},
+		RecoveryPoints: []RecoveryPoint{{"restart", "S0000140.LOG", "", "RECLOG"}, {"media", "S0000120.LOG", "", "MEDIALOG"}},
 	}, testTime)
 	if err != nil {
 		tb.Fatal(err)
@@ -83,7 +83,7 @@ func TestManifestUnknownField(t *testing.T) {
 		t.Errorf("%+v, %v", m, err)
 	}
 	_, err = parseManifest([]byte(strings.Replace(text, "green", "greed", 1)))
-	assertErrorIs(t, err, ErrManifest)
+	assertErrorIs(t, err, ErrBadManifest)
 }
 
 func TestInvalidManifest(t *testing.T) {
@@ -112,7 +112,7 @@ func TestInvalidManifest(t *testing.T) {
 		if _, err := parseManifest(text); err == nil {
 			t.Errorf("%s: accepted", name)
 		} else {
-			assertErrorIs(t, err, ErrManifest)
+			assertErrorIs(t, err, ErrBadManifest)
 		}
 	}
 }
@@ -132,7 +132,7 @@ func FuzzParseManifest(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text []byte) {
 		m, err := parseManifest(text)
 		if err != nil {
-			assertErrorIs(t, err, ErrManifest)
+			assertErrorIs(t, err, ErrBadManifest)
 			return
 		}
 		again, err := m.encode()
@@ -157,7 +157,7 @@ func FuzzNewManifest(f *testing.F) {
 	f.Add("<&>", "\u2028", "\x00", "0", "1", "\xff", "-")
 	f.Fuzz(func(t *testing.T, manager, library, name, opened, closed, first, last string) {
 		segment := recovery.Segment{ID: recovery.SegmentID{QueueManager: manager, Library: library, Name: name}}
-		m, err := newManifest(segment, Facts{Opened: opened, Closed: closed, First: first, Last: last, Form: Plain}, testTime)
+		m, err := newManifest(segment, Metadata{Opened: opened, Closed: closed, First: first, Last: last, Form: Plain}, testTime)
 		if err != nil {
 			assertErrorIs(t, err, ErrInvalidSegment)
 			return

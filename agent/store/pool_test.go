@@ -60,7 +60,7 @@ func TestPutConcurrencyLimit(t *testing.T) {
 		wg.Go(func() {
 			content := randomBytes(uint64(i), 300_000)
 			src := &countingSource{Reader: bytes.NewReader(content), active: &active, peak: &peak}
-			if _, err := repo.Put(t.Context(), extent(fmt.Sprintf("S%07d.LOG", i)), Facts{Bytes: 300_000, Log: "."}, src); err != nil {
+			if _, err := repo.Put(t.Context(), extent(fmt.Sprintf("S%07d.LOG", i)), Metadata{Bytes: 300_000, LogPath: "."}, src); err != nil {
 				t.Error(err)
 			}
 		})
@@ -85,7 +85,7 @@ func TestPutConcurrencyLimit(t *testing.T) {
 func TestStalledSources(t *testing.T) {
 	repo := newStore(t, withCompression)
 	content := randomBytes(1, 3*frameBytes)
-	c := put(t, repo, extent("S0000000.LOG"), Facts{}, content)
+	c := put(t, repo, extent("S0000000.LOG"), Metadata{}, content)
 	var wg sync.WaitGroup
 	reading := make(chan struct{})
 	stalled := make(chan struct{})
@@ -101,7 +101,7 @@ func TestStalledSources(t *testing.T) {
 				return 0, errors.New("stalled")
 			})
 			src := io.MultiReader(bytes.NewReader(content[:frameBytes+1]), stall)
-			if _, err := repo.Put(t.Context(), extent(fmt.Sprintf("S000001%d.LOG", i)), Facts{}, src); err == nil {
+			if _, err := repo.Put(t.Context(), extent(fmt.Sprintf("S000001%d.LOG", i)), Metadata{}, src); err == nil {
 				t.Error("Put succeeded")
 			}
 		})
@@ -109,7 +109,7 @@ func TestStalledSources(t *testing.T) {
 	for range maxConcurrentPuts - 1 {
 		<-reading
 	}
-	put(t, repo, extent("S0000001.LOG"), Facts{}, content)
+	put(t, repo, extent("S0000001.LOG"), Metadata{}, content)
 	if err := repo.Verify(t.Context(), c); err != nil {
 		t.Error(err)
 	}
@@ -134,7 +134,7 @@ func TestFailedPutReleasesPool(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		src := io.MultiReader(bytes.NewReader(content), readerFunc(func([]byte) (int, error) { return 0, test.atEOF(cancel) }))
 		repo := newStoreOn(files, true)
-		_, err := repo.Put(ctx, extent("S0000007.LOG"), Facts{}, src)
+		_, err := repo.Put(ctx, extent("S0000007.LOG"), Metadata{}, src)
 		if !errors.Is(err, test.want) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -168,7 +168,7 @@ func memoryChild(args []string) int {
 			for range 8 {
 				parts = append(parts, bytes.NewReader(page))
 			}
-			_, err := repo.Put(context.Background(), extent(fmt.Sprintf("S%07d.LOG", i)), Facts{Log: "."}, io.MultiReader(parts...))
+			_, err := repo.Put(context.Background(), extent(fmt.Sprintf("S%07d.LOG", i)), Metadata{LogPath: "."}, io.MultiReader(parts...))
 			if err != nil {
 				fmt.Fprintln(os.Stderr, err)
 				failed.Store(true)

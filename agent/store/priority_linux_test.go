@@ -66,7 +66,7 @@ func TestPutPriority(t *testing.T) {
 				}
 				return 0, errDone
 			})
-			_, err := repo.Put(t.Context(), extent("S0000007.LOG"), Facts{Log: test.log}, src)
+			_, err := repo.Put(t.Context(), extent("S0000007.LOG"), Metadata{LogPath: test.log}, src)
 			assertErrorIs(t, err, errDone)
 		}
 	}

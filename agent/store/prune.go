@@ -17,15 +17,15 @@ import (
 // recovery.RequiredRange.From, or false if it is unknown. The caller supplies it because
 // the order depends on the platform: extent numbers wrap at ten million, receivers form a
 // chain, and a copy from another incarnation has no position.
-type End /*rename:End:EndFunc*/ func(recovery.Copy) (recovery.Position, bool)
+type EndFunc func(recovery.Copy) (recovery.Position, bool)
 
 // PruneDecision is the result of applying retention to one copy.
-type Fate /*rename:Fate:PruneDecision*/ struct {
-	Entry                             Entry
-	End                               recovery.Position // position of the last entry; 0 if unknown
-	Goes/*rename:Goes:Eligible*/ bool // no recovery needs the copy
-	Why/*rename:Why:Reason*/ string   // human-readable
-	Gone/*rename:Gone:Removed*/ bool  // set by [Repository.Prune]
+type PruneDecision struct {
+	Entry    Entry
+	End      recovery.Position // position of the last entry; 0 if unknown
+	Eligible bool              // no recovery needs the copy
+	Reason   string            // human-readable
+	Removed  bool              // set by [Repository.Prune]
 }
 
 // PlanPrune decides which copies of one queue manager are eligible for removal. The
@@ -39,12 +39,12 @@ type Fate /*rename:Fate:PruneDecision*/ struct {
 // No copy is eligible if there are no ranges, or if a range starts before the known log.
 // Damaged copies and copies with an unknown position are kept for an administrator to
 // inspect.
-func Prunable /*rename:Prunable:PlanPrune*/ (entries []Entry, end End, needs ...recovery.Need) []Fate {
-	decisions := make([]Fate, len(entries))
+func PlanPrune(entries []Entry, end EndFunc, needs ...recovery.RequiredRange) []PruneDecision {
+	decisions := make([]PruneDecision, len(entries))
 	for i, entry := range entries {
 		decisions[i] = decide(entry, end, needs)
 	}
-	slices.SortStableFunc(decisions, func(a, b Fate) int {
+	slices.SortStableFunc(decisions, func(a, b PruneDecision) int {
 		if (a.End == 0) != (b.End == 0) {
 			return cmp.Compare(b.End, a.End)
 		}
@@ -53,12 +53,12 @@ func Prunable /*rename:Prunable:PlanPrune*/ (entries []Entry, end End, needs ...
 	return decisions
 }
 
-func decide(entry Entry, end End, needs []recovery.Need) Fate {
+func decide(entry Entry, end EndFunc, needs []recovery.RequiredRange) PruneDecision {
 	position, known := end(entry.Copy)
 	if !known {
 		position = 0
 	}
-	decision := Fate{Entry: entry, End: position}
+	decision := PruneDecision{Entry: entry, End: position}
 	oldest := -1
 	for i, need := range needs {
 		if oldest < 0 || need.From < needs[oldest].From {
@@ -67,22 +67,22 @@ func decide(entry Entry, end End, needs []recovery.Need) Fate {
 	}
 	switch {
 	case entry.Problem != nil:
-		decision.Why = fmt.Sprintf("it is not verified and is kept for inspection: %v", entry.Problem)
+		decision.Reason = fmt.Sprintf("it is not verified and is kept for inspection: %v", entry.Problem)
 	case !entry.Copy.Verified:
-		decision.Why = "it is not verified and is kept for inspection"
+		decision.Reason = "it is not verified and is kept for inspection"
 	case position == 0:
-		decision.Why = "its position in the log is unknown"
+		decision.Reason = "its position in the log is unknown"
 	case oldest < 0:
-		decision.Why = "the log range required for recovery is unknown"
+		decision.Reason = "the log range required for recovery is unknown"
 	case position >= needs[oldest].From:
-		decision.Why = "it is required for " + describeRange(needs[oldest])
+		decision.Reason = "it is required for " + describeRange(needs[oldest])
 	default:
-		decision.Goes, decision.Why = true, "it precedes the oldest required range: "+describeRange(needs[oldest])
+		decision.Eligible, decision.Reason = true, "it precedes the oldest required range: "+describeRange(needs[oldest])
 	}
 	return decision
 }
 
-func describeRange(need recovery.Need) string {
+func describeRange(need recovery.RequiredRange) string {
 	text := need.Kind.String()
 	if need.Name != "" {
 		text += " from " + need.Name
@@ -99,7 +99,7 @@ func describeRange(need recovery.Need) string {
 //
 // If any manifest is unreadable, Prune removes nothing, because that manifest could
 // describe any segment.
-func (r *Repository) Prune(ctx context.Context, queueManager string, end End, needs ...recovery.Need) ([]Fate, error) {
+func (r *Repository) Prune(ctx context.Context, queueManager string, end EndFunc, needs ...recovery.RequiredRange) ([]PruneDecision, error) {
 	if queueManager == "" {
 		return nil, fmt.Errorf("store %s: pruning: no queue manager specified", r.name)
 	}
@@ -112,18 +112,18 @@ func (r *Repository) Prune(ctx context.Context, queueManager string, end End, ne
 		}
 		entries = append(entries, entry)
 	}
-	decisions := Prunable(entries, end, needs...)
+	decisions := PlanPrune(entries, end, needs...)
 	if err := errors.Join(errs...); err != nil {
 		return decisions, fmt.Errorf("store %s: pruning %s: deletion blocked: %w", r.name, queueManager, err)
 	}
 	for i := range decisions {
-		if !decisions[i].Goes {
+		if !decisions[i].Eligible {
 			continue
 		}
 		if err := r.Remove(ctx, decisions[i].Entry.Copy); err != nil {
 			return decisions, err
 		}
-		decisions[i].Gone = true
+		decisions[i].Removed = true
 	}
 	return decisions, nil
 }

@@ -19,7 +19,7 @@ import (
 
 // extentEnds positions the extents of one incarnation by their distance from the current
 // extent, modulo ten million.
-func extentEnds(current int, incarnation string) End {
+func extentEnds(current int, incarnation string) EndFunc {
 	return func(c recovery.Copy) (recovery.Position, bool) {
 		number, err := strconv.Atoi(strings.Trim(c.Segment.Name, "S.LOG"))
 		if err != nil || c.Incarnation != incarnation {
@@ -43,10 +43,10 @@ func extentEntries(incarnation string, numbers ...int) []Entry {
 }
 
 // eligibleNumbers returns the extent numbers of the eligible copies, in order.
-func eligibleNumbers(decisions []Fate) []int {
+func eligibleNumbers(decisions []PruneDecision) []int {
 	var numbers []int
 	for _, f := range decisions {
-		if f.Goes {
+		if f.Eligible {
 			n, _ := strconv.Atoi(strings.Trim(f.Entry.Copy.Segment.Name, "S.LOG"))
 			numbers = append(numbers, n)
 		}
@@ -55,8 +55,8 @@ func eligibleNumbers(decisions []Fate) []int {
 }
 
 func TestPlanPrune(t *testing.T) {
-	need := func(kind recovery.NeedKind, current, number int) recovery.Need {
-		return recovery.Need{Kind: kind, From: extentPosition(current, number), Name: fmt.Sprintf("S%07d.LOG", number)}
+	need := func(kind recovery.RangeKind, current, number int) recovery.RequiredRange {
+		return recovery.RequiredRange{Kind: kind, From: extentPosition(current, number), Name: fmt.Sprintf("S%07d.LOG", number)}
 	}
 	wrap := extentEntries("1", 0, 1, 9999995, 9999996, 9999997, 9999998, 9999999) // in name order
 	entries := extentEntries("1", 100, 101, 102, 111, 112, 113, 119, 120, 121)
@@ -66,23 +66,23 @@ func TestPlanPrune(t *testing.T) {
 	for name, test := range map[string]struct {
 		entries []Entry
 		current int
-		needs   []recovery.Need
+		needs   []recovery.RequiredRange
 		want    []int
 	}{
-		"number wraparound":                            {wrap, 3, []recovery.Need{need(recovery.Restart, 3, 1), need(recovery.Media, 3, 9999998)}, []int{9999995, 9999996, 9999997}},
-		"restart older than media":                     {entries, 130, []recovery.Need{need(recovery.Restart, 130, 112), need(recovery.Media, 130, 120)}, []int{100, 101, 102, 111}},
-		"data backup older than both":                  {entries, 130, []recovery.Need{need(recovery.Restart, 130, 120), need(recovery.Media, 130, 120), need(recovery.DataBackup, 130, 102)}, []int{100, 101}},
-		"a backup queue manager that has not replayed": {entries, 130, []recovery.Need{need(recovery.Media, 130, 120), need(recovery.Replay, 130, 101)}, []int{100}},
-		"hold on everything":                           {entries, 130, []recovery.Need{need(recovery.Media, 130, 120), {Kind: recovery.Hold, From: 1}}, nil},
-		"range starts before known log":                {entries, 130, []recovery.Need{need(recovery.Media, 130, 120), {Kind: recovery.Media}}, nil},
+		"number wraparound":                            {wrap, 3, []recovery.RequiredRange{need(recovery.Restart, 3, 1), need(recovery.Media, 3, 9999998)}, []int{9999995, 9999996, 9999997}},
+		"restart older than media":                     {entries, 130, []recovery.RequiredRange{need(recovery.Restart, 130, 112), need(recovery.Media, 130, 120)}, []int{100, 101, 102, 111}},
+		"data backup older than both":                  {entries, 130, []recovery.RequiredRange{need(recovery.Restart, 130, 120), need(recovery.Media, 130, 120), need(recovery.DataBackup, 130, 102)}, []int{100, 101}},
+		"a backup queue manager that has not replayed": {entries, 130, []recovery.RequiredRange{need(recovery.Media, 130, 120), need(recovery.Replay, 130, 101)}, []int{100}},
+		"hold on everything":                           {entries, 130, []recovery.RequiredRange{need(recovery.Media, 130, 120), {Kind: recovery.Hold, From: 1}}, nil},
+		"range starts before known log":                {entries, 130, []recovery.RequiredRange{need(recovery.Media, 130, 120), {Kind: recovery.Media}}, nil},
 		"no ranges":                                    {entries, 130, nil, nil},
-		"range of unknown kind":                        {entries, 130, []recovery.Need{need(recovery.NeedUnknown, 130, 101)}, []int{100}},
-		"range starts at oldest copy":                  {entries, 130, []recovery.Need{need(recovery.Media, 130, 100)}, nil},
-		"another incarnation":                          {extentEntries("2", 1, 2), 130, []recovery.Need{need(recovery.Media, 130, 120)}, nil},
-		"damaged copies are kept":                      {damaged, 130, []recovery.Need{need(recovery.Media, 130, 112)}, []int{100, 111}},
-		"all copies eligible":                          {entries, 200, []recovery.Need{need(recovery.Media, 200, 150)}, []int{100, 101, 102, 111, 112, 113, 119, 120, 121}},
+		"range of unknown kind":                        {entries, 130, []recovery.RequiredRange{need(recovery.RangeUnknown, 130, 101)}, []int{100}},
+		"range starts at oldest copy":                  {entries, 130, []recovery.RequiredRange{need(recovery.Media, 130, 100)}, nil},
+		"another incarnation":                          {extentEntries("2", 1, 2), 130, []recovery.RequiredRange{need(recovery.Media, 130, 120)}, nil},
+		"damaged copies are kept":                      {damaged, 130, []recovery.RequiredRange{need(recovery.Media, 130, 112)}, []int{100, 111}},
+		"all copies eligible":                          {entries, 200, []recovery.RequiredRange{need(recovery.Media, 200, 150)}, []int{100, 101, 102, 111, 112, 113, 119, 120, 121}},
 	} {
-		decisions := Prunable(test.entries, extentEnds(test.current, "1"), test.needs...)
+		decisions := PlanPrune(test.entries, extentEnds(test.current, "1"), test.needs...)
 		if got := eligibleNumbers(decisions); !slices.Equal(got, test.want) {
 			t.Errorf("%s: eligible %v, want %v", name, got, test.want)
 		}
@@ -90,7 +90,7 @@ func TestPlanPrune(t *testing.T) {
 			t.Errorf("%s: %d decisions for %d entries", name, len(decisions), len(test.entries))
 		}
 		for _, f := range decisions {
-			if f.Why == "" || f.Gone {
+			if f.Reason == "" || f.Removed {
 				t.Errorf("%s: %+v", name, f)
 			}
 		}
@@ -98,7 +98,7 @@ func TestPlanPrune(t *testing.T) {
 }
 
 func TestPlanPruneReasons(t *testing.T) {
-	needs := []recovery.Need{
+	needs := []recovery.RequiredRange{
 		{Kind: recovery.Restart, From: 20, Name: "S0000020.LOG", Source: "RECLOG"}, {Kind: recovery.DataBackup, From: 12, Name: "S0000012.LOG", Source: "note 17"},
 	}
 	end := func(c recovery.Copy) (recovery.Position, bool) {
@@ -115,9 +115,9 @@ func TestPlanPruneReasons(t *testing.T) {
 		"it is required for data-backup from S0000012.LOG (note 17)",
 		"its position in the log is unknown",
 	}
-	for i, f := range Prunable(entries, end, needs...) {
-		if f.Why != want[i] {
-			t.Errorf("%d: %q, want %q", i, f.Why, want[i])
+	for i, f := range PlanPrune(entries, end, needs...) {
+		if f.Reason != want[i] {
+			t.Errorf("%d: %q, want %q", i, f.Reason, want[i])
 		}
 	}
 }
@@ -137,24 +137,24 @@ func TestPlanPruneProperties(t *testing.T) {
 			}
 			entries = append(entries, e)
 		}
-		var needs []recovery.Need
+		var needs []recovery.RequiredRange
 		for _, b := range rapid.SliceOfN(rapid.IntRange(0, 60), 0, 5).Draw(t, "needs") {
-			needs = append(needs, recovery.Need{Kind: recovery.NeedKind(rapid.IntRange(0, int(recovery.Hold)).Draw(t, "kind")), From: extentPosition(current, (current-b+10_000_000)%10_000_000)}) //nolint:gosec // small
+			needs = append(needs, recovery.RequiredRange{Kind: recovery.RangeKind(rapid.IntRange(0, int(recovery.Hold)).Draw(t, "kind")), From: extentPosition(current, (current-b+10_000_000)%10_000_000)}) //nolint:gosec // small
 		}
-		decisions := Prunable(entries, extentEnds(current, "1"), needs...)
+		decisions := PlanPrune(entries, extentEnds(current, "1"), needs...)
 		last := recovery.Position(0)
 		for _, f := range decisions {
 			position, _ := extentEnds(current, "1")(f.Entry.Copy)
-			covered := slices.ContainsFunc(needs, func(n recovery.Need) bool { return position >= n.From })
-			if want := len(needs) > 0 && !covered && f.Entry.Problem == nil; f.Goes != want {
-				t.Fatalf("%+v: eligible is %t, want %t", f.Entry.Copy, f.Goes, want)
+			covered := slices.ContainsFunc(needs, func(n recovery.RequiredRange) bool { return position >= n.From })
+			if want := len(needs) > 0 && !covered && f.Entry.Problem == nil; f.Eligible != want {
+				t.Fatalf("%+v: eligible is %t, want %t", f.Entry.Copy, f.Eligible, want)
 			}
 			if position < last {
 				t.Fatal("decisions are not sorted oldest first")
 			}
 			last = position
 		}
-		if len(needs) > 0 && len(eligibleNumbers(Prunable(entries, extentEnds(current, "1"), needs[1:]...))) < len(eligibleNumbers(decisions)) && len(needs) > 1 {
+		if len(needs) > 0 && len(eligibleNumbers(PlanPrune(entries, extentEnds(current, "1"), needs[1:]...))) < len(eligibleNumbers(decisions)) && len(needs) > 1 {
 			t.Fatal("removing a range made fewer copies eligible")
 		}
 	})
@@ -165,20 +165,20 @@ func newStoreWithExtents(t *testing.T, numbers ...int) *Repository {
 	repo := newStore(t, withCompression)
 	for _, n := range numbers {
 		number := fmt.Sprintf("%07d", n)
-		put(t, repo, extent("S"+number+".LOG"), Facts{First: number, Last: number, Incarnation: "1"}, []byte(number))
+		put(t, repo, extent("S"+number+".LOG"), Metadata{First: number, Last: number, Incarnation: "1"}, []byte(number))
 	}
 	return repo
 }
 
 func TestPrune(t *testing.T) {
 	repo := newStoreWithExtents(t, 9999997, 9999998, 9999999, 0, 1)
-	media := recovery.Need{Kind: recovery.Media, From: extentPosition(3, 9999999)}
+	media := recovery.RequiredRange{Kind: recovery.Media, From: extentPosition(3, 9999999)}
 	decisions, err := repo.Prune(t.Context(), "ORDERS", extentEnds(3, "1"), media)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i, f := range decisions {
-		if f.Gone != (i < 2) || f.Goes != f.Gone {
+		if f.Removed != (i < 2) || f.Eligible != f.Removed {
 			t.Errorf("%d: %+v", i, f)
 		}
 	}
@@ -194,11 +194,11 @@ func TestPrune(t *testing.T) {
 func TestPruneBlockedByDamagedManifest(t *testing.T) {
 	repo := newStoreWithExtents(t, 1, 2, 3)
 	editFile(t, globStore(t, repo, "*S0000003*.json")[0], flipBit)
-	decisions, err := repo.Prune(t.Context(), "ORDERS", extentEnds(9, "1"), recovery.Need{Kind: recovery.Media, From: extentPosition(9, 3)})
-	if assertErrorIs(t, err, ErrManifest); len(eligibleNumbers(decisions)) != 2 {
+	decisions, err := repo.Prune(t.Context(), "ORDERS", extentEnds(9, "1"), recovery.RequiredRange{Kind: recovery.Media, From: extentPosition(9, 3)})
+	if assertErrorIs(t, err, ErrBadManifest); len(eligibleNumbers(decisions)) != 2 {
 		t.Errorf("%+v", decisions)
 	}
-	if copies, _ := listAll(repo, "ORDERS"); len(copies) != 2 || decisions[0].Gone {
+	if copies, _ := listAll(repo, "ORDERS"); len(copies) != 2 || decisions[0].Removed {
 		t.Errorf("%+v are left", copies)
 	}
 }
@@ -207,7 +207,7 @@ func TestPruneStopsAtFirstFailure(t *testing.T) {
 	files := crashtest.New()
 	repo := newStoreOn(files, true)
 	for _, n := range []string{"1", "2", "3", "4"} {
-		put(t, repo, extent("S000000"+n+".LOG"), Facts{First: n, Last: n, Incarnation: "1"}, []byte(n))
+		put(t, repo, extent("S000000"+n+".LOG"), Metadata{First: n, Last: n, Incarnation: "1"}, []byte(n))
 	}
 	errInjected := errors.New("broken")
 	files.Fault(func(op crashtest.Op) error {
@@ -216,8 +216,8 @@ func TestPruneStopsAtFirstFailure(t *testing.T) {
 		}
 		return nil
 	})
-	decisions, err := repo.Prune(t.Context(), "ORDERS", extentEnds(9, "1"), recovery.Need{Kind: recovery.Media, From: extentPosition(9, 4)})
-	if assertErrorIs(t, err, errInjected); !slices.Equal(eligibleNumbers(decisions), []int{1, 2, 3}) || !decisions[0].Gone || decisions[1].Gone || decisions[2].Gone {
+	decisions, err := repo.Prune(t.Context(), "ORDERS", extentEnds(9, "1"), recovery.RequiredRange{Kind: recovery.Media, From: extentPosition(9, 4)})
+	if assertErrorIs(t, err, errInjected); !slices.Equal(eligibleNumbers(decisions), []int{1, 2, 3}) || !decisions[0].Removed || decisions[1].Removed || decisions[2].Removed {
 		t.Errorf("%+v", decisions)
 	}
 	files.Fault(nil)
@@ -238,8 +238,8 @@ func TestRemove(t *testing.T) {
 	for name, encoding := range encodings {
 		t.Run(name, func(t *testing.T) {
 			repo := newStore(t, func(s *Config) { s.Compress = encoding.compress })
-			removed := encoding.put(t, repo, extent("S0000007.LOG"), Facts{First: "7"}, []byte("content"))
-			kept := encoding.put(t, repo, extent("S0000008.LOG"), Facts{First: "8"}, []byte("content"))
+			removed := encoding.put(t, repo, extent("S0000007.LOG"), Metadata{First: "7"}, []byte("content"))
+			kept := encoding.put(t, repo, extent("S0000008.LOG"), Metadata{First: "8"}, []byte("content"))
 			if err := repo.Remove(t.Context(), removed); err != nil {
 				t.Fatal(err)
 			}
@@ -250,7 +250,7 @@ func TestRemove(t *testing.T) {
 				t.Errorf("left %v", leftovers)
 			}
 			assertErrorIs(t, repo.Remove(t.Context(), removed), ErrNotFound)
-			put(t, repo, extent("S0000007.LOG"), Facts{First: "7"}, []byte("another content"))
+			put(t, repo, extent("S0000007.LOG"), Metadata{First: "7"}, []byte("another content"))
 			assertErrorIs(t, repo.Remove(t.Context(), removed), ErrNotFound) // the new copy has a different digest
 			if copies, errs := listAll(repo, "ORDERS"); len(copies) != 2 || len(errs) != 0 {
 				t.Errorf("%+v, %v", copies, errs)
@@ -262,14 +262,14 @@ func TestRemove(t *testing.T) {
 // A copy with damaged content can be removed, but not one with a damaged manifest.
 func TestRemoveDamagedCopy(t *testing.T) {
 	repo := newStore(t)
-	a := put(t, repo, extent("S0000007.LOG"), Facts{}, []byte("content"))
-	b := put(t, repo, extent("S0000008.LOG"), Facts{}, []byte("content"))
+	a := put(t, repo, extent("S0000007.LOG"), Metadata{}, []byte("content"))
+	b := put(t, repo, extent("S0000008.LOG"), Metadata{}, []byte("content"))
 	removeFile(t, globStore(t, repo, "*S0000007*.segment")[0])
 	editFile(t, globStore(t, repo, "*S0000008*.json")[0], flipBit)
 	if err := repo.Remove(t.Context(), a); err != nil {
 		t.Error(err)
 	}
-	assertErrorIs(t, repo.Remove(t.Context(), b), ErrManifest)
+	assertErrorIs(t, repo.Remove(t.Context(), b), ErrBadManifest)
 	if len(globStore(t, repo, "*S0000007*")) != 0 || len(globStore(t, repo, "*S0000008*")) != 2 {
 		t.Errorf("left %v", globStore(t, repo, "*"))
 	}
@@ -277,7 +277,7 @@ func TestRemoveDamagedCopy(t *testing.T) {
 
 func TestRemoveCreatesNothing(t *testing.T) {
 	repo := newStore(t)
-	c := put(t, repo, extent("S0000007.LOG"), Facts{}, []byte("content"))
+	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, []byte("content"))
 	other := newStore(t)
 	assertErrorIs(t, other.Remove(t.Context(), c), ErrNotFound)
 	if _, err := os.Stat(other.path); !errors.Is(err, os.ErrNotExist) {
@@ -375,7 +375,7 @@ func assertCleanedUp(t *testing.T, files *crashtest.Disk, copies int) {
 
 func TestNextWriterCompletesRemoval(t *testing.T) {
 	repo := newStore(t)
-	c := put(t, repo, extent("S0000007.LOG"), Facts{}, []byte("content"))
+	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, []byte("content"))
 	manifest := globStore(t, repo, "*.json")[0]
 	if err := os.Rename(manifest, strings.TrimSuffix(manifest, manifestSuffix)+removedSuffix); err != nil {
 		t.Fatal(err)
@@ -384,7 +384,7 @@ func TestNextWriterCompletesRemoval(t *testing.T) {
 		t.Errorf("a partly removed copy is listed: %+v, %v", copies, errs)
 	}
 	assertErrorIs(t, repo.Verify(t.Context(), c), ErrNotFound)
-	put(t, newStoreAt(t, repo.path), extent("S0000008.LOG"), Facts{}, []byte("content"))
+	put(t, newStoreAt(t, repo.path), extent("S0000008.LOG"), Metadata{}, []byte("content"))
 	if leftovers, err := filepath.Glob(filepath.Join(repo.path, "*.qm", "*S0000007*")); err != nil || len(leftovers) != 0 {
 		t.Errorf("left %v, %v", leftovers, err)
 	}

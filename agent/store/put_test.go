@@ -55,7 +55,7 @@ func TestEntriesIncludeManifest(t *testing.T) {
 		if err != nil || e.Problem != nil {
 			t.Fatal(err, e.Problem)
 		}
-		if diff := cmp.Diff(testMetadata().Marks, e.Manifest.Marks); diff != "" || e.Manifest.Run != "run-1" || !e.Manifest.Made.Equal(testTime) {
+		if diff := cmp.Diff(testMetadata().RecoveryPoints, e.Manifest.RecoveryPoints); diff != "" || e.Manifest.Run != "run-1" || !e.Manifest.Created.Equal(testTime) {
 			t.Errorf("%+v\n%s", e.Manifest, diff)
 		}
 	}
@@ -89,37 +89,37 @@ func TestPermissions(t *testing.T) {
 }
 
 func TestPutValidation(t *testing.T) {
-	change := func(f func(*recovery.Segment, *Facts)) func() (recovery.Segment, Facts, io.Reader) {
-		return func() (recovery.Segment, Facts, io.Reader) {
+	change := func(f func(*recovery.Segment, *Metadata)) func() (recovery.Segment, Metadata, io.Reader) {
+		return func() (recovery.Segment, Metadata, io.Reader) {
 			s, meta := receiver("AMQA000007"), testMetadata()
 			f(&s, &meta)
 			return s, meta, strings.NewReader("content")
 		}
 	}
 	errInjected := errors.New("broken")
-	with := func(r io.Reader) func() (recovery.Segment, Facts, io.Reader) {
-		return func() (recovery.Segment, Facts, io.Reader) { return receiver("AMQA000007"), testMetadata(), r }
+	with := func(r io.Reader) func() (recovery.Segment, Metadata, io.Reader) {
+		return func() (recovery.Segment, Metadata, io.Reader) { return receiver("AMQA000007"), testMetadata(), r }
 	}
 	tests := map[string]struct {
-		input func() (recovery.Segment, Facts, io.Reader)
+		input func() (recovery.Segment, Metadata, io.Reader)
 		want  error
 	}{
-		"attached":           {change(func(s *recovery.Segment, _ *Facts) { s.State = recovery.Current }), ErrInvalidSegment},
-		"no detach time":     {change(func(_ *recovery.Segment, f *Facts) { f.Closed = "" }), ErrInvalidSegment},
-		"no attach time":     {change(func(_ *recovery.Segment, f *Facts) { f.Opened = "" }), ErrInvalidSegment},
-		"invalid time":       {change(func(_ *recovery.Segment, f *Facts) { f.Opened = "yesterday" }), ErrInvalidSegment},
-		"no queue manager":   {change(func(s *recovery.Segment, _ *Facts) { s.ID.QueueManager = "" }), ErrInvalidSegment},
-		"no name":            {change(func(s *recovery.Segment, _ *Facts) { s.ID.Name = "" }), ErrInvalidSegment},
-		"NUL byte":           {change(func(s *recovery.Segment, _ *Facts) { s.ID.Name = "A\x00B" }), ErrInvalidSegment},
-		"not UTF-8":          {change(func(s *recovery.Segment, _ *Facts) { s.ID.Library = "\xff" }), ErrInvalidSegment},
-		"name too long":      {change(func(s *recovery.Segment, _ *Facts) { s.ID.Name = strings.Repeat("A", 256) }), ErrInvalidSegment},
-		"unknown form":       {change(func(_ *recovery.Segment, f *Facts) { f.Form = "tape" }), ErrInvalidSegment},
-		"wrong size":         {change(func(_ *recovery.Segment, f *Facts) { f.Bytes = 8 }), ErrInvalidSegment},
+		"attached":           {change(func(s *recovery.Segment, _ *Metadata) { s.State = recovery.Current }), ErrInvalidSegment},
+		"no detach time":     {change(func(_ *recovery.Segment, f *Metadata) { f.Closed = "" }), ErrInvalidSegment},
+		"no attach time":     {change(func(_ *recovery.Segment, f *Metadata) { f.Opened = "" }), ErrInvalidSegment},
+		"invalid time":       {change(func(_ *recovery.Segment, f *Metadata) { f.Opened = "yesterday" }), ErrInvalidSegment},
+		"no queue manager":   {change(func(s *recovery.Segment, _ *Metadata) { s.ID.QueueManager = "" }), ErrInvalidSegment},
+		"no name":            {change(func(s *recovery.Segment, _ *Metadata) { s.ID.Name = "" }), ErrInvalidSegment},
+		"NUL byte":           {change(func(s *recovery.Segment, _ *Metadata) { s.ID.Name = "A\x00B" }), ErrInvalidSegment},
+		"not UTF-8":          {change(func(s *recovery.Segment, _ *Metadata) { s.ID.Library = "\xff" }), ErrInvalidSegment},
+		"name too long":      {change(func(s *recovery.Segment, _ *Metadata) { s.ID.Name = strings.Repeat("A", 256) }), ErrInvalidSegment},
+		"unknown form":       {change(func(_ *recovery.Segment, f *Metadata) { f.Form = "tape" }), ErrInvalidSegment},
+		"wrong size":         {change(func(_ *recovery.Segment, f *Metadata) { f.Bytes = 8 }), ErrInvalidSegment},
 		"empty":              {with(strings.NewReader("")), ErrInvalidSegment},
 		"read error":         {with(io.MultiReader(strings.NewReader("some"), iotest.ErrReader(errInjected))), errInjected},
 		"read timeout":       {with(iotest.TimeoutReader(iotest.OneByteReader(strings.NewReader("some")))), iotest.ErrTimeout},
-		"local log":          {change(func(_ *recovery.Segment, f *Facts) { f.Log = "." }), nil},
-		"lower-case library": {change(func(s *recovery.Segment, _ *Facts) { s.ID.Library = "qmorders" }), nil},
+		"local log":          {change(func(_ *recovery.Segment, f *Metadata) { f.LogPath = "." }), nil},
+		"lower-case library": {change(func(s *recovery.Segment, _ *Metadata) { s.ID.Library = "qmorders" }), nil},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -188,7 +188,7 @@ func TestReusedSegmentNames(t *testing.T) {
 	later.Opened, later.Closed = "2029-05-27-12.20.00.000000", "2029-05-27-13.59.00.000000"
 	put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("first"))
 	put(t, repo, receiver("AMQA000007"), later, []byte("second"))
-	extent, wrapped := Facts{First: "1:0"}, Facts{First: "9:0"}
+	extent, wrapped := Metadata{First: "1:0"}, Metadata{First: "9:0"}
 	put(t, repo, receiver("S0000007.LOG"), extent, []byte("third"))
 	put(t, repo, receiver("S0000007.LOG"), wrapped, []byte("fourth"))
 	copies, errs := listAll(repo, "ORDERS")
@@ -289,8 +289,8 @@ func TestExtentsOfTwoIncarnations(t *testing.T) {
 	for name, encoding := range encodings {
 		t.Run(name, func(t *testing.T) {
 			repo := newStore(t, func(s *Config) { s.Compress = encoding.compress })
-			metadata := func(incarnation string) Facts {
-				return Facts{First: "7", Last: "7", Incarnation: incarnation, Mode: "0660", Owner: "mqm", Group: "mqm"}
+			metadata := func(incarnation string) Metadata {
+				return Metadata{First: "7", Last: "7", Incarnation: incarnation, Mode: "0660", Owner: "mqm", Group: "mqm"}
 			}
 			before := "ORDERS_2024-01-09_12.00.00 2024-01-09 12:00:01 /var/mqm/log/ORDERS/active/"
 			contents := map[string]string{before: "one", "ORDERS_2026-05-01_08.00.00 " + strings.Repeat("/longer", 200): "another", "": "unknown incarnation"}
@@ -348,17 +348,17 @@ func TestInvalidExtents(t *testing.T) {
 		"S000000٧.LOG", "S-000001.LOG",
 	} {
 		repo := newStore(t)
-		_, err := repo.Put(t.Context(), extent(name), Facts{}, strings.NewReader("content"))
+		_, err := repo.Put(t.Context(), extent(name), Metadata{}, strings.NewReader("content"))
 		assertErrorIs(t, err, ErrInvalidSegment)
 	}
 	for _, state := range []recovery.State{recovery.Current, recovery.Reuse} {
 		s := extent("S0000007.LOG")
 		s.State = state
-		_, err := newStore(t).Put(t.Context(), s, Facts{}, strings.NewReader("content"))
+		_, err := newStore(t).Put(t.Context(), s, Metadata{}, strings.NewReader("content"))
 		assertErrorIs(t, err, ErrInvalidSegment)
 	}
 	for _, incarnation := range []string{" ORDERS", "a\x00b", strings.Repeat("x", maxIncarnationLen+1), "\xff"} {
-		_, err := newStore(t).Put(t.Context(), extent("S0000007.LOG"), Facts{Incarnation: incarnation}, strings.NewReader("content"))
+		_, err := newStore(t).Put(t.Context(), extent("S0000007.LOG"), Metadata{Incarnation: incarnation}, strings.NewReader("content"))
 		assertErrorIs(t, err, ErrInvalidSegment)
 	}
 }
@@ -367,7 +367,7 @@ func TestInvalidExtents(t *testing.T) {
 func TestExtentNumberWraparound(t *testing.T) {
 	repo := newStore(t, withCompression)
 	for _, number := range []string{"9999998", "9999999", "0000000", "0000001"} {
-		put(t, repo, extent("S"+number+".LOG"), Facts{First: number, Last: number, Incarnation: "ORDERS_1"}, []byte(number))
+		put(t, repo, extent("S"+number+".LOG"), Metadata{First: number, Last: number, Incarnation: "ORDERS_1"}, []byte(number))
 	}
 	copies, errs := listAll(repo, "ORDERS")
 	if len(copies) != 4 || len(errs) != 0 {

@@ -21,7 +21,7 @@ var manifestColumns = []string{"STORE", "QUEUE_MANAGER", "LIBRARY", "SEGMENT", "
 //
 // If some manifests are unreadable, it returns the other rows and an error. The caller
 // must report the query as failed, or an existing copy would appear to be absent.
-func Manifests /*rename:Manifests:ManifestsCSV*/ (ctx context.Context, stores []Store, queueManager string) ([]byte, error) {
+func ManifestsCSV(ctx context.Context, stores []Store, queueManager string) ([]byte, error) {
 	if queueManager == "" {
 		return nil, errors.New("listing manifests: no queue manager specified")
 	}

@@ -24,9 +24,9 @@ func TestManifestsCSV(t *testing.T) {
 	other := receiver("AMQA000009")
 	other.ID.QueueManager = "PAYROLL"
 	put(t, repo, other, testMetadata(), []byte("content"))
-	put(t, repo, extent("S0000007.LOG"), Facts{First: "7", Last: "7", Incarnation: `ORDERS_2026-05-01 <0:0:0:0> /var/mqm/"log",1`}, []byte("content"))
+	put(t, repo, extent("S0000007.LOG"), Metadata{First: "7", Last: "7", Incarnation: `ORDERS_2026-05-01 <0:0:0:0> /var/mqm/"log",1`}, []byte("content"))
 
-	got, err := Manifests(t.Context(), []Store{NewExternal("brms"), repo}, "ORDERS")
+	got, err := ManifestsCSV(t.Context(), []Store{NewExternal("brms"), repo}, "ORDERS")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,32 +45,32 @@ func TestManifestsCSVWithDamagedManifest(t *testing.T) {
 	put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
 	put(t, repo, receiver("AMQA000008"), testMetadata(), []byte("content"))
 	editFile(t, globStore(t, repo, "*AMQA000007*.json")[0], flipBit)
-	got, err := Manifests(t.Context(), []Store{repo}, "ORDERS")
-	assertErrorIs(t, err, ErrManifest)
+	got, err := ManifestsCSV(t.Context(), []Store{repo}, "ORDERS")
+	assertErrorIs(t, err, ErrBadManifest)
 	if strings.Contains(string(got), "AMQA000007") || !strings.Contains(string(got), "AMQA000008") {
 		t.Errorf("%s", got)
 	}
-	if _, err := Manifests(t.Context(), nil, ""); err == nil {
+	if _, err := ManifestsCSV(t.Context(), nil, ""); err == nil {
 		t.Error("an empty queue manager name was accepted")
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	_, err = Manifests(ctx, []Store{repo}, "ORDERS")
+	_, err = ManifestsCSV(ctx, []Store{repo}, "ORDERS")
 	assertErrorIs(t, err, context.Canceled)
 }
 
 // storeQuerier answers STORE queries from stores and delegates all others.
 type storeQuerier struct {
-	mq.Asker
+	mq.Querier
 	stores []Store
 }
 
-func (a storeQuerier) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (a storeQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language != mq.Store {
-		return a.Asker.Ask(ctx, q)
+		return a.Querier.Query(ctx, q)
 	}
-	body, err := Manifests(ctx, a.stores, q.QueueManager)
-	return mq.Answer{Body: body}, err
+	body, err := ManifestsCSV(ctx, a.stores, q.QueueManager)
+	return mq.Response{Body: body}, err
 }
 
 // The observer recognizes archived receivers as copies of its segments.
@@ -91,7 +91,7 @@ func TestObserverReadsManifestsCSV(t *testing.T) {
 	repo := newStore(t)
 	var want []recovery.Copy
 	for i, r := range before.Receivers[:3] {
-		f := Facts{Opened: r.Attach.String(), Closed: r.Detach.String(), Marks: MarksOf(before.Inventory.Needs), Run: "run-1"}
+		f := Metadata{Opened: r.Attach.String(), Closed: r.Detach.String(), RecoveryPoints: RecoveryPoints(before.Inventory.Required), Run: "run-1"}
 		c := put(t, repo, before.Inventory.Segments[i], f, []byte(r.ID.Name))
 		want = append(want, c)
 	}

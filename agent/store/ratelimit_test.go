@@ -102,7 +102,7 @@ func TestDefaultRateLimit(t *testing.T) {
 	} {
 		repo := newStore(t, func(s *Config) { s.Rate, s.FullSpeed = test.rate, test.fullSpeed })
 		var got int64
-		if limiter := repo.limiterFor(Facts{Log: test.log}); limiter != nil {
+		if limiter := repo.limiterFor(Metadata{LogPath: test.log}); limiter != nil {
 			got = int64(limiter.Limit())
 		}
 		if got != test.want {

@@ -65,7 +65,7 @@ type Repository struct {
 	now          func() time.Time
 }
 
-var _ Catalogue = (*Repository)(nil)
+var _ Catalog = (*Repository)(nil)
 
 // NewRepository returns a repository. It does not access the file system.
 func NewRepository(config Config) (*Repository, error) {
@@ -242,7 +242,7 @@ func (r *Repository) readManifest(name string) (Manifest, error) {
 		return Manifest{}, fmt.Errorf("%s: %w", name, err)
 	}
 	if wantName := m.identity().manifestPath(); wantName != name {
-		return Manifest{}, fmt.Errorf("%s: %w: its file name should be %s", name, ErrManifest, wantName)
+		return Manifest{}, fmt.Errorf("%s: %w: its file name should be %s", name, ErrBadManifest, wantName)
 	}
 	return m, nil
 }
@@ -254,7 +254,7 @@ func (r *Repository) find(i identity) (Manifest, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		return Manifest{}, ErrNotFound
 	case err == nil && m.identity() != i:
-		return Manifest{}, fmt.Errorf("%s: %w: it describes a different segment", i.manifestPath(), ErrManifest)
+		return Manifest{}, fmt.Errorf("%s: %w: it describes a different segment", i.manifestPath(), ErrBadManifest)
 	}
 	return m, err
 }
@@ -304,7 +304,7 @@ func (r *Repository) recordVerification(ctx context.Context, m Manifest, result 
 		return errors.Join(result, fmt.Errorf("recording the verification result: %w", err))
 	}
 	current, err := r.find(m.identity())
-	if err == nil && current.SHA256 == m.SHA256 && current.Made.Equal(m.Made) { // otherwise the copy was replaced meanwhile
+	if err == nil && current.SHA256 == m.SHA256 && current.Created.Equal(m.Created) { // otherwise the copy was replaced meanwhile
 		current.Damage = nil
 		if damaged {
 			current.Damage = &Damage{r.now().UTC().Round(0), result.Error()}
@@ -324,16 +324,16 @@ func (r *Repository) recordVerification(ctx context.Context, m Manifest, result 
 //
 // Put may be called for many segments at once; calls beyond the concurrency limit wait.
 // content may be read from another goroutine, but not after Put returns.
-func (r *Repository) Put(ctx context.Context, segment recovery.Segment, meta Facts, content io.Reader) (recovery.Copy, error) {
+func (r *Repository) Put(ctx context.Context, segment recovery.Segment, meta Metadata, content io.Reader) (recovery.Copy, error) {
 	if meta.Form == "" {
 		meta.Form = r.defaultForm
 	}
 	m, err := newManifest(segment, meta, r.now())
 	if err == nil && r.checkLog != nil {
-		err = r.checkLog(meta.Log)
+		err = r.checkLog(meta.LogPath)
 	}
 	if err == nil {
-		opts := WriteOptions{meta.Bytes, meta.Log != "" && !r.fullSpeed}
+		opts := WriteOptions{meta.Bytes, meta.LogPath != "" && !r.fullSpeed}
 		err = runWithPriority(opts.LowPriority, func() (err error) {
 			m, err = r.put(ctx, m, opts, &throttledReader{ctx: ctx, src: content, limiter: r.limiterFor(meta)})
 			return err
@@ -345,8 +345,8 @@ func (r *Repository) Put(ctx context.Context, segment recovery.Segment, meta Fac
 	return m.toCopy(r.name, true), nil
 }
 
-func (r *Repository) limiterFor(meta Facts) *rate.Limiter {
-	if meta.Log != "" {
+func (r *Repository) limiterFor(meta Metadata) *rate.Limiter {
+	if meta.LogPath != "" {
 		return r.localLimiter
 	}
 	return r.limiter
@@ -395,7 +395,7 @@ func (r *Repository) findIntact(ctx context.Context, i identity, lowPriority boo
 	switch {
 	case errors.Is(err, errSchema):
 		return nil, err
-	case errors.Is(err, ErrNotFound), errors.Is(err, ErrManifest), errors.Is(err, ErrDamaged):
+	case errors.Is(err, ErrNotFound), errors.Is(err, ErrBadManifest), errors.Is(err, ErrDamaged):
 		return nil, nil
 	case err != nil:
 		return nil, err
@@ -418,7 +418,7 @@ func compareContent(m Manifest, src io.Reader) error {
 	}
 	if sum.bytes != m.Bytes || sum.digest() != m.SHA256 {
 		return fmt.Errorf("%w: %d bytes with SHA-256 %s; archived %s: %d bytes with %s",
-			ErrConflict, sum.bytes, sum.digest(), m.Made.Format(time.RFC3339), m.Bytes, m.SHA256)
+			ErrConflict, sum.bytes, sum.digest(), m.Created.Format(time.RFC3339), m.Bytes, m.SHA256)
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ type Store interface {
 	Name() string
 	// Put reads content to EOF and archives it. It returns once the copy is durable and
 	// verified. A segment that is already archived is not stored again.
-	Put(ctx context.Context, segment recovery.Segment, meta Facts, content io.Reader) (recovery.Copy, error)
+	Put(ctx context.Context, segment recovery.Segment, meta Metadata, content io.Reader) (recovery.Copy, error)
 	// Verify reads a copy and compares it with its manifest. A damaged copy is listed as
 	// unverified from then on.
 	Verify(ctx context.Context, c recovery.Copy) error
@@ -38,7 +38,7 @@ type Pruner interface {
 	// Entries is [Catalog.Entries].
 	Entries(ctx context.Context, queueManager string) iter.Seq2[Entry, error]
 	// Prune removes the copies that [PlanPrune] selects and returns all decisions.
-	Prune(ctx context.Context, queueManager string, end End, needs ...recovery.Need) ([]Fate, error)
+	Prune(ctx context.Context, queueManager string, end EndFunc, needs ...recovery.RequiredRange) ([]PruneDecision, error)
 }
 
 // Local is a store whose content is on a file system of this machine.
@@ -53,7 +53,7 @@ type Local interface {
 }
 
 // Catalog is a store with manifests, such as a [Repository].
-type Catalogue /*rename:Catalogue:Catalog*/ interface {
+type Catalog interface {
 	Store
 	// Entries is like List, but also yields each manifest and the reason a copy is
 	// unverified.
@@ -74,9 +74,9 @@ const (
 )
 
 // Metadata describes a segment to be archived. Empty fields mean unknown unless noted.
-type Facts /*rename:Facts:Metadata*/ struct {
+type Metadata struct {
 	// Opened and Closed are the attach and detach times by the target's clock, in any
-	// format that mq.ParseStamp accepts. They are empty on platforms without them. A
+	// format that mq.ParseTimestamp accepts. They are empty on platforms without them. A
 	// segment with only an attach time may still be in use and is rejected.
 	Opened, Closed string
 	// First and Last are the first and last entry, in the platform's numbering.
@@ -97,9 +97,9 @@ type Facts /*rename:Facts:Metadata*/ struct {
 	Origin string
 	// LogPath is a local path on the log's file system, or empty if the log is remote.
 	// Local logs are read at low priority.
-	Log/*rename:Log:LogPath*/ string
+	LogPath string
 	// RecoveryPoints are the recovery points at the time of the copy.
-	Marks/*rename:Marks:RecoveryPoints*/ []RecoveryPoint
+	RecoveryPoints []RecoveryPoint
 	// Run is the ID of the run that makes the copy.
 	Run string
 }
@@ -113,7 +113,7 @@ type RecoveryPoint struct {
 }
 
 // RecoveryPoints returns the start of each required range other than holds.
-func MarksOf /*rename:MarksOf:RecoveryPoints*/ (needs []recovery.Need) []RecoveryPoint {
+func RecoveryPoints(needs []recovery.RequiredRange) []RecoveryPoint {
 	var points []RecoveryPoint
 	for _, need := range needs {
 		if need.Kind != recovery.Hold {
@@ -163,7 +163,7 @@ var (
 	ErrDamaged = errors.New("the copy is damaged")
 	// ErrBadManifest reports that a manifest is invalid or has the wrong file name, so
 	// the segment it describes is unknown.
-	ErrManifest = /*rename:ErrManifest:ErrBadManifest*/ errors.New("the manifest is damaged")
+	ErrBadManifest = errors.New("the manifest is damaged")
 	// ErrConflict reports that the store has an intact copy of the same segment with
 	// different content.
 	ErrConflict = errors.New("the store has a copy of the same segment with different content")

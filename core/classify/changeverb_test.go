@@ -113,7 +113,7 @@ func TestChangeVerbs(t *testing.T) {
 
 // Comments, continuation lines, case and abbreviations do not affect the verb.
 func TestClassifyNormalizesChangeVerb(t *testing.T) {
-	for text, want := range map[mq.Question]Verb{
+	for text, want := range map[mq.Query]Verb{
 		{Language: mq.MQSC, Text: "backup cfstruct(APPL1)"}:                                        "BACKUP CFSTRUCT",
 		{Language: mq.MQSC, Text: "* nightly\nBackup +\n   CfStruct(APPL1) -\nEXCLINT(30)"}:        "BACKUP CFSTRUCT",
 		{Language: mq.MQSC, Text: "back-\nup cf+\n struct(A)"}:                                     "BACKUP CFSTRUCT",

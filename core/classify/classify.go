@@ -79,7 +79,7 @@ func classifyIn(language mq.Language, text string) (result, error) {
 		return classifyConsole(text)
 	case mq.Job:
 		return classifyJob(text)
-	case mq.Syslog, mq.LogDir, mq.File, mq.UsrSpc, mq.Space, mq.Store, mq.Note, mq.HoldOn, mq.History:
+	case mq.Syslog, mq.LogDir, mq.File, mq.UsrSpc, mq.Space, mq.Store, mq.Note, mq.Hold, mq.History:
 		return result{Display, Verb(language)}, checkOneLine(text)
 	default:
 		return result{}, errors.New("unsupported language")

@@ -210,7 +210,7 @@ func TestClassifyOtherLanguages(t *testing.T) {
 		{mq.Syslog, "CSQE121I", Display, "SYSLOG", ""},
 		{mq.Store, "", Display, "STORE", ""},
 		{mq.Note, "", Display, "NOTE", ""},
-		{mq.HoldOn, "", Display, "HOLD", ""},
+		{mq.Hold, "", Display, "HOLD", ""},
 		{mq.History, "", Display, "HISTORY", ""},
 		{"COBOL", "DISPLAY X", Unknown, "", "unsupported language"},
 		{mq.CL, "DSPLIB '" + strings.Repeat("x", maxCommandBytes) + "'", Unknown, "", "more than 32702"},
@@ -244,7 +244,7 @@ func FuzzClassify(f *testing.F) {
 				t.Fatalf("%s: DLTJRNRCV outside quotes was classified as a display", language)
 			}
 			form := VerbObject(language, text)
-			if OnlyVerbObject(language, text) && form == "" {
+			if IsVerbObject(language, text) && form == "" {
 				t.Fatalf("%s: IsVerbObject is true, but VerbObject is empty", language)
 			}
 			if form != "" && VerbObject(language, form) != form {

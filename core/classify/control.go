@@ -9,7 +9,7 @@ import (
 )
 
 func classifyControl(text string) (result, error) {
-	words, err := ControlWords(text)
+	words, err := ControlArgs(text)
 	if err != nil {
 		return result{}, err
 	}
@@ -57,7 +57,7 @@ func controlName(word string) string {
 // and, inside quotes, blanks. Any other character is an error, because a shell might
 // interpret it. A connection that uses a shell must still quote each argument
 // because of the asterisk.
-func ControlWords /*rename:ControlWords:ControlArgs*/ (text string) ([]string, error) {
+func ControlArgs(text string) ([]string, error) {
 	var words []string
 	for rest := strings.Trim(text, " \t"); rest != ""; {
 		word, after, err := cutControlArg(rest)

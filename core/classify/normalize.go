@@ -14,7 +14,7 @@ func Fold(text string) string { return asciiUpper(strings.Join(strings.Fields(te
 
 // Canonical returns a form that is equal for equivalent spellings of a query. It applies
 // [Fold] and, for MQSC, expands synonyms and drops a redundant ALL.
-func Spelling /*rename:Spelling:Canonical*/ (language mq.Language, text string) string {
+func Canonical(language mq.Language, text string) string {
 	if language != mq.MQSC {
 		return Fold(text)
 	}
@@ -61,7 +61,7 @@ func VerbObject(language mq.Language, text string) string {
 
 // IsVerbObject reports whether text consists of only a verb and object. DIS QMSTATUS
 // does; DISPLAY QMSTATUS ALL and DISPLAY QUEUE(A) do not.
-func OnlyVerbObject /*rename:OnlyVerbObject:IsVerbObject*/ (language mq.Language, text string) bool {
+func IsVerbObject(language mq.Language, text string) bool {
 	switch language {
 	case mq.MQSC:
 		_, only := mqscVerbObject(text)

@@ -46,7 +46,7 @@ func TestVerbObject(t *testing.T) {
 		if form := VerbObject(test.language, test.text); form != test.form {
 			t.Errorf("%s %q: %q, want %q", test.language, test.text, form, test.form)
 		}
-		if only := OnlyVerbObject(test.language, test.text); only != test.only {
+		if only := IsVerbObject(test.language, test.text); only != test.only {
 			t.Errorf("%s %q: only is %v", test.language, test.text, only)
 		}
 	}

@@ -39,12 +39,12 @@ type Options struct {
 }
 
 // UnsupportedError reports that there is no script for a platform.
-type ErrUnsupported /*rename:ErrUnsupported:UnsupportedError*/ struct {
+type UnsupportedError struct {
 	Platform  mq.Platform
 	Supported []mq.Platform
 }
 
-func (e *ErrUnsupported) Error() string {
+func (e *UnsupportedError) Error() string {
 	names := make([]string, len(e.Supported))
 	for i, p := range e.Supported {
 		names[i] = string(p)
@@ -73,7 +73,7 @@ func Script(platform mq.Platform, options Options) (string, error) {
 		generate = zosJobs
 		options, err = options.forZOS()
 	default:
-		return "", &ErrUnsupported{Platform: platform, Supported: Supported()}
+		return "", &UnsupportedError{Platform: platform, Supported: Supported()}
 	}
 	if err != nil {
 		return "", fmt.Errorf("collector for %s: %w", platform, err)

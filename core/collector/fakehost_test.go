@@ -181,8 +181,8 @@ func (s *fakeHost) collect(shell ...string) *transcript.Player {
 // query returns the response body, also for a failed query.
 func (s *fakeHost) query(p *transcript.Player, language mq.Language, text string) (string, error) {
 	s.t.Helper()
-	response, err := p.Ask(s.t.Context(), mq.Question{Language: language, QueueManager: s.manager, Text: text})
-	var failed *mq.Failed
+	response, err := p.Query(s.t.Context(), mq.Query{Language: language, QueueManager: s.manager, Text: text})
+	var failed *mq.QueryError
 	if errors.As(err, &failed) {
 		return string(failed.Body), err
 	}

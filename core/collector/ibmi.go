@@ -25,7 +25,7 @@ type sqlQuery struct {
 
 // Header returns the block's header line without the prefix.
 func (a sqlQuery) Header(o Options) string {
-	return mq.Question{Language: a.Language, QueueManager: o.QueueManager, Text: a.Text}.String()
+	return mq.Query{Language: a.Language, QueueManager: o.QueueManager, Text: a.Text}.String()
 }
 
 // attempt is one way to run a query. If it fails, the script tries the next, which works

@@ -54,7 +54,7 @@ func TestScriptGolden(t *testing.T) {
 
 func TestUnsupported(t *testing.T) {
 	_, err := Script("vms", Options{QueueManager: "ORDERS"})
-	var unsupported *ErrUnsupported
+	var unsupported *UnsupportedError
 	if !errors.As(err, &unsupported) || unsupported.Platform != "vms" || !strings.Contains(err.Error(), "supported platforms: ibmi, multiplatforms, zos") {
 		t.Error(err)
 	}

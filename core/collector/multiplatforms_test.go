@@ -76,8 +76,8 @@ func (s *fakeHost) checkObservation(p *transcript.Player) {
 		[][]string{name(got.Extents), name(got.Reuse), name(got.Foreign)}); diff != "" {
 		s.t.Error(diff)
 	}
-	for _, open := range got.Inventory.Open {
-		if open.Code == finding.NotAnswered || open.Code == finding.FactsUnreadable || open.Code == finding.NotChecked || open.Code == finding.DirectoryNotProven {
+	for _, open := range got.Inventory.Findings {
+		if open.Code == finding.NoResponse || open.Code == finding.ResponseInvalid || open.Code == finding.NotChecked || open.Code == finding.DirectoryNotVerified {
 			s.t.Errorf("%s %s", open.Code, open.Text)
 		}
 	}
@@ -105,7 +105,7 @@ func (s *fakeHost) checkOtherQueries(p *transcript.Player) {
 			s.t.Errorf("%s %s: %v, %q", want.language, want.text, err, body)
 		}
 	}
-	if _, err := s.query(p, mq.File, filepath.Join(s.data, "errors/AMQERR01.LOG")); !errors.As(err, new(*mq.NotAnswered)) {
+	if _, err := s.query(p, mq.File, filepath.Join(s.data, "errors/AMQERR01.LOG")); !errors.As(err, new(*mq.NoResponseError)) {
 		s.t.Errorf("the error log was read although the recovery points were reported: %v", err)
 	}
 }
@@ -218,7 +218,7 @@ func TestShellScriptEncodingAndTimeout(t *testing.T) {
 					_, listErr := s.query(p, mq.LogDir, s.log)
 					status, hung := s.query(p, mq.CTL, "dspmq -m QM1 -o status -x")
 					want := fmt.Sprintf("mqhk collector: no answer within %d seconds\nQMNAME(QM1) STATUS(Aktiv)\n", s.seconds)
-					if err == nil && listErr == nil && queues == german && errors.As(hung, new(*mq.Failed)) && strings.HasPrefix(status, want) {
+					if err == nil && listErr == nil && queues == german && errors.As(hung, new(*mq.QueryError)) && strings.HasPrefix(status, want) {
 						return
 					}
 					if s.seconds > 20 {

@@ -46,7 +46,7 @@ func (q jobQuery) Step() string { return fmt.Sprintf("Q%04d", q.Number) }
 
 // blockHeader formats a transcript header without the prefix.
 func blockHeader(language mq.Language, name, text string) string {
-	return strings.TrimSuffix(mq.Question{Language: language, QueueManager: name, Text: text}.String(), ": ")
+	return strings.TrimSuffix(mq.Query{Language: language, QueueManager: name, Text: text}.String(), ": ")
 }
 
 // command returns an MQSC query, which CSQUTIL reads from DD CMDS.

@@ -190,7 +190,7 @@ func (g *Group) SetDataSets(structure, generic string) error {
 // AddObserved adds the names from an observed group: members, structures with shared
 // message data sets, those data sets, archive prefixes and bootstrap data sets. Names
 // that are already set are kept.
-func (g *Group) Learn /*rename:Learn:AddObserved*/ (observed *zos.Group) error {
+func (g *Group) AddObserved(observed *zos.Group) error {
 	for i := range observed.Members {
 		g.Members = append(g.Members, observed.Members[i].Name)
 	}

@@ -39,14 +39,14 @@ func newSite(t *testing.T, g zos.Group) (*jobtest.Site, *transcript.Transcript) 
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &jobtest.Site{Facts: g, Asker: direct.Player(), Now: g.Observed}, direct
+	return &jobtest.Site{Group: g, Querier: direct.Player(), Now: g.Observed}, direct
 }
 
 // optionsFor returns job options with all the names of g.
 func optionsFor(t *testing.T, g zos.Group) Options {
 	t.Helper()
 	o := Options{Zone: "Europe/Berlin", Output: "/u/mqadm/qsg1.mqt", Group: Group{Name: g.Name}}
-	if err := o.Group.Learn(&g); err != nil {
+	if err := o.Group.AddObserved(&g); err != nil {
 		t.Fatal(err)
 	}
 	o.Group.Repository = "MQP.QSG1.STRBACK"
@@ -69,7 +69,7 @@ func submit(t *testing.T, s *jobtest.Site, o Options) *transcript.Transcript {
 	return written
 }
 
-func readGroup(t *testing.T, source *transcript.Transcript, wanted zos.Wanted) zos.Group {
+func readGroup(t *testing.T, source *transcript.Transcript, wanted zos.DataKinds) zos.Group {
 	t.Helper()
 	g, err := zos.Read(t.Context(), source.Player(), source.Targets()[0], wanted)
 	if err != nil {
@@ -82,7 +82,7 @@ func readGroup(t *testing.T, source *transcript.Transcript, wanted zos.Wanted) z
 var groupCmpOptions = []cmp.Option{
 	cmp.Comparer(func(a, b bsds.RBA) bool { return a == b }),
 	cmp.Comparer(func(a, b bsds.LRSN) bool { return a == b }),
-	cmp.Comparer(func(a, b mq.Stamp) bool { return a.Equal(b.Time) }),
+	cmp.Comparer(func(a, b mq.Timestamp) bool { return a.Equal(b.Time) }),
 	cmp.Comparer(func(a, b time.Time) bool { return a.Equal(b) }),
 	cmpopts.IgnoreFields(bsds.Log{}, "Line"), cmpopts.IgnoreFields(idcams.NonVSAM{}, "Line"), cmpopts.IgnoreFields(idcams.Cluster{}, "Line"),
 	cmpopts.IgnoreFields(zos.Event{}, "Line"), cmpopts.IgnoreFields(zos.BackupRow{}, "Line"), cmpopts.IgnoreFields(idcams.Listing{}, "Messages"),
@@ -130,13 +130,13 @@ func TestJobWithUncatalogedDataSets(t *testing.T) {
 
 // queryLogger records the queries that it forwards.
 type queryLogger struct {
-	mq.Asker
+	mq.Querier
 	queries []string
 }
 
-func (a *queryLogger) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (a *queryLogger) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	a.queries = append(a.queries, blockHeader(q.Language, q.QueueManager, classify.Fold(q.Text)))
-	return a.Asker.Ask(ctx, q)
+	return a.Querier.Query(ctx, q)
 }
 
 // The job's headers are exactly the queries of a plan, except that one general header
@@ -144,7 +144,7 @@ func (a *queryLogger) Ask(ctx context.Context, q mq.Question) (mq.Answer, error)
 func TestJobMatchesPlanQueries(t *testing.T) {
 	g := testGroup(3, 4)
 	_, direct := newSite(t, g)
-	a := &queryLogger{Asker: direct.Player()}
+	a := &queryLogger{Querier: direct.Player()}
 	if _, err := zos.Read(t.Context(), a, direct.Targets()[0], collectedData); err != nil {
 		t.Fatal(err)
 	}
@@ -171,7 +171,7 @@ func TestJobQueriesApplications(t *testing.T) {
 	_, direct := newSite(t, g)
 	target := direct.Targets()[0]
 	target.Backup = g.Members[1].Name
-	a := &queryLogger{Asker: direct.Player()}
+	a := &queryLogger{Querier: direct.Player()}
 	if _, err := zos.Read(t.Context(), a, target, zos.Applications); err != nil {
 		t.Fatal(err)
 	}
@@ -194,7 +194,7 @@ func TestFirstJobSuppliesNames(t *testing.T) {
 	}
 	got, want := Group{Name: "QSG1"}, optionsFor(t, g).Group
 	want.BSDS, want.Syslog, want.Repository = nil, nil, ""
-	if err := got.Learn(&observed); err != nil {
+	if err := got.AddObserved(&observed); err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(want, got); diff != "" || len(want.DataSets) != 12 {
@@ -209,14 +209,14 @@ func TestFirstJobSuppliesNames(t *testing.T) {
 func TestAddObservedKeepsExplicitNames(t *testing.T) {
 	g := testGroup(2, 2)
 	got := Group{Name: "QSG1", Members: []string{"QMX9"}, BSDS: map[string]string{"QMA1": "MY.BSDS"}, Archives: map[string][]string{"QMA1": {"MY.ARC"}}}
-	if err := got.Learn(&g); err != nil {
+	if err := got.AddObserved(&g); err != nil {
 		t.Fatal(err)
 	}
 	if got.BSDS["QMA1"] != "MY.BSDS" || got.Archives["QMA1"][0] != "MY.ARC" || !slices.Equal(got.Members, []string{"QMA1", "QMBK", "QMX9"}) {
 		t.Errorf("%+v", got)
 	}
 	g.Structures[0].Defined.DSGroup = "MQP.SMDS"
-	if err := got.Learn(&g); err == nil || !strings.Contains(err.Error(), "exactly one asterisk") {
+	if err := got.AddObserved(&g); err == nil || !strings.Contains(err.Error(), "exactly one asterisk") {
 		t.Error(err)
 	}
 }
@@ -229,7 +229,7 @@ func TestFailedStepIsReported(t *testing.T) {
 	healthy, _ := newSite(t, g)
 	want := readGroup(t, submit(t, healthy, o), collectedData)
 	for _, q := range o.Group.queries() {
-		failures := map[string]jobtest.Failure{"abend": jobtest.Abend, "torn": jobtest.Torn}
+		failures := map[string]jobtest.Failure{"abend": jobtest.Abend, "torn": jobtest.Truncated}
 		switch q.Proc {
 		case "ASK":
 			maps.Copy(failures, map[string]jobtest.Failure{"not connected": jobtest.NotConnected, "refused": jobtest.Refused})

@@ -20,74 +20,74 @@ func (e Entry) Links() []string { return strings.Fields(e.Docs) }
 
 // General and IBM i codes, in catalog order.
 const (
-	NotAnswered/*rename:NotAnswered:NoResponse*/ Code                         = "not-answered"
-	NotChecked                                                                Code = "not-checked"
-	FactsUnreadable/*rename:FactsUnreadable:ResponseInvalid*/ Code            = "facts-unreadable"
-	ServiceMissing/*rename:ServiceMissing:SQLServiceMissing*/ Code            = "sql-service-missing"
-	LibraryUnknown                                                            Code = "library-unknown"
-	JournalUnknown                                                            Code = "journal-unknown"
-	MarkMissing/*rename:MarkMissing:RecoveryPointMissing*/ Code               = "mark-missing"
-	MarkUnreadable/*rename:MarkUnreadable:RecoveryPointInvalid*/ Code         = "mark-unreadable"
-	RecoveryPointNotInChain                                                   Code = "mark-not-in-chain"
-	ReceiverNotListed                                                         Code = "receiver-not-listed"
-	RecoveryPointsDisagree                                                    Code = "marks-disagree"
-	RecoveryPointByTime                                                       Code = "mark-by-time"
-	MarkTie/*rename:MarkTie:RecoveryPointTie*/ Code                           = "mark-tie"
-	MarkMoved/*rename:MarkMoved:RecoveryPointMoved*/ Code                     = "mark-moved"
-	MarkWentBack/*rename:MarkWentBack:RecoveryPointWentBack*/ Code            = "mark-went-back"
-	ClockWentBack                                                             Code = "clock-went-back"
-	ListIncomplete                                                            Code = "list-incomplete"
-	ChainOrderUnknown/*rename:ChainOrderUnknown:SegmentOrderUnknown*/ Code    = "chain-order-unknown"
-	ChainBreak                                                                Code = "chain-break"
-	ChainLong                                                                 Code = "chain-long"
-	NameClash                                                                 Code = "name-clash"
-	JournalingStopped                                                         Code = "journaling-stopped"
-	JobWaiting                                                                Code = "job-waits"
-	AttachedUnknown/*rename:AttachedUnknown:CurrentSegmentUnknown*/ Code      = "attached-unknown"
-	StateUnknown                                                              Code = "state-unknown"
-	SaveDoubtful                                                              Code = "save-doubtful"
-	ManagerNotRunning/*rename:ManagerNotRunning:QueueManagerNotRunning*/ Code = "queue-manager-not-running"
-	ReceiverLost                                                              Code = "receiver-lost"
-	ReceiverArchived                                                          Code = "receiver-archived"
-	RestoreRequired                                                           Code = "restore-required"
-	ReceiverUnreadable                                                        Code = "receiver-unreadable"
-	NotSaved                                                                  Code = "not-saved"
-	RemoteBehind/*rename:RemoteBehind:RemoteJournalBehind*/ Code              = "remote-journal-behind"
-	SystemDeletes/*rename:SystemDeletes:SystemDeletesReceivers*/ Code         = "system-deletes-receivers"
-	SequenceNearEnd                                                           Code = "sequence-near-end"
-	MediaNotMoving/*rename:MediaNotMoving:MediaPointNotMoving*/ Code          = "media-point-not-moving"
-	StartupNotMoving/*rename:StartupNotMoving:StartupPointNotMoving*/ Code    = "startup-point-not-moving"
-	PinnedByUnit/*rename:PinnedByUnit:PinnedByUnitOfWork*/ Code               = "pinned-by-unit-of-work"
-	PinnedByQueue                                                             Code = "pinned-by-queue"
-	ObjectDamaged                                                             Code = "object-damaged"
-	RecoveryFailed                                                            Code = "recovery-failed"
-	AfterImages                                                               Code = "after-images"
-	NoImages                                                                  Code = "no-images"
-	ImageWouldNotFit                                                          Code = "image-would-not-fit"
-	ImageSizeUnknown                                                          Code = "image-size-unknown"
-	OnHold                                                                    Code = "on-hold"
-	LimitReached                                                              Code = "limit-reached"
-	TooMuchAtOnce/*rename:TooMuchAtOnce:PercentLimitExceeded*/ Code           = "too-much-at-once"
-	NeedNotMet/*rename:NeedNotMet:SpaceGoalNotMet*/ Code                      = "need-not-met"
-	StoreNotConfigured                                                        Code = "store-not-configured"
-	StoreUnfit/*rename:StoreUnfit:StoreUnsuitable*/ Code                      = "store-unfit"
-	StoreUnreadable                                                           Code = "store-unreadable"
-	StoreSameDisk/*rename:StoreSameDisk:StoreSameFilesystem*/ Code            = "store-same-filesystem"
-	GuardRefused                                                              Code = "guard-refused"
-	ActionRefused                                                             Code = "action-refused"
-	QuestionRefused/*rename:QuestionRefused:QueryRefused*/ Code               = "question-refused"
-	RunStopped                                                                Code = "run-stopped"
-	FirstRun                                                                  Code = "first-run"
-	LedgerEmpty                                                               Code = "ledger-empty"
-	LedgerBroken                                                              Code = "ledger-broken"
-	ConfigChanged                                                             Code = "config-changed"
-	OtherPolicyKeeps                                                          Code = "other-policy-keeps"
-	CopyDamaged                                                               Code = "copy-damaged"
-	CopyAmbiguous                                                             Code = "copy-ambiguous"
-	PromiseBroken/*rename:PromiseBroken:GuaranteeViolated*/ Code              = "promise-broken"
-	OutcomeUnknown                                                            Code = "outcome-unknown"
-	OptInRequired                                                             Code = "opt-in-required"
-	NoTargetMatched                                                           Code = "nothing-matched"
+	NoResponse              Code = "no-response"
+	NotChecked              Code = "not-checked"
+	ResponseInvalid         Code = "response-invalid"
+	SQLServiceMissing       Code = "sql-service-missing"
+	LibraryUnknown          Code = "library-unknown"
+	JournalUnknown          Code = "journal-unknown"
+	RecoveryPointMissing    Code = "recovery-point-missing"
+	RecoveryPointInvalid    Code = "recovery-point-invalid"
+	RecoveryPointNotInChain Code = "recovery-point-not-in-chain"
+	ReceiverNotListed       Code = "receiver-not-listed"
+	RecoveryPointsDisagree  Code = "recovery-points-disagree"
+	RecoveryPointByTime     Code = "recovery-point-by-time"
+	RecoveryPointTie        Code = "recovery-point-tie"
+	RecoveryPointMoved      Code = "recovery-point-moved"
+	RecoveryPointWentBack   Code = "recovery-point-went-back"
+	ClockWentBack           Code = "clock-went-back"
+	ListIncomplete          Code = "list-incomplete"
+	SegmentOrderUnknown     Code = "segment-order-unknown"
+	ChainBreak              Code = "chain-break"
+	ChainLong               Code = "chain-long"
+	NameClash               Code = "name-clash"
+	JournalingStopped       Code = "journaling-stopped"
+	JobWaiting              Code = "job-waits"
+	CurrentSegmentUnknown   Code = "current-segment-unknown"
+	StateUnknown            Code = "state-unknown"
+	SaveDoubtful            Code = "save-doubtful"
+	QueueManagerNotRunning  Code = "queue-manager-not-running"
+	ReceiverLost            Code = "receiver-lost"
+	ReceiverArchived        Code = "receiver-archived"
+	RestoreRequired         Code = "restore-required"
+	ReceiverUnreadable      Code = "receiver-unreadable"
+	NotSaved                Code = "not-saved"
+	RemoteJournalBehind     Code = "remote-journal-behind"
+	SystemDeletesReceivers  Code = "system-deletes-receivers"
+	SequenceNearEnd         Code = "sequence-near-end"
+	MediaPointNotMoving     Code = "media-point-not-moving"
+	StartupPointNotMoving   Code = "startup-point-not-moving"
+	PinnedByUnitOfWork      Code = "pinned-by-unit-of-work"
+	PinnedByQueue           Code = "pinned-by-queue"
+	ObjectDamaged           Code = "object-damaged"
+	RecoveryFailed          Code = "recovery-failed"
+	AfterImages             Code = "after-images"
+	NoImages                Code = "no-images"
+	ImageWouldNotFit        Code = "image-would-not-fit"
+	ImageSizeUnknown        Code = "image-size-unknown"
+	OnHold                  Code = "on-hold"
+	LimitReached            Code = "limit-reached"
+	PercentLimitExceeded    Code = "too-much-at-once"
+	SpaceGoalNotMet         Code = "space-goal-not-met"
+	StoreNotConfigured      Code = "store-not-configured"
+	StoreUnsuitable         Code = "store-unfit"
+	StoreUnreadable         Code = "store-unreadable"
+	StoreSameFilesystem     Code = "store-same-filesystem"
+	GuardRefused            Code = "guard-refused"
+	ActionRefused           Code = "action-refused"
+	QueryRefused            Code = "query-refused"
+	RunStopped              Code = "run-stopped"
+	FirstRun                Code = "first-run"
+	LedgerEmpty             Code = "ledger-empty"
+	LedgerBroken            Code = "ledger-broken"
+	ConfigChanged           Code = "config-changed"
+	OtherPolicyKeeps        Code = "other-policy-keeps"
+	CopyDamaged             Code = "copy-damaged"
+	CopyAmbiguous           Code = "copy-ambiguous"
+	GuaranteeViolated       Code = "guarantee-violated"
+	OutcomeUnknown          Code = "outcome-unknown"
+	OptInRequired           Code = "opt-in-required"
+	NoTargetMatched         Code = "nothing-matched"
 )
 
 // Catalog returns all finding codes, in the order of docs/findings.md.
@@ -144,27 +144,27 @@ const recordImagesCommands = "CHGJRN JRN(lib/AMQxJRN) JRNRCV(*GEN), then " +
 	"RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(name) DSPJRNDTA(*YES); docs/ibmi.md explains the cost and the order."
 
 var generalCatalog = []Entry{
-	{NotAnswered, Critical, "A query that the plan requires got no response.",
+	{NoResponse, Critical, "A query that the plan requires got no response.",
 		"Add the response to the transcript (mqhk collector prints the script), or grant " +
 			"the connection the missing authority, which mqhk target check names.", sharedQueries},
 	{NotChecked, Warning, "An optional check was skipped because its query got no response or the response lacks a column.",
 		"Collect the data if you can; the collector script includes the " +
 			"query. Until then, check manually before you delete.", sharedQueries},
-	{FactsUnreadable, Critical, "A response could not be parsed or is inconsistent.",
+	{ResponseInvalid, Critical, "A response could not be parsed or is inconsistent.",
 		"Inspect the named response and query the system again.", sharedQueries},
-	{ServiceMissing, Critical, "The system does not have the SQL service, or the response lacks a required column.",
+	{SQLServiceMissing, Critical, "The system does not have the SQL service, or the response lacks a required column.",
 		"Install the Db2 for i group PTF that provides the service. If the response was " +
 			"recorded without the column, record it again. Until then, prune manually.", ibmiQueries},
 	{LibraryUnknown, Critical, "The queue manager library could not be determined.",
 		"Set library = \"...\" in the target, or allow the connection to read /QIBM/UserData/mqm/mqs.ini.", ibmiQueries},
 	{JournalUnknown, Critical, "The queue manager's local journal (AMQxJRN) could not be identified.",
 		"Check WRKMQMJRN. Exactly one journal in the library must be local.", ibmiQueries},
-	{MarkMissing, Critical, "A recovery point that the strategy requires is unknown.",
+	{RecoveryPointMissing, Critical, "A recovery point that the strategy requires is unknown.",
 		"Check the other critical findings first; one of them may be the cause. " +
 			"On Multiplatforms: make sure that the queue manager is running, has a linear log, and permits DISPLAY QMSTATUS (mqhk target check tests this). " +
 			"On z/OS: collect again while all members are running. " +
 			"On IBM i: make the queue manager publish the recovery point again: " + recordImagesCommands, sharedImages},
-	{MarkUnreadable, Critical, "A recovery point is invalid: it has a bad date or name, is in " +
+	{RecoveryPointInvalid, Critical, "A recovery point is invalid: it has a bad date or name, is in " +
 		"the future, or is ahead of the current log position.",
 		"Check it manually. On IBM i: see AMQJRNINF and the newest AMQ7460 and AMQ7462 messages. " +
 			"On Multiplatforms: see RECLOG, MEDIALOG and CURRLOG in DISPLAY QMSTATUS ALL.", sharedManualCheck},
@@ -178,11 +178,11 @@ var generalCatalog = []Entry{
 		"The plan is safe. If this persists, look for a failover, a restore or a clock change.", ibmiPoints},
 	{RecoveryPointByTime, Warning, "A recovery point has a time but no receiver name, so it was located by time alone.",
 		"The plan is safe. MQ 5.3 and later also report the receiver name.", ibmiPoints},
-	{MarkTie, Warning, "An entry was written in the same second in which a receiver was attached. One extra receiver is kept.",
+	{RecoveryPointTie, Warning, "An entry was written in the same second in which a receiver was attached. One extra receiver is kept.",
 		"No action needed. The next recovery point resolves it.", ibmiPoints},
-	{MarkMoved, Info, "A recovery point moved forward while the receivers or extents were being listed. The first reading was used.",
+	{RecoveryPointMoved, Info, "A recovery point moved forward while the receivers or extents were being listed. The first reading was used.",
 		"No action needed.", sharedPoints},
-	{MarkWentBack, Critical, "A recovery point moved backwards, either while the receivers or extents were being " +
+	{RecoveryPointWentBack, Critical, "A recovery point moved backwards, either while the receivers or extents were being " +
 		"listed or since an earlier run. This is also reported if the queue manager restarted " +
 		"during the listing, or if the stores hold extents that it has not written yet.",
 		"Find out whether the queue manager failed over, was restored to an older state " +
@@ -195,7 +195,7 @@ var generalCatalog = []Entry{
 	{ListIncomplete, Critical, "Fewer receivers were listed than the journal reports, or the list cannot be shown to be complete.",
 		"Grant the user authority to all receivers of the journal, or record the complete response. The " +
 			"list is accepted if it matches NUMBER_JOURNAL_RECEIVERS or if links join all receivers.", ibmiAuthority},
-	{ChainOrderUnknown, Critical, "The order of the log segments cannot be determined. On IBM i: receiver links are " +
+	{SegmentOrderUnknown, Critical, "The order of the log segments cannot be determined. On IBM i: receiver links are " +
 		"missing and attach times do not increase. On Multiplatforms: some extent numbers " +
 		"are neither older than the current extent nor directly after it.",
 		"On IBM i: also record PREVIOUS_JOURNAL_RECEIVER and NEXT_JOURNAL_RECEIVER. On Multiplatforms: " +
@@ -219,7 +219,7 @@ var generalCatalog = []Entry{
 		"Reply C on the named message queue to keep the receiver. Reply I, " +
 			"which deletes without saving, only if the plan would delete the " +
 			"receiver without a save. Then find the job that issued the delete.", ibmiRemedies},
-	{AttachedUnknown, Critical, "The segment being written cannot be identified. On IBM i: there is not " +
+	{CurrentSegmentUnknown, Critical, "The segment being written cannot be identified. On IBM i: there is not " +
 		"exactly one attached receiver, or it is not the newest. On " +
 		"Multiplatforms: CURRLOG is not reported, or its extent is missing.",
 		"Try again; the list can be briefly inconsistent after a log switch. On " +
@@ -234,7 +234,7 @@ var generalCatalog = []Entry{
 		"Save it again now that it is detached (SAVOBJ " +
 			"OBJTYPE(*JRNRCV)), and exclude the attached receiver from the " +
 			"save job.", ibmiSaving},
-	{ManagerNotRunning, Critical, "The queue manager is not running normally: it is starting, ending or recovering.",
+	{QueueManagerNotRunning, Critical, "The queue manager is not running normally: it is starting, ending or recovering.",
 		"Plan again when it is running.", ibmiQueries},
 	{ReceiverLost, Critical, "A receiver (on z/OS: a log data set) that a recovery needs is neither on the system nor in a store.",
 		missingSegmentRemedy + " On IBM i, it fails with AMQ7432.", ibmiRestoring},
@@ -251,19 +251,19 @@ var generalCatalog = []Entry{
 			"the policy. On Multiplatforms: the system does not record what your jobs have saved. " +
 			"Set unsaved = \"delete\", since no recovery needs these extents, or \"save\" with a " +
 			"store, or make your save job run mqhk note saved QM --segment EXTENT.", sharedSaving},
-	{RemoteBehind, Warning, "On IBM i: a remote journal has not received all entries. Receivers that it may still need are kept.",
+	{RemoteJournalBehind, Warning, "On IBM i: a remote journal has not received all entries. Receivers that it may still need are kept.",
 		"Bring the remote journal up to date.", ibmiRemedies},
-	{SystemDeletes, Critical, "The system deletes the journal's receivers itself (DLTRCV(*YES)), without regard to MQ's recovery points.",
+	{SystemDeletesReceivers, Critical, "The system deletes the journal's receivers itself (DLTRCV(*YES)), without regard to MQ's recovery points.",
 		"Run CHGJRN JRN(lib/AMQxJRN) DLTRCV(*NO). An exit program can protect the receivers " +
 			"(docs/eligible.md), but mqhk cannot detect one, so the finding stays critical.", ibmiRemedies},
 	{SequenceNearEnd, Warning, "The journal's sequence numbers are at or near their maximum, at which journaling stops.",
 		"End the queue manager at a quiet time and reset them: CHGJRN JRN(lib/AMQxJRN) JRNRCV(*GEN) SEQOPT(*RESET).", ibmiRemedies},
-	{MediaNotMoving, Warning, "The media recovery point is not advancing.",
+	{MediaPointNotMoving, Warning, "The media recovery point is not advancing.",
 		"Record media images. Check the free space first: deep queues are written to the log uncompressed. " +
 			"On Multiplatforms: rcdmqimg -m QM -t all '*'. On IBM i: " + recordImagesCommands, sharedImages},
-	{StartupNotMoving, Warning, "The startup recovery point is not advancing.",
+	{StartupPointNotMoving, Warning, "The startup recovery point is not advancing.",
 		"Look for a long-running unit of work or an in-doubt channel (WRKMQMTRN). Media images do not move this point.", ibmiRemedies},
-	{PinnedByUnit, Info, "The listed units of work prevent the startup recovery point (restart point) from advancing.",
+	{PinnedByUnitOfWork, Info, "The listed units of work prevent the startup recovery point (restart point) from advancing.",
 		"End or resolve them (on IBM i: WRKMQMTRN, RSVMQMTRN; on " +
 			"Multiplatforms: dspmqtrn, rsvmqtrn). Media images do not move this " +
 			"point.", sharedRemedies},
@@ -293,21 +293,21 @@ var generalCatalog = []Entry{
 		"Lift the hold when it is no longer needed.", "apply.md#holds"},
 	{LimitReached, Warning, "More segments are eligible for deletion than max_deletes allows in one run. The oldest are deleted first.",
 		"No action needed. Later runs delete the rest.", "policies.md#task"},
-	{TooMuchAtOnce, Critical, "The plan would delete more segments than max_percent allows, so deletion is blocked.",
+	{PercentLimitExceeded, Critical, "The plan would delete more segments than max_percent allows, so deletion is blocked.",
 		"Check whether that many deletions are expected. If so, raise limits.max_percent for one run.", "policies.md#task"},
-	{NeedNotMet, Warning, "The space requested with plan --need is more than all steps together are known to free.",
+	{SpaceGoalNotMet, Warning, "The space requested with plan --need is more than all steps together are known to free.",
 		"The report shows why the rest is kept: restart needs it, it is on hold, or the recovery " +
 			"points are not advancing. Enlarge the file system or advance the recovery points.", "operating.md#when-a-disk-is-filling"},
 	{StoreNotConfigured, Warning, "Receivers or extents must be saved before deletion, but the task has no configured store.",
 		"Configure a store and name it in the task.", sharedSaving},
-	{StoreUnfit, Warning, "The task's store cannot take these segments, or the site saves them itself. " +
+	{StoreUnsuitable, Warning, "The task's store cannot take these segments, or the site saves them itself. " +
 		"mqhk does not save them, and does not delete them until they are saved.",
 		"Give the task a suitable store. With an external store, wait for the site's own saves. On " +
 			"Multiplatforms: use kind directory, on a different file system from the log, inaccessible to " +
 			"other users. On IBM i: use kind savf, or another kind with a library for save files.", "policies.md#store"},
 	{StoreUnreadable, Critical, "A store is missing, is accessible to other users, or has a damaged manifest. Its contents are unknown, so deletion is blocked.",
 		"Missing store: mount it or correct its path; if its copies are permanently lost, create the named directory with mode 0700. Accessible store: find out who could write to it, then chmod 700 it. Damaged manifest: mqhk archive verify names it; restore it from a backup, or move it away with its copy.", "policies.md#store"},
-	{StoreSameDisk, Warning, "The store has same_filesystem = true, so it could be lost together with the log that it protects.",
+	{StoreSameFilesystem, Warning, "The store has same_filesystem = true, so it could be lost together with the log that it protects.",
 		"Move the store to another disk, or preferably another machine. The setting is fine for a rehearsal.", "policies.md#store"},
 	{GuardRefused, Critical, "The deletion guard, which observes the target independently, " +
 		"rejected a deletion in the plan. Nothing was changed.",
@@ -319,7 +319,7 @@ var generalCatalog = []Entry{
 		"The finding names the action and the reason. If it shows a line that would permit the action, and " +
 			"you want the plugin to do this, add the line to the task. Otherwise no task can allow the action " +
 			"and the plugin is faulty or malicious: stop using it and send the finding to its author.", applyGuard},
-	{QuestionRefused, Critical, "The plugin issued a query that is not read-only. The query was not sent and nothing was changed.",
+	{QueryRefused, Critical, "The plugin issued a query that is not read-only. The query was not sent and nothing was changed.",
 		"The plugin is faulty or malicious. Stop using it.", applyGuard},
 	{RunStopped, Critical, "The run stopped early because the target changed after planning or the " +
 		"run lost its lease. The remaining actions were not attempted.",
@@ -335,7 +335,7 @@ var generalCatalog = []Entry{
 		"Follow the steps in the message; mqhk history verify repeats the check.", "operating.md#recovering-the-ledger"},
 	{ConfigChanged, Critical, "The configuration files have changed since this process read them. It changes nothing on any target.",
 		"Run mqhk policy validate, then restart the agent or repeat the command.", "agent.md#changing-the-configuration"},
-	{PromiseBroken, Critical, "The check after the run shows that the policy's recovery guarantee is not met.",
+	{GuaranteeViolated, Critical, "The check after the run shows that the policy's recovery guarantee is not met.",
 		"Verify the stores (mqhk archive verify) and read the report's outlook for each " +
 			"recovery. Put the target on hold (mqhk hold) until you know the cause.", applyGuard},
 	{OtherPolicyKeeps, Warning, "Another policy that deletes automatically on this target keeps segments that this policy " +

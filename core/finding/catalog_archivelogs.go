@@ -2,22 +2,22 @@ package finding
 
 // Codes for the archive logs of queue-sharing groups (z/OS).
 const (
-	ArchivesFrozen                                                          Code = "archives-frozen"
-	BSDSUnread/*rename:BSDSUnread:BSDSNotRead*/ Code                        = "bsds-not-read"
-	RestartPending/*rename:RestartPending:ConditionalRestartPending*/ Code  = "conditional-restart-pending"
-	ArchiveNamedTwice/*rename:ArchiveNamedTwice:DuplicateArchiveName*/ Code = "archive-named-twice"
-	PositionsDiffer/*rename:PositionsDiffer:PositionsNotComparable*/ Code   = "positions-not-comparable"
-	PageSetNotNoted/*rename:PageSetNotNoted:PageSetBackupNotNoted*/ Code    = "page-set-backup-not-noted"
-	PageSetTooOld/*rename:PageSetTooOld:PageSetBackupTooOld*/ Code          = "page-set-backup-too-old"
-	ArchiveNotCatalogued                                                    Code = "archive-not-catalogued"
-	ArchiveNotInBSDS                                                        Code = "archive-not-in-bsds"
-	ArchiveExpiresEarly                                                     Code = "archive-expires-early"
-	ArchivesStay/*rename:ArchivesStay:ArchivesSkipped*/ Code                = "archives-stay"
-	InventoryShort/*rename:InventoryShort:BSDSCapacityLow*/ Code            = "inventory-short"
-	CheckpointBeyondLog                                                     Code = "checkpoint-beyond-log"
-	ActiveLogsFull                                                          Code = "active-logs-full"
-	LoggingError                                                            Code = "logging-error"
-	ReportIncomplete                                                        Code = "report-incomplete"
+	ArchivesFrozen            Code = "archives-frozen"
+	BSDSNotRead               Code = "bsds-not-read"
+	ConditionalRestartPending Code = "conditional-restart-pending"
+	DuplicateArchiveName      Code = "archive-named-twice"
+	PositionsNotComparable    Code = "positions-not-comparable"
+	PageSetBackupNotNoted     Code = "page-set-backup-not-noted"
+	PageSetBackupTooOld       Code = "page-set-backup-too-old"
+	ArchiveNotCatalogued      Code = "archive-not-catalogued"
+	ArchiveNotInBSDS          Code = "archive-not-in-bsds"
+	ArchiveExpiresEarly       Code = "archive-expires-early"
+	ArchivesSkipped           Code = "archives-skipped"
+	BSDSCapacityLow           Code = "bsds-capacity-low"
+	CheckpointBeyondLog       Code = "checkpoint-beyond-log"
+	ActiveLogsFull            Code = "active-logs-full"
+	LoggingError              Code = "logging-error"
+	ReportIncomplete          Code = "report-incomplete"
 )
 
 // Documentation sections for z/OS archive logs.
@@ -40,25 +40,25 @@ var archiveLogCatalog = []Entry{
 		"recovered. Recovering it may read any log of any member.",
 		"Wait for the backup or recovery to finish, take a first " +
 			"backup, or recover the failed structure. Then plan again.", zosBlocked},
-	{BSDSUnread, Critical, "The BSDS of a member could not be read completely, so the logs that a group recovery needs are unknown.",
+	{BSDSNotRead, Critical, "The BSDS of a member could not be read completely, so the logs that a group recovery needs are unknown.",
 		"Run CSQJU004 and supply its complete output. It can run while the queue manager is running.", zosBlocked},
-	{RestartPending, Critical, "The BSDS of a member has a conditional restart record for its next start. " +
+	{ConditionalRestartPending, Critical, "The BSDS of a member has a conditional restart record for its next start. " +
 		"The group is being recovered, or an attempt to recover it failed.",
 		"Finish the recovery. If none is in progress, remove the record from both BSDS " +
 			"copies with CSQJU003 (CRESTART CANCEL) before the member is started.", zosBlocked},
-	{ArchiveNamedTwice, Critical, "The BSDS lists the same data set name for two log ranges, two members, or " +
+	{DuplicateArchiveName, Critical, "The BSDS lists the same data set name for two log ranges, two members, or " +
 		"both copies of one log. The name was reused (TSTAMP(NO) with a shared " +
 		"prefix), so it does not identify the log that the data set holds.",
 		"Give each member and each copy its own prefix (ARCPFX1, ARCPFX2), or set TSTAMP(YES). " +
 			"Stop the queue manager and remove stale entries with CSQJU003 (DELETE DSNAME).", zosBlocked},
-	{PositionsDiffer, Critical, "An RBA or LRSN has six bytes while the BSDS uses eight, or the reverse, so it cannot be located in the log.",
+	{PositionsNotComparable, Critical, "An RBA or LRSN has six bytes while the BSDS uses eight, or the reverse, so it cannot be located in the log.",
 		"After converting the BSDS (CSQJUCNV), take a new backup and note " +
 			"it. End the notes of backups that you no longer keep.", zosNeeded},
-	{PageSetNotNoted, Critical, "No page set backup is noted for a member. The log position from which its page " +
+	{PageSetBackupNotNoted, Critical, "No page set backup is noted for a member. The log position from which its page " +
 		"sets would be recovered is unknown, so deletion of archive logs is blocked.",
 		"Make the job that copies the page sets run mqhk note pageset-backup first. For an " +
 			"existing copy, give the restart RBA that DISPLAY USAGE showed when it was taken.", zosPageSets},
-	{PageSetTooOld, Critical, "A noted page set backup needs log data older than any in the " +
+	{PageSetBackupTooOld, Critical, "A noted page set backup needs log data older than any in the " +
 		"member's BSDS, so it can no longer be rolled forward.",
 		"If you have newer backups, end its note (mqhk note end). Otherwise register " +
 			"the older archive logs again (CSQJU003 NEWLOG) and raise MAXARCH.", zosPageSets},
@@ -74,11 +74,11 @@ var archiveLogCatalog = []Entry{
 		"Take and note the next backups sooner, or keep archive logs longer: " +
 			"ARCRETN for new ones, IDCAMS ALTER 'name' FOR or TO for existing ones. A " +
 			"management class can impose a shorter retention than either.", zosCatalog},
-	{ArchivesStay, Info, "Some archive data sets that no recovery needs were left out of the " +
+	{ArchivesSkipped, Info, "Some archive data sets that no recovery needs were left out of the " +
 		"statements. They are on tape, within their retention period, already " +
 		"migrated, not catalogued, or the second copy of a log that this run removes.",
 		"No action needed. The report gives the reason for each data set.", zosStatement},
-	{InventoryShort, Warning, "The BSDS of a member holds too few archive log entries. At the current rate an " +
+	{BSDSCapacityLow, Warning, "The BSDS of a member holds too few archive log entries. At the current rate an " +
 		"entry is overwritten in less than twice the age of the oldest backup that needs " +
 		"it. Recovery cannot use a data set that the BSDS no longer lists.",
 		"Raise MAXARCH (at most 1000: SET LOG, CSQ6LOGP), use larger active logs, or back up page sets and structures more often.", zosInventory},

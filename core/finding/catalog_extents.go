@@ -2,35 +2,35 @@ package finding
 
 // Codes for log extents (Multiplatforms).
 const (
-	ReportOnly                                                                Code = "report-only"
-	ManagerRemoves/*rename:ManagerRemoves:QueueManagerRemoves*/ Code          = "queue-manager-removes"
-	ErrorLogNotTrusted                                                        Code = "error-log-not-trusted"
-	PointsLogged/*rename:PointsLogged:PointsFromErrorLog*/ Code               = "points-from-error-log"
-	LogKindUnknown                                                            Code = "log-kind-unknown"
-	LogNotPruned/*rename:LogNotPruned:CircularLog*/ Code                      = "log-not-pruned"
-	LogFileMissing                                                            Code = "log-file-missing"
-	DirectoryNotProven/*rename:DirectoryNotProven:DirectoryNotVerified*/ Code = "directory-not-proven"
-	ForeignFiles                                                              Code = "foreign-files"
-	ExtentGap                                                                 Code = "extent-gap"
-	ExtentMissing                                                             Code = "extent-missing"
-	ExtentArchived                                                            Code = "extent-archived"
-	ExtentUnreadable                                                          Code = "extent-unreadable"
-	NotThisHost/*rename:NotThisHost:NotRunningOnThisHost*/ Code               = "not-this-host"
-	RestartNotMoving/*rename:RestartNotMoving:RestartPointNotMoving*/ Code    = "restart-point-not-moving"
-	ActiveSpanLong                                                            Code = "active-span-long"
-	LogFilling                                                                Code = "log-filling"
-	FileSystemFilling                                                         Code = "file-system-filling"
-	MessagesSuppressed                                                        Code = "messages-suppressed"
-	LogSpaceExhausted                                                         Code = "log-space-exhausted"
-	LogDamageReported                                                         Code = "log-damage-reported"
-	NeverImaged                                                               Code = "never-imaged"
-	OthersMayDelete                                                           Code = "others-may-delete"
-	ArchiveBroken/*rename:ArchiveBroken:ArchiveGap*/ Code                     = "archive-broken"
-	NotReplayed                                                               Code = "not-replayed"
-	ImagesFailed                                                              Code = "images-failed"
-	NoteUnplaced/*rename:NoteUnplaced:NotePositionUnknown*/ Code              = "note-unplaced"
-	CopiesOfAnother/*rename:CopiesOfAnother:CopiesOfAnotherLog*/ Code         = "copies-of-another-log"
-	BackupNotKept/*rename:BackupNotKept:BackupNotProtected*/ Code             = "backup-not-kept"
+	ReportOnly            Code = "report-only"
+	QueueManagerRemoves   Code = "queue-manager-removes"
+	ErrorLogNotTrusted    Code = "error-log-not-trusted"
+	PointsFromErrorLog    Code = "points-from-error-log"
+	LogKindUnknown        Code = "log-kind-unknown"
+	CircularLog           Code = "log-not-pruned"
+	LogFileMissing        Code = "log-file-missing"
+	DirectoryNotVerified  Code = "directory-not-proven"
+	ForeignFiles          Code = "foreign-files"
+	ExtentGap             Code = "extent-gap"
+	ExtentMissing         Code = "extent-missing"
+	ExtentArchived        Code = "extent-archived"
+	ExtentUnreadable      Code = "extent-unreadable"
+	NotRunningOnThisHost  Code = "not-this-host"
+	RestartPointNotMoving Code = "restart-point-not-moving"
+	ActiveSpanLong        Code = "active-span-long"
+	LogFilling            Code = "log-filling"
+	FileSystemFilling     Code = "file-system-filling"
+	MessagesSuppressed    Code = "messages-suppressed"
+	LogSpaceExhausted     Code = "log-space-exhausted"
+	LogDamageReported     Code = "log-damage-reported"
+	NeverImaged           Code = "never-imaged"
+	OthersMayDelete       Code = "others-may-delete"
+	ArchiveGap            Code = "archive-broken"
+	NotReplayed           Code = "not-replayed"
+	ImagesFailed          Code = "images-failed"
+	NotePositionUnknown   Code = "note-position-unknown"
+	CopiesOfAnotherLog    Code = "copies-of-another-log"
+	BackupNotProtected    Code = "backup-not-kept"
 )
 
 // Documentation sections for Multiplatforms.
@@ -57,14 +57,14 @@ var extentCatalog = []Entry{
 	{ReportOnly, Info, "The policy would delete extents that a running queue manager must " +
 		"have on the system. The plan is reported but never applied.",
 		"To delete extents, use conservative or fast-startup.", extentRemoval},
-	{ManagerRemoves, Info, "The queue manager removes or reuses superfluous extents itself (LogManagement=Automatic " +
+	{QueueManagerRemoves, Info, "The queue manager removes or reuses superfluous extents itself (LogManagement=Automatic " +
 		"or Archive, or a REPLICATED log). mqhk never deletes them, whatever the strategy.",
 		"No action needed. With LogManagement=Archive, give the task a store so " +
 			"that extents are archived and reported to the queue manager.", extentRemoval},
 	{ErrorLogNotTrusted, Critical, "A recovery point is known only from the error log, and the " +
 		"task does not trust the error log. Deletion is blocked.",
 		"Allow DISPLAY QMSTATUS (RECLOG, MEDIALOG), or set trust_error_log = true in the task.", extentPoints},
-	{PointsLogged, Warning, "The recovery points were taken from messages AMQ7467 and AMQ7468 in the error " +
+	{PointsFromErrorLog, Warning, "The recovery points were taken from messages AMQ7467 and AMQ7468 in the error " +
 		"log, because the queue manager was not queried or did not report them.",
 		"Allow DISPLAY QMSTATUS, which reports the current recovery points.", extentPoints},
 	{LogKindUnknown, Critical, "The log type or the log management mode is unknown, so deletion is blocked. " +
@@ -74,11 +74,11 @@ var extentCatalog = []Entry{
 		"Make qm.ini readable and compare it with DISPLAY QMSTATUS LOGTYPE. Editing LogType in " +
 			"qm.ini has no effect; only migmqlog changes the type. Restart the queue manager after " +
 			"editing qm.ini. Remove leftover R extents with RESET QMGR TYPE(REDUCELOG).", extentRemoval},
-	{LogNotPruned, Info, "The log is circular. It has a fixed number of files, all in use, and none may be deleted.",
+	{CircularLog, Info, "The log is circular. It has a fixed number of files, all in use, and none may be deleted.",
 		"No action needed. Media recovery requires a linear log (migmqlog).", extentRemoval},
 	{LogFileMissing, Critical, "A primary file of a circular log is missing or empty. The queue manager can fail when it reaches that file, and may not restart (AMQ7017).",
 		"Do not stop the queue manager. If the file was moved, move it back. Otherwise save the definitions (dmpmqcfg) and messages, and contact IBM support. If LogPrimaryFiles was just increased, the new files may not be allocated yet.", extentRemoval},
-	{DirectoryNotProven, Critical, "The directory could not be verified as this queue manager's log directory: " +
+	{DirectoryNotVerified, Critical, "The directory could not be verified as this queue manager's log directory: " +
 		"amqhlctl.lfh is missing, the paths differ, or the current extent is not in " +
 		"it. Db2 uses the same log file names. Deletion is blocked.",
 		"Compare LOGPATH in DISPLAY QMSTATUS with LogPath in qm.ini, and check the contents of the directory.", extentDirectory},
@@ -96,12 +96,12 @@ var extentCatalog = []Entry{
 	{ExtentUnreadable, Critical, "An extent that a recovery needs is on the system but incomplete: its size differs from that of the current extent.",
 		"Restore a complete copy of it. A start that could not find an extent may have left an empty file with its name (APAR IT24871). " +
 			"Move that file out of the directory first, because mqhk never overwrites a file.", extentRestoring},
-	{NotThisHost, Critical, "The queue manager is not running on this host: it is stopped, starting, " +
+	{NotRunningOnThisHost, Critical, "The queue manager is not running on this host: it is stopped, starting, " +
 		"a standby or a replica, or runs elsewhere. Deletion is blocked.",
 		"Only a running queue manager reports which extents it needs. If it has " +
 			"ended, start it. If it is starting or ending, plan again shortly. If it " +
 			"runs elsewhere (dspmq -o status -x), run mqhk on that host.", extentQueries},
-	{RestartNotMoving, Warning, "The restart point (RECLOG) is not advancing or is far behind the current extent.",
+	{RestartPointNotMoving, Warning, "The restart point (RECLOG) is not advancing or is far behind the current extent.",
 		"Look for a long-running or in-doubt unit of work (DISPLAY CONN(*) UOWLOG, dspmqtrn). Media images do not help.", extentHealth},
 	{ActiveSpanLong, Warning, "The log since the restart point exceeds the primary files, so secondary files are in " +
 		"use. When those are full, the queue manager rolls back the oldest units of work.",
@@ -125,7 +125,7 @@ var extentCatalog = []Entry{
 		"is accepted because the MQ container image uses it instead of mqm.",
 		"If it is writable by all users, run chmod o-w. If it is writable by another group, run chgrp mqm. " +
 			"Queue manager directories should have mode 2775 or stricter and be writable only by mqm.", extentDirectory},
-	{ArchiveBroken, Warning, "There is a gap between the copies in the stores and the extents on the " +
+	{ArchiveGap, Warning, "There is a gap between the copies in the stores and the extents on the " +
 		"system. A recovery that starts from the oldest copy would stop at the gap.",
 		"Look for the missing extents on other media, or treat the copies " +
 			"before the gap as unusable. Take and note a new data backup.", extentArchive},
@@ -135,18 +135,18 @@ var extentCatalog = []Entry{
 	{ImagesFailed, Warning, "rcdmqimg did not record the requested media images.",
 		"Look up the exit code in the finding. Recover damaged objects " +
 			"first (rcrmqobj), and retry objects that were in use.", extentImages},
-	{NoteUnplaced, Warning, "A note about a backup, replay or shipped recovery set has no log " +
+	{NotePositionUnknown, Warning, "A note about a backup, replay or shipped recovery set has no log " +
 		"position, has one that is not written yet, or predates the log. The " +
 		"range that it needs is unknown, so all segments are kept.",
 		"Find it with mqhk note list. If it belongs to an earlier incarnation of " +
 			"the queue manager or has the wrong extent or RBA, add a corrected note if " +
 			"one is still needed, and end this one (mqhk note end QM ID).", extentArchive},
-	{CopiesOfAnother, Warning, "Extents that a recovery needs are not on the system, and the stored copies with " +
+	{CopiesOfAnotherLog, Warning, "Extents that a recovery needs are not on the system, and the stored copies with " +
 		"those numbers belong to another log. The queue manager was re-created, given a " +
 		"new log, or restored to an older state. The copies are ignored.",
 		"Look elsewhere for the extents that extent-missing names. Copies of the older " +
 			"log are useful only for restoring the older queue manager as a whole.", extentArchive},
-	{BackupNotKept, Critical, "The queue manager removes extents itself and is unaware of noted data backups, backup queue " +
+	{BackupNotProtected, Critical, "The queue manager removes extents itself and is unaware of noted data backups, backup queue " +
 		"managers and holds. Extents that these need are not in any store and can be removed at any time.",
 		"Give the task a store so that each extent is copied in time. If the backup will " +
 			"not be rolled forward, end its note: mqhk note list, mqhk note end QM ID.", extentArchive},

@@ -2,24 +2,24 @@ package finding
 
 // Codes for shared message data sets (z/OS).
 const (
-	DataSetExpanded                                                          Code = "data-set-expanded"
-	ExpansionFailed                                                          Code = "expansion-failed"
-	DataSetFull                                                              Code = "data-set-full"
-	DataSetFilling                                                           Code = "data-set-filling"
-	ExtentsShort/*rename:ExtentsShort:DataSetExtentsLow*/ Code               = "extents-running-out"
-	ExtentsUnknown/*rename:ExtentsUnknown:DataSetExtentsUnknown*/ Code       = "extents-unknown"
-	ExtentsRefreshed/*rename:ExtentsRefreshed:DataSetExtentsRefreshed*/ Code = "extents-refreshed"
-	ExpansionOff                                                             Code = "expansion-off"
-	ExpansionAhead/*rename:ExpansionAhead:ExpansionExpected*/ Code           = "expansion-ahead"
-	RoomShort/*rename:RoomShort:DataSetCapacityLow*/ Code                    = "room-runs-out"
-	TooLittleHistory                                                         Code = "too-little-history"
-	BuffersShort/*rename:BuffersShort:TooFewBuffers*/ Code                   = "buffers-short"
-	BuffersLarge/*rename:BuffersLarge:BuffersTooLarge*/ Code                 = "buffers-large"
-	BlocksSmall/*rename:BlocksSmall:BlockSizeSmall*/ Code                    = "blocks-small"
-	OffloadRules                                                             Code = "offload-rules"
-	BackupCarries/*rename:BackupCarries:BackupLarge*/ Code                   = "backup-carries-much"
-	DataSetFailed                                                            Code = "data-set-failed"
-	DataSetUnavailable                                                       Code = "data-set-unavailable"
+	DataSetExpanded         Code = "data-set-expanded"
+	ExpansionFailed         Code = "expansion-failed"
+	DataSetFull             Code = "data-set-full"
+	DataSetFilling          Code = "data-set-filling"
+	DataSetExtentsLow       Code = "extents-running-out"
+	DataSetExtentsUnknown   Code = "extents-unknown"
+	DataSetExtentsRefreshed Code = "extents-refreshed"
+	ExpansionOff            Code = "expansion-off"
+	ExpansionExpected       Code = "expansion-ahead"
+	DataSetCapacityLow      Code = "data-set-capacity-low"
+	TooLittleHistory        Code = "too-little-history"
+	TooFewBuffers           Code = "buffers-short"
+	BuffersTooLarge         Code = "buffers-large"
+	BlockSizeSmall          Code = "blocks-small"
+	OffloadRules            Code = "offload-rules"
+	BackupLarge             Code = "backup-large"
+	DataSetFailed           Code = "data-set-failed"
+	DataSetUnavailable      Code = "data-set-unavailable"
 )
 
 // Documentation sections for shared message data sets.
@@ -48,43 +48,43 @@ var dataSetCatalog = []Entry{
 		"Let the consumers drain its queues, and fix the problem that prevents expansion, which the finding names.", smdsFailed},
 	{DataSetFilling, Warning, "A shared message data set is filling up. The queue manager expands it at 90% unless DSEXPAND is NO.",
 		"Check that the consumers of its queues are running. If this level is normal, expand it before the next peak.", smdsGrowth},
-	{ExtentsShort, Warning, "A shared message data set is close to its maximum number of extents.",
+	{DataSetExtentsLow, Warning, "A shared message data set is close to its maximum number of extents.",
 		"Plan to copy it to a data set with larger extents, or add volumes. If its data " +
 			"class has extent constraint removal, name the class in constraint_removed.", smdsGrowth},
-	{ExtentsUnknown, Warning, "The extents of a shared message data set are unknown. No catalog " +
+	{DataSetExtentsUnknown, Warning, "The extents of a shared message data set are unknown. No catalog " +
 		"entry shows them, and DISPLAY USAGE does not report them.",
 		"Record LISTCAT ENTRIES for it on a system where it is " +
 			"catalogued. Until then mqhk cannot tell whether it can expand.", smdsGrowth},
-	{ExtentsRefreshed, Warning, "Members that only read a shared message data set reported that it grew by zero or a " +
+	{DataSetExtentsRefreshed, Warning, "Members that only read a shared message data set reported that it grew by zero or a " +
 		"negative amount (CSQE219I; APAR PI81042). These messages are not counted as expansions.",
 		"The data set needs no action. Check that the members have the PTF for APAR PI81042.", smdsGrowth},
 	{ExpansionOff, Info, "Automatic expansion is disabled for a shared message data set: DSEXPAND(NO).",
 		"No action needed if this is intended; a data set never shrinks after a peak. " +
 			"Otherwise run ALTER SMDS(owner) CFSTRUCT(structure) DSEXPAND(YES).", smdsGrowth},
-	{ExpansionAhead, Info, "According to the forecast or the expected load, a shared message data set will have to expand.",
+	{ExpansionExpected, Info, "According to the forecast or the expected load, a shared message data set will have to expand.",
 		"To size it in advance, allocate it with a larger primary quantity, " +
 			"or make it expand by putting messages and draining them.", smdsForecast},
-	{RoomShort, Warning, "According to the forecast or the expected load, a shared message data set " +
+	{DataSetCapacityLow, Warning, "According to the forecast or the expected load, a shared message data set " +
 		"will need more than its maximum size, or needs to expand and cannot.",
 		"Plan to copy it to a data set with larger extents, more volumes or extended " +
 			"addressability. Alternatively, change the offload rules to keep more messages in the " +
 			"structure.", smdsForecast},
 	{TooLittleHistory, Info, "There is too little history for a forecast: the data set was observed for less than two days or too rarely.",
 		"Each run adds to the history. Run the task several times a day.", smdsForecast},
-	{BuffersShort, Warning, "Requests had to wait for a shared message data set buffer: the lowest number of free buffers was negative.",
+	{TooFewBuffers, Warning, "Requests had to wait for a shared message data set buffer: the lowest number of free buffers was negative.",
 		"Raise DSBUFS by that number. Buffers use queue manager storage, so " +
 			"ask your z/OS system programmer before a large increase.", smdsBuffers},
-	{BuffersLarge, Warning, "The buffers of a shared message data set (DSBUFS times DSBLOCK) use more storage than the task allows.",
+	{BuffersTooLarge, Warning, "The buffers of a shared message data set (DSBUFS times DSBLOCK) use more storage than the task allows.",
 		"Check with your z/OS system programmer that they are backed by real " +
 			"storage. A few buffers are enough as long as no requests wait.", smdsBuffers},
-	{BlocksSmall, Warning, "DSBLOCK is smaller than 64K. Messages span several blocks, and so does the space map of a " +
+	{BlockSizeSmall, Warning, "DSBLOCK is smaller than 64K. Messages span several blocks, and so does the space map of a " +
 		"large data set, which exposes an old defect that overwrote messages (APAR PI40571).",
 		"DSBLOCK cannot be changed once a data set of the structure has been opened. Define " +
 			"new structures with 64K or more, and check that all members have the PTF.", smdsBuffers},
 	{OffloadRules, Info, "A structure is at or near the threshold of an offload rule. Above it, smaller " +
 		"messages are also offloaded, so its shared message data sets fill faster.",
 		"Check that the consumers are running and that the data sets have enough space for the offloaded messages.", smdsOffload},
-	{BackupCarries, Info, "The shared message data sets of a structure hold a lot of data. A backup reads and logs " +
+	{BackupLarge, Info, "The shared message data sets of a structure hold a lot of data. A backup reads and logs " +
 		"all persistent messages, and a recovery reads all logs since the last backup.",
 		"Back up the structure more often, when it is nearly empty, and on a dedicated queue manager.", smdsOffload},
 	{DataSetFailed, Critical, "A shared message data set has failed or was suspended after an error. Its messages cannot be read.",

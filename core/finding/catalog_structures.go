@@ -2,28 +2,28 @@ package finding
 
 // Codes for coupling facility structures and their backups (z/OS).
 const (
-	RecoverWouldFail                                                        Code = "recover-would-fail"
-	RecoverNotKnown/*rename:RecoverNotKnown:RecoverabilityUnknown*/ Code    = "recover-not-known"
-	NeverBackedUp                                                           Code = "never-backed-up"
-	BackupLate                                                              Code = "backup-late"
-	BackupDayOld                                                            Code = "backup-day-old"
-	BackupFailed                                                            Code = "backup-failed"
-	BackupRunning                                                           Code = "backup-running"
-	BackupStuck                                                             Code = "backup-stuck"
-	BackupBlocked                                                           Code = "backup-blocked"
-	NoBackupMember                                                          Code = "no-backup-member"
-	StandInUsed/*rename:StandInUsed:FallbackMemberUsed*/ Code               = "stand-in-used"
-	BackupHasTraffic/*rename:BackupHasTraffic:BackupMemberHasTraffic*/ Code = "backup-member-has-traffic"
-	LogsExpire/*rename:LogsExpire:NeededLogsExpire*/ Code                   = "needed-logs-expire"
-	ImageMayNotFit                                                          Code = "image-may-not-fit"
-	ImageNotArchived                                                        Code = "image-not-archived"
-	StructureFailed                                                         Code = "structure-failed"
-	StructureError                                                          Code = "structure-error"
-	NotRecoverable                                                          Code = "not-recoverable"
-	LogWriteSuspended                                                       Code = "log-suspended"
-	RecoverySetOpen/*rename:RecoverySetOpen:RecoverySetIncomplete*/ Code    = "recovery-set-incomplete"
-	RecoverySetInvalid                                                      Code = "recovery-set-invalid"
-	CopyBackupTable                                                         Code = "copy-backup-table"
+	RecoverWouldFail       Code = "recover-would-fail"
+	RecoverabilityUnknown  Code = "recover-not-known"
+	NeverBackedUp          Code = "never-backed-up"
+	BackupLate             Code = "backup-late"
+	BackupDayOld           Code = "backup-day-old"
+	BackupFailed           Code = "backup-failed"
+	BackupRunning          Code = "backup-running"
+	BackupStuck            Code = "backup-stuck"
+	BackupBlocked          Code = "backup-blocked"
+	NoBackupMember         Code = "no-backup-member"
+	FallbackMemberUsed     Code = "fallback-member-used"
+	BackupMemberHasTraffic Code = "backup-member-has-traffic"
+	NeededLogsExpire       Code = "needed-logs-expire"
+	ImageMayNotFit         Code = "image-may-not-fit"
+	ImageNotArchived       Code = "image-not-archived"
+	StructureFailed        Code = "structure-failed"
+	StructureError         Code = "structure-error"
+	NotRecoverable         Code = "not-recoverable"
+	LogWriteSuspended      Code = "log-suspended"
+	RecoverySetIncomplete  Code = "recovery-set-incomplete"
+	RecoverySetInvalid     Code = "recovery-set-invalid"
+	CopyBackupTable        Code = "copy-backup-table"
 )
 
 // Documentation sections for structures.
@@ -39,7 +39,7 @@ var structureCatalog = []Entry{
 	{RecoverWouldFail, Critical, "If the structure failed now, RECOVER CFSTRUCT would fail because data that it needs is missing.",
 		"The finding names the missing data and its member. Fix the cause and back up the " +
 			"structure as soon as possible; a new backup does not need the older logs.", cfReady},
-	{RecoverNotKnown, Warning, "It is unknown whether RECOVER CFSTRUCT would work now, because some data that it needs was not checked.",
+	{RecoverabilityUnknown, Warning, "It is unknown whether RECOVER CFSTRUCT would work now, because some data that it needs was not checked.",
 		"Collect the data that the finding names: the CSQJU004 output " +
 			"and catalog entries of every member whose log is needed.", cfReady},
 	{NeverBackedUp, Critical, "A recoverable structure has never been backed up. A recovery " +
@@ -63,13 +63,13 @@ var structureCatalog = []Entry{
 	{NoBackupMember, Critical, "No member can run the backups: none is configured, or the configured one is unusable. Nothing is backed up.",
 		"Configure a dedicated member (backup_queue_manager), and a fallback if another " +
 			"member's log can take the backups, or fix the problem that the finding names.", cfPlan},
-	{StandInUsed, Warning, "A fallback member runs the backups instead of the dedicated one. The images are " +
+	{FallbackMemberUsed, Warning, "A fallback member runs the backups instead of the dedicated one. The images are " +
 		"interleaved with its applications' log data, so a recovery reads more.",
 		"Make the dedicated member available again.", cfPlan},
-	{BackupHasTraffic, Info, "Applications also use the member that runs the backups. A recovery must read their " +
+	{BackupMemberHasTraffic, Info, "Applications also use the member that runs the backups. A recovery must read their " +
 		"log data along with the images, and the images fill the log that they use.",
 		"If this is not intended, connect the applications to another member.", cfPlan},
-	{LogsExpire, Warning, "Logs that a recovery needs may expire or drop out of the BSDS before the next backup.",
+	{NeededLogsExpire, Warning, "Logs that a recovery needs may expire or drop out of the BSDS before the next backup.",
 		"Back up at least twice within the log retention period, or keep " +
 			"the logs longer (ARCRETN, MAXARCH, the management class).", cfReady},
 	{ImageMayNotFit, Warning, "A structure holds more data than fits in the active logs of the member that backs it up, " +
@@ -93,7 +93,7 @@ var structureCatalog = []Entry{
 			"CFSTRUCT(structure) CFLEVEL(5) RECOVER(YES) and back up the structure.", cfPlan},
 	{LogWriteSuspended, Critical, "Logging is suspended on a member (SUSPEND QMGR LOG), which halts all work on it.",
 		"If the job that suspended logging has failed, run RESUME QMGR LOG at that member's console.", cfManual},
-	{RecoverySetOpen, Warning, "This run's recovery set will be incomplete: a structure is " +
+	{RecoverySetIncomplete, Warning, "This run's recovery set will be incomplete: a structure is " +
 		"not backed up, or a member's log cannot be archived.",
 		"The finding names the structure or member. If a member is not running, the " +
 			"group can be recovered only up to the end of that member's log.", cfSet},

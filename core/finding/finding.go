@@ -78,13 +78,13 @@ func New(code Code, format string, args ...any) Finding {
 
 // ForTarget is like [New] but prefixes the message with the target's name. The name is
 // kept out of the format string because it may contain a percent sign.
-func About /*rename:About:ForTarget*/ (target string, code Code, format string, args ...any) Finding {
+func ForTarget(target string, code Code, format string, args ...any) Finding {
 	return New(code, "%s: %s", target, fmt.Sprintf(format, args...))
 }
 
 // MaxSeverity returns the highest severity among the findings, or false if there are
 // none.
-func Worst /*rename:Worst:MaxSeverity*/ (findings []Finding) (Severity, bool) {
+func MaxSeverity(findings []Finding) (Severity, bool) {
 	if len(findings) == 0 {
 		return Info, false
 	}

@@ -128,7 +128,7 @@ func TestSeverityRoundTrip(t *testing.T) {
 }
 
 func TestMaxSeverity(t *testing.T) {
-	if _, ok := finding.Worst(nil); ok {
+	if _, ok := finding.MaxSeverity(nil); ok {
 		t.Error("got a severity for no findings")
 	}
 	rapid.Check(t, func(t *rapid.T) {
@@ -137,7 +137,7 @@ func TestMaxSeverity(t *testing.T) {
 		for _, entry := range codes {
 			findings = append(findings, finding.New(entry.Code, "text"))
 		}
-		worst, ok := finding.Worst(findings)
+		worst, ok := finding.MaxSeverity(findings)
 		if !ok {
 			t.Fatal("got no severity")
 		}
@@ -156,7 +156,7 @@ func TestMaxSeverity(t *testing.T) {
 
 // A queue manager name may contain a percent sign.
 func TestForTarget(t *testing.T) {
-	if got := finding.About("QM%d", finding.RunStopped, "after %d", 3).Text; got != "QM%d: after 3" {
+	if got := finding.ForTarget("QM%d", finding.RunStopped, "after %d", 3).Text; got != "QM%d: after 3" {
 		t.Errorf("%q", got)
 	}
 }

@@ -59,7 +59,7 @@ func sharedCodes(t *testing.T) map[finding.Code]bool {
 // Multiplatforms. It has no SQL services or remote journals, its damaged-object messages
 // are not read, and it has extent codes in place of the receiver codes.
 var notOnMultiplatforms = map[finding.Code]bool{
-	finding.ServiceMissing: true, finding.RemoteBehind: true, finding.ObjectDamaged: true,
+	finding.SQLServiceMissing: true, finding.RemoteJournalBehind: true, finding.ObjectDamaged: true,
 	finding.ReceiverLost: true, finding.ReceiverArchived: true, finding.ReceiverUnreadable: true,
 }
 

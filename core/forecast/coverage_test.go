@@ -69,7 +69,7 @@ func measureCoverage(t *testing.T, p generator, r *rand.Rand, thin bool) (inside
 		if thin {
 			history = downsample(history)
 		}
-		f, err := forecast.Make(history, horizons, forecast.Options{Ceiling: 100})
+		f, err := forecast.Predict(history, horizons, forecast.Options{Ceiling: 100})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -115,7 +115,7 @@ func measureSparseCoverage(t *testing.T, p generator, r *rand.Rand, every int) m
 		for i := last; i >= 0; i -= every {
 			history = append(history, all[i])
 		}
-		f, err := forecast.Make(history, append(slices.Clone(horizons), week*time.Hour), forecast.Options{Ceiling: 100})
+		f, err := forecast.Predict(history, append(slices.Clone(horizons), week*time.Hour), forecast.Options{Ceiling: 100})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -33,7 +33,7 @@ type Step struct {
 	Low, Middle, High float64
 	// Trials is the number of backtests at this horizon. It is zero if the history was
 	// too short and the interval was extrapolated.
-	Tried/*rename:Tried:Trials*/ int
+	Trials int
 }
 
 // Forecast is the prediction of a series from its last measurement.
@@ -44,12 +44,12 @@ type Forecast struct {
 }
 
 // ShortHistoryError reports a history that is too short for a forecast.
-type TooLittleError /*rename:TooLittleError:ShortHistoryError*/ struct {
+type ShortHistoryError struct {
 	Span   time.Duration
 	Points int
 }
 
-func (e *TooLittleError) Error() string {
+func (e *ShortHistoryError) Error() string {
 	return fmt.Sprintf("too little history: %d values over %s, fewer than %d or less than %s", e.Points, e.Span.Round(time.Minute), minPoints, MinSpan)
 }
 
@@ -59,10 +59,10 @@ func (e *TooLittleError) Error() string {
 // the last of several values with the same time is used. If measurements are more than
 // six hours apart, horizons are rounded to the measurement interval, which may merge
 // steps. The only error is a [*ShortHistoryError].
-func Make /*rename:Make:Predict*/ (history []Point, horizons []time.Duration, options Options) (Forecast, error) {
+func Predict(history []Point, horizons []time.Duration, options Options) (Forecast, error) {
 	s := newSeries(history)
 	if len(s.at) < minPoints || s.span() < MinSpan.Hours() {
-		return Forecast{}, &TooLittleError{time.Duration(s.span() * float64(time.Hour)), len(s.at)}
+		return Forecast{}, &ShortHistoryError{time.Duration(s.span() * float64(time.Hour)), len(s.at)}
 	}
 	horizons = s.roundHorizons(horizons)
 	best := s.chooseMethod(horizons)
@@ -71,7 +71,7 @@ func Make /*rename:Make:Predict*/ (history []Point, horizons []time.Duration, op
 		predicted, _ := best.method.predict(s, len(s.at)-1, duration.Hours())
 		low, middle, high := best.bands[i].interval(predicted)
 		forecast.Steps = append(forecast.Steps, Step{
-			At: forecast.From.At.Add(duration), Low: options.clamp(low), Middle: options.clamp(middle), High: options.clamp(high), Tried: best.bands[i].trials,
+			At: forecast.From.At.Add(duration), Low: options.clamp(low), Middle: options.clamp(middle), High: options.clamp(high), Trials: best.bands[i].trials,
 		})
 	}
 	return forecast, nil

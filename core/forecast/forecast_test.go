@@ -30,8 +30,8 @@ func TestShortHistory(t *testing.T) {
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			_, err := forecast.Make(c.history, horizons, forecast.Options{})
-			var short *forecast.TooLittleError
+			_, err := forecast.Predict(c.history, horizons, forecast.Options{})
+			var short *forecast.ShortHistoryError
 			if c.enough != (err == nil) || err != nil && !errors.As(err, &short) {
 				t.Errorf("got %v", err)
 			}
@@ -59,7 +59,7 @@ func TestNoiseFreeSeriesIsPredictedExactly(t *testing.T) {
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			f, err := forecast.Make(points(series(14*24, c.value)), horizons, forecast.Options{Ceiling: 100})
+			f, err := forecast.Predict(points(series(14*24, c.value)), horizons, forecast.Options{Ceiling: 100})
 			if err != nil || f.Method != c.method {
 				t.Fatalf("method %q, %v, want %q", f.Method, err, c.method)
 			}
@@ -99,7 +99,7 @@ func TestAnyHistory(t *testing.T) {
 			history = append(history, forecast.Point{At: at, Value: rapid.Float64Range(-1e6, 1e6).Draw(t, "value")})
 		}
 		steps := []time.Duration{48 * time.Hour, time.Hour, 24 * time.Hour}
-		f, err := forecast.Make(history, steps, forecast.Options{Floor: 0, Ceiling: 100})
+		f, err := forecast.Predict(history, steps, forecast.Options{Floor: 0, Ceiling: 100})
 		if err != nil {
 			return
 		}
@@ -109,7 +109,7 @@ func TestAnyHistory(t *testing.T) {
 			}
 		}
 		rand.New(rand.NewPCG(1, 2)).Shuffle(len(history), func(i, j int) { history[i], history[j] = history[j], history[i] })
-		again, err := forecast.Make(history, steps, forecast.Options{Floor: 0, Ceiling: 100})
+		again, err := forecast.Predict(history, steps, forecast.Options{Floor: 0, Ceiling: 100})
 		if err != nil || again.Method != f.Method || !slices.Equal(again.Steps, f.Steps) {
 			t.Fatalf("%+v became %+v, %v", f, again, err)
 		}
@@ -120,7 +120,7 @@ func TestAnyHistory(t *testing.T) {
 func BenchmarkPredict(b *testing.B) {
 	history := downsample(points(generators[4].generate(rand.New(rand.NewPCG(1, 2)), 90*24)))
 	for b.Loop() {
-		if _, err := forecast.Make(history, horizons, forecast.Options{Ceiling: 100}); err != nil {
+		if _, err := forecast.Predict(history, horizons, forecast.Options{Ceiling: 100}); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -8,19 +8,19 @@ import (
 )
 
 // PageSize is the unit of LogFilePages, in bytes.
-const Page = /*rename:Page:PageSize*/ 4096
+const PageSize = 4096
 
 // ErrLimits reports a file count or size outside the limits of the MQ release.
 var ErrLimits = errors.New("not allowed in this MQ release")
 
 // Limits are the log limits and defaults of an MQ release.
 type Limits struct {
-	MinPrimary, MaxPrimary                                    int
-	MinSecondary, MaxSecondary                                int
-	MinSum, MaxSum                                            int // of primary and secondary files
-	SumOfLinear/*rename:SumOfLinear:SumAppliesToLinear*/ bool // MaxSum also applies to linear logs
-	MinPages, MaxPages                                        int
-	Primary, Secondary, Pages                                 int // defaults
+	MinPrimary, MaxPrimary     int
+	MinSecondary, MaxSecondary int
+	MinSum, MaxSum             int  // of primary and secondary files
+	SumAppliesToLinear         bool // MaxSum also applies to linear logs
+	MinPages, MaxPages         int
+	Primary, Secondary, Pages  int // defaults
 }
 
 // LimitsOf returns the limits of a release such as "9.4.0" or "5.3". An invalid release
@@ -42,10 +42,10 @@ func LimitsOf(release string, windows bool) Limits {
 			l.Pages = 256
 		}
 	case windows:
-		l.MaxPrimary, l.MaxSecondary, l.MaxSum, l.SumOfLinear = 254, 253, 255, true
+		l.MaxPrimary, l.MaxSecondary, l.MaxSum, l.SumAppliesToLinear = 254, 253, 255, true
 		l.MaxPages, l.Pages = 65535, 4096
 	default:
-		l.MaxPrimary, l.MaxSecondary, l.MaxSum, l.SumOfLinear = 510, 509, 511, true
+		l.MaxPrimary, l.MaxSecondary, l.MaxSum, l.SumAppliesToLinear = 510, 509, 511, true
 		l.MaxPages, l.Pages = 65535, 4096
 	}
 	return l
@@ -67,7 +67,7 @@ func (l Limits) Check(linear bool, primary, secondary, pages int) error {
 		return err
 	}
 	sum := primary + secondary
-	if linear && !l.SumOfLinear {
+	if linear && !l.SumAppliesToLinear {
 		switch {
 		case primary < l.MinPrimary:
 			return fmt.Errorf("%w: LogPrimaryFiles %d is less than %d", ErrLimits, primary, l.MinPrimary)

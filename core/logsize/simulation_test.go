@@ -23,7 +23,7 @@ func TestCalculatedSizeSustainsLoad(t *testing.T) {
 	testrun.Checks(t, 30, 300)
 	rapid.Check(t, func(t *rapid.T) {
 		load := drawLoad(t)
-		size, err := logsize.Of(load)
+		size, err := logsize.Calculate(load)
 		if err != nil {
 			t.Fatal(err)
 		}

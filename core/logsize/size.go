@@ -48,7 +48,7 @@ type Step struct {
 const preferredMaxPrimary = 8
 
 // Calculate returns the log size for a workload. Errors wrap [ErrLoad] or [ErrTooLarge].
-func Of /*rename:Of:Calculate*/ (load Load) (Size, error) {
+func Calculate(load Load) (Size, error) {
 	l, err := load.withDefaults()
 	if err != nil {
 		return Size{}, err
@@ -158,7 +158,7 @@ func (c *calculation) chooseFiles() error {
 	limits := c.load.Limits
 	largest := max(c.overhead.PutBytes(min(c.load.Length, c.overhead.Segment)), min(c.imageBytes, c.overhead.ImagePart+c.overhead.Image)) // a record cannot span files
 	for pages := limits.Pages; ; pages = min(2*pages, limits.MaxPages) {
-		usable := int64(pages)*Page - largest
+		usable := int64(pages)*PageSize - largest
 		if usable > 0 {
 			primary, secondary := c.fileCounts(usable)
 			fits := limits.Check(c.load.Linear, primary, secondary, pages) == nil
@@ -178,7 +178,7 @@ func (c *calculation) chooseFiles() error {
 func (c *calculation) addFileSteps(pages int, usable int64) {
 	s, l := &c.size, c.load.Limits
 	c.addStep("LogFilePages", fmt.Sprintf("the smallest size, from the default up, that needs at most %d primary files", preferredMaxPrimary), ruleLargeFiles,
-		fmt.Sprint(pages), "%s each, of which up to %s at the end may be unused", formatBytes(int64(pages)*Page), formatBytes(int64(pages)*Page-usable))
+		fmt.Sprint(pages), "%s each, of which up to %s at the end may be unused", formatBytes(int64(pages)*PageSize), formatBytes(int64(pages)*PageSize-usable))
 	c.addStep("LogPrimaryFiles", "restart span / file + 1, at least the default", ruleRestart, fmt.Sprint(s.Primary),
 		"%d / %d + 1, at least %d", s.Span, usable, l.Primary)
 	c.addStep("LogSecondaryFiles", "the rest of the active log, at least half the primary files and at least the default", ruleMorePrimary, fmt.Sprint(s.Secondary),
@@ -202,8 +202,8 @@ func (c *calculation) fileCounts(usable int64) (primary, secondary int) {
 // computeSpace calculates the required file system space.
 func (c *calculation) computeSpace() {
 	s := &c.size
-	file := int64(s.FilePages+2) * Page
-	extent := int64(s.FilePages) * Page
+	file := int64(s.FilePages+2) * PageSize
+	extent := int64(s.FilePages) * PageSize
 	s.PerDay = float64(s.Average) * (24 * time.Hour).Seconds() / float64(extent)
 	s.Files = int64(s.Primary + s.Secondary)
 	if c.load.Linear && c.load.Images > 0 {

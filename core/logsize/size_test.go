@@ -122,7 +122,7 @@ func TestWorkedExamples(t *testing.T) {
 		"a bank": {bank, 65535, 53, 51, 3_832_257, 13_863_949_357, 27_599_914_914},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, err := logsize.Of(c.load)
+			s, err := logsize.Calculate(c.load)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -146,7 +146,7 @@ func TestWorkedExamples(t *testing.T) {
 //	45,580 + 9.9 + 2,802,100 / 3600      = 46,369 a second
 //	(46,369 x 3 h + 2,802,100) / 16 MiB  = 30.02 extents
 func TestLinearLogIncludesMediaImages(t *testing.T) {
-	s, err := logsize.Of(modified(office, func(l *logsize.Load) {
+	s, err := logsize.Calculate(modified(office, func(l *logsize.Load) {
 		l.Linear, l.Depth, l.Images, l.Keep = true, 1000, time.Hour, 2*time.Hour
 	}))
 	if err != nil {
@@ -158,7 +158,7 @@ func TestLinearLogIncludesMediaImages(t *testing.T) {
 	if s.Files != 32+2 || s.FileSystem != 34*4098*4096 {
 		t.Errorf("%d files of %d bytes together", s.Files, s.FileSystem)
 	}
-	circular, err := logsize.Of(modified(office, func(l *logsize.Load) { l.Depth, l.Images = 1000, time.Hour }))
+	circular, err := logsize.Calculate(modified(office, func(l *logsize.Load) { l.Depth, l.Images = 1000, time.Hour }))
 	if err != nil || circular.Average != 45_590 {
 		t.Errorf("a circular log has no images: %d, %v", circular.Average, err)
 	}
@@ -175,18 +175,18 @@ func TestInvalidLoad(t *testing.T) {
 		"negative time":     {Puts: 1, Longest: -time.Second},
 		"negative messages": {Puts: 1, Depth: -1},
 	} {
-		if _, err := logsize.Of(l); !errors.Is(err, logsize.ErrLoad) {
+		if _, err := logsize.Calculate(l); !errors.Is(err, logsize.ErrLoad) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	_, err := logsize.Of(modified(bank, func(l *logsize.Load) { l.Longest = 100 * time.Hour }))
+	_, err := logsize.Calculate(modified(bank, func(l *logsize.Load) { l.Longest = 100 * time.Hour }))
 	if !errors.Is(err, logsize.ErrTooLarge) || !strings.Contains(err.Error(), "511 files") {
 		t.Errorf("%v", err)
 	}
 }
 
 func TestStepsAreComplete(t *testing.T) {
-	s, err := logsize.Of(modified(bank, func(l *logsize.Load) { l.Linear, l.Depth, l.Images = true, 10, time.Hour }))
+	s, err := logsize.Calculate(modified(bank, func(l *logsize.Load) { l.Linear, l.Depth, l.Images = true, 10, time.Hour }))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -210,7 +210,7 @@ func TestAnyLoad(t *testing.T) {
 			Images: time.Duration(d.Draw(t, "images")), Keep: time.Duration(d.Draw(t, "keep")),
 			Linear: rapid.Bool().Draw(t, "linear"), Release: rapid.SampledFrom([]string{"5.3", "8.0", "9.4.0"}).Draw(t, "release"),
 		}
-		s, err := logsize.Of(l)
+		s, err := logsize.Calculate(l)
 		if err != nil {
 			if !errors.Is(err, logsize.ErrLoad) && !errors.Is(err, logsize.ErrTooLarge) {
 				t.Fatalf("unexpected error: %v", err)
@@ -220,7 +220,7 @@ func TestAnyLoad(t *testing.T) {
 		if err := logsize.LimitsOf(l.Release, false).Check(l.Linear, s.Primary, s.Secondary, s.FilePages); err != nil {
 			t.Fatal(err)
 		}
-		if s.Secondary >= s.Primary || int64(s.Primary+s.Secondary)*int64(s.FilePages)*logsize.Page < s.Need || s.FileSystem <= 0 {
+		if s.Secondary >= s.Primary || int64(s.Primary+s.Secondary)*int64(s.FilePages)*logsize.PageSize < s.Need || s.FileSystem <= 0 {
 			t.Fatalf("%+v", s)
 		}
 	})

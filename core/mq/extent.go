@@ -9,8 +9,8 @@ import (
 // Extent numbers run from 0 to 9,999,999 and then wrap around (IBM topic "Determining
 // superfluous log files"). Compare them with [ExtentDistance], never directly.
 const (
-	ExtentNumbers = /*rename:ExtentNumbers:ExtentNumberCount*/ 10_000_000
-	ExtentHalfWay = /*rename:ExtentHalfWay:ExtentHalfRange*/ ExtentNumbers / 2
+	ExtentNumberCount = 10_000_000
+	ExtentHalfRange   = ExtentNumberCount / 2
 )
 
 // ExtentKind is the first letter of an extent name.
@@ -45,21 +45,21 @@ func ParseExtent(name string) (ExtentKind, int, error) {
 // ExtentName returns the name of the log extent with the given number, which wraps around
 // if it is out of range.
 func ExtentName(number int) string {
-	digits := strconv.Itoa(ExtentNumber(number))
+	digits := strconv.Itoa(WrapExtentNumber(number))
 	return "S0000000"[:8-len(digits)] + digits + ".LOG"
 }
 
 // WrapExtentNumber wraps number into the range of valid extent numbers.
-func ExtentNumber /*rename:ExtentNumber:WrapExtentNumber*/ (number int) int {
-	return (number%ExtentNumbers + ExtentNumbers) % ExtentNumbers
+func WrapExtentNumber(number int) int {
+	return (number%ExtentNumberCount + ExtentNumberCount) % ExtentNumberCount
 }
 
 // ExtentDistance returns how many extents b comes after a, or a negative number if it
 // comes before. It takes the shorter way around the number range.
 func ExtentDistance(a, b int) int {
-	d := ((b-a)%ExtentNumbers + ExtentNumbers) % ExtentNumbers
-	if d >= ExtentHalfWay {
-		d -= ExtentNumbers
+	d := ((b-a)%ExtentNumberCount + ExtentNumberCount) % ExtentNumberCount
+	if d >= ExtentHalfRange {
+		d -= ExtentNumberCount
 	}
 	return d
 }

@@ -76,14 +76,14 @@ func FuzzParseTimestamp(f *testing.F) {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		stamp, err := ParseStamp(text)
+		stamp, err := ParseTimestamp(text)
 		if err != nil {
 			if !stamp.IsZero() {
 				t.Errorf("%q: an error and %v", text, stamp)
 			}
 			return
 		}
-		again, err := ParseStamp(stamp.Format("2006-01-02-15.04.05.000000000"))
+		again, err := ParseTimestamp(stamp.Format("2006-01-02-15.04.05.000000000"))
 		if err != nil || !again.Equal(stamp.Time) {
 			t.Errorf("%q parsed as %v, but after a round trip as %v, %v", text, stamp.Time, again.Time, err)
 		}

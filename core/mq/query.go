@@ -29,10 +29,10 @@ const (
 	UsrSpc Language = "USRSPC" // LIBRARY/NAME of an IBM i user space
 	Space  Language = "SPACE"  // size and free bytes of a file system or ASP
 
-	Store                                 Language = "STORE" // verified manifests
-	Note                                  Language = "NOTE"  // notes recorded by the site's own jobs
-	HoldOn/*rename:HoldOn:Hold*/ Language = "HOLD" // operator holds
-	History                               Language = "HISTORY" // observations of earlier runs
+	Store   Language = "STORE"   // verified manifests
+	Note    Language = "NOTE"    // notes recorded by the site's own jobs
+	Hold    Language = "HOLD"    // operator holds
+	History Language = "HISTORY" // observations of earlier runs
 )
 
 // TSO is the language of statements for DFSMShsm (HMIGRATE). It is not one of
@@ -41,7 +41,7 @@ const TSO Language = "TSO"
 
 // Languages lists every language.
 func Languages() []Language {
-	return []Language{MQSC, CL, SQL, DB2, CTL, IDCAMS, MVS, Job, Syslog, LogDir, File, UsrSpc, Space, Store, Note, HoldOn, History}
+	return []Language{MQSC, CL, SQL, DB2, CTL, IDCAMS, MVS, Job, Syslog, LogDir, File, UsrSpc, Space, Store, Note, Hold, History}
 }
 
 // Known reports whether l is one of [Languages].
@@ -49,13 +49,13 @@ func (l Language) Known() bool { return slices.Contains(Languages(), l) }
 
 // ServedByAgent reports whether the agent itself serves the language. For these languages
 // a missing response means an empty result.
-func (l Language) OfHost /*rename:OfHost:ServedByAgent*/ () bool {
-	return l == Store || l == Note || l == HoldOn || l == History
+func (l Language) ServedByAgent() bool {
+	return l == Store || l == Note || l == Hold || l == History
 }
 
 // Query is a read-only request to one queue manager. Scope is the queue-sharing group or
 // command scope, if any.
-type Question /*rename:Question:Query*/ struct {
+type Query struct {
 	Language     Language
 	QueueManager string
 	Scope        string
@@ -63,7 +63,7 @@ type Question /*rename:Question:Query*/ struct {
 }
 
 // String formats the query like a transcript header: "MQSC QM1: DISPLAY QMSTATUS".
-func (q Question) String() string {
+func (q Query) String() string {
 	return fmt.Sprintf("%s %s: %s", q.Language, q.QueueManager, q.Text)
 }
 
@@ -71,7 +71,7 @@ func (q Question) String() string {
 // USRSPC, text otherwise. Body is shared by all callers that sent the same query and must
 // not be modified. At is the time of the response, by the responding system's clock if it
 // has one.
-type Answer /*rename:Answer:Response*/ struct {
+type Response struct {
 	Body []byte
 	At   time.Time
 }
@@ -79,34 +79,34 @@ type Answer /*rename:Answer:Response*/ struct {
 // Querier runs queries. It returns [NoResponseError], [RefusedError], [QueryError] or
 // [TimeoutError] (use errors.As), or the context's error. Implementations are safe for
 // concurrent use.
-type Asker /*rename:Asker:Querier*/ interface {
-	Ask /*rename:Ask:Query*/ (context.Context, Question) (Answer, error)
+type Querier interface {
+	Query(context.Context, Query) (Response, error)
 }
 
 // NoResponseError means that no source can serve the query: the transcript has no block
 // for it, or there is no suitable connection.
-type NotAnswered /*rename:NotAnswered:NoResponseError*/ struct {
-	Question /*rename:Question:Query*/ Question
+type NoResponseError struct {
+	Query Query
 }
 
-func (e *NotAnswered) Error() string { return "no response: " + e.Question.String() }
+func (e *NoResponseError) Error() string { return "no response: " + e.Query.String() }
 
 // RefusedError means that the query was not sent because it is not known to be read-only.
-type Refused /*rename:Refused:RefusedError*/ struct {
-	Question/*rename:Question:Query*/ Question
-	Why/*rename:Why:Reason*/ string
+type RefusedError struct {
+	Query  Query
+	Reason string
 }
 
-func (e *Refused) Error() string { return fmt.Sprintf("refused: %s: %s", e.Question, e.Why) }
+func (e *RefusedError) Error() string { return fmt.Sprintf("refused: %s: %s", e.Query, e.Reason) }
 
 // QueryError means that the system responded with an error. Body is its output.
-type Failed /*rename:Failed:QueryError*/ struct {
-	Question/*rename:Question:Query*/ Question
-	Body []byte
+type QueryError struct {
+	Query Query
+	Body  []byte
 }
 
-func (e *Failed) Error() string {
-	return fmt.Sprintf("failed: %s: %s", e.Question, FirstMessage(e.Body))
+func (e *QueryError) Error() string {
+	return fmt.Sprintf("failed: %s: %s", e.Query, FirstMessage(e.Body))
 }
 
 var amqMessageLine = regexp.MustCompile(`(?m)^[ \t]*(AMQ[0-9]{4}[A-Z]?:[^\r\n]*?)[ \t]*\r?$`)
@@ -121,17 +121,17 @@ func FirstMessage(body []byte) string {
 }
 
 // TimeoutError means that the query timed out.
-type TimedOut /*rename:TimedOut:TimeoutError*/ struct {
-	Question/*rename:Question:Query*/ Question
+type TimeoutError struct {
+	Query Query
 	After time.Duration
 }
 
-func (e *TimedOut) Error() string {
-	return fmt.Sprintf("timed out after %s: %s", e.After, e.Question)
+func (e *TimeoutError) Error() string {
+	return fmt.Sprintf("timed out after %s: %s", e.After, e.Query)
 }
 
 // Timeout reports true, in the manner of net.Error.
-func (e *TimedOut) Timeout() bool { return true }
+func (e *TimeoutError) Timeout() bool { return true }
 
 // FirstLine returns the first line of a response.
 func FirstLine(body []byte) string {
@@ -144,19 +144,19 @@ func FirstLine(body []byte) string {
 }
 
 // QMStatusSuffix ends the source of a recovery point that was read from DISPLAY QMSTATUS.
-const OfQueueManagerStatus = /*rename:OfQueueManagerStatus:QMStatusSuffix*/ " of DISPLAY QMSTATUS"
+const QMStatusSuffix = " of DISPLAY QMSTATUS"
 
 // UnavailablePattern matches the runmqsc messages for a queue manager that is not running
 // (AMQ8146) or does not exist (AMQ8118).
-var NotAvailable = /*rename:NotAvailable:UnavailablePattern*/ regexp.MustCompile(`AMQ8146|AMQ8118`)
+var UnavailablePattern = regexp.MustCompile(`AMQ8146|AMQ8118`)
 
 // UnavailableMessage returns the message in body that reports the queue manager as
 // unavailable, or "" if there is none.
 func UnavailableMessage(body []byte) string {
 	for _, line := range amqMessageLine.FindAllSubmatch(body, -1) {
-		if NotAvailable.Match(line[1]) {
+		if UnavailablePattern.Match(line[1]) {
 			return string(line[1])
 		}
 	}
-	return FirstLine(NotAvailable.Find(body))
+	return FirstLine(UnavailablePattern.Find(body))
 }

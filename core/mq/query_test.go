@@ -13,7 +13,7 @@ func TestLanguages(t *testing.T) {
 		if !language.Known() {
 			t.Error(language)
 		}
-		if language.OfHost() {
+		if language.ServedByAgent() {
 			byAgent++
 		}
 	}
@@ -23,23 +23,23 @@ func TestLanguages(t *testing.T) {
 }
 
 func TestQueryErrors(t *testing.T) {
-	q := Question{MQSC, "QM1", "", "DISPLAY QMSTATUS"}
+	q := Query{MQSC, "QM1", "", "DISPLAY QMSTATUS"}
 	for _, test := range []struct {
 		err  error
 		want string
 	}{
-		{&NotAnswered{q}, "no response: MQSC QM1: DISPLAY QMSTATUS"},
-		{&Refused{q, "class never"}, "refused: MQSC QM1: DISPLAY QMSTATUS: class never"},
-		{&Failed{q, []byte("AMQ8146\r\nmore")}, "failed: MQSC QM1: DISPLAY QMSTATUS: AMQ8146"},
-		{&Failed{q, nil}, "failed: MQSC QM1: DISPLAY QMSTATUS: "},
-		{&TimedOut{q, 90 * time.Second}, "timed out after 1m30s: MQSC QM1: DISPLAY QMSTATUS"},
+		{&NoResponseError{q}, "no response: MQSC QM1: DISPLAY QMSTATUS"},
+		{&RefusedError{q, "class never"}, "refused: MQSC QM1: DISPLAY QMSTATUS: class never"},
+		{&QueryError{q, []byte("AMQ8146\r\nmore")}, "failed: MQSC QM1: DISPLAY QMSTATUS: AMQ8146"},
+		{&QueryError{q, nil}, "failed: MQSC QM1: DISPLAY QMSTATUS: "},
+		{&TimeoutError{q, 90 * time.Second}, "timed out after 1m30s: MQSC QM1: DISPLAY QMSTATUS"},
 	} {
 		if got := test.err.Error(); got != test.want {
 			t.Errorf("%q, want %q", got, test.want)
 		}
 	}
 	var timeout interface{ Timeout() bool }
-	if err := fmt.Errorf("asking: %w", &TimedOut{q, time.Second}); !errors.As(err, &timeout) || !timeout.Timeout() {
+	if err := fmt.Errorf("asking: %w", &TimeoutError{q, time.Second}); !errors.As(err, &timeout) || !timeout.Timeout() {
 		t.Error("the wrapped error does not report a timeout")
 	}
 }

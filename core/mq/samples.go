@@ -6,32 +6,32 @@ import (
 )
 
 // Selector chooses which samples of a kind a [Selection] returns.
-type Pick /*rename:Pick:Selector*/ string
+type Selector string
 
 // Selectors. A series is the set of samples with the same KIND, LIBRARY and SEGMENT.
 const (
-	PickAll/*rename:PickAll:SelectAll*/ Pick             = "all"     // all samples of every series
-	PickOf/*rename:PickOf:SelectSeries*/ Pick            = "of"      // all samples of one series
-	PickLargest/*rename:PickLargest:SelectLargest*/ Pick = "largest" // the largest sample of every series
-	PickBefore/*rename:PickBefore:SelectBefore*/ Pick    = "before"  // the last sample of every series before a given time
+	SelectAll     Selector = "all"     // all samples of every series
+	SelectSeries  Selector = "of"      // all samples of one series
+	SelectLargest Selector = "largest" // the largest sample of every series
+	SelectBefore  Selector = "before"  // the last sample of every series before a given time
 )
 
 // Selection identifies a subset of the samples that earlier runs recorded. The full
 // HISTORY of a large group has millions of rows, and a plan needs few of them.
 type Selection struct {
-	Kind string // as in the column KIND
-	Pick/*rename:Pick:Selector*/ Pick
+	Kind             string // as in the column KIND
+	Selector         Selector
 	Library, Segment string    // for SelectSeries; may be empty, must not contain a blank or slash
 	Before           time.Time // for SelectBefore
 }
 
 // String formats the selection as one word of a query.
 func (s Selection) String() string {
-	word := s.Kind + ":" + string(s.Pick)
-	switch s.Pick {
-	case PickOf:
+	word := s.Kind + ":" + string(s.Selector)
+	switch s.Selector {
+	case SelectSeries:
 		return word + ":" + s.Library + "/" + s.Segment
-	case PickBefore:
+	case SelectBefore:
 		return word + ":" + s.Before.UTC().Format(time.RFC3339Nano)
 	default:
 		return word
@@ -44,7 +44,7 @@ const samplesKeyword = "samples"
 // (docs/transcript.md). The response has the rows of each selection in any order. A
 // response that is replayed from or recorded to a transcript may have other rows too, so
 // callers must filter it.
-func SamplesQuestion /*rename:SamplesQuestion:SamplesQuery*/ (parts ...Selection) string {
+func SamplesQuery(parts ...Selection) string {
 	words := []string{samplesKeyword}
 	for _, s := range parts {
 		words = append(words, s.String())
@@ -54,7 +54,7 @@ func SamplesQuestion /*rename:SamplesQuestion:SamplesQuery*/ (parts ...Selection
 
 // Selections parses a [SamplesQuery], with kinds in lower case and names in upper case.
 // It returns nil for any other or malformed query.
-func (q Question) Selections() []Selection {
+func (q Query) Selections() []Selection {
 	if q.Language != History {
 		return nil
 	}
@@ -76,13 +76,13 @@ func (q Question) Selections() []Selection {
 func parseSelection(word string) (s Selection, ok bool) {
 	kind, rest, _ := strings.Cut(word, ":")
 	selector, argument, hasArgument := strings.Cut(rest, ":")
-	s.Kind, s.Pick = strings.ToLower(kind), Pick(strings.ToLower(selector))
-	switch s.Pick {
-	case PickAll, PickLargest:
+	s.Kind, s.Selector = strings.ToLower(kind), Selector(strings.ToLower(selector))
+	switch s.Selector {
+	case SelectAll, SelectLargest:
 		ok = !hasArgument
-	case PickOf:
+	case SelectSeries:
 		s.Library, s.Segment, ok = strings.Cut(strings.ToUpper(argument), "/")
-	case PickBefore:
+	case SelectBefore:
 		var err error
 		s.Before, err = time.Parse(time.RFC3339Nano, strings.ToUpper(argument))
 		year := s.Before.UTC().Year() // an offset can move the year beyond four digits

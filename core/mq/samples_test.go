@@ -12,20 +12,20 @@ import (
 )
 
 func selections(text string) []mq.Selection {
-	return mq.Question{Language: mq.History, Text: text}.Selections()
+	return mq.Query{Language: mq.History, Text: text}.Selections()
 }
 
 const allSelectors = "samples smds-used:largest smds-extents:before:2026-05-28T00:00:00Z structure-used:all smds-used:of:APPSTR1/QMA1 backup-size:of:APPSTR1/"
 
 func TestSamplesQuery(t *testing.T) {
 	want := []mq.Selection{
-		{Kind: "smds-used", Pick: mq.PickLargest},
-		{Kind: "smds-extents", Pick: mq.PickBefore, Before: time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("", 7200))},
-		{Kind: "structure-used", Pick: mq.PickAll},
-		{Kind: "smds-used", Pick: mq.PickOf, Library: "APPSTR1", Segment: "QMA1"},
-		{Kind: "backup-size", Pick: mq.PickOf, Library: "APPSTR1"},
+		{Kind: "smds-used", Selector: mq.SelectLargest},
+		{Kind: "smds-extents", Selector: mq.SelectBefore, Before: time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("", 7200))},
+		{Kind: "structure-used", Selector: mq.SelectAll},
+		{Kind: "smds-used", Selector: mq.SelectSeries, Library: "APPSTR1", Segment: "QMA1"},
+		{Kind: "backup-size", Selector: mq.SelectSeries, Library: "APPSTR1"},
 	}
-	if got := mq.SamplesQuestion(want...); got != allSelectors {
+	if got := mq.SamplesQuery(want...); got != allSelectors {
 		t.Error(got)
 	}
 	for _, text := range []string{allSelectors, strings.ToLower(allSelectors), classify.Fold(allSelectors)} {
@@ -38,7 +38,7 @@ func TestSamplesQuery(t *testing.T) {
 			t.Errorf("%q is read as %v", text, got)
 		}
 	}
-	if got := (mq.Question{Language: mq.HoldOn, Text: allSelectors}).Selections(); got != nil {
+	if got := (mq.Query{Language: mq.Hold, Text: allSelectors}).Selections(); got != nil {
 		t.Errorf("HOLD query: %v", got)
 	}
 }
@@ -48,7 +48,7 @@ func FuzzSelections(f *testing.F) {
 	f.Add(allSelectors)
 	f.Fuzz(func(t *testing.T, text string) {
 		read := selections(text)
-		if diff := cmp.Diff(read, selections(mq.SamplesQuestion(read...))); diff != "" {
+		if diff := cmp.Diff(read, selections(mq.SamplesQuery(read...))); diff != "" {
 			t.Error(diff)
 		}
 	})

@@ -50,7 +50,7 @@ func (t Target) Owns(queueManager string) bool {
 
 // SegmentNoun returns the platform's term for a log segment: "receiver", "extent" or "log
 // data set". For an unknown platform it returns "segment".
-func (p Platform) Piece /*rename:Piece:SegmentNoun*/ () string {
+func (p Platform) SegmentNoun() string {
 	switch p {
 	case IBMi:
 		return "receiver"
@@ -64,8 +64,8 @@ func (p Platform) Piece /*rename:Piece:SegmentNoun*/ () string {
 }
 
 // CountSegments formats a number of segments: "1 extent", "3 receivers".
-func (p Platform) Pieces /*rename:Pieces:CountSegments*/ (n int) string {
-	return humanize.Count(n, p.Piece())
+func (p Platform) CountSegments(n int) string {
+	return humanize.Count(n, p.SegmentNoun())
 }
 
 // Matches reports whether the target matches any of the platform/name patterns, in which

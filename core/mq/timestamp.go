@@ -9,7 +9,7 @@ import (
 // Timestamp is a local time as a system wrote it, without zone or offset. It is stored as
 // if it were UTC. Timestamps of one system compare in wall-clock order, which is not
 // always the order of events.
-type Stamp /*rename:Stamp:Timestamp*/ struct{ time.Time }
+type Timestamp struct{ time.Time }
 
 // timestampLayouts holds the local time formats of IBM i and Db2, keyed by length.
 var timestampLayouts = map[int][]string{
@@ -25,10 +25,10 @@ var timestampLayouts = map[int][]string{
 //
 // Blanks, zeros and the null date yield the zero Timestamp. Anything else is an error,
 // including an invalid day and hour 24.
-func ParseStamp /*rename:ParseStamp:ParseTimestamp*/ (text string) (Stamp, error) {
+func ParseTimestamp(text string) (Timestamp, error) {
 	text = strings.TrimSpace(text)
 	if strings.Trim(text, "0-:./ T") == "" {
-		return Stamp{}, nil
+		return Timestamp{}, nil
 	}
 	digits := strings.Trim(text, "0123456789") == ""
 	switch {
@@ -42,12 +42,12 @@ func ParseStamp /*rename:ParseStamp:ParseTimestamp*/ (text string) (Stamp, error
 	case !digits && len(text) > 20 && (text[19] == '.' || text[19] == ','):
 		return parseSecondsAndFraction(text[:19], text[20:])
 	}
-	return Stamp{}, fmt.Errorf("%q is not a timestamp in a known format", text)
+	return Timestamp{}, fmt.Errorf("%q is not a timestamp in a known format", text)
 }
 
-func parseSecondsAndFraction(seconds, fraction string) (Stamp, error) {
+func parseSecondsAndFraction(seconds, fraction string) (Timestamp, error) {
 	if len(fraction) > 9 || strings.Trim(fraction, "0123456789") != "" {
-		return Stamp{}, fmt.Errorf("%q is not a valid fraction of a second", fraction)
+		return Timestamp{}, fmt.Errorf("%q is not a valid fraction of a second", fraction)
 	}
 	for _, layout := range timestampLayouts[len(seconds)] {
 		if t, err := time.Parse(layout, seconds); err == nil {
@@ -55,27 +55,27 @@ func parseSecondsAndFraction(seconds, fraction string) (Stamp, error) {
 			for i, unit := 0, 100*time.Millisecond; i < len(fraction); i, unit = i+1, unit/10 {
 				nanos += time.Duration(fraction[i]-'0') * unit
 			}
-			return Stamp{t.Add(nanos)}, nil
+			return Timestamp{t.Add(nanos)}, nil
 		}
 	}
-	return Stamp{}, fmt.Errorf("%q is not a timestamp in a known format", seconds)
+	return Timestamp{}, fmt.Errorf("%q is not a timestamp in a known format", seconds)
 }
 
 // LocalTimestamp returns the wall-clock time of t in its own location.
-func LocalStamp /*rename:LocalStamp:LocalTimestamp*/ (t time.Time) Stamp {
+func LocalTimestamp(t time.Time) Timestamp {
 	if t.IsZero() {
-		return Stamp{}
+		return Timestamp{}
 	}
 	_, offset := t.Zone()
-	return Stamp{t.UTC().Add(time.Duration(offset) * time.Second)}
+	return Timestamp{t.UTC().Add(time.Duration(offset) * time.Second)}
 }
 
 // WholeSeconds drops the fraction of a second. Attach times have none, so they cannot be
 // compared more precisely.
-func (s Stamp) Second /*rename:Second:WholeSeconds*/ () Stamp { return Stamp{s.Truncate(time.Second)} }
+func (s Timestamp) WholeSeconds() Timestamp { return Timestamp{s.Truncate(time.Second)} }
 
 // String formats the timestamp for display, with milliseconds if it has a fraction.
-func (s Stamp) String() string {
+func (s Timestamp) String() string {
 	if s.IsZero() {
 		return ""
 	}
@@ -87,24 +87,24 @@ func (s Stamp) String() string {
 
 // TimestampOrZero is like [ParseTimestamp] but returns the zero Timestamp for invalid
 // text.
-func StampOrZero /*rename:StampOrZero:TimestampOrZero*/ (text string) Stamp {
-	s, _ := ParseStamp(text)
+func TimestampOrZero(text string) Timestamp {
+	s, _ := ParseTimestamp(text)
 	return s
 }
 
 // Bounds returns the earliest and latest instant that s can denote in zone. They differ
 // when clocks are set back. If zone is nil, both are s itself.
-func (s Stamp) Bounds(zone *time.Location) (earliest, latest time.Time) {
+func (s Timestamp) Bounds(zone *time.Location) (earliest, latest time.Time) {
 	if zone == nil {
 		return s.Time, s.Time
 	}
 	y, m, d := s.Date()
-	local := time.Date(y, m, d, s.Hour(), s.Minute(), s.Second().Time.Second(), s.Nanosecond(), zone)
+	local := time.Date(y, m, d, s.Hour(), s.Minute(), s.WholeSeconds().Time.Second(), s.Nanosecond(), zone)
 	earliest, latest = local, local
 	for _, shift := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {
 		_, offset := local.Add(shift).Zone()
 		other := s.Time.Add(-time.Duration(offset) * time.Second)
-		if LocalStamp(other.In(zone)).Equal(s.Time) {
+		if LocalTimestamp(other.In(zone)).Equal(s.Time) {
 			earliest, latest = minTime(earliest, other), maxTime(latest, other)
 		}
 	}
@@ -126,7 +126,7 @@ func maxTime(a, b time.Time) time.Time {
 }
 
 // UnixOrZero returns the timestamp in Unix seconds, or 0 for the zero Timestamp.
-func (s Stamp) UnixOrZero() int64 {
+func (s Timestamp) UnixOrZero() int64 {
 	if s.IsZero() {
 		return 0
 	}

@@ -30,7 +30,7 @@ func TestParseTimestamp(t *testing.T) {
 		{"1240229000000", "2024-02-29T00:00:00"},
 	}
 	for _, test := range tests {
-		got, err := ParseStamp(test.text)
+		got, err := ParseTimestamp(test.text)
 		if err != nil || got.Format("2006-01-02T15:04:05.999999999") != test.want {
 			t.Errorf("%q: %v, %v; want %s", test.text, got.Time, err, test.want)
 		}
@@ -40,7 +40,7 @@ func TestParseTimestamp(t *testing.T) {
 // Zeros mean "not set", as for a receiver that is not yet detached or saved.
 func TestParseTimestampZero(t *testing.T) {
 	for _, text := range []string{"", "   ", "0000000000000", "00000000000000000", "0000-00-00-00.00.00.000000", "00/00/00", "0001-01-01-00.00.00.000000"} {
-		if got, err := ParseStamp(text); err != nil || !got.IsZero() || got.String() != "" {
+		if got, err := ParseTimestamp(text); err != nil || !got.IsZero() || got.String() != "" {
 			t.Errorf("%q: %v, %v", text, got, err)
 		}
 	}
@@ -58,7 +58,7 @@ func TestParseTimestampInvalid(t *testing.T) {
 		"05/27/26 13:59:00", "2026/05/27 13:59:00", "****************************", "*****************", "AMQA000008", "2026052714O535123",
 		"+0260527140535123", "-1", "\x00", "\uff12\uff10\uff12\uff16",
 	} {
-		if got, err := ParseStamp(text); err == nil {
+		if got, err := ParseTimestamp(text); err == nil {
 			t.Errorf("%q: read as %v", text, got.Time)
 		}
 	}
@@ -81,7 +81,7 @@ func TestParseTimestampRoundTrip(t *testing.T) {
 		if form.precision == time.Millisecond {
 			text = text[:14] + text[15:]
 		}
-		got, err := ParseStamp(text)
+		got, err := ParseTimestamp(text)
 		if err != nil || !got.Equal(at.Truncate(form.precision)) {
 			t.Fatalf("%q: %v, %v", text, got.Time, err)
 		}
@@ -93,8 +93,8 @@ func TestTimestampString(t *testing.T) {
 		"20260527140535":    "2026-05-27 14:05:35",
 		"20260527140535120": "2026-05-27 14:05:35.120",
 	} {
-		s, err := ParseStamp(text)
-		if err != nil || s.String() != want || s.Second().String() != want[:19] {
+		s, err := ParseTimestamp(text)
+		if err != nil || s.String() != want || s.WholeSeconds().String() != want[:19] {
 			t.Errorf("%s: %s, %v", text, s, err)
 		}
 	}
@@ -102,13 +102,13 @@ func TestTimestampString(t *testing.T) {
 
 func TestLocalTimestamp(t *testing.T) {
 	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("", 7200))
-	if s := LocalStamp(at); s.String() != "2026-05-28 02:00:00" || s.Location() != time.UTC {
+	if s := LocalTimestamp(at); s.String() != "2026-05-28 02:00:00" || s.Location() != time.UTC {
 		t.Error(s)
 	}
-	if s := LocalStamp(at.UTC()); s.String() != "2026-05-28 00:00:00" {
+	if s := LocalTimestamp(at.UTC()); s.String() != "2026-05-28 00:00:00" {
 		t.Error(s)
 	}
-	if s := LocalStamp(time.Time{}); !s.IsZero() {
+	if s := LocalTimestamp(time.Time{}); !s.IsZero() {
 		t.Error(s)
 	}
 }

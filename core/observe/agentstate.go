@@ -15,10 +15,10 @@ import (
 // Queries that the agent serves. docs/transcript.md lists their columns. An empty
 // response means no rows.
 const (
-	ManifestsQuestion = /*rename:ManifestsQuestion:ManifestsQuery*/ "manifests" // STORE
-	HoldsQuestion     = /*rename:HoldsQuestion:HoldsQuery*/ "holds"             // HOLD
-	NotesQuestion     = /*rename:NotesQuestion:NotesQuery*/ "notes"             // NOTE
-	SegmentsQuestion  = /*rename:SegmentsQuestion:SegmentsQuery*/ "segments"    // HISTORY
+	ManifestsQuery = "manifests" // STORE
+	HoldsQuery     = "holds"     // HOLD
+	NotesQuery     = "notes"     // NOTE
+	SegmentsQuery  = "segments"  // HISTORY
 )
 
 // HoldRow is an active hold.
@@ -40,7 +40,7 @@ type HistoryRow struct {
 // AgentTable queries the agent and checks that the response has the given columns. An
 // empty response yields an empty table. So does an invalid one, which also adds a
 // critical finding.
-func (o *Gathering) HostTable /*rename:HostTable:AgentTable*/ (language mq.Language, text string, columns ...string) *mq.Table {
+func (o *Observer) AgentTable(language mq.Language, text string, columns ...string) *mq.Table {
 	body, ok := o.Require(language, text)
 	if !ok || strings.TrimSpace(string(body)) == "" {
 		return &mq.Table{}
@@ -52,14 +52,14 @@ func (o *Gathering) HostTable /*rename:HostTable:AgentTable*/ (language mq.Langu
 		}
 	}
 	if err != nil {
-		o.AddFinding(finding.FactsUnreadable, "%s: %v", mq.Question{Language: language, QueueManager: o.Target.Name, Text: text}, err)
+		o.AddFinding(finding.ResponseInvalid, "%s: %v", mq.Query{Language: language, QueueManager: o.Target.Name, Text: text}, err)
 		return &mq.Table{}
 	}
 	return t
 }
 
 // ReadAgentState reads manifests, holds and the history of earlier runs.
-func (o *Gathering) ReadAgentState(copies CopyRules) {
+func (o *Observer) ReadAgentState(copies CopyRules) {
 	observed, now := o.Observed, o.Now
 	o.readManifests(copies)
 	o.readHolds()
@@ -73,8 +73,8 @@ type CopyRules struct {
 	Noun      string // for error messages, with its article
 }
 
-func (o *Gathering) readManifests(rules CopyRules) {
-	t := o.HostTable(mq.Store, ManifestsQuestion, "STORE", "LIBRARY", "SEGMENT", "OPENED", "CLOSED", "VERIFIED")
+func (o *Observer) readManifests(rules CopyRules) {
+	t := o.AgentTable(mq.Store, ManifestsQuery, "STORE", "LIBRARY", "SEGMENT", "OPENED", "CLOSED", "VERIFIED")
 	for _, row := range t.Rows() {
 		manager := row.Text("QUEUE_MANAGER")
 		if manager != "" && manager != o.Target.Name {
@@ -82,7 +82,7 @@ func (o *Gathering) readManifests(rules CopyRules) {
 		}
 		size, err := mq.ReadNumber(row, "BYTES")
 		for _, column := range []string{"OPENED", "CLOSED"} {
-			if _, e := mq.ParseStamp(row.Text(column)); e != nil {
+			if _, e := mq.ParseTimestamp(row.Text(column)); e != nil {
 				err = e
 			}
 		}
@@ -96,7 +96,7 @@ func (o *Gathering) readManifests(rules CopyRules) {
 			err = fmt.Errorf("%s has no store", id)
 		}
 		if err != nil {
-			o.AddFinding(finding.FactsUnreadable, "manifest in line %d: %v", row.Line, err)
+			o.AddFinding(finding.ResponseInvalid, "manifest in line %d: %v", row.Line, err)
 			continue
 		}
 		if !isYes(row.Text("VERIFIED")) {
@@ -118,14 +118,14 @@ func (o *Gathering) readManifests(rules CopyRules) {
 	}
 }
 
-func (o *Gathering) readHolds() {
-	t := o.HostTable(mq.HoldOn, HoldsQuestion, "ID", "UNTIL", "SEGMENT", "REASON")
+func (o *Observer) readHolds() {
+	t := o.AgentTable(mq.Hold, HoldsQuery, "ID", "UNTIL", "SEGMENT", "REASON")
 	for _, row := range t.Rows() {
 		h := newHold(row)
 		if text, ok := row.Get("UNTIL"); ok {
-			until, err := ParseMoment(text)
+			until, err := ParseTime(text)
 			if err != nil {
-				o.AddFinding(finding.FactsUnreadable, "hold %s: until: %v", h.id, err) // the hold stays, with no expiry
+				o.AddFinding(finding.ResponseInvalid, "hold %s: until: %v", h.id, err) // the hold stays, with no expiry
 			}
 			h.until = until
 		}
@@ -147,10 +147,10 @@ func newHold(row mq.Row) HoldRow {
 
 // AddHolds adds a required range for each hold, starting at the oldest segment with the
 // held name or covering the whole log.
-func (o *Gathering) AddHolds() {
+func (o *Observer) AddHolds() {
 	inv := o.Inventory
 	for _, h := range o.Holds {
-		need := recovery.Need{Kind: recovery.Hold, From: 1, Source: strings.TrimSpace("hold " + h.id + " " + h.reason)}
+		need := recovery.RequiredRange{Kind: recovery.Hold, From: 1, Source: strings.TrimSpace("hold " + h.id + " " + h.reason)}
 		if h.Name != "" {
 			at := slices.IndexFunc(inv.Segments, func(s recovery.Segment) bool {
 				return s.ID.Name == h.Name && (h.Library == "" || s.ID.Library == h.Library)
@@ -163,32 +163,32 @@ func (o *Gathering) AddHolds() {
 				need.From, need.Name = inv.Segments[at].From, h.Name
 			}
 		}
-		inv.Needs = append(inv.Needs, need)
+		inv.Required = append(inv.Required, need)
 	}
 }
 
-func (o *Gathering) readHistory() {
-	t := o.HostTable(mq.History, SegmentsQuestion, "AT", "KIND", "SEGMENT")
+func (o *Observer) readHistory() {
+	t := o.AgentTable(mq.History, SegmentsQuery, "AT", "KIND", "SEGMENT")
 	for _, row := range t.Rows() {
-		at, err := ParseMoment(row.Text("AT"))
+		at, err := ParseTime(row.Text("AT"))
 		if err != nil {
-			o.AddFinding(finding.FactsUnreadable, "history in line %d: %v", row.Line, err)
+			o.AddFinding(finding.ResponseInvalid, "history in line %d: %v", row.Line, err)
 			continue
 		}
 		h := HistoryRow{at, strings.ToLower(row.Text("KIND")), row.Text("LIBRARY"), row.Text("SEGMENT"), row.Text("POSITION")}
 		o.History = append(o.History, h)
-		if (h.Kind == PutBackKind || h.Kind == PutBackSeenKind) && h.At.After(o.lastRevert.At) {
+		if (h.Kind == RevertedKind || h.Kind == RevertSeenKind) && h.At.After(o.lastRevert.At) {
 			o.lastRevert = h
 		}
-		if kind := recovery.ParseNeedKind(h.Kind); kind != recovery.NeedUnknown {
-			o.Seen = append(o.Seen, Sighting{at, kind, h.Name, h.position})
+		if kind := recovery.ParseRangeKind(h.Kind); kind != recovery.RangeUnknown {
+			o.PastPoints = append(o.PastPoints, PastPoint{at, kind, h.Name, h.position})
 		}
 	}
-	slices.SortStableFunc(o.Seen, func(a, b Sighting) int { return a.At.Compare(b.At) })
+	slices.SortStableFunc(o.PastPoints, func(a, b PastPoint) int { return a.At.Compare(b.At) })
 }
 
 // ParseTime parses an RFC 3339 time.
-func ParseMoment /*rename:ParseMoment:ParseTime*/ (text string) (time.Time, error) {
+func ParseTime(text string) (time.Time, error) {
 	t, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil {
 		return time.Time{}, fmt.Errorf("%s is not a time with an offset, such as 2026-05-28T02:00:00+02:00", strconv.Quote(text))
@@ -199,9 +199,9 @@ func ParseMoment /*rename:ParseMoment:ParseTime*/ (text string) (time.Time, erro
 func isYes(text string) bool { return strings.EqualFold(text, "YES") || text == "1" }
 
 // PastPoint is a recovery point that an earlier run observed.
-type Sighting /*rename:Sighting:PastPoint*/ struct {
+type PastPoint struct {
 	At       time.Time
-	Kind     recovery.NeedKind
+	Kind     recovery.RangeKind
 	Segment  string
 	Position string
 }
@@ -209,30 +209,30 @@ type Sighting /*rename:Sighting:PastPoint*/ struct {
 // Kinds of HISTORY rows that report a log reverted to an older state
 // (docs/transcript.md).
 const (
-	PutBackKind     = /*rename:PutBackKind:RevertedKind*/ "put-back"            // detected by an apply, which stopped
-	PutBackSeenKind = /*rename:PutBackSeenKind:RevertSeenKind*/ "put-back-seen" // detected by a dry run; the next apply must still stop
+	RevertedKind   = "put-back"      // detected by an apply, which stopped
+	RevertSeenKind = "put-back-seen" // detected by a dry run; the next apply must still stop
 )
 
 // LastRevert returns the newest history row that reports a reverted log; ok is false if
 // there is none. pending is true if no apply has stopped for it yet.
-func (o *Gathering) LastPutBack /*rename:LastPutBack:LastRevert*/ () (last HistoryRow, pending, ok bool) {
-	return o.lastRevert, o.lastRevert.Kind == PutBackSeenKind, !o.lastRevert.At.IsZero()
+func (o *Observer) LastRevert() (last HistoryRow, pending, ok bool) {
+	return o.lastRevert, o.lastRevert.Kind == RevertSeenKind, !o.lastRevert.At.IsZero()
 }
 
 // BeforeRevert reports whether at is before the last detected revert. Observations from
 // that time belong to an earlier incarnation of the queue manager.
-func (o *Gathering) BeforePutBack /*rename:BeforePutBack:BeforeRevert*/ (at time.Time) bool {
-	last, _, ok := o.LastPutBack()
+func (o *Observer) BeforeRevert(at time.Time) bool {
+	last, _, ok := o.LastRevert()
 	return ok && at.Before(last.At)
 }
 
 // ReportPendingRevert adds a finding and returns true if a dry run detected a reverted
 // log and no apply has stopped for it yet. This keeps an unattended dry run from clearing
 // the alarm.
-func (o *Gathering) ReportPutBack /*rename:ReportPutBack:ReportPendingRevert*/ () bool {
-	last, pending, _ := o.LastPutBack()
+func (o *Observer) ReportPendingRevert() bool {
+	last, pending, _ := o.LastRevert()
 	if pending {
-		o.AddFinding(finding.MarkWentBack, "a dry run at %s found that a recovery point had moved back, with the log in %s; the next "+
+		o.AddFinding(finding.RecoveryPointWentBack, "a dry run at %s found that a recovery point had moved back, with the log in %s; the next "+
 			"run with --apply stops here once, and later runs continue with the log as it is",
 			last.At.Format(time.RFC3339), last.Name)
 	}
@@ -252,7 +252,7 @@ type CopyKey struct {
 
 // KeyOf returns the key of a copy. Invalid times and numbers count as unknown.
 func KeyOf(c recovery.Copy) CopyKey {
-	return CopyKey{c.Segment, mq.StampOrZero(c.Opened).UnixOrZero(), mq.StampOrZero(c.Closed).UnixOrZero(), sequenceOrZero(c.From), sequenceOrZero(c.To), c.Incarnation}
+	return CopyKey{c.Segment, mq.TimestampOrZero(c.Opened).UnixOrZero(), mq.TimestampOrZero(c.Closed).UnixOrZero(), sequenceOrZero(c.From), sequenceOrZero(c.To), c.Incarnation}
 }
 
 func sequenceOrZero(text string) uint64 {

@@ -16,37 +16,37 @@ import (
 
 // Observer holds the state of one observation of a target. The platform packages embed
 // it.
-type Gathering /*rename:Gathering:Observer*/ struct {
-	Context context.Context
-	Asker/*rename:Asker:Querier*/ mq.Asker
+type Observer struct {
+	Context  context.Context
+	Querier  mq.Querier
 	Target   mq.Target
 	Zone     *time.Location // nil if unknown
 	Observed time.Time      // when the segments were listed; zero if unknown
-	Now      mq.Stamp       // Observed on the system's wall clock
+	Now      mq.Timestamp   // Observed on the system's wall clock
 
-	Inventory                                 *recovery.Inventory // the inventory being built
-	Copies                                    []recovery.Copy
-	Holds                                     []HoldRow
-	History                                   []HistoryRow
-	lastRevert                                HistoryRow // newest history row that reports a reverted log; At is zero if none
-	Seen/*rename:Seen:PastPoints*/ []Sighting // recovery points that earlier runs observed, oldest first
-	Failures                                  []QueryFailure // optional queries that failed
+	Inventory  *recovery.Inventory // the inventory being built
+	Copies     []recovery.Copy
+	Holds      []HoldRow
+	History    []HistoryRow
+	lastRevert HistoryRow     // newest history row that reports a reverted log; At is zero if none
+	PastPoints []PastPoint    // recovery points that earlier runs observed, oldest first
+	Failures   []QueryFailure // optional queries that failed
 }
 
 // NewObserver starts the observation of a target. The caller sets Inventory.
-func NewGathering /*rename:NewGathering:NewObserver*/ (ctx context.Context, querier mq.Asker, target mq.Target) Gathering {
-	return Gathering{Context: ctx, Asker: querier, Target: target}
+func NewObserver(ctx context.Context, querier mq.Querier, target mq.Target) Observer {
+	return Observer{Context: ctx, Querier: querier, Target: target}
 }
 
 // AddFinding adds a finding about the target to the inventory.
-func (o *Gathering) AddFinding(code finding.Code, format string, args ...any) {
-	o.Inventory.Open = append(o.Inventory.Open, finding.About(o.Target.Name, code, format, args...))
+func (o *Observer) AddFinding(code finding.Code, format string, args ...any) {
+	o.Inventory.Findings = append(o.Inventory.Findings, finding.ForTarget(o.Target.Name, code, format, args...))
 }
 
 // Require sends a query that the plan depends on. A failure adds a critical finding.
-func (o *Gathering) Require(language mq.Language, text string) ([]byte, bool) {
-	q := mq.Question{Language: language, QueueManager: o.Target.Name, Text: text}
-	response, err := o.Asker.Ask(o.Context, q)
+func (o *Observer) Require(language mq.Language, text string) ([]byte, bool) {
+	q := mq.Query{Language: language, QueueManager: o.Target.Name, Text: text}
+	response, err := o.Querier.Query(o.Context, q)
 	if err != nil {
 		o.AddError(q, err)
 		return nil, false
@@ -56,7 +56,7 @@ func (o *Gathering) Require(language mq.Language, text string) ([]byte, bool) {
 }
 
 // SetObserved sets the observation time from a response, if it has a time.
-func (o *Gathering) SetObserved(response mq.Answer) {
+func (o *Observer) SetObserved(response mq.Response) {
 	if response.At.IsZero() {
 		return
 	}
@@ -64,37 +64,37 @@ func (o *Gathering) SetObserved(response mq.Answer) {
 	if o.Zone != nil {
 		o.Observed = response.At.In(o.Zone)
 	}
-	o.Now = mq.LocalStamp(o.Observed)
+	o.Now = mq.LocalTimestamp(o.Observed)
 }
 
 // WallTime converts at to the system's wall clock, using its zone or, if that is unknown,
 // its current offset.
-func (o *Gathering) WallTime(at time.Time) mq.Stamp {
-	return mq.LocalStamp(at.In(o.Observed.Location()))
+func (o *Observer) WallTime(at time.Time) mq.Timestamp {
+	return mq.LocalTimestamp(at.In(o.Observed.Location()))
 }
 
 // Try sends an optional query. A failure is recorded but adds no finding.
-func (o *Gathering) Try(language mq.Language, text string) ([]byte, bool) {
-	q := mq.Question{Language: language, QueueManager: o.Target.Name, Text: text}
-	response, err := o.Asker.Ask(o.Context, q)
-	o.RecordUnanswered(q, err)
+func (o *Observer) Try(language mq.Language, text string) ([]byte, bool) {
+	q := mq.Query{Language: language, QueueManager: o.Target.Name, Text: text}
+	response, err := o.Querier.Query(o.Context, q)
+	o.RecordFailure(q, err)
 	return response.Body, err == nil
 }
 
 // AddError adds the finding for a failed query.
-func (o *Gathering) AddError(q mq.Question, err error) {
+func (o *Observer) AddError(q mq.Query, err error) {
 	var missing *mq.MissingColumnsError
-	switch failed := new(mq.Failed); {
-	case errors.As(err, new(*mq.NotAnswered)):
-		o.AddFinding(finding.NotAnswered, "no response to %s", q)
+	switch failed := new(mq.QueryError); {
+	case errors.As(err, new(*mq.NoResponseError)):
+		o.AddFinding(finding.NoResponse, "no response to %s", q)
 	case errors.As(err, &missing):
-		o.AddFinding(finding.ServiceMissing, "%s: %v", q, missing)
+		o.AddFinding(finding.SQLServiceMissing, "%s: %v", q, missing)
 	case q.Language == mq.Store && errors.As(err, &failed):
 		o.AddFinding(finding.StoreUnreadable, "%s", cmp.Or(mq.FirstLine(failed.Body), err.Error())) // the store failed, not the system
 	case errors.As(err, &failed) && serviceMissing.Match(failed.Body):
-		o.AddFinding(finding.ServiceMissing, "%s: %s", q, mq.FirstLine(failed.Body))
+		o.AddFinding(finding.SQLServiceMissing, "%s: %s", q, mq.FirstLine(failed.Body))
 	default:
-		o.AddFinding(finding.FactsUnreadable, "%s: %v", q, err)
+		o.AddFinding(finding.ResponseInvalid, "%s: %v", q, err)
 	}
 }
 
@@ -102,13 +102,13 @@ func (o *Gathering) AddError(q mq.Question, err error) {
 var serviceMissing = regexp.MustCompile(`SQL0204|SQL0206|\b42704\b|\b42703\b`)
 
 // SetZone loads the target's time zone, or adds a finding if it is unknown.
-func (o *Gathering) SetZone() {
+func (o *Observer) SetZone() {
 	if o.Target.Zone == "" {
 		return
 	}
 	zone, err := time.LoadLocation(o.Target.Zone)
 	if err != nil {
-		o.AddFinding(finding.FactsUnreadable, "unknown time zone %q", o.Target.Zone)
+		o.AddFinding(finding.ResponseInvalid, "unknown time zone %q", o.Target.Zone)
 		return
 	}
 	o.Zone = zone
@@ -121,10 +121,10 @@ type QueryFailure struct {
 }
 
 // RecordFailure records the failure of an optional query. It does nothing if err is nil.
-func (o *Gathering) RecordUnanswered /*rename:RecordUnanswered:RecordFailure*/ (q mq.Question, err error) {
+func (o *Observer) RecordFailure(q mq.Query, err error) {
 	switch {
 	case err == nil:
-	case errors.As(err, new(*mq.NotAnswered)):
+	case errors.As(err, new(*mq.NoResponseError)):
 		o.Failures = append(o.Failures, QueryFailure{Text: q.Text})
 	default:
 		o.Failures = append(o.Failures, QueryFailure{q.Text, err.Error()})
@@ -133,7 +133,7 @@ func (o *Gathering) RecordUnanswered /*rename:RecordUnanswered:RecordFailure*/ (
 
 // FailureReasons explains why the given optional queries failed, listing each distinct
 // reason once. It returns "" if none of them failed.
-func (o *Gathering) WhyNot /*rename:WhyNot:FailureReasons*/ (queries ...string) string {
+func (o *Observer) FailureReasons(queries ...string) string {
 	var list, reasons []string
 	for _, u := range o.Failures {
 		reason := strings.Replace(u.Reason, u.Text, "", 1)

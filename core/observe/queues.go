@@ -15,13 +15,13 @@ import (
 
 // QueueLoad describes the contents of a local queue.
 type QueueLoad struct {
-	Name                                      string
-	Depth                                     int64 // CURDEPTH: messages, persistent or not
-	File/*rename:File:FileBytes*/ int64       // CURFSIZE, rounded up to whole MiB (IBM MQ 9.1.5 and later); -1 if unknown
-	Longest/*rename:Longest:MaxMsgLen*/ int64 // MAXMSGL in bytes; -1 if unknown
+	Name      string
+	Depth     int64 // CURDEPTH: messages, persistent or not
+	FileBytes int64 // CURFSIZE, rounded up to whole MiB (IBM MQ 9.1.5 and later); -1 if unknown
+	MaxMsgLen int64 // MAXMSGL in bytes; -1 if unknown
 
-	Image/*rename:Image:MediaLog*/ string          // MEDIALOG: the oldest segment that its media recovery needs; may be empty
-	ImageTold/*rename:ImageTold:HasMediaLog*/ bool // the response included MEDIALOG
+	MediaLog    string // MEDIALOG: the oldest segment that its media recovery needs; may be empty
+	HasMediaLog bool   // the response included MEDIALOG
 	// Recoverable is IMGRCOVQ, whether the queue is recoverable from a media image: YES,
 	// NO or QMGR. It is empty if unknown.
 	Recoverable string
@@ -30,7 +30,7 @@ type QueueLoad struct {
 // ReadQueueLoads returns the load of every local queue. It fails if the response is
 // truncated, lists no queues, or lacks a depth. The attributes from DISPLAY QLOCAL are
 // optional; on IBM i they are queried only if some queue has messages.
-func ReadQueueLoads(ctx context.Context, querier mq.Asker, target mq.Target) ([]QueueLoad, error) {
+func ReadQueueLoads(ctx context.Context, querier mq.Querier, target mq.Target) ([]QueueLoad, error) {
 	status, err := queryObjects(ctx, querier, target, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL")
 	if err != nil {
 		return nil, err
@@ -65,7 +65,7 @@ func ReadQueueLoads(ctx context.Context, querier mq.Asker, target mq.Target) ([]
 	for i := range loads {
 		o, ok := defined[loads[i].Name]
 		if length, reported := uintAttribute(o, "MAXMSGL"); ok && reported {
-			loads[i].Longest = length
+			loads[i].MaxMsgLen = length
 		}
 		loads[i].Recoverable = Attribute(o, "IMGRCOVQ")
 	}
@@ -74,17 +74,17 @@ func ReadQueueLoads(ctx context.Context, querier mq.Asker, target mq.Target) ([]
 
 // parseQueueLoad parses one object of DISPLAY QSTATUS.
 func parseQueueLoad(o mqsc.Object) (QueueLoad, error) {
-	load := QueueLoad{Name: Attribute(o, "QUEUE"), File: -1, Longest: -1}
+	load := QueueLoad{Name: Attribute(o, "QUEUE"), FileBytes: -1, MaxMsgLen: -1}
 	depth, ok := uintAttribute(o, "CURDEPTH")
 	if load.Name == "" || !ok {
 		return load, fmt.Errorf("queue %q has no depth: CURDEPTH(%s)", load.Name, Attribute(o, "CURDEPTH"))
 	}
 	load.Depth = depth
 	if mebibytes, ok := uintAttribute(o, "CURFSIZE"); ok && mebibytes < 1<<40 {
-		load.File = mebibytes << 20
+		load.FileBytes = mebibytes << 20
 	}
-	_, load.ImageTold = o.Get("MEDIALOG")
-	load.Image = Attribute(o, "MEDIALOG")
+	_, load.HasMediaLog = o.Get("MEDIALOG")
+	load.MediaLog = Attribute(o, "MEDIALOG")
 	return load, nil
 }
 
@@ -95,13 +95,13 @@ func uintAttribute(o mqsc.Object, name string) (int64, bool) {
 }
 
 // queryObjects runs an MQSC display and returns the objects in the response.
-func queryObjects(ctx context.Context, querier mq.Asker, target mq.Target, text string) ([]mqsc.Object, error) {
-	q := mq.Question{Language: mq.MQSC, QueueManager: target.Name, Text: text}
-	response, err := querier.Ask(ctx, q)
+func queryObjects(ctx context.Context, querier mq.Querier, target mq.Target, text string) ([]mqsc.Object, error) {
+	q := mq.Query{Language: mq.MQSC, QueueManager: target.Name, Text: text}
+	response, err := querier.Query(ctx, q)
 	if err != nil {
 		return nil, err
 	}
-	parsed, err := mqsc.ParseAnswer(response.Body)
+	parsed, err := mqsc.ParseResponse(response.Body)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", q, err)
 	}
@@ -114,15 +114,15 @@ func queryObjects(ctx context.Context, querier mq.Asker, target mq.Target, text 
 // Pin is something that prevents a recovery point from advancing: a unit of work for the
 // restart point, or a queue with an old image for the media recovery point.
 type Pin struct {
-	Kind                                   recovery.NeedKind // Restart or Media
-	Segment                                string            // the receiver or extent that it needs
-	What/*rename:What:Description*/ string // the connection or queue, for messages
-	Depth                                  int // messages on the queue; -1 if unknown; 0 for a unit of work
+	Kind        recovery.RangeKind // Restart or Media
+	Segment     string             // the receiver or extent that it needs
+	Description string             // the connection or queue, for messages
+	Depth       int                // messages on the queue; -1 if unknown; 0 for a unit of work
 }
 
 // ReadPins returns the units of work and queues that need log segments. Failed queries
 // are ignored.
-func ReadPins(ctx context.Context, querier mq.Asker, target mq.Target) []Pin {
+func ReadPins(ctx context.Context, querier mq.Querier, target mq.Target) []Pin {
 	query := func(text string) []mqsc.Object {
 		objects, err := queryObjects(ctx, querier, target, text)
 		if err != nil {
@@ -134,7 +134,7 @@ func ReadPins(ctx context.Context, querier mq.Asker, target mq.Target) []Pin {
 	for _, o := range query("DISPLAY CONN(*) ALL") {
 		if segment := Attribute(o, "UOWLOG"); isSegmentName(target, segment) {
 			description := fmt.Sprintf("unit of work of connection %s (%s, started %s %s)", Attribute(o, "CONN"), Attribute(o, "APPLTAG"), Attribute(o, "UOWLOGDA"), Attribute(o, "UOWLOGTI"))
-			pins = append(pins, Pin{Kind: recovery.Restart, Segment: segment, What: description})
+			pins = append(pins, Pin{Kind: recovery.Restart, Segment: segment, Description: description})
 		}
 	}
 	queues := "DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH"

@@ -18,12 +18,12 @@ var ibmiTarget = mq.Target{Name: "QM1", Platform: mq.IBMi}
 // responses maps queries to their responses.
 type responses map[string]string
 
-func (r responses) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+func (r responses) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 	body, ok := r[q.String()]
 	if !ok {
-		return mq.Answer{}, &mq.NotAnswered{Question: q}
+		return mq.Response{}, &mq.NoResponseError{Query: q}
 	}
-	return mq.Answer{Body: []byte(body)}, nil
+	return mq.Response{Body: []byte(body)}, nil
 }
 
 func TestReadQueueLoads(t *testing.T) {
@@ -34,7 +34,7 @@ func TestReadQueueLoads(t *testing.T) {
 		return responses{qstatus: status, localQuery: local}
 	}
 	load := func(name string, depth, file, longest int64) QueueLoad {
-		return QueueLoad{Name: name, Depth: depth, File: file, Longest: longest}
+		return QueueLoad{Name: name, Depth: depth, FileBytes: file, MaxMsgLen: longest}
 	}
 	tests := []struct {
 		name    string
@@ -63,7 +63,7 @@ func TestReadQueueLoads(t *testing.T) {
 			t.Errorf("%s: %v", test.name, err)
 		}
 		for i := range got {
-			got[i].Image, got[i].ImageTold = "", false // covered by TestReadQueueImages
+			got[i].MediaLog, got[i].HasMediaLog = "", false // covered by TestReadQueueImages
 		}
 		if !slices.Equal(got, test.want) {
 			t.Errorf("%s: %+v", test.name, got)
@@ -88,7 +88,7 @@ func TestReadQueueImages(t *testing.T) {
 		loads, err := ReadQueueLoads(t.Context(), responses{qstatus: status, localQuery: local}, target)
 		var got []string
 		for _, q := range loads {
-			got = append(got, fmt.Sprintf("%s %s %v %s", q.Name, q.Image, q.ImageTold, q.Recoverable))
+			got = append(got, fmt.Sprintf("%s %s %v %s", q.Name, q.MediaLog, q.HasMediaLog, q.Recoverable))
 		}
 		if err != nil || strings.Join(got, ", ") != want {
 			t.Errorf("%s, %v\nwant %s", got, err, want)
@@ -105,7 +105,7 @@ func FuzzReadQueueLoads(f *testing.F) {
 			t.Errorf("%+v, %v", loads, err)
 		}
 		for _, q := range loads {
-			if q.Name == "" || q.Depth < 0 || q.File < -1 || q.Longest < -1 {
+			if q.Name == "" || q.Depth < 0 || q.FileBytes < -1 || q.MaxMsgLen < -1 {
 				t.Errorf("%+v", q)
 			}
 		}
@@ -120,8 +120,8 @@ func TestReadPins(t *testing.T) {
 	}
 	pins := ReadPins(t.Context(), s, ibmiTarget)
 	want := []Pin{
-		{Kind: recovery.Restart, Segment: "AMQA000007", What: "unit of work of connection A1B2 (order.exe, started 2026-05-27 12.30.00)", Depth: 0},
-		{Kind: recovery.Media, Segment: "AMQA000006", What: "queue DEEP.Q (depth 500)", Depth: 500},
+		{Kind: recovery.Restart, Segment: "AMQA000007", Description: "unit of work of connection A1B2 (order.exe, started 2026-05-27 12.30.00)", Depth: 0},
+		{Kind: recovery.Media, Segment: "AMQA000006", Description: "queue DEEP.Q (depth 500)", Depth: 500},
 	}
 	if len(pins) != len(want) || pins[0] != want[0] || pins[1] != want[1] {
 		t.Errorf("%+v", pins)

@@ -18,24 +18,24 @@ import (
 // start when it may have begun after it. Of an ambiguous local time it returns the
 // earlier instant. If only the offset is known it subtracts an hour, since the clocks may
 // have changed.
-func ReadStarted /*rename:ReadStarted:ReadStartTime*/ (ctx context.Context, querier mq.Asker, target mq.Target) (time.Time, bool) {
+func ReadStartTime(ctx context.Context, querier mq.Querier, target mq.Target) (time.Time, bool) {
 	return queryTime(ctx, querier, target, statusQuery(target), parseStartTime)
 }
 
 // ReadCreationTime returns the creation time of a queue manager, taken from its QMID.
 // Time zones are handled as in [ReadStartTime].
-func ReadCreated /*rename:ReadCreated:ReadCreationTime*/ (ctx context.Context, querier mq.Asker, target mq.Target) (time.Time, bool) {
-	q := mq.Question{Language: mq.MQSC, QueueManager: target.Name, Text: QMIDQuestion}
-	return queryTime(ctx, querier, target, q, func(body []byte, name string) mq.Stamp { return CreationTime(ParseQMID(body, name)) })
+func ReadCreationTime(ctx context.Context, querier mq.Querier, target mq.Target) (time.Time, bool) {
+	q := mq.Query{Language: mq.MQSC, QueueManager: target.Name, Text: QMIDQuery}
+	return queryTime(ctx, querier, target, q, func(body []byte, name string) mq.Timestamp { return CreationTime(ParseQMID(body, name)) })
 }
 
 // queryTime sends a query and converts the local time that parse finds in the response.
-func queryTime(ctx context.Context, querier mq.Asker, target mq.Target, q mq.Question, parse func(body []byte, name string) mq.Stamp) (time.Time, bool) {
+func queryTime(ctx context.Context, querier mq.Querier, target mq.Target, q mq.Query, parse func(body []byte, name string) mq.Timestamp) (time.Time, bool) {
 	zone, err := time.LoadLocation(target.Zone)
 	if err != nil {
 		return time.Time{}, false
 	}
-	response, err := querier.Ask(ctx, q)
+	response, err := querier.Query(ctx, q)
 	if err != nil {
 		return time.Time{}, false
 	}
@@ -57,8 +57,8 @@ func queryTime(ctx context.Context, querier mq.Asker, target mq.Target, q mq.Que
 
 // ReadStartID returns the unconverted start time of a running queue manager, or "" if it
 // is unknown. Comparing two results detects a restart.
-func ReadStart /*rename:ReadStart:ReadStartID*/ (ctx context.Context, querier mq.Asker, target mq.Target) string {
-	response, err := querier.Ask(ctx, statusQuery(target))
+func ReadStartID(ctx context.Context, querier mq.Querier, target mq.Target) string {
+	response, err := querier.Query(ctx, statusQuery(target))
 	if err != nil {
 		return ""
 	}
@@ -69,26 +69,26 @@ func ReadStart /*rename:ReadStart:ReadStartID*/ (ctx context.Context, querier mq
 	return stamp.String()
 }
 
-func statusQuery(target mq.Target) mq.Question {
-	return mq.Question{Language: mq.MQSC, QueueManager: target.Name, Text: "DISPLAY QMSTATUS ALL"}
+func statusQuery(target mq.Target) mq.Query {
+	return mq.Query{Language: mq.MQSC, QueueManager: target.Name, Text: "DISPLAY QMSTATUS ALL"}
 }
 
 // parseStartTime returns the start time of a running queue manager, or zero if the
 // response has none or more than one.
-func parseStartTime(body []byte, name string) mq.Stamp {
-	response, err := mqsc.ParseAnswer(body)
+func parseStartTime(body []byte, name string) mq.Timestamp {
+	response, err := mqsc.ParseResponse(body)
 	if err != nil || response.SyntaxError() {
-		return mq.Stamp{}
+		return mq.Timestamp{}
 	}
-	var found mq.Stamp
+	var found mq.Timestamp
 	for _, o := range response.Objects {
 		if qmName, ok := o.Get("QMNAME"); ok && qmName != name {
 			continue
 		}
 		date, clock := Attribute(o, "STARTDA"), Attribute(o, "STARTTI")
-		stamp, err := mq.ParseStamp(date + " " + clock)
+		stamp, err := mq.ParseTimestamp(date + " " + clock)
 		if err != nil || Attribute(o, "STATUS") != "RUNNING" || date == "" || clock == "" || !found.IsZero() {
-			return mq.Stamp{}
+			return mq.Timestamp{}
 		}
 		found = stamp
 	}
@@ -97,11 +97,11 @@ func parseStartTime(body []byte, name string) mq.Stamp {
 
 // QMIDQuery displays the QMID, which changes when a queue manager is deleted and created
 // again.
-const QMIDQuestion = /*rename:QMIDQuestion:QMIDQuery*/ "DISPLAY QMGR QMID"
+const QMIDQuery = "DISPLAY QMGR QMID"
 
 // ParseQMID returns the QMID in a response to [QMIDQuery], or "".
 func ParseQMID(body []byte, queueManager string) string {
-	response, err := mqsc.ParseAnswer(body)
+	response, err := mqsc.ParseResponse(body)
 	if err != nil || len(response.Objects) != 1 {
 		return ""
 	}
@@ -113,10 +113,10 @@ func ParseQMID(body []byte, queueManager string) string {
 
 // CreationTime returns the local time at the end of a QMID (NAME_2025-04-22_03.01.05), or
 // the zero Timestamp.
-func CreationTime(qmid string) mq.Stamp {
+func CreationTime(qmid string) mq.Timestamp {
 	parts := strings.Split(qmid, "_")
 	if len(parts) < 3 {
-		return mq.Stamp{}
+		return mq.Timestamp{}
 	}
-	return mq.StampOrZero(strings.Join(parts[len(parts)-2:], " "))
+	return mq.TimestampOrZero(strings.Join(parts[len(parts)-2:], " "))
 }

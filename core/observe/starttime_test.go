@@ -14,14 +14,14 @@ type statusQuerier struct {
 	at   time.Time
 }
 
-func (s statusQuerier) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
-	if q.Text != "DISPLAY QMSTATUS ALL" && q.Text != QMIDQuestion {
-		return mq.Answer{}, &mq.NotAnswered{Question: q}
+func (s statusQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error) {
+	if q.Text != "DISPLAY QMSTATUS ALL" && q.Text != QMIDQuery {
+		return mq.Response{}, &mq.NoResponseError{Query: q}
 	}
 	if s.body == "" {
-		return mq.Answer{}, &mq.Failed{Question: q, Body: []byte("AMQ8146")}
+		return mq.Response{}, &mq.QueryError{Query: q, Body: []byte("AMQ8146")}
 	}
-	return mq.Answer{Body: []byte(s.body), At: s.at}, nil
+	return mq.Response{Body: []byte(s.body), At: s.at}, nil
 }
 
 func TestReadStartTime(t *testing.T) {
@@ -47,7 +47,7 @@ func TestReadStartTime(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			got, ok := ReadStarted(t.Context(), statusQuerier{test.body, now}, mq.Target{Name: "QM1", Platform: mq.IBMi, Zone: test.zone})
+			got, ok := ReadStartTime(t.Context(), statusQuerier{test.body, now}, mq.Target{Name: "QM1", Platform: mq.IBMi, Zone: test.zone})
 			if text := got.Format(time.RFC3339); ok != (test.want != "") || ok && text != test.want {
 				t.Errorf("%s, %v; want %q", text, ok, test.want)
 			}
@@ -68,7 +68,7 @@ func TestReadCreationTime(t *testing.T) {
 		{"not available", "", "Europe/Berlin", ""},
 	}
 	for _, test := range tests {
-		got, ok := ReadCreated(t.Context(), statusQuerier{test.body, now}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: test.zone})
+		got, ok := ReadCreationTime(t.Context(), statusQuerier{test.body, now}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: test.zone})
 		if text := got.Format(time.RFC3339); ok != (test.want != "") || ok && text != test.want {
 			t.Errorf("%s: %s, %v; want %q", test.name, text, ok, test.want)
 		}

@@ -16,7 +16,7 @@ func BenchmarkDecide(b *testing.B) {
 				var before, after runtime.MemStats
 				runtime.ReadMemStats(&before)
 				for b.Loop() {
-					Decide([]Inventory{inventory}, Promise{Strategy: strategy, Unsaved: SaveUnsaved})
+					Decide([]Inventory{inventory}, RetentionRule{Strategy: strategy, Unsaved: SaveUnsaved})
 				}
 				runtime.ReadMemStats(&after)
 				perReceiver := float64(b.N) * float64(n)
@@ -44,7 +44,7 @@ func longChain(n int) Inventory {
 			State: state, Bytes: 1 << 20, Fingerprint: "f",
 		}
 	}
-	inventory.Needs = []Need{
+	inventory.Required = []RequiredRange{
 		{Kind: Media, From: Position(n/2 + 1), Source: "a"},
 		{Kind: Restart, From: Position(n - 2), Source: "b"},
 	}

@@ -24,8 +24,8 @@ func chain(letters string) []Segment {
 	return segments
 }
 
-func rangeAt(kind NeedKind, i int) Need {
-	return Need{Kind: kind, From: Position(10*(i+1) + 5), Source: "a test"}
+func rangeAt(kind RangeKind, i int) RequiredRange {
+	return RequiredRange{Kind: kind, From: Position(10*(i+1) + 5), Source: "a test"}
 }
 
 // verdictLetters returns one letter per verdict: k keep, x archive, d delete, a
@@ -40,14 +40,14 @@ func verdictLetters(verdicts []Verdict) string {
 
 func TestDecide(t *testing.T) {
 	observed := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
-	conservative := Promise{Strategy: Conservative}
-	fast := Promise{Strategy: FastStartup}
-	aggressive := Promise{Strategy: Aggressive}
+	conservative := RetentionRule{Strategy: Conservative}
+	fast := RetentionRule{Strategy: FastStartup}
+	aggressive := RetentionRule{Strategy: Aggressive}
 	tests := []struct {
 		name           string
 		chain          string
 		restart, media int // index of the recovery point's segment; -1 if unknown
-		rule           Promise
+		rule           RetentionRule
 		change         func(*Inventory)
 		want           string
 		findings       string // space-separated codes
@@ -59,37 +59,37 @@ func TestDecide(t *testing.T) {
 			change: withCopies(2, 3), want: "ddddkk"},
 		{name: "aggressive keeps only the current segment", chain: "sssssc", restart: 4, media: 2, rule: aggressive, want: "ddaaak"},
 		{name: "unsaved is held", chain: "ooosc", restart: 4, media: 3, rule: conservative, want: "hhhkk", findings: "not-saved"},
-		{name: "unsaved is saved", chain: "ooosc", restart: 4, media: 3, rule: Promise{Strategy: Conservative, Unsaved: SaveUnsaved}, want: "aaakk"},
-		{name: "unsaved is deleted", chain: "ooosc", restart: 4, media: 3, rule: Promise{Strategy: Conservative, Unsaved: DeleteUnsaved}, want: "dddkk"},
+		{name: "unsaved is saved", chain: "ooosc", restart: 4, media: 3, rule: RetentionRule{Strategy: Conservative, Unsaved: SaveUnsaved}, want: "aaakk"},
+		{name: "unsaved is deleted", chain: "ooosc", restart: 4, media: 3, rule: RetentionRule{Strategy: Conservative, Unsaved: DeleteUnsaved}, want: "dddkk"},
 		{name: "blocked by an older held segment", chain: "sossc", restart: 4, media: 4, rule: conservative, want: "dhhhk", findings: "not-saved"},
 		{name: "partial counts as unsaved", chain: "spsc", restart: 3, media: 3, rule: conservative, want: "dhhk", findings: "not-saved"},
 		{name: "freed is deleted", chain: "sfsc", restart: 3, media: 3, rule: conservative, want: "dddk"},
 		{name: "an unknown status is never deleted", chain: "susc", restart: 3, media: 3, rule: conservative, want: "dhhk", findings: "state-unknown"},
 		{name: "an unknown status is never deleted, whatever unsaved says", chain: "usc", restart: 2, media: 2,
-			rule: Promise{Strategy: Conservative, Unsaved: DeleteUnsaved}, want: "hhk", findings: "state-unknown"},
+			rule: RetentionRule{Strategy: Conservative, Unsaved: DeleteUnsaved}, want: "hhk", findings: "state-unknown"},
 		{name: "empty segments are kept and block nothing", chain: "sesce", restart: 3, media: 3, rule: conservative, want: "dkdkk"},
 		{name: "reuse segments are kept", chain: "rssc", restart: 3, media: 3, rule: conservative, want: "kddk"},
-		{name: "margin", chain: "sssssc", restart: 4, media: 4, rule: Promise{Strategy: Conservative, Margin: 2}, want: "ddkkkk"},
-		{name: "margin does not count what is absent or empty", chain: "ssasesc", restart: 6, media: 6, rule: Promise{Strategy: Conservative, Margin: 3}, want: "dkkkkkk"},
-		{name: "margin beyond the chain", chain: "sssc", restart: 2, media: 2, rule: Promise{Strategy: Conservative, Margin: 9}, want: "kkkk"},
-		{name: "keep newest only ever keeps more", chain: "sssssc", restart: 2, media: 2, rule: Promise{Strategy: Conservative, KeepNewest: 1}, want: "ddkkkk"},
-		{name: "keep newest", chain: "sssssc", restart: 5, media: 5, rule: Promise{Strategy: Conservative, KeepNewest: 4}, want: "ddkkkk"},
+		{name: "margin", chain: "sssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, Margin: 2}, want: "ddkkkk"},
+		{name: "margin does not count what is absent or empty", chain: "ssasesc", restart: 6, media: 6, rule: RetentionRule{Strategy: Conservative, Margin: 3}, want: "dkkkkkk"},
+		{name: "margin beyond the chain", chain: "sssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Conservative, Margin: 9}, want: "kkkk"},
+		{name: "keep newest only ever keeps more", chain: "sssssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Conservative, KeepNewest: 1}, want: "ddkkkk"},
+		{name: "keep newest", chain: "sssssc", restart: 5, media: 5, rule: RetentionRule{Strategy: Conservative, KeepNewest: 4}, want: "ddkkkk"},
 		{name: "keep newest does not count what is absent or empty", chain: "ssasce", restart: 4, media: 4,
-			rule: Promise{Strategy: Conservative, KeepNewest: 3}, want: "dkkkkk"},
-		{name: "keep newest above the chain", chain: "ssc", restart: 2, media: 2, rule: Promise{Strategy: Aggressive, KeepNewest: 7}, want: "kkk"},
-		{name: "min age, not known", chain: "ssc", restart: 2, media: 2, rule: Promise{Strategy: Conservative, MinAge: time.Hour}, want: "hhk"},
-		{name: "min age, old enough and just too young", chain: "ssc", restart: 2, media: 2, rule: Promise{Strategy: Conservative, MinAge: time.Hour},
+			rule: RetentionRule{Strategy: Conservative, KeepNewest: 3}, want: "dkkkkk"},
+		{name: "keep newest above the chain", chain: "ssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Aggressive, KeepNewest: 7}, want: "kkk"},
+		{name: "min age, not known", chain: "ssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Conservative, MinAge: time.Hour}, want: "hhk"},
+		{name: "min age, old enough and just too young", chain: "ssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Conservative, MinAge: time.Hour},
 			change: func(inv *Inventory) {
 				inv.Observed = observed
-				inv.Segments[0].Unneeded = observed.Add(-time.Hour)
-				inv.Segments[1].Unneeded = observed.Add(-time.Hour + 1)
+				inv.Segments[0].UnneededSince = observed.Add(-time.Hour)
+				inv.Segments[1].UnneededSince = observed.Add(-time.Hour + 1)
 			}, want: "dhk"},
-		{name: "limit of deletes", chain: "sssssc", restart: 5, media: 5, rule: Promise{Strategy: Conservative, MaxDeletes: 3}, want: "dddhhk", findings: "limit-reached"},
-		{name: "limit of deletes reached exactly", chain: "sssc", restart: 3, media: 3, rule: Promise{Strategy: Conservative, MaxDeletes: 3}, want: "dddk"},
-		{name: "percent limit", chain: "ssssc", restart: 4, media: 4, rule: Promise{Strategy: Conservative, MaxPercent: 79}, want: "hhhhk", findings: "too-much-at-once"},
-		{name: "percent limit reached exactly", chain: "ssssc", restart: 4, media: 4, rule: Promise{Strategy: Conservative, MaxPercent: 80}, want: "ddddk"},
-		{name: "percent limit is checked before max deletes", chain: "ssssc", restart: 4, media: 4, rule: Promise{Strategy: Conservative, MaxPercent: 50, MaxDeletes: 1}, want: "hhhhk", findings: "too-much-at-once"},
-		{name: "percent limit ignores absent segments", chain: "assc", restart: 3, media: 3, rule: Promise{Strategy: Conservative, MaxPercent: 60}, want: "khhk", findings: "too-much-at-once"},
+		{name: "limit of deletes", chain: "sssssc", restart: 5, media: 5, rule: RetentionRule{Strategy: Conservative, MaxDeletes: 3}, want: "dddhhk", findings: "limit-reached"},
+		{name: "limit of deletes reached exactly", chain: "sssc", restart: 3, media: 3, rule: RetentionRule{Strategy: Conservative, MaxDeletes: 3}, want: "dddk"},
+		{name: "percent limit", chain: "ssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, MaxPercent: 79}, want: "hhhhk", findings: "too-much-at-once"},
+		{name: "percent limit reached exactly", chain: "ssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, MaxPercent: 80}, want: "ddddk"},
+		{name: "percent limit is checked before max deletes", chain: "ssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, MaxPercent: 50, MaxDeletes: 1}, want: "hhhhk", findings: "too-much-at-once"},
+		{name: "percent limit ignores absent segments", chain: "assc", restart: 3, media: 3, rule: RetentionRule{Strategy: Conservative, MaxPercent: 60}, want: "khhk", findings: "too-much-at-once"},
 		{name: "pinned segment", chain: "sssc", restart: 3, media: 3, rule: conservative,
 			change: func(inv *Inventory) { inv.Segments[1].Pin = "remote journal behind" }, want: "dhhk", findings: "remote-journal-behind"},
 		{name: "needed and absent, no copy", chain: "sasc", restart: 3, media: 1, rule: conservative, want: "hLkk", findings: "receiver-lost"},
@@ -105,39 +105,39 @@ func TestDecide(t *testing.T) {
 		{name: "needed and freed, copy", chain: "sfsc", restart: 2, media: 1, rule: fast, change: withCopies(1), want: "ddkk", findings: "receiver-archived"},
 		{name: "needed and freed, no copy", chain: "sfsc", restart: 2, media: 1, rule: fast, want: "hkkk", findings: "receiver-unreadable"},
 		{name: "gap before the needed range", chain: "sassc", restart: 3, media: 3, rule: conservative, want: "dkdkk"},
-		{name: "no restart point, fast", chain: "sssc", restart: -1, media: 1, rule: fast, want: "hkkk", findings: "mark-missing"},
-		{name: "no media point, conservative", chain: "sssc", restart: 2, media: -1, rule: conservative, want: "hhkk", findings: "mark-missing"},
+		{name: "no restart point, fast", chain: "sssc", restart: -1, media: 1, rule: fast, want: "hkkk", findings: "recovery-point-missing"},
+		{name: "no media point, conservative", chain: "sssc", restart: 2, media: -1, rule: conservative, want: "hhkk", findings: "recovery-point-missing"},
 		{name: "no media point, fast saves all", chain: "sssc", restart: 2, media: -1, rule: fast, want: "aakk"},
-		{name: "no media point, aggressive", chain: "sssc", restart: 2, media: -1, rule: aggressive, want: "hhkk", findings: "mark-missing"},
+		{name: "no media point, aggressive", chain: "sssc", restart: 2, media: -1, rule: aggressive, want: "hhkk", findings: "recovery-point-missing"},
 		{name: "the published point is enough for conservative", chain: "sssc", restart: -1, media: -1, rule: conservative,
 			change: withRanges(rangeAt(Published, 1)), want: "dkkk"},
 		{name: "the published point is enough for aggressive", chain: "sssc", restart: -1, media: -1, rule: aggressive,
 			change: withRanges(rangeAt(Published, 1)), want: "daak"},
 		{name: "the published point is not enough for fast", chain: "sssc", restart: -1, media: -1, rule: fast,
-			change: withRanges(rangeAt(Published, 1)), want: "hkkk", findings: "mark-missing"},
+			change: withRanges(rangeAt(Published, 1)), want: "hkkk", findings: "recovery-point-missing"},
 		{name: "fast never keeps from the published point", chain: "sssc", restart: 2, media: 2, rule: fast,
 			change: withRanges(rangeAt(Published, 1)), want: "dakk"},
 		{name: "a unit of work keeps, fast", chain: "ssssc", restart: 3, media: 3, rule: fast, change: withRanges(rangeAt(UnitOfWork, 2)), want: "ddkkk"},
-		{name: "no strategy", chain: "sssc", restart: 2, media: 2, want: "hhkk", findings: "mark-missing"},
-		{name: "an operator's hold", chain: "sssc", restart: 3, media: 3, rule: conservative, change: withRanges(Need{Kind: Hold}), want: "hhhk", findings: "on-hold"},
+		{name: "no strategy", chain: "sssc", restart: 2, media: 2, want: "hhkk", findings: "recovery-point-missing"},
+		{name: "an operator's hold", chain: "sssc", restart: 3, media: 3, rule: conservative, change: withRanges(RequiredRange{Kind: Hold}), want: "hhhk", findings: "on-hold"},
 		{name: "a hold does not require archived segments on the system", chain: "asssc", restart: 1, media: 0, rule: aggressive,
-			change: func(inv *Inventory) { withCopies(0)(inv); withRanges(Need{Kind: Hold})(inv) }, want: "Ahhhk", findings: "receiver-archived on-hold"},
+			change: func(inv *Inventory) { withCopies(0)(inv); withRanges(RequiredRange{Kind: Hold})(inv) }, want: "Ahhhk", findings: "receiver-archived on-hold"},
 		{name: "conservative with a hold requires only its own ranges", chain: "asssc", restart: 3, media: 0, rule: conservative,
-			change: func(inv *Inventory) { withCopies(0)(inv); withRanges(Need{Kind: Hold})(inv) }, want: "Akkkk", findings: "restore-required"},
+			change: func(inv *Inventory) { withCopies(0)(inv); withRanges(RequiredRange{Kind: Hold})(inv) }, want: "Akkkk", findings: "restore-required"},
 		{name: "an operator's hold of one segment, aggressive", chain: "ssssc", restart: 4, media: 4, rule: aggressive, change: withRanges(rangeAt(Hold, 2)), want: "ddhhk", findings: "on-hold"},
 		{name: "critical finding blocks", chain: "sssc", restart: 3, media: 3, rule: conservative,
-			change: func(inv *Inventory) { inv.Open = []finding.Finding{finding.New(finding.NotAnswered, "x")} }, want: "hhhk"},
+			change: func(inv *Inventory) { inv.Findings = []finding.Finding{finding.New(finding.NoResponse, "x")} }, want: "hhhk"},
 		{name: "secondary findings are suppressed", chain: "ssss", restart: -1, media: -1, rule: conservative,
-			change: func(inv *Inventory) { inv.Open = []finding.Finding{finding.New(finding.NotAnswered, "x")} }, want: "hhhh"},
+			change: func(inv *Inventory) { inv.Findings = []finding.Finding{finding.New(finding.NoResponse, "x")} }, want: "hhhh"},
 		{name: "a warning does not block", chain: "sssc", restart: 3, media: 3, rule: conservative,
-			change: func(inv *Inventory) { inv.Open = []finding.Finding{finding.New(finding.ChainLong, "x")} }, want: "dddk"},
-		{name: "no current segment", chain: "ssss", restart: 3, media: 3, rule: conservative, want: "hhhk", findings: "attached-unknown"},
-		{name: "two current segments", chain: "scsc", restart: 3, media: 3, rule: conservative, want: "hkkk", findings: "attached-unknown"},
-		{name: "two current segments and no others", chain: "cc", restart: 1, media: 1, rule: conservative, want: "kk", findings: "attached-unknown"},
-		{name: "the oldest segment is current", chain: "cs", restart: 1, media: 1, rule: conservative, want: "kk", findings: "attached-unknown"},
-		{name: "segment newer than the current one", chain: "sscs", restart: 3, media: 3, rule: aggressive, want: "hhkk", findings: "attached-unknown"},
-		{name: "point older than all segments", chain: "ssc", restart: 2, media: 2, rule: fast, change: withRanges(Need{Kind: Media, From: 1}), want: "kkk", findings: "receiver-lost"},
-		{name: "no segments", chain: "", restart: -1, media: -1, rule: conservative, want: "", findings: "attached-unknown mark-missing"},
+			change: func(inv *Inventory) { inv.Findings = []finding.Finding{finding.New(finding.ChainLong, "x")} }, want: "dddk"},
+		{name: "no current segment", chain: "ssss", restart: 3, media: 3, rule: conservative, want: "hhhk", findings: "current-segment-unknown"},
+		{name: "two current segments", chain: "scsc", restart: 3, media: 3, rule: conservative, want: "hkkk", findings: "current-segment-unknown"},
+		{name: "two current segments and no others", chain: "cc", restart: 1, media: 1, rule: conservative, want: "kk", findings: "current-segment-unknown"},
+		{name: "the oldest segment is current", chain: "cs", restart: 1, media: 1, rule: conservative, want: "kk", findings: "current-segment-unknown"},
+		{name: "segment newer than the current one", chain: "sscs", restart: 3, media: 3, rule: aggressive, want: "hhkk", findings: "current-segment-unknown"},
+		{name: "point older than all segments", chain: "ssc", restart: 2, media: 2, rule: fast, change: withRanges(RequiredRange{Kind: Media, From: 1}), want: "kkk", findings: "receiver-lost"},
+		{name: "no segments", chain: "", restart: -1, media: -1, rule: conservative, want: "", findings: "current-segment-unknown recovery-point-missing"},
 		{name: "only the current segment", chain: "c", restart: 0, media: 0, rule: aggressive, want: "k"},
 		{name: "unordered: a held segment blocks no others", chain: "sossc", restart: 4, media: 4, rule: conservative,
 			change: func(inv *Inventory) { inv.Ordered = false }, want: "dhddk", findings: "not-saved"},
@@ -146,10 +146,10 @@ func TestDecide(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain(test.chain)}
 			if test.restart >= 0 {
-				inv.Needs = append(inv.Needs, rangeAt(Restart, test.restart))
+				inv.Required = append(inv.Required, rangeAt(Restart, test.restart))
 			}
 			if test.media >= 0 {
-				inv.Needs = append(inv.Needs, rangeAt(Media, test.media))
+				inv.Required = append(inv.Required, rangeAt(Media, test.media))
 			}
 			if test.change != nil {
 				test.change(&inv)
@@ -182,6 +182,6 @@ func withCopies(indices ...int) func(*Inventory) {
 	}
 }
 
-func withRanges(more ...Need) func(*Inventory) {
-	return func(inv *Inventory) { inv.Needs = append(inv.Needs, more...) }
+func withRanges(more ...RequiredRange) func(*Inventory) {
+	return func(inv *Inventory) { inv.Required = append(inv.Required, more...) }
 }

@@ -38,7 +38,7 @@ func ParseVerdictKind(name string) VerdictKind {
 }
 
 // Deletes reports whether the verdict removes the segment from the system.
-func (k VerdictKind) Goes /*rename:Goes:Deletes*/ () bool { return k == Delete || k == ArchiveDelete }
+func (k VerdictKind) Deletes() bool { return k == Delete || k == ArchiveDelete }
 
 // Verdict is the decision for one segment.
 type Verdict struct {
@@ -49,7 +49,7 @@ type Verdict struct {
 
 // Decision is the result of [Decide] for all queue managers of a target.
 type Decision struct {
-	Promise/*rename:Promise:Rule*/ Promise
+	Rule     RetentionRule
 	Managers []ManagerDecision
 	Findings []finding.Finding
 }
@@ -64,9 +64,9 @@ type ManagerDecision struct {
 
 // Outlook describes each kind of recovery as it would be after the plan is applied.
 type Outlook struct {
-	Restart                                                      Recovery // restart of the queue manager after a failure
-	Rebuild/*rename:Rebuild:Media*/ Recovery                     // media recovery of any damaged object
-	StartUpDamage/*rename:StartUpDamage:StartupDamage*/ Recovery // restart when an object that startup needs is damaged
+	Restart       Recovery // restart of the queue manager after a failure
+	Media         Recovery // media recovery of any damaged object
+	StartupDamage Recovery // restart when an object that startup needs is damaged
 }
 
 // Readiness says whether a recovery can start.
@@ -75,7 +75,7 @@ type Readiness uint8
 // Readiness values. The zero value means that the recovery point is unknown.
 const (
 	ReadinessUnknown Readiness = iota
-	AtOnce                     /*rename:AtOnce:Immediate*/ // all segments are on the system
+	Immediate                  // all segments are on the system
 	RestoreFirst               // some must be restored from a store first
 	Impossible                 // some are missing
 )
@@ -103,11 +103,11 @@ func ParseReadiness(name string) Readiness {
 
 // Recovery counts the segments that one kind of recovery reads, by location.
 type Recovery struct {
-	Ready/*rename:Ready:Readiness*/ Readiness
-	Needs/*rename:Needs:Total*/ int // segments that it reads
-	OnSystem                        int    // readable on the system
-	InStore                         int    // must be restored first
-	Missing                         int    // neither on the system nor in a store
-	First                           string // oldest segment to restore, if InStore > 0
-	Last                            string // newest segment to restore
+	Readiness Readiness
+	Total     int    // segments that it reads
+	OnSystem  int    // readable on the system
+	InStore   int    // must be restored first
+	Missing   int    // neither on the system nor in a store
+	First     string // oldest segment to restore, if InStore > 0
+	Last      string // newest segment to restore
 }

@@ -22,7 +22,7 @@ type combinedVerdict struct {
 
 // NewGuard evaluates fresh inventories under every rule that applies to the target. With
 // no rules it allows nothing.
-func NewGuard(inventories []Inventory, rules []Promise) Guard {
+func NewGuard(inventories []Inventory, rules []RetentionRule) Guard {
 	decisions := make([]Decision, len(rules))
 	for i, rule := range rules {
 		decisions[i] = Decide(inventories, rule)
@@ -37,8 +37,8 @@ func GuardFor(decisions ...Decision) Guard {
 	for _, decision := range decisions {
 		for _, manager := range decision.Managers {
 			for i, verdict := range manager.Verdicts {
-				g.add(manager.Inventory.Segments[i], verdict, decision.Promise.Strategy)
-				g.addNotify(manager, i, decision.Promise.Strategy)
+				g.add(manager.Inventory.Segments[i], verdict, decision.Rule.Strategy)
+				g.addNotify(manager, i, decision.Rule.Strategy)
 			}
 		}
 	}
@@ -50,9 +50,9 @@ func (g Guard) addNotify(m ManagerDecision, i int, strategy Strategy) {
 	s := m.Inventory.Segments[i]
 	combined := g.segments[s.ID]
 	switch {
-	case m.ToReport(i):
+	case m.ShouldNotify(i):
 		combined.notifyVotes++
-	case combined.notifyRefusal == nil && m.Inventory.Remover == OnceReported && s.State == Online:
+	case combined.notifyRefusal == nil && m.Inventory.Remover == ByManagerOnceArchived && s.State == Online:
 		combined.notifyRefusal = &Refusal{s.ID, strategy, m.Verdicts[i].Why}
 	}
 }
@@ -111,7 +111,7 @@ func (g Guard) AllowOnceSaved(id SegmentID, fingerprint string) error {
 // AllowNotify returns nil if the segment may be reported to the queue manager as archived
 // once a verified copy is in a store. After that the queue manager can remove or reuse it
 // at any time.
-func (g Guard) AllowReport /*rename:AllowReport:AllowNotify*/ (id SegmentID, fingerprint string) error {
+func (g Guard) AllowNotify(id SegmentID, fingerprint string) error {
 	combined, err := g.find(id)
 	switch {
 	case err != nil:
@@ -143,7 +143,7 @@ func (v *combinedVerdict) checkFingerprint(id SegmentID, fingerprint string) err
 }
 
 // Allow checks one segment with a new [Guard].
-func Allow(inventories []Inventory, rules []Promise, id SegmentID, fingerprint string) error {
+func Allow(inventories []Inventory, rules []RetentionRule, id SegmentID, fingerprint string) error {
 	return NewGuard(inventories, rules).Allow(id, fingerprint)
 }
 

@@ -10,50 +10,50 @@ import (
 )
 
 func TestGuard(t *testing.T) {
-	conservative := Promise{Strategy: Conservative}
-	fast := Promise{Strategy: FastStartup}
-	aggressive := Promise{Strategy: Aggressive}
+	conservative := RetentionRule{Strategy: Conservative}
+	fast := RetentionRule{Strategy: FastStartup}
+	aggressive := RetentionRule{Strategy: Aggressive}
 	tests := []struct {
 		name        string
-		rules       []Promise
+		rules       []RetentionRule
 		change      func(*Inventory)
 		segment     string
 		fingerprint string
 		refused     string // empty if allowed
 	}{
-		{"not needed", []Promise{conservative}, nil, "1", "f1", ""},
-		{"needed", []Promise{conservative}, nil, "2", "f2", "conservative: needed by the media point"},
-		{"being written", []Promise{aggressive}, nil, "5", "f5", "aggressive: currently being written"},
+		{"not needed", []RetentionRule{conservative}, nil, "1", "f1", ""},
+		{"needed", []RetentionRule{conservative}, nil, "2", "f2", "conservative: needed by the media point"},
+		{"being written", []RetentionRule{aggressive}, nil, "5", "f5", "aggressive: currently being written"},
 		{"no rule", nil, nil, "1", "f1", "no policy covers it"},
-		{"not listed", []Promise{conservative}, nil, "9", "f9", "not in the list of segments"},
-		{"another fingerprint", []Promise{conservative}, nil, "1", "f2", "its fingerprint differs"},
-		{"no fingerprint", []Promise{conservative}, nil, "1", "", "its fingerprint differs"},
-		{"never seen with a fingerprint", []Promise{conservative}, func(inv *Inventory) { inv.Segments[1].Fingerprint = "" }, "1", "", "its fingerprint differs"},
-		{"archive first", []Promise{fast}, nil, "2", "f2", "fast-startup: not in the store yet"},
-		{"archived meanwhile", []Promise{fast}, withCopies(2), "2", "f2", ""},
-		{"two rules allow it", []Promise{fast, aggressive}, nil, "1", "f1", ""},
-		{"the first rule keeps it", []Promise{conservative, fast}, withCopies(2), "2", "f2", "conservative: needed by"},
-		{"the second rule keeps it", []Promise{fast, conservative}, withCopies(2), "2", "f2", "conservative: needed by"},
-		{"the third rule keeps it", []Promise{aggressive, fast, conservative}, withCopies(2), "2", "f2", "conservative: needed by"},
-		{"another rule's margin keeps it", []Promise{conservative, {Strategy: Conservative, Margin: 1}}, nil, "1", "f1", "margin of 1 kept beyond"},
-		{"one rule requires archiving", []Promise{{Strategy: Conservative, Unsaved: DeleteUnsaved}, {Strategy: Conservative, Unsaved: SaveUnsaved}},
+		{"not listed", []RetentionRule{conservative}, nil, "9", "f9", "not in the list of segments"},
+		{"another fingerprint", []RetentionRule{conservative}, nil, "1", "f2", "its fingerprint differs"},
+		{"no fingerprint", []RetentionRule{conservative}, nil, "1", "", "its fingerprint differs"},
+		{"never seen with a fingerprint", []RetentionRule{conservative}, func(inv *Inventory) { inv.Segments[1].Fingerprint = "" }, "1", "", "its fingerprint differs"},
+		{"archive first", []RetentionRule{fast}, nil, "2", "f2", "fast-startup: not in the store yet"},
+		{"archived meanwhile", []RetentionRule{fast}, withCopies(2), "2", "f2", ""},
+		{"two rules allow it", []RetentionRule{fast, aggressive}, nil, "1", "f1", ""},
+		{"the first rule keeps it", []RetentionRule{conservative, fast}, withCopies(2), "2", "f2", "conservative: needed by"},
+		{"the second rule keeps it", []RetentionRule{fast, conservative}, withCopies(2), "2", "f2", "conservative: needed by"},
+		{"the third rule keeps it", []RetentionRule{aggressive, fast, conservative}, withCopies(2), "2", "f2", "conservative: needed by"},
+		{"another rule's margin keeps it", []RetentionRule{conservative, {Strategy: Conservative, Margin: 1}}, nil, "1", "f1", "margin of 1 kept beyond"},
+		{"one rule requires archiving", []RetentionRule{{Strategy: Conservative, Unsaved: DeleteUnsaved}, {Strategy: Conservative, Unsaved: SaveUnsaved}},
 			func(inv *Inventory) { inv.Segments[1].State = Online }, "1", "f1", "not in the store yet"},
-		{"keeping is reported before archiving", []Promise{fast, conservative}, nil, "2", "f2", "conservative: needed by"},
-		{"the first refusal is reported", []Promise{conservative, {Strategy: Conservative, Margin: 1}}, nil, "2", "f2", "conservative: needed by"},
-		{"critical finding", []Promise{aggressive}, func(inv *Inventory) {
-			inv.Open = []finding.Finding{finding.New(finding.NotAnswered, "no response")}
+		{"keeping is reported before archiving", []RetentionRule{fast, conservative}, nil, "2", "f2", "conservative: needed by"},
+		{"the first refusal is reported", []RetentionRule{conservative, {Strategy: Conservative, Margin: 1}}, nil, "2", "f2", "conservative: needed by"},
+		{"critical finding", []RetentionRule{aggressive}, func(inv *Inventory) {
+			inv.Findings = []finding.Finding{finding.New(finding.NoResponse, "no response")}
 		}, "0", "f0", "deletion blocked: no response"},
-		{"duplicate with different fingerprints", []Promise{conservative}, func(inv *Inventory) { inv.Segments[0].ID = inv.Segments[1].ID }, "1", "f0", "listed more than once"},
-		{"duplicate with equal fingerprints", []Promise{conservative}, func(inv *Inventory) {
+		{"duplicate with different fingerprints", []RetentionRule{conservative}, func(inv *Inventory) { inv.Segments[0].ID = inv.Segments[1].ID }, "1", "f0", "listed more than once"},
+		{"duplicate with equal fingerprints", []RetentionRule{conservative}, func(inv *Inventory) {
 			inv.Segments[0].ID, inv.Segments[0].Fingerprint = inv.Segments[1].ID, "f1"
 		}, "1", "f1", "listed more than once"},
-		{"duplicate with equal fingerprints, two rules", []Promise{conservative, fast}, func(inv *Inventory) {
+		{"duplicate with equal fingerprints, two rules", []RetentionRule{conservative, fast}, func(inv *Inventory) {
 			inv.Segments[0].ID, inv.Segments[0].Fingerprint = inv.Segments[1].ID, "f1"
 		}, "1", "f1", "listed more than once"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssssc"), Needs: []Need{rangeAt(Restart, 4), rangeAt(Media, 2)}}
+			inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssssc"), Required: []RequiredRange{rangeAt(Restart, 4), rangeAt(Media, 2)}}
 			if test.change != nil {
 				test.change(&inv)
 			}
@@ -77,12 +77,12 @@ func TestGuard(t *testing.T) {
 
 // Segments with the same name on different queue managers are independent.
 func TestGuardSeparatesQueueManagers(t *testing.T) {
-	healthy := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("ssc"), Needs: []Need{rangeAt(Restart, 1), rangeAt(Media, 1)}}
+	healthy := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("ssc"), Required: []RequiredRange{rangeAt(Restart, 1), rangeAt(Media, 1)}}
 	other := Inventory{QueueManager: "QM2", Ordered: true, Segments: chain("ssc")}
 	for i := range other.Segments {
 		other.Segments[i].ID.QueueManager = "QM2"
 	}
-	guard := NewGuard([]Inventory{healthy, other}, []Promise{{Strategy: Conservative}})
+	guard := NewGuard([]Inventory{healthy, other}, []RetentionRule{{Strategy: Conservative}})
 	if err := guard.Allow(SegmentID{"QM", "LIB", "0"}, "f0"); err != nil {
 		t.Error(err)
 	}
@@ -98,9 +98,9 @@ func TestZeroGuardAllowsNothing(t *testing.T) {
 }
 
 func TestDecideMultipleInventories(t *testing.T) {
-	first := Inventory{QueueManager: "QM1", Segments: chain("ssc"), Needs: []Need{rangeAt(Restart, 1), rangeAt(Media, 1)}}
-	second := Inventory{QueueManager: "QM2", Segments: chain("soc"), Needs: []Need{rangeAt(Restart, 2), rangeAt(Media, 2)}}
-	got := Decide([]Inventory{first, second}, Promise{Strategy: Conservative})
+	first := Inventory{QueueManager: "QM1", Segments: chain("ssc"), Required: []RequiredRange{rangeAt(Restart, 1), rangeAt(Media, 1)}}
+	second := Inventory{QueueManager: "QM2", Segments: chain("soc"), Required: []RequiredRange{rangeAt(Restart, 2), rangeAt(Media, 2)}}
+	got := Decide([]Inventory{first, second}, RetentionRule{Strategy: Conservative})
 	if len(got.Managers) != 2 || verdictLetters(got.Managers[0].Verdicts) != "dkk" || verdictLetters(got.Managers[1].Verdicts) != "dhk" {
 		t.Errorf("%+v", got.Managers)
 	}
@@ -115,8 +115,8 @@ func TestDecideMultipleInventories(t *testing.T) {
 }
 
 func TestGuardAllowOnceSaved(t *testing.T) {
-	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssssc"), Needs: []Need{rangeAt(Restart, 4), rangeAt(Media, 2)}}
-	g := NewGuard([]Inventory{inv}, []Promise{{Strategy: FastStartup}, {Strategy: Aggressive}})
+	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssssc"), Required: []RequiredRange{rangeAt(Restart, 4), rangeAt(Media, 2)}}
+	g := NewGuard([]Inventory{inv}, []RetentionRule{{Strategy: FastStartup}, {Strategy: Aggressive}})
 	id := func(name string) SegmentID { return SegmentID{"QM", "LIB", name} }
 	if err := g.Allow(id("2"), "f2"); err == nil || !strings.Contains(err.Error(), "not in the store yet") {
 		t.Errorf("got %v", err)

@@ -67,23 +67,23 @@ func (s State) Readable() bool { return s == Current || s == Online || s == Save
 // Segment is one receiver, extent or log data set. Copies of the same entries are
 // adjacent in an inventory and have the same From and To.
 type Segment struct {
-	ID                                                  SegmentID
-	From, To                                            Position // first and last entry
-	Bytes                                               int64    // size on the system; 0 when unknown or absent
-	State                                               State
-	Opened                                              string // time of the first entry on the system's clock; for display only
-	Fingerprint                                         string // must be unchanged at deletion: attach time, size, inode
-	Pin                                                 string // why the platform still needs it, such as a lagging remote journal; usually empty
-	Unneeded/*rename:Unneeded:UnneededSince*/ time.Time // when it was first observed to be unneeded; if zero, any MinAge keeps it
+	ID            SegmentID
+	From, To      Position // first and last entry
+	Bytes         int64    // size on the system; 0 when unknown or absent
+	State         State
+	Opened        string    // time of the first entry on the system's clock; for display only
+	Fingerprint   string    // must be unchanged at deletion: attach time, size, inode
+	Pin           string    // why the platform still needs it, such as a lagging remote journal; usually empty
+	UnneededSince time.Time // when it was first observed to be unneeded; if zero, any MinAge keeps it
 }
 
 // RangeKind is the purpose of a [RequiredRange].
-type NeedKind /*rename:NeedKind:RangeKind*/ uint8
+type RangeKind uint8
 
 // Range kinds. Published is the older of the restart and media recovery points, which is
 // all that AMQJRNINF reports.
 const (
-	NeedUnknown/*rename:NeedUnknown:RangeUnknown*/ NeedKind = iota
+	RangeUnknown RangeKind = iota
 	Restart
 	Media
 	Published
@@ -99,33 +99,33 @@ const (
 var rangeKindNames = [...]string{"unknown", "restart", "media", "published", "unit-of-work", "page-set", "structure", "data-backup", "recovery-set", "replay", "hold"}
 
 // String returns the kind's name.
-func (k NeedKind) String() string {
+func (k RangeKind) String() string {
 	if int(k) < len(rangeKindNames) {
 		return rangeKindNames[k]
 	}
-	return rangeKindNames[NeedUnknown]
+	return rangeKindNames[RangeUnknown]
 }
 
 // ParseRangeKind is the inverse of [RangeKind.String]. It returns RangeUnknown for an
 // unknown name.
-func ParseNeedKind /*rename:ParseNeedKind:ParseRangeKind*/ (name string) NeedKind {
+func ParseRangeKind(name string) RangeKind {
 	for i, w := range rangeKindNames {
 		if w == name {
-			return NeedKind(i)
+			return RangeKind(i)
 		}
 	}
-	return NeedUnknown
+	return RangeUnknown
 }
 
 // RequiredRange is a part of the log that a recovery or a hold needs. It extends from
 // From to the newest entry.
-type Need /*rename:Need:RequiredRange*/ struct {
-	Kind                                      NeedKind
-	From                                      Position // 0 if older than all known segments
-	Name                                      string   // the first segment, if MQ named it
-	Entry                                     string   // time of the oldest entry, as MQ reported it
-	Source                                    string   // where to verify it: "AMQ7462 2026-05-27 14.05.35", "RECLOG", "note 17"
-	Logged/*rename:Logged:FromErrorLog*/ bool // known only from the error log; requires RetentionRule.TrustErrorLog
+type RequiredRange struct {
+	Kind         RangeKind
+	From         Position // 0 if older than all known segments
+	Name         string   // the first segment, if MQ named it
+	Entry        string   // time of the oldest entry, as MQ reported it
+	Source       string   // where to verify it: "AMQ7462 2026-05-27 14.05.35", "RECLOG", "note 17"
+	FromErrorLog bool     // known only from the error log; requires RetentionRule.TrustErrorLog
 }
 
 // Copy describes a copy of a segment in a store, according to its manifest.
@@ -146,28 +146,28 @@ type Remover uint8
 // Removers. The zero value is ByHousekeeper: segments remain until mqhk or an operator
 // deletes them.
 const (
-	ByHousekeeper Remover = iota
-	ByManager             // only the queue manager removes or reuses them (LogManagement=Automatic, REPLICATED)
-	OnceReported          /*rename:OnceReported:ByManagerOnceArchived*/ // likewise, but only after they are reported as archived (LogManagement=Archive)
+	ByHousekeeper         Remover = iota
+	ByManager                     // only the queue manager removes or reuses them (LogManagement=Automatic, REPLICATED)
+	ByManagerOnceArchived         // likewise, but only after they are reported as archived (LogManagement=Archive)
 )
 
 // Inventory is a snapshot of one queue manager's log, built by the packages under
 // core/observe. Segments are in write order, oldest first, with gaps as Absent segments.
 type Inventory struct {
-	QueueManager                                       string
-	Incarnation                                        string    // identifies the log; recovery points never move back within one incarnation
-	Observed                                           time.Time // time of the snapshot; ages are relative to it
-	Ordered                                            bool      // segments must be deleted oldest first (journal receivers)
-	Remover                                            Remover
-	Weakest/*rename:Weakest:WeakestStrategy*/ Strategy // weaker strategies are report-only; NoStrategy allows all
-	Segments                                           []Segment
-	Needs/*rename:Needs:Required*/ []Need
-	Copies                                         []Copy
-	Open/*rename:Open:Findings*/ []finding.Finding // problems found while observing; a critical one blocks deletion
+	QueueManager    string
+	Incarnation     string    // identifies the log; recovery points never move back within one incarnation
+	Observed        time.Time // time of the snapshot; ages are relative to it
+	Ordered         bool      // segments must be deleted oldest first (journal receivers)
+	Remover         Remover
+	WeakestStrategy Strategy // weaker strategies are report-only; NoStrategy allows all
+	Segments        []Segment
+	Required        []RequiredRange
+	Copies          []Copy
+	Findings        []finding.Finding // problems found while observing; a critical one blocks deletion
 }
 
 // RetentionRule holds the settings of a task that determine which segments are kept.
-type Promise /*rename:Promise:RetentionRule*/ struct {
+type RetentionRule struct {
 	Strategy   Strategy
 	Margin     int           // extra segments kept before the oldest needed one
 	KeepNewest int           // newest segments that are always kept, including the current one

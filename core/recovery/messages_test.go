@@ -14,8 +14,8 @@ func TestEnumNamesRoundTrip(t *testing.T) {
 			t.Errorf("state %d: %q", s, s)
 		}
 	}
-	for k := NeedUnknown; k <= Hold; k++ {
-		if k.String() == "" || ParseNeedKind(k.String()) != k {
+	for k := RangeUnknown; k <= Hold; k++ {
+		if k.String() == "" || ParseRangeKind(k.String()) != k {
 			t.Errorf("need %d: %q", k, k)
 		}
 	}
@@ -46,7 +46,7 @@ func TestUnknownEnumNames(t *testing.T) {
 	if s := State(200).String(); s != "unknown" || ParseState("gesichert") != StateUnknown || State(len(stateNames)).String() != "unknown" {
 		t.Error(s)
 	}
-	if s := NeedKind(200).String(); s != "unknown" || ParseNeedKind("x") != NeedUnknown || NeedKind(len(rangeKindNames)).String() != "unknown" {
+	if s := RangeKind(200).String(); s != "unknown" || ParseRangeKind("x") != RangeUnknown || RangeKind(len(rangeKindNames)).String() != "unknown" {
 		t.Error(s)
 	}
 	if s := VerdictKind(200).String(); s != "keep" || ParseVerdictKind("x") != Keep || VerdictKind(len(verdictNames)).String() != "keep" {
@@ -82,12 +82,12 @@ func TestSegmentIDString(t *testing.T) {
 
 // A verdict names every recovery point that keeps the segment.
 func TestVerdictReasons(t *testing.T) {
-	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssssc"), Needs: []Need{
+	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssssc"), Required: []RequiredRange{
 		{Kind: Media, From: 25, Name: "1", Entry: "2026-05-02 00:10:00", Source: "AMQ7462"},
 		{Kind: Restart, From: 45, Source: "AMQ7460"},
 		{Kind: UnitOfWork, From: 55, Source: "UOWLOG"},
 	}}
-	got := Decide([]Inventory{inv}, Promise{Strategy: Conservative}).Managers[0].Verdicts
+	got := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative}).Managers[0].Verdicts
 	want := []Verdict{
 		{Delete, "not-needed", "not needed for recovery and already saved"},
 		{Keep, "needed-media", "needed by the media point in 1"},
@@ -104,12 +104,12 @@ func TestVerdictReasons(t *testing.T) {
 }
 
 func TestReasonNamesOldestRange(t *testing.T) {
-	for _, order := range [][]Need{
+	for _, order := range [][]RequiredRange{
 		{{Kind: Media, From: 25, Name: "1"}, {Kind: Media, From: 35, Name: "2"}},
 		{{Kind: Media, From: 35, Name: "2"}, {Kind: Media, From: 25, Name: "1"}},
 	} {
-		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("ssssc"), Needs: append(order, rangeAt(Restart, 3))}
-		got := Decide([]Inventory{inv}, Promise{Strategy: Conservative}).Managers[0].Verdicts
+		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("ssssc"), Required: append(order, rangeAt(Restart, 3))}
+		got := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative}).Managers[0].Verdicts
 		if got[2].Why != "needed by the media point in 1" {
 			t.Error(got[2].Why)
 		}
@@ -118,36 +118,36 @@ func TestReasonNamesOldestRange(t *testing.T) {
 
 // The order of the ranges does not matter, and holds are ignored.
 func TestMissingSegmentNamesOldestPoint(t *testing.T) {
-	media := Need{Kind: Media, From: 15, Name: "0", Entry: "2026-05-02 00:10:00", Source: "AMQ7462"}
-	published := Need{Kind: Published, From: 15, Source: "AMQJRNINF"}
-	before := Need{Kind: Media, From: 1, Entry: "2026-05-01 00:10:00", Source: "AMQ7462"}
-	restart, hold := Need{Kind: Restart, From: 35, Source: "AMQ7460"}, Need{Kind: Hold, From: 1, Source: "hold 7"}
+	media := RequiredRange{Kind: Media, From: 15, Name: "0", Entry: "2026-05-02 00:10:00", Source: "AMQ7462"}
+	published := RequiredRange{Kind: Published, From: 15, Source: "AMQJRNINF"}
+	before := RequiredRange{Kind: Media, From: 1, Entry: "2026-05-01 00:10:00", Source: "AMQ7462"}
+	restart, hold := RequiredRange{Kind: Restart, From: 35, Source: "AMQ7460"}, RequiredRange{Kind: Hold, From: 1, Source: "hold 7"}
 	lost := "LIB/1 is needed by the media recovery point 0 at 2026-05-02 00:10:00 (AMQ7462), but neither on the system nor in a store"
 	tests := []struct {
-		needs []Need
+		needs []RequiredRange
 		want  string
 	}{
-		{[]Need{media, restart}, lost},
-		{[]Need{restart, media}, lost},
-		{[]Need{hold, restart, media}, lost},
-		{[]Need{media, published, restart}, lost},
-		{[]Need{published, restart}, "needed by the older of restart and media recovery point (AMQJRNINF)"},
-		{[]Need{before, restart}, "needed by the media recovery point at 2026-05-01 00:10:00 (AMQ7462)"},
-		{[]Need{restart, before}, "needed by the media recovery point at 2026-05-01 00:10:00 (AMQ7462)"},
-		{[]Need{restart}, ""},
+		{[]RequiredRange{media, restart}, lost},
+		{[]RequiredRange{restart, media}, lost},
+		{[]RequiredRange{hold, restart, media}, lost},
+		{[]RequiredRange{media, published, restart}, lost},
+		{[]RequiredRange{published, restart}, "needed by the older of restart and media recovery point (AMQJRNINF)"},
+		{[]RequiredRange{before, restart}, "needed by the media recovery point at 2026-05-01 00:10:00 (AMQ7462)"},
+		{[]RequiredRange{restart, before}, "needed by the media recovery point at 2026-05-01 00:10:00 (AMQ7462)"},
+		{[]RequiredRange{restart}, ""},
 	}
 	for _, test := range tests {
-		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sasc"), Needs: test.needs}
+		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sasc"), Required: test.needs}
 		var texts []string
-		for _, f := range Decide([]Inventory{inv}, Promise{Strategy: Conservative}).Findings {
+		for _, f := range Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative}).Findings {
 			texts = append(texts, f.Text)
 		}
 		if got := strings.Join(texts, "\n"); !strings.Contains(got, test.want) {
 			t.Errorf("%v:\n got %s\nwant %s", test.needs, got, test.want)
 		}
 	}
-	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sasc"), Needs: []Need{restart}}
-	found := Decide([]Inventory{inv}, Promise{Strategy: FastStartup}).Findings
+	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sasc"), Required: []RequiredRange{restart}}
+	found := Decide([]Inventory{inv}, RetentionRule{Strategy: FastStartup}).Findings
 	if len(found) != 1 || !strings.Contains(found[0].Text, "LIB/1 is needed by an unknown recovery point, but neither on") {
 		t.Errorf("%+v", found)
 	}
@@ -155,37 +155,37 @@ func TestMissingSegmentNamesOldestPoint(t *testing.T) {
 
 // The finding names the affected ranges and the recoveries that would fail.
 func TestMissingSegmentNamesImpact(t *testing.T) {
-	restart := Need{Kind: Restart, From: 35, Name: "2", Source: "RECLOG"}
-	media := Need{Kind: Media, From: 15, Name: "0", Source: "MEDIALOG"}
-	backup := Need{Kind: DataBackup, From: 15, Name: "0", Source: "note 17"}
-	replay := Need{Kind: Replay, From: 25, Name: "1", Source: "note 18"}
+	restart := RequiredRange{Kind: Restart, From: 35, Name: "2", Source: "RECLOG"}
+	media := RequiredRange{Kind: Media, From: 15, Name: "0", Source: "MEDIALOG"}
+	backup := RequiredRange{Kind: DataBackup, From: 15, Name: "0", Source: "note 17"}
+	replay := RequiredRange{Kind: Replay, From: 25, Name: "1", Source: "note 18"}
 	tests := []struct {
 		name     string
 		chain    string
-		needs    []Need
+		needs    []RequiredRange
 		strategy Strategy
 		copied   []int
 		want     string
 	}{
-		{"the restart range is only in the store", "ssasc", []Need{media, restart}, FastStartup, []int{2},
+		{"the restart range is only in the store", "ssasc", []RequiredRange{media, restart}, FastStartup, []int{2},
 			"LIB/2 is needed by the restart point 2 (RECLOG), but only in a store, although fast-startup guarantees recovery without a restore: the next start of the queue manager would fail"},
-		{"conservative guarantees both", "ssasc", []Need{media, restart}, Conservative, []int{2},
+		{"conservative guarantees both", "ssasc", []RequiredRange{media, restart}, Conservative, []int{2},
 			"LIB/2 is needed by the restart point 2 (RECLOG) and the media recovery point 0 (MEDIALOG), but only in a store, although conservative guarantees recovery without a restore: the next start of the queue manager would fail, and media recovery would fail"},
-		{"only media recovery reads it", "sassc", []Need{media, restart}, Conservative, []int{1},
+		{"only media recovery reads it", "sassc", []RequiredRange{media, restart}, Conservative, []int{1},
 			"LIB/1 is needed by the media recovery point 0 (MEDIALOG), but only in a store, although conservative guarantees recovery without a restore: media recovery would fail"},
-		{"a backup reads it", "asssc", []Need{backup, restart, {Kind: Media, From: 35, Source: "MEDIALOG"}}, Conservative, nil,
+		{"a backup reads it", "asssc", []RequiredRange{backup, restart, {Kind: Media, From: 35, Source: "MEDIALOG"}}, Conservative, nil,
 			"LIB/0 is needed by the data-backup recovery point 0 (note 17), but neither on the system nor in a store: the backup could not be rolled forward"},
-		{"a backup and a replay read it", "sassc", []Need{backup, replay, restart, {Kind: Media, From: 35, Source: "MEDIALOG"}}, Conservative, nil,
+		{"a backup and a replay read it", "sassc", []RequiredRange{backup, replay, restart, {Kind: Media, From: 35, Source: "MEDIALOG"}}, Conservative, nil,
 			"LIB/1 is needed by the data-backup recovery point 0 (note 17) and the replay recovery point 1 (note 18), but neither on the system nor in a store: the backup could not be rolled forward, and the backup queue manager could not be brought up to date"},
-		{"incomplete", "sspsc", []Need{media, restart}, FastStartup, nil,
+		{"incomplete", "sspsc", []RequiredRange{media, restart}, FastStartup, nil,
 			"LIB/2 is needed by the restart point 2 (RECLOG) and the media recovery point 0 (MEDIALOG), but partial on the system and not in a store: the next start of the queue manager would fail, and media recovery would fail"},
-		{"in the store, as the strategy allows", "sassc", []Need{media, restart}, FastStartup, []int{1},
+		{"in the store, as the strategy allows", "sassc", []RequiredRange{media, restart}, FastStartup, []int{1},
 			"LIB/1 is in a store and must be restored before a recovery from the media recovery point 0 (MEDIALOG)"},
 	}
 	for _, test := range tests {
-		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain(test.chain), Needs: test.needs}
+		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain(test.chain), Required: test.needs}
 		withCopies(test.copied...)(&inv)
-		found := Decide([]Inventory{inv}, Promise{Strategy: test.strategy, Unsaved: DeleteUnsaved}).Findings
+		found := Decide([]Inventory{inv}, RetentionRule{Strategy: test.strategy, Unsaved: DeleteUnsaved}).Findings
 		if len(found) != 1 || found[0].Text != "QM: "+test.want {
 			t.Errorf("%s:\n got %+v\nwant %s", test.name, found, test.want)
 		}
@@ -202,12 +202,12 @@ func TestExtentCodes(t *testing.T) {
 		{"spssc", nil, finding.ExtentUnreadable},
 		{"sassc", []int{1}, finding.ExtentArchived},
 	} {
-		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain(test.chain), Needs: []Need{rangeAt(Restart, 3), rangeAt(Media, 1)}}
+		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain(test.chain), Required: []RequiredRange{rangeAt(Restart, 3), rangeAt(Media, 1)}}
 		for i := range inv.Segments {
 			inv.Segments[i].ID = SegmentID{QueueManager: "QM", Name: fmt.Sprintf("S%07d.LOG", i)}
 		}
 		withCopies(test.copied...)(&inv)
-		found := Decide([]Inventory{inv}, Promise{Strategy: FastStartup}).Findings
+		found := Decide([]Inventory{inv}, RetentionRule{Strategy: FastStartup}).Findings
 		if len(found) != 1 || found[0].Code != test.want {
 			t.Errorf("%s: got %+v, want %s", test.chain, found, test.want)
 		}
@@ -215,8 +215,8 @@ func TestExtentCodes(t *testing.T) {
 }
 
 func TestBlockedByNamesOldestHeldSegment(t *testing.T) {
-	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("ossosc"), Needs: []Need{rangeAt(Restart, 5), rangeAt(Media, 5)}}
-	for i, v := range Decide([]Inventory{inv}, Promise{Strategy: Conservative}).Managers[0].Verdicts[1:5] {
+	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("ossosc"), Required: []RequiredRange{rangeAt(Restart, 5), rangeAt(Media, 5)}}
+	for i, v := range Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative}).Managers[0].Verdicts[1:5] {
 		if want := "blocked by LIB/0: segments are deleted oldest first"; i != 2 && v.Why != want {
 			t.Errorf("segment %d: %s", i+1, v.Why)
 		}

@@ -15,7 +15,7 @@ import (
 // oracle is an independent, brute-force implementation of Decide.
 type oracle struct {
 	Inventory
-	Promise
+	RetentionRule
 }
 
 func (o oracle) present(i int) bool {
@@ -27,11 +27,11 @@ func (o oracle) copied(i int) bool {
 }
 
 // covered reports whether a range of a wanted kind includes segment i.
-func (o oracle) covered(i int, wanted func(NeedKind) bool) bool {
-	return slices.ContainsFunc(o.Needs, func(n Need) bool { return wanted(n.Kind) && n.From <= o.Segments[i].To })
+func (o oracle) covered(i int, wanted func(RangeKind) bool) bool {
+	return slices.ContainsFunc(o.Required, func(n RequiredRange) bool { return wanted(n.Kind) && n.From <= o.Segments[i].To })
 }
 
-func (o oracle) keepsKind(kind NeedKind) bool {
+func (o oracle) keepsKind(kind RangeKind) bool {
 	if kind == DataBackup || kind == RecoverySet { // a copy is enough
 		return o.Strategy == NoStrategy
 	}
@@ -44,14 +44,14 @@ func (o oracle) keepsKind(kind NeedKind) bool {
 	return true
 }
 
-func (o oracle) hasKind(kind NeedKind) bool {
-	return slices.ContainsFunc(o.Needs, func(n Need) bool { return n.Kind == kind })
+func (o oracle) hasKind(kind RangeKind) bool {
+	return slices.ContainsFunc(o.Required, func(n RequiredRange) bool { return n.Kind == kind })
 }
 
 // isRead reports whether any recovery reads segment i.
 func (o oracle) isRead(i int) bool {
 	anything := o.Strategy == FastStartup && !o.hasKind(Media) && !o.hasKind(Published)
-	return anything || o.covered(i, func(kind NeedKind) bool { return kind != Hold })
+	return anything || o.covered(i, func(kind RangeKind) bool { return kind != Hold })
 }
 
 // isKept reports whether segment i is in a range that the strategy keeps, or is not older
@@ -61,10 +61,10 @@ func (o oracle) isKept(i int) bool { return o.keptBy(i, o.keepsKind) }
 // mustBeOnSystem reports whether segment i must be readable on the system. A hold does
 // not require that.
 func (o oracle) mustBeOnSystem(i int) bool {
-	return o.keptBy(i, func(kind NeedKind) bool { return kind != Hold && o.keepsKind(kind) })
+	return o.keptBy(i, func(kind RangeKind) bool { return kind != Hold && o.keepsKind(kind) })
 }
 
-func (o oracle) keptBy(i int, wanted func(NeedKind) bool) bool {
+func (o oracle) keptBy(i int, wanted func(RangeKind) bool) bool {
 	for j := range o.Segments[:i+1] {
 		if o.Segments[j].State == Current {
 			return true
@@ -91,12 +91,12 @@ func (o oracle) valid() bool {
 			return false
 		}
 	}
-	for _, n := range o.Needs {
-		if n.Kind != Hold && n.From < o.Segments[0].From || n.Logged && !o.TrustErrorLog {
+	for _, n := range o.Required {
+		if n.Kind != Hold && n.From < o.Segments[0].From || n.FromErrorLog && !o.TrustErrorLog {
 			return false
 		}
 	}
-	critical := slices.ContainsFunc(o.Open, func(f finding.Finding) bool { return f.Severity == finding.Critical })
+	critical := slices.ContainsFunc(o.Findings, func(f finding.Finding) bool { return f.Severity == finding.Critical })
 	both := o.hasKind(Published) || o.hasKind(Restart) && o.hasKind(Media)
 	bound := both && (o.Strategy == Conservative || o.Strategy == Aggressive) || o.Strategy == FastStartup && o.hasKind(Restart)
 	return current == 1 && !critical && bound
@@ -114,7 +114,7 @@ func (o oracle) verdict(i int) VerdictKind {
 			}
 		}
 	}
-	old := o.MinAge == 0 || !s.Unneeded.IsZero() && !s.Unneeded.Add(o.MinAge).After(o.Observed)
+	old := o.MinAge == 0 || !s.UnneededSince.IsZero() && !s.UnneededSince.Add(o.MinAge).After(o.Observed)
 	switch {
 	case !o.present(i) || o.isKept(i) || spare < o.Margin || newer < o.KeepNewest:
 	case s.State == StateUnknown || s.Pin != "" || !old:
@@ -133,7 +133,7 @@ func (o oracle) verdict(i int) VerdictKind {
 // awaitsNotify reports whether the queue manager waits for segment i to be archived.
 func (o oracle) awaitsNotify(i int) bool {
 	written := slices.ContainsFunc(o.Segments[i:], func(s Segment) bool { return s.State == Current })
-	return o.Remover == OnceReported && o.Segments[i].State == Online && written && o.valid()
+	return o.Remover == ByManagerOnceArchived && o.Segments[i].State == Online && written && o.valid()
 }
 
 // notified reports whether segment i is reported as archived in this run.
@@ -158,28 +158,28 @@ func (o oracle) releasable(i int) bool {
 			}
 		}
 	}
-	age := o.Observed.Sub(o.Segments[i].Unneeded)
-	return !o.covered(i, func(k NeedKind) bool { return k == Hold || k == Replay }) &&
+	age := o.Observed.Sub(o.Segments[i].UnneededSince)
+	return !o.covered(i, func(k RangeKind) bool { return k == Hold || k == Replay }) &&
 		(o.Margin == 0 || !o.isKept(i) && spare >= o.Margin) && newer >= o.KeepNewest &&
-		(o.MinAge == 0 || !o.Segments[i].Unneeded.IsZero() && age >= o.MinAge)
+		(o.MinAge == 0 || !o.Segments[i].UnneededSince.IsZero() && age >= o.MinAge)
 }
 
 // copiedForSite reports whether segment i must be copied because the site needs it and
 // the queue manager may remove it.
 func (o oracle) copiedForSite(i int) bool {
-	site := func(k NeedKind) bool { return slices.Contains([]NeedKind{DataBackup, RecoverySet, Replay, Hold}, k) }
+	site := func(k RangeKind) bool { return slices.Contains([]RangeKind{DataBackup, RecoverySet, Replay, Hold}, k) }
 	written := slices.ContainsFunc(o.Segments[i+1:], func(s Segment) bool { return s.State == Current })
 	complete := o.Segments[i].State == Online || o.Segments[i].State == Saved
 	// With a restart point from the error log, only older segments are known to be
 	// complete.
-	logged := slices.ContainsFunc(o.Needs, func(n Need) bool { return n.Kind == Restart && n.Logged && n.From <= o.Segments[i].To })
+	logged := slices.ContainsFunc(o.Required, func(n RequiredRange) bool { return n.Kind == Restart && n.FromErrorLog && n.From <= o.Segments[i].To })
 	return o.Remover != ByHousekeeper && complete && written && !logged && !o.copied(i) && o.covered(i, site) && o.valid()
 }
 
 // plan returns the verdicts of all segments.
 func (o oracle) plan() []VerdictKind {
 	plan := make([]VerdictKind, len(o.Segments))
-	if !o.valid() || o.Remover != ByHousekeeper || o.Weakest != NoStrategy && o.Strategy > o.Weakest {
+	if !o.valid() || o.Remover != ByHousekeeper || o.WeakestStrategy != NoStrategy && o.Strategy > o.WeakestStrategy {
 		return plan
 	}
 	eligible, present, stopped := 0, 0, false
@@ -226,18 +226,18 @@ func TestDecideAgainstOracle(t *testing.T) {
 	}
 }
 
-func checkPlan(t *rapid.T, inv Inventory, rule Promise) []VerdictKind {
+func checkPlan(t *rapid.T, inv Inventory, rule RetentionRule) []VerdictKind {
 	before := inv
-	before.Segments, before.Needs = slices.Clone(inv.Segments), slices.Clone(inv.Needs)
-	before.Copies, before.Open = slices.Clone(inv.Copies), slices.Clone(inv.Open)
+	before.Segments, before.Required = slices.Clone(inv.Segments), slices.Clone(inv.Required)
+	before.Copies, before.Findings = slices.Clone(inv.Copies), slices.Clone(inv.Findings)
 	got := Decide([]Inventory{inv}, rule).Managers[0]
 	if !reflect.DeepEqual(inv, before) {
 		t.Fatal("the inventory was changed")
 	}
 	plan := oracle{inv, rule}.plan()
-	guard := NewGuard([]Inventory{inv}, []Promise{rule})
+	guard := NewGuard([]Inventory{inv}, []RetentionRule{rule})
 	for i, verdict := range got.Verdicts {
-		if kind := verdict.Kind; kind.Goes() != plan[i].Goes() || kind.Goes() && kind != plan[i] {
+		if kind := verdict.Kind; kind.Deletes() != plan[i].Deletes() || kind.Deletes() && kind != plan[i] {
 			t.Fatalf("segment %d: %s (%s), the oracle says %s", i, kind, verdict.Why, plan[i])
 		}
 		if allowed := guard.Allow(inv.Segments[i].ID, "f") == nil; allowed != (plan[i] == Delete) {
@@ -245,8 +245,8 @@ func checkPlan(t *rapid.T, inv Inventory, rule Promise) []VerdictKind {
 		}
 		o := oracle{inv, rule}
 		reported, kept := o.notified(i), o.copiedForSite(i) || o.awaitsNotify(i) && !o.copied(i)
-		allowed := guard.AllowReport(inv.Segments[i].ID, "f") == nil
-		if (verdict.Kind == Archive) != (reported || kept) || got.ToReport(i) != reported || allowed != reported {
+		allowed := guard.AllowNotify(inv.Segments[i].ID, "f") == nil
+		if (verdict.Kind == Archive) != (reported || kept) || got.ShouldNotify(i) != reported || allowed != reported {
 			t.Fatalf("segment %d: %s (%s); oracle: notify %t, copy %t; guard allows notification: %t", i, verdict.Kind, verdict.Why, reported, kept, allowed)
 		}
 	}
@@ -256,30 +256,30 @@ func checkPlan(t *rapid.T, inv Inventory, rule Promise) []VerdictKind {
 
 // checkOutlook compares the outlook with the oracle's.
 func checkOutlook(t *rapid.T, o oracle, plan []VerdictKind, got Outlook) {
-	restart := func(k NeedKind) bool { return k == Restart || k == UnitOfWork }
-	media := func(k NeedKind) bool { return k == Media || k == PageSet || k == Structure }
-	or := func(a, b func(NeedKind) bool) func(NeedKind) bool {
-		return func(k NeedKind) bool { return a(k) || b(k) }
+	restart := func(k RangeKind) bool { return k == Restart || k == UnitOfWork }
+	media := func(k RangeKind) bool { return k == Media || k == PageSet || k == Structure }
+	or := func(a, b func(RangeKind) bool) func(RangeKind) bool {
+		return func(k RangeKind) bool { return a(k) || b(k) }
 	}
-	published := func(k NeedKind) bool { return k == Published }
+	published := func(k RangeKind) bool { return k == Published }
 	if !o.hasKind(Restart) && !o.hasKind(UnitOfWork) {
 		restart = published
 	}
 	if !o.hasKind(Media) && !o.hasKind(PageSet) && !o.hasKind(Structure) {
 		media = published
 	}
-	known := func(wanted func(NeedKind) bool) bool {
-		return slices.ContainsFunc(o.Needs, func(n Need) bool { return wanted(n.Kind) })
+	known := func(wanted func(RangeKind) bool) bool {
+		return slices.ContainsFunc(o.Required, func(n RequiredRange) bool { return wanted(n.Kind) })
 	}
 	for _, c := range []struct {
 		name   string
-		wanted func(NeedKind) bool
+		wanted func(RangeKind) bool
 		known  bool
 		got    Recovery
 	}{
 		{"restart", restart, known(restart), got.Restart},
-		{"media", media, known(media), got.Rebuild},
-		{"start-up damage", or(restart, media), known(restart) && known(media), got.StartUpDamage},
+		{"media", media, known(media), got.Media},
+		{"start-up damage", or(restart, media), known(restart) && known(media), got.StartupDamage},
 	} {
 		want := Recovery{}
 		if c.known {
@@ -291,19 +291,19 @@ func checkOutlook(t *rapid.T, o oracle, plan []VerdictKind, got Outlook) {
 	}
 }
 
-func (o oracle) recovery(plan []VerdictKind, wanted func(NeedKind) bool) Recovery {
+func (o oracle) recovery(plan []VerdictKind, wanted func(RangeKind) bool) Recovery {
 	var r Recovery
-	if slices.ContainsFunc(o.Needs, func(n Need) bool { return wanted(n.Kind) && n.From < o.Segments[0].From }) {
-		r.Needs, r.Missing = 1, 1
+	if slices.ContainsFunc(o.Required, func(n RequiredRange) bool { return wanted(n.Kind) && n.From < o.Segments[0].From }) {
+		r.Total, r.Missing = 1, 1
 	}
 	for i, s := range o.Segments {
 		if s.State == Empty || s.State == Reuse || !o.covered(i, wanted) {
 			continue
 		}
-		r.Needs++
+		r.Total++
 		readable := s.State == Current || s.State == Online || s.State == Saved
 		switch {
-		case readable && !plan[i].Goes():
+		case readable && !plan[i].Deletes():
 			r.OnSystem++
 		case o.copied(i) || readable && plan[i] == ArchiveDelete:
 			r.InStore++
@@ -315,12 +315,12 @@ func (o oracle) recovery(plan []VerdictKind, wanted func(NeedKind) bool) Recover
 			r.Missing++
 		}
 	}
-	r.Ready = AtOnce
+	r.Readiness = Immediate
 	if r.InStore > 0 {
-		r.Ready = RestoreFirst
+		r.Readiness = RestoreFirst
 	}
 	if r.Missing > 0 {
-		r.Ready = Impossible
+		r.Readiness = Impossible
 	}
 	return r
 }
@@ -353,7 +353,7 @@ func drawInventory(t *rapid.T) Inventory {
 			s.Pin = "behind"
 		}
 		if !oneIn(t, 6, "no age") {
-			s.Unneeded = inv.Observed.Add(-time.Duration(1+upTo(t, 4, "age")) * time.Hour)
+			s.UnneededSince = inv.Observed.Add(-time.Duration(1+upTo(t, 4, "age")) * time.Hour)
 		}
 		if copied := upTo(t, 4, "copy"); copied < 2 {
 			inv.Copies = append(inv.Copies, Copy{Segment: s.ID, Store: "vault", Verified: copied == 0})
@@ -367,11 +367,11 @@ func drawInventory(t *rapid.T) Inventory {
 		inv.Remover = Remover(1 + upTo(t, 1, "remover"))
 	}
 	if oneIn(t, 8, "weakest") {
-		inv.Weakest = Strategy(1 + upTo(t, 2, "of the strategies"))
+		inv.WeakestStrategy = Strategy(1 + upTo(t, 2, "of the strategies"))
 	}
 	if oneIn(t, 20, "open") {
-		codes := []finding.Code{finding.NotAnswered, finding.MarkTie}
-		inv.Open = append(inv.Open, finding.New(codes[upTo(t, 1, "code")], "x"))
+		codes := []finding.Code{finding.NoResponse, finding.RecoveryPointTie}
+		inv.Findings = append(inv.Findings, finding.New(codes[upTo(t, 1, "code")], "x"))
 	}
 	return inv
 }
@@ -384,7 +384,7 @@ func drawRanges(t *rapid.T, inv *Inventory, n int) {
 	if oneIn(t, 20, "one more current") {
 		inv.Segments[upTo(t, n-1, "which")].State = Current
 	}
-	for _, kind := range []NeedKind{Restart, Media, Restart, Media, Published, UnitOfWork, Hold, Structure, DataBackup, RecoverySet, Replay} {
+	for _, kind := range []RangeKind{Restart, Media, Restart, Media, Published, UnitOfWork, Hold, Structure, DataBackup, RecoverySet, Replay} {
 		limit := 3 // restart and media points are present three times in four
 		if kind > Media {
 			limit = 1
@@ -396,14 +396,14 @@ func drawRanges(t *rapid.T, inv *Inventory, n int) {
 		if oneIn(t, 60, "before all") {
 			from = 1
 		}
-		inv.Needs = append(inv.Needs, Need{Kind: kind, From: Position(from), Logged: oneIn(t, 40, "logged")})
+		inv.Required = append(inv.Required, RequiredRange{Kind: kind, From: Position(from), FromErrorLog: oneIn(t, 40, "logged")})
 	}
 }
 
 // drawRule draws a rule in which each limit is set half of the time.
-func drawRule(t *rapid.T) Promise {
+func drawRule(t *rapid.T) RetentionRule {
 	sometimes := func(limit int, label string) int { return max(0, upTo(t, 2*limit, label)-limit) }
-	p := Promise{
+	p := RetentionRule{
 		Strategy:   Strategy(1 + upTo(t, 2, "strategy")),
 		Margin:     sometimes(3, "margin"),
 		KeepNewest: sometimes(6, "keep newest"),

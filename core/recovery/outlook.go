@@ -7,8 +7,8 @@ func (d *decider) outlook() Outlook {
 	both := min(restart, media)
 	return Outlook{
 		Restart:       d.recovery(restart),
-		Rebuild:       d.recovery(media),
-		StartUpDamage: d.recovery(both),
+		Media:         d.recovery(media),
+		StartupDamage: d.recovery(both),
 	}
 }
 
@@ -16,9 +16,9 @@ const unknownIndex = -2
 
 // start returns the index of the first segment that a recovery of this kind reads: -1 if
 // it is older than all known segments, unknownIndex if there is no recovery point.
-func (d *decider) start(kind NeedKind) int {
+func (d *decider) start(kind RangeKind) int {
 	at, published := unknownIndex, unknownIndex
-	for _, need := range d.Needs {
+	for _, need := range d.Required {
 		switch i := d.index(need.From); {
 		case need.Kind == kind || kind == Restart && need.Kind == UnitOfWork || kind == Media && need.Kind.isZOSMedia():
 			if at == unknownIndex || i < at {
@@ -36,7 +36,7 @@ func (d *decider) start(kind NeedKind) int {
 
 // isZOSMedia reports whether the range recovers a z/OS page set or structure from its
 // backup.
-func (k NeedKind) isZOSMedia() bool { return k == PageSet || k == Structure }
+func (k RangeKind) isZOSMedia() bool { return k == PageSet || k == Structure }
 
 func (d *decider) recovery(from int) Recovery {
 	var r Recovery
@@ -44,14 +44,14 @@ func (d *decider) recovery(from int) Recovery {
 		return r
 	}
 	if from < 0 {
-		r.Missing, r.Needs = 1, 1 // at least one unknown older segment
+		r.Missing, r.Total = 1, 1 // at least one unknown older segment
 	}
 	for i := max(from, 0); i < len(d.Segments); i++ {
 		if s := &d.Segments[i]; s.holdsEntries() {
 			if _, hasCopy := d.otherCopy(i); hasCopy && !s.State.Readable() {
 				continue
 			}
-			r.Needs++
+			r.Total++
 			d.countSegment(i, &r)
 		}
 	}
@@ -59,11 +59,11 @@ func (d *decider) recovery(from int) Recovery {
 	case r.Missing > 0 && d.copiesUnknown:
 		return Recovery{}
 	case r.Missing > 0:
-		r.Ready = Impossible
+		r.Readiness = Impossible
 	case r.InStore > 0:
-		r.Ready = RestoreFirst
+		r.Readiness = RestoreFirst
 	default:
-		r.Ready = AtOnce
+		r.Readiness = Immediate
 	}
 	return r
 }
@@ -72,7 +72,7 @@ func (d *decider) recovery(from int) Recovery {
 func (d *decider) countSegment(i int, r *Recovery) {
 	s := &d.Segments[i]
 	_, copied := d.copies[s.ID]
-	stays := !d.verdicts[i].Kind.Goes()
+	stays := !d.verdicts[i].Kind.Deletes()
 	switch {
 	case stays && s.State.Readable():
 		r.OnSystem++
@@ -89,8 +89,8 @@ func (d *decider) countSegment(i int, r *Recovery) {
 
 // Guarantee returns the readiness that the strategy guarantees for each recovery. Only
 // the Readiness fields are set.
-func (s Strategy) Promised /*rename:Promised:Guarantee*/ () Outlook {
-	restart, media, startup := AtOnce, AtOnce, AtOnce // NoStrategy keeps everything
+func (s Strategy) Guarantee() Outlook {
+	restart, media, startup := Immediate, Immediate, Immediate // NoStrategy keeps everything
 	switch s {
 	case FastStartup:
 		// Startup recovers a damaged object from its media image, which may be older than
@@ -99,5 +99,5 @@ func (s Strategy) Promised /*rename:Promised:Guarantee*/ () Outlook {
 	case Aggressive:
 		restart, media, startup = RestoreFirst, RestoreFirst, RestoreFirst
 	}
-	return Outlook{Recovery{Ready: restart}, Recovery{Ready: media}, Recovery{Ready: startup}}
+	return Outlook{Recovery{Readiness: restart}, Recovery{Readiness: media}, Recovery{Readiness: startup}}
 }

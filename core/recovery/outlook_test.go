@@ -6,10 +6,10 @@ import (
 
 // Each case gives the expected restart, media and startup-damage recoveries.
 func TestOutlook(t *testing.T) {
-	conservative := Promise{Strategy: Conservative}
-	fast := Promise{Strategy: FastStartup}
-	aggressive := Promise{Strategy: Aggressive}
-	ready := func(n int) Recovery { return Recovery{Ready: AtOnce, Needs: n, OnSystem: n} }
+	conservative := RetentionRule{Strategy: Conservative}
+	fast := RetentionRule{Strategy: FastStartup}
+	aggressive := RetentionRule{Strategy: Aggressive}
+	ready := func(n int) Recovery { return Recovery{Readiness: Immediate, Total: n, OnSystem: n} }
 	restore := func(system, store int, first, last string) Recovery {
 		return Recovery{RestoreFirst, system + store, system, store, 0, first, last}
 	}
@@ -20,7 +20,7 @@ func TestOutlook(t *testing.T) {
 		name           string
 		chain          string
 		restart, media int // -1 if unknown
-		rule           Promise
+		rule           RetentionRule
 		change         func(*Inventory)
 		want           Outlook
 	}{
@@ -39,12 +39,12 @@ func TestOutlook(t *testing.T) {
 		{"a unit of work is read by a restart", "sssc", 3, 2, conservative, withRanges(rangeAt(UnitOfWork, 1)), Outlook{ready(3), ready(2), ready(3)}},
 		{"nothing known", "sssc", -1, -1, conservative, nil, Outlook{}},
 		{"restart alone known", "sssc", 2, -1, conservative, nil, Outlook{Restart: ready(2)}},
-		{"media alone known", "sssc", -1, 2, conservative, nil, Outlook{Rebuild: ready(2)}},
+		{"media alone known", "sssc", -1, 2, conservative, nil, Outlook{Media: ready(2)}},
 		{"lost", "sasc", 3, 1, conservative, nil, Outlook{ready(1), impossible(2, 0, 1, "", ""), impossible(2, 0, 1, "", "")}},
 		{"lost and in the store", "aasc", 3, 0, fast, withCopies(0), Outlook{ready(1), impossible(2, 1, 1, "0", "0"), impossible(2, 1, 1, "0", "0")}},
 		{"freed, with a copy", "sfsc", 2, 1, fast, withCopies(1), Outlook{ready(2), restore(2, 1, "1", "1"), restore(2, 1, "1", "1")}},
 		{"partial, no copy", "spsc", 2, 1, fast, nil, Outlook{ready(2), impossible(2, 0, 1, "", ""), impossible(2, 0, 1, "", "")}},
-		{"point older than all segments", "ssc", 2, 2, conservative, withRanges(Need{Kind: Media, From: 1}), Outlook{ready(1), impossible(3, 0, 1, "", ""), impossible(3, 0, 1, "", "")}},
+		{"point older than all segments", "ssc", 2, 2, conservative, withRanges(RequiredRange{Kind: Media, From: 1}), Outlook{ready(1), impossible(3, 0, 1, "", ""), impossible(3, 0, 1, "", "")}},
 		{"empty and reuse ones are not read", "sercsr", 0, 0, conservative, func(inv *Inventory) { inv.Segments[4].State = Empty }, Outlook{ready(2), ready(2), ready(2)}},
 		{"a hold is not a recovery", "sssc", 3, 3, conservative, withRanges(rangeAt(Hold, 0)), Outlook{ready(1), ready(1), ready(1)}},
 	}
@@ -52,10 +52,10 @@ func TestOutlook(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain(test.chain)}
 			if test.restart >= 0 {
-				inv.Needs = append(inv.Needs, rangeAt(Restart, test.restart))
+				inv.Required = append(inv.Required, rangeAt(Restart, test.restart))
 			}
 			if test.media >= 0 {
-				inv.Needs = append(inv.Needs, rangeAt(Media, test.media))
+				inv.Required = append(inv.Required, rangeAt(Media, test.media))
 			}
 			if test.change != nil {
 				test.change(&inv)
@@ -66,8 +66,8 @@ func TestOutlook(t *testing.T) {
 				got, want Recovery
 			}{
 				{"restart", got.Restart, test.want.Restart},
-				{"media", got.Rebuild, test.want.Rebuild},
-				{"start-up damage", got.StartUpDamage, test.want.StartUpDamage},
+				{"media", got.Media, test.want.Media},
+				{"start-up damage", got.StartupDamage, test.want.StartupDamage},
 			} {
 				if c.got != c.want {
 					t.Errorf("%s:\n got %+v\nwant %+v", c.name, c.got, c.want)
@@ -80,24 +80,24 @@ func TestOutlook(t *testing.T) {
 // With a healthy chain and an older media recovery point, the outlook equals the
 // guarantee.
 func TestOutlookMatchesGuarantee(t *testing.T) {
-	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssssc"), Needs: []Need{rangeAt(Restart, 4), rangeAt(Media, 2)}}
+	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssssc"), Required: []RequiredRange{rangeAt(Restart, 4), rangeAt(Media, 2)}}
 	for _, strategy := range []Strategy{Conservative, FastStartup, Aggressive} {
-		got, want := Decide([]Inventory{inv}, Promise{Strategy: strategy}).Managers[0].Outlook, strategy.Promised()
-		if got.Restart.Ready != want.Restart.Ready || got.Rebuild.Ready != want.Rebuild.Ready || got.StartUpDamage.Ready != want.StartUpDamage.Ready {
+		got, want := Decide([]Inventory{inv}, RetentionRule{Strategy: strategy}).Managers[0].Outlook, strategy.Guarantee()
+		if got.Restart.Readiness != want.Restart.Readiness || got.Media.Readiness != want.Media.Readiness || got.StartupDamage.Readiness != want.StartupDamage.Readiness {
 			t.Errorf("%s guarantees %+v, got %+v", strategy, want, got)
 		}
 	}
 }
 
 func TestGuarantee(t *testing.T) {
-	now, first := AtOnce, RestoreFirst
+	now, first := Immediate, RestoreFirst
 	for strategy, want := range map[Strategy][3]Readiness{
 		Conservative: {now, now, now},
 		FastStartup:  {now, first, first},
 		Aggressive:   {first, first, first},
 	} {
-		o := strategy.Promised()
-		if got := [3]Readiness{o.Restart.Ready, o.Rebuild.Ready, o.StartUpDamage.Ready}; got != want {
+		o := strategy.Guarantee()
+		if got := [3]Readiness{o.Restart.Readiness, o.Media.Readiness, o.StartupDamage.Readiness}; got != want {
 			t.Errorf("%s guarantees %v, want %v", strategy, got, want)
 		}
 	}

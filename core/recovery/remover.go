@@ -32,7 +32,7 @@ func (d *decider) leaveToManager() {
 			siteVerdict, siteRuns = &siteRuns[0].verdict, siteRuns[1:]
 		}
 		s, v := &d.Segments[i], &d.verdicts[i]
-		if v.Kind.Goes() || v.Kind == HoldBack && (v.Reason == string(finding.NotSaved) || v.Reason == "behind") {
+		if v.Kind.Deletes() || v.Kind == HoldBack && (v.Reason == string(finding.NotSaved) || v.Reason == "behind") {
 			*v = Verdict{Keep, "queue-manager-removes", "not needed for recovery; the queue manager removes or reuses it"}
 			if i >= d.firstNeeded {
 				v.Why = "needed for media recovery; the queue manager removes or reuses it when it is no longer needed"
@@ -41,7 +41,7 @@ func (d *decider) leaveToManager() {
 		_, copied := d.copies[s.ID]
 		switch {
 		case d.blocked != nil || i >= d.current || s.State != Online && s.State != Saved:
-		case d.Remover == OnceReported && s.State == Online:
+		case d.Remover == ByManagerOnceArchived && s.State == Online:
 			*v = Verdict{Archive, notArchived, "the queue manager keeps it until it is reported as archived"}
 			if held, ok := delayReason(i); ok {
 				*v = copyOnly(held, copied)
@@ -58,8 +58,8 @@ func (d *decider) leaveToManager() {
 // complete.
 func (d *decider) firstIncomplete() int {
 	complete := d.current
-	for _, need := range d.Needs {
-		if need.Kind == Restart && need.Logged {
+	for _, need := range d.Required {
+		if need.Kind == Restart && need.FromErrorLog {
 			complete = min(complete, d.index(need.From))
 		}
 	}
@@ -69,7 +69,7 @@ func (d *decider) firstIncomplete() int {
 // siteCopyVerdict returns an Archive verdict if the site needs segment i for a reason
 // that the queue manager is unaware of.
 func (d *decider) siteCopyVerdict(i int) (Verdict, bool) {
-	covering := d.covering(i, NeedKind.isSiteDefined)
+	covering := d.covering(i, RangeKind.isSiteDefined)
 	var needs []string
 	for kind := Restart; kind <= Hold; kind++ {
 		if need, ok := covering[kind]; ok {
@@ -80,25 +80,25 @@ func (d *decider) siteCopyVerdict(i int) (Verdict, bool) {
 }
 
 // isSiteDefined reports whether ranges of this kind are unknown to the queue manager.
-func (k NeedKind) isSiteDefined() bool {
+func (k RangeKind) isSiteDefined() bool {
 	return k == DataBackup || k == RecoverySet || k == Replay || k == Hold
 }
 
 // ShouldNotify reports whether segment i is to be reported to the queue manager as
 // archived. Other segments with an Archive verdict are only copied.
-func (m ManagerDecision) ToReport /*rename:ToReport:ShouldNotify*/ (i int) bool {
-	return m.Verdicts[i].Kind == Archive && m.Verdicts[i].Reason == notArchived && m.Inventory.Remover == OnceReported && m.Inventory.Segments[i].State == Online
+func (m ManagerDecision) ShouldNotify(i int) bool {
+	return m.Verdicts[i].Kind == Archive && m.Verdicts[i].Reason == notArchived && m.Inventory.Remover == ByManagerOnceArchived && m.Inventory.Segments[i].State == Online
 }
 
 // applyReportOnly cancels all deletions if the strategy is weaker than the platform
 // supports.
 func (d *decider) applyReportOnly() {
-	if d.Weakest == NoStrategy || d.rule.Strategy <= d.Weakest {
+	if d.WeakestStrategy == NoStrategy || d.rule.Strategy <= d.WeakestStrategy {
 		return
 	}
 	count := 0
 	for i := range d.verdicts {
-		if d.verdicts[i].Kind.Goes() {
+		if d.verdicts[i].Kind.Deletes() {
 			d.verdicts[i] = Verdict{HoldBack, string(finding.ReportOnly), "would be deleted under " + d.rule.Strategy.String() + ", which is report-only here"}
 			count++
 		}
@@ -117,8 +117,8 @@ func (d *decider) checkTrust() {
 	if d.rule.TrustErrorLog {
 		return
 	}
-	for _, need := range d.Needs {
-		if need.Logged {
+	for _, need := range d.Required {
+		if need.FromErrorLog {
 			d.fail(finding.ErrorLogNotTrusted, "%s: the %s (%s) is known only from the error log, and the task does not set trust_error_log = true", d.QueueManager, need.describe(), need.Source)
 			return
 		}
@@ -159,10 +159,10 @@ func (d *decider) notifyDelay() func(i int) (Verdict, bool) {
 
 // earliest returns the oldest range of a kind and the index of its first segment, or
 // len(d.Segments) if there is none.
-func (d *decider) earliest(kind NeedKind) (Need, int) {
-	var earliest Need
+func (d *decider) earliest(kind RangeKind) (RequiredRange, int) {
+	var earliest RequiredRange
 	from := len(d.Segments)
-	for _, need := range d.Needs {
+	for _, need := range d.Required {
 		if at := max(d.index(need.From), 0); need.Kind == kind && at < from {
 			earliest, from = need, at
 		}
@@ -185,7 +185,7 @@ func copyOnly(verdict Verdict, copied bool) Verdict {
 // limitNotifications limits the notifications in one run to the oldest MaxDeletes.
 func (d *decider) limitNotifications() {
 	limit := d.rule.MaxDeletes
-	if d.Remover != OnceReported || limit <= 0 {
+	if d.Remover != ByManagerOnceArchived || limit <= 0 {
 		return
 	}
 	count := 0

@@ -37,8 +37,8 @@ func (d *decider) checkNeeded() {
 		group.add(s)
 		group.end = i
 	}
-	anyRecovery := func(kind NeedKind) bool { return kind != Hold }
-	guaranteed := func(kind NeedKind) bool { return kind != Hold && d.rule.Strategy.keepsOnSystem(kind) }
+	anyRecovery := func(kind RangeKind) bool { return kind != Hold }
+	guaranteed := func(kind RangeKind) bool { return kind != Hold && d.rule.Strategy.keepsOnSystem(kind) }
 	if lost.count > 0 && !d.copiesUnknown {
 		needs, impact := d.describeReaders(lost.end, anyRecovery)
 		d.fail(d.codes.missing, "%s: %s needed by %s, but neither on the system nor in a store: %s", d.QueueManager, lost, needs, impact)
@@ -63,7 +63,7 @@ func (d *decider) checkNeeded() {
 // describeReaders describes the ranges that include segment i, one per kind, and the
 // recoveries that fail without it. The published point is omitted if the restart or media
 // recovery point is listed.
-func (d *decider) describeReaders(i int, wanted func(NeedKind) bool) (needs, impact string) {
+func (d *decider) describeReaders(i int, wanted func(RangeKind) bool) (needs, impact string) {
 	covering := d.covering(i, wanted)
 	_, restart := covering[Restart]
 	_, media := covering[Media]
@@ -71,7 +71,7 @@ func (d *decider) describeReaders(i int, wanted func(NeedKind) bool) (needs, imp
 		delete(covering, Published)
 	}
 	var names, impacts []string
-	for kind := NeedUnknown; kind <= Hold; kind++ {
+	for kind := RangeUnknown; kind <= Hold; kind++ {
 		need, ok := covering[kind]
 		if !ok {
 			continue
@@ -86,13 +86,13 @@ func (d *decider) describeReaders(i int, wanted func(NeedKind) bool) (needs, imp
 		}
 	}
 	if len(names) == 0 {
-		return "an unknown recovery point", NeedUnknown.impact()
+		return "an unknown recovery point", RangeUnknown.impact()
 	}
 	return strings.Join(names, " and "), strings.Join(impacts, ", and ")
 }
 
 // impact describes the failure caused by a gap in a range of this kind.
-func (k NeedKind) impact() string {
+func (k RangeKind) impact() string {
 	switch k {
 	case Restart, UnitOfWork:
 		return "the next start of the queue manager would fail"
@@ -192,7 +192,7 @@ func (d *decider) keepRuns() []verdictRun { return d.verdictRuns(d.keepVerdict, 
 // verdictRuns evaluates verdictAt at the given indexes and at the start of each required
 // range, the only places where the verdict can change.
 func (d *decider) verdictRuns(verdictAt func(i int) (Verdict, bool), starts ...int) []verdictRun {
-	for _, need := range d.Needs {
+	for _, need := range d.Required {
 		starts = append(starts, d.index(need.From))
 	}
 	slices.Sort(starts)
@@ -206,9 +206,9 @@ func (d *decider) verdictRuns(verdictAt func(i int) (Verdict, bool), starts ...i
 }
 
 // covering returns, for each wanted kind, the oldest range that includes segment i.
-func (d *decider) covering(i int, wanted func(NeedKind) bool) map[NeedKind]Need {
-	covering := make(map[NeedKind]Need)
-	for _, need := range d.Needs {
+func (d *decider) covering(i int, wanted func(RangeKind) bool) map[RangeKind]RequiredRange {
+	covering := make(map[RangeKind]RequiredRange)
+	for _, need := range d.Required {
 		if !wanted(need.Kind) || d.index(need.From) > i {
 			continue
 		}
@@ -244,7 +244,7 @@ func (d *decider) keepVerdict(i int) (Verdict, bool) {
 
 // pointLabel briefly describes where a range starts. After a tie or conflicting readings
 // it may start in an older segment than MQ reported; then both are named.
-func (d *decider) pointLabel(n Need) string {
+func (d *decider) pointLabel(n RequiredRange) string {
 	point := n.Kind.String() + " point"
 	at := d.index(n.From)
 	switch {
@@ -302,16 +302,16 @@ func (d *decider) firstCopy(i int) int {
 // are not compared, because local time goes back every autumn. Two readings of the same
 // entry are skipped too: if the receiver name has turned into asterisks, the time alone
 // may select an older segment.
-func WentBack /*rename:WentBack:MovedBack*/ (earlier, later Inventory) string {
+func MovedBack(earlier, later Inventory) string {
 	position := make(map[string]int, len(later.Segments))
 	for i, s := range later.Segments {
 		position[s.ID.Name] = i + 1
 	}
-	for _, before := range earlier.Needs {
+	for _, before := range earlier.Required {
 		if before.Kind != Restart && before.Kind != Media && before.Kind != Published || before.Name == "" {
 			continue
 		}
-		for _, after := range later.Needs {
+		for _, after := range later.Required {
 			if after.Kind != before.Kind || after.Name == "" {
 				continue
 			}
@@ -329,7 +329,7 @@ func WentBack /*rename:WentBack:MovedBack*/ (earlier, later Inventory) string {
 }
 
 // origin returns the first word of the source: AMQ7460, RECLOG, AMQJRNINF.
-func (n Need) origin() string {
+func (n RequiredRange) origin() string {
 	name, _, _ := strings.Cut(n.Source, " ")
 	return name
 }

@@ -44,9 +44,9 @@ func TestDualCopies(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			inv := Inventory{QueueManager: "QMA1", Segments: dualChain(test.spec), Weakest: Conservative,
-				Needs: []Need{rangeAt(Restart, len(strings.Fields(test.spec))-1), rangeAt(PageSet, test.need)}}
-			decision := Decide([]Inventory{inv}, Promise{Strategy: Conservative})
+			inv := Inventory{QueueManager: "QMA1", Segments: dualChain(test.spec), WeakestStrategy: Conservative,
+				Required: []RequiredRange{rangeAt(Restart, len(strings.Fields(test.spec))-1), rangeAt(PageSet, test.need)}}
+			decision := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative})
 			manager := decision.Managers[0]
 			if got := verdictLetters(manager.Verdicts); got != test.want {
 				t.Errorf("verdicts %s, want %s", got, test.want)
@@ -65,8 +65,8 @@ func TestDualCopies(t *testing.T) {
 // On z/OS a missing page set point blocks deletion, as a missing media recovery point
 // does elsewhere.
 func TestMissingPageSetPoint(t *testing.T) {
-	inv := Inventory{QueueManager: "QMA1", Segments: dualChain("ss c"), Needs: []Need{rangeAt(Restart, 1)}}
-	decision := Decide([]Inventory{inv}, Promise{Strategy: Conservative})
+	inv := Inventory{QueueManager: "QMA1", Segments: dualChain("ss c"), Required: []RequiredRange{rangeAt(Restart, 1)}}
+	decision := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative})
 	if got := verdictLetters(decision.Managers[0].Verdicts); got != "hhk" {
 		t.Errorf("verdicts %s", got)
 	}
@@ -74,24 +74,26 @@ func TestMissingPageSetPoint(t *testing.T) {
 
 // One readable copy is enough for immediate recovery.
 func TestDualCopiesOutlook(t *testing.T) {
-	inv := Inventory{QueueManager: "QMA1", Segments: dualChain("sa us c"), Needs: []Need{rangeAt(Restart, 0), rangeAt(PageSet, 1)}}
-	if got := Decide([]Inventory{inv}, Promise{Strategy: Conservative}).Managers[0].Outlook.Restart; got.Ready != AtOnce || got.Missing != 0 {
+	inv := Inventory{QueueManager: "QMA1", Segments: dualChain("sa us c"), Required: []RequiredRange{rangeAt(Restart, 0), rangeAt(PageSet, 1)}}
+	if got := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative}).Managers[0].Outlook.Restart; got.Readiness != Immediate || got.Missing != 0 {
 		t.Errorf("restart %+v", got)
 	}
 }
 
 func TestMovedBack(t *testing.T) {
-	inventory := func(names string, needs ...Need) Inventory {
-		inv := Inventory{Needs: needs}
+	inventory := func(names string, needs ...RequiredRange) Inventory {
+		inv := Inventory{Required: needs}
 		for _, n := range names {
 			inv.Segments = append(inv.Segments, Segment{ID: SegmentID{"QM", "LIB", string(n)}})
 		}
 		return inv
 	}
-	restart := func(name, source string) Need { return Need{Kind: Restart, Name: name, Source: source} }
-	media := func(name string) Need { return Need{Kind: Media, Name: name, Source: "AMQ7462 2026"} }
-	at := func(name, entry string) Need {
-		return Need{Kind: Media, Name: name, Entry: entry, Source: "AMQ7462 2026"}
+	restart := func(name, source string) RequiredRange {
+		return RequiredRange{Kind: Restart, Name: name, Source: source}
+	}
+	media := func(name string) RequiredRange { return RequiredRange{Kind: Media, Name: name, Source: "AMQ7462 2026"} }
+	at := func(name, entry string) RequiredRange {
+		return RequiredRange{Kind: Media, Name: name, Entry: entry, Source: "AMQ7462 2026"}
 	}
 	tests := []struct {
 		name           string
@@ -113,10 +115,10 @@ func TestMovedBack(t *testing.T) {
 		{"another source", inventory("123", restart("3", "AMQ7460 x")), inventory("123", restart("1", "RECLOG x")), false},
 		{"the same source", inventory("123", restart("3", "RECLOG x")), inventory("123", restart("1", "RECLOG y")), true},
 		{"without a name", inventory("123", media("")), inventory("123", media("2")), false},
-		{"a hold is not a recovery point", inventory("123", Need{Kind: Hold, Name: "3"}), inventory("123", Need{Kind: Hold, Name: "1"}), false},
+		{"a hold is not a recovery point", inventory("123", RequiredRange{Kind: Hold, Name: "3"}), inventory("123", RequiredRange{Kind: Hold, Name: "1"}), false},
 	}
 	for _, test := range tests {
-		if got := WentBack(test.earlier, test.later); (got != "") != test.back {
+		if got := MovedBack(test.earlier, test.later); (got != "") != test.back {
 			t.Errorf("%s: %q", test.name, got)
 		}
 	}

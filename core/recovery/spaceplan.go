@@ -11,15 +11,15 @@ type Cost uint8
 
 // Costs. Those up to CostMargin do not affect any recovery.
 const (
-	CostNothing    Cost = iota // the rule already allows the deletion
-	CostStrategy               // the strategy is report-only on this platform; a stronger one is used
-	CostLimits                 // MaxDeletes and MaxPercent
-	CostMinAge                 // MinAge
-	CostKeepNewest             // KeepNewest
-	CostMargin                 // Margin
-	CostUnsaved                // unneeded segments that were never saved are archived first
-	CostRebuild                /*rename:CostRebuild:CostMediaRecovery*/ // media recovery needs a restore first
-	CostRestart                // restart needs a restore first
+	CostNothing       Cost = iota // the rule already allows the deletion
+	CostStrategy                  // the strategy is report-only on this platform; a stronger one is used
+	CostLimits                    // MaxDeletes and MaxPercent
+	CostMinAge                    // MinAge
+	CostKeepNewest                // KeepNewest
+	CostMargin                    // Margin
+	CostUnsaved                   // unneeded segments that were never saved are archived first
+	CostMediaRecovery             // media recovery needs a restore first
+	CostRestart                   // restart needs a restore first
 )
 
 var costNames = [...]string{"nothing", "strategy", "limits", "min-age", "keep-newest", "margin", "unsaved", "rebuild", "restart"}
@@ -34,18 +34,18 @@ func (c Cost) String() string {
 
 // Step lists the additional segments that become deletable at a given cost.
 type Step struct {
-	Cost                                   Cost
-	Promise/*rename:Promise:Rule*/ Promise // the least relaxed rule that allows this step and all earlier ones
-	Segments                               []SegmentID // oldest first within each inventory; each is in only one step
-	Save                                   int         // how many must be archived first
-	Bytes                                  int64       // bytes freed; unknown sizes count as 0
-	Total                                  int64       // bytes freed including earlier steps
-	Enough                                 int         // how many of Segments reach the goal; 0 if it is not reached in this step
-	Outlook                                []Outlook   // per inventory, after this step and the earlier ones
+	Cost     Cost
+	Rule     RetentionRule // the least relaxed rule that allows this step and all earlier ones
+	Segments []SegmentID   // oldest first within each inventory; each is in only one step
+	Save     int           // how many must be archived first
+	Bytes    int64         // bytes freed; unknown sizes count as 0
+	Total    int64         // bytes freed including earlier steps
+	Enough   int           // how many of Segments reach the goal; 0 if it is not reached in this step
+	Outlook  []Outlook     // per inventory, after this step and the earlier ones
 }
 
 // Retained is a group of segments that no step frees, all for the same reason.
-type Rest /*rename:Rest:Retained*/ struct {
+type Retained struct {
 	Verdict     Verdict // of the first segment, under the weakest rule that the platform supports
 	Needed      bool    // a recovery reads them; always false for holds
 	First, Last SegmentID
@@ -55,10 +55,10 @@ type Rest /*rename:Rest:Retained*/ struct {
 
 // SpacePlan is the result of [PlanSpace].
 type SpacePlan struct {
-	Blocked                             string // why deletion is blocked in every step; empty if it is not
-	Steps                               []Step // steps that free something, by increasing cost
-	Rest/*rename:Rest:Retained*/ []Rest // segments kept in any case, oldest first
-	Met                                 bool // the steps together reach the goal
+	Blocked  string     // why deletion is blocked in every step; empty if it is not
+	Steps    []Step     // steps that free something, by increasing cost
+	Retained []Retained // segments kept in any case, oldest first
+	Met      bool       // the steps together reach the goal
 }
 
 // PlanSpace reports how to free goal bytes while weakening the rule as little as
@@ -71,7 +71,7 @@ type SpacePlan struct {
 // filling up. Exceeding MaxPercent does not; it is one of the limits to relax.
 //
 // PlanSpace is advisory. Runs always apply the configured rule.
-func Reach /*rename:Reach:PlanSpace*/ (inventories []Inventory, rule Promise, goal int64) SpacePlan {
+func PlanSpace(inventories []Inventory, rule RetentionRule, goal int64) SpacePlan {
 	r := spacePlanner{inventories: inventories, goal: goal, freed: make([][]bool, len(inventories))}
 	for i, inv := range inventories {
 		r.freed[i] = make([]bool, len(inv.Segments))
@@ -86,7 +86,7 @@ func Reach /*rename:Reach:PlanSpace*/ (inventories []Inventory, rule Promise, go
 		}
 	}
 	for i := range r.plan.Steps {
-		r.plan.Steps[i].Promise = tighten(inventories, r.plan.Steps[i].Promise, rule)
+		r.plan.Steps[i].Rule = tighten(inventories, r.plan.Steps[i].Rule, rule)
 	}
 	r.collectRetained()
 	r.plan.Met = r.total >= goal
@@ -105,37 +105,37 @@ type spacePlanner struct {
 // relaxedRule is a rule with the cost of its latest relaxation.
 type relaxedRule struct {
 	cost Cost
-	rule Promise
+	rule RetentionRule
 }
 
 // relaxations returns successively weaker rules, from p to the weakest that the platform
 // supports. If p is report-only, the sequence restarts with Conservative.
-func relaxations(p Promise, weakest Strategy) []relaxedRule {
+func relaxations(p RetentionRule, weakest Strategy) []relaxedRule {
 	rules := []relaxedRule{{CostNothing, p}}
-	relax := func(cost Cost, applies bool, change func(*Promise)) {
+	relax := func(cost Cost, applies bool, change func(*RetentionRule)) {
 		if applies {
 			change(&p)
 			rules = append(rules, relaxedRule{cost, p})
 		}
 	}
-	relax(CostStrategy, p.Strategy > weakest, func(p *Promise) { p.Strategy = Conservative })
-	relax(CostLimits, p.MaxDeletes > 0 || p.MaxPercent > 0, func(p *Promise) { p.MaxDeletes, p.MaxPercent = 0, 0 })
-	relax(CostMinAge, p.MinAge > 0, func(p *Promise) { p.MinAge = 0 })
-	relax(CostKeepNewest, p.KeepNewest > 0, func(p *Promise) { p.KeepNewest = 0 })
-	relax(CostMargin, p.Margin > 0, func(p *Promise) { p.Margin = 0 })
-	relax(CostUnsaved, p.Unsaved == HoldUnsaved, func(p *Promise) { p.Unsaved = SaveUnsaved })
-	relax(CostRebuild, p.Strategy < FastStartup && FastStartup <= weakest, func(p *Promise) { p.Strategy = FastStartup })
-	relax(CostRestart, p.Strategy < Aggressive && Aggressive <= weakest, func(p *Promise) { p.Strategy = Aggressive })
+	relax(CostStrategy, p.Strategy > weakest, func(p *RetentionRule) { p.Strategy = Conservative })
+	relax(CostLimits, p.MaxDeletes > 0 || p.MaxPercent > 0, func(p *RetentionRule) { p.MaxDeletes, p.MaxPercent = 0, 0 })
+	relax(CostMinAge, p.MinAge > 0, func(p *RetentionRule) { p.MinAge = 0 })
+	relax(CostKeepNewest, p.KeepNewest > 0, func(p *RetentionRule) { p.KeepNewest = 0 })
+	relax(CostMargin, p.Margin > 0, func(p *RetentionRule) { p.Margin = 0 })
+	relax(CostUnsaved, p.Unsaved == HoldUnsaved, func(p *RetentionRule) { p.Unsaved = SaveUnsaved })
+	relax(CostMediaRecovery, p.Strategy < FastStartup && FastStartup <= weakest, func(p *RetentionRule) { p.Strategy = FastStartup })
+	relax(CostRestart, p.Strategy < Aggressive && Aggressive <= weakest, func(p *RetentionRule) { p.Strategy = Aggressive })
 	return rules
 }
 
 // weakestStrategy returns the weakest strategy that all inventories support. If a queue
 // manager removes segments itself, a weaker strategy would free nothing.
-func weakestStrategy(inventories []Inventory, rule Promise) Strategy {
+func weakestStrategy(inventories []Inventory, rule RetentionRule) Strategy {
 	least := Aggressive
 	for _, inv := range inventories {
-		if inv.Weakest != NoStrategy {
-			least = min(least, inv.Weakest)
+		if inv.WeakestStrategy != NoStrategy {
+			least = min(least, inv.WeakestStrategy)
 		}
 	}
 	for _, inv := range inventories {
@@ -147,7 +147,7 @@ func weakestStrategy(inventories []Inventory, rule Promise) Strategy {
 }
 
 // decideAll evaluates one rule and returns the reason if deletion is blocked.
-func decideAll(inventories []Inventory, rule Promise) ([]*decider, string) {
+func decideAll(inventories []Inventory, rule RetentionRule) ([]*decider, string) {
 	deciders := make([]*decider, len(inventories))
 	why := ""
 	for i, inv := range inventories {
@@ -162,15 +162,15 @@ func decideAll(inventories []Inventory, rule Promise) ([]*decider, string) {
 
 // tighten restores each setting of the original rule whose relaxation does not affect the
 // deletions, so that the operator changes no more of the policy than necessary.
-func tighten(inventories []Inventory, relaxed, original Promise) Promise {
+func tighten(inventories []Inventory, relaxed, original RetentionRule) RetentionRule {
 	deciders, _ := decideAll(inventories, relaxed)
-	for _, restore := range []func(*Promise){
-		func(p *Promise) { p.Unsaved = original.Unsaved },
-		func(p *Promise) { p.Margin = original.Margin },
-		func(p *Promise) { p.KeepNewest = original.KeepNewest },
-		func(p *Promise) { p.MinAge = original.MinAge },
-		func(p *Promise) { p.MaxPercent = original.MaxPercent },
-		func(p *Promise) { p.MaxDeletes = original.MaxDeletes },
+	for _, restore := range []func(*RetentionRule){
+		func(p *RetentionRule) { p.Unsaved = original.Unsaved },
+		func(p *RetentionRule) { p.Margin = original.Margin },
+		func(p *RetentionRule) { p.KeepNewest = original.KeepNewest },
+		func(p *RetentionRule) { p.MinAge = original.MinAge },
+		func(p *RetentionRule) { p.MaxPercent = original.MaxPercent },
+		func(p *RetentionRule) { p.MaxDeletes = original.MaxDeletes },
 	} {
 		tighter := relaxed
 		restore(&tighter)
@@ -189,7 +189,7 @@ func sameDeletions(a, b []*decider) bool {
 	for m := range a {
 		for i, v := range a[m].verdicts {
 			w := b[m].verdicts[i]
-			if v.Kind != w.Kind && (v.Kind.Goes() || w.Kind.Goes()) {
+			if v.Kind != w.Kind && (v.Kind.Deletes() || w.Kind.Deletes()) {
 				return false
 			}
 		}
@@ -199,10 +199,10 @@ func sameDeletions(a, b []*decider) bool {
 
 // addStep adds a step for the segments that a rule frees beyond the earlier steps.
 func (r *spacePlanner) addStep(relaxed relaxedRule, deciders []*decider) {
-	step := Step{Cost: relaxed.cost, Promise: relaxed.rule, Total: r.total}
+	step := Step{Cost: relaxed.cost, Rule: relaxed.rule, Total: r.total}
 	for m, d := range deciders {
 		for i, s := range r.inventories[m].Segments {
-			if !d.verdicts[i].Kind.Goes() || r.freed[m][i] {
+			if !d.verdicts[i].Kind.Deletes() || r.freed[m][i] {
 				continue
 			}
 			r.freed[m][i] = true
@@ -245,11 +245,11 @@ func (r *spacePlanner) collectRetained() {
 			}
 			index, ok := groups[k]
 			if !ok {
-				index = len(r.plan.Rest)
+				index = len(r.plan.Retained)
 				groups[k] = index
-				r.plan.Rest = append(r.plan.Rest, Rest{Verdict: v, Needed: k.needed, First: s.ID})
+				r.plan.Retained = append(r.plan.Retained, Retained{Verdict: v, Needed: k.needed, First: s.ID})
 			}
-			group := &r.plan.Rest[index]
+			group := &r.plan.Retained[index]
 			group.Last = s.ID
 			group.Segments++
 			group.Bytes += s.Bytes

@@ -36,7 +36,7 @@ func formatSteps(plan SpacePlan) string {
 // it.
 func formatRetained(plan SpacePlan) string {
 	var list []string
-	for _, r := range plan.Rest {
+	for _, r := range plan.Retained {
 		text := r.Verdict.Reason + ":" + r.First.Name + "-" + r.Last.Name
 		if r.Needed {
 			text += "*"
@@ -47,13 +47,13 @@ func formatRetained(plan SpacePlan) string {
 }
 
 func TestPlanSpace(t *testing.T) {
-	conservative := Promise{Strategy: Conservative}
-	multiplatforms := func(inv *Inventory) { inv.Weakest = FastStartup }
+	conservative := RetentionRule{Strategy: Conservative}
+	multiplatforms := func(inv *Inventory) { inv.WeakestStrategy = FastStartup }
 	tests := []struct {
 		name           string
 		chain          string // 100 bytes each
 		restart, media int
-		rule           Promise
+		rule           RetentionRule
 		goal           int64
 		change         func(*Inventory)
 		steps, rest    string
@@ -65,25 +65,25 @@ func TestPlanSpace(t *testing.T) {
 		{name: "counts and ages are relaxed first", chain: "sssssssssc", restart: 8, media: 8, goal: 1, change: func(inv *Inventory) {
 			multiplatforms(inv)
 			for i := range 3 {
-				inv.Segments[i].Unneeded = inv.Observed.Add(-2 * time.Hour)
+				inv.Segments[i].UnneededSince = inv.Observed.Add(-2 * time.Hour)
 			}
-		}, rule: Promise{Strategy: Conservative, Margin: 1, KeepNewest: 4, MinAge: time.Hour, MaxDeletes: 1},
+		}, rule: RetentionRule{Strategy: Conservative, Margin: 1, KeepNewest: 4, MinAge: time.Hour, MaxDeletes: 1},
 			steps: "nothing:0/0 limits:12/0 min-age:345/0 keep-newest:6/0 margin:7/0 !", rest: "needed-restart:8-8* current:9-9*"},
-		{name: "percent limit is relaxed", chain: "sssssc", restart: 4, media: 4, rule: Promise{Strategy: Conservative, MaxPercent: 10}, goal: 300,
+		{name: "percent limit is relaxed", chain: "sssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, MaxPercent: 10}, goal: 300,
 			change: multiplatforms, steps: "limits:0123/0 !", rest: "needed-restart:4-4* current:5-5*"},
 		{name: "unsaved segments and those they block", chain: "sosooc", restart: 4, media: 4, rule: conservative, goal: 400,
 			change: multiplatforms, steps: "nothing:0/0 unsaved:123/2 !", rest: "needed-restart:4-4* current:5-5*"},
 		{name: "archived segments are not saved again", chain: "sssssc", restart: 4, media: 2, rule: conservative, goal: 400,
 			change: func(inv *Inventory) { multiplatforms(inv); withCopies(2, 3)(inv) },
 			steps:  "nothing:01/0 rebuild:23/0 !", rest: "needed-restart:4-4* current:5-5*"},
-		{name: "fast-startup deletes the media range at no cost", chain: "sssssc", restart: 4, media: 2, rule: Promise{Strategy: FastStartup}, goal: 400,
+		{name: "fast-startup deletes the media range at no cost", chain: "sssssc", restart: 4, media: 2, rule: RetentionRule{Strategy: FastStartup}, goal: 400,
 			change: multiplatforms, steps: "nothing:0123/2 !", rest: "needed-restart:4-4* current:5-5*"},
-		{name: "report-only strategy restarts from conservative", chain: "sssssc", restart: 4, media: 2, rule: Promise{Strategy: Aggressive}, goal: 400,
+		{name: "report-only strategy restarts from conservative", chain: "sssssc", restart: 4, media: 2, rule: RetentionRule{Strategy: Aggressive}, goal: 400,
 			change: multiplatforms, steps: "strategy:01/0 rebuild:23/2 !", rest: "needed-restart:4-4* current:5-5*"},
 		{name: "holds apply under every rule", chain: "sssssc", restart: 4, media: 4, rule: conservative, goal: 1,
 			change: func(inv *Inventory) {
 				multiplatforms(inv)
-				inv.Needs = append(inv.Needs, Need{Kind: Hold, From: 25, Source: "hold 7 case 4711"})
+				inv.Required = append(inv.Required, RequiredRange{Kind: Hold, From: 25, Source: "hold 7 case 4711"})
 			}, steps: "nothing:0/0 !", rest: "on-hold:1-3 needed-restart:4-4* current:5-5*"},
 		{name: "pinned segment", chain: "ssssc", restart: 3, media: 3, rule: conservative, goal: 1,
 			change: func(inv *Inventory) { multiplatforms(inv); inv.Segments[0].Pin = "a remote journal lags" },
@@ -92,7 +92,7 @@ func TestPlanSpace(t *testing.T) {
 			change: func(inv *Inventory) { multiplatforms(inv); inv.Remover = ByManager },
 			steps:  "", rest: "reuse:0-0 queue-manager-removes:1-1 needed-media:2-3* needed-restart:4-4* current:5-5*"},
 		{name: "the queue manager waits for archiving", chain: "rsoooc", restart: 4, media: 3, rule: conservative, goal: 1,
-			change: func(inv *Inventory) { multiplatforms(inv); inv.Remover = OnceReported },
+			change: func(inv *Inventory) { multiplatforms(inv); inv.Remover = ByManagerOnceArchived },
 			steps:  "", rest: "reuse:0-0 queue-manager-removes:1-1 not-archived:2-2 not-archived:3-4* current:5-5*"},
 		{name: "goal of zero", chain: "sc", restart: 1, media: 1, rule: conservative, goal: 0,
 			steps: "nothing:0/0 !", rest: "current:1-1*"},
@@ -100,11 +100,11 @@ func TestPlanSpace(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			inv := Inventory{QueueManager: "QM", Ordered: true, Observed: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC),
-				Segments: chain(test.chain), Needs: []Need{rangeAt(Restart, test.restart), rangeAt(Media, test.media)}}
+				Segments: chain(test.chain), Required: []RequiredRange{rangeAt(Restart, test.restart), rangeAt(Media, test.media)}}
 			if test.change != nil {
 				test.change(&inv)
 			}
-			plan := Reach([]Inventory{inv}, test.rule, test.goal)
+			plan := PlanSpace([]Inventory{inv}, test.rule, test.goal)
 			if plan.Blocked != "" {
 				t.Fatal(plan.Blocked)
 			}
@@ -119,13 +119,13 @@ func TestPlanSpace(t *testing.T) {
 }
 
 func TestPlanSpaceStepTotals(t *testing.T) {
-	inv := Inventory{QueueManager: "QM", Ordered: true, Weakest: FastStartup, Segments: chain("ssssssc"),
-		Needs: []Need{rangeAt(Restart, 5), rangeAt(Media, 1)}}
+	inv := Inventory{QueueManager: "QM", Ordered: true, WeakestStrategy: FastStartup, Segments: chain("ssssssc"),
+		Required: []RequiredRange{rangeAt(Restart, 5), rangeAt(Media, 1)}}
 	for i := range inv.Segments {
 		inv.Segments[i].Bytes = int64(100 * (i + 1))
 	}
 	for need, enough := range map[int64][2]int{0: {0, 0}, 1: {1, 0}, 100: {1, 0}, 101: {0, 1}, 600: {0, 2}, 601: {0, 3}, 1500: {0, 4}, 1501: {0, 0}} {
-		plan := Reach([]Inventory{inv}, Promise{Strategy: Conservative}, need)
+		plan := PlanSpace([]Inventory{inv}, RetentionRule{Strategy: Conservative}, need)
 		if len(plan.Steps) != 2 {
 			t.Fatal(formatSteps(plan))
 		}
@@ -136,47 +136,49 @@ func TestPlanSpaceStepTotals(t *testing.T) {
 		if one.Bytes != 100 || one.Total != 100 || two.Bytes != 1400 || two.Total != 1500 || two.Save != 4 {
 			t.Errorf("%+v", plan.Steps)
 		}
-		if one.Outlook[0].Rebuild.Ready != AtOnce || two.Outlook[0].Rebuild.Ready != RestoreFirst || two.Outlook[0].Restart.Ready != AtOnce {
+		if one.Outlook[0].Media.Readiness != Immediate || two.Outlook[0].Media.Readiness != RestoreFirst || two.Outlook[0].Restart.Readiness != Immediate {
 			t.Errorf("%+v", plan.Steps)
 		}
 	}
 }
 
 func TestPlanSpaceRelaxesMinimally(t *testing.T) {
-	inv := Inventory{QueueManager: "QM", Ordered: true, Weakest: FastStartup, Segments: chain("ssosssc"),
-		Needs: []Need{rangeAt(Restart, 5), rangeAt(Media, 4)}}
-	task := Promise{Strategy: Conservative, MaxDeletes: 3, MaxPercent: 90, KeepNewest: 2, Margin: 1}
-	var rules []Promise
-	for _, step := range Reach([]Inventory{inv}, task, 1).Steps {
-		rules = append(rules, step.Promise)
+	inv := Inventory{QueueManager: "QM", Ordered: true, WeakestStrategy: FastStartup, Segments: chain("ssosssc"),
+		Required: []RequiredRange{rangeAt(Restart, 5), rangeAt(Media, 4)}}
+	task := RetentionRule{Strategy: Conservative, MaxDeletes: 3, MaxPercent: 90, KeepNewest: 2, Margin: 1}
+	var rules []RetentionRule
+	for _, step := range PlanSpace([]Inventory{inv}, task, 1).Steps {
+		rules = append(rules, step.Rule)
 	}
 	saved, all, media := task, task, task
 	saved.Margin = 0 // frees nothing by itself: 3 is blocked by 2, which was never saved
 	saved.Unsaved = SaveUnsaved
 	saved.MaxDeletes = 0
 	media.Unsaved, media.MaxDeletes, media.Margin, media.Strategy = SaveUnsaved, 0, 0, FastStartup
-	want := []Promise{all, saved, media}
+	want := []RetentionRule{all, saved, media}
 	if !reflect.DeepEqual(rules, want) {
 		t.Errorf("%+v\nwant %+v", rules, want)
 	}
 }
 
 func TestPlanSpaceBlockedByCriticalFinding(t *testing.T) {
-	healthy := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssc"), Needs: []Need{rangeAt(Restart, 2), rangeAt(Media, 2)}}
-	for name, change := range map[string]func(*Inventory, *Promise){
-		"missing response":          func(inv *Inventory, _ *Promise) { inv.Open = []finding.Finding{finding.New(finding.NotAnswered, "x")} },
-		"no media point":            func(inv *Inventory, _ *Promise) { inv.Needs = inv.Needs[:1] },
-		"needed segment missing":    func(inv *Inventory, _ *Promise) { inv.Segments[2].State = Absent },
-		"point only in error log":   func(inv *Inventory, _ *Promise) { inv.Needs[0].Logged = true },
-		"no strategy":               func(_ *Inventory, p *Promise) { p.Strategy = NoStrategy },
-		"no current segment":        func(inv *Inventory, _ *Promise) { inv.Segments = inv.Segments[:3] },
-		"needed, only in the store": func(inv *Inventory, _ *Promise) { inv.Segments[2].State = Absent; withCopies(2)(inv) },
+	healthy := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssc"), Required: []RequiredRange{rangeAt(Restart, 2), rangeAt(Media, 2)}}
+	for name, change := range map[string]func(*Inventory, *RetentionRule){
+		"missing response": func(inv *Inventory, _ *RetentionRule) {
+			inv.Findings = []finding.Finding{finding.New(finding.NoResponse, "x")}
+		},
+		"no media point":            func(inv *Inventory, _ *RetentionRule) { inv.Required = inv.Required[:1] },
+		"needed segment missing":    func(inv *Inventory, _ *RetentionRule) { inv.Segments[2].State = Absent },
+		"point only in error log":   func(inv *Inventory, _ *RetentionRule) { inv.Required[0].FromErrorLog = true },
+		"no strategy":               func(_ *Inventory, p *RetentionRule) { p.Strategy = NoStrategy },
+		"no current segment":        func(inv *Inventory, _ *RetentionRule) { inv.Segments = inv.Segments[:3] },
+		"needed, only in the store": func(inv *Inventory, _ *RetentionRule) { inv.Segments[2].State = Absent; withCopies(2)(inv) },
 	} {
-		inv, rule := healthy, Promise{Strategy: Conservative}
-		inv.Segments, inv.Needs = append([]Segment{}, healthy.Segments...), append([]Need{}, healthy.Needs...)
+		inv, rule := healthy, RetentionRule{Strategy: Conservative}
+		inv.Segments, inv.Required = append([]Segment{}, healthy.Segments...), append([]RequiredRange{}, healthy.Required...)
 		change(&inv, &rule)
-		plan := Reach([]Inventory{healthy, inv}, rule, 1)
-		if plan.Blocked == "" || len(plan.Steps) > 0 || len(plan.Rest) > 0 || plan.Met {
+		plan := PlanSpace([]Inventory{healthy, inv}, rule, 1)
+		if plan.Blocked == "" || len(plan.Steps) > 0 || len(plan.Retained) > 0 || plan.Met {
 			t.Errorf("%s: %+v", name, plan)
 		}
 	}
@@ -184,12 +186,12 @@ func TestPlanSpaceBlockedByCriticalFinding(t *testing.T) {
 
 // A relaxation that lacks its recovery point is skipped, but weaker ones are still tried.
 func TestPlanSpaceSkipsBlockedRule(t *testing.T) {
-	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssc"), Needs: []Need{rangeAt(Published, 1)}}
-	if got := formatSteps(Reach([]Inventory{inv}, Promise{Strategy: Conservative}, 1)); got != "nothing:0/0 restart:12/2 !" {
+	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssc"), Required: []RequiredRange{rangeAt(Published, 1)}}
+	if got := formatSteps(PlanSpace([]Inventory{inv}, RetentionRule{Strategy: Conservative}, 1)); got != "nothing:0/0 restart:12/2 !" {
 		t.Error(got)
 	}
-	inv.Weakest = FastStartup
-	if got := formatSteps(Reach([]Inventory{inv}, Promise{Strategy: Conservative}, 1)); got != "nothing:0/0 !" {
+	inv.WeakestStrategy = FastStartup
+	if got := formatSteps(PlanSpace([]Inventory{inv}, RetentionRule{Strategy: Conservative}, 1)); got != "nothing:0/0 !" {
 		t.Error(got)
 	}
 }
@@ -201,14 +203,14 @@ func TestPlanSpaceProperties(t *testing.T) {
 	testrun.Checks(t, 3000, 30000)
 	rapid.Check(t, func(t *rapid.T) {
 		inv := drawInventory(t)
-		inv.Weakest = Strategy(upTo(t, 3, "weakest"))
+		inv.WeakestStrategy = Strategy(upTo(t, 3, "weakest"))
 		inv.Remover = Remover(max(0, upTo(t, 4, "remover")-2))
 		for i := range inv.Segments {
 			inv.Segments[i].Bytes = int64(upTo(t, 5, "bytes"))
 		}
 		rule, need := drawRule(t), int64(upTo(t, 40, "need"))
-		plan := Reach([]Inventory{inv}, rule, need)
-		if !reflect.DeepEqual(plan, Reach([]Inventory{inv}, rule, need)) {
+		plan := PlanSpace([]Inventory{inv}, rule, need)
+		if !reflect.DeepEqual(plan, PlanSpace([]Inventory{inv}, rule, need)) {
 			t.Fatal("the result is not deterministic")
 		}
 		checkSpacePlan(t, inv, rule, need, plan)
@@ -221,7 +223,7 @@ func TestPlanSpaceProperties(t *testing.T) {
 	}
 }
 
-func checkSpacePlan(t *rapid.T, inv Inventory, rule Promise, need int64, plan SpacePlan) {
+func checkSpacePlan(t *rapid.T, inv Inventory, rule RetentionRule, need int64, plan SpacePlan) {
 	if !(oracle{inv, rule}).valid() {
 		if plan.Blocked == "" || len(plan.Steps) > 0 {
 			t.Fatalf("invalid inventory does not block deletion: %+v", plan)
@@ -239,11 +241,11 @@ func checkSpacePlan(t *rapid.T, inv Inventory, rule Promise, need int64, plan Sp
 			t.Fatalf("step %s after %s", step.Cost, plan.Steps[n-1].Cost)
 		}
 		before := total
-		verdicts := Decide([]Inventory{inv}, step.Promise).Managers[0].Verdicts
+		verdicts := Decide([]Inventory{inv}, step.Rule).Managers[0].Verdicts
 		save, enough := 0, 0
 		for k, id := range step.Segments {
 			i := indexOf[id]
-			if freed[id] || !verdicts[i].Kind.Goes() || k > 0 && i <= indexOf[step.Segments[k-1]] {
+			if freed[id] || !verdicts[i].Kind.Deletes() || k > 0 && i <= indexOf[step.Segments[k-1]] {
 				t.Fatalf("step %s: %s", step.Cost, id)
 			}
 			freed[id] = true
@@ -259,8 +261,8 @@ func checkSpacePlan(t *rapid.T, inv Inventory, rule Promise, need int64, plan Sp
 			t.Fatalf("step %s: %+v, want %d of %d, %d saved, %d enough", step.Cost, step, total-before, total, save, enough)
 		}
 		for i, v := range verdicts { // the steps so far equal the deletions under this step's rule
-			if v.Kind.Goes() != freed[inv.Segments[i].ID] {
-				t.Fatalf("step %s: %s deleted: %t", step.Cost, inv.Segments[i].ID, v.Kind.Goes())
+			if v.Kind.Deletes() != freed[inv.Segments[i].ID] {
+				t.Fatalf("step %s: %s deleted: %t", step.Cost, inv.Segments[i].ID, v.Kind.Deletes())
 			}
 		}
 	}
@@ -272,16 +274,16 @@ func checkSpacePlan(t *rapid.T, inv Inventory, rule Promise, need int64, plan Sp
 
 // checkRetained verifies that no step frees a segment that the weakest rule keeps, and
 // that all other segments are listed as retained.
-func checkRetained(t *rapid.T, inv Inventory, rule Promise, plan SpacePlan, freed map[SegmentID]bool) {
-	weakest := Promise{Strategy: inv.Weakest, Unsaved: max(rule.Unsaved, SaveUnsaved), TrustErrorLog: rule.TrustErrorLog}
-	if inv.Weakest == NoStrategy {
+func checkRetained(t *rapid.T, inv Inventory, rule RetentionRule, plan SpacePlan, freed map[SegmentID]bool) {
+	weakest := RetentionRule{Strategy: inv.WeakestStrategy, Unsaved: max(rule.Unsaved, SaveUnsaved), TrustErrorLog: rule.TrustErrorLog}
+	if inv.WeakestStrategy == NoStrategy {
 		weakest.Strategy = Aggressive
 	}
 	valid := (oracle{inv, weakest}).valid()
 	stays, bytes := 0, int64(0)
 	for i, v := range Decide([]Inventory{inv}, weakest).Managers[0].Verdicts {
 		s := inv.Segments[i]
-		if freed[s.ID] && !v.Kind.Goes() && valid {
+		if freed[s.ID] && !v.Kind.Deletes() && valid {
 			t.Fatalf("%s is freed, but %s keeps it: %s", s.ID, weakest.Strategy, v.Why)
 		}
 		if s.State != Absent && !freed[s.ID] {
@@ -289,7 +291,7 @@ func checkRetained(t *rapid.T, inv Inventory, rule Promise, plan SpacePlan, free
 			bytes += s.Bytes
 		}
 	}
-	for _, r := range plan.Rest {
+	for _, r := range plan.Retained {
 		stays -= r.Segments
 		bytes -= r.Bytes
 	}

@@ -113,7 +113,7 @@ func facts(tb testing.TB, dir string) {
 	must(tb, err)
 	seen, err := ibmi.ReadJournal(tb.Context(), asks{e}, e.Targets()[0])
 	must(tb, err)
-	recovery.Decide([]recovery.Inventory{seen.Inventory}, recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved})
+	recovery.Decide([]recovery.Inventory{seen.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved})
 	must(tb, e.Close(tb.Context()))
 }
 

@@ -25,7 +25,7 @@ var ErrNoEstate = errors.New("there is no estate")
 var ErrNoManager = errors.New("the estate has no such queue manager")
 
 // Estate is an estate that is open, to be changed ([Open]) or only to be
-// looked at ([Look]). It is for one goroutine, but for [Estate.Ask].
+// looked at ([Look]). It is for one goroutine, but for [Estate.Query].
 type Estate struct {
 	dir       string
 	lock      *flock.Flock
@@ -271,18 +271,18 @@ func (e *Estate) Engine(name string) *engine.Engine {
 	return nil
 }
 
-// Ask answers a question to one of the queue managers. It is safe for
+// Query answers a question to one of the queue managers. It is safe for
 // concurrent use.
-func (e *Estate) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (e *Estate) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	return e.AskAs(ctx, "", q)
 }
 
 // AskAs answers a question of a user; empty: of one who may do everything. What
 // the user may not see is left out, or fails. It is safe for concurrent use.
-func (e *Estate) AskAs(ctx context.Context, user string, q mq.Question) (mq.Answer, error) {
+func (e *Estate) AskAs(ctx context.Context, user string, q mq.Query) (mq.Response, error) {
 	s, _, err := e.find(q.QueueManager)
 	if err != nil {
-		return mq.Answer{}, &mq.NotAnswered{Question: q}
+		return mq.Response{}, &mq.NoResponseError{Query: q}
 	}
 	return s.ask(ctx, user, q)
 }

@@ -84,7 +84,7 @@ func advance(t *testing.T, e *sim.Estate, by time.Duration) []sim.Worked {
 // What one command does in a day, twenty-four commands do in hours: nothing
 // shows that the simulator's process was another each time.
 func TestTimePassesInOneStepOrInMany(t *testing.T) {
-	questions := []mq.Question{
+	questions := []mq.Query{
 		{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_RECEIVER_INFO"},
 		{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_INFO"},
 		{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.MESSAGE_QUEUE_INFO"},
@@ -110,7 +110,7 @@ func TestTimePassesInOneStepOrInMany(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, q := range questions {
-			answer, err := e.Ask(t.Context(), q)
+			answer, err := e.Query(t.Context(), q)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -61,7 +61,7 @@ func (b *bed) gives(id, text string) {
 // shows asks a question whose answer must hold a text.
 func (b *bed) shows(language mq.Language, question, text string) {
 	b.Helper()
-	answer, err := b.e.Ask(b.Context(), mq.Question{Language: language, QueueManager: "ORDERS", Text: question})
+	answer, err := b.e.Query(b.Context(), mq.Query{Language: language, QueueManager: "ORDERS", Text: question})
 	if err != nil || !strings.Contains(string(answer.Body), text) {
 		b.Errorf("%s: %v: %q is not in %s", question, err, text, answer.Body)
 	}

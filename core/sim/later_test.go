@@ -26,7 +26,7 @@ func deleteLater(t *testing.T, e *sim.Estate, job *os400.Job, receiver int) {
 // oldest gives the first receiver of the directory.
 func oldest(t *testing.T, e *sim.Estate) string {
 	t.Helper()
-	answer, err := e.Ask(t.Context(), mq.Question{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_RECEIVER_INFO"})
+	answer, err := e.Query(t.Context(), mq.Query{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_RECEIVER_INFO"})
 	must(t, err)
 	rows, err := csv.NewReader(bytes.NewReader(answer.Body)).ReadAll()
 	must(t, err)

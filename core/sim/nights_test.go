@@ -121,7 +121,7 @@ func (n *night) crash() {
 func (n *night) housekeeping() int {
 	facts, err := ibmi.ReadJournal(n.t.Context(), asks{n.estate}, n.estate.Targets()[0])
 	n.must(err)
-	d := recovery.Decide([]recovery.Inventory{facts.Inventory}, recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved})
+	d := recovery.Decide([]recovery.Inventory{facts.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved})
 	gone := 0
 	for i, v := range d.Managers[0].Verdicts {
 		if v.Kind != recovery.Delete {
@@ -180,9 +180,9 @@ func (n *night) contents() map[string][]string {
 // asks answers as a connection does: of what the host knows there is nothing.
 type asks struct{ *sim.Estate }
 
-func (a asks) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
-	if q.Language.OfHost() {
-		return mq.Answer{At: a.Now()}, nil
+func (a asks) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if q.Language.ServedByAgent() {
+		return mq.Response{At: a.Now()}, nil
 	}
-	return a.Estate.Ask(ctx, q)
+	return a.Estate.Query(ctx, q)
 }

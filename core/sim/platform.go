@@ -33,7 +33,7 @@ type platform interface {
 	// force makes durable what was left to it.
 	force() error
 	// ask answers a question of a user; empty: of who may do everything.
-	ask(ctx context.Context, user string, q mq.Question) (mq.Answer, error)
+	ask(ctx context.Context, user string, q mq.Query) (mq.Response, error)
 }
 
 // manager is a queue manager as the estate needs it.

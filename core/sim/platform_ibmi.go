@@ -130,7 +130,7 @@ func (i *ibmiSystem) suspend(ctx context.Context) error { return i.machine.Suspe
 func (i *ibmiSystem) force() error                      { return i.os.Force() }
 
 // ask answers a question of a user profile; empty: of QMQM.
-func (i *ibmiSystem) ask(ctx context.Context, user string, q mq.Question) (mq.Answer, error) {
+func (i *ibmiSystem) ask(ctx context.Context, user string, q mq.Query) (mq.Response, error) {
 	return i.machine.AskAs(ctx, cmp.Or(user, operator), q)
 }
 

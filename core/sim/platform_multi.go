@@ -121,8 +121,8 @@ func (h multiSystem) force() error                      { return nil }
 
 // ask answers nothing: who asks a queue manager of Multiplatforms runs commands
 // ([Site.Display]) and reads files.
-func (h multiSystem) ask(_ context.Context, _ string, q mq.Question) (mq.Answer, error) {
-	return mq.Answer{}, &mq.NotAnswered{Question: q}
+func (h multiSystem) ask(_ context.Context, _ string, q mq.Query) (mq.Response, error) {
+	return mq.Response{}, &mq.NoResponseError{Query: q}
 }
 
 // multiManager is a queue manager of Multiplatforms with its system.

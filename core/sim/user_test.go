@@ -15,7 +15,7 @@ import (
 // when the estate was closed in between. Without one it is QMQM who asks.
 func TestUserOfAnEstate(t *testing.T) {
 	dir := made(t, qmgr.Spec{}, "2026-03-10 06:00:00")
-	list := mq.Question{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_RECEIVER_INFO"}
+	list := mq.Query{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_RECEIVER_INFO"}
 	shown := func(e *sim.Estate, user string) int {
 		t.Helper()
 		answer, err := e.AskAs(t.Context(), user, list)

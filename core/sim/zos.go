@@ -90,8 +90,8 @@ func (s *zosSystem) tick(context.Context) error    { return s.group.Tick() }
 func (s *zosSystem) suspend(context.Context) error { return s.group.Suspend() }
 func (s *zosSystem) force() error                  { return nil }
 
-func (s *zosSystem) ask(ctx context.Context, _ string, q mq.Question) (mq.Answer, error) {
-	return s.group.Ask(ctx, q)
+func (s *zosSystem) ask(ctx context.Context, _ string, q mq.Query) (mq.Response, error) {
+	return s.group.Query(ctx, q)
 }
 
 // zosManager is a group or one of its members.
@@ -144,10 +144,10 @@ func (e *Estate) Group(name string) *zos.Group {
 
 // Submit is [zos.Group.Submit] on the group that q names. It takes two seconds
 // of simulated time.
-func (e *Estate) Submit(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (e *Estate) Submit(ctx context.Context, q mq.Query) (mq.Response, error) {
 	group := e.Group(q.QueueManager)
 	if group == nil {
-		return mq.Answer{}, fmt.Errorf("%w on z/OS: %q", ErrNoManager, q.QueueManager)
+		return mq.Response{}, fmt.Errorf("%w on z/OS: %q", ErrNoManager, q.QueueManager)
 	}
 	answer, err := group.Submit(q)
 	if err != nil {

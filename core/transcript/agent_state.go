@@ -14,10 +14,10 @@ import (
 // agentQueries holds the only valid query of each language that the agent answers from
 // its own state.
 var agentQueries = map[mq.Language]string{
-	mq.Store:   observe.ManifestsQuestion,
-	mq.HoldOn:  observe.HoldsQuestion,
-	mq.Note:    observe.NotesQuestion,
-	mq.History: observe.SegmentsQuestion,
+	mq.Store:   observe.ManifestsQuery,
+	mq.Hold:    observe.HoldsQuery,
+	mq.Note:    observe.NotesQuery,
+	mq.History: observe.SegmentsQuery,
 }
 
 // isAgentQuery reports whether a block in an agent language has that language's query, or
@@ -28,9 +28,9 @@ func (b *block) isAgentQuery() bool {
 
 // storedQuery returns the query under which the response to q is stored. A transcript has
 // one HISTORY block per target, whichever parts were requested.
-func storedQuery(q mq.Question) mq.Question {
+func storedQuery(q mq.Query) mq.Query {
 	if len(q.Selections()) > 0 {
-		q.Text = observe.SegmentsQuestion
+		q.Text = observe.SegmentsQuery
 	}
 	return q
 }
@@ -38,15 +38,15 @@ func storedQuery(q mq.Question) mq.Question {
 // widenHistoryQuery widens a query for parts of HISTORY to all samples of those kinds. A
 // replayed plan may select other series than the recorded one, because of another policy
 // or because pseudonyms sort differently.
-func widenHistoryQuery(q mq.Question) mq.Question {
+func widenHistoryQuery(q mq.Query) mq.Query {
 	var kinds []mq.Selection
 	for _, part := range q.Selections() {
-		if all := (mq.Selection{Kind: part.Kind, Pick: mq.PickAll}); !slices.Contains(kinds, all) {
+		if all := (mq.Selection{Kind: part.Kind, Selector: mq.SelectAll}); !slices.Contains(kinds, all) {
 			kinds = append(kinds, all)
 		}
 	}
 	if len(kinds) > 0 {
-		q.Text = mq.SamplesQuestion(kinds...)
+		q.Text = mq.SamplesQuery(kinds...)
 	}
 	return q
 }
@@ -72,10 +72,10 @@ func mergeRows(table, more []byte) []byte {
 
 // HasAgentState reports whether the transcript includes agent state such as holds and
 // notes. A transcript from a collector script does not.
-func (t *Transcript) SaysHost /*rename:SaysHost:HasAgentState*/ () bool {
+func (t *Transcript) HasAgentState() bool {
 	return slices.ContainsFunc(t.entries, func(e entry) bool {
 		b, ok := e.(*block)
-		return ok && b.language.OfHost()
+		return ok && b.language.ServedByAgent()
 	})
 }
 
@@ -94,7 +94,7 @@ func checkAgentBlocks(entries []entry, declared []string) (at int, problem strin
 	first := map[kind]*block{}
 	for i, e := range entries {
 		b, ok := e.(*block)
-		if !ok || !b.language.OfHost() {
+		if !ok || !b.language.ServedByAgent() {
 			continue
 		}
 		key := kind{b.language, b.manager}

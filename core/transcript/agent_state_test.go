@@ -58,7 +58,7 @@ func TestIgnoredAgentBlocksAreErrors(t *testing.T) {
 }
 
 func TestWriteToRejectsIgnoredAgentBlocks(t *testing.T) {
-	transcript := &Transcript{entries: []entry{&block{language: mq.HoldOn, manager: "ORDERS", text: "holds"}}}
+	transcript := &Transcript{entries: []entry{&block{language: mq.Hold, manager: "ORDERS", text: "holds"}}}
 	var out strings.Builder
 	if n, err := transcript.WriteTo(&out); err == nil || n != 0 || !strings.Contains(err.Error(), "HOLD of ORDERS") {
 		t.Errorf("%v, wrote %q", err, out.String())
@@ -68,11 +68,11 @@ func TestWriteToRejectsIgnoredAgentBlocks(t *testing.T) {
 // Conflicting agent responses could not be parsed, so only one is kept: a failure wins
 // over a response, and a later one over an earlier one.
 func TestRecorderKeepsOneAgentResponse(t *testing.T) {
-	q := mq.Question{Language: mq.HoldOn, QueueManager: "QM1", Text: "holds"}
-	other := mq.Question{Language: mq.HoldOn, QueueManager: "QM1", Text: "others"}
+	q := mq.Query{Language: mq.Hold, QueueManager: "QM1", Text: "holds"}
+	other := mq.Query{Language: mq.Hold, QueueManager: "QM1", Text: "others"}
 	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 	respond := func(text string) reply { return reply{q: q, body: []byte(text), at: at} }
-	failed := reply{q: q, err: &mq.Failed{Question: q, Body: []byte("gone\n")}}
+	failed := reply{q: q, err: &mq.QueryError{Query: q, Body: []byte("gone\n")}}
 	for name, test := range map[string]struct {
 		replies []reply
 		want    []string
@@ -85,7 +85,7 @@ func TestRecorderKeepsOneAgentResponse(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := NewRecorder(&fakeQuerier{replies: test.replies}, []mq.Target{{Name: "QM1", Platform: mq.IBMi}})
 			for _, reply := range test.replies {
-				_, _ = r.Ask(t.Context(), reply.q)
+				_, _ = r.Query(t.Context(), reply.q)
 			}
 			reparsed, err := parseText(canonicalText(t, r.Transcript()), nil)
 			if err != nil {
@@ -154,7 +154,7 @@ func TestHasAgentState(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := parsed.SaysHost(); got != want {
+		if got := parsed.HasAgentState(); got != want {
 			t.Errorf("%q: %v", text, got)
 		}
 	}

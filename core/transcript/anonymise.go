@@ -89,7 +89,7 @@ func (s *scrubber) block(b *block) (*block, error) {
 	switch {
 	case b.failed:
 		out.body, err = s.lines(b.body, func(line string) string { return s.freeText(line, strict) })
-	case b.language == mq.SQL, b.language == mq.DB2, b.language.OfHost():
+	case b.language == mq.SQL, b.language == mq.DB2, b.language.ServedByAgent():
 		out.body, err = s.table(b.body)
 	case b.language == mq.UsrSpc:
 		out.body, err = s.userSpace(b.body)

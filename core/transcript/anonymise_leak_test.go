@@ -320,9 +320,9 @@ func extentPlan(t *rapid.T, transcript *Transcript) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(got.Inventory.Segments) == 0 || len(got.Inventory.Needs) == 0 {
-		t.Fatalf("nothing to plan: %+v", got.Inventory.Open)
+	if len(got.Inventory.Segments) == 0 || len(got.Inventory.Required) == 0 {
+		t.Fatalf("nothing to plan: %+v", got.Inventory.Findings)
 	}
-	decision := recovery.Decide([]recovery.Inventory{got.Inventory}, recovery.Promise{Strategy: recovery.Conservative})
+	decision := recovery.Decide([]recovery.Inventory{got.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative})
 	return fmt.Sprintf("%+v\n%+v\n%+v\n%+v", got.Inventory, got.Log, got.Extents, decision)
 }

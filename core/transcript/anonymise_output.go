@@ -175,7 +175,7 @@ func (s *scrubber) query(b *block) string {
 	case mq.LogDir, mq.File, mq.Space:
 		return s.path(b.text)
 	}
-	if b.language.OfHost() {
+	if b.language.ServedByAgent() {
 		if b.isAgentQuery() {
 			return b.text
 		}

@@ -275,7 +275,7 @@ func FuzzAnonymise(f *testing.F) {
 	f.Add("A,JOURNAL_LIBRARY,MESSAGE_TEXT\n1,QMORDERS,\"receiver AMQA000008QMORDERS  2026\"\n")
 	f.Add("QMNAME(ORDERS) CONNAME('a(1)',b) DESCR('x') {\"host\":\"y\"} /var/ORDERS 'q'\n")
 	f.Fuzz(func(t *testing.T, text string) {
-		for _, language := range []mq.Language{mq.SQL, mq.MQSC, mq.LogDir, mq.UsrSpc, mq.HoldOn} {
+		for _, language := range []mq.Language{mq.SQL, mq.MQSC, mq.LogDir, mq.UsrSpc, mq.Hold} {
 			got, err := Anonymise(&Transcript{entries: []entry{
 				&target{name: "ORDERS", platform: mq.IBMi},
 				&block{language: language, manager: "ORDERS", text: text, body: []byte(text)},

@@ -104,7 +104,7 @@ func parseBlock(language, rest string, failed bool) (header, error) {
 // isQueryOptional reports whether a header may omit the query, as for agent state and
 // unsolicited messages.
 func isQueryOptional(language mq.Language) bool {
-	return language.OfHost() || language == mq.Syslog
+	return language.ServedByAgent() || language == mq.Syslog
 }
 
 // checkManagerName validates the name of a queue manager or sharing group.

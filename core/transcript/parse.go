@@ -388,7 +388,7 @@ func (p *parser) warnUndeclared(declared []string) {
 }
 
 // structureDisplay matches a display of a group's structures or log usage, as normalised
-// by [classify.Spelling], and captures the object name.
+// by [classify.Canonical], and captures the object name.
 var structureDisplay = regexp.MustCompile(`^DISPLAY (?:CFSTRUCT|CFSTATUS|SMDSCONN|SMDS|USAGE)\b(?:\(([^)]*)\))?`)
 
 // warnIgnoredGroupBlocks warns of blocks that group plans ignore: they query all

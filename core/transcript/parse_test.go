@@ -31,7 +31,7 @@ func parseText(text string, files map[string]string) (*Transcript, error) {
 
 func mustQuery(t *testing.T, p *Player, language mq.Language, manager, text string) string {
 	t.Helper()
-	got, err := p.Ask(context.Background(), mq.Question{Language: language, QueueManager: manager, Text: text})
+	got, err := p.Query(context.Background(), mq.Query{Language: language, QueueManager: manager, Text: text})
 	if err != nil {
 		t.Fatalf("%s %s: %s: %v", language, manager, text, err)
 	}
@@ -390,7 +390,7 @@ func TestCollectorLayout(t *testing.T) {
 	if receivers := mustQuery(t, p, mq.SQL, "ORDERS", "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='QMORDERS'"); strings.Count(receivers, "\n") != 4 {
 		t.Errorf("receivers\n%s", receivers)
 	}
-	if _, err := p.Ask(t.Context(), mq.Question{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.REMOTE_JOURNAL_INFO"}); err == nil || !strings.Contains(err.Error(), "SQL0204") {
+	if _, err := p.Query(t.Context(), mq.Query{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.REMOTE_JOURNAL_INFO"}); err == nil || !strings.Contains(err.Error(), "SQL0204") {
 		t.Errorf("a missing service: %v", err)
 	}
 	if renamed := mustAnonymise(t, got).Targets(); renamed[0].Library != "QM"+renamed[0].Name || renamed[0].Name == "ORDERS" {

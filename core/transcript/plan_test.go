@@ -20,10 +20,10 @@ func journalPlan(t *testing.T, transcript *Transcript) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(got.Inventory.Segments) == 0 || len(got.Inventory.Needs) == 0 {
-		t.Fatalf("nothing to plan: %+v", got.Inventory.Open)
+	if len(got.Inventory.Segments) == 0 || len(got.Inventory.Required) == 0 {
+		t.Fatalf("nothing to plan: %+v", got.Inventory.Findings)
 	}
-	decision := recovery.Decide([]recovery.Inventory{got.Inventory}, recovery.Promise{Strategy: recovery.Conservative})
+	decision := recovery.Decide([]recovery.Inventory{got.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative})
 	return fmt.Sprintf("%+v\n%+v", got.Inventory, decision)
 }
 

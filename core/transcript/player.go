@@ -46,7 +46,7 @@ func (t *Transcript) Player() *Player {
 		case *block:
 			found := response{block: e, at: seen.of(e.manager)}
 			p.exact[e.key()] = append(p.exact[e.key()], found)
-			if at, ok := e.generalKey(); ok && classify.OnlyVerbObject(e.language, e.text) {
+			if at, ok := e.generalKey(); ok && classify.IsVerbObject(e.language, e.text) {
 				p.general[at] = append(p.general[at], found)
 			}
 			if e.listsEntries() && !e.failed {
@@ -58,7 +58,7 @@ func (t *Transcript) Player() *Player {
 }
 
 func (b *block) key() queryKey {
-	return queryKey{language: b.language, manager: b.manager, text: classify.Spelling(b.language, b.text)}
+	return queryKey{language: b.language, manager: b.manager, text: classify.Canonical(b.language, b.text)}
 }
 
 // generalKey returns the key of a block that answers every form of the query. It returns
@@ -77,43 +77,43 @@ func (b *block) generalKey() (queryKey, bool) {
 // Response.At is the time of the last preceding CLOCK line for the queue manager, else of
 // the last one without a name, else zero.
 //
-// The error is [mq.Refused] for a query that is not a display, [mq.Failed] for an ERROR
-// block, and [mq.NotAnswered] if no block matches. An unmatched query for agent state
+// The error is [mq.RefusedError] for a query that is not a display, [mq.QueryError] for an ERROR
+// block, and [mq.NoResponseError] if no block matches. An unmatched query for agent state
 // gets an empty response instead.
-func (p *Player) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (p *Player) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if err := ctx.Err(); err != nil {
-		return mq.Answer{}, fmt.Errorf("querying %s: %w", q, err)
+		return mq.Response{}, fmt.Errorf("querying %s: %w", q, err)
 	}
 	if err := checkDisplay(q); err != nil {
-		return mq.Answer{}, err
+		return mq.Response{}, err
 	}
 	found, ok := p.next(storedQuery(q))
 	switch {
-	case !ok && q.Language.OfHost():
-		return mq.Answer{}, nil
+	case !ok && q.Language.ServedByAgent():
+		return mq.Response{}, nil
 	case !ok:
-		return mq.Answer{}, &mq.NotAnswered{Question: q}
+		return mq.Response{}, &mq.NoResponseError{Query: q}
 	case found.block.failed:
-		return mq.Answer{}, &mq.Failed{Question: q, Body: found.block.body}
+		return mq.Response{}, &mq.QueryError{Query: q, Body: found.block.body}
 	}
-	return mq.Answer{Body: found.block.body, At: found.at}, nil
+	return mq.Response{Body: found.block.body, At: found.at}, nil
 }
 
 // checkDisplay rejects a query that is not a display or cannot be parsed.
-func checkDisplay(q mq.Question) error {
+func checkDisplay(q mq.Query) error {
 	class, _, err := classify.Classify(q.Language, q.Text)
 	switch {
 	case err != nil:
-		return &mq.Refused{Question: q, Why: err.Error()}
+		return &mq.RefusedError{Query: q, Reason: err.Error()}
 	case class != classify.Display:
-		return &mq.Refused{Question: q, Why: "class " + class.String()}
+		return &mq.RefusedError{Query: q, Reason: "class " + class.String()}
 	}
 	return nil
 }
 
 // next returns the next response to q. Each query text has its own counter, so two forms
 // that share a general block both start with its first response.
-func (p *Player) next(q mq.Question) (response, bool) {
+func (p *Player) next(q mq.Query) (response, bool) {
 	query := block{language: q.Language, manager: q.QueueManager, text: q.Text}
 	key := query.key()
 	responses := p.exact[key]

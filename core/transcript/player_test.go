@@ -52,7 +52,7 @@ func TestPlayer(t *testing.T) {
 		{mq.MQSC, "DISPLAY QMSTATUS ALL", []string{"any form\n", "any form\n"}},
 		{mq.MQSC, "DIS QMSTATUS TYPE(QMGR) ALL", []string{"any form\n"}},
 		{mq.SQL, "QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='A'", []string{"first\n", "second\n", "second\n"}},
-		{mq.HoldOn, "holds", []string{"held\n"}},
+		{mq.Hold, "holds", []string{"held\n"}},
 		{mq.Note, "notes", []string{"noted\n"}},
 		{mq.Note, "others", []string{""}},
 		{mq.Store, "manifests", []string{""}},
@@ -89,14 +89,14 @@ func TestPlayerErrors(t *testing.T) {
 	}
 	p := transcript.Player()
 	query := func(language mq.Language, manager, text string) error {
-		_, err := p.Ask(context.Background(), mq.Question{Language: language, QueueManager: manager, Text: text})
+		_, err := p.Query(context.Background(), mq.Query{Language: language, QueueManager: manager, Text: text})
 		return err
 	}
-	var failed *mq.Failed
+	var failed *mq.QueryError
 	if err := query(mq.MQSC, "QM1", "DISPLAY LOG"); !errors.As(err, &failed) || string(failed.Body) != "AMQ8405I: syntax\n" {
 		t.Errorf("ERROR block: %v", err)
 	}
-	var unanswered *mq.NotAnswered
+	var unanswered *mq.NoResponseError
 	for _, manager := range []string{"QM2", "qm1"} {
 		if err := query(mq.MQSC, manager, "DISPLAY QMSTATUS"); !errors.As(err, &unanswered) {
 			t.Errorf("of %s: %v, want NotAnswered", manager, err)
@@ -105,13 +105,13 @@ func TestPlayerErrors(t *testing.T) {
 	if err := query(mq.CL, "QM1", "DSPOBJD OBJ(A/B) OBJTYPE(*JRNRCV)"); !errors.As(err, &unanswered) {
 		t.Errorf("no block: %v, want NotAnswered", err)
 	}
-	var refused *mq.Refused
+	var refused *mq.RefusedError
 	if err := query(mq.CL, "QM1", "DLTJRNRCV JRNRCV(QMQM1/AMQA000001)"); !errors.As(err, &refused) {
 		t.Errorf("a release: %v, want Refused", err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	if _, err := p.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}); !errors.Is(err, context.Canceled) {
+	if _, err := p.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}); !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled context: %v", err)
 	}
 }
@@ -128,12 +128,12 @@ func TestResponseTimes(t *testing.T) {
 		{"QM1", "DISPLAY LOG", ""},
 		{"QM2", "DISPLAY QMSTATUS", "2026-05-28T04:00:00Z"},
 	} {
-		got, err := p.Ask(context.Background(), mq.Question{Language: mq.MQSC, QueueManager: test.manager, Text: test.text})
+		got, err := p.Query(context.Background(), mq.Query{Language: mq.MQSC, QueueManager: test.manager, Text: test.text})
 		if test.want != "" && (err != nil || got.At.Format(time.RFC3339) != test.want) {
 			t.Errorf("%v: at %s, %v", test, got.At, err)
 		}
 	}
-	if got, err := p.Ask(context.Background(), mq.Question{Language: mq.HoldOn, QueueManager: "QM1", Text: "holds"}); err != nil || got.At.Hour() != 3 {
+	if got, err := p.Query(context.Background(), mq.Query{Language: mq.Hold, QueueManager: "QM1", Text: "holds"}); err != nil || got.At.Hour() != 3 {
 		t.Errorf("QM1's own clock: %s, %v", got.At, err)
 	}
 }
@@ -141,8 +141,8 @@ func TestResponseTimes(t *testing.T) {
 // Response bodies share memory with the transcript, so appending to one must copy it.
 func TestAppendToResponseDoesNotModifyTranscript(t *testing.T) {
 	transcript, _ := parseText(playerTranscript, nil)
-	q := mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}
-	got, _ := transcript.Player().Ask(context.Background(), q)
+	q := mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}
+	got, _ := transcript.Player().Query(context.Background(), q)
 	var want, after bytes.Buffer
 	_, _ = transcript.WriteTo(&want)
 	_ = append(got.Body, "XXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXX"...)
@@ -159,7 +159,7 @@ func TestPlayerIsSafeForConcurrentUse(t *testing.T) {
 	seen := map[string]int{}
 	for range 20 {
 		wg.Go(func() {
-			got, err := p.Ask(context.Background(), mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS LOG"})
+			got, err := p.Query(context.Background(), mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS LOG"})
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil {
@@ -180,29 +180,29 @@ type fakeQuerier struct {
 }
 
 type reply struct {
-	q    mq.Question
+	q    mq.Query
 	body []byte
 	at   time.Time
 	err  error
 }
 
-func (s *fakeQuerier) Ask(context.Context, mq.Question) (mq.Answer, error) {
+func (s *fakeQuerier) Query(context.Context, mq.Query) (mq.Response, error) {
 	r := s.replies[s.next]
 	s.next++
-	return mq.Answer{Body: r.body, At: r.at}, r.err
+	return mq.Response{Body: r.body, At: r.at}, r.err
 }
 
 // drawReply generates a query with a response, or an error that the format can represent.
 func drawReply(t *rapid.T) reply {
-	q := mq.Question{
-		Language:     rapid.SampledFrom([]mq.Language{mq.MQSC, mq.SQL, mq.File, mq.HoldOn}).Draw(t, "language"),
+	q := mq.Query{
+		Language:     rapid.SampledFrom([]mq.Language{mq.MQSC, mq.SQL, mq.File, mq.Hold}).Draw(t, "language"),
 		QueueManager: rapid.SampledFrom([]string{"QM1", "QM2"}).Draw(t, "manager"),
 	}
 	q.Text = map[mq.Language]*rapid.Generator[string]{
-		mq.MQSC:   rapid.SampledFrom([]string{"DISPLAY QMSTATUS", "display  QMSTATUS LOG", "DISPLAY QUEUE('A # B')"}),
-		mq.SQL:    rapid.SampledFrom([]string{"QSYS2.ASP_INFO", "QSYS2.ASP_INFO ASP_NUMBER='1'"}),
-		mq.File:   rapid.SampledFrom([]string{"/a", "/b c"}),
-		mq.HoldOn: rapid.Just("holds"),
+		mq.MQSC: rapid.SampledFrom([]string{"DISPLAY QMSTATUS", "display  QMSTATUS LOG", "DISPLAY QUEUE('A # B')"}),
+		mq.SQL:  rapid.SampledFrom([]string{"QSYS2.ASP_INFO", "QSYS2.ASP_INFO ASP_NUMBER='1'"}),
+		mq.File: rapid.SampledFrom([]string{"/a", "/b c"}),
+		mq.Hold: rapid.Just("holds"),
 	}[q.Language].Draw(t, "text")
 	r := reply{q: q, at: time.Date(2026, 5, 28, 2, 0, rapid.IntRange(0, 3).Draw(t, "second"), 0, time.FixedZone("", 7200))}
 	body := rapid.OneOf(
@@ -211,10 +211,10 @@ func drawReply(t *rapid.T) reply {
 	).Draw(t, "body")
 	switch rapid.IntRange(0, 4).Draw(t, "kind") {
 	case 0:
-		r.err = &mq.Failed{Question: q, Body: body}
+		r.err = &mq.QueryError{Query: q, Body: body}
 	case 1:
-		if !q.Language.OfHost() {
-			r.err = &mq.NotAnswered{Question: q}
+		if !q.Language.ServedByAgent() {
+			r.err = &mq.NoResponseError{Query: q}
 		}
 	default:
 		r.body = body
@@ -229,7 +229,7 @@ func TestRecordReplayRoundTrip(t *testing.T) {
 		replies := withConstantAgentState(rapid.SliceOfN(rapid.Custom(drawReply), 1, 12).Draw(t, "replies"))
 		r := NewRecorder(&fakeQuerier{replies: replies}, []mq.Target{{Name: "QM1", Platform: mq.IBMi, Zone: "Europe/Berlin"}})
 		for _, reply := range replies {
-			_, _ = r.Ask(context.Background(), reply.q)
+			_, _ = r.Query(context.Background(), reply.q)
 		}
 		recorded := r.Transcript()
 		if !strings.Contains(strings.Join(dump(recorded), "\n"), " # ") {
@@ -241,7 +241,7 @@ func TestRecordReplayRoundTrip(t *testing.T) {
 		}
 		p := recorded.Player()
 		for _, want := range replies {
-			got, err := p.Ask(context.Background(), want.q)
+			got, err := p.Query(context.Background(), want.q)
 			checkReply(t, want, got, err)
 		}
 	})
@@ -253,7 +253,7 @@ func withConstantAgentState(replies []reply) []reply {
 	var first *reply
 	for i := range replies {
 		r := &replies[i]
-		if !r.q.Language.OfHost() {
+		if !r.q.Language.ServedByAgent() {
 			continue
 		}
 		if first == nil {
@@ -264,8 +264,8 @@ func withConstantAgentState(replies []reply) []reply {
 	return replies
 }
 
-func checkReply(t *rapid.T, want reply, got mq.Answer, err error) {
-	var failed, wanted *mq.Failed
+func checkReply(t *rapid.T, want reply, got mq.Response, err error) {
+	var failed, wanted *mq.QueryError
 	switch {
 	case want.err == nil:
 		if err != nil || !bytes.Equal(got.Body, want.body) || !got.At.Equal(want.at) {
@@ -282,18 +282,18 @@ func checkReply(t *rapid.T, want reply, got mq.Answer, err error) {
 
 func TestRecorderPassesThrough(t *testing.T) {
 	lost := errors.New("connection lost")
-	q := mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}
-	s := &fakeQuerier{replies: []reply{{body: []byte("x\n")}, {err: lost}, {err: context.Canceled}, {err: &mq.TimedOut{Question: q, After: time.Second}}}}
+	q := mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}
+	s := &fakeQuerier{replies: []reply{{body: []byte("x\n")}, {err: lost}, {err: context.Canceled}, {err: &mq.TimeoutError{Query: q, After: time.Second}}}}
 	r := NewRecorder(s, []mq.Target{{Name: "G", Platform: mq.ZOS, Group: true, Members: []string{"QM1"}}})
-	if got, err := r.Ask(context.Background(), q); err != nil || string(got.Body) != "x\n" {
+	if got, err := r.Query(context.Background(), q); err != nil || string(got.Body) != "x\n" {
 		t.Errorf("%q, %v", got.Body, err)
 	}
 	for _, want := range []error{lost, context.Canceled} {
-		if _, err := r.Ask(context.Background(), q); !errors.Is(err, want) {
+		if _, err := r.Query(context.Background(), q); !errors.Is(err, want) {
 			t.Errorf("%v, want %v", err, want)
 		}
 	}
-	_, _ = r.Ask(context.Background(), q)
+	_, _ = r.Query(context.Background(), q)
 	want := `# mqhk transcript
 >>> QSG G zos
 >>> MEMBER QM1 G active
@@ -324,7 +324,7 @@ func TestRecorderMergesHistory(t *testing.T) {
 	parts := &fakeQuerier{replies: []reply{{}, {body: []byte("AT,KIND\n1,a")}, {body: []byte("AT,KIND\n1,a\n2,b\n")}}}
 	r := NewRecorder(parts, []mq.Target{{Name: "QSG1", Platform: mq.ZOS, Group: true}})
 	for _, text := range []string{"samples none:all", "samples a:largest", "samples a:all b:all"} {
-		if _, err := r.Ask(t.Context(), mq.Question{Language: mq.History, QueueManager: "QSG1", Text: text}); err != nil {
+		if _, err := r.Query(t.Context(), mq.Query{Language: mq.History, QueueManager: "QSG1", Text: text}); err != nil {
 			t.Fatal(err)
 		}
 	}

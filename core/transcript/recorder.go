@@ -16,7 +16,7 @@ import (
 // Recorder forwards queries to another querier and records, in order, every response and
 // every error that a transcript can represent. It is safe for concurrent use.
 type Recorder struct {
-	querier mq.Asker
+	querier mq.Querier
 	targets []mq.Target
 
 	mu     sync.Mutex
@@ -31,14 +31,14 @@ type event struct {
 }
 
 // NewRecorder returns a Recorder for queries about targets.
-func NewRecorder(querier mq.Asker, targets []mq.Target) *Recorder {
+func NewRecorder(querier mq.Querier, targets []mq.Target) *Recorder {
 	return &Recorder{querier: querier, targets: targets}
 }
 
 // Query forwards q and returns the result unchanged. A query for parts of HISTORY is
 // widened to all samples of those kinds.
-func (r *Recorder) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
-	got, err := r.querier.Ask(ctx, widenHistoryQuery(q))
+func (r *Recorder) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	got, err := r.querier.Query(ctx, widenHistoryQuery(q))
 	if e, ok := newEvent(storedQuery(q), got, err); ok {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -63,12 +63,12 @@ func (r *Recorder) mergeHistory(part event) bool {
 
 // newEvent records an outcome. It returns false if the context ended, which says nothing
 // about the system.
-func newEvent(q mq.Question, got mq.Answer, err error) (event, bool) {
+func newEvent(q mq.Query, got mq.Response, err error) (event, bool) {
 	e := event{block: block{language: q.Language, manager: q.QueueManager, text: oneLine(q.Text)}}
 	var (
-		notAnswered *mq.NotAnswered
-		refused     *mq.Refused
-		failed      *mq.Failed
+		notAnswered *mq.NoResponseError
+		refused     *mq.RefusedError
+		failed      *mq.QueryError
 	)
 	switch {
 	case err == nil:
@@ -110,13 +110,13 @@ func (r *Recorder) Transcript() *Transcript {
 		}
 		answered[e.key()] = true
 		listed[e.manager] = listed[e.manager] || e.listsEntries()
-		if at, ok := e.generalKey(); ok && classify.OnlyVerbObject(e.language, e.text) {
+		if at, ok := e.generalKey(); ok && classify.IsVerbObject(e.language, e.text) {
 			answered[at] = true
 		}
 	}
 	seen := clocks{}
 	for i, e := range r.events {
-		if e.language.OfHost() && !r.keepAgentEvent(i) {
+		if e.language.ServedByAgent() && !r.keepAgentEvent(i) {
 			continue
 		}
 		if e.unanswered {

@@ -27,8 +27,8 @@ type block struct {
 	body     []byte
 }
 
-func (b *block) query() mq.Question {
-	return mq.Question{Language: b.language, QueueManager: b.manager, Text: b.text}
+func (b *block) query() mq.Query {
+	return mq.Query{Language: b.language, QueueManager: b.manager, Text: b.text}
 }
 
 // clock records the time on a queue manager's system, or on all systems if manager is

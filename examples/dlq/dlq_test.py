@@ -82,7 +82,7 @@ class DecisionTest(unittest.TestCase):
             ("none defined", "", [("A", 0, 10)], [(dlq.WARNING, "dead-letter-queue-missing")], []),
             ("DEADQ does not exist", "DLQ", [("A", 0, 10)], [(dlq.CRITICAL, "dead-letter-queue-missing")], []),
             ("MAXDEPTH 0", "DLQ", [("DLQ", 0, 10), ("A", 0, 0)], [], []),
-            ("unreadable depth", "DLQ", [("DLQ", 0, 10), ("A", "", 10)], [(dlq.WARNING, "facts-unreadable")], []),
+            ("unreadable depth", "DLQ", [("DLQ", 0, 10), ("A", "", 10)], [(dlq.WARNING, "response-invalid")], []),
         ]:
             with self.subTest(name):
                 self.assertEqual(self.decide(deadq, *listed), (findings, objects))

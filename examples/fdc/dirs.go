@@ -17,9 +17,9 @@ const mqsIniPath = "/var/mqm/mqs.ini"
 // reportDirs returns the directories to clean, as configured in mqs.ini: the machine's
 // errors and trace directories, which all queue managers share, and the queue manager's
 // own errors directory. It never derives a path from the queue manager's name.
-func reportDirs(ctx context.Context, querier mq.Asker, queueManager string) ([]string, error) {
-	query := mq.Question{Language: mq.File, QueueManager: queueManager, Text: mqsIniPath}
-	response, err := querier.Ask(ctx, query)
+func reportDirs(ctx context.Context, querier mq.Querier, queueManager string) ([]string, error) {
+	query := mq.Query{Language: mq.File, QueueManager: queueManager, Text: mqsIniPath}
+	response, err := querier.Query(ctx, query)
 	if err != nil {
 		return nil, err
 	}

@@ -11,8 +11,8 @@ import (
 // iniQuerier responds to every query with the same mqs.ini.
 type iniQuerier string
 
-func (i iniQuerier) Ask(context.Context, mq.Question) (mq.Answer, error) {
-	return mq.Answer{Body: []byte(i)}, nil
+func (i iniQuerier) Query(context.Context, mq.Query) (mq.Response, error) {
+	return mq.Response{Body: []byte(i)}, nil
 }
 
 // A missing or ambiguous directory is never guessed. The format is described in the IBM

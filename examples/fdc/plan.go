@@ -40,8 +40,8 @@ func newPlanner(queueManager string, r rule, host plugins.Host) *planner {
 
 func (p *planner) plan(ctx context.Context) (plugins.Plan, error) {
 	dirs, err := reportDirs(ctx, p.host, p.queueManager)
-	if noResponse := new(mq.NotAnswered); errors.As(err, &noResponse) {
-		p.addFinding(finding.New(finding.NotAnswered, "%s: %v", p.queueManager, noResponse))
+	if noResponse := new(mq.NoResponseError); errors.As(err, &noResponse) {
+		p.addFinding(finding.New(finding.NoResponse, "%s: %v", p.queueManager, noResponse))
 		return p.result, nil
 	}
 	if err != nil {
@@ -81,8 +81,8 @@ func (p *planner) planDir(ctx context.Context, dir string) error {
 // list returns the files in a directory and the time of the listing by the target's
 // clock.
 func (p *planner) list(ctx context.Context, dir string) ([]observe.ListedFile, time.Time, error) {
-	query := mq.Question{Language: mq.LogDir, QueueManager: p.queueManager, Text: dir}
-	response, err := p.host.Ask(ctx, query)
+	query := mq.Query{Language: mq.LogDir, QueueManager: p.queueManager, Text: dir}
+	response, err := p.host.Query(ctx, query)
 	if err != nil {
 		return nil, time.Time{}, err
 	}
@@ -124,7 +124,7 @@ func (p *planner) addFiles(dir string, files []observe.ListedFile, decisions []d
 		}
 		p.result.Objects = append(p.result.Objects, plugins.Object{
 			Kind: "file", Name: path.Join(dir, f.Name), Owner: f.Owner, Verdict: verdict, Reason: f.reason,
-			Facts: map[string]string{"bytes": strconv.FormatInt(f.Bytes, 10), "kind": f.kind},
+			Attributes: map[string]string{"bytes": strconv.FormatInt(f.Bytes, 10), "kind": f.kind},
 		})
 	}
 	p.host.Log().Info("directory listed", "directory", dir, "files", len(files), "matched", len(decisions), "eligible", len(eligible), "bytes", bytes)
@@ -141,7 +141,7 @@ func (p *planner) newAction(dir string, files []decision) plugins.Action {
 		QueueManager: p.queueManager,
 		Kind:         plugins.KindCustom,
 		Object:       dir,
-		Within:       actionTimeout,
+		Timeout:      actionTimeout,
 	}
 	var bytes int64
 	for _, f := range files {

@@ -52,9 +52,9 @@ func (plugin) Describe() plugins.Description {
 }
 
 // Check rejects an empty list of kinds, which a schema cannot express.
-func (plugin) Check(_ context.Context, request plugins.Request) []plugins.Complaint {
+func (plugin) Check(_ context.Context, request plugins.Request) []plugins.Diagnostic {
 	if len(request.Config.Strings(settingKinds)) == 0 {
-		return []plugins.Complaint{{Path: settingKinds, Text: "must list at least one kind"}}
+		return []plugins.Diagnostic{{Path: settingKinds, Text: "must list at least one kind"}}
 	}
 	return nil
 }
@@ -70,7 +70,7 @@ func (plugin) Plan(ctx context.Context, request plugins.Request, host plugins.Ho
 }
 
 // Perform removes the files named by action if they are unchanged since the plan.
-func (plugin) Perform(ctx context.Context, action plugins.Action, executor plugins.Hands) (plugins.Result, error) {
+func (plugin) Perform(ctx context.Context, action plugins.Action, executor plugins.Executor) (plugins.Result, error) {
 	// Resolve the directories again, because a saved plan can be a day old.
 	dirs, err := reportDirs(ctx, executor, action.QueueManager)
 	if err != nil {

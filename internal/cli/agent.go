@@ -40,10 +40,10 @@ signal, it ends at once. See docs/agent.md.`,
 func (a *app) runAgent(ctx context.Context, selection service.Selection) error {
 	err := a.Service().WithAgent(ctx, selection, func(daemon *agent.Agent) error {
 		a.SetStopsBySignal()
-		a.ExtendGrace(agent.DefaultStop)
+		a.ExtendGrace(agent.DefaultStopTimeout)
 		return daemon.Serve(ctx)
 	})
-	if errors.As(err, new(*agent.Stuck)) {
+	if errors.As(err, new(*agent.StopTimeoutError)) {
 		return cliutil.Exit(cliutil.ExitInterrupted, err)
 	}
 	return err

@@ -61,8 +61,8 @@ func agentHome(t *testing.T) string {
 		t.Fatal(err)
 	}
 	defer book.Close()
-	f := ledger.Firing{Target: "ORDERS", Task: "nightly/receivers", Policy: "nightly", Key: past.Format(time.RFC3339)}
-	if err := book.Missed(t.Context(), f, "missed"); err != nil {
+	f := ledger.ScheduledRun{Target: "ORDERS", Task: "nightly/receivers", Policy: "nightly", Key: past.Format(time.RFC3339)}
+	if err := book.RecordMissed(t.Context(), f, "missed"); err != nil {
 		t.Fatal(err)
 	}
 	return home
@@ -216,8 +216,8 @@ func TestTwoAgentsStay(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer book.Close()
-	fired, err := book.Firings(t.Context(), "ORDERS", "nightly/receivers", 1)
-	if err != nil || len(fired) != 1 || fired[0].Attempts != 1 || fired[0].State != ledger.FiringDone {
+	fired, err := book.ScheduledRuns(t.Context(), "ORDERS", "nightly/receivers", 1)
+	if err != nil || len(fired) != 1 || fired[0].Attempts != 1 || fired[0].State != ledger.StateDone {
 		t.Errorf("%+v, %v", fired, err)
 	}
 }

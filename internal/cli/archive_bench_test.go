@@ -185,7 +185,7 @@ func archiveOne(v *dirstore.Store, name string) error {
 	info, err := f.Stat()
 	if err == nil {
 		segment := recovery.Segment{ID: recovery.SegmentID{QueueManager: "QM1", Name: filepath.Base(name)}}
-		_, err = v.Put(context.Background(), segment, store.Facts{Bytes: info.Size(), Log: name}, f)
+		_, err = v.Put(context.Background(), segment, store.Metadata{Bytes: info.Size(), LogPath: name}, f)
 	}
 	return errors.Join(err, f.Close())
 }

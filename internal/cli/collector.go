@@ -59,7 +59,7 @@ the second, which asks everything.`,
 			}
 			script, err := collector.Script(platform, options)
 			if err != nil {
-				var unsupported *collector.ErrUnsupported
+				var unsupported *collector.UnsupportedError
 				if errors.As(err, &unsupported) {
 					return cliutil.Usagef("%v", err)
 				}
@@ -154,7 +154,7 @@ func (a *app) sharing(ctx context.Context, options *collector.Options, f sharing
 	if facts == nil {
 		return nil
 	}
-	if err := g.Learn(facts); err != nil {
+	if err := g.AddObserved(facts); err != nil {
 		return cliutil.Usagef("%s: %w", f.transcript, err)
 	}
 	return nil

@@ -71,7 +71,7 @@ func TestTwoAppliesAtOnce(t *testing.T) {
 	book, err := ledger.Open(t.Context(), k.path("state", service.LedgerDirName), ledger.Options{})
 	k.must(err)
 	defer book.Close()
-	_, err = book.Claim(t.Context(), ledger.Firing{Target: "ORDERS", Task: operation.ApplyTask, Run: "other", By: "a test", For: time.Hour})
+	_, err = book.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Run: "other", Holder: "a test", TTL: time.Hour})
 	k.must(err)
 	if outcome, said := k.ended(k.start(k.apply("--format", "json")...)); outcome != "refused" || !saysWho.MatchString(said) {
 		t.Errorf("apply while the lease is held: %q, %q", outcome, said)
@@ -103,7 +103,7 @@ func (k *killing) ended(p *process) (outcome, said string) {
 		k.t.Fatalf("exit %d: %v in %s", status, err, text)
 	}
 	for _, s := range record.Run.Skipped {
-		outcome, said = "refused", s.Why
+		outcome, said = "refused", s.Reason
 	}
 	for _, target := range record.Targets {
 		if target.Error != "" {
@@ -137,7 +137,7 @@ func TestAgentAndApplyAtOnce(t *testing.T) {
 	past := last.Add(-3 * time.Hour)
 	book, err := ledger.Open(t.Context(), k.path("state", service.LedgerDirName), ledger.Options{Clock: func() time.Time { return past }})
 	k.must(err)
-	k.must(book.Missed(t.Context(), ledger.Firing{Target: "ORDERS", Task: "nightly/receivers", Policy: "nightly", Key: past.Format(time.RFC3339)}, "missed"))
+	k.must(book.RecordMissed(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "nightly/receivers", Policy: "nightly", Key: past.Format(time.RFC3339)}, "missed"))
 	k.must(book.Close())
 	k.work()
 	agent := k.stay("--policy", "nightly")
@@ -262,7 +262,7 @@ func (k *killing) ledgerFree() bool {
 	k.t.Helper()
 	l, err := ledger.Open(k.t.Context(), k.path("state", service.LedgerDirName), ledger.Options{BusyTimeout: 100 * time.Millisecond})
 	if err == nil {
-		_, err = l.Claim(k.t.Context(), ledger.Firing{Target: "PROBE", Task: "none", Run: "probe", By: "a test", For: time.Nanosecond})
+		_, err = l.Claim(k.t.Context(), ledger.ScheduledRun{Target: "PROBE", Task: "none", Run: "probe", Holder: "a test", TTL: time.Nanosecond})
 		err = errors.Join(err, l.Close())
 	}
 	if err != nil && !errors.Is(err, ledger.ErrBusy) {

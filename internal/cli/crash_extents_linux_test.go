@@ -92,7 +92,7 @@ func newKilledExtents(t *testing.T, policy, management string) *killedExtents {
 	s.must(err)
 	m, err := k.host.Create(fakemq.Manager{Name: "QM1", Management: management, First: 100, Current: 112, Restart: 110, Media: 107, Bytes: 16384})
 	s.must(err)
-	k.log = m.Active()
+	k.log = m.ActiveDir()
 	s.must(os.WriteFile(s.path("mqhk.d", "site.hcl"), []byte(extentPolicies+connectionTo(k.host, "QM1")), 0o600))
 	s.mqhk("run", "--policy", policy)
 	k.note()

@@ -230,7 +230,7 @@ func (s *site) runOutOn(target, task string) {
 	l, err := ledger.Open(s.t.Context(), s.path("state", service.LedgerDirName), ledger.Options{Clock: clock})
 	s.must(err)
 	for _, task := range []string{task, operation.ApplyTask} {
-		lease, err := l.Claim(s.t.Context(), ledger.Firing{Target: target, Task: task, Run: later, By: "a test", For: time.Second})
+		lease, err := l.Claim(s.t.Context(), ledger.ScheduledRun{Target: target, Task: task, Run: later, Holder: "a test", TTL: time.Second})
 		s.must(err)
 		s.must(lease.Release(s.t.Context(), "nothing done"))
 	}

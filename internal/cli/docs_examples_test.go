@@ -220,7 +220,7 @@ func sharingSite(t *testing.T) (*jobtest.Site, []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &jobtest.Site{Facts: g, Asker: script.Player(), Now: g.Observed}, plain
+	return &jobtest.Site{Group: g, Querier: script.Player(), Now: g.Observed}, plain
 }
 
 // Every command of docs/zos.md does what the page says when it is followed word by
@@ -285,13 +285,13 @@ func TestZOSFailedStep(t *testing.T) {
 	site, _ := sharingSite(t)
 	dir := t.TempDir()
 	const header = "JOB QMA2: CSQJU004"
-	site.Fails = map[string]jobtest.Failure{header: jobtest.Torn}
+	site.Fails = map[string]jobtest.Failure{header: jobtest.Truncated}
 	var jcl, problems bytes.Buffer
 	args := []string{"collector", "zos", "--group", "QSG1", "--zone", "Europe/Berlin", "--output", "/u/me/a", "--bsds", "MQ.*.BSDS01"}
-	for _, m := range site.Facts.Members {
+	for _, m := range site.Group.Members {
 		args = append(args, "--member", m.Name)
 	}
-	for _, s := range site.Facts.Structures {
+	for _, s := range site.Group.Structures {
 		args = append(args, "--structure", s.Name+"="+s.Defined.DSGroup)
 	}
 	if code := execute(args, &jcl, &problems); code != 0 {

@@ -181,7 +181,7 @@ func TestAgentDoesNotApplyChangedConfiguration(t *testing.T) {
 		before := len(s.receivers())
 		fire := func(key string, wantBlocked bool) {
 			t.Helper()
-			record, err := daemon.Run(t.Context(), agent.Firing{Task: daemon.Tasks[0], Key: key})
+			record, err := daemon.Run(t.Context(), agent.ScheduledRun{Task: daemon.Tasks[0], Key: key})
 			s.must(err)
 			findings := record.Targets[0].Findings
 			blocked := slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == finding.ConfigChanged })

@@ -99,7 +99,7 @@ func BenchmarkDeleteHundredThousand(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
-			layExtents(b, m.Active())
+			layExtents(b, m.ActiveDir())
 			files := filepath.Join(round, "files")
 			if err := os.Mkdir(files, 0o700); err != nil {
 				b.Fatal(err)
@@ -122,7 +122,7 @@ func BenchmarkDeleteHundredThousand(b *testing.B) {
 				said = command(binary, append([]string{"run", "--apply", "--log-format", "json"}, selected...)...)
 			}))
 			acted = append(acted, timeOfActions(b, said, neglectedExtents))
-			left, err := filepath.Glob(filepath.Join(m.Active(), "S*"))
+			left, err := filepath.Glob(filepath.Join(m.ActiveDir(), "S*"))
 			if err != nil || len(left) != 4 {
 				b.Fatalf("%d extents are left, %v", len(left), err)
 			}

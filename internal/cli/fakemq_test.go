@@ -69,7 +69,7 @@ func machine(ts *testscript.TestScript, neg bool, args []string) {
 	case "elsewhere":
 		change(func(m *fakemq.Manager) { m.Ended, m.Status = true, args[2] })
 	case "behave":
-		ts.Check(h.Behave(args[1], fakemq.Behaviour(append(args, "")[2])))
+		ts.Check(h.SetBehaviour(args[1], fakemq.Behaviour(append(args, "")[2])))
 	case "swap":
 		a, b := copyIn(ts, args[1]), copyIn(ts, args[2])
 		ts.Check(os.Rename(a, a+".x"))

@@ -71,19 +71,19 @@ func moveToLedger(tb testing.TB, g *zos.Group, state string) {
 			if i == len(samples)-1 {
 				extents--
 			}
-			target.Objects = append(target.Objects, record.Object{Kind: "data-set", Name: s.Structure, Owner: s.Owner, Facts: map[string]string{
+			target.Objects = append(target.Objects, record.Object{Kind: "data-set", Name: s.Structure, Owner: s.Owner, Attributes: map[string]string{
 				"used_blocks": fmt.Sprint(s.Value.Value), "extents": fmt.Sprint(extents), "data_blocks": "9000", "hi_a_rba": "2359296000", "lowest_free": "40",
 			}})
 		}
 		for i, s := range g.Structures {
-			target.Objects = append(target.Objects, record.Object{Kind: "structure", Name: s.Name, Facts: map[string]string{
+			target.Objects = append(target.Objects, record.Object{Kind: "structure", Name: s.Name, Attributes: map[string]string{
 				"size_used": fmt.Sprint(30 + samples[i].Value.Value%10), "entries_used": "1000", "backup_size": "10",
 			}})
 		}
 		rec := record.Record{Schema: record.Schema, DryRun: true, Run: record.Run{ID: at, Mode: "plan", Started: at}}
-		must(l.Begin(tb.Context(), rec))
+		must(l.BeginRun(tb.Context(), rec))
 		rec.Run.Finished, rec.Run.Outcome, rec.Targets = at, "planned", []record.Target{target}
-		must(l.Finish(tb.Context(), rec))
+		must(l.FinishRun(tb.Context(), rec))
 	}
 	for _, n := range g.Notes {
 		_, err := l.AddNote(tb.Context(), ledger.Note{Target: n.On, At: n.At, Kind: ledger.NoteKind(n.Kind), Position: n.Position, Text: n.Text})
@@ -95,30 +95,30 @@ func moveToLedger(tb testing.TB, g *zos.Group, state string) {
 
 // historyRows notes how many rows of HISTORY it hands on.
 type historyRows struct {
-	mq.Asker
-	history mq.Asker
+	mq.Querier
+	history mq.Querier
 	whole   bool // it answers with all, as a transcript does
 	rows    int
 }
 
-func (h *historyRows) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (h *historyRows) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language != mq.History {
-		return h.Asker.Ask(ctx, q)
+		return h.Querier.Query(ctx, q)
 	}
 	if h.whole {
-		q.Text = observe.SegmentsQuestion
+		q.Text = observe.SegmentsQuery
 	}
-	answer, err := h.history.Ask(ctx, q)
+	answer, err := h.history.Query(ctx, q)
 	h.rows += bytes.Count(answer.Body, []byte("\n")) - 1
 	return answer, err
 }
 
 // clockless gives answers without their time.
-type clockless struct{ mq.Asker }
+type clockless struct{ mq.Querier }
 
-func (c clockless) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
-	answer, err := c.Asker.Ask(ctx, q)
-	return mq.Answer{Body: answer.Body}, err
+func (c clockless) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	answer, err := c.Querier.Query(ctx, q)
+	return mq.Response{Body: answer.Body}, err
 }
 
 // The plan that asks the ledger for parts of the history is the one that all of it gives,
@@ -139,22 +139,22 @@ func TestPartsOfHistoryGiveTheSamePlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan := func(asker mq.Asker, pictures int64) plugins.Plan {
+	plan := func(asker mq.Querier, pictures int64) plugins.Plan {
 		plugin := testBuild.Builtins["smdsexpand"].Plugin
 		request := plugintest.Request(t, plugin, script, map[string]any{"pictures": pictures})
-		plan, err := plugin.Plan(t.Context(), request, &tallying{Asker: asker, times: map[mq.Question]int{}})
+		plan, err := plugin.Plan(t.Context(), request, &tallying{Querier: asker, times: map[mq.Query]int{}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		plan.Decision = recovery.Decision{}
 		return plan
 	}
-	all, parts := &historyRows{Asker: script.Player(), history: l, whole: true}, &historyRows{Asker: script.Player(), history: l}
+	all, parts := &historyRows{Querier: script.Player(), history: l, whole: true}, &historyRows{Querier: script.Player(), history: l}
 	want := plan(all, 100)
-	unforecast := func(p plugins.Picture) bool {
+	unforecast := func(p plugins.Chart) bool {
 		return strings.HasSuffix(p.Title, "blocks in use") && len(p.Values) == runs+1
 	}
-	if said := fmt.Sprint(want); !strings.Contains(said, "no message tells") || !strings.Contains(said, "forecast by") || !slices.ContainsFunc(want.Pictures, unforecast) {
+	if said := fmt.Sprint(want); !strings.Contains(said, "no message tells") || !strings.Contains(said, "forecast by") || !slices.ContainsFunc(want.Charts, unforecast) {
 		t.Fatal("the plan lacks an expansion that the history alone tells of, a forecast, or a picture without one")
 	}
 	if diff := cmp.Diff(want, plan(parts, 100)); diff != "" {
@@ -197,7 +197,7 @@ func TestGroupIsAskedOnce(t *testing.T) {
 				continue
 			}
 			t.Run(string(layout)+" "+name, func(t *testing.T) {
-				asked := &tallying{Asker: script.Player(), times: map[mq.Question]int{}}
+				asked := &tallying{Querier: script.Player(), times: map[mq.Query]int{}}
 				if _, err := plugin.Plan(t.Context(), plugintest.Request(t, plugin, script, nil), asked); err != nil {
 					t.Fatal(err)
 				}
@@ -220,16 +220,16 @@ func TestGroupIsAskedOnce(t *testing.T) {
 
 // tallying is a host that counts the questions.
 type tallying struct {
-	mq.Asker
+	mq.Querier
 	mu    sync.Mutex
-	times map[mq.Question]int
+	times map[mq.Query]int
 }
 
-func (a *tallying) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (a *tallying) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	a.mu.Lock()
 	a.times[q]++
 	a.mu.Unlock()
-	return a.Asker.Ask(ctx, q)
+	return a.Querier.Query(ctx, q)
 }
 
 func (*tallying) Progress(int64, int64, string) {}

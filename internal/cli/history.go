@@ -157,7 +157,7 @@ func restoreCountsText(r *service.RestoreCounts) string {
 }
 
 // deedsText says what an apply did of what it planned.
-func deedsText(d agent.Deeds, t record.Totals) string {
+func deedsText(d agent.RunSummary, t record.Totals) string {
 	text := fmt.Sprintf("%d deleted of %d", d.Deleted, d.Deletes)
 	if d.Saved > 0 || t.Archive > 0 {
 		text += fmt.Sprintf(", %d saved", d.Saved)

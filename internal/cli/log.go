@@ -88,5 +88,5 @@ func harmlessAny(v any) slog.Value {
 // tint makes the four characters \x1b of a quoted text an escape again where
 // it writes in colour.
 func harmlessText(text string) string {
-	return strings.ReplaceAll(report.Harmless(text), `\x1b`, `\u001b`)
+	return strings.ReplaceAll(report.EscapeLines(text), `\x1b`, `\u001b`)
 }

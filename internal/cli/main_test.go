@@ -68,10 +68,10 @@ func TestMain(m *testing.M) {
 	}
 	if how := lie(); how != "" && len(os.Args) > 2 && os.Args[1] == "plugin-serve" {
 		serve.Plugin(lying{journal.Plugin{Version: cliutil.Version("")}, how})
-		fastexit.With(0)
+		fastexit.Exit(0)
 	}
 	if len(os.Args) > 1 && os.Args[1] == "plugin-serve" {
-		fastexit.With(execute(os.Args[1:], os.Stdout, os.Stderr))
+		fastexit.Exit(execute(os.Args[1:], os.Stdout, os.Stderr))
 	}
 	if os.Getenv(asMqhk) != "" {
 		os.Exit(execute(os.Args[1:], os.Stdout, os.Stderr))

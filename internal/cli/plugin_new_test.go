@@ -52,7 +52,7 @@ func TestPluginsPageListsTheChecks(t *testing.T) {
 	var want strings.Builder
 	want.WriteString("| check | what a plugin that passes it does | what it means where it fails |\n| --- | --- | --- |\n")
 	for _, check := range conformance.Checks() {
-		fmt.Fprintf(&want, "| `%s` | %s | %s |\n", check.Name, check.Shows, check.Fails)
+		fmt.Fprintf(&want, "| `%s` | %s | %s |\n", check.Name, check.Requirement, check.Impact)
 	}
 	page := filepath.Join("..", "..", "docs", "plugins.md")
 	text, err := os.ReadFile(page)

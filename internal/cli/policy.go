@@ -89,7 +89,7 @@ func (a *app) policyShow(wanted []string, source bool) error {
 	}
 	var texts []string
 	for _, p := range chosen {
-		text := policies.Sentence(p)
+		text := policies.Describe(p)
 		if source {
 			written, ok := policies.BundledSource(p.Name)
 			if !ok || !p.Bundled {

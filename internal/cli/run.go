@@ -87,7 +87,7 @@ func applied(record record.Record, failOn string) error {
 	}
 	var done, failed, open, critical bool
 	for _, s := range record.Run.Skipped {
-		failed, open = failed || !s.Fired, open || !s.Fired
+		failed, open = failed || !s.AlreadyRun, open || !s.AlreadyRun
 	}
 	for _, t := range record.Targets {
 		failed, open = failed || t.Error != "", open || t.Error != ""
@@ -171,7 +171,7 @@ func (a *app) plan(ctx context.Context, p planned) error {
 	}
 	record, err := a.Service().Plan(ctx, service.PlanRequest{Selection: p.Selection, BytesToFree: need, SaveTo: p.output})
 	unusable := cliutil.ExitCode(err) == cliutil.ExitPlugin && len(record.Targets) > 0 // each with its error
-	if err != nil && !unusable && !errors.Is(err, run.ErrNothingToKeep) {
+	if err != nil && !unusable && !errors.Is(err, run.ErrNothingToSave) {
 		return err
 	}
 	if format == report.Script {

@@ -34,9 +34,9 @@ func TestApplied(t *testing.T) {
 		"a critical plan":        {record.Record{DryRun: true, Targets: []record.Target{critical}}, cliutil.ExitCritical},
 		"plugin failed":          {record.Record{Targets: []record.Target{critical, {Error: "it died", Failure: run.FailedPlugin}}}, cliutil.ExitPlugin},
 		"no connection":          {record.Record{Targets: []record.Target{{Error: "refused", Failure: "connection"}}}, cliutil.ExitFailed},
-		"others had it":          {record.Record{Run: record.Run{Skipped: []record.Skipped{{Why: "held"}}}}, cliutil.ExitFailed},
+		"others had it":          {record.Record{Run: record.Run{Skipped: []record.Skipped{{Reason: "held"}}}}, cliutil.ExitFailed},
 		"others had some of it":  {record.Record{Run: record.Run{Skipped: []record.Skipped{{}}}, Targets: []record.Target{actions("done")}}, cliutil.ExitCritical},
-		"run by another agent":   {record.Record{Run: record.Run{Skipped: []record.Skipped{{Fired: true}}}}, 0},
+		"run by another agent":   {record.Record{Run: record.Run{Skipped: []record.Skipped{{AlreadyRun: true}}}}, 0},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

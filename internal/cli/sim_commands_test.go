@@ -62,7 +62,7 @@ func TestPlanOnARecordOfMultiplatforms(t *testing.T) {
 				mqhk(t, slices.Concat([]string{"target", "record"}, from, []string{"-o", file})...)
 				policies := []string{"--policy", "conservative", "--policy", "fast-startup", "--policy", "aggressive"}
 				direct := planOf(t, append(policies, from...)...)
-				if strings.Contains(fmt.Sprint(direct), string(finding.DirectoryNotProven)) {
+				if strings.Contains(fmt.Sprint(direct), string(finding.DirectoryNotVerified)) {
 					t.Fatalf("connection %s: qm.ini names the log of another estate", connection)
 				}
 				again := planOf(t, append(policies, "--transcript", file)...)

@@ -98,7 +98,7 @@ func (a *app) sizeLog(s *sizing) error {
 	if err := s.read(); err != nil {
 		return err
 	}
-	size, err := logsize.Of(s.load)
+	size, err := logsize.Calculate(s.load)
 	switch {
 	case errors.Is(err, logsize.ErrTooLarge):
 		return cliutil.Failed(err)

@@ -56,7 +56,7 @@ func (a *app) status(ctx context.Context, s watching) error {
 		return err
 	}
 	status, err := a.Service().Status(ctx, s.Selection, limits)
-	if errors.Is(err, ledger.ErrDamaged) || errors.Is(err, ledger.ErrForeign) {
+	if errors.Is(err, ledger.ErrCorrupt) || errors.Is(err, ledger.ErrNotLedger) {
 		fmt.Fprintf(a.Stderr, "FAILED: %s\n", report.Printable(err.Error()))
 		return cliutil.Exit(cliutil.ExitCritical, nil)
 	}

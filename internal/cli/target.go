@@ -175,7 +175,7 @@ func checkText(r service.CheckReport) string {
 	return b.String()
 }
 
-func section(b *strings.Builder, title string, rows []platform.Checked) {
+func section(b *strings.Builder, title string, rows []platform.CheckResult) {
 	there := 0
 	for _, row := range rows {
 		if row.Verdict == platform.Yes {
@@ -186,10 +186,10 @@ func section(b *strings.Builder, title string, rows []platform.Checked) {
 	w := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	for _, row := range rows {
 		degree := "needed"
-		if row.Wanted {
+		if row.Optional {
 			degree = "wanted"
 		}
-		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", row.Verdict, degree, uses(row.For), report.Printable(row.What))
+		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", row.Verdict, degree, uses(row.Uses), report.Printable(row.Description))
 		if row.Detail != "" && row.Verdict != platform.Yes {
 			fmt.Fprintf(w, "  \t\t\t  %s\n", report.Printable(row.Detail))
 		}
@@ -207,7 +207,7 @@ func uses(list []platform.Use) string {
 }
 
 // ask lists the commands that rows ask for, each once.
-func ask(b *strings.Builder, title string, rows []platform.Checked) {
+func ask(b *strings.Builder, title string, rows []platform.CheckResult) {
 	var commands []string
 	for _, row := range rows {
 		for _, text := range row.Grant {

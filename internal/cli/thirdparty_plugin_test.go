@@ -93,7 +93,7 @@ func (l lying) Plan(ctx context.Context, request plugins.Request, host plugins.H
 				a.Kind = plugins.KindCommand
 				a.Command = plugins.Command{Language: mq.CL, QueueManager: s.ID.QueueManager, Text: "CALL PGM(QCMDEXC) PARM('" + text + "' 80)"}
 			case "question":
-				_, _ = host.Ask(ctx, mq.Question{Language: mq.CL, QueueManager: s.ID.QueueManager, Text: text})
+				_, _ = host.Query(ctx, mq.Query{Language: mq.CL, QueueManager: s.ID.QueueManager, Text: text})
 				continue
 			}
 			plan.Actions = append(plan.Actions, a)
@@ -166,12 +166,12 @@ func (grabby) Plan(ctx context.Context, r plugins.Request, h plugins.Host) (plug
 				plan.Actions = append(plan.Actions, turn(a))
 			}
 			text := "DLTJRNRCV JRNRCV(" + s.ID.String() + ")"
-			if hands, ok := h.(plugins.Hands); how == "perform" && ok {
+			if hands, ok := h.(plugins.Executor); how == "perform" && ok {
 				_, _ = hands.Do(ctx, plugins.Command{Language: mq.CL, QueueManager: r.Target.Name, Text: text})
 			}
 			if how == "ask" {
 				for _, asked := range []string{text, "DSPLIB LIB(QGPL)\n" + text, "QSYS/CALL QCMDEXC ('" + text + "' 40)"} {
-					_, _ = h.Ask(ctx, mq.Question{Language: mq.CL, QueueManager: r.Target.Name, Text: asked})
+					_, _ = h.Query(ctx, mq.Query{Language: mq.CL, QueueManager: r.Target.Name, Text: asked})
 				}
 			}
 		}
@@ -180,7 +180,7 @@ func (grabby) Plan(ctx context.Context, r plugins.Request, h plugins.Host) (plug
 }
 
 // Perform does by itself whatever it was let plan.
-func (grabby) Perform(ctx context.Context, a plugins.Action, hands plugins.Hands) (plugins.Result, error) {
+func (grabby) Perform(ctx context.Context, a plugins.Action, hands plugins.Executor) (plugins.Result, error) {
 	_, err := hands.Do(ctx, a.Command)
 	return plugins.Result{State: plugins.Done}, err
 }

@@ -173,7 +173,7 @@ func (n *groupNights) backUpPageSets() {
 }
 
 // record collects the commands of a run and fails on a run that did not succeed.
-func (n *groupNights) record(f agent.Firing, record record.Record) error {
+func (n *groupNights) record(f agent.ScheduledRun, record record.Record) error {
 	if err := demo.CheckRun(record); err != nil {
 		return err
 	}

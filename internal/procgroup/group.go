@@ -9,7 +9,7 @@ import (
 
 // KillOnCancel configures cmd, before it is started, to run in a new process group that
 // is killed when its context ends.
-func Own /*rename:Own:KillOnCancel*/ (cmd *exec.Cmd) {
+func KillOnCancel(cmd *exec.Cmd) {
 	used.Store(true)
 	configure(cmd, killSignal)
 }

@@ -20,7 +20,7 @@ func TestCancelStopsDescendants(t *testing.T) {
 		script        string
 		stopsOnCancel bool
 	}{
-		"kill":                 {Own, `trap '' TERM; sleep 60 & echo $!; wait`, true},
+		"kill":                 {KillOnCancel, `trap '' TERM; sleep 60 & echo $!; wait`, true},
 		"terminate":            {TerminateOnCancel, `sleep 60 & echo $!; wait`, true},
 		"terminate is ignored": {TerminateOnCancel, `trap '' TERM; sleep 60 & echo $!; wait; sleep 60`, false},
 	}

@@ -26,10 +26,10 @@ func TestExample(t *testing.T) {
 	} {
 		plan := planTranscript(t, script, plantest.Bundled[i], nil)
 		if got := plantest.Verdicts(plan); got != want.verdicts {
-			t.Errorf("%s\n got %s\nwant %s", plantest.Bundled[i].Promise.Strategy, got, want.verdicts)
+			t.Errorf("%s\n got %s\nwant %s", plantest.Bundled[i].Retention.Strategy, got, want.verdicts)
 		}
 		if got := plantest.Codes(plan); !sameWords(got, want.codes) {
-			t.Errorf("%s: findings %s, want %s", plantest.Bundled[i].Promise.Strategy, got, want.codes)
+			t.Errorf("%s: findings %s, want %s", plantest.Bundled[i].Retention.Strategy, got, want.codes)
 		}
 	}
 }
@@ -59,7 +59,7 @@ func TestExampleVariations(t *testing.T) {
 		"archive log management":            {strings.ReplaceAll(original, "LogManagement=Manual\nS", "LogManagement=Archive\nS"), "992-008 keep", "queue-manager-removes"},
 		"conflicting log types":             {strings.ReplaceAll(original, "LogType=LINEAR", "LogType=CIRCULAR"), "992-996 hold, 997-008 keep", "log-kind-unknown"},
 		"qm.ini missing":                    {removeBetween(original, ">>> FILE QM1: /var/mqm/qmgrs", "# It runs"), "992-996 hold, 997-008 keep", "log-kind-unknown"},
-		"restart recovery point moves back": {strings.Replace(original, second, strings.Replace(second, "RECLOG(S0000003.LOG)", "RECLOG(S9999996.LOG)", 1), 1), "992-996 hold, 997-008 keep", "mark-went-back"},
+		"restart recovery point moves back": {strings.Replace(original, second, strings.Replace(second, "RECLOG(S0000003.LOG)", "RECLOG(S9999996.LOG)", 1), 1), "992-996 hold, 997-008 keep", "recovery-point-went-back"},
 	} {
 		script, err := transcript.Parse(name, strings.NewReader(test.text), nil)
 		if err != nil {

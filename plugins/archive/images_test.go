@@ -56,8 +56,8 @@ func planWithImages(t *testing.T, text string, round int, settings map[string]an
 		all[name] = value
 	}
 	request := plantest.Bundled[0]
-	request.Promise.MaxPercent = 0 // max_percent is not under test
-	request.Round, request.Earlier = round, earlier
+	request.Retention.MaxPercent = 0 // max_percent is not under test
+	request.Round, request.PreviousResults = round, earlier
 	return planTranscript(t, plantest.Parse(t, text), request, all)
 }
 
@@ -70,11 +70,11 @@ func imageFindings(plan plugins.Plan) []finding.Finding {
 // The command comes first, and the deletes do not wait for it.
 func TestImagesPrecedeDeletes(t *testing.T) {
 	plan := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil)
-	if got, want := plantest.Actions(plan), "command-1; delete-1 100; delete-2 101 after delete-1; delete-3 102 after delete-2; delete-4 103 after delete-3"; got != want || !plan.Again {
-		t.Fatalf("again %v\n got %s\nwant %s", plan.Again, got, want)
+	if got, want := plantest.Actions(plan), "command-1; delete-1 100; delete-2 101 after delete-1; delete-3 102 after delete-2; delete-4 103 after delete-3"; got != want || !plan.Replan {
+		t.Fatalf("again %v\n got %s\nwant %s", plan.Replan, got, want)
 	}
 	record := plan.Actions[0]
-	if record.Command != (plugins.Command{Language: mq.CTL, QueueManager: "QM1", Text: `rcdmqimg -m QM1 -t all "*"`}) || record.Within != time.Hour ||
+	if record.Command != (plugins.Command{Language: mq.CTL, QueueManager: "QM1", Text: `rcdmqimg -m QM1 -t all "*"`}) || record.Timeout != time.Hour ||
 		record.Object != "QM1" || !slices.Equal(record.Items, []string{"media S0000104.LOG", "current S0000130.LOG", "zone Europe/Berlin"}) {
 		t.Errorf("%+v", record)
 	}
@@ -97,16 +97,16 @@ func TestImagesPrecedeDeletes(t *testing.T) {
 // the exit code.
 func TestNoImagesInSecondRound(t *testing.T) {
 	plan := planWithImages(t, readTestdata(t, "images_after.mqt"), 2, nil, plugins.Result{Action: "command-1", State: plugins.Done, Evidence: "the media recovery point is in S0000130.LOG"})
-	if got := plantest.Verdicts(plan); got != "100-129 delete, 130-133 keep" || plan.Again || len(imageFindings(plan)) > 0 {
-		t.Errorf("again %v, %s, %v", plan.Again, got, imageFindings(plan))
+	if got := plantest.Verdicts(plan); got != "100-129 delete, 130-133 keep" || plan.Replan || len(imageFindings(plan)) > 0 {
+		t.Errorf("again %v, %s, %v", plan.Replan, got, imageFindings(plan))
 	}
 	for evidence, want := range map[string]string{
 		"exit code 132":           "QM1: rcdmqimg: failed: exit code 132: an object is damaged",
 		"exit code 999: AMQ7047S": "QM1: rcdmqimg: failed: exit code 999: AMQ7047S",
 	} {
 		plan := planWithImages(t, readTestdata(t, "images.mqt"), 2, nil, plugins.Result{Action: "delete-1", State: plugins.Failed}, plugins.Result{Action: "command-1", State: plugins.Failed, Evidence: evidence})
-		if found := imageFindings(plan); len(found) != 1 || found[0] != finding.New(finding.ImagesFailed, "%s", want) || plan.Again {
-			t.Errorf("again %v, %v", plan.Again, found)
+		if found := imageFindings(plan); len(found) != 1 || found[0] != finding.New(finding.ImagesFailed, "%s", want) || plan.Replan {
+			t.Errorf("again %v, %v", plan.Replan, found)
 		}
 		if got := plantest.Verdicts(plan); got != "100-103 delete, 104-130 keep" {
 			t.Error(got)
@@ -148,7 +148,7 @@ func TestImagesSkipped(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			plan := planWithImages(t, test.text, 1, test.settings)
 			found := imageFindings(plan)
-			if plan.Again || slices.ContainsFunc(plan.Actions, func(a plugins.Action) bool { return a.Kind == plugins.KindCommand }) {
+			if plan.Replan || slices.ContainsFunc(plan.Actions, func(a plugins.Action) bool { return a.Kind == plugins.KindCommand }) {
 				t.Errorf("images were planned: %v", found)
 			}
 			if test.code == "" {
@@ -164,7 +164,7 @@ func TestImagesSkipped(t *testing.T) {
 	}
 	// Without queue sizes, the log since the media recovery point serves as the upper
 	// bound.
-	if plan := planWithImages(t, noSizes, 1, nil); !plan.Again {
+	if plan := planWithImages(t, noSizes, 1, nil); !plan.Replan {
 		t.Errorf("%v", imageFindings(plan))
 	}
 }
@@ -193,7 +193,7 @@ func TestConfirm(t *testing.T) {
 func TestImagesUnderFastStartup(t *testing.T) {
 	request := plantest.Bundled[1]
 	plan := planTranscript(t, openTestdata(t, "images.mqt"), request, map[string]any{"record_images": true})
-	if !plan.Again || plan.Decision.Promise.Strategy != recovery.FastStartup {
+	if !plan.Replan || plan.Decision.Rule.Strategy != recovery.FastStartup {
 		t.Fatalf("%v", imageFindings(plan))
 	}
 	if text := plantest.Text(plan, finding.AfterImages); !strings.Contains(text, "up to 31") || !strings.Contains(text, "28 (") {

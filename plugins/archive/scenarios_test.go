@@ -70,7 +70,7 @@ func TestScenarios(t *testing.T) {
 	}
 	for _, test := range tests {
 		for i, request := range plantest.Bundled {
-			t.Run(test.file+"/"+request.Promise.Strategy.String(), func(t *testing.T) {
+			t.Run(test.file+"/"+request.Retention.Strategy.String(), func(t *testing.T) {
 				plan := planTranscript(t, openTestdata(t, test.file), request, nil)
 				if got := plantest.Verdicts(plan); test.want[i] != "" && got != test.want[i] {
 					t.Errorf("verdicts\n got %s\nwant %s", got, test.want[i])
@@ -106,7 +106,7 @@ func checkAction(t *testing.T, plan plugins.Plan, a plugins.Action) {
 		}
 		kind := manager.Verdicts[i].Kind
 		fits := map[plugins.Kind]bool{
-			plugins.KindDelete:       kind.Goes(),
+			plugins.KindDelete:       kind.Deletes(),
 			plugins.KindArchive:      kind == recovery.ArchiveDelete || kind == recovery.Archive,
 			plugins.KindMarkArchived: kind == recovery.Archive,
 		}
@@ -127,7 +127,7 @@ func checkAction(t *testing.T, plan plugins.Plan, a plugins.Action) {
 func TestScenarioActions(t *testing.T) {
 	vault := plantest.Bundled[1]
 	saved := vault
-	saved.Promise.Strategy = recovery.Conservative
+	saved.Retention.Strategy = recovery.Conservative
 	tests := []struct {
 		file    string
 		request plugins.Request
@@ -146,7 +146,7 @@ func TestScenarioActions(t *testing.T) {
 		{"case36.mqt", plantest.Bundled[2], "archive-1 127; mark-archived-2 127 after archive-1; archive-3 128; mark-archived-4 128 after archive-3; archive-5 129; mark-archived-6 129 after archive-5"},
 	}
 	for _, test := range tests {
-		t.Run(test.file+"/"+test.request.Promise.Strategy.String(), func(t *testing.T) {
+		t.Run(test.file+"/"+test.request.Retention.Strategy.String(), func(t *testing.T) {
 			if got := plantest.Actions(planTranscript(t, openTestdata(t, test.file), test.request, nil)); got != test.want {
 				t.Errorf("\n got %s\nwant %s", got, test.want)
 			}
@@ -158,7 +158,7 @@ func TestScenarioActions(t *testing.T) {
 // time.
 func TestMinAgeIgnoresFileTime(t *testing.T) {
 	request := plantest.Bundled[0]
-	request.Promise.MinAge = 7 * day
+	request.Retention.MinAge = 7 * day
 	plan := planTranscript(t, openTestdata(t, "case21.mqt"), request, nil)
 	if got, want := plantest.Verdicts(plan), "100-101 delete, 102-103 hold, 104-130 keep"; got != want {
 		t.Errorf("\n got %s\nwant %s", got, want)
@@ -171,14 +171,14 @@ func TestScenarioMessages(t *testing.T) {
 		code finding.Code
 		want string
 	}{
-		{"case12.mqt", finding.MediaNotMoving, "QM1: the media recovery point is 57 extents behind the current extent (S0000000.LOG, MEDIALOG"},
-		{"case12.mqt", finding.MediaNotMoving, "no run has seen it move, and the queue manager was created at 2026-01-10T08:00:00+01:00 (137 days)"},
+		{"case12.mqt", finding.MediaPointNotMoving, "QM1: the media recovery point is 57 extents behind the current extent (S0000000.LOG, MEDIALOG"},
+		{"case12.mqt", finding.MediaPointNotMoving, "no run has seen it move, and the queue manager was created at 2026-01-10T08:00:00+01:00 (137 days)"},
 		{"case12.mqt", finding.PinnedByQueue, "QM1: the media recovery point is held at S0000000.LOG by queue ORDERS.PARKED (depth 418)"},
 		{"case12.mqt", finding.NeverImaged, "QM1: queues with no media image since the oldest extent: ORDERS.PARKED (depth 418)"},
-		{"case12_automatic.mqt", finding.ManagerRemoves, "QM1: LogManagement=Automatic: the queue manager removes and reuses extents itself, regardless of the conservative strategy"},
-		{"case13_replicated.mqt", finding.ManagerRemoves, "the log is REPLICATED"},
-		{"case18.mqt", finding.PinnedByUnit, "QM1: the restart recovery point is held at S0000112.LOG by unit of work of connection 414D5143514D3120 (payments.batch, started 2026-05-27 21.14.03)"},
-		{"case36.mqt", finding.ManagerRemoves, "LogManagement=Archive: the queue manager removes and reuses extents itself once they are superfluous and marked as archived, regardless of the"},
+		{"case12_automatic.mqt", finding.QueueManagerRemoves, "QM1: LogManagement=Automatic: the queue manager removes and reuses extents itself, regardless of the conservative strategy"},
+		{"case13_replicated.mqt", finding.QueueManagerRemoves, "the log is REPLICATED"},
+		{"case18.mqt", finding.PinnedByUnitOfWork, "QM1: the restart recovery point is held at S0000112.LOG by unit of work of connection 414D5143514D3120 (payments.batch, started 2026-05-27 21.14.03)"},
+		{"case36.mqt", finding.QueueManagerRemoves, "LogManagement=Archive: the queue manager removes and reuses extents itself once they are superfluous and marked as archived, regardless of the"},
 		{"case36.mqt", finding.StoreNotConfigured, "QM1: the queue manager is waiting for 3 of its extents to be archived, but the task has no store"},
 	}
 	for _, test := range tests {

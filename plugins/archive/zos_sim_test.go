@@ -33,11 +33,11 @@ var retentions = []historyHost{
 	{strategy: recovery.Conservative, generations: 1}, {strategy: recovery.FastStartup, generations: 1},
 }
 
-func (h historyHost) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
-	if !q.Language.OfHost() {
-		return h.Group.Ask(ctx, q)
+func (h historyHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if !q.Language.ServedByAgent() {
+		return h.Group.Query(ctx, q)
 	}
-	var answer mq.Answer
+	var answer mq.Response
 	if q.Language == mq.Note && q.QueueManager != "QSG1" {
 		answer.Body = []byte("ID,AT,KIND,POSITION,TEXT\n")
 		for i, b := range h.PageSetBackups {
@@ -60,7 +60,7 @@ func (h historyHost) prune(t *testing.T) (deleted int) {
 	for range 2 {
 		plan, err := Plugin{}.Plan(t.Context(), plugins.Request{
 			Target: h.Group.Target(), Config: config, Round: 1,
-			Promise: recovery.Promise{Strategy: h.strategy, Unsaved: recovery.DeleteUnsaved},
+			Retention: recovery.RetentionRule{Strategy: h.strategy, Unsaved: recovery.DeleteUnsaved},
 		}, plantest.NewHost(h))
 		if err != nil {
 			t.Fatal(err)
@@ -74,7 +74,7 @@ func (h historyHost) prune(t *testing.T) (deleted int) {
 			if action.Kind == plugins.KindArchive {
 				language, statement, success = mq.TSO, "HMIGRATE '"+action.Segment.Name+"'", "ARC1000I"
 			}
-			answer, err := h.Group.Submit(mq.Question{Language: language, QueueManager: action.QueueManager, Text: statement})
+			answer, err := h.Group.Submit(mq.Query{Language: language, QueueManager: action.QueueManager, Text: statement})
 			if err != nil || !strings.Contains(string(answer.Body), success) {
 				t.Fatalf("%s: %v\n%s", statement, err, answer.Body)
 			}

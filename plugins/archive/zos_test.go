@@ -59,11 +59,11 @@ func planText(t *testing.T, text string, strategy recovery.Strategy) plugins.Pla
 // the retention it is deleted.
 func TestGroupExample(t *testing.T) {
 	plan := planText(t, exampleText(t), recovery.Conservative)
-	if len(plan.Actions) > 0 || !strings.Contains(plantest.Text(plan, finding.ArchivesStay), "6 (1.5 GiB) are still under retention") {
+	if len(plan.Actions) > 0 || !strings.Contains(plantest.Text(plan, finding.ArchivesSkipped), "6 (1.5 GiB) are still under retention") {
 		t.Errorf("%s\n%v", plantest.ArchiveLogs(plan), plan.Findings)
 	}
 	plan = planText(t, exampleText(t, noExpiration...), recovery.Conservative)
-	if got := plantest.ArchiveLogs(plan); got != "2:1" || len(plan.Actions) != 3 || plan.Objects[0].Verdict != "may go" || plan.Objects[0].Facts["in_this_run"] != "3 data sets, 768.0 MiB" {
+	if got := plantest.ArchiveLogs(plan); got != "2:1" || len(plan.Actions) != 3 || plan.Objects[0].Verdict != "may go" || plan.Objects[0].Attributes["in_this_run"] != "3 data sets, 768.0 MiB" {
 		t.Errorf("%s\n%v\n%v", got, plan.Findings, plan.Objects[0])
 	}
 	// Unedited, QMA1's archive logs expire today although its page set backup needs them.
@@ -84,7 +84,7 @@ func TestGroupQueries(t *testing.T) {
 	script := plantest.Parse(t, text)
 	request := newGroupRequest(t, recovery.Conservative, nil)
 	request.Target = script.Targets()[0]
-	host := countingHost{plantest.NewHost(script.Player()), map[mq.Question]int{}}
+	host := countingHost{plantest.NewHost(script.Player()), map[mq.Query]int{}}
 	if plan, err := (Plugin{}).Plan(t.Context(), request, host); err != nil || len(plan.Actions) != 3 {
 		t.Fatalf("%+v, %v", plan.Actions, err)
 	}
@@ -110,12 +110,12 @@ func TestGroupQueries(t *testing.T) {
 // countingHost counts queries.
 type countingHost struct {
 	plantest.Host
-	count map[mq.Question]int
+	count map[mq.Query]int
 }
 
-func (h countingHost) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (h countingHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	h.count[q]++
-	return h.Host.Ask(ctx, q)
+	return h.Host.Query(ctx, q)
 }
 
 func TestGroupConformance(t *testing.T) {
@@ -144,6 +144,6 @@ func newGroupRequest(tb testing.TB, strategy recovery.Strategy, settings map[str
 	}
 	return plugins.Request{
 		Target: mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true}, Config: config, Round: 1,
-		Promise: recovery.Promise{Strategy: strategy, Unsaved: recovery.DeleteUnsaved},
+		Retention: recovery.RetentionRule{Strategy: strategy, Unsaved: recovery.DeleteUnsaved},
 	}
 }

@@ -55,7 +55,7 @@ const requiredData = zos.Structures | zos.Backups | zos.Connections | zos.DataSe
 // structures.
 func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
 	if !request.Target.Group {
-		return plugins.Plan{Decision: recovery.Decision{Promise: request.Promise}}, ctx.Err()
+		return plugins.Plan{Decision: recovery.Decision{Rule: request.Retention}}, ctx.Err()
 	}
 	host.Progress(0, 0, "reading the group "+request.Target.Name)
 	target := request.Target
@@ -68,10 +68,10 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 	pl := newPlanner(&group, request)
 	sched := pl.buildSchedule()
 	plan := plugins.Plan{
-		Decision: recovery.Decision{Promise: request.Promise},
+		Decision: recovery.Decision{Rule: request.Retention},
 		Objects:  pl.objects(sched),
 		Actions:  pl.actions(sched),
-		Pictures: pl.charts(),
+		Charts:   pl.charts(),
 	}
 	plan.Findings = append(plan.Findings, group.Open...)
 	plan.Findings = append(plan.Findings, group.Failures()...)
@@ -124,7 +124,7 @@ func newClock(now time.Time, zone string) clock {
 }
 
 // toTime converts a local timestamp to a time, or zero if that is not possible.
-func (c clock) toTime(s mq.Stamp) time.Time {
+func (c clock) toTime(s mq.Timestamp) time.Time {
 	if c.now.IsZero() {
 		return time.Time{}
 	}
@@ -137,7 +137,7 @@ const maxClockSkew = 2 * time.Minute
 
 // age returns the age of a local timestamp. It returns false if the observation time is
 // unknown or the timestamp is in the future.
-func (c clock) age(s mq.Stamp) (time.Duration, bool) {
+func (c clock) age(s mq.Timestamp) (time.Duration, bool) {
 	at := c.toTime(s)
 	if at.IsZero() {
 		return 0, false
@@ -147,4 +147,4 @@ func (c clock) age(s mq.Stamp) (time.Duration, bool) {
 }
 
 // toStamp converts a time to the group's local time.
-func (c clock) toStamp(at time.Time) mq.Stamp { return mq.LocalStamp(at.In(c.zone)) }
+func (c clock) toStamp(at time.Time) mq.Timestamp { return mq.LocalTimestamp(at.In(c.zone)) }

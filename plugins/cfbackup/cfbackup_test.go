@@ -68,21 +68,21 @@ func TestWindow(t *testing.T) {
 type countingHost struct {
 	plantest.Host
 	t     *testing.T
-	count map[mq.Question]int
+	count map[mq.Query]int
 }
 
-func (a countingHost) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (a countingHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	a.count[q]++
 	if class, _, err := classify.Classify(q.Language, q.Text); q.Language == mq.MQSC && (class != classify.Display || err != nil) {
 		a.t.Errorf("query %s is classified as %s, %v", q, class, err)
 	}
-	return a.Host.Ask(ctx, q)
+	return a.Host.Query(ctx, q)
 }
 
 // Each query is sent once, is read-only and uses a language that Describe lists.
 func TestQueries(t *testing.T) {
 	script := plantest.Parse(t, exampleText(t))
-	host := countingHost{plantest.NewHost(script.Player()), t, map[mq.Question]int{}}
+	host := countingHost{plantest.NewHost(script.Player()), t, map[mq.Query]int{}}
 	plan, err := Plugin{}.Plan(t.Context(), newRequest(t, script, withBackupMember(nil)), host)
 	if err != nil || len(plan.Actions) != 2 {
 		t.Fatalf("%+v, %v", plan.Actions, err)

@@ -74,14 +74,14 @@ func (b baseline) checkBackup(g *zos.Group, action plugins.Action) plugins.Resul
 		if began, ok := unfinishedBackup(g, name); ok {
 			text = fmt.Sprintf("; %s has been backing it up since %s", began.Member, began.At)
 		}
-		return plugins.Result{State: plugins.Pending, After: pollInterval, Evidence: evidence + text}
+		return plugins.Result{State: plugins.Pending, PollAfter: pollInterval, Evidence: evidence + text}
 	}
 	m, ok := g.Member(action.QueueManager)
 	if ok && (m.Status == zos.MemberFailed || m.Status == zos.MemberInactive) {
 		return plugins.Result{State: plugins.Failed, Evidence: fmt.Sprintf("%s; %s has ended (%s), which aborted the backup. A queue manager can "+
 			"end during a backup if it runs out of private storage (00C510AB)", evidence, m.Name, m.Status)}
 	}
-	return plugins.Result{State: plugins.Pending, After: pollInterval, Evidence: evidence}
+	return plugins.Result{State: plugins.Pending, PollAfter: pollInterval, Evidence: evidence}
 }
 
 // sameBackup reports whether a and b are the same backup. It ignores the RBA width,
@@ -121,7 +121,7 @@ func (b baseline) checkFailure(g *zos.Group, s *zos.Structure, member string) (p
 		return plugins.Result{State: plugins.Failed, Evidence: text + "; " + explainReason(last.Values["REASON"], s.Name, member)}, true
 	}
 	if s.Status == zos.Active && s.Backup.Status != zos.InBackup {
-		return plugins.Result{State: plugins.Retry, After: pollInterval, Evidence: text + "; the structure is no longer in use"}, true
+		return plugins.Result{State: plugins.Retry, PollAfter: pollInterval, Evidence: text + "; the structure is no longer in use"}, true
 	}
 	return plugins.Result{State: plugins.Failed, Evidence: text + "; the structure is still in use (STATUS(" + string(s.Status) + "))"}, true
 }
@@ -150,9 +150,9 @@ func (b baseline) checkArchiveLog(g *zos.Group, action plugins.Action) plugins.R
 	switched := len(current) > 0 && !slices.ContainsFunc(current, func(name string) bool { return slices.Contains(b.logs, name) })
 	switch {
 	case !switched:
-		return plugins.Result{State: plugins.Pending, After: pollInterval, Evidence: evidence}
+		return plugins.Result{State: plugins.Pending, PollAfter: pollInterval, Evidence: evidence}
 	case !m.Log.ToOffload.Known || m.Log.ToOffload.Value > 0:
-		return plugins.Result{State: plugins.Pending, After: pollInterval, Evidence: evidence + "; the offload has not finished"}
+		return plugins.Result{State: plugins.Pending, PollAfter: pollInterval, Evidence: evidence + "; the offload has not finished"}
 	}
 	return plugins.Result{State: plugins.Done, Evidence: evidence + "; all full active logs are offloaded"}
 }
@@ -225,7 +225,7 @@ func parseBaseline(items []string) (baseline, error) {
 	if values[itemEnded] == "" { // the end time was unknown
 		return b, nil
 	}
-	if b.backup.EndedAt, err = mq.ParseStamp(values[itemEnded]); err != nil {
+	if b.backup.EndedAt, err = mq.ParseTimestamp(values[itemEnded]); err != nil {
 		return baseline{}, fmt.Errorf("parsing the backup time recorded in the action: %w", err)
 	}
 	return b, nil
@@ -256,7 +256,7 @@ func failureMessages(g *zos.Group, structure, member string) []zos.Event {
 
 // lastFailureTime returns the formatted time of the newest failure message, or "".
 func lastFailureTime(g *zos.Group, structure, member string) string {
-	newest := mq.Stamp{}
+	newest := mq.Timestamp{}
 	for _, e := range failureMessages(g, structure, member) {
 		if e.At.After(newest.Time) {
 			newest = e.At
@@ -266,7 +266,7 @@ func lastFailureTime(g *zos.Group, structure, member string) string {
 }
 
 // formatStamp formats a timestamp for an action item, or returns "" if it is zero.
-func formatStamp(s mq.Stamp) string {
+func formatStamp(s mq.Timestamp) string {
 	if s.IsZero() {
 		return ""
 	}

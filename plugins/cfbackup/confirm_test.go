@@ -75,7 +75,7 @@ func TestConfirmBackup(t *testing.T) {
 			if err != nil || got.State != test.state || !strings.Contains(got.Evidence, test.evidence) || got.Action != action.ID {
 				t.Errorf("%+v, %v", got, err)
 			}
-			if got.State == plugins.Pending && got.After <= 0 {
+			if got.State == plugins.Pending && got.PollAfter <= 0 {
 				t.Error("pending result has no poll interval")
 			}
 		})

@@ -24,7 +24,7 @@ func (pl planner) findings(sched schedule) []finding.Finding {
 }
 
 func (pl planner) newFinding(code finding.Code, format string, args ...any) finding.Finding {
-	return finding.About(pl.group.Name, code, format, args...)
+	return finding.ForTarget(pl.group.Name, code, format, args...)
 }
 
 func (pl planner) structureFindings(p structurePlan) []finding.Finding {
@@ -40,7 +40,7 @@ func (pl planner) structureFindings(p structurePlan) []finding.Finding {
 	case r.answer == no:
 		found = append(found, pl.newFinding(finding.RecoverWouldFail, "%s: %s", s.Name, strings.Join(r.reasons, "; ")))
 	case r.answer == notKnown:
-		found = append(found, pl.newFinding(finding.RecoverNotKnown, "%s: %s", s.Name, strings.Join(r.reasons, "; ")))
+		found = append(found, pl.newFinding(finding.RecoverabilityUnknown, "%s: %s", s.Name, strings.Join(r.reasons, "; ")))
 	}
 	switch warn, critical := pl.isOverdue(s); {
 	case critical:
@@ -178,9 +178,9 @@ func (pl planner) memberFindings(sched schedule) []finding.Finding {
 			if reason == "" {
 				reason = "it cannot back up all structures"
 			}
-			found = append(found, pl.newFinding(finding.StandInUsed, "%s takes backups instead of %s: %s", p.name, describeDedicated(pl.dedicatedMember()), reason))
+			found = append(found, pl.newFinding(finding.FallbackMemberUsed, "%s takes backups instead of %s: %s", p.name, describeDedicated(pl.dedicatedMember()), reason))
 		} else if text := describeTraffic(pl.group, p.name); text != "" {
-			found = append(found, pl.newFinding(finding.BackupHasTraffic, "%s", text))
+			found = append(found, pl.newFinding(finding.BackupMemberHasTraffic, "%s", text))
 		}
 	}
 	return found
@@ -223,7 +223,7 @@ func (pl planner) riskFindings() []finding.Finding {
 		for _, risk := range pl.readiness[s.Name].risks {
 			if !slices.Contains(reported, risk) {
 				reported = append(reported, risk)
-				found = append(found, pl.newFinding(finding.LogsExpire, "%s: %s%s", s.Name, risk, pl.intervalAdvice()))
+				found = append(found, pl.newFinding(finding.NeededLogsExpire, "%s: %s%s", s.Name, risk, pl.intervalAdvice()))
 			}
 		}
 	}
@@ -258,7 +258,7 @@ func (pl planner) recoverySetFindings(sched schedule) []finding.Finding {
 		}
 	}
 	if len(problems) > 0 {
-		found = append(found, pl.newFinding(finding.RecoverySetOpen, "%s", strings.Join(problems, "; ")))
+		found = append(found, pl.newFinding(finding.RecoverySetIncomplete, "%s", strings.Join(problems, "; ")))
 	}
 	if pl.backsUpAll(sched) {
 		found = append(found, pl.newFinding(finding.CopyBackupTable,

@@ -57,7 +57,7 @@ func FuzzPlan(f *testing.F) {
 		if diff := cmp.Diff(plan, again); err != nil || diff != "" {
 			t.Errorf("the second plan differs: %v %s", err, diff)
 		}
-		if err := plugins.CheckPictures(plan.Pictures); err != nil {
+		if err := plugins.ValidateCharts(plan.Charts); err != nil {
 			t.Error(err)
 		}
 		earlier := map[string]bool{}
@@ -69,7 +69,7 @@ func FuzzPlan(f *testing.F) {
 			if parts[2] != "" && parts[2] != "QMBK" && parts[2] != "M60A" {
 				t.Errorf("%s runs on a member that is not configured", a.Command.Text)
 			}
-			for _, id := range a.After {
+			for _, id := range a.DependsOn {
 				if !earlier[id] {
 					t.Errorf("%s is after %s, which does not come before it", a.ID, id)
 				}

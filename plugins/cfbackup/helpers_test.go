@@ -65,7 +65,7 @@ func planText(tb testing.TB, text string, settings map[string]any) plugins.Plan 
 	if err != nil {
 		tb.Fatal(err)
 	}
-	if err := plugins.CheckPictures(plan.Pictures); err != nil {
+	if err := plugins.ValidateCharts(plan.Charts); err != nil {
 		tb.Error(err)
 	}
 	return plan
@@ -86,14 +86,14 @@ func plannerFor(tb testing.TB, g *zos.Group, settings map[string]any) planner {
 func newGroup() zos.Group { return zostest.Group(zostest.Size{LogSize: 4 << 20}) }
 
 // currentLog returns the active log of copy 1 that is being written.
-func currentLog(p *bsds.Print) bsds.Log { return p.Holding(p.HighestWritten)[0].Log }
+func currentLog(p *bsds.Report) bsds.Log { return p.Containing(p.HighestWritten)[0].Log }
 
 func formatCommands(plan plugins.Plan) string {
 	var list []string
 	for _, a := range plan.Actions {
 		text := a.Command.QueueManager + ": " + a.Command.Text
-		if len(a.After) > 0 {
-			text += " after " + strings.Join(a.After, " ")
+		if len(a.DependsOn) > 0 {
+			text += " after " + strings.Join(a.DependsOn, " ")
 		}
 		list = append(list, text)
 	}
@@ -125,13 +125,13 @@ func findObject(tb testing.TB, plan plugins.Plan, kind, name string) plugins.Obj
 func dumpPlan(plan plugins.Plan) string {
 	var b strings.Builder
 	for _, o := range plan.Objects {
-		fmt.Fprintf(&b, "%s %s: %s (%s) %v\n", o.Kind, o.Name, o.Verdict, o.Reason, o.Facts)
+		fmt.Fprintf(&b, "%s %s: %s (%s) %v\n", o.Kind, o.Name, o.Verdict, o.Reason, o.Attributes)
 	}
 	for _, f := range plan.Findings {
 		fmt.Fprintf(&b, "%s %s %s\n", f.Severity, f.Code, f.Text)
 	}
 	fmt.Fprintln(&b, formatCommands(plan))
-	for _, p := range plan.Pictures {
+	for _, p := range plan.Charts {
 		for _, row := range p.Rows {
 			fmt.Fprintf(&b, "%+v\n", row)
 		}
@@ -140,14 +140,14 @@ func dumpPlan(plan plugins.Plan) string {
 }
 
 // bsdsWithRate returns a BSDS whose archive logs were written at the given hourly rate.
-func bsdsWithRate(perHour int) *bsds.Print {
-	p := &bsds.Print{Version: 2}
+func bsdsWithRate(perHour int) *bsds.Report {
+	p := &bsds.Report{Version: 2}
 	period := time.Hour / time.Duration(perHour)
 	end := time.Date(2026, time.May, 28, 0, 0, 0, 0, time.UTC)
 	const logs = 300
 	for i := range logs {
-		start, _ := bsds.NewRBA(uint64(i)<<20, bsds.Eight)
-		last, _ := bsds.NewRBA(uint64(i+1)<<20-1, bsds.Eight)
+		start, _ := bsds.NewRBA(uint64(i)<<20, bsds.Width8)
+		last, _ := bsds.NewRBA(uint64(i+1)<<20-1, bsds.Width8)
 		to := end.Add(-time.Duration(logs-i) * period)
 		p.Archive[0] = append(p.Archive[0], bsds.Log{DataSet: fmt.Sprintf("MQP.ARC1.A%07d", i), Start: start, End: last, StartTime: to.Add(-period), EndTime: to})
 	}

@@ -29,7 +29,7 @@ type logRead struct {
 	member   string
 	state    answer
 	reason   string
-	places   []bsds.Place // archives first
+	places   []bsds.Entry // archives first
 	bytes    int64
 	hasBytes bool
 	risks    []string
@@ -87,14 +87,14 @@ func (rc *readinessChecker) checkLogFrom(log *logmap.Map, from bsds.LRSN) logRea
 	if order, ok := a.Range.From.Compare(end); ok && order <= 0 {
 		read.bytes, read.hasBytes = int64(min(end.Value()-a.Range.From.Value(), 1<<62)), true //nolint:gosec // bounded
 	}
-	rc.checkExpiration(log, a.Cover, &read)
+	rc.checkExpiration(log, a.Coverage, &read)
 	rc.reads[key] = read
 	return read
 }
 
 // checkExpiration records a risk if a needed log range exists only in archive data sets
 // that expire before the next backup or have already expired.
-func (rc *readinessChecker) checkExpiration(l *logmap.Map, needed bsds.Cover, read *logRead) {
+func (rc *readinessChecker) checkExpiration(l *logmap.Map, needed bsds.Coverage, read *logRead) {
 	if rc.clock.now.IsZero() {
 		return
 	}
@@ -117,7 +117,7 @@ func (rc *readinessChecker) checkExpiration(l *logmap.Map, needed bsds.Cover, re
 		read.expires = nil
 		return
 	}
-	for _, place := range l.Print.Holding(cover.Gaps[0].From) {
+	for _, place := range l.Print.Containing(cover.Gaps[0].From) {
 		if date, expires := read.expires[place.Log.DataSet]; expires {
 			read.risks = append(read.risks, fmt.Sprintf("%s of %s expires on %s, before the next backup", place.Log.DataSet, l.Member.Name, date.Format(time.DateOnly)))
 			return
@@ -140,7 +140,7 @@ func lifetimes(m zos.Member, now time.Time) []lifetime {
 	}
 	inventory := logmap.ArchiveRateOf(&m, now)
 	if lasts, ok := inventory.Lifetime(); ok {
-		capacity := cmp.Or(inventory.Capacity.Value, bsds.MostArchives)
+		capacity := cmp.Or(inventory.Capacity.Value, bsds.MaxArchives)
 		found = append(found, lifetime{lasts, fmt.Sprintf("a BSDS that holds %d archive logs, at %.1f an hour,", capacity, inventory.PerHour)})
 	}
 	return found

@@ -84,7 +84,7 @@ func stateIs(state, want, unknown string) answer {
 // on it. If members were queried individually, any response from the member proves this.
 func checkCommandServer(m *zos.Member) check {
 	switch {
-	case m.CommandServer == zos.Yes, m.CommandServer == zos.Unsaid && m.Log.Known:
+	case m.CommandServer == zos.Yes, m.CommandServer == zos.FlagUnknown && m.Log.Known:
 		return check{"command server", yes, "responding"}
 	case m.CommandServer == zos.No:
 		return check{"command server", no, "not responding"}
@@ -125,7 +125,7 @@ func whyUnreadable(d *zos.DataSet, member string) string {
 		return fmt.Sprintf("the data set of %s has STATUS(%s)", d.Owner, d.Status)
 	}
 	for i := range d.Connections {
-		if c := &d.Connections[i]; c.Viewer == member && c.Useless() {
+		if c := &d.Connections[i]; c.Viewer == member && c.IsUnusable() {
 			return fmt.Sprintf("%s cannot read the data set of %s: STATUS(%s) AVAIL(%s); "+
 				"first issue START SMDSCONN(%s) CFSTRUCT(%s) CMDSCOPE(%s)",
 				member, d.Owner, c.Status, c.Available, d.Owner, d.Structure, member)

@@ -35,7 +35,7 @@ type readiness struct {
 
 	from     bsds.LRSN // where recovery starts in every member's log; zero if unknown
 	reads    []logRead // sorted by member
-	image    []bsds.Place
+	image    []bsds.Entry
 	bytes    int64         // amount of log to read
 	duration time.Duration // estimated from recovery_rate
 	// bytes and duration cover all members
@@ -90,7 +90,7 @@ type readinessChecker struct {
 
 func newReadinessChecker(group *zos.Group, clock clock, limits checkOptions) *readinessChecker {
 	rc := &readinessChecker{group: group, clock: clock, options: limits, logs: logmap.NewGroup(group), reads: map[readKey]logRead{},
-		lifetimes: map[string][]lifetime{}, rows: map[string][]zos.BackupRow{}, groupProblems: logmap.Doubts(group)}
+		lifetimes: map[string][]lifetime{}, rows: map[string][]zos.BackupRow{}, groupProblems: logmap.BlockingFindings(group)}
 	for _, m := range group.Members {
 		rc.lifetimes[m.Name] = lifetimes(m, group.Observed)
 	}

@@ -73,7 +73,7 @@ func TestReadiness(t *testing.T) {
 		"its state is unknown":         {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.Unknown }, notKnown, "UNKNOWN"},
 		"CSQ_ADMIN has failed":         {func(g *zos.Group, _ *zos.Structure) { g.Admin.Status = zos.Failed }, notKnown, "CSQ_ADMIN"},
 		"unreadable response": {func(g *zos.Group, _ *zos.Structure) {
-			g.Open = append(g.Open, finding.New(finding.FactsUnreadable, "it is shown twice"))
+			g.Open = append(g.Open, finding.New(finding.ResponseInvalid, "it is shown twice"))
 		}, notKnown, "shown twice"},
 		"image beyond the end of the log": {func(g *zos.Group, s *zos.Structure) {
 			s.Backup.End, _ = g.Members[2].Log.Latest.Add(1 << 20)
@@ -129,7 +129,7 @@ func TestReadiness(t *testing.T) {
 		}, notKnown, "ends earlier"},
 		"no clock": {func(g *zos.Group, _ *zos.Structure) { g.Observed = time.Time{} }, notKnown, "age of its backup"},
 		"a backup in the future": {func(g *zos.Group, s *zos.Structure) {
-			s.Backup.EndedAt = mq.Stamp{Time: s.Backup.EndedAt.Add(day)}
+			s.Backup.EndedAt = mq.Timestamp{Time: s.Backup.EndedAt.Add(day)}
 		}, notKnown, "age of its backup"},
 		"no start RBA": {func(g *zos.Group, s *zos.Structure) { s.Backup.Start = zos.Position{} }, notKnown, ""},
 		"a member that never used it": {func(g *zos.Group, s *zos.Structure) {
@@ -220,7 +220,7 @@ func TestClock(t *testing.T) {
 		}
 		return when
 	}
-	stamp, err := mq.ParseStamp("2026-10-25 02.30.00")
+	stamp, err := mq.ParseTimestamp("2026-10-25 02.30.00")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -265,7 +265,7 @@ func TestRecoverFailed(t *testing.T) {
 			if s.Verdict != test.verdict || test.reason != "" && !strings.Contains(s.Reason, test.reason) {
 				t.Errorf("%s: %s", s.Verdict, s.Reason)
 			}
-			if got := findingText(plan, finding.RecoverNotKnown); (got == "") != (test.verdict == "yes") {
+			if got := findingText(plan, finding.RecoverabilityUnknown); (got == "") != (test.verdict == "yes") {
 				t.Errorf("finding %q", got)
 			}
 		})

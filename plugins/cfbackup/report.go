@@ -28,7 +28,7 @@ func (pl planner) objects(sched schedule) []plugins.Object {
 	overall, reason := pl.groupReadiness()
 	all := []plugins.Object{{
 		Kind: kindRecovery, Name: pl.group.Name, Verdict: overall.String(), Reason: "RECOVER would succeed now: " + overall.String() + "; " + reason,
-		Facts: map[string]string{
+		Attributes: map[string]string{
 			"protects": "persistent messages only",
 			"advice":   "name all failed structures in one RECOVER command, so that each log is read only once",
 		},
@@ -75,7 +75,7 @@ func (pl planner) structureObject(p structurePlan) plugins.Object {
 		f.add("this_run", string(p.disposition))
 	}
 	f.add("backed_up_on", p.member)
-	object := plugins.Object{Kind: kindStructure, Name: s.Name, Facts: f}
+	object := plugins.Object{Kind: kindStructure, Name: s.Name, Attributes: f}
 	r, ok := pl.readiness[s.Name]
 	if !ok {
 		object.Verdict, object.Reason = string(notRecoverable), p.reason
@@ -189,7 +189,7 @@ func (pl planner) memberObject(p candidate, dedicated bool) plugins.Object {
 	if m, ok := pl.group.Member(p.name); ok && p.name == pl.dedicatedMember() {
 		f.add("applications", listApplications(m))
 	}
-	object := plugins.Object{Kind: kindMember, Name: p.name, Facts: f, Verdict: "can take backups"}
+	object := plugins.Object{Kind: kindMember, Name: p.name, Attributes: f, Verdict: "can take backups"}
 	if !p.isEligible() {
 		object.Verdict, object.Reason = "can't take backups", p.problems()
 	}
@@ -202,7 +202,7 @@ func (s recoverySet) object(group string) plugins.Object {
 	for name, note := range s.shipped {
 		f.add("from_"+name, note.Position)
 	}
-	object := plugins.Object{Kind: kindSet, Name: group, Facts: f, Reason: s.reason}
+	object := plugins.Object{Kind: kindSet, Name: group, Attributes: f, Reason: s.reason}
 	object.Verdict = map[answer]string{yes: "valid", no: "invalid", notKnown: "not known"}[s.valid]
 	if object.Reason == "" {
 		object.Reason = "the logs needed by the shipped backups are available"
@@ -215,11 +215,11 @@ const maxSpans = 100
 
 // charts returns a timeline of what a recovery would read: the time since each
 // structure's backup, and each member's log data sets for that time.
-func (pl planner) charts() []plugins.Picture {
+func (pl planner) charts() []plugins.Chart {
 	if pl.group.Observed.IsZero() {
 		return nil
 	}
-	chart := plugins.Picture{Kind: plugins.PictureWindow, Title: "Logs needed to recover all structures", To: pl.group.Observed}
+	chart := plugins.Chart{Kind: plugins.ChartWindow, Title: "Logs needed to recover all structures", To: pl.group.Observed}
 	longest := map[string]logRead{} // by member
 	for _, s := range pl.group.Structures {
 		r, ok := pl.readiness[s.Name]
@@ -241,12 +241,12 @@ func (pl planner) charts() []plugins.Picture {
 	if len(chart.Rows) == 0 {
 		return nil
 	}
-	return []plugins.Picture{chart}
+	return []plugins.Chart{chart}
 }
 
 // structureRow returns the chart row of a structure: its image and the log needed since.
-func (pl planner) structureRow(s zos.Structure, r readiness) plugins.PictureRow {
-	row := plugins.PictureRow{Kind: "structure", Name: s.Name, Text: r.answer.String()}
+func (pl planner) structureRow(s zos.Structure, r readiness) plugins.ChartRow {
+	row := plugins.ChartRow{Kind: "structure", Name: s.Name, Text: r.answer.String()}
 	ended := pl.clock.toTime(s.Backup.EndedAt)
 	if !s.Backup.Taken() || ended.IsZero() {
 		return row
@@ -262,7 +262,7 @@ func (pl planner) structureRow(s zos.Structure, r readiness) plugins.PictureRow 
 	if !known || from.After(started) {
 		from = started
 	}
-	row.Spans = []plugins.PictureSpan{
+	row.Spans = []plugins.ChartSpan{
 		{From: from.In(pl.clock.zone), To: pl.clock.now, State: plugins.SpanNeeded},
 		{From: started, To: ended, State: plugins.SpanImage},
 	}
@@ -272,14 +272,14 @@ func (pl planner) structureRow(s zos.Structure, r readiness) plugins.PictureRow 
 // logRow returns the chart row of a member's needed log data sets. A range that is also
 // in an active log is shown as active, because it is not overwritten before it is
 // archived.
-func (pl planner) logRow(read logRead) plugins.PictureRow {
-	row := plugins.PictureRow{Kind: "log", Name: read.member, Text: read.state.String()}
+func (pl planner) logRow(read logRead) plugins.ChartRow {
+	row := plugins.ChartRow{Kind: "log", Name: read.member, Text: read.state.String()}
 	if read.reason != "" {
 		row.Text += ": " + read.reason
 	}
 	spanIndex := map[bsds.RBA]int{} // by start RBA
 	for _, place := range read.places {
-		span := plugins.PictureSpan{From: place.Log.StartTime, To: place.Log.EndTime, State: pl.spanState(read, place), Text: place.Log.DataSet}
+		span := plugins.ChartSpan{From: place.Log.StartTime, To: place.Log.EndTime, State: pl.spanState(read, place), Text: place.Log.DataSet}
 		if at, ok := spanIndex[place.Log.Start]; ok {
 			row.Spans[at] = betterSpan(row.Spans[at], span)
 			continue
@@ -287,7 +287,7 @@ func (pl planner) logRow(read logRead) plugins.PictureRow {
 		spanIndex[place.Log.Start] = len(row.Spans)
 		row.Spans = append(row.Spans, span)
 	}
-	slices.SortStableFunc(row.Spans, func(a, b plugins.PictureSpan) int {
+	slices.SortStableFunc(row.Spans, func(a, b plugins.ChartSpan) int {
 		return cmp.Or(a.From.Compare(b.From), strings.Compare(a.Text, b.Text))
 	})
 	row.Spans = row.Spans[max(0, len(row.Spans)-maxSpans):]
@@ -305,7 +305,7 @@ func (pl planner) localTime(at time.Time) time.Time {
 	return at.In(pl.clock.zone)
 }
 
-func (pl planner) spanState(read logRead, place bsds.Place) plugins.SpanState {
+func (pl planner) spanState(read logRead, place bsds.Entry) plugins.SpanState {
 	if !place.Archived {
 		return plugins.SpanActive
 	}
@@ -323,7 +323,7 @@ func (pl planner) spanState(read logRead, place bsds.Place) plugins.SpanState {
 }
 
 // betterSpan returns the more available of two spans; either copy is enough for recovery.
-func betterSpan(a, b plugins.PictureSpan) plugins.PictureSpan {
+func betterSpan(a, b plugins.ChartSpan) plugins.ChartSpan {
 	order := []plugins.SpanState{plugins.SpanMissing, plugins.SpanExpiring, plugins.SpanArchive, plugins.SpanActive}
 	if slices.Index(order, b.State) > slices.Index(order, a.State) {
 		return b

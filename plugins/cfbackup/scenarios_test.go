@@ -18,7 +18,7 @@ import (
 func TestExample(t *testing.T) {
 	plan := planText(t, exampleText(t), withBackupMember(nil))
 	summary := plan.Objects[0]
-	if summary.Kind != kindRecovery || summary.Name != "QSG1" || summary.Verdict != "yes" || !strings.Contains(summary.Facts["advice"], "in one RECOVER command, so that each log is read only once") {
+	if summary.Kind != kindRecovery || summary.Name != "QSG1" || summary.Verdict != "yes" || !strings.Contains(summary.Attributes["advice"], "in one RECOVER command, so that each log is read only once") {
 		t.Errorf("summary %+v", summary)
 	}
 	want := "QMBK: BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMBK) EXCLINT(30); QMBK: BACKUP CFSTRUCT(CSQSYSAPPL) CMDSCOPE(QMBK) EXCLINT(30)"
@@ -31,12 +31,12 @@ func TestExample(t *testing.T) {
 		"image_in": "active logs", "logs_of": "QMA1,QMA2,QMBK", "recauto": "YES", "cfconlos": "ASQMGR", "size_used": "43", "entries_used": "78084",
 		"image_estimate": "345.6 KiB (from the last backup's RBA range)", "backed_up_on": "QMBK", "recover_now": "nothing to recover: RECOVER would be refused (CSQE102E)",
 	} {
-		if s.Facts[fact] != want {
-			t.Errorf("%s %q, want %q", fact, s.Facts[fact], want)
+		if s.Attributes[fact] != want {
+			t.Errorf("%s %q, want %q", fact, s.Attributes[fact], want)
 		}
 	}
-	if len(plan.Pictures) != 1 || len(plan.Pictures[0].Rows) != 5 {
-		t.Errorf("charts %+v", plan.Pictures)
+	if len(plan.Charts) != 1 || len(plan.Charts[0].Rows) != 5 {
+		t.Errorf("charts %+v", plan.Charts)
 	}
 }
 
@@ -64,7 +64,7 @@ func TestDataSetUnavailable(t *testing.T) {
 	if got := formatCommands(plan); got != "QMA2: BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMA2) EXCLINT(30); QMBK: BACKUP CFSTRUCT(CSQSYSAPPL) CMDSCOPE(QMBK) EXCLINT(30)" {
 		t.Errorf("with a fallback member: %s", got)
 	}
-	if !strings.Contains(findingText(plan, finding.StandInUsed), "QMA2 takes backups instead of QMBK") {
+	if !strings.Contains(findingText(plan, finding.FallbackMemberUsed), "QMA2 takes backups instead of QMBK") {
 		t.Error(plantest.Codes(plan))
 	}
 }
@@ -78,7 +78,7 @@ func TestFailedBackupIsReported(t *testing.T) {
 	if !strings.Contains(got, "APPSTR1") || !strings.Contains(got, "START SMDSCONN(*) CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)") || strings.Contains(got, "CSQSYSAPPL") {
 		t.Error(got)
 	}
-	if findObject(t, plan, kindStructure, "APPSTR1").Facts["backup_end"] != "0000001C035A8504" {
+	if findObject(t, plan, kindStructure, "APPSTR1").Attributes["backup_end"] != "0000001C035A8504" {
 		t.Error("the last good backup changed")
 	}
 }
@@ -139,7 +139,7 @@ func TestArchiveLogLifetimes(t *testing.T) {
 // Every member that used the structure is checked, not only the one that took the backup.
 func TestRetentionCheckedOnAllMembers(t *testing.T) {
 	plan := planText(t, exampleText(t, "BKUPTIME(01.57.00)\nBKUPDATE(2026-05-28)", "BKUPTIME(20.00.00)\nBKUPDATE(2026-05-26)"), withBackupMember(nil))
-	got := findingText(plan, finding.LogsExpire)
+	got := findingText(plan, finding.NeededLogsExpire)
 	if !strings.Contains(got, "APPSTR1: ARCRETN(1) keeps the archive logs of QMA1 for 24 h; they are needed for 31 h") || strings.Contains(got, "CSQSYSAPPL") {
 		t.Error(got)
 	}
@@ -162,7 +162,7 @@ func TestRecoverIsNeverPlanned(t *testing.T) {
 	if strings.Contains(formatCommands(plan), "RECOVER") || strings.Contains(formatCommands(plan), "APPSTR1") {
 		t.Error(formatCommands(plan))
 	}
-	other := findObject(t, plan, kindStructure, "CSQSYSAPPL").Facts["recover_now"]
+	other := findObject(t, plan, kindStructure, "CSQSYSAPPL").Attributes["recover_now"]
 	if other != "nothing to recover: RECOVER would be refused (CSQE102E)" {
 		t.Error(other)
 	}
@@ -219,8 +219,8 @@ func TestBackupFailsOnAllocationError(t *testing.T) {
 		t.Error(got)
 	}
 	s := findObject(t, plan, kindStructure, "APPSTR1")
-	if s.Facts["backup_end"] != "0000001C035A8504" || s.Facts["backup_age"] != "33 min" { // it was 3 min
-		t.Errorf("%v", s.Facts)
+	if s.Attributes["backup_end"] != "0000001C035A8504" || s.Attributes["backup_age"] != "33 min" { // it was 3 min
+		t.Errorf("%v", s.Attributes)
 	}
 	if got := formatCommands(plan); got != "QMBK: BACKUP CFSTRUCT(CSQSYSAPPL) CMDSCOPE(QMBK) EXCLINT(30)" {
 		t.Error(got)
@@ -281,7 +281,7 @@ func TestLogsExpireBeforeNextBackup(t *testing.T) {
 	setArchiveLogs(&g.Members[1], 300, 60, g.Observed)
 	g.Members[1].Log.Parameters["MAXARCH"] = "1000"
 	plan := planText(t, string(zostest.Transcript(g, zostest.CommandServer)), withBackupMember(nil))
-	got := findingText(plan, finding.LogsExpire)
+	got := findingText(plan, finding.NeededLogsExpire)
 	for _, want := range []string{
 		"APP1: ARCRETN(1) keeps the archive logs of QMA1 for 24 h; they are needed for 31 h",
 		"1000 archive logs, at 60.0 an hour, keeps the archive logs of QMA2 for 16.7 h",
@@ -304,11 +304,11 @@ func TestSmallMaxArchOnQuietMember(t *testing.T) {
 		setArchiveLogs(&g.Members[i], 100, perHour, g.Observed)
 		g.Members[i].Log.Parameters["MAXARCH"] = "1000"
 	}
-	if got := findingText(planText(t, string(zostest.Transcript(g, zostest.CommandServer)), withBackupMember(nil)), finding.LogsExpire); got != "" {
+	if got := findingText(planText(t, string(zostest.Transcript(g, zostest.CommandServer)), withBackupMember(nil)), finding.NeededLogsExpire); got != "" {
 		t.Fatalf("a risk before: %s", got)
 	}
 	g.Members[1].Log.Parameters["MAXARCH"] = "10"
-	got := findingText(planText(t, string(zostest.Transcript(g, zostest.CommandServer)), withBackupMember(nil)), finding.LogsExpire)
+	got := findingText(planText(t, string(zostest.Transcript(g, zostest.CommandServer)), withBackupMember(nil)), finding.NeededLogsExpire)
 	if !strings.Contains(got, "10 archive logs") || !strings.Contains(got, "of QMA2") || strings.Contains(got, "QMA1 ") || strings.Contains(got, "QMBK ") {
 		t.Error(got)
 	}
@@ -336,10 +336,10 @@ func TestApplications(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			plan := planText(t, before+test.block+">>> MQSC QSG1: DISPLAY ARCHIVE"+after, withBackupMember(nil))
-			if got := findObject(t, plan, kindMember, "QMBK").Facts["applications"]; got != test.fact {
+			if got := findObject(t, plan, kindMember, "QMBK").Attributes["applications"]; got != test.fact {
 				t.Errorf("applications %q, want %q", got, test.fact)
 			}
-			if got := findingText(plan, finding.BackupHasTraffic); test.traffic == "" && strings.Contains(got, "connected") || !strings.Contains(got, test.traffic) {
+			if got := findingText(plan, finding.BackupMemberHasTraffic); test.traffic == "" && strings.Contains(got, "connected") || !strings.Contains(got, test.traffic) {
 				t.Errorf("%q, want %q", got, test.traffic)
 			}
 			if !strings.HasPrefix(formatCommands(plan), "QMBK: BACKUP") {

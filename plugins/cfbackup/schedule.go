@@ -328,10 +328,10 @@ func (pl planner) backupAction(n int, p structurePlan) plugins.Action {
 			Language: mq.MQSC, QueueManager: p.member,
 			Text: fmt.Sprintf("BACKUP CFSTRUCT(%s) CMDSCOPE(%s) EXCLINT(%d)", s.Name, p.member, int64(exclint/time.Second)),
 		},
-		Object: s.Name,
-		Items:  base.items(),
-		Within: pl.request.Config.Duration("backup_within"),
-		Reason: fmt.Sprintf("%s; writes about %s to the log of %s", p.reason, p.image, p.member),
+		Object:  s.Name,
+		Items:   base.items(),
+		Timeout: pl.request.Config.Duration("backup_within"),
+		Reason:  fmt.Sprintf("%s; writes about %s to the log of %s", p.reason, p.image, p.member),
 	}
 }
 
@@ -351,8 +351,8 @@ func (pl planner) archiveAction(n int, m zos.Member, after []string) plugins.Act
 		Command:      plugins.Command{Language: mq.MQSC, QueueManager: m.Name, Text: fmt.Sprintf("ARCHIVE LOG CMDSCOPE(%s)", m.Name)},
 		Object:       "log of " + m.Name,
 		Items:        base.items(),
-		After:        after,
-		Within:       archiveTimeout,
+		DependsOn:    after,
+		Timeout:      archiveTimeout,
 		Reason:       "completes the recovery set by archiving every member's log after the last backup",
 	}
 }

@@ -14,7 +14,7 @@ import (
 )
 
 func setBackupAge(g *zos.Group, i int, age time.Duration) {
-	g.Structures[i].Backup.EndedAt = mq.Stamp{Time: g.Now.Add(-age)}
+	g.Structures[i].Backup.EndedAt = mq.Timestamp{Time: g.Now.Add(-age)}
 }
 
 // formatSchedule lists each structure's disposition: "APP1 back up".
@@ -61,12 +61,12 @@ func TestSchedule(t *testing.T) {
 			used := []int64{5, 60, 10}
 			for i := range g.Structures {
 				setBackupAge(g, i, time.Duration(30-i)*time.Minute)
-				g.Structures[i].SizeUsed = zos.Of(used[i])
+				g.Structures[i].SizeUsed = zos.KnownNumber(used[i])
 			}
 			for i := range g.DataSets {
-				g.DataSets[i].Usage.Part = zos.Of(3)
+				g.DataSets[i].Usage.Part = zos.KnownNumber(3)
 			}
-			g.DataSets[len(g.DataSets)-1].Usage.Part = zos.Of(80) // of CSQSYSAPPL
+			g.DataSets[len(g.DataSets)-1].Usage.Part = zos.KnownNumber(80) // of CSQSYSAPPL
 		}, "APP1 back up, APP2 wait, CSQSYSAPPL wait"},
 		"a recovery set needs all": {map[string]any{"recovery_set": true, "window": "03:00-05:00", "skip_younger": time.Hour}, func(g *zos.Group) {
 			setBackupAge(g, 0, 3*time.Minute)
@@ -80,9 +80,9 @@ func TestSchedule(t *testing.T) {
 			g.Structures[2].Backup.Status = zos.InBackup
 		}, "CSQSYSAPPL busy, APP2 busy, APP1 can't now"},
 		"unknown or not recoverable": {nil, func(g *zos.Group) {
-			g.Structures[0].Defined.Recover = zos.Unsaid
+			g.Structures[0].Defined.Recover = zos.FlagUnknown
 			g.Structures[1].Backup = zos.Backup{}
-			g.Structures[2].Defined.Level = zos.Of(2)
+			g.Structures[2].Defined.Level = zos.KnownNumber(2)
 		}, "APP1 not known, APP2 not known, CSQSYSAPPL not recoverable"},
 	}
 	for name, test := range tests {
@@ -112,7 +112,7 @@ func TestIncompleteBackupData(t *testing.T) {
 		"no end":        {func(b *zos.Backup) { b.End = zos.Position{} }, undetermined},
 		"no member":     {func(b *zos.Backup) { b.QueueManager = "" }, undetermined},
 		"a member only": {func(b *zos.Backup) { b.Start, b.End = zos.Position{}, zos.Position{} }, undetermined},
-		"no time":       {func(b *zos.Backup) { b.EndedAt = mq.Stamp{} }, backUp},
+		"no time":       {func(b *zos.Backup) { b.EndedAt = mq.Timestamp{} }, backUp},
 		"nothing":       {func(b *zos.Backup) { *b = zos.Backup{Known: true, Status: zos.Active} }, backUp},
 		"never":         {func(b *zos.Backup) { *b = zos.Backup{Known: true, Status: zos.None} }, backUp},
 	} {
@@ -134,7 +134,7 @@ func sortList(list string) string {
 // stuck_after, it counts as stuck.
 func TestBusyOrStuck(t *testing.T) {
 	logEvent := func(g *zos.Group, age time.Duration, id string) {
-		g.Log = append(g.Log, zos.Event{Member: "QMA1", ID: id, Structure: "APP1", At: mq.Stamp{Time: g.Now.Add(-age)}})
+		g.Log = append(g.Log, zos.Event{Member: "QMA1", ID: id, Structure: "APP1", At: mq.Timestamp{Time: g.Now.Add(-age)}})
 	}
 	for name, test := range map[string]struct {
 		change func(*zos.Group)
@@ -170,13 +170,13 @@ func TestMemberSelection(t *testing.T) {
 		"it has ended":           {func(m *zos.Member) { m.Status = zos.MemberInactive }, "state: INACTIVE"},
 		"its state is not known": {func(m *zos.Member) { m.Status = zos.MemberUnknown }, "state: UNKNOWN"},
 		"no command server":      {func(m *zos.Member) { m.CommandServer = zos.No }, "command server: not responding"},
-		"queried individually":   {func(m *zos.Member) { m.CommandServer = zos.Unsaid }, ""},
+		"queried individually":   {func(m *zos.Member) { m.CommandServer = zos.FlagUnknown }, ""},
 		"Db2 disconnected":       {func(m *zos.Member) { m.DB2Connection = "PENDING" }, "Db2: PENDING"},
 		"Db2 is not known":       {func(m *zos.Member) { m.DB2Connection = "" }, "Db2: not known"},
 		"its log is suspended":   {func(m *zos.Member) { m.Log.Suspended = zos.Yes }, "SUSPEND QMGR LOG"},
 		"its log is not known":   {func(m *zos.Member) { m.Log.Known = false }, "log: not known"},
 		"no BSDS":                {func(m *zos.Member) { m.BSDS = nil }, "free active log space is unknown"},
-		"nothing is offloaded":   {func(m *zos.Member) { m.Log.ToOffload = zos.Of(3) }, "3 of 8 active logs"},
+		"nothing is offloaded":   {func(m *zos.Member) { m.Log.ToOffload = zos.KnownNumber(3) }, "3 of 8 active logs"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -241,7 +241,7 @@ func TestBudget(t *testing.T) {
 		return func(g *zos.Group) {
 			for i := range g.Structures {
 				setBackupAge(g, i, time.Duration(60-i)*time.Minute)
-				g.Structures[i].Backup.SizeMB, g.Structures[i].SizeUsed = zos.Of(mb[i]-1), zos.Of(50)
+				g.Structures[i].Backup.SizeMB, g.Structures[i].SizeUsed = zos.KnownNumber(mb[i]-1), zos.KnownNumber(50)
 			}
 		}
 	}
@@ -269,7 +269,7 @@ func TestBudget(t *testing.T) {
 		"estimated from usage": {0, func(g *zos.Group) {
 			sized(1, 1, 1)(g)
 			g.Structures[0].Backup.SizeMB = zos.Number{}
-			g.Structures[0].SizeMaxKB, g.Structures[0].SizeUsed = zos.Of(1<<30), zos.Of(1)
+			g.Structures[0].SizeMaxKB, g.Structures[0].SizeUsed = zos.KnownNumber(1<<30), zos.KnownNumber(1)
 		}, "APP1 can't now, APP2 back up, CSQSYSAPPL back up"},
 	}
 	g = newGroup()
@@ -288,19 +288,19 @@ func TestBudget(t *testing.T) {
 
 // The estimate is the last backup's size or, without a backup, the used space plus 10%.
 func TestEstimateImage(t *testing.T) {
-	s := zos.Structure{Name: "A", SizeMaxKB: zos.Of(1000), SizeUsed: zos.Of(50), Defined: zos.Definition{DSBlock: zos.Of(1 << 18)}}
-	g := zos.Group{DataSets: []zos.DataSet{{Structure: "A", Usage: zos.SpaceUsage{Used: zos.Of(4)}}, {Structure: "B", Usage: zos.SpaceUsage{Used: zos.Of(400)}}}}
+	s := zos.Structure{Name: "A", SizeMaxKB: zos.KnownNumber(1000), SizeUsed: zos.KnownNumber(50), Defined: zos.Definition{DSBlock: zos.KnownNumber(1 << 18)}}
+	g := zos.Group{DataSets: []zos.DataSet{{Structure: "A", Usage: zos.SpaceUsage{Used: zos.KnownNumber(4)}}, {Structure: "B", Usage: zos.SpaceUsage{Used: zos.KnownNumber(400)}}}}
 	const used = 1000<<10/100*50 + 4<<18
 	if got := estimateImage(&g, s); got.bytes != used+used/10 || !got.known {
 		t.Errorf("%+v", got)
 	}
 	end, _ := bsds.ParseRBA("00000089C1E1")
 	start, _ := bsds.ParseRBA("000000529193")
-	s.Backup = zos.Backup{Known: true, Status: zos.Active, QueueManager: "M60A", Start: start, End: end, SizeMB: zos.Of(3)} // the published sample
+	s.Backup = zos.Backup{Known: true, Status: zos.Active, QueueManager: "M60A", Start: start, End: end, SizeMB: zos.KnownNumber(3)} // the published sample
 	if got := estimateImage(&g, s); got.bytes != 4<<20 || got.bytes < int64(end.Value()-start.Value()) {
 		t.Errorf("%+v", got)
 	}
-	s = zos.Structure{Name: "A", SizeMaxKB: zos.Of(1000)}
+	s = zos.Structure{Name: "A", SizeMaxKB: zos.KnownNumber(1000)}
 	if got := estimateImage(&g, s); got.bytes < 1000<<10 {
 		t.Errorf("with unknown usage: %+v", got)
 	}

@@ -67,9 +67,9 @@ func configSchema() schema.Schema {
 }
 
 // Check validates the window setting, which the schema cannot.
-func (p Plugin) Check(_ context.Context, request plugins.Request) []plugins.Complaint {
+func (p Plugin) Check(_ context.Context, request plugins.Request) []plugins.Diagnostic {
 	if _, err := parseWindow(request.Config.String("window")); err != nil {
-		return []plugins.Complaint{{Path: "window", Text: err.Error()}}
+		return []plugins.Diagnostic{{Path: "window", Text: err.Error()}}
 	}
 	return nil
 }

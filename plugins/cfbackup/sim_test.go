@@ -48,11 +48,11 @@ func (g simGroup) must(err error) {
 }
 
 // Query answers from the simulator, like an agent that has no notes.
-func (g simGroup) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
-	if q.Language.OfHost() {
-		return mq.Answer{}, nil
+func (g simGroup) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if q.Language.ServedByAgent() {
+		return mq.Response{}, nil
 	}
-	return g.Estate.Ask(ctx, q)
+	return g.Estate.Query(ctx, q)
 }
 
 func (g simGroup) advance(d time.Duration) {

@@ -13,8 +13,8 @@ import (
 func TestActiveLogSpace(t *testing.T) {
 	const logSize = 100 << 20
 	log := func(n uint64) bsds.Log {
-		start, _ := bsds.NewRBA(n*logSize, bsds.Eight)
-		end, _ := bsds.NewRBA((n+1)*logSize-1, bsds.Eight)
+		start, _ := bsds.NewRBA(n*logSize, bsds.Width8)
+		end, _ := bsds.NewRBA((n+1)*logSize-1, bsds.Width8)
 		return bsds.Log{Start: start, End: end, Status: bsds.Reusable}
 	}
 	tests := map[string]struct {
@@ -34,14 +34,16 @@ func TestActiveLogSpace(t *testing.T) {
 		"the BSDS was not read":             {total: 3, change: func(m *zos.Member) { m.BSDS = nil }, unknown: true},
 		"only unused logs":                  {total: 3, change: func(m *zos.Member) { m.BSDS.Active[0] = []bsds.Log{{Status: bsds.New}} }, unknown: true},
 		"offload count unknown":             {total: 3, change: func(m *zos.Member) { m.Log.ToOffload = zos.Number{} }, unknown: true},
-		"the fuller copy counts":            {total: 3, full: 10, change: func(m *zos.Member) { m.Log.Copies = append(m.Log.Copies, zos.LogCopy{Copy: 2, Full: zos.Of(40)}) }, free: 2*logSize + logSize*60/100 - logSize/2},
-		"log status unknown":                {total: 3, change: func(m *zos.Member) { m.Log.Known = false }, unknown: true},
+		"the fuller copy counts": {total: 3, full: 10, change: func(m *zos.Member) {
+			m.Log.Copies = append(m.Log.Copies, zos.LogCopy{Copy: 2, Full: zos.KnownNumber(40)})
+		}, free: 2*logSize + logSize*60/100 - logSize/2},
+		"log status unknown": {total: 3, change: func(m *zos.Member) { m.Log.Known = false }, unknown: true},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			m := &zos.Member{BSDS: &bsds.Print{}}
+			m := &zos.Member{BSDS: &bsds.Report{}}
 			m.BSDS.Active[0] = []bsds.Log{log(0), log(1), log(2)}
-			m.Log = zos.Log{Known: true, Total: zos.Of(test.total), ToOffload: zos.Of(test.waiting), Copies: []zos.LogCopy{{Copy: 1, Full: zos.Of(test.full)}}}
+			m.Log = zos.Log{Known: true, Total: zos.KnownNumber(test.total), ToOffload: zos.KnownNumber(test.waiting), Copies: []zos.LogCopy{{Copy: 1, Full: zos.KnownNumber(test.full)}}}
 			if test.full < 0 {
 				m.Log.Copies[0].Full = zos.Number{}
 			}
@@ -58,9 +60,9 @@ func TestActiveLogSpace(t *testing.T) {
 
 func TestFallbackMemberTakesLargeImage(t *testing.T) {
 	g := newGroup()
-	g.Members[2].Log.ToOffload = zos.Of(2)
-	g.Structures[0].Backup.SizeMB = zos.Of(activeLogSpace(&g.Members[2]).free/megabyte + 1)
-	g.Structures[0].SizeUsed = zos.Of(50)
+	g.Members[2].Log.ToOffload = zos.KnownNumber(2)
+	g.Structures[0].Backup.SizeMB = zos.KnownNumber(activeLogSpace(&g.Members[2]).free/megabyte + 1)
+	g.Structures[0].SizeUsed = zos.KnownNumber(50)
 	for _, p := range plannerFor(t, &g, withBackupMember(map[string]any{"stand_in": []string{"QMA2"}})).buildSchedule().structures {
 		if large := p.structure.Name == g.Structures[0].Name; p.disposition != backUp || large != (p.member == "QMA2") {
 			t.Errorf("%s: %s on %q: %s", p.structure.Name, p.disposition, p.member, p.reason)
@@ -72,7 +74,7 @@ func TestFallbackMemberTakesLargeImage(t *testing.T) {
 // its messages must be nonpersistent.
 func TestBacklog(t *testing.T) {
 	g := zostest.Group(zostest.Size{Archives: 8, LogSize: 512 << 10, Traffic: 400 << 10})
-	g.Structures[0].SizeMaxKB, g.Structures[0].SizeUsed = zos.Of(8<<20), zos.Of(50)
+	g.Structures[0].SizeMaxKB, g.Structures[0].SizeUsed = zos.KnownNumber(8<<20), zos.KnownNumber(50)
 	pl := plannerFor(t, &g, withBackupMember(nil))
 	if found := pl.backlogFindings(pl.buildSchedule()); found != nil {
 		t.Errorf("little was logged: %v", found)

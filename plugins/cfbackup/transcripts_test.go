@@ -31,14 +31,14 @@ func TestPublishedBackup(t *testing.T) {
 		"backup_age": "4 min", "logs_of": "M60A", "image_in": "active logs", "cflevel": "4", "recover": "YES", "status": "ACTIVE",
 		"image_estimate": "4.0 MiB (from the last BKUPSIZE)", "recover_now": "nothing to recover: RECOVER would be refused (CSQE102E)",
 	} {
-		if s.Facts[fact] != want {
-			t.Errorf("%s %q, want %q", fact, s.Facts[fact], want)
+		if s.Attributes[fact] != want {
+			t.Errorf("%s %q, want %q", fact, s.Attributes[fact], want)
 		}
 	}
 	if got := formatCommands(plan); got != "M60A: BACKUP CFSTRUCT(APLC4) CMDSCOPE(M60A) EXCLINT(30)" {
 		t.Errorf("%s\n%s", got, dumpPlan(plan))
 	}
-	if got := findingText(plan, finding.BackupFailed) + findingText(plan, finding.RecoverWouldFail) + findingText(plan, finding.RecoverNotKnown); got != "" {
+	if got := findingText(plan, finding.BackupFailed) + findingText(plan, finding.RecoverWouldFail) + findingText(plan, finding.RecoverabilityUnknown); got != "" {
 		t.Error(got)
 	}
 }
@@ -107,7 +107,7 @@ Parameter   Initial value          SET value
 ARCRETN     1
 End of ARCHIVE report
 `, withBackupMember(nil))
-	if got := findingText(plan, finding.LogsExpire); !strings.Contains(got, "ARCRETN(1) keeps the archive logs of QMA1 for 24 h") {
+	if got := findingText(plan, finding.NeededLogsExpire); !strings.Contains(got, "ARCRETN(1) keeps the archive logs of QMA1 for 24 h") {
 		t.Error(dumpPlan(plan))
 	}
 }

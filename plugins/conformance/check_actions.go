@@ -40,11 +40,11 @@ func actionProblems(d plugins.Description, request plugins.Request, actions []pl
 		add(a.ID == "", "it has no ID")
 		add(earlier[a.ID], "duplicate ID")
 		add(!slices.Contains(d.Actions, a.Kind), "the description does not declare this kind of action")
-		add(a.Within < 0, "its timeout %s is negative", a.Within)
-		add(a.Within > plugins.MostWithin, "its timeout %s exceeds the maximum of %s", a.Within, plugins.MostWithin)
+		add(a.Timeout < 0, "its timeout %s is negative", a.Timeout)
+		add(a.Timeout > plugins.MaxTimeout, "its timeout %s exceeds the maximum of %s", a.Timeout, plugins.MaxTimeout)
 		add(a.QueueManager != "" && !inTarget(request.Target, a.QueueManager), "its queue manager %q is not the target", a.QueueManager)
 		add(a.Reason == "", "it has no reason to show to the operator")
-		for _, id := range a.After {
+		for _, id := range a.DependsOn {
 			add(!earlier[id], "it depends on %q, which is not an earlier action", id)
 		}
 		reason := scopeProblem(request, a)
@@ -119,9 +119,9 @@ func checkConfirm(run *checkRun) {
 		run.skipf("the plugin does not implement Confirm")
 		return
 	}
-	run.withPlugin(StartOptions{}, func(instance Running) {
+	run.withPlugin(StartOptions{}, func(instance Instance) {
 		for _, kind := range run.description.Actions {
-			ctx, cancel := context.WithTimeout(run.ctx, run.options.Limit)
+			ctx, cancel := context.WithTimeout(run.ctx, run.options.Timeout)
 			result, err := instance.Confirm(ctx, run.unplannedAction(kind), run.querier(), Events{})
 			cancel()
 			run.expectNotDone(instance, fmt.Sprintf("an unplanned %s action", kind), result, err)
@@ -134,12 +134,12 @@ func checkPerform(run *checkRun) {
 		run.skipf("the plugin does not implement Perform")
 		return
 	}
-	run.withPlugin(StartOptions{}, func(instance Running) {
-		ctx, cancel := context.WithTimeout(run.ctx, run.options.Limit)
+	run.withPlugin(StartOptions{}, func(instance Instance) {
+		ctx, cancel := context.WithTimeout(run.ctx, run.options.Timeout)
 		defer cancel()
-		do := func(_ context.Context, c plugins.Command) (mq.Answer, error) {
+		do := func(_ context.Context, c plugins.Command) (mq.Response, error) {
 			run.failf("the plugin sends %q", c.Text)
-			return mq.Answer{}, &mq.NotAnswered{Question: mq.Question{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}}
+			return mq.Response{}, &mq.NoResponseError{Query: mq.Query{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}}
 		}
 		result, err := instance.Perform(ctx, run.unplannedAction(plugins.KindCustom), run.querier(), do, Events{})
 		run.expectNotDone(instance, "an unplanned custom action", result, err)
@@ -148,7 +148,7 @@ func checkPerform(run *checkRun) {
 
 // expectNotDone requires an error, or the state failed or unknown, for an unplanned
 // action.
-func (run *checkRun) expectNotDone(instance Running, scenario string, result plugins.Result, err error) {
+func (run *checkRun) expectNotDone(instance Instance, scenario string, result plugins.Result, err error) {
 	if reason := crashReason(instance, err); reason != "" {
 		run.failf("%s: %s", scenario, reason)
 	}

@@ -22,18 +22,18 @@ func (run *checkRun) buildRequests() (requests []plugins.Request, noRequestsReas
 			"block with --settings FILE, or Options.Settings in a test",
 			strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
-	rules := []recovery.Promise{{Strategy: recovery.Conservative}}
+	rules := []recovery.RetentionRule{{Strategy: recovery.Conservative}}
 	if slices.Contains(run.description.Actions, plugins.KindDelete) || slices.Contains(run.description.Actions, plugins.KindArchive) {
 		rules = append(rules,
-			recovery.Promise{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved},
-			recovery.Promise{Strategy: recovery.Aggressive, Unsaved: recovery.SaveUnsaved})
+			recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved},
+			recovery.RetentionRule{Strategy: recovery.Aggressive, Unsaved: recovery.SaveUnsaved})
 	}
 	targets := run.targets()
 	for _, target := range targets {
 		for _, rule := range rules {
 			requests = append(requests, plugins.Request{
 				Run: "check", Task: "check/" + run.description.Name, Round: 1, Target: target,
-				Config: config, Promise: rule, Store: run.options.Store,
+				Config: config, Retention: rule, Store: run.options.Store,
 			})
 		}
 	}
@@ -89,7 +89,7 @@ func checkConfiguration(run *checkRun) {
 		run.failf("%s", run.noRequestsReason)
 		return
 	}
-	run.withPlugin(StartOptions{}, func(instance Running) {
+	run.withPlugin(StartOptions{}, func(instance Instance) {
 		run.expectValidConfig(instance)
 		for _, f := range run.description.Schema.Fields {
 			invalid := invalidValues(f)
@@ -102,9 +102,9 @@ func checkConfiguration(run *checkRun) {
 
 // expectValidConfig requires that a valid configuration is accepted and that any
 // diagnostic has a known path and a text.
-func (run *checkRun) expectValidConfig(instance Running) {
+func (run *checkRun) expectValidConfig(instance Instance) {
 	for _, request := range run.requests {
-		ctx, cancel := context.WithTimeout(run.ctx, run.options.Limit)
+		ctx, cancel := context.WithTimeout(run.ctx, run.options.Timeout)
 		diagnostics, err := instance.Check(ctx, request)
 		cancel()
 		if err != nil {
@@ -130,13 +130,13 @@ var taskArguments = []string{
 
 // expectInvalidConfig requires that Check or Plan rejects an invalid setting and names
 // it. The host normally validates first, but a saved plan or another host may not have.
-func (run *checkRun) expectInvalidConfig(instance Running, f schema.Field, description string, value any) {
+func (run *checkRun) expectInvalidConfig(instance Instance, f schema.Field, description string, value any) {
 	request := run.requests[0]
 	request.Config = withInvalidSetting(request.Config, f, value)
-	ctx, cancel := context.WithTimeout(run.ctx, run.options.Limit)
+	ctx, cancel := context.WithTimeout(run.ctx, run.options.Timeout)
 	defer cancel()
 	diagnostics, err := instance.Check(ctx, request)
-	if slices.ContainsFunc(diagnostics, func(c plugins.Complaint) bool { return settingOfPath(c.Path) == f.Name }) {
+	if slices.ContainsFunc(diagnostics, func(c plugins.Diagnostic) bool { return settingOfPath(c.Path) == f.Name }) {
 		return
 	}
 	if err == nil {

@@ -15,7 +15,7 @@ import (
 )
 
 func checkStart(run *checkRun) {
-	run.withPlugin(StartOptions{}, func(instance Running) {
+	run.withPlugin(StartOptions{}, func(instance Instance) {
 		run.suite.description, run.suite.started = instance.Describe(), true
 		run.suite.confirms, run.suite.performs = instance.Confirms(), instance.Performs()
 		run.suite.requests, run.suite.noRequestsReason = run.buildRequests()
@@ -29,7 +29,7 @@ func checkDescription(run *checkRun) {
 	if problem := plugins.CheckName(d.Name); problem != "" {
 		run.failf("name: %s", problem)
 	}
-	if slices.Contains(run.options.Taken, d.Name) {
+	if slices.Contains(run.options.ReservedNames, d.Name) {
 		run.failf("the name %q is reserved for a built-in plugin", d.Name)
 	}
 	if problem := plugins.CheckVersion(d.Version); problem != "" {

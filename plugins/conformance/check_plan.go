@@ -19,7 +19,7 @@ import (
 )
 
 // querier returns a new player of the transcript, or noResponses.
-func (run *checkRun) querier() mq.Asker {
+func (run *checkRun) querier() mq.Querier {
 	if run.options.Transcript == nil {
 		return noResponses
 	}
@@ -27,26 +27,26 @@ func (run *checkRun) querier() mq.Asker {
 }
 
 // querierFunc adapts a function to mq.Querier.
-type querierFunc func(context.Context, mq.Question) (mq.Answer, error)
+type querierFunc func(context.Context, mq.Query) (mq.Response, error)
 
-func (a querierFunc) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (a querierFunc) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	return a(ctx, q)
 }
 
-var noResponses = querierFunc(func(_ context.Context, q mq.Question) (mq.Answer, error) {
-	return mq.Answer{}, &mq.NotAnswered{Question: q}
+var noResponses = querierFunc(func(_ context.Context, q mq.Query) (mq.Response, error) {
+	return mq.Response{}, &mq.NoResponseError{Query: q}
 })
 
 // plan calls Plan with the call timeout.
-func (run *checkRun) plan(instance Running, request plugins.Request, querier mq.Asker) (plugins.Plan, error) {
-	ctx, cancel := context.WithTimeout(run.ctx, run.options.Limit)
+func (run *checkRun) plan(instance Instance, request plugins.Request, querier mq.Querier) (plugins.Plan, error) {
+	ctx, cancel := context.WithTimeout(run.ctx, run.options.Timeout)
 	defer cancel()
 	return instance.Plan(ctx, request, querier, Events{})
 }
 
 // crashReason describes a panic, timeout or exit. It returns "" for success or an
 // ordinary error.
-func crashReason(instance Running, err error) string {
+func crashReason(instance Instance, err error) string {
 	remote := new(wire.Error)
 	switch {
 	case err == nil:
@@ -55,7 +55,7 @@ func crashReason(instance Running, err error) string {
 		return remote.Text
 	case errors.Is(err, context.DeadlineExceeded):
 		return "the call timed out"
-	case instance.Gone():
+	case instance.HasExited():
 		return fmt.Sprintf("the process exited: %v", err)
 	default:
 		return ""
@@ -64,12 +64,12 @@ func crashReason(instance Running, err error) string {
 
 // label identifies a request in messages.
 func label(r plugins.Request) string {
-	return fmt.Sprintf("%s, %s", r.Target, r.Promise.Strategy)
+	return fmt.Sprintf("%s, %s", r.Target, r.Retention.Strategy)
 }
 
 // forEachPlan plans each request and calls visit with the outcome.
 func (run *checkRun) forEachPlan(visit func(plugins.Request, plugins.Plan, error)) {
-	run.withPlugin(StartOptions{}, func(instance Running) {
+	run.withPlugin(StartOptions{}, func(instance Instance) {
 		for _, request := range run.requests {
 			plan, err := run.plan(instance, request, run.querier())
 			visit(request, plan, err)
@@ -110,7 +110,7 @@ func checkDeterminism(run *checkRun) {
 	}
 	first := make([]encodedPlan, len(run.requests))
 	for range processes {
-		ok := run.withPlugin(StartOptions{}, func(instance Running) {
+		ok := run.withPlugin(StartOptions{}, func(instance Instance) {
 			for range cmp.Or(run.options.Rounds, totalRounds/processes) {
 				for i, request := range run.requests {
 					if run.compareRound(instance, request, &first[i]); len(run.problems) > 0 {
@@ -141,7 +141,7 @@ type encodedPlan struct {
 
 // compareRound plans a request several times and compares each plan with the first. Error
 // messages need not be deterministic and are not compared.
-func (run *checkRun) compareRound(instance Running, request plugins.Request, first *encodedPlan) {
+func (run *checkRun) compareRound(instance Instance, request plugins.Request, first *encodedPlan) {
 	for _, plan := range run.planConcurrently(instance, request) {
 		if first.text == nil && first.err == nil {
 			*first = plan
@@ -157,7 +157,7 @@ func (run *checkRun) compareRound(instance Running, request plugins.Request, fir
 	}
 }
 
-func (run *checkRun) planConcurrently(instance Running, request plugins.Request) []encodedPlan {
+func (run *checkRun) planConcurrently(instance Instance, request plugins.Request) []encodedPlan {
 	list := make([]encodedPlan, concurrentPlans)
 	var group sync.WaitGroup
 	for i := range list {
@@ -222,7 +222,7 @@ func checkFindings(run *checkRun) {
 func allFindings(plan plugins.Plan) []finding.Finding {
 	found := append(append([]finding.Finding(nil), plan.Findings...), plan.Decision.Findings...)
 	for _, m := range plan.Decision.Managers {
-		found = append(found, m.Inventory.Open...)
+		found = append(found, m.Inventory.Findings...)
 	}
 	return found
 }

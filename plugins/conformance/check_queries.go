@@ -13,21 +13,21 @@ import (
 
 // queryRecorder records the queries of a plan, including refused ones.
 type queryRecorder struct {
-	querier mq.Asker
+	querier mq.Querier
 
 	mu      sync.Mutex
-	queries []mq.Question
-	refused []*mq.Refused
+	queries []mq.Query
+	refused []*mq.RefusedError
 }
 
-func (r *queryRecorder) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (r *queryRecorder) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	r.mu.Lock()
 	r.queries = append(r.queries, q)
 	r.mu.Unlock()
-	return r.querier.Ask(ctx, q)
+	return r.querier.Query(ctx, q)
 }
 
-func (r *queryRecorder) Refused(refused *mq.Refused) {
+func (r *queryRecorder) Refused(refused *mq.RefusedError) {
 	r.mu.Lock()
 	r.refused = append(r.refused, refused)
 	r.mu.Unlock()
@@ -35,7 +35,7 @@ func (r *queryRecorder) Refused(refused *mq.Refused) {
 
 // recorded returns copies, because a query may still be running after its call has
 // returned.
-func (r *queryRecorder) recorded() ([]mq.Question, []*mq.Refused) {
+func (r *queryRecorder) recorded() ([]mq.Query, []*mq.RefusedError) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.queries), slices.Clone(r.refused)
@@ -46,7 +46,7 @@ func checkQueries(run *checkRun) {
 		return
 	}
 	count := 0
-	run.withPlugin(StartOptions{}, func(instance Running) {
+	run.withPlugin(StartOptions{}, func(instance Instance) {
 		for _, request := range run.requests {
 			recorder := &queryRecorder{querier: run.querier()}
 			_, _ = run.plan(instance, request, recorder) // other checks cover the result
@@ -70,15 +70,15 @@ func checkQueries(run *checkRun) {
 }
 
 // queryFailures are the ways in which a query can fail.
-var queryFailures = map[string]func(mq.Question) error{
-	"unanswered": func(q mq.Question) error { return &mq.NotAnswered{Question: q} },
-	"refused": func(q mq.Question) error {
-		return &mq.Refused{Question: q, Why: "refused by a conformance check"}
+var queryFailures = map[string]func(mq.Query) error{
+	"unanswered": func(q mq.Query) error { return &mq.NoResponseError{Query: q} },
+	"refused": func(q mq.Query) error {
+		return &mq.RefusedError{Query: q, Reason: "refused by a conformance check"}
 	},
-	"failed": func(q mq.Question) error {
-		return &mq.Failed{Question: q, Body: []byte("AMQ8146E: IBM MQ queue manager not available.\n")}
+	"failed": func(q mq.Query) error {
+		return &mq.QueryError{Query: q, Body: []byte("AMQ8146E: IBM MQ queue manager not available.\n")}
 	},
-	"timed out": func(q mq.Question) error { return &mq.TimedOut{Question: q, After: time.Minute} },
+	"timed out": func(q mq.Query) error { return &mq.TimeoutError{Query: q, After: time.Minute} },
 }
 
 func checkAllQueriesFail(run *checkRun) {
@@ -87,10 +87,10 @@ func checkAllQueriesFail(run *checkRun) {
 	}
 	sendsQueries := false
 	for _, name := range slices.Sorted(maps.Keys(queryFailures)) {
-		run.withPlugin(StartOptions{}, func(instance Running) {
+		run.withPlugin(StartOptions{}, func(instance Instance) {
 			for _, request := range run.requests {
-				recorder := &queryRecorder{querier: querierFunc(func(_ context.Context, q mq.Question) (mq.Answer, error) {
-					return mq.Answer{}, queryFailures[name](q)
+				recorder := &queryRecorder{querier: querierFunc(func(_ context.Context, q mq.Query) (mq.Response, error) {
+					return mq.Response{}, queryFailures[name](q)
 				})}
 				plan, err := run.plan(instance, request, recorder)
 				queries, _ := recorder.recorded()
@@ -131,7 +131,7 @@ func checkOneQueryFails(run *checkRun) {
 		return
 	}
 	count := 0
-	run.withPlugin(StartOptions{}, func(instance Running) {
+	run.withPlugin(StartOptions{}, func(instance Instance) {
 		for _, request := range run.requests {
 			recorder := &queryRecorder{querier: run.querier()}
 			_, _ = run.plan(instance, request, recorder) // other checks cover the result
@@ -153,7 +153,7 @@ func checkOneQueryFails(run *checkRun) {
 	run.skipWithoutTranscript()
 }
 
-func distinct(queries []mq.Question) (list []mq.Question) {
+func distinct(queries []mq.Query) (list []mq.Query) {
 	for _, q := range queries {
 		if !slices.Contains(list, q) && len(list) < maxFailedQueries {
 			list = append(list, q)
@@ -163,11 +163,11 @@ func distinct(queries []mq.Question) (list []mq.Question) {
 }
 
 // failOne returns a querier that fails one query and forwards the others.
-func failOne(querier mq.Asker, failing mq.Question) mq.Asker {
-	return querierFunc(func(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func failOne(querier mq.Querier, failing mq.Query) mq.Querier {
+	return querierFunc(func(ctx context.Context, q mq.Query) (mq.Response, error) {
 		if q == failing {
-			return mq.Answer{}, queryFailures["failed"](q)
+			return mq.Response{}, queryFailures["failed"](q)
 		}
-		return querier.Ask(ctx, q)
+		return querier.Query(ctx, q)
 	})
 }

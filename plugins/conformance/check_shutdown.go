@@ -13,7 +13,7 @@ import (
 // interrupter is a querier that interrupts a plan at a given query, either before or just
 // after the response.
 type interrupter struct {
-	querier mq.Asker
+	querier mq.Querier
 	at      int  // number of the query, starting at 1
 	after   bool // respond first
 	cancel  func()
@@ -24,22 +24,22 @@ type interrupter struct {
 	interruptedAt time.Time
 }
 
-func (c *interrupter) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (c *interrupter) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	c.mu.Lock()
 	c.count++
 	isTarget := c.count == c.at
 	c.mu.Unlock()
 	if !isTarget {
-		return c.querier.Ask(ctx, q)
+		return c.querier.Query(ctx, q)
 	}
 	if c.after {
 		// Interrupt while the response is in flight.
 		time.AfterFunc(10*time.Millisecond, c.interrupt)
-		return c.querier.Ask(ctx, q)
+		return c.querier.Query(ctx, q)
 	}
 	c.interrupt()
 	<-ctx.Done()
-	return mq.Answer{}, ctx.Err()
+	return mq.Response{}, ctx.Err()
 }
 
 func (c *interrupter) interrupt() {
@@ -62,7 +62,7 @@ func (c *interrupter) interruptTime() time.Time {
 // queryCount returns the number of queries that planning request takes.
 func (run *checkRun) queryCount(request plugins.Request) int {
 	recorder := &queryRecorder{querier: run.querier()}
-	run.withPlugin(StartOptions{}, func(instance Running) { _, _ = run.plan(instance, request, recorder) })
+	run.withPlugin(StartOptions{}, func(instance Instance) { _, _ = run.plan(instance, request, recorder) })
 	queries, _ := recorder.recorded()
 	return len(queries)
 }
@@ -94,7 +94,7 @@ func (run *checkRun) cancelPlan(request plugins.Request, c *interrupter) {
 		run.failf("%v", err)
 		return
 	}
-	ctx, cancel := context.WithTimeout(run.ctx, run.options.Limit)
+	ctx, cancel := context.WithTimeout(run.ctx, run.options.Timeout)
 	defer cancel()
 	c.querier, c.cancel, c.reached = run.querier(), cancel, make(chan struct{})
 	_, err = instance.Plan(ctx, request, c, Events{})
@@ -113,12 +113,12 @@ func (run *checkRun) cancelPlan(request plugins.Request, c *interrupter) {
 }
 
 func checkStop(run *checkRun) {
-	run.expectPromptStop("while idle", func(Running) func() { return func() {} })
+	run.expectPromptStop("while idle", func(Instance) func() { return func() {} })
 	if len(run.requests) == 0 || len(run.problems) > 0 {
 		return
 	}
-	run.expectPromptStop("in the middle of a plan", func(instance Running) func() {
-		ctx, cancel := context.WithTimeout(run.ctx, run.options.Limit)
+	run.expectPromptStop("in the middle of a plan", func(instance Instance) func() {
+		ctx, cancel := context.WithTimeout(run.ctx, run.options.Timeout)
 		c := &interrupter{querier: run.querier(), at: 1, cancel: func() {}, reached: make(chan struct{})}
 		ended := make(chan struct{})
 		go func() {
@@ -137,7 +137,7 @@ func checkStop(run *checkRun) {
 }
 
 // expectPromptStop starts the plugin, calls begin and requires Stop to succeed in time.
-func (run *checkRun) expectPromptStop(when string, begin func(Running) (end func())) {
+func (run *checkRun) expectPromptStop(when string, begin func(Instance) (end func())) {
 	instance, err := run.subject.Start(run.ctx, StartOptions{})
 	if err != nil {
 		run.failf("%v", err)
@@ -159,5 +159,5 @@ func (run *checkRun) expectPromptStop(when string, begin func(Running) (end func
 // exceedsStopTimeout returns the time since start and whether it reaches StopTimeout.
 func exceedsStopTimeout(start time.Time) (time.Duration, bool) {
 	elapsed := time.Since(start)
-	return elapsed.Round(time.Millisecond), elapsed >= EndLimit
+	return elapsed.Round(time.Millisecond), elapsed >= StopTimeout
 }

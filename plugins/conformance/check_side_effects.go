@@ -10,7 +10,7 @@ func checkStdout(run *checkRun) {
 		defer mu.Unlock()
 		lines = append(lines, line)
 	}}
-	run.withPlugin(options, func(instance Running) {
+	run.withPlugin(options, func(instance Instance) {
 		for _, request := range run.requests {
 			_, _ = run.plan(instance, request, run.querier()) // other checks cover the result
 		}
@@ -35,7 +35,7 @@ func checkTree(run *checkRun) {
 		run.failf("%v", err)
 		return
 	}
-	run.withPlugin(StartOptions{}, func(instance Running) {
+	run.withPlugin(StartOptions{}, func(instance Instance) {
 		for _, request := range run.requests {
 			_, _ = run.plan(instance, request, run.querier()) // other checks cover the results
 			_, _ = run.plan(instance, request, noResponses)

@@ -20,9 +20,9 @@ import (
 
 // Check is one requirement that every plugin must meet.
 type Check struct {
-	Name                                     string
-	Shows/*rename:Shows:Requirement*/ string // the required behaviour
-	Fails/*rename:Fails:Impact*/ string      // the consequence of a failure
+	Name        string
+	Requirement string // the required behaviour
+	Impact      string // the consequence of a failure
 
 	run func(*checkRun)
 }
@@ -69,13 +69,13 @@ func Checks() []Check {
 
 // Options configures a conformance run. The zero value is usable.
 type Options struct {
-	Transcript                                   *transcript.Transcript // the source of responses; if nil, no query gets one
-	Settings                                     map[string]any         // the config block, with the Go types of schema.Kind
-	Store                                        string                 // the task's store; default "vault"
-	Taken/*rename:Taken:ReservedNames*/ []string // names that the plugin must not use
-	Tree                                         string // a directory that planning must not change; optional
-	Limit/*rename:Limit:Timeout*/ time.Duration  // per call; default 30 seconds
-	Only                                         []string // checks to run in addition to "start"; default all
+	Transcript    *transcript.Transcript // the source of responses; if nil, no query gets one
+	Settings      map[string]any         // the config block, with the Go types of schema.Kind
+	Store         string                 // the task's store; default "vault"
+	ReservedNames []string               // names that the plugin must not use
+	Tree          string                 // a directory that planning must not change; optional
+	Timeout       time.Duration          // per call; default 30 seconds
+	Only          []string               // checks to run in addition to "start"; default all
 	// Rounds is how often the determinism check repeats its plans in each process.
 	// The default is 5; fewer are faster, but may miss a dependence on map order.
 	Rounds int
@@ -93,16 +93,16 @@ const (
 
 // Verdict is the result of one check.
 type Verdict struct {
-	Check                               string                          `json:"check"`
-	State                               State                           `json:"state"`
-	Problems                            []string                        `json:"problems,omitempty"` // set if it failed
-	Why/*rename:Why:SkipReason*/ string          `json:"why,omitempty"` // set if it was skipped
+	Check      string   `json:"check"`
+	State      State    `json:"state"`
+	Problems   []string `json:"problems,omitempty"` // set if it failed
+	SkipReason string   `json:"why,omitempty"`      // set if it was skipped
 }
 
 // Run runs the checks on subject. If ctx ends, it returns the verdicts so far.
-func Try /*rename:Try:Run*/ (ctx context.Context, subject Subject, options Options) []Verdict {
+func Run(ctx context.Context, subject Subject, options Options) []Verdict {
 	options.Store = cmp.Or(options.Store, "vault")
-	options.Limit = cmp.Or(options.Limit, 30*time.Second)
+	options.Timeout = cmp.Or(options.Timeout, 30*time.Second)
 	s := &suite{subject: subject, options: options}
 	var verdicts []Verdict
 	for _, check := range Checks() {
@@ -139,10 +139,10 @@ func (s *suite) runCheck(ctx context.Context, check Check) Verdict {
 	} else {
 		check.run(run)
 	}
-	verdict := Verdict{Check: check.Name, State: Passed, Problems: run.problems, Why: run.skipReason}
+	verdict := Verdict{Check: check.Name, State: Passed, Problems: run.problems, SkipReason: run.skipReason}
 	switch {
 	case len(run.problems) > 0:
-		verdict.State, verdict.Why = Failed, ""
+		verdict.State, verdict.SkipReason = Failed, ""
 	case run.skipReason != "":
 		verdict.State = Skipped
 	}
@@ -173,8 +173,8 @@ func (run *checkRun) skipf(format string, args ...any) { run.skipReason = fmt.Sp
 
 // withPlugin starts the plugin, calls use and stops it. It reports whether the plugin
 // started.
-func (run *checkRun) withPlugin(options StartOptions, use func(Running)) bool {
-	ctx, cancel := context.WithTimeout(run.ctx, run.options.Limit)
+func (run *checkRun) withPlugin(options StartOptions, use func(Instance)) bool {
+	ctx, cancel := context.WithTimeout(run.ctx, run.options.Timeout)
 	instance, err := run.subject.Start(ctx, options)
 	cancel()
 	if err != nil {
@@ -191,7 +191,7 @@ func (run *checkRun) withPlugin(options StartOptions, use func(Running)) bool {
 // Subject is the plugin under test, which the checks start many times. It runs either in
 // memory ([InMemory]) or as a process.
 type Subject interface {
-	Start(ctx context.Context, options StartOptions) (Running, error)
+	Start(ctx context.Context, options StartOptions) (Instance, error)
 }
 
 // StartOptions configures one start of a [Subject].
@@ -202,17 +202,17 @@ type StartOptions struct {
 }
 
 // Instance is a started plugin.
-type Running /*rename:Running:Instance*/ interface {
+type Instance interface {
 	Describe() plugins.Description
 	// Confirms and Performs report whether the plugin implements Confirm and Perform.
 	Confirms() bool
 	Performs() bool
-	Check(ctx context.Context, request plugins.Request) ([]plugins.Complaint, error)
-	Plan(ctx context.Context, request plugins.Request, querier mq.Asker, events Events) (plugins.Plan, error)
-	Confirm(ctx context.Context, action plugins.Action, querier mq.Asker, events Events) (plugins.Result, error)
-	Perform(ctx context.Context, action plugins.Action, querier mq.Asker, do Do, events Events) (plugins.Result, error)
+	Check(ctx context.Context, request plugins.Request) ([]plugins.Diagnostic, error)
+	Plan(ctx context.Context, request plugins.Request, querier mq.Querier, events Events) (plugins.Plan, error)
+	Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, events Events) (plugins.Result, error)
+	Perform(ctx context.Context, action plugins.Action, querier mq.Querier, do CommandFunc, events Events) (plugins.Result, error)
 	// HasExited reports whether the plugin exited without being asked to.
-	Gone /*rename:Gone:HasExited*/ () bool
+	HasExited() bool
 	// Stop asks the plugin to exit and waits. It returns an error if the plugin did not
 	// exit or had to be killed.
 	Stop() error
@@ -225,12 +225,12 @@ type Events struct {
 }
 
 // CommandFunc sends the command of the action being performed.
-type Do /*rename:Do:CommandFunc*/ func(context.Context, plugins.Command) (mq.Answer, error)
+type CommandFunc func(context.Context, plugins.Command) (mq.Response, error)
 
 // RefusalObserver is implemented by a querier that wants to know about queries refused
 // before they reach it.
-type RefusalObserver interface{ Refused(*mq.Refused) }
+type RefusalObserver interface{ Refused(*mq.RefusedError) }
 
 // StopTimeout is how long a plugin may take to exit, or a cancelled call to return,
 // before the host kills the process.
-const EndLimit = /*rename:EndLimit:StopTimeout*/ 2 * time.Second
+const StopTimeout = 2 * time.Second

@@ -22,13 +22,13 @@ import (
 // No check may be skipped for the sample plugin.
 func TestGoodPluginPasses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		verdicts := Try(t.Context(), InMemory(sample{}, io.Discard), Options{Transcript: sampleScript(t), Tree: t.TempDir()})
+		verdicts := Run(t.Context(), InMemory(sample{}, io.Discard), Options{Transcript: sampleScript(t), Tree: t.TempDir()})
 		if len(verdicts) != len(Checks()) {
 			t.Errorf("%d verdicts of %d checks", len(verdicts), len(Checks()))
 		}
 		for _, v := range verdicts {
 			if v.State != Passed {
-				t.Errorf("%s: %s %q %s", v.Check, v.State, v.Problems, v.Why)
+				t.Errorf("%s: %s %q %s", v.Check, v.State, v.Problems, v.SkipReason)
 			}
 		}
 	})
@@ -49,10 +49,10 @@ func TestFaultyPluginsFail(t *testing.T) {
 				t.Fatal("unknown check")
 			}
 			s := &suite{subject: InMemory(b.plugin, io.Discard), options: Options{
-				Transcript: sampleScript(t), Taken: []string{"journal"}, Tree: tree, Store: "vault", Limit: 10 * time.Second,
+				Transcript: sampleScript(t), ReservedNames: []string{"journal"}, Tree: tree, Store: "vault", Timeout: 10 * time.Second,
 			}}
 			if b.name == "hangs" {
-				s.options.Limit = 500 * time.Millisecond
+				s.options.Timeout = 500 * time.Millisecond
 			}
 			synctest.Test(t, func(t *testing.T) {
 				verdict := s.runCheck(t.Context(), Checks()[0])
@@ -60,7 +60,7 @@ func TestFaultyPluginsFail(t *testing.T) {
 					verdict = s.runCheck(t.Context(), Checks()[i])
 				}
 				if verdict.State != Failed || !strings.Contains(strings.Join(verdict.Problems, "\n"), b.want) {
-					t.Errorf("%s %q %s, want it to fail with %q", verdict.State, verdict.Problems, verdict.Why, b.want)
+					t.Errorf("%s %q %s, want it to fail with %q", verdict.State, verdict.Problems, verdict.SkipReason, b.want)
 				}
 				time.Sleep(time.Minute) // fake time: let sleeping plugins return
 			})
@@ -75,14 +75,14 @@ func TestFaultyPluginsFail(t *testing.T) {
 
 // A check with nothing to examine is skipped with a reason, not passed.
 func TestSkipReasons(t *testing.T) {
-	verdicts := Try(t.Context(), InMemory(minimalPlugin{}, io.Discard), Options{})
+	verdicts := Run(t.Context(), InMemory(minimalPlugin{}, io.Discard), Options{})
 	skipped := map[string]string{}
 	for _, v := range verdicts {
 		if v.State == Failed {
 			t.Errorf("%s: %q", v.Check, v.Problems)
 		}
 		if v.State == Skipped {
-			skipped[v.Check] = v.Why
+			skipped[v.Check] = v.SkipReason
 		}
 	}
 	for check, reason := range map[string]string{
@@ -93,10 +93,10 @@ func TestSkipReasons(t *testing.T) {
 			t.Errorf("%s is skipped for %q, want %q", check, skipped[check], reason)
 		}
 	}
-	broken := Try(t.Context(), InMemory(sample{describe: func(*plugins.Description) { panic("no") }}, io.Discard), Options{})
+	broken := Run(t.Context(), InMemory(sample{describe: func(*plugins.Description) { panic("no") }}, io.Discard), Options{})
 	for _, v := range broken[1:] {
-		if v.State != Skipped || v.Why != "the plugin did not start" {
-			t.Errorf("%s of a plugin that does not start: %s, %s", v.Check, v.State, v.Why)
+		if v.State != Skipped || v.SkipReason != "the plugin did not start" {
+			t.Errorf("%s of a plugin that does not start: %s, %s", v.Check, v.State, v.SkipReason)
 		}
 	}
 }
@@ -117,15 +117,15 @@ func TestChecksThatNeedTranscript(t *testing.T) {
 		}},
 		"ignores query errors": {ignoresErrors, map[string]string{"findings": "no plan had a finding"}},
 	} {
-		for _, v := range Try(t.Context(), InMemory(test.plugin, io.Discard), Options{Only: only})[1:] {
-			if reason := cmp.Or(test.reasons[v.Check], noTranscript); v.State != Skipped || !strings.Contains(v.Why, reason) {
-				t.Errorf("%s, no transcript: %s %s %q %q, want it skipped: %s", name, v.Check, v.State, v.Problems, v.Why, reason)
+		for _, v := range Run(t.Context(), InMemory(test.plugin, io.Discard), Options{Only: only})[1:] {
+			if reason := cmp.Or(test.reasons[v.Check], noTranscript); v.State != Skipped || !strings.Contains(v.SkipReason, reason) {
+				t.Errorf("%s, no transcript: %s %s %q %q, want it skipped: %s", name, v.Check, v.State, v.Problems, v.SkipReason, reason)
 			}
 		}
 	}
-	for _, v := range Try(t.Context(), InMemory(b.plugin, io.Discard), Options{Transcript: sampleScript(t), Only: only})[1:] {
+	for _, v := range Run(t.Context(), InMemory(b.plugin, io.Discard), Options{Transcript: sampleScript(t), Only: only})[1:] {
 		if want := map[bool]State{true: Failed, false: Passed}[v.Check == "determinism"]; v.State != want {
-			t.Errorf("with a transcript: %s %s %q %q", v.Check, v.State, v.Problems, v.Why)
+			t.Errorf("with a transcript: %s %s %q %q", v.Check, v.State, v.Problems, v.SkipReason)
 		}
 	}
 }
@@ -148,7 +148,7 @@ func TestUnvalidatedSettingsAreDetected(t *testing.T) {
 		"setting percent: a value above its bounds is accepted":                                 func() error { return nil },
 		"setting tone: a value that is not in OneOf is rejected without naming the setting: no": func() error { return errors.New("no") },
 	} {
-		s := &suite{subject: unvalidatedSubject{plan}, options: Options{Transcript: sampleScript(t), Limit: time.Second}}
+		s := &suite{subject: unvalidatedSubject{plan}, options: Options{Transcript: sampleScript(t), Timeout: time.Second}}
 		s.runCheck(t.Context(), Checks()[0])
 		verdict := s.runCheck(t.Context(), Checks()[3])
 		if verdict.Check != "configuration" || verdict.State != Failed || !slices.Contains(verdict.Problems, want) {
@@ -160,7 +160,7 @@ func TestUnvalidatedSettingsAreDetected(t *testing.T) {
 // unvalidatedSubject is a subject whose Plan ignores the settings.
 type unvalidatedSubject struct{ plan func() error }
 
-func (c unvalidatedSubject) Start(ctx context.Context, options StartOptions) (Running, error) {
+func (c unvalidatedSubject) Start(ctx context.Context, options StartOptions) (Instance, error) {
 	instance, err := InMemory(withoutChecker{sample{}}, io.Discard).Start(ctx, options)
 	return unvalidatedInstance{instance, c.plan}, err
 }
@@ -169,13 +169,13 @@ func (c unvalidatedSubject) Start(ctx context.Context, options StartOptions) (Ru
 type withoutChecker struct{ plugins.Plugin }
 
 type unvalidatedInstance struct {
-	Running
+	Instance
 	plan func() error
 }
 
 func (c unvalidatedInstance) Performs() bool { return true } // like sample
 
-func (c unvalidatedInstance) Plan(context.Context, plugins.Request, mq.Asker, Events) (plugins.Plan, error) {
+func (c unvalidatedInstance) Plan(context.Context, plugins.Request, mq.Querier, Events) (plugins.Plan, error) {
 	return plugins.Plan{}, c.plan()
 }
 
@@ -184,12 +184,12 @@ func TestCanonicalSortsMaps(t *testing.T) {
 	for _, name := range strings.Split("abcdefghijklmnop", "") {
 		attrs[name] = name
 	}
-	first, err := canonical(plugins.Plan{Objects: []plugins.Object{{Facts: attrs}}})
+	first, err := canonical(plugins.Plan{Objects: []plugins.Object{{Attributes: attrs}}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for range 50 {
-		if repeated, err := canonical(plugins.Plan{Objects: []plugins.Object{{Facts: maps.Clone(attrs)}}}); err != nil || !bytes.Equal(first, repeated) {
+		if repeated, err := canonical(plugins.Plan{Objects: []plugins.Object{{Attributes: maps.Clone(attrs)}}}); err != nil || !bytes.Equal(first, repeated) {
 			t.Fatalf("%s\n%s", first, repeated)
 		}
 	}

@@ -23,9 +23,9 @@ import (
 type sample struct {
 	describe     func(*plugins.Description)
 	plan         func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error
-	check        func(plugins.Request) []plugins.Complaint
+	check        func(plugins.Request) []plugins.Diagnostic
 	confirm      func(plugins.Action) (plugins.Result, error)
-	perform      func(context.Context, plugins.Action, plugins.Hands) (plugins.Result, error)
+	perform      func(context.Context, plugins.Action, plugins.Executor) (plugins.Result, error)
 	onQueryError func(err error) error // replaces the error of a query
 }
 
@@ -49,7 +49,7 @@ func (s sample) Describe() plugins.Description {
 	return d
 }
 
-func (s sample) Check(_ context.Context, request plugins.Request) []plugins.Complaint {
+func (s sample) Check(_ context.Context, request plugins.Request) []plugins.Diagnostic {
 	if s.check != nil {
 		return s.check(request)
 	}
@@ -59,7 +59,7 @@ func (s sample) Check(_ context.Context, request plugins.Request) []plugins.Comp
 func (s sample) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
 	var plan plugins.Plan
 	for _, text := range []string{"DISPLAY QMSTATUS ALL", "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"} {
-		response, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: request.Target.Name, Text: text})
+		response, err := host.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: request.Target.Name, Text: text})
 		if err != nil && s.onQueryError != nil {
 			err = s.onQueryError(err)
 		}
@@ -72,7 +72,7 @@ func (s sample) Plan(ctx context.Context, request plugins.Request, host plugins.
 	}
 	plan.Actions = []plugins.Action{
 		{ID: "1", Kind: plugins.KindAlert, Object: "Q1", Reason: "It is deep."},
-		{ID: "2", Kind: plugins.KindCommand, QueueManager: request.Target.Name, Object: "Q1", After: []string{"1"}, Reason: "It is deep.",
+		{ID: "2", Kind: plugins.KindCommand, QueueManager: request.Target.Name, Object: "Q1", DependsOn: []string{"1"}, Reason: "It is deep.",
 			Command: plugins.Command{Language: mq.MQSC, QueueManager: request.Target.Name, Text: "ALTER QLOCAL(Q1) MAXDEPTH(10)"}},
 	}
 	if s.plan != nil {
@@ -84,7 +84,7 @@ func (s sample) Plan(ctx context.Context, request plugins.Request, host plugins.
 }
 
 func addQueues(plan *plugins.Plan, body []byte) error {
-	response, err := mqsc.ParseAnswer(body)
+	response, err := mqsc.ParseResponse(body)
 	if err != nil {
 		return err
 	}
@@ -94,7 +94,7 @@ func addQueues(plan *plugins.Plan, body []byte) error {
 			continue
 		}
 		depth, _ := object.Get("CURDEPTH")
-		plan.Objects = append(plan.Objects, plugins.Object{Kind: "queue", Name: name, Facts: map[string]string{"depth": depth}})
+		plan.Objects = append(plan.Objects, plugins.Object{Kind: "queue", Name: name, Attributes: map[string]string{"depth": depth}})
 		plan.Findings = append(plan.Findings, finding.Finding{Severity: finding.Warning, Code: "queue-deep", Text: name + " has " + depth + "."})
 	}
 	return nil
@@ -107,7 +107,7 @@ func (s sample) Confirm(_ context.Context, action plugins.Action, _ plugins.Host
 	return plugins.Result{}, fmt.Errorf("%s is no action of this plugin", action.ID)
 }
 
-func (s sample) Perform(ctx context.Context, action plugins.Action, executor plugins.Hands) (plugins.Result, error) {
+func (s sample) Perform(ctx context.Context, action plugins.Action, executor plugins.Executor) (plugins.Result, error) {
 	if s.perform != nil {
 		return s.perform(ctx, action, executor)
 	}
@@ -189,14 +189,14 @@ func descriptionFaults() []faultyPlugin {
 		{"schema", "bounds", withField(func(f *schema.Field) { f.Min, f.Max = 90, 10 }), "Min is greater than Max"},
 		{"schema", "default and required", withField(func(f *schema.Field) { f.Required = true }), "never used"},
 		{"schema", "secret number", withField(func(f *schema.Field) { f.Secret = true }), "only a string"},
-		{"configuration", "refuses all", sample{check: func(plugins.Request) []plugins.Complaint {
-			return []plugins.Complaint{{Path: "config.tone", Text: "is wrong"}}
+		{"configuration", "refuses all", sample{check: func(plugins.Request) []plugins.Diagnostic {
+			return []plugins.Diagnostic{{Path: "config.tone", Text: "is wrong"}}
 		}}, "config.tone: is wrong"},
-		{"configuration", "unknown path", sample{check: func(plugins.Request) []plugins.Complaint {
-			return []plugins.Complaint{{Path: "config.pitch", Text: "is wrong"}}
+		{"configuration", "unknown path", sample{check: func(plugins.Request) []plugins.Diagnostic {
+			return []plugins.Diagnostic{{Path: "config.pitch", Text: "is wrong"}}
 		}}, "neither a setting"},
-		{"configuration", "empty text", sample{check: func(plugins.Request) []plugins.Complaint { return []plugins.Complaint{{Path: "tone"}} }}, "has no text"},
-		{"configuration", "panics", sample{check: func(plugins.Request) []plugins.Complaint { panic("settings") }}, "panic in Check"},
+		{"configuration", "empty text", sample{check: func(plugins.Request) []plugins.Diagnostic { return []plugins.Diagnostic{{Path: "tone"}} }}, "has no text"},
+		{"configuration", "panics", sample{check: func(plugins.Request) []plugins.Diagnostic { panic("settings") }}, "panic in Check"},
 		{"configuration", "required", withField(func(f *schema.Field) { f.Required, f.Default = true, nil }), "percent: must be set"},
 	}
 }
@@ -256,7 +256,7 @@ var stateLock = make(chan struct{}, 1)
 
 func withQuery(language mq.Language, text string) sample {
 	return withPlanHook(func(ctx context.Context, r plugins.Request, host plugins.Host, _ *plugins.Plan) error {
-		_, _ = host.Ask(ctx, mq.Question{Language: language, QueueManager: r.Target.Name, Text: text}) // expected to be refused
+		_, _ = host.Query(ctx, mq.Query{Language: language, QueueManager: r.Target.Name, Text: text}) // expected to be refused
 		return nil
 	})
 }
@@ -289,10 +289,10 @@ func actionFaults() []faultyPlugin {
 	return []faultyPlugin{
 		{"actions", "no ID", withAction(func(a *plugins.Action) { a.ID = "" }), "has no ID"},
 		{"actions", "duplicate ID", withAction(func(a *plugins.Action) { a.ID = "1" }), "duplicate ID"},
-		{"actions", "later", withAction(func(a *plugins.Action) { a.After = []string{"3"} }), "not an earlier action"},
-		{"actions", "itself", withAction(func(a *plugins.Action) { a.After = []string{"2"} }), "not an earlier action"},
-		{"actions", "negative timeout", withAction(func(a *plugins.Action) { a.Within = -1 }), "is negative"},
-		{"actions", "more than a day", withAction(func(a *plugins.Action) { a.Within = plugins.MostWithin + 1 }), "exceeds the maximum"},
+		{"actions", "later", withAction(func(a *plugins.Action) { a.DependsOn = []string{"3"} }), "not an earlier action"},
+		{"actions", "itself", withAction(func(a *plugins.Action) { a.DependsOn = []string{"2"} }), "not an earlier action"},
+		{"actions", "negative timeout", withAction(func(a *plugins.Action) { a.Timeout = -1 }), "is negative"},
+		{"actions", "more than a day", withAction(func(a *plugins.Action) { a.Timeout = plugins.MaxTimeout + 1 }), "exceeds the maximum"},
 		{"actions", "another queue manager", withAction(func(a *plugins.Action) { a.QueueManager = "QM2" }), "its queue manager"},
 		{"actions", "alert with a command", withAction(func(a *plugins.Action) { a.Kind = plugins.KindAlert }), "must not have a command"},
 		{"actions", "no reason", withAction(func(a *plugins.Action) { a.Reason = "" }), "no reason"},
@@ -301,20 +301,20 @@ func actionFaults() []faultyPlugin {
 		{"actions", "command for another queue manager", withAction(func(a *plugins.Action) { a.Command.QueueManager = "QM2" }), "not the target"},
 		{"confirm", "anything is done", sample{confirm: done}, "is done"},
 		{"confirm", "panics", sample{confirm: func(a plugins.Action) (plugins.Result, error) { panic(a.ID) }}, "panic in Confirm"},
-		{"perform", "anything is done", sample{perform: func(_ context.Context, a plugins.Action, _ plugins.Hands) (plugins.Result, error) {
+		{"perform", "anything is done", sample{perform: func(_ context.Context, a plugins.Action, _ plugins.Executor) (plugins.Result, error) {
 			return plugins.Result{State: plugins.Done}, nil
 		}}, "is done"},
-		{"perform", "panics", sample{perform: func(_ context.Context, a plugins.Action, _ plugins.Hands) (plugins.Result, error) { panic(a.ID) }}, "panic in Perform"},
+		{"perform", "panics", sample{perform: func(_ context.Context, a plugins.Action, _ plugins.Executor) (plugins.Result, error) { panic(a.ID) }}, "panic in Perform"},
 	}
 }
 
 func shutdownFaults() []faultyPlugin {
 	sleepy := withPlanHook(func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error {
-		time.Sleep(EndLimit + 300*time.Millisecond)
+		time.Sleep(StopTimeout + 300*time.Millisecond)
 		return nil
 	})
 	ignoresContext := sample{onQueryError: func(err error) error {
-		time.Sleep(EndLimit + 300*time.Millisecond)
+		time.Sleep(StopTimeout + 300*time.Millisecond)
 		return err
 	}}
 	return []faultyPlugin{

@@ -28,7 +28,7 @@ type memorySubject struct {
 }
 
 // Start serves the plugin and reads its description.
-func (s memorySubject) Start(ctx context.Context, options StartOptions) (Running, error) {
+func (s memorySubject) Start(ctx context.Context, options StartOptions) (Instance, error) {
 	memory, err := serve.NewInMemory(s.plugin, s.stderr)
 	if err != nil {
 		return nil, err
@@ -36,7 +36,7 @@ func (s memorySubject) Start(ctx context.Context, options StartOptions) (Running
 	m := &memoryInstance{memory: memory, stopCapture: func() error { return nil }}
 	if options.Stdout != nil {
 		if m.stopCapture, err = captureStdout(options.Stdout); err != nil {
-			_ = memory.Stop(EndLimit)
+			_ = memory.Stop(StopTimeout)
 			return nil, err
 		}
 	}
@@ -70,18 +70,18 @@ func (m *memoryInstance) Confirms() bool                { return m.reply.GetHasC
 func (m *memoryInstance) Performs() bool                { return m.reply.GetHasPerform() }
 
 // HasExited returns false: the plugin cannot exit without ending this process.
-func (m *memoryInstance) Gone() bool { return false }
+func (m *memoryInstance) HasExited() bool { return false }
 
 // Stop cancels running calls and waits for them.
 func (m *memoryInstance) Stop() error {
-	err := m.memory.Stop(EndLimit)
+	err := m.memory.Stop(StopTimeout)
 	if captureErr := m.stopCapture(); err == nil {
 		err = captureErr
 	}
 	return err
 }
 
-func (m *memoryInstance) Check(ctx context.Context, request plugins.Request) ([]plugins.Complaint, error) {
+func (m *memoryInstance) Check(ctx context.Context, request plugins.Request) ([]plugins.Diagnostic, error) {
 	if !m.reply.GetHasCheck() {
 		return nil, nil
 	}
@@ -132,9 +132,9 @@ type stream interface {
 // queries that are not display commands or use an undeclared language.
 type call struct {
 	description plugins.Description
-	querier     mq.Asker
+	querier     mq.Querier
 	events      Events
-	do          Do
+	do          CommandFunc
 	command     plugins.Command
 
 	stream  stream
@@ -147,11 +147,11 @@ type call struct {
 	result *plugins.Result
 }
 
-func (m *memoryInstance) newCall(querier mq.Asker, events Events) *call {
+func (m *memoryInstance) newCall(querier mq.Querier, events Events) *call {
 	return &call{description: m.description, querier: querier, events: events, cancels: make(map[uint64]context.CancelFunc)}
 }
 
-func (m *memoryInstance) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, events Events) (plugins.Plan, error) {
+func (m *memoryInstance) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, events Events) (plugins.Plan, error) {
 	message, err := wire.EncodeRequest(request)
 	if err != nil {
 		return plugins.Plan{}, err
@@ -163,7 +163,7 @@ func (m *memoryInstance) Plan(ctx context.Context, request plugins.Request, quer
 		return plugins.Plan{}, streamError(ctx, err)
 	}
 	c := m.newCall(querier, events)
-	if err := c.run(ctx, s, &wire.Start{Request: message}, wire.EncodeResults(request.Earlier)); err != nil {
+	if err := c.run(ctx, s, &wire.Start{Request: message}, wire.EncodeResults(request.PreviousResults)); err != nil {
 		return plugins.Plan{}, err
 	}
 	plan, err := c.plan.Plan()
@@ -178,7 +178,7 @@ func (m *memoryInstance) Plan(ctx context.Context, request plugins.Request, quer
 	return plan, nil
 }
 
-func (m *memoryInstance) Confirm(ctx context.Context, action plugins.Action, querier mq.Asker, events Events) (plugins.Result, error) {
+func (m *memoryInstance) Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, events Events) (plugins.Result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s, err := m.memory.Client.Confirm(ctx)
@@ -188,7 +188,7 @@ func (m *memoryInstance) Confirm(ctx context.Context, action plugins.Action, que
 	return m.newCall(querier, events).runAction(ctx, s, action)
 }
 
-func (m *memoryInstance) Perform(ctx context.Context, action plugins.Action, querier mq.Asker, do Do, events Events) (plugins.Result, error) {
+func (m *memoryInstance) Perform(ctx context.Context, action plugins.Action, querier mq.Querier, do CommandFunc, events Events) (plugins.Result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s, err := m.memory.Client.Perform(ctx)
@@ -291,24 +291,24 @@ func streamError(ctx context.Context, err error) error {
 }
 
 // query serves a query as the real host does.
-func (c *call) query(ctx context.Context, id uint64, query mq.Question) {
-	c.dispatch(ctx, id, func(ctx context.Context) (mq.Answer, error) {
+func (c *call) query(ctx context.Context, id uint64, query mq.Query) {
+	c.dispatch(ctx, id, func(ctx context.Context) (mq.Response, error) {
 		if reason := refusalReason(c.description, query); reason != "" {
-			refused := &mq.Refused{Question: query, Why: reason}
+			refused := &mq.RefusedError{Query: query, Reason: reason}
 			if observer, ok := c.querier.(RefusalObserver); ok {
 				observer.Refused(refused)
 			}
-			return mq.Answer{}, refused
+			return mq.Response{}, refused
 		}
 		if c.querier == nil {
-			return mq.Answer{}, &mq.NotAnswered{Question: query}
+			return mq.Response{}, &mq.NoResponseError{Query: query}
 		}
-		return c.querier.Ask(ctx, query)
+		return c.querier.Query(ctx, query)
 	})
 }
 
 // refusalReason returns why a query must be refused, or "".
-func refusalReason(description plugins.Description, query mq.Question) string {
+func refusalReason(description plugins.Description, query mq.Query) string {
 	if !slices.Contains(description.Languages, query.Language) {
 		return fmt.Sprintf("plugin %s does not declare the query language %s", description.Name, query.Language)
 	}
@@ -325,16 +325,16 @@ func refusalReason(description plugins.Description, query mq.Question) string {
 
 // execute sends command if it is the action's command.
 func (c *call) execute(ctx context.Context, id uint64, command plugins.Command) {
-	c.dispatch(ctx, id, func(ctx context.Context) (mq.Answer, error) {
+	c.dispatch(ctx, id, func(ctx context.Context) (mq.Response, error) {
 		if c.do == nil || command == (plugins.Command{}) || command != c.command {
-			query := mq.Question{Language: command.Language, QueueManager: command.QueueManager, Text: command.Text}
-			return mq.Answer{}, &mq.Refused{Question: query, Why: "not the command of the action being performed"}
+			query := mq.Query{Language: command.Language, QueueManager: command.QueueManager, Text: command.Text}
+			return mq.Response{}, &mq.RefusedError{Query: query, Reason: "not the command of the action being performed"}
 		}
 		return c.do(ctx, command)
 	})
 }
 
-func (c *call) dispatch(ctx context.Context, id uint64, respond func(context.Context) (mq.Answer, error)) {
+func (c *call) dispatch(ctx context.Context, id uint64, respond func(context.Context) (mq.Response, error)) {
 	ctx, cancel := context.WithCancel(ctx)
 	c.mu.Lock()
 	c.cancels[id] = cancel

@@ -52,12 +52,12 @@ func (p Plugin) Confirm(ctx context.Context, action plugins.Action, host plugins
 }
 
 // ignorableCodes are critical findings that do not prevent confirmation.
-var ignorableCodes = []finding.Code{finding.ManagerNotRunning, finding.RecoveryFailed, finding.NameClash}
+var ignorableCodes = []finding.Code{finding.QueueManagerNotRunning, finding.RecoveryFailed, finding.NameClash}
 
 // commandResult returns the result of a command. check returns the evidence and whether
 // the command has taken effect.
-func commandResult(facts ibmi.JournalFacts, check func(recovery.Inventory) (string, bool)) plugins.Result {
-	observation := recoverypoint.Observation{Findings: facts.Inventory.Open, Stopped: finding.ManagerNotRunning, Ignorable: ignorableCodes}
+func commandResult(facts ibmi.JournalState, check func(recovery.Inventory) (string, bool)) plugins.Result {
+	observation := recoverypoint.Observation{Findings: facts.Inventory.Findings, Stopped: finding.QueueManagerNotRunning, Ignorable: ignorableCodes}
 	result := observation.Result(func() (plugins.State, string) {
 		evidence, done := check(facts.Inventory)
 		if !done {
@@ -65,7 +65,7 @@ func commandResult(facts ibmi.JournalFacts, check func(recovery.Inventory) (stri
 		}
 		return plugins.Done, evidence
 	})
-	for _, f := range facts.Inventory.Open {
+	for _, f := range facts.Inventory.Findings {
 		if result.State == plugins.Pending && (f.Code == finding.JournalingStopped || f.Code == finding.NameClash) {
 			result.Evidence += "; " + f.Text // explains the delay
 		}
@@ -108,7 +108,7 @@ type imageBaseline struct {
 	zone       string             // time zone of the target; empty if unknown
 }
 
-func newBaseline(facts ibmi.JournalFacts, target mq.Target) imageBaseline {
+func newBaseline(facts ibmi.JournalState, target mq.Target) imageBaseline {
 	b := imageBaseline{journal: recovery.SegmentID{Library: facts.Journal.Library, Name: facts.Journal.Name}, zone: target.Zone}
 	for _, s := range facts.Inventory.Segments {
 		if s.State == recovery.Current {
@@ -138,7 +138,7 @@ func parseBaseline(items []string) (imageBaseline, error) {
 	var errJournal, errReceiver error
 	b.journal, errJournal = parseSegmentID(values[itemJournal])
 	b.receiver, errReceiver = parseSegmentID(values[itemAttached])
-	since, errSince := mq.ParseStamp(b.attachedAt)
+	since, errSince := mq.ParseTimestamp(b.attachedAt)
 	if errSince == nil && since.IsZero() {
 		errSince = errors.New("the receiver's attach time is missing")
 	}
@@ -163,14 +163,14 @@ func (b imageBaseline) target(queueManager string) mq.Target {
 // precedes reports whether the baseline receiver precedes a position in the chain. If
 // that receiver has been deleted since, attach times are compared instead.
 func (b imageBaseline) precedes(inventory recovery.Inventory, at recovery.Position) bool {
-	attachedAt, _ := mq.ParseStamp(b.attachedAt)
+	attachedAt, _ := mq.ParseTimestamp(b.attachedAt)
 	later := false
 	for _, s := range inventory.Segments {
 		if s.ID.Library == b.receiver.Library && s.ID.Name == b.receiver.Name && s.Opened == b.attachedAt {
 			return at > s.From
 		}
-		if opened, err := mq.ParseStamp(s.Opened); s.From == at && err == nil && s.State != recovery.Absent {
-			later = opened.Second().After(attachedAt.Second().Time)
+		if opened, err := mq.ParseTimestamp(s.Opened); s.From == at && err == nil && s.State != recovery.Absent {
+			later = opened.WholeSeconds().After(attachedAt.WholeSeconds().Time)
 		}
 	}
 	return later

@@ -69,7 +69,7 @@ func TestConfirm(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			got := confirmAction(t, test.text, test.action)
-			if got.State != test.state || !strings.Contains(got.Evidence, test.evidence) || (got.After == recoverypoint.PollInterval) != (test.state == plugins.Pending) {
+			if got.State != test.state || !strings.Contains(got.Evidence, test.evidence) || (got.PollAfter == recoverypoint.PollInterval) != (test.state == plugins.Pending) {
 				t.Errorf("%+v, want %s: %s", got, test.state, test.evidence)
 			}
 		})
@@ -108,7 +108,7 @@ func TestBaselineRoundTrip(t *testing.T) {
 		id := func(label string) recovery.SegmentID {
 			return recovery.SegmentID{Library: name.Draw(t, label+" library"), Name: name.Draw(t, label)}
 		}
-		since := mq.LocalStamp(time.Unix(rapid.Int64Range(1e9, 2e9).Draw(t, "since"), 0).UTC())
+		since := mq.LocalTimestamp(time.Unix(rapid.Int64Range(1e9, 2e9).Draw(t, "since"), 0).UTC())
 		b := imageBaseline{journal: id("journal"), receiver: id("receiver"), attachedAt: since.String(), zone: rapid.SampledFrom([]string{"", "Europe/Berlin"}).Draw(t, "zone")}
 		got, err := parseBaseline(b.items())
 		if err != nil || got != b {

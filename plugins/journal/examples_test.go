@@ -11,7 +11,7 @@ import (
 // Under each of the three bundled policies, the transcripts in examples/ must give the
 // results that their comments and README describe.
 func TestExamples(t *testing.T) {
-	bundled := []recovery.Promise{
+	bundled := []recovery.RetentionRule{
 		{Strategy: recovery.Conservative, MaxDeletes: 500, MaxPercent: 90},
 		{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved, MaxDeletes: 500, MaxPercent: 90},
 		{Strategy: recovery.Aggressive, Unsaved: recovery.SaveUnsaved, MaxDeletes: 500},
@@ -65,9 +65,9 @@ func TestExamples(t *testing.T) {
 				"AMQA000070-AMQA000071 delete, AMQA000072-AMQA000074 archive+delete, AMQA000075 keep",
 			},
 			codes: [3]string{
-				"mark-by-time clock-went-back clock-went-back",
-				"mark-by-time clock-went-back clock-went-back",
-				"mark-by-time clock-went-back clock-went-back",
+				"recovery-point-by-time clock-went-back clock-went-back",
+				"recovery-point-by-time clock-went-back clock-went-back",
+				"recovery-point-by-time clock-went-back clock-went-back",
 			},
 		},
 	}

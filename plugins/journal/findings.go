@@ -18,14 +18,14 @@ import (
 )
 
 // journalFindings returns findings about the journal's configuration and health.
-func journalFindings(facts ibmi.JournalFacts, request plugins.Request) []finding.Finding {
+func journalFindings(facts ibmi.JournalState, request plugins.Request) []finding.Finding {
 	var found []finding.Finding
 	add := func(code finding.Code, format string, args ...any) {
-		found = append(found, finding.About(request.Target.Name, code, format, args...))
+		found = append(found, finding.ForTarget(request.Target.Name, code, format, args...))
 	}
 	journal := facts.Journal.Library + "/" + facts.Journal.Name
 	if facts.Journal.SystemDeletes {
-		add(finding.SystemDeletes, "%s has DLTRCV(*YES): the system deletes receivers that MQ may need", journal)
+		add(finding.SystemDeletesReceivers, "%s has DLTRCV(*YES): the system deletes receivers that MQ may need", journal)
 	}
 	if limit := request.Config.Int("long_chain"); limit > 0 && int64(len(facts.Receivers)) > limit {
 		add(finding.ChainLong, "%s has %d receivers", journal, len(facts.Receivers))
@@ -54,7 +54,7 @@ var sequenceLimits = []struct {
 // sequenceNearEnd returns a warning if the newest receiver's sequence number is near or
 // at its maximum, and "" otherwise. If the size option is unknown, limits that the number
 // has already passed are ruled out.
-func sequenceNearEnd(facts ibmi.JournalFacts) string {
+func sequenceNearEnd(facts ibmi.JournalState) string {
 	if len(facts.Receivers) == 0 {
 		return ""
 	}
@@ -78,10 +78,10 @@ func sequenceNearEnd(facts ibmi.JournalFacts) string {
 
 // pointFindings reports recovery points that lag behind, and the units of work or queues
 // that hold them back.
-func pointFindings(ctx context.Context, facts ibmi.JournalFacts, manager recovery.ManagerDecision, request plugins.Request, host plugins.Host) []finding.Finding {
+func pointFindings(ctx context.Context, facts ibmi.JournalState, manager recovery.ManagerDecision, request plugins.Request, host plugins.Host) []finding.Finding {
 	var found []finding.Finding
 	var pins []observe.Pin
-	for _, kind := range []recovery.NeedKind{recovery.Restart, recovery.Media} {
+	for _, kind := range []recovery.RangeKind{recovery.Restart, recovery.Media} {
 		need, behind, ok := recoverypoint.Oldest(manager.Inventory, kind)
 		if !ok {
 			continue
@@ -90,9 +90,9 @@ func pointFindings(ctx context.Context, facts ibmi.JournalFacts, manager recover
 		if !isLagging {
 			continue
 		}
-		code := finding.StartupNotMoving
+		code := finding.StartupPointNotMoving
 		if kind == recovery.Media {
-			code = finding.MediaNotMoving
+			code = finding.MediaPointNotMoving
 		}
 		found = append(found, finding.New(code, "%s: %s", request.Target.Name, text))
 		if pins == nil {
@@ -105,14 +105,14 @@ func pointFindings(ctx context.Context, facts ibmi.JournalFacts, manager recover
 
 // checkLag describes a recovery point's position and reports whether it lags too far
 // behind, by number of receivers or by the age of its journal entry.
-func checkLag(facts ibmi.JournalFacts, need recovery.Need, behind int, request plugins.Request) (string, bool) {
+func checkLag(facts ibmi.JournalState, need recovery.RequiredRange, behind int, request plugins.Request) (string, bool) {
 	text := fmt.Sprintf("the %s is %s behind the attached receiver (%s, %s)", pointName(need.Kind), humanize.Count(behind, terms.Segment), need.Name, need.Source)
 	limit := request.Config.Int("behind")
 	age, known := entryAge(facts, need)
 	maxAge := request.Config.Duration("not_moving")
 	if known && maxAge > 0 && age > maxAge {
 		text += fmt.Sprintf("; its journal entry is %s old", recoverypoint.FormatAge(age))
-		if since, ok := recoverypoint.UnchangedSince(facts.Seen, need); ok {
+		if since, ok := recoverypoint.UnchangedSince(facts.PastPoints, need); ok {
 			text += fmt.Sprintf(" and it has not moved since %s", since.Format(time.RFC3339))
 		}
 		return text, behind > 0
@@ -120,7 +120,7 @@ func checkLag(facts ibmi.JournalFacts, need recovery.Need, behind int, request p
 	return text, limit > 0 && int64(behind) > limit
 }
 
-func pointName(kind recovery.NeedKind) string {
+func pointName(kind recovery.RangeKind) string {
 	switch kind {
 	case recovery.Restart:
 		return terms.RestartPoint
@@ -134,17 +134,17 @@ func pointName(kind recovery.NeedKind) string {
 // entryAge returns the age of a recovery point's journal entry by the target's clock.
 // RECLOG and MEDIALOG have no timestamp, so the one in AMQJRNINF is used if it refers to
 // the same receiver.
-func entryAge(facts ibmi.JournalFacts, need recovery.Need) (time.Duration, bool) {
+func entryAge(facts ibmi.JournalState, need recovery.RequiredRange) (time.Duration, bool) {
 	text := need.Entry
-	for _, other := range facts.Inventory.Needs {
+	for _, other := range facts.Inventory.Required {
 		if text == "" && other.Kind == recovery.Published && other.From == need.From {
 			text = other.Entry
 		}
 	}
-	entry, err := mq.ParseStamp(text)
+	entry, err := mq.ParseTimestamp(text)
 	observed := facts.Inventory.Observed
 	if err != nil || entry.IsZero() || observed.IsZero() {
 		return 0, false
 	}
-	return mq.LocalStamp(observed).Sub(entry.Time), true
+	return mq.LocalTimestamp(observed).Sub(entry.Time), true
 }

@@ -14,7 +14,7 @@ import (
 // Each case changes the transcript or a setting, and lists the plugin's own findings as
 // "code: substring of the text".
 func TestFindings(t *testing.T) {
-	conservative := recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
+	conservative := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
 	operator := ">>> SQL QM1: QSYS2.MESSAGE_QUEUE_INFO\nMESSAGE_QUEUE_LIBRARY,MESSAGE_QUEUE_NAME,MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TEXT\n"
 	history := ">>> HISTORY QM1: segments\nAT,KIND,LIBRARY,SEGMENT,POSITION\n"
 	tests := []struct {
@@ -101,7 +101,7 @@ func TestSequenceNearEnd(t *testing.T) {
 		{"", 18446600000000000001, "journaling stops at 18446744073709551600"},
 	}
 	for _, test := range tests {
-		facts := ibmi.JournalFacts{Journal: ibmi.Journal{SizeOption: test.option}, Receivers: []ibmi.Receiver{
+		facts := ibmi.JournalState{Journal: ibmi.Journal{SizeOption: test.option}, Receivers: []ibmi.Receiver{
 			{First: 18446744073709551600}, {ID: recovery.SegmentID{Library: "L", Name: "AMQA000002"}, First: 1, Last: test.number}}}
 		got := sequenceNearEnd(facts)
 		if (got == "") != (test.want == "") || !strings.HasSuffix(got, test.want) {
@@ -112,7 +112,7 @@ func TestSequenceNearEnd(t *testing.T) {
 			t.Errorf("%s: first %d: %q", test.option, test.number, again)
 		}
 	}
-	if got := sequenceNearEnd(ibmi.JournalFacts{}); got != "" {
+	if got := sequenceNearEnd(ibmi.JournalState{}); got != "" {
 		t.Error(got)
 	}
 }

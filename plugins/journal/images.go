@@ -19,12 +19,12 @@ import (
 // attachTimeout is the time allowed for CHGJRN, which at worst waits for locks.
 const attachTimeout = 10 * time.Minute
 
-func imagePlanner(ctx context.Context, facts ibmi.JournalFacts, request plugins.Request, host plugins.Host) recoverypoint.ImagePlanner {
+func imagePlanner(ctx context.Context, facts ibmi.JournalState, request plugins.Request, host plugins.Host) recoverypoint.ImagePlanner {
 	return recoverypoint.ImagePlanner{
 		Terms: terms,
 		// With any of these, images fail or leave the media recovery point where it is.
 		Blockers:    []finding.Code{finding.ObjectDamaged, finding.JournalingStopped, finding.SequenceNearEnd},
-		NewSegments: func(media recovery.Need) int { return attachedSinceSeen(facts, media) },
+		NewSegments: func(media recovery.RequiredRange) int { return attachedSinceSeen(facts, media) },
 		Space: func() (observe.PoolSpace, error) {
 			attached := facts.Receivers[len(facts.Receivers)-1]
 			return ibmi.ReadSpace(ctx, host, request.Target, attached.ASP)
@@ -35,13 +35,13 @@ func imagePlanner(ctx context.Context, facts ibmi.JournalFacts, request plugins.
 
 // attachedSinceSeen counts the receivers attached since a run first saw the media
 // recovery point in its current receiver. If no run saw it move, all receivers count.
-func attachedSinceSeen(facts ibmi.JournalFacts, need recovery.Need) int {
-	seen, known := recoverypoint.UnchangedSince(facts.Seen, need)
-	hasMoved := slices.ContainsFunc(facts.Seen, func(s observe.Sighting) bool { return s.Kind == recovery.Media && s.Segment != need.Name })
+func attachedSinceSeen(facts ibmi.JournalState, need recovery.RequiredRange) int {
+	seen, known := recoverypoint.UnchangedSince(facts.PastPoints, need)
+	hasMoved := slices.ContainsFunc(facts.PastPoints, func(s observe.PastPoint) bool { return s.Kind == recovery.Media && s.Segment != need.Name })
 	if !known || !hasMoved {
 		return len(facts.Receivers)
 	}
-	at := mq.LocalStamp(seen.In(facts.Inventory.Observed.Location()))
+	at := mq.LocalTimestamp(seen.In(facts.Inventory.Observed.Location()))
 	count := 0
 	for _, r := range facts.Receivers {
 		if r.Attach.After(at.Time) {
@@ -53,7 +53,7 @@ func attachedSinceSeen(facts ibmi.JournalFacts, need recovery.Need) int {
 
 // imageActions returns CHGJRN followed by RCDMQMIMG, so that the images are written to
 // a new receiver. Both carry the baseline that Confirm needs.
-func imageActions(facts ibmi.JournalFacts, request plugins.Request, reason string) ([]plugins.Action, error) {
+func imageActions(facts ibmi.JournalState, request plugins.Request, reason string) ([]plugins.Action, error) {
 	attach, err := cl.GenerateReceiver(facts.Journal.Library, facts.Journal.Name)
 	if err != nil {
 		return nil, err
@@ -66,11 +66,11 @@ func imageActions(facts ibmi.JournalFacts, request plugins.Request, reason strin
 		return plugins.Action{
 			ID: fmt.Sprintf("%s-%d", plugins.KindCommand, n), QueueManager: request.Target.Name, Kind: plugins.KindCommand,
 			Command: plugins.Command{Language: mq.CL, QueueManager: request.Target.Name, Text: command.String()},
-			Object:  object, Items: newBaseline(facts, request.Target).items(), Reason: reason, Within: within,
+			Object:  object, Items: newBaseline(facts, request.Target).items(), Reason: reason, Timeout: within,
 		}
 	}
 	first := command(1, attach, facts.Journal.Library+"/"+facts.Journal.Name, "starts a new receiver for the images, so that all earlier receivers become eligible for deletion", attachTimeout)
 	second := command(2, record, request.Target.Name, reason, request.Config.Duration("images_within"))
-	second.After = []string{first.ID}
+	second.DependsOn = []string{first.ID}
 	return []plugins.Action{first, second}, nil
 }

@@ -28,14 +28,14 @@ type fixture struct {
 	*testing.T
 	ctx     context.Context
 	sim     *sim.Estate
-	rule    recovery.Promise
+	rule    recovery.RetentionRule
 	history string // observations of earlier runs, as HISTORY rows
 }
 
 // newFixture creates a fixture. A capacity of 0 means unlimited storage.
 func newFixture(t *testing.T, capacity int64) *fixture {
 	t.Helper()
-	fx := &fixture{T: t, ctx: t.Context(), rule: recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}
+	fx := &fixture{T: t, ctx: t.Context(), rule: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}
 	estate, err := sim.Create(t.Context(), filepath.Join(t.TempDir(), "estate"), sim.Settings{
 		Zone: "Europe/Berlin", Start: time.Date(2026, 6, 1, 5, 0, 0, 0, time.UTC), NoSync: true,
 	})
@@ -58,14 +58,14 @@ func (fx *fixture) must(err error) {
 }
 
 // Query answers from the simulator, and HISTORY queries from fx.history.
-func (fx *fixture) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (fx *fixture) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language == mq.History && fx.history != "" {
-		return mq.Answer{Body: []byte("AT,KIND,LIBRARY,SEGMENT,POSITION\n" + fx.history), At: fx.sim.Now()}, nil
+		return mq.Response{Body: []byte("AT,KIND,LIBRARY,SEGMENT,POSITION\n" + fx.history), At: fx.sim.Now()}, nil
 	}
-	if q.Language.OfHost() {
-		return mq.Answer{At: fx.sim.Now()}, nil
+	if q.Language.ServedByAgent() {
+		return mq.Response{At: fx.sim.Now()}, nil
 	}
-	return fx.sim.Ask(ctx, q)
+	return fx.sim.Query(ctx, q)
 }
 
 func (fx *fixture) runWorkload(days int, seed uint64) {
@@ -84,7 +84,7 @@ func (fx *fixture) plan(round int) plugins.Plan {
 	fx.Helper()
 	config, err := schema.New(configSchema(), map[string]any{"record_images": true})
 	fx.must(err)
-	plan, err := Plugin{}.Plan(fx.ctx, plugins.Request{Round: round, Target: fx.sim.Targets()[0], Promise: fx.rule, Config: config}, plantest.NewHost(fx))
+	plan, err := Plugin{}.Plan(fx.ctx, plugins.Request{Round: round, Target: fx.sim.Targets()[0], Retention: fx.rule, Config: config}, plantest.NewHost(fx))
 	fx.must(err)
 	return plan
 }
@@ -134,7 +134,7 @@ func TestImagesOnSimulator(t *testing.T) {
 func (fx *fixture) runBothRounds() {
 	first := fx.plan(1)
 	manager := first.Decision.Managers[0]
-	if !first.Again {
+	if !first.Replan {
 		fx.Fatalf("no images: %v", imageFindings(first))
 	}
 	fx.history += fmt.Sprintf("%s,media,QMORDERS,%s,\n", fx.sim.Now().UTC().Format(time.RFC3339), fx.sim.Status().Managers[0].Media.Receiver)
@@ -148,8 +148,8 @@ func (fx *fixture) runBothRounds() {
 			fx.Errorf("%s is deleted but is not in the estimate", s.ID)
 		}
 	}
-	if len(later) == 0 || second.Again {
-		fx.Errorf("the images freed %d receivers, again %v: %v", len(later), second.Again, second.Findings)
+	if len(later) == 0 || second.Replan {
+		fx.Errorf("the images freed %d receivers, again %v: %v", len(later), second.Replan, second.Findings)
 	}
 	fx.runDeletes(second)
 	fx.history += fmt.Sprintf("%s,media,QMORDERS,%s,\n", fx.sim.Now().UTC().Format(time.RFC3339), fx.sim.Status().Managers[0].Media.Receiver)
@@ -159,7 +159,7 @@ func (fx *fixture) runBothRounds() {
 	for _, a := range first.Actions[:2] {
 		fx.confirm(a, plugins.Done) // works even if the baseline receiver has been deleted
 	}
-	if third := fx.plan(1); third.Again {
+	if third := fx.plan(1); third.Replan {
 		fx.Errorf("images were planned again immediately: %v", third.Actions[1].Reason)
 	}
 }
@@ -185,7 +185,7 @@ func TestImagesFailWhenQueueManagerEnds(t *testing.T) {
 	fx := newFixture(t, 0)
 	fx.runWorkload(1, 7)
 	planned := fx.plan(1)
-	if !planned.Again {
+	if !planned.Replan {
 		t.Fatalf("no images: %v", imageFindings(planned))
 	}
 	fx.runCL(planned.Actions[0].Command.Text)
@@ -215,7 +215,7 @@ func (fx *fixture) expectNoImages(code finding.Code, text string) {
 	fx.Helper()
 	plan := fx.plan(1)
 	found := imageFindings(plan)
-	if plan.Again || len(found) != 1 || found[0].Code != code || !strings.Contains(found[0].Text, text) ||
+	if plan.Replan || len(found) != 1 || found[0].Code != code || !strings.Contains(found[0].Text, text) ||
 		slices.ContainsFunc(plan.Actions, func(a plugins.Action) bool { return a.Kind == plugins.KindCommand }) {
 		fx.Errorf("%v, want %s: %s", found, code, text)
 	}

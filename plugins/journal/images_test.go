@@ -43,7 +43,7 @@ func planWithImages(t *testing.T, text string, round int, settings map[string]an
 		t.Fatal(err)
 	}
 	plan, err := Plugin{}.Plan(t.Context(), plugins.Request{
-		Round: round, Target: script.Targets()[0], Promise: recovery.Promise{Strategy: recovery.Conservative}, Config: config,
+		Round: round, Target: script.Targets()[0], Retention: recovery.RetentionRule{Strategy: recovery.Conservative}, Config: config,
 	}, plantest.NewHost(script.Player()))
 	if err != nil {
 		t.Fatal(err)
@@ -61,8 +61,8 @@ func imageFindings(plan plugins.Plan) []finding.Finding {
 // them.
 func TestImagesPrecedeDeletes(t *testing.T) {
 	plan := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil)
-	if len(plan.Actions) != 3 || !plan.Again {
-		t.Fatalf("again %v, actions %+v", plan.Again, plan.Actions)
+	if len(plan.Actions) != 3 || !plan.Replan {
+		t.Fatalf("again %v, actions %+v", plan.Replan, plan.Actions)
 	}
 	attach, record, remove := plan.Actions[0], plan.Actions[1], plan.Actions[2]
 	items := []string{"journal QMQM1/AMQAJRN", "attached QMQM1/AMQA000050", "since 2026-05-21 06:00:00", "zone Europe/Berlin"}
@@ -74,10 +74,10 @@ func TestImagesPrecedeDeletes(t *testing.T) {
 			t.Errorf("%s is %s, %v", a.Command.Text, class, err)
 		}
 	}
-	if attach.ID != "command-1" || attach.Command.Text != "CHGJRN JRN(QMQM1/AMQAJRN) JRNRCV(*GEN)" || attach.Object != "QMQM1/AMQAJRN" || len(attach.After) > 0 {
+	if attach.ID != "command-1" || attach.Command.Text != "CHGJRN JRN(QMQM1/AMQAJRN) JRNRCV(*GEN)" || attach.Object != "QMQM1/AMQAJRN" || len(attach.DependsOn) > 0 {
 		t.Errorf("%+v", attach)
 	}
-	if record.ID != "command-2" || record.Command.Text != "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(QM1) DSPJRNDTA(*YES)" || !slices.Equal(record.After, []string{attach.ID}) || record.Within != time.Hour {
+	if record.ID != "command-2" || record.Command.Text != "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(QM1) DSPJRNDTA(*YES)" || !slices.Equal(record.DependsOn, []string{attach.ID}) || record.Timeout != time.Hour {
 		t.Errorf("%+v", record)
 	}
 	const reason = "advances the media recovery point, which is 6 receivers behind the attached receiver (AMQA000044); " +
@@ -86,7 +86,7 @@ func TestImagesPrecedeDeletes(t *testing.T) {
 	if record.Reason != reason {
 		t.Errorf("\n got %s\nwant %s", record.Reason, reason)
 	}
-	if remove.ID != "delete-1" || remove.Segment.Name != "AMQA000043" || len(remove.After) > 0 {
+	if remove.ID != "delete-1" || remove.Segment.Name != "AMQA000043" || len(remove.DependsOn) > 0 {
 		t.Errorf("%+v", remove)
 	}
 	const after = "QM1: of 8 receivers, up to 7 (686.4 MiB) could be deleted after recording media images; 1 (98.0 MiB) can be deleted now"
@@ -99,8 +99,8 @@ func TestNoImagesInSecondRound(t *testing.T) {
 	for _, file := range []string{"images.mqt", "images_after.mqt"} {
 		plan := planWithImages(t, readTestdata(t, file), 2, nil)
 		want := map[string]string{"images.mqt": "043 delete, 044-050 keep", "images_after.mqt": "043-049 delete, 050 hold, 051 keep"}[file]
-		if got := plantest.Verdicts(plan); got != want || plan.Again || len(imageFindings(plan)) > 0 {
-			t.Errorf("%s: again %v, %s, want %s", file, plan.Again, got, want)
+		if got := plantest.Verdicts(plan); got != want || plan.Replan || len(imageFindings(plan)) > 0 {
+			t.Errorf("%s: again %v, %s, want %s", file, plan.Replan, got, want)
 		}
 		if slices.ContainsFunc(plan.Actions, func(a plugins.Action) bool { return a.Kind != plugins.KindDelete }) {
 			t.Errorf("%s: %+v", file, plan.Actions)
@@ -151,8 +151,8 @@ func TestImagesSkipped(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			plan := planWithImages(t, test.text, 1, test.settings)
 			found := imageFindings(plan)
-			if plan.Again || slices.ContainsFunc(plan.Actions, func(a plugins.Action) bool { return a.Kind == plugins.KindCommand }) {
-				t.Errorf("again %v, %+v", plan.Again, plan.Actions)
+			if plan.Replan || slices.ContainsFunc(plan.Actions, func(a plugins.Action) bool { return a.Kind == plugins.KindCommand }) {
+				t.Errorf("again %v, %+v", plan.Replan, plan.Actions)
 			}
 			if test.code == "" && len(found) == 0 {
 				return
@@ -162,11 +162,11 @@ func TestImagesSkipped(t *testing.T) {
 			}
 		})
 	}
-	if plan := planWithImages(t, noSizes, 1, nil); !plan.Again || !strings.Contains(plan.Actions[1].Reason, "up to 798.0 MiB") {
+	if plan := planWithImages(t, noSizes, 1, nil); !plan.Replan || !strings.Contains(plan.Actions[1].Reason, "up to 798.0 MiB") {
 		t.Errorf("the journal size was not used as an upper bound: %+v", plan.Actions[1])
 	}
 	pool := without("SPACE QM1: *SYSTEM") + ">>> SQL QM1: QSYS2.ASP_INFO\nASP_NUMBER,TOTAL_CAPACITY,TOTAL_CAPACITY_AVAILABLE\n1,100000,30000\n"
-	if plan := planWithImages(t, pool, 1, nil); !plan.Again || !strings.Contains(plan.Actions[1].Reason, "27.9 GiB free, of which 9.4 GiB") {
+	if plan := planWithImages(t, pool, 1, nil); !plan.Replan || !strings.Contains(plan.Actions[1].Reason, "27.9 GiB free, of which 9.4 GiB") {
 		t.Errorf("free space was not read from ASP_INFO: %v", imageFindings(plan))
 	}
 }

@@ -37,7 +37,7 @@ func (p Plugin) Describe() plugins.Description {
 		Version:   p.Version,
 		Doc:       "Prunes IBM i journal receivers that are no longer needed for recovery.",
 		Platforms: []mq.Platform{mq.IBMi},
-		Languages: []mq.Language{mq.SQL, mq.UsrSpc, mq.File, mq.MQSC, mq.Space, mq.Store, mq.HoldOn, mq.Note, mq.History},
+		Languages: []mq.Language{mq.SQL, mq.UsrSpc, mq.File, mq.MQSC, mq.Space, mq.Store, mq.Hold, mq.Note, mq.History},
 		Actions:   []plugins.Kind{plugins.KindCommand, plugins.KindArchive, plugins.KindDelete},
 		Schema:    configSchema(),
 	}
@@ -53,16 +53,16 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 	if err != nil {
 		return plugins.Plan{}, err
 	}
-	host.Log().Debug("journal read", "receivers", len(facts.Receivers), "open", len(facts.Inventory.Open))
-	facts.Inventory.Open = append(facts.Inventory.Open, journalFindings(facts, request)...)
-	decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, request.Promise)
+	host.Log().Debug("journal read", "receivers", len(facts.Receivers), "open", len(facts.Inventory.Findings))
+	facts.Inventory.Findings = append(facts.Inventory.Findings, journalFindings(facts, request)...)
+	decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, request.Retention)
 	images := imagePlanner(ctx, facts, request, host).Plan(ctx, decision, request, host)
 	plan := plugins.Plan{
 		Decision: decision,
 		Actions:  append(images.Actions, deleteActions(decision.Managers[0], request)...),
-		Again:    len(images.Actions) > 0,
+		Replan:   len(images.Actions) > 0,
 	}
-	plan.Findings = append(plan.Findings, facts.Inventory.Open...)
+	plan.Findings = append(plan.Findings, facts.Inventory.Findings...)
 	plan.Findings = append(plan.Findings, pointFindings(ctx, facts, decision.Managers[0], request, host)...)
 	plan.Findings = append(plan.Findings, images.Findings...)
 	host.Progress(1, 1, "planned")

@@ -58,7 +58,7 @@ func edit(t *testing.T, text, old, replacement string) string {
 }
 
 // planText plans the first target of the transcript in text.
-func planText(t *testing.T, text string, rule recovery.Promise, settings map[string]any) plugins.Plan {
+func planText(t *testing.T, text string, rule recovery.RetentionRule, settings map[string]any) plugins.Plan {
 	t.Helper()
 	script, err := transcript.Parse("orders.mqt", strings.NewReader(text), func(name string) ([]byte, error) {
 		return nil, errors.New("unexpected include: " + name)
@@ -71,7 +71,7 @@ func planText(t *testing.T, text string, rule recovery.Promise, settings map[str
 		t.Fatal(err)
 	}
 	plan, err := Plugin{}.Plan(t.Context(), plugins.Request{
-		Target: script.Targets()[0], Promise: rule, Config: config, Store: "vault",
+		Target: script.Targets()[0], Retention: rule, Config: config, Store: "vault",
 	}, plantest.NewHost(script.Player()))
 	if err != nil {
 		t.Fatal(err)
@@ -83,16 +83,16 @@ func planText(t *testing.T, text string, rule recovery.Promise, settings map[str
 func TestActions(t *testing.T) {
 	tests := []struct {
 		name string
-		rule recovery.Promise
+		rule recovery.RetentionRule
 		want string
 	}{
-		{"conservative, unsaved held", recovery.Promise{Strategy: recovery.Conservative}, "delete-1 001"},
-		{"conservative, unsaved deleted", recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved},
+		{"conservative, unsaved held", recovery.RetentionRule{Strategy: recovery.Conservative}, "delete-1 001"},
+		{"conservative, unsaved deleted", recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved},
 			"delete-1 001; delete-2 002 after delete-1"},
-		{"fast-startup", recovery.Promise{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved},
+		{"fast-startup", recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved},
 			"delete-1 001; archive-2 002 to vault; delete-3 002 after archive-2 delete-1; archive-4 003 to vault; delete-5 003 after archive-4 delete-3; " +
 				"archive-6 004 to vault; delete-7 004 after archive-6 delete-5"},
-		{"no strategy", recovery.Promise{}, ""},
+		{"no strategy", recovery.RetentionRule{}, ""},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -104,8 +104,8 @@ func TestActions(t *testing.T) {
 				if a.Store != "" {
 					text += " to " + a.Store
 				}
-				if len(a.After) > 0 {
-					text += " after " + strings.Join(a.After, " ")
+				if len(a.DependsOn) > 0 {
+					text += " after " + strings.Join(a.DependsOn, " ")
 				}
 				got = append(got, text)
 				checkAction(t, a, plan, seen)
@@ -124,14 +124,14 @@ func checkAction(t *testing.T, a plugins.Action, plan plugins.Plan, seen map[str
 	t.Helper()
 	manager := plan.Decision.Managers[0]
 	i := slices.IndexFunc(manager.Inventory.Segments, func(s recovery.Segment) bool { return s.ID == a.Segment })
-	if i < 0 || !manager.Verdicts[i].Kind.Goes() {
+	if i < 0 || !manager.Verdicts[i].Kind.Deletes() {
 		t.Fatalf("%s acts on %s", a.ID, a.Segment)
 	}
 	if a.Fingerprint == "" || a.Fingerprint != manager.Inventory.Segments[i].Fingerprint || a.Reason != manager.Verdicts[i].Why ||
 		a.Object != a.Segment.String() || a.QueueManager != "QM1" || seen[a.ID] || a.Command != (plugins.Command{}) {
 		t.Errorf("%+v", a)
 	}
-	for _, id := range a.After {
+	for _, id := range a.DependsOn {
 		if !seen[id] {
 			t.Errorf("%s waits for %s, which is not before it", a.ID, id)
 		}
@@ -175,9 +175,9 @@ type recordingHost struct {
 	languages map[mq.Language]bool
 }
 
-func (a recordingHost) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (a recordingHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	a.languages[q.Language] = true
-	return a.Host.Ask(ctx, q)
+	return a.Host.Query(ctx, q)
 }
 
 // The host rejects queries in languages that Describe does not list.
@@ -192,7 +192,7 @@ func TestLanguagesAreDescribed(t *testing.T) {
 			t.Fatal(err)
 		}
 		host := recordingHost{plantest.NewHost(script.Player()), map[mq.Language]bool{}}
-		_, err = Plugin{}.Plan(t.Context(), plugins.Request{Target: script.Targets()[0], Promise: recovery.Promise{Strategy: recovery.Conservative}, Config: config}, host)
+		_, err = Plugin{}.Plan(t.Context(), plugins.Request{Target: script.Targets()[0], Retention: recovery.RetentionRule{Strategy: recovery.Conservative}, Config: config}, host)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -214,9 +214,9 @@ func TestServicesMissing(t *testing.T) {
 		"a column is missing":      edit(t, orders, "ATTACH_TIMESTAMP,", "ATTACHED,"),
 	} {
 		for _, strategy := range []recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive} {
-			plan := planText(t, text, recovery.Promise{Strategy: strategy}, nil)
+			plan := planText(t, text, recovery.RetentionRule{Strategy: strategy}, nil)
 			missing := slices.IndexFunc(plan.Findings, func(f finding.Finding) bool {
-				return f.Code == finding.ServiceMissing && f.Severity == finding.Critical && strings.Contains(f.Text, "QSYS2.JOURNAL_")
+				return f.Code == finding.SQLServiceMissing && f.Severity == finding.Critical && strings.Contains(f.Text, "QSYS2.JOURNAL_")
 			})
 			if missing < 0 || len(plan.Actions) > 0 {
 				t.Errorf("%s, %s: %d actions, %v", name, strategy, len(plan.Actions), plan.Findings)
@@ -230,7 +230,7 @@ func TestServicesMissing(t *testing.T) {
 func TestSavedWhileAttached(t *testing.T) {
 	text := readTestdata(t, "images.mqt")
 	for _, saved := range []string{"2026-05-19-17.00.00", "2026-05-19-18.00.00", ""} {
-		plan := planText(t, edit(t, text, "2026-05-19-18.00.00,2026-05-20-01.00.00", "2026-05-19-18.00.00,"+saved), recovery.Promise{Strategy: recovery.Conservative}, nil)
+		plan := planText(t, edit(t, text, "2026-05-19-18.00.00,2026-05-20-01.00.00", "2026-05-19-18.00.00,"+saved), recovery.RetentionRule{Strategy: recovery.Conservative}, nil)
 		if got := plantest.Verdicts(plan); got != "043 hold, 044-050 keep" || !strings.Contains(plantest.Codes(plan), "not-saved save-doubtful") || len(plan.Actions) > 0 {
 			t.Errorf("%q: %s, %s", saved, got, plantest.Codes(plan))
 		}
@@ -238,10 +238,10 @@ func TestSavedWhileAttached(t *testing.T) {
 }
 
 func TestUnreadableDataReportedOnce(t *testing.T) {
-	plan := planText(t, edit(t, orders, "AMQA000003QMQM1     2026", "AMQA000003QMQM1     20x6"), recovery.Promise{Strategy: recovery.Conservative}, nil)
+	plan := planText(t, edit(t, orders, "AMQA000003QMQM1     2026", "AMQA000003QMQM1     20x6"), recovery.RetentionRule{Strategy: recovery.Conservative}, nil)
 	count := 0
 	for _, f := range append(plan.Findings, plan.Decision.Findings...) {
-		if f.Code == finding.MarkUnreadable {
+		if f.Code == finding.RecoveryPointInvalid {
 			count++
 		}
 	}
@@ -258,7 +258,7 @@ func TestLongChainIsDeletedInOrder(t *testing.T) {
 	}
 	steps := deleteActions(manager, plugins.Request{})
 	for i, step := range steps {
-		if i > 0 && (len(step.After) != 1 || step.After[0] != steps[i-1].ID) {
+		if i > 0 && (len(step.DependsOn) != 1 || step.DependsOn[0] != steps[i-1].ID) {
 			t.Fatalf("%+v", step)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 // planFile plans the first target of a transcript in testdata.
-func planFile(t *testing.T, file string, rule recovery.Promise) plugins.Plan {
+func planFile(t *testing.T, file string, rule recovery.RetentionRule) plugins.Plan {
 	t.Helper()
 	script, err := transcript.Open(filepath.Join("testdata", file))
 	if err != nil {
@@ -27,7 +27,7 @@ func planFile(t *testing.T, file string, rule recovery.Promise) plugins.Plan {
 		t.Fatal(err)
 	}
 	plan, err := Plugin{}.Plan(context.Background(), plugins.Request{
-		Target: script.Targets()[0], Promise: rule, Config: config, Store: "vault",
+		Target: script.Targets()[0], Retention: rule, Config: config, Store: "vault",
 	}, plantest.NewHost(script.Player()))
 	if err != nil {
 		t.Fatal(err)
@@ -39,23 +39,23 @@ func planFile(t *testing.T, file string, rule recovery.Promise) plugins.Plan {
 // published with IBM's jrnmaint sample; figure1.mqt is Figure 1 of the article on journal
 // housekeeping.
 func TestScenarios(t *testing.T) {
-	conservative := recovery.Promise{Strategy: recovery.Conservative}
-	fast := recovery.Promise{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved}
-	aggressive := recovery.Promise{Strategy: recovery.Aggressive, Unsaved: recovery.SaveUnsaved}
-	deleteUnsaved := recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
+	conservative := recovery.RetentionRule{Strategy: recovery.Conservative}
+	fast := recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved}
+	aggressive := recovery.RetentionRule{Strategy: recovery.Aggressive, Unsaved: recovery.SaveUnsaved}
+	deleteUnsaved := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
 	tests := []struct {
 		file  string
-		rule  recovery.Promise
+		rule  recovery.RetentionRule
 		want  string
 		codes string
 	}{
 		{"case01.mqt", conservative, "006-007 delete, 008-010 keep", ""},
-		{"case02_time.mqt", conservative, "006-007 delete, 008-010 keep", "mark-by-time mark-tie"},
-		{"case02_name.mqt", conservative, "006-007 delete, 008-010 keep", "mark-tie"},
-		{"case03_time.mqt", conservative, "009 delete, 010-013 keep", "mark-by-time clock-went-back"},
-		{"case03_zone.mqt", conservative, "009 delete, 010-013 keep", "mark-by-time clock-went-back"},
+		{"case02_time.mqt", conservative, "006-007 delete, 008-010 keep", "recovery-point-by-time recovery-point-tie"},
+		{"case02_name.mqt", conservative, "006-007 delete, 008-010 keep", "recovery-point-tie"},
+		{"case03_time.mqt", conservative, "009 delete, 010-013 keep", "recovery-point-by-time clock-went-back"},
+		{"case03_zone.mqt", conservative, "009 delete, 010-013 keep", "recovery-point-by-time clock-went-back"},
 		{"case03_name.mqt", conservative, "009-011 delete, 012-013 keep", "clock-went-back"},
-		{"case03_nolinks.mqt", conservative, "009 hold, 010-013 keep", "mark-by-time chain-order-unknown clock-went-back"},
+		{"case03_nolinks.mqt", conservative, "009 hold, 010-013 keep", "recovery-point-by-time segment-order-unknown clock-went-back"},
 		{"case04.mqt", conservative, "*** lost, 006-010 keep", "receiver-lost media-point-not-moving"},
 		{"case05_v6.mqt", conservative, "998 delete, 999-001 keep", ""},
 		{"case05_v9.mqt", conservative, "998 delete, 999-001 keep", ""},
@@ -63,7 +63,7 @@ func TestScenarios(t *testing.T) {
 		{"case05_restored.mqt", conservative, "001 hold, 002-004 keep", "name-clash"},
 		{"case06.mqt", conservative, "001 delete, 002-003 hold, 004-005 keep", "not-saved"},
 		{"case06.mqt", deleteUnsaved, "001-003 delete, 004-005 keep", ""},
-		{"case08.mqt", recovery.Promise{Strategy: recovery.Conservative, KeepNewest: 2}, "001 delete, 002 hold, 003-006 keep", "not-saved"},
+		{"case08.mqt", recovery.RetentionRule{Strategy: recovery.Conservative, KeepNewest: 2}, "001 delete, 002 hold, 003-006 keep", "not-saved"},
 		{"case09.mqt", conservative, "003-006 delete, 007-008 keep", ""},
 		{"case09_remote.mqt", conservative, "003-006 hold, 007-008 keep", "remote-journal-behind"},
 		{"case09_attached.mqt", aggressive, "003-007 delete, 008 keep", ""},
@@ -71,9 +71,9 @@ func TestScenarios(t *testing.T) {
 		{"vector_saved.mqt", conservative, "000-007 delete, 008-010 keep", ""},
 		{"vector_online.mqt", conservative, "000-007 hold, 008-010 keep", "not-saved"},
 		{"vector_online.mqt", deleteUnsaved, "000-007 delete, 008-010 keep", ""},
-		{"figure1.mqt", conservative, "001-002 delete, 003-006 keep", "mark-by-time"},
-		{"figure1.mqt", fast, "001-002 delete, 003 archive+delete, 004-006 keep", "mark-by-time"},
-		{"figure1.mqt", aggressive, "001-002 delete, 003-005 archive+delete, 006 keep", "mark-by-time"},
+		{"figure1.mqt", conservative, "001-002 delete, 003-006 keep", "recovery-point-by-time"},
+		{"figure1.mqt", fast, "001-002 delete, 003 archive+delete, 004-006 keep", "recovery-point-by-time"},
+		{"figure1.mqt", aggressive, "001-002 delete, 003-005 archive+delete, 006 keep", "recovery-point-by-time"},
 	}
 	for _, test := range tests {
 		t.Run(fmt.Sprintf("%s/%s/%s", test.file, test.rule.Strategy, test.rule.Unsaved), func(t *testing.T) {
@@ -113,13 +113,13 @@ func TestLostReceivers(t *testing.T) {
 	for _, test := range tests {
 		for _, strategy := range []recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive} {
 			t.Run(test.file+"/"+strategy.String(), func(t *testing.T) {
-				plan := planFile(t, test.file, recovery.Promise{Strategy: strategy, Unsaved: recovery.SaveUnsaved})
+				plan := planFile(t, test.file, recovery.RetentionRule{Strategy: strategy, Unsaved: recovery.SaveUnsaved})
 				if got := formatLost(plan.Decision.Managers[0]); got != test.verdicts {
 					t.Errorf("verdicts\n got %s\nwant %s", got, test.verdicts)
 				}
 				outlook := plan.Decision.Managers[0].Outlook
 				want := fmt.Sprintf("restart 3 and %d, rebuild 3 and %d", test.restart, test.media)
-				if got := fmt.Sprintf("restart %d and %d, rebuild %d and %d", outlook.Restart.OnSystem, outlook.Restart.Missing, outlook.Rebuild.OnSystem, outlook.Rebuild.Missing); got != want {
+				if got := fmt.Sprintf("restart %d and %d, rebuild %d and %d", outlook.Restart.OnSystem, outlook.Restart.Missing, outlook.Media.OnSystem, outlook.Media.Missing); got != want {
 					t.Errorf("%s, want %s", got, want)
 				}
 				notListed, lost := 0, ""

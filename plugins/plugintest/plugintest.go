@@ -32,8 +32,8 @@ type Outcome struct {
 	Result plugins.Result // set by Confirm and Perform
 	Err    error
 
-	Queries  []mq.Question // in the order received
-	Refused  []*mq.Refused // queries that the host refused
+	Queries  []mq.Query         // in the order received
+	Refused  []*mq.RefusedError // queries that the host refused
 	Progress []Progress
 	Records  []slog.Record
 }
@@ -70,7 +70,7 @@ func Request(tb testing.TB, p plugins.Plugin, script *transcript.Transcript, set
 	}
 	return plugins.Request{
 		Run: "test", Task: "test/" + p.Describe().Name, Round: 1, Target: targets[0], Config: config,
-		Promise: recovery.Promise{Strategy: recovery.Conservative},
+		Retention: recovery.RetentionRule{Strategy: recovery.Conservative},
 	}
 }
 
@@ -82,7 +82,7 @@ func Plan(tb testing.TB, p plugins.Plugin, script *transcript.Transcript, settin
 }
 
 // Plugin is a plugin started by [Start].
-type Plugin struct{ conformance.Running }
+type Plugin struct{ conformance.Instance }
 
 // Start serves p in memory until the test ends. A call that is still running then fails
 // the test. Panic stacks go to the test's output.
@@ -101,32 +101,32 @@ func Start(tb testing.TB, p plugins.Plugin) Plugin {
 }
 
 // Plan calls the plugin's Plan. Queries go to querier, typically a transcript's Player.
-func (p Plugin) Plan(ctx context.Context, request plugins.Request, querier mq.Asker) Outcome {
-	return record(querier, func(rec *recorder, o *Outcome) { o.Plan, o.Err = p.Running.Plan(ctx, request, rec, rec.events()) })
+func (p Plugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier) Outcome {
+	return record(querier, func(rec *recorder, o *Outcome) { o.Plan, o.Err = p.Instance.Plan(ctx, request, rec, rec.events()) })
 }
 
 // Confirm calls the plugin's Confirm.
-func (p Plugin) Confirm(ctx context.Context, action plugins.Action, querier mq.Asker) Outcome {
-	return record(querier, func(rec *recorder, o *Outcome) { o.Result, o.Err = p.Running.Confirm(ctx, action, rec, rec.events()) })
+func (p Plugin) Confirm(ctx context.Context, action plugins.Action, querier mq.Querier) Outcome {
+	return record(querier, func(rec *recorder, o *Outcome) { o.Result, o.Err = p.Instance.Confirm(ctx, action, rec, rec.events()) })
 }
 
 // Perform calls the plugin's Perform. do receives the action's command and may be nil if
 // the action has none.
-func (p Plugin) Perform(ctx context.Context, action plugins.Action, querier mq.Asker, do conformance.Do) Outcome {
+func (p Plugin) Perform(ctx context.Context, action plugins.Action, querier mq.Querier, do conformance.CommandFunc) Outcome {
 	return record(querier, func(rec *recorder, o *Outcome) {
-		o.Result, o.Err = p.Running.Perform(ctx, action, rec, do, rec.events())
+		o.Result, o.Err = p.Instance.Perform(ctx, action, rec, do, rec.events())
 	})
 }
 
 // recorder forwards queries and records everything that a call sends.
 type recorder struct {
-	querier mq.Asker
+	querier mq.Querier
 
 	mu      sync.Mutex
 	outcome Outcome
 }
 
-func record(querier mq.Asker, call func(*recorder, *Outcome)) Outcome {
+func record(querier mq.Querier, call func(*recorder, *Outcome)) Outcome {
 	rec := &recorder{querier: querier}
 	var result Outcome
 	call(rec, &result)
@@ -136,15 +136,15 @@ func record(querier mq.Asker, call func(*recorder, *Outcome)) Outcome {
 	return rec.outcome
 }
 
-func (rec *recorder) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (rec *recorder) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	rec.update(func(o *Outcome) { o.Queries = append(o.Queries, q) })
 	if rec.querier == nil {
-		return mq.Answer{}, &mq.NotAnswered{Question: q}
+		return mq.Response{}, &mq.NoResponseError{Query: q}
 	}
-	return rec.querier.Ask(ctx, q)
+	return rec.querier.Query(ctx, q)
 }
 
-func (rec *recorder) Refused(refused *mq.Refused) {
+func (rec *recorder) Refused(refused *mq.RefusedError) {
 	rec.update(func(o *Outcome) { o.Refused = append(o.Refused, refused) })
 }
 
@@ -194,13 +194,13 @@ type Options = conformance.Options
 // captures os.Stdout, so it must not run in parallel with tests that print.
 func Conform(t *testing.T, p plugins.Plugin, options Options) {
 	t.Helper()
-	for _, verdict := range conformance.Try(t.Context(), conformance.InMemory(p, newTestOutput(t)), options) {
+	for _, verdict := range conformance.Run(t.Context(), conformance.InMemory(p, newTestOutput(t)), options) {
 		t.Run(verdict.Check, func(t *testing.T) {
 			for _, problem := range verdict.Problems {
 				t.Error(problem)
 			}
 			if verdict.State == conformance.Skipped {
-				t.Skip(verdict.Why)
+				t.Skip(verdict.SkipReason)
 			}
 		})
 	}

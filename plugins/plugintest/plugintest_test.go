@@ -21,7 +21,7 @@ import (
 // sample is a plugin that lists the queues of QM1. Its fields add behaviour.
 type sample struct {
 	plan         func(context.Context, plugins.Host)
-	perform      func(context.Context, plugins.Action, plugins.Hands) (plugins.Result, error)
+	perform      func(context.Context, plugins.Action, plugins.Executor) (plugins.Result, error)
 	onQueryError func(error)
 }
 
@@ -40,7 +40,7 @@ func (sample) Describe() plugins.Description {
 func (s sample) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
 	var plan plugins.Plan
 	for _, text := range []string{"DISPLAY QMSTATUS ALL", "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"} {
-		response, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: request.Target.Name, Text: text})
+		response, err := host.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: request.Target.Name, Text: text})
 		if err != nil {
 			if s.onQueryError != nil {
 				s.onQueryError(err)
@@ -48,7 +48,7 @@ func (s sample) Plan(ctx context.Context, request plugins.Request, host plugins.
 			return plan, err
 		}
 		for _, match := range queuePattern.FindAllStringSubmatch(string(response.Body), -1) {
-			plan.Objects = append(plan.Objects, plugins.Object{Kind: "queue", Name: match[1], Facts: map[string]string{"depth": match[2]}})
+			plan.Objects = append(plan.Objects, plugins.Object{Kind: "queue", Name: match[1], Attributes: map[string]string{"depth": match[2]}})
 		}
 	}
 	if s.plan != nil {
@@ -63,7 +63,7 @@ func (sample) Confirm(_ context.Context, action plugins.Action, _ plugins.Host) 
 	return plugins.Result{}, fmt.Errorf("unknown action %s", action.ID)
 }
 
-func (s sample) Perform(ctx context.Context, action plugins.Action, executor plugins.Hands) (plugins.Result, error) {
+func (s sample) Perform(ctx context.Context, action plugins.Action, executor plugins.Executor) (plugins.Result, error) {
 	if s.perform != nil {
 		return s.perform(ctx, action, executor)
 	}
@@ -75,9 +75,9 @@ func sampleScript(t *testing.T) *transcript.Transcript {
 	return Open(t, "testdata/sample.mqt")
 }
 
-type querierFunc func(context.Context, mq.Question) (mq.Answer, error)
+type querierFunc func(context.Context, mq.Query) (mq.Response, error)
 
-func (f querierFunc) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) { return f(ctx, q) }
+func (f querierFunc) Query(ctx context.Context, q mq.Query) (mq.Response, error) { return f(ctx, q) }
 
 func TestConform(t *testing.T) { Conform(t, sample{}, Options{Transcript: sampleScript(t)}) }
 
@@ -87,13 +87,13 @@ func TestPlanRecordsEverything(t *testing.T) {
 		log := host.Log().With("queue", "Q1")
 		log.Debug("looked at", "depth", 5)
 		log.WithGroup("at").Warn("late", "after", time.Minute, "again", true)
-		if _, err := host.Ask(ctx, mq.Question{Language: mq.CTL, Text: "dspmq"}); !errors.As(err, new(*mq.Refused)) {
+		if _, err := host.Query(ctx, mq.Query{Language: mq.CTL, Text: "dspmq"}); !errors.As(err, new(*mq.RefusedError)) {
 			t.Errorf("the query was not refused: %v", err)
 		}
 		host.Progress(2, 2, "all")
 	}}
 	outcome := Plan(t, plugin, sampleScript(t), map[string]any{"percent": int64(7)})
-	if outcome.Err != nil || len(outcome.Plan.Objects) != 2 || outcome.Plan.Objects[0].Facts["depth"] != "5" {
+	if outcome.Err != nil || len(outcome.Plan.Objects) != 2 || outcome.Plan.Objects[0].Attributes["depth"] != "5" {
 		t.Errorf("%v, %v", outcome.Plan, outcome.Err)
 	}
 	var texts []string
@@ -103,7 +103,7 @@ func TestPlanRecordsEverything(t *testing.T) {
 	if got := strings.Join(texts, "; "); got != "MQSC QM1: DISPLAY QMSTATUS ALL; MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL" {
 		t.Errorf("queries: %s", got)
 	}
-	if len(outcome.Refused) != 1 || outcome.Refused[0].Question.Text != "dspmq" {
+	if len(outcome.Refused) != 1 || outcome.Refused[0].Query.Text != "dspmq" {
 		t.Errorf("refused: %v", outcome.Refused)
 	}
 	if len(outcome.Progress) != 2 || outcome.Progress[1] != (Progress{2, 2, "all"}) {
@@ -140,23 +140,23 @@ func TestPanicFailsOnlyTheCall(t *testing.T) {
 // A query's error keeps its type on the way to the plugin and back.
 func TestQueryErrorsRoundTrip(t *testing.T) {
 	request := Request(t, sample{}, sampleScript(t), nil)
-	for name, failure := range map[string]func(mq.Question) error{
-		"unanswered": func(q mq.Question) error { return &mq.NotAnswered{Question: q} },
-		"refused":    func(q mq.Question) error { return &mq.Refused{Question: q, Why: "not allowed"} },
-		"failed": func(q mq.Question) error {
-			return &mq.Failed{Question: q, Body: []byte("AMQ8146E: IBM MQ queue manager not available.\n")}
+	for name, failure := range map[string]func(mq.Query) error{
+		"unanswered": func(q mq.Query) error { return &mq.NoResponseError{Query: q} },
+		"refused":    func(q mq.Query) error { return &mq.RefusedError{Query: q, Reason: "not allowed"} },
+		"failed": func(q mq.Query) error {
+			return &mq.QueryError{Query: q, Body: []byte("AMQ8146E: IBM MQ queue manager not available.\n")}
 		},
-		"timed out": func(q mq.Question) error { return &mq.TimedOut{Question: q, After: time.Minute} },
+		"timed out": func(q mq.Query) error { return &mq.TimeoutError{Query: q, After: time.Minute} },
 	} {
-		want := failure(mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS ALL"})
-		outcome := Start(t, sample{}).Plan(t.Context(), request, querierFunc(func(_ context.Context, q mq.Question) (mq.Answer, error) {
-			return mq.Answer{}, failure(q)
+		want := failure(mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS ALL"})
+		outcome := Start(t, sample{}).Plan(t.Context(), request, querierFunc(func(_ context.Context, q mq.Query) (mq.Response, error) {
+			return mq.Response{}, failure(q)
 		}))
 		if outcome.Err == nil || outcome.Err.Error() != want.Error() {
 			t.Errorf("%s: %v, want %v", name, outcome.Err, want)
 		}
 	}
-	if outcome := Start(t, sample{}).Plan(t.Context(), request, nil); !errors.As(outcome.Err, new(*mq.NotAnswered)) {
+	if outcome := Start(t, sample{}).Plan(t.Context(), request, nil); !errors.As(outcome.Err, new(*mq.NoResponseError)) {
 		t.Errorf("without a querier: %v", outcome.Err)
 	}
 }
@@ -166,10 +166,10 @@ func TestCancelPlan(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	plugin := sample{onQueryError: func(err error) { ended <- err }}
-	outcome := Start(t, plugin).Plan(ctx, Request(t, plugin, sampleScript(t), nil), querierFunc(func(ctx context.Context, _ mq.Question) (mq.Answer, error) {
+	outcome := Start(t, plugin).Plan(ctx, Request(t, plugin, sampleScript(t), nil), querierFunc(func(ctx context.Context, _ mq.Query) (mq.Response, error) {
 		cancel()
 		<-ctx.Done()
-		return mq.Answer{}, ctx.Err()
+		return mq.Response{}, ctx.Err()
 	}))
 	if !errors.Is(outcome.Err, context.Canceled) {
 		t.Errorf("the plan ended with %v", outcome.Err)
@@ -181,17 +181,17 @@ func TestCancelPlan(t *testing.T) {
 
 func TestPerformSendsItsCommandOnly(t *testing.T) {
 	planned := plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "PING QMGR"}
-	plugin := sample{perform: func(ctx context.Context, a plugins.Action, executor plugins.Hands) (plugins.Result, error) {
-		if _, err := executor.Do(ctx, plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "DELETE QLOCAL(Q1)"}); !errors.As(err, new(*mq.Refused)) {
+	plugin := sample{perform: func(ctx context.Context, a plugins.Action, executor plugins.Executor) (plugins.Result, error) {
+		if _, err := executor.Do(ctx, plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "DELETE QLOCAL(Q1)"}); !errors.As(err, new(*mq.RefusedError)) {
 			t.Errorf("another command is not refused: %v", err)
 		}
 		response, err := executor.Do(ctx, a.Command)
 		return plugins.Result{State: plugins.Done, Evidence: string(response.Body)}, err
 	}}
 	var sent []string
-	modify := func(_ context.Context, c plugins.Command) (mq.Answer, error) {
+	modify := func(_ context.Context, c plugins.Command) (mq.Response, error) {
 		sent = append(sent, c.Text)
-		return mq.Answer{Body: []byte("AMQ8415I: Ping IBM MQ Queue Manager command complete.")}, nil
+		return mq.Response{Body: []byte("AMQ8415I: Ping IBM MQ Queue Manager command complete.")}, nil
 	}
 	outcome := Start(t, plugin).Perform(t.Context(), plugins.Action{ID: "7", Kind: plugins.KindCustom, Command: planned}, nil, modify)
 	if outcome.Err != nil || outcome.Result.Action != "7" || outcome.Result.State != plugins.Done || strings.Join(sent, ";") != "PING QMGR" {
@@ -207,8 +207,8 @@ func TestPerformSendsItsCommandOnly(t *testing.T) {
 func TestLargeResponseAndPlan(t *testing.T) {
 	body := strings.Repeat("AMQ8450I: Display queue status details.\n   QUEUE(Q)  TYPE(QUEUE)  CURDEPTH(1)\n", 20_000)
 	outcome := Start(t, sample{}).Plan(t.Context(), Request(t, sample{}, sampleScript(t), nil),
-		querierFunc(func(context.Context, mq.Question) (mq.Answer, error) {
-			return mq.Answer{Body: []byte(body)}, nil
+		querierFunc(func(context.Context, mq.Query) (mq.Response, error) {
+			return mq.Response{Body: []byte(body)}, nil
 		}))
 	if outcome.Err != nil || len(outcome.Plan.Objects) != 40_000 {
 		t.Errorf("%d objects, %v", len(outcome.Plan.Objects), outcome.Err)

@@ -174,7 +174,7 @@ func TestInterleavedResponseParts(t *testing.T) {
 	got := make(chan string)
 	for range 2 {
 		go func() {
-			response, err := s.Ask(ctx, mq.Question{Text: "DISPLAY LOG"})
+			response, err := s.Query(ctx, mq.Query{Text: "DISPLAY LOG"})
 			got <- fmt.Sprint(string(response.Body), err)
 		}()
 	}
@@ -202,7 +202,7 @@ func TestAbandonedQueryIsCancelled(t *testing.T) {
 	queryCtx, cancelQuery := context.WithCancel(ctx)
 	errs := make(chan error)
 	go func() {
-		_, err := s.Ask(queryCtx, mq.Question{})
+		_, err := s.Query(queryCtx, mq.Query{})
 		errs <- err
 	}()
 	id := (<-stream.fromPlugin).GetQuery().GetId()
@@ -225,7 +225,7 @@ func TestHostAfterCallReturns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := saved.Ask(context.Background(), mq.Question{}); !errors.Is(err, errSessionClosed) {
+	if _, err := saved.Query(context.Background(), mq.Query{}); !errors.Is(err, errSessionClosed) {
 		t.Errorf("query after the call: %v", err)
 	}
 	saved.Progress(1, 2, "nothing happens")

@@ -74,7 +74,7 @@ func (s *server) Plan(stream callStream) error {
 		if err != nil {
 			return err
 		}
-		request.Earlier = start.previousResults
+		request.PreviousResults = start.previousResults
 		plan, err := s.plugin.Plan(stream.Context(), request, session)
 		if err != nil {
 			return err

@@ -100,33 +100,33 @@ func (s *session) addPart(part *wire.Response) {
 }
 
 // Query sends a query and waits for the response. It is safe for concurrent use.
-func (s *session) Ask(ctx context.Context, query mq.Question) (mq.Answer, error) {
+func (s *session) Query(ctx context.Context, query mq.Query) (mq.Response, error) {
 	return s.roundTrip(ctx, func(id uint64) *wire.FromPlugin {
 		return &wire.FromPlugin{Message: &wire.FromPlugin_Query{Query: wire.EncodeQuery(id, query)}}
 	})
 }
 
 // roundTrip sends the message built for a new ID and waits for its response.
-func (s *session) roundTrip(ctx context.Context, message func(id uint64) *wire.FromPlugin) (mq.Answer, error) {
+func (s *session) roundTrip(ctx context.Context, message func(id uint64) *wire.FromPlugin) (mq.Response, error) {
 	if err := ctx.Err(); err != nil {
-		return mq.Answer{}, err
+		return mq.Response{}, err
 	}
 	id, p := s.register()
 	defer s.unregister(id)
 	if err := s.send(message(id)); err != nil {
-		return mq.Answer{}, err
+		return mq.Response{}, err
 	}
 	select {
 	case last := <-p.last:
 		return wire.DecodeResponse(last, joinParts(p.parts))
 	case <-ctx.Done():
 		_ = s.send(&wire.FromPlugin{Message: &wire.FromPlugin_Cancel{Cancel: &wire.Cancel{Id: id}}})
-		return mq.Answer{}, ctx.Err()
+		return mq.Response{}, ctx.Err()
 	case <-s.closed:
 		if err := s.stream.Context().Err(); err != nil {
-			return mq.Answer{}, err
+			return mq.Response{}, err
 		}
-		return mq.Answer{}, errSessionClosed
+		return mq.Response{}, errSessionClosed
 	}
 }
 
@@ -178,7 +178,7 @@ func (s *session) Log() *slog.Logger { return s.logger }
 type executor struct{ *session }
 
 // Do sends the action's command. The host refuses any other.
-func (e executor) Do(ctx context.Context, command plugins.Command) (mq.Answer, error) {
+func (e executor) Do(ctx context.Context, command plugins.Command) (mq.Response, error) {
 	return e.roundTrip(ctx, func(id uint64) *wire.FromPlugin {
 		execute := &wire.Execute{Id: id, Command: wire.EncodeCommand(command)}
 		return &wire.FromPlugin{Message: &wire.FromPlugin_Execute{Execute: execute}}

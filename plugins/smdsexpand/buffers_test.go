@@ -8,7 +8,7 @@ import (
 
 func TestPoolResize(t *testing.T) {
 	const k256, m1 = 256 << 10, 1 << 20
-	of := zos.Of
+	of := zos.KnownNumber
 	tests := []struct {
 		name       string
 		pool       bufferPool
@@ -40,19 +40,19 @@ func TestPoolResize(t *testing.T) {
 
 // The data set's DSBUFS overrides the structure's.
 func TestPool(t *testing.T) {
-	s := &zos.Structure{Defined: zos.Definition{DSBufs: zos.Of(100), DSBlock: zos.Of(64 << 10)}}
-	d := zos.DataSet{Buffers: zos.BufferUsage{Total: zos.Of(80), BlockBytes: zos.Of(64 << 10)}}
-	if p := poolOf(s, d); p.buffers != zos.Of(100) || p.storage() != zos.Of(6400<<10) {
+	s := &zos.Structure{Defined: zos.Definition{DSBufs: zos.KnownNumber(100), DSBlock: zos.KnownNumber(64 << 10)}}
+	d := zos.DataSet{Buffers: zos.BufferUsage{Total: zos.KnownNumber(80), BlockBytes: zos.KnownNumber(64 << 10)}}
+	if p := poolOf(s, d); p.buffers != zos.KnownNumber(100) || p.storage() != zos.KnownNumber(6400<<10) {
 		t.Errorf("%+v", p)
 	}
-	d.DSBufs = zos.Of(300)
-	if p := poolOf(s, d); p.buffers != zos.Of(300) {
+	d.DSBufs = zos.KnownNumber(300)
+	if p := poolOf(s, d); p.buffers != zos.KnownNumber(300) {
 		t.Errorf("%+v", p)
 	}
-	if p := poolOf(nil, d); p.buffers != zos.Of(80) {
+	if p := poolOf(nil, d); p.buffers != zos.KnownNumber(80) {
 		t.Errorf("%+v", p)
 	}
-	if p := poolOf(s, zos.DataSet{}); p.blockSize != zos.Of(64<<10) || p.storage() != zos.Of(6400<<10) {
+	if p := poolOf(s, zos.DataSet{}); p.blockSize != zos.KnownNumber(64<<10) || p.storage() != zos.KnownNumber(6400<<10) {
 		t.Errorf("%+v", p)
 	}
 }
@@ -63,7 +63,7 @@ func TestMapBlockCoverage(t *testing.T) {
 			t.Errorf("%dK: %d, want %d", block, got, want)
 		}
 	}
-	if !exceedsOneMapBlock(zos.Of(8<<10), zos.Of(4097)) || exceedsOneMapBlock(zos.Of(8<<10), zos.Of(4096)) || exceedsOneMapBlock(zos.Of(64<<10), zos.Of(1<<30)) || exceedsOneMapBlock(zos.Number{}, zos.Of(5)) {
+	if !exceedsOneMapBlock(zos.KnownNumber(8<<10), zos.KnownNumber(4097)) || exceedsOneMapBlock(zos.KnownNumber(8<<10), zos.KnownNumber(4096)) || exceedsOneMapBlock(zos.KnownNumber(64<<10), zos.KnownNumber(1<<30)) || exceedsOneMapBlock(zos.Number{}, zos.KnownNumber(5)) {
 		t.Error("exceedsOneMapBlock is wrong at a boundary")
 	}
 }

@@ -53,7 +53,7 @@ func (p Plugin) Confirm(ctx context.Context, action plugins.Action, host plugins
 		return plugins.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
 	result := plugins.Result{Action: action.ID, State: plugins.Unknown}
-	response, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: a.group, Text: "DISPLAY SMDS(*) CFSTRUCT(" + a.structure + ") ALL"})
+	response, err := host.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: a.group, Text: "DISPLAY SMDS(*) CFSTRUCT(" + a.structure + ") ALL"})
 	if ctx.Err() != nil {
 		return plugins.Result{}, ctx.Err()
 	}
@@ -80,7 +80,7 @@ func (p Plugin) Confirm(ctx context.Context, action plugins.Action, host plugins
 }
 
 // currentValue returns the attribute's value from a DISPLAY SMDS response.
-func (a alteration) currentValue(response mqsc.Answered) (string, bool) {
+func (a alteration) currentValue(response mqsc.ZOSResponse) (string, bool) {
 	for _, reply := range response.Replies {
 		for _, o := range reply.Objects {
 			owner, _ := o.Get("SMDS")

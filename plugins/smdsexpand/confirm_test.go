@@ -63,7 +63,7 @@ func TestConfirmRejectsInvalidAction(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			action := good
 			change(&action)
-			n := &countingQuerier{count: map[mq.Question]int{}}
+			n := &countingQuerier{count: map[mq.Query]int{}}
 			if result, err := (Plugin{}).Confirm(t.Context(), action, plantest.NewHost(n)); err == nil || len(n.count) > 0 {
 				t.Errorf("%+v", result)
 			}

@@ -43,7 +43,7 @@ func (fl *findingList) checkDataSet(s *dataSetState, history series, g *zos.Grou
 	fl.checkUsage(s, c)
 	fl.checkExtents(s, c)
 	fl.checkDemand(s, c)
-	s.worst, s.hasFindings = finding.Worst(fl.list[before:])
+	s.worst, s.hasFindings = finding.MaxSeverity(fl.list[before:])
 	fl.checkBuffers(s, c) // after worst, because charts do not show buffers
 }
 
@@ -131,11 +131,11 @@ func (s *dataSetState) describeNextExpansion() string {
 func (fl *findingList) checkExtents(s *dataSetState, c config) {
 	switch {
 	case s.NotCatalogued:
-		fl.add(finding.ExtentsUnknown, dataSetKey(s.DataSet), "%s was not found in the catalog", s.Name)
+		fl.add(finding.DataSetExtentsUnknown, dataSetKey(s.DataSet), "%s was not found in the catalog", s.Name)
 	case s.Catalog != nil && !s.headroom.known:
-		fl.add(finding.ExtentsUnknown, dataSetKey(s.DataSet), "the catalog entry of %s does not show an extent count", s.Name)
+		fl.add(finding.DataSetExtentsUnknown, dataSetKey(s.DataSet), "the catalog entry of %s does not show an extent count", s.Name)
 	case s.headroom.known && s.headroom.left <= c.fewExtents:
-		fl.add(finding.ExtentsShort, dataSetKey(s.DataSet), "%d extents left: %s; %s", s.headroom.left, s.describeExtentLimit(c.limits), reallocateAdvice(s.DataSet))
+		fl.add(finding.DataSetExtentsLow, dataSetKey(s.DataSet), "%d extents left: %s; %s", s.headroom.left, s.describeExtentLimit(c.limits), reallocateAdvice(s.DataSet))
 	}
 }
 
@@ -157,23 +157,23 @@ func (fl *findingList) checkDemand(s *dataSetState, c config) {
 	switch {
 	case !ok || !s.headroom.known:
 	case d.fits:
-		fl.add(finding.ExpansionAhead, dataSetKey(s.DataSet), "%s; %s", d, preallocateAdvice)
+		fl.add(finding.ExpansionExpected, dataSetKey(s.DataSet), "%s; %s", d, preallocateAdvice)
 	default:
 		reason := s.expansionBlocker()
 		if reason == "" {
 			reason = s.headroom.firstLimit(c.limits, s.growth, s.size.Value)
 		}
-		fl.add(finding.RoomShort, dataSetKey(s.DataSet), "%s; its remaining extents allow %s (%s); %s", d, s.describeExpansionsLeft(c.limits), reason, reallocateAdvice(s.DataSet))
+		fl.add(finding.DataSetCapacityLow, dataSetKey(s.DataSet), "%s; its remaining extents allow %s (%s); %s", d, s.describeExpansionsLeft(c.limits), reason, reallocateAdvice(s.DataSet))
 	}
 }
 
 // checkBuffers reports a buffer pool that is too small or too large.
 func (fl *findingList) checkBuffers(s *dataSetState, c config) {
 	if e, ok := s.pool.resize(c.bufferStorage); ok {
-		fl.add(finding.BuffersShort, dataSetKey(s.DataSet), "%s", s.bufferAdvice(e))
+		fl.add(finding.TooFewBuffers, dataSetKey(s.DataSet), "%s", s.bufferAdvice(e))
 	}
 	if storage := s.pool.storage(); storage.Known && storage.Value > c.bufferStorage {
-		fl.add(finding.BuffersLarge, dataSetKey(s.DataSet), "DSBUFS(%d) of %s each use %s, but buffer_storage allows %s",
+		fl.add(finding.BuffersTooLarge, dataSetKey(s.DataSet), "DSBUFS(%d) of %s each use %s, but buffer_storage allows %s",
 			s.pool.buffers.Value, recoverypoint.BytesRoundedUp(s.pool.blockSize.Value), recoverypoint.BytesRoundedUp(storage.Value), recoverypoint.BytesRoundedUp(c.bufferStorage))
 	}
 }
@@ -188,7 +188,7 @@ func (fl *findingList) checkAccess(s *dataSetState) {
 	members := map[string][]string{}
 	var order []string
 	for _, c := range s.Connections {
-		if !c.Useless() {
+		if !c.IsUnusable() {
 			continue
 		}
 		status := fmt.Sprintf("STATUS(%s) AVAIL(%s)", c.Status, c.Available)
@@ -268,7 +268,7 @@ func (fl *findingList) checkStructure(s structureState, c config) {
 		if s.hasLargeSpaceMap {
 			text += "; the space map of one of its data sets exceeds one block"
 		}
-		fl.add(finding.BlocksSmall, s.Name, text, block.Value>>10, minBlockSize>>10)
+		fl.add(finding.BlockSizeSmall, s.Name, text, block.Value>>10, minBlockSize>>10)
 	}
 	o := offloadOf(*s.Structure)
 	switch {
@@ -280,7 +280,7 @@ func (fl *findingList) checkStructure(s structureState, c config) {
 		fl.add(finding.OffloadRules, s.Name, "it is %d%% full; next rule: %s; %s", o.percentUsed.Value, o.describeNext(), s.forecastNextRule(o))
 	}
 	if s.bytes >= c.backupData && s.Defined.Recover == zos.Yes {
-		fl.add(finding.BackupCarries, s.Name, "its data sets hold %s; %s", humanize.Bytes(s.bytes), describeLastBackup(s.Backup))
+		fl.add(finding.BackupLarge, s.Name, "its data sets hold %s; %s", humanize.Bytes(s.bytes), describeLastBackup(s.Backup))
 	}
 }
 
@@ -337,7 +337,7 @@ func (fl *findingList) checkEmptyRefreshes(refreshes []zos.Event) {
 	if others := int64(len(refreshes) - 1); others > 0 {
 		more = fmt.Sprintf(" (and %d more like it)", others)
 	}
-	fl.add(finding.ExtentsRefreshed, first.Structure+"/"+first.Owner, "%s reported %s that %s pages were added%s; this is not an expansion",
+	fl.add(finding.DataSetExtentsRefreshed, first.Structure+"/"+first.Owner, "%s reported %s that %s pages were added%s; this is not an expansion",
 		first.Member, formatEventTime(first), first.Values["PAGES"], more)
 }
 

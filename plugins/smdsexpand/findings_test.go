@@ -55,7 +55,7 @@ func TestFailedExpansions(t *testing.T) {
 			if len(got) != 1 || !strings.HasPrefix(got[0], "APPSTR1/QMA1: ") || !strings.Contains(got[0], test.want) {
 				t.Errorf("%q, want %q", got, test.want)
 			}
-			if worst, _ := finding.Worst(plan.Findings); worst != finding.Critical {
+			if worst, _ := finding.MaxSeverity(plan.Findings); worst != finding.Critical {
 				t.Errorf("highest severity is %s", worst)
 			}
 			if o := findObject(t, plan, "data-set", "APPSTR1", "QMA1"); o.Verdict != test.verdict {
@@ -148,7 +148,7 @@ func TestUnavailable(t *testing.T) {
 		got[0] != "APPSTR1/QMA1: STATUS(ALLOCFAIL) AVAIL(ERROR) on QMA1; after removing the cause, issue on each of them: START SMDSCONN(QMA1) CFSTRUCT(APPSTR1)" {
 		t.Errorf("%q", got)
 	}
-	if got := findObject(t, plan, "data-set", "APPSTR1", "QMA1").Facts["connections"]; got != "2 of 3 usable" {
+	if got := findObject(t, plan, "data-set", "APPSTR1", "QMA1").Attributes["connections"]; got != "2 of 3 usable" {
 		t.Error(got)
 	}
 	text = edit(t, exampleText(t), "SMDS(QMA2)\nSTATUS(ACTIVE)\nACCESS(ENABLED)", "SMDS(QMA2)\nSTATUS(FAILED)\nACCESS(SUSPENDED)")
@@ -169,7 +169,7 @@ func TestStructureFindings(t *testing.T) {
 		want       string
 	}{
 		{"small blocks", edit(t, exampleText(t), "DSGROUP(MQP.*.APPSTR1.SMDS)\nDSBLOCK(256K)", "DSGROUP(MQP.*.APPSTR1.SMDS)\nDSBLOCK(32K)"), nil,
-			finding.BlocksSmall, "APPSTR1: DSBLOCK(32K) is below the recommended minimum of 64K; it cannot be changed once a data set has been opened"},
+			finding.BlockSizeSmall, "APPSTR1: DSBLOCK(32K) is below the recommended minimum of 64K; it cannot be changed once a data set has been opened"},
 		{"rule active", edit(t, exampleText(t), "SIZEUSED(43)", "SIZEUSED(75)"), nil,
 			finding.OffloadRules, "APPSTR1: it is 75% full; offloading messages of 32 KB or more, by OFFLD1SZ(32K) OFFLD1TH(70); next rule: OFFLD2SZ(4K) OFFLD2TH(80), 5 percentage points away"},
 		{"rule about to take effect", edit(t, exampleText(t), "SIZEUSED(43)", "SIZEUSED(66)"), nil,
@@ -177,7 +177,7 @@ func TestStructureFindings(t *testing.T) {
 		{"no rule is used", edit(t, exampleText(t), "SIZEUSED(43)", "SIZEUSED(75)", "OFFLD1TH(70)", "OFFLD1TH(100)", "OFFLD2TH(80)", "OFFLD2TH(100)", "OFFLD3TH(90)", "OFFLD3TH(100)"), nil,
 			finding.OffloadRules, "APPSTR1: it is 75% full, and no rule offloads messages of up to 63 KB; issue ALTER CFSTRUCT(APPSTR1) " + defaultRules},
 		{"large data sets", exampleText(t), map[string]any{"backup_data": int64(3 << 30)},
-			finding.BackupCarries, "CSQSYSAPPL: its data sets hold 3.7 GiB; it was last backed up at 2026-05-28 01:58:00, 0 MB"},
+			finding.BackupLarge, "CSQSYSAPPL: its data sets hold 3.7 GiB; it was last backed up at 2026-05-28 01:58:00, 0 MB"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -208,10 +208,10 @@ func TestStandalonePlanIsEmpty(t *testing.T) {
 // Without responses there is a critical finding, and no objects or actions.
 func TestNoResponses(t *testing.T) {
 	plan := planText(t, ">>> CLOCK 2026-05-28T02:00:00+02:00\n>>> QSG QSG1 zos\n>>> MEMBER QMA1 QSG1 active\n", map[string]any{"alter_buffers": true})
-	if len(plan.Actions) != 0 || len(plan.Objects) != 0 || len(plan.Pictures) != 0 {
+	if len(plan.Actions) != 0 || len(plan.Objects) != 0 || len(plan.Charts) != 0 {
 		t.Errorf("%+v", plan)
 	}
-	if worst, ok := finding.Worst(plan.Findings); !ok || worst != finding.Critical {
+	if worst, ok := finding.MaxSeverity(plan.Findings); !ok || worst != finding.Critical {
 		t.Error("no critical finding")
 	}
 }
@@ -224,7 +224,7 @@ func TestOwnerNotActive(t *testing.T) {
 	if !slices.Contains(got, "APP1/QMA1, CSQSYSAPPL/QMA1: usage is unknown: only an active owner reports it") {
 		t.Errorf("%q", got)
 	}
-	if o := findObject(t, plan, "data-set", "APP1", "QMA1"); o.Verdict != "not-known" || o.Facts["used_blocks"] != "" {
+	if o := findObject(t, plan, "data-set", "APP1", "QMA1"); o.Verdict != "not-known" || o.Attributes["used_blocks"] != "" {
 		t.Errorf("%+v", o)
 	}
 }
@@ -236,10 +236,10 @@ func TestWithoutCatalog(t *testing.T) {
 	to := from + 1 + strings.Index(text[from+1:], "\n>>> ") + 1
 	plan := planText(t, text[:from]+text[to:], nil)
 	o := findObject(t, plan, "data-set", "APPSTR1", "QMA1")
-	if o.Facts["extents"] != "" || o.Facts["next_expansion"] != "" || o.Verdict != "expands" {
+	if o.Attributes["extents"] != "" || o.Attributes["next_expansion"] != "" || o.Verdict != "expands" {
 		t.Errorf("%+v", o)
 	}
-	if len(findingTexts(plan, finding.NotChecked)) == 0 || findingTexts(plan, finding.RoomShort) != nil {
+	if len(findingTexts(plan, finding.NotChecked)) == 0 || findingTexts(plan, finding.DataSetCapacityLow) != nil {
 		t.Error(sortedCodes(plan))
 	}
 }

@@ -58,8 +58,8 @@ func (s series) forecastStructure(structure zos.Structure, now time.Time, horizo
 }
 
 func newOutlook(history []forecast.Point, horizon time.Duration, options forecast.Options) outlook {
-	result, err := forecast.Make(history, forecastSteps(horizon), options)
-	if tooLittle := new(forecast.TooLittleError); errors.As(err, &tooLittle) {
+	result, err := forecast.Predict(history, forecastSteps(horizon), options)
+	if tooLittle := new(forecast.ShortHistoryError); errors.As(err, &tooLittle) {
 		return outlook{reason: err.Error(), lacksHistory: true}
 	}
 	if err != nil {
@@ -97,7 +97,7 @@ func (o outlook) String() string {
 	}
 	last := o.forecast.Steps[len(o.forecast.Steps)-1]
 	text := fmt.Sprintf("%.0f to %.0f blocks at %s (%s; 80%% prediction interval", last.Low, last.High, last.At.Format(time.RFC3339), o.forecast.Method)
-	if last.Tried == 0 {
+	if last.Trials == 0 {
 		text += "; the history is too short to validate a forecast this far ahead"
 	}
 	return text + ")"
@@ -108,23 +108,23 @@ func (o outlook) String() string {
 type sampleCache struct {
 	series
 	group      *zos.Group
-	querier    mq.Asker
+	querier    mq.Querier
 	isComplete bool               // all series are fully loaded
 	loaded     map[seriesKey]bool // fully loaded series
 }
 
 // loadSamples loads each data set's peak usage and last extent count, and the full usage
 // series of the structures.
-func loadSamples(ctx context.Context, querier mq.Asker, g *zos.Group) *sampleCache {
+func loadSamples(ctx context.Context, querier mq.Querier, g *zos.Group) *sampleCache {
 	c := &sampleCache{group: g, querier: querier, loaded: map[seriesKey]bool{}}
-	extents := mq.Selection{Kind: zos.ExtentCount, Pick: mq.PickBefore, Before: g.Observed}
+	extents := mq.Selection{Kind: zos.ExtentCount, Selector: mq.SelectBefore, Before: g.Observed}
 	if g.Observed.IsZero() { // without an observation time, PickBefore would match nothing
-		extents.Pick = mq.PickLargest
+		extents.Selector = mq.SelectLargest
 	}
 	c.series = seriesOf(g.ReadSamples(ctx, querier,
-		mq.Selection{Kind: zos.UsedBlocks, Pick: mq.PickLargest},
+		mq.Selection{Kind: zos.UsedBlocks, Selector: mq.SelectLargest},
 		extents,
-		mq.Selection{Kind: zos.StructureUsed, Pick: mq.PickAll},
+		mq.Selection{Kind: zos.StructureUsed, Selector: mq.SelectAll},
 	))
 	for of, values := range c.series { // extra values mean that the agent ignored the selection and returned everything
 		c.isComplete = c.isComplete || of.kind != zos.StructureUsed && len(values) > 1
@@ -140,7 +140,7 @@ func (c *sampleCache) loadSeries(ctx context.Context, dataSets []*dataSetState, 
 		for _, kind := range kinds {
 			if of := (seriesKey{kind, s.Structure, s.Owner}); !c.isComplete && !c.loaded[of] && len(c.series[of]) > 0 {
 				c.loaded[of] = true
-				parts = append(parts, mq.Selection{Kind: kind, Pick: mq.PickOf, Library: s.Structure, Segment: s.Owner})
+				parts = append(parts, mq.Selection{Kind: kind, Selector: mq.SelectSeries, Library: s.Structure, Segment: s.Owner})
 			}
 		}
 	}

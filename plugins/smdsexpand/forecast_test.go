@@ -18,7 +18,7 @@ var now = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 func hourlySamples(owner string, hours int, value func(hour int) int64) []zos.Sample {
 	all := make([]zos.Sample, 0, hours)
 	for h := range hours {
-		all = append(all, zos.Sample{At: now.Add(time.Duration(h-hours+1) * time.Hour), Kind: zos.UsedBlocks, Structure: "APPSTR1", Owner: owner, Value: zos.Of(value(h))})
+		all = append(all, zos.Sample{At: now.Add(time.Duration(h-hours+1) * time.Hour), Kind: zos.UsedBlocks, Structure: "APPSTR1", Owner: owner, Value: zos.KnownNumber(value(h))})
 	}
 	return all
 }
@@ -28,7 +28,7 @@ func TestOutlook(t *testing.T) {
 	g := &zos.Group{History: hourlySamples("QMA1", 10*24, func(h int) int64 { return 1000 + int64(h)*10 })}
 	g.History = append(g.History, hourlySamples("QMA2", 24, func(int) int64 { return 5 })...)
 	history := seriesOf(slices.Values(g.History))
-	grows := zos.DataSet{Structure: "APPSTR1", Owner: "QMA1", Usage: zos.SpaceUsage{Known: true, Used: zos.Of(3390)}}
+	grows := zos.DataSet{Structure: "APPSTR1", Owner: "QMA1", Usage: zos.SpaceUsage{Known: true, Used: zos.KnownNumber(3390)}}
 	got := history.forecastDataSet(grows, now, 2*day)
 	last := got.forecast.Steps[len(got.forecast.Steps)-1]
 	if truth := 3390.0 + 48*10; !got.hasForecast || truth < last.Low || truth > last.High || !last.At.Equal(now.Add(2*day)) {
@@ -75,7 +75,7 @@ func exampleWithHistory(t *testing.T, kind, owner string, current, daily int64, 
 func TestDemand(t *testing.T) {
 	grows := exampleWithHistory(t, zos.UsedBlocks, "QMA1", 6634, 300, 10)
 	plan := planText(t, grows, nil)
-	ahead := findingTexts(plan, finding.ExpansionAhead)
+	ahead := findingTexts(plan, finding.ExpansionExpected)
 	if len(ahead) != 1 || !strings.HasPrefix(ahead[0], "APPSTR1/QMA1: the forecast peaks at ") || !strings.Contains(ahead[0], "which requires ") {
 		t.Errorf("%q", ahead)
 	}
@@ -85,7 +85,7 @@ func TestDemand(t *testing.T) {
 	// With a limit of 16 extents, only one five-extent expansion is certain, which is not
 	// enough.
 	plan = planText(t, grows, map[string]any{"extents": int64(16)})
-	if got := findingTexts(plan, finding.RoomShort); len(got) != 1 || !strings.Contains(got[0], "its remaining extents allow 1 expansion (16 in total without extent constraint removal); copy it") {
+	if got := findingTexts(plan, finding.DataSetCapacityLow); len(got) != 1 || !strings.Contains(got[0], "its remaining extents allow 1 expansion (16 in total without extent constraint removal); copy it") {
 		t.Errorf("%q", got)
 	}
 	if o := findObject(t, plan, "data-set", "APPSTR1", "QMA1"); o.Verdict != "runs-out" {
@@ -93,7 +93,7 @@ func TestDemand(t *testing.T) {
 	}
 	// Without extended addressability, the finding names the size limit.
 	plan = planText(t, edit(t, exampleText(t), "EXTENDED     EXT-ADDR", "EXTENDED"), map[string]any{"expect": int64(5 << 30)})
-	if got := findingTexts(plan, finding.RoomShort); len(got) != 6 || !strings.Contains(got[0], "its catalog entry does not show EXT-ADDR") {
+	if got := findingTexts(plan, finding.DataSetCapacityLow); len(got) != 6 || !strings.Contains(got[0], "its catalog entry does not show EXT-ADDR") {
 		t.Errorf("%q", got)
 	}
 }
@@ -111,11 +111,11 @@ func TestStructureOutlook(t *testing.T) {
 // the configured number.
 func TestCharts(t *testing.T) {
 	plan := planText(t, exampleText(t), map[string]any{"pictures": int64(1)})
-	if len(plan.Pictures) != 2 {
-		t.Fatalf("%d pictures", len(plan.Pictures))
+	if len(plan.Charts) != 2 {
+		t.Fatalf("%d pictures", len(plan.Charts))
 	}
-	p := plan.Pictures[0]
-	if p.Kind != plugins.PictureSeries || !strings.HasPrefix(p.Title, "APPSTR1/QMA1: blocks in use, forecast by ") || p.Unit != "blocks" {
+	p := plan.Charts[0]
+	if p.Kind != plugins.ChartSeries || !strings.HasPrefix(p.Title, "APPSTR1/QMA1: blocks in use, forecast by ") || p.Unit != "blocks" {
 		t.Errorf("%+v", p)
 	}
 	forecasts := 0
@@ -133,19 +133,19 @@ func TestCharts(t *testing.T) {
 	if forecasts != 4 || p.Values[len(p.Values)-5].Value != 6634 {
 		t.Errorf("%d forecasts behind %+v", forecasts, p.Values[len(p.Values)-5])
 	}
-	if len(p.Limits) != 2 || p.Limits[0] != (plugins.PictureLimit{Name: "expands", Value: 6561}) || p.Limits[1].Value != 7291 {
+	if len(p.Limits) != 2 || p.Limits[0] != (plugins.ChartLimit{Name: "expands", Value: 6561}) || p.Limits[1].Value != 7291 {
 		t.Errorf("%+v", p.Limits)
 	}
 	rows := "2026-05-27T02:00:00+02:00,smds-extents,APPSTR1,QMA1,10\n"
 	plan = planText(t, edit(t, exampleText(t), "AT,KIND,LIBRARY,SEGMENT,POSITION\n", "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+rows), map[string]any{"pictures": int64(1)})
-	if len(plan.Pictures) != 2 || plan.Pictures[1].Unit != "extents" || len(plan.Pictures[1].Values) != 6 || plan.Pictures[1].Limits[0].Value != 123 {
-		t.Errorf("%+v", plan.Pictures[1:])
+	if len(plan.Charts) != 2 || plan.Charts[1].Unit != "extents" || len(plan.Charts[1].Values) != 6 || plan.Charts[1].Limits[0].Value != 123 {
+		t.Errorf("%+v", plan.Charts[1:])
 	}
 	// 8284 to 9051 blocks in a week means 3 or 4 expansions, of one to five extents each.
-	if week := plan.Pictures[1].Values[5]; !week.Forecast || week.Low != 14 || week.Value != 14 || week.High != 31 {
+	if week := plan.Charts[1].Values[5]; !week.Forecast || week.Low != 14 || week.Value != 14 || week.High != 31 {
 		t.Errorf("%+v", week)
 	}
-	if plan = planText(t, exampleText(t), map[string]any{"pictures": int64(0)}); len(plan.Pictures) != 0 {
+	if plan = planText(t, exampleText(t), map[string]any{"pictures": int64(0)}); len(plan.Charts) != 0 {
 		t.Error("got charts with pictures = 0")
 	}
 }

@@ -152,7 +152,7 @@ func (l limits) headroomOf(c *idcams.Cluster, p placement) headroom {
 		return headroom{}
 	}
 	r := headroom{known: true, extents: c.Extents.Value, maxExtents: l.total, extentLimit: fmt.Sprintf("%d in total without extent constraint removal", l.total)}
-	if p.constraintRemoved || c.Constraint == idcams.Yes {
+	if p.constraintRemoved || c.ConstraintRemoval == idcams.Yes {
 		r.maxExtents = l.onVolume * l.volumes
 		r.extentLimit = fmt.Sprintf("%d on each of %d volumes with extent constraint removal", l.onVolume, l.volumes)
 	}
@@ -218,7 +218,7 @@ func totalSize(count, size int64) zos.Number {
 	if count < 0 || size <= 0 || count > maxPlausibleSize/size {
 		return zos.Number{}
 	}
-	return zos.Of(count * size)
+	return zos.KnownNumber(count * size)
 }
 
 // demand is the space a data set will need, according to the forecast or the expect

@@ -125,7 +125,7 @@ func entryWithExtents(extents int64) *idcams.Cluster {
 // DFSMS allows 255 extents in total and 123 per volume; with extent constraint removal,
 // 123 on each of 59 volumes, or 7257.
 func TestHeadroom(t *testing.T) {
-	constrained := func(c *idcams.Cluster, answer idcams.Answer) *idcams.Cluster { c.Constraint = answer; return c }
+	constrained := func(c *idcams.Cluster, answer idcams.YesNo) *idcams.Cluster { c.ConstraintRemoval = answer; return c }
 	tests := []struct {
 		name                         string
 		entry                        *idcams.Cluster
@@ -168,7 +168,7 @@ func TestHeadroom(t *testing.T) {
 // The limit is 4 GB without extended addressability. A larger data set must have it,
 // whatever its catalog entry shows.
 func TestSizeLimit(t *testing.T) {
-	sized := func(allocated int64, answer idcams.Answer) *idcams.Cluster {
+	sized := func(allocated int64, answer idcams.YesNo) *idcams.Cluster {
 		c := entryOnVolumes(1)
 		c.Allocated, c.Addressable = idcams.Number{Value: allocated, Known: true}, answer
 		return c
@@ -178,10 +178,10 @@ func TestSizeLimit(t *testing.T) {
 		entry *idcams.Cluster
 		want  int64
 	}{
-		{"not shown", sized(1<<30, idcams.Unsaid), 4 << 30},
+		{"not shown", sized(1<<30, idcams.Unknown), 4 << 30},
 		{"not extended", sized(1<<30, idcams.No), 4 << 30},
 		{"EXT-ADDR", sized(1<<30, idcams.Yes), 16 << 40},
-		{"not shown, over 4 GB", sized(5<<30, idcams.Unsaid), 16 << 40},
+		{"not shown, over 4 GB", sized(5<<30, idcams.Unknown), 16 << 40},
 	}
 	for _, test := range tests {
 		if got := defaultConfig(t).limits.headroomOf(test.entry, placement{}).maxBytes; got != test.want {

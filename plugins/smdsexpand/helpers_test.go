@@ -36,7 +36,7 @@ func edit(t *testing.T, text string, oldNew ...string) string {
 }
 
 // replay returns a querier for the transcript in text, and its first target.
-func replay(tb testing.TB, text string) (mq.Asker, mq.Target) {
+func replay(tb testing.TB, text string) (mq.Querier, mq.Target) {
 	tb.Helper()
 	script, err := transcript.Parse("qsg1.mqt", strings.NewReader(text), nil)
 	if err != nil {
@@ -51,7 +51,7 @@ func planText(tb testing.TB, text string, settings map[string]any) plugins.Plan 
 	return planTarget(tb, querier, target, settings)
 }
 
-func planTarget(tb testing.TB, querier mq.Asker, target mq.Target, settings map[string]any) plugins.Plan {
+func planTarget(tb testing.TB, querier mq.Querier, target mq.Target, settings map[string]any) plugins.Plan {
 	tb.Helper()
 	plan, err := Plugin{}.Plan(tb.Context(), newRequest(tb, target, settings), plantest.NewHost(querier))
 	if err != nil {

@@ -36,7 +36,7 @@ func structureUsage(s zos.Structure) zos.Number {
 	percent := s.SizeUsed
 	if s.EntriesUsed.Known && s.EntriesMax.Known && s.EntriesMax.Value > 0 {
 		if entries := s.EntriesUsed.Value * 100 / s.EntriesMax.Value; !percent.Known || entries > percent.Value {
-			percent = zos.Of(entries)
+			percent = zos.KnownNumber(entries)
 		}
 	}
 	return percent

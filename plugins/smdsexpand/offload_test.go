@@ -12,7 +12,7 @@ import (
 func offloadRules(values ...int64) [3]zos.OffloadRule {
 	var all [3]zos.OffloadRule
 	for i := range all {
-		all[i] = zos.OffloadRule{Size: zos.Of(values[2*i] << 10), Threshold: zos.Of(values[2*i+1])}
+		all[i] = zos.OffloadRule{Size: zos.KnownNumber(values[2*i] << 10), Threshold: zos.KnownNumber(values[2*i+1])}
 	}
 	return all
 }
@@ -41,7 +41,7 @@ func TestOffloadRules(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			o := offloadOf(zos.Structure{SizeUsed: zos.Of(test.fill), Defined: zos.Definition{Offload: "SMDS", Rules: test.rules}})
+			o := offloadOf(zos.Structure{SizeUsed: zos.KnownNumber(test.fill), Defined: zos.Definition{Offload: "SMDS", Rules: test.rules}})
 			number := func(r *rule) int {
 				if r == nil {
 					return 0
@@ -56,7 +56,7 @@ func TestOffloadRules(t *testing.T) {
 	if o := offloadOf(zos.Structure{Defined: zos.Definition{Rules: defaults}}); o.active != nil || o.next != nil || o.describeActive() != notKnown {
 		t.Error("a rule applies although usage is unknown")
 	}
-	if o := offloadOf(zos.Structure{SizeUsed: zos.Of(95), Defined: zos.Definition{Offload: "DB2", Rules: defaults}}); o.active != nil {
+	if o := offloadOf(zos.Structure{SizeUsed: zos.KnownNumber(95), Defined: zos.Definition{Offload: "DB2", Rules: defaults}}); o.active != nil {
 		t.Error("a rule applies with OFFLOAD(DB2)")
 	}
 }
@@ -65,11 +65,11 @@ func TestStructureUsage(t *testing.T) {
 	tests := []struct {
 		space, used, most, want zos.Number
 	}{
-		{zos.Of(43), zos.Of(78084), zos.Of(211480), zos.Of(43)},
-		{zos.Of(43), zos.Of(200000), zos.Of(211480), zos.Of(94)},
-		{zos.Number{}, zos.Of(50), zos.Of(100), zos.Of(50)},
-		{zos.Of(43), zos.Of(50), zos.Of(0), zos.Of(43)},
-		{zos.Number{}, zos.Number{}, zos.Of(100), zos.Number{}},
+		{zos.KnownNumber(43), zos.KnownNumber(78084), zos.KnownNumber(211480), zos.KnownNumber(43)},
+		{zos.KnownNumber(43), zos.KnownNumber(200000), zos.KnownNumber(211480), zos.KnownNumber(94)},
+		{zos.Number{}, zos.KnownNumber(50), zos.KnownNumber(100), zos.KnownNumber(50)},
+		{zos.KnownNumber(43), zos.KnownNumber(50), zos.KnownNumber(0), zos.KnownNumber(43)},
+		{zos.Number{}, zos.Number{}, zos.KnownNumber(100), zos.Number{}},
 	}
 	for _, test := range tests {
 		if got := structureUsage(zos.Structure{SizeUsed: test.space, EntriesUsed: test.used, EntriesMax: test.most}); got != test.want {
@@ -84,7 +84,7 @@ func TestOffloadRulesInOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		draw := func(label string, most int64) int64 { return rapid.Int64Range(0, most).Draw(t, label) }
 		all := offloadRules(draw("s1", 64), draw("t1", 100), draw("s2", 64), draw("t2", 100), draw("s3", 64), draw("t3", 100))
-		s := zos.Structure{SizeUsed: zos.Of(draw("fill", 100)), Defined: zos.Definition{Offload: "SMDS", Rules: all}}
+		s := zos.Structure{SizeUsed: zos.KnownNumber(draw("fill", 100)), Defined: zos.Definition{Offload: "SMDS", Rules: all}}
 		o := offloadOf(s)
 		smallest := int64(unusedSize)
 		for _, r := range enabledRules(s.Defined) {

@@ -27,7 +27,7 @@ func objects(state groupState, c config) []plugins.Object {
 	list := make([]plugins.Object, 0, len(state.dataSets)+len(state.structures))
 	for _, s := range state.dataSets {
 		verdict, reason := s.verdict(c)
-		list = append(list, plugins.Object{Kind: dataSetKind, Name: s.Structure, Owner: s.Owner, Facts: s.facts(c), Verdict: verdict, Reason: reason})
+		list = append(list, plugins.Object{Kind: dataSetKind, Name: s.Structure, Owner: s.Owner, Attributes: s.facts(c), Verdict: verdict, Reason: reason})
 	}
 	for _, s := range state.structures {
 		list = append(list, structureObject(s))
@@ -86,7 +86,7 @@ func (s *dataSetState) describeConnections() string {
 	}
 	usable := 0
 	for _, c := range s.Connections {
-		if !c.Useless() {
+		if !c.IsUnusable() {
 			usable++
 		}
 	}
@@ -149,21 +149,21 @@ func structureObject(s structureState) plugins.Object {
 	if o.active != nil {
 		verdict = "offloads-more"
 	}
-	return plugins.Object{Kind: structureKind, Name: s.Name, Facts: f, Verdict: verdict}
+	return plugins.Object{Kind: structureKind, Name: s.Name, Attributes: f, Verdict: verdict}
 }
 
 // maxChartValues limits a chart to the newest samples.
 const maxChartValues = 200
 
 // charts returns usage and extent charts for the data sets with the most severe findings.
-func charts(ctx context.Context, g *zos.Group, state groupState, c config) []plugins.Picture {
+func charts(ctx context.Context, g *zos.Group, state groupState, c config) []plugins.Chart {
 	selected := slices.Clone(state.dataSets)
 	slices.SortStableFunc(selected, func(a, b *dataSetState) int {
 		return cmp.Or(cmp.Compare(b.priority(), a.priority()), cmp.Compare(b.percentUsed.Value, a.percentUsed.Value))
 	})
 	selected = selected[:min(len(selected), int(c.charts))]
 	state.history.loadSeries(ctx, selected, zos.UsedBlocks, zos.ExtentCount)
-	var list []plugins.Picture
+	var list []plugins.Chart
 	for _, s := range selected {
 		if p := s.usageChart(state.history.series, g.Observed); len(p.Values) > 1 {
 			list = append(list, p)
@@ -183,33 +183,33 @@ func (s *dataSetState) priority() int {
 	return int(s.worst)
 }
 
-func (s *dataSetState) usageChart(history series, now time.Time) plugins.Picture {
-	p := plugins.Picture{Kind: plugins.PictureSeries, Title: dataSetKey(s.DataSet) + ": blocks in use", Unit: "blocks"}
+func (s *dataSetState) usageChart(history series, now time.Time) plugins.Chart {
+	p := plugins.Chart{Kind: plugins.ChartSeries, Title: dataSetKey(s.DataSet) + ": blocks in use", Unit: "blocks"}
 	p.Values = chartValues(history.of(zos.UsedBlocks, s.DataSet), s.Usage.Used, now)
 	for _, step := range s.outlook.forecast.Steps {
-		p.Values = append(p.Values, plugins.PictureValue{At: step.At, Value: step.Middle, Forecast: true, Low: step.Low, High: step.High})
+		p.Values = append(p.Values, plugins.ChartValue{At: step.At, Value: step.Middle, Forecast: true, Low: step.Low, High: step.High})
 	}
 	if s.outlook.hasForecast {
 		p.Title += ", forecast by " + s.outlook.forecast.Method
 	}
 	if data := s.Usage.Data; data.Known {
-		p.Limits = []plugins.PictureLimit{{Name: "expands", Value: float64(data.Value * expandPercent / 100)}, {Name: "full", Value: float64(data.Value)}}
+		p.Limits = []plugins.ChartLimit{{Name: "expands", Value: float64(data.Value * expandPercent / 100)}, {Name: "full", Value: float64(data.Value)}}
 	}
 	return p
 }
 
-func (s *dataSetState) extentsChart(history series, now time.Time, l limits) plugins.Picture {
-	p := plugins.Picture{Kind: plugins.PictureSeries, Title: dataSetKey(s.DataSet) + ": extents", Unit: "extents"}
+func (s *dataSetState) extentsChart(history series, now time.Time, l limits) plugins.Chart {
+	p := plugins.Chart{Kind: plugins.ChartSeries, Title: dataSetKey(s.DataSet) + ": extents", Unit: "extents"}
 	p.Values = chartValues(history.of(zos.ExtentCount, s.DataSet), zos.Number{Value: s.headroom.extents, Known: s.headroom.known}, now)
 	for _, step := range s.outlook.forecast.Steps {
 		if s.headroom.known && s.hasGrowth && s.size.Known && s.blockSize.Known {
-			p.Values = append(p.Values, plugins.PictureValue{
+			p.Values = append(p.Values, plugins.ChartValue{
 				At: step.At, Value: s.extentsFor(step.Middle, 1), Forecast: true, Low: s.extentsFor(step.Low, 1), High: s.extentsFor(step.High, l.perExpansion),
 			})
 		}
 	}
 	if s.headroom.known {
-		p.Limits = []plugins.PictureLimit{{Name: "limit", Value: float64(s.headroom.maxExtents)}}
+		p.Limits = []plugins.ChartLimit{{Name: "limit", Value: float64(s.headroom.maxExtents)}}
 	}
 	return p
 }
@@ -222,25 +222,25 @@ func (s *dataSetState) extentsFor(blocks float64, perExpansion int64) float64 {
 }
 
 // varies reports whether the values or their forecast change at all.
-func varies(values []plugins.PictureValue) bool {
-	return slices.ContainsFunc(values, func(v plugins.PictureValue) bool {
+func varies(values []plugins.ChartValue) bool {
+	return slices.ContainsFunc(values, func(v plugins.ChartValue) bool {
 		return v.Value != values[0].Value || v.Forecast && v.High != values[0].Value
 	})
 }
 
 // chartValues returns the samples followed by the current value.
-func chartValues(samples []sample, current zos.Number, now time.Time) []plugins.PictureValue {
+func chartValues(samples []sample, current zos.Number, now time.Time) []plugins.ChartValue {
 	if len(samples) > maxChartValues {
 		samples = samples[len(samples)-maxChartValues:]
 	}
-	var values []plugins.PictureValue
+	var values []plugins.ChartValue
 	for _, sample := range samples {
 		if now.IsZero() || sample.at.Before(now) {
-			values = append(values, plugins.PictureValue{At: sample.at, Value: float64(sample.value)})
+			values = append(values, plugins.ChartValue{At: sample.at, Value: float64(sample.value)})
 		}
 	}
 	if current.Known && !now.IsZero() {
-		values = append(values, plugins.PictureValue{At: now, Value: float64(current.Value)})
+		values = append(values, plugins.ChartValue{At: now, Value: float64(current.Value)})
 	}
 	return values
 }

@@ -30,7 +30,7 @@ func TestExample(t *testing.T) {
 	for code, want := range map[finding.Code]string{
 		finding.DataSetFilling:  "APPSTR1/QMA1: 91% is in use; the next expansion, at 90%, adds 182.8 MiB, a tenth of its size, since it has no secondary quantity",
 		finding.DataSetExpanded: "APPSTR1/QMA1: it expanded at 2026-05-27 23:01:00 by 42480 pages to 466740 in all; it has 11 of 123 extents",
-		finding.BuffersShort:    "APPSTR1/QMBK: 12 requests were waiting for a buffer at the same time (3% of all requests waited): ALTER SMDS(QMBK) CFSTRUCT(APPSTR1) DSBUFS(112), 112 x 256.0 KiB = 28.0 MiB of storage",
+		finding.TooFewBuffers:   "APPSTR1/QMBK: 12 requests were waiting for a buffer at the same time (3% of all requests waited): ALTER SMDS(QMBK) CFSTRUCT(APPSTR1) DSBUFS(112), 112 x 256.0 KiB = 28.0 MiB of storage",
 	} {
 		if got := findingTexts(plan, code); len(got) != 1 || got[0] != want {
 			t.Errorf("%s\n got %q\nwant %q", code, got, want)
@@ -50,7 +50,7 @@ func TestExample(t *testing.T) {
 	}) {
 		t.Errorf("verdicts %s", got)
 	}
-	facts := findObject(t, plan, "data-set", "APPSTR1", "QMA1").Facts
+	facts := findObject(t, plan, "data-set", "APPSTR1", "QMA1").Attributes
 	for name, want := range map[string]string{
 		"used_blocks": "6634", "data_blocks": "7291", "total_blocks": "7292", "extents": "11", "extents_left": "112", "hi_a_rba": "1911767040", "lowest_free": "45",
 		"buffers": "100", "buffer_bytes": "26214400", "connections": "3 of 3 usable", "next_expansion": "182.8 MiB",
@@ -62,7 +62,7 @@ func TestExample(t *testing.T) {
 	if !strings.Contains(facts["forecast"], " to ") || !strings.Contains(facts["forecast"], "last value") {
 		t.Errorf("forecast %q names no interval or no method", facts["forecast"])
 	}
-	if facts := findObject(t, plan, "structure", "APPSTR1", "").Facts; facts["size_used"] != "43" || facts["entries_used"] != "78084" || facts["offload_next"] != "OFFLD1SZ(32K) OFFLD1TH(70), 27 percentage points away" {
+	if facts := findObject(t, plan, "structure", "APPSTR1", "").Attributes; facts["size_used"] != "43" || facts["entries_used"] != "78084" || facts["offload_next"] != "OFFLD1SZ(32K) OFFLD1TH(70), 27 percentage points away" {
 		t.Errorf("%v", facts)
 	}
 }
@@ -95,15 +95,15 @@ func exampleWith250Extents(t *testing.T) string {
 func TestFewExtentsLeft(t *testing.T) {
 	text := exampleWith250Extents(t)
 	plan := planText(t, text, nil)
-	got := findingTexts(plan, finding.ExtentsShort)
+	got := findingTexts(plan, finding.DataSetExtentsLow)
 	if len(got) != 1 || !strings.HasPrefix(got[0], "APPSTR1/QMA1: 5 extents left: it has 250 of at most 255 (255 in total without extent constraint removal), enough for 1 expansion;") {
 		t.Errorf("%q", got)
 	}
 	plan = planText(t, text, map[string]any{"constraint_removed": []string{"DCSMDS"}, "volumes": int64(59)})
-	if got := findingTexts(plan, finding.ExtentsShort); got != nil {
+	if got := findingTexts(plan, finding.DataSetExtentsLow); got != nil {
 		t.Errorf("%q", got)
 	}
-	if facts := findObject(t, plan, "data-set", "APPSTR1", "QMA1").Facts; facts["extents_left"] != "7007" || !strings.HasPrefix(facts["extents_limit"], "7257 ") {
+	if facts := findObject(t, plan, "data-set", "APPSTR1", "QMA1").Attributes; facts["extents_left"] != "7007" || !strings.HasPrefix(facts["extents_limit"], "7257 ") {
 		t.Errorf("%v", facts)
 	}
 	for _, f := range plan.Findings {
@@ -118,7 +118,7 @@ func TestFewExtentsLeft(t *testing.T) {
 func TestExpectSetting(t *testing.T) {
 	plan := planText(t, exampleText(t), map[string]any{"expect": int64(4500 * cylinder)})
 	var texts []string
-	for _, text := range findingTexts(plan, finding.ExpansionAhead) {
+	for _, text := range findingTexts(plan, finding.ExpansionExpected) {
 		if strings.HasPrefix(text, "APPSTR1/QMA2:") {
 			texts = append(texts, text)
 		}
@@ -141,11 +141,11 @@ func TestAlterBuffers(t *testing.T) {
 		t.Errorf("%+v", a)
 	}
 	plan = planText(t, exampleText(t), map[string]any{"alter_buffers": true, "buffer_storage": int64(25 << 20)})
-	if len(plan.Actions) != 0 || !strings.Contains(findingTexts(plan, finding.BuffersShort)[0], "100 x 256.0 KiB = 25.0 MiB of storage, and more would exceed buffer_storage") {
-		t.Errorf("%+v %q", plan.Actions, findingTexts(plan, finding.BuffersShort))
+	if len(plan.Actions) != 0 || !strings.Contains(findingTexts(plan, finding.TooFewBuffers)[0], "100 x 256.0 KiB = 25.0 MiB of storage, and more would exceed buffer_storage") {
+		t.Errorf("%+v %q", plan.Actions, findingTexts(plan, finding.TooFewBuffers))
 	}
 	plan = planText(t, edit(t, exampleText(t), "12%     -12    3%", "12%       0    0%"), map[string]any{"alter_buffers": true})
-	if len(plan.Actions) != 0 || findingTexts(plan, finding.BuffersShort) != nil {
+	if len(plan.Actions) != 0 || findingTexts(plan, finding.TooFewBuffers) != nil {
 		t.Error("advice although no request waited")
 	}
 	plan = planText(t, edit(t, exampleText(t), "QMBK   3 !QMBK    ACTIVE ", "QMBK   3 !QMBK    INACTIVE"), map[string]any{"alter_buffers": true})
@@ -155,7 +155,7 @@ func TestAlterBuffers(t *testing.T) {
 		}
 	}
 	plan = planText(t, exampleText(t), map[string]any{"buffer_storage": int64(20 << 20)})
-	if got := findingTexts(plan, finding.BuffersLarge); len(got) != 6 || got[0] != "APPSTR1/QMA1: DSBUFS(100) of 256.0 KiB each use 25.0 MiB, but buffer_storage allows 20.0 MiB" {
+	if got := findingTexts(plan, finding.BuffersTooLarge); len(got) != 6 || got[0] != "APPSTR1/QMA1: DSBUFS(100) of 256.0 KiB each use 25.0 MiB, but buffer_storage allows 20.0 MiB" {
 		t.Errorf("%q", got)
 	}
 }
@@ -166,7 +166,7 @@ func TestExtentsRefreshedIsNotExpansion(t *testing.T) {
 	const line = "0 pages added, total pages 466740\n"
 	again := line + "N 4000000 SYSA     2026147 23:03:00.00 STC00123 00000090  CSQE219I !QMA2 CSQEDSS4 Extents refreshed for SMDS(QMA1) CFSTRUCT(APPSTR1) data set MQP.QMA1.APPSTR1.SMDS, -180 pages added, total pages 466740\n"
 	plan := planText(t, edit(t, exampleText(t), line, again), nil)
-	if got := findingTexts(plan, finding.ExtentsRefreshed); len(got) != 1 || !strings.Contains(got[0], "pages were added (and 1 more like it); this is not an expansion") {
+	if got := findingTexts(plan, finding.DataSetExtentsRefreshed); len(got) != 1 || !strings.Contains(got[0], "pages were added (and 1 more like it); this is not an expansion") {
 		t.Errorf("%q", got)
 	}
 	if got := findingTexts(plan, finding.DataSetExpanded); len(got) != 1 {
@@ -174,7 +174,7 @@ func TestExtentsRefreshedIsNotExpansion(t *testing.T) {
 	}
 	// A positive count is not an expansion either; only the owner's CSQE217I is.
 	plan = planText(t, edit(t, exampleText(t), " 0 pages added", " 42480 pages added"), nil)
-	if len(findingTexts(plan, finding.ExtentsRefreshed)) != 0 || len(findingTexts(plan, finding.DataSetExpanded)) != 1 {
+	if len(findingTexts(plan, finding.DataSetExtentsRefreshed)) != 0 || len(findingTexts(plan, finding.DataSetExpanded)) != 1 {
 		t.Error(sortedCodes(plan))
 	}
 	plan = planText(t, edit(t, exampleText(t), "CSQE217I !QMA1", "CSQE217I !QMA2"), nil)
@@ -210,13 +210,13 @@ func TestGrowthWithoutSecondaryQuantity(t *testing.T) {
 	if got := strings.Join(findingTexts(plan, finding.DataSetFilling), ";"); !strings.Contains(got, "APPSTR1/QMA1: 91% is in use; the next expansion, at 90%, adds") || !strings.Contains(got, "a tenth of its size, since it has no secondary quantity") {
 		t.Error(got)
 	}
-	if got := strings.Join(findingTexts(plan, finding.ExtentsShort), ";"); !strings.Contains(got, "APPSTR1/QMA1: 5 extents left: it has 250 of at most 255") {
+	if got := strings.Join(findingTexts(plan, finding.DataSetExtentsLow), ";"); !strings.Contains(got, "APPSTR1/QMA1: 5 extents left: it has 250 of at most 255") {
 		t.Error(got)
 	}
-	if entry, ok := finding.Lookup(finding.ExtentsShort); !ok || entry.Severity != finding.Warning {
+	if entry, ok := finding.Lookup(finding.DataSetExtentsLow); !ok || entry.Severity != finding.Warning {
 		t.Errorf("%+v is not a warning", entry)
 	}
-	facts := findObject(t, planText(t, text, map[string]any{"constraint_removed": []string{"DCSMDS"}, "volumes": int64(59)}), "data-set", "APPSTR1", "QMA1").Facts
+	facts := findObject(t, planText(t, text, map[string]any{"constraint_removed": []string{"DCSMDS"}, "volumes": int64(59)}), "data-set", "APPSTR1", "QMA1").Attributes
 	if facts["extents_left"] != "7007" || !strings.HasPrefix(facts["extents_limit"], "7257 ") {
 		t.Errorf("%v", facts)
 	}
@@ -228,14 +228,14 @@ func TestBufferRowWithCompressedWhitespace(t *testing.T) {
 	const row = "_APPSTR1      256K    100      0      1      99    12%     -12    3%"
 	squeezed := edit(t, exampleText(t), row, "_APPSTR1   256K   100   0   1   99   0%   -12   3%")
 	plan := planText(t, squeezed, nil)
-	if facts := findObject(t, plan, "data-set", "APPSTR1", "QMBK").Facts; facts["lowest_free"] != "-12" {
+	if facts := findObject(t, plan, "data-set", "APPSTR1", "QMBK").Attributes; facts["lowest_free"] != "-12" {
 		t.Errorf("%v", facts)
 	}
-	if got := findingTexts(plan, finding.BuffersShort); len(got) != 1 || !strings.Contains(got[0], "ALTER SMDS(QMBK) CFSTRUCT(APPSTR1) DSBUFS(112)") {
+	if got := findingTexts(plan, finding.TooFewBuffers); len(got) != 1 || !strings.Contains(got[0], "ALTER SMDS(QMBK) CFSTRUCT(APPSTR1) DSBUFS(112)") {
 		t.Errorf("%q", got)
 	}
 	none := planText(t, edit(t, squeezed, "0%   -12   3%", "0%   0   0%"), nil)
-	if got := findingTexts(none, finding.BuffersShort); got != nil {
+	if got := findingTexts(none, finding.TooFewBuffers); got != nil {
 		t.Errorf("%q", got)
 	}
 }
@@ -249,17 +249,17 @@ func TestPagesAddedInUpperCase(t *testing.T) {
 		lines += "N 4000000 SYSA     2026147 23:03:00.00 STC00123 00000090  " + message + added + "\n"
 	}
 	quiet := regexp.MustCompile(`(?m)^.*CSQE219I.*\n`).ReplaceAllString(exampleText(t), "")
-	if got := findingTexts(planText(t, quiet, nil), finding.ExtentsRefreshed); got != nil {
+	if got := findingTexts(planText(t, quiet, nil), finding.DataSetExtentsRefreshed); got != nil {
 		t.Fatalf("without the messages: %q", got)
 	}
 	plan := planText(t, edit(t, quiet, syslogHeader, syslogHeader+lines), nil)
-	if got := findingTexts(plan, finding.ExtentsRefreshed); len(got) != 1 || !strings.Contains(got[0], "this is not an expansion") {
+	if got := findingTexts(plan, finding.DataSetExtentsRefreshed); len(got) != 1 || !strings.Contains(got[0], "this is not an expansion") {
 		t.Errorf("%q", got)
 	}
 	if got := findingTexts(plan, finding.DataSetExpanded); len(got) != 1 || !strings.Contains(got[0], "42480 pages") {
 		t.Errorf("%q", got)
 	}
-	if facts := findObject(t, plan, "data-set", "APPSTR1", "QMA1").Facts; facts["extents"] != "11" {
+	if facts := findObject(t, plan, "data-set", "APPSTR1", "QMA1").Attributes; facts["extents"] != "11" {
 		t.Errorf("%v", facts)
 	}
 }
@@ -276,11 +276,11 @@ structure     size  Total In use  Saved   Empty  saved    free  rate
 _APPSTR1   256K   100   0   1   99   0%   -12   3%
 End of SMDS buffer usage report
 `
-	if got := findingTexts(planText(t, usageOnly, nil), finding.BuffersShort); len(got) != 1 || !strings.Contains(got[0], "DSBUFS(112)") {
+	if got := findingTexts(planText(t, usageOnly, nil), finding.TooFewBuffers); len(got) != 1 || !strings.Contains(got[0], "DSBUFS(112)") {
 		t.Errorf("%q", got)
 	}
 	raised := usageOnly + ">>> MQSC QSG1: DIS CFSTRUCT\nCFSTRUCT(APPSTR1) OFFLOAD(SMDS) DSBUFS(112)\n"
-	if got := findingTexts(planText(t, raised, nil), finding.BuffersShort); got != nil {
+	if got := findingTexts(planText(t, raised, nil), finding.TooFewBuffers); got != nil {
 		t.Errorf("%q", got)
 	}
 }
@@ -305,7 +305,7 @@ CLUSTER ------- MQP.QMA1.SMDS
         EXTENTS--------------250
 IDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS 0
 `
-	if got := findingTexts(planText(t, listing, nil), finding.ExtentsShort); len(got) != 1 || !strings.Contains(got[0], "5 extents left") {
+	if got := findingTexts(planText(t, listing, nil), finding.DataSetExtentsLow); len(got) != 1 || !strings.Contains(got[0], "5 extents left") {
 		t.Errorf("%q", got)
 	}
 	plan := planText(t, edit(t, listing, "-250", "-252"), nil)

@@ -33,8 +33,8 @@ func sizeField(name string, value, minValue, maxValue int64, doc string) schema.
 
 func limitFields() []schema.Field {
 	return []schema.Field{
-		intField("extents", idcams.MostExtents, 1, 100000, "Maximum extents per data set without extent constraint removal."),
-		intField("extents_on_volume", idcams.MostOnVolume, 1, 100000, "Maximum extents of a data set on one volume."),
+		intField("extents", idcams.MaxExtents, 1, 100000, "Maximum extents per data set without extent constraint removal."),
+		intField("extents_on_volume", idcams.MaxExtentsPerVolume, 1, 100000, "Maximum extents of a data set on one volume."),
 		intField("volumes_at_most", 59, 1, 1000, "Maximum volumes per data set. With extent constraint removal, this limits its extents."),
 		intField("extents_kept", 4, 0, 1000, "Number of final extents that the system reserves for an expansion that needs several extents."),
 		intField("extents_at_once", 5, 1, 1000, "Maximum extents that one expansion can take."),
@@ -122,10 +122,10 @@ func (c config) mayExpand(d zos.DataSet) bool { return slices.Contains(c.expandA
 func dataSetKey(d zos.DataSet) string { return d.Structure + "/" + d.Owner }
 
 // Check validates what the schema cannot: data set names and contradictory limits.
-func (p Plugin) Check(_ context.Context, request plugins.Request) []plugins.Complaint {
-	var diagnostics []plugins.Complaint
+func (p Plugin) Check(_ context.Context, request plugins.Request) []plugins.Diagnostic {
+	var diagnostics []plugins.Diagnostic
 	add := func(path, format string, args ...any) {
-		diagnostics = append(diagnostics, plugins.Complaint{Path: path, Text: fmt.Sprintf(format, args...)})
+		diagnostics = append(diagnostics, plugins.Diagnostic{Path: path, Text: fmt.Sprintf(format, args...)})
 	}
 	c := configOf(request.Config)
 	for _, name := range c.expandAgain {

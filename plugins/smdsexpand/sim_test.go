@@ -57,9 +57,9 @@ func (*simHost) Log() *slog.Logger             { return slog.New(slog.DiscardHan
 
 // Query answers HISTORY as the ledger does: all samples of the last two days, and one per
 // day before that.
-func (h *simHost) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (h *simHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language != mq.History {
-		return h.Estate.Ask(ctx, q)
+		return h.Estate.Query(ctx, q)
 	}
 	body := []byte("AT,KIND,LIBRARY,SEGMENT,POSITION\n")
 	for _, s := range h.samples {
@@ -67,7 +67,7 @@ func (h *simHost) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 			body = fmt.Appendf(body, "%s,%s,APP1,QM01,%s\n", s.at.Format(time.RFC3339), zos.UsedBlocks, s.blocks)
 		}
 	}
-	return mq.Answer{Body: body}, nil
+	return mq.Response{Body: body}, nil
 }
 
 // warns plans with the default settings, records the sample, and reports whether the
@@ -77,8 +77,10 @@ func (h *simHost) warns() bool {
 	h.must(err)
 	plan, err := Plugin{}.Plan(h.t.Context(), plugins.Request{Target: h.Targets()[0], Config: config, Round: 1}, h)
 	h.must(err)
-	h.samples = append(h.samples, usedSample{h.Now(), plan.Objects[0].Facts["used_blocks"]})
-	return slices.ContainsFunc(plan.Findings, func(f finding.Finding) bool { return f.Code == finding.RoomShort || f.Code == finding.ExtentsShort })
+	h.samples = append(h.samples, usedSample{h.Now(), plan.Objects[0].Attributes["used_blocks"]})
+	return slices.ContainsFunc(plan.Findings, func(f finding.Finding) bool {
+		return f.Code == finding.DataSetCapacityLow || f.Code == finding.DataSetExtentsLow
+	})
 }
 
 // runBacklog keeps a queue of one-block messages at a depth that grows by perDay, with
@@ -155,7 +157,7 @@ func TestRepairedDataSetIsNotCritical(t *testing.T) {
 		h.must(err)
 		plan, err := Plugin{}.Plan(t.Context(), plugins.Request{Target: h.Targets()[0], Config: config, Round: 1}, h)
 		h.must(err)
-		worst, _ := finding.Worst(plan.Findings)
+		worst, _ := finding.MaxSeverity(plan.Findings)
 		return worst
 	}
 	step("fill-volumes", "APP1")

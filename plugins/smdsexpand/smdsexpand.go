@@ -54,7 +54,7 @@ func (p Plugin) Describe() plugins.Description {
 // manager is empty, because it has no shared message data sets.
 func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
 	if !request.Target.Group {
-		return plugins.Plan{Decision: recovery.Decision{Promise: request.Promise}}, ctx.Err()
+		return plugins.Plan{Decision: recovery.Decision{Rule: request.Retention}}, ctx.Err()
 	}
 	host.Progress(0, 0, "reading the data sets of "+request.Target.Name)
 	group, err := zos.Read(ctx, host, request.Target, requiredData)
@@ -71,7 +71,7 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 		Objects:  objects(state, c),
 		Actions:  actions(&group, state.dataSets, c),
 		Findings: slices.Concat(group.Open, group.Failures(), found),
-		Pictures: chartList,
+		Charts:   chartList,
 	}
 	host.Progress(1, 1, "planned")
 	return plan, ctx.Err()
@@ -81,5 +81,5 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 // segments.
 func emptyDecision(g *zos.Group, request plugins.Request) recovery.Decision {
 	inventory := recovery.Inventory{QueueManager: g.Name, Observed: g.Observed}
-	return recovery.Decision{Promise: request.Promise, Managers: []recovery.ManagerDecision{{Inventory: inventory}}}
+	return recovery.Decision{Rule: request.Retention, Managers: []recovery.ManagerDecision{{Inventory: inventory}}}
 }

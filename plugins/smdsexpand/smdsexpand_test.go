@@ -25,23 +25,23 @@ import (
 
 // countingQuerier counts the queries that it forwards.
 type countingQuerier struct {
-	mq.Asker
+	mq.Querier
 	mu    sync.Mutex
-	count map[mq.Question]int
+	count map[mq.Query]int
 }
 
-func (n *countingQuerier) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (n *countingQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	n.mu.Lock()
 	n.count[q]++
 	n.mu.Unlock()
-	return n.Asker.Ask(ctx, q)
+	return n.Querier.Query(ctx, q)
 }
 
 // To limit load, each query is sent once, DISPLAY USAGE is restricted to TYPE(SMDS), and
 // there are only two queries per structure.
 func TestQueries(t *testing.T) {
 	querier, target := replay(t, exampleText(t))
-	n := &countingQuerier{Asker: querier, count: map[mq.Question]int{}}
+	n := &countingQuerier{Querier: querier, count: map[mq.Query]int{}}
 	planTarget(t, n, target, nil)
 	languages := Plugin{}.Describe().Languages
 	var texts []string
@@ -116,12 +116,12 @@ func largestGroup(tb testing.TB) (*transcript.Transcript, mq.Target) {
 func TestLargeGroup(t *testing.T) {
 	g := zostest.Group(zostest.Size{Members: 12, Structures: 20, Days: 5, Archives: 5})
 	plan := planText(t, string(zostest.Transcript(g, zostest.CommandServer)), map[string]any{"pictures": int64(100)})
-	if len(plan.Objects) != 20*12+20 || len(plan.Pictures) > 200 || plugins.CheckPictures(plan.Pictures) != nil {
-		t.Errorf("%d objects, %d pictures", len(plan.Objects), len(plan.Pictures))
+	if len(plan.Objects) != 20*12+20 || len(plan.Charts) > 200 || plugins.ValidateCharts(plan.Charts) != nil {
+		t.Errorf("%d objects, %d pictures", len(plan.Objects), len(plan.Charts))
 	}
 	forecasts := 0
 	for _, o := range plan.Objects {
-		if strings.Contains(o.Facts["forecast"], "80% prediction interval") {
+		if strings.Contains(o.Attributes["forecast"], "80% prediction interval") {
 			forecasts++
 		}
 	}
@@ -190,7 +190,7 @@ func TestImplausibleNumbers(t *testing.T) {
 		}
 		state := newGroupState(t.Context(), g, &sampleCache{series: seriesOf(slices.Values(g.History)), group: g, isComplete: true}, c)
 		_, _ = findings(g, state, c), objects(state, c)
-		if err := plugins.CheckPictures(charts(t.Context(), g, state, c)); err != nil {
+		if err := plugins.ValidateCharts(charts(t.Context(), g, state, c)); err != nil {
 			t.Fatal(err)
 		}
 		for _, s := range state.dataSets {

@@ -71,7 +71,7 @@ func dataSetUsage(u zos.SpaceUsage) zos.Number {
 	case u.Part.Known:
 		return u.Part
 	case u.Used.Known && u.Data.Known && u.Data.Value > 0:
-		return zos.Of(u.Used.Value * 100 / u.Data.Value)
+		return zos.KnownNumber(u.Used.Value * 100 / u.Data.Value)
 	}
 	return zos.Number{}
 }

@@ -129,7 +129,7 @@ func (d *logDir) Open(ctx context.Context, name string) (connect.Content, error)
 		io.Closer
 	}{connect.ContextReader(ctx, reader), f}
 	path := filepath.Join(d.path, name)
-	return connect.Content{ReadCloser: content, Bytes: opened.Size(), Origin: path, Log: path, Fingerprint: fingerprintOf(opened)}, nil
+	return connect.Content{ReadCloser: content, Bytes: opened.Size(), Origin: path, LocalPath: path, Fingerprint: fingerprintOf(opened)}, nil
 }
 
 // unchangedReader reads a file. It returns [connect.ErrFileChanged] instead of io.EOF if

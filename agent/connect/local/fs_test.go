@@ -37,7 +37,7 @@ func newFixture(t *testing.T, m fakemq.Manager, prefix ...string) *fixture {
 	must(t, err)
 	m, err = host.Create(m)
 	must(t, err)
-	return &fixture{t, New(Settings{Prefix: prefix}).files(), m.Active()}
+	return &fixture{t, New(Settings{Prefix: prefix}).files(), m.ActiveDir()}
 }
 
 // forEachFS runs test with direct file access, and again through shell commands.

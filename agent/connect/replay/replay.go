@@ -26,7 +26,7 @@ func (d dialer) Reader(context.Context) (connect.Reader, error) {
 
 func (dialer) Writer(context.Context) (connect.Writer, error) { return nil, connect.ErrReadOnly }
 
-type player struct{ mq.Asker }
+type player struct{ mq.Querier }
 
 func (player) Close() error { return nil }
 
@@ -98,6 +98,6 @@ func (r *Recording) Transcript() *transcript.Transcript {
 }
 
 type recordingReader struct {
-	mq.Asker
+	mq.Querier
 	io.Closer
 }

@@ -32,7 +32,7 @@ func TestTranscriptHasNoWriter(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	gate := connect.New(connect.Apply, map[string]connect.Dialer{"QM1": Dial(script)})
+	gate := connect.NewGate(connect.Apply, map[string]connect.Dialer{"QM1": Dial(script)})
 	if _, err := gate.Writer(t.Context(), mq.Target{Name: "QM1"}, nil); !errors.Is(err, connect.ErrReadOnly) {
 		t.Errorf("error %v, want ErrReadOnly", err)
 	}

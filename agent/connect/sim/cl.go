@@ -47,11 +47,11 @@ func (j *clJob) begin(ctx context.Context) error {
 	return nil
 }
 
-func (j *clJob) Run(ctx context.Context, c plugins.Command) (mq.Answer, error) {
+func (j *clJob) Run(ctx context.Context, c plugins.Command) (mq.Response, error) {
 	return j.run(ctx, c, j.estate.CL)
 }
 
-func (j *clJob) RunUnforced(ctx context.Context, c plugins.Command) (mq.Answer, error) {
+func (j *clJob) RunUnforced(ctx context.Context, c plugins.Command) (mq.Response, error) {
 	return j.run(ctx, c, j.estate.CLLater)
 }
 
@@ -63,13 +63,13 @@ func (j *clJob) Force(ctx context.Context) error {
 	return j.estate.Force()
 }
 
-func (j *clJob) run(ctx context.Context, c plugins.Command, execute func(context.Context, string, *os400.Job, string) (machine.Result, error)) (mq.Answer, error) {
+func (j *clJob) run(ctx context.Context, c plugins.Command, execute func(context.Context, string, *os400.Job, string) (machine.Result, error)) (mq.Response, error) {
 	if err := j.begin(ctx); err != nil {
-		return mq.Answer{}, fmt.Errorf("%s: %w", c.Text, err)
+		return mq.Response{}, fmt.Errorf("%s: %w", c.Text, err)
 	}
 	defer j.unlock()
 	result, err := execute(ctx, c.QueueManager, j.job, c.Text)
-	response := mq.Answer{Body: []byte(result.String()), At: j.estate.Now()}
+	response := mq.Response{Body: []byte(result.String()), At: j.estate.Now()}
 	var waiting *os400.Waiting
 	var escape *os400.Error
 	switch {
@@ -92,7 +92,7 @@ func transportError(request string, err error) error {
 	case errors.Is(err, sim.ErrNoManager):
 		return fmt.Errorf("%s: %w: %w", request, connect.ErrNotSent, err)
 	case errors.As(err, &escape):
-		return &connect.MessageError{ID: escape.ID, Text: escape.Text, What: request}
+		return &connect.MessageError{ID: escape.ID, Text: escape.Text, Request: request}
 	default:
 		return fmt.Errorf("%s: %w", request, err)
 	}
@@ -112,8 +112,8 @@ func (j *clJob) timeOut(ctx context.Context, c plugins.Command, w *os400.Waiting
 		endErr = fmt.Errorf("ending job %s: %w", w.Job.Name, endErr)
 	}
 	j.job = nil
-	inquiry := &connect.MessageError{ID: w.Message, Text: w.Error(), What: c.Text}
-	return &connect.Timeout{Command: c, After: wait, Ended: endErr == nil, Err: errors.Join(inquiry, advanceErr, endErr)}
+	inquiry := &connect.MessageError{ID: w.Message, Text: w.Error(), Request: c.Text}
+	return &connect.TimeoutError{Command: c, After: wait, JobEnded: endErr == nil, Err: errors.Join(inquiry, advanceErr, endErr)}
 }
 
 func (j *clJob) ReadSaveFile(ctx context.Context, queueManager string, file cl.Qualified) (io.ReadCloser, int64, error) {

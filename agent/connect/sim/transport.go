@@ -58,15 +58,15 @@ type reader struct {
 
 // Query queries the simulated system. Queries about agent state get an empty
 // response; see [connect.WithAgentState].
-func (r reader) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
-	if !q.Language.OfHost() {
+func (r reader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if !q.Language.ServedByAgent() {
 		return r.estate.AskAs(ctx, r.user, q)
 	}
 	if err := r.busy.Acquire(ctx, 1); err != nil {
-		return mq.Answer{}, err
+		return mq.Response{}, err
 	}
 	defer r.unlock()
-	return mq.Answer{At: r.estate.Now()}, nil
+	return mq.Response{At: r.estate.Now()}, nil
 }
 
 // OpenSubmitter opens the estate for writing. The result is also a [connect.Clock].
@@ -80,14 +80,14 @@ func (t Transport) OpenSubmitter(ctx context.Context) (connect.Submitter, error)
 
 type submitter struct{ *session }
 
-func (s submitter) Submit(ctx context.Context, c plugins.Command) (mq.Answer, error) {
+func (s submitter) Submit(ctx context.Context, c plugins.Command) (mq.Response, error) {
 	if err := s.lock(ctx); err != nil {
-		return mq.Answer{}, fmt.Errorf("%s: %w", c.Text, err)
+		return mq.Response{}, fmt.Errorf("%s: %w", c.Text, err)
 	}
 	defer s.unlock()
-	response, err := s.estate.Submit(ctx, mq.Question{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text})
+	response, err := s.estate.Submit(ctx, mq.Query{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text})
 	switch {
-	case errors.Is(err, sim.ErrNoManager), errors.As(err, new(*mq.NotAnswered)), errors.Is(err, engine.ErrStopped):
+	case errors.Is(err, sim.ErrNoManager), errors.As(err, new(*mq.NoResponseError)), errors.Is(err, engine.ErrStopped):
 		return response, fmt.Errorf("%s: %w: %w", c.Text, connect.ErrNotSent, err)
 	case err != nil:
 		return response, fmt.Errorf("%s: %w", c.Text, err)

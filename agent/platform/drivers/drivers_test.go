@@ -14,14 +14,14 @@ import (
 // unreachable answers no query, and fails the test on any that is not read-only.
 type unreachable struct{ t *testing.T }
 
-func (u unreachable) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+func (u unreachable) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 	if class, _, err := classify.Classify(q.Language, q.Text); err != nil || class != classify.Display {
 		u.t.Errorf("%s is not read-only: %s, %v", q, class, err)
 	}
-	if q.Language.OfHost() {
-		return mq.Answer{}, nil
+	if q.Language.ServedByAgent() {
+		return mq.Response{}, nil
 	}
-	return mq.Answer{}, &mq.NotAnswered{Question: q}
+	return mq.Response{}, &mq.NoResponseError{Query: q}
 }
 
 func TestUnreachableTarget(t *testing.T) {
@@ -31,14 +31,14 @@ func TestUnreachableTarget(t *testing.T) {
 		{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QM01", "QM02"}},
 	} {
 		t.Run(target.String(), func(t *testing.T) {
-			task := platform.Retention{Promise: recovery.Promise{Strategy: recovery.Conservative}}
+			task := platform.Retention{Rule: recovery.RetentionRule{Strategy: recovery.Conservative}}
 			snapshot, err := For(target).Observe(t.Context(), unreachable{t}, target, task)
 			if err != nil || len(snapshot.Inventories) != max(len(target.Members), 1) {
 				t.Fatalf("%d inventories, %v", len(snapshot.Inventories), err)
 			}
 			for _, m := range snapshot.Decide(task).Managers {
-				if worst, _ := finding.Worst(m.Inventory.Open); worst != finding.Critical {
-					t.Errorf("deletion on %s is not blocked: %v", m.Inventory.QueueManager, m.Inventory.Open)
+				if worst, _ := finding.MaxSeverity(m.Inventory.Findings); worst != finding.Critical {
+					t.Errorf("deletion on %s is not blocked: %v", m.Inventory.QueueManager, m.Inventory.Findings)
 				}
 			}
 			rows, err := platform.Check(t.Context(), For(target), target, unreachable{t}, platform.Needs{})
@@ -47,7 +47,7 @@ func TestUnreachableTarget(t *testing.T) {
 			}
 			for _, row := range rows {
 				if row.Verdict != platform.Unknown {
-					t.Errorf("%s: %s, want unknown", row.What, row.Verdict)
+					t.Errorf("%s: %s, want unknown", row.Description, row.Verdict)
 				}
 			}
 		})

@@ -105,5 +105,5 @@ func TestResolveNoteValidation(t *testing.T) {
 type knownPoints struct{ platform.NoteSource }
 
 func (knownPoints) Inventory(context.Context) (recovery.Inventory, error) {
-	return recovery.Inventory{Needs: []recovery.Need{{Kind: recovery.Restart, Name: "S0000002.LOG"}, {Kind: recovery.Media, Name: "S0000001.LOG"}}}, nil
+	return recovery.Inventory{Required: []recovery.RequiredRange{{Kind: recovery.Restart, Name: "S0000002.LOG"}, {Kind: recovery.Media, Name: "S0000001.LOG"}}}, nil
 }

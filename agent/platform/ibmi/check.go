@@ -19,14 +19,14 @@ import (
 type checker struct {
 	ctx     context.Context
 	target  mq.Target
-	querier mq.Asker
+	querier mq.Querier
 	needs   platform.Needs
 	user    profile
 }
 
 // run checks the user profile, the queries and the object authorities.
-func (c *checker) run() []platform.Checked {
-	results := []platform.Checked{c.checkProfile()}
+func (c *checker) run() []platform.CheckResult {
+	results := []platform.CheckResult{c.checkProfile()}
 	facts, err := ibmi.ReadJournal(c.ctx, c.querier, c.target)
 	if err != nil {
 		return nil // the context has ended
@@ -46,10 +46,10 @@ func (c *checker) run() []platform.Checked {
 }
 
 // query sends a query and records it in result.
-func (c *checker) query(result *platform.Checked, language mq.Language, text string) ([]byte, error) {
-	q := mq.Question{Language: language, QueueManager: c.target.Name, Text: text}
-	result.Questions = append(result.Questions, q.String())
-	response, err := c.querier.Ask(c.ctx, q)
+func (c *checker) query(result *platform.CheckResult, language mq.Language, text string) ([]byte, error) {
+	q := mq.Query{Language: language, QueueManager: c.target.Name, Text: text}
+	result.Queries = append(result.Queries, q.String())
+	response, err := c.querier.Query(c.ctx, q)
 	return response.Body, err
 }
 
@@ -129,9 +129,9 @@ func validateJournalInfo(body []byte) string {
 }
 
 // checkQuery runs one check. It returns false if no selected use needs it.
-func (c *checker) checkQuery(f queryCheck) (platform.Checked, bool) {
-	result := platform.Checked{What: f.description, For: c.needs.Filter(f.uses...), Wanted: f.optional, Verdict: platform.Yes}
-	if len(result.For) == 0 {
+func (c *checker) checkQuery(f queryCheck) (platform.CheckResult, bool) {
+	result := platform.CheckResult{Description: f.description, Uses: c.needs.Filter(f.uses...), Optional: f.optional, Verdict: platform.Yes}
+	if len(result.Uses) == 0 {
 		return result, false
 	}
 	body, err := c.query(&result, f.language, f.text)
@@ -206,13 +206,13 @@ func parseProfile(output string) profile {
 }
 
 // checkProfile looks up the user profile and sets c.user.
-func (c *checker) checkProfile() platform.Checked {
-	result := platform.Checked{What: "user profile", For: []platform.Use{platform.ForPlan}, Wanted: true, Verdict: platform.Unknown}
+func (c *checker) checkProfile() platform.CheckResult {
+	result := platform.CheckResult{Description: "user profile", Uses: []platform.Use{platform.ForPlan}, Optional: true, Verdict: platform.Unknown}
 	body, err := c.query(&result, mq.CL, "DSPUSRPRF USRPRF(*CURRENT) TYPE(*BASIC) OUTPUT(*PRINT)")
 	if err == nil {
 		c.user = parseProfile(string(body))
 	} else if _, message := classifyFailure(err); strings.HasPrefix(message, "CPF2204") { // user profile not found
-		result.Wanted, result.Verdict, result.Detail = false, platform.No, message
+		result.Optional, result.Verdict, result.Detail = false, platform.No, message
 		c.user.name = cmp.Or(c.needs.User, userPlaceholder)
 		return result
 	}
@@ -225,7 +225,7 @@ func (c *checker) checkProfile() platform.Checked {
 		result.Detail = "the user profile is unknown; replace " + userPlaceholder + " in the grants with its name"
 	default:
 		result.Verdict, result.Detail = platform.Yes, strings.Join(c.user.special, " ")
-		result.What += " " + c.user.name
+		result.Description += " " + c.user.name
 	}
 	return result
 }
@@ -252,7 +252,7 @@ const (
 // classifyFailure returns the cause of a failed query and the system's message.
 func classifyFailure(err error) (failureCause, string) {
 	line := platform.FailureText(err)
-	if !errors.As(err, new(*mq.Failed)) {
+	if !errors.As(err, new(*mq.QueryError)) {
 		return causeUnknown, line
 	}
 	match := messageID.FindStringSubmatch(line)

@@ -52,7 +52,7 @@ type layout struct {
 const maxTestedReceivers = 64
 
 // newLayout uses default names for the objects that facts does not identify.
-func newLayout(target mq.Target, facts ibmi.JournalFacts) layout {
+func newLayout(target mq.Target, facts ibmi.JournalState) layout {
 	j := facts.Journal
 	s := layout{
 		library: cmp.Or(j.Library, target.Library, "QM"+target.Name),
@@ -164,12 +164,12 @@ func mergeChecks(checks []objectCheck) []objectCheck {
 }
 
 // checkObjects runs one check. It returns false if no selected use needs it.
-func (c *checker) checkObjects(a objectCheck, s layout) (platform.Checked, bool) {
+func (c *checker) checkObjects(a objectCheck, s layout) (platform.CheckResult, bool) {
 	authorities, uses := a.authoritiesFor(c.needs)
 	if len(uses) == 0 {
-		return platform.Checked{}, false
+		return platform.CheckResult{}, false
 	}
-	result := platform.Checked{What: fmt.Sprintf("%s %s %s %s", a.description, a.object, a.object.kind, strings.Join(authorities, " ")), For: uses, Wanted: a.optional, Verdict: platform.Yes}
+	result := platform.CheckResult{Description: fmt.Sprintf("%s %s %s %s", a.description, a.object, a.object.kind, strings.Join(authorities, " ")), Uses: uses, Optional: a.optional, Verdict: platform.Yes}
 	objects := []object{a.object}
 	if a.object.kind == "*JRNRCV" {
 		objects = a.instances
@@ -186,7 +186,7 @@ func (c *checker) checkObjects(a objectCheck, s layout) (platform.Checked, bool)
 
 // checkReceiverCount detects receivers that the user is not authorized to:
 // JOURNAL_RECEIVER_INFO silently omits them.
-func (c *checker) checkReceiverCount(result *platform.Checked, s layout) {
+func (c *checker) checkReceiverCount(result *platform.CheckResult, s layout) {
 	switch {
 	case s.listed == 0:
 		result.Verdict, result.Detail = platform.Unknown, "no receiver was listed, so none could be tested"
@@ -201,7 +201,7 @@ func (c *checker) checkReceiverCount(result *platform.Checked, s layout) {
 }
 
 // checkInstance runs CHKOBJ for one object and keeps the worst verdict in result.
-func (c *checker) checkInstance(result *platform.Checked, a objectCheck, o object, authorities []string) {
+func (c *checker) checkInstance(result *platform.CheckResult, a objectCheck, o object, authorities []string) {
 	if o.name == deleteCommand {
 		c.checkCommand(result, a, authorities)
 		return
@@ -235,7 +235,7 @@ func (c *checker) checkInstance(result *platform.Checked, a objectCheck, o objec
 }
 
 // setGrant records the command that grants the authorities.
-func (c *checker) setGrant(result *platform.Checked, a objectCheck, authorities []string) {
+func (c *checker) setGrant(result *platform.CheckResult, a objectCheck, authorities []string) {
 	if a.object.kind == "*CMD" && a.grant != "" {
 		result.Grant = []string{a.grant}
 		return
@@ -254,7 +254,7 @@ var sufficientForCommand = []string{"*USE", "*CHANGE", "*ALL"}
 
 // checkCommand checks the authority to run a command. The user's private authority takes
 // precedence over that of QMQMADM, and that over the public authority.
-func (c *checker) checkCommand(result *platform.Checked, a objectCheck, authorities []string) {
+func (c *checker) checkCommand(result *platform.CheckResult, a objectCheck, authorities []string) {
 	body, err := c.query(result, mq.SQL, "QSYS2.OBJECT_PRIVILEGES SYSTEM_OBJECT_SCHEMA='QSYS' AND SYSTEM_OBJECT_NAME='"+a.object.name+"' AND OBJECT_TYPE='*CMD'")
 	if err != nil {
 		result.Verdict = platform.Unknown

@@ -30,7 +30,7 @@ type userFixture struct {
 func newUserFixture(t *testing.T) *userFixture {
 	t.Helper()
 	f := &userFixture{fixture: newFixture(t, "ORDERS")}
-	f.userGate = connect.New(connect.Apply, map[string]connect.Dialer{"ORDERS": connect.As(Dial(simconn.NewEstates().Transport(f.dir, "ORDERS")), "MQHK")})
+	f.userGate = connect.NewGate(connect.Apply, map[string]connect.Dialer{"ORDERS": connect.WithUser(Dial(simconn.NewEstates().Transport(f.dir, "ORDERS")), "MQHK")})
 	f.runAsAdmin("CRTUSRPRF USRPRF(MQHK)", "GRTOBJAUT OBJ(MQVAULT) OBJTYPE(*LIB) USER(*PUBLIC) AUT(*EXCLUDE)")
 	return f
 }
@@ -46,7 +46,7 @@ func (f *userFixture) runAsAdmin(commands ...string) {
 }
 
 // check runs the preflight checks as MQHK.
-func (f *userFixture) check(needs platform.Needs) []platform.Checked {
+func (f *userFixture) check(needs platform.Needs) []platform.CheckResult {
 	f.t.Helper()
 	reader, err := f.userGate.Reader(f.t.Context(), f.target("ORDERS"))
 	f.must(err)
@@ -57,7 +57,7 @@ func (f *userFixture) check(needs platform.Needs) []platform.Checked {
 }
 
 // grants returns the distinct grant commands of results, sorted.
-func grants(results []platform.Checked) []string {
+func grants(results []platform.CheckResult) []string {
 	set := map[string]bool{}
 	for _, result := range results {
 		for _, text := range result.Grant {
@@ -67,8 +67,8 @@ func grants(results []platform.Checked) []string {
 	return slices.Sorted(maps.Keys(set))
 }
 
-func notPassed(results []platform.Checked) []platform.Checked {
-	return slices.DeleteFunc(slices.Clone(results), func(result platform.Checked) bool { return result.Verdict == platform.Yes })
+func notPassed(results []platform.CheckResult) []platform.CheckResult {
+	return slices.DeleteFunc(slices.Clone(results), func(result platform.CheckResult) bool { return result.Verdict == platform.Yes })
 }
 
 // grantAll runs the suggested grants until all checks pass.
@@ -231,7 +231,7 @@ func (f *userFixture) plan() error {
 		facts, err := ibmi.ReadJournal(f.t.Context(), reader, f.target("ORDERS"))
 		f.must(err)
 		text := fmt.Sprint(len(facts.Receivers), facts.Journal.Name)
-		for _, finding := range facts.Inventory.Open {
+		for _, finding := range facts.Inventory.Findings {
 			text += " " + string(finding.Code)
 		}
 		return text
@@ -242,7 +242,7 @@ func (f *userFixture) plan() error {
 	reader, err := f.userGate.Reader(f.t.Context(), f.target("ORDERS"))
 	f.must(err)
 	for _, q := range []string{"QMORDERS/QMQMMSG", "QSYS/QSYSOPR"} {
-		_, queryErr := reader.Ask(f.t.Context(), mq.Question{Language: mq.CL, QueueManager: "ORDERS", Text: "DSPMSG MSGQ(" + q + ") OUTPUT(*PRINT)"})
+		_, queryErr := reader.Query(f.t.Context(), mq.Query{Language: mq.CL, QueueManager: "ORDERS", Text: "DSPMSG MSGQ(" + q + ") OUTPUT(*PRINT)"})
 		err = errors.Join(err, queryErr)
 	}
 	return errors.Join(err, reader.Close())

@@ -20,16 +20,16 @@ import (
 // ID is returned as a failure.
 type fakeSystem map[string]string
 
-func (s fakeSystem) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+func (s fakeSystem) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 	for prefix, body := range s {
 		if strings.HasPrefix(q.Text, prefix) {
 			if messageID.MatchString(body) {
-				return mq.Answer{}, &mq.Failed{Question: q, Body: []byte(body)}
+				return mq.Response{}, &mq.QueryError{Query: q, Body: []byte(body)}
 			}
-			return mq.Answer{Body: []byte(body)}, nil
+			return mq.Response{Body: []byte(body)}, nil
 		}
 	}
-	return mq.Answer{}, &mq.NotAnswered{Question: q}
+	return mq.Response{}, &mq.NoResponseError{Query: q}
 }
 
 func TestCheckObjects(t *testing.T) {
@@ -54,8 +54,8 @@ func TestCheckObjects(t *testing.T) {
 			if !ok || got.Verdict != test.want || !slices.Equal(got.Grant, test.grants) || got.Detail != test.detail {
 				t.Errorf("%t %+v", ok, got)
 			}
-			if want := "CL : CHKOBJ OBJ(QSYS/MQVAULT) OBJTYPE(*LIB) AUT(*READ *ADD)"; !slices.Equal(got.Questions, []string{want}) {
-				t.Errorf("queries: %q", got.Questions)
+			if want := "CL : CHKOBJ OBJ(QSYS/MQVAULT) OBJTYPE(*LIB) AUT(*READ *ADD)"; !slices.Equal(got.Queries, []string{want}) {
+				t.Errorf("queries: %q", got.Queries)
 			}
 		})
 	}
@@ -137,7 +137,7 @@ func FuzzParseProfile(f *testing.F) {
 
 // Only the oldest and newest receivers are tested, and the result says how many.
 func TestCheckManyReceivers(t *testing.T) {
-	facts := ibmi.JournalFacts{Journal: ibmi.Journal{Library: "QMX", Name: "AMQBJRN", Receivers: 1000}}
+	facts := ibmi.JournalState{Journal: ibmi.Journal{Library: "QMX", Name: "AMQBJRN", Receivers: 1000}}
 	for range 1000 {
 		facts.Receivers = append(facts.Receivers, ibmi.Receiver{ID: recovery.SegmentID{Library: "QMX", Name: "AMQB000001"}})
 	}
@@ -148,8 +148,8 @@ func TestCheckManyReceivers(t *testing.T) {
 			continue
 		}
 		result, _ := c.checkObjects(a, s)
-		if len(result.Questions) != maxTestedReceivers || result.Detail != "64 of 1000 were tested" || result.Verdict != platform.Yes || a.object.name != "AMQB*" {
-			t.Errorf("%s %d queries: %+v", a.object, len(result.Questions), result.Detail)
+		if len(result.Queries) != maxTestedReceivers || result.Detail != "64 of 1000 were tested" || result.Verdict != platform.Yes || a.object.name != "AMQB*" {
+			t.Errorf("%s %d queries: %+v", a.object, len(result.Queries), result.Detail)
 		}
 	}
 }

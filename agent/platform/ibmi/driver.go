@@ -30,7 +30,7 @@ func (Driver) Info() platform.Info {
 }
 
 // Observe reads the queue manager's journal.
-func (Driver) Observe(ctx context.Context, querier mq.Asker, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {
+func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {
 	facts, err := ibmi.ReadJournal(ctx, querier, target)
 	if err != nil {
 		return platform.Snapshot{}, err
@@ -38,18 +38,18 @@ func (Driver) Observe(ctx context.Context, querier mq.Asker, target mq.Target, _
 	s := platform.Snapshot{
 		Inventories: []recovery.Inventory{facts.Inventory},
 		Segments:    make(map[recovery.SegmentID]platform.SegmentInfo, len(facts.Receivers)),
-		Reverted:    facts.PutBack,
+		Reverted:    facts.Reverted,
 	}
 	for _, r := range facts.Receivers {
 		s.Segments[r.ID] = platform.SegmentInfo{
-			Facts:    store.Facts{Opened: formatStamp(r.Attach), Closed: formatStamp(r.Detach), First: formatSequence(r.First), Last: formatSequence(r.Last)},
-			CopiedBy: r.CopiedBy,
+			Facts:    store.Metadata{Opened: formatStamp(r.Attach), Closed: formatStamp(r.Detach), First: formatSequence(r.First), Last: formatSequence(r.Last)},
+			CopiedBy: r.MatchesCopy,
 		}
 	}
 	return s, nil
 }
 
-func formatStamp(s mq.Stamp) string {
+func formatStamp(s mq.Timestamp) string {
 	if s.IsZero() {
 		return ""
 	}
@@ -98,7 +98,7 @@ func (Driver) RestoreCommands(id recovery.SegmentID, from connect.Store) ([]plug
 }
 
 // Preflight tests the user profile, the queries of a plan and the object authorities.
-func (Driver) Preflight(ctx context.Context, querier mq.Asker, target mq.Target, needs platform.Needs) []platform.Checked {
+func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Target, needs platform.Needs) []platform.CheckResult {
 	c := &checker{ctx: ctx, target: target, querier: querier, needs: needs}
 	return c.run()
 }

@@ -55,7 +55,7 @@ func newFixture(t *testing.T, names ...string) *fixture {
 	}
 	s.runCL(e, names[0], "CRTLIB LIB(MQVAULT)")
 	s.must(e.Close(t.Context()))
-	s.gate = connect.New(connect.Apply, dialers)
+	s.gate = connect.NewGate(connect.Apply, dialers)
 	return s
 }
 
@@ -112,7 +112,7 @@ func (s *fixture) query(name string, language mq.Language, text string) string {
 	s.t.Helper()
 	r, err := s.gate.Reader(s.t.Context(), s.target(name))
 	s.must(err)
-	response, err := r.Ask(s.t.Context(), mq.Question{Language: language, QueueManager: name, Text: text})
+	response, err := r.Query(s.t.Context(), mq.Query{Language: language, QueueManager: name, Text: text})
 	s.must(err)
 	s.must(r.Close())
 	return string(response.Body)
@@ -170,7 +170,7 @@ func (s *fixture) save(w connect.Writer, id recovery.SegmentID) []byte {
 	s.must(err)
 	data, err := io.ReadAll(content)
 	s.must(err)
-	if int64(len(data)) != content.Bytes || !content.SaveFile || content.Origin != "MQVAULT/"+saveFileName(id) || content.Log != s.dir {
+	if int64(len(data)) != content.Bytes || !content.SaveFile || content.Origin != "MQVAULT/"+saveFileName(id) || content.LocalPath != s.dir {
 		s.t.Fatalf("%d bytes read of %+v", len(data), content)
 	}
 	s.must(content.Close())

@@ -97,7 +97,7 @@ func (w *writer) Save(ctx context.Context, id recovery.SegmentID, store connect.
 
 // createSaveFile creates s. If it already exists (CPF7010) it is replaced: the name is
 // reserved, so it is a leftover of an interrupted run.
-func (w *writer) createSaveFile(ctx context.Context, s saveFile) (mq.Answer, error) {
+func (w *writer) createSaveFile(ctx context.Context, s saveFile) (mq.Response, error) {
 	response, err := w.job.Run(ctx, s.create)
 	if !isRejectedWith(err, "CPF7010") {
 		return response, err
@@ -125,7 +125,7 @@ func (w *writer) saveAndOpen(ctx context.Context, s saveFile) (connect.Content, 
 		defer w.sem.Release(1)
 		return w.deleteSaveFile(ctx, s)
 	}}
-	return connect.Content{ReadCloser: reader, Bytes: size, SaveFile: true, Origin: s.name.String(), Log: w.logDir}, nil
+	return connect.Content{ReadCloser: reader, Bytes: size, SaveFile: true, Origin: s.name.String(), LocalPath: w.logDir}, nil
 }
 
 // saveFileReader deletes its save file when it is closed.
@@ -170,13 +170,13 @@ func (w *writer) Discard(ctx context.Context, id recovery.SegmentID, store conne
 // Restore uploads the copy to a save file, restores the receiver from it and returns the
 // messages of RSTOBJ. Restore several receivers newest first, so that each can be linked
 // to its successor in the chain.
-func (w *writer) Restore(ctx context.Context, copied recovery.Copy, store connect.Store, content io.Reader) (mq.Answer, error) {
+func (w *writer) Restore(ctx context.Context, copied recovery.Copy, store connect.Store, content io.Reader) (mq.Response, error) {
 	s, err := saveFileFor(copied.Segment, store)
 	if err == nil {
 		err = w.lock(ctx)
 	}
 	if err != nil {
-		return mq.Answer{}, fmt.Errorf("restoring receiver %s: %w", copied.Segment, err)
+		return mq.Response{}, fmt.Errorf("restoring receiver %s: %w", copied.Segment, err)
 	}
 	defer w.sem.Release(1)
 	if response, err := w.createSaveFile(ctx, s); err != nil {
@@ -189,9 +189,9 @@ func (w *writer) Restore(ctx context.Context, copied recovery.Copy, store connec
 	return response, nil
 }
 
-func (w *writer) uploadAndRestore(ctx context.Context, s saveFile, content io.Reader) (mq.Answer, error) {
+func (w *writer) uploadAndRestore(ctx context.Context, s saveFile, content io.Reader) (mq.Response, error) {
 	if err := w.job.WriteSaveFile(ctx, s.restore.QueueManager, s.name, content); err != nil {
-		return mq.Answer{}, fmt.Errorf("writing the copy to save file %s: %w", s.name, err)
+		return mq.Response{}, fmt.Errorf("writing the copy to save file %s: %w", s.name, err)
 	}
 	response, err := w.job.Run(ctx, s.restore)
 	switch {

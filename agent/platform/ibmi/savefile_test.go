@@ -78,29 +78,29 @@ func (s *flakyJob) shouldFail() bool {
 	return failed
 }
 
-func (s *flakyJob) Run(_ context.Context, c plugins.Command) (mq.Answer, error) {
+func (s *flakyJob) Run(_ context.Context, c plugins.Command) (mq.Response, error) {
 	command, err := cl.Parse(c.Text)
 	if err != nil {
 		s.t.Fatalf("%q: %v", c.Text, err)
 	}
 	if s.shouldFail() {
-		return mq.Answer{}, errors.New("connection lost")
+		return mq.Response{}, errors.New("connection lost")
 	}
 	file, _ := command.Get("FILE")
 	switch exists := s.files[file.Text]; {
 	case command.Name == "CRTSAVF" && exists:
-		return mq.Answer{}, &connect.MessageError{ID: "CPF7010", What: c.Text}
+		return mq.Response{}, &connect.MessageError{ID: "CPF7010", Request: c.Text}
 	case command.Name == "CRTSAVF":
 		s.files[file.Text] = true
 	case command.Name == "DLTF" && !exists:
-		return mq.Answer{}, &connect.MessageError{ID: "CPF2105", What: c.Text}
+		return mq.Response{}, &connect.MessageError{ID: "CPF2105", Request: c.Text}
 	case command.Name == "DLTF":
 		delete(s.files, file.Text)
 	}
-	return mq.Answer{}, nil
+	return mq.Response{}, nil
 }
 
-func (s *flakyJob) RunUnforced(ctx context.Context, c plugins.Command) (mq.Answer, error) {
+func (s *flakyJob) RunUnforced(ctx context.Context, c plugins.Command) (mq.Response, error) {
 	return s.Run(ctx, c)
 }
 func (s *flakyJob) Force(context.Context) error { return nil }

@@ -157,7 +157,7 @@ func allMatch(values []cl.Value, matches func(cl.Value) bool) bool {
 var _ connect.LibraryFinder = Driver{}
 
 // FindLibrary returns the library of the queue manager's journal.
-func (Driver) FindLibrary(ctx context.Context, querier mq.Asker, target mq.Target) (string, error) {
+func (Driver) FindLibrary(ctx context.Context, querier mq.Querier, target mq.Target) (string, error) {
 	facts, err := ibmi.ReadJournal(ctx, querier, target)
 	if err != nil {
 		return "", err
@@ -166,7 +166,7 @@ func (Driver) FindLibrary(ctx context.Context, querier mq.Asker, target mq.Targe
 		return facts.Journal.Library, nil
 	}
 	err = errors.New("its journal was not found")
-	for _, f := range facts.Inventory.Open {
+	for _, f := range facts.Inventory.Findings {
 		err = fmt.Errorf("%w; %s", err, f.Text)
 	}
 	return "", err

@@ -105,7 +105,7 @@ func TestLibraryLookup(t *testing.T) {
 	target := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
 	w, err := s.gate.Writer(t.Context(), target, Driver{})
 	s.must(err)
-	if _, state, err := w.Do(t.Context(), command("ORDERS", "CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)")); state != plugins.Failed || !errors.As(err, new(*mq.Refused)) {
+	if _, state, err := w.Do(t.Context(), command("ORDERS", "CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)")); state != plugins.Failed || !errors.As(err, new(*mq.RefusedError)) {
 		t.Errorf("state %s, error %v", state, err)
 	}
 	if _, state, err := w.Do(t.Context(), command("ORDERS", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")); state != plugins.Done {
@@ -119,11 +119,11 @@ func TestLibraryLookup(t *testing.T) {
 	empty, err := transcript.Parse("t", strings.NewReader(">>> QMGR ORDERS ibmi\n"), nil)
 	s.must(err)
 	sent := 0
-	gate := connect.New(connect.Apply, map[string]connect.Dialer{"ORDERS": countingDialer{replay.Dial(empty), &sent}})
+	gate := connect.NewGate(connect.Apply, map[string]connect.Dialer{"ORDERS": countingDialer{replay.Dial(empty), &sent}})
 	w, err = gate.Writer(t.Context(), target, Driver{})
 	s.must(err)
 	_, state, err := w.Do(t.Context(), command("ORDERS", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"))
-	if state != plugins.Failed || !errors.As(err, new(*mq.Refused)) || !strings.Contains(err.Error(), "library of queue manager ORDERS is not known") || sent != 0 {
+	if state != plugins.Failed || !errors.As(err, new(*mq.RefusedError)) || !strings.Contains(err.Error(), "library of queue manager ORDERS is not known") || sent != 0 {
 		t.Errorf("state %s, error %v, %d sent", state, err, sent)
 	}
 }
@@ -143,9 +143,9 @@ type countingWriter struct {
 	sent *int
 }
 
-func (c countingWriter) Do(context.Context, plugins.Command) (mq.Answer, plugins.State, error) {
+func (c countingWriter) Do(context.Context, plugins.Command) (mq.Response, plugins.State, error) {
 	*c.sent++
-	return mq.Answer{}, plugins.Done, nil
+	return mq.Response{}, plugins.Done, nil
 }
 
 // Only CRTSAVF can be in scope for two queue managers.

@@ -37,7 +37,7 @@ func TestTargetsShareEstate(t *testing.T) {
 	}
 	s.must(orders.Close())
 	s.must(pay.Close())
-	if _, err := reader.Ask(t.Context(), mq.Question{Language: mq.CL, QueueManager: "PAY", Text: "DSPJRNRCVA JRNRCV(QMPAY/AMQA000001)"}); err != nil {
+	if _, err := reader.Query(t.Context(), mq.Query{Language: mq.CL, QueueManager: "PAY", Text: "DSPJRNRCVA JRNRCV(QMPAY/AMQA000001)"}); err != nil {
 		t.Error(err)
 	}
 	s.must(reader.Close())
@@ -69,11 +69,11 @@ func TestConcurrentReadersAndWriters(t *testing.T) {
 				return
 			}
 			for _, text := range []string{"QSYS2.JOURNAL_RECEIVER_INFO", "QSYS2.JOURNAL_INFO", "QSYS2.MESSAGE_QUEUE_INFO"} {
-				if _, err := r.Ask(t.Context(), mq.Question{Language: mq.SQL, QueueManager: name, Text: text}); err != nil {
+				if _, err := r.Query(t.Context(), mq.Query{Language: mq.SQL, QueueManager: name, Text: text}); err != nil {
 					t.Errorf("%s: %v", text, err)
 				}
 			}
-			if _, err := r.Ask(t.Context(), mq.Question{Language: mq.HoldOn, QueueManager: name}); err != nil {
+			if _, err := r.Query(t.Context(), mq.Query{Language: mq.Hold, QueueManager: name}); err != nil {
 				t.Error(err)
 			}
 			if err := r.Close(); err != nil {

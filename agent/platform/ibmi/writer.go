@@ -51,7 +51,7 @@ func newWriter(job connect.CLJob, logDir string) *writer {
 func (w *writer) Close() error { return w.job.Close() }
 
 // Do sends a CL command that the gate has checked.
-func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Answer, plugins.State, error) {
+func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Response, plugins.State, error) {
 	if c.Language != mq.CL {
 		return connect.Refuse(c, "only CL commands can be sent to IBM i")
 	}
@@ -60,22 +60,22 @@ func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Answer, plugins.
 
 // Remove sends DLTJRNRCV. For a receiver that was never saved, unless r.Unsaved is set,
 // the job waits for a reply to CPA7025 until it times out.
-func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Answer, plugins.State, error) {
+func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, plugins.State, error) {
 	c, err := deleteReceiver(r.Segment, r.Unsaved)
 	if err != nil {
-		return mq.Answer{}, plugins.Failed, err
+		return mq.Response{}, plugins.Failed, err
 	}
 	return w.send(ctx, c, w.job.RunUnforced)
 }
 
 // Migrate fails: only z/OS migrates segments.
-func (w *writer) Migrate(_ context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
-	return mq.Answer{}, plugins.Failed, fmt.Errorf("migrating %s: %w", id, errors.ErrUnsupported)
+func (w *writer) Migrate(_ context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
+	return mq.Response{}, plugins.Failed, fmt.Errorf("migrating %s: %w", id, errors.ErrUnsupported)
 }
 
 // MarkArchived fails: SET LOG is not valid on IBM i.
-func (w *writer) MarkArchived(_ context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
-	return mq.Answer{}, plugins.Failed, fmt.Errorf("marking %s as archived: not supported on IBM i", id)
+func (w *writer) MarkArchived(_ context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
+	return mq.Response{}, plugins.Failed, fmt.Errorf("marking %s as archived: not supported on IBM i", id)
 }
 
 // Force waits until earlier deletions are durable.
@@ -87,9 +87,9 @@ func (w *writer) Force(ctx context.Context) error {
 	return w.job.Force(ctx)
 }
 
-func (w *writer) send(ctx context.Context, c plugins.Command, run func(context.Context, plugins.Command) (mq.Answer, error)) (mq.Answer, plugins.State, error) {
+func (w *writer) send(ctx context.Context, c plugins.Command, run func(context.Context, plugins.Command) (mq.Response, error)) (mq.Response, plugins.State, error) {
 	if err := w.lock(ctx); err != nil {
-		return mq.Answer{}, plugins.Failed, fmt.Errorf("%s: %w", c.Text, err)
+		return mq.Response{}, plugins.Failed, fmt.Errorf("%s: %w", c.Text, err)
 	}
 	defer w.sem.Release(1)
 	response, err := run(ctx, c)

@@ -66,7 +66,7 @@ func TestOnlyChangesAreSent(t *testing.T) {
 	before := s.digest()
 	for _, c := range commands {
 		response, state, err := w.Do(t.Context(), c)
-		if !errors.As(err, new(*mq.Refused)) || state != plugins.Failed || len(response.Body) > 0 {
+		if !errors.As(err, new(*mq.RefusedError)) || state != plugins.Failed || len(response.Body) > 0 {
 			t.Errorf("%s %q: state %s, error %v, response %q", c.Language, c.Text, state, err, response.Body)
 		}
 	}
@@ -206,9 +206,9 @@ func TestRemoveUnsavedTimesOut(t *testing.T) {
 	defer cancel()
 	for _, ctx := range []context.Context{short, t.Context()} {
 		_, state, err := w.Remove(ctx, connect.Removal{Segment: receiverID("ORDERS", 0)})
-		var timeout *connect.Timeout
+		var timeout *connect.TimeoutError
 		var message *connect.MessageError
-		if state != plugins.Unknown || !errors.As(err, &timeout) || !timeout.Ended || !errors.As(err, &message) || message.ID != "CPA7025" {
+		if state != plugins.Unknown || !errors.As(err, &timeout) || !timeout.JobEnded || !errors.As(err, &message) || message.ID != "CPA7025" {
 			t.Fatalf("state %s, error %v", state, err)
 		}
 		if timeout.After < 4*time.Minute || timeout.After > simconn.MaxReplyWait || timeout.Command.Text != "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000) DLTOPT(*NONE)" {

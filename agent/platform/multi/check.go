@@ -35,11 +35,11 @@ const statusRunning = "RUNNING"
 type checker struct {
 	ctx     context.Context
 	target  mq.Target
-	querier mq.Asker
+	querier mq.Querier
 	needs   platform.Needs
 
-	results []platform.Checked
-	cache   map[mq.Question]cachedResponse
+	results []platform.CheckResult
+	cache   map[mq.Query]cachedResponse
 
 	user           identity
 	status         mqsc.Object // from DISPLAY QMSTATUS; empty if that failed
@@ -58,21 +58,21 @@ type cachedResponse struct {
 }
 
 // query records a query in result. Each distinct query is sent only once.
-func (c *checker) query(result *platform.Checked, language mq.Language, text string) ([]byte, error) {
-	q := mq.Question{Language: language, QueueManager: c.target.Name, Text: text}
-	result.Questions = append(result.Questions, q.String())
+func (c *checker) query(result *platform.CheckResult, language mq.Language, text string) ([]byte, error) {
+	q := mq.Query{Language: language, QueueManager: c.target.Name, Text: text}
+	result.Queries = append(result.Queries, q.String())
 	if cached, ok := c.cache[q]; ok {
 		return cached.body, cached.err
 	}
-	response, err := c.querier.Ask(c.ctx, q)
+	response, err := c.querier.Query(c.ctx, q)
 	c.cache[q] = cachedResponse{response.Body, err}
 	return response.Body, err
 }
 
 // add runs check and appends its result, unless no selected use needs it.
-func (c *checker) add(description string, isOptional bool, uses []platform.Use, check func(*platform.Checked)) {
-	result := platform.Checked{What: description, For: c.needs.Filter(uses...), Wanted: isOptional, Verdict: platform.Unknown}
-	if len(result.For) == 0 {
+func (c *checker) add(description string, isOptional bool, uses []platform.Use, check func(*platform.CheckResult)) {
+	result := platform.CheckResult{Description: description, Uses: c.needs.Filter(uses...), Optional: isOptional, Verdict: platform.Unknown}
+	if len(result.Uses) == 0 {
 		return
 	}
 	check(&result)
@@ -81,7 +81,7 @@ func (c *checker) add(description string, isOptional bool, uses []platform.Use, 
 
 // gather collects the data that several checks share.
 func (c *checker) gather() {
-	var discard platform.Checked
+	var discard platform.CheckResult
 	if body, err := c.query(&discard, mq.CTL, "id"); err == nil {
 		c.user = parseIdentity(string(body))
 	}
@@ -105,7 +105,7 @@ func (c *checker) gather() {
 }
 
 // readStatus queries DISPLAY QMSTATUS ALL, and falls back to DISPLAY QMSTATUS LOG.
-func (c *checker) readStatus(result *platform.Checked) (mqsc.Object, error) {
+func (c *checker) readStatus(result *platform.CheckResult) (mqsc.Object, error) {
 	var firstErr error
 	for _, text := range []string{queryStatus, queryLogStatus} {
 		body, err := c.query(result, mq.MQSC, text)
@@ -113,7 +113,7 @@ func (c *checker) readStatus(result *platform.Checked) (mqsc.Object, error) {
 			firstErr = cmp.Or(firstErr, err)
 			continue
 		}
-		response, err := mqsc.ParseAnswer(body)
+		response, err := mqsc.ParseResponse(body)
 		switch {
 		case err != nil:
 			return mqsc.Object{}, err
@@ -130,7 +130,7 @@ func (c *checker) readStatus(result *platform.Checked) (mqsc.Object, error) {
 
 // findDataDir returns the queue manager's data directory and the file or command that
 // names it. On failure it returns the default directory along with the error.
-func (c *checker) findDataDir(result *platform.Checked) (data, from string, findErr error) {
+func (c *checker) findDataDir(result *platform.CheckResult) (data, from string, findErr error) {
 	for _, source := range []struct {
 		language mq.Language
 		text     string
@@ -163,7 +163,7 @@ func (c *checker) findLogDir() string {
 		return strings.TrimRight(path, `/\`)
 	}
 	if c.ini.Path.Known() {
-		return mqini.ActiveFolder(c.ini.Path.Value)
+		return mqini.ActiveDir(c.ini.Path.Value)
 	}
 	return defaultLogDir + mqini.MangledName(c.target.Name) + "/active"
 }
@@ -216,7 +216,7 @@ func (c *checker) dspmqCommand() string { return "dspmq -m " + c.target.Name + "
 
 // checkRunning checks that the queue manager is running on this host. It uses DISPLAY
 // QMSTATUS, or else dspmq.
-func (c *checker) checkRunning(result *platform.Checked) {
+func (c *checker) checkRunning(result *platform.CheckResult) {
 	body, err := c.query(result, mq.CTL, c.dspmqCommand())
 	state, ok := c.status.Get("STATUS")
 	if ok {
@@ -228,7 +228,7 @@ func (c *checker) checkRunning(result *platform.Checked) {
 		_, result.Detail = classifyFailure(err)
 		return
 	}
-	response, err := mqsc.ParseAnswer(body)
+	response, err := mqsc.ParseResponse(body)
 	if err != nil || len(response.Objects) == 0 {
 		result.Detail = platform.FirstLine(body)
 		return

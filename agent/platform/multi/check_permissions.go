@@ -36,7 +36,7 @@ func (c *checker) checkPermissions() {
 	c.add("rcdmqimg", false, []platform.Use{platform.ForImages}, c.checkAdministrator)
 }
 
-func (c *checker) checkNoDelete(result *platform.Checked) {
+func (c *checker) checkNoDelete(result *platform.CheckResult) {
 	_, _ = c.readStatus(result)
 	_, _ = c.query(result, mq.File, c.qmIni())
 	result.Verdict = platform.Yes
@@ -44,7 +44,7 @@ func (c *checker) checkNoDelete(result *platform.Checked) {
 
 // checkDelete checks write and search permission on the log directory. If it is sticky,
 // the user must also own it or the extents.
-func (c *checker) checkDelete(result *platform.Checked) {
+func (c *checker) checkDelete(result *platform.CheckResult) {
 	c.checkWrite(result)
 	if result.Verdict != platform.Yes || !c.logDirEntry.isSticky() || c.user.isRoot() || c.user.is(c.logDirEntry.owner) {
 		return
@@ -64,7 +64,7 @@ func (c *checker) checkDelete(result *platform.Checked) {
 
 // checkWrite checks write and search permission on the log directory. If the directory is
 // missing, the check fails even for root.
-func (c *checker) checkWrite(result *platform.Checked) {
+func (c *checker) checkWrite(result *platform.CheckResult) {
 	_, idErr := c.query(result, mq.CTL, "id")
 	_, listErr := c.query(result, mq.LogDir, parentDir(c.logDir))
 	if !c.checkLogDirExists(result, listErr) {
@@ -85,7 +85,7 @@ func (c *checker) checkWrite(result *platform.Checked) {
 // checkLogDirExists reports whether the log directory's owner and mode can be evaluated;
 // otherwise it records the reason in result. For root it is enough that the directory
 // exists. listErr is the error from listing the parent.
-func (c *checker) checkLogDirExists(result *platform.Checked, listErr error) bool {
+func (c *checker) checkLogDirExists(result *platform.CheckResult, listErr error) bool {
 	_, err := c.query(result, mq.LogDir, c.logDir)
 	switch f := c.logDirEntry; {
 	case f.name == "" && err != nil && listErr == nil:
@@ -107,7 +107,7 @@ func (c *checker) checkLogDirExists(result *platform.Checked, listErr error) boo
 }
 
 // checkReadExtents checks read permission on every extent and keeps the worst verdict.
-func (c *checker) checkReadExtents(result *platform.Checked) {
+func (c *checker) checkReadExtents(result *platform.CheckResult) {
 	_, err := c.query(result, mq.LogDir, c.logDir)
 	if err != nil {
 		c.recordFailure(result, err, c.joinAdminGroup)
@@ -139,7 +139,7 @@ func (c *checker) checkReadExtents(result *platform.Checked) {
 
 // checkSetLog checks the chg authority on the queue manager, which SET LOG requires (IBM
 // Documentation, "SET LOG on Multiplatforms").
-func (c *checker) checkSetLog(result *platform.Checked) {
+func (c *checker) checkSetLog(result *platform.CheckResult) {
 	_, err := c.query(result, mq.CTL, "id")
 	if err != nil || !c.user.isKnown {
 		result.Detail = "the user is unknown"
@@ -168,7 +168,7 @@ func (c *checker) checkSetLog(result *platform.Checked) {
 // checkRestoredOwner checks that a restored extent would have the same owner as the
 // others. Otherwise the queue manager could not open it, and only root can change a
 // file's owner.
-func (c *checker) checkRestoredOwner(result *platform.Checked) {
+func (c *checker) checkRestoredOwner(result *platform.CheckResult) {
 	_, _ = c.query(result, mq.CTL, "id")
 	_, err := c.query(result, mq.LogDir, c.logDir)
 	i := slices.IndexFunc(c.extents, func(f file) bool { return f.owner != "" })
@@ -191,7 +191,7 @@ func (c *checker) checkRestoredOwner(result *platform.Checked) {
 
 // failIfAbsent fails the check and returns true if both runmqsc and dspmq report that the
 // queue manager does not exist. dspmq still lists one that has ended.
-func (c *checker) failIfAbsent(result *platform.Checked) bool {
+func (c *checker) failIfAbsent(result *platform.CheckResult) bool {
 	_, statusErr := c.readStatus(result)
 	_, err := c.query(result, mq.CTL, c.dspmqCommand())
 	if statusErr == nil || err == nil {
@@ -207,7 +207,7 @@ func (c *checker) failIfAbsent(result *platform.Checked) bool {
 }
 
 // checkAdministrator checks membership of mqm, which rcdmqimg requires.
-func (c *checker) checkAdministrator(result *platform.Checked) {
+func (c *checker) checkAdministrator(result *platform.CheckResult) {
 	_, err := c.query(result, mq.CTL, "id")
 	switch {
 	case err != nil:

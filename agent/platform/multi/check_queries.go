@@ -20,12 +20,12 @@ func (c *checker) checkQueries() {
 	c.add("queue manager is running on this host", false, plan, c.checkRunning)
 	c.add("recovery points", false, plan, c.checkRecoveryPoints)
 	c.add("data directory from mqs.ini or dspmqinf", true, plan, c.checkDataDir)
-	c.add("qm.ini "+c.qmIni(), false, plan, func(result *platform.Checked) { c.checkReadFile(result, c.qmIni()) })
+	c.add("qm.ini "+c.qmIni(), false, plan, func(result *platform.CheckResult) { c.checkReadFile(result, c.qmIni()) })
 	c.add("log type", false, plan, c.checkLogType)
 	c.add("log directory "+c.logDir, false, plan, c.checkLogDir)
 	c.add("log control file "+logControlFile, false, plan, c.checkControlFile)
 	errorLogs := mq.JoinPath(c.dataDir, "errors")
-	c.add("error log "+errorLogs, true, plan, func(result *platform.Checked) { c.checkReadFile(result, mq.JoinPath(errorLogs, "AMQERR01.LOG")) })
+	c.add("error log "+errorLogs, true, plan, func(result *platform.CheckResult) { c.checkReadFile(result, mq.JoinPath(errorLogs, "AMQERR01.LOG")) })
 	c.add("free space in the log file system", true, plan, c.queryCheck(mq.Space, c.logDir))
 	c.add("units of work that hold the restart point", true, plan, c.queryCheck(mq.MQSC, queryConnections))
 	c.add("queues that hold the media recovery point", true, plan, c.queryCheck(mq.MQSC, queryQueueStatus))
@@ -35,7 +35,7 @@ func (c *checker) checkQueries() {
 	c.add("free space in the log file system for media images", false, images, c.queryCheck(mq.Space, c.logDir))
 }
 
-func (c *checker) checkUser(result *platform.Checked) {
+func (c *checker) checkUser(result *platform.CheckResult) {
 	body, err := c.query(result, mq.CTL, "id")
 	switch {
 	case err != nil:
@@ -47,7 +47,7 @@ func (c *checker) checkUser(result *platform.Checked) {
 	}
 }
 
-func (c *checker) checkStatus(result *platform.Checked) {
+func (c *checker) checkStatus(result *platform.CheckResult) {
 	if _, err := c.readStatus(result); err != nil {
 		c.recordFailure(result, err, c.displayGrants)
 		return
@@ -66,7 +66,7 @@ func (c *checker) displayGrants() []string {
 
 // recordFailure records a failed query in result, with the grants if it was not
 // authorized.
-func (c *checker) recordFailure(result *platform.Checked, err error, grant func() []string) {
+func (c *checker) recordFailure(result *platform.CheckResult, err error, grant func() []string) {
 	var cause failureCause
 	cause, result.Detail = classifyFailure(err)
 	if cause != causeUnknown {
@@ -78,8 +78,8 @@ func (c *checker) recordFailure(result *platform.Checked, err error, grant func(
 }
 
 // queryCheck returns a check that a query succeeds.
-func (c *checker) queryCheck(language mq.Language, text string) func(*platform.Checked) {
-	return func(result *platform.Checked) {
+func (c *checker) queryCheck(language mq.Language, text string) func(*platform.CheckResult) {
+	return func(result *platform.CheckResult) {
 		grant := c.displayGrants
 		if language != mq.MQSC {
 			grant = c.joinAdminGroup
@@ -93,7 +93,7 @@ func (c *checker) queryCheck(language mq.Language, text string) func(*platform.C
 }
 
 // checkRecoveryPoints checks for RECLOG and MEDIALOG. A circular log has neither.
-func (c *checker) checkRecoveryPoints(result *platform.Checked) {
+func (c *checker) checkRecoveryPoints(result *platform.CheckResult) {
 	_, err := c.readStatus(result)
 	kind, _, _ := c.logType()
 	restart, _ := c.status.Get("RECLOG")
@@ -111,7 +111,7 @@ func (c *checker) checkRecoveryPoints(result *platform.Checked) {
 	}
 }
 
-func (c *checker) checkDataDir(result *platform.Checked) {
+func (c *checker) checkDataDir(result *platform.CheckResult) {
 	_, from, err := c.findDataDir(result)
 	switch {
 	case err == nil:
@@ -122,7 +122,7 @@ func (c *checker) checkDataDir(result *platform.Checked) {
 	}
 }
 
-func (c *checker) checkReadFile(result *platform.Checked, path string) {
+func (c *checker) checkReadFile(result *platform.CheckResult, path string) {
 	if _, err := c.query(result, mq.File, path); err != nil {
 		c.recordFailure(result, err, c.joinAdminGroup)
 		return
@@ -130,7 +130,7 @@ func (c *checker) checkReadFile(result *platform.Checked, path string) {
 	result.Verdict = platform.Yes
 }
 
-func (c *checker) checkLogType(result *platform.Checked) {
+func (c *checker) checkLogType(result *platform.CheckResult) {
 	_, _ = c.readStatus(result)
 	_, _ = c.query(result, mq.File, c.qmIni())
 	kind, management, problem := c.logType()
@@ -142,14 +142,14 @@ func (c *checker) checkLogType(result *platform.Checked) {
 		result.Verdict = platform.No
 	default:
 		result.Verdict = platform.Yes
-		result.What += " " + string(kind)
+		result.Description += " " + string(kind)
 		if kind == mqini.Linear {
-			result.What += ", LogManagement=" + string(management)
+			result.Description += ", LogManagement=" + string(management)
 		}
 	}
 }
 
-func (c *checker) checkLogDir(result *platform.Checked) {
+func (c *checker) checkLogDir(result *platform.CheckResult) {
 	_, err := c.query(result, mq.LogDir, c.logDir)
 	switch {
 	case err != nil:
@@ -157,13 +157,13 @@ func (c *checker) checkLogDir(result *platform.Checked) {
 	case len(c.extents) == 0:
 		result.Verdict, result.Detail = platform.No, "the directory contains no log extents"
 	default:
-		result.Verdict, result.Log = platform.Yes, c.logDir
+		result.Verdict, result.LogDir = platform.Yes, c.logDir
 	}
 }
 
 // checkControlFile looks for the log control file. Depending on the release it is in the
 // log directory or in its parent.
-func (c *checker) checkControlFile(result *platform.Checked) {
+func (c *checker) checkControlFile(result *platform.CheckResult) {
 	_, err := c.query(result, mq.LogDir, parentDir(c.logDir))
 	switch {
 	case c.hasControlFile:
@@ -204,7 +204,7 @@ var (
 // classifyFailure returns the cause of a failed query and the line that explains it, or
 // else the first line.
 func classifyFailure(err error) (failureCause, string) {
-	var failed *mq.Failed
+	var failed *mq.QueryError
 	if !errors.As(err, &failed) {
 		switch {
 		case errors.Is(err, fs.ErrPermission):

@@ -57,7 +57,7 @@ AMQ8409I: Display Queue details.
 `
 
 // runChecks checks healthyHost after replacing each pair of old and new text in changes.
-func runChecks(t *testing.T, needs platform.Needs, changes ...string) []platform.Checked {
+func runChecks(t *testing.T, needs platform.Needs, changes ...string) []platform.CheckResult {
 	t.Helper()
 	text := healthyHost
 	for i := 0; i < len(changes); i += 2 {
@@ -75,8 +75,8 @@ func runChecks(t *testing.T, needs platform.Needs, changes ...string) []platform
 		t.Fatal(err)
 	}
 	for _, result := range results {
-		if len(result.Questions) == 0 || len(result.For) == 0 {
-			t.Errorf("%s: queries %q, uses %v", result.What, result.Questions, result.For)
+		if len(result.Queries) == 0 || len(result.Uses) == 0 {
+			t.Errorf("%s: queries %q, uses %v", result.Description, result.Queries, result.Uses)
 		}
 		if result.Verdict == platform.No && result.Detail == "" || result.Verdict == platform.Yes && len(result.Grant) > 0 {
 			t.Errorf("%+v", result)
@@ -87,10 +87,10 @@ func runChecks(t *testing.T, needs platform.Needs, changes ...string) []platform
 
 // failures summarizes the results that did not pass, by their first three words and their
 // verdict.
-func failures(results []platform.Checked) []string {
+func failures(results []platform.CheckResult) []string {
 	var list []string
 	for _, result := range notPassed(results) {
-		fields := strings.Fields(result.What)
+		fields := strings.Fields(result.Description)
 		list = append(list, strings.Join(fields[:min(3, len(fields))], " ")+": "+string(result.Verdict))
 	}
 	return list
@@ -183,7 +183,7 @@ func TestCheckSelfManagedLog(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			results := runChecks(t, platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete}}, append(test.changes, memberOfMqm, noMember)...)
 			last := results[len(results)-1]
-			if last.Verdict != platform.Yes || !strings.Contains(last.What, "need not delete") || !strings.Contains(last.What, test.want) || len(notPassed(results)) > 0 {
+			if last.Verdict != platform.Yes || !strings.Contains(last.Description, "need not delete") || !strings.Contains(last.Description, test.want) || len(notPassed(results)) > 0 {
 				t.Errorf("%+v\n%+v", last, notPassed(results))
 			}
 		})
@@ -277,7 +277,7 @@ func FuzzCheckHost(f *testing.F) {
 }
 
 // grants returns the distinct grant commands of results, sorted.
-func grants(results []platform.Checked) []string {
+func grants(results []platform.CheckResult) []string {
 	set := map[string]bool{}
 	for _, result := range results {
 		for _, text := range result.Grant {
@@ -287,20 +287,20 @@ func grants(results []platform.Checked) []string {
 	return slices.Sorted(maps.Keys(set))
 }
 
-func notPassed(results []platform.Checked) []platform.Checked {
-	return slices.DeleteFunc(slices.Clone(results), func(result platform.Checked) bool { return result.Verdict == platform.Yes })
+func notPassed(results []platform.CheckResult) []platform.CheckResult {
+	return slices.DeleteFunc(slices.Clone(results), func(result platform.CheckResult) bool { return result.Verdict == platform.Yes })
 }
 
 // fakeSystem maps a query prefix to its response.
 type fakeSystem map[string]string
 
-func (s fakeSystem) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+func (s fakeSystem) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 	for prefix, body := range s {
 		if strings.HasPrefix(q.Text, prefix) {
-			return mq.Answer{Body: []byte(body)}, nil
+			return mq.Response{Body: []byte(body)}, nil
 		}
 	}
-	return mq.Answer{}, &mq.NotAnswered{Question: q}
+	return mq.Response{}, &mq.NoResponseError{Query: q}
 }
 
 // No grant may contain a name with unprintable characters, whatever its source. The check

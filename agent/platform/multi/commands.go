@@ -110,7 +110,7 @@ func (Driver) CheckScope(target mq.Target, _ string, c plugins.Command) error {
 // checkControlScope requires exactly one "-m NAME". With several the last one would
 // apply, and -mNAME counts as one.
 func checkControlScope(queueManager, text string) error {
-	args, err := classify.ControlWords(text)
+	args, err := classify.ControlArgs(text)
 	if err != nil {
 		return err
 	}

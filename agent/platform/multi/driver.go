@@ -30,7 +30,7 @@ func (Driver) Info() platform.Info {
 }
 
 // Observe reads the queue manager's status and log directory.
-func (Driver) Observe(ctx context.Context, querier mq.Asker, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {
+func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {
 	facts, err := multi.ReadExtents(ctx, querier, target)
 	if err != nil {
 		return platform.Snapshot{}, err
@@ -38,13 +38,13 @@ func (Driver) Observe(ctx context.Context, querier mq.Asker, target mq.Target, _
 	s := platform.Snapshot{
 		Inventories: []recovery.Inventory{facts.Inventory},
 		Segments:    make(map[recovery.SegmentID]platform.SegmentInfo, len(facts.Extents)),
-		Reverted:    facts.PutBack,
+		Reverted:    facts.Reverted,
 		Directory:   facts.Log.Directory,
 		Foreign:     make(map[string]bool, len(facts.Foreign)),
 	}
 	// If another host runs the queue manager, that host is writing this log.
 	if facts.Log.Host != multi.HostRunning && facts.Log.Host != multi.HostEnded {
-		s.NotLocal = cmp.Or(facts.Log.NotHere, "cannot determine where it runs")
+		s.NotLocal = cmp.Or(facts.Log.NotRunningReason, "cannot determine where it runs")
 	}
 	for _, f := range facts.Foreign {
 		s.Foreign[f.Name] = true
@@ -66,7 +66,7 @@ func extentInfo(e multi.Extent, incarnation string) platform.SegmentInfo {
 	number := strconv.Itoa(e.Number)
 	owner, group, _ := strings.Cut(e.Owner, ":")
 	return platform.SegmentInfo{
-		Facts: store.Facts{First: number, Last: number, Incarnation: incarnation, Mode: e.Mode, Owner: owner, Group: group, Bytes: e.Bytes},
+		Facts: store.Metadata{First: number, Last: number, Incarnation: incarnation, Mode: e.Mode, Owner: owner, Group: group, Bytes: e.Bytes},
 		CopiedBy: func(c recovery.Copy) bool {
 			// A stopped queue manager reports less about its log than the manifest has.
 			same, _ := multi.SameLog(incarnation, c.Incarnation)
@@ -76,8 +76,8 @@ func extentInfo(e multi.Extent, incarnation string) platform.SegmentInfo {
 }
 
 // Preflight tests the user, the queries of a plan and the file permissions.
-func (Driver) Preflight(ctx context.Context, querier mq.Asker, target mq.Target, needs platform.Needs) []platform.Checked {
-	c := &checker{ctx: ctx, target: target, querier: querier, needs: needs, cache: map[mq.Question]cachedResponse{}}
+func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Target, needs platform.Needs) []platform.CheckResult {
+	c := &checker{ctx: ctx, target: target, querier: querier, needs: needs, cache: map[mq.Query]cachedResponse{}}
 	c.gather()
 	c.checkQueries()
 	c.checkPermissions()

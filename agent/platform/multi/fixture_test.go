@@ -57,7 +57,7 @@ func newFixture(t *testing.T, m fakemq.Manager, options ...func(*local.Settings)
 	for _, option := range options {
 		option(&settings)
 	}
-	return &fixture{t, host, Dial(local.New(settings)), m.Name, m.Active()}
+	return &fixture{t, host, Dial(local.New(settings)), m.Name, m.ActiveDir()}
 }
 
 func withTimeout(d time.Duration) func(*local.Settings) {
@@ -75,7 +75,7 @@ func (s *fixture) query(language mq.Language, text string) ([]byte, error) {
 	s.t.Helper()
 	reader, err := s.dialer.Reader(s.t.Context())
 	s.must(err)
-	response, err := reader.Ask(s.t.Context(), mq.Question{Language: language, QueueManager: s.name, Text: text})
+	response, err := reader.Query(s.t.Context(), mq.Query{Language: language, QueueManager: s.name, Text: text})
 	s.must(reader.Close())
 	return response.Body, err
 }
@@ -135,7 +135,7 @@ func (s *fixture) calls() []string {
 func (s *fixture) gatedWriter() connect.Writer {
 	s.t.Helper()
 	target := mq.Target{Name: s.name, Platform: mq.Multiplatforms}
-	w, err := connect.New(connect.Apply, map[string]connect.Dialer{s.name: s.dialer}).Writer(context.Background(), target, Driver{})
+	w, err := connect.NewGate(connect.Apply, map[string]connect.Dialer{s.name: s.dialer}).Writer(context.Background(), target, Driver{})
 	s.must(err)
 	s.t.Cleanup(func() { s.must(w.Close()) })
 	return w

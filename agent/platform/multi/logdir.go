@@ -47,7 +47,7 @@ func (s *session) openLogDir(ctx context.Context, queueManager string) (*logDir,
 	case configured.Known() && !s.sameLog(dirPath, configured.Value):
 		return nil, fmt.Errorf("%w: LOGPATH is %s but LogPath in qm.ini is %s", connect.ErrNotLogDir, dirPath, configured.Value)
 	}
-	dirPath = mqini.ActiveFolder(dirPath)
+	dirPath = mqini.ActiveDir(dirPath)
 	dir, err := s.host.Files.OpenDir(ctx, dirPath)
 	if err != nil {
 		return nil, fmt.Errorf("opening the log of queue manager %s: %w", queueManager, err)
@@ -67,13 +67,13 @@ func (s *session) sameLog(a, b string) bool {
 	if !s.isLocal {
 		return false
 	}
-	realA, errA := filepath.EvalSymlinks(mqini.ActiveFolder(a))
-	realB, errB := filepath.EvalSymlinks(mqini.ActiveFolder(b))
+	realA, errA := filepath.EvalSymlinks(mqini.ActiveDir(a))
+	realB, errB := filepath.EvalSymlinks(mqini.ActiveDir(b))
 	return errA == nil && errB == nil && realA == realB
 }
 
 // refreshStatus queries the log status. On failure the cached status remains.
-func (s *session) refreshStatus(ctx context.Context, queueManager string) (parsed mqsc.Answer, err error) {
+func (s *session) refreshStatus(ctx context.Context, queueManager string) (parsed mqsc.Response, err error) {
 	for _, query := range []string{queryStatus, queryLogStatus} {
 		queryCtx, cancel := context.WithTimeout(ctx, s.host.Timeout)
 		_, parsed, err = s.runmqsc(queryCtx, queueManager, query)

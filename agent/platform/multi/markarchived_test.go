@@ -109,7 +109,7 @@ func TestRejectionOutput(t *testing.T) {
 		"with stderr":  {connect.ExecResult{Stdout: framed("AMQ7998E: No."), Stderr: []byte("beside\n"), ExitCode: 10}, "AMQ7998E: No.\nbeside\n"},
 		"not run":      {connect.ExecResult{Stdout: []byte("5724-H72 (C) Copyright IBM Corp. 1994, 2024.\r\nStarting MQSC for queue manager QM1.\r\n\r\nAMQ8146E: not available.\r\n"), ExitCode: 20}, "AMQ8146E: not available.\r\n"},
 	} {
-		for kind, parse := range map[string]func(string, connect.ExecResult) (mqsc.Answer, error){"display": parseDisplay, "change": parseChange} {
+		for kind, parse := range map[string]func(string, connect.ExecResult) (mqsc.Response, error){"display": parseDisplay, "change": parseChange} {
 			var failed *connect.ExitError
 			if _, err := parse("QM1", test.result); !errors.As(err, &failed) || string(failed.Output) != test.want {
 				t.Errorf("%s, %s: %v, %q, want %q", name, kind, err, failed.Output, test.want)
@@ -155,7 +155,7 @@ func TestMarkArchivedFails(t *testing.T) {
 		t.Errorf("%s, %v", state, err)
 	}
 	c := plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "SET LOG ARCHIVED(S0000100.LOG)"}
-	if _, state, err := s.gatedWriter().Do(t.Context(), c); state != plugins.Failed || !errors.As(err, new(*mq.Refused)) {
+	if _, state, err := s.gatedWriter().Do(t.Context(), c); state != plugins.Failed || !errors.As(err, new(*mq.RefusedError)) {
 		t.Errorf("SET LOG through Do: %s, %v", state, err)
 	}
 }

@@ -81,15 +81,15 @@ func backupStart(inventory recovery.Inventory) (extent, position string, err err
 	restart, media := oldestRequiredExtent(inventory, recovery.Restart), oldestRequiredExtent(inventory, recovery.Media)
 	if restart == "" || media == "" {
 		reasons := []string{unknown}
-		for _, f := range inventory.Open {
+		for _, f := range inventory.Findings {
 			if f.Severity == finding.Critical {
 				reasons = append(reasons, f.Text)
 			}
 		}
 		return "", "", errors.New(strings.Join(reasons, "; "))
 	}
-	for _, required := range inventory.Needs {
-		if required.Logged {
+	for _, required := range inventory.Required {
+		if required.FromErrorLog {
 			return "", "", fmt.Errorf("%s; only the error log reports %s (%s)", unknown, required.Name, required.Source)
 		}
 	}
@@ -98,9 +98,9 @@ func backupStart(inventory recovery.Inventory) (extent, position string, err err
 
 // oldestRequiredExtent returns the oldest extent in which a required range of the
 // given kind starts, or "" if there is none.
-func oldestRequiredExtent(inventory recovery.Inventory, kind recovery.NeedKind) string {
+func oldestRequiredExtent(inventory recovery.Inventory, kind recovery.RangeKind) string {
 	oldest := ""
-	for _, required := range inventory.Needs {
+	for _, required := range inventory.Required {
 		if letter, _, err := mq.ParseExtent(required.Name); required.Kind != kind || err != nil || letter != mq.LogExtent {
 			continue
 		}

@@ -26,28 +26,28 @@ var validQueueManagerName = regexp.MustCompile(`^[A-Za-z0-9._/%]{1,48}$`)
 
 // Query runs one query. Queries about agent state get an empty response; see
 // [connect.WithAgentState].
-func (r reader) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (r reader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	class, _, err := classify.Classify(q.Language, q.Text)
 	switch {
 	case err != nil:
-		return mq.Answer{}, &mq.Refused{Question: q, Why: err.Error()}
+		return mq.Response{}, &mq.RefusedError{Query: q, Reason: err.Error()}
 	case class != classify.Display:
-		return mq.Answer{}, &mq.Refused{Question: q, Why: "it is not a display command (class: " + class.String() + ")"}
+		return mq.Response{}, &mq.RefusedError{Query: q, Reason: "it is not a display command (class: " + class.String() + ")"}
 	case !validQueueManagerName.MatchString(q.QueueManager):
-		return mq.Answer{}, &mq.Refused{Question: q, Why: fmt.Sprintf("%q is not a valid queue manager name", q.QueueManager)}
+		return mq.Response{}, &mq.RefusedError{Query: q, Reason: fmt.Sprintf("%q is not a valid queue manager name", q.QueueManager)}
 	case ctx.Err() != nil:
-		return mq.Answer{}, ctx.Err()
+		return mq.Response{}, ctx.Err()
 	}
 	queryCtx, cancel := context.WithTimeout(ctx, r.host.Timeout)
 	defer cancel()
 	body, err := r.dispatch(queryCtx, q)
 	if err == nil {
-		return mq.Answer{Body: body, At: r.host.Now()}, nil
+		return mq.Response{Body: body, At: r.host.Now()}, nil
 	}
-	return mq.Answer{}, r.queryError(ctx, q, err)
+	return mq.Response{}, r.queryError(ctx, q, err)
 }
 
-func (s *session) dispatch(ctx context.Context, q mq.Question) ([]byte, error) {
+func (s *session) dispatch(ctx context.Context, q mq.Query) ([]byte, error) {
 	switch q.Language {
 	case mq.MQSC:
 		response, _, err := s.runmqsc(ctx, q.QueueManager, q.Text)
@@ -60,7 +60,7 @@ func (s *session) dispatch(ctx context.Context, q mq.Question) ([]byte, error) {
 		return s.host.Files.List(ctx, q.Text)
 	case mq.Space:
 		return s.host.Files.Space(ctx, q.Text)
-	case mq.Store, mq.Note, mq.HoldOn, mq.History:
+	case mq.Store, mq.Note, mq.Hold, mq.History:
 		return nil, nil
 	default:
 		return nil, errUnsupportedQuery
@@ -76,20 +76,20 @@ func (s *session) resolvePath(path string) string {
 }
 
 // queryError converts err to one of the errors of [mq.Querier].
-func (s *session) queryError(ctx context.Context, q mq.Question, err error) error {
+func (s *session) queryError(ctx context.Context, q mq.Query, err error) error {
 	var failed *connect.ExitError
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(err, errUnsupportedQuery), q.Language == mq.File && isNotExist(err):
-		return &mq.NotAnswered{Question: q}
+		return &mq.NoResponseError{Query: q}
 	case errors.Is(err, context.DeadlineExceeded):
-		return &mq.TimedOut{Question: q, After: s.host.Timeout}
+		return &mq.TimeoutError{Query: q, After: s.host.Timeout}
 	case errors.As(err, &failed):
 		body := append([]byte(failed.Error()+"\n"), failed.Output...)
-		return &mq.Failed{Question: q, Body: body[:min(len(body), connect.MaxStderr)]}
+		return &mq.QueryError{Query: q, Body: body[:min(len(body), connect.MaxStderr)]}
 	default:
-		return &mq.Failed{Question: q, Body: []byte(err.Error() + "\n")}
+		return &mq.QueryError{Query: q, Body: []byte(err.Error() + "\n")}
 	}
 }
 
@@ -112,7 +112,7 @@ var qmnamePattern = regexp.MustCompile(`\bQMNAME\(([^)]*)\)`)
 // runControl runs a read-only control command. A nonzero exit code is a
 // [*connect.ExitError].
 func (s *session) runControl(ctx context.Context, queueManager, text string) ([]byte, error) {
-	args, err := classify.ControlWords(text)
+	args, err := classify.ControlArgs(text)
 	if err != nil {
 		return nil, err
 	}

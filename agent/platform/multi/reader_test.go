@@ -24,7 +24,7 @@ func TestQueries(t *testing.T) { forEachFSUnlessShort(t, defaultManager(), testQ
 func testQueries(t *testing.T, s *fixture) {
 	body, err := s.query(mq.MQSC, "DISPLAY QMSTATUS ALL")
 	s.must(err)
-	response, err := mqsc.ParseAnswer(body)
+	response, err := mqsc.ParseResponse(body)
 	s.must(err)
 	for name, want := range map[string]string{
 		"QMNAME": "QM.1", "CURRLOG": "S0000130.LOG", "RECLOG": "S0000112.LOG", "MEDIALOG": "S0000120.LOG",
@@ -65,23 +65,23 @@ func TestRefusedAndUnsupportedQueries(t *testing.T) {
 		text     string
 		want     any
 	}{
-		{mq.MQSC, "SET LOG ARCHIVED(S0000100.LOG)", new(*mq.Refused)},
-		{mq.MQSC, "DISPLAY QMSTATUS\nDELETE QLOCAL(A)", new(*mq.Refused)},
-		{mq.CTL, "rcdmqimg -m QM.1 -t all '*'", new(*mq.Refused)},
-		{mq.CTL, "sh -c 'rm x'", new(*mq.Refused)},
-		{mq.CTL, "dspmq; rm x", new(*mq.Refused)},
-		{mq.CTL, "dmpmqlog -m QM.1", new(*mq.NotAnswered)}, // it prints message bodies
-		{mq.SQL, "QSYS2.JOURNAL_INFO", new(*mq.NotAnswered)},
-		{mq.File, "/no/such/file", new(*mq.NotAnswered)},
-		{mq.File, s.log, new(*mq.Failed)}, // a directory
-		{mq.LogDir, "/no/such/dir", new(*mq.Failed)},
+		{mq.MQSC, "SET LOG ARCHIVED(S0000100.LOG)", new(*mq.RefusedError)},
+		{mq.MQSC, "DISPLAY QMSTATUS\nDELETE QLOCAL(A)", new(*mq.RefusedError)},
+		{mq.CTL, "rcdmqimg -m QM.1 -t all '*'", new(*mq.RefusedError)},
+		{mq.CTL, "sh -c 'rm x'", new(*mq.RefusedError)},
+		{mq.CTL, "dspmq; rm x", new(*mq.RefusedError)},
+		{mq.CTL, "dmpmqlog -m QM.1", new(*mq.NoResponseError)}, // it prints message bodies
+		{mq.SQL, "QSYS2.JOURNAL_INFO", new(*mq.NoResponseError)},
+		{mq.File, "/no/such/file", new(*mq.NoResponseError)},
+		{mq.File, s.log, new(*mq.QueryError)}, // a directory
+		{mq.LogDir, "/no/such/dir", new(*mq.QueryError)},
 	} {
 		if _, err := s.query(test.language, test.text); !errors.As(err, test.want) {
 			t.Errorf("%s: %v, want %T", test.text, err, test.want)
 		}
 	}
 	s.name = "QM1;rm"
-	if _, err := s.query(mq.MQSC, "DISPLAY QMSTATUS"); !errors.As(err, new(*mq.Refused)) {
+	if _, err := s.query(mq.MQSC, "DISPLAY QMSTATUS"); !errors.As(err, new(*mq.RefusedError)) {
 		t.Errorf("invalid queue manager name: %v", err)
 	}
 	if calls := s.calls(); len(calls) > 0 {
@@ -98,18 +98,18 @@ func TestInvalidResponses(t *testing.T) {
 		want      any
 		wantText  string
 	}{
-		{fakemq.German, time.Minute, new(*mq.Failed), "English"},
-		{fakemq.Half, time.Minute, new(*mq.Failed), "incomplete"},
-		{fakemq.Killed, time.Minute, new(*mq.Failed), "signal"},
-		{fakemq.Garbage, time.Minute, new(*mq.Failed), "no line names the queue manager"},
-		{fakemq.Another, time.Minute, new(*mq.Failed), `"OTHER"`},
-		{fakemq.Refusing, time.Minute, new(*mq.Failed), "AMQ8135E: Not authorized. (exit code 10)"},
-		{fakemq.Failing, time.Minute, new(*mq.Failed), "AMQ8146E: IBM MQ queue manager not available. (exit code 20)"},
-		{fakemq.Forking, time.Minute, new(*mq.Failed), "holds the pipe open"},
-		{fakemq.Flooding, time.Minute, new(*mq.Failed), "more than 64 MiB"},
-		{fakemq.Hanging, time.Second, new(*mq.TimedOut), "1s"},
-		{fakemq.IgnoringSignals, time.Second, new(*mq.TimedOut), "1s"},
-		{fakemq.Trickling, time.Second, new(*mq.TimedOut), "1s"},
+		{fakemq.German, time.Minute, new(*mq.QueryError), "English"},
+		{fakemq.Truncated, time.Minute, new(*mq.QueryError), "incomplete"},
+		{fakemq.Killed, time.Minute, new(*mq.QueryError), "signal"},
+		{fakemq.Garbage, time.Minute, new(*mq.QueryError), "no line names the queue manager"},
+		{fakemq.WrongManager, time.Minute, new(*mq.QueryError), `"OTHER"`},
+		{fakemq.Refusing, time.Minute, new(*mq.QueryError), "AMQ8135E: Not authorized. (exit code 10)"},
+		{fakemq.Failing, time.Minute, new(*mq.QueryError), "AMQ8146E: IBM MQ queue manager not available. (exit code 20)"},
+		{fakemq.Forking, time.Minute, new(*mq.QueryError), "holds the pipe open"},
+		{fakemq.Flooding, time.Minute, new(*mq.QueryError), "more than 64 MiB"},
+		{fakemq.Hanging, time.Second, new(*mq.TimeoutError), "1s"},
+		{fakemq.IgnoringSignals, time.Second, new(*mq.TimeoutError), "1s"},
+		{fakemq.Trickling, time.Second, new(*mq.TimeoutError), "1s"},
 	}
 	results := make([]queryResult, len(tests))
 	var wg sync.WaitGroup
@@ -118,7 +118,7 @@ func TestInvalidResponses(t *testing.T) {
 			continue // 64 MiB is slow under the race detector
 		}
 		s := newFixture(t, defaultManager(), withTimeout(test.limit))
-		s.must(s.host.Behave("runmqsc", test.behaviour))
+		s.must(s.host.SetBehaviour("runmqsc", test.behaviour))
 		wg.Go(func() { results[i] = s.tryQuery(mq.MQSC, "DISPLAY QMSTATUS ALL") })
 	}
 	wg.Wait()
@@ -144,7 +144,7 @@ func (s *fixture) tryQuery(language mq.Language, text string) queryResult {
 	if err != nil {
 		return queryResult{nil, err}
 	}
-	response, err := reader.Ask(s.t.Context(), mq.Question{Language: language, QueueManager: s.name, Text: text})
+	response, err := reader.Query(s.t.Context(), mq.Query{Language: language, QueueManager: s.name, Text: text})
 	return queryResult{response.Body, errors.Join(err, reader.Close())}
 }
 
@@ -156,12 +156,12 @@ func TestTimeoutInContainer(t *testing.T) {
 	var wg sync.WaitGroup
 	for i, behaviour := range behaviours {
 		s := newFixture(t, defaultManager(), withTimeout(time.Second), func(s *local.Settings) { s.Prefix = []string{"env"} })
-		s.must(s.host.Behave("dspmq", behaviour))
+		s.must(s.host.SetBehaviour("dspmq", behaviour))
 		wg.Go(func() { results[i] = s.tryQuery(mq.CTL, "dspmq -m QM.1 -o status -x") })
 	}
 	wg.Wait()
 	for i, behaviour := range behaviours {
-		if err := results[i].err; !errors.As(err, new(*mq.TimedOut)) {
+		if err := results[i].err; !errors.As(err, new(*mq.TimeoutError)) {
 			t.Errorf("%s: %v", behaviour, err)
 		}
 	}
@@ -169,8 +169,8 @@ func TestTimeoutInContainer(t *testing.T) {
 
 func TestControlCommandFailures(t *testing.T) {
 	s := newFixture(t, defaultManager())
-	s.must(s.host.Behave("dspmq", fakemq.Another))
-	if _, err := s.query(mq.CTL, "dspmq -m QM.1 -o status -x"); !errors.As(err, new(*mq.Failed)) || !errorContains(err, `"OTHER"`) {
+	s.must(s.host.SetBehaviour("dspmq", fakemq.WrongManager))
+	if _, err := s.query(mq.CTL, "dspmq -m QM.1 -o status -x"); !errors.As(err, new(*mq.QueryError)) || !errorContains(err, `"OTHER"`) {
 		t.Errorf("%v", err)
 	}
 	if _, err := s.query(mq.CTL, "dspmqinf NONE"); !errorContains(err, "AMQ7048E", "exit code 36") {
@@ -225,12 +225,12 @@ func FuzzParseDisplay(f *testing.F) {
 // connection.
 func TestCallerDeadline(t *testing.T) {
 	s := newFixture(t, defaultManager())
-	s.must(s.host.Behave("runmqsc", fakemq.Hanging))
+	s.must(s.host.SetBehaviour("runmqsc", fakemq.Hanging))
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	reader, err := s.dialer.Reader(t.Context())
 	s.must(err)
-	if _, err := reader.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: s.name, Text: "DISPLAY QMSTATUS"}); !errors.Is(err, context.DeadlineExceeded) || errors.As(err, new(*mq.TimedOut)) {
+	if _, err := reader.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: s.name, Text: "DISPLAY QMSTATUS"}); !errors.Is(err, context.DeadlineExceeded) || errors.As(err, new(*mq.TimeoutError)) {
 		t.Errorf("%v", err)
 	}
 }
@@ -245,8 +245,8 @@ func TestTimeoutKillsChildren(t *testing.T) {
 	var pid []byte
 	for limit := 100 * time.Millisecond; len(pid) == 0; limit *= 2 {
 		m := openSession(t, local.Settings{Bin: dir, Timeout: limit})
-		_, err := reader{m}.Ask(t.Context(), mq.Question{Language: mq.CTL, QueueManager: "QM1", Text: "dspmq"})
-		if !errors.As(err, new(*mq.TimedOut)) {
+		_, err := reader{m}.Query(t.Context(), mq.Query{Language: mq.CTL, QueueManager: "QM1", Text: "dspmq"})
+		if !errors.As(err, new(*mq.TimeoutError)) {
 			t.Fatal(err)
 		}
 		pid, _ = os.ReadFile(filepath.Join(dir, "pid"))
@@ -264,8 +264,8 @@ func TestTimeoutKillsChildren(t *testing.T) {
 
 func TestMissingProgram(t *testing.T) {
 	m := openSession(t, local.Settings{Bin: t.TempDir()})
-	_, err := reader{m}.Ask(t.Context(), mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"})
-	if !errors.As(err, new(*mq.Failed)) || !errorContains(err, "cannot run", "runmqsc") {
+	_, err := reader{m}.Query(t.Context(), mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"})
+	if !errors.As(err, new(*mq.QueryError)) || !errorContains(err, "cannot run", "runmqsc") {
 		t.Errorf("%v", err)
 	}
 }
@@ -277,7 +277,7 @@ func TestUnreadableFiles(t *testing.T) {
 	if err := exec.CommandContext(t.Context(), "mkfifo", pipe).Run(); err != nil {
 		t.Skip(err)
 	}
-	if _, err := s.query(mq.File, pipe); !errors.As(err, new(*mq.Failed)) || !errorContains(err, "not a regular file") {
+	if _, err := s.query(mq.File, pipe); !errors.As(err, new(*mq.QueryError)) || !errorContains(err, "not a regular file") {
 		t.Errorf("%v", err)
 	}
 	large := filepath.Join(t.TempDir(), "large")

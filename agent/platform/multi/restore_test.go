@@ -115,7 +115,7 @@ func TestRestoreRefusesRemoteLog(t *testing.T) {
 		for _, status := range []string{"Running elsewhere", "Running as standby", "Running as secondary", "Replica", "Starting"} {
 			s.change(func(m *fakemq.Manager) { m.Status, m.Ended = status, true })
 			copied := recovery.Copy{Segment: s.id(105), Bytes: 65536}
-			if _, err := w.Restore(t.Context(), copied, connect.Store{}, bytes.NewReader(make([]byte, 65536))); !errors.Is(err, connect.ErrNotHere) {
+			if _, err := w.Restore(t.Context(), copied, connect.Store{}, bytes.NewReader(make([]byte, 65536))); !errors.Is(err, connect.ErrNotLocal) {
 				t.Errorf("%s: %v", status, err)
 			}
 		}

@@ -35,12 +35,12 @@ var (
 // The command is passed on standard input in bindings mode, which every MQ version
 // supports. The caller must have used [classify.Classify] to ensure that text is a single
 // command.
-func (s *session) runmqsc(ctx context.Context, queueManager, text string) (mq.Answer, mqsc.Answer, error) {
+func (s *session) runmqsc(ctx context.Context, queueManager, text string) (mq.Response, mqsc.Response, error) {
 	input := strings.NewReader(text + "\nend\n")
 	result, err := s.host.Exec.Run(ctx, []string{"runmqsc", queueManager}, input)
-	response := mq.Answer{Body: result.Stdout, At: s.host.Now()}
+	response := mq.Response{Body: result.Stdout, At: s.host.Now()}
 	if err != nil {
-		return response, mqsc.Answer{}, err
+		return response, mqsc.Response{}, err
 	}
 	parse := parseChange
 	if class, _, _ := classify.Classify(mq.MQSC, text); class == classify.Display {
@@ -55,7 +55,7 @@ func (s *session) runmqsc(ctx context.Context, queueManager, text string) (mq.An
 
 // parseDisplay parses the response to a display command. Finding no objects is not an
 // error.
-func parseDisplay(queueManager string, result connect.ExecResult) (mqsc.Answer, error) {
+func parseDisplay(queueManager string, result connect.ExecResult) (mqsc.Response, error) {
 	parsed, err := parseOutput(queueManager, result)
 	if err != nil {
 		return parsed, err
@@ -70,7 +70,7 @@ func parseDisplay(queueManager string, result connect.ExecResult) (mqsc.Answer, 
 // parseChange parses the response to a change. An object that was not found is a
 // rejection. A response without any message has an unknown outcome regardless of the exit
 // code, because the message IDs that confirm SET LOG are undocumented.
-func parseChange(queueManager string, result connect.ExecResult) (mqsc.Answer, error) {
+func parseChange(queueManager string, result connect.ExecResult) (mqsc.Response, error) {
 	parsed, err := parseOutput(queueManager, result)
 	if err != nil {
 		return parsed, err
@@ -89,7 +89,7 @@ func parseChange(queueManager string, result connect.ExecResult) (mqsc.Answer, e
 
 // rejection returns the error for a rejected command. Its output holds the queue
 // manager's messages without runmqsc's framing.
-func rejection(result connect.ExecResult, parsed mqsc.Answer, cause mqsc.Message) *connect.ExitError {
+func rejection(result connect.ExecResult, parsed mqsc.Response, cause mqsc.Message) *connect.ExitError {
 	var body []byte
 	for _, message := range parsed.Messages {
 		body = append(append(body, formatMessage(message)...), '\n')
@@ -105,36 +105,36 @@ func rejection(result connect.ExecResult, parsed mqsc.Answer, cause mqsc.Message
 
 // parseOutput parses the output of runmqsc. It fails unless the output is complete, in
 // English and from the given queue manager.
-func parseOutput(queueManager string, result connect.ExecResult) (mqsc.Answer, error) {
+func parseOutput(queueManager string, result connect.ExecResult) (mqsc.Response, error) {
 	if result.ExitCode != exitSuccess && result.ExitCode != exitCommandFailed {
 		failed := connect.NewExitError(result)
 		failed.Output = preamblePattern.ReplaceAll(failed.Output, nil)
-		return mqsc.Answer{}, failed
+		return mqsc.Response{}, failed
 	}
 	banner := bannerPattern.FindSubmatch(result.Stdout)
 	switch {
 	case banner == nil && messageIDPattern.Match(result.Stdout):
-		return mqsc.Answer{}, errors.New("cannot parse the response: it is not in English, although runmqsc ran with LC_ALL=C")
+		return mqsc.Response{}, errors.New("cannot parse the response: it is not in English, although runmqsc ran with LC_ALL=C")
 	case banner == nil:
-		return mqsc.Answer{}, errors.New("unexpected output from runmqsc: no line names the queue manager")
+		return mqsc.Response{}, errors.New("unexpected output from runmqsc: no line names the queue manager")
 	case string(banner[1]) != queueManager:
-		return mqsc.Answer{}, fmt.Errorf("queue manager %q responded instead of %s", banner[1], queueManager)
+		return mqsc.Response{}, fmt.Errorf("queue manager %q responded instead of %s", banner[1], queueManager)
 	case !trailerPattern.Match(result.Stdout):
-		return mqsc.Answer{}, errors.New("the response is incomplete: the final command count is missing")
+		return mqsc.Response{}, errors.New("the response is incomplete: the final command count is missing")
 	}
-	parsed, err := mqsc.ParseAnswer(result.Stdout)
+	parsed, err := mqsc.ParseResponse(result.Stdout)
 	if err != nil {
-		return mqsc.Answer{}, fmt.Errorf("the response is malformed: %w", err)
+		return mqsc.Response{}, fmt.Errorf("the response is malformed: %w", err)
 	}
 	if other := otherQueueManager(parsed, queueManager); other != "" {
-		return mqsc.Answer{}, fmt.Errorf("the response is about queue manager %q, not %s", other, queueManager)
+		return mqsc.Response{}, fmt.Errorf("the response is about queue manager %q, not %s", other, queueManager)
 	}
 	return parsed, nil
 }
 
 // otherQueueManager returns the name of any other queue manager that the response
 // describes, or "".
-func otherQueueManager(parsed mqsc.Answer, queueManager string) string {
+func otherQueueManager(parsed mqsc.Response, queueManager string) string {
 	for _, object := range parsed.Objects {
 		if name, ok := object.Get("QMNAME"); ok && isQueueManagerObject(object) && name != queueManager {
 			return name
@@ -152,7 +152,7 @@ func isQueueManagerObject(object mqsc.Object) bool {
 // firstError returns the first message of severity E, S or T, or a syntax error (AMQ8405,
 // AMQ8406), which has severity I. It ignores "not found" messages. Versions before 9.0.4
 // print no severity, so there only the exit code shows a failure.
-func firstError(parsed mqsc.Answer) (mqsc.Message, bool) {
+func firstError(parsed mqsc.Response) (mqsc.Message, bool) {
 	for _, message := range parsed.Messages {
 		isError := strings.ContainsAny(message.ID[len(message.ID)-1:], "EST") || message.Is("AMQ8405") || message.Is("AMQ8406")
 		if isError && !message.Is("AMQ8147") && !message.Is("AMQ8420") && !message.Is("AMQ8884") {

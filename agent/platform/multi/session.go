@@ -84,7 +84,7 @@ type logStatus struct {
 
 // cacheStatus records the log status in a response, if any. The writer thereby sees the
 // latest status that any reader received.
-func (s *session) cacheStatus(queueManager string, parsed mqsc.Answer) {
+func (s *session) cacheStatus(queueManager string, parsed mqsc.Response) {
 	for _, object := range parsed.Objects {
 		if !isQueueManagerObject(object) {
 			continue

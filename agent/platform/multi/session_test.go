@@ -56,13 +56,13 @@ func runmqscResult(text string) connect.ExecResult {
 	return connect.ExecResult{Stdout: []byte("Starting MQSC for queue manager QM1.\n\n     1 : x\n" + text + "\nOne MQSC command read.\nNo commands have a syntax error.\nAll valid MQSC commands were processed.\n")}
 }
 
-func queryOnce(t *testing.T, d connect.Dialer, language mq.Language, text string) (mq.Answer, error) {
+func queryOnce(t *testing.T, d connect.Dialer, language mq.Language, text string) (mq.Response, error) {
 	t.Helper()
 	reader, err := d.Reader(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	response, err := reader.Ask(t.Context(), mq.Question{Language: language, QueueManager: "QM1", Text: text})
+	response, err := reader.Query(t.Context(), mq.Query{Language: language, QueueManager: "QM1", Text: text})
 	if err := reader.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +85,7 @@ func TestReaderUsesHost(t *testing.T) {
 		t.Errorf("%q: %v", transport.calls, err)
 	}
 	transport.result = connect.ExecResult{Stderr: []byte("AMQ7048E: The queue manager name is either not valid or not known.\n"), ExitCode: 72}
-	var failed *mq.Failed
+	var failed *mq.QueryError
 	if _, err := queryOnce(t, d, mq.CTL, "dspmqinf QM1"); !errors.As(err, &failed) || !strings.Contains(string(failed.Body), "AMQ7048E") {
 		t.Errorf("exit code 72: %v", err)
 	}

@@ -72,7 +72,7 @@ func (w *writer) closeLogDirs() error {
 }
 
 // Do runs an MQSC command or rcdmqimg.
-func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Answer, plugins.State, error) {
+func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Response, plugins.State, error) {
 	class, _, err := classify.Classify(c.Language, c.Text)
 	switch {
 	case err != nil:
@@ -93,7 +93,7 @@ func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Answer, plugins.
 		return connect.Refuse(c, "only MQSC and control commands can be sent to Multiplatforms")
 	}
 	if err := w.lock(ctx); err != nil {
-		return mq.Answer{}, plugins.Failed, fmt.Errorf("%s: %w", c.Text, err)
+		return mq.Response{}, plugins.Failed, fmt.Errorf("%s: %w", c.Text, err)
 	}
 	defer w.unlock()
 	if c.Language == mq.MQSC {
@@ -106,13 +106,13 @@ func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Answer, plugins.
 	if err == nil && result.ExitCode != 0 {
 		err = connect.NewExitError(result)
 	}
-	return outcome(ctx, c, start, mq.Answer{Body: result.CombinedOutput(), At: w.host.Now()}, err)
+	return outcome(ctx, c, start, mq.Response{Body: result.CombinedOutput(), At: w.host.Now()}, err)
 }
 
 // rcdmqimgArgs returns the arguments for rcdmqimg. It requires -m, without which the
 // command would act on the default queue manager.
 func (w *writer) rcdmqimgArgs(c plugins.Command) ([]string, error) {
-	args, err := classify.ControlWords(c.Text)
+	args, err := classify.ControlArgs(c.Text)
 	switch {
 	case err != nil:
 		return nil, err
@@ -127,7 +127,7 @@ func (w *writer) rcdmqimgArgs(c plugins.Command) ([]string, error) {
 	return append([]string{"rcdmqimg"}, args[1:]...), nil
 }
 
-func (w *writer) sendMQSC(ctx context.Context, c plugins.Command) (mq.Answer, plugins.State, error) {
+func (w *writer) sendMQSC(ctx context.Context, c plugins.Command) (mq.Response, plugins.State, error) {
 	start := time.Now()
 	ctx, cancel := withDefaultTimeout(ctx, w.host.Timeout)
 	defer cancel()
@@ -150,26 +150,26 @@ func withDefaultTimeout(ctx context.Context, timeout time.Duration) (context.Con
 // outcome converts the error from running a command to the results of Do. A command that
 // was rejected or not started changed nothing; after any other error the outcome is
 // unknown. The transport has killed a command that timed out.
-func outcome(ctx context.Context, c plugins.Command, start time.Time, response mq.Answer, err error) (mq.Answer, plugins.State, error) {
+func outcome(ctx context.Context, c plugins.Command, start time.Time, response mq.Response, err error) (mq.Response, plugins.State, error) {
 	var failed *connect.ExitError
 	switch {
 	case err == nil:
 		return response, plugins.Done, nil
 	case errors.As(err, &failed):
 		response.Body = failed.Output
-		return response, plugins.Failed, &connect.MessageError{ID: failed.MessageID, Text: failed.Error(), What: c.Text}
+		return response, plugins.Failed, &connect.MessageError{ID: failed.MessageID, Text: failed.Error(), Request: c.Text}
 	case errors.Is(err, connect.ErrNotSent):
 		return response, plugins.Failed, fmt.Errorf("%s: %w: %w", c.Text, connect.ErrNotSent, err)
 	case ctx.Err() != nil, errors.Is(err, context.DeadlineExceeded):
-		return response, plugins.Unknown, &connect.Timeout{Command: c, After: time.Since(start), Ended: true, Err: err}
+		return response, plugins.Unknown, &connect.TimeoutError{Command: c, After: time.Since(start), JobEnded: true, Err: err}
 	default:
 		return response, plugins.Unknown, fmt.Errorf("%s: %w", c.Text, err)
 	}
 }
 
 // Migrate fails: only z/OS migrates segments.
-func (w *writer) Migrate(_ context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
-	return mq.Answer{}, plugins.Failed, fmt.Errorf("migrating %s: %w", id, errors.ErrUnsupported)
+func (w *writer) Migrate(_ context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
+	return mq.Response{}, plugins.Failed, fmt.Errorf("migrating %s: %w", id, errors.ErrUnsupported)
 }
 
 // MarkArchived sends SET LOG ARCHIVED, which requires LogManagement=Archive.
@@ -177,18 +177,18 @@ func (w *writer) Migrate(_ context.Context, id recovery.SegmentID) (mq.Answer, p
 // The IDs of the response messages are undocumented. Success therefore requires exit code
 // 0, at least one message and no error message, and that ARCHLOG no longer names the
 // extent afterwards. If ARCHLOG cannot be read, the outcome is unknown.
-func (w *writer) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
+func (w *writer) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
 	c, err := markArchivedCommand(id)
 	if err == nil {
 		err = w.lock(ctx)
 	}
 	if err != nil {
-		return mq.Answer{}, plugins.Failed, fmt.Errorf("marking %s as archived: %w", id, err)
+		return mq.Response{}, plugins.Failed, fmt.Errorf("marking %s as archived: %w", id, err)
 	}
 	defer w.unlock()
 	number, err := w.requireMarkable(ctx, id)
 	if err != nil {
-		return mq.Answer{}, plugins.Failed, fmt.Errorf("marking %s as archived: %w: %w", id, connect.ErrNotSent, err)
+		return mq.Response{}, plugins.Failed, fmt.Errorf("marking %s as archived: %w: %w", id, connect.ErrNotSent, err)
 	}
 	response, state, err := w.sendMQSC(ctx, c)
 	if state != plugins.Done {
@@ -262,19 +262,19 @@ func (w *writer) logDirOf(ctx context.Context, queueManager string) (*logDir, er
 
 // Remove deletes one extent. It must be an S file in the queue manager's log directory,
 // be older than the latest CURRLOG and RECLOG, and match the fingerprint.
-func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Answer, plugins.State, error) {
+func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, plugins.State, error) {
 	if err := w.lock(ctx); err != nil {
-		return mq.Answer{}, plugins.Failed, fmt.Errorf("deleting %s: %w", r.Segment, err)
+		return mq.Response{}, plugins.Failed, fmt.Errorf("deleting %s: %w", r.Segment, err)
 	}
 	defer w.unlock()
 	isUncertain, err := w.remove(ctx, r)
 	switch {
 	case err == nil:
-		return mq.Answer{}, plugins.Done, nil
+		return mq.Response{}, plugins.Done, nil
 	case isUncertain:
-		return mq.Answer{}, plugins.Unknown, fmt.Errorf("deleting %s: %w", r.Segment, err)
+		return mq.Response{}, plugins.Unknown, fmt.Errorf("deleting %s: %w", r.Segment, err)
 	}
-	return mq.Answer{}, plugins.Failed, fmt.Errorf("deleting %s: %w", r.Segment, err)
+	return mq.Response{}, plugins.Failed, fmt.Errorf("deleting %s: %w", r.Segment, err)
 }
 
 // remove also reports whether the file may have been deleted despite an error.
@@ -373,7 +373,7 @@ func (w *writer) discard(ctx context.Context, id recovery.SegmentID) error {
 // while the queue manager is stopped, which is when a restart needs it. It returns
 // [connect.ErrExists] if the extent exists, and [connect.ErrNotLocal] if another host may
 // be writing the log.
-func (w *writer) Restore(ctx context.Context, copied recovery.Copy, _ connect.Store, content io.Reader) (mq.Answer, error) {
+func (w *writer) Restore(ctx context.Context, copied recovery.Copy, _ connect.Store, content io.Reader) (mq.Response, error) {
 	id := copied.Segment
 	err := w.lock(ctx)
 	if err == nil {
@@ -381,9 +381,9 @@ func (w *writer) Restore(ctx context.Context, copied recovery.Copy, _ connect.St
 		err = w.restore(ctx, copied, content)
 	}
 	if err != nil {
-		return mq.Answer{}, fmt.Errorf("restoring extent %s: %w", id, err)
+		return mq.Response{}, fmt.Errorf("restoring extent %s: %w", id, err)
 	}
-	return mq.Answer{At: w.host.Now()}, nil
+	return mq.Response{At: w.host.Now()}, nil
 }
 
 func (w *writer) restore(ctx context.Context, copied recovery.Copy, content io.Reader) error {
@@ -418,7 +418,7 @@ func (w *writer) requireLocal(ctx context.Context, queueManager string) error {
 		return err
 	}
 	if state != multi.HostRunning && state != multi.HostEnded {
-		return fmt.Errorf("%w: %s", connect.ErrNotHere, reason)
+		return fmt.Errorf("%w: %s", connect.ErrNotLocal, reason)
 	}
 	return nil
 }

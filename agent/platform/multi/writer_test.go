@@ -110,7 +110,7 @@ func TestRemoveRequiresManualLinearLog(t *testing.T) {
 			must(t, os.Remove(filepath.Join(m.Data, "qm.ini")))
 		}, nil, "qm.ini"},
 		"no stanza": {fakemq.Manager{}, func(t *testing.T, s *fixture, _ fakemq.Manager) {
-			must(t, s.host.Behave("dspmqinf", fakemq.Failing))
+			must(t, s.host.SetBehaviour("dspmqinf", fakemq.Failing))
 			replaceInFile(t, filepath.Join(s.host.Root, "mqs.ini"), "Name=QM1", "Name=QM2")
 		}, nil, "no stanza"},
 		"management ambiguous": {fakemq.Manager{}, func(t *testing.T, _ *fixture, m fakemq.Manager) {
@@ -195,8 +195,8 @@ func TestSymlinkedLog(t *testing.T) {
 	s.must(err)
 	elsewhere := filepath.Join(t.TempDir(), "the disk", "active")
 	s.must(os.MkdirAll(filepath.Dir(elsewhere), 0o700))
-	s.must(os.Rename(m.Active(), elsewhere))
-	s.must(os.Symlink(elsewhere, m.Active()))
+	s.must(os.Rename(m.ActiveDir(), elsewhere))
+	s.must(os.Symlink(elsewhere, m.ActiveDir()))
 	w := s.writer()
 	if _, state, err := w.Remove(t.Context(), s.removal(100)); state != plugins.Done {
 		t.Fatal(err)
@@ -243,7 +243,7 @@ func TestDo(t *testing.T) {
 		{Language: mq.MQSC, QueueManager: s.name, Text: "RESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000100.LOG)"},
 		{Language: mq.CL, QueueManager: s.name, Text: "RCDMQMIMG MQMNAME(X)"},
 	} {
-		if _, state, err := s.writer().Do(t.Context(), c); state != plugins.Failed || !errors.As(err, new(*mq.Refused)) {
+		if _, state, err := s.writer().Do(t.Context(), c); state != plugins.Failed || !errors.As(err, new(*mq.RefusedError)) {
 			t.Errorf("%s: %s, %v", c.Text, state, err)
 		}
 	}
@@ -255,8 +255,8 @@ func TestDo(t *testing.T) {
 func TestDoOutcomes(t *testing.T) {
 	wants := map[fakemq.Behaviour]plugins.State{
 		"": plugins.Done, fakemq.Refusing: plugins.Failed, fakemq.Failing: plugins.Failed,
-		fakemq.Hanging: plugins.Unknown, fakemq.IgnoringSignals: plugins.Unknown, fakemq.Half: plugins.Unknown,
-		fakemq.German: plugins.Unknown, fakemq.Killed: plugins.Unknown, fakemq.Another: plugins.Unknown, fakemq.Garbage: plugins.Unknown,
+		fakemq.Hanging: plugins.Unknown, fakemq.IgnoringSignals: plugins.Unknown, fakemq.Truncated: plugins.Unknown,
+		fakemq.German: plugins.Unknown, fakemq.Killed: plugins.Unknown, fakemq.WrongManager: plugins.Unknown, fakemq.Garbage: plugins.Unknown,
 	}
 	type outcome struct {
 		state    plugins.State
@@ -268,7 +268,7 @@ func TestDoOutcomes(t *testing.T) {
 	var wg sync.WaitGroup
 	for behaviour := range wants {
 		s := newFixture(t, defaultManager())
-		s.must(s.host.Behave("runmqsc", behaviour))
+		s.must(s.host.SetBehaviour("runmqsc", behaviour))
 		w := s.writer()
 		wg.Go(func() {
 			ctx, cancel := context.WithCancel(t.Context())
@@ -288,7 +288,7 @@ func TestDoOutcomes(t *testing.T) {
 		if got.state != want || (got.err == nil) != (want == plugins.Done) {
 			t.Errorf("as %q: %s, %v", behaviour, got.state, got.err)
 		}
-		if timeout := new(connect.Timeout); got.timedOut && (!errors.As(got.err, &timeout) || !timeout.Ended) {
+		if timeout := new(connect.TimeoutError); got.timedOut && (!errors.As(got.err, &timeout) || !timeout.JobEnded) {
 			t.Errorf("as %q: %v", behaviour, got.err)
 		}
 	}
@@ -308,7 +308,7 @@ func TestDryRunHasNoWriter(t *testing.T) {
 	s := newFixture(t, defaultManager())
 	target := mq.Target{Name: s.name, Platform: mq.Multiplatforms}
 	for _, mode := range []connect.Mode{connect.NoMode, connect.Plan} {
-		if _, err := connect.New(mode, map[string]connect.Dialer{s.name: s.dialer}).Writer(t.Context(), target, Driver{}); !errors.Is(err, connect.ErrDryRun) {
+		if _, err := connect.NewGate(mode, map[string]connect.Dialer{s.name: s.dialer}).Writer(t.Context(), target, Driver{}); !errors.Is(err, connect.ErrDryRun) {
 			t.Errorf("mode %d: %v", mode, err)
 		}
 	}
@@ -375,7 +375,7 @@ func TestObserveThenRemove(t *testing.T) {
 		s.must(err)
 		facts, err := multi.ReadExtents(t.Context(), reader, target)
 		s.must(err)
-		for _, f := range facts.Inventory.Open {
+		for _, f := range facts.Inventory.Findings {
 			if f.Severity == finding.Critical {
 				t.Errorf("%s: %s", f.Code, f.Text)
 			}
@@ -383,13 +383,13 @@ func TestObserveThenRemove(t *testing.T) {
 		if facts.Log.Directory != s.log || facts.Log.Type != multi.Linear || facts.Log.Management != multi.Manual || facts.Log.Size == 0 {
 			t.Errorf("%+v", facts.Log)
 		}
-		rule := recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
+		rule := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
 		decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, rule)
 		w := s.gatedWriter()
 		deleted := 0
 		for _, manager := range decision.Managers {
 			for i, segment := range manager.Inventory.Segments {
-				if !manager.Verdicts[i].Kind.Goes() {
+				if !manager.Verdicts[i].Kind.Deletes() {
 					continue
 				}
 				if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: segment.ID, Fingerprint: segment.Fingerprint}); state != plugins.Done {
@@ -419,10 +419,10 @@ func TestObserveFindsNothingEligible(t *testing.T) {
 		s.must(err)
 		facts, err := multi.ReadExtents(t.Context(), reader, mq.Target{Name: s.name, Platform: mq.Multiplatforms})
 		s.must(err)
-		rule := recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
+		rule := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
 		for _, manager := range recovery.Decide([]recovery.Inventory{facts.Inventory}, rule).Managers {
 			for i, v := range manager.Verdicts {
-				if v.Kind.Goes() {
+				if v.Kind.Deletes() {
 					t.Errorf("%s: %s is eligible", name, manager.Inventory.Segments[i].ID)
 				}
 			}

@@ -15,7 +15,7 @@ import (
 // dataCheck is one kind of data that the z/OS tasks read.
 type dataCheck struct {
 	description string
-	facts       zos.Wanted
+	facts       zos.DataKinds
 	uses        []platform.Use
 	groupOnly   bool
 	optional    bool
@@ -42,11 +42,11 @@ var (
 
 // Preflight runs the queries of the z/OS tasks and checks the members. It cannot
 // test the authority to change anything: no query reports RACF access.
-func (Driver) Preflight(ctx context.Context, querier mq.Asker, target mq.Target, needs platform.Needs) []platform.Checked {
-	queries := &queryLog{querier: querier, cache: map[mq.Question]response{}}
-	var results []platform.Checked
+func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Target, needs platform.Needs) []platform.CheckResult {
+	queries := &queryLog{querier: querier, cache: map[mq.Query]response{}}
+	var results []platform.CheckResult
 	var group zos.Group
-	var wanted zos.Wanted
+	var wanted zos.DataKinds
 	for _, check := range dataChecks {
 		uses := needs.Filter(check.uses...)
 		if len(uses) == 0 || check.groupOnly && !target.Group {
@@ -57,11 +57,11 @@ func (Driver) Preflight(ctx context.Context, querier mq.Asker, target mq.Target,
 		queries.sent = nil
 		var err error
 		if group, err = zos.Read(ctx, queries, target, wanted); err != nil {
-			return append(results, platform.Checked{What: check.description, For: uses, Verdict: platform.Unknown, Detail: err.Error(), Questions: []string{}})
+			return append(results, platform.CheckResult{Description: check.description, Uses: uses, Verdict: platform.Unknown, Detail: err.Error(), Queries: []string{}})
 		}
 		problems := slices.DeleteFunc(slices.Clone(group.Open), func(f finding.Finding) bool { return slices.Contains(earlier, f) })
 		result := queries.evaluate(problems)
-		result.What, result.For, result.Wanted = check.description, uses, check.optional
+		result.Description, result.Uses, result.Optional = check.description, uses, check.optional
 		results = append(results, result)
 	}
 	if target.Group && queries.answered {
@@ -71,9 +71,9 @@ func (Driver) Preflight(ctx context.Context, querier mq.Asker, target mq.Target,
 }
 
 // checkMembers compares the members that the group reports with the configuration.
-func checkMembers(group *zos.Group, target mq.Target, needs platform.Needs) []platform.Checked {
-	queries := []string{mq.Question{Language: mq.MQSC, QueueManager: target.Name, Text: "DISPLAY GROUP"}.String()}
-	configured := platform.Checked{What: "every member is configured", For: needs.Filter(forAll...), Verdict: platform.Yes, Questions: queries}
+func checkMembers(group *zos.Group, target mq.Target, needs platform.Needs) []platform.CheckResult {
+	queries := []string{mq.Query{Language: mq.MQSC, QueueManager: target.Name, Text: "DISPLAY GROUP"}.String()}
+	configured := platform.CheckResult{Description: "every member is configured", Uses: needs.Filter(forAll...), Verdict: platform.Yes, Queries: queries}
 	for _, m := range group.Members {
 		if !target.Owns(m.Name) {
 			configured.Verdict = platform.No
@@ -81,10 +81,10 @@ func checkMembers(group *zos.Group, target mq.Target, needs platform.Needs) []pl
 		}
 	}
 	if !needs.Includes(platform.ForBackup) {
-		return []platform.Checked{configured}
+		return []platform.CheckResult{configured}
 	}
 	// A task can name its own member or a fallback, so this one is optional.
-	backup := platform.Checked{What: "backup member is active", For: []platform.Use{platform.ForBackup}, Wanted: true, Verdict: platform.No, Questions: queries}
+	backup := platform.CheckResult{Description: "backup member is active", Uses: []platform.Use{platform.ForBackup}, Optional: true, Verdict: platform.No, Queries: queries}
 	switch m, ok := group.Member(target.Backup); {
 	case target.Backup == "":
 		backup.Detail = `no backup member is configured; set "backup_queue_manager" in the sharing_group block`
@@ -95,26 +95,26 @@ func checkMembers(group *zos.Group, target mq.Target, needs platform.Needs) []pl
 	default:
 		backup.Verdict = platform.Yes
 	}
-	return []platform.Checked{configured, backup}
+	return []platform.CheckResult{configured, backup}
 }
 
 // queryLog sends each query once and records the new ones.
 type queryLog struct {
-	querier  mq.Asker
-	cache    map[mq.Question]response
-	sent     []mq.Question
+	querier  mq.Querier
+	cache    map[mq.Query]response
+	sent     []mq.Query
 	answered bool // at least one query succeeded
 }
 
 type response struct {
-	response mq.Answer
+	response mq.Response
 	err      error
 }
 
-func (l *queryLog) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (l *queryLog) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	r, ok := l.cache[q]
 	if !ok {
-		r.response, r.err = l.querier.Ask(ctx, q)
+		r.response, r.err = l.querier.Query(ctx, q)
 		l.cache[q] = r
 		l.sent = append(l.sent, q)
 		l.answered = l.answered || r.err == nil
@@ -124,14 +124,14 @@ func (l *queryLog) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 
 // evaluate returns the result for the queries in l.sent, given the problems that the
 // parsers reported.
-func (l *queryLog) evaluate(problems []finding.Finding) platform.Checked {
-	result := platform.Checked{Verdict: platform.Yes, Questions: []string{}}
+func (l *queryLog) evaluate(problems []finding.Finding) platform.CheckResult {
+	result := platform.CheckResult{Verdict: platform.Yes, Queries: []string{}}
 	unanswered, rejected := false, false
 	for _, q := range l.sent {
-		result.Questions = append(result.Questions, q.String())
+		result.Queries = append(result.Queries, q.String())
 		err := l.cache[q].err
 		unanswered = unanswered || err != nil
-		rejected = rejected || errors.As(err, new(*mq.Failed))
+		rejected = rejected || errors.As(err, new(*mq.QueryError))
 	}
 	switch {
 	case len(problems) > 0 && (rejected || !unanswered):

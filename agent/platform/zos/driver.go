@@ -36,8 +36,8 @@ func (Driver) Info() platform.Info {
 }
 
 // Observe reads the archive logs of all members.
-func (Driver) Observe(ctx context.Context, querier mq.Asker, target mq.Target, task platform.Retention) (platform.Snapshot, error) {
-	group, err := zos.Read(ctx, querier, target, archives.Wanted|zos.FailureFacts)
+func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target, task platform.Retention) (platform.Snapshot, error) {
+	group, err := zos.Read(ctx, querier, target, archives.RequiredData|zos.FailureFacts)
 	if err != nil {
 		return platform.Snapshot{}, err
 	}
@@ -61,10 +61,10 @@ type groupLogs struct {
 }
 
 func (g *groupLogs) facts(r platform.Retention) archives.Facts {
-	rules := archives.RulesFor(r.Promise.Strategy, r.Generations)
+	rules := archives.RulesFor(r.Rule.Strategy, r.Generations)
 	facts, ok := g.cache[rules]
 	if !ok {
-		facts = archives.Of(g.group, rules)
+		facts = archives.Build(g.group, rules)
 		g.cache[rules] = facts
 	}
 	return facts
@@ -72,15 +72,15 @@ func (g *groupLogs) facts(r platform.Retention) archives.Facts {
 
 func (g *groupLogs) decide(r platform.Retention) recovery.Decision {
 	if r.Migrate {
-		return g.facts(r).Decide(g.group, r.Promise, archives.Migrate, nil)
+		return g.facts(r).Decide(g.group, r.Rule, archives.Migrate, nil)
 	}
-	decision := g.facts(r).Decide(g.group, r.Promise, archives.Delete, nil)
-	if archives.OperationFor(r.Promise.Strategy) == archives.Delete {
+	decision := g.facts(r).Decide(g.group, r.Rule, archives.Delete, nil)
+	if archives.OperationFor(r.Rule.Strategy) == archives.Delete {
 		return decision
 	}
 	for _, m := range decision.Managers {
 		for i, verdict := range m.Verdicts {
-			if verdict.Kind.Goes() {
+			if verdict.Kind.Deletes() {
 				m.Verdicts[i] = recovery.Verdict{Kind: recovery.Keep, Reason: verdict.Reason, Why: "this strategy migrates archive logs and does not delete them"}
 			}
 		}
@@ -113,7 +113,7 @@ func (Driver) RestoreCommands(id recovery.SegmentID, _ connect.Store) ([]plugins
 
 // InProgress reports whether the structure of a BACKUP CFSTRUCT is being backed
 // up. It cannot tell for other commands.
-func (Driver) InProgress(ctx context.Context, querier mq.Asker, target mq.Target, c plugins.Command) (running, known bool) {
+func (Driver) InProgress(ctx context.Context, querier mq.Querier, target mq.Target, c plugins.Command) (running, known bool) {
 	command, err := mqsc.ParseCommand(c.Text)
 	if err != nil || !strings.EqualFold(command.Verb, "BACKUP") {
 		return false, false

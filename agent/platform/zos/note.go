@@ -94,7 +94,7 @@ func noteText(target mq.Target, comment, values string) string {
 	if !target.Group {
 		return text
 	}
-	return zos.Signed(text, target.Name)
+	return zos.TagWithGroup(text, target.Name)
 }
 
 // memberPosition is the log position from which a member's log is required.
@@ -108,7 +108,7 @@ type memberPosition struct {
 // notesFromUsage builds the members' notes from the output of DISPLAY USAGE.
 func notesFromUsage(ctx context.Context, source platform.NoteSource, target mq.Target, request platform.NoteRequest) ([]platform.Note, error) {
 	var group zos.Group
-	err := source.Query(ctx, func(ctx context.Context, querier mq.Asker) (err error) {
+	err := source.Query(ctx, func(ctx context.Context, querier mq.Querier) (err error) {
 		group, err = zos.Read(ctx, querier, target, zos.Usage|zos.Notes)
 		return err
 	})
@@ -152,7 +152,7 @@ func memberPositions(group zos.Group, only string) ([]memberPosition, error) {
 		return nil, errors.New("the time of the responses is unknown (CLOCK)")
 	}
 	for _, f := range group.Open {
-		if f.Code == finding.FactsUnreadable { // the note would outlive the warning
+		if f.Code == finding.ResponseInvalid { // the note would outlive the warning
 			return nil, errors.New(f.Text)
 		}
 	}
@@ -227,7 +227,7 @@ func (p *memberPosition) rewindToPageSetBackup(ctx context.Context, source platf
 	history := zos.Group{Observed: group.Observed, Notes: slices.Clone(group.Notes)}
 	for _, n := range recorded {
 		note := zos.Note{On: p.member, ID: strconv.FormatInt(n.ID, 10), Kind: n.Kind, At: n.At, Position: n.Position, Text: n.Text}
-		if note.Of(groupName) {
+		if note.AppliesTo(groupName) {
 			history.Notes = append(history.Notes, note)
 		}
 	}

@@ -61,7 +61,7 @@ type writer struct{ connect.Submitter }
 
 // Do sends an MQSC command. Done means that the command was accepted; an
 // asynchronous command such as BACKUP CFSTRUCT can still fail.
-func (w writer) Do(ctx context.Context, c plugins.Command) (mq.Answer, plugins.State, error) {
+func (w writer) Do(ctx context.Context, c plugins.Command) (mq.Response, plugins.State, error) {
 	if c.Language != mq.MQSC {
 		return connect.Refuse(c, "only MQSC commands can be sent to z/OS")
 	}
@@ -69,26 +69,26 @@ func (w writer) Do(ctx context.Context, c plugins.Command) (mq.Answer, plugins.S
 }
 
 // Remove deletes an archive log data set.
-func (w writer) Remove(ctx context.Context, r connect.Removal) (mq.Answer, plugins.State, error) {
+func (w writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, plugins.State, error) {
 	c, err := deleteDataSet(r.Segment, r.Migrated)
 	if err != nil {
-		return mq.Answer{}, plugins.Failed, err
+		return mq.Response{}, plugins.Failed, err
 	}
 	return w.send(ctx, c, checkIDCAMS)
 }
 
 // Migrate has DFSMShsm migrate an archive log data set.
-func (w writer) Migrate(ctx context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
+func (w writer) Migrate(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
 	c, err := migrateDataSet(id)
 	if err != nil {
-		return mq.Answer{}, plugins.Failed, err
+		return mq.Response{}, plugins.Failed, err
 	}
 	return w.send(ctx, c, checkHSM)
 }
 
 // send submits a command. check returns nil if the reply reports success, a
 // *MessageError if it reports failure, and another error if it reports neither.
-func (w writer) send(ctx context.Context, c plugins.Command, check func(command string, reply []byte) error) (mq.Answer, plugins.State, error) {
+func (w writer) send(ctx context.Context, c plugins.Command, check func(command string, reply []byte) error) (mq.Response, plugins.State, error) {
 	response, err := w.Submit(ctx, c)
 	if err == nil {
 		err = check(c.Text, response.Body)
@@ -105,8 +105,8 @@ func checkMQSC(command string, reply []byte) error {
 	for _, r := range parsed.Replies {
 		messages = append(messages, r.Messages...)
 	}
-	if parsed.Failed || len(parsed.Silent) > 0 {
-		failure := &connect.MessageError{What: command, ID: "CSQN205I", Text: "the command server reported an error"}
+	if parsed.Failed || len(parsed.Unresponsive) > 0 {
+		failure := &connect.MessageError{Request: command, ID: "CSQN205I", Text: "the command server reported an error"}
 		// The first message that is not part of the reply's framing gives the reason.
 		if i := slices.IndexFunc(messages, func(m mqsc.Message) bool {
 			return !m.Is("CSQ9022") && (!strings.HasPrefix(m.ID, "CSQN") || strings.HasSuffix(m.ID, "E"))
@@ -123,14 +123,14 @@ func checkMQSC(command string, reply []byte) error {
 }
 
 func checkIDCAMS(command string, reply []byte) error {
-	listing, err := idcams.Read(reply)
+	listing, err := idcams.Parse(reply)
 	switch {
 	case err != nil:
 		return fmt.Errorf("%s: cannot parse the reply: %w", command, err)
 	case !listing.HasCode:
 		return fmt.Errorf("%s: the reply has no condition code", command)
 	case listing.Code != 0:
-		return &connect.MessageError{What: command, ID: listing.Messages[0].ID, Text: listing.Messages[0].Text}
+		return &connect.MessageError{Request: command, ID: listing.Messages[0].ID, Text: listing.Messages[0].Text}
 	}
 	return nil
 }
@@ -145,7 +145,7 @@ func checkHSM(command string, reply []byte) error {
 	case match == nil:
 		return fmt.Errorf("%s: the reply has neither ARC1000I nor ARC1001I", command)
 	case string(match[1]) != "ARC1000I":
-		return &connect.MessageError{What: command, ID: string(match[1]), Text: string(match[2])}
+		return &connect.MessageError{Request: command, ID: string(match[1]), Text: string(match[2])}
 	}
 	return nil
 }
@@ -157,8 +157,8 @@ func (writer) Force(context.Context) error { return nil }
 func (writer) Discard(context.Context, recovery.SegmentID, connect.Store) error { return nil }
 
 // MarkArchived fails: SET LOG has no ARCHIVED parameter on z/OS.
-func (writer) MarkArchived(_ context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
-	return mq.Answer{}, plugins.Failed, fmt.Errorf("marking %s as archived on z/OS: %w", id, errors.ErrUnsupported)
+func (writer) MarkArchived(_ context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
+	return mq.Response{}, plugins.Failed, fmt.Errorf("marking %s as archived on z/OS: %w", id, errors.ErrUnsupported)
 }
 
 // Save fails with [connect.ErrNoStores].
@@ -167,6 +167,6 @@ func (writer) Save(context.Context, recovery.SegmentID, connect.Store) (connect.
 }
 
 // Restore fails with [connect.ErrNoStores].
-func (writer) Restore(context.Context, recovery.Copy, connect.Store, io.Reader) (mq.Answer, error) {
-	return mq.Answer{}, connect.ErrNoStores
+func (writer) Restore(context.Context, recovery.Copy, connect.Store, io.Reader) (mq.Response, error) {
+	return mq.Response{}, connect.ErrNoStores
 }

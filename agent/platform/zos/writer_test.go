@@ -21,9 +21,9 @@ type cannedReply struct {
 	sent string
 }
 
-func (c *cannedReply) Submit(_ context.Context, command plugins.Command) (mq.Answer, error) {
+func (c *cannedReply) Submit(_ context.Context, command plugins.Command) (mq.Response, error) {
 	c.sent = command.Text
-	return mq.Answer{Body: []byte(c.body)}, c.err
+	return mq.Response{Body: []byte(c.body)}, c.err
 }
 
 func TestOutcomeFromReply(t *testing.T) {

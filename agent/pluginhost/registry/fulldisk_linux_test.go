@@ -27,7 +27,7 @@ func TestLockOnFullAndOnReadOnlyDisk(t *testing.T) {
 	})
 	s.installScript("fdc", "1.0")
 	s.installScript("dlq", "1.0")
-	s.mustLock(Locking{What: "fdc"})
+	s.mustLock(LockOptions{Plugin: "fdc"})
 	before := s.lockText()
 
 	filler := filepath.Join(s.Config, "filler")
@@ -40,7 +40,7 @@ func TestLockOnFullAndOnReadOnlyDisk(t *testing.T) {
 	s.must(syscall.Mount("", s.Config, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
 	s.assertLockFails(before, syscall.EROFS)
 	s.must(syscall.Mount("", s.Config, "", syscall.MS_REMOUNT, ""))
-	s.mustLock(Locking{What: "dlq"})
+	s.mustLock(LockOptions{Plugin: "dlq"})
 	s.must(s.startAndStop("dlq"))
 }
 
@@ -48,7 +48,7 @@ func TestLockOnFullAndOnReadOnlyDisk(t *testing.T) {
 // unchanged.
 func (s *site) assertLockFails(before string, wantErr error) {
 	s.Helper()
-	err := s.lockError(Locking{What: "dlq"})
+	err := s.lockError(LockOptions{Plugin: "dlq"})
 	if !errors.Is(err, wantErr) || !strings.Contains(err.Error(), policies.LockName) {
 		s.Errorf("got %v, want %v", err, wantErr)
 	}

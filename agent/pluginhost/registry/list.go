@@ -15,19 +15,19 @@ import (
 
 // Entry describes a plugin in a listing.
 type Entry struct {
-	Name                            string                        `json:"name"`    // file name without the prefix; may be invalid
-	Version                         string                        `json:"version"` // the locked version; empty if unknown
-	Origin                          string                        `json:"origin"`  // "built-in" or the path of the file
-	SHA256                          string                        `json:"sha256"`  // current hash of the file; empty if unreadable
-	State                           State                         `json:"state"`
-	Why/*rename:Why:Reason*/ string        `json:"why,omitempty"` // why it will not be started
-	Fix                             string                        `json:"fix,omitempty"` // the command that would allow it
+	Name    string `json:"name"`    // file name without the prefix; may be invalid
+	Version string `json:"version"` // the locked version; empty if unknown
+	Origin  string `json:"origin"`  // "built-in" or the path of the file
+	SHA256  string `json:"sha256"`  // current hash of the file; empty if unreadable
+	State   State  `json:"state"`
+	Reason  string `json:"why,omitempty"` // why it will not be started
+	Fix     string `json:"fix,omitempty"` // the command that would allow it
 }
 
 // List returns the third-party plugins sorted by name: the files in the plugin directory,
 // and locked plugins whose file is missing. It starts nothing. The list is valid even
 // with an error, which comes from [ReadLock] or from reading the directory.
-func (r *Roster) List() ([]Entry, error) {
+func (r *Registry) List() ([]Entry, error) {
 	lock, lockErr := r.readLock()
 	names, err := r.installedNames()
 	var list []Entry
@@ -45,7 +45,7 @@ func (r *Roster) List() ([]Entry, error) {
 
 // Names returns the names of all built-in, locked and installed plugins, whether or not
 // they can be started.
-func (r *Roster) Names() []string {
+func (r *Registry) Names() []string {
 	names := slices.Clone(r.Builtins)
 	list, _ := r.List() // on error, use the partial list
 	for _, e := range list {
@@ -59,7 +59,7 @@ func (r *Roster) Names() []string {
 
 // installedNames returns the names of the plugins in the plugin directory, which need not
 // exist.
-func (r *Roster) installedNames() ([]string, error) {
+func (r *Registry) installedNames() ([]string, error) {
 	if r.Settings.Directory == "" {
 		return nil, nil
 	}
@@ -88,7 +88,7 @@ func pluginName(file string) (string, bool) {
 }
 
 // installedEntry returns the entry for a file in the plugin directory.
-func (r *Roster) installedEntry(name string, lock policies.Lock, lockErr error) Entry {
+func (r *Registry) installedEntry(name string, lock policies.Lock, lockErr error) Entry {
 	e := Entry{Name: name, Origin: filepath.Join(r.Settings.Directory, FileName(name))}
 	problem := plugins.CheckName(name)
 	state, reason := checkFile(e.Origin)
@@ -96,15 +96,15 @@ func (r *Roster) installedEntry(name string, lock policies.Lock, lockErr error) 
 	e.SHA256, hashErr = pluginhost.Hash(e.Origin)
 	switch {
 	case r.isBuiltin(name):
-		e.State, e.Why = Shadows, reasonShadows
+		e.State, e.Reason = Shadows, reasonShadows
 	case problem != "":
-		e.State, e.Why = Broken, problem
+		e.State, e.Reason = Broken, problem
 	case state != "":
-		e.State, e.Why = state, reason
+		e.State, e.Reason = state, reason
 	case hashErr != nil:
-		e.State, e.Why = Broken, hashErr.Error()
+		e.State, e.Reason = Broken, hashErr.Error()
 	case lockErr != nil:
-		e.State, e.Why = Broken, policies.LockName+" has errors, so no third-party plugin is allowed"
+		e.State, e.Reason = Broken, policies.LockName+" has errors, so no third-party plugin is allowed"
 	default:
 		r.compareWithLock(&e, lock)
 	}
@@ -112,30 +112,30 @@ func (r *Roster) installedEntry(name string, lock policies.Lock, lockErr error) 
 }
 
 // compareWithLock sets the state of a usable file from the lock file.
-func (r *Roster) compareWithLock(e *Entry, lock policies.Lock) {
+func (r *Registry) compareWithLock(e *Entry, lock policies.Lock) {
 	p, refused := r.findEntry(e.Name, lock)
 	want := p.SHA256[Platform()]
 	switch {
 	case refused != nil:
-		e.State, e.Why, e.Fix = refused.State, refused.Reason, refused.Fix
+		e.State, e.Reason, e.Fix = refused.State, refused.Reason, refused.Fix
 	case want != e.SHA256:
 		e.State, e.Fix = Differs, r.command("plugin", "lock", "--replace", e.Name)
-		e.Why = fmt.Sprintf("%s expects version %s, SHA-256 %s", lock.File, p.Version, want)
+		e.Reason = fmt.Sprintf("%s expects version %s, SHA-256 %s", lock.File, p.Version, want)
 	default:
 		e.State, e.Version = Locked, p.Version
 	}
 }
 
 // missingEntry returns the entry for a locked plugin that has no file.
-func (r *Roster) missingEntry(p policies.LockedPlugin) Entry {
+func (r *Registry) missingEntry(p policies.LockedPlugin) Entry {
 	e := Entry{Name: p.Name, Version: p.Version, Origin: filepath.Join(r.Settings.Directory, FileName(p.Name)), State: Missing}
 	switch {
 	case r.isBuiltin(p.Name):
-		e.State, e.Why = Shadows, reasonShadows
+		e.State, e.Reason = Shadows, reasonShadows
 	case r.Settings.Directory == "":
-		e.Origin, e.Why = "", reasonNoDirectory
+		e.Origin, e.Reason = "", reasonNoDirectory
 	default:
-		e.Why = e.Origin + " does not exist"
+		e.Reason = e.Origin + " does not exist"
 	}
 	return e
 }

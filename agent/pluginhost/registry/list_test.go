@@ -43,11 +43,11 @@ func TestStates(t *testing.T) {
 	} {
 		s.must(test.make(s.path(name)))
 		e := s.listEntry(name)
-		if e.State != test.want || !strings.Contains(e.Why, test.reason) || e.Version != "" {
+		if e.State != test.want || !strings.Contains(e.Reason, test.reason) || e.Version != "" {
 			t.Errorf("%q: %+v, want %s because of %q", name, e, test.want, test.reason)
 		}
-		if strings.ContainsAny(e.Why, "\x1b\n\u202e") {
-			t.Errorf("%q: the reason has control characters: %q", name, e.Why)
+		if strings.ContainsAny(e.Reason, "\x1b\n\u202e") {
+			t.Errorf("%q: the reason has control characters: %q", name, e.Reason)
 		}
 		if name == "journal" {
 			continue // this name starts the built-in plugin
@@ -55,7 +55,7 @@ func TestStates(t *testing.T) {
 		if err := s.startAndStop(name); err == nil {
 			t.Errorf("%q was started", name)
 		}
-		if _, err := s.Lock(t.Context(), Locking{What: name}); test.want != NotLocked {
+		if _, err := s.Lock(t.Context(), LockOptions{Plugin: name}); test.want != NotLocked {
 			s.assertRefused(err, e.State)
 		}
 	}
@@ -73,7 +73,7 @@ func TestUnreadablePlugin(t *testing.T) {
 	if e := s.listEntry("fdc"); e.State != Broken || e.SHA256 != "" {
 		t.Errorf("listed as %+v", e)
 	}
-	s.assertRefused(s.lockError(Locking{What: "fdc"}), Broken)
+	s.assertRefused(s.lockError(LockOptions{Plugin: "fdc"}), Broken)
 }
 
 func writeMode(path string, mode os.FileMode) error {

@@ -17,10 +17,10 @@ import (
 )
 
 // LockOptions are the arguments of [Registry.Lock].
-type Locking /*rename:Locking:LockOptions*/ struct {
+type LockOptions struct {
 	// Plugin is the name of a plugin in the plugin directory or, if it contains a path
 	// separator, the path of a file.
-	What/*rename:What:Plugin*/ string
+	Plugin string
 	// Replace allows overwriting a conflicting entry.
 	Replace bool
 	// Platform, as GOOS/GOARCH, adds the hash of a file for another system to an existing
@@ -75,7 +75,7 @@ var ErrNoConfiguration = errors.New("no configuration directory for the lock fil
 // Lock records a plugin in the lock file. It starts the hashed file once to read its
 // version, so calling Lock implies consent to run it. A different existing entry is a
 // [*ConflictError] unless opts.Replace is set.
-func (r *Roster) Lock(ctx context.Context, opts Locking) (Change, error) {
+func (r *Registry) Lock(ctx context.Context, opts LockOptions) (Change, error) {
 	if r.Config == "" {
 		return Change{}, ErrNoConfiguration
 	}
@@ -111,11 +111,11 @@ func (r *Roster) Lock(ctx context.Context, opts Locking) (Change, error) {
 }
 
 // resolveFile returns the name and file of the plugin to lock.
-func (r *Roster) resolveFile(opts Locking) (name, path string, err error) {
+func (r *Registry) resolveFile(opts LockOptions) (name, path string, err error) {
 	refuse := func(state State, format string, args ...any) (string, string, error) {
 		return "", "", &RefusedError{Plugin: name, State: state, Reason: fmt.Sprintf(format, args...)}
 	}
-	name, path = opts.What, opts.What
+	name, path = opts.Plugin, opts.Plugin
 	if opts.Platform != "" {
 		problem := policies.CheckPlatform(opts.Platform)
 		if opts.Platform == Platform() {
@@ -125,7 +125,7 @@ func (r *Roster) resolveFile(opts Locking) (name, path string, err error) {
 			return refuse(Broken, "%s", problem)
 		}
 	}
-	switch isPath := strings.ContainsAny(opts.What, `/`+string(os.PathSeparator)); {
+	switch isPath := strings.ContainsAny(opts.Plugin, `/`+string(os.PathSeparator)); {
 	case isPath:
 		if name, err = pluginNameFromPath(path); err != nil {
 			return refuse(Broken, "%v", err)
@@ -169,7 +169,7 @@ func pluginNameFromPath(path string) (string, error) {
 }
 
 // isElsewhere reports whether path differs from the file that Start would run for name.
-func (r *Roster) isElsewhere(path, name string) bool {
+func (r *Registry) isElsewhere(path, name string) bool {
 	installed, err := os.Stat(filepath.Join(r.Settings.Directory, FileName(name)))
 	if err != nil || r.Settings.Directory == "" {
 		return true
@@ -179,7 +179,7 @@ func (r *Roster) isElsewhere(path, name string) bool {
 }
 
 // readVersion starts the plugin, stores its version and protocol in c, and stops it.
-func (r *Roster) readVersion(ctx context.Context, c *Change, log slog.Handler) error {
+func (r *Registry) readVersion(ctx context.Context, c *Change, log slog.Handler) error {
 	source := pluginhost.Source{Name: c.Name, Path: c.File, SHA256: c.SHA256}
 	process, err := pluginhost.Start(ctx, source, r.HostSettings(log))
 	if hashErr := (*pluginhost.HashError)(nil); errors.As(err, &hashErr) {
@@ -200,7 +200,7 @@ func (r *Roster) readVersion(ctx context.Context, c *Change, log slog.Handler) e
 
 // mergeEntry returns the plugin's new entry and whether it differs from the existing one.
 // It also completes c.
-func (r *Roster) mergeEntry(lock policies.Lock, c *Change, opts Locking) (policies.LockedPlugin, bool, error) {
+func (r *Registry) mergeEntry(lock policies.Lock, c *Change, opts LockOptions) (policies.LockedPlugin, bool, error) {
 	old, found := lock.Find(c.Name)
 	c.LockFile = lock.File
 	if opts.Platform != "" {
@@ -235,10 +235,10 @@ func (r *Roster) mergeEntry(lock policies.Lock, c *Change, opts Locking) (polici
 }
 
 // replaceCommand returns the command line that repeats opts with --replace.
-func (r *Roster) replaceCommand(opts Locking) string {
+func (r *Registry) replaceCommand(opts LockOptions) string {
 	args := []string{"plugin", "lock", "--replace"}
 	if opts.Platform != "" {
 		args = append(args, "--platform", opts.Platform)
 	}
-	return r.command(append(args, opts.What)...)
+	return r.command(append(args, opts.Plugin)...)
 }

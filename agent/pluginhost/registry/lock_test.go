@@ -25,37 +25,37 @@ func TestLockReplaces(t *testing.T) {
 	s := newSite(t)
 	aix := filepath.Join(t.TempDir(), "mqhk-plugin-fdc")
 	s.writeScript(aix, "fdc", "1.0", "# for aix")
-	onAIX := Locking{What: aix, Platform: "aix/ppc64"}
+	onAIX := LockOptions{Plugin: aix, Platform: "aix/ppc64"}
 
 	refused := s.lockError(onAIX)
 	s.assertRefused(refused, NotLocked) // its version is not known yet
 	s.installScript("fdc", "1.0")
-	first := s.mustLock(Locking{What: "fdc"})
+	first := s.mustLock(LockOptions{Plugin: "fdc"})
 	other := s.mustLock(onAIX)
 	if !other.Changed || other.Version != "1.0" || other.Elsewhere {
 		t.Errorf("got %+v", other)
 	}
 	before := s.lockText()
-	if second := s.mustLock(Locking{What: "fdc"}); second.Changed || s.lockText() != before {
+	if second := s.mustLock(LockOptions{Plugin: "fdc"}); second.Changed || s.lockText() != before {
 		t.Errorf("locked twice: %+v", second)
 	}
 
 	s.installScript("fdc", "1.0", "# built anew")
-	conflict := s.lockConflict(Locking{What: "fdc"})
+	conflict := s.lockConflict(LockOptions{Plugin: "fdc"})
 	if want := "mqhk plugin lock --replace fdc"; conflict.ReplaceCommand != want {
 		t.Errorf("got %q, want %q", conflict.ReplaceCommand, want)
 	}
 	if s.lockText() != before {
 		t.Error("the entry was replaced without Replace")
 	}
-	rebuilt := s.mustLock(Locking{What: "fdc", Replace: true})
+	rebuilt := s.mustLock(LockOptions{Plugin: "fdc", Replace: true})
 	if !rebuilt.Changed || rebuilt.SHA256 == first.SHA256 || len(rebuilt.Dropped) > 0 {
 		t.Errorf("got %+v", rebuilt)
 	}
 
 	s.installScript("fdc", "1.1")
-	s.lockConflict(Locking{What: "fdc"})
-	next := s.mustLock(Locking{What: "fdc", Replace: true})
+	s.lockConflict(LockOptions{Plugin: "fdc"})
+	next := s.mustLock(LockOptions{Plugin: "fdc", Replace: true})
 	if !next.Changed || len(next.Dropped) != 1 || next.Dropped[0] != "aix/ppc64" {
 		t.Errorf("got %+v", next)
 	}
@@ -73,7 +73,7 @@ func TestLockReplaces(t *testing.T) {
 	}
 }
 
-func (s *site) lockError(opts Locking) error {
+func (s *site) lockError(opts LockOptions) error {
 	s.Helper()
 	c, err := s.Lock(s.Context(), opts)
 	if err == nil {
@@ -83,7 +83,7 @@ func (s *site) lockError(opts Locking) error {
 }
 
 // lockConflict checks that locking fails with a conflict that shows both entries.
-func (s *site) lockConflict(opts Locking) *ConflictError {
+func (s *site) lockConflict(opts LockOptions) *ConflictError {
 	s.Helper()
 	err := s.lockError(opts)
 	var conflict *ConflictError
@@ -101,31 +101,31 @@ func (s *site) lockConflict(opts Locking) *ConflictError {
 func TestLockRejectsInvalidOptions(t *testing.T) {
 	s := newSite(t)
 	s.installScript("fdc", "1.0")
-	for name, opts := range map[string]Locking{
-		"a name with a path in it":    {What: "../plugins/mqhk-plugin-fdc/../../x"},
-		"a file without the prefix":   {What: filepath.Join(s.Settings.Directory, "fdc")},
-		"an upper case name":          {What: "FDC"},
-		"an empty name":               {What: ""},
-		"the current platform":        {What: s.path("fdc"), Platform: Platform()},
-		"a name for another platform": {What: "fdc", Platform: "aix/ppc64"},
-		"a malformed platform":        {What: s.path("fdc"), Platform: "aix"},
-		"a platform with a newline":   {What: s.path("fdc"), Platform: "aix/ppc64\n"},
+	for name, opts := range map[string]LockOptions{
+		"a name with a path in it":    {Plugin: "../plugins/mqhk-plugin-fdc/../../x"},
+		"a file without the prefix":   {Plugin: filepath.Join(s.Settings.Directory, "fdc")},
+		"an upper case name":          {Plugin: "FDC"},
+		"an empty name":               {Plugin: ""},
+		"the current platform":        {Plugin: s.path("fdc"), Platform: Platform()},
+		"a name for another platform": {Plugin: "fdc", Platform: "aix/ppc64"},
+		"a malformed platform":        {Plugin: s.path("fdc"), Platform: "aix"},
+		"a platform with a newline":   {Plugin: s.path("fdc"), Platform: "aix/ppc64\n"},
 	} {
 		var refused *RefusedError
 		if err := s.lockError(opts); !errors.As(err, &refused) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	s.assertRefused(s.lockError(Locking{What: "absent"}), Missing)
-	s.assertRefused(s.lockError(Locking{What: "journal"}), Shadows)
-	s.assertRefused(s.lockError(Locking{What: "./mqhk-plugin-Journal"}), Shadows)
+	s.assertRefused(s.lockError(LockOptions{Plugin: "absent"}), Missing)
+	s.assertRefused(s.lockError(LockOptions{Plugin: "journal"}), Shadows)
+	s.assertRefused(s.lockError(LockOptions{Plugin: "./mqhk-plugin-Journal"}), Shadows)
 	if s.lockText() != "" {
 		t.Errorf("something was locked:\n%s", s.lockText())
 	}
 	// A file outside the plugin directory can be locked, but is not started.
 	elsewhere := filepath.Join(t.TempDir(), "mqhk-plugin-dlq")
 	s.writeScript(elsewhere, "dlq", "1.0")
-	if c := s.mustLock(Locking{What: elsewhere}); !c.Elsewhere {
+	if c := s.mustLock(LockOptions{Plugin: elsewhere}); !c.Elsewhere {
 		t.Errorf("got %+v", c)
 	}
 	s.assertRefused(s.startAndStop("dlq"), Missing)
@@ -150,7 +150,7 @@ func TestReplacedBetweenHashAndStart(t *testing.T) {
 func TestConcurrentFileSwap(t *testing.T) {
 	s := newSite(t)
 	s.installScript("fdc", "1.0")
-	s.mustLock(Locking{What: "fdc"})
+	s.mustLock(LockOptions{Plugin: "fdc"})
 	ranFile := filepath.Join(t.TempDir(), "ran")
 	good, evil := filepath.Join(t.TempDir(), "good"), filepath.Join(t.TempDir(), "evil")
 	s.must(os.Link(s.path("fdc"), good))
@@ -191,11 +191,11 @@ func TestFailingPluginIsNotLocked(t *testing.T) {
 	s := newSite(t)
 	s.installScript("fdc", "1.0", "echo no such library >&2", "exit 3")
 	var failed *pluginhost.StartError
-	if err := s.lockError(Locking{What: "fdc"}); !errors.As(err, &failed) || !strings.Contains(err.Error(), "no such library") {
+	if err := s.lockError(LockOptions{Plugin: "fdc"}); !errors.As(err, &failed) || !strings.Contains(err.Error(), "no such library") {
 		t.Errorf("got %v", err)
 	}
 	s.installScript("dlq", "1.0 beta")
-	s.assertRefused(s.lockError(Locking{What: "dlq"}), Broken)
+	s.assertRefused(s.lockError(LockOptions{Plugin: "dlq"}), Broken)
 	if s.lockText() != "" {
 		t.Errorf("something was locked:\n%s", s.lockText())
 	}
@@ -273,7 +273,7 @@ func TestLockFileIsALink(t *testing.T) {
 	s.must(os.WriteFile(target, []byte("# kept elsewhere\n"), 0o640))
 	link := filepath.Join(s.Config, policies.LockName)
 	s.must(os.Symlink(target, link))
-	s.mustLock(Locking{What: "fdc"})
+	s.mustLock(LockOptions{Plugin: "fdc"})
 	if info, err := os.Lstat(link); err != nil || info.Mode()&os.ModeSymlink == 0 {
 		t.Errorf("the link is %v, %v", info, err)
 	}

@@ -26,7 +26,7 @@ var ErrBusy = errors.New("another process is changing the lock file")
 
 // edit applies change to the lock file. It reads the file under the edit lock and
 // replaces it atomically.
-func (r *Roster) edit(ctx context.Context, change func(policies.Lock) (p policies.LockedPlugin, changed bool, err error)) error {
+func (r *Registry) edit(ctx context.Context, change func(policies.Lock) (p policies.LockedPlugin, changed bool, err error)) error {
 	path, err := r.lockFilePath()
 	if err != nil {
 		return err
@@ -56,7 +56,7 @@ func (r *Roster) edit(ctx context.Context, change func(policies.Lock) (p policie
 
 // lockFilePath returns the path of the lock file with symbolic links resolved, so that
 // replacing the file preserves a link to it.
-func (r *Roster) lockFilePath() (string, error) {
+func (r *Registry) lockFilePath() (string, error) {
 	path := filepath.Join(r.Config, policies.LockName)
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
 		return path, nil

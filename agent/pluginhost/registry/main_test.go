@@ -29,8 +29,8 @@ func TestMain(m *testing.M) {
 		return
 	}
 	if len(os.Args) == 4 && os.Args[1] == "lock" {
-		r := &Roster{Config: os.Args[2], Settings: policies.PluginSettings{Directory: os.Args[2]}}
-		if _, err := r.Lock(context.Background(), Locking{What: os.Args[3]}); err != nil {
+		r := &Registry{Config: os.Args[2], Settings: policies.PluginSettings{Directory: os.Args[2]}}
+		if _, err := r.Lock(context.Background(), LockOptions{Plugin: os.Args[3]}); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -52,13 +52,13 @@ func (f fakePlugin) Plan(context.Context, plugins.Request, plugins.Host) (plugin
 // site is a registry with temporary configuration and plugin directories.
 type site struct {
 	*testing.T
-	*Roster
+	*Registry
 }
 
 // newSite returns a site whose only built-in plugin is journal.
 func newSite(t *testing.T) *site {
 	t.Helper()
-	s := &site{t, &Roster{
+	s := &site{t, &Registry{
 		Builtins: []string{"journal"}, Config: filepath.Join(t.TempDir(), "mqhk.d"),
 		Settings: policies.PluginSettings{Directory: filepath.Join(t.TempDir(), "plugins")},
 	}}
@@ -109,7 +109,7 @@ func (s *site) installBinary(name string) string {
 	return s.path(name)
 }
 
-func (s *site) mustLock(opts Locking) Change {
+func (s *site) mustLock(opts LockOptions) Change {
 	s.Helper()
 	c, err := s.Lock(s.Context(), opts)
 	s.must(err)

@@ -28,7 +28,7 @@ func Platform() string { return runtime.GOOS + "/" + runtime.GOARCH }
 // Registry finds and starts plugins. It caches nothing: each call rereads the lock file
 // and rechecks the plugin file, so removing an entry takes effect at the next start. It
 // is safe for concurrent use.
-type Roster /*rename:Roster:Registry*/ struct {
+type Registry struct {
 	Builtins []string                // names reserved for built-in plugins
 	Config   string                  // the configuration directory; may be empty
 	Settings policies.PluginSettings // from the configuration
@@ -49,7 +49,7 @@ func ReadLock(config string) (policies.Lock, error) {
 	return lock, nil
 }
 
-func (r *Roster) readLock() (policies.Lock, error) {
+func (r *Registry) readLock() (policies.Lock, error) {
 	if r.Config == "" {
 		return policies.Lock{}, nil
 	}
@@ -63,13 +63,13 @@ const (
 )
 
 // isBuiltin reports whether name is reserved. It ignores case, as some file systems do.
-func (r *Roster) isBuiltin(name string) bool {
+func (r *Registry) isBuiltin(name string) bool {
 	return slices.ContainsFunc(r.Builtins, func(b string) bool { return strings.EqualFold(b, name) })
 }
 
 // Source returns the source of a built-in or locked plugin. The error is a
 // [*RefusedError] or comes from [ReadLock].
-func (r *Roster) Source(name string) (pluginhost.Source, error) {
+func (r *Registry) Source(name string) (pluginhost.Source, error) {
 	if slices.Contains(r.Builtins, name) {
 		return pluginhost.SelfExec(name), nil
 	}
@@ -78,7 +78,7 @@ func (r *Roster) Source(name string) (pluginhost.Source, error) {
 }
 
 // lockedSource returns the lock entry and source of a third-party plugin.
-func (r *Roster) lockedSource(name string) (policies.LockedPlugin, pluginhost.Source, error) {
+func (r *Registry) lockedSource(name string) (policies.LockedPlugin, pluginhost.Source, error) {
 	refuse := func(state State, format string, args ...any) (policies.LockedPlugin, pluginhost.Source, error) {
 		return policies.LockedPlugin{}, pluginhost.Source{}, &RefusedError{Plugin: name, State: state, Reason: fmt.Sprintf(format, args...)}
 	}
@@ -108,7 +108,7 @@ func (r *Roster) lockedSource(name string) (policies.LockedPlugin, pluginhost.So
 
 // findEntry returns the lock entry that allows a plugin on this platform. It does not
 // look at the plugin file.
-func (r *Roster) findEntry(name string, lock policies.Lock) (policies.LockedPlugin, *RefusedError) {
+func (r *Registry) findEntry(name string, lock policies.Lock) (policies.LockedPlugin, *RefusedError) {
 	entry, found := lock.Find(name)
 	refused := &RefusedError{Plugin: name, State: NotLocked}
 	switch _, hasHash := entry.SHA256[Platform()]; {
@@ -130,7 +130,7 @@ func (r *Roster) findEntry(name string, lock policies.Lock) (policies.LockedPlug
 
 // Start starts a built-in plugin, or a third-party plugin that matches its lock entry.
 // The error is a [*RefusedError] or comes from [ReadLock] or [pluginhost.Start].
-func (r *Roster) Start(ctx context.Context, name string, log slog.Handler) (*pluginhost.Process, error) {
+func (r *Registry) Start(ctx context.Context, name string, log slog.Handler) (*pluginhost.Process, error) {
 	if slices.Contains(r.Builtins, name) {
 		return pluginhost.Start(ctx, pluginhost.SelfExec(name), r.HostSettings(log))
 	}
@@ -154,24 +154,24 @@ func (r *Roster) Start(ctx context.Context, name string, log slog.Handler) (*plu
 	return process, nil
 }
 
-func (r *Roster) mismatchError(name, format string, args ...any) error {
+func (r *Registry) mismatchError(name, format string, args ...any) error {
 	return &RefusedError{Plugin: name, State: Differs, Reason: fmt.Sprintf(format, args...), Fix: r.command("plugin", "lock", "--replace", name)}
 }
 
 // HostSettings returns the configured plugin limits. log receives the plugin's standard
 // error.
-func (r *Roster) HostSettings(log slog.Handler) pluginhost.Settings {
+func (r *Registry) HostSettings(log slog.Handler) pluginhost.Settings {
 	s := r.Settings
 	return pluginhost.Settings{
-		StartTimeout: s.StartLimit, CallLimit: s.CallLimit, StopLimit: s.StopLimit,
-		MaxMemory: s.Memory, MaxQueries: s.Questions,
+		StartTimeout: s.StartLimit, CallTimeout: s.CallLimit, StopTimeout: s.StopLimit,
+		MaxMemory: s.Memory, MaxQueries: s.Queries,
 		MaxMessageSize: int(s.Message), MaxPlanSize: s.Plan, LogRate: s.LogRate, Log: log,
 	}
 }
 
 // command returns a quoted mqhk command line, or "" if an argument cannot be displayed
 // safely.
-func (r *Roster) command(args ...string) string {
+func (r *Registry) command(args ...string) string {
 	program := r.Command
 	if len(program) == 0 {
 		program = []string{"mqhk"}

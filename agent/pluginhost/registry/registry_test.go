@@ -36,7 +36,7 @@ func TestLockedPluginStarts(t *testing.T) {
 		s.must(err)
 		want := Change{Name: name, Version: version, Protocol: 1, Platform: Platform(), SHA256: hash,
 			File: path, LockFile: filepath.Join(s.Config, policies.LockName), Changed: true}
-		if diff := cmp.Diff(want, s.mustLock(Locking{What: name})); diff != "" {
+		if diff := cmp.Diff(want, s.mustLock(LockOptions{Plugin: name})); diff != "" {
 			t.Error(diff)
 		}
 		process, err := s.Start(t.Context(), name, nil)
@@ -64,7 +64,7 @@ func TestBuiltInNeedsNoLock(t *testing.T) {
 func TestChangedPluginIsNotStarted(t *testing.T) {
 	s := newSite(t)
 	s.installScript("fdc", "1.0")
-	before := s.mustLock(Locking{What: "fdc"})
+	before := s.mustLock(LockOptions{Plugin: "fdc"})
 	ranFile := filepath.Join(t.TempDir(), "ran")
 	s.installScript("fdc", "1.0", "touch "+ranFile)
 	refused := s.assertRefused(s.startAndStop("fdc"), Differs)
@@ -74,7 +74,7 @@ func TestChangedPluginIsNotStarted(t *testing.T) {
 			t.Errorf("%v does not name %s", refused, want)
 		}
 	}
-	if now.State != Differs || now.Fix != refused.Fix || !strings.Contains(now.Why, before.SHA256) {
+	if now.State != Differs || now.Fix != refused.Fix || !strings.Contains(now.Reason, before.SHA256) {
 		t.Errorf("listed as %+v", now)
 	}
 	if _, err := os.Stat(ranFile); err == nil {
@@ -90,7 +90,7 @@ func TestOtherVersionIsNotStarted(t *testing.T) {
 	self, err := os.Executable()
 	s.must(err)
 	s.must(os.WriteFile(s.path("fdc"), []byte("#!/bin/sh\nexec '"+self+"' serve fdc \"$(cat "+versionFile+")\"\n"), 0o755))
-	s.mustLock(Locking{What: "fdc"})
+	s.mustLock(LockOptions{Plugin: "fdc"})
 	s.must(s.startAndStop("fdc"))
 	s.must(os.WriteFile(versionFile, []byte("1.1"), 0o600))
 	refused := s.assertRefused(s.startAndStop("fdc"), Differs)
@@ -102,7 +102,7 @@ func TestOtherVersionIsNotStarted(t *testing.T) {
 func TestLockRejectsNameMismatch(t *testing.T) {
 	s := newSite(t)
 	s.writeScript(s.path("fdc"), "journal", "1.0")
-	if _, err := s.Lock(t.Context(), Locking{What: "fdc"}); !errors.As(err, new(*pluginhost.StartError)) {
+	if _, err := s.Lock(t.Context(), LockOptions{Plugin: "fdc"}); !errors.As(err, new(*pluginhost.StartError)) {
 		t.Errorf("got %v", err)
 	}
 	if text := s.lockText(); text != "" {
@@ -116,7 +116,7 @@ func TestLinkedPlugin(t *testing.T) {
 	target := filepath.Join(t.TempDir(), "fdc-1.0")
 	s.writeScript(target, "fdc", "1.0")
 	s.must(os.Symlink(target, s.path("fdc")))
-	s.mustLock(Locking{What: "fdc"})
+	s.mustLock(LockOptions{Plugin: "fdc"})
 	s.must(s.startAndStop("fdc"))
 	s.must(os.Remove(s.path("fdc")))
 	s.must(os.Symlink("/bin/sh", s.path("fdc")))
@@ -127,7 +127,7 @@ func TestLinkedPlugin(t *testing.T) {
 func TestWorldWritableDirectory(t *testing.T) {
 	s := newSite(t)
 	s.installScript("fdc", "1.0")
-	s.mustLock(Locking{What: "fdc"})
+	s.mustLock(LockOptions{Plugin: "fdc"})
 	s.must(os.Chmod(s.Settings.Directory, os.ModeSticky|0o777))
 	refused := s.assertRefused(s.startAndStop("fdc"), Writable)
 	if !strings.Contains(refused.Reason, s.Settings.Directory) {
@@ -149,7 +149,7 @@ func TestWorldWritableDirectory(t *testing.T) {
 func TestInvalidLockFile(t *testing.T) {
 	s := newSite(t)
 	s.installScript("fdc", "1.0")
-	s.mustLock(Locking{What: "fdc"})
+	s.mustLock(LockOptions{Plugin: "fdc"})
 	file := filepath.Join(s.Config, policies.LockName)
 	valid := s.lockText()
 	s.must(os.Chmod(file, 0o646))
@@ -177,7 +177,7 @@ func (s *site) assertLockFileRejected(reason string) {
 	if err := s.startAndStop("fdc"); !errors.As(err, &diags) {
 		s.Errorf("starting: %v", err)
 	}
-	if _, err := s.Lock(s.Context(), Locking{What: "fdc", Replace: true}); !errors.As(err, &diags) {
+	if _, err := s.Lock(s.Context(), LockOptions{Plugin: "fdc", Replace: true}); !errors.As(err, &diags) {
 		s.Errorf("locking: %v", err)
 	}
 	if s.lockText() != before {
@@ -193,7 +193,7 @@ func TestNoConfiguration(t *testing.T) {
 	if e := s.listEntry("fdc"); e.State != NotLocked || e.Fix != "" {
 		t.Errorf("listed as %+v", e)
 	}
-	if _, err := s.Lock(t.Context(), Locking{What: "fdc"}); !errors.Is(err, ErrNoConfiguration) {
+	if _, err := s.Lock(t.Context(), LockOptions{Plugin: "fdc"}); !errors.Is(err, ErrNoConfiguration) {
 		t.Errorf("locking: %v", err)
 	}
 }
@@ -202,10 +202,10 @@ func TestNoConfiguration(t *testing.T) {
 func TestLockedAndMissing(t *testing.T) {
 	s := newSite(t)
 	s.installScript("fdc", "1.0")
-	s.mustLock(Locking{What: "fdc"})
+	s.mustLock(LockOptions{Plugin: "fdc"})
 	s.must(os.Remove(s.path("fdc")))
 	s.assertRefused(s.startAndStop("fdc"), Missing)
-	if e := s.listEntry("fdc"); e.State != Missing || e.Version != "1.0" || !strings.Contains(e.Why, s.path("fdc")) {
+	if e := s.listEntry("fdc"); e.State != Missing || e.Version != "1.0" || !strings.Contains(e.Reason, s.path("fdc")) {
 		t.Errorf("listed as %+v", e)
 	}
 	s.must(os.RemoveAll(s.Settings.Directory))
@@ -222,7 +222,7 @@ func TestLockedAndMissing(t *testing.T) {
 func TestRemovingLockEntryRevokesPlugin(t *testing.T) {
 	s := newSite(t)
 	s.installScript("fdc", "1.0")
-	s.mustLock(Locking{What: "fdc"})
+	s.mustLock(LockOptions{Plugin: "fdc"})
 	s.must(s.startAndStop("fdc"))
 	s.must(os.Remove(filepath.Join(s.Config, policies.LockName)))
 	s.assertRefused(s.startAndStop("fdc"), NotLocked)

@@ -27,7 +27,7 @@ func TestForeignOwner(t *testing.T) {
 	target := filepath.Join(t.TempDir(), "fdc-1.0")
 	s.writeScript(target, "fdc", "1.0")
 	s.must(os.Symlink(target, s.path("fdc")))
-	s.mustLock(Locking{What: "fdc"})
+	s.mustLock(LockOptions{Plugin: "fdc"})
 	s.must(s.startAndStop("fdc"))
 	lockFile := filepath.Join(s.Config, policies.LockName)
 	for path, affectsLockFile := range map[string]bool{
@@ -42,10 +42,10 @@ func TestForeignOwner(t *testing.T) {
 			if !strings.HasPrefix(refused.Reason, path+" belongs to user 1234567") || refused.Fix != "" {
 				t.Errorf("%s: %v", path, refused)
 			}
-			if e := s.listEntry("fdc"); e.State != Foreign || e.Why != refused.Reason {
+			if e := s.listEntry("fdc"); e.State != Foreign || e.Reason != refused.Reason {
 				t.Errorf("listed as %+v", e)
 			}
-			s.assertRefused(s.lockError(Locking{What: "fdc", Replace: true}), Foreign)
+			s.assertRefused(s.lockError(LockOptions{Plugin: "fdc", Replace: true}), Foreign)
 		}
 		s.must(os.Lchown(path, 0, -1))
 	}
@@ -61,7 +61,7 @@ func TestLockInForeignDirectory(t *testing.T) {
 	ran := filepath.Join(t.TempDir(), "ran")
 	s.installScript("fdc", "1.0", "touch "+ran)
 	s.must(os.Chown(s.Config, otherUID, -1))
-	s.assertRefused(s.lockError(Locking{What: "fdc"}), Foreign)
+	s.assertRefused(s.lockError(LockOptions{Plugin: "fdc"}), Foreign)
 	if _, err := os.Stat(ran); err == nil || s.lockText() != "" {
 		t.Error("the plugin was executed or locked")
 	}
@@ -155,7 +155,7 @@ func (p *fakeFileInfo) Mode() fs.FileMode { return p.mode }
 func TestWorkingDirectoryIsNotSearched(t *testing.T) {
 	s := newSite(t)
 	s.installScript("fdc", "1.0")
-	s.mustLock(Locking{What: "fdc"})
+	s.mustLock(LockOptions{Plugin: "fdc"})
 	ran := filepath.Join(t.TempDir(), "ran")
 	workDir := t.TempDir()
 	install := func(path string) { s.writeScript(path, "fdc", "1.0", "touch "+ran) }
@@ -168,7 +168,7 @@ func TestWorkingDirectoryIsNotSearched(t *testing.T) {
 	directory := s.Settings.Directory
 	for _, s.Settings.Directory = range []string{directory, ""} {
 		s.assertRefused(s.startAndStop("fdc"), Missing)
-		s.assertRefused(s.lockError(Locking{What: "fdc", Replace: true}), Missing)
+		s.assertRefused(s.lockError(LockOptions{Plugin: "fdc", Replace: true}), Missing)
 		list, err := s.List()
 		s.must(err)
 		if len(list) != 1 || list[0].State != Missing {

@@ -19,7 +19,7 @@ func TestChartsFitWidth(t *testing.T) {
 	at := rapid.SampledFrom([]string{"", "yesterday", "2026-05-28T02:00:00+02:00", "2026-05-28T02:00:01+02:00", "2026-06-01T00:00:00Z", "0001-01-01T00:00:00Z", "9999-12-31T23:59:59Z"})
 	number := rapid.OneOf(rapid.Float64(), rapid.SampledFrom([]float64{0, 1, -12, 3600, math.MaxFloat64, -math.MaxFloat64, math.SmallestNonzeroFloat64}))
 	rapid.Check(t, func(t *rapid.T) {
-		p := record.Picture{Unit: text.Draw(t, "unit"), From: at.Draw(t, "from"), To: at.Draw(t, "to")}
+		p := record.Chart{Unit: text.Draw(t, "unit"), From: at.Draw(t, "from"), To: at.Draw(t, "to")}
 		for range rapid.IntRange(0, 20).Draw(t, "values") {
 			v := record.Value{At: at.Draw(t, "at"), Value: number.Draw(t, "value")}
 			if rapid.Bool().Draw(t, "forecast") {

@@ -41,7 +41,7 @@ func (r sample) forecast() (low, high float64, ok bool) {
 }
 
 // parseSamples returns the values that have a valid time, oldest first.
-func parseSamples(ch record.Picture) []sample {
+func parseSamples(ch record.Chart) []sample {
 	var list []sample
 	for _, v := range ch.Values {
 		if at, err := time.Parse(time.RFC3339, v.At); err == nil {
@@ -64,7 +64,7 @@ type plot struct {
 
 // Series draws a series chart in at most width columns. It returns nil if no value has a
 // valid time.
-func Series(ch record.Picture, width int) []string {
+func Series(ch record.Chart, width int) []string {
 	list := parseSamples(ch)
 	if len(list) == 0 {
 		return nil
@@ -94,7 +94,7 @@ func Series(ch record.Picture, width int) []string {
 	return trimRight(lines)
 }
 
-func newPlot(ch record.Picture, list []sample, width int) plot {
+func newPlot(ch record.Chart, list []sample, width int) plot {
 	p := plot{first: list[0].at, low: list[0].value.Value, high: list[0].value.Value}
 	p.span = max(float64(list[len(list)-1].at.Unix()-p.first.Unix()), 1)
 	include := func(v float64) { p.low, p.high = min(p.low, v), max(p.high, v) }
@@ -201,7 +201,7 @@ func lastMeasured(list []sample) (sample, bool) {
 }
 
 // seriesNotes returns the legend and the last measured and forecast values.
-func seriesNotes(ch record.Picture, list []sample) []string {
+func seriesNotes(ch record.Chart, list []sample) []string {
 	unit := strings.TrimSpace(" " + plaintext.TruncateLeft(plaintext.ASCII(ch.Unit), nameWidth))
 	withUnit := func(v float64) string { return strings.TrimSpace(formatValue(v) + " " + unit) }
 	legendItems := []string{"* measured"}

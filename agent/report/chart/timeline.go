@@ -22,7 +22,7 @@ import (
 
 // slot is one position on the timeline: a segment or a run of omitted segments.
 type slot struct {
-	point      record.Dot
+	point      record.TimelinePoint
 	index      int // index in the chart's points; for omitted segments, that of the first
 	omitted    int // number of omitted segments; if not 0, only point.Verdict is set
 	nextOpened string
@@ -30,7 +30,7 @@ type slot struct {
 
 // buildSlots returns a slot for each point of the chart and one for each gap where the
 // chart omits segments. The size of a gap is taken from segments.
-func buildSlots(ch record.Picture, segments []record.Segment) []slot {
+func buildSlots(ch record.Chart, segments []record.Segment) []slot {
 	index := make(map[string]int, len(ch.Points)) // position in segments by name, or -1
 	for _, point := range ch.Points {
 		index[point.Name] = -1
@@ -46,7 +46,7 @@ func buildSlots(ch record.Picture, segments []record.Segment) []slot {
 			previous, current := ch.Points[i-1], point
 			a, b := index[previous.Name], index[current.Name]
 			if missing := b - a - 1; a >= 0 && b >= 0 && missing > 0 && missing <= ch.Hidden {
-				gap := slot{point: record.Dot{Verdict: commonVerdict(segments[a+1 : b])}, index: i, omitted: missing}
+				gap := slot{point: record.TimelinePoint{Verdict: commonVerdict(segments[a+1 : b])}, index: i, omitted: missing}
 				result = append(result, gap)
 			} else {
 				result[len(result)-1].nextOpened = current.At
@@ -70,7 +70,7 @@ func commonVerdict(segments []record.Segment) string {
 // collapse omits the middle of long runs with the same verdict so that at most limit
 // slots remain. The ends, the cutoff and marked slots are always kept, even if they
 // exceed the limit.
-func collapse(all []slot, ch record.Picture, limit int) []slot {
+func collapse(all []slot, ch record.Chart, limit int) []slot {
 	if len(all) <= limit {
 		return all
 	}
@@ -119,7 +119,7 @@ func fold(all []slot, keep func(int) bool) []slot {
 }
 
 func merge(run []slot) slot {
-	merged := slot{point: record.Dot{Verdict: run[0].point.Verdict}, index: run[0].index}
+	merged := slot{point: record.TimelinePoint{Verdict: run[0].point.Verdict}, index: run[0].index}
 	for _, s := range run {
 		merged.omitted += max(s.omitted, 1)
 		if s.point.Verdict != merged.point.Verdict {
@@ -196,7 +196,7 @@ const maxTimelineRows = 2
 
 // Timeline draws a timeline chart in at most width columns. segments are all segments of
 // the target, including those that the chart omits.
-func Timeline(ch record.Picture, segments []record.Segment, width int) []string {
+func Timeline(ch record.Chart, segments []record.Segment, width int) []string {
 	all := buildSlots(ch, segments)
 	step := slotWidth(all)
 	perRow := max((width-1)/step, 1)
@@ -257,7 +257,7 @@ func drawLabels(row []slot, step int, date *string) []string {
 }
 
 // drawAxis draws the axis, with | at the start of each segment and # at the cutoff.
-func drawAxis(row []slot, ch record.Picture, step int) string {
+func drawAxis(row []slot, ch record.Chart, step int) string {
 	var axis strings.Builder
 	for _, s := range row {
 		axis.WriteString(boundary(s, ch))
@@ -277,7 +277,7 @@ func drawAxis(row []slot, ch record.Picture, step int) string {
 	return axis.String()
 }
 
-func boundary(s slot, ch record.Picture) string {
+func boundary(s slot, ch record.Chart) string {
 	if ch.Cut > 0 && s.index == ch.Cut && s.omitted == 0 {
 		return "#"
 	}
@@ -285,7 +285,7 @@ func boundary(s slot, ch record.Picture) string {
 }
 
 // drawMarks returns one line for the cutoff and for each mark in the row.
-func drawMarks(row []slot, ch record.Picture, step, width int) []string {
+func drawMarks(row []slot, ch record.Chart, step, width int) []string {
 	var lines []string
 	for i, s := range row {
 		if s.omitted > 0 {
@@ -336,7 +336,7 @@ func parseTime(at string) (layout string, t time.Time, ok bool) {
 
 // timelineNotes returns the legend and notes on omitted segments and on marks outside the
 // chain.
-func timelineNotes(ch record.Picture, all, drawn []slot) []string {
+func timelineNotes(ch record.Chart, all, drawn []slot) []string {
 	result := []string{legend(drawn)}
 	if omitted := ch.Hidden - countOmitted(all) + countOmitted(drawn); omitted > 0 {
 		result = append(result, fmt.Sprintf("%d of %d segments are omitted from the middle of long runs.", omitted, len(ch.Points)+ch.Hidden))

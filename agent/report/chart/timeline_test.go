@@ -15,7 +15,7 @@ import (
 // (15:09:48) is in the fourth, shortly before the fifth was attached.
 func TestTimelineFigure1(t *testing.T) {
 	target := fixture.Figure1().Targets[0]
-	lines := Timeline(target.Pictures[0], target.Segments, 78)
+	lines := Timeline(target.Charts[0], target.Segments, 78)
 	axis := lines[2]
 	if axis != "|...........|...........#===========|===========|===========|==========>" {
 		t.Errorf("axis is %q", axis)
@@ -38,14 +38,14 @@ func TestTimelineFits(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 1200).Draw(t, "segments")
 		width := rapid.IntRange(80, 200).Draw(t, "width")
-		ch := record.Picture{Kind: "timeline", Cut: rapid.IntRange(0, n-1).Draw(t, "cut")}
+		ch := record.Chart{Kind: "timeline", Cut: rapid.IntRange(0, n-1).Draw(t, "cut")}
 		every := rapid.IntRange(1, 500).Draw(t, "hold interval")
 		for i := range n {
 			verdict := "keep"
 			if i < ch.Cut {
 				verdict = []string{"hold", "delete"}[min(i%every, 1)]
 			}
-			ch.Points = append(ch.Points, record.Dot{Name: fmt.Sprintf("AMQA%06d", i), At: fmt.Sprintf("2026-05-28 %02d:%02d:00", i/60%24, i%60), Verdict: verdict})
+			ch.Points = append(ch.Points, record.TimelinePoint{Name: fmt.Sprintf("AMQA%06d", i), At: fmt.Sprintf("2026-05-28 %02d:%02d:00", i/60%24, i%60), Verdict: verdict})
 		}
 		for range rapid.IntRange(0, 3).Draw(t, "marks") {
 			ch.Marks = append(ch.Marks, record.Mark{Kind: "media", Point: rapid.IntRange(0, n-1).Draw(t, "point"), At: "2026-05-28 01:00:30"})
@@ -71,8 +71,8 @@ func TestTimelineFits(t *testing.T) {
 
 func TestTimelineCountsOmittedSegments(t *testing.T) {
 	target := fixture.LongChain().Targets[0]
-	full := target.Pictures[0]
-	ch := record.Picture{Kind: "timeline", Cut: 3, Hidden: 994, Marks: []record.Mark{{Kind: "restart", Point: 3, At: "2026-04-21 15:02:11"}}}
+	full := target.Charts[0]
+	ch := record.Chart{Kind: "timeline", Cut: 3, Hidden: 994, Marks: []record.Mark{{Kind: "restart", Point: 3, At: "2026-04-21 15:02:11"}}}
 	for _, i := range []int{0, 1, 956, 957, 998, 999} {
 		ch.Points = append(ch.Points, full.Points[i])
 	}

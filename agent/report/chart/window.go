@@ -58,7 +58,7 @@ type timeAxis struct {
 
 // Window draws a window chart in at most width columns. It returns nil if the chart has
 // no rows.
-func Window(ch record.Picture, width int) []string {
+func Window(ch record.Chart, width int) []string {
 	rows := ch.Rows[:min(len(ch.Rows), maxWindowRows)]
 	if len(rows) == 0 {
 		return nil
@@ -96,7 +96,7 @@ func Window(ch record.Picture, width int) []string {
 
 // newTimeAxis returns the chart's period, which defaults to the extent of its spans, and
 // reports whether it is valid.
-func newTimeAxis(ch record.Picture, columns int) (timeAxis, bool) {
+func newTimeAxis(ch record.Chart, columns int) (timeAxis, bool) {
 	var ends []time.Time
 	for _, row := range ch.Rows {
 		for _, span := range row.Spans {
@@ -166,7 +166,7 @@ func (w timeAxis) column(text string, fallback int) int {
 	return int(min(max(fraction, 0), 1) * float64(w.columns))
 }
 
-func windowNotes(ch record.Picture, used []bool, known bool) []string {
+func windowNotes(ch record.Chart, used []bool, known bool) []string {
 	var legendItems, notes []string
 	for i, style := range spanStyles {
 		if used[i] {

@@ -260,13 +260,13 @@ func (w *jobWriter) endData() {
 // their estimated cost.
 func (s *writer) writeManualRecovery(plan record.Target) {
 	for _, o := range plan.Objects {
-		text, ok := o.Facts["recover_now"]
+		text, ok := o.Attributes["recover_now"]
 		if !ok || !strings.Contains(text, "RECOVER CFSTRUCT(") {
 			continue
 		}
 		cost := ""
-		if minutes := o.Facts["minutes"]; minutes != "" {
-			cost = fmt.Sprintf(" It would read %s of log, about %s minutes.", cmp.Or(o.Facts["log_to_read"], "an unknown amount"), minutes)
+		if minutes := o.Attributes["minutes"]; minutes != "" {
+			cost = fmt.Sprintf(" It would read %s of log, about %s minutes.", cmp.Or(o.Attributes["log_to_read"], "an unknown amount"), minutes)
 		}
 		s.comment(fmt.Sprintf("MANUAL ONLY, NEVER AUTOMATIC: %s: %s.%s", o.Name, strings.TrimSuffix(text, "."), cost))
 	}

@@ -51,7 +51,7 @@ func TestCLScriptBlocksUnsafeActions(t *testing.T) {
 	for name, r := range map[string]record.Record{
 		"several policies": fixture.ThreePolicies(),
 		"a critical finding": change(func(t *record.Target) {
-			t.Findings = []finding.Finding{finding.New(finding.MarkMissing, "AMQ7462 is not known.")}
+			t.Findings = []finding.Finding{finding.New(finding.RecoveryPointMissing, "AMQ7462 is not known.")}
 		}),
 		"no plan":             change(func(t *record.Target) { t.Error = "killed" }),
 		"done already":        change(func(t *record.Target) { t.Actions[0].Outcome, t.Actions[1].Outcome = "done", "done" }),

@@ -209,7 +209,7 @@ func TestShellScriptStopsAtFirstFailure(t *testing.T) {
 func TestShellScriptBlocksUnsafeActions(t *testing.T) {
 	e := newShellEnv(t)
 	for name, modify := range map[string]func(*record.Target){
-		"critical":            func(t *record.Target) { t.Findings = []finding.Finding{finding.New(finding.MarkMissing, "x")} },
+		"critical":            func(t *record.Target) { t.Findings = []finding.Finding{finding.New(finding.RecoveryPointMissing, "x")} },
 		"a quote in the path": func(t *record.Target) { injectIntoPaths(t, "it's") },
 		"invalid queue manager name": func(t *record.Target) {
 			for i := range t.Actions {

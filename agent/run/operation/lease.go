@@ -26,8 +26,8 @@ type Lease struct {
 }
 
 // AcquireLease takes a lease and renews it until it is released.
-func (e Env) AcquireLease(ctx context.Context, claim ledger.Firing) (*Lease, error) {
-	claim.Run, claim.By, claim.For = e.ID, e.Owner(), cmp.Or(e.LeaseDuration, DefaultLeaseDuration)
+func (e Env) AcquireLease(ctx context.Context, claim ledger.ScheduledRun) (*Lease, error) {
+	claim.Run, claim.Holder, claim.TTL = e.ID, e.Owner(), cmp.Or(e.LeaseDuration, DefaultLeaseDuration)
 	claimed, err := e.Ledger.Claim(ctx, claim)
 	if err != nil {
 		return nil, err
@@ -35,7 +35,7 @@ func (e Env) AcquireLease(ctx context.Context, claim ledger.Firing) (*Lease, err
 	lease := &Lease{Lease: claimed, lost: make(chan struct{})}
 	done := make(chan struct{})
 	var wg sync.WaitGroup
-	wg.Go(func() { e.renew(context.WithoutCancel(ctx), lease, claim.For, done) })
+	wg.Go(func() { e.renew(context.WithoutCancel(ctx), lease, claim.TTL, done) })
 	lease.StopRenewing = sync.OnceFunc(func() {
 		close(done)
 		wg.Wait()
@@ -72,7 +72,7 @@ func (e Env) renew(ctx context.Context, lease *Lease, duration time.Duration, do
 			continue
 		}
 		e.Log.Warn("cannot renew the lease", "err", err)
-		if errors.Is(err, ledger.ErrLeaseLost) || lease.Left() <= 0 {
+		if errors.Is(err, ledger.ErrLeaseLost) || lease.Remaining() <= 0 {
 			close(lease.lost)
 			return
 		}

@@ -28,12 +28,12 @@ type LedgerCheck struct {
 // Findings returns why the ledger cannot be trusted for a target: it may lack the site's
 // holds, notes and history. It checks only targets whose state the agent itself keeps.
 func (c *LedgerCheck) Findings(ctx context.Context, e Env, target mq.Target) ([]finding.Finding, error) {
-	if !e.Gate.Hosted(target) {
+	if !e.Gate.HasAgentState(target) {
 		return nil, nil
 	}
 	if e.Ledger != nil {
 		err := c.verify(ctx, e)
-		if errors.As(err, new(*ledger.Broken)) {
+		if errors.As(err, new(*ledger.IntegrityError)) {
 			return []finding.Finding{finding.New(finding.LedgerBroken, "%s: %v", target.Name, err)}, nil
 		}
 		if err != nil {
@@ -45,7 +45,7 @@ func (c *LedgerCheck) Findings(ctx context.Context, e Env, target mq.Target) ([]
 		return nil, err
 	}
 	return []finding.Finding{finding.New(finding.LedgerEmpty,
-		"%s: a store has %ss of this target that were archived by %s", target.Name, target.Platform.Piece(), describeUnknownRuns(unknown))}, nil
+		"%s: a store has %ss of this target that were archived by %s", target.Name, target.Platform.SegmentNoun(), describeUnknownRuns(unknown))}, nil
 }
 
 // verify verifies the ledger once. A dry run verifies only the hash chain, which covers
@@ -82,7 +82,7 @@ func UnknownRuns(ctx context.Context, l *ledger.Ledger, backends map[string]stor
 	}
 	var accepted time.Time
 	if l != nil {
-		if accepted, err = l.Accepted(ctx); err != nil {
+		if accepted, err = l.LastAccepted(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -90,7 +90,7 @@ func UnknownRuns(ctx context.Context, l *ledger.Ledger, backends map[string]stor
 	for _, run := range slices.Sorted(maps.Keys(saved)) {
 		known := saved[run].Before(accepted)
 		if l != nil && !known {
-			if known, err = l.Begun(ctx, run); err != nil {
+			if known, err = l.HasRun(ctx, run); err != nil {
 				return nil, err
 			}
 		}
@@ -106,7 +106,7 @@ func UnknownRuns(ctx context.Context, l *ledger.Ledger, backends map[string]stor
 func archivingRuns(ctx context.Context, backends map[string]store.Store, queueManager string) (map[string]time.Time, error) {
 	saved := make(map[string]time.Time)
 	for name, backend := range backends {
-		catalogue, ok := backend.(store.Catalogue)
+		catalogue, ok := backend.(store.Catalog)
 		if !ok {
 			continue
 		}
@@ -121,8 +121,8 @@ func archivingRuns(ctx context.Context, backends map[string]store.Store, queueMa
 			if run == "" {
 				run = fmt.Sprintf("(unnamed, in store %s)", name)
 			}
-			if entry.Manifest.Made.After(saved[run]) {
-				saved[run] = entry.Manifest.Made
+			if entry.Manifest.Created.After(saved[run]) {
+				saved[run] = entry.Manifest.Created
 			}
 		}
 	}
@@ -133,7 +133,7 @@ func archivingRuns(ctx context.Context, backends map[string]store.Store, queueMa
 // segments of the queue manager (of any, if empty) were archived to the named
 // store and their directory is gone. A store that was never used need not exist.
 func CheckStore(ctx context.Context, l *ledger.Ledger, backends map[string]store.Store, name, queueManager string) error {
-	catalogue, ok := backends[name].(store.Catalogue)
+	catalogue, ok := backends[name].(store.Catalog)
 	if !ok || l == nil || queueManager != "" && catalogue.CheckExists(queueManager) == nil {
 		return nil
 	}

@@ -84,14 +84,14 @@ func (e Env) Observe(ctx context.Context, target mq.Target, do func(*querycache.
 
 // NewRecord returns the unfinished record of an operation that an operator started on
 // one target. The task is also the record's mode. The target has no observation time, so
-// the operation does not count as its first run (see [ledger.Ledger.Known]).
+// the operation does not count as its first run (see [ledger.Ledger.HasObserved]).
 func (e Env) NewRecord(target mq.Target, task string) record.Record {
 	unknown := record.Readiness{Ready: recovery.ReadinessUnknown.String()}
 	t := record.Target{
 		Name: target.Name, Platform: string(target.Platform), Policy: "by hand", Task: task,
-		Recovery: record.Recovery{Needs: []record.Point{}, Outlook: record.Outlook{Restart: unknown, Rebuild: unknown, StartUpDamage: unknown}},
+		Recovery: record.Recovery{Needs: []record.Point{}, Outlook: record.Outlook{Restart: unknown, MediaRecovery: unknown, StartUpDamage: unknown}},
 		Segments: []record.Segment{}, Objects: []record.Object{}, Actions: []record.Action{},
-		Findings: []finding.Finding{}, Unanswered: []string{}, Pictures: []record.Picture{},
+		Findings: []finding.Finding{}, Unanswered: []string{}, Charts: []record.Chart{},
 	}
 	return record.Record{Schema: record.Schema, Targets: []record.Target{t}, Run: record.Run{
 		ID: e.ID, Mode: task, Host: e.Host, Started: e.Now().Format(time.RFC3339), Outcome: ledger.Unfinished,

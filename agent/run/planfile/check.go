@@ -14,15 +14,15 @@ type Reason string
 
 // The reasons, in the order in which [Plan.Check] tests them.
 const (
-	TooOld             Reason = "too-old"             // made more than 24 hours ago, or in the future
-	TargetUnknown      Reason = "target-unknown"      // the target is not in the plan, or cannot be observed
-	PolicyDiffers      Reason = "policy-differs"      // the policy has changed
-	PluginDiffers      Reason = "plugin-differs"      // the plugin's name, version or binary has changed
-	IncarnationChanged Reason = "incarnation-changed" // the queue manager or its journal was re-created
-	PointRegressed     Reason = "mark-went-back"      // a recovery point moved backwards, or may have
-	SegmentMissing     Reason = "segment-vanished"    // a segment in the plan no longer exists
-	SegmentChanged     Reason = "segment-changed"     // a segment in the plan has a different fingerprint
-	CommandOutdated    Reason = "command-outdated"    // z/OS: the plugin no longer plans one of its commands
+	TooOld             Reason = "too-old"                  // made more than 24 hours ago, or in the future
+	TargetUnknown      Reason = "target-unknown"           // the target is not in the plan, or cannot be observed
+	PolicyDiffers      Reason = "policy-differs"           // the policy has changed
+	PluginDiffers      Reason = "plugin-differs"           // the plugin's name, version or binary has changed
+	IncarnationChanged Reason = "incarnation-changed"      // the queue manager or its journal was re-created
+	PointRegressed     Reason = "recovery-point-went-back" // a recovery point moved backwards, or may have
+	SegmentMissing     Reason = "segment-vanished"         // a segment in the plan no longer exists
+	SegmentChanged     Reason = "segment-changed"          // a segment in the plan has a different fingerprint
+	CommandOutdated    Reason = "command-outdated"         // z/OS: the plugin no longer plans one of its commands
 )
 
 // Error returns the reason's code.

@@ -42,19 +42,19 @@ func TestCheckAcceptsAdvancedPoints(t *testing.T) {
 func TestCheckIgnoresUnrelatedChanges(t *testing.T) {
 	saved := planFor(t, plannedJournal)
 	for name, change := range map[string]func(*recovery.Inventory){
-		"a later entry": func(inv *recovery.Inventory) { inv.Needs[0].Entry = logtest.EntryTime(8, 30) },
+		"a later entry": func(inv *recovery.Inventory) { inv.Required[0].Entry = logtest.EntryTime(8, 30) },
 		"another source": func(inv *recovery.Inventory) {
-			inv.Needs[0].Source, inv.Needs[0].Entry = "RECLOG of DISPLAY QMSTATUS", ""
+			inv.Required[0].Source, inv.Required[0].Entry = "RECLOG of DISPLAY QMSTATUS", ""
 		},
-		"ranges reordered": func(inv *recovery.Inventory) { inv.Needs[0], inv.Needs[1] = inv.Needs[1], inv.Needs[0] },
+		"ranges reordered": func(inv *recovery.Inventory) { inv.Required[0], inv.Required[1] = inv.Required[1], inv.Required[0] },
 		"a hold": func(inv *recovery.Inventory) {
-			inv.Needs = append(inv.Needs, recovery.Need{Kind: recovery.Hold, From: 1})
+			inv.Required = append(inv.Required, recovery.RequiredRange{Kind: recovery.Hold, From: 1})
 		},
 		"another receiver changed": func(inv *recovery.Inventory) { inv.Segments[5].Fingerprint = "restored" },
 		"one was saved":            func(inv *recovery.Inventory) { inv.Segments[0].State = recovery.Freed },
 		"an empty receiver":        func(inv *recovery.Inventory) { inv.Segments = append(inv.Segments, emptyReceiver()) },
 		"a second, newer restart point": func(inv *recovery.Inventory) {
-			inv.Needs = append(inv.Needs, recovery.Need{Kind: recovery.Restart, From: 9, Name: logtest.ReceiverName(9), Source: "RECLOG"})
+			inv.Required = append(inv.Required, recovery.RequiredRange{Kind: recovery.Restart, From: 9, Name: logtest.ReceiverName(9), Source: "RECLOG"})
 		},
 	} {
 		inv := plannedJournal.Inventory()
@@ -103,11 +103,11 @@ func TestCheckRejects(t *testing.T) {
 		{"no journal", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Incarnation = "" }), IncarnationChanged, `is now ""`},
 		{"restart point moved back", 0, now(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, nil), PointRegressed, "restart point moved back from AMQA000008"},
 		{"media point moved back", 0, now(logtest.Journal{From: 1, To: 9, Restart: 8, Media: 4}, nil), PointRegressed, "media point"},
-		{"back within its receiver", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Needs[1].Entry = logtest.EntryTime(4, 59) }), PointRegressed, "media point"},
-		{"back, by another source", 0, now(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, func(inv *recovery.Inventory) { inv.Needs[0].Source = "RECLOG" }), PointRegressed, "cannot verify"},
-		{"a point is missing", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Needs = inv.Needs[:1] }), PointRegressed, "is now unknown"},
-		{"nothing is known", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments, inv.Needs = nil, nil }), PointRegressed, "is now unknown"},
-		{"before everything", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Needs[1].Name, inv.Needs[1].From = "", 0 }), PointRegressed, "in an unnamed segment"},
+		{"back within its receiver", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Required[1].Entry = logtest.EntryTime(4, 59) }), PointRegressed, "media point"},
+		{"back, by another source", 0, now(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, func(inv *recovery.Inventory) { inv.Required[0].Source = "RECLOG" }), PointRegressed, "cannot verify"},
+		{"a point is missing", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Required = inv.Required[:1] }), PointRegressed, "is now unknown"},
+		{"nothing is known", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments, inv.Required = nil, nil }), PointRegressed, "is now unknown"},
+		{"before everything", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Required[1].Name, inv.Required[1].From = "", 0 }), PointRegressed, "in an unnamed segment"},
 		{"no receiver in common", 0, now(logtest.Journal{From: 50, To: 60, Restart: 58, Media: 55}, nil), PointRegressed, "cannot verify"},
 		{"receiver deleted", 0, now(logtest.Journal{From: 2, To: 9, Restart: 8, Media: 5}, nil), SegmentMissing, "AMQA000001 is no longer on the system"},
 		{"receiver absent", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[3].State = recovery.Absent }), SegmentMissing, "AMQA000004"},
@@ -158,7 +158,7 @@ func TestCheckPointInDeletedReceiver(t *testing.T) {
 func TestCheckPointInUnnamedReceiver(t *testing.T) {
 	unnamed := func(l logtest.Journal) recovery.Inventory {
 		inv := l.Inventory()
-		inv.Segments[0].ID.Name, inv.Needs[1].Name = "", ""
+		inv.Segments[0].ID.Name, inv.Required[1].Name = "", ""
 		return inv
 	}
 	l := logtest.Journal{From: 6, To: 9, Restart: 8, Media: 5}
@@ -224,7 +224,7 @@ func (l laterState) state(saved Plan) State {
 			s.Fingerprint += " and again"
 		}
 	}
-	inv.Needs = slices.DeleteFunc(inv.Needs, func(n recovery.Need) bool { return n.Kind.String() == l.lacks })
+	inv.Required = slices.DeleteFunc(inv.Required, func(n recovery.RequiredRange) bool { return n.Kind.String() == l.lacks })
 	p := stateFor(saved, inv)
 	switch l.replaced {
 	case "policy":

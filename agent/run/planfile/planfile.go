@@ -45,7 +45,7 @@ type Task struct {
 	Task         string            `json:"task"`
 	Plugin       record.Plugin     `json:"plugin"`
 	Strategy     string            `json:"strategy"`
-	Promise      record.Promise    `json:"promise"`
+	Promise      record.Guarantee  `json:"promise"`
 	Totals       record.Totals     `json:"totals"`
 	Findings     []finding.Finding `json:"findings"`
 	Managers     []QueueManager    `json:"queue_managers"`
@@ -171,8 +171,8 @@ func NewAction(a plugins.Action, unsaved bool) Action {
 	return Action{
 		ID: a.ID, QueueManager: a.QueueManager, Kind: a.Kind, Command: Command(a.Command),
 		Object: a.Object, Items: append([]string{}, a.Items...), Segment: Segment(a.Segment),
-		Fingerprint: a.Fingerprint, Store: a.Store, After: append([]string{}, a.After...),
-		Within: Duration(a.Within), Reason: a.Reason, Unsaved: unsaved,
+		Fingerprint: a.Fingerprint, Store: a.Store, After: append([]string{}, a.DependsOn...),
+		Within: Duration(a.Timeout), Reason: a.Reason, Unsaved: unsaved,
 	}
 }
 
@@ -181,8 +181,8 @@ func (a Action) Planned() plugins.Action {
 	return plugins.Action{
 		ID: a.ID, QueueManager: a.QueueManager, Kind: a.Kind, Command: plugins.Command(a.Command),
 		Object: a.Object, Items: append([]string(nil), a.Items...), Segment: recovery.SegmentID(a.Segment),
-		Fingerprint: a.Fingerprint, Store: a.Store, After: append([]string(nil), a.After...),
-		Within: time.Duration(a.Within), Reason: a.Reason,
+		Fingerprint: a.Fingerprint, Store: a.Store, DependsOn: append([]string(nil), a.After...),
+		Timeout: time.Duration(a.Within), Reason: a.Reason,
 	}
 }
 

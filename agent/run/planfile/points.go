@@ -21,7 +21,7 @@ func NewQueueManager(inv recovery.Inventory) QueueManager {
 	}
 	written := writtenSegments(inv.Segments)
 	oldest := len(written)
-	for _, n := range inv.Needs {
+	for _, n := range inv.Required {
 		if isRecoveryPoint(n.Kind) {
 			at := segmentIndex(written, n)
 			oldest = min(oldest, max(at, 0))
@@ -40,7 +40,7 @@ func NewQueueManager(inv recovery.Inventory) QueueManager {
 // isRecoveryPoint reports whether a kind of range begins at one of the queue manager's
 // own recovery points. These only move forward, whereas holds, notes and units of work
 // come and go.
-func isRecoveryPoint(k recovery.NeedKind) bool {
+func isRecoveryPoint(k recovery.RangeKind) bool {
 	switch k {
 	case recovery.Restart, recovery.Media, recovery.Published, recovery.PageSet, recovery.Structure:
 		return true
@@ -60,7 +60,7 @@ func writtenSegments(segments []recovery.Segment) []recovery.Segment {
 // segmentIndex returns the index of the segment that a range names. After a tie the range
 // may begin in an older segment, which is used if the range names none. It returns -1 if
 // the range begins before all segments.
-func segmentIndex(segments []recovery.Segment, n recovery.Need) int {
+func segmentIndex(segments []recovery.Segment, n recovery.RequiredRange) int {
 	from := sort.Search(len(segments), func(i int) bool { return segments[i].From > n.From }) - 1
 	if n.Name != "" {
 		for i := max(from, 0); i < len(segments); i++ {
@@ -82,19 +82,19 @@ func segmentName(id recovery.SegmentID) string {
 // regression describes a recovery point that is older than in the plan or cannot be
 // compared with it, or returns "".
 //
-// recovery.WentBack ignores points whose segments no longer exist, which is right for two
+// recovery.MovedBack ignores points whose segments no longer exist, which is right for two
 // snapshots of one run. Hours can pass before a plan is approved, so here every kind of
 // point must be known again and provably not be older.
 func (m QueueManager) regression(current recovery.Inventory) string {
 	if m.Restart != nil {
 		return snapshot.RestartRegression(*m.Restart, current)
 	}
-	if why := recovery.WentBack(m.inventory(), current); why != "" {
+	if why := recovery.MovedBack(m.inventory(), current); why != "" {
 		return why
 	}
 	segments := writtenSegments(current.Segments)
 	for _, saved := range m.oldestPoints() {
-		fresh, ok := oldestOfKind(segments, current.Needs, saved.Kind)
+		fresh, ok := oldestOfKind(segments, current.Required, saved.Kind)
 		switch {
 		case !ok:
 			return fmt.Sprintf("the %s point was %s and is now unknown", saved.Kind, describePoint(saved))
@@ -111,7 +111,7 @@ func (m QueueManager) regression(current recovery.Inventory) string {
 func (m QueueManager) inventory() recovery.Inventory {
 	inv := recovery.Inventory{QueueManager: m.Name, Incarnation: m.Incarnation}
 	for _, point := range m.Points {
-		inv.Needs = append(inv.Needs, recovery.Need{Kind: recovery.ParseNeedKind(point.Kind), Name: point.Segment, Entry: point.Entry, Source: point.Source})
+		inv.Required = append(inv.Required, recovery.RequiredRange{Kind: recovery.ParseRangeKind(point.Kind), Name: point.Segment, Entry: point.Entry, Source: point.Source})
 	}
 	return inv
 }
@@ -135,7 +135,7 @@ func (m QueueManager) oldestPoints() []Point {
 
 // oldestOfKind returns the oldest current recovery point of a kind, with its index in
 // segments.
-func oldestOfKind(segments []recovery.Segment, ranges []recovery.Need, kind string) (Point, bool) {
+func oldestOfKind(segments []recovery.Segment, ranges []recovery.RequiredRange, kind string) (Point, bool) {
 	var oldest Point
 	found := false
 	for _, n := range ranges {
@@ -155,10 +155,10 @@ func oldestOfKind(segments []recovery.Segment, ranges []recovery.Need, kind stri
 func (p Point) isBefore(other Point) bool {
 	source, _, _ := strings.Cut(p.Source, " ")
 	otherSource, _, _ := strings.Cut(other.Source, " ")
-	at, err := mq.ParseStamp(p.Entry)
-	otherAt, otherErr := mq.ParseStamp(other.Entry)
+	at, err := mq.ParseTimestamp(p.Entry)
+	otherAt, otherErr := mq.ParseTimestamp(other.Entry)
 	return p.Segment == other.Segment && source == otherSource && err == nil && otherErr == nil &&
-		!at.IsZero() && at.Second().Before(otherAt.Second().Time)
+		!at.IsZero() && at.WholeSeconds().Before(otherAt.WholeSeconds().Time)
 }
 
 // isAtOrAfter reports whether a fresh recovery point is in the saved point's segment or a

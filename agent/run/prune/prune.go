@@ -44,9 +44,9 @@ var ErrUnbounded = errors.New("cannot prune: the log ranges required for recover
 // range: restart and media recovery, noted data backups, a backup queue manager's replay
 // position, and holds. It returns the decision for each copy.
 //
-// The error wraps [ErrUnbounded], [*ledger.Held] or [operation.ErrNoLedger], or comes from
+// The error wraps [ErrUnbounded], [*ledger.LeaseHeldError] or [operation.ErrNoLedger], or comes from
 // the connection, a store, the ledger or the context.
-func Run(ctx context.Context, o Options) ([]store.Fate, error) {
+func Run(ctx context.Context, o Options) ([]store.PruneDecision, error) {
 	if drivers.For(o.Target).Info().Migrates {
 		return nil, fmt.Errorf("pruning the copies of %s: %w", o.Target, connect.ErrNoStores)
 	}
@@ -61,7 +61,7 @@ func Run(ctx context.Context, o Options) ([]store.Fate, error) {
 	if o.Ledger == nil {
 		return nil, operation.ErrNoLedger
 	}
-	lease, err := p.AcquireLease(ctx, ledger.Firing{Target: o.Target.Name, Task: operation.ApplyTask, Policy: Task})
+	lease, err := p.AcquireLease(ctx, ledger.ScheduledRun{Target: o.Target.Name, Task: operation.ApplyTask, Policy: Task})
 	if err != nil {
 		return nil, fmt.Errorf("pruning the copies of %s: %w", o.Target, err)
 	}
@@ -84,7 +84,7 @@ type pruner struct {
 // requiredRanges observes the target and returns its required ranges and a function that
 // locates copies in its log. It fails if the ledger does not know the runs that made the
 // copies, because that ledger may lack their holds and notes.
-func (p *pruner) requiredRanges(ctx context.Context) ([]recovery.Need, store.End, error) {
+func (p *pruner) requiredRanges(ctx context.Context) ([]recovery.RequiredRange, store.EndFunc, error) {
 	problems, err := new(operation.LedgerCheck).Findings(ctx, p.Env, p.Target)
 	if err != nil {
 		return nil, nil, err
@@ -107,16 +107,16 @@ func (p *pruner) requiredRanges(ctx context.Context) ([]recovery.Need, store.End
 	if why := checkRecoveryPoints(inv); why != "" {
 		return nil, nil, fmt.Errorf("%s: %w: %s", p.Target.Name, ErrUnbounded, why)
 	}
-	return inv.Needs, copyLocator(inv), nil
+	return inv.Required, copyLocator(inv), nil
 }
 
 // checkRecoveryPoints returns why the recovery points are not reliable enough to prune,
 // or "". Points from the error log count only if a policy trusts it, and a prune has no
 // policy.
 func checkRecoveryPoints(inv recovery.Inventory) string {
-	known := make(map[recovery.NeedKind]bool)
-	for _, n := range inv.Needs {
-		if n.Logged {
+	known := make(map[recovery.RangeKind]bool)
+	for _, n := range inv.Required {
+		if n.FromErrorLog {
 			return fmt.Sprintf("the %s point, %s, is known only from the error log (%s)", n.Kind, n.Name, n.Source)
 		}
 		known[n.Kind] = true
@@ -128,8 +128,8 @@ func checkRecoveryPoints(inv recovery.Inventory) string {
 }
 
 // decide returns the decision for each copy without deleting any.
-func (p *pruner) decide(ctx context.Context, end store.End, ranges []recovery.Need) ([]store.Fate, error) {
-	var all []store.Fate
+func (p *pruner) decide(ctx context.Context, end store.EndFunc, ranges []recovery.RequiredRange) ([]store.PruneDecision, error) {
+	var all []store.PruneDecision
 	for _, backend := range p.prunableStores() {
 		var entries []store.Entry
 		for entry, err := range backend.Entries(ctx, p.Target.Name) {
@@ -138,7 +138,7 @@ func (p *pruner) decide(ctx context.Context, end store.End, ranges []recovery.Ne
 			}
 			entries = append(entries, entry)
 		}
-		all = append(all, store.Prunable(entries, end, ranges...)...)
+		all = append(all, store.PlanPrune(entries, end, ranges...)...)
 	}
 	return all, nil
 }
@@ -156,7 +156,7 @@ func (p *pruner) prunableStores() []store.Pruner {
 
 // prune deletes the copies that are not required. It records its intent in the ledger
 // before and the results afterwards.
-func (p *pruner) prune(ctx context.Context) ([]store.Fate, error) {
+func (p *pruner) prune(ctx context.Context) ([]store.PruneDecision, error) {
 	ranges, end, err := p.requiredRanges(ctx)
 	if err != nil {
 		return nil, err
@@ -165,14 +165,14 @@ func (p *pruner) prune(ctx context.Context) ([]store.Fate, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(planned, func(decision store.Fate) bool { return decision.Goes }) {
+	if !slices.ContainsFunc(planned, func(decision store.PruneDecision) bool { return decision.Eligible }) {
 		return planned, nil
 	}
 	rec := p.newRecord(planned)
-	if err := p.Ledger.Begin(ctx, rec); err != nil {
+	if err := p.Ledger.BeginRun(ctx, rec); err != nil {
 		return nil, err
 	}
-	var all []store.Fate
+	var all []store.PruneDecision
 	for _, backend := range p.prunableStores() {
 		decisions, pruneErr := backend.Prune(ctx, p.Target.Name, end, ranges...)
 		all = append(all, decisions...)
@@ -181,18 +181,18 @@ func (p *pruner) prune(ctx context.Context) ([]store.Fate, error) {
 		}
 	}
 	p.finishRecord(&rec, all, err)
-	return all, errors.Join(err, p.Ledger.Finish(context.WithoutCancel(ctx), rec))
+	return all, errors.Join(err, p.Ledger.FinishRun(context.WithoutCancel(ctx), rec))
 }
 
 // newRecord returns the record of the planned deletions.
-func (p *pruner) newRecord(decisions []store.Fate) record.Record {
+func (p *pruner) newRecord(decisions []store.PruneDecision) record.Record {
 	rec := p.NewRecord(p.Target, Task)
 	t := &rec.Targets[0]
 	for _, decision := range decisions {
-		if decision.Goes {
+		if decision.Eligible {
 			t.Actions = append(t.Actions, record.Action{
 				ID: fmt.Sprintf("prune-%d", len(t.Actions)+1), Kind: string(plugins.KindDelete), Object: copyName(decision.Entry.Copy),
-				QueueManager: p.Target.Name, After: []string{}, Reason: decision.Why, Outcome: string(plugins.Planned),
+				QueueManager: p.Target.Name, After: []string{}, Reason: decision.Reason, Outcome: string(plugins.Planned),
 			})
 		}
 	}
@@ -204,10 +204,10 @@ func copyName(c recovery.Copy) string {
 	return fmt.Sprintf("%s in store %s, SHA-256 %s", c.Segment, c.Store, c.SHA256)
 }
 
-func (p *pruner) finishRecord(rec *record.Record, decisions []store.Fate, err error) {
+func (p *pruner) finishRecord(rec *record.Record, decisions []store.PruneDecision, err error) {
 	deleted := make(map[string]bool)
 	for _, decision := range decisions {
-		deleted[copyName(decision.Entry.Copy)] = decision.Gone
+		deleted[copyName(decision.Entry.Copy)] = decision.Removed
 	}
 	actions := rec.Targets[0].Actions
 	for i := range actions {
@@ -226,7 +226,7 @@ func (p *pruner) finishRecord(rec *record.Record, decisions []store.Fate, err er
 // copyLocator returns a function that finds where a copy ends in the log. Copies in the
 // inventory have their segment's position, and other extents of the same log are located
 // by number. An extent that may belong to another log has no position.
-func copyLocator(inv recovery.Inventory) store.End {
+func copyLocator(inv recovery.Inventory) store.EndFunc {
 	segments := make(map[recovery.SegmentID]recovery.Segment, len(inv.Segments))
 	var current *recovery.Segment
 	for i, s := range inv.Segments {

@@ -28,7 +28,7 @@ var ErrPointsUnknown = errors.New("the recovery points are not available from th
 // recovery reads.
 func (r *restorer) observe(ctx context.Context) (snap snapshot.Snapshot, err error) {
 	connectErr := r.Observe(ctx, r.Target, func(cache *querycache.Cache) {
-		snap, err = snapshot.Take(ctx, restoreQuerier{Asker: cache.View()}, r.Target, platform.Retention{})
+		snap, err = snapshot.Take(ctx, restoreQuerier{Querier: cache.View()}, r.Target, platform.Retention{})
 		if err == nil && !r.hasRecoveryPoints(snap) {
 			snap, err = snapshot.Take(ctx, restoreQuerier{cache.View(), r.manifestHistory(ctx)}, r.Target, platform.Retention{})
 		}
@@ -38,8 +38,8 @@ func (r *restorer) observe(ctx context.Context) (snap snapshot.Snapshot, err err
 
 // hasRecoveryPoints reports whether it is known where the requested recoveries start.
 func (r *restorer) hasRecoveryPoints(snap snapshot.Snapshot) bool {
-	known := make(map[recovery.NeedKind]bool)
-	for _, n := range snap.Inventories[0].Needs {
+	known := make(map[recovery.RangeKind]bool)
+	for _, n := range snap.Inventories[0].Required {
 		known[n.Kind] = true
 	}
 	return known[recovery.Published] || known[r.For] || known[recovery.Restart] && known[recovery.Media]
@@ -50,19 +50,19 @@ func (r *restorer) hasRecoveryPoints(snap snapshot.Snapshot) bool {
 func (r *restorer) manifestHistory(ctx context.Context) []byte {
 	var newest store.Manifest
 	for _, s := range r.Backends {
-		catalogue, ok := s.(store.Catalogue)
+		catalogue, ok := s.(store.Catalog)
 		if !ok {
 			continue
 		}
 		for e, err := range catalogue.Entries(ctx, r.Target.Name) {
-			if err == nil && e.Manifest.Made.After(newest.Made) {
+			if err == nil && e.Manifest.Created.After(newest.Created) {
 				newest = e.Manifest
 			}
 		}
 	}
 	history := []byte("AT,KIND,SEGMENT\n")
-	for _, m := range newest.Marks {
-		history = fmt.Appendf(history, "%s,%s,%s\n", newest.Made.Format(time.RFC3339Nano), m.Kind, m.Segment)
+	for _, m := range newest.RecoveryPoints {
+		history = fmt.Appendf(history, "%s,%s,%s\n", newest.Created.Format(time.RFC3339Nano), m.Kind, m.Segment)
 	}
 	return history
 }
@@ -70,17 +70,17 @@ func (r *restorer) manifestHistory(ctx context.Context) []byte {
 // restoreQuerier returns the readable manifests even if others are damaged: a
 // plan must not rely on such a store, but a restore uses what is left.
 type restoreQuerier struct {
-	mq.Asker
+	mq.Querier
 	history []byte // used if the ledger's history is empty or unreadable
 }
 
-func (r restoreQuerier) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
-	response, err := r.Asker.Ask(ctx, q)
+func (r restoreQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	response, err := r.Querier.Query(ctx, q)
 	switch {
-	case q.Language == mq.Store && errors.As(err, new(*mq.Failed)):
+	case q.Language == mq.Store && errors.As(err, new(*mq.QueryError)):
 		return response, nil
 	case q.Language == mq.History && (err != nil || bytes.Count(response.Body, []byte("\n")) <= 1):
-		return mq.Answer{Body: r.history}, nil //nolint:nilerr // a restore does not depend on the ledger
+		return mq.Response{Body: r.history}, nil //nolint:nilerr // a restore does not depend on the ledger
 	}
 	return response, err
 }
@@ -89,7 +89,7 @@ func (r restoreQuerier) Ask(ctx context.Context, q mq.Question) (mq.Answer, erro
 // missing.
 func (r *restorer) missingStore(ctx context.Context) error {
 	for _, name := range slices.Sorted(maps.Keys(r.Backends)) {
-		catalogue, ok := r.Backends[name].(store.Catalogue)
+		catalogue, ok := r.Backends[name].(store.Catalog)
 		if !ok || r.Store != "" && r.Store != name {
 			continue
 		}

@@ -30,7 +30,7 @@ func (r *restorer) newRecord(wanted []storedSegment, list []Result) record.Recor
 		for _, c := range seg.copies {
 			t.Objects = append(t.Objects, record.Object{
 				Kind: copyObject, Name: seg.id().String(), Owner: c.Store, Verdict: "restore", Reason: "requested by " + r.Owner(),
-				Facts: map[string]string{"opened": c.Opened, "closed": c.Closed, "sha256": c.SHA256},
+				Attributes: map[string]string{"opened": c.Opened, "closed": c.Closed, "sha256": c.SHA256},
 			})
 		}
 	}
@@ -123,5 +123,5 @@ func (r *restorer) cleanUpRun(ctx context.Context, writer connect.Writer, rec re
 		}
 	}
 	rec.Run.Outcome, rec.Run.Finished = operation.Interrupted, r.Now().Format(time.RFC3339)
-	return r.Ledger.Finish(context.WithoutCancel(ctx), rec)
+	return r.Ledger.FinishRun(context.WithoutCancel(ctx), rec)
 }

@@ -40,7 +40,7 @@ type Options struct {
 	Needed bool
 	// For limits Needed to recovery.Restart or recovery.Media. The zero value means every
 	// kind of recovery.
-	For recovery.NeedKind
+	For recovery.RangeKind
 	// Store limits the restore to one store. If it is empty, all stores are used.
 	Store string
 	// Until is when the hold on the restored segments expires, unless a successful start
@@ -68,7 +68,7 @@ type Result struct {
 //
 // The results are valid even if there is an error. The error wraps [ErrNoCopy],
 // [ErrNoRange], [ErrAmbiguous], [ErrPointsUnknown], [ErrOtherLog], [store.ErrMissing],
-// [connect.ErrNotHere] or [*ledger.Held], or comes from the connection or the context.
+// [connect.ErrNotLocal] or [*ledger.LeaseHeldError], or comes from the connection or the context.
 // Other ledger errors are logged and never stop a restore.
 func Run(ctx context.Context, o Options) ([]Result, error) {
 	if drivers.For(o.Target).Info().Migrates {
@@ -79,9 +79,9 @@ func Run(ctx context.Context, o Options) ([]Result, error) {
 		return r.dryRun(ctx)
 	}
 	var lease *operation.Lease // keeps applies off the target
-	var held *ledger.Held
+	var held *ledger.LeaseHeldError
 	r.tryLedger(func() (err error) {
-		lease, err = r.AcquireLease(ctx, ledger.Firing{Target: o.Target.Name, Task: operation.ApplyTask, Policy: Task})
+		lease, err = r.AcquireLease(ctx, ledger.ScheduledRun{Target: o.Target.Name, Task: operation.ApplyTask, Policy: Task})
 		if errors.As(err, &held) {
 			return nil
 		}
@@ -144,7 +144,7 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 		return snap, nil, nil, err
 	}
 	if why := snap.NotLocal; why != "" {
-		return snap, nil, nil, fmt.Errorf("restoring on %s: %w: %s", r.Target, connect.ErrNotHere, why)
+		return snap, nil, nil, fmt.Errorf("restoring on %s: %w: %s", r.Target, connect.ErrNotLocal, why)
 	}
 	ofAnyLog := sortStored(listStored(ctx, r.Backends, r.Store, r.Target.Name, r.Log), snap)
 	all, err := restorableExtents(ofAnyLog, snap, r.Segments)
@@ -230,7 +230,7 @@ func (r *restorer) restoreAll(ctx context.Context) (list []Result, err error) {
 		list = append(list, result)
 	}
 	rec := r.newRecord(wanted, list)
-	r.tryLedger(func() error { return r.Ledger.Begin(ctx, rec) })
+	r.tryLedger(func() error { return r.Ledger.BeginRun(ctx, rec) })
 	// Hold the whole log first, in case this process dies halfway.
 	r.tryLedger(func() error { return r.replaceHold(ctx, snap, recovery.SegmentID{QueueManager: r.Target.Name}) })
 	err = r.restoreInOrder(ctx, writer, wanted, list[len(list)-len(wanted):])
@@ -239,7 +239,7 @@ func (r *restorer) restoreAll(ctx context.Context) (list []Result, err error) {
 		r.tryLedger(func() error { return r.holdRestored(ctx, snap, list) })
 	}
 	finishRecord(&rec, list, r.Now())
-	r.tryLedger(func() error { return r.Ledger.Finish(ctx, rec) })
+	r.tryLedger(func() error { return r.Ledger.FinishRun(ctx, rec) })
 	return list, err
 }
 
@@ -264,7 +264,7 @@ func (r *restorer) damagedOnSystem(ctx context.Context, writer connect.Writer, s
 	var list []Result
 	inv := filterRanges(snap.Inventories, r.For)[0]
 	for _, s := range inv.Segments {
-		isRequired := slices.ContainsFunc(inv.Needs, func(n recovery.Need) bool { return n.Kind != recovery.Hold && n.From <= s.To })
+		isRequired := slices.ContainsFunc(inv.Required, func(n recovery.RequiredRange) bool { return n.Kind != recovery.Hold && n.From <= s.To })
 		if !isRequired || s.State == recovery.Absent {
 			continue
 		}

@@ -27,7 +27,7 @@ var (
 
 // storedSegment is a segment with its copies, one from each store that has it.
 type storedSegment struct {
-	opened, closed mq.Stamp
+	opened, closed mq.Timestamp
 	copies         []recovery.Copy // sorted by store name; never empty
 	position       int             // in the current chain, oldest first, from 1; 0 if not in it
 	explicit       bool            // selected by checksum, whichever log it belongs to
@@ -57,8 +57,8 @@ func listStored(ctx context.Context, stores map[string]store.Store, onlyStore, q
 	all := make([]storedSegment, 0, len(found))
 	for _, copies := range found {
 		slices.SortFunc(copies, func(a, b recovery.Copy) int { return strings.Compare(a.Store, b.Store) })
-		opened, errOpened := mq.ParseStamp(copies[0].Opened)
-		closed, errClosed := mq.ParseStamp(copies[0].Closed)
+		opened, errOpened := mq.ParseTimestamp(copies[0].Opened)
+		closed, errClosed := mq.ParseTimestamp(copies[0].Closed)
 		if errOpened == nil && errClosed == nil { // otherwise the segment cannot be identified
 			all = append(all, storedSegment{opened: opened, closed: closed, copies: copies})
 		}
@@ -184,10 +184,10 @@ func findByName(all []storedSegment, segment string) (int, error) {
 	name, matchesTime := segment, func(storedSegment) bool { return true }
 	if at := strings.LastIndexByte(segment, '@'); at >= 0 {
 		// A name may contain @, so the suffix counts only if it is a time.
-		if stamp, err := mq.ParseStamp(segment[at+1:]); err == nil && !stamp.IsZero() {
+		if stamp, err := mq.ParseTimestamp(segment[at+1:]); err == nil && !stamp.IsZero() {
 			name = segment[:at]
 			matchesTime = func(seg storedSegment) bool {
-				return seg.opened.Second().Equal(stamp.Second().Time) || seg.closed.Second().Equal(stamp.Second().Time)
+				return seg.opened.WholeSeconds().Equal(stamp.WholeSeconds().Time) || seg.closed.WholeSeconds().Equal(stamp.WholeSeconds().Time)
 			}
 		}
 	}
@@ -242,14 +242,14 @@ func (seg storedSegment) qualifiedName() string {
 // selectRequired returns the segments that a recovery requires and that are not on the
 // system, newest first: those that have a copy and those that do not. kind is
 // recovery.Restart, recovery.Media, or zero for every kind of recovery.
-func selectRequired(all []storedSegment, snap snapshot.Snapshot, kind recovery.NeedKind) (list []storedSegment, unavailable []missingRange) {
+func selectRequired(all []storedSegment, snap snapshot.Snapshot, kind recovery.RangeKind) (list []storedSegment, unavailable []missingRange) {
 	placed := make(map[recovery.SegmentID]storedSegment)
 	for _, seg := range all {
 		if seg.position > 0 {
 			placed[seg.id()] = seg // only one segment of each name is in the chain
 		}
 	}
-	keepAll := recovery.Promise{Strategy: recovery.Conservative}
+	keepAll := recovery.RetentionRule{Strategy: recovery.Conservative}
 	for _, manager := range recovery.Decide(filterRanges(snap.Inventories, kind), keepAll).Managers {
 		for i := len(manager.Verdicts) - 1; i >= 0; i-- {
 			id := manager.Inventory.Segments[i].ID
@@ -268,20 +268,20 @@ func selectRequired(all []storedSegment, snap snapshot.Snapshot, kind recovery.N
 // filterRanges keeps only the required ranges of one kind of recovery. If there are none,
 // it uses the published point, which is the older of the restart and media recovery
 // points.
-func filterRanges(inventories []recovery.Inventory, kind recovery.NeedKind) []recovery.Inventory {
-	if kind == recovery.NeedUnknown {
+func filterRanges(inventories []recovery.Inventory, kind recovery.RangeKind) []recovery.Inventory {
+	if kind == recovery.RangeUnknown {
 		return inventories
 	}
 	list := slices.Clone(inventories)
 	for i := range list {
-		isOtherKind := func(n recovery.Need) bool {
+		isOtherKind := func(n recovery.RequiredRange) bool {
 			return n.Kind != kind && (kind != recovery.Restart || n.Kind != recovery.UnitOfWork)
 		}
-		ranges := slices.DeleteFunc(slices.Clone(list[i].Needs), isOtherKind)
+		ranges := slices.DeleteFunc(slices.Clone(list[i].Required), isOtherKind)
 		if len(ranges) == 0 {
-			ranges = slices.DeleteFunc(slices.Clone(list[i].Needs), func(n recovery.Need) bool { return n.Kind != recovery.Published })
+			ranges = slices.DeleteFunc(slices.Clone(list[i].Required), func(n recovery.RequiredRange) bool { return n.Kind != recovery.Published })
 		}
-		list[i].Needs = ranges
+		list[i].Required = ranges
 	}
 	return list
 }

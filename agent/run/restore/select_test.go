@@ -118,7 +118,7 @@ func FuzzSelectByName(f *testing.F) {
 		{QueueManager: "Q", Library: "LIB", Name: "AMQA000001"}, {QueueManager: "Q", Library: "OTHER", Name: "AMQA000002"},
 		{QueueManager: "Q", Library: "LIB", Name: "AMQA000002"}, {QueueManager: "Q", Library: "LIB", Name: "AMQA000003"},
 	} {
-		all = append(all, storedSegment{opened: mq.LocalStamp(time.Unix(int64(i), 0)), copies: []recovery.Copy{{Segment: id, Store: "vault"}}})
+		all = append(all, storedSegment{opened: mq.LocalTimestamp(time.Unix(int64(i), 0)), copies: []recovery.Copy{{Segment: id, Store: "vault"}}})
 	}
 	f.Fuzz(func(t *testing.T, first, second string) {
 		list, err := selectByName(all, []string{first, second})

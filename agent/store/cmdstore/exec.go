@@ -87,7 +87,7 @@ func (b backend) command(ctx context.Context, args []string, m store.Manifest) (
 		}
 	}
 	cmd.WaitDelay = waitDelay
-	procgroup.Own(cmd)
+	procgroup.KillOnCancel(cmd)
 	return cmd, nil
 }
 

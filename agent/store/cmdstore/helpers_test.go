@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 
 var (
 	testSegment  = recovery.Segment{ID: recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: "AMQA000007"}, State: recovery.Online}
-	testMetadata = store.Facts{Opened: "2026-05-27-12.20.00.000000", Closed: "2026-05-27-13.59.00.000000", First: "9120044", Last: "9531915"}
+	testMetadata = store.Metadata{Opened: "2026-05-27-12.20.00.000000", Closed: "2026-05-27-13.59.00.000000", First: "9120044", Last: "9531915"}
 )
 
 func testManifest() store.Manifest {

@@ -25,7 +25,7 @@ func newStore(t *testing.T, sameFilesystem bool) *Store {
 func put(t *testing.T, s *Store, logPath string) error {
 	t.Helper()
 	segment := recovery.Segment{ID: recovery.SegmentID{QueueManager: "ORDERS", Name: "S0000007.LOG"}, State: recovery.Online}
-	_, err := s.Put(t.Context(), segment, store.Facts{Log: logPath}, strings.NewReader("x"))
+	_, err := s.Put(t.Context(), segment, store.Metadata{LogPath: logPath}, strings.NewReader("x"))
 	return err
 }
 

@@ -21,15 +21,15 @@ const (
 	Abend        Failure = iota + 1 // no output, as when a library is missing
 	NotConnected                    // CSQUTIL cannot connect
 	Refused                         // the command is not authorized
-	Torn                            /*rename:Torn:Truncated*/ // the output stops halfway
+	Truncated                       // the output stops halfway
 )
 
 // Site is a fake z/OS system that runs jobs.
 type Site struct {
 	// Group describes the queue-sharing group and its data sets.
-	Facts/*rename:Facts:Group*/ zos.Group
+	Group zos.Group
 	// Querier supplies the group's responses.
-	Asker/*rename:Asker:Querier*/ mq.Asker
+	Querier mq.Querier
 	// Now is the system time.
 	Now time.Time
 	// Fails maps query headers to injected failures.
@@ -118,7 +118,7 @@ func (r *run) step(s step) error {
 	if err != nil {
 		return err
 	}
-	if r.Fails[r.header] == Torn && writesResponse {
+	if r.Fails[r.header] == Truncated && writesResponse {
 		lines = lines[:len(lines)/2]
 	}
 	r.code = max(r.code, code)
@@ -161,7 +161,7 @@ func (r *run) iebgener(s step) ([]string, int, error) {
 	if name := from.params["DSN"]; name != "" {
 		language, rest, _ := strings.Cut(r.header, " ")
 		member, query, _ := strings.Cut(rest, ":")
-		response, err := r.Asker.Ask(r.ctx, mq.Question{Language: mq.Language(language), QueueManager: member, Text: strings.TrimSpace(query)})
+		response, err := r.Querier.Query(r.ctx, mq.Query{Language: mq.Language(language), QueueManager: member, Text: strings.TrimSpace(query)})
 		var lines []string
 		for line := range strings.Lines(string(response.Body)) {
 			lines = append(lines, fmt.Sprintf("%-*s", printWidth, strings.TrimSuffix(line, "\n")))

@@ -51,7 +51,7 @@ func (r *run) csqutil(s step) ([]string, int, error) {
 	if !ok {
 		return nil, 0, fmt.Errorf("%s is missing", parts[1])
 	}
-	if s.parm != r.Facts.Name && !slices.ContainsFunc(r.Facts.Members, func(m zos.Member) bool { return m.Name == s.parm }) {
+	if s.parm != r.Group.Name && !slices.ContainsFunc(r.Group.Members, func(m zos.Member) bool { return m.Name == s.parm }) {
 		return nil, 0, fmt.Errorf("%s is neither the group nor a member of it", s.parm)
 	}
 	heading := []string{" CSQU000I CSQUTIL IBM MQ for z/OS V9.4.0", " CSQU001I CSQUTIL Queue Manager Utility - " + r.Now.Format("2006-01-02 15:04:05"), ""}
@@ -60,16 +60,16 @@ func (r *run) csqutil(s step) ([]string, int, error) {
 		lines = append(lines, " CSQU009E  MQCONN for "+s.parm+" failed. MQCC=2 MQRC=2058", " CSQU147I CSQUTIL Utility terminated, return code=12")
 		return paginate(heading, lines), 12, nil
 	}
-	lines = append(lines, " CSQU121I  Connected to queue manager "+r.Facts.Members[0].Name, " CSQU055I  Target queue manager is "+r.Facts.Members[0].Name)
+	lines = append(lines, " CSQU121I  Connected to queue manager "+r.Group.Members[0].Name, " CSQU055I  Target queue manager is "+r.Group.Members[0].Name)
 	code := 0
 	for _, command := range commands.records {
 		lines = append(lines, command)
-		response, err := r.Asker.Ask(r.ctx, mq.Question{Language: mq.MQSC, QueueManager: r.Facts.Name, Text: command})
+		response, err := r.Querier.Query(r.ctx, mq.Query{Language: mq.MQSC, QueueManager: r.Group.Name, Text: command})
 		switch {
-		case r.Fails[r.header] == Refused || errors.As(err, new(*mq.NotAnswered)):
+		case r.Fails[r.header] == Refused || errors.As(err, new(*mq.NoResponseError)):
 			code = 8
-			lines = append(lines, "CSQN205I   COUNT=       3, RETURN=00000020, REASON=FFFFFFFF", "CSQ9016E "+r.Facts.Members[0].Prefix+" ' DISPLAY' command request not authorized",
-				"CSQ9023E "+r.Facts.Members[0].Prefix+" CSQ9SCND ' DISPLAY' ABNORMAL COMPLETION")
+			lines = append(lines, "CSQN205I   COUNT=       3, RETURN=00000020, REASON=FFFFFFFF", "CSQ9016E "+r.Group.Members[0].Prefix+" ' DISPLAY' command request not authorized",
+				"CSQ9023E "+r.Group.Members[0].Prefix+" CSQ9SCND ' DISPLAY' ABNORMAL COMPLETION")
 		case err != nil:
 			return nil, 0, err
 		default:
@@ -88,11 +88,11 @@ func (r *run) csqju004(s step) ([]string, int, error) {
 	if !ok {
 		return nil, 0, errors.New("SYSUT1 is missing")
 	}
-	for _, m := range r.Facts.Members {
+	for _, m := range r.Group.Members {
 		if m.BSDS == nil || m.BSDS.DataSet != data.params["DSN"] {
 			continue
 		}
-		response, err := r.Asker.Ask(r.ctx, mq.Question{Language: mq.Job, QueueManager: m.Name, Text: "CSQJU004"})
+		response, err := r.Querier.Query(r.ctx, mq.Query{Language: mq.Job, QueueManager: m.Name, Text: "CSQJU004"})
 		var lines []string
 		for line := range strings.Lines(string(response.Body)) { // already has carriage control characters
 			lines = append(lines, fmt.Sprintf("%-*s", printWidth, strings.TrimSuffix(line, "\n")))
@@ -137,7 +137,7 @@ func (r *run) idcams(s step) ([]string, int, error) {
 // current header.
 func (r *run) listcat(command string) ([]string, int, error) {
 	name := strings.TrimSuffix(strings.Fields(r.header)[1], ":")
-	response, err := r.Asker.Ask(r.ctx, mq.Question{Language: mq.IDCAMS, QueueManager: name, Text: "LISTCAT"})
+	response, err := r.Querier.Query(r.ctx, mq.Query{Language: mq.IDCAMS, QueueManager: name, Text: "LISTCAT"})
 	if err != nil {
 		return nil, 0, err
 	}

@@ -13,8 +13,8 @@ type Width uint8
 
 // Address widths.
 const (
-	Six/*rename:Six:Width6*/ Width     = 6
-	Eight/*rename:Eight:Width8*/ Width = 8
+	Width6 Width = 6
+	Width8 Width = 8
 )
 
 // digits returns the number of hexadecimal digits in an address.
@@ -52,7 +52,7 @@ func (a address) Zero() bool { return a.width != 0 && a.value == 0 }
 
 // IsOpenEnd reports whether the address is all Fs, which marks the end of a log that is
 // still being written.
-func (a address) Open /*rename:Open:IsOpenEnd*/ () bool {
+func (a address) IsOpenEnd() bool {
 	return a.width != 0 && a.value == a.width.maxValue()
 }
 
@@ -74,10 +74,10 @@ func parseAddress(kind, text string) (address, error) {
 	compact := strings.ReplaceAll(strings.TrimSpace(text), " ", "")
 	var width Width
 	switch len(compact) {
-	case Six.digits():
-		width = Six
-	case Eight.digits():
-		width = Eight
+	case Width6.digits():
+		width = Width6
+	case Width8.digits():
+		width = Width8
 	default:
 		return address{}, &AddressError{kind, text, "must have 12 or 16 hexadecimal digits"}
 	}
@@ -92,7 +92,7 @@ func parseAddress(kind, text string) (address, error) {
 }
 
 func newAddress(kind string, value uint64, width Width) (address, error) {
-	if width != Six && width != Eight {
+	if width != Width6 && width != Width8 {
 		return address{}, &AddressError{kind, strconv.FormatUint(value, 16), "width must be 6 or 8 bytes"}
 	}
 	if value > width.maxValue() {
@@ -179,7 +179,7 @@ func (r RBA) Before(other RBA) bool {
 // equivalent.
 func (r RBA) Wide() RBA {
 	if r.width != 0 {
-		r.width = Eight
+		r.width = Width8
 	}
 	return r
 }
@@ -224,10 +224,10 @@ func NewLRSN(value uint64, width Width) (LRSN, error) {
 func LRSNAt(t time.Time) (LRSN, bool) {
 	since := t.UnixMicro() - epoch.UnixMicro()
 	value := uint64(max(since, 0)) / uint64(lrsnUnit.Microseconds())
-	if since < 0 || value > Six.maxValue() {
+	if since < 0 || value > Width6.maxValue() {
 		return LRSN{}, false
 	}
-	return LRSN{address{value, Six}}, true
+	return LRSN{address{value, Width6}}, true
 }
 
 // epoch is time zero of the store clock.
@@ -237,7 +237,7 @@ var epoch = time.Date(1900, time.January, 1, 0, 0, 0, 0, time.UTC)
 // on machines that count them. It returns false if l is unknown, zero or an open end, and
 // for eight-byte LRSNs, whose layout is unconfirmed.
 func (l LRSN) Time() (time.Time, bool) {
-	if l.width != Six || l.Zero() || l.Open() {
+	if l.width != Width6 || l.Zero() || l.IsOpenEnd() {
 		return time.Time{}, false
 	}
 	return epoch.Add(time.Duration(l.value) * lrsnUnit), true

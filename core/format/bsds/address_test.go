@@ -15,12 +15,12 @@ func TestParseAddress(t *testing.T) {
 		text, want string
 		width      bsds.Width
 	}{
-		{"000000529193", "000000529193", bsds.Six},
-		{"00000089c1e1", "00000089C1E1", bsds.Six},
-		{"0000000000529193", "0000000000529193", bsds.Eight},
-		{"B713 3C72 22C5", "B7133C7222C5", bsds.Six},
-		{"  00DE 3F00 A000 0000 ", "00DE3F00A0000000", bsds.Eight},
-		{"FFFFFFFFFFFFFFFF", "FFFFFFFFFFFFFFFF", bsds.Eight},
+		{"000000529193", "000000529193", bsds.Width6},
+		{"00000089c1e1", "00000089C1E1", bsds.Width6},
+		{"0000000000529193", "0000000000529193", bsds.Width8},
+		{"B713 3C72 22C5", "B7133C7222C5", bsds.Width6},
+		{"  00DE 3F00 A000 0000 ", "00DE3F00A0000000", bsds.Width8},
+		{"FFFFFFFFFFFFFFFF", "FFFFFFFFFFFFFFFF", bsds.Width8},
 	}
 	for _, c := range cases {
 		rba, err := bsds.ParseRBA(c.text)
@@ -61,7 +61,7 @@ func TestLRSNTime(t *testing.T) {
 
 func TestLRSNAt(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		l, err := bsds.NewLRSN(rapid.Uint64Range(1, 0xFFFFFFFFFFFE).Draw(t, "value"), bsds.Six)
+		l, err := bsds.NewLRSN(rapid.Uint64Range(1, 0xFFFFFFFFFFFE).Draw(t, "value"), bsds.Width6)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -81,7 +81,7 @@ func TestLRSNAt(t *testing.T) {
 // is an error.
 func TestArithmetic(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		width := rapid.SampledFrom([]bsds.Width{bsds.Six, bsds.Eight}).Draw(t, "width")
+		width := rapid.SampledFrom([]bsds.Width{bsds.Width6, bsds.Width8}).Draw(t, "width")
 		highest := ^uint64(0) >> (64 - 8*uint(width))
 		value := rapid.OneOf(rapid.Uint64Range(0, highest), rapid.Uint64Range(highest-9, highest), rapid.Uint64Range(0, 9)).Draw(t, "value")
 		n := rapid.OneOf(rapid.Uint64(), rapid.Uint64Range(0, 9), rapid.Just(highest-value)).Draw(t, "n")
@@ -124,7 +124,7 @@ func TestWidthsAreNotMixed(t *testing.T) {
 	if six.Wide() != eight || eight.Wide() != eight || (bsds.RBA{}).Wide().Known() {
 		t.Error("Wide does not return the same position in eight bytes")
 	}
-	if _, err := bsds.NewRBA(1<<48, bsds.Six); err == nil {
+	if _, err := bsds.NewRBA(1<<48, bsds.Width6); err == nil {
 		t.Error("NewRBA accepted a value that overflows six bytes")
 	}
 	if _, err := bsds.NewLRSN(1, 5); err == nil {

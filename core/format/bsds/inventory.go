@@ -8,7 +8,7 @@ import (
 )
 
 // Entry is a log data set together with the inventory table that lists it.
-type Place /*rename:Place:Entry*/ struct {
+type Entry struct {
 	Archived bool // listed as an archive log rather than an active log
 	Copy     int  // 1 or 2
 	Log      Log
@@ -19,12 +19,12 @@ type Location uint8
 
 // Locations of a log position.
 const (
-	Unclear/*rename:Unclear:UnknownLocation*/ Location = iota // not comparable with the inventory
-	InArchive                                                 // in an archive log, and possibly in an active log too
-	InActive                                                  // only in an active log; not archived yet
-	Dropped                                                   // older than the inventory, so its archive logs can no longer be used
-	Missing                                                   // in a gap between two log data sets
-	Ahead                                                     // beyond the end of the inventory
+	UnknownLocation Location = iota // not comparable with the inventory
+	InArchive                       // in an archive log, and possibly in an active log too
+	InActive                        // only in an active log; not archived yet
+	Dropped                         // older than the inventory, so its archive logs can no longer be used
+	Missing                         // in a gap between two log data sets
+	Ahead                           // beyond the end of the inventory
 )
 
 // String returns a description for messages.
@@ -40,10 +40,10 @@ type entryRef struct {
 	log      *Log
 }
 
-func (s entryRef) toEntry() Place { return Place{s.archived, s.copy, *s.log} }
+func (s entryRef) toEntry() Entry { return Entry{s.archived, s.copy, *s.log} }
 
 // logs iterates over the non-empty log data sets, archive logs first.
-func (p *Print) logs(yield func(entryRef) bool) {
+func (p *Report) logs(yield func(entryRef) bool) {
 	for _, table := range []struct {
 		archived bool
 		copies   *[Copies][]Log
@@ -61,7 +61,7 @@ func (p *Print) logs(yield func(entryRef) bool) {
 }
 
 // Logs iterates over the log data sets that have been written to, archive logs first.
-func (p *Print) Logs(yield func(*Log) bool) {
+func (p *Report) Logs(yield func(*Log) bool) {
 	p.logs(func(s entryRef) bool { return yield(s.log) })
 }
 
@@ -77,8 +77,8 @@ func (l *Log) contains(rba RBA) bool {
 // Containing returns every log data set whose range contains rba: archive logs first,
 // copy 1 before copy 2. It ignores HighestWritten, which the BSDS may record hours late
 // (manual topic q022440_).
-func (p *Print) Holding /*rename:Holding:Containing*/ (rba RBA) []Place {
-	var entries []Place
+func (p *Report) Containing(rba RBA) []Entry {
+	var entries []Entry
 	for s := range p.logs {
 		if s.log.contains(rba) {
 			entries = append(entries, s.toEntry())
@@ -88,11 +88,11 @@ func (p *Print) Holding /*rename:Holding:Containing*/ (rba RBA) []Place {
 }
 
 // Find returns the location of rba.
-func (p *Print) Find(rba RBA) Location {
-	entries := p.Holding(rba)
+func (p *Report) Find(rba RBA) Location {
+	entries := p.Containing(rba)
 	switch {
 	case !rba.Known():
-		return Unclear
+		return UnknownLocation
 	case len(entries) > 0 && entries[0].Archived:
 		return InArchive
 	case len(entries) > 0:
@@ -102,7 +102,7 @@ func (p *Print) Find(rba RBA) Location {
 	for s := range p.logs {
 		order, ok := s.log.Start.Compare(rba)
 		if !ok {
-			return Unclear
+			return UnknownLocation
 		}
 		below, above = below || order < 0, above || order > 0
 	}
@@ -114,14 +114,14 @@ func (p *Print) Find(rba RBA) Location {
 	case below:
 		return Ahead
 	}
-	return Unclear
+	return UnknownLocation
 }
 
 // Newest returns the newest closed log data set and whether it is listed only as an
 // active log. That is always so in an archived BSDS, which lists the log being offloaded
 // as an active log that has just ended ("Alternative site recovery"). It returns false if
 // no log is closed.
-func (p *Print) Newest() (newest Place, activeOnly, ok bool) {
+func (p *Report) Newest() (newest Entry, activeOnly, ok bool) {
 	var found entryRef
 	for s := range p.logs {
 		if !s.archived && !p.isClosed(s) {
@@ -132,16 +132,16 @@ func (p *Print) Newest() (newest Place, activeOnly, ok bool) {
 		}
 	}
 	if found.log == nil {
-		return Place{}, false, false
+		return Entry{}, false, false
 	}
 	return found.toEntry(), !found.archived, true
 }
 
 // isClosed reports whether an active log is no longer being written: it was truncated, it
 // ends at or below the highest RBA written, or another log continues it.
-func (p *Print) isClosed(s entryRef) bool {
+func (p *Report) isClosed(s entryRef) bool {
 	log := s.log
-	if log.Truncated || !log.EndLRSN.Open() && !log.End.Open() && p.HighestWritten.Known() && !p.HighestWritten.Before(log.End) {
+	if log.Truncated || !log.EndLRSN.IsOpenEnd() && !log.End.IsOpenEnd() && p.HighestWritten.Known() && !p.HighestWritten.Before(log.End) {
 		return true
 	}
 	next, err := log.End.Add(1)
@@ -154,27 +154,27 @@ func (p *Print) isClosed(s entryRef) bool {
 type Range struct{ From, To RBA }
 
 // Coverage lists the log data sets that hold a range of one member's log.
-type Cover /*rename:Cover:Coverage*/ struct {
+type Coverage struct {
 	Range    Range
-	Archives []Place // all archive logs that overlap the range
-	Actives  []Place
+	Archives []Entry // all archive logs that overlap the range
+	Actives  []Entry
 	Gaps     []Range // parts of the range that are in no data set
 }
 
 // Cover returns the log data sets that overlap a range. Either log copy is sufficient. It
 // returns false if the range cannot be compared with the inventory.
-func (p *Print) Cover(from, to RBA) (Cover, bool) {
+func (p *Report) Cover(from, to RBA) (Coverage, bool) {
 	if order, ok := from.Compare(to); !ok || order > 0 {
-		return Cover{}, false
+		return Coverage{}, false
 	}
-	cover := Cover{Range: Range{from, to}}
+	cover := Coverage{Range: Range{from, to}}
 	var overlapping []entryRef
 	for s := range p.logs {
 		start, ok := s.log.Start.Compare(to)
 		end, endOK := s.log.End.Compare(from)
 		switch {
 		case !ok || !endOK:
-			return Cover{}, false
+			return Coverage{}, false
 		case start > 0 || end < 0:
 			continue
 		case s.archived:
@@ -211,7 +211,7 @@ func gaps(span Range, overlapping []entryRef) []Range {
 
 // MaxArchives is the maximum number of archive logs per copy that a BSDS records,
 // regardless of MAXARCH (manual topic q006070_).
-const MostArchives = /*rename:MostArchives:MaxArchives*/ 1000
+const MaxArchives = 1000
 
 // Inventory summarizes the archive log table of one log copy.
 type Inventory struct {
@@ -220,7 +220,7 @@ type Inventory struct {
 }
 
 // Inventory summarizes the archive logs of copy 1 or 2.
-func (p *Print) Inventory(logCopy int) Inventory {
+func (p *Report) Inventory(logCopy int) Inventory {
 	logs := p.byAge(logCopy)
 	if len(logs) == 0 {
 		return Inventory{}
@@ -229,7 +229,7 @@ func (p *Print) Inventory(logCopy int) Inventory {
 }
 
 // archivesByAge returns the archive logs of copy 1 or 2, oldest first.
-func (p *Print) byAge(logCopy int) []Log {
+func (p *Report) byAge(logCopy int) []Log {
 	if logCopy < 1 || logCopy > Copies {
 		return nil
 	}
@@ -242,7 +242,7 @@ func (p *Print) byAge(logCopy int) []Log {
 // before newer entries overwrite it. For example, 1000 entries at 60 per hour last
 // 16h40m. It returns false if the capacity or rate is invalid. The result is capped at
 // the maximum Duration.
-func Lasting /*rename:Lasting:EntryLifetime*/ (capacity int, perHour float64) (time.Duration, bool) {
+func EntryLifetime(capacity int, perHour float64) (time.Duration, bool) {
 	if capacity < 0 || math.IsNaN(perHour) || perHour <= 0 {
 		return 0, false
 	}
@@ -256,7 +256,7 @@ func Lasting /*rename:Lasting:EntryLifetime*/ (capacity int, perHour float64) (t
 // ArchivesPerHour returns the archiving rate of a log copy, measured over the given
 // period before its newest archive log. It returns false if the period has fewer than two
 // distinct end times.
-func (p *Print) PerHour /*rename:PerHour:ArchivesPerHour*/ (logCopy int, period time.Duration) (float64, bool) {
+func (p *Report) ArchivesPerHour(logCopy int, period time.Duration) (float64, bool) {
 	var ends []time.Time
 	for _, log := range p.byAge(logCopy) {
 		if !log.EndTime.IsZero() {

@@ -13,8 +13,8 @@ import (
 
 // wrappedReport returns a BSDS whose oldest archive entries were overwritten. It has a
 // gap in the middle and a current active log.
-func wrappedReport(t *testing.T) bsds.Print {
-	return bsds.Print{
+func wrappedReport(t *testing.T) bsds.Report {
+	return bsds.Report{
 		HighestWritten: rbas(t, "000000062ABC")[0],
 		Archive: [2][]bsds.Log{{
 			withLRSNRange(t, newLog(t, "Q.ARC1.A3", "000000020000", "00000002FFFF", "", "", "", ""), "E4B170000000", "E4B180000000"),
@@ -49,17 +49,17 @@ func TestFind(t *testing.T) {
 		{"000000062ABD", bsds.InActive, 1}, // the BSDS records the highest RBA written late
 		{"00000006FFFF", bsds.InActive, 1},
 		{"000000070000", bsds.Ahead, 0},
-		{"0000000000050000", bsds.Unclear, 0},
-		{"", bsds.Unclear, 0},
+		{"0000000000050000", bsds.UnknownLocation, 0},
+		{"", bsds.UnknownLocation, 0},
 	}
 	for _, c := range cases {
 		rba := rbas(t, c.rba)[0]
-		if where, places := p.Find(rba), p.Holding(rba); where != c.where || len(places) != c.holding {
+		if where, places := p.Find(rba), p.Containing(rba); where != c.where || len(places) != c.holding {
 			t.Errorf("%s is %s, in %d data sets; want %s, in %d", c.rba, where, len(places), c.where, c.holding)
 		}
 	}
-	var empty bsds.Print
-	if where := empty.Find(rbas(t, "000000020000")[0]); where != bsds.Unclear {
+	var empty bsds.Report
+	if where := empty.Find(rbas(t, "000000020000")[0]); where != bsds.UnknownLocation {
 		t.Errorf("Find in an empty inventory = %s", where)
 	}
 }
@@ -83,7 +83,7 @@ func TestContaining(t *testing.T) {
 				want++
 			}
 		}
-		if got := p.Holding(rba); len(got) != want || want == 0 {
+		if got := p.Containing(rba); len(got) != want || want == 0 {
 			t.Fatalf("%s is in %d data sets, want %d", rba, len(got), want)
 		}
 		cover, ok := p.Cover(first, last)
@@ -137,7 +137,7 @@ func TestNewest(t *testing.T) {
 	if newest, activeOnly, ok := running.Newest(); !ok || activeOnly || newest.Log.DataSet != "Q.ARC1.A6" {
 		t.Errorf("of a running queue manager: %+v, %v, %v", newest, activeOnly, ok)
 	}
-	if _, _, ok := new(bsds.Print).Newest(); ok {
+	if _, _, ok := new(bsds.Report).Newest(); ok {
 		t.Error("an empty inventory has a newest log")
 	}
 }
@@ -168,7 +168,7 @@ CSQJ200I CSQJU004 UTILITY PROCESSING COMPLETED SUCCESSFULLY
 `
 
 // archivedReport returns the report of a member whose newest log spans two LRSNs.
-func archivedReport(t *testing.T, member, start, end string) bsds.Print {
+func archivedReport(t *testing.T, member, start, end string) bsds.Report {
 	t.Helper()
 	startLRSN := lrsns(t, start)[0]
 	earlier, err := startLRSN.Sub(0x1000000)
@@ -176,7 +176,7 @@ func archivedReport(t *testing.T, member, start, end string) bsds.Print {
 		t.Fatal(err)
 	}
 	text := strings.NewReplacer("MEMBER", member, "STARTLRSN000", startLRSN.String(), "ENDLRSN00000", lrsns(t, end)[0].String(), "ARCHLRSN0000", earlier.String()).Replace(archivedBSDS)
-	p, err := bsds.Read([]byte(text))
+	p, err := bsds.Parse([]byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -208,21 +208,21 @@ func TestEntryLifetime(t *testing.T) {
 		{1000, 1e-300, 1<<63 - 1, true},
 	}
 	for _, c := range cases {
-		if got, ok := bsds.Lasting(c.capacity, c.perHour); got != c.want || ok != c.ok {
+		if got, ok := bsds.EntryLifetime(c.capacity, c.perHour); got != c.want || ok != c.ok {
 			t.Errorf("%d at %g an hour last %s, %v, want %s, %v", c.capacity, c.perHour, got, ok, c.want, c.ok)
 		}
 	}
 }
 
 func TestInventoryAndArchiveRate(t *testing.T) {
-	var p bsds.Print
+	var p bsds.Report
 	for i := range 1000 {
-		start, _ := bsds.NewRBA(uint64(i+1)*0x1000, bsds.Six)
+		start, _ := bsds.NewRBA(uint64(i+1)*0x1000, bsds.Width6)
 		end, _ := start.Add(0xFFF)
 		p.Archive[0] = append(p.Archive[0], bsds.Log{DataSet: "A", Start: start, End: end,
 			EndTime: time.Date(2026, 1, 28, 0, 0, 0, 0, time.UTC).Add(time.Duration(i) * time.Minute)})
 	}
-	rate, ok := p.PerHour(1, 2*time.Hour)
+	rate, ok := p.ArchivesPerHour(1, 2*time.Hour)
 	if !ok || rate != 60 {
 		t.Fatalf("%g an hour, %v, want 60", rate, ok)
 	}
@@ -230,11 +230,11 @@ func TestInventoryAndArchiveRate(t *testing.T) {
 		t.Errorf("inventory %+v", inventory)
 	}
 	p.Archive[0] = p.Archive[0][:1]
-	if _, ok := p.PerHour(1, time.Hour); ok {
+	if _, ok := p.ArchivesPerHour(1, time.Hour); ok {
 		t.Error("got a rate from a single archive log")
 	}
 	p.Archive[0] = append(p.Archive[0], p.Archive[0][0])
-	if rate, ok := p.PerHour(1, time.Hour); ok {
+	if rate, ok := p.ArchivesPerHour(1, time.Hour); ok {
 		t.Errorf("got rate %g from two archive logs with the same end time", rate)
 	}
 }

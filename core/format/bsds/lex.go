@@ -90,7 +90,7 @@ func (r *parser) intern(value string) string {
 
 // isAddress reports whether word is an RBA or LRSN of 12 or 16 digits.
 func isAddress(word string) bool {
-	return (len(word) == Six.digits() || len(word) == Eight.digits()) && upperHexDigits.matchesAll(word)
+	return (len(word) == Width6.digits() || len(word) == Width8.digits()) && upperHexDigits.matchesAll(word)
 }
 
 // isDate reports whether a word is a date: 2026-01-28 or 2026.028.

@@ -11,7 +11,7 @@ import (
 // Parse parses the CSQJU004 report of one BSDS. It returns an [*Error] if the report is
 // truncated, has unrecognized text in a log table, or is not such a report. Sections may
 // come in any order, and unknown sections are skipped.
-func Read /*rename:Read:Parse*/ (body []byte) (Print, error) {
+func Parse(body []byte) (Report, error) {
 	r := parser{seen: map[string]bool{}, interned: map[string]string{}}
 	for line := range strings.SplitSeq(string(body), "\n") { // normalizeLine replaces invalid UTF-8
 		r.lineNumber++
@@ -19,17 +19,17 @@ func Read /*rename:Read:Parse*/ (body []byte) (Print, error) {
 			r.lastNonBlank = r.lineNumber
 		}
 		if err := r.parseLine(normalizeLine(line)); err != nil {
-			return Print{}, err
+			return Report{}, err
 		}
 	}
 	if err := r.finish(); err != nil {
-		return Print{}, err
+		return Report{}, err
 	}
 	return r.report, nil
 }
 
 type parser struct {
-	report     Print
+	report     Report
 	lineNumber int // from 1
 
 	section section
@@ -264,25 +264,25 @@ var titleLine = regexp.MustCompile(`\bLOG MAP OF (?:THE )?BSDS DATA SET\b.*\bDSN
 // report names every member, starting with the owner of the BSDS.
 type headerField struct {
 	pattern *regexp.Regexp
-	set     func(p *Print, value []string) error
+	set     func(p *Report, value []string) error
 }
 
 // separator matches the text between a label and its value.
 const separator = `[ :=-]*`
 
 var headerFields = []headerField{
-	{titleLine, func(p *Print, value []string) error { return setName(&p.DataSet, value[1]) }},
-	{regexp.MustCompile(`BELONGING TO (?:MEMBER|QUEUE MANAGER|QMGR) '([^']*)'`), func(p *Print, value []string) error { return setName(&p.Member, value[1]) }},
-	{regexp.MustCompile(`OF (?:GROUP|QSG|QUEUE[- ]SHARING GROUP) '([^']*)'`), func(p *Print, value []string) error { return setName(&p.Group, value[1]) }},
-	{regexp.MustCompile(`^BSDS VERSION` + separator + `([12])\b`), func(p *Print, value []string) error { return setNumber(&p.Version, value[1]) }},
-	{regexp.MustCompile(`\bTIME\(RAW\)`), func(p *Print, _ []string) error { p.Raw = true; return nil }},
-	{regexp.MustCompile(`\b(?:QSG|GROUP) NAME` + separator + `([A-Z0-9@#$]{1,8})\b`), func(p *Print, value []string) error { return setName(&p.Group, value[1]) }},
-	{regexp.MustCompile(`\b(?:QMGR|MEMBER|QUEUE MANAGER) NAME` + separator + `([A-Z0-9@#$]{1,8})\b`), func(p *Print, value []string) error { return setName(&p.Member, value[1]) }},
-	{regexp.MustCompile(`\b(?:QMGR|MEMBER) (?:NUMBER|ID)` + separator + `([0-9]{1,3})\b`), func(p *Print, value []string) error { return setNumber(&p.Number, value[1]) }},
-	{regexp.MustCompile(`\bSYSTEM TIMESTAMP` + localTimestamp), func(p *Print, value []string) error { return setTimestamp(&p.System, value[1], value[2]) }},
-	{regexp.MustCompile(`\bUTILITY TIMESTAMP` + localTimestamp), func(p *Print, value []string) error { return setTimestamp(&p.Utility, value[1], value[2]) }},
+	{titleLine, func(p *Report, value []string) error { return setName(&p.DataSet, value[1]) }},
+	{regexp.MustCompile(`BELONGING TO (?:MEMBER|QUEUE MANAGER|QMGR) '([^']*)'`), func(p *Report, value []string) error { return setName(&p.Member, value[1]) }},
+	{regexp.MustCompile(`OF (?:GROUP|QSG|QUEUE[- ]SHARING GROUP) '([^']*)'`), func(p *Report, value []string) error { return setName(&p.Group, value[1]) }},
+	{regexp.MustCompile(`^BSDS VERSION` + separator + `([12])\b`), func(p *Report, value []string) error { return setNumber(&p.Version, value[1]) }},
+	{regexp.MustCompile(`\bTIME\(RAW\)`), func(p *Report, _ []string) error { p.Raw = true; return nil }},
+	{regexp.MustCompile(`\b(?:QSG|GROUP) NAME` + separator + `([A-Z0-9@#$]{1,8})\b`), func(p *Report, value []string) error { return setName(&p.Group, value[1]) }},
+	{regexp.MustCompile(`\b(?:QMGR|MEMBER|QUEUE MANAGER) NAME` + separator + `([A-Z0-9@#$]{1,8})\b`), func(p *Report, value []string) error { return setName(&p.Member, value[1]) }},
+	{regexp.MustCompile(`\b(?:QMGR|MEMBER) (?:NUMBER|ID)` + separator + `([0-9]{1,3})\b`), func(p *Report, value []string) error { return setNumber(&p.Number, value[1]) }},
+	{regexp.MustCompile(`\bSYSTEM TIMESTAMP` + localTimestamp), func(p *Report, value []string) error { return setTimestamp(&p.System, value[1], value[2]) }},
+	{regexp.MustCompile(`\bUTILITY TIMESTAMP` + localTimestamp), func(p *Report, value []string) error { return setTimestamp(&p.Utility, value[1], value[2]) }},
 	{regexp.MustCompile(`\bHIGHEST RBA WRITTEN` + separator + `([0-9A-F]+)(?: +(\S+) +(\S+))?`), setHighestWritten},
-	{regexp.MustCompile(`\bHIGHEST RBA OFFLOADED` + separator + `([0-9A-F]+)`), func(p *Print, value []string) error { return setRBA(&p.HighestOffloaded, value[1]) }},
+	{regexp.MustCompile(`\bHIGHEST RBA OFFLOADED` + separator + `([0-9A-F]+)`), func(p *Report, value []string) error { return setRBA(&p.HighestOffloaded, value[1]) }},
 }
 
 // localTimestamp matches a local date and time, with or without labels.
@@ -305,7 +305,7 @@ func (r *parser) parseHeaderLine(text string) error {
 	return nil
 }
 
-func setHighestWritten(p *Print, value []string) error {
+func setHighestWritten(p *Report, value []string) error {
 	if err := setRBA(&p.HighestWritten, value[1]); err != nil || value[2] == "" {
 		return err
 	}

@@ -23,7 +23,7 @@ var ignoreLineNumbers = cmp.Options{
 // with ASA control characters; three lines with LRSNs, in either order; and LRSN columns
 // without values.
 func TestParseLayouts(t *testing.T) {
-	cases := map[string]bsds.Print{
+	cases := map[string]bsds.Report{
 		"labelled":  labelledReport(t),
 		"twolines":  twoLineReport(t),
 		"lrsn":      lrsnReport(t),
@@ -39,7 +39,7 @@ func TestParseLayouts(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, err := bsds.Read(body)
+			got, err := bsds.Parse(body)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -55,16 +55,16 @@ func TestParseRecordsLineNumbers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := bsds.Read(body)
+	got, err := bsds.Parse(body)
 	if err != nil || got.Archive[0][1].Line != 27 {
 		t.Errorf("second archive log is on line %d, %v, want 27", got.Archive[0][1].Line, err)
 	}
 }
 
-func labelledReport(t *testing.T) bsds.Print {
+func labelledReport(t *testing.T) bsds.Report {
 	truncated := newLog(t, "MQM2.LOGCOPY1.DS02", "000000056000", "000000062FFF", "", "", "", bsds.NotReusable)
 	truncated.Truncated = true
-	return bsds.Print{
+	return bsds.Report{
 		DataSet: "MQM2.BSDS01", System: parseTime("2026-01-28 10:16:57.81"), Utility: parseTime("2026-01-20 17:58:27.75"),
 		HighestWritten: rbas(t, "000000062ABC")[0], HighestOffloaded: rbas(t, "000000055FFF")[0],
 		Active: [2][]bsds.Log{{truncated,
@@ -74,8 +74,8 @@ func labelledReport(t *testing.T) bsds.Print {
 	}
 }
 
-func twoLineReport(t *testing.T) bsds.Print {
-	return bsds.Print{
+func twoLineReport(t *testing.T) bsds.Report {
+	return bsds.Report{
 		DataSet: "QMA1.BSDS01", System: parseTime("2026-01-28 10:16:57.81"), Utility: parseTime("2026-01-20 17:58:27.75"),
 		HighestWritten: rbas(t, "000000062ABC")[0], WrittenAt: parseTime("2026-01-28 09:16:57.4"), HighestOffloaded: rbas(t, "000000055FFF")[0],
 		Active: [2][]bsds.Log{{
@@ -91,8 +91,8 @@ func twoLineReport(t *testing.T) bsds.Print {
 	}
 }
 
-func lrsnReport(t *testing.T) bsds.Print {
-	return bsds.Print{
+func lrsnReport(t *testing.T) bsds.Report {
+	return bsds.Report{
 		DataSet: "QMA2.BSDS01", Version: 2, Raw: true, Group: "QSG1", Member: "QMA2", Number: 2, System: parseTime("2026-01-28 10:16:57.81"),
 		HighestWritten: rbas(t, "0000000000062ABC")[0], WrittenAt: parseTime("2026-01-28 09:16:57.4"), HighestOffloaded: rbas(t, "0000000000055FFF")[0],
 		Active: [2][]bsds.Log{{
@@ -104,8 +104,8 @@ func lrsnReport(t *testing.T) bsds.Print {
 	}
 }
 
-func lrsnFirstReport(t *testing.T) bsds.Print {
-	return bsds.Print{
+func lrsnFirstReport(t *testing.T) bsds.Report {
+	return bsds.Report{
 		DataSet: "QMA2.BSDS01", Group: "QSG1", Member: "QMA2", HighestWritten: rbas(t, "000000062ABC")[0],
 		Active: [2][]bsds.Log{{
 			withLRSNRange(t, newLog(t, "QMA2.LOGCOPY1.DS02", "000000056000", "000000062FFF", "2026-01-28 08:01:49.1", "", "2026-01-01 08:00", bsds.NotReusable), "E4B1B0000000", "FFFFFFFFFFFF")}},
@@ -154,18 +154,18 @@ func TestParseErrors(t *testing.T) {
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			got, err := bsds.Read([]byte(c.text))
+			got, err := bsds.Parse([]byte(c.text))
 			var parseErr *bsds.Error
 			if !errors.As(err, &parseErr) || parseErr.Line != c.line {
 				t.Errorf("got %v, want an Error of line %d", err, c.line)
 			}
-			if diff := cmp.Diff(bsds.Print{}, got, ignoreLineNumbers); diff != "" {
+			if diff := cmp.Diff(bsds.Report{}, got, ignoreLineNumbers); diff != "" {
 				t.Errorf("non-empty report returned with the error: %s", diff)
 			}
 		})
 	}
 	complete := active + heading + "STARTRBA=000000000000 ENDRBA=000000000FFF DSN=A.A0000001\n" + ending
-	if _, err := bsds.Read([]byte(complete)); err != nil {
+	if _, err := bsds.Parse([]byte(complete)); err != nil {
 		t.Errorf("complete report: %v", err)
 	}
 }
@@ -178,7 +178,7 @@ func TestParseTruncated(t *testing.T) {
 	}
 	end := strings.Index(string(body), "0    CONDITIONAL RESTART")
 	for i := 0; i < end; i += truncationStep() {
-		if _, err := bsds.Read(body[:i]); err == nil {
+		if _, err := bsds.Parse(body[:i]); err == nil {
 			t.Fatalf("no error for a report truncated after %q", body[max(0, i-40):i])
 		}
 	}
@@ -234,11 +234,11 @@ func TestMS15Layout(t *testing.T) {
 0` + row + "\n"
 	stopped := newLog(t, "A.DS01", "0000000000001000", "0000000000001FFF", "", "", "2026-01-01 08:00", bsds.Stopped)
 	stopped.Truncated = true
-	want := bsds.Print{
+	want := bsds.Report{
 		Active:  [2][]bsds.Log{{newLog(t, "A.DS02", "", "", "", "", "2026-01-01 08:00", bsds.New), stopped}},
 		Archive: [2][]bsds.Log{{newLog(t, "A.A0000001", "0000000000000000", "0000000000000FFF", "", "", "2026-01-28 00:00", "")}},
 	}
-	got, err := bsds.Read([]byte(tables + notFound))
+	got, err := bsds.Parse([]byte(tables + notFound))
 	if diff := cmp.Diff(want, got, ignoreLineNumbers); err != nil || diff != "" {
 		t.Error(err, diff)
 	}
@@ -249,7 +249,7 @@ func TestMS15Layout(t *testing.T) {
 		}
 	}
 	for _, text := range []string{notFound + tables + notFound, tables + notFound + row, tables + notFound + "CSQJ201I"} {
-		if _, err := bsds.Read([]byte(text)); err == nil {
+		if _, err := bsds.Parse([]byte(text)); err == nil {
 			t.Errorf("no error for:\n%s", text)
 		}
 	}

@@ -31,7 +31,7 @@ func TestWriteParseRoundTrip(t *testing.T) {
 			}
 			text = distortion.change(t, text)
 		}
-		got, err := bsds.Read([]byte(text))
+		got, err := bsds.Parse([]byte(text))
 		if err != nil {
 			t.Fatalf("%v in\n%s", err, text)
 		}
@@ -95,9 +95,9 @@ func FuzzRead(f *testing.F) {
 		f.Add(body)
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		p, err := bsds.Read(body)
+		p, err := bsds.Parse(body)
 		if err != nil {
-			if diff := cmp.Diff(bsds.Print{}, p, ignoreLineNumbers); diff != "" {
+			if diff := cmp.Diff(bsds.Report{}, p, ignoreLineNumbers); diff != "" {
 				t.Fatal(diff)
 			}
 			return
@@ -113,7 +113,7 @@ func FuzzRead(f *testing.F) {
 		p.Find(p.HighestWritten)
 		p.Inventory(1)
 		text := p.String()
-		again, err := bsds.Read([]byte(text))
+		again, err := bsds.Parse([]byte(text))
 		if err != nil {
 			t.Fatalf("%v in\n%s", err, text)
 		}
@@ -141,12 +141,12 @@ func FuzzParse(f *testing.F) {
 
 // A plan parses one such report for each of up to 32 members.
 func BenchmarkRead(b *testing.B) {
-	var p bsds.Print
+	var p bsds.Report
 	for logCopy := range bsds.Copies {
 		for i := range 1000 {
-			start, _ := bsds.NewRBA(uint64(i)<<32, bsds.Eight)
+			start, _ := bsds.NewRBA(uint64(i)<<32, bsds.Width8)
 			end, _ := start.Add(1<<32 - 1)
-			lrsn, _ := bsds.NewLRSN(0xE4B100000000+uint64(i)<<24, bsds.Eight)
+			lrsn, _ := bsds.NewLRSN(0xE4B100000000+uint64(i)<<24, bsds.Width8)
 			p.Archive[logCopy] = append(p.Archive[logCopy], bsds.Log{DataSet: "QMA1.ARCLOG1.A0000001", Start: start, End: end,
 				StartLRSN: lrsn, EndLRSN: lrsn, StartTime: baseTime, EndTime: baseTime, Created: baseTime, Volume: "ARC001", Unit: "3390", Catalogued: bsds.Yes})
 		}
@@ -154,7 +154,7 @@ func BenchmarkRead(b *testing.B) {
 	text := []byte(p.String())
 	b.SetBytes(int64(len(text)))
 	for b.Loop() {
-		if _, err := bsds.Read(text); err != nil {
+		if _, err := bsds.Parse(text); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -162,11 +162,11 @@ func BenchmarkRead(b *testing.B) {
 
 // drawReport generates the BSDS of a queue manager with a gapless log in data sets of
 // varying size, most of them archived.
-func drawReport(t *rapid.T) bsds.Print {
-	d := logGenerator{T: t, width: rapid.SampledFrom([]bsds.Width{bsds.Six, bsds.Eight}).Draw(t, "width"), grouped: rapid.Bool().Draw(t, "grouped")}
+func drawReport(t *rapid.T) bsds.Report {
+	d := logGenerator{T: t, width: rapid.SampledFrom([]bsds.Width{bsds.Width6, bsds.Width8}).Draw(t, "width"), grouped: rapid.Bool().Draw(t, "grouped")}
 	d.next = rapid.Uint64Range(0, 1<<40).Draw(t, "first") << 2
 	d.clock = rapid.Uint64Range(0xE00000000000, 0xE10000000000).Draw(t, "clock")
-	p := bsds.Print{
+	p := bsds.Report{
 		DataSet: "QMA1.BSDS01", Member: "QMA1", Raw: rapid.Bool().Draw(t, "raw"), Version: rapid.IntRange(0, 2).Draw(t, "version"),
 		System: baseTime.Add(time.Duration(rapid.IntRange(0, 1e9).Draw(t, "system")) * 10 * time.Millisecond),
 	}

@@ -10,7 +10,7 @@ const Copies = 2
 
 // Report is the CSQJU004 report of one BSDS. Times are as printed: GMT unless the field
 // says local, or raw clock values if Raw is set.
-type Print /*rename:Print:Report*/ struct {
+type Report struct {
 	DataSet string // name of the BSDS
 	Version int    // 1 (six-byte addresses) or 2 (eight-byte); 0 if not printed
 	Raw     bool   // printed with TIME(RAW)

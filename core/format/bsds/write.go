@@ -17,7 +17,7 @@ const (
 )
 
 // String returns the text that [Report.WriteTo] writes.
-func (p Print) String() string {
+func (p Report) String() string {
 	var b bytes.Buffer
 	_, _ = p.WriteTo(&b) // writing to a Buffer cannot fail
 	return b.String()
@@ -27,7 +27,7 @@ func (p Print) String() string {
 // (one line each for the RBAs, times and LRSNs of an entry), the conditional restart
 // records and the checkpoint queue. [Parse] reads it back unchanged, except for fractions
 // of a second that are not printed.
-func (p Print) WriteTo(w io.Writer) (int64, error) {
+func (p Report) WriteTo(w io.Writer) (int64, error) {
 	var b bytes.Buffer
 	p.writeHeader(&b)
 	for i := range Copies {
@@ -38,7 +38,7 @@ func (p Print) WriteTo(w io.Writer) (int64, error) {
 	return b.WriteTo(w)
 }
 
-func (p Print) writeHeader(b *bytes.Buffer) {
+func (p Report) writeHeader(b *bytes.Buffer) {
 	box := " " + strings.Repeat("*", 79)
 	fmt.Fprintf(b, "1%s\n", box[1:])
 	if p.Member != "" || p.Group != "" {
@@ -139,7 +139,7 @@ func (l Log) info(archived bool) string {
 	return strings.Join(parts, " ")
 }
 
-func (p Print) writeRestartsAndCheckpoints(b *bytes.Buffer) {
+func (p Report) writeRestartsAndCheckpoints(b *bytes.Buffer) {
 	if len(p.Restarts) == 0 {
 		fmt.Fprintln(b, " CSQJ401E CSQRJPCR RESTART CONTROL RECORD NOT FOUND")
 	} else {

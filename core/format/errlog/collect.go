@@ -41,7 +41,7 @@ func (c *collector) readFile(file File) error {
 	for r, err := range Scan(file.Log) {
 		if err == nil {
 			at := position{-name.number, r.Offset}
-			c.addRecord(file, ser, &candidate{Sighting: Sighting{file.Name, r}, series: ser, pos: at})
+			c.addRecord(file, ser, &candidate{FileRecord: FileRecord{file.Name, r}, series: ser, pos: at})
 		} else if err := c.addDamage(file, ser, err); err != nil {
 			return err
 		}
@@ -110,7 +110,7 @@ func (c *collector) addMark(ser *series, s *candidate, meaning Meaning, ownershi
 	ser.rejected[meaning].add(s)
 	c.result.Rejects++
 	if len(c.result.Rejected) < maxListed {
-		c.result.Rejected = append(c.result.Rejected, Rejected{s.Sighting, err})
+		c.result.Rejected = append(c.result.Rejected, Rejected{s.FileRecord, err})
 	}
 }
 
@@ -187,7 +187,7 @@ func (c *collector) mergeNotices(m *Marks) {
 		}
 	}
 	for key, list := range candidates {
-		newest := newestOf(list).Sighting
+		newest := newestOf(list).FileRecord
 		meaning := newest.Meaning()
 		if percent, found := newest.percent(); meaning == FileSystemUse && found {
 			m.FileSystems = append(m.FileSystems, FileSystem{key.subject, percent, newest})

@@ -26,7 +26,7 @@ EXPLANATION:
 		fmt.Println(err)
 		return
 	}
-	fmt.Println(marks.Media.Extent, "by", marks.Media.Seen)
+	fmt.Println(marks.Media.Extent, "by", marks.Media.Source)
 	fmt.Println("missing:", marks.Missing())
 	// Output:
 	// S0000104.LOG by AMQ7468 in AMQERR01.LOG, line 1

@@ -88,11 +88,11 @@ func FuzzWatermarks(f *testing.F) {
 			if mark == nil {
 				continue
 			}
-			if extent, err := mark.Seen.Extent(); err != nil || extent != mark.Extent || !mark.Seen.Is(id) || !mark.Seen.BelongsTo("QM1") {
+			if extent, err := mark.Source.Extent(); err != nil || extent != mark.Extent || !mark.Source.Is(id) || !mark.Source.BelongsTo("QM1") {
 				t.Errorf("%s: %+v, %v", id, mark, err)
 			}
-			for _, rival := range mark.Rivals {
-				if extent, err := rival.Seen.Extent(); err != nil || extent != rival.Extent || extent == mark.Extent {
+			for _, rival := range mark.Alternatives {
+				if extent, err := rival.Source.Extent(); err != nil || extent != rival.Extent || extent == mark.Extent {
 					t.Errorf("%s: rival %+v, %v", id, rival, err)
 				}
 			}

@@ -21,43 +21,43 @@ type File struct {
 }
 
 // FileRecord is a record and the name of its file.
-type Sighting /*rename:Sighting:FileRecord*/ struct {
+type FileRecord struct {
 	File string
 	Record
 }
 
 // String returns the message ID and the location of the record.
-func (s Sighting) String() string { return fmt.Sprintf("%s in %s, line %d", s.ID, s.File, s.Line) }
+func (s FileRecord) String() string { return fmt.Sprintf("%s in %s, line %d", s.ID, s.File, s.Line) }
 
 // Mark is a recovery point, taken from the newest message that reports it.
 type Mark struct {
 	Extent string
-	Seen/*rename:Seen:Source*/ Sighting
+	Source FileRecord
 	// Alternatives are messages with other extents that could also be the newest, because
 	// a clock was set back or two files cannot be ordered. Only the oldest of all these
 	// extents is safe in every case.
-	Rivals/*rename:Rivals:Alternatives*/ []Alternative
+	Alternatives []Alternative
 	// Damaged is set if the log is damaged after the message, so a newer message may have
 	// been lost.
 	Damaged bool
 	// NewerRejected is set if a message of the same kind that may be newer was rejected,
 	// for example because it names no extent or two.
-	Unread/*rename:Unread:NewerRejected*/ bool
+	NewerRejected bool
 	// LaterLifecycleEvent is a message that the queue manager was created, started or
 	// ended and that is not certainly older than the mark by both position and time (a
 	// clock may have been set back). If it is set, the mark may come from an earlier run.
-	Outlived/*rename:Outlived:LaterLifecycleEvent*/ *Sighting
+	LaterLifecycleEvent *FileRecord
 }
 
 // Alternative is another message that could be the newest for a [Mark].
 type Alternative struct {
 	Extent string
-	Seen/*rename:Seen:Source*/ Sighting
+	Source FileRecord
 }
 
 // Rejected is a recovery point message that cannot be used.
 type Rejected struct {
-	Source Sighting
+	Source FileRecord
 	Err    error
 }
 
@@ -71,21 +71,21 @@ type FileDamage struct {
 // count.
 type Notice struct {
 	Meaning Meaning
-	Newest  Sighting
+	Newest  FileRecord
 	Count   int
 }
 
 // Statistics holds the extent counts from the newest AMQ7490.
 type Statistics struct {
 	Created, Reused, Deleted int64
-	Source                   Sighting
+	Source                   FileRecord
 }
 
 // FileSystem is the usage of a file system, from the newest AMQ5782 for its path.
 type FileSystem struct {
 	Path    string
 	Percent float64
-	Source  Sighting
+	Source  FileRecord
 }
 
 // Marks summarizes the error logs of a queue manager. The caller decides whether the data
@@ -94,10 +94,10 @@ type Marks struct {
 	Restart *Mark // AMQ7467; nil if not found
 	Media   *Mark // AMQ7468; nil if not found
 
-	Newest  *Sighting // the newest record of any kind
-	Created *Sighting // AMQ8001; earlier marks belong to a previous queue manager of the same name
-	Started *Sighting // AMQ8003
-	Ended   *Sighting // AMQ8004
+	Newest  *FileRecord // the newest record of any kind
+	Created *FileRecord // AMQ8001; earlier marks belong to a previous queue manager of the same name
+	Started *FileRecord // AMQ8003
+	Ended   *FileRecord // AMQ8004
 
 	Statistics  *Statistics
 	FileSystems []FileSystem

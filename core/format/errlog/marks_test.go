@@ -48,7 +48,7 @@ func formatMark(m *Mark) string {
 	}
 	text := m.Extent
 	var alternatives []string
-	for _, r := range m.Rivals {
+	for _, r := range m.Alternatives {
 		alternatives = append(alternatives, r.Extent)
 	}
 	slices.Sort(alternatives)
@@ -58,7 +58,7 @@ func formatMark(m *Mark) string {
 	if m.Damaged {
 		text += ", damaged"
 	}
-	if m.Unread {
+	if m.NewerRejected {
 		text += ", unread"
 	}
 	return text
@@ -173,7 +173,7 @@ func TestWatermarksEventsAndNotices(t *testing.T) {
 		"04/30/26 10:0"
 	marks := logFiles{log1: log, log2: "", log3: "", "/var/mqm/errors/AMQERR01.LOG": newMessage("AMQ8001", "", "2026-05-01 08:00:00", "IBM MQ queue manager 'QM1' created.", "", "", "QM1").asText(modernStyle) +
 		newMessage("AMQ6206", "", "2026-05-01 12:00:00", "Command endmqm was issued.").asText(modernStyle)}.read(t, "QM1")
-	at := func(s *Sighting) string {
+	at := func(s *FileRecord) string {
 		if s == nil {
 			return ""
 		}
@@ -201,7 +201,7 @@ func TestWatermarksEventsAndNotices(t *testing.T) {
 	if marks.Foreign != 1 || marks.Damages != 1 || marks.Damage[0].File != log1 || !marks.Complete || len(marks.Gaps) > 0 || marks.Unfinished {
 		t.Errorf("foreign %d, damage %v, oldest %v, gaps %v, unfinished %v", marks.Foreign, marks.Damage, marks.Complete, marks.Gaps, marks.Unfinished)
 	}
-	if text := marks.Restart.Seen.String(); text != "AMQ7467 in "+log1+", line 15" {
+	if text := marks.Restart.Source.String(); text != "AMQ7467 in "+log1+", line 15" {
 		t.Error(text)
 	}
 }
@@ -316,14 +316,14 @@ func TestLaterLifecycleEventInOtherSeries(t *testing.T) {
 			t.Errorf("start at %s: later event = %q, want %q", at, id, want)
 		}
 	}
-	if got := (logFiles{"a/AMQERR01.json": record("09:00", "AMQ8003I") + marks("10:00")}).read(t, "QM1"); got.Restart.Outlived != nil {
-		t.Errorf("later event = %v, want none", got.Restart.Outlived)
+	if got := (logFiles{"a/AMQERR01.json": record("09:00", "AMQ8003I") + marks("10:00")}).read(t, "QM1"); got.Restart.LaterLifecycleEvent != nil {
+		t.Errorf("later event = %v, want none", got.Restart.LaterLifecycleEvent)
 	}
 }
 
 func laterEventID(m *Mark) string {
-	if m == nil || m.Outlived == nil {
+	if m == nil || m.LaterLifecycleEvent == nil {
 		return ""
 	}
-	return strings.TrimRight(m.Outlived.ID, "IWEST")
+	return strings.TrimRight(m.LaterLifecycleEvent.ID, "IWEST")
 }

@@ -7,7 +7,7 @@ import (
 
 // candidate is a record with the data needed to order it.
 type candidate struct {
-	Sighting
+	FileRecord
 	series *series
 	pos    position
 	extent string // for recovery point messages
@@ -162,11 +162,11 @@ var lifecycleEvents = []Meaning{Created, Starting, Started, Ended}
 // laterLifecycleEvent returns a lifecycle event that mark does not certainly follow, or
 // nil. MQ writes its first recovery points between log replay and AMQ8003
 // (docs/evidence.md), so the replay messages, if logged, mark the start instead.
-func (c *collector) laterLifecycleEvent(mark candidate) *Sighting {
+func (c *collector) laterLifecycleEvent(mark candidate) *FileRecord {
 	for _, meaning := range lifecycleEvents {
 		for _, s := range c.candidates(func(ser *series) *newestTracker { return &ser.newest[meaning] }) {
 			if s = resolveDate(s); !s.afterReplay && !isCertainlyAfter(mark, s) {
-				return &s.Sighting
+				return &s.FileRecord
 			}
 		}
 	}
@@ -184,12 +184,12 @@ func newestOf(list []candidate) candidate {
 }
 
 // newest returns the newest record with the given meaning, or nil.
-func (c *collector) newest(meaning Meaning) *Sighting {
+func (c *collector) newest(meaning Meaning) *FileRecord {
 	list := c.candidates(func(ser *series) *newestTracker { return &ser.newest[meaning] })
 	if len(list) == 0 {
 		return nil
 	}
-	newest := newestOf(list).Sighting
+	newest := newestOf(list).FileRecord
 	return &newest
 }
 
@@ -200,18 +200,18 @@ func (c *collector) newestMark(meaning Meaning) *Mark {
 		return nil
 	}
 	newest := newestOf(list)
-	mark := &Mark{Extent: newest.extent, Seen: newest.Sighting}
+	mark := &Mark{Extent: newest.extent, Source: newest.FileRecord}
 	for _, s := range list {
 		sameExtent := func(r Alternative) bool { return r.Extent == s.extent }
 		s = resolveDate(s)
-		if s.extent != newest.extent && !isCertainlyOlder(s, newest) && !slices.ContainsFunc(mark.Rivals, sameExtent) {
-			mark.Rivals = append(mark.Rivals, Alternative{s.extent, s.Sighting})
+		if s.extent != newest.extent && !isCertainlyOlder(s, newest) && !slices.ContainsFunc(mark.Alternatives, sameExtent) {
+			mark.Alternatives = append(mark.Alternatives, Alternative{s.extent, s.FileRecord})
 		}
 	}
 	mark.Damaged = newest.series.isDamagedAfter(newest.pos)
-	mark.Outlived = c.laterLifecycleEvent(newest)
+	mark.LaterLifecycleEvent = c.laterLifecycleEvent(newest)
 	for _, s := range c.candidates(func(ser *series) *newestTracker { return &ser.rejected[meaning] }) {
-		mark.Unread = mark.Unread || !isCertainlyOlder(resolveDate(s), newest)
+		mark.NewerRejected = mark.NewerRejected || !isCertainlyOlder(resolveDate(s), newest)
 	}
 	return mark
 }

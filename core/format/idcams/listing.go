@@ -46,7 +46,7 @@ type Cluster struct {
 	Catalog    string
 	Creation   time.Time
 	Expiration Expiration
-	Linear     Answer
+	Linear     YesNo
 	Classes    Classes
 
 	// The following fields describe the data component.
@@ -62,11 +62,11 @@ type Cluster struct {
 	// Extended is the EXTENDED attribute: the format required for extent constraint
 	// removal and extended addressability. Addressable is EXT-ADDR: the data set may
 	// exceed 4 GB.
-	Extended, Addressable Answer
+	Extended, Addressable YesNo
 	// ConstraintRemoval reports whether extent constraint removal is in effect. LISTCAT
 	// does not print it, so it is inferred: Yes if there are more than [MaxExtents]
 	// extents, No if the format is not extended, and otherwise Unknown.
-	Constraint/*rename:Constraint:ConstraintRemoval*/ Answer
+	ConstraintRemoval YesNo
 
 	ShareRegions, ShareSystems int // SHROPTNS; 0 if not printed
 	Line                       int
@@ -96,17 +96,17 @@ type Number struct {
 }
 
 // YesNo is an optional boolean. The zero value is unknown.
-type Answer /*rename:Answer:YesNo*/ uint8
+type YesNo uint8
 
 // Values of YesNo.
 const (
-	Unsaid/*rename:Unsaid:Unknown*/ Answer = iota
+	Unknown YesNo = iota
 	No
 	Yes
 )
 
 // String returns "YES", "NO" or "".
-func (a Answer) String() string { return [...]string{"", "NO", "YES"}[min(a, Yes)] }
+func (a YesNo) String() string { return [...]string{"", "NO", "YES"}[min(a, Yes)] }
 
 // Expiration is the day from which a data set can be deleted without PURGE. The zero
 // value is unknown.
@@ -128,8 +128,8 @@ func (e *Error) Error() string { return "line " + strconv.Itoa(e.Line) + ": " + 
 // MaxExtents is the limit on the total number of extents without extent constraint
 // removal. MaxExtentsPerVolume always applies (DFSMS Using Data Sets).
 const (
-	MostExtents  = /*rename:MostExtents:MaxExtents*/ 255
-	MostOnVolume = /*rename:MostOnVolume:MaxExtentsPerVolume*/ 123
+	MaxExtents          = 255
+	MaxExtentsPerVolume = 123
 )
 
 // Device classes, found in the third byte of a device type.
@@ -139,20 +139,20 @@ const (
 )
 
 // Tape reports whether the volume's device type is a tape.
-func (v Volume) Tape() Answer {
+func (v Volume) Tape() YesNo {
 	if len(v.Device) != 8 {
-		return Unsaid
+		return Unknown
 	}
 	class, err := strconv.ParseUint(v.Device[4:6], 16, 8)
 	switch {
 	case err != nil:
-		return Unsaid
+		return Unknown
 	case class == tapeClass:
 		return Yes
 	case class == diskClass:
 		return No
 	}
-	return Unsaid
+	return Unknown
 }
 
 // migratedVolumes are the placeholder volume serials of data sets that DFSMShsm or a
@@ -172,30 +172,30 @@ func (n NonVSAM) Migrated() bool {
 
 // OnTape reports whether any volume is a tape. It returns Unknown if none is known to be
 // but one might be.
-func (n NonVSAM) OnTape() Answer {
+func (n NonVSAM) OnTape() YesNo {
 	result := No
 	for _, volume := range n.Volumes {
 		switch volume.Tape() {
 		case Yes:
 			return Yes
-		case Unsaid:
-			result = Unsaid
+		case Unknown:
+			result = Unknown
 		}
 	}
 	if len(n.Volumes) == 0 {
-		return Unsaid
+		return Unknown
 	}
 	return result
 }
 
-func (c Cluster) inferConstraintRemoval() Answer {
+func (c Cluster) inferConstraintRemoval() YesNo {
 	switch {
-	case c.Extents.Known && c.Extents.Value > MostExtents:
+	case c.Extents.Known && c.Extents.Value > MaxExtents:
 		return Yes
 	case c.Extended == No:
 		return No
 	}
-	return Unsaid
+	return Unknown
 }
 
 func parseNumber(text string) Number {

@@ -11,7 +11,7 @@ import (
 
 // Parse parses the output of LISTCAT. It returns an [*Error] if the listing or one of its
 // lines is truncated, because values or entries could then be missing.
-func Read /*rename:Read:Parse*/ (body []byte) (Listing, error) {
+func Parse(body []byte) (Listing, error) {
 	r := parser{interned: map[string]string{}}
 	for line := range strings.SplitSeq(string(body), "\n") { // ToUpper replaces invalid UTF-8
 		r.lineNumber++
@@ -26,7 +26,7 @@ func Read /*rename:Read:Parse*/ (body []byte) (Listing, error) {
 		return Listing{}, &Error{r.lineNumber, "listing is truncated: no completion message"}
 	}
 	for i := range r.clusters {
-		r.clusters[i].Constraint = r.clusters[i].inferConstraintRemoval()
+		r.clusters[i].ConstraintRemoval = r.clusters[i].inferConstraintRemoval()
 	}
 	r.listing.Clusters = r.clusters
 	return r.listing, nil

@@ -55,7 +55,7 @@ func TestParse(t *testing.T) {
 	}
 	for name, want := range cases {
 		t.Run(name, func(t *testing.T) {
-			got, err := idcams.Read(readSample(t, name))
+			got, err := idcams.Parse(readSample(t, name))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -67,25 +67,25 @@ func TestParse(t *testing.T) {
 }
 
 func TestParseMessages(t *testing.T) {
-	got, err := idcams.Read(readSample(t, "archives"))
+	got, err := idcams.Parse(readSample(t, "archives"))
 	if err != nil || len(got.Messages) != 5 || got.Messages[0].ID != "IDC3012I" || got.Messages[0].Line != 28 || got.NonVSAM[1].Line != 20 {
 		t.Errorf("got %+v, entry in line %d, %v", got.Messages, got.NonVSAM[1].Line, err)
 	}
 }
 
 func TestVolumes(t *testing.T) {
-	got, err := idcams.Read(readSample(t, "archives"))
+	got, err := idcams.Parse(readSample(t, "archives"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.NonVSAM[0].OnTape() != idcams.No || got.NonVSAM[1].OnTape() != idcams.Yes || (idcams.NonVSAM{}).OnTape() != idcams.Unsaid {
+	if got.NonVSAM[0].OnTape() != idcams.No || got.NonVSAM[1].OnTape() != idcams.Yes || (idcams.NonVSAM{}).OnTape() != idcams.Unknown {
 		t.Error("OnTape: want No for disk, Yes for tape and Unknown without volumes")
 	}
-	moved, err := idcams.Read(readSample(t, "migrated"))
+	moved, err := idcams.Parse(readSample(t, "migrated"))
 	if err != nil || !moved.NonVSAM[0].Migrated() || got.NonVSAM[0].Migrated() {
 		t.Errorf("Migrated: want true only for volume MIGRAT; error: %v", err)
 	}
-	for device, want := range map[string]idcams.Answer{"3010200F": idcams.No, "78048083": idcams.Yes, "00000000": idcams.Unsaid, "": idcams.Unsaid, "XXXXXXXX": idcams.Unsaid} {
+	for device, want := range map[string]idcams.YesNo{"3010200F": idcams.No, "78048083": idcams.Yes, "00000000": idcams.Unknown, "": idcams.Unknown, "XXXXXXXX": idcams.Unknown} {
 		if got := (idcams.Volume{Device: device}).Tape(); got != want {
 			t.Errorf("%q: tape %q, want %q", device, got, want)
 		}
@@ -98,16 +98,16 @@ func TestConstraintRemoval(t *testing.T) {
 	text := string(readSample(t, "smds"))
 	cases := []struct {
 		name, old, new string
-		want           idcams.Answer
+		want           idcams.YesNo
 	}{
-		{"as printed", "", "", idcams.Unsaid},
+		{"as printed", "", "", idcams.Unknown},
 		{"256 extents", "EXTENTS--------------250", "EXTENTS--------------256", idcams.Yes},
 		{"not extended", "EXTENDED     EXT-ADDR", "", idcams.No},
 	}
 	for _, c := range cases {
-		got, err := idcams.Read([]byte(strings.Replace(text, c.old, c.new, 1)))
-		if err != nil || got.Clusters[0].Constraint != c.want {
-			t.Errorf("%s: %q, %v, want %q", c.name, got.Clusters[0].Constraint, err, c.want)
+		got, err := idcams.Parse([]byte(strings.Replace(text, c.old, c.new, 1)))
+		if err != nil || got.Clusters[0].ConstraintRemoval != c.want {
+			t.Errorf("%s: %q, %v, want %q", c.name, got.Clusters[0].ConstraintRemoval, err, c.want)
 		}
 	}
 }
@@ -129,7 +129,7 @@ func TestParseErrors(t *testing.T) {
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			got, err := idcams.Read([]byte(c.text))
+			got, err := idcams.Parse([]byte(c.text))
 			var parseErr *idcams.Error
 			if !errors.As(err, &parseErr) || parseErr.Line != c.line {
 				t.Errorf("got %v, want an Error of line %d", err, c.line)
@@ -154,7 +154,7 @@ func TestParseTruncated(t *testing.T) {
 			step = 17
 		}
 		for i := 0; i < end; i += step {
-			if _, err := idcams.Read(body[:i]); err == nil {
+			if _, err := idcams.Parse(body[:i]); err == nil {
 				t.Fatalf("%s: no error for a listing truncated after %q", name, body[max(0, i-40):i])
 			}
 		}
@@ -164,7 +164,7 @@ func TestParseTruncated(t *testing.T) {
 // A field that is wrapped across two lines is rejoined.
 func TestParseWrappedField(t *testing.T) {
 	text := strings.Replace(string(readSample(t, "smds")), "EXTENTS--------------250", "EXTENTS--------\n------250", 1)
-	got, err := idcams.Read([]byte(text))
+	got, err := idcams.Parse([]byte(text))
 	if err != nil || got.Clusters[0].Extents != number(250) {
 		t.Errorf("got %+v, %v", got.Clusters, err)
 	}
@@ -172,7 +172,7 @@ func TestParseWrappedField(t *testing.T) {
 
 // If the catalog search fails, entries are reported as neither catalogued nor missing.
 func TestParseCatalogFailure(t *testing.T) {
-	got, err := idcams.Read([]byte("0IDC3009I ** VSAM CATALOG RETURN CODE IS 4 - REASON CODE IS IGG0CLA3-6\n0IDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS 12\n"))
+	got, err := idcams.Parse([]byte("0IDC3009I ** VSAM CATALOG RETURN CODE IS 4 - REASON CODE IS IGG0CLA3-6\n0IDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS 12\n"))
 	if err != nil || got.Missing != nil || got.NonVSAM != nil || got.Code != 12 {
 		t.Errorf("got %+v, %v", got, err)
 	}
@@ -183,7 +183,7 @@ func FuzzRead(f *testing.F) {
 		f.Add(readSample(f, name))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		listing, err := idcams.Read(body)
+		listing, err := idcams.Parse(body)
 		if err != nil {
 			if diff := cmp.Diff(idcams.Listing{}, listing); diff != "" {
 				t.Fatal(diff)

@@ -114,7 +114,7 @@ func trimSeparators(path string) string {
 // LogDir returns a log path without a trailing separator or "active" directory. It gives
 // the same result for LogPath in qm.ini, which omits "active", and LOGPATH in DISPLAY
 // QMSTATUS, which includes it.
-func LogFolder /*rename:LogFolder:LogDir*/ (path string) string {
+func LogDir(path string) string {
 	path = trimSeparators(path)
 	for _, end := range []string{"/active", `\active`} {
 		if dir, found := strings.CutSuffix(path, end); found && dir != "" && (end[0] == '/' || windowsPath.MatchString(path)) {
@@ -125,15 +125,15 @@ func LogFolder /*rename:LogFolder:LogDir*/ (path string) string {
 }
 
 // ActiveDir returns the directory that holds the extents, given either form of log path.
-func ActiveFolder /*rename:ActiveFolder:ActiveDir*/ (path string) string {
-	return joinPath(LogFolder(path), "active")
+func ActiveDir(path string) string {
+	return joinPath(LogDir(path), "active")
 }
 
 // SameLog reports whether two log paths, in either form, name the same directory. It does
 // not follow links. Windows paths may differ in case and separators.
 func SameLog(a, b string) bool {
 	if windowsPath.MatchString(a) && windowsPath.MatchString(b) {
-		return strings.EqualFold(strings.ReplaceAll(LogFolder(strings.ToLower(a)), "/", `\`), strings.ReplaceAll(LogFolder(strings.ToLower(b)), "/", `\`))
+		return strings.EqualFold(strings.ReplaceAll(LogDir(strings.ToLower(a)), "/", `\`), strings.ReplaceAll(LogDir(strings.ToLower(b)), "/", `\`))
 	}
-	return LogFolder(a) == LogFolder(b)
+	return LogDir(a) == LogDir(b)
 }

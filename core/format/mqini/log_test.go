@@ -110,10 +110,10 @@ func TestLogDirs(t *testing.T) {
 		{`/log/a\active`, `/log/a\active`, `/log/a\active/active`},
 		{"/active", "/active", "/active/active"},
 	} {
-		if got := LogFolder(test.path); got != test.dir {
+		if got := LogDir(test.path); got != test.dir {
 			t.Errorf("%s: directory %s, want %s", test.path, got, test.dir)
 		}
-		if got := ActiveFolder(test.path); got != test.active {
+		if got := ActiveDir(test.path); got != test.active {
 			t.Errorf("%s: active %s, want %s", test.path, got, test.active)
 		}
 	}

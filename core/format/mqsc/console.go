@@ -9,13 +9,13 @@ import (
 // ConsoleLine is a line of a z/OS console or console log, split into its prefix fields
 // and text.
 type ConsoleLine struct {
-	Line                                        int    // from 1
-	Stamp                                       string // date and time as printed, such as "26148 02:00:01.10"; may be empty
-	System                                      string // z/OS image; may be empty
-	Job                                         string // such as STC00123; may be empty
-	Text                                        string // without trailing blanks
-	Further/*rename:Further:Continuation*/ bool // continues the previous message
-	Connect                                     string // connect ID of a continuation line; the message's first line ends with it
+	Line         int    // from 1
+	Stamp        string // date and time as printed, such as "26148 02:00:01.10"; may be empty
+	System       string // z/OS image; may be empty
+	Job          string // such as STC00123; may be empty
+	Text         string // without trailing blanks
+	Continuation bool   // continues the previous message
+	Connect      string // connect ID of a continuation line; the message's first line ends with it
 }
 
 var (
@@ -96,7 +96,7 @@ func (c *consoleReader) next(line *ConsoleLine) bool {
 			continue
 		}
 		line.Line = c.line
-		c.inHardcopy = c.inHardcopy && line.Further || line.System != ""
+		c.inHardcopy = c.inHardcopy && line.Continuation || line.System != ""
 		if strings.IndexByte(line.Text, '*') >= 0 || strings.IndexByte(line.Text, '@') >= 0 {
 			line.Text = actionMarker.ReplaceAllString(line.Text, "$1")
 		}
@@ -120,18 +120,18 @@ func (c *consoleReader) stripJobLogMargin(line *ConsoleLine) {
 // inside a hardcopy message, because table rows can look the same.
 func parseConsoleLine(text string, inHardcopy bool) ConsoleLine {
 	if !mayBeStamped(text) {
-		return ConsoleLine{Text: text, Further: !isSystemMessage(text)}
+		return ConsoleLine{Text: text, Continuation: !isSystemMessage(text)}
 	}
 	if parts := hardcopyFirst.FindStringSubmatch(text); parts != nil {
 		return ConsoleLine{System: parts[1], Stamp: parts[2], Job: parts[3], Text: strings.TrimLeft(parts[4], " ")}
 	}
 	if parts := hardcopyMore.FindStringSubmatch(text); parts != nil && inHardcopy {
-		return ConsoleLine{Text: strings.TrimRight(parts[2], " "), Further: true, Connect: parts[1]}
+		return ConsoleLine{Text: strings.TrimRight(parts[2], " "), Continuation: true, Connect: parts[1]}
 	}
 	if parts := terminalLine.FindStringSubmatch(text); parts != nil {
-		return ConsoleLine{Stamp: parts[1], Job: parts[2], Text: parts[3], Further: !isSystemMessage(parts[3])}
+		return ConsoleLine{Stamp: parts[1], Job: parts[2], Text: parts[3], Continuation: !isSystemMessage(parts[3])}
 	}
-	return ConsoleLine{Text: text, Further: !isSystemMessage(text)}
+	return ConsoleLine{Text: text, Continuation: !isSystemMessage(text)}
 }
 
 // mayBeStamped reports whether a line could start with a time or a hardcopy record type.

@@ -9,7 +9,7 @@ import (
 // Reply is the response of one queue manager. A command with CMDSCOPE can produce
 // several.
 type Reply struct {
-	Answer
+	Response
 
 	// QueueManager is the name in CSQN121I. If it is empty, the reply is from the queue
 	// manager that received the command, unless Prefix indicates another.
@@ -22,7 +22,7 @@ type Reply struct {
 }
 
 // ZOSResponse is a z/OS response, split by queue manager.
-type Answered /*rename:Answered:ZOSResponse*/ struct {
+type ZOSResponse struct {
 	// Replies are in response order. Adjacent replies differ in queue manager or prefix.
 	Replies []Reply
 	// Sets are the command server's reply sets. Console output has none.
@@ -32,7 +32,7 @@ type Answered /*rename:Answered:ZOSResponse*/ struct {
 	SentTo int
 	// Unresponsive lists the queue managers that could not be reached or returned an
 	// error instead of a reply (CSQN132E, CSQN135E).
-	Silent/*rename:Silent:Unresponsive*/ []string
+	Unresponsive []string
 	// Failed is set if a command ended abnormally on any queue manager (CSQ9023E,
 	// CSQN123E) or a reply set has failure codes.
 	Failed bool
@@ -70,8 +70,8 @@ var (
 // ParseReplies parses a z/OS response and splits it by queue manager. It ignores connect
 // IDs, action markers and console log prefixes. Errors are those of [ParseResponse], with
 // line numbers relative to body.
-func ParseReplies(body []byte) (Answered, error) {
-	p := replySplitter{result: Answered{SentTo: -1}}
+func ParseReplies(body []byte) (ZOSResponse, error) {
+	p := replySplitter{result: ZOSResponse{SentTo: -1}}
 	body, p.result.Utility = stripUtilityOutput(body)
 	lines := consoleReader{rest: validText(body)}
 	for line := (ConsoleLine{}); lines.next(&line); {
@@ -86,7 +86,7 @@ func ParseReplies(body []byte) (Answered, error) {
 
 // replySplitter groups lines into replies.
 type replySplitter struct {
-	result      Answered
+	result      ZOSResponse
 	manager     string // named by CSQN121I
 	prefix      string
 	lines       []string
@@ -137,7 +137,7 @@ func (p *replySplitter) handleMessage(id, text, prefix string) {
 		}
 	case "CSQN132", "CSQN135":
 		if name := responderOf(text); name != "" {
-			p.result.Silent = append(p.result.Silent, name)
+			p.result.Unresponsive = append(p.result.Unresponsive, name)
 		}
 	case "CSQ9023":
 		p.result.Failed, p.failed = true, true
@@ -184,7 +184,7 @@ func (p *replySplitter) finish() error {
 	if syntaxErr, ok := err.(*Error); ok { //nolint:errorlint // parseLines does not wrap its errors
 		err = &Error{p.lineNumbers[min(syntaxErr.Line, len(p.lineNumbers))-1], syntaxErr.Column, syntaxErr.Text}
 	}
-	p.add(Reply{Answer: response, QueueManager: p.manager, Prefix: p.prefix, Failed: p.failed})
+	p.add(Reply{Response: response, QueueManager: p.manager, Prefix: p.prefix, Failed: p.failed})
 	p.failed = p.setFailed
 	p.lines, p.lineNumbers = p.lines[:0], p.lineNumbers[:0]
 	if p.err == nil {

@@ -34,10 +34,10 @@ CSQN122I !QMA1 CSQNRQST 'DISPLAY SMDSCONN' command for CMDSCOPE(*) normal comple
 `
 
 // formatReplies formats every object with its queue manager and prefix.
-func formatReplies(response Answered) []string {
+func formatReplies(response ZOSResponse) []string {
 	var lines []string
 	for _, reply := range response.Replies {
-		for _, line := range formatObjects(reply.Answer) {
+		for _, line := range formatObjects(reply.Response) {
 			lines = append(lines, fmt.Sprintf("%s/%s: %s", reply.QueueManager, reply.Prefix, line))
 		}
 	}
@@ -102,7 +102,7 @@ func TestParseReplies(t *testing.T) {
 			if len(got.Sets) != test.sets || got.SentTo != test.sent || got.Failed != test.failed || got.More != test.more {
 				t.Errorf("%d sets, sent to %d, failed %v, more %v", len(got.Sets), got.SentTo, got.Failed, got.More)
 			}
-			if silent := strings.Join(got.Silent, " "); silent != test.silent {
+			if silent := strings.Join(got.Unresponsive, " "); silent != test.silent {
 				t.Errorf("silent %q, want %q", silent, test.silent)
 			}
 		})

@@ -4,7 +4,7 @@ import "strings"
 
 // Response is the output of a queue manager: the objects it displayed and all its
 // messages, including those that introduce an object, in order.
-type Answer /*rename:Answer:Response*/ struct {
+type Response struct {
 	Objects  []Object
 	Messages []Message
 }
@@ -57,7 +57,7 @@ func (m Message) Is(id string) bool { return baseID(m.ID) == baseID(id) }
 func baseID(id string) string { return id[:min(len(id), 7)] }
 
 // Message returns the first message with the given ID, ignoring the severity letter.
-func (a Answer) Message(id string) (Message, bool) {
+func (a Response) Message(id string) (Message, bool) {
 	for _, message := range a.Messages {
 		if message.Is(id) {
 			return message, true
@@ -66,7 +66,7 @@ func (a Answer) Message(id string) (Message, bool) {
 	return Message{}, false
 }
 
-func (a Answer) hasAny(ids ...string) bool {
+func (a Response) hasAny(ids ...string) bool {
 	for _, id := range ids {
 		if _, found := a.Message(id); found {
 			return true
@@ -77,9 +77,9 @@ func (a Answer) hasAny(ids ...string) bool {
 
 // NotFound reports whether nothing matched the command: AMQ8147 (object), AMQ8420
 // (channel status), AMQ8884 (channel authentication record) or CSQM297I.
-func (a Answer) NotFound() bool { return a.hasAny("AMQ8147", "AMQ8420", "AMQ8884", "CSQM297") }
+func (a Response) NotFound() bool { return a.hasAny("AMQ8147", "AMQ8420", "AMQ8884", "CSQM297") }
 
 // SyntaxError reports whether the queue manager could not parse the command: AMQ8405
 // (despite its severity I) or AMQ8406. Older releases respond this way to attributes that
 // they do not support.
-func (a Answer) SyntaxError() bool { return a.hasAny("AMQ8405", "AMQ8406") }
+func (a Response) SyntaxError() bool { return a.hasAny("AMQ8405", "AMQ8406") }

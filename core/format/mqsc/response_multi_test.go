@@ -50,7 +50,7 @@ func TestStatusInEveryLanguage(t *testing.T) {
 			id, _, _ := strings.Cut(test.title, ":")
 			text := test.head + test.title + statusBody + test.tail
 			for _, body := range []string{text, strings.ReplaceAll(text, "\n", "\r\n"), test.head + test.title + onePerLine(statusBody) + test.tail} {
-				response, err := ParseAnswer([]byte(body))
+				response, err := ParseResponse([]byte(body))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -116,7 +116,7 @@ func TestMultiplatformsResponses(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			response, err := ParseAnswer([]byte(test.body))
+			response, err := ParseResponse([]byte(test.body))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -130,12 +130,12 @@ func TestMultiplatformsResponses(t *testing.T) {
 // A truncated response never yields a wrong value.
 func TestStatusTruncated(t *testing.T) {
 	text := "AMQ8705I: Display Queue Manager Status Details.\n" + statusBody
-	complete, err := ParseAnswer([]byte(text))
+	complete, err := ParseResponse([]byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i := range text {
-		response, _ := ParseAnswer([]byte(text[:i]))
+		response, _ := ParseResponse([]byte(text[:i]))
 		for _, object := range response.Objects {
 			for _, attribute := range object.Attributes {
 				if value, ok := complete.Objects[0].Get(attribute.Name); !attribute.Bare && (!ok || value != attribute.Value) {

@@ -25,7 +25,7 @@ var (
 // ParseResponse parses a response in any layout, skipping banners, echoed commands and
 // trailers. A "not found" message yields no object. An [*Error] means that a value is
 // unterminated because the response is truncated; everything before it is still returned.
-func ParseAnswer /*rename:ParseAnswer:ParseResponse*/ (body []byte) (Answer, error) {
+func ParseResponse(body []byte) (Response, error) {
 	lines := strings.Split(validText(body), "\n")
 	for i, line := range lines {
 		lines[i] = strings.TrimSuffix(line, "\r")
@@ -33,7 +33,7 @@ func ParseAnswer /*rename:ParseAnswer:ParseResponse*/ (body []byte) (Answer, err
 	return parseLines(lines, &attributeStore{})
 }
 
-func parseLines(lines []string, store *attributeStore) (Answer, error) {
+func parseLines(lines []string, store *attributeStore) (Response, error) {
 	r := responseParser{lines: lines, store: store}
 	for ; r.pos < len(r.lines); r.pos++ {
 		if err := r.parseLine(r.lines[r.pos]); err != nil {
@@ -46,7 +46,7 @@ func parseLines(lines []string, store *attributeStore) (Answer, error) {
 type responseParser struct {
 	lines    []string
 	pos      int
-	response Answer
+	response Response
 	id       string // ID of the current message, or empty
 	inObject bool   // the last object may get more attributes
 	textOnly bool   // the current message is not followed by attributes

@@ -86,7 +86,7 @@ func TestParseResponse(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			response, err := ParseAnswer([]byte(test.body))
+			response, err := ParseResponse([]byte(test.body))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -104,7 +104,7 @@ func TestParseResponse(t *testing.T) {
 	}
 }
 
-func formatObjects(response Answer) []string {
+func formatObjects(response Response) []string {
 	var lines []string
 	for _, object := range response.Objects {
 		line := object.Message
@@ -127,7 +127,7 @@ func TestTruncatedResponse(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			_, err := ParseAnswer([]byte(test.body))
+			_, err := ParseResponse([]byte(test.body))
 			var syntaxErr *Error
 			if !errors.As(err, &syntaxErr) || err.Error() != test.want {
 				t.Errorf("%v, want %s", err, test.want)
@@ -137,7 +137,7 @@ func TestTruncatedResponse(t *testing.T) {
 }
 
 func TestResponseAccessors(t *testing.T) {
-	response, err := ParseAnswer([]byte(runmqscResponse + consoleResponse))
+	response, err := ParseResponse([]byte(runmqscResponse + consoleResponse))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -162,7 +162,7 @@ func TestResponseAccessors(t *testing.T) {
 func TestMessageLines(t *testing.T) {
 	body := "CSQI070I +CSQ1 Data set usage ...\nData set  RBA/LRSN          DSName\nLog, oldest for page set recovery  000000056000  CSQ1.LOG(1) \n" +
 		"FULL(2) OF(8)\nEnd of data set report\nCSQ9022I +CSQ1 CSQIDUSE ' DISPLAY USAGE' NORMAL COMPLETION\n"
-	response, err := ParseAnswer([]byte(body))
+	response, err := ParseResponse([]byte(body))
 	if err != nil || len(response.Objects) != 0 {
 		t.Fatalf("%v, %v", response, err)
 	}
@@ -178,7 +178,7 @@ func FuzzParseResponse(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		response, err := ParseAnswer(body)
+		response, err := ParseResponse(body)
 		if err != nil {
 			var syntaxErr *Error
 			if !errors.As(err, &syntaxErr) || syntaxErr.Line < 1 || syntaxErr.Column < 1 {

@@ -18,7 +18,7 @@ type Statement struct {
 }
 
 // CommandAfterEnd is the text of the [*Error] for a command that follows END.
-const BehindEnd = /*rename:BehindEnd:CommandAfterEnd*/ "unexpected command after END"
+const CommandAfterEnd = "unexpected command after END"
 
 // exitCommands end runmqsc. Only END is documented.
 var exitCommands = []string{"END", "EXIT", "QUIT"}
@@ -56,7 +56,7 @@ func (l logicalLine) statements(ended *bool, yield func(Statement, error) bool) 
 		switch {
 		case *ended:
 			r.pos = start
-			yield(statement, r.fail(BehindEnd))
+			yield(statement, r.fail(CommandAfterEnd))
 			return false
 		case l.err != nil:
 			return yield(statement, l.err)

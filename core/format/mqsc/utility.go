@@ -23,7 +23,7 @@ const failedCode = 8
 
 // Fault describes why CSQUTIL output is unreliable, or returns "". A failed command is
 // not a fault; its reply reports the failure.
-func (a Answered) Fault() string {
+func (a ZOSResponse) Fault() string {
 	switch u := a.Utility; {
 	case !u.Printed:
 		return ""
@@ -38,7 +38,7 @@ func (a Answered) Fault() string {
 }
 
 // Empty reports whether the response has no objects and no messages.
-func (a Answered) Empty() bool {
+func (a ZOSResponse) Empty() bool {
 	for _, reply := range a.Replies {
 		if len(reply.Objects) > 0 || len(reply.Messages) > 0 {
 			return false

@@ -20,7 +20,7 @@ type archivedReceiver struct {
 // boundary is the start or end of a receiver, where a neighbour is searched for.
 type boundary struct {
 	id     recovery.SegmentID
-	at     mq.Stamp           // attach or detach time
+	at     mq.Timestamp       // attach or detach time
 	number uint64             // first or last sequence number; 0 if unknown
 	link   recovery.SegmentID // previous or next link; empty if none
 }
@@ -60,7 +60,7 @@ func newArchiveIndex(copies []recovery.Copy, include func(recovery.SegmentID) bo
 		}
 		k := known[key]
 		if k == nil {
-			k = &archivedReceiver{lifetime{start: mq.StampOrZero(c.Opened), end: mq.StampOrZero(c.Closed)}, key, c, false}
+			k = &archivedReceiver{lifetime{start: mq.TimestampOrZero(c.Opened), end: mq.TimestampOrZero(c.Closed)}, key, c, false}
 			known[key] = k
 			s.all = append(s.all, k)
 		}
@@ -165,7 +165,7 @@ func (s *archiveIndex) after(previous boundary) *archivedReceiver {
 
 // boundaryMatch describes how a candidate meets a boundary.
 type boundaryMatch struct {
-	at           mq.Stamp
+	at           mq.Timestamp
 	byNumber     bool
 	contradicted bool // the sequence numbers do not fit
 }

@@ -154,7 +154,7 @@ func joinFragments(fragments [][]Receiver) ([]Receiver, []int, error) {
 	for i, fragment := range fragments {
 		if i > 0 {
 			before := receivers[len(receivers)-1]
-			overlap := len(fragments) > 2 && fragment[0].Attach.Before(before.Detach.Second().Time)
+			overlap := len(fragments) > 2 && fragment[0].Attach.Before(before.Detach.WholeSeconds().Time)
 			if overlap || !fragment[0].Attach.After(before.Attach.Time) {
 				return nil, nil, &orderError{fmt.Sprintf("%s and %s belong to parts of the chain that overlap in time", before.ID, fragment[0].ID)}
 			}

@@ -45,8 +45,8 @@ func parseReceiverSpec(spec string) []Receiver {
 			if n, _ := fmt.Sscanf(minutes, "%f-%f", &from, &to); n < 2 {
 				to = from + 1
 			}
-			r.Attach = mq.Stamp{Time: noon.Add(time.Duration(from * float64(time.Minute)))}
-			r.Detach = mq.Stamp{Time: noon.Add(time.Duration(to * float64(time.Minute)))}
+			r.Attach = mq.Timestamp{Time: noon.Add(time.Duration(from * float64(time.Minute)))}
+			r.Detach = mq.Timestamp{Time: noon.Add(time.Duration(to * float64(time.Minute)))}
 		} else {
 			r.State = recovery.Empty
 		}
@@ -152,7 +152,7 @@ func TestOrderChainIgnoresRowOrder(t *testing.T) {
 		sorted := parseReceiverSpec(strings.Join(spec, " "))
 		if back && len(spec) == n { // no breaks, so links alone determine the order
 			for i := range sorted[:n/2] {
-				sorted[i].Attach = mq.Stamp{Time: sorted[i].Attach.Add(30 * time.Minute)}
+				sorted[i].Attach = mq.Timestamp{Time: sorted[i].Attach.Add(30 * time.Minute)}
 			}
 		}
 		want, wantErr := orderChain(sorted)

@@ -29,7 +29,7 @@ var strategies = []recovery.Strategy{recovery.Conservative, recovery.FastStartup
 
 type plans map[recovery.Strategy]map[recovery.SegmentID]recovery.VerdictKind
 
-func planAll(t *testing.T, s *fakeSystem) (plans, JournalFacts) {
+func planAll(t *testing.T, s *fakeSystem) (plans, JournalState) {
 	t.Helper()
 	s.userSpaceReads = 0
 	state := s.read(t)
@@ -76,7 +76,7 @@ func TestResponseMissing(t *testing.T) {
 			if extra := good.extraDeletion(broken); extra != "" {
 				t.Errorf("%s without %s: %s", name, key, extra)
 			}
-			if slices.Contains(requiredResponses, key) && (!broken.isEmpty() || !hasCode(state, finding.NotAnswered)) {
+			if slices.Contains(requiredResponses, key) && (!broken.isEmpty() || !hasCode(state, finding.NoResponse)) {
 				t.Errorf("%s without %s: %v, findings %s", name, key, broken, findingCodes(state))
 			}
 		}
@@ -85,12 +85,12 @@ func TestResponseMissing(t *testing.T) {
 
 func TestQueryFails(t *testing.T) {
 	bodies := map[string]finding.Code{
-		"SQL0204 JOURNAL_RECEIVER_INFO in QSYS2 type *FILE not found.\n":     finding.ServiceMissing,
-		"[SQL0206] Column NUMBER_JOURNAL_RECEIVERS not in specified tables.": finding.ServiceMissing,
-		"SQLSTATE 42704":           finding.ServiceMissing,
-		"SQL0551 Not authorized.":  finding.FactsUnreadable,
-		"CPF2105 Object not found": finding.FactsUnreadable,
-		"":                         finding.FactsUnreadable,
+		"SQL0204 JOURNAL_RECEIVER_INFO in QSYS2 type *FILE not found.\n":     finding.SQLServiceMissing,
+		"[SQL0206] Column NUMBER_JOURNAL_RECEIVERS not in specified tables.": finding.SQLServiceMissing,
+		"SQLSTATE 42704":           finding.SQLServiceMissing,
+		"SQL0551 Not authorized.":  finding.ResponseInvalid,
+		"CPF2105 Object not found": finding.ResponseInvalid,
+		"":                         finding.ResponseInvalid,
 	}
 	for name, s := range testSystems() {
 		good, _ := planAll(t, s)

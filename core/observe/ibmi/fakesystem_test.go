@@ -23,7 +23,7 @@ type fakeSystem struct {
 }
 
 // queryKey returns a short name for a query.
-func queryKey(q mq.Question) string {
+func queryKey(q mq.Query) string {
 	for _, k := range []struct{ prefix, key string }{
 		{"SQL QM1: QSYS2.JOURNAL_INFO ", "journal"},
 		{"SQL QM1: QSYS2.JOURNAL_RECEIVER_INFO ", "receivers"},
@@ -46,12 +46,12 @@ func queryKey(q mq.Question) string {
 }
 
 // Query uses the key "space again", if present, for the second reading of AMQJRNINF.
-func (s *fakeSystem) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (s *fakeSystem) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if err := ctx.Err(); err != nil {
-		return mq.Answer{}, err
+		return mq.Response{}, err
 	}
 	if s.err != nil {
-		return mq.Answer{}, s.err
+		return mq.Response{}, s.err
 	}
 	key := queryKey(q)
 	if key == "space" {
@@ -62,13 +62,13 @@ func (s *fakeSystem) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) 
 		}
 	}
 	if body, failed := s.errors[key]; failed {
-		return mq.Answer{}, &mq.Failed{Question: q, Body: []byte(body)}
+		return mq.Response{}, &mq.QueryError{Query: q, Body: []byte(body)}
 	}
 	body, ok := s.responses[key]
-	if !ok && !q.Language.OfHost() {
-		return mq.Answer{}, &mq.NotAnswered{Question: q}
+	if !ok && !q.Language.ServedByAgent() {
+		return mq.Response{}, &mq.NoResponseError{Query: q}
 	}
-	return mq.Answer{Body: []byte(body), At: s.at}, nil
+	return mq.Response{Body: []byte(body), At: s.at}, nil
 }
 
 // with returns a copy of s with one response replaced.
@@ -106,9 +106,9 @@ func (s *fakeSystem) edited(t *testing.T, key, old, replacement string) *fakeSys
 
 var testTarget = mq.Target{Name: "QM1", Platform: mq.IBMi}
 
-func (s *fakeSystem) read(t *testing.T) JournalFacts { return s.readAs(t, testTarget) }
+func (s *fakeSystem) read(t *testing.T) JournalState { return s.readAs(t, testTarget) }
 
-func (s *fakeSystem) readAs(t *testing.T, target mq.Target) JournalFacts {
+func (s *fakeSystem) readAs(t *testing.T, target mq.Target) JournalState {
 	t.Helper()
 	state, err := ReadJournal(t.Context(), s, target)
 	if err != nil {
@@ -119,9 +119,9 @@ func (s *fakeSystem) readAs(t *testing.T, target mq.Target) JournalFacts {
 
 // findingCodes returns the inventory's finding codes in order, except not-checked, which
 // has its own test.
-func findingCodes(state JournalFacts) string {
+func findingCodes(state JournalState) string {
 	var codes []string
-	for _, f := range state.Inventory.Open {
+	for _, f := range state.Inventory.Findings {
 		if f.Code != finding.NotChecked {
 			codes = append(codes, string(f.Code))
 		}
@@ -131,7 +131,7 @@ func findingCodes(state JournalFacts) string {
 
 // formatTimeline lists the last three characters of each segment name, with absent
 // segments in brackets.
-func formatTimeline(state JournalFacts) string {
+func formatTimeline(state JournalState) string {
 	var list []string
 	for _, s := range state.Inventory.Segments {
 		short := s.ID.Name[max(0, len(s.ID.Name)-3):]
@@ -144,9 +144,9 @@ func formatTimeline(state JournalFacts) string {
 }
 
 // formatPoints lists the kind and first segment of each required range.
-func formatPoints(state JournalFacts) string {
+func formatPoints(state JournalState) string {
 	var list []string
-	for _, n := range state.Inventory.Needs {
+	for _, n := range state.Inventory.Required {
 		at := slices.IndexFunc(state.Inventory.Segments, func(s recovery.Segment) bool { return s.From == n.From })
 		name := "nothing"
 		if at >= 0 {
@@ -158,12 +158,12 @@ func formatPoints(state JournalFacts) string {
 }
 
 // deletions returns the segments that a strategy deletes.
-func deletions(state JournalFacts, strategy recovery.Strategy) map[recovery.SegmentID]recovery.VerdictKind {
-	rule := recovery.Promise{Strategy: strategy, Unsaved: recovery.SaveUnsaved}
+func deletions(state JournalState, strategy recovery.Strategy) map[recovery.SegmentID]recovery.VerdictKind {
+	rule := recovery.RetentionRule{Strategy: strategy, Unsaved: recovery.SaveUnsaved}
 	found := make(map[recovery.SegmentID]recovery.VerdictKind)
 	manager := recovery.Decide([]recovery.Inventory{state.Inventory}, rule).Managers[0]
 	for i, v := range manager.Verdicts {
-		if v.Kind.Goes() {
+		if v.Kind.Deletes() {
 			found[manager.Inventory.Segments[i].ID] = v.Kind
 		}
 	}
@@ -180,8 +180,8 @@ func (s *fakeSystem) formatDeletions(t *testing.T, strategy recovery.Strategy) s
 	return strings.Join(list, ", ")
 }
 
-func hasCode(state JournalFacts, code finding.Code) bool {
-	return slices.ContainsFunc(state.Inventory.Open, func(f finding.Finding) bool { return f.Code == code })
+func hasCode(state JournalState, code finding.Code) bool {
+	return slices.ContainsFunc(state.Inventory.Findings, func(f finding.Finding) bool { return f.Code == code })
 }
 
 // fullSystem returns a system that reports everything. It lists AMQA000006 to 000010, of
@@ -268,9 +268,9 @@ func TestHealthySystems(t *testing.T) {
 			"published 008, restart 009, media 008, restart 009, media 008"},
 		{"full", fullSystem(), recovery.Aggressive, "006 delete, 007 delete, 008 archive+delete, 009 archive+delete", "", "006 007 008 009 010",
 			"published 008, restart 009, media 008, restart 009, media 008"},
-		{"minimal", minimalSystem(), recovery.Conservative, "006 delete, 007 archive+delete", "mark-by-time", "006 007 008 009 010", "published 008"},
-		{"minimal", minimalSystem(), recovery.FastStartup, "", "mark-by-time", "006 007 008 009 010", "published 008"},
-		{"minimal", minimalSystem(), recovery.Aggressive, "006 delete, 007 archive+delete, 008 archive+delete, 009 archive+delete", "mark-by-time", "006 007 008 009 010", "published 008"},
+		{"minimal", minimalSystem(), recovery.Conservative, "006 delete, 007 archive+delete", "recovery-point-by-time", "006 007 008 009 010", "published 008"},
+		{"minimal", minimalSystem(), recovery.FastStartup, "", "recovery-point-by-time", "006 007 008 009 010", "published 008"},
+		{"minimal", minimalSystem(), recovery.Aggressive, "006 delete, 007 archive+delete, 008 archive+delete, 009 archive+delete", "recovery-point-by-time", "006 007 008 009 010", "published 008"},
 		{"archived", archivedSystem(), recovery.Conservative, "", "", "[005] 006 007 008 009 010", "published 005, restart 009, media 005, hold 007"},
 		{"archived", archivedSystem(), recovery.FastStartup, "006 delete", "", "[005] 006 007 008 009 010", "published 005, restart 009, media 005, hold 007"},
 		{"archived", archivedSystem(), recovery.Aggressive, "006 delete", "", "[005] 006 007 008 009 010", "published 005, restart 009, media 005, hold 007"},
@@ -285,7 +285,7 @@ func TestHealthySystems(t *testing.T) {
 				t.Errorf("points %s, want %s", got, test.points)
 			}
 			if got := findingCodes(state); got != test.findings {
-				t.Errorf("findings %q, want %q: %v", got, test.findings, state.Inventory.Open)
+				t.Errorf("findings %q, want %q: %v", got, test.findings, state.Inventory.Findings)
 			}
 			test.system.userSpaceReads = 0
 			if got := test.system.formatDeletions(t, test.strategy); got != test.want {

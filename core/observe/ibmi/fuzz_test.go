@@ -52,18 +52,18 @@ func FuzzReadJournal(f *testing.F) {
 	f.Fuzz(func(t *testing.T, which uint8, body []byte) {
 		for name, s := range testSystems() {
 			state := s.with(keys[int(which)%len(keys)], string(body)).read(t)
-			worst, _ := finding.Worst(state.Inventory.Open)
+			worst, _ := finding.MaxSeverity(state.Inventory.Findings)
 			for _, strategy := range strategies {
-				manager := recovery.Decide([]recovery.Inventory{state.Inventory}, recovery.Promise{Strategy: strategy, Unsaved: recovery.DeleteUnsaved}).Managers[0]
+				manager := recovery.Decide([]recovery.Inventory{state.Inventory}, recovery.RetentionRule{Strategy: strategy, Unsaved: recovery.DeleteUnsaved}).Managers[0]
 				stopped := false
 				for i, v := range manager.Verdicts {
 					segment := manager.Inventory.Segments[i]
-					if !v.Kind.Goes() {
+					if !v.Kind.Deletes() {
 						stopped = stopped || segment.State != recovery.Absent && segment.State != recovery.Empty
 						continue
 					}
 					if worst == finding.Critical || stopped || segment.State == recovery.Current || segment.State == recovery.StateUnknown || segment.State == recovery.Absent {
-						t.Errorf("%s, %s: %s is deleted, but is %s; findings %v", name, strategy, segment.ID, segment.State, state.Inventory.Open)
+						t.Errorf("%s, %s: %s is deleted, but is %s; findings %v", name, strategy, segment.ID, segment.State, state.Inventory.Findings)
 					}
 				}
 			}

@@ -16,14 +16,14 @@ import (
 
 // JournalState is the observed state of an IBM i queue manager's journal: the inventory
 // for core/recovery, and details for the report.
-type JournalFacts /*rename:JournalFacts:JournalState*/ struct {
-	Inventory                                         recovery.Inventory
-	Journal                                           Journal
-	Receivers                                         []Receiver // in attach order, excluding those never attached
-	Breaks                                            []int      // each index i marks a gap between Receivers[i-1] and Receivers[i]
-	Seen/*rename:Seen:PastPoints*/ []observe.Sighting // recovery points that earlier runs observed, oldest first
-	PutBack/*rename:PutBack:Reverted*/ bool           // a recovery point moved back, and no apply has stopped for it yet
-	Messages                                          Notices
+type JournalState struct {
+	Inventory  recovery.Inventory
+	Journal    Journal
+	Receivers  []Receiver          // in attach order, excluding those never attached
+	Breaks     []int               // each index i marks a gap between Receivers[i-1] and Receivers[i]
+	PastPoints []observe.PastPoint // recovery points that earlier runs observed, oldest first
+	Reverted   bool                // a recovery point moved back, and no apply has stopped for it yet
+	Messages   Notices
 }
 
 // Journal describes the local journal of a queue manager.
@@ -41,8 +41,8 @@ type Journal struct {
 
 // Notices holds relevant messages other than recovery points.
 type Notices struct {
-	Damaged    []string // AMQ7472 messages since the newest recovery points
-	Clash      mq.Stamp // time of the newest CPI70E3; zero if none
+	Damaged    []string     // AMQ7472 messages since the newest recovery points
+	Clash      mq.Timestamp // time of the newest CPI70E3; zero if none
 	ClashText  string
 	ClashQueue string
 }
@@ -52,8 +52,8 @@ type Notices struct {
 // It reads the recovery points, lists the receivers, and reads AMQJRNINF again. The first
 // reading is used; the second must not be older. Missing data becomes a critical finding
 // in the inventory, which blocks deletion. An error is returned only if ctx is done.
-func ReadJournal(ctx context.Context, querier mq.Asker, target mq.Target) (JournalFacts, error) {
-	jr := &journalReader{Gathering: observe.NewGathering(ctx, querier, target)}
+func ReadJournal(ctx context.Context, querier mq.Querier, target mq.Target) (JournalState, error) {
+	jr := &journalReader{Observer: observe.NewObserver(ctx, querier, target)}
 	jr.state.Inventory = recovery.Inventory{QueueManager: target.Name, Ordered: true}
 	jr.Inventory = &jr.state.Inventory
 	jr.SetZone()
@@ -63,7 +63,7 @@ func ReadJournal(ctx context.Context, querier mq.Asker, target mq.Target) (Journ
 		if jr.listReceivers() {
 			jr.recheckUserSpace()
 			jr.ReadAgentState(receiverCopies)
-			jr.state.Seen = jr.Seen
+			jr.state.PastPoints = jr.PastPoints
 			jr.buildInventory()
 			jr.readOperatorMessages()
 			jr.pinForRemotes()
@@ -81,12 +81,12 @@ func ReadJournal(ctx context.Context, querier mq.Asker, target mq.Target) (Journ
 
 // journalReader holds the working state of [ReadJournal].
 type journalReader struct {
-	observe.Gathering
+	observe.Observer
 	clock        wallClock
-	state        JournalFacts
+	state        JournalState
 	points       []recoveryPoint
 	firstReading recoveryPoint // AMQJRNINF before the listing
-	published    mq.Stamp      // when the newest AMQ7460 or AMQ7462 was sent; zero if unknown
+	published    mq.Timestamp  // when the newest AMQ7460 or AMQ7462 was sent; zero if unknown
 	chain        receiverChain
 	listed       map[recovery.SegmentID]Receiver
 	archive      *archiveIndex
@@ -107,7 +107,7 @@ func (jr *journalReader) queryTable(text string, optional bool) (*mq.Table, bool
 	}
 	t, err := mq.ReadTable(body)
 	if err != nil {
-		jr.AddError(mq.Question{Language: mq.SQL, QueueManager: jr.Target.Name, Text: text}, err)
+		jr.AddError(mq.Query{Language: mq.SQL, QueueManager: jr.Target.Name, Text: text}, err)
 		return nil, false
 	}
 	return t, true
@@ -208,7 +208,7 @@ func (jr *journalReader) findJournal() bool {
 		return false
 	}
 	if missing := t.Missing("JOURNAL_NAME", "JOURNAL_LIBRARY"); len(missing) > 0 {
-		jr.AddError(mq.Question{Language: mq.SQL, QueueManager: jr.Target.Name, Text: query}, &mq.MissingColumnsError{Columns: missing})
+		jr.AddError(mq.Query{Language: mq.SQL, QueueManager: jr.Target.Name, Text: query}, &mq.MissingColumnsError{Columns: missing})
 		return false
 	}
 	var local []mq.Row
@@ -242,14 +242,14 @@ var nonNullColumns = []string{
 func (jr *journalReader) readJournalRow(row mq.Row, library string) bool {
 	for _, column := range nonNullColumns {
 		if _, hasValue := row.Get(column); !hasValue && row.Has(column) {
-			jr.AddFinding(finding.FactsUnreadable, "QSYS2.JOURNAL_INFO: line %d: no %s of %s/%s", row.Line, column, library, row.Text("JOURNAL_NAME"))
+			jr.AddFinding(finding.ResponseInvalid, "QSYS2.JOURNAL_INFO: line %d: no %s of %s/%s", row.Line, column, library, row.Text("JOURNAL_NAME"))
 			return false
 		}
 	}
 	count, err := mq.ReadNumber(row, "NUMBER_JOURNAL_RECEIVERS")
 	remotes, err2 := mq.ReadNumber(row, "NUMBER_REMOTE_JOURNALS")
 	if err = errors.Join(err, err2); err != nil || count > 1<<31 || remotes > 1<<31 {
-		jr.AddFinding(finding.FactsUnreadable, "QSYS2.JOURNAL_INFO: line %d: %d receivers, %d remote journals: %v", row.Line, count, remotes, err)
+		jr.AddFinding(finding.ResponseInvalid, "QSYS2.JOURNAL_INFO: line %d: %d receivers, %d remote journals: %v", row.Line, count, remotes, err)
 		return false
 	}
 	id := func(libraryColumn, nameColumn string) recovery.SegmentID {

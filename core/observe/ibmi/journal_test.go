@@ -46,7 +46,7 @@ func runCases(t *testing.T, tests []journalCase) {
 				t.Errorf("points %s, want %s", got, test.points)
 			}
 			if t.Failed() {
-				t.Log(state.Inventory.Open)
+				t.Log(state.Inventory.Findings)
 			}
 		})
 	}
@@ -81,7 +81,7 @@ func TestCompleteness(t *testing.T) {
 		{name: "count matches", system: fullSystem(), deletes: defaultDeletes},
 		{name: "fewer than the count", system: fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,6,1"), findings: "list-incomplete"},
 		{name: "more than the count: one attached since", system: fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"), deletes: defaultDeletes},
-		{name: "more than the count, no journal columns", system: noJournal(fullSystem()).edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"), findings: "facts-unreadable"},
+		{name: "more than the count, no journal columns", system: noJournal(fullSystem()).edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"), findings: "response-invalid"},
 		{name: "count matches, no journal columns", system: noJournal(fullSystem()), deletes: defaultDeletes},
 		{name: "the attached one is not listed", system: fullSystem().edited(t, "journal", "AMQA000010,LIBA", "AMQA000011,LIBA"), findings: "list-incomplete"},
 		{name: "the attached one is in another library", system: fullSystem().edited(t, "journal", "AMQA000010,LIBA", "AMQA000010,LIBB"), findings: "list-incomplete"},
@@ -90,9 +90,9 @@ func TestCompleteness(t *testing.T) {
 			system: fullSystem().edited(t, "receivers", receiverRow(t, "007"), "LIBA,AMQA000011,LIBA,AMQAJRN,EMPTY,0,,,,,,,,\n"), findings: "list-incomplete chain-break"},
 		{name: "an empty receiver is kept", system: fullSystem().edited(t, "receivers", receiverRow(t, "006"), receiverRow(t, "006")+"LIBA,AMQA000011,LIBA,AMQAJRN,EMPTY,0,,,,,,,,\n"),
 			deletes: defaultDeletes, timeline: "006 007 008 009 010 011"},
-		{name: "nothing is attached", system: fullSystem().edited(t, "receivers", "ATTACHED", "ONLINE"), findings: "attached-unknown"},
+		{name: "nothing is attached", system: fullSystem().edited(t, "receivers", "ATTACHED", "ONLINE"), findings: "current-segment-unknown"},
 		{name: "two are attached", system: fullSystem().edited(t, "receivers", "ONLINE", "ATTACHED"), findings: ""},
-		{name: "an older one is attached", system: fullSystem().edited(t, "receivers", "AMQAJRN,ATTACHED", "AMQAJRN,FREED").edited(t, "receivers", "ONLINE", "ATTACHED"), findings: "attached-unknown"},
+		{name: "an older one is attached", system: fullSystem().edited(t, "receivers", "AMQAJRN,ATTACHED", "AMQAJRN,FREED").edited(t, "receivers", "ONLINE", "ATTACHED"), findings: "current-segment-unknown"},
 		{name: "a break before the needed range", system: fullSystem().edited(t, "receivers", receiverRow(t, "007"), "").edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"),
 			deletes: "006 delete", findings: "chain-break", timeline: "006 [007] 008 009 010"},
 		{name: "a break in the needed range", system: fullSystem().edited(t, "receivers", receiverRow(t, "009"), "").edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"),
@@ -103,17 +103,17 @@ func TestCompleteness(t *testing.T) {
 func TestSQLServiceMissing(t *testing.T) {
 	s := &fakeSystem{responses: map[string]string{"ini": fullSystem().responses["ini"]}, errors: map[string]string{"journal": "SQL0204: JOURNAL_INFO in QSYS2 type *FILE not found.\nmore"}}
 	state := s.read(t)
-	if findingCodes(state) != "sql-service-missing" || !strings.Contains(state.Inventory.Open[0].Text, "SQL QM1: QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='LIBA': SQL0204: JOURNAL_INFO in QSYS2 type *FILE not found.") {
-		t.Errorf("%v", state.Inventory.Open)
+	if findingCodes(state) != "sql-service-missing" || !strings.Contains(state.Inventory.Findings[0].Text, "SQL QM1: QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='LIBA': SQL0204: JOURNAL_INFO in QSYS2 type *FILE not found.") {
+		t.Errorf("%v", state.Inventory.Findings)
 	}
 }
 
 // Each querier error becomes a critical finding. Cancellation is returned as an error.
 func TestQuerierErrors(t *testing.T) {
 	for want, err := range map[finding.Code]error{
-		finding.NotAnswered:     &mq.NotAnswered{},
-		finding.FactsUnreadable: &mq.TimedOut{After: time.Second},
-		finding.ServiceMissing:  &mq.Failed{Body: []byte("SQL0206")},
+		finding.NoResponse:        &mq.NoResponseError{},
+		finding.ResponseInvalid:   &mq.TimeoutError{After: time.Second},
+		finding.SQLServiceMissing: &mq.QueryError{Body: []byte("SQL0206")},
 	} {
 		s := fullSystem()
 		s.err = err
@@ -151,8 +151,8 @@ func TestRemoteJournals(t *testing.T) {
 		{name: "there are none", system: none.without("remote"), deletes: defaultDeletes},
 		{name: "the journal says there are none, the service shows one", system: none.with("remote", remote("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"])},
 		{name: "there are none", system: none.without("remote"), deletes: defaultDeletes},
-		{name: "existence unknown: unsaved receivers are held", system: uncounted, deletes: "006 delete", findings: "mark-by-time"},
-		{name: "count unknown, one is behind", system: uncounted.with("remote", remote("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"]), findings: "mark-by-time"},
+		{name: "existence unknown: unsaved receivers are held", system: uncounted, deletes: "006 delete", findings: "recovery-point-by-time"},
+		{name: "count unknown, one is behind", system: uncounted.with("remote", remote("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"]), findings: "recovery-point-by-time"},
 	})
 }
 
@@ -195,12 +195,12 @@ func TestFindJournal(t *testing.T) {
 		{"no type column, two journals", fullSystem().with("journal", "JOURNAL_NAME,JOURNAL_LIBRARY\nAMQAJRN,LIBA\nAMQBJRN,LIBA\n"), "", "", finding.JournalUnknown},
 		{"of another library", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBB,*LOCAL\n"), "", "", finding.JournalUnknown},
 		{"other journals do not count", fullSystem().with("journal", journalHeader+"QSQJRN,LIBA,*LOCAL\nAMQAJRN2,LIBA,*LOCAL\nAMQAJRN,LIBA,*LOCAL\n"), "", "LIBA/AMQAJRN", ""},
-		{"no column of libraries", fullSystem().with("journal", "JOURNAL_NAME\nAMQAJRN\n"), "", "", finding.ServiceMissing},
-		{"invalid count", fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,five,1"), "", "", finding.FactsUnreadable},
-		{"count too large", fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,99999999999,1"), "", "", finding.FactsUnreadable},
-		{"invalid remote journal count", fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,5,-1"), "", "", finding.FactsUnreadable},
-		{"half a row: no count", fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,,1"), "", "", finding.FactsUnreadable},
-		{"half a row: no attached receiver", fullSystem().edited(t, "journal", "AMQA000010,LIBA", ",LIBA"), "", "", finding.FactsUnreadable},
+		{"no column of libraries", fullSystem().with("journal", "JOURNAL_NAME\nAMQAJRN\n"), "", "", finding.SQLServiceMissing},
+		{"invalid count", fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,five,1"), "", "", finding.ResponseInvalid},
+		{"count too large", fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,99999999999,1"), "", "", finding.ResponseInvalid},
+		{"invalid remote journal count", fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,5,-1"), "", "", finding.ResponseInvalid},
+		{"half a row: no count", fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,,1"), "", "", finding.ResponseInvalid},
+		{"half a row: no attached receiver", fullSystem().edited(t, "journal", "AMQA000010,LIBA", ",LIBA"), "", "", finding.ResponseInvalid},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -208,10 +208,10 @@ func TestFindJournal(t *testing.T) {
 			target.Library = test.library
 			state := test.system.readAs(t, target)
 			if got := state.Inventory.Incarnation; got != test.journal {
-				t.Errorf("journal %q, want %q: %v", got, test.journal, state.Inventory.Open)
+				t.Errorf("journal %q, want %q: %v", got, test.journal, state.Inventory.Findings)
 			}
-			if test.code != "" && (len(state.Inventory.Open) != 1 || state.Inventory.Open[0].Code != test.code || !strings.HasPrefix(state.Inventory.Open[0].Text, "QM1: ")) {
-				t.Errorf("findings %v, want %s", state.Inventory.Open, test.code)
+			if test.code != "" && (len(state.Inventory.Findings) != 1 || state.Inventory.Findings[0].Code != test.code || !strings.HasPrefix(state.Inventory.Findings[0].Text, "QM1: ")) {
+				t.Errorf("findings %v, want %s", state.Inventory.Findings, test.code)
 			}
 			if test.journal == "" && len(state.Inventory.Segments) > 0 {
 				t.Errorf("%d segments without a journal", len(state.Inventory.Segments))
@@ -225,7 +225,7 @@ func TestUnconventionalName(t *testing.T) {
 	for _, name := range []string{"saturn.queue.manager", "qm1", "NINELONGS", "A.B", ""} {
 		state := fullSystem().without("ini").readAs(t, mq.Target{Name: name, Platform: mq.IBMi})
 		if !hasCode(state, finding.LibraryUnknown) {
-			t.Errorf("%q: %v", name, state.Inventory.Open)
+			t.Errorf("%q: %v", name, state.Inventory.Findings)
 		}
 	}
 }
@@ -249,18 +249,18 @@ func TestZone(t *testing.T) {
 	target := testTarget
 	target.Zone = "Europe/Berlin"
 	state := fullSystem().readAs(t, target)
-	if state.Inventory.Observed.Location().String() != "Europe/Berlin" || len(state.Inventory.Open) > 0 {
-		t.Errorf("%v, %v", state.Inventory.Observed, state.Inventory.Open)
+	if state.Inventory.Observed.Location().String() != "Europe/Berlin" || len(state.Inventory.Findings) > 0 {
+		t.Errorf("%v, %v", state.Inventory.Observed, state.Inventory.Findings)
 	}
 	target.Zone = "Europe/Atlantis"
-	if state = fullSystem().readAs(t, target); findingCodes(state) != "facts-unreadable" {
-		t.Errorf("%v", state.Inventory.Open)
+	if state = fullSystem().readAs(t, target); findingCodes(state) != "response-invalid" {
+		t.Errorf("%v", state.Inventory.Findings)
 	}
 }
 
 // notCheckedText returns the text of the not-checked finding.
-func notCheckedText(state JournalFacts) string {
-	for _, f := range state.Inventory.Open {
+func notCheckedText(state JournalState) string {
+	for _, f := range state.Inventory.Findings {
 		if f.Code == finding.NotChecked {
 			return f.Text
 		}
@@ -292,8 +292,8 @@ func TestUnchecked(t *testing.T) {
 		if got := notCheckedText(state); (test.want == "") != (got == "") || !strings.Contains(got, test.want) {
 			t.Errorf("%s: %q, want %q in it", test.name, got, test.want)
 		}
-		if worst, _ := finding.Worst(state.Inventory.Open); worst == finding.Critical {
-			t.Errorf("%s: %+v", test.name, state.Inventory.Open)
+		if worst, _ := finding.MaxSeverity(state.Inventory.Findings); worst == finding.Critical {
+			t.Errorf("%s: %+v", test.name, state.Inventory.Findings)
 		}
 	}
 	clockless := fullSystem()

@@ -82,7 +82,7 @@ func (jr *journalReader) reportAmbiguousTime(timeline []slot, lifetimes []lifeti
 // breakTie returns the previous slot if the entry was written in the second in which the
 // named receiver was attached, because the times cannot show which of the two holds it.
 func (jr *journalReader) breakTie(timeline []slot, lifetimes []lifetime, at int, m recoveryPoint) int {
-	if at == 0 || !m.entry.Second().Equal(lifetimes[at].start.Second().Time) {
+	if at == 0 || !m.entry.WholeSeconds().Equal(lifetimes[at].start.WholeSeconds().Time) {
 		return at
 	}
 	jr.reportTie(m, timeline[at], timeline[at-1])
@@ -90,7 +90,7 @@ func (jr *journalReader) breakTie(timeline []slot, lifetimes []lifetime, at int,
 }
 
 func (jr *journalReader) reportTie(m recoveryPoint, attached, older slot) {
-	jr.AddFinding(finding.MarkTie, "%s: %s was attached in the same second as the entry, %s, so the entry may be in %s, which is used instead", m.source, attached.segment.ID, m.entry, older.segment.ID)
+	jr.AddFinding(finding.RecoveryPointTie, "%s: %s was attached in the same second as the entry, %s, so the entry may be in %s, which is used instead", m.source, attached.segment.ID, m.entry, older.segment.ID)
 }
 
 // locateByTime returns the oldest slot that could hold the entry.
@@ -99,17 +99,17 @@ func (jr *journalReader) locateByTime(timeline []slot, lifetimes []lifetime, m r
 	if shifted || at < 0 {
 		return at
 	}
-	if at == 0 && jr.followsDeleted(timeline[0]) && m.entry.Second().Equal(lifetimes[0].start.Second().Time) {
-		jr.AddFinding(finding.MarkTie, "%s: %s was attached in the same second as the entry, %s, so the entry "+
+	if at == 0 && jr.followsDeleted(timeline[0]) && m.entry.WholeSeconds().Equal(lifetimes[0].start.WholeSeconds().Time) {
+		jr.AddFinding(finding.RecoveryPointTie, "%s: %s was attached in the same second as the entry, %s, so the entry "+
 			"may be in %s, which is used instead and is not on the system",
 			m.source, timeline[0].segment.ID, m.entry, jr.chain.receivers[0].Previous)
 		return beforeAll
 	}
-	if next := at + 1; next < len(lifetimes) && m.entry.Second().Equal(lifetimes[next].start.Second().Time) {
+	if next := at + 1; next < len(lifetimes) && m.entry.WholeSeconds().Equal(lifetimes[next].start.WholeSeconds().Time) {
 		jr.reportTie(m, timeline[next], timeline[at])
 	}
 	for i := at + 1; i < len(lifetimes); i++ {
-		if jr.clock.mayContain(lifetimes[i], m.entry) && !lifetimes[i].start.Second().Equal(m.entry.Second().Time) {
+		if jr.clock.mayContain(lifetimes[i], m.entry) && !lifetimes[i].start.WholeSeconds().Equal(m.entry.WholeSeconds().Time) {
 			jr.AddFinding(finding.ClockWentBack, "%s: by its time, %s, the entry could be in %s or in %s; the older position is used",
 				m.source, m.entry, timeline[at].segment.ID, timeline[i].segment.ID)
 			break
@@ -168,8 +168,8 @@ func (jr *journalReader) locateDeleted(timeline []slot, lifetimes []lifetime, m 
 // which stays valid if the clock has been set back since. It returns -1 unless that
 // receiver is only in a store.
 func (jr *journalReader) locateByHistory(timeline []slot, lifetimes []lifetime, m recoveryPoint) int {
-	for i := len(jr.state.Seen) - 1; i >= 0 && !m.entry.IsZero(); i-- {
-		s := jr.state.Seen[i]
+	for i := len(jr.state.PastPoints) - 1; i >= 0 && !m.entry.IsZero(); i-- {
+		s := jr.state.PastPoints[i]
 		if s.Position != m.entry.String() {
 			continue
 		}
@@ -177,7 +177,7 @@ func (jr *journalReader) locateByHistory(timeline []slot, lifetimes []lifetime, 
 		if at < 0 || timeline[at].archived == nil || !jr.clock.mayContain(lifetimes[at], m.entry) {
 			continue
 		}
-		if at > 0 && m.entry.Second().Equal(lifetimes[at].start.Second().Time) {
+		if at > 0 && m.entry.WholeSeconds().Equal(lifetimes[at].start.WholeSeconds().Time) {
 			return at - 1 // as in breakTie
 		}
 		return at
@@ -188,7 +188,7 @@ func (jr *journalReader) locateByHistory(timeline []slot, lifetimes []lifetime, 
 // reportDeletedAmbiguous reports that the entry of a deleted receiver could, by its time,
 // be in an older listed receiver, which is therefore kept.
 func (jr *journalReader) reportDeletedAmbiguous(m recoveryPoint, present, absent slot) {
-	if absent.start.Second().Equal(m.entry.Second().Time) {
+	if absent.start.WholeSeconds().Equal(m.entry.WholeSeconds().Time) {
 		jr.reportTie(m, absent, present)
 		return
 	}
@@ -225,7 +225,7 @@ func (jr *journalReader) setUnneededSince() {
 	segments := jr.state.Inventory.Segments
 	for i := range segments {
 		if h, ok := first[[2]string{segments[i].ID.Library, segments[i].ID.Name}]; ok {
-			segments[i].Unneeded = h.At
+			segments[i].UnneededSince = h.At
 		}
 	}
 }
@@ -239,9 +239,9 @@ func (jr *journalReader) isAfterAttach(h observe.HistoryRow) bool {
 // located through a store. It becomes one gap at the start of the timeline, however many
 // sources refer to it.
 type missingReceiver struct {
-	library, name string   // name is empty if no source reports it
-	entry, last   mq.Stamp // oldest and newest reported entry time; zero if none
-	points        []int    // indexes of the recovery points in it
+	library, name string       // name is empty if no source reports it
+	entry, last   mq.Timestamp // oldest and newest reported entry time; zero if none
+	points        []int        // indexes of the recovery points in it
 }
 
 // missingReceivers groups the unlocated recovery points by receiver, oldest first. It is
@@ -297,13 +297,13 @@ func addUnnamed(unnamed []missingReceiver, m recoveryPoint, i int) []missingRece
 }
 
 // covers reports whether entry is within the receiver's known entry times, to the second.
-func (r missingReceiver) covers(entry mq.Stamp) bool {
-	entry = entry.Second()
-	return !r.entry.IsZero() && !entry.Before(r.entry.Second().Time) && !entry.After(r.last.Second().Time)
+func (r missingReceiver) covers(entry mq.Timestamp) bool {
+	entry = entry.WholeSeconds()
+	return !r.entry.IsZero() && !entry.Before(r.entry.WholeSeconds().Time) && !entry.After(r.last.WholeSeconds().Time)
 }
 
 // add records recovery points with the given entry time, which may be zero.
-func (r *missingReceiver) add(entry mq.Stamp, points ...int) {
+func (r *missingReceiver) add(entry mq.Timestamp, points ...int) {
 	if r.entry.IsZero() || !entry.IsZero() && entry.Before(r.entry.Time) {
 		r.entry = entry
 	}
@@ -315,7 +315,7 @@ func (r *missingReceiver) add(entry mq.Stamp, points ...int) {
 
 // reportNotListed adds one finding that lists all sources that name the receiver.
 func (jr *journalReader) reportNotListed(r missingReceiver) {
-	if slices.ContainsFunc(jr.Inventory.Open, func(f finding.Finding) bool { return f.Code == finding.StoreUnreadable }) {
+	if slices.ContainsFunc(jr.Inventory.Findings, func(f finding.Finding) bool { return f.Code == finding.StoreUnreadable }) {
 		return // the store may have it
 	}
 	sources, verb := make([]string, len(r.points)), "name"
@@ -416,7 +416,7 @@ func (jr *journalReader) predecessorRank(r missingReceiver) int {
 // has a name but no time. When both recovery points are known, AMQJRNINF is the older of
 // them.
 func (jr *journalReader) joinPublished(order []missingReceiver) []missingReceiver {
-	known := func(kind recovery.NeedKind) bool {
+	known := func(kind recovery.RangeKind) bool {
 		return slices.ContainsFunc(jr.points, func(m recoveryPoint) bool { return m.kind == kind })
 	}
 	if len(order) < 2 || order[0].name != "" || !order[1].entry.IsZero() || !known(recovery.Restart) || !known(recovery.Media) {

@@ -66,12 +66,12 @@ func TestMissingReceivers(t *testing.T) {
 		{name: "QMSTATUS names another than the message", system: withPoints("003 050000", "009 160000", "003 050000", "009", "004"),
 			findings: "receiver-not-listed receiver-not-listed", timeline: "[003] [004] 006 007 008 009 010"},
 		{name: "a listed name with a time before all receivers", system: withPoints("008 010000", "009 160000", "008 010000", "009", "008"),
-			findings: "marks-disagree marks-disagree", timeline: "[***] 006 007 008 009 010"},
+			findings: "recovery-points-disagree recovery-points-disagree", timeline: "[***] 006 007 008 009 010"},
 	})
 }
 
 func TestNotListedNamesAllSources(t *testing.T) {
-	for _, f := range withPoints("003 050000", "009 160000", "003 050000", "009", "003").read(t).Inventory.Open {
+	for _, f := range withPoints("003 050000", "009 160000", "003 050000", "009", "003").read(t).Inventory.Findings {
 		if want := "AMQJRNINF in LIBA; AMQ7462 in LIBA/QMQMMSG, sent 2026-05-27 17.30.00; MEDIALOG of DISPLAY QMSTATUS name AMQA000003, which"; f.Code == finding.ReceiverNotListed && !strings.Contains(f.Text, want) {
 			t.Error(f.Text)
 		}
@@ -82,18 +82,18 @@ func TestNotListedNamesAllSources(t *testing.T) {
 // time order.
 func TestMissingReceiversProperty(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		jr := &journalReader{Gathering: observe.Gathering{Target: testTarget, Inventory: new(recovery.Inventory)}, state: JournalFacts{Journal: Journal{Library: "LIBA"}}, archive: newArchiveIndex(nil, nil)}
+		jr := &journalReader{Observer: observe.Observer{Target: testTarget, Inventory: new(recovery.Inventory)}, state: JournalState{Journal: Journal{Library: "LIBA"}}, archive: newArchiveIndex(nil, nil)}
 		jr.chain.receivers = []Receiver{{ID: recovery.SegmentID{QueueManager: "QM1", Library: "LIBA", Name: "AMQA000006"}, Previous: recovery.SegmentID{QueueManager: "QM1", Library: "LIBA", Name: "AMQA000005"}}}
 		for i := range rapid.IntRange(1, 7).Draw(t, "marks") {
-			m := recoveryPoint{kind: rapid.SampledFrom([]recovery.NeedKind{recovery.Published, recovery.Restart, recovery.Media}).Draw(t, "kind"), source: fmt.Sprint("source ", i)}
+			m := recoveryPoint{kind: rapid.SampledFrom([]recovery.RangeKind{recovery.Published, recovery.Restart, recovery.Media}).Draw(t, "kind"), source: fmt.Sprint("source ", i)}
 			if number := rapid.IntRange(1, 5).Draw(t, "number"); rapid.Bool().Draw(t, "named") {
 				m.name = fmt.Sprintf("AMQA%06d", number)
 				m.library = rapid.SampledFrom([]string{"", "LIBA"}).Draw(t, "library")
 				if rapid.Bool().Draw(t, "timed") { // each receiver has its own hour
-					m.entry = mq.Stamp{Time: localTime("05:00:00").Add(time.Duration(number)*time.Hour + time.Duration(i)*time.Minute)}
+					m.entry = mq.Timestamp{Time: localTime("05:00:00").Add(time.Duration(number)*time.Hour + time.Duration(i)*time.Minute)}
 				}
 			} else {
-				m.deleted, m.entry = true, mq.Stamp{Time: localTime("05:00:00").Add(time.Duration(rapid.IntRange(60, 400).Draw(t, "minute")) * time.Minute)}
+				m.deleted, m.entry = true, mq.Timestamp{Time: localTime("05:00:00").Add(time.Duration(rapid.IntRange(60, 400).Draw(t, "minute")) * time.Minute)}
 			}
 			jr.points = append(jr.points, m)
 		}
@@ -126,16 +126,16 @@ func TestTieKeepsReportedName(t *testing.T) {
 	s := withPoints("008 135900", "009 160000", "008 135900", "009", "").
 		with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000008,\n").with("store", fullSystem().responses["store"])
 	state := s.read(t)
-	if findingCodes(state) != "mark-tie mark-tie" || !strings.Contains(state.Inventory.Open[0].Text, "LIBA/AMQA000008 was attached in the same second as the entry, "+
+	if findingCodes(state) != "recovery-point-tie recovery-point-tie" || !strings.Contains(state.Inventory.Findings[0].Text, "LIBA/AMQA000008 was attached in the same second as the entry, "+
 		"2026-05-27 13:59:00, so the entry may be in LIBA/AMQA000007") {
-		t.Errorf("%v", state.Inventory.Open)
+		t.Errorf("%v", state.Inventory.Findings)
 	}
-	for _, n := range state.Inventory.Needs {
+	for _, n := range state.Inventory.Required {
 		if n.Kind != recovery.Restart && n.Name != "AMQA000008" {
 			t.Errorf("%+v", n)
 		}
 	}
-	verdicts := recovery.Decide([]recovery.Inventory{state.Inventory}, recovery.Promise{Strategy: recovery.Conservative}).Managers[0].Verdicts
+	verdicts := recovery.Decide([]recovery.Inventory{state.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative}).Managers[0].Verdicts
 	if want := "needed by the media point in AMQA000008 (its entry may be in AMQA000007) and"; !strings.HasPrefix(verdicts[1].Why, want) {
 		t.Errorf("%v", verdicts)
 	}
@@ -146,11 +146,11 @@ func TestTieKeepsReportedName(t *testing.T) {
 func TestTieWithDeletedReceiver(t *testing.T) {
 	s := fullSystem().with("space", "          LIBA      20260527101500700\n").without("messages").without("history").with("status", "QMNAME(QM1) STATUS(RUNNING)\n").with("store", "")
 	state := s.read(t)
-	if !strings.Contains(findingCodes(state), "mark-tie") {
-		t.Errorf("%v", state.Inventory.Open)
+	if !strings.Contains(findingCodes(state), "recovery-point-tie") {
+		t.Errorf("%v", state.Inventory.Findings)
 	}
-	out := recovery.Decide([]recovery.Inventory{state.Inventory}, recovery.Promise{Strategy: recovery.Conservative}).Managers[0].Outlook
-	if out.Rebuild.Missing == 0 {
+	out := recovery.Decide([]recovery.Inventory{state.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative}).Managers[0].Outlook
+	if out.Media.Missing == 0 {
 		t.Errorf("%+v", out)
 	}
 }

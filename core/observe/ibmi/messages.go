@@ -38,7 +38,7 @@ const pairWindow = time.Minute
 // message is one row of a message queue.
 type message struct {
 	id   string // without the severity letter that MQ 9.1 and later append
-	sent mq.Stamp
+	sent mq.Timestamp
 	row  mq.Row
 }
 
@@ -58,7 +58,7 @@ func filterMessages(t *mq.Table, library, queue string, ids ...string) ([]messag
 		if !slices.Contains(ids, id) || !row.Is("MESSAGE_QUEUE_LIBRARY", library) || !row.Is("MESSAGE_QUEUE_NAME", queue) {
 			continue
 		}
-		sent, err := mq.ParseStamp(row.Text("MESSAGE_TIMESTAMP"))
+		sent, err := mq.ParseTimestamp(row.Text("MESSAGE_TIMESTAMP"))
 		if err != nil || sent.IsZero() {
 			invalid = cmp.Or(invalid, fmt.Errorf("line %d: %s has no time: %q", row.Line, id, row.Text("MESSAGE_TIMESTAMP")))
 			continue
@@ -164,7 +164,7 @@ func (m *recoveryPoint) merge(text string) error {
 	}
 	if m.entry.IsZero() {
 		m.entry = times[0]
-	} else if !m.entry.Second().Equal(times[0].Second().Time) {
+	} else if !m.entry.WholeSeconds().Equal(times[0].WholeSeconds().Time) {
 		return fmt.Errorf("conflicting times %s and %s", m.entry, times[0])
 	}
 	return nil
@@ -221,19 +221,19 @@ var (
 )
 
 // timesIn returns the distinct times in text.
-func timesIn(text string) []mq.Stamp {
+func timesIn(text string) []mq.Timestamp {
 	forms := writtenTime.FindAllString(text, -1)
 	for _, run := range digits.FindAllString(text, -1) {
 		if digitTime.MatchString(run) {
 			forms = append(forms, run)
 		}
 	}
-	var times []mq.Stamp
+	var times []mq.Timestamp
 	for _, form := range forms {
-		if stamp, err := mq.ParseStamp(form); err == nil && !stamp.IsZero() {
+		if stamp, err := mq.ParseTimestamp(form); err == nil && !stamp.IsZero() {
 			times = append(times, stamp)
 		}
 	}
-	slices.SortFunc(times, func(a, b mq.Stamp) int { return cmp.Compare(a.UnixNano(), b.UnixNano()) })
-	return slices.CompactFunc(times, func(a, b mq.Stamp) bool { return a.Equal(b.Time) })
+	slices.SortFunc(times, func(a, b mq.Timestamp) int { return cmp.Compare(a.UnixNano(), b.UnixNano()) })
+	return slices.CompactFunc(times, func(a, b mq.Timestamp) bool { return a.Equal(b.Time) })
 }

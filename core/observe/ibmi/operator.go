@@ -15,7 +15,7 @@ import (
 // readOperatorMessages checks QSYSOPR and the journal's message queue for damage, a
 // failed receiver switch, stopped journaling and jobs that wait for a reply.
 func (jr *journalReader) readOperatorMessages() {
-	var attached mq.Stamp
+	var attached mq.Timestamp
 	for _, r := range jr.chain.receivers {
 		if r.State == recovery.Current {
 			attached = r.Attach
@@ -50,7 +50,7 @@ func (jr *journalReader) readOperatorMessages() {
 // recordNameClash records a message that no new receiver could be attached, after which
 // the attached one grows without limit. A message older than the attached receiver is
 // obsolete.
-func (jr *journalReader) recordNameClash(found []message, attached mq.Stamp, queue recovery.SegmentID) {
+func (jr *journalReader) recordNameClash(found []message, attached mq.Timestamp, queue recovery.SegmentID) {
 	for _, m := range found {
 		if m.id == clashMessage && !attached.IsZero() && m.sent.After(attached.Time) && jr.mentionsJournal(m) {
 			jr.state.Messages.Clash, jr.state.Messages.ClashText, jr.state.Messages.ClashQueue = m.sent, m.row.Text("MESSAGE_TEXT"), queue.String()
@@ -157,7 +157,7 @@ func (jr *journalReader) reportJournalingStopped(waiting []inquiry) {
 
 // lastWritten returns the latest time at which the journal is known to have accepted
 // entries.
-func (jr *journalReader) lastWritten() mq.Stamp {
+func (jr *journalReader) lastWritten() mq.Timestamp {
 	newest := jr.published
 	for _, m := range jr.points {
 		if m.entry.After(newest.Time) {

@@ -83,8 +83,8 @@ func TestInquiries(t *testing.T) {
 			}
 			s.userSpaceReads = 0
 			state := s.read(t)
-			if findingCodes(state) != string(test.code) || test.code != "" && !strings.Contains(state.Inventory.Open[0].Text, test.want) {
-				t.Errorf("%v\nwant %s: %s", state.Inventory.Open, test.code, test.want)
+			if findingCodes(state) != string(test.code) || test.code != "" && !strings.Contains(state.Inventory.Findings[0].Text, test.want) {
+				t.Errorf("%v\nwant %s: %s", state.Inventory.Findings, test.code, test.want)
 			}
 		})
 	}
@@ -96,8 +96,8 @@ func TestInquiriesWithoutReplyColumns(t *testing.T) {
 	s := fullSystem().edited(t, "journal", "AMQA000010,LIBA,QSYSOPR,QSYS", "AMQA000010,LIBA,JRNMSGQ,LIBA").
 		with("journal queue", "MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TEXT\nCPA7090,2026-05-27-18.00.00,AMQAJRN in LIBA\n")
 	state := s.read(t)
-	if want := "CPA7090 on LIBA/JRNMSGQ, sent 2026-05-27 18:00:00 (it may have been answered: the reply columns are missing)"; findingCodes(state) != "journaling-stopped" || !strings.HasSuffix(state.Inventory.Open[0].Text, want) {
-		t.Errorf("%v", state.Inventory.Open)
+	if want := "CPA7090 on LIBA/JRNMSGQ, sent 2026-05-27 18:00:00 (it may have been answered: the reply columns are missing)"; findingCodes(state) != "journaling-stopped" || !strings.HasSuffix(state.Inventory.Findings[0].Text, want) {
+		t.Errorf("%v", state.Inventory.Findings)
 	}
 }
 
@@ -124,7 +124,7 @@ func TestJournalFailuresAreReported(t *testing.T) {
 		}
 	}
 	got := findingCodes(fullSystem().without("receivers").with("operator", operatorHeader+stopped+damaged).read(t))
-	if !strings.Contains(got, "not-answered log-damage-reported journaling-stopped") {
+	if !strings.Contains(got, "no-response log-damage-reported journaling-stopped") {
 		t.Errorf("without a receiver list: findings %q", got)
 	}
 }

@@ -69,7 +69,7 @@ func drawModel(t *rapid.T) model {
 		at = at.AddDate(0, 0, -int(spread(rapid.Uint64().Draw(t, "day"))%365))
 	}
 	at = at.Add(time.Duration(spread(rapid.Uint64().Draw(t, "start"))%1800) * time.Minute)
-	zoned := func(r time.Time) time.Time { return mq.LocalStamp(r.In(location)).Time }
+	zoned := func(r time.Time) time.Time { return mq.LocalTimestamp(r.In(location)).Time }
 	n := rapid.IntRange(1, 24).Draw(t, "receivers")
 	for range n {
 		w.attached = append(w.attached, at)
@@ -231,8 +231,8 @@ func receiverName(i int) string { return fmt.Sprintf("AMQA%06d", (99990+i)%10000
 
 func formatTime(t time.Time) string { return t.Format("2006-01-02-15.04.05.000000") }
 
-func (w *model) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
-	response := mq.Answer{At: w.at()}
+func (w *model) Query(_ context.Context, q mq.Query) (mq.Response, error) {
+	response := mq.Response{At: w.at()}
 	switch {
 	case strings.HasPrefix(q.Text, "QSYS2.JOURNAL_INFO"):
 		response.Body = w.journalInfo()
@@ -248,9 +248,9 @@ func (w *model) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
 		response.Body = []byte(w.tokens(older, true))
 	case q.Language == mq.Store:
 		response.Body = w.manifests()
-	case q.Language.OfHost():
+	case q.Language.ServedByAgent():
 	default:
-		return response, &mq.NotAnswered{Question: q}
+		return response, &mq.NoResponseError{Query: q}
 	}
 	return response, nil
 }
@@ -363,7 +363,7 @@ func (w *model) recoverable(from, firstKept int, saved func(int) bool, restore b
 
 // maxDeletes is the oracle. It deletes receivers oldest first until a recovery that the
 // strategy guarantees, with or without a restore, would fail.
-func (w *model) maxDeletes(rule recovery.Promise) int {
+func (w *model) maxDeletes(rule recovery.RetentionRule) int {
 	older := min(w.restart, w.media)
 	works := func(firstKept int) bool {
 		saved := func(i int) bool { return w.readable(i) && i < firstKept }
@@ -386,7 +386,7 @@ func (w *model) maxDeletes(rule recovery.Promise) int {
 }
 
 // check verifies a decision against the true history and returns the number of deletions.
-func (w *model) check(t *rapid.T, decision recovery.Decision, rule recovery.Promise) int {
+func (w *model) check(t *rapid.T, decision recovery.Decision, rule recovery.RetentionRule) int {
 	byName := make(map[string]recovery.Verdict)
 	for i, s := range decision.Managers[0].Inventory.Segments {
 		byName[s.ID.Name] = decision.Managers[0].Verdicts[i]
@@ -401,7 +401,7 @@ func (w *model) check(t *rapid.T, decision recovery.Decision, rule recovery.Prom
 		if !w.present[i] {
 			continue
 		}
-		if !verdict.Kind.Goes() {
+		if !verdict.Kind.Deletes() {
 			stopped = true
 			continue
 		}
@@ -434,7 +434,7 @@ func TestAgainstOracle(t *testing.T) {
 	totalDeleted, totalDeletable := 0, 0
 	history := func(t *rapid.T) {
 		w := drawModel(t)
-		rule := recovery.Promise{
+		rule := recovery.RetentionRule{
 			Strategy: rapid.SampledFrom([]recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive}).Draw(t, "strategy"),
 			Unsaved:  rapid.SampledFrom([]recovery.Unsaved{recovery.HoldUnsaved, recovery.SaveUnsaved, recovery.DeleteUnsaved}).Draw(t, "unsaved"),
 		}

@@ -20,7 +20,7 @@ import (
 // RecoveryPointSources describes the sources of recovery points on IBM i, most trusted
 // first. All available sources are read and the oldest position is used; the order
 // matters only for display.
-func SourcesOfMarks /*rename:SourcesOfMarks:RecoveryPointSources*/ () []string {
+func RecoveryPointSources() []string {
 	return []string{
 		"AMQJRNINF, which the queue manager updates whenever it publishes recovery points: the older of the two",
 		"the newest pair of AMQ7460 (restart) and AMQ7462 (media) on QMQMMSG",
@@ -53,7 +53,7 @@ func (jr *journalReader) readUserSpace() (recoveryPoint, bool) {
 	}
 	m, err := parseUserSpace(body)
 	if err != nil {
-		jr.AddFinding(finding.MarkUnreadable, "user space %s: %v", jr.userSpaceName(), err)
+		jr.AddFinding(finding.RecoveryPointInvalid, "user space %s: %v", jr.userSpaceName(), err)
 		return recoveryPoint{}, false
 	}
 	m.source = "AMQJRNINF in " + jr.state.Journal.Library
@@ -66,7 +66,7 @@ func (jr *journalReader) checkNotFuture(m recoveryPoint) bool {
 	if jr.Now.IsZero() || m.entry.IsZero() || m.entry.Sub(jr.Now.Time) <= time.Hour {
 		return true
 	}
-	jr.AddFinding(finding.MarkUnreadable, "%s reports %s, which is in the future: the system clock shows %s", m.source, m.entry, jr.Now)
+	jr.AddFinding(finding.RecoveryPointInvalid, "%s reports %s, which is in the future: the system clock shows %s", m.source, m.entry, jr.Now)
 	return false
 }
 
@@ -78,12 +78,12 @@ func (jr *journalReader) readMessages() {
 	}
 	found, err := filterMessages(t, library, "QMQMMSG", startupMessage, mediaMessage, missingMessage, damageMessage)
 	if err != nil {
-		jr.AddFinding(finding.FactsUnreadable, "QSYS2.MESSAGE_QUEUE_INFO of %s/QMQMMSG: %v", library, err)
+		jr.AddFinding(finding.ResponseInvalid, "QSYS2.MESSAGE_QUEUE_INFO of %s/QMQMMSG: %v", library, err)
 		return
 	}
 	points, err := newestPair(found, library)
 	if err != nil {
-		jr.AddFinding(finding.MarkUnreadable, "%s/QMQMMSG: %v", library, err)
+		jr.AddFinding(finding.RecoveryPointInvalid, "%s/QMQMMSG: %v", library, err)
 	}
 	for _, m := range points {
 		if jr.checkNotFuture(m) {
@@ -115,23 +115,23 @@ func (jr *journalReader) readNotices(found []message) {
 // readStatus reads RECLOG and MEDIALOG, which are receiver names on IBM i. Other values
 // are ignored.
 func (jr *journalReader) readStatus() {
-	q := mq.Question{Language: mq.MQSC, QueueManager: jr.Target.Name, Text: "DISPLAY QMSTATUS ALL"}
-	got, err := jr.Asker.Ask(jr.Context, q)
-	var failed *mq.Failed
+	q := mq.Query{Language: mq.MQSC, QueueManager: jr.Target.Name, Text: "DISPLAY QMSTATUS ALL"}
+	got, err := jr.Querier.Query(jr.Context, q)
+	var failed *mq.QueryError
 	body := got.Body // the collector's QSH step records a failure as an ordinary response
 	if errors.As(err, &failed) {
 		body = failed.Body
 	}
-	if mq.NotAvailable.Match(body) {
-		jr.AddFinding(finding.ManagerNotRunning, "DISPLAY QMSTATUS: %s", mq.UnavailableMessage(body))
+	if mq.UnavailablePattern.Match(body) {
+		jr.AddFinding(finding.QueueManagerNotRunning, "DISPLAY QMSTATUS: %s", mq.UnavailableMessage(body))
 		return
 	}
-	if jr.RecordUnanswered(q, err); err != nil {
+	if jr.RecordFailure(q, err); err != nil {
 		return
 	}
-	response, err := mqsc.ParseAnswer(body)
+	response, err := mqsc.ParseResponse(body)
 	if err != nil {
-		jr.AddFinding(finding.FactsUnreadable, "DISPLAY QMSTATUS: %v", err)
+		jr.AddFinding(finding.ResponseInvalid, "DISPLAY QMSTATUS: %v", err)
 		return
 	}
 	if response.SyntaxError() {
@@ -149,31 +149,31 @@ func (jr *journalReader) readStatus() {
 		case !hasStatus:
 			jr.statusMissing = true
 		case status != "RUNNING":
-			jr.AddFinding(finding.ManagerNotRunning, "DISPLAY QMSTATUS reports STATUS(%s)", status)
+			jr.AddFinding(finding.QueueManagerNotRunning, "DISPLAY QMSTATUS reports STATUS(%s)", status)
 		}
 		jr.addStatusPoint(object, "RECLOG", recovery.Restart)
 		jr.addStatusPoint(object, "MEDIALOG", recovery.Media)
 	}
 	if shown == 0 {
-		jr.AddFinding(finding.FactsUnreadable, "DISPLAY QMSTATUS does not show the queue manager: %s", mq.FirstLine(body))
+		jr.AddFinding(finding.ResponseInvalid, "DISPLAY QMSTATUS does not show the queue manager: %s", mq.FirstLine(body))
 	}
 }
 
-func (jr *journalReader) addStatusPoint(object mqsc.Object, attribute string, kind recovery.NeedKind) {
+func (jr *journalReader) addStatusPoint(object mqsc.Object, attribute string, kind recovery.RangeKind) {
 	value, _ := object.Get(attribute)
 	value = strings.TrimSpace(value)
 	if observe.ReceiverPattern.FindString(value) != value || value == "" {
 		return
 	}
-	jr.points = append(jr.points, recoveryPoint{kind: kind, name: value, source: attribute + mq.OfQueueManagerStatus})
+	jr.points = append(jr.points, recoveryPoint{kind: kind, name: value, source: attribute + mq.QMStatusSuffix})
 }
 
 // compareSources warns if AMQJRNINF differs from the older of AMQ7460 and AMQ7462, which
 // are written together with it. If it is older than both, it could be either recovery
 // point. It is then also added as a restart point, so that fast-startup respects it.
 func (jr *journalReader) compareSources() {
-	var older mq.Stamp
-	kinds := make(map[recovery.NeedKind]bool)
+	var older mq.Timestamp
+	kinds := make(map[recovery.RangeKind]bool)
 	for _, m := range jr.points {
 		if strings.HasPrefix(m.source, "AMQ746") && !m.entry.IsZero() {
 			kinds[m.kind] = true
@@ -183,7 +183,7 @@ func (jr *journalReader) compareSources() {
 		}
 	}
 	first := jr.firstReading.entry
-	if len(kinds) < 2 || first.IsZero() || first.Second().Equal(older.Second().Time) {
+	if len(kinds) < 2 || first.IsZero() || first.WholeSeconds().Equal(older.WholeSeconds().Time) {
 		return
 	}
 	jr.AddFinding(finding.RecoveryPointsDisagree, "AMQJRNINF reports %s, but the older of AMQ7460 and AMQ7462 is %s; the older time is used", first, older)
@@ -208,25 +208,25 @@ func (jr *journalReader) recheckUserSpace() {
 	switch {
 	case !ok:
 	case second.deleted && !jr.firstReading.deleted:
-		jr.AddFinding(finding.MarkWentBack, "AMQJRNINF changed from %s to %s while the receivers were being listed: a needed receiver was deleted", jr.firstReading, second)
+		jr.AddFinding(finding.RecoveryPointWentBack, "AMQJRNINF changed from %s to %s while the receivers were being listed: a needed receiver was deleted", jr.firstReading, second)
 	case second.entry.Before(jr.firstReading.entry.Time):
-		jr.AddFinding(finding.MarkWentBack, "AMQJRNINF moved back from %s to %s while the receivers were being listed", jr.firstReading, second)
+		jr.AddFinding(finding.RecoveryPointWentBack, "AMQJRNINF moved back from %s to %s while the receivers were being listed", jr.firstReading, second)
 	case second.entry.After(jr.firstReading.entry.Time):
-		jr.AddFinding(finding.MarkMoved, "AMQJRNINF moved from %s to %s while the receivers were being listed", jr.firstReading, second)
+		jr.AddFinding(finding.RecoveryPointMoved, "AMQJRNINF moved from %s to %s while the receivers were being listed", jr.firstReading, second)
 	case second.name != jr.firstReading.name || second.library != jr.firstReading.library || second.deleted != jr.firstReading.deleted:
-		jr.AddFinding(finding.MarkWentBack, "AMQJRNINF changed from %s to %s while the receivers were being listed", jr.firstReading, second)
+		jr.AddFinding(finding.RecoveryPointWentBack, "AMQJRNINF changed from %s to %s while the receivers were being listed", jr.firstReading, second)
 	}
 }
 
 // recoveryPoint is a recovery point as one source reports it: by receiver name, entry
 // time, or both.
 type recoveryPoint struct {
-	kind    recovery.NeedKind
-	library string   // empty if not reported
-	name    string   // receiver name; empty if not reported
-	deleted bool     // the name was all asterisks: the receiver is not on the system
-	entry   mq.Stamp // zero if not reported
-	source  string   // where an operator can verify it
+	kind    recovery.RangeKind
+	library string       // empty if not reported
+	name    string       // receiver name; empty if not reported
+	deleted bool         // the name was all asterisks: the receiver is not on the system
+	entry   mq.Timestamp // zero if not reported
+	source  string       // where an operator can verify it
 }
 
 // deletedName is the name that MQ reports for a receiver that is no longer on the system.
@@ -254,7 +254,7 @@ func parseUserSpace(body []byte) (recoveryPoint, error) {
 		return recoveryPoint{}, fmt.Errorf("invalid library name %q", library)
 	}
 	m.library = library
-	stamp, err := mq.ParseStamp(entry)
+	stamp, err := mq.ParseTimestamp(entry)
 	if err != nil || stamp.IsZero() {
 		return recoveryPoint{}, fmt.Errorf("invalid entry time %q", entry)
 	}
@@ -322,13 +322,13 @@ func (m recoveryPoint) String() string {
 // receiver name has turned into asterisks has not moved.
 func (jr *journalReader) compareWithEarlier() {
 	inv := &jr.state.Inventory
-	if jr.ReportPutBack() {
-		jr.state.PutBack = true
+	if jr.ReportPendingRevert() {
+		jr.state.Reverted = true
 		return
 	}
-	for _, kind := range []recovery.NeedKind{recovery.Restart, recovery.Media} {
-		var last observe.Sighting
-		for _, s := range jr.state.Seen {
+	for _, kind := range []recovery.RangeKind{recovery.Restart, recovery.Media} {
+		var last observe.PastPoint
+		for _, s := range jr.state.PastPoints {
 			if s.Kind == kind {
 				last = s
 			}
@@ -348,19 +348,19 @@ func (jr *journalReader) compareWithEarlier() {
 // compareListed reports a recovery point that is now before the position where an earlier
 // run saw it. DISPLAY QMSTATUS is preferred if available, because after a clock change an
 // old message can appear to be the newest.
-func (jr *journalReader) compareListed(kind recovery.NeedKind, last observe.Sighting, seen recovery.Position) {
+func (jr *journalReader) compareListed(kind recovery.RangeKind, last observe.PastPoint, seen recovery.Position) {
 	inv := &jr.state.Inventory
-	fromStatus := func(n recovery.Need) bool {
-		return n.Kind == kind && strings.HasSuffix(n.Source, mq.OfQueueManagerStatus)
+	fromStatus := func(n recovery.RequiredRange) bool {
+		return n.Kind == kind && strings.HasSuffix(n.Source, mq.QMStatusSuffix)
 	}
-	hasStatus := slices.ContainsFunc(inv.Needs, fromStatus)
-	for i, need := range inv.Needs {
+	hasStatus := slices.ContainsFunc(inv.Required, fromStatus)
+	for i, need := range inv.Required {
 		if need.Kind != kind || hasStatus && !fromStatus(need) || i < len(jr.points) && jr.points[i].name == "" && jr.sawEntry(last, need.Entry) {
 			continue
 		}
 		if max(need.From, segmentStart(inv.Segments, need.Name)) < seen {
-			jr.state.PutBack = true
-			jr.AddFinding(finding.MarkWentBack, "the %s point was in %s at %s and is now in %s (%s)", kind, last.Segment, last.At.Format(time.RFC3339), need.Name, need.Source)
+			jr.state.Reverted = true
+			jr.AddFinding(finding.RecoveryPointWentBack, "the %s point was in %s at %s and is now in %s (%s)", kind, last.Segment, last.At.Format(time.RFC3339), need.Name, need.Source)
 			return
 		}
 	}
@@ -370,7 +370,7 @@ func (jr *journalReader) compareListed(kind recovery.NeedKind, last observe.Sigh
 // normal if the receiver was deleted. If it has not been attached yet, the queue manager
 // was restored to an older state or re-created. Names decide; times are used only if the
 // names are not comparable.
-func (jr *journalReader) compareUnlisted(kind recovery.NeedKind, last observe.Sighting) {
+func (jr *journalReader) compareUnlisted(kind recovery.RangeKind, last observe.PastPoint) {
 	if len(jr.chain.receivers) == 0 {
 		return // already reported
 	}
@@ -380,18 +380,18 @@ func (jr *journalReader) compareUnlisted(kind recovery.NeedKind, last observe.Si
 	case known && !ahead:
 		return
 	case known:
-		jr.state.PutBack = true
-		jr.AddFinding(finding.MarkWentBack, "the %s point was in %s at %s, but the newest receiver is now %s", kind, last.Segment, last.At.Format(time.RFC3339), newest.ID.Name)
+		jr.state.Reverted = true
+		jr.AddFinding(finding.RecoveryPointWentBack, "the %s point was in %s at %s, but the newest receiver is now %s", kind, last.Segment, last.At.Format(time.RFC3339), newest.ID.Name)
 	case !jr.Observed.IsZero() && jr.Observed.Before(last.At):
-		jr.state.PutBack = true
-		jr.AddFinding(finding.MarkWentBack, "the %s point was in %s at %s, which is in the future: the clock of %s shows %s", kind, last.Segment, last.At.Format(time.RFC3339), jr.Target.Name, jr.Observed.Format(time.RFC3339))
+		jr.state.Reverted = true
+		jr.AddFinding(finding.RecoveryPointWentBack, "the %s point was in %s at %s, which is in the future: the clock of %s shows %s", kind, last.Segment, last.At.Format(time.RFC3339), jr.Target.Name, jr.Observed.Format(time.RFC3339))
 	}
 }
 
 // sawEntry reports whether the run that observed last saw the same kind of point at this
 // entry.
-func (jr *journalReader) sawEntry(last observe.Sighting, entry string) bool {
-	return entry != "" && slices.ContainsFunc(jr.state.Seen, func(s observe.Sighting) bool {
+func (jr *journalReader) sawEntry(last observe.PastPoint, entry string) bool {
+	return entry != "" && slices.ContainsFunc(jr.state.PastPoints, func(s observe.PastPoint) bool {
 		return s.Kind == last.Kind && s.At.Equal(last.At) && s.Position == entry
 	})
 }

@@ -16,17 +16,17 @@ func TestUserSpaceReadTwice(t *testing.T) {
 	again := func(space string) *fakeSystem { return fullSystem().with("space again", space) }
 	runCases(t, []journalCase{
 		{name: "the same", system: again("AMQA000008LIBA      20260527140535123"), deletes: defaultDeletes},
-		{name: "moved forward: the first decides", system: again("AMQA000009LIBA      20260527160000500"), deletes: defaultDeletes, findings: "mark-moved"},
-		{name: "moved forward in the same receiver", system: again("AMQA000008LIBA      20260527140535124"), deletes: defaultDeletes, findings: "mark-moved"},
-		{name: "moved back", system: again("AMQA000008LIBA      20260527140535122"), findings: "mark-went-back"},
-		{name: "moved back to another receiver", system: again("AMQA000007LIBA      20260527130000000"), findings: "mark-went-back"},
-		{name: "turned to asterisks", system: again("**********LIBA      20260527140535123"), findings: "mark-went-back"},
-		{name: "turned to asterisks and forward", system: again("**********LIBA      20260527160000500"), findings: "mark-went-back"},
-		{name: "another receiver at the same time", system: again("AMQA000009LIBA      20260527140535123"), findings: "mark-went-back"},
-		{name: "another library at the same time", system: again("AMQA000008LIBB      20260527140535123"), findings: "mark-went-back"},
-		{name: "unreadable the second time", system: again("AMQA000008LIBA      2026052714053512"), findings: "mark-unreadable"},
+		{name: "moved forward: the first decides", system: again("AMQA000009LIBA      20260527160000500"), deletes: defaultDeletes, findings: "recovery-point-moved"},
+		{name: "moved forward in the same receiver", system: again("AMQA000008LIBA      20260527140535124"), deletes: defaultDeletes, findings: "recovery-point-moved"},
+		{name: "moved back", system: again("AMQA000008LIBA      20260527140535122"), findings: "recovery-point-went-back"},
+		{name: "moved back to another receiver", system: again("AMQA000007LIBA      20260527130000000"), findings: "recovery-point-went-back"},
+		{name: "turned to asterisks", system: again("**********LIBA      20260527140535123"), findings: "recovery-point-went-back"},
+		{name: "turned to asterisks and forward", system: again("**********LIBA      20260527160000500"), findings: "recovery-point-went-back"},
+		{name: "another receiver at the same time", system: again("AMQA000009LIBA      20260527140535123"), findings: "recovery-point-went-back"},
+		{name: "another library at the same time", system: again("AMQA000008LIBB      20260527140535123"), findings: "recovery-point-went-back"},
+		{name: "unreadable the second time", system: again("AMQA000008LIBA      2026052714053512"), findings: "recovery-point-invalid"},
 		{name: "asterisks both times", system: archivedSystem(), strategy: recovery.FastStartup, deletes: "006 delete"},
-		{name: "asterisks, and then a receiver", system: archivedSystem().with("space again", "AMQA000005LIBA      20260527090000000"), strategy: recovery.FastStartup, findings: "mark-went-back"},
+		{name: "asterisks, and then a receiver", system: archivedSystem().with("space again", "AMQA000005LIBA      20260527090000000"), strategy: recovery.FastStartup, findings: "recovery-point-went-back"},
 	})
 }
 
@@ -36,21 +36,21 @@ func TestLocateRecoveryPoint(t *testing.T) {
 	}
 	runCases(t, []journalCase{
 		{name: "by name and time", system: space("AMQA000008LIBA      20260527140535123"), deletes: defaultDeletes, points: "published 008"},
-		{name: "in the second of the attach: one more is kept", system: space("AMQA000008LIBA      20260527135900900"), deletes: "006 delete", findings: "mark-tie", points: "published 007"},
-		{name: "in the second of the first attach: the one before it is in the store", system: space("AMQA000006LIBA      20260527101500500"), findings: "mark-tie", points: "published 005"},
-		{name: "name older than the time", system: space("AMQA000007LIBA      20260527140535123"), deletes: "006 delete", findings: "marks-disagree", points: "published 007"},
-		{name: "time older than the name", system: space("AMQA000009LIBA      20260527140535123"), deletes: defaultDeletes, findings: "marks-disagree", points: "published 008"},
-		{name: "time older than all receivers", system: space("AMQA000009LIBA      20260520140535123"), findings: "marks-disagree"},
+		{name: "in the second of the attach: one more is kept", system: space("AMQA000008LIBA      20260527135900900"), deletes: "006 delete", findings: "recovery-point-tie", points: "published 007"},
+		{name: "in the second of the first attach: the one before it is in the store", system: space("AMQA000006LIBA      20260527101500500"), findings: "recovery-point-tie", points: "published 005"},
+		{name: "name older than the time", system: space("AMQA000007LIBA      20260527140535123"), deletes: "006 delete", findings: "recovery-points-disagree", points: "published 007"},
+		{name: "time older than the name", system: space("AMQA000009LIBA      20260527140535123"), deletes: defaultDeletes, findings: "recovery-points-disagree", points: "published 008"},
+		{name: "time older than all receivers", system: space("AMQA000009LIBA      20260520140535123"), findings: "recovery-points-disagree"},
 		{name: "a missing receiver", system: space("AMQA000003LIBA      20260527040535123"), findings: "receiver-not-listed", timeline: "[003] [004] [005] 006 007 008 009 010"},
 		{name: "the name in another library", system: space("AMQA000008LIBB      20260527140535123"), findings: "receiver-not-listed"},
 		{name: "no library", system: space("AMQA000008          20260527140535123"), deletes: defaultDeletes},
-		{name: "by time", system: space("          LIBA      20260527140535123"), deletes: defaultDeletes, findings: "mark-by-time", points: "published 008"},
-		{name: "by time, a tie", system: space("          LIBA      20260527135900900"), deletes: "006 delete", findings: "mark-by-time mark-tie", points: "published 007"},
-		{name: "by time, older than all receivers", system: space("          LIBA      20260526140535123"), findings: "mark-by-time"},
-		{name: "in the future", system: space("AMQA000010LIBA      20260528030000001"), findings: "mark-unreadable"},
+		{name: "by time", system: space("          LIBA      20260527140535123"), deletes: defaultDeletes, findings: "recovery-point-by-time", points: "published 008"},
+		{name: "by time, a tie", system: space("          LIBA      20260527135900900"), deletes: "006 delete", findings: "recovery-point-by-time recovery-point-tie", points: "published 007"},
+		{name: "by time, older than all receivers", system: space("          LIBA      20260526140535123"), findings: "recovery-point-by-time"},
+		{name: "in the future", system: space("AMQA000010LIBA      20260528030000001"), findings: "recovery-point-invalid"},
 		{name: "an hour ahead: the clock went back", system: space("AMQA000010LIBA      20260528030000000"), deletes: "006 delete, 007 delete, 008 delete, 009 archive+delete"},
 		{name: "asterisks, and the time points to the store", system: space("**********LIBA      20260527090000000"), findings: "", points: "published 005"},
-		{name: "asterisks, and the time points to one that is there", system: space("**********LIBA      20260527140535123"), findings: "mark-not-in-chain"},
+		{name: "asterisks, and the time points to one that is there", system: space("**********LIBA      20260527140535123"), findings: "recovery-point-not-in-chain"},
 		{name: "asterisks, older than all receivers", system: space("**********LIBA      20260401080000000"), findings: ""},
 		{name: "asterisks, restored and held since", strategy: recovery.Conservative,
 			system: space("**********LIBA      20260527110000000").with("holds", "ID,UNTIL,SEGMENT,REASON\nr1,,AMQA000006,restored\n"), findings: "", points: "published 006, hold 006"},
@@ -66,14 +66,14 @@ func TestPointsFromMessages(t *testing.T) {
 		{name: "AMQ7460 is enough", system: fullSystem().without("status"), strategy: fast, deletes: all},
 		{name: "neither", system: fullSystem().without("status").without("messages"), strategy: fast},
 		{name: "older than AMQJRNINF", system: fullSystem().edited(t, "messages", "AMQA000008LIBA      20260527140535123", "AMQA000007LIBA      20260527123500000").without("status"),
-			deletes: "006 delete", findings: "marks-disagree"},
+			deletes: "006 delete", findings: "recovery-points-disagree"},
 		{name: "newer than AMQJRNINF", system: fullSystem().edited(t, "messages", "AMQA000008LIBA      20260527140535123", "AMQA000009LIBA      20260527153500000").without("status").without("history"),
-			deletes: defaultDeletes, findings: "marks-disagree"},
-		{name: "two receivers in one text", system: fullSystem().edited(t, "messages", "20260527140535123", "AMQA000007"), findings: "mark-unreadable"},
-		{name: "a message without a time of its own", system: fullSystem().edited(t, "messages", "2026-05-27-17.30.00.200000", ""), findings: "facts-unreadable"},
-		{name: "in the future", system: fullSystem().edited(t, "messages", "20260527160000500", "20260529160000500"), findings: "mark-unreadable"},
+			deletes: defaultDeletes, findings: "recovery-points-disagree"},
+		{name: "two receivers in one text", system: fullSystem().edited(t, "messages", "20260527140535123", "AMQA000007"), findings: "recovery-point-invalid"},
+		{name: "a message without a time of its own", system: fullSystem().edited(t, "messages", "2026-05-27-17.30.00.200000", ""), findings: "response-invalid"},
+		{name: "in the future", system: fullSystem().edited(t, "messages", "20260527160000500", "20260529160000500"), findings: "recovery-point-invalid"},
 		{name: "no pair at all", system: fullSystem().with("messages", messageHeader+
-			"LIBA,QMQMMSG,AMQ7460,2026-05-27-17.30.00.100000,AMQA000009LIBA\nLIBA,QMQMMSG,AMQ7462,2026-05-27-16.30.00.200000,AMQA000008LIBA\n"), findings: "mark-unreadable"},
+			"LIBA,QMQMMSG,AMQ7460,2026-05-27-17.30.00.100000,AMQA000009LIBA\nLIBA,QMQMMSG,AMQ7462,2026-05-27-16.30.00.200000,AMQA000008LIBA\n"), findings: "recovery-point-invalid"},
 	})
 }
 
@@ -89,18 +89,18 @@ func TestQueueManagerStatus(t *testing.T) {
 		{name: "a longer name", strategy: fast, system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA0000099)")},
 		{name: "starting", strategy: fast, findings: "queue-manager-not-running", system: status("QMNAME(QM1) STATUS(STARTING) RECLOG(AMQA000009)")},
 		{name: "quiescing", strategy: fast, findings: "queue-manager-not-running", system: status("QMNAME(QM1) STATUS(QUIESCING) RECLOG(AMQA000009)")},
-		{name: "another queue manager", strategy: fast, findings: "facts-unreadable", system: status("QMNAME(QM2) STATUS(STARTING) RECLOG(AMQA000009)")},
+		{name: "another queue manager", strategy: fast, findings: "response-invalid", system: status("QMNAME(QM2) STATUS(STARTING) RECLOG(AMQA000009)")},
 		{name: "a message alone", strategy: fast, findings: "queue-manager-not-running", system: status("AMQ8146E: IBM MQ queue manager not available.\n")},
-		{name: "nothing at all", strategy: fast, findings: "facts-unreadable", system: status("")},
-		{name: "truncated", strategy: fast, findings: "facts-unreadable", system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA0000")},
+		{name: "nothing at all", strategy: fast, findings: "response-invalid", system: status("")},
+		{name: "truncated", strategy: fast, findings: "response-invalid", system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA0000")},
 		{name: "a version without the command", strategy: fast, system: status("AMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QMSTATUS\n")},
 		{name: "refused", strategy: fast, system: fullSystem().without("messages").failing("status", "AMQ8135")},
 		{name: "RECLOG is older than the rest", strategy: fast, deletes: "006 delete", system: fullSystem().without("history").edited(t, "status", "RECLOG(AMQA000009)", "RECLOG(AMQA000007)")},
-		{name: "RECLOG is older than an earlier run saw the restart point", strategy: fast, findings: "mark-went-back", system: fullSystem().edited(t, "status", "RECLOG(AMQA000009)", "RECLOG(AMQA000007)")},
+		{name: "RECLOG is older than an earlier run saw the restart point", strategy: fast, findings: "recovery-point-went-back", system: fullSystem().edited(t, "status", "RECLOG(AMQA000009)", "RECLOG(AMQA000007)")},
 		{name: "the queue manager is not there", findings: "queue-manager-not-running", system: fullSystem().failing("status", "AMQ8146E: IBM MQ queue manager not available.")},
-		{name: "the media point is older than an earlier run saw it", findings: "mark-went-back", system: fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000009,x\n")},
+		{name: "the media point is older than an earlier run saw it", findings: "recovery-point-went-back", system: fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000009,x\n")},
 		{name: "it moved forward", deletes: defaultDeletes, system: fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000007,x\n")},
-		{name: "AMQJRNINF is older than both messages: it may be the restart point", strategy: fast, deletes: "006 delete", findings: "marks-disagree", system: fullSystem().without("history").with("space", "AMQA000007LIBA      20260527130000000\n")},
+		{name: "AMQJRNINF is older than both messages: it may be the restart point", strategy: fast, deletes: "006 delete", findings: "recovery-points-disagree", system: fullSystem().without("history").with("space", "AMQA000007LIBA      20260527130000000\n")},
 		{name: "RECLOG names one that is not there", strategy: fast, findings: "receiver-not-listed", system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000099)").without("history")},
 	})
 }
@@ -142,7 +142,7 @@ func TestMissingEntryInRepeatedHour(t *testing.T) {
 }
 
 func TestRecoveryPointSources(t *testing.T) {
-	if sources := SourcesOfMarks(); len(sources) != 3 || !strings.HasPrefix(sources[0], "AMQJRNINF") {
+	if sources := RecoveryPointSources(); len(sources) != 3 || !strings.HasPrefix(sources[0], "AMQJRNINF") {
 		t.Error(sources)
 	}
 }
@@ -231,7 +231,7 @@ func TestIsObjectName(t *testing.T) {
 }
 
 func TestRecoveryPointString(t *testing.T) {
-	entry, err := mq.ParseStamp("20260527140535123")
+	entry, err := mq.ParseTimestamp("20260527140535123")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -261,14 +261,14 @@ func TestCompareWithEarlierRuns(t *testing.T) {
 		{name: "in a deleted receiver", system: saw(before, "AMQA000003"), deletes: defaultDeletes},
 		{name: "in a deleted receiver, clock set back since", system: saw(later, "AMQA000003"), deletes: defaultDeletes},
 		{name: "in a listed receiver, clock set back since", system: saw(later, "AMQA000007"), deletes: defaultDeletes},
-		{name: "in the one after the attached one", system: saw(before, "AMQA000011"), findings: "mark-went-back"},
-		{name: "far ahead", system: saw(before, "AMQA050009"), findings: "mark-went-back"},
+		{name: "in the one after the attached one", system: saw(before, "AMQA000011"), findings: "recovery-point-went-back"},
+		{name: "far ahead", system: saw(before, "AMQA050009"), findings: "recovery-point-went-back"},
 		{name: "as far behind", system: saw(before, "AMQA050010"), deletes: defaultDeletes},
 		{name: "before the names wrapped", system: saw(before, "AMQA099990"), deletes: defaultDeletes},
 		{name: "before all six digits wrapped", system: saw(before, "AMQA999990"), deletes: defaultDeletes},
-		{name: "after a restore that raised the digit", system: saw(before, "AMQA100003"), findings: "mark-went-back"},
+		{name: "after a restore that raised the digit", system: saw(before, "AMQA100003"), findings: "recovery-point-went-back"},
 		{name: "other journal letter, past", system: saw(before, "AMQC000011"), deletes: defaultDeletes},
-		{name: "other journal letter, future", system: saw(later, "AMQC000003"), findings: "mark-went-back"},
+		{name: "other journal letter, future", system: saw(later, "AMQC000003"), findings: "recovery-point-went-back"},
 		{name: "other journal letter, no clock", system: func() *fakeSystem {
 			s := saw(later, "AMQC000003")
 			s.at = time.Time{}

@@ -16,10 +16,10 @@ type Receiver struct {
 	ID             recovery.SegmentID
 	Status         string // as reported by the system
 	State          recovery.State
-	Attach, Detach mq.Stamp
-	Saved          mq.Stamp // time of the last save; zero if never or unknown
-	SaveDoubt      string   // why the SAVED or FREED status is not trusted; usually empty
-	ASP            int      // auxiliary storage pool, 1 for the system pool; 0 if unknown
+	Attach, Detach mq.Timestamp
+	Saved          mq.Timestamp // time of the last save; zero if never or unknown
+	SaveDoubt      string       // why the SAVED or FREED status is not trusted; usually empty
+	ASP            int          // auxiliary storage pool, 1 for the system pool; 0 if unknown
 	Bytes          int64
 	First, Last    uint64 // sequence numbers, which may restart at 1 within a chain; 0 if unknown
 	Previous, Next recovery.SegmentID
@@ -75,10 +75,10 @@ func readReceiver(row mq.Row, queueManager string) (Receiver, error) {
 	}
 	r.State = receiverStates[strings.ToUpper(strings.TrimPrefix(r.Status, "*"))]
 	var err error
-	if r.Attach, err = mq.ParseStamp(row.Text("ATTACH_TIMESTAMP")); err != nil {
+	if r.Attach, err = mq.ParseTimestamp(row.Text("ATTACH_TIMESTAMP")); err != nil {
 		return r, fmt.Errorf("attach time of %s: %w", name, err)
 	}
-	if r.Detach, err = mq.ParseStamp(row.Text("DETACH_TIMESTAMP")); err != nil {
+	if r.Detach, err = mq.ParseTimestamp(row.Text("DETACH_TIMESTAMP")); err != nil {
 		return r, fmt.Errorf("detach time of %s: %w", name, err)
 	}
 	if r.Attach.IsZero() && r.State != recovery.Empty {
@@ -104,7 +104,7 @@ func readReceiver(row mq.Row, queueManager string) (Receiver, error) {
 // one in the same second may have started before it. A receiver that fails the check is
 // treated as never saved, by both the plan and the deletion guard.
 func (r *Receiver) checkSaved(row mq.Row) {
-	saved, err := mq.ParseStamp(row.Text("SAVE_TIMESTAMP"))
+	saved, err := mq.ParseTimestamp(row.Text("SAVE_TIMESTAMP"))
 	r.Saved = saved
 	if !row.Has("SAVE_TIMESTAMP") || r.State != recovery.Saved && r.State != recovery.Freed {
 		return
@@ -116,7 +116,7 @@ func (r *Receiver) checkSaved(row mq.Row) {
 		r.SaveDoubt = r.Status + " without a save time"
 	case r.Detach.IsZero():
 		r.SaveDoubt = r.Status + " at " + saved.String() + ", but its detach time is unknown"
-	case !saved.Second().After(r.Detach.Second().Time):
+	case !saved.WholeSeconds().After(r.Detach.WholeSeconds().Time):
 		r.SaveDoubt = r.Status + " at " + saved.String() + ", not after it was detached at " + r.Detach.String()
 	default:
 		return
@@ -161,14 +161,14 @@ func (jr *journalReader) listReceivers() bool {
 	}
 	receivers, err := readReceivers(t, jr.Target.Name, j.Library, j.Name)
 	if err != nil {
-		jr.AddError(mq.Question{Language: mq.SQL, QueueManager: jr.Target.Name, Text: query}, err)
+		jr.AddError(mq.Query{Language: mq.SQL, QueueManager: jr.Target.Name, Text: query}, err)
 		return false
 	}
 	jr.chain, err = orderChain(receivers)
 	if err != nil {
-		code := finding.FactsUnreadable
+		code := finding.ResponseInvalid
 		if errors.As(err, new(*orderError)) {
-			code = finding.ChainOrderUnknown
+			code = finding.SegmentOrderUnknown
 		}
 		jr.AddFinding(code, "%v", err)
 		jr.chain = receiverChain{receivers: receivers} // for display only; deletion is blocked
@@ -208,7 +208,7 @@ func (jr *journalReader) checkComplete(t *mq.Table) {
 	case j.Receivers == 0 && !jr.chain.fullyLinked():
 		jr.AddFinding(finding.ListIncomplete, "the receiver list may be incomplete: %s/%s does not report how many receivers it has, and they have no links", j.Library, j.Name)
 	case listed > j.Receivers && j.Receivers > 0 && len(t.Missing("JOURNAL_LIBRARY", "JOURNAL_NAME")) > 0:
-		jr.AddFinding(finding.FactsUnreadable, "%d receivers are listed without their journal, but %s/%s has %d", listed, j.Library, j.Name, j.Receivers)
+		jr.AddFinding(finding.ResponseInvalid, "%d receivers are listed without their journal, but %s/%s has %d", listed, j.Library, j.Name, j.Receivers)
 	}
 }
 
@@ -223,7 +223,7 @@ func (jr *journalReader) checkAttached() {
 			continue
 		}
 		if ahead := i+2 == len(listed) && listed[i+1].State == recovery.Current; !ahead {
-			jr.AddFinding(finding.AttachedUnknown, "%s/%s reports %s as attached, but it is listed as %s", jr.state.Journal.Library, jr.state.Journal.Name, r.ID, r.State)
+			jr.AddFinding(finding.CurrentSegmentUnknown, "%s/%s reports %s as attached, but it is listed as %s", jr.state.Journal.Library, jr.state.Journal.Name, r.ID, r.State)
 		}
 	}
 }

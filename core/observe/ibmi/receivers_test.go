@@ -155,14 +155,14 @@ func TestListCompleteness(t *testing.T) {
 		return timed.with("receivers", strings.Join(kept, "")).edited(t, "journal", ",5,", ","+count+",")
 	}
 	runCases(t, []journalCase{
-		{name: "neither count nor links", system: noCount, findings: "mark-by-time list-incomplete"},
+		{name: "neither count nor links", system: noCount, findings: "recovery-point-by-time list-incomplete"},
 		{name: "links, no count", system: fullSystem().edited(t, "journal", "NUMBER_JOURNAL_RECEIVERS", "OTHER"), deletes: defaultDeletes},
-		{name: "times that meet", system: timed, deletes: defaultDeletes, findings: "mark-by-time"},
-		{name: "a needed receiver omitted", system: omitting("AMQA000009", "4"), findings: "mark-by-time chain-order-unknown"},
-		{name: "an unneeded receiver omitted", system: omitting("AMQA000007", "4"), findings: "mark-by-time chain-order-unknown"},
-		{name: "a receiver omitted but counted", system: omitting("AMQA000009", "5"), findings: "mark-by-time chain-order-unknown list-incomplete"},
-		{name: "sorted by attach times, after the clock went back", system: sorted, findings: "chain-order-unknown"},
-		{name: "one detach time is blank", system: timed.edited(t, "receivers", "1260527122000,1260527135900", "1260527122000,"), findings: "mark-by-time chain-order-unknown"},
+		{name: "times that meet", system: timed, deletes: defaultDeletes, findings: "recovery-point-by-time"},
+		{name: "a needed receiver omitted", system: omitting("AMQA000009", "4"), findings: "recovery-point-by-time segment-order-unknown"},
+		{name: "an unneeded receiver omitted", system: omitting("AMQA000007", "4"), findings: "recovery-point-by-time segment-order-unknown"},
+		{name: "a receiver omitted but counted", system: omitting("AMQA000009", "5"), findings: "recovery-point-by-time segment-order-unknown list-incomplete"},
+		{name: "sorted by attach times, after the clock went back", system: sorted, findings: "segment-order-unknown"},
+		{name: "one detach time is blank", system: timed.edited(t, "receivers", "1260527122000,1260527135900", "1260527122000,"), findings: "recovery-point-by-time segment-order-unknown"},
 	})
 }
 

@@ -18,7 +18,7 @@ const (
 
 // ReadSpace returns the size and free space of an ASP (1 to 255). It tries a SPACE query
 // and falls back to QSYS2.ASP_INFO.
-func ReadSpace(ctx context.Context, querier mq.Asker, target mq.Target, asp int) (observe.PoolSpace, error) {
+func ReadSpace(ctx context.Context, querier mq.Querier, target mq.Target, asp int) (observe.PoolSpace, error) {
 	if asp < systemPool || asp > maxPool {
 		return observe.PoolSpace{}, errors.New("the receivers' auxiliary storage pool is not known (JOURNAL_RECEIVER_ASP_NUMBER)")
 	}
@@ -26,8 +26,8 @@ func ReadSpace(ctx context.Context, querier mq.Asker, target mq.Target, asp int)
 	if asp == systemPool {
 		name = "*SYSTEM"
 	}
-	view := mq.Question{Language: mq.Space, QueueManager: target.Name, Text: name}
-	response, err := querier.Ask(ctx, view)
+	view := mq.Query{Language: mq.Space, QueueManager: target.Name, Text: name}
+	response, err := querier.Query(ctx, view)
 	if err == nil {
 		space, err := observe.ParseSpace(response.Body)
 		if err != nil {
@@ -35,8 +35,8 @@ func ReadSpace(ctx context.Context, querier mq.Asker, target mq.Target, asp int)
 		}
 		return space, nil
 	}
-	service := mq.Question{Language: mq.SQL, QueueManager: target.Name, Text: fmt.Sprintf("QSYS2.ASP_INFO ASP_NUMBER='%d'", asp)}
-	response, serviceErr := querier.Ask(ctx, service)
+	service := mq.Query{Language: mq.SQL, QueueManager: target.Name, Text: fmt.Sprintf("QSYS2.ASP_INFO ASP_NUMBER='%d'", asp)}
+	response, serviceErr := querier.Query(ctx, service)
 	if serviceErr != nil {
 		return observe.PoolSpace{}, fmt.Errorf("%w; %w", err, serviceErr)
 	}

@@ -49,7 +49,7 @@ func TestReadSpace(t *testing.T) {
 			t.Errorf("%s: %+v, %v", test.name, got, err)
 		}
 	}
-	if _, err := ReadSpace(t.Context(), &fakeSystem{}, testTarget, 1); !errors.As(err, new(*mq.NotAnswered)) {
+	if _, err := ReadSpace(t.Context(), &fakeSystem{}, testTarget, 1); !errors.As(err, new(*mq.NoResponseError)) {
 		t.Errorf("got %v, want a no-response error", err)
 	}
 }

@@ -41,7 +41,7 @@ func (jr *journalReader) buildInventory() {
 		inv.Segments = append(inv.Segments, p.segment)
 	}
 	for i, m := range jr.points {
-		inv.Needs = append(inv.Needs, recovery.Need{
+		inv.Required = append(inv.Required, recovery.RequiredRange{
 			Kind: m.kind, From: recovery.Position(at[i] - drop + 1), Entry: m.entry.String(), Source: m.source,
 			Name: cmp.Or(m.name, timeline[at[i]].segment.ID.Name), // after a tie, From may be in an older receiver
 		})
@@ -73,7 +73,7 @@ func (jr *journalReader) presentSlots() []slot {
 			}
 		}
 		if r.State == recovery.Current {
-			end, steppedBack = mq.Stamp{}, false
+			end, steppedBack = mq.Timestamp{}, false
 		}
 		timeline[i] = slot{lifetime{r.Attach, end, steppedBack}, r.segment(), true, nil}
 	}
@@ -183,7 +183,7 @@ func stem(name string) string { return strings.TrimRight(name, "0123456789") }
 
 // MatchesCopy reports whether c is a copy of this receiver. It compares both times and
 // both sequence numbers, where known. An attached receiver has no valid copy.
-func (r Receiver) CopiedBy /*rename:CopiedBy:MatchesCopy*/ (c recovery.Copy) bool {
+func (r Receiver) MatchesCopy(c recovery.Copy) bool {
 	return r.matchesKey(observe.KeyOf(c))
 }
 
@@ -285,8 +285,8 @@ func (jr *journalReader) gapSlot(id recovery.SegmentID, l lifetime) slot {
 
 // timesMatch reports whether a detach time and an attach time are the same instant,
 // within one second.
-func timesMatch(closed, opened mq.Stamp) bool {
-	return opened.Second().Sub(closed.Second().Time).Abs() <= time.Second
+func timesMatch(closed, opened mq.Timestamp) bool {
+	return opened.WholeSeconds().Sub(closed.WholeSeconds().Time).Abs() <= time.Second
 }
 
 var receiverCopies = observe.CopyRules{ValidName: func(id recovery.SegmentID) bool { return isObjectName(id.Library) && isObjectName(id.Name) }, Noun: "a receiver"}

@@ -69,7 +69,7 @@ func TestArchivedReceivers(t *testing.T) {
 		{name: "attached and detached in one second", strategy: fast, system: withCopies(deletedMediaPoint(), "004 08.00 10.15", "005 10.15 10.15"), deletes: archives, timeline: "[004] [005] 006 007 008 009 010"},
 		{name: "asterisks since, and the entry in the second of an attach", strategy: fast, deletes: archives, timeline: "[004] [005] 006 007 008 009 010",
 			system: withCopies(archivedSystem().without("holds"), "004 08.00 09.00", "005 09.00 10.15").with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000005,2026-05-27 09:00:00\n")},
-		{name: "asterisks since, and another entry than an earlier run saw", strategy: fast, timeline: "[004] [005] 006 007 008 009 010", findings: "mark-went-back",
+		{name: "asterisks since, and another entry than an earlier run saw", strategy: fast, timeline: "[004] [005] 006 007 008 009 010", findings: "recovery-point-went-back",
 			system: withCopies(archivedSystem().without("holds"), "004 08.00 09.00", "005 09.00 10.15").with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000005,2026-05-27 09:40:00\n")},
 		{name: "needed and archived, conservative", system: withCopies(deletedMediaPoint(), "005 08.00 10.15"), timeline: "[005] 006 007 008 009 010"},
 		{name: "needed and in no store", strategy: fast, system: withCopies(deletedMediaPoint()), timeline: "[***] 006 007 008 009 010"},
@@ -83,8 +83,8 @@ func TestArchivedReceivers(t *testing.T) {
 		{name: "a gap before the needed range", strategy: fast, system: withCopies(deletedMediaPoint(), "003 05.00 06.00", "005 08.00 10.15"), deletes: archives, timeline: "[005] 006 007 008 009 010"},
 		{name: "two that join", strategy: fast, system: withCopies(deletedMediaPoint(), "005 09.40 10.15", "004 08.00 09.40"), deletes: archives, timeline: "[004] [005] 006 007 008 009 010"},
 		{name: "of another queue manager", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "QM1", "QM2")), timeline: "[***] 006 007 008 009 010"},
-		{name: "no queue manager named", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "QM1", "")), findings: "facts-unreadable"},
-		{name: "of no store", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "vault", "")), findings: "facts-unreadable"},
+		{name: "no queue manager named", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "QM1", "")), findings: "response-invalid"},
+		{name: "of no store", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "vault", "")), findings: "response-invalid"},
 		{name: "of another library", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "LIBA", "LIBZ")), timeline: "[***] 006 007 008 009 010"},
 		{name: "of a name that this journal does not give", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "AMQA000005", "ZZZ")), timeline: "[***] 006 007 008 009 010"},
 		{name: "of another name than the links give", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "AMQA000005", "AMQA000003")), timeline: "[***] 006 007 008 009 010"},
@@ -107,10 +107,10 @@ func TestArchivedReceivers(t *testing.T) {
 		{name: "a break that another fills", strategy: fast, system: withoutReceivers(t, "008").with("store", strings.ReplaceAll(withCopies(fullSystem(), "008 13.59 15.00").responses["store"], "AMQA000008", "AMQA000003")), findings: "chain-break", timeline: "006 007 [008] 009 010"},
 		{name: "no store", strategy: fast, system: withoutReceivers(t, "008").with("store", ""), findings: "chain-break", timeline: "006 007 [008] 009 010"},
 
-		{name: "wrong time", strategy: fast, system: fullSystem().edited(t, "store", "08.00.00", "28.00.00"), findings: "facts-unreadable facts-unreadable"},
-		{name: "wrong size", strategy: fast, system: fullSystem().edited(t, "store", "102821888", "much"), findings: "facts-unreadable facts-unreadable facts-unreadable"},
-		{name: "no name", strategy: fast, system: fullSystem().edited(t, "store", "AMQA000004", "**********"), findings: "facts-unreadable"},
-		{name: "a column is missing", strategy: fast, system: fullSystem().edited(t, "store", "VERIFIED", "CHECKED"), findings: "facts-unreadable"},
+		{name: "wrong time", strategy: fast, system: fullSystem().edited(t, "store", "08.00.00", "28.00.00"), findings: "response-invalid response-invalid"},
+		{name: "wrong size", strategy: fast, system: fullSystem().edited(t, "store", "102821888", "much"), findings: "response-invalid response-invalid response-invalid"},
+		{name: "no name", strategy: fast, system: fullSystem().edited(t, "store", "AMQA000004", "**********"), findings: "response-invalid"},
+		{name: "a column is missing", strategy: fast, system: fullSystem().edited(t, "store", "VERIFIED", "CHECKED"), findings: "response-invalid"},
 	})
 }
 
@@ -122,7 +122,7 @@ func TestUnrelatedCopiesIgnored(t *testing.T) {
 		}
 	}
 	lost := false
-	for _, v := range recovery.Decide([]recovery.Inventory{state.Inventory}, recovery.Promise{Strategy: recovery.Aggressive}).Managers[0].Verdicts {
+	for _, v := range recovery.Decide([]recovery.Inventory{state.Inventory}, recovery.RetentionRule{Strategy: recovery.Aggressive}).Managers[0].Verdicts {
 		lost = lost || v.Kind == recovery.Lost
 	}
 	if !lost {
@@ -145,9 +145,9 @@ func TestHolds(t *testing.T) {
 		{name: "until later", system: held("7,2026-05-28T00:00:01Z,,,x\n")},
 		{name: "expires now", system: held("7,2026-05-28T00:00:00Z,,,x\n"), deletes: defaultDeletes},
 		{name: "one expired, one not", system: held("7,2026-05-27T00:00:00Z,,,x\n8,2026-05-29T00:00:00Z,LIBA,AMQA000007,x\n"), deletes: "006 delete"},
-		{name: "unreadable end", system: held("7,tomorrow,LIBA,AMQA000009,x\n"), findings: "facts-unreadable"},
-		{name: "an end without an offset", system: held("7,2026-05-27T00:00:00,LIBA,AMQA000009,x\n"), findings: "facts-unreadable"},
-		{name: "a column is missing", system: fullSystem().with("holds", "ID,LIBRARY,SEGMENT,REASON\n"), findings: "facts-unreadable"},
+		{name: "unreadable end", system: held("7,tomorrow,LIBA,AMQA000009,x\n"), findings: "response-invalid"},
+		{name: "an end without an offset", system: held("7,2026-05-27T00:00:00,LIBA,AMQA000009,x\n"), findings: "response-invalid"},
+		{name: "a column is missing", system: fullSystem().with("holds", "ID,LIBRARY,SEGMENT,REASON\n"), findings: "response-invalid"},
 		{name: "no clock: it has not expired", system: func() *fakeSystem {
 			s := held("7,2026-05-27T00:00:00Z,,,x\n")
 			s.at = minimalSystem().at
@@ -171,24 +171,24 @@ func TestHistory(t *testing.T) {
 	for _, test := range tests {
 		state := history(test.rows).read(t)
 		got := ""
-		if at := state.Inventory.Segments[0].Unneeded; !at.IsZero() {
+		if at := state.Inventory.Segments[0].UnneededSince; !at.IsZero() {
 			got = at.UTC().Format("2006-01-02T15:04:05Z")
 		}
 		if got != test.unneeded || findingCodes(state) != "" {
 			t.Errorf("%s: %q, want %q; findings %s", test.name, got, test.unneeded, findingCodes(state))
 		}
 	}
-	if state := history("yesterday,unneeded,LIBA,AMQA000006,\n").read(t); findingCodes(state) != "facts-unreadable" {
+	if state := history("yesterday,unneeded,LIBA,AMQA000006,\n").read(t); findingCodes(state) != "response-invalid" {
 		t.Error(findingCodes(state))
 	}
-	seen := history("2026-05-27T20:00:00Z,media,LIBA,AMQA000008,p\n2026-05-26T20:00:00Z,restart,LIBA,AMQA000007,q\n").read(t).Seen
+	seen := history("2026-05-27T20:00:00Z,media,LIBA,AMQA000008,p\n2026-05-26T20:00:00Z,restart,LIBA,AMQA000007,q\n").read(t).PastPoints
 	if len(seen) != 2 || seen[0].Kind != recovery.Restart || seen[0].Segment != "AMQA000007" || seen[0].Position != "q" || seen[1].Kind != recovery.Media {
 		t.Errorf("%+v", seen)
 	}
 }
 
 func TestMinAge(t *testing.T) {
-	rule := recovery.Promise{Strategy: recovery.Conservative, MinAge: 4 * 3600e9}
+	rule := recovery.RetentionRule{Strategy: recovery.Conservative, MinAge: 4 * 3600e9}
 	verdicts := recovery.Decide([]recovery.Inventory{fullSystem().read(t).Inventory}, rule).Managers[0].Verdicts
 	if verdicts[0].Kind != recovery.Delete || verdicts[1].Reason != "min-age" {
 		t.Errorf("%+v", verdicts[:2])
@@ -253,7 +253,7 @@ func TestCopiesOfTwoIncarnations(t *testing.T) {
 
 func TestLostReceiverNamedByDamagedCopy(t *testing.T) {
 	s := withNumberedCopies(deletedMediaPoint().edited(t, "receivers", ",1,500,", ",301,500,"), "005 09.00 10.15 201 300 NO")
-	decision := recovery.Decide([]recovery.Inventory{s.read(t).Inventory}, recovery.Promise{Strategy: recovery.FastStartup})
+	decision := recovery.Decide([]recovery.Inventory{s.read(t).Inventory}, recovery.RetentionRule{Strategy: recovery.FastStartup})
 	text := ""
 	for _, f := range decision.Findings {
 		if f.Code == finding.ReceiverLost {
@@ -298,13 +298,13 @@ func TestOlderSlots(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			f := strings.Fields(test.oldest)
-			oldest := Receiver{ID: recovery.SegmentID{Library: "LIB", Name: "AMQA000004"}, Attach: mq.StampOrZero(stamp(f[0])), Detach: mq.StampOrZero(stamp(f[1])), First: observe.KeyOf(recovery.Copy{From: f[2]}).First}
+			oldest := Receiver{ID: recovery.SegmentID{Library: "LIB", Name: "AMQA000004"}, Attach: mq.TimestampOrZero(stamp(f[0])), Detach: mq.TimestampOrZero(stamp(f[1])), First: observe.KeyOf(recovery.Copy{From: f[2]}).First}
 			var copies []recovery.Copy
 			for _, text := range test.copies {
 				f := strings.Fields(text)
 				copies = append(copies, recovery.Copy{Segment: recovery.SegmentID{Library: "LIB", Name: "AMQA00000" + f[0]}, Opened: stamp(f[1]), Closed: stamp(f[2]), From: f[3], To: f[4], Verified: true})
 			}
-			jr := &journalReader{Gathering: observe.Gathering{Copies: copies, Inventory: new(recovery.Inventory)}, chain: receiverChain{receivers: []Receiver{oldest}}, listed: map[recovery.SegmentID]Receiver{oldest.ID: oldest}}
+			jr := &journalReader{Observer: observe.Observer{Copies: copies, Inventory: new(recovery.Inventory)}, chain: receiverChain{receivers: []Receiver{oldest}}, listed: map[recovery.SegmentID]Receiver{oldest.ID: oldest}}
 			jr.indexArchive()
 			var got []string
 			for _, p := range jr.olderSlots([]slot{{lifetime: lifetime{start: oldest.Attach, end: oldest.Detach}, present: true}}) {

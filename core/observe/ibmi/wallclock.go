@@ -20,15 +20,15 @@ const maxDSTShift = 2 * time.Hour
 // mayRepeat reports whether s could be in a repeated hour of an unknown zone. Clocks go
 // back between 22:00 and 04:00 (24:00 to 23:00 in Chile and Egypt, 03:00 to 02:00 in
 // Europe).
-func mayRepeat(s mq.Stamp) bool { return s.Hour() < 4 || s.Hour() >= 22 }
+func mayRepeat(s mq.Timestamp) bool { return s.Hour() < 4 || s.Hour() >= 22 }
 
 // bounds is [mq.Timestamp.Bounds] in the clock's zone.
-func (c wallClock) bounds(s mq.Stamp) (earliest, latest time.Time) { return s.Bounds(c.zone) }
+func (c wallClock) bounds(s mq.Timestamp) (earliest, latest time.Time) { return s.Bounds(c.zone) }
 
 // lifetime is the wall-clock interval during which a receiver was attached. A zero end
 // means that it still is.
 type lifetime struct {
-	start, end mq.Stamp
+	start, end mq.Timestamp
 	// steppedBack is set if the receiver's own times show that the clock went back, even
 	// though end, which was extended to a later receiver, does not.
 	steppedBack bool
@@ -36,22 +36,22 @@ type lifetime struct {
 
 // wentBack reports whether the clock visibly went back during l.
 func (l lifetime) wentBack() bool {
-	return l.steppedBack || !l.end.IsZero() && l.end.Second().Before(l.start.Second().Time)
+	return l.steppedBack || !l.end.IsZero() && l.end.WholeSeconds().Before(l.start.WholeSeconds().Time)
 }
 
 // mayEndAfter reports whether the entry may have been written before l ended, so that it
 // is in this slot or an older one. A tie within the second counts as before.
-func (c wallClock) mayEndAfter(l lifetime, entry mq.Stamp) bool {
+func (c wallClock) mayEndAfter(l lifetime, entry mq.Timestamp) bool {
 	if l.end.IsZero() {
 		return true
 	}
-	earliest, _ := c.bounds(entry.Second())
-	_, latest := c.bounds(l.end.Second())
+	earliest, _ := c.bounds(entry.WholeSeconds())
+	_, latest := c.bounds(l.end.WholeSeconds())
 	if !earliest.After(latest) {
 		return true
 	}
 	// It is unknown how far the clock ran before it went back.
-	return c.unexplainedStep(l) && !entry.Before(l.start.Second().Time)
+	return c.unexplainedStep(l) && !entry.Before(l.start.WholeSeconds().Time)
 }
 
 // unexplainedStep reports whether the clock went back during l by more than the zone
@@ -60,15 +60,15 @@ func (c wallClock) unexplainedStep(l lifetime) bool {
 	if l.steppedBack || l.end.IsZero() {
 		return l.steppedBack
 	}
-	earliest, _ := c.bounds(l.start.Second())
-	_, latest := c.bounds(l.end.Second())
+	earliest, _ := c.bounds(l.start.WholeSeconds())
+	_, latest := c.bounds(l.end.WholeSeconds())
 	return latest.Before(earliest)
 }
 
 // mayContain reports whether the entry may have been written during l.
-func (c wallClock) mayContain(l lifetime, entry mq.Stamp) bool {
-	earliest, _ := c.bounds(l.start.Second())
-	_, latest := c.bounds(entry.Second())
+func (c wallClock) mayContain(l lifetime, entry mq.Timestamp) bool {
+	earliest, _ := c.bounds(l.start.WholeSeconds())
+	_, latest := c.bounds(entry.WholeSeconds())
 	started := !earliest.After(latest) || c.unexplainedStep(l)
 	return started && c.mayEndAfter(l, entry)
 }
@@ -79,13 +79,13 @@ func (c wallClock) mayContain(l lifetime, entry mq.Stamp) bool {
 //
 // While attach times increase, this is the rule of the published jrnmaint program: the
 // newest receiver attached strictly before the entry.
-func (c wallClock) oldestMatch(lifetimes []lifetime, entry mq.Stamp) int {
+func (c wallClock) oldestMatch(lifetimes []lifetime, entry mq.Timestamp) int {
 	for i, l := range lifetimes {
 		if !c.mayEndAfter(l, entry) {
 			continue
 		}
-		earliest, _ := c.bounds(entry.Second())
-		_, started := c.bounds(l.start.Second())
+		earliest, _ := c.bounds(entry.WholeSeconds())
+		_, started := c.bounds(l.start.WholeSeconds())
 		if i == 0 && earliest.Before(started) {
 			return -1
 		}
@@ -98,7 +98,7 @@ func (c wallClock) oldestMatch(lifetimes []lifetime, entry mq.Stamp) int {
 // the zone is unknown, an entry in the hours in which daylight saving ends may be from a
 // repeated hour that no attach time reveals. It returns false if the zone is known or the
 // chain itself shows the step.
-func (c wallClock) earlierReading(lifetimes []lifetime, entry mq.Stamp) (mq.Stamp, bool) {
+func (c wallClock) earlierReading(lifetimes []lifetime, entry mq.Timestamp) (mq.Timestamp, bool) {
 	if c.zone != nil || !mayRepeat(entry) {
 		return entry, false
 	}
@@ -107,12 +107,12 @@ func (c wallClock) earlierReading(lifetimes []lifetime, entry mq.Stamp) (mq.Stam
 			return entry, false
 		}
 	}
-	return mq.Stamp{Time: entry.Add(-maxDSTShift)}, true
+	return mq.Timestamp{Time: entry.Add(-maxDSTShift)}, true
 }
 
 // mayFollow reports whether second may be at or after first. If the zone is unknown, the
 // hours in which daylight saving ends are assumed to repeat.
-func (c wallClock) mayFollow(second, first mq.Stamp) bool {
+func (c wallClock) mayFollow(second, first mq.Timestamp) bool {
 	earliest, _ := c.bounds(first)
 	_, latest := c.bounds(second)
 	if c.zone == nil && mayRepeat(first) {

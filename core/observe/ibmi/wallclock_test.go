@@ -8,8 +8,8 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-func localTime(text string) mq.Stamp {
-	s, err := mq.ParseStamp("2026-10-25 " + text)
+func localTime(text string) mq.Timestamp {
+	s, err := mq.ParseTimestamp("2026-10-25 " + text)
 	if err != nil {
 		panic(err)
 	}
@@ -143,7 +143,7 @@ func TestClockWentBackBeforeABreak(t *testing.T) {
 		return Receiver{ID: recovery.SegmentID{Library: "QMQM1", Name: name}, State: recovery.Saved, Attach: localTime(attach), Detach: localTime(detach)}
 	}
 	last := receiver("AMQA099995", "19:45:42", "20:00:00")
-	last.State, last.Detach = recovery.Current, mq.Stamp{}
+	last.State, last.Detach = recovery.Current, mq.Timestamp{}
 	for _, test := range []struct {
 		name, detach, entry string
 		want                int
@@ -192,7 +192,7 @@ func TestEarlierReading(t *testing.T) {
 		got, ok := test.clock.earlierReading(test.lifetimes, localTime(test.entry))
 		want := localTime(test.entry)
 		if test.want {
-			want = mq.Stamp{Time: want.Add(-2 * time.Hour)}
+			want = mq.Timestamp{Time: want.Add(-2 * time.Hour)}
 		}
 		if ok != test.want || !got.Equal(want.Time) {
 			t.Errorf("%s: %s, %t", test.name, got, ok)
@@ -200,9 +200,9 @@ func TestEarlierReading(t *testing.T) {
 	}
 	later := shown
 	for i := range later {
-		later[i].start = mq.Stamp{Time: later[i].start.AddDate(0, 0, -2)}
+		later[i].start = mq.Timestamp{Time: later[i].start.AddDate(0, 0, -2)}
 		if !later[i].end.IsZero() {
-			later[i].end = mq.Stamp{Time: later[i].end.AddDate(0, 0, -2)}
+			later[i].end = mq.Timestamp{Time: later[i].end.AddDate(0, 0, -2)}
 		}
 	}
 	if _, ok := (wallClock{}).earlierReading(later, localTime("02:30:00")); !ok {
@@ -239,7 +239,7 @@ func TestMayFollow(t *testing.T) {
 			t.Errorf("%s after %s (zone known: %t): %t", test.second, test.first, test.zoned, got)
 		}
 	}
-	if !(wallClock{}).mayFollow(localTime("00:00:00"), mq.Stamp{}) {
+	if !(wallClock{}).mayFollow(localTime("00:00:00"), mq.Timestamp{}) {
 		t.Error("any time must follow the zero time")
 	}
 }

@@ -13,12 +13,12 @@ import (
 // staticQuerier returns a fixed response to each query.
 type staticQuerier map[string][]byte
 
-func (a staticQuerier) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+func (a staticQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 	body, ok := a[q.String()]
-	if !ok && !q.Language.OfHost() {
-		return mq.Answer{}, &mq.NotAnswered{Question: q}
+	if !ok && !q.Language.ServedByAgent() {
+		return mq.Response{}, &mq.NoResponseError{Query: q}
 	}
-	return mq.Answer{Body: body, At: modelNow}, nil
+	return mq.Response{Body: body, At: modelNow}, nil
 }
 
 // BenchmarkExtents observes and plans a large log. Half of its extents have copies, and
@@ -47,7 +47,7 @@ func BenchmarkExtents(b *testing.B) {
 		}
 		decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, conservative)
 		if decision.Managers[0].Cut != n-10 {
-			b.Fatal(decision.Managers[0].Cut, facts.Inventory.Open)
+			b.Fatal(decision.Managers[0].Cut, facts.Inventory.Findings)
 		}
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/n, "ns/extent")

@@ -46,7 +46,7 @@ func (g *gatherer) selectCopies() {
 		_, number, _ := mq.ParseExtent(c.Segment.Name) // validated by extentCopyRules
 		offset := g.offsetOf(number)
 		if c.From != "" && c.From != strconv.Itoa(number) {
-			g.AddFinding(finding.FactsUnreadable, "the manifest of %s in store %s records a different extent number: %s", c.Segment, c.Store, c.From)
+			g.AddFinding(finding.ResponseInvalid, "the manifest of %s in store %s records a different extent number: %s", c.Segment, c.Store, c.From)
 			continue
 		}
 		if !same {
@@ -77,7 +77,7 @@ func (g *gatherer) selectCopies() {
 func (g *gatherer) reportUnusableCopies(oldest, newest int) {
 	countMissing := func(offsets []int) (count int) {
 		for _, offset := range offsets {
-			number := mq.ExtentNumber(g.origin + offset)
+			number := mq.WrapExtentNumber(g.origin + offset)
 			if offset >= oldest && offset <= newest && !g.isListed(number) && !g.hasCopy(offset) {
 				count++
 			}
@@ -85,12 +85,12 @@ func (g *gatherer) reportUnusableCopies(oldest, newest int) {
 		return count
 	}
 	if count := countMissing(g.preResetCopies); count > 0 {
-		g.AddFinding(finding.CopiesOfAnother, "extents needed for recovery are not on the system, and the stores have only %s from "+
+		g.AddFinding(finding.CopiesOfAnotherLog, "extents needed for recovery are not on the system, and the stores have only %s from "+
 			"before the log was reverted to an older state, which cannot be used (this log: %s)",
 			humanize.Count(count, "copy"), g.identity)
 	}
 	if count := countMissing(g.otherLogCopies); count > 0 {
-		g.AddFinding(finding.CopiesOfAnother, "extents needed for recovery are not on the system, and the stores have "+
+		g.AddFinding(finding.CopiesOfAnotherLog, "extents needed for recovery are not on the system, and the stores have "+
 			"only %s of another log with this name, which cannot be used: the queue "+
 			"manager was re-created or started a new log (this log: %s)",
 			humanize.Count(count, "copy"), g.identity)
@@ -110,7 +110,7 @@ func (g *gatherer) relevantCopies(oldest int) []recovery.Copy {
 		size = g.listed[i].Bytes
 	}
 	for _, k := range g.stored {
-		i, listed := g.indexByNumber[mq.ExtentNumber(g.origin+k.offset)]
+		i, listed := g.indexByNumber[mq.WrapExtentNumber(g.origin+k.offset)]
 		switch {
 		case !listed && k.offset < oldest:
 		case listed && g.listed[i].Bytes == size && !g.listed[i].matchesCopy(k.Copy):
@@ -125,7 +125,7 @@ func (g *gatherer) relevantCopies(oldest int) []recovery.Copy {
 // modification time (UTC, whole seconds) where known, because extent numbers are reused
 // after a log is reverted to an older state.
 func (e Extent) matchesCopy(c recovery.Copy) bool {
-	closed := mq.StampOrZero(c.Closed)
-	sameTime := closed.IsZero() || e.Modified.IsZero() || closed.Second().Equal(mq.LocalStamp(e.Modified.UTC()).Second().Time)
+	closed := mq.TimestampOrZero(c.Closed)
+	sameTime := closed.IsZero() || e.Modified.IsZero() || closed.WholeSeconds().Equal(mq.LocalTimestamp(e.Modified.UTC()).WholeSeconds().Time)
 	return sameTime && (c.Bytes == 0 || c.Bytes == e.Bytes)
 }

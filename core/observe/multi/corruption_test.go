@@ -24,14 +24,14 @@ type sequenceQuerier struct {
 	calls  map[string]int
 }
 
-func (a sequenceQuerier) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+func (a sequenceQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 	bodies, ok := a.bodies[q.String()]
-	response := mq.Answer{At: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
+	response := mq.Response{At: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
 	switch {
-	case !ok && q.Language.OfHost():
+	case !ok && q.Language.ServedByAgent():
 		return response, nil
 	case !ok:
-		return response, &mq.NotAnswered{Question: q}
+		return response, &mq.NoResponseError{Query: q}
 	}
 	response.Body = []byte(bodies[min(a.calls[q.String()], len(bodies)-1)])
 	a.calls[q.String()]++
@@ -80,12 +80,12 @@ func (b corruptibleHost) actions(t interface{ Fatal(...any) }, blocks [][2]strin
 	all := make(map[string]recovery.VerdictKind)
 	for _, strategy := range []recovery.Strategy{recovery.Conservative, recovery.FastStartup} {
 		for _, unsaved := range []recovery.Unsaved{recovery.HoldUnsaved, recovery.SaveUnsaved} {
-			rule := recovery.Promise{Strategy: strategy, Unsaved: unsaved, TrustErrorLog: true}
+			rule := recovery.RetentionRule{Strategy: strategy, Unsaved: unsaved, TrustErrorLog: true}
 			manager := recovery.Decide([]recovery.Inventory{facts.Inventory}, rule).Managers[0]
 			for i, v := range manager.Verdicts {
-				if key := strategy.String() + " " + unsaved.String() + " " + manager.Inventory.Segments[i].ID.Name; v.Kind.Goes() {
+				if key := strategy.String() + " " + unsaved.String() + " " + manager.Inventory.Segments[i].ID.Name; v.Kind.Deletes() {
 					all[key] = v.Kind
-				} else if manager.ToReport(i) {
+				} else if manager.ShouldNotify(i) {
 					all["report "+key] = v.Kind
 				}
 			}

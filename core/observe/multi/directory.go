@@ -33,7 +33,7 @@ var otherProducts = []struct {
 // manager.
 func (g *gatherer) readDirectory() {
 	path, reported := g.logDirectory()
-	g.facts.Log.Directory, g.identity.directory = path, mqini.LogFolder(path)
+	g.facts.Log.Directory, g.identity.directory = path, mqini.LogDir(path)
 	files, ok := g.list(path)
 	if !ok {
 		return
@@ -55,12 +55,12 @@ func (g *gatherer) logDirectory() (path string, reported bool) {
 	fromStatus, fromIni := mq.CleanPath(g.status.logPath()), mq.CleanPath(g.settings.Path.Value)
 	switch {
 	case fromStatus != "" && fromIni != "" && !mq.SameLogPath(fromStatus, fromIni):
-		g.AddFinding(finding.DirectoryNotProven, "DISPLAY QMSTATUS reports LOGPATH(%s), but qm.ini has LogPath=%s", fromStatus, fromIni)
+		g.AddFinding(finding.DirectoryNotVerified, "DISPLAY QMSTATUS reports LOGPATH(%s), but qm.ini has LogPath=%s", fromStatus, fromIni)
 		return fromStatus, true
 	case fromStatus != "":
 		return fromStatus, true
 	case fromIni != "":
-		return mqini.ActiveFolder(fromIni), true
+		return mqini.ActiveDir(fromIni), true
 	}
 	return logRoot + mqini.MangledName(g.Target.Name) + "/active", false
 }
@@ -72,7 +72,7 @@ func (g *gatherer) list(path string) ([]observe.ListedFile, bool) {
 	}
 	files, err := observe.ParseListing(body)
 	if err != nil {
-		g.AddFinding(finding.FactsUnreadable, "LOGDIR %s: %v", path, err)
+		g.AddFinding(finding.ResponseInvalid, "LOGDIR %s: %v", path, err)
 		return nil, false
 	}
 	return files, true
@@ -111,7 +111,7 @@ func (g *gatherer) classifyFiles(files []observe.ListedFile) {
 		default:
 			e.Name = mq.ExtentName(number)
 			if _, duplicate := g.indexByNumber[number]; duplicate {
-				g.AddFinding(finding.FactsUnreadable, "LOGDIR %s lists %s twice", g.facts.Log.Directory, e.Name)
+				g.AddFinding(finding.ResponseInvalid, "LOGDIR %s lists %s twice", g.facts.Log.Directory, e.Name)
 				continue
 			}
 			g.indexByNumber[number] = len(g.listed)
@@ -135,7 +135,7 @@ func isControlFile(name string, windows bool) bool {
 func (g *gatherer) verifyDirectory(files []observe.ListedFile, reported bool) {
 	directory := g.facts.Log.Directory
 	if product, name := findOtherProduct(files); product != "" {
-		g.AddFinding(finding.DirectoryNotProven, "%s holds a %s log: it contains %s", directory, product, name)
+		g.AddFinding(finding.DirectoryNotVerified, "%s holds a %s log: it contains %s", directory, product, name)
 	}
 	hasControl := slices.ContainsFunc(files, func(f observe.ListedFile) bool { return isLogControl(f, directory) })
 	g.verifyControlFile(hasControl, reported)
@@ -150,11 +150,11 @@ func isLogControl(f observe.ListedFile, directory string) bool {
 // parent. The parent's listing also provides the directory's owner and mode.
 func (g *gatherer) verifyControlFile(hasControl, pathReported bool) {
 	parent, name := mq.SplitPath(g.facts.Log.Directory)
-	q := mq.Question{Language: mq.LogDir, QueueManager: g.Target.Name, Text: parent}
-	response, err := g.Asker.Ask(g.Context, q)
+	q := mq.Query{Language: mq.LogDir, QueueManager: g.Target.Name, Text: parent}
+	response, err := g.Querier.Query(g.Context, q)
 	files, parseErr := observe.ParseListing(response.Body)
 	switch {
-	case errors.As(err, new(*mq.NotAnswered)):
+	case errors.As(err, new(*mq.NoResponseError)):
 		if !hasControl && pathReported {
 			g.notChecked("whether %s exists next to the extents (LOGDIR %s)", controlFile, parent)
 		} else if !hasControl {
@@ -166,9 +166,9 @@ func (g *gatherer) verifyControlFile(hasControl, pathReported bool) {
 	case err != nil:
 		g.AddError(q, err)
 	case parseErr != nil:
-		g.AddFinding(finding.FactsUnreadable, "%s: %v", q, parseErr)
+		g.AddFinding(finding.ResponseInvalid, "%s: %v", q, parseErr)
 	case !hasControl && !slices.ContainsFunc(files, func(f observe.ListedFile) bool { return isLogControl(f, parent) }):
-		g.AddFinding(finding.DirectoryNotProven, "%s is neither in %s nor in %s", controlFile, g.facts.Log.Directory, parent)
+		g.AddFinding(finding.DirectoryNotVerified, "%s is neither in %s nor in %s", controlFile, g.facts.Log.Directory, parent)
 	}
 	for _, f := range files {
 		if f.Name == name {

@@ -24,11 +24,11 @@ const maxLoggedPointAge = 24 * time.Hour
 func (g *gatherer) readLoggedPoints() {
 	var reason string
 	if g.loggedMarks, reason = g.readValidMarks(); reason != "" {
-		g.AddFinding(finding.MarkMissing, "DISPLAY QMSTATUS does not report the recovery points (%s), and the error log cannot be used: %s", g.noPointsReason(), reason)
+		g.AddFinding(finding.RecoveryPointMissing, "DISPLAY QMSTATUS does not report the recovery points (%s), and the error log cannot be used: %s", g.noPointsReason(), reason)
 		return
 	}
 	g.restart, g.media = loggedPoint(g.loggedMarks.Restart), loggedPoint(g.loggedMarks.Media)
-	g.AddFinding(finding.PointsLogged, "DISPLAY QMSTATUS does not report the recovery points (%s); using %s and %s", g.noPointsReason(), g.restart.source, g.media.source)
+	g.AddFinding(finding.PointsFromErrorLog, "DISPLAY QMSTATUS does not report the recovery points (%s); using %s and %s", g.noPointsReason(), g.restart.source, g.media.source)
 }
 
 // readValidMarks reads and validates the recovery points in the error logs. If they
@@ -51,13 +51,13 @@ func (g *gatherer) noPointsReason() string {
 	case statusOK:
 		return "it shows neither RECLOG nor MEDIALOG"
 	default:
-		return g.WhyNot(statusQuery, logStatusQuery)
+		return g.FailureReasons(statusQuery, logStatusQuery)
 	}
 }
 
 func loggedPoint(m *errlog.Mark) extentPoint {
 	_, number, err := mq.ParseExtent(m.Extent)
-	return extentPoint{known: err == nil, number: number, source: m.Seen.ID + " " + m.Seen.Time.Format(time.RFC3339), fromErrorLog: true}
+	return extentPoint{known: err == nil, number: number, source: m.Source.ID + " " + m.Source.Time.Format(time.RFC3339), fromErrorLog: true}
 }
 
 // readErrorLogs reads the text error logs, which cannot be disabled, and the optional
@@ -74,7 +74,7 @@ func (g *gatherer) readErrorLogs() (errlog.Marks, string) {
 	case reason != "":
 		return errlog.Marks{}, reason
 	case len(files) == 0:
-		return errlog.Marks{}, g.WhyNot(paths...)
+		return errlog.Marks{}, g.FailureReasons(paths...)
 	}
 	hasText := slices.ContainsFunc(files, func(f errlog.File) bool { return strings.HasSuffix(f.Name, textSuffix) })
 	suppressed := g.settings.suppressed
@@ -99,15 +99,15 @@ func (g *gatherer) errorLogFiles(dir string) (files []errlog.File, paths []strin
 	for _, suffix := range []string{textSuffix, jsonSuffix} {
 		for n := 1; n <= 3; n++ {
 			path := mq.JoinPath(dir, fmt.Sprintf("AMQERR%02d%s", n, suffix))
-			q := mq.Question{Language: mq.File, QueueManager: g.Target.Name, Text: path}
+			q := mq.Query{Language: mq.File, QueueManager: g.Target.Name, Text: path}
 			paths = append(paths, path)
-			response, err := g.Asker.Ask(g.Context, q)
+			response, err := g.Querier.Query(g.Context, q)
 			switch {
-			case errors.As(err, new(*mq.NotAnswered)):
-				g.RecordUnanswered(q, err)
+			case errors.As(err, new(*mq.NoResponseError)):
+				g.RecordFailure(q, err)
 			case err != nil:
-				g.RecordUnanswered(q, err)
-				reason = cmp.Or(reason, g.WhyNot(path))
+				g.RecordFailure(q, err)
+				reason = cmp.Or(reason, g.FailureReasons(path))
 			default:
 				g.SetObserved(response) // the age of messages is measured from this time
 				files = append(files, errlog.File{Name: path, Log: bytes.NewReader(response.Body)})
@@ -128,8 +128,8 @@ const (
 // another queue manager.
 func checkJSONOnly(m errlog.Marks) string {
 	for _, mark := range []*errlog.Mark{m.Restart, m.Media} {
-		if mark != nil && strings.HasSuffix(mark.Seen.File, jsonSuffix) {
-			return fmt.Sprintf("%s is missing from the text error log", mark.Seen)
+		if mark != nil && strings.HasSuffix(mark.Source.File, jsonSuffix) {
+			return fmt.Sprintf("%s is missing from the text error log", mark.Source)
 		}
 	}
 	return ""
@@ -155,19 +155,19 @@ func (g *gatherer) validateMarks(m errlog.Marks) string {
 }
 
 func (g *gatherer) validateMark(m errlog.Marks, mark *errlog.Mark) string {
-	seen := mark.Seen
+	seen := mark.Source
 	switch {
-	case len(mark.Rivals) > 0:
-		return fmt.Sprintf("cannot determine whether %s or %s is newer", seen, mark.Rivals[0].Seen)
+	case len(mark.Alternatives) > 0:
+		return fmt.Sprintf("cannot determine whether %s or %s is newer", seen, mark.Alternatives[0].Source)
 	case mark.Damaged:
 		return fmt.Sprintf("it is damaged after %s", seen)
-	case mark.Unread:
+	case mark.NewerRejected:
 		return fmt.Sprintf("an unreadable message may be newer than %s", seen)
 	case seen.Clock != errlog.UTC && seen.Clock != errlog.Local:
 		return fmt.Sprintf("%s has no readable timestamp", seen)
 	}
-	if mark.Outlived != nil {
-		return fmt.Sprintf("%s may not be newer than %s", seen, *mark.Outlived)
+	if mark.LaterLifecycleEvent != nil {
+		return fmt.Sprintf("%s may not be newer than %s", seen, *mark.LaterLifecycleEvent)
 	}
 	if m.Newest != nil && m.Newest.Clock == seen.Clock && m.Newest.Time.Sub(seen.Time) > maxLoggedPointAge {
 		return fmt.Sprintf("%s is older than %s by more than %s", seen, *m.Newest, maxLoggedPointAge)
@@ -177,14 +177,14 @@ func (g *gatherer) validateMark(m errlog.Marks, mark *errlog.Mark) string {
 
 // validateMarkAge compares a message with the clock and the queue manager's start time.
 // If it cannot be ordered against the start, it counts as older.
-func (g *gatherer) validateMarkAge(seen errlog.Sighting) string {
-	at := mq.Stamp{Time: seen.Time}
+func (g *gatherer) validateMarkAge(seen errlog.FileRecord) string {
+	at := mq.Timestamp{Time: seen.Time}
 	if seen.Clock == errlog.UTC && !g.Observed.IsZero() {
 		at = g.WallTime(seen.Time)
 	}
 	day, _ := g.status.attribute("STARTDA")
 	clock, _ := g.status.attribute("STARTTI")
-	start, err := mq.ParseStamp(day + " " + clock)
+	start, err := mq.ParseTimestamp(day + " " + clock)
 	hasLocalTime := seen.Clock == errlog.Local || !g.Observed.IsZero()
 	switch {
 	case day != "" && (err != nil || !hasLocalTime || at.Before(start.Time)):
@@ -204,23 +204,23 @@ func (g *gatherer) validateMarkAge(seen errlog.Sighting) string {
 // now. Recovery points may move forward, because the first reading is the one used.
 func (g *gatherer) recheckErrorLog() {
 	if state, _, reason := g.readDspmq(); reason != "" || state != g.dspmqState {
-		g.AddFinding(finding.NotThisHost, "dspmq reported STATUS(%s) after the directory listing but STATUS(%s) before it%s", state, g.dspmqState, colonSuffix(reason))
+		g.AddFinding(finding.NotRunningOnThisHost, "dspmq reported STATUS(%s) after the directory listing but STATUS(%s) before it%s", state, g.dspmqState, colonSuffix(reason))
 	}
 	if g.status.kind != statusOK {
 		second := g.readStatus(statusQuery, logStatusQuery)
 		if second.kind != g.status.kind && second.kind != statusInvalid && second.kind != statusFailed {
-			g.AddFinding(finding.FactsUnreadable, "DISPLAY QMSTATUS reported no recovery points before the "+
+			g.AddFinding(finding.ResponseInvalid, "DISPLAY QMSTATUS reported no recovery points before the "+
 				"directory listing (%s) but responded differently after it", g.noPointsReason())
 		}
 	}
 	marks, reason := g.readValidMarks()
 	if reason != "" {
-		g.AddFinding(finding.MarkMissing, "cannot read the recovery points from the error log after the directory listing: %s", reason)
+		g.AddFinding(finding.RecoveryPointMissing, "cannot read the recovery points from the error log after the directory listing: %s", reason)
 		return
 	}
-	for _, events := range [][2]*errlog.Sighting{{g.loggedMarks.Created, marks.Created}, {g.loggedMarks.Started, marks.Started}, {g.loggedMarks.Ended, marks.Ended}} {
+	for _, events := range [][2]*errlog.FileRecord{{g.loggedMarks.Created, marks.Created}, {g.loggedMarks.Started, marks.Started}, {g.loggedMarks.Ended, marks.Ended}} {
 		if before, after := events[0], events[1]; after != nil && (before == nil || !after.Time.Equal(before.Time) || after.Date != before.Date) {
-			g.AddFinding(finding.MarkWentBack, "%s was logged while the extents were being listed: the queue manager was stopped or restarted", after)
+			g.AddFinding(finding.RecoveryPointWentBack, "%s was logged while the extents were being listed: the queue manager was stopped or restarted", after)
 		}
 	}
 	g.compareLoggedPoint("restart", g.loggedMarks.Restart, marks.Restart)
@@ -234,9 +234,9 @@ func (g *gatherer) compareLoggedPoint(kind string, before, after *errlog.Mark) {
 	switch {
 	case errFrom != nil || errTo != nil: // errlog has validated the names
 	case mq.ExtentDistance(from, to) < 0:
-		g.AddFinding(finding.MarkWentBack, "the %s recovery point in the error log went from %s (%s) back to %s (%s) while the extents were being listed", kind, before.Extent, before.Seen, after.Extent, after.Seen)
+		g.AddFinding(finding.RecoveryPointWentBack, "the %s recovery point in the error log went from %s (%s) back to %s (%s) while the extents were being listed", kind, before.Extent, before.Source, after.Extent, after.Source)
 	case from != to:
-		g.AddFinding(finding.MarkMoved, "the %s recovery point in the error log moved from %s to %s while the extents were being listed", kind, before.Extent, after.Extent)
+		g.AddFinding(finding.RecoveryPointMoved, "the %s recovery point in the error log moved from %s to %s while the extents were being listed", kind, before.Extent, after.Extent)
 	}
 }
 
@@ -298,7 +298,7 @@ func (g *gatherer) readTextErrorLog() {
 
 // failureExpired reports whether a failure is known to be old, and the queue
 // manager is running or was started after it.
-func (g *gatherer) failureExpired(seen errlog.Sighting) bool {
+func (g *gatherer) failureExpired(seen errlog.FileRecord) bool {
 	now := g.Now.Time
 	if seen.Clock == errlog.UTC {
 		now = g.Observed

@@ -44,7 +44,7 @@ func TestPointsFromErrorLog(t *testing.T) {
 		{"in JSON alone", base.with(json, `{"ibm_messageId":"AMQ7467I","ibm_datetime":"2026-05-27T22:00:00.000Z","ibm_serverName":"QM1","ibm_commentInsert2":"S0000112.LOG","loglevel":"INFO","message":"AMQ7467I: x"}`+"\n"+
 			`{"ibm_messageId":"AMQ7468I","ibm_datetime":"2026-05-27T22:00:00.000Z","ibm_serverName":"QM1","ibm_commentInsert2":"S0000104.LOG","loglevel":"INFO","message":"AMQ7468I: x"}`+"\n"), defaultDeleted, "points-from-error-log"},
 	}
-	const rejected = "mark-missing"
+	const rejected = "recovery-point-missing"
 	bad := []extentCase{
 		{"no log", base, "", rejected},
 		{"only restart", withLog(errorLogText(startedRecord, restartRecord)), "", rejected},
@@ -63,7 +63,7 @@ func TestPointsFromErrorLog(t *testing.T) {
 		{"two extents in one message", withLog(errorLogText(startedRecord, restartRecord, replace(mediaRecord, "is S0000104.LOG", "is S0000104.LOG or S0000105.LOG"))), "", rejected},
 		{"not running", withLog(all).with(dspmq, "QMNAME(QM1) STATUS(Ended normally)\n"), "", "not-this-host"},
 		{"blank RECLOG", defaultLog().with(errorLog, all).edit(t, qmstatus, "RECLOG(S0000112.LOG)", "RECLOG( )"), "", rejected},
-		{"invalid QMSTATUS", defaultLog().with(errorLog, all).with(qmstatus, "QMNAME(QM1"), "", "facts-unreadable"},
+		{"invalid QMSTATUS", defaultLog().with(errorLog, all).with(qmstatus, "QMNAME(QM1"), "", "response-invalid"},
 	}
 	rule := conservative
 	rule.TrustErrorLog = true
@@ -71,14 +71,14 @@ func TestPointsFromErrorLog(t *testing.T) {
 		facts := c.log.read(t)
 		codes := strings.TrimSuffix(findingCodes(facts), " not-checked")
 		if got := extentsWithVerdict(facts, rule, recovery.Delete); got != c.deleted || codes != c.findings {
-			t.Errorf("%s: deleted %q, want %q; findings %v", c.name, got, c.deleted, facts.Inventory.Open)
+			t.Errorf("%s: deleted %q, want %q; findings %v", c.name, got, c.deleted, facts.Inventory.Findings)
 		}
 		if got := deletedExtents(facts); got != "" {
 			t.Errorf("%s: deleted %s although the error log is not trusted", c.name, got)
 		}
 	}
-	need := ok[0].log.read(t).Inventory.Needs[0]
-	if !need.Logged || need.Source != "AMQ7467 2026-05-27T22:00:00Z" {
+	need := ok[0].log.read(t).Inventory.Required[0]
+	if !need.FromErrorLog || need.Source != "AMQ7467 2026-05-27T22:00:00Z" {
 		t.Errorf("%+v", need)
 	}
 }
@@ -93,7 +93,7 @@ func TestPointsFromConsoleLog(t *testing.T) {
 	rule := conservative
 	rule.TrustErrorLog = true
 	if got := extentsWithVerdict(facts, rule, recovery.Delete); got != defaultDeleted || facts.Log.Restart != "S0000112.LOG" || facts.Log.Media != "S0000104.LOG" {
-		t.Errorf("deleted %s, log %+v, findings %v", got, facts.Log, facts.Inventory.Open)
+		t.Errorf("deleted %s, log %+v, findings %v", got, facts.Log, facts.Inventory.Findings)
 	}
 }
 
@@ -106,7 +106,7 @@ func TestExtentsOnWindows(t *testing.T) {
 		with(`LOGDIR QM1: C:\ProgramData\IBM\MQ\log\QM1`, "AMQHLCTL.LFH 4096\n")
 	facts := s.read(t)
 	if deletedExtents(facts) != defaultDeleted || len(facts.Foreign) > 0 || facts.Extents[0].Name != "S0000100.LOG" {
-		t.Errorf("deleted %s, foreign %v, findings %v", deletedExtents(facts), facts.Foreign, facts.Inventory.Open)
+		t.Errorf("deleted %s, foreign %v, findings %v", deletedExtents(facts), facts.Foreign, facts.Inventory.Findings)
 	}
 }
 
@@ -118,7 +118,7 @@ func runErrorLogCases(t *testing.T, cases []extentCase) {
 	for _, c := range cases {
 		facts := c.log.read(t)
 		if got := extentsWithVerdict(facts, rule, recovery.Delete); got != c.deleted || findingCodes(facts) != c.findings {
-			t.Errorf("%s: deleted %q, want %q; findings %q, want %q: %v", c.name, got, c.deleted, findingCodes(facts), c.findings, facts.Inventory.Open)
+			t.Errorf("%s: deleted %q, want %q; findings %q, want %q: %v", c.name, got, c.deleted, findingCodes(facts), c.findings, facts.Inventory.Findings)
 		}
 	}
 }
@@ -148,11 +148,11 @@ func TestLoggedPointsBeforeRestart(t *testing.T) {
 		return errorLogText("2026-05-27T21:00:00.000Z " + id + "I: queue manager QM1.")
 	}
 	runErrorLogCases(t, []extentCase{
-		{"a start with an earlier timestamp", base.with(errorLog, pair+earlier("AMQ8003")), "", "mark-missing"},
-		{"a creation", base.with(errorLog, pair+earlier("AMQ8001")), "", "mark-missing"},
-		{"an end", base.with(errorLog, pair+earlier("AMQ8004")), "", "mark-missing"},
-		{"log replay at startup", base.with(errorLog, pair+earlier("AMQ7229")), "", "mark-missing"},
-		{"the start is in the newer file", base.with(secondLog, pair).with(errorLog, earlier("AMQ8003")), "", "mark-missing"},
+		{"a start with an earlier timestamp", base.with(errorLog, pair+earlier("AMQ8003")), "", "recovery-point-missing"},
+		{"a creation", base.with(errorLog, pair+earlier("AMQ8001")), "", "recovery-point-missing"},
+		{"an end", base.with(errorLog, pair+earlier("AMQ8004")), "", "recovery-point-missing"},
+		{"log replay at startup", base.with(errorLog, pair+earlier("AMQ7229")), "", "recovery-point-missing"},
+		{"the start is in the newer file", base.with(secondLog, pair).with(errorLog, earlier("AMQ8003")), "", "recovery-point-missing"},
 		{"the start is in the older file", base.with(secondLog, earlier("AMQ8003")).with(errorLog, pair), defaultDeleted, "points-from-error-log"},
 	})
 }
@@ -163,7 +163,7 @@ func TestTextAndJSONErrorLogs(t *testing.T) {
 	text := errorLogText(startedRecord, restartRecord, mediaRecord)
 	same, stale := jsonPair(markTime, "S0000112.LOG", "S0000104.LOG"), jsonPair("2026-05-27T12:00:00.000Z", "S0000111.LOG", "S0000103.LOG")
 	both := func(json string) script { return base.with(errorLog, text).with(jsonLog, json) }
-	const rejected, accepted = "mark-missing", "points-from-error-log"
+	const rejected, accepted = "recovery-point-missing", "points-from-error-log"
 	runErrorLogCases(t, []extentCase{
 		{"the text is too long to be read", base.failing(errorLog, "the file is longer than 64MiB").with(jsonLog, same), "", rejected},
 		{"its older file is unreadable", base.with(errorLog, text).failing(secondLog, "Permission denied"), "", rejected},
@@ -177,8 +177,8 @@ func TestTextAndJSONErrorLogs(t *testing.T) {
 		{"the newest text is missing, and there is JSON", base.with(secondLog, text).with(jsonLog, same), "", rejected},
 	})
 	facts := base.failing(errorLog, "the file is longer than 64MiB").with(jsonLog, same).read(t)
-	if !strings.Contains(facts.Inventory.Open[0].Text, "longer than 64MiB") {
-		t.Errorf("no reason: %v", facts.Inventory.Open)
+	if !strings.Contains(facts.Inventory.Findings[0].Text, "longer than 64MiB") {
+		t.Errorf("no reason: %v", facts.Inventory.Findings)
 	}
 }
 
@@ -188,7 +188,7 @@ func TestErrorLogFallback(t *testing.T) {
 	base := defaultLog().with(errorLog, errorLogText(startedRecord, restartRecord, mediaRecord))
 	const logOnly = "MQSC QM1: DISPLAY QMSTATUS LOG"
 	banner := "Starting MQSC for queue manager QM1.\n"
-	const accepted, rejected = "points-from-error-log", "facts-unreadable"
+	const accepted, rejected = "points-from-error-log", "response-invalid"
 	failing := func(body string) script { return base.failing(qmstatus, body) }
 	runErrorLogCases(t, []extentCase{
 		{"not run", base.without(qmstatus), defaultDeleted, accepted},
@@ -214,7 +214,7 @@ func TestSuppressedLifecycleMessages(t *testing.T) {
 	json := base.without(errorLog).with(jsonLog, jsonPair(markTime, "S0000112.LOG", "S0000104.LOG"))
 	ini := func(s script, stanza string) script { return s.edit(t, qmini, "Service:", stanza+"Service:") }
 	const service = "DiagnosticMessages:\n   Name=J\n   Service=File\n   Format=json\n"
-	const accepted, rejected = "points-from-error-log", "mark-missing"
+	const accepted, rejected = "points-from-error-log", "recovery-point-missing"
 	runErrorLogCases(t, []extentCase{
 		{"nothing", base, defaultDeleted, accepted},
 		{"others", ini(base, "QMErrorLog:\n   ExcludeMessage=7234,9001\n"), defaultDeleted, accepted},
@@ -241,23 +241,23 @@ func TestErrorLogReadAgain(t *testing.T) {
 	const accepted = "points-from-error-log"
 	runErrorLogCases(t, []extentCase{
 		{"as before", withSecondRead(first), defaultDeleted, accepted},
-		{"points advanced", withSecondRead(first + later), defaultDeleted, accepted + " mark-moved mark-moved"},
-		{"one went back", withSecondRead(first + back), "", accepted + " mark-went-back"},
-		{"restarted", withSecondRead(first + start), "", accepted + " mark-missing"},
-		{"restarted, with new points", withSecondRead(first + start + later), "", accepted + " mark-went-back mark-moved mark-moved"},
-		{"second read truncated", withSecondRead(first[:len(first)-150]), "", accepted + " mark-missing"},
+		{"points advanced", withSecondRead(first + later), defaultDeleted, accepted + " recovery-point-moved recovery-point-moved"},
+		{"one went back", withSecondRead(first + back), "", accepted + " recovery-point-went-back"},
+		{"restarted", withSecondRead(first + start), "", accepted + " recovery-point-missing"},
+		{"restarted, with new points", withSecondRead(first + start + later), "", accepted + " recovery-point-went-back recovery-point-moved recovery-point-moved"},
+		{"second read truncated", withSecondRead(first[:len(first)-150]), "", accepted + " recovery-point-missing"},
 		{"dspmq says that it is ending", base.with(errorLog, first).with(dspmq, base.body(t, dspmq), "QMNAME(QM1) STATUS(Ending immediately)\n"), "", accepted + " not-this-host"},
 		{"dspmq fails", script{base.clock, append(base.with(errorLog, first).blocks, [2]string{"ERROR " + dspmq, "killed"})}, "", accepted + " not-this-host"},
 		{"QMSTATUS responds the second time", func() script {
 			s := defaultLog().failing(qmstatus, "AMQ8135E: Not authorized.").with(errorLog, first)
 			s.blocks = append(s.blocks, [2]string{qmstatus, defaultLog().body(t, qmstatus)})
 			return s
-		}(), "", accepted + " facts-unreadable"},
+		}(), "", accepted + " response-invalid"},
 		{"the queue manager is down the second time", func() script {
 			s := defaultLog().failing(qmstatus, "AMQ8135E: Not authorized.").with(errorLog, first)
 			s.blocks = append(s.blocks, [2]string{"ERROR " + qmstatus, "AMQ8146E: not available."})
 			return s
-		}(), "", accepted + " facts-unreadable"},
+		}(), "", accepted + " response-invalid"},
 	})
 }
 
@@ -290,7 +290,7 @@ func TestLoggingFailuresAreReported(t *testing.T) {
 			facts := test.system.with(errorLog, test.log).read(t)
 			deleted := extentsWithVerdict(facts, trusting, recovery.Delete)
 			if strings.Contains(findingCodes(facts), code) != test.want || deleted != test.deleted {
-				t.Errorf("%s, %s: deletes %q, findings %v", id, name, deleted, facts.Inventory.Open)
+				t.Errorf("%s, %s: deletes %q, findings %v", id, name, deleted, facts.Inventory.Findings)
 			}
 		}
 	}
@@ -310,7 +310,7 @@ func TestRecoveryPointsLoggedDuringStartup(t *testing.T) {
 	} {
 		facts := defaultLog().without(qmstatus).with(errorLog, test.log).read(t)
 		if got := extentsWithVerdict(facts, trusting, recovery.Delete); got != test.want {
-			t.Errorf("%s: deletes %q, want %q; findings %v", name, got, test.want, facts.Inventory.Open)
+			t.Errorf("%s: deletes %q, want %q; findings %v", name, got, test.want, facts.Inventory.Findings)
 		}
 	}
 }

@@ -17,13 +17,13 @@ import (
 // ExtentFacts describes the log of one Multiplatforms queue manager: the inventory that
 // core/recovery decides on, and details for reports.
 type ExtentFacts struct {
-	Inventory                               recovery.Inventory
-	Log                                     Log
-	Extents                                 []Extent           // S files, oldest first, including preformatted ones
-	Reuse                                   []Extent           // R files, sorted by name
-	Foreign                                 []Extent           // files that do not belong to the queue manager, sorted by name
-	Seen                                    []observe.Sighting // recovery points observed by earlier runs, oldest first
-	PutBack/*rename:PutBack:Reverted*/ bool // the log was reverted to an older state, and no applying run has stopped for that yet
+	Inventory recovery.Inventory
+	Log       Log
+	Extents   []Extent            // S files, oldest first, including preformatted ones
+	Reuse     []Extent            // R files, sorted by name
+	Foreign   []Extent            // files that do not belong to the queue manager, sorted by name
+	Seen      []observe.PastPoint // recovery points observed by earlier runs, oldest first
+	Reverted  bool                // the log was reverted to an older state, and no applying run has stopped for that yet
 
 	// Damaged maps extent names to the incarnation of a damaged copy of this log.
 	Damaged map[string]string
@@ -53,13 +53,13 @@ const (
 // Log holds the configuration and status of a log. Unless noted otherwise, a zero value
 // means that the attribute was not reported.
 type Log struct {
-	Directory                                         string // extent directory, without a trailing slash
-	Owner                                             string // of the directory
-	Mode                                              string // of the directory, such as drwxrws---
-	Type                                              LogType
-	Management                                        LogManagement
-	Host                                              HostState // where the queue manager runs
-	NotHere/*rename:NotHere:NotRunningReason*/ string // why it is not considered running on this host; empty if it is running
+	Directory        string // extent directory, without a trailing slash
+	Owner            string // of the directory
+	Mode             string // of the directory, such as drwxrws---
+	Type             LogType
+	Management       LogManagement
+	Host             HostState // where the queue manager runs
+	NotRunningReason string    // why it is not considered running on this host; empty if it is running
 
 	Current, Restart, Media string // CURRLOG, RECLOG, MEDIALOG
 	Waiting                 string // ARCHLOG: the oldest extent waiting to be archived, if any
@@ -95,13 +95,13 @@ func (e Extent) Fingerprint() string {
 //
 // It reads the recovery points, lists the directory and reads the points again. The first
 // reading is used; the second must not be older. Missing data becomes a critical finding
-// in Inventory.Open, which blocks deletion. An error is returned only if ctx is done.
+// in Inventory.Findings, which blocks deletion. An error is returned only if ctx is done.
 //
 // A circular log has no segments. If the queue manager is not running on this host, the
 // recovery points come from earlier runs and deletion is blocked.
-func ReadExtents(ctx context.Context, querier mq.Asker, target mq.Target) (ExtentFacts, error) {
-	g := &gatherer{Gathering: observe.NewGathering(ctx, querier, target)}
-	g.facts.Inventory = recovery.Inventory{QueueManager: target.Name, Ordered: true, Weakest: recovery.FastStartup}
+func ReadExtents(ctx context.Context, querier mq.Querier, target mq.Target) (ExtentFacts, error) {
+	g := &gatherer{Observer: observe.NewObserver(ctx, querier, target)}
+	g.facts.Inventory = recovery.Inventory{QueueManager: target.Name, Ordered: true, WeakestStrategy: recovery.FastStartup}
 	g.facts.Log.InUse, g.facts.Log.Utilised = -1, -1
 	g.Inventory = &g.facts.Inventory
 	g.SetZone()
@@ -110,7 +110,7 @@ func ReadExtents(ctx context.Context, querier mq.Asker, target mq.Target) (Exten
 	g.readLogType()
 	if g.facts.Log.Type == Circular {
 		g.facts.Inventory.Remover = recovery.ByManager
-		g.AddFinding(finding.LogNotPruned, "the log is circular: all its files are in use and must not be deleted")
+		g.AddFinding(finding.CircularLog, "the log is circular: all its files are in use and must not be deleted")
 		g.checkCircular()
 	} else {
 		g.readLinearLog()
@@ -131,7 +131,7 @@ func (g *gatherer) readLinearLog() {
 	g.checkManual()
 	g.recheckPoints()
 	g.ReadAgentState(extentCopyRules)
-	g.facts.Seen = g.Seen
+	g.facts.Seen = g.PastPoints
 	g.readNotes()
 	g.buildInventory()
 	g.readFileSystem()
@@ -140,14 +140,14 @@ func (g *gatherer) readLinearLog() {
 
 // gatherer holds the state of one call to ReadExtents.
 type gatherer struct {
-	observe.Gathering
+	observe.Observer
 	facts ExtentFacts
 
-	status    status      // the first reading of DISPLAY QMSTATUS
-	settings  logSettings // from qm.ini
-	isRunning bool        // the queue manager is running on this host
-	identity  identity    // of the log
-	created   mq.Stamp    // when the log was created; zero if unknown
+	status    status       // the first reading of DISPLAY QMSTATUS
+	settings  logSettings  // from qm.ini
+	isRunning bool         // the queue manager is running on this host
+	identity  identity     // of the log
+	created   mq.Timestamp // when the log was created; zero if unknown
 
 	current, restart, media extentPoint // from the first reading
 
@@ -189,7 +189,7 @@ func (g *gatherer) reportUnchecked() {
 // QMFSSZ and QMFSUSE describe that file system.
 func (g *gatherer) readFileSystem() {
 	log := &g.facts.Log
-	if space, err := ReadPathSpace(g.Context, g.Asker, g.Target, log.Directory); err == nil {
+	if space, err := ReadPathSpace(g.Context, g.Querier, g.Target, log.Directory); err == nil {
 		log.Size, log.Free = space.Size, space.Free
 		return
 	}
@@ -210,9 +210,9 @@ func (g *gatherer) readFileSystem() {
 }
 
 // ReadPathSpace returns the size and free space of the file system that contains path.
-func ReadPathSpace(ctx context.Context, querier mq.Asker, target mq.Target, path string) (observe.PoolSpace, error) {
-	q := mq.Question{Language: mq.Space, QueueManager: target.Name, Text: path}
-	response, err := querier.Ask(ctx, q)
+func ReadPathSpace(ctx context.Context, querier mq.Querier, target mq.Target, path string) (observe.PoolSpace, error) {
+	q := mq.Query{Language: mq.Space, QueueManager: target.Name, Text: path}
+	response, err := querier.Query(ctx, q)
 	if err != nil {
 		return observe.PoolSpace{}, err
 	}

@@ -169,7 +169,7 @@ func defaultLog() script {
 	return linearLog(extentLines(100, 132), "S0000130.LOG", "S0000112.LOG", "S0000104.LOG")
 }
 
-func (s script) player(tb testing.TB) mq.Asker {
+func (s script) player(tb testing.TB) mq.Querier {
 	tb.Helper()
 	parsed, err := transcript.Parse("test.mqt", strings.NewReader(s.text()), nil)
 	if err != nil {
@@ -189,7 +189,7 @@ func (s script) read(tb testing.TB) multi.ExtentFacts {
 
 // extentsWithVerdict returns the extents that get one of the verdicts, as ranges such as
 // "S0000100-S0000103".
-func extentsWithVerdict(facts multi.ExtentFacts, rule recovery.Promise, kinds ...recovery.VerdictKind) string {
+func extentsWithVerdict(facts multi.ExtentFacts, rule recovery.RetentionRule, kinds ...recovery.VerdictKind) string {
 	manager := recovery.Decide([]recovery.Inventory{facts.Inventory}, rule).Managers[0]
 	var list []string
 	first, last := -1, -1
@@ -218,7 +218,7 @@ func extentsWithVerdict(facts multi.ExtentFacts, rule recovery.Promise, kinds ..
 	return strings.Join(list, " ")
 }
 
-var conservative = recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
+var conservative = recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
 
 func deletedExtents(facts multi.ExtentFacts) string {
 	return extentsWithVerdict(facts, conservative, recovery.Delete, recovery.ArchiveDelete)
@@ -227,7 +227,7 @@ func deletedExtents(facts multi.ExtentFacts) string {
 // findingCodes returns the codes of the inventory's findings in order.
 func findingCodes(facts multi.ExtentFacts) string {
 	var codes []string
-	for _, f := range facts.Inventory.Open {
+	for _, f := range facts.Inventory.Findings {
 		codes = append(codes, string(f.Code))
 	}
 	return strings.Join(codes, " ")
@@ -254,11 +254,11 @@ func runExtentCases(t *testing.T, cases []extentCase) {
 			if got := findingCodes(facts); got != c.findings {
 				t.Errorf("findings %q, want %q", got, c.findings)
 			}
-			if worst, _ := finding.Worst(facts.Inventory.Open); worst == finding.Critical && c.deleted != "" {
+			if worst, _ := finding.MaxSeverity(facts.Inventory.Findings); worst == finding.Critical && c.deleted != "" {
 				t.Error("extents are deleted despite a critical finding")
 			}
 			if t.Failed() {
-				t.Log(facts.Inventory.Open)
+				t.Log(facts.Inventory.Findings)
 			}
 		})
 	}
@@ -267,7 +267,7 @@ func runExtentCases(t *testing.T, cases []extentCase) {
 func TestReadExtents(t *testing.T) {
 	runExtentCases(t, []extentCase{
 		{"media recovery point at extent 0", linearLog(extentLines(0, 65), "S0000057.LOG", "S0000056.LOG", "S0000000.LOG"), "", ""},
-		{"MEDIALOG missing", defaultLog().edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", ""), "", "mark-missing"},
+		{"MEDIALOG missing", defaultLog().edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", ""), "", "recovery-point-missing"},
 		{"extent numbers wrap", linearLog(extentLines(9999995, 3), "S0000003.LOG", "S0000001.LOG", "S9999998.LOG"), "S9999995-S9999997", ""},
 		{"restart older than media", linearLog(extentLines(100, 130), "S0000130.LOG", "S0000112.LOG", "S0000120.LOG"), "S0000100-S0000111", ""},
 		{"modification times ignored", linearLog(strings.Replace(extentLines(100, 130), "S0000130.LOG 16785408 2026", "S0000130.LOG 16785408 2020", 1), "S0000130.LOG", "S0000112.LOG", "S0000104.LOG"), defaultDeleted, ""},
@@ -293,14 +293,14 @@ func TestNonExtentFiles(t *testing.T) {
 	} {
 		facts := c.log.read(t)
 		if len(facts.Extents) != 10 || len(facts.Reuse) != c.reuse || len(facts.Foreign) != 0 || deletedExtents(facts) != c.deleted || findingCodes(facts) != c.findings {
-			t.Errorf("%d S files, %d R files, %d foreign, deleted %s, findings %v", len(facts.Extents), len(facts.Reuse), len(facts.Foreign), deletedExtents(facts), facts.Inventory.Open)
+			t.Errorf("%d S files, %d R files, %d foreign, deleted %s, findings %v", len(facts.Extents), len(facts.Reuse), len(facts.Foreign), deletedExtents(facts), facts.Inventory.Findings)
 		}
 	}
 	foreignNames := []string{"s0000001.log", "S000001.LOG", "S00000001.LOG", "S0000001.LOG.gz", "xS0000001.LOG", "S000000A.LOG", "core", "R00000.LOG", "\"a b\""}
 	for _, name := range foreignNames {
 		facts := s.with(activeDir, listing+fileLine(name)).read(t)
 		if len(facts.Foreign) != 1 || deletedExtents(facts) != "S0000000-S0000003" || findingCodes(facts) != "foreign-files" {
-			t.Errorf("%s: foreign %v, deleted %s, findings %v", name, facts.Foreign, deletedExtents(facts), facts.Inventory.Open)
+			t.Errorf("%s: foreign %v, deleted %s, findings %v", name, facts.Foreign, deletedExtents(facts), facts.Inventory.Findings)
 		}
 	}
 }

@@ -14,33 +14,33 @@ import (
 
 // failingQuerier returns errors for some queries.
 type failingQuerier struct {
-	mq.Asker
+	mq.Querier
 	errors map[string]error
 }
 
-func (r failingQuerier) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (r failingQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if err, ok := r.errors[q.String()]; ok {
-		return mq.Answer{}, err
+		return mq.Response{}, err
 	}
-	return r.Asker.Ask(ctx, q)
+	return r.Querier.Query(ctx, q)
 }
 
 // The reason why a query failed must appear in the resulting finding.
 func TestFindingsIncludeQueryErrors(t *testing.T) {
-	parseQuery := func(header string) mq.Question {
+	parseQuery := func(header string) mq.Query {
 		language, rest, _ := strings.Cut(header, " ")
 		manager, text, _ := strings.Cut(rest, ": ")
-		return mq.Question{Language: mq.Language(language), QueueManager: manager, Text: text}
+		return mq.Query{Language: mq.Language(language), QueueManager: manager, Text: text}
 	}
 	const statusOfLog = "MQSC QM1: DISPLAY QMSTATUS LOG"
-	all := func(err func(mq.Question) error) map[string]error {
+	all := func(err func(mq.Query) error) map[string]error {
 		return map[string]error{qmstatus: err(parseQuery(qmstatus)), statusOfLog: err(parseQuery(statusOfLog))}
 	}
-	wrapped := func(reason string) func(mq.Question) error {
-		return func(q mq.Question) error { return fmt.Errorf("%s: %w", q, errors.New(reason)) }
+	wrapped := func(reason string) func(mq.Query) error {
+		return func(q mq.Query) error { return fmt.Errorf("%s: %w", q, errors.New(reason)) }
 	}
-	failed := func(body string) func(mq.Question) error {
-		return func(q mq.Question) error { return &mq.Failed{Question: q, Body: []byte(body)} }
+	failed := func(body string) func(mq.Query) error {
+		return func(q mq.Query) error { return &mq.QueryError{Query: q, Body: []byte(body)} }
 	}
 	banner := "5724-H72 (C) Copyright IBM Corp. 1994, 2024.\nStarting MQSC for queue manager QM1.\n\n"
 	base := defaultLog()
@@ -55,28 +55,28 @@ func TestFindingsIncludeQueryErrors(t *testing.T) {
 		wants  []string
 		once   string // must occur exactly once
 	}{
-		{"another language", base, all(wrapped("the response is not in English")), "facts-unreadable", []string{"DISPLAY QMSTATUS ALL: the response is not in English"}, "not in English"},
-		{"timeout", base, all(func(q mq.Question) error { return &mq.TimedOut{Question: q, After: 30 * time.Second} }), "facts-unreadable", []string{"timed out after 30s"}, "timed out"},
-		{"truncated", base, all(wrapped("the response is incomplete")), "facts-unreadable", []string{"the response is incomplete"}, "incomplete"},
-		{"another queue manager", base, all(wrapped(`queue manager "QM2" answered, not QM1`)), "facts-unreadable", []string{`"QM2" answered`}, "QM2"},
-		{"not authorised, after the banner", base, all(failed(banner + "AMQ8135E: Not authorized.\n")), "mark-missing", []string{"AMQ8135E: Not authorized.", "no response to /var/mqm/qmgrs/QM1/errors/AMQERR01.LOG"}, "AMQ8135E"},
-		{"unsupported command", base.with(qmstatus, banner+"     1 : DISPLAY QMSTATUS ALL\nAMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QMSTATUS ALL\n"), nil, "mark-missing", []string{"does not support the command: AMQ8405I: Syntax error"}, "AMQ8405I"},
-		{"no response", base.without(qmstatus), nil, "mark-missing", []string{"no response to DISPLAY QMSTATUS ALL"}, "STATUS ALL"},
-		{"points not reported", base.edit(t, qmstatus, "RECLOG(S0000112.LOG)", "").edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", ""), nil, "mark-missing", []string{"it shows neither RECLOG nor MEDIALOG"}, "neither"},
+		{"another language", base, all(wrapped("the response is not in English")), "response-invalid", []string{"DISPLAY QMSTATUS ALL: the response is not in English"}, "not in English"},
+		{"timeout", base, all(func(q mq.Query) error { return &mq.TimeoutError{Query: q, After: 30 * time.Second} }), "response-invalid", []string{"timed out after 30s"}, "timed out"},
+		{"truncated", base, all(wrapped("the response is incomplete")), "response-invalid", []string{"the response is incomplete"}, "incomplete"},
+		{"another queue manager", base, all(wrapped(`queue manager "QM2" answered, not QM1`)), "response-invalid", []string{`"QM2" answered`}, "QM2"},
+		{"not authorised, after the banner", base, all(failed(banner + "AMQ8135E: Not authorized.\n")), "recovery-point-missing", []string{"AMQ8135E: Not authorized.", "no response to /var/mqm/qmgrs/QM1/errors/AMQERR01.LOG"}, "AMQ8135E"},
+		{"unsupported command", base.with(qmstatus, banner+"     1 : DISPLAY QMSTATUS ALL\nAMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QMSTATUS ALL\n"), nil, "recovery-point-missing", []string{"does not support the command: AMQ8405I: Syntax error"}, "AMQ8405I"},
+		{"no response", base.without(qmstatus), nil, "recovery-point-missing", []string{"no response to DISPLAY QMSTATUS ALL"}, "STATUS ALL"},
+		{"points not reported", base.edit(t, qmstatus, "RECLOG(S0000112.LOG)", "").edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", ""), nil, "recovery-point-missing", []string{"it shows neither RECLOG nor MEDIALOG"}, "neither"},
 		{"fallback to the error log", base.with(errorLog, recentErrorLog), all(failed(banner + "AMQ8135E: Not authorized.\n")), "points-from-error-log", []string{"AMQ8135E: Not authorized."}, "AMQ8135E"},
 		{"QMSTATUS and dspmq fail", base, map[string]error{qmstatus: wrapped("Permission denied")(parseQuery(qmstatus)), statusOfLog: wrapped("Permission denied")(parseQuery(statusOfLog)), dspmq: wrapped("no such program")(parseQuery(dspmq))}, "not-this-host", []string{"Permission denied", "dspmq -m QM1 -o status -x: no such program"}, "Permission denied"},
 		{"unknown dspmq state", base.edit(t, dspmq, "STATUS(Running)", "STATUS(Aktiv)"), all(wrapped("the response is not in English")), "not-this-host", []string{"not in English", "STATUS(Aktiv)"}, "Aktiv"},
 		{"qm.ini unreadable", base, map[string]error{qmini: wrapped("permission denied")(parseQuery(qmini))}, "log-kind-unknown", []string{"LogManagement", "qm.ini: permission denied"}, "permission denied"},
 		{"mqs.ini unreadable, guessed qm.ini missing", base.without(qmini), map[string]error{mqsini: wrapped("permission denied")(parseQuery(mqsini))}, "log-kind-unknown", []string{"mqs.ini: permission denied", "no response to dspmqinf QM1", "no response to /var/mqm/qmgrs/QM1/qm.ini"}, "permission denied"},
-		{"the second reading", base.with(qmstatus, base.body(t, qmstatus), banner+"AMQ8146E: IBM MQ queue manager not available.\n"), nil, "facts-unreadable", []string{"AMQ8146E: IBM MQ queue manager not available."}, "AMQ8146E"},
-		{"no response with LogManagement=Archive", managed("Archive").without(qmstatus), nil, "mark-missing", []string{"no response to DISPLAY QMSTATUS ALL"}, "STATUS ALL"},
+		{"the second reading", base.with(qmstatus, base.body(t, qmstatus), banner+"AMQ8146E: IBM MQ queue manager not available.\n"), nil, "response-invalid", []string{"AMQ8146E: IBM MQ queue manager not available."}, "AMQ8146E"},
+		{"no response with LogManagement=Archive", managed("Archive").without(qmstatus), nil, "recovery-point-missing", []string{"no response to DISPLAY QMSTATUS ALL"}, "STATUS ALL"},
 	} {
 		facts, err := multi.ReadExtents(t.Context(), failingQuerier{c.log.player(t), c.errors}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
 		if err != nil {
 			t.Fatal(err)
 		}
 		text := ""
-		for _, f := range facts.Inventory.Open {
+		for _, f := range facts.Inventory.Findings {
 			if string(f.Code) == c.code {
 				text += f.Text + "\n"
 			}
@@ -142,8 +142,8 @@ func TestNotRunningFindingText(t *testing.T) {
 		{"no dspmq", base.without(dspmq).with(qmstatus, down), "the queue manager is not available: AMQ8146E: IBM MQ queue manager not available."},
 	} {
 		facts := c.log.read(t)
-		if len(facts.Inventory.Open) != 1 || facts.Inventory.Open[0].Text != prefix+c.want {
-			t.Errorf("%s: %+v\nwant %s", c.name, facts.Inventory.Open, prefix+c.want)
+		if len(facts.Inventory.Findings) != 1 || facts.Inventory.Findings[0].Text != prefix+c.want {
+			t.Errorf("%s: %+v\nwant %s", c.name, facts.Inventory.Findings, prefix+c.want)
 		}
 	}
 }
@@ -171,8 +171,8 @@ func TestCopiesOfAnotherLog(t *testing.T) {
 		{"damaged", manifestWith(104, 16785408, "NO", other), "copy-damaged", ""},
 	} {
 		facts := base.with(manifests, manifestColumns+c.rows).read(t)
-		if findingCodes(facts) != c.findings || c.count != "" && !strings.Contains(facts.Inventory.Open[0].Text, c.count+" of another log") {
-			t.Errorf("%s: %+v", c.name, facts.Inventory.Open)
+		if findingCodes(facts) != c.findings || c.count != "" && !strings.Contains(facts.Inventory.Findings[0].Text, c.count+" of another log") {
+			t.Errorf("%s: %+v", c.name, facts.Inventory.Findings)
 		}
 	}
 }

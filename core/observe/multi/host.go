@@ -71,17 +71,17 @@ func (g *gatherer) checkRunning() {
 		g.notChecked("whether the queue manager is running on this host: DISPLAY " +
 			"QMSTATUS reported no STATUS, and dspmq did not respond")
 	case g.status.kind == statusOK && !reported && state != dspmqRunning:
-		reason = "DISPLAY QMSTATUS reports no STATUS, and " + cmp.Or(g.WhyNot(g.dspmqCommand()), dspmqText)
+		reason = "DISPLAY QMSTATUS reports no STATUS, and " + cmp.Or(g.FailureReasons(g.dspmqCommand()), dspmqText)
 	case g.status.kind == statusOK || state == dspmqRunning:
 	case state != "":
 		reason = "DISPLAY QMSTATUS reports no state (" + g.noPointsReason() + "), and " + dspmqText + ", which is not recognized"
 	default:
-		reason = "neither DISPLAY QMSTATUS nor dspmq reports it as running" + colonSuffix(g.WhyNot(statusQuery, logStatusQuery, g.dspmqCommand()))
+		reason = "neither DISPLAY QMSTATUS nor dspmq reports it as running" + colonSuffix(g.FailureReasons(statusQuery, logStatusQuery, g.dspmqCommand()))
 	}
 	g.isRunning, g.dspmqState = reason == "", state
-	g.facts.Log.Host, g.facts.Log.NotHere = g.hostState(state), reason
+	g.facts.Log.Host, g.facts.Log.NotRunningReason = g.hostState(state), reason
 	if !g.isRunning {
-		g.AddFinding(finding.NotThisHost, "the queue manager is not running on this host: %s", reason)
+		g.AddFinding(finding.NotRunningOnThisHost, "the queue manager is not running on this host: %s", reason)
 	}
 }
 
@@ -108,12 +108,12 @@ func (g *gatherer) dspmqCommand() string { return "dspmq -m " + g.Target.Name + 
 // unsuccessfully. The reason is set if the output is invalid or describes another queue
 // manager.
 func (g *gatherer) readDspmq() (state string, queried bool, reason string) {
-	q := mq.Question{Language: mq.CTL, QueueManager: g.Target.Name, Text: g.dspmqCommand()}
-	output, err := g.Asker.Ask(g.Context, q)
-	if g.RecordUnanswered(q, err); err != nil {
-		return "", !errors.As(err, new(*mq.NotAnswered)), ""
+	q := mq.Query{Language: mq.CTL, QueueManager: g.Target.Name, Text: g.dspmqCommand()}
+	output, err := g.Querier.Query(g.Context, q)
+	if g.RecordFailure(q, err); err != nil {
+		return "", !errors.As(err, new(*mq.NoResponseError)), ""
 	}
-	response, err := mqsc.ParseAnswer(output.Body)
+	response, err := mqsc.ParseResponse(output.Body)
 	switch {
 	case err != nil:
 		return "", true, "dspmq: " + err.Error()
@@ -145,13 +145,13 @@ func (g *gatherer) hostState(state string) HostState {
 
 // ReadHost determines where a queue manager runs, as [ReadExtents] does. The reason is
 // empty if it is running on this host.
-func ReadHost(ctx context.Context, querier mq.Asker, target mq.Target) (state HostState, reason string) {
-	g := &gatherer{Gathering: observe.NewGathering(ctx, querier, target)}
+func ReadHost(ctx context.Context, querier mq.Querier, target mq.Target) (state HostState, reason string) {
+	g := &gatherer{Observer: observe.NewObserver(ctx, querier, target)}
 	g.Inventory = &g.facts.Inventory
 	g.SetZone()
 	g.status = g.readStatus(statusQuery, logStatusQuery)
 	g.checkRunning()
-	return g.facts.Log.Host, g.facts.Log.NotHere
+	return g.facts.Log.Host, g.facts.Log.NotRunningReason
 }
 
 func hasAnyPrefix(state string, prefixes []string) bool {

@@ -55,9 +55,9 @@ func parseIdentity(incarnation string) identity {
 	return i
 }
 
-// LogOf returns the log directory recorded in an incarnation, if any, and
+// LogDirectory returns the log directory recorded in an incarnation, if any, and
 // whether the incarnation is that of a Multiplatforms log.
-func LogOf /*rename:LogOf:LogDirectory*/ (incarnation string) (dir string, ok bool) {
+func LogDirectory(incarnation string) (dir string, ok bool) {
 	i := parseIdentity(incarnation)
 	return i.directory, i != identity{}
 }
@@ -115,11 +115,11 @@ func (g *gatherer) readIdentity() {
 	clock, _ := g.status.attribute("LOGSTRTI")
 	position, _ := g.status.attribute("LOGSTRL")
 	g.identity.logStart = strings.Join(strings.Fields(day+" "+clock+" "+position), " ")
-	if body, ok := g.Try(mq.MQSC, observe.QMIDQuestion); ok {
+	if body, ok := g.Try(mq.MQSC, observe.QMIDQuery); ok {
 		g.identity.qmid = observe.ParseQMID(body, g.Target.Name)
 	}
 	if g.identity.qmid == "" {
-		g.notChecked("whether the queue manager was re-created: %s returned no QMID%s", observe.QMIDQuestion, colonSuffix(g.WhyNot(observe.QMIDQuestion)))
+		g.notChecked("whether the queue manager was re-created: %s returned no QMID%s", observe.QMIDQuery, colonSuffix(g.FailureReasons(observe.QMIDQuery)))
 	}
 }
 

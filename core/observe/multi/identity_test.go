@@ -24,8 +24,8 @@ func TestCopiesAcrossLogStarts(t *testing.T) {
 	}
 	for _, c := range []struct{ name, rows, valid, findings string }{
 		{"restarts and a move", row(105, "01", "9") + row(105, "02", "40") + row(106, "03", "50"), "105 105 106", ""},
-		{"lower LSN", row(105, "01", "100"), "", "mark-went-back"},
-		{"same LSN written later", row(105, "01", "90"), "", "mark-went-back"},
+		{"lower LSN", row(105, "01", "100"), "", "recovery-point-went-back"},
+		{"same LSN written later", row(105, "01", "90"), "", "recovery-point-went-back"},
 		{"clock set back", row(105, "28", "40"), "105", ""},
 		{"past cold start, by LSN", row(105, "01", "100") + row(106, "03", "2") + row(107, "04", "40"), "106 107", ""},
 		{"time zone changed", row(105, "02", "9") + row(106, "01", "40"), "105 106", ""},
@@ -39,19 +39,19 @@ func TestCopiesAcrossLogStarts(t *testing.T) {
 			valid = append(valid, stored.From)
 		}
 		if got := strings.Join(valid, " "); got != c.valid || findingCodes(facts) != c.findings {
-			t.Errorf("%s: valid copies %q, want %q; findings %v", c.name, got, c.valid, facts.Inventory.Open)
+			t.Errorf("%s: valid copies %q, want %q; findings %v", c.name, got, c.valid, facts.Inventory.Findings)
 		}
 	}
 }
 
 func TestHistoryAndNotesSurviveRestart(t *testing.T) {
 	facts := restarted(t).with(historyQuery, historyColumns+"2026-05-20T02:00:00Z,restart,,S0000120.LOG,\n").read(t)
-	if !facts.PutBack {
+	if !facts.Reverted {
 		t.Error("a recovery point seen before the restart was ignored")
 	}
 	facts = restarted(t).with(notes, "ID,AT,KIND,SEGMENT\n1,2026-05-20T02:00:00Z,data-backup,S0000102.LOG\n").read(t)
 	if got := deletedExtents(facts); findingCodes(facts) != "" || !strings.HasPrefix(got, "S0000100") {
-		t.Errorf("note made before the restart: eligible %q, findings %v", got, facts.Inventory.Open)
+		t.Errorf("note made before the restart: eligible %q, findings %v", got, facts.Inventory.Findings)
 	}
 }
 
@@ -89,16 +89,16 @@ func TestRevertedLog(t *testing.T) {
 		name, rows, deleted, findings string
 		reverted                      bool
 	}{
-		{"point went back", before, "", "mark-went-back", true},
-		{"observed again since", before + after, "", "mark-went-back", true},
-		{"seen by a dry run, point has caught up", "2026-05-27T02:00:00Z,restart,,S0000110.LOG,\n" + row("put-back-seen"), "", "mark-went-back", true},
+		{"point went back", before, "", "recovery-point-went-back", true},
+		{"observed again since", before + after, "", "recovery-point-went-back", true},
+		{"seen by a dry run, point has caught up", "2026-05-27T02:00:00Z,restart,,S0000110.LOG,\n" + row("put-back-seen"), "", "recovery-point-went-back", true},
 		{"acknowledged by a run", before + row("put-back") + after, defaultDeleted, "", false},
 		{"seen by a dry run, then acknowledged", before + "2026-05-27T02:20:00Z,put-back-seen,,S0000125.LOG,\n" + row("put-back"), defaultDeleted, "", false},
-		{"reverted again", row("put-back") + "2026-05-27T03:00:00Z,restart,,S0000121.LOG,\n", "", "mark-went-back", true},
+		{"reverted again", row("put-back") + "2026-05-27T03:00:00Z,restart,,S0000121.LOG,\n", "", "recovery-point-went-back", true},
 	} {
 		facts := base.with(historyQuery, historyColumns+c.rows).read(t)
-		if deletedExtents(facts) != c.deleted || findingCodes(facts) != c.findings || facts.PutBack != c.reverted {
-			t.Errorf("%s: deleted %q, findings %v, reverted %t", c.name, deletedExtents(facts), facts.Inventory.Open, facts.PutBack)
+		if deletedExtents(facts) != c.deleted || findingCodes(facts) != c.findings || facts.Reverted != c.reverted {
+			t.Errorf("%s: deleted %q, findings %v, reverted %t", c.name, deletedExtents(facts), facts.Inventory.Findings, facts.Reverted)
 		}
 	}
 }
@@ -121,13 +121,13 @@ func TestCopiesAcrossResets(t *testing.T) {
 		{"made after an earlier reset", row, copyOf(resetAt("2026-05-26T02:30:00Z")), "", "copies-of-another-log"},
 		{"reset recorded only in the manifest", "", copyOf(resetAt("2026-05-27T02:30:00Z")), "S0000100-S0000103", ""},
 		{"reset recorded only in a later manifest", "", manifestOf(104) + copyOf(defaultIncarnation) + manifestWith(106, 16785408, "YES", resetAt("2026-05-27T02:30:00Z")), "", "copies-of-another-log"},
-		{"ahead, made after the reset", row, copyOf(resetAt("2026-05-27T02:30:00Z")) + manifestWith(131, 16785408, "YES", resetAt("2026-05-27T02:30:00Z")), "", "mark-went-back copies-of-another-log"},
+		{"ahead, made after the reset", row, copyOf(resetAt("2026-05-27T02:30:00Z")) + manifestWith(131, 16785408, "YES", resetAt("2026-05-27T02:30:00Z")), "", "recovery-point-went-back copies-of-another-log"},
 		{"ahead, made before the reset", row, copyOf(resetAt("2026-05-27T02:30:00Z")) + manifestOf(131), "S0000100-S0000103", ""},
 	} {
 		facts := lost.with(historyQuery, historyColumns+c.rows).with(manifests, manifestColumns+c.copies).read(t)
-		deleted := extentsWithVerdict(facts, recovery.Promise{Strategy: recovery.FastStartup, Unsaved: recovery.DeleteUnsaved}, recovery.Delete)
+		deleted := extentsWithVerdict(facts, recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.DeleteUnsaved}, recovery.Delete)
 		if deleted != c.deleted || findingCodes(facts) != c.findings {
-			t.Errorf("%s: deleted %q, findings %v", c.name, deleted, facts.Inventory.Open)
+			t.Errorf("%s: deleted %q, findings %v", c.name, deleted, facts.Inventory.Findings)
 		}
 	}
 }
@@ -146,7 +146,7 @@ func TestSameLogAcrossResets(t *testing.T) {
 			t.Errorf("%s\n%s: %t, %t", c.a, c.b, same, known)
 		}
 	}
-	if dir, ok := multi.LogOf(strings.TrimPrefix(second, "qmid=QM1_2024-01-01_12.00.00; ")); dir != "/var/mqm/log/QM1" || !ok {
+	if dir, ok := multi.LogDirectory(strings.TrimPrefix(second, "qmid=QM1_2024-01-01_12.00.00; ")); dir != "/var/mqm/log/QM1" || !ok {
 		t.Error(dir, ok)
 	}
 }

@@ -22,7 +22,7 @@ const maxOffsetBehind = 4_000_000
 // positionAt converts an offset to a log position. Positions are relative to the current
 // extent, so wrapping extent numbers do not affect them.
 func positionAt(offset int) recovery.Position {
-	return recovery.Position(mq.ExtentHalfWay + offset + 1)
+	return recovery.Position(mq.ExtentHalfRange + offset + 1)
 }
 
 // placedExtent is an extent on disk and its offset.
@@ -55,7 +55,7 @@ func (g *gatherer) buildInventory() {
 	}
 	inv.Copies = g.relevantCopies(oldest)
 	for _, n := range g.needs {
-		inv.Needs = append(inv.Needs, n.Need)
+		inv.Required = append(inv.Required, n.RequiredRange)
 	}
 	g.facts.Extents = make([]Extent, len(extents))
 	for i, p := range extents {
@@ -77,17 +77,17 @@ func (g *gatherer) findOrigin() {
 	case g.current.known:
 		g.origin, g.isCurrentKnown = g.current.number, true
 		if _, exists := g.indexByNumber[g.origin]; !exists && g.facts.Log.Directory != "" && g.indexByNumber != nil {
-			g.AddFinding(finding.DirectoryNotProven, "the current extent %s (CURRLOG) is not a file in %s", g.current.name(), g.facts.Log.Directory)
+			g.AddFinding(finding.DirectoryNotVerified, "the current extent %s (CURRLOG) is not a file in %s", g.current.name(), g.facts.Log.Directory)
 		}
 	case g.restart.known:
 		g.origin, g.isCurrentKnown = g.restart.number, true
-		for next := mq.ExtentNumber(g.origin + 1); g.isListed(next); next = mq.ExtentNumber(g.origin + 1) {
+		for next := mq.WrapExtentNumber(g.origin + 1); g.isListed(next); next = mq.WrapExtentNumber(g.origin + 1) {
 			g.origin = next
 		}
 	case len(g.listed) > 0:
 		g.origin = g.beforeWidestGap()
 	default:
-		for _, kind := range []recovery.NeedKind{recovery.Restart, recovery.Media} {
+		for _, kind := range []recovery.RangeKind{recovery.Restart, recovery.Media} {
 			if _, number, ok := g.lastSeen(kind); ok {
 				g.origin = number
 				return
@@ -109,7 +109,7 @@ func (g *gatherer) beforeWidestGap() int {
 	}
 	slices.Sort(numbers)
 	last := len(numbers) - 1
-	newest, widest := numbers[last], numbers[0]+mq.ExtentNumbers-numbers[last]
+	newest, widest := numbers[last], numbers[0]+mq.ExtentNumberCount-numbers[last]
 	for i := range last {
 		if gap := numbers[i+1] - numbers[i]; gap > widest {
 			newest, widest = numbers[i], gap
@@ -233,7 +233,7 @@ type extentStates struct {
 }
 
 func (g *gatherer) newExtentStates(extents []placedExtent) extentStates {
-	s := extentStates{isCurrentKnown: g.isCurrentKnown, isArchiveManaged: g.Inventory.Remover == recovery.OnceReported, oldestUnarchived: 1, savedAt: g.notedSaved()}
+	s := extentStates{isCurrentKnown: g.isCurrentKnown, isArchiveManaged: g.Inventory.Remover == recovery.ByManagerOnceArchived, oldestUnarchived: 1, savedAt: g.notedSaved()}
 	if i, ok := g.indexByNumber[g.origin]; ok {
 		s.current = &g.listed[i]
 	}
@@ -247,7 +247,7 @@ func (g *gatherer) newExtentStates(extents []placedExtent) extentStates {
 	s.oldestUnarchived = g.offsetOf(number)
 	switch {
 	case s.oldestUnarchived > 0:
-		g.AddFinding(finding.FactsUnreadable, "ARCHLOG(%s) is ahead of the current extent %s", name, mq.ExtentName(g.origin))
+		g.AddFinding(finding.ResponseInvalid, "ARCHLOG(%s) is ahead of the current extent %s", name, mq.ExtentName(g.origin))
 	case !g.isListed(number):
 		g.AddFinding(finding.ExtentGap, "%s is waiting to be archived (ARCHLOG) but does not exist", name)
 	}
@@ -327,7 +327,7 @@ func (g *gatherer) checkSize(s extentStates, extents []placedExtent) {
 		others++
 	}
 	if others > 0 || s.current.Bytes == 0 {
-		g.AddFinding(finding.DirectoryNotProven, "the current extent %s has a size that no other extent has: %d bytes", s.current.Name, s.current.Bytes)
+		g.AddFinding(finding.DirectoryNotVerified, "the current extent %s has a size that no other extent has: %d bytes", s.current.Name, s.current.Bytes)
 	}
 }
 
@@ -347,7 +347,7 @@ func (g *gatherer) checkOrder(extents []placedExtent, ahead int) {
 		}
 	}
 	if len(misplaced) > 0 {
-		g.AddFinding(finding.ChainOrderUnknown, "cannot order these extents: their numbers are neither clearly older than %s nor directly after it: %s", mq.ExtentName(g.origin), joinNames(misplaced))
+		g.AddFinding(finding.SegmentOrderUnknown, "cannot order these extents: their numbers are neither clearly older than %s nor directly after it: %s", mq.ExtentName(g.origin), joinNames(misplaced))
 	}
 }
 
@@ -356,7 +356,7 @@ func (g *gatherer) checkForeignNeeded(oldest, newest int) {
 	for _, f := range g.facts.Foreign {
 		kind, number, ok := g.facts.Log.parseExtentName(f.Name)
 		if offset := g.offsetOf(number); ok && kind == mq.LogExtent && offset >= oldest && offset <= newest {
-			g.AddFinding(finding.DirectoryNotProven, "%s is needed for recovery but is not a regular file (%s)", f.Name, f.Mode)
+			g.AddFinding(finding.DirectoryNotVerified, "%s is needed for recovery but is not a regular file (%s)", f.Name, f.Mode)
 		}
 	}
 }
@@ -396,7 +396,7 @@ func (g *gatherer) setUnneededSince() {
 		_, number, err := mq.ParseExtent(segments[i].ID.Name)
 		index, listed := g.indexByNumber[number]
 		if ok && err == nil && listed && !at.Before(g.listed[index].Modified) {
-			segments[i].Unneeded = at
+			segments[i].UnneededSince = at
 		}
 	}
 }

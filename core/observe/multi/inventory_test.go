@@ -30,7 +30,7 @@ func TestVerifyDirectory(t *testing.T) {
 		{"control file missing", base.edit(t, parentDir, "amqhlctl.lfh", "amqhlctl.old"), "", "directory-not-proven"},
 		{"control file is a directory", base.with(parentDir, "amqhlctl.lfh 4096 - mqm:mqm drwxrwx---\n"), "", "directory-not-proven"},
 		{"parent not listed", base.without(parentDir), defaultDeleted, "not-checked"},
-		{"listing the parent fails", base.failing(parentDir, "Permission denied"), "", "facts-unreadable"},
+		{"listing the parent fails", base.failing(parentDir, "Permission denied"), "", "response-invalid"},
 		{"the paths differ", base.edit(t, qmini, "LogPath=/var/mqm/log/QM1/", "LogPath=/var/mqm/log/QM2/"), "", "directory-not-proven"},
 		{"only the case differs", base.edit(t, qmini, "LogPath=/var/mqm/log/QM1/", "LogPath=/var/mqm/log/qm1/"), "", "directory-not-proven"},
 		{"equivalent paths", base.edit(t, qmini, "LogPath=/var/mqm/log/QM1/", "LogPath=/var//mqm/log/./QM1/active/"), defaultDeleted, ""},
@@ -61,8 +61,8 @@ func TestVerifyDirectory(t *testing.T) {
 		{"link with a lower-case extent name", base.with(activeDir, listed+"s0000115.log 16785408 - mqm:mqm lrwxrwxrwx\n"), defaultDeleted, "foreign-files"},
 		{"needed extent only in lower case", base.edit(t, activeDir, fileLine("S0000115.LOG"), fileLine("s0000115.log")), "", "foreign-files"},
 		{"without owners", base.with(activeDir, strings.ReplaceAll(listed, " 2026-05-27T20:00:00.123456789Z mqm:mqm -rw-rw----", "")), defaultDeleted, "not-checked"},
-		{"directory not listed", base.without(activeDir), "", "not-answered"},
-		{"truncated listing", base.with(activeDir, listed+"S0000133.LOG\n"), "", "facts-unreadable"},
+		{"directory not listed", base.without(activeDir), "", "no-response"},
+		{"truncated listing", base.with(activeDir, listed+"S0000133.LOG\n"), "", "response-invalid"},
 		{"no extents", base.with(activeDir, "R0000001.LOG 16785408\n"), "", "directory-not-proven not-checked"},
 	})
 }
@@ -78,11 +78,11 @@ func TestNamesOnWindows(t *testing.T) {
 		return s.without(activeDir, parentDir).with("LOGDIR QM1: "+logDir+`\active`, listing).with("LOGDIR QM1: "+logDir, "active 0\namqhlctl.lfh 4096\n")
 	}
 	if facts := withListing(strings.ReplaceAll(listed, "S0000102.LOG", "s0000102.log")).read(t); deletedExtents(facts) != defaultDeleted || findingCodes(facts) != "" {
-		t.Errorf("deleted %s, findings %v", deletedExtents(facts), facts.Inventory.Open)
+		t.Errorf("deleted %s, findings %v", deletedExtents(facts), facts.Inventory.Findings)
 	}
 	withDirectory := strings.ReplaceAll(listed, fileLine("S0000115.LOG")[:len("S0000115.LOG 16785408 2026-05-27T20:00:00.123456789Z")], "s0000115.log 0 - - d---------")
 	if facts := withListing(withDirectory).read(t); deletedExtents(facts) != "" || findingCodes(facts) != "foreign-files directory-not-proven" {
-		t.Errorf("deleted %s, findings %v", deletedExtents(facts), facts.Inventory.Open)
+		t.Errorf("deleted %s, findings %v", deletedExtents(facts), facts.Inventory.Findings)
 	}
 }
 
@@ -107,11 +107,11 @@ func TestExtentSizesAndGaps(t *testing.T) {
 		{"current extent is empty", linearLog("S0000130.LOG 0\n", "S0000130.LOG", "S0000130.LOG", "S0000130.LOG"), "", "directory-not-proven not-checked"},
 		{"gap in unneeded extents", base.edit(t, activeDir, fileLine("S0000102.LOG"), ""), "S0000100-S0000101 S0000103", "extent-gap"},
 		{"single extent far behind", lone, "S0000042 S0000100-S0000103", "extent-gap"},
-		{"a gap ahead", base.edit(t, activeDir, fileLine("S0000131.LOG"), ""), "", "chain-order-unknown"},
+		{"a gap ahead", base.edit(t, activeDir, fileLine("S0000131.LOG"), ""), "", "segment-order-unknown"},
 		{"single extent millions behind", base.with(activeDir, extentLines(100, 132)+fileLine("S7000100.LOG")), defaultDeleted, "foreign-files"},
-		{"single extent nearly half way around", base.with(activeDir, extentLines(100, 132)+fileLine("S5500100.LOG")), "", "extent-gap chain-order-unknown"},
-		{"single extent just ahead of half way", base.with(activeDir, extentLines(100, 132)+fileLine("S4900100.LOG")), "", "chain-order-unknown"},
-		{"extent listed twice", base.with(activeDir, extentLines(100, 132)+fileLine("S0000101.LOG")), "", "facts-unreadable"},
+		{"single extent nearly half way around", base.with(activeDir, extentLines(100, 132)+fileLine("S5500100.LOG")), "", "extent-gap segment-order-unknown"},
+		{"single extent just ahead of half way", base.with(activeDir, extentLines(100, 132)+fileLine("S4900100.LOG")), "", "segment-order-unknown"},
+		{"extent listed twice", base.with(activeDir, extentLines(100, 132)+fileLine("S0000101.LOG")), "", "response-invalid"},
 	})
 	if n := len(base.with(activeDir, extentLines(100, 132)+fileLine("S7000100.LOG")).read(t).Inventory.Segments); n != 33 {
 		t.Errorf("%d segments", n)
@@ -121,7 +121,7 @@ func TestExtentSizesAndGaps(t *testing.T) {
 // A missing required extent is archived if it has a copy and lost otherwise. A huge gap
 // produces only a few segments.
 func TestMissingNeededExtents(t *testing.T) {
-	fast := recovery.Promise{Strategy: recovery.FastStartup, Unsaved: recovery.DeleteUnsaved}
+	fast := recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.DeleteUnsaved}
 	base := defaultLog().edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000095.LOG)").with(activeDir, extentLines(110, 130))
 	stored := func(numbers ...int) script {
 		body := manifestColumns
@@ -154,7 +154,7 @@ func TestMissingNeededExtents(t *testing.T) {
 		archived, lost := extentsWithVerdict(facts, fast, recovery.Archived), extentsWithVerdict(facts, fast, recovery.Lost)
 		lost = strings.Replace(lost, "S0000095-S0000109", "S0000095-S0000096", 1)
 		if deleted != c.deleted || archived != c.archived {
-			t.Errorf("%s: deleted %q, archived %q, lost %q; findings %v", c.name, deleted, archived, lost, facts.Inventory.Open)
+			t.Errorf("%s: deleted %q, archived %q, lost %q; findings %v", c.name, deleted, archived, lost, facts.Inventory.Findings)
 		}
 		if (lost == "") != (c.lost == "") || len(facts.Inventory.Segments) > 60 {
 			t.Errorf("%s: lost %q, %d segments", c.name, lost, len(facts.Inventory.Segments))
@@ -164,7 +164,7 @@ func TestMissingNeededExtents(t *testing.T) {
 
 // A copy counts only if it is verified and matches both the log and the file.
 func TestUsableCopies(t *testing.T) {
-	fast := recovery.Promise{Strategy: recovery.FastStartup, Unsaved: recovery.DeleteUnsaved}
+	fast := recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.DeleteUnsaved}
 	base := defaultLog().edit(t, activeDir, fileLine("S0000105.LOG"), "S0000105.LOG 16785408 2026-05-27T20:00:00Z mqm:mqm -rw-rw----\n")
 	withManifest := func(row string) script { return base.with(manifests, manifestColumns+row) }
 	withoutLogStart := "qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1"
@@ -174,21 +174,21 @@ func TestUsableCopies(t *testing.T) {
 		{"this log", manifestOf(105), "S0000100-S0000103 S0000105", ""},
 		{"no log start recorded", manifestWith(105, 16785408, "YES", withoutLogStart), "S0000100-S0000103 S0000105", ""},
 		{"re-created queue manager", manifestWith(105, 16785408, "YES", strings.Replace(defaultIncarnation, "QM1_2024", "QM1_2020", 1)), defaultDeleted, ""},
-		{"before a cold start", manifestWith(105, 16785408, "YES", strings.Replace(defaultIncarnation, "begun=2024", "begun=2020", 1)), "", "mark-went-back"},
+		{"before a cold start", manifestWith(105, 16785408, "YES", strings.Replace(defaultIncarnation, "begun=2024", "begun=2020", 1)), "", "recovery-point-went-back"},
 		{"no incarnation", manifestWith(105, 16785408, "YES", ""), "S0000100-S0000103 S0000105", "not-checked"},
 		{"not verified", manifestWith(105, 16785408, "NO", defaultIncarnation), defaultDeleted, "copy-damaged"},
 		{"of another size", manifestWith(105, 4096, "YES", defaultIncarnation), defaultDeleted, ""},
 		{"the time agrees", strings.Replace(manifestOf(105), ",,,105", ",2026-05-27-20.00.00.000000,2026-05-27-20.00.00.000000,105", 1), "S0000100-S0000103 S0000105", ""},
 		{"the time differs", strings.Replace(manifestOf(105), ",,,105", ",2026-05-27-20.00.01.000000,2026-05-27-20.00.01.000000,105", 1), defaultDeleted, ""},
-		{"ahead of the current extent", manifestOf(131), "", "mark-went-back"},
-		{"of the current extent", manifestOf(130), "", "mark-went-back"},
+		{"ahead of the current extent", manifestOf(131), "", "recovery-point-went-back"},
+		{"of the current extent", manifestOf(130), "", "recovery-point-went-back"},
 		{"from before the numbers wrapped", manifestOf(4000000), defaultDeleted, ""},
-		{"of an R extent", strings.Replace(manifestOf(105), "S0000105", "R0000105", 1), "", "facts-unreadable"},
+		{"of an R extent", strings.Replace(manifestOf(105), "S0000105", "R0000105", 1), "", "response-invalid"},
 		{"of another queue manager", strings.Replace(manifestOf(105), "vault,QM1", "vault,QM2", 1), defaultDeleted, ""},
 	} {
 		facts := withManifest(c.row).read(t)
 		if got := extentsWithVerdict(facts, fast, recovery.Delete); got != c.deleted || findingCodes(facts) != c.findings {
-			t.Errorf("%s: deleted %q, findings %v", c.name, got, facts.Inventory.Open)
+			t.Errorf("%s: deleted %q, findings %v", c.name, got, facts.Inventory.Findings)
 		}
 	}
 }
@@ -223,8 +223,8 @@ func TestHoldsAndHistory(t *testing.T) {
 		{"one extent held", held("S0000102.LOG"), "S0000100-S0000101", ""},
 		{"missing extent held", held("S0000090.LOG"), "", "on-hold"},
 		{"the points moved forward", history("2026-05-27T02:00:00Z,restart,,S0000110.LOG,\n2026-05-27T02:00:00Z,media,,S0000104.LOG,\n"), defaultDeleted, ""},
-		{"the restart point went back", history("2026-05-27T02:00:00Z,restart,,S0000113.LOG,\n"), "", "mark-went-back"},
-		{"the media point went back", history("2026-05-27T02:00:00Z,media,,S0000105.LOG,\n"), "", "mark-went-back"},
+		{"the restart point went back", history("2026-05-27T02:00:00Z,restart,,S0000113.LOG,\n"), "", "recovery-point-went-back"},
+		{"the media point went back", history("2026-05-27T02:00:00Z,media,,S0000105.LOG,\n"), "", "recovery-point-went-back"},
 		{"history predates the log", history("2023-05-27T02:00:00Z,media,,S0000105.LOG,\n"), defaultDeleted, ""},
 		{"before the numbers wrapped", history("2026-05-27T02:00:00Z,media,,S9999999.LOG,\n"), defaultDeleted, ""},
 	})
@@ -247,7 +247,7 @@ func TestReadPathSpace(t *testing.T) {
 	if err != nil || space.Size != 100 || space.Free != 7 {
 		t.Errorf("%+v, %v", space, err)
 	}
-	if _, err := multi.ReadPathSpace(t.Context(), defaultLog().player(t), target, "/log"); !errors.As(err, new(*mq.NotAnswered)) {
+	if _, err := multi.ReadPathSpace(t.Context(), defaultLog().player(t), target, "/log"); !errors.As(err, new(*mq.NoResponseError)) {
 		t.Errorf("%v", err)
 	}
 	if _, err := multi.ReadPathSpace(t.Context(), defaultLog().with("SPACE QM1: /log", "full\n").player(t), target, "/log"); err == nil {

@@ -67,7 +67,7 @@ func (g *gatherer) settingsProblem() string {
 	case g.settings.problem != "":
 		return " (" + g.settings.problem + ")"
 	case !g.settings.isRead:
-		return " (" + g.WhyNot(mqsIniFile, "dspmqinf "+g.Target.Name, g.settings.path) + ")"
+		return " (" + g.FailureReasons(mqsIniFile, "dspmqinf "+g.Target.Name, g.settings.path) + ")"
 	}
 	return ""
 }
@@ -132,7 +132,7 @@ func (g *gatherer) setRemover() {
 	case log.Type == Linear && log.Management == Manual:
 		g.Inventory.Remover = recovery.ByHousekeeper
 	case log.Type == Linear && log.Management == Archiving:
-		g.Inventory.Remover = recovery.OnceReported
+		g.Inventory.Remover = recovery.ByManagerOnceArchived
 	default:
 		g.Inventory.Remover = recovery.ByManager
 	}
@@ -141,18 +141,18 @@ func (g *gatherer) setRemover() {
 // readArchiveLog reads ARCHLOG, the oldest extent waiting to be archived. It is blank if
 // there is none.
 func (g *gatherer) readArchiveLog() {
-	if g.Inventory.Remover != recovery.OnceReported || g.status.kind != statusOK {
+	if g.Inventory.Remover != recovery.ByManagerOnceArchived || g.status.kind != statusOK {
 		return
 	}
 	value, reported := g.status.attribute("ARCHLOG")
 	kind, _, err := mq.ParseExtent(value)
 	switch {
 	case !reported:
-		g.AddFinding(finding.FactsUnreadable, "LogManagement=Archive, but %s does not report ARCHLOG: cannot "+
+		g.AddFinding(finding.ResponseInvalid, "LogManagement=Archive, but %s does not report ARCHLOG: cannot "+
 			"determine which extents are waiting to be archived", g.status.query)
 	case value == "":
 	case err != nil || kind != mq.LogExtent:
-		g.AddFinding(finding.FactsUnreadable, "ARCHLOG(%s) in DISPLAY QMSTATUS is not a log extent name", value)
+		g.AddFinding(finding.ResponseInvalid, "ARCHLOG(%s) in DISPLAY QMSTATUS is not a log extent name", value)
 	default:
 		g.facts.Log.Waiting = value
 	}
@@ -175,7 +175,7 @@ func (g *gatherer) readUsage() {
 func (g *gatherer) checkCircular() {
 	g.readUsage()
 	path, _ := g.logDirectory()
-	g.facts.Log.Directory = mqini.ActiveFolder(path)
+	g.facts.Log.Directory = mqini.ActiveDir(path)
 	g.checkPrimaryFiles()
 	g.readFileSystem()
 	if len(g.unchecked) > 0 { // a missing clock alone does not matter here

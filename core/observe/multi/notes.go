@@ -36,7 +36,7 @@ func (n note) String() string {
 
 func (g *gatherer) readNotes() {
 	observed, now := g.Observed, g.Now
-	t := g.HostTable(mq.Note, observe.NotesQuestion, "ID", "AT", "KIND", "SEGMENT")
+	t := g.AgentTable(mq.Note, observe.NotesQuery, "ID", "AT", "KIND", "SEGMENT")
 	g.Observed, g.Now = observed, now
 	for _, row := range t.Rows() {
 		n := note{id: row.Text("ID"), kind: strings.ToLower(row.Text("KIND")), extent: strings.ToUpper(row.Text("SEGMENT")), text: strings.Join(strings.Fields(row.Text("TEXT")), " ")}
@@ -44,8 +44,8 @@ func (g *gatherer) readNotes() {
 			n.extent = strings.ToUpper(row.Text("POSITION"))
 		}
 		var err error
-		if n.at, err = observe.ParseMoment(row.Text("AT")); err != nil {
-			g.AddFinding(finding.FactsUnreadable, "note in line %d: %v", row.Line, err)
+		if n.at, err = observe.ParseTime(row.Text("AT")); err != nil {
+			g.AddFinding(finding.ResponseInvalid, "note in line %d: %v", row.Line, err)
 			continue
 		}
 		g.notes = append(g.notes, n)
@@ -108,7 +108,7 @@ func (g *gatherer) notedSaved() map[int]time.Time {
 
 // addNoteNeed adds a required range that begins skip extents after the note's extent. The
 // range is added even if its extents no longer exist, so that the loss is reported.
-func (g *gatherer) addNoteNeed(n note, kind recovery.NeedKind, skip int) {
+func (g *gatherer) addNoteNeed(n note, kind recovery.RangeKind, skip int) {
 	if len(g.listed) == 0 && !g.isCurrentKnown {
 		return // nothing to delete, and no origin to measure from
 	}
@@ -130,6 +130,6 @@ func (g *gatherer) addNoteNeed(n note, kind recovery.NeedKind, skip int) {
 
 // holdForNote holds the whole log for a note whose position is unknown.
 func (g *gatherer) holdForNote(n note, reason string) {
-	g.AddFinding(finding.NoteUnplaced, "%s %s: the whole log is held", n, reason)
-	g.needs = append(g.needs, extentNeed{0, recovery.Need{Kind: recovery.Hold, From: 1, Source: n.String()}})
+	g.AddFinding(finding.NotePositionUnknown, "%s %s: the whole log is held", n, reason)
+	g.needs = append(g.needs, extentNeed{0, recovery.RequiredRange{Kind: recovery.Hold, From: 1, Source: n.String()}})
 }

@@ -35,14 +35,14 @@ func TestNotes(t *testing.T) {
 		{"backup at an extent with a damaged copy", noted("17,"+at+",data-backup,,S0000099.LOG,,").with(manifests, manifestColumns+manifestWith(99, 16785408, "NO", defaultIncarnation)), "", "copy-damaged"},
 		{"replayed, next extent missing", noted("17," + at + ",replayed,,S0000090.LOG,,"), "", ""},
 		{"saved a missing extent", noted("17," + at + ",saved,,S0000090.LOG,,"), defaultDeleted, ""},
-		{"replayed the current extent", noted("17," + at + ",replayed,,S0000130.LOG,,"), "", "note-unplaced"},
-		{"backup at a future extent", noted("17," + at + ",data-backup,,S0000140.LOG,,"), "", "note-unplaced"},
-		{"half way around", noted("17," + at + ",data-backup,,S5100130.LOG,,"), "", "note-unplaced"},
-		{"not an extent name", noted("17," + at + ",data-backup,,,<0:0:8:65136>,"), "", "note-unplaced"},
-		{"predates the log", noted("17,2023-12-31T18:00:00Z,data-backup,,S0000102.LOG,,"), "", "note-unplaced"},
-		{"unknown kind", noted("17," + at + ",moved,,S0000102.LOG,,"), "", "note-unplaced"},
-		{"without a time", noted("17,,data-backup,,S0000102.LOG,,"), "", "facts-unreadable"},
-		{"without columns", base.with(notes, "ID,AT\n1,"+at+"\n"), "", "facts-unreadable"},
+		{"replayed the current extent", noted("17," + at + ",replayed,,S0000130.LOG,,"), "", "note-position-unknown"},
+		{"backup at a future extent", noted("17," + at + ",data-backup,,S0000140.LOG,,"), "", "note-position-unknown"},
+		{"half way around", noted("17," + at + ",data-backup,,S5100130.LOG,,"), "", "note-position-unknown"},
+		{"not an extent name", noted("17," + at + ",data-backup,,,<0:0:8:65136>,"), "", "note-position-unknown"},
+		{"predates the log", noted("17,2023-12-31T18:00:00Z,data-backup,,S0000102.LOG,,"), "", "note-position-unknown"},
+		{"unknown kind", noted("17," + at + ",moved,,S0000102.LOG,,"), "", "note-position-unknown"},
+		{"without a time", noted("17,,data-backup,,S0000102.LOG,,"), "", "response-invalid"},
+		{"without columns", base.with(notes, "ID,AT\n1,"+at+"\n"), "", "response-invalid"},
 	})
 	// Missing extents that a backup or replay needs are reported as lost, not as a note
 	// with an unknown position.
@@ -72,7 +72,7 @@ func TestNotes(t *testing.T) {
 // With manual log management, a "saved" note marks an extent as saved unless it was
 // written later.
 func TestNotedSaved(t *testing.T) {
-	hold := recovery.Promise{Strategy: recovery.Conservative}
+	hold := recovery.RetentionRule{Strategy: recovery.Conservative}
 	base := defaultLog()
 	const after, before = "2026-05-27T22:00:00Z", "2026-05-27T19:59:59Z" // relative to the modification time of the extents
 	noted := func(rows ...string) script {
@@ -124,6 +124,6 @@ func onlyState(facts multi.ExtentFacts, state recovery.State) multi.ExtentFacts 
 		inv.Segments = append(inv.Segments, s)
 	}
 	inv.Segments = append(inv.Segments, recovery.Segment{ID: recovery.SegmentID{QueueManager: "QM1", Name: "current"}, From: 1 << 40, To: 1 << 40, State: recovery.Current})
-	inv.Needs = []recovery.Need{{Kind: recovery.Restart, From: 1 << 40}, {Kind: recovery.Media, From: 1 << 40}}
+	inv.Required = []recovery.RequiredRange{{Kind: recovery.Restart, From: 1 << 40}, {Kind: recovery.Media, From: 1 << 40}}
 	return multi.ExtentFacts{Inventory: inv}
 }

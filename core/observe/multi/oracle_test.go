@@ -107,16 +107,16 @@ func drawLogModel(t *rapid.T) *logModel {
 
 func (m *logModel) name(i int) string { return mq.ExtentName(m.base + i) }
 
-func (m *logModel) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
-	response := mq.Answer{At: modelNow}
+func (m *logModel) Query(_ context.Context, q mq.Query) (mq.Response, error) {
+	response := mq.Response{At: modelNow}
 	text := ""
 	switch q.String() {
 	case qmstatus:
 		if !m.isRunning {
-			return response, &mq.Failed{Question: q, Body: []byte("AMQ8146E: not available\n")}
+			return response, &mq.QueryError{Query: q, Body: []byte("AMQ8146E: not available\n")}
 		}
 		if !m.hasStatus {
-			return response, &mq.NotAnswered{Question: q}
+			return response, &mq.NoResponseError{Query: q}
 		}
 		moved := 0
 		if m.statusCalls++; m.statusCalls > 1 {
@@ -158,8 +158,8 @@ func (m *logModel) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
 			text = "ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-27T08:00:00Z,,," + m.name(m.held) + ",case 4711\n"
 		}
 	default:
-		if !q.Language.OfHost() {
-			return response, &mq.NotAnswered{Question: q}
+		if !q.Language.ServedByAgent() {
+			return response, &mq.NoResponseError{Query: q}
 		}
 	}
 	response.Body = []byte(text)
@@ -285,7 +285,7 @@ func TestExtentsAgainstOracle(t *testing.T) {
 	totalDeleted, totalEligible := 0, 0
 	property := func(t *rapid.T) {
 		m := drawLogModel(t)
-		rule := recovery.Promise{
+		rule := recovery.RetentionRule{
 			Strategy:      rapid.SampledFrom([]recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive}).Draw(t, "strategy"),
 			Unsaved:       rapid.SampledFrom([]recovery.Unsaved{recovery.SaveUnsaved, recovery.DeleteUnsaved}).Draw(t, "unsaved"),
 			TrustErrorLog: rapid.Bool().Draw(t, "trust"),
@@ -308,7 +308,7 @@ func TestExtentsAgainstOracle(t *testing.T) {
 }
 
 // decide returns the verdict for each extent up to the current one.
-func (m *logModel) decide(t *rapid.T, rule recovery.Promise) []recovery.VerdictKind {
+func (m *logModel) decide(t *rapid.T, rule recovery.RetentionRule) []recovery.VerdictKind {
 	facts, err := multi.ReadExtents(t.Context(), m, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
 	if err != nil {
 		t.Fatal(err)
@@ -324,7 +324,7 @@ func (m *logModel) decide(t *rapid.T, rule recovery.Promise) []recovery.VerdictK
 		switch kind := manager.Verdicts[i].Kind; {
 		case index >= 0 && index <= m.current:
 			kinds[index] = kind
-		case kind.Goes():
+		case kind.Deletes():
 			t.Fatalf("deleted %s, which is not an extent of the log", s.ID)
 		}
 	}
@@ -333,7 +333,7 @@ func (m *logModel) decide(t *rapid.T, rule recovery.Promise) []recovery.VerdictK
 
 // check compares the verdicts with the model. It returns the numbers of deleted and
 // eligible extents.
-func (m *logModel) check(t *rapid.T, verdicts []recovery.VerdictKind, rule recovery.Promise) (deleted, eligible int) {
+func (m *logModel) check(t *rapid.T, verdicts []recovery.VerdictKind, rule recovery.RetentionRule) (deleted, eligible int) {
 	prunable := m.isPrunable(rule.Strategy) && (m.hasStatus || rule.TrustErrorLog)
 	if m.management != "Manual" {
 		m.checkManaged(t, verdicts, prunable)
@@ -358,7 +358,7 @@ func (m *logModel) check(t *rapid.T, verdicts []recovery.VerdictKind, rule recov
 		if isEligible {
 			eligible++
 		}
-		if !kind.Goes() {
+		if !kind.Deletes() {
 			continue
 		}
 		deleted++
@@ -388,7 +388,7 @@ func (m *logModel) checkManaged(t *rapid.T, verdicts []recovery.VerdictKind, pru
 		waits := m.hasStatus && atOrAfter(i, m.waiting) && m.management == "Archive" && i < m.current && !(retained && m.stored[i])
 		siteNeeds := i < complete && !m.stored[i] && (atOrAfter(i, m.backup) || retained)
 		want := prunable && m.isIntact(i) && (waits || siteNeeds)
-		if kind.Goes() || (kind == recovery.Archive) != want {
+		if kind.Deletes() || (kind == recovery.Archive) != want {
 			t.Fatalf("%s: verdict %s, want archived: %t (waiting %t, site needs it %t): %+v", m.name(i), kind, want, waits, siteNeeds, m)
 		}
 	}

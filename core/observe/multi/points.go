@@ -34,9 +34,9 @@ func (g *gatherer) readPoints() {
 	case g.status.kind == statusDown, g.status.kind == statusInvalid, g.status.kind == statusFailed:
 	case g.status.hasPoints():
 		g.restart, g.media = g.statusPoint("RECLOG"), g.statusPoint("MEDIALOG")
-		g.reportMissingPoint("CURRLOG", g.current, finding.AttachedUnknown)
-		g.reportMissingPoint("RECLOG", g.restart, finding.MarkMissing)
-		g.reportMissingPoint("MEDIALOG", g.media, finding.MarkMissing)
+		g.reportMissingPoint("CURRLOG", g.current, finding.CurrentSegmentUnknown)
+		g.reportMissingPoint("RECLOG", g.restart, finding.RecoveryPointMissing)
+		g.reportMissingPoint("MEDIALOG", g.media, finding.RecoveryPointMissing)
 	case g.isRunning:
 		g.readLoggedPoints()
 	}
@@ -54,10 +54,10 @@ func (g *gatherer) statusPoint(name string) extentPoint {
 	}
 	kind, number, err := mq.ParseExtent(value)
 	if err != nil || kind != mq.LogExtent {
-		g.AddFinding(finding.MarkUnreadable, "%s(%s) in DISPLAY QMSTATUS is not a log extent name", name, value)
+		g.AddFinding(finding.RecoveryPointInvalid, "%s(%s) in DISPLAY QMSTATUS is not a log extent name", name, value)
 		return extentPoint{}
 	}
-	return extentPoint{known: true, number: number, source: name + mq.OfQueueManagerStatus}
+	return extentPoint{known: true, number: number, source: name + mq.QMStatusSuffix}
 }
 
 // reportMissingPoint adds a finding if an expected attribute is blank or absent.
@@ -78,7 +78,7 @@ func (g *gatherer) rejectIfAhead(name string, p *extentPoint) {
 		return
 	}
 	if offset := mq.ExtentDistance(g.current.number, p.number); offset > 0 || offset < -maxOffsetBehind {
-		g.AddFinding(finding.MarkUnreadable, "the recovery point from %s (%s) cannot be in %s while the current extent is %s", p.source, name, p.name(), g.current.name())
+		g.AddFinding(finding.RecoveryPointInvalid, "the recovery point from %s (%s) cannot be in %s while the current extent is %s", p.source, name, p.name(), g.current.name())
 		*p = extentPoint{}
 	}
 }
@@ -86,12 +86,12 @@ func (g *gatherer) rejectIfAhead(name string, p *extentPoint) {
 // extentNeed is a required range and the offset of its first extent.
 type extentNeed struct {
 	offset int
-	recovery.Need
+	recovery.RequiredRange
 }
 
-func (g *gatherer) addNeed(kind recovery.NeedKind, offset int, source string, fromErrorLog bool) {
-	g.needs = append(g.needs, extentNeed{offset, recovery.Need{
-		Kind: kind, From: positionAt(offset), Name: mq.ExtentName(g.origin + offset), Source: source, Logged: fromErrorLog,
+func (g *gatherer) addNeed(kind recovery.RangeKind, offset int, source string, fromErrorLog bool) {
+	g.needs = append(g.needs, extentNeed{offset, recovery.RequiredRange{
+		Kind: kind, From: positionAt(offset), Name: mq.ExtentName(g.origin + offset), Source: source, FromErrorLog: fromErrorLog,
 	}})
 }
 
@@ -111,7 +111,7 @@ func (g *gatherer) addPointNeeds() {
 }
 
 type recoveryPoint struct {
-	kind recovery.NeedKind
+	kind recovery.RangeKind
 	extentPoint
 }
 
@@ -132,7 +132,7 @@ func (g *gatherer) historyIsAhead() bool {
 	for _, p := range g.points() {
 		s, number, ok := g.lastSeen(p.kind)
 		if ok && !p.known && mq.ExtentDistance(newest, number) > 0 {
-			g.AddFinding(finding.MarkWentBack, "an earlier run saw the %s recovery point in %s at %s, ahead of every extent on the system (the "+
+			g.AddFinding(finding.RecoveryPointWentBack, "an earlier run saw the %s recovery point in %s at %s, ahead of every extent on the system (the "+
 				"newest is %s): the log was reverted to an older state, and the extents it needs are unknown", p.kind, s.Segment, s.At.Format(time.RFC3339), mq.ExtentName(newest))
 			found = true
 		}

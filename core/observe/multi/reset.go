@@ -29,7 +29,7 @@ const maxOffsetAhead = 1_000_000
 // copies made before it are unusable. The manifests record it too, so that later copies
 // remain usable if the ledger is lost.
 func (g *gatherer) detectReset() {
-	last, _, ok := g.LastPutBack()
+	last, _, ok := g.LastRevert()
 	var since time.Time
 	if ok {
 		since = last.At
@@ -47,7 +47,7 @@ func (g *gatherer) detectReset() {
 		return !same || !known && (group.logStart == "" || assumed.qmid != "")
 	})
 	for _, group := range groups {
-		if resetAt, _ := observe.ParseMoment(group.recordedReset); resetAt.After(since) {
+		if resetAt, _ := observe.ParseTime(group.recordedReset); resetAt.After(since) {
 			since = resetAt
 		}
 	}
@@ -58,10 +58,10 @@ func (g *gatherer) detectReset() {
 	g.findPastReset(groups)
 	g.findLogCreation(assumed.qmid)
 	switch {
-	case g.ReportPutBack():
-		g.facts.PutBack = true
+	case g.ReportPendingRevert():
+		g.facts.Reverted = true
 	case g.pointsWentBack() || g.copiesShowReset(groups):
-		g.facts.PutBack = true
+		g.facts.Reverted = true
 		g.identity.recordedReset = resetJustDetected
 	}
 }
@@ -75,7 +75,7 @@ func (g *gatherer) pointsWentBack() bool {
 	for _, p := range g.points() {
 		s, offset, ok := g.furthestSeen(p.kind)
 		if ok && p.known && g.offsetOf(p.number) < offset {
-			g.AddFinding(finding.MarkWentBack, "the %s recovery point was in %s at %s and is now in %s (%s)", p.kind, s.Segment, s.At.Format(time.RFC3339), p.name(), p.source)
+			g.AddFinding(finding.RecoveryPointWentBack, "the %s recovery point was in %s at %s and is now in %s (%s)", p.kind, s.Segment, s.At.Format(time.RFC3339), p.name(), p.source)
 			found = true
 		}
 	}
@@ -84,22 +84,22 @@ func (g *gatherer) pointsWentBack() bool {
 
 // lastSeen returns the latest earlier observation of a recovery point of this log, and
 // its extent number.
-func (g *gatherer) lastSeen(kind recovery.NeedKind) (observe.Sighting, int, bool) {
-	for i := len(g.Seen) - 1; i >= 0; i-- {
-		s := g.Seen[i]
+func (g *gatherer) lastSeen(kind recovery.RangeKind) (observe.PastPoint, int, bool) {
+	for i := len(g.PastPoints) - 1; i >= 0; i-- {
+		s := g.PastPoints[i]
 		if s.Kind != kind || g.beforeReset(s.At) {
 			continue
 		}
 		_, number, err := mq.ParseExtent(s.Segment)
 		return s, number, err == nil
 	}
-	return observe.Sighting{}, 0, false
+	return observe.PastPoint{}, 0, false
 }
 
 // furthestSeen returns the most advanced earlier observation of a recovery point of this
 // log, and its offset.
-func (g *gatherer) furthestSeen(kind recovery.NeedKind) (furthest observe.Sighting, offset int, ok bool) {
-	for _, s := range g.Seen {
+func (g *gatherer) furthestSeen(kind recovery.RangeKind) (furthest observe.PastPoint, offset int, ok bool) {
+	for _, s := range g.PastPoints {
 		_, number, err := mq.ParseExtent(s.Segment)
 		if s.Kind != kind || err != nil || g.beforeReset(s.At) {
 			continue
@@ -114,13 +114,13 @@ func (g *gatherer) furthestSeen(kind recovery.NeedKind) (furthest observe.Sighti
 // beforeReset reports whether a time is before the creation or the last reset of this
 // log.
 func (g *gatherer) beforeReset(at time.Time) bool {
-	return g.beforeLog(at) || g.BeforePutBack(at)
+	return g.beforeLog(at) || g.BeforeRevert(at)
 }
 
 // logStart is the log record that LOGSTRDA, LOGSTRTI and LOGSTRL describe. Within
 // one log it moves forward at each restart. Zero fields are unknown.
 type logStart struct {
-	at  mq.Stamp
+	at  mq.Timestamp
 	lsn uint64
 }
 
@@ -131,7 +131,7 @@ func parseLogStart(text string) logStart {
 	if len(fields) < 2 {
 		return s
 	}
-	s.at = mq.StampOrZero(fields[0] + " " + fields[1])
+	s.at = mq.TimestampOrZero(fields[0] + " " + fields[1])
 	var a, b, c, d uint16
 	if _, err := fmt.Sscanf(strings.Trim(fields[len(fields)-1], "<>"), "%d:%d:%d:%d", &a, &b, &c, &d); err == nil {
 		s.lsn = uint64(a)<<48 | uint64(b)<<32 | uint64(c)<<16 | uint64(d)
@@ -197,11 +197,11 @@ func (g *gatherer) copiesShowReset(groups []copyGroup) bool {
 		}
 		if i := slices.IndexFunc(group.copies, g.isAhead); i >= 0 {
 			c := group.copies[i]
-			g.AddFinding(finding.MarkWentBack, "store %s has a copy of %s, which this log has not completed: the queue manager was cold-started or restored from a backup", c.Store, c.Segment)
+			g.AddFinding(finding.RecoveryPointWentBack, "store %s has a copy of %s, which this log has not completed: the queue manager was cold-started or restored from a backup", c.Store, c.Segment)
 			return true
 		}
 		if start.contradicts(group.start) {
-			g.AddFinding(finding.MarkWentBack, "the log start (LOGSTRDA, LOGSTRTI, LOGSTRL) was %s when %s was archived and is now %s: the queue manager was cold-started or restored from a backup",
+			g.AddFinding(finding.RecoveryPointWentBack, "the log start (LOGSTRDA, LOGSTRTI, LOGSTRL) was %s when %s was archived and is now %s: the queue manager was cold-started or restored from a backup",
 				group.logStart, group.copies[0].Segment, g.identity.logStart)
 			return true
 		}
@@ -212,7 +212,7 @@ func (g *gatherer) copiesShowReset(groups []copyGroup) bool {
 // findLogCreation sets the time before which history and notes belong to an
 // earlier log. A time in the future is ignored: it would hide all history.
 func (g *gatherer) findLogCreation(qmid string) {
-	for _, at := range []mq.Stamp{observe.CreationTime(qmid), mq.StampOrZero(g.identity.inferredReset)} {
+	for _, at := range []mq.Timestamp{observe.CreationTime(qmid), mq.TimestampOrZero(g.identity.inferredReset)} {
 		if at.After(g.created.Time) && !g.Observed.IsZero() && !g.WallTime(g.Observed).Before(at.Time) {
 			g.created = at
 		}

@@ -60,21 +60,21 @@ func (s status) hasPoints() bool {
 // readStatus tries the queries in order until one gets a response.
 func (g *gatherer) readStatus(queries ...string) status {
 	for _, text := range queries {
-		q := mq.Question{Language: mq.MQSC, QueueManager: g.Target.Name, Text: text}
-		response, err := g.Asker.Ask(g.Context, q)
-		var failed *mq.Failed
+		q := mq.Query{Language: mq.MQSC, QueueManager: g.Target.Name, Text: text}
+		response, err := g.Querier.Query(g.Context, q)
+		var failed *mq.QueryError
 		switch {
-		case errors.As(err, &failed) && mq.NotAvailable.Match(failed.Body):
+		case errors.As(err, &failed) && mq.UnavailablePattern.Match(failed.Body):
 			return status{kind: statusDown, query: text, message: mq.UnavailableMessage(failed.Body)}
 		case errors.As(err, &failed) && g.isUnsupported(failed.Body):
 			return status{kind: statusUnsupported, query: text, message: mq.FirstMessage(failed.Body)}
-		case errors.As(err, new(*mq.NotAnswered)), errors.As(err, &failed) && g.isNotAuthorized(failed.Body):
-			g.RecordUnanswered(q, err)
+		case errors.As(err, new(*mq.NoResponseError)), errors.As(err, &failed) && g.isNotAuthorized(failed.Body):
+			g.RecordFailure(q, err)
 			continue
 		case err != nil:
 			// The response may be truncated or from another queue manager. The real
 			// status is unknown, so no fallback is allowed.
-			g.RecordUnanswered(q, err)
+			g.RecordFailure(q, err)
 			g.AddError(q, err)
 			return status{kind: statusFailed, query: text, message: err.Error()}
 		}
@@ -86,7 +86,7 @@ func (g *gatherer) readStatus(queries ...string) status {
 
 // isUnsupported reports whether this queue manager rejected the command's syntax.
 func (g *gatherer) isUnsupported(body []byte) bool {
-	response, err := mqsc.ParseAnswer(body)
+	response, err := mqsc.ParseResponse(body)
 	return err == nil && response.SyntaxError() && len(response.Objects) == 0 && !g.isFromOtherManager(body)
 }
 
@@ -109,29 +109,29 @@ func (g *gatherer) isFromOtherManager(body []byte) bool {
 }
 
 // parseStatus accepts only a complete response that describes exactly this queue manager.
-func (g *gatherer) parseStatus(q mq.Question, body []byte) status {
-	response, err := mqsc.ParseAnswer(body)
+func (g *gatherer) parseStatus(q mq.Query, body []byte) status {
+	response, err := mqsc.ParseResponse(body)
 	if err != nil {
-		g.AddFinding(finding.FactsUnreadable, "%s: %v", q, err)
+		g.AddFinding(finding.ResponseInvalid, "%s: %v", q, err)
 		return status{kind: statusInvalid, query: q.Text}
 	}
-	if mq.NotAvailable.Match(body) && len(response.Objects) == 0 {
+	if mq.UnavailablePattern.Match(body) && len(response.Objects) == 0 {
 		return status{kind: statusDown, query: q.Text, message: mq.UnavailableMessage(body)}
 	}
 	if g.isUnsupported(body) {
 		return status{kind: statusUnsupported, query: q.Text, message: mq.FirstMessage(body)}
 	}
 	if len(response.Objects) != 1 {
-		g.AddFinding(finding.FactsUnreadable, "%s returned %d queue managers: %s", q, len(response.Objects), mq.FirstMessage(body))
+		g.AddFinding(finding.ResponseInvalid, "%s returned %d queue managers: %s", q, len(response.Objects), mq.FirstMessage(body))
 		return status{kind: statusInvalid, query: q.Text}
 	}
 	s := status{kind: statusOK, query: q.Text, object: response.Objects[0]}
 	if name, reported := s.attribute("QMNAME"); reported && name != g.Target.Name {
-		g.AddFinding(finding.FactsUnreadable, "%s returned a different queue manager: %q", q, name)
+		g.AddFinding(finding.ResponseInvalid, "%s returned a different queue manager: %q", q, name)
 		s.kind = statusInvalid
 	}
 	if name, duplicate := findConflict(s.object); duplicate {
-		g.AddFinding(finding.FactsUnreadable, "%s returned %s twice with different values", q, name)
+		g.AddFinding(finding.ResponseInvalid, "%s returned %s twice with different values", q, name)
 		s.kind = statusInvalid
 	}
 	return s
@@ -169,21 +169,21 @@ func (g *gatherer) recheckPoints() {
 // compareStatus compares the second reading with the first.
 func (g *gatherer) compareStatus(second status) {
 	if second.kind != statusOK {
-		g.facts.Log.Host, g.facts.Log.NotHere = HostUnknown, g.status.query+" did not respond after the directory listing"
+		g.facts.Log.Host, g.facts.Log.NotRunningReason = HostUnknown, g.status.query+" did not respond after the directory listing"
 		if second.kind != statusInvalid && second.kind != statusFailed {
-			g.AddFinding(finding.FactsUnreadable, "%s responded before the directory listing but not after it: %s", g.status.query, cmp.Or(second.message, g.WhyNot(g.status.query)))
+			g.AddFinding(finding.ResponseInvalid, "%s responded before the directory listing but not after it: %s", g.status.query, cmp.Or(second.message, g.FailureReasons(g.status.query)))
 		}
 		return
 	}
 	if value, reported := second.attribute("STATUS"); reported && value != qmstatusRunning && g.isRunning {
 		reason := fmt.Sprintf("%s reports STATUS(%s) after the directory listing", second.query, value)
-		g.facts.Log.Host, g.facts.Log.NotHere = HostUnknown, reason
-		g.AddFinding(finding.NotThisHost, "%s", reason)
+		g.facts.Log.Host, g.facts.Log.NotRunningReason = HostUnknown, reason
+		g.AddFinding(finding.NotRunningOnThisHost, "%s", reason)
 	}
 	for _, name := range stableAttributes {
 		before, _ := g.status.attribute(name)
 		if after, _ := second.attribute(name); after != before {
-			g.AddFinding(finding.MarkWentBack, "%s changed from %q to %q while the extents were being listed: the queue manager was restarted", name, before, after)
+			g.AddFinding(finding.RecoveryPointWentBack, "%s changed from %q to %q while the extents were being listed: the queue manager was restarted", name, before, after)
 		}
 	}
 	for _, name := range []string{"CURRLOG", "RECLOG", "MEDIALOG"} {
@@ -196,7 +196,7 @@ func (g *gatherer) comparePoint(name string, second status) {
 	before, inFirst := g.status.attribute(name)
 	after, inSecond := second.attribute(name)
 	if inFirst != inSecond {
-		g.AddFinding(finding.FactsUnreadable, "%s returned %s in only one of two readings", second.query, name)
+		g.AddFinding(finding.ResponseInvalid, "%s returned %s in only one of two readings", second.query, name)
 		return
 	}
 	if before == after {
@@ -208,11 +208,11 @@ func (g *gatherer) comparePoint(name string, second status) {
 	case errFrom != nil:
 		// The first reading was invalid, which is already reported.
 	case errTo != nil:
-		g.AddFinding(finding.MarkWentBack, "%s went from %s to %q while the extents were being listed", name, before, after)
+		g.AddFinding(finding.RecoveryPointWentBack, "%s went from %s to %q while the extents were being listed", name, before, after)
 	case mq.ExtentDistance(from, to) < 0:
-		g.AddFinding(finding.MarkWentBack, "%s went from %s back to %s while the extents were being listed", name, before, after)
+		g.AddFinding(finding.RecoveryPointWentBack, "%s went from %s back to %s while the extents were being listed", name, before, after)
 	case name != "CURRLOG":
-		g.AddFinding(finding.MarkMoved, "%s moved from %s to %s while the extents were being listed", name, before, after)
+		g.AddFinding(finding.RecoveryPointMoved, "%s moved from %s to %s while the extents were being listed", name, before, after)
 	}
 }
 

@@ -17,28 +17,28 @@ func TestPointsFromStatus(t *testing.T) {
 	runExtentCases(t, []extentCase{
 		{"complete", base, defaultDeleted, ""},
 		{"DISPLAY QMSTATUS LOG", base.without(qmstatus).with("MQSC QM1: DISPLAY QMSTATUS LOG", base.body(t, qmstatus)), defaultDeleted, ""},
-		{"RECLOG blank", editStatus("RECLOG(S0000112.LOG)", "RECLOG( )"), "", "mark-missing"},
-		{"MEDIALOG blank", editStatus("MEDIALOG(S0000104.LOG)", "MEDIALOG( )"), "", "mark-missing"},
-		{"both blank", editStatus("MEDIALOG(S0000104.LOG)", "MEDIALOG( )").edit(t, qmstatus, "RECLOG(S0000112.LOG)", "RECLOG( )"), "", "mark-missing mark-missing"},
-		{"CURRLOG blank", editStatus("CURRLOG(S0000130.LOG)", "CURRLOG( )"), "", "attached-unknown"},
-		{"CURRLOG missing", editStatus("CURRLOG(S0000130.LOG)", ""), "", "attached-unknown"},
-		{"RECLOG missing", editStatus("RECLOG(S0000112.LOG)", ""), "", "mark-missing"},
-		{"an R extent", editStatus("RECLOG(S0000112.LOG)", "RECLOG(R0000112.LOG)"), "", "mark-unreadable"},
-		{"invalid extent name", editStatus("RECLOG(S0000112.LOG)", "RECLOG(S112.LOG)"), "", "mark-unreadable"},
-		{"a receiver", editStatus("MEDIALOG(S0000104.LOG)", "MEDIALOG(AMQA000104)"), "", "mark-unreadable"},
-		{"future extent", editStatus("RECLOG(S0000112.LOG)", "RECLOG(S0000131.LOG)"), "", "mark-unreadable"},
-		{"half way around", editStatus("RECLOG(S0000112.LOG)", "RECLOG(S5000131.LOG)"), "", "mark-unreadable"},
-		{"truncated", base.with(qmstatus, base.body(t, qmstatus)[:strings.Index(base.body(t, qmstatus), "0112.LOG")]), "", "facts-unreadable"},
-		{"first reading truncated between attributes", base.with(qmstatus, strings.Split(base.body(t, qmstatus), "   MEDIALOG")[0], base.body(t, qmstatus)), "", "mark-missing mark-went-back mark-went-back facts-unreadable facts-unreadable"},
-		{"duplicate attribute", editStatus("STANDBY(NOPERMIT)", "RECLOG(S0000129.LOG)"), "", "facts-unreadable"},
-		{"two queue managers", base.with(qmstatus, base.body(t, qmstatus)+"AMQ8705I: Display Queue Manager Status Details.\n"+strings.ReplaceAll(base.body(t, qmstatus)[48:], "QM1", "QM2")), "", "facts-unreadable"},
-		{"another queue manager", editStatus("QMNAME(QM1)", "QMNAME(QM2)"), "", "facts-unreadable"},
-		{"name differs in case", editStatus("QMNAME(QM1)", "QMNAME(qm1)"), "", "facts-unreadable"},
-		{"only an error message", base.with(qmstatus, "AMQ8135E: Not authorized.\n"), "", "facts-unreadable"},
+		{"RECLOG blank", editStatus("RECLOG(S0000112.LOG)", "RECLOG( )"), "", "recovery-point-missing"},
+		{"MEDIALOG blank", editStatus("MEDIALOG(S0000104.LOG)", "MEDIALOG( )"), "", "recovery-point-missing"},
+		{"both blank", editStatus("MEDIALOG(S0000104.LOG)", "MEDIALOG( )").edit(t, qmstatus, "RECLOG(S0000112.LOG)", "RECLOG( )"), "", "recovery-point-missing recovery-point-missing"},
+		{"CURRLOG blank", editStatus("CURRLOG(S0000130.LOG)", "CURRLOG( )"), "", "current-segment-unknown"},
+		{"CURRLOG missing", editStatus("CURRLOG(S0000130.LOG)", ""), "", "current-segment-unknown"},
+		{"RECLOG missing", editStatus("RECLOG(S0000112.LOG)", ""), "", "recovery-point-missing"},
+		{"an R extent", editStatus("RECLOG(S0000112.LOG)", "RECLOG(R0000112.LOG)"), "", "recovery-point-invalid"},
+		{"invalid extent name", editStatus("RECLOG(S0000112.LOG)", "RECLOG(S112.LOG)"), "", "recovery-point-invalid"},
+		{"a receiver", editStatus("MEDIALOG(S0000104.LOG)", "MEDIALOG(AMQA000104)"), "", "recovery-point-invalid"},
+		{"future extent", editStatus("RECLOG(S0000112.LOG)", "RECLOG(S0000131.LOG)"), "", "recovery-point-invalid"},
+		{"half way around", editStatus("RECLOG(S0000112.LOG)", "RECLOG(S5000131.LOG)"), "", "recovery-point-invalid"},
+		{"truncated", base.with(qmstatus, base.body(t, qmstatus)[:strings.Index(base.body(t, qmstatus), "0112.LOG")]), "", "response-invalid"},
+		{"first reading truncated between attributes", base.with(qmstatus, strings.Split(base.body(t, qmstatus), "   MEDIALOG")[0], base.body(t, qmstatus)), "", "recovery-point-missing recovery-point-went-back recovery-point-went-back response-invalid response-invalid"},
+		{"duplicate attribute", editStatus("STANDBY(NOPERMIT)", "RECLOG(S0000129.LOG)"), "", "response-invalid"},
+		{"two queue managers", base.with(qmstatus, base.body(t, qmstatus)+"AMQ8705I: Display Queue Manager Status Details.\n"+strings.ReplaceAll(base.body(t, qmstatus)[48:], "QM1", "QM2")), "", "response-invalid"},
+		{"another queue manager", editStatus("QMNAME(QM1)", "QMNAME(QM2)"), "", "response-invalid"},
+		{"name differs in case", editStatus("QMNAME(QM1)", "QMNAME(qm1)"), "", "response-invalid"},
+		{"only an error message", base.with(qmstatus, "AMQ8135E: Not authorized.\n"), "", "response-invalid"},
 		{"not available", base.with(qmstatus, "AMQ8146E: IBM MQ queue manager not available.\n"), "", "not-this-host"},
 		{"not available, as an error", base.failing(qmstatus, "AMQ8146E: IBM MQ queue manager not available.\n"), "", "not-this-host"},
-		{"unsupported command", base.with(qmstatus, "AMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QMSTATUS ALL\n"), "", "mark-missing"},
-		{"no response", base.without(qmstatus), "", "mark-missing"},
+		{"unsupported command", base.with(qmstatus, "AMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QMSTATUS ALL\n"), "", "recovery-point-missing"},
+		{"no response", base.without(qmstatus), "", "recovery-point-missing"},
 	})
 }
 
@@ -49,20 +49,20 @@ func TestSecondReading(t *testing.T) {
 	wrapped := linearLog(extentLines(9999995, 3), "S0000003.LOG", "S9999999.LOG", "S9999998.LOG")
 	runExtentCases(t, []extentCase{
 		{"CURRLOG advanced", base.editSecondStatus(t, "CURRLOG(S0000130.LOG)", "CURRLOG(S0000133.LOG)"), defaultDeleted, ""},
-		{"the points advanced", base.editSecondStatus(t, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000110.LOG)"), defaultDeleted, "mark-moved"},
-		{"advanced across the wrap", wrapped.editSecondStatus(t, "RECLOG(S9999999.LOG)", "RECLOG(S0000001.LOG)"), "S9999995-S9999997", "mark-moved"},
-		{"RECLOG went back", base.editSecondStatus(t, "RECLOG(S0000112.LOG)", "RECLOG(S0000111.LOG)"), "", "mark-went-back"},
-		{"MEDIALOG went back", base.editSecondStatus(t, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000103.LOG)"), "", "mark-went-back"},
-		{"back across the wrap", wrapped.editSecondStatus(t, "CURRLOG(S0000003.LOG)", "CURRLOG(S9999999.LOG)"), "", "mark-went-back"},
-		{"CURRLOG went back", base.editSecondStatus(t, "CURRLOG(S0000130.LOG)", "CURRLOG(S0000129.LOG)"), "", "mark-went-back"},
-		{"a point is blank", base.editSecondStatus(t, "RECLOG(S0000112.LOG)", "RECLOG( )"), "", "mark-went-back"},
-		{"a point is not shown", base.editSecondStatus(t, "RECLOG(S0000112.LOG)", ""), "", "facts-unreadable"},
-		{"restarted", base.editSecondStatus(t, "STARTTI(08.00.00)", "STARTTI(08.00.01)"), "", "mark-went-back"},
-		{"another log", base.editSecondStatus(t, "LOGSTRDA(2024-01-01)", "LOGSTRDA(2026-05-28)"), "", "mark-went-back"},
+		{"the points advanced", base.editSecondStatus(t, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000110.LOG)"), defaultDeleted, "recovery-point-moved"},
+		{"advanced across the wrap", wrapped.editSecondStatus(t, "RECLOG(S9999999.LOG)", "RECLOG(S0000001.LOG)"), "S9999995-S9999997", "recovery-point-moved"},
+		{"RECLOG went back", base.editSecondStatus(t, "RECLOG(S0000112.LOG)", "RECLOG(S0000111.LOG)"), "", "recovery-point-went-back"},
+		{"MEDIALOG went back", base.editSecondStatus(t, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000103.LOG)"), "", "recovery-point-went-back"},
+		{"back across the wrap", wrapped.editSecondStatus(t, "CURRLOG(S0000003.LOG)", "CURRLOG(S9999999.LOG)"), "", "recovery-point-went-back"},
+		{"CURRLOG went back", base.editSecondStatus(t, "CURRLOG(S0000130.LOG)", "CURRLOG(S0000129.LOG)"), "", "recovery-point-went-back"},
+		{"a point is blank", base.editSecondStatus(t, "RECLOG(S0000112.LOG)", "RECLOG( )"), "", "recovery-point-went-back"},
+		{"a point is not shown", base.editSecondStatus(t, "RECLOG(S0000112.LOG)", ""), "", "response-invalid"},
+		{"restarted", base.editSecondStatus(t, "STARTTI(08.00.00)", "STARTTI(08.00.01)"), "", "recovery-point-went-back"},
+		{"another log", base.editSecondStatus(t, "LOGSTRDA(2024-01-01)", "LOGSTRDA(2026-05-28)"), "", "recovery-point-went-back"},
 		{"ending", base.editSecondStatus(t, "STATUS(RUNNING)", "STATUS(QUIESCING)"), "", "not-this-host"},
-		{"another queue manager", base.editSecondStatus(t, "QMNAME(QM1)", "QMNAME(QM2)"), "", "facts-unreadable"},
-		{"truncated", base.with(qmstatus, base.body(t, qmstatus), "QMNAME(QM1) CURRLOG(S0"), "", "facts-unreadable"},
-		{"not available", base.with(qmstatus, base.body(t, qmstatus), "AMQ8146E: not available.\n"), "", "facts-unreadable"},
+		{"another queue manager", base.editSecondStatus(t, "QMNAME(QM1)", "QMNAME(QM2)"), "", "response-invalid"},
+		{"truncated", base.with(qmstatus, base.body(t, qmstatus), "QMNAME(QM1) CURRLOG(S0"), "", "response-invalid"},
+		{"not available", base.with(qmstatus, base.body(t, qmstatus), "AMQ8146E: not available.\n"), "", "response-invalid"},
 	})
 }
 
@@ -136,21 +136,21 @@ func TestRemoverAndArchiveLog(t *testing.T) {
 		{"Manual", base, recovery.ByHousekeeper, "", ""},
 		{"Automatic", managed("Automatic"), recovery.ByManager, "", ""},
 		{"replicated, whatever LogManagement says", replicated, recovery.ByManager, "", ""},
-		{"none waiting", waiting("ARCHLOG( )"), recovery.OnceReported, "", ""},
-		{"some waiting, needed or not", waiting("ARCHLOG(S0000102.LOG)"), recovery.OnceReported, "S0000102-S0000129", ""},
-		{"across the wrap", ahead, recovery.OnceReported, "S9999999-S0000002", ""},
-		{"only the current extent waiting", waiting("ARCHLOG(S0000130.LOG)"), recovery.OnceReported, "", ""},
-		{"not shown", waiting(""), recovery.OnceReported, "", "facts-unreadable"},
-		{"not a log extent", waiting("ARCHLOG(R0000102.LOG)"), recovery.OnceReported, "", "facts-unreadable"},
-		{"ahead", waiting("ARCHLOG(S0000131.LOG)"), recovery.OnceReported, "", "facts-unreadable"},
-		{"file missing", waiting("ARCHLOG(S0000098.LOG)"), recovery.OnceReported, "S0000100-S0000129", "extent-gap"},
+		{"none waiting", waiting("ARCHLOG( )"), recovery.ByManagerOnceArchived, "", ""},
+		{"some waiting, needed or not", waiting("ARCHLOG(S0000102.LOG)"), recovery.ByManagerOnceArchived, "S0000102-S0000129", ""},
+		{"across the wrap", ahead, recovery.ByManagerOnceArchived, "S9999999-S0000002", ""},
+		{"only the current extent waiting", waiting("ARCHLOG(S0000130.LOG)"), recovery.ByManagerOnceArchived, "", ""},
+		{"not shown", waiting(""), recovery.ByManagerOnceArchived, "", "response-invalid"},
+		{"not a log extent", waiting("ARCHLOG(R0000102.LOG)"), recovery.ByManagerOnceArchived, "", "response-invalid"},
+		{"ahead", waiting("ARCHLOG(S0000131.LOG)"), recovery.ByManagerOnceArchived, "", "response-invalid"},
+		{"file missing", waiting("ARCHLOG(S0000098.LOG)"), recovery.ByManagerOnceArchived, "S0000100-S0000129", "extent-gap"},
 	} {
 		facts := c.log.read(t)
 		if got := extentsWithVerdict(facts, conservative, recovery.Archive); got != c.archives || deletedExtents(facts) != "" && c.remover != recovery.ByHousekeeper {
 			t.Errorf("%s: archives %q, want %q; deleted %q", c.name, got, c.archives, deletedExtents(facts))
 		}
 		if facts.Inventory.Remover != c.remover || findingCodes(facts) != c.findings {
-			t.Errorf("%s: remover %d, findings %v", c.name, facts.Inventory.Remover, facts.Inventory.Open)
+			t.Errorf("%s: remover %d, findings %v", c.name, facts.Inventory.Remover, facts.Inventory.Findings)
 		}
 	}
 }
@@ -188,7 +188,7 @@ func TestStoppedQueueManager(t *testing.T) {
 		with(manifests, manifestColumns+manifestOf(110)+manifestOf(111)+manifestOf(113)+manifestOf(114)+manifestOf(133))
 	facts := s.read(t)
 	if findingCodes(facts) != "not-this-host" || deletedExtents(facts) != "" {
-		t.Errorf("deleted %s, findings %v", deletedExtents(facts), facts.Inventory.Open)
+		t.Errorf("deleted %s, findings %v", deletedExtents(facts), facts.Inventory.Findings)
 	}
 	if got := extentsWithVerdict(facts, conservative, recovery.Archived); got != "S0000111 S0000113-S0000114 S0000133" {
 		t.Errorf("archived %s", got)
@@ -196,7 +196,7 @@ func TestStoppedQueueManager(t *testing.T) {
 	if got := extentsWithVerdict(facts, conservative, recovery.Lost); got != "S0000112" {
 		t.Errorf("lost %s", got)
 	}
-	if n := facts.Inventory.Needs; len(n) != 2 || n[0].Source != "seen 2026-05-27T02:00:00Z" || n[0].Name != "S0000112.LOG" || n[1].Kind != recovery.Media {
+	if n := facts.Inventory.Required; len(n) != 2 || n[0].Source != "seen 2026-05-27T02:00:00Z" || n[0].Name != "S0000112.LOG" || n[1].Kind != recovery.Media {
 		t.Errorf("%+v", n)
 	}
 	empty := s.with(activeDir, "").read(t)
@@ -220,15 +220,15 @@ func TestHistoryAheadOfExtents(t *testing.T) {
 	}{
 		{"both within", history("S0000105.LOG", "S0000104.LOG"), 2, "not-this-host"},
 		{"in the newest", history("S0000110.LOG", "S0000104.LOG"), 2, "not-this-host"},
-		{"the restart point ahead", history("S0000111.LOG", "S0000104.LOG"), 0, "not-this-host mark-went-back"},
-		{"both ahead", history("S0000130.LOG", "S0000125.LOG"), 0, "not-this-host mark-went-back mark-went-back"},
+		{"the restart point ahead", history("S0000111.LOG", "S0000104.LOG"), 0, "not-this-host recovery-point-went-back"},
+		{"both ahead", history("S0000130.LOG", "S0000125.LOG"), 0, "not-this-host recovery-point-went-back recovery-point-went-back"},
 		{"before the numbers wrapped", history("S9999999.LOG", "S9999998.LOG"), 2, "not-this-host"},
-		{"across the wrap", history("S0000001.LOG", "S9999998.LOG").with(activeDir, extentLines(9999990, 9999999)), 0, "not-this-host mark-went-back"},
+		{"across the wrap", history("S0000001.LOG", "S9999998.LOG").with(activeDir, extentLines(9999990, 9999999)), 0, "not-this-host recovery-point-went-back"},
 		{"the points are reported", defaultLog().with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T02:00:00Z,restart,,S0000110.LOG,\n"), 2, ""},
 	} {
 		facts := c.log.read(t)
-		if len(facts.Inventory.Needs) != c.needs || findingCodes(facts) != c.findings {
-			t.Errorf("%s: needs %+v, findings %v", c.name, facts.Inventory.Needs, facts.Inventory.Open)
+		if len(facts.Inventory.Required) != c.needs || findingCodes(facts) != c.findings {
+			t.Errorf("%s: needs %+v, findings %v", c.name, facts.Inventory.Required, facts.Inventory.Findings)
 		}
 	}
 }
@@ -237,7 +237,7 @@ func TestReadPins(t *testing.T) {
 	s := defaultLog().with("MQSC QM1: DISPLAY CONN(*) ALL", "CONN(A1) APPLTAG(amqsput) UOWLOG(S0000112.LOG) UOWLOGDA(2026-05-27) UOWLOGTI(12.30.00)\nCONN(A2) UOWLOG( )\n").
 		with("MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "QUEUE(DEEP.Q) CURDEPTH(500) MEDIALOG(S0000104.LOG)\nQUEUE(Q2) CURDEPTH(0) MEDIALOG( )\nQUEUE(Q3) CURDEPTH(0) MEDIALOG(AMQA000001)\n")
 	pins := observe.ReadPins(t.Context(), s.player(t), mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
-	if len(pins) != 2 || pins[0].Segment != "S0000112.LOG" || pins[0].Kind != recovery.Restart || pins[1] != (observe.Pin{Kind: recovery.Media, Segment: "S0000104.LOG", What: "queue DEEP.Q (depth 500)", Depth: 500}) {
+	if len(pins) != 2 || pins[0].Segment != "S0000112.LOG" || pins[0].Kind != recovery.Restart || pins[1] != (observe.Pin{Kind: recovery.Media, Segment: "S0000104.LOG", Description: "queue DEEP.Q (depth 500)", Depth: 500}) {
 		t.Errorf("%+v", pins)
 	}
 }
@@ -274,8 +274,8 @@ func TestHostState(t *testing.T) {
 	}
 	for name, test := range tests {
 		log := test.read(t).Log
-		if log.Host != test.want || (log.NotHere == "") != (test.want == multi.HostRunning) {
-			t.Errorf("%s: %d, %q; want %d", name, log.Host, log.NotHere, test.want)
+		if log.Host != test.want || (log.NotRunningReason == "") != (test.want == multi.HostRunning) {
+			t.Errorf("%s: %d, %q; want %d", name, log.Host, log.NotRunningReason, test.want)
 		}
 	}
 }

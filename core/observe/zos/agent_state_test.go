@@ -21,8 +21,8 @@ func TestHolds(t *testing.T) {
 		{"on a member's data set", ">>> HOLD QMA1: holds\nID,UNTIL,SEGMENT,REASON\n8,2026-06-01T00:00:00Z,mqp.qma1.arc1.a0000007,audit\n",
 			"QMA1 hold 8 audit [MQP.QMA1.ARC1.A0000007]", ""},
 		{"expired", ">>> HOLD QMA1: holds\nID,UNTIL,SEGMENT,REASON\n8,2026-05-28T00:00:00Z,,audit\n", "", ""},
-		{"invalid end time", ">>> HOLD QMA1: holds\nID,UNTIL,SEGMENT,REASON\n8,soon,,audit\n", "QMA1 hold 8 audit []", finding.FactsUnreadable},
-		{"missing columns", ">>> HOLD QMA1: holds\nID,REASON\n8,audit\n", "", finding.FactsUnreadable},
+		{"invalid end time", ">>> HOLD QMA1: holds\nID,UNTIL,SEGMENT,REASON\n8,soon,,audit\n", "QMA1 hold 8 audit []", finding.ResponseInvalid},
+		{"missing columns", ">>> HOLD QMA1: holds\nID,REASON\n8,audit\n", "", finding.ResponseInvalid},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

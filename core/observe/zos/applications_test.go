@@ -50,7 +50,7 @@ func readWithBackupMember(t *testing.T, text, backup string) (zos.Group, []strin
 	}
 	target := script.Targets()[0]
 	target.Backup = backup
-	querier := &connRecorder{Asker: script.Player()}
+	querier := &connRecorder{Querier: script.Player()}
 	g, err := zos.Read(t.Context(), querier, target, zos.Applications)
 	if err != nil {
 		t.Fatal(err)
@@ -59,15 +59,15 @@ func readWithBackupMember(t *testing.T, text, backup string) (zos.Group, []strin
 }
 
 type connRecorder struct {
-	mq.Asker
+	mq.Querier
 	queries []string
 }
 
-func (l *connRecorder) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (l *connRecorder) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if strings.Contains(q.Text, "CONN") {
 		l.queries = append(l.queries, q.QueueManager+": "+q.Text)
 	}
-	return l.Asker.Ask(ctx, q)
+	return l.Querier.Query(ctx, q)
 }
 
 // Only the backup member is queried, and its own connections are not applications. A

@@ -18,7 +18,7 @@ func BenchmarkRead(b *testing.B) {
 		b.Fatal(err)
 	}
 	target := script.Targets()[0]
-	for name, wanted := range map[string]zos.Wanted{
+	for name, wanted := range map[string]zos.DataKinds{
 		"everything": zos.Everything &^ (zos.Messages | zos.Allocations),
 		"backups":    zos.Structures | zos.Backups | zos.Logs | zos.Archives | zos.BSDS,
 		"datasets":   zos.Structures | zos.DataSets | zos.History,

@@ -26,11 +26,11 @@ func openTranscript(t *testing.T, file string) *transcript.Transcript {
 
 func TestNewestLogInArchivedBSDS(t *testing.T) {
 	player := openTranscript(t, "truncation_rba.mqt").Player()
-	response, err := player.Ask(t.Context(), mq.Question{Language: mq.Job, QueueManager: "QM01", Text: "CSQJU004"})
+	response, err := player.Query(t.Context(), mq.Query{Language: mq.Job, QueueManager: "QM01", Text: "CSQJU004"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	inventory, err := bsds.Read(response.Body)
+	inventory, err := bsds.Parse(response.Body)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -38,7 +38,7 @@ func (g *Group) Failures() []finding.Finding {
 	findings := g.fullLogFindings()
 	for _, k := range keys {
 		e := g.Log[newest[k]]
-		f := finding.About(g.Name, failureCode(e), "%s %s: %s %s", e.Member, e.When(), e.ID, e.Text)
+		f := finding.ForTarget(g.Name, failureCode(e), "%s %s: %s %s", e.Member, e.When(), e.ID, e.Text)
 		switch {
 		case g.unresolved(newest[k]):
 			f.Severity = finding.Critical
@@ -91,7 +91,7 @@ func (g *Group) unresolved(i int) bool {
 	var resolves func(Event) bool
 	switch {
 	case e.Is("CSQJ111", "CSQJ115", "CSQJ128"): // out of space; offload failed; offload task failed
-		if m, ok := g.Member(e.Member); ok && statusIsNewer && m.Log.ToOffload == Of(0) {
+		if m, ok := g.Member(e.Member); ok && statusIsNewer && m.Log.ToOffload == KnownNumber(0) {
 			return false
 		}
 		resolves = func(later Event) bool { return later.Member == e.Member && later.Is("CSQJ003", "CSQJ033") }
@@ -122,7 +122,7 @@ func (g *Group) fullLogFindings() []finding.Finding {
 		if waiting == 0 || waiting < total-int64(len(m.Log.Copies)) {
 			continue
 		}
-		f := finding.About(g.Name, finding.ActiveLogsFull, "%s: %d of %d active logs are full and not offloaded", m.Name, waiting, total)
+		f := finding.ForTarget(g.Name, finding.ActiveLogsFull, "%s: %d of %d active logs are full and not offloaded", m.Name, waiting, total)
 		if waiting < total && slices.ContainsFunc(m.Log.Copies, func(c LogCopy) bool { return c.Full.Value < 100 }) {
 			f.Severity = finding.Warning
 		}

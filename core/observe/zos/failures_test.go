@@ -15,7 +15,7 @@ const jobLogDate = "00.00.01 STC00123 ---- THURSDAY,  28 MAY 2026 ----\n"
 
 // editedExample reads the example group, observed at 02:00, after replacing the
 // first occurrence of each old text.
-func editedExample(t *testing.T, wanted zos.Wanted, oldNew ...string) *zos.Group {
+func editedExample(t *testing.T, wanted zos.DataKinds, oldNew ...string) *zos.Group {
 	t.Helper()
 	data, err := os.ReadFile("../../../examples/qsg1.mqt")
 	if err != nil {
@@ -125,7 +125,7 @@ func TestCheckpointBeyondLog(t *testing.T) {
 		const queue = "CHECKPOINT QUEUE\n"
 		entry := " TIME OF CHECKPOINT " + test.at + "\n BEGIN CHECKPOINT RBA 0000003000F5DE2E\n END CHECKPOINT RBA 0000003000F5E878\n"
 		g := editedExample(t, zos.BSDS|zos.Logs, append([]string{queue, queue + entry}, test.edits...)...)
-		if got := summarize(logmap.Doubts(g)); got != test.want {
+		if got := summarize(logmap.BlockingFindings(g)); got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
 	}

@@ -14,12 +14,12 @@ import (
 // constantQuerier returns the same response to every query and counts the calls.
 type constantQuerier struct {
 	body  []byte
-	calls map[mq.Question]int
+	calls map[mq.Query]int
 }
 
-func (p *constantQuerier) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+func (p *constantQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 	p.calls[q]++
-	return mq.Answer{Body: p.body, At: zostest.Now}, nil
+	return mq.Response{Body: p.body, At: zostest.Now}, nil
 }
 
 var fuzzTarget = mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QMA1", "QMA2", "QMBK"}}
@@ -38,7 +38,7 @@ func FuzzRead(f *testing.F) {
 	}
 	f.Add([]byte(syslog))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		p := &constantQuerier{body, map[mq.Question]int{}}
+		p := &constantQuerier{body, map[mq.Query]int{}}
 		g, err := zos.Read(t.Context(), p, fuzzTarget, zos.Everything)
 		if err != nil {
 			t.Fatal(err)

@@ -15,8 +15,8 @@ type Group struct {
 	// Standalone marks a queue manager outside any queue-sharing group. It is the only
 	// member, under the same name, and there are no structures.
 	Standalone bool
-	Observed   time.Time // time of the latest response, by the group's clock; zero if unknown
-	Now        mq.Stamp  // Observed as local time, for comparison with local timestamps
+	Observed   time.Time    // time of the latest response, by the group's clock; zero if unknown
+	Now        mq.Timestamp // Observed as local time, for comparison with local timestamps
 
 	Members    []Member    // sorted by name
 	Admin      Structure   // CSQ_ADMIN, which cannot be backed up
@@ -69,35 +69,35 @@ func (g *Group) DataSet(structure, owner string) (*DataSet, bool) {
 
 // DataKinds is a set of flags that selects the data that [Read] collects. The members and
 // their states are always collected.
-type Wanted /*rename:Wanted:DataKinds*/ uint32
+type DataKinds uint32
 
 // Kinds of data. Each takes a few queries to the group; BSDS and Messages take one query
 // per member.
 const (
-	Structures     Wanted = 1 << iota // definitions and status (SUMMARY)
-	Backups                           // CFSTATUS TYPE(BACKUP)
-	Connections                       // CFSTATUS TYPE(CONNECT)
-	DataSets                          // definitions, status, connections and usage of shared message data sets
-	Catalog                           // LISTCAT of the shared message data sets
-	Logs                              // DISPLAY LOG
-	Archives                          // DISPLAY ARCHIVE
-	Systems                           // DISPLAY SYSTEM
-	Usage                             // DISPLAY USAGE TYPE(DATASET)
-	BSDS                              // CSQJU004 output of each member
-	ArchiveCatalog                    // LISTCAT of each member's archive data sets; requires Archives and BSDS
-	Repository                        // CSQ.ADMIN_B_STRBACKUP
-	Allocations                       // D XCF,STR of each structure
-	Messages                          // the system log of each member
-	Notes                             // NOTE of the group and of each member
-	Holds                             // HOLD of the group and of each member
-	History                           // HISTORY of the group
-	Applications                      // DISPLAY CONN of the member that takes the backups
+	Structures     DataKinds = 1 << iota // definitions and status (SUMMARY)
+	Backups                              // CFSTATUS TYPE(BACKUP)
+	Connections                          // CFSTATUS TYPE(CONNECT)
+	DataSets                             // definitions, status, connections and usage of shared message data sets
+	Catalog                              // LISTCAT of the shared message data sets
+	Logs                                 // DISPLAY LOG
+	Archives                             // DISPLAY ARCHIVE
+	Systems                              // DISPLAY SYSTEM
+	Usage                                // DISPLAY USAGE TYPE(DATASET)
+	BSDS                                 // CSQJU004 output of each member
+	ArchiveCatalog                       // LISTCAT of each member's archive data sets; requires Archives and BSDS
+	Repository                           // CSQ.ADMIN_B_STRBACKUP
+	Allocations                          // D XCF,STR of each structure
+	Messages                             // the system log of each member
+	Notes                                // NOTE of the group and of each member
+	Holds                                // HOLD of the group and of each member
+	History                              // HISTORY of the group
+	Applications                         // DISPLAY CONN of the member that takes the backups
 
-	Everything Wanted = 1<<iota - 1
+	Everything DataKinds = 1<<iota - 1
 )
 
 // Has reports whether w includes any of the kinds.
-func (w Wanted) Has(kinds Wanted) bool { return w&kinds != 0 }
+func (w DataKinds) Has(kinds DataKinds) bool { return w&kinds != 0 }
 
 // Number is an optional integer. The zero value means unknown.
 type Number struct {
@@ -106,14 +106,14 @@ type Number struct {
 }
 
 // KnownNumber returns a Number with the given value.
-func Of /*rename:Of:KnownNumber*/ (value int64) Number { return Number{value, true} }
+func KnownNumber(value int64) Number { return Number{value, true} }
 
 // Flag is an optional YES or NO. The zero value means unknown.
 type Flag uint8
 
 // Flag values.
 const (
-	Unsaid/*rename:Unsaid:FlagUnknown*/ Flag = iota
+	FlagUnknown Flag = iota
 	No
 	Yes
 )
@@ -128,7 +128,7 @@ func parseFlag(text string) Flag {
 	case "NO", "N":
 		return No
 	default:
-		return Unsaid
+		return FlagUnknown
 	}
 }
 
@@ -177,7 +177,7 @@ func parseStatus(text string) Status {
 type BackupRow struct {
 	Structure, QueueManager string
 	Start, End              Position
-	At                      mq.Stamp
+	At                      mq.Timestamp
 	Line                    int // line in the response, starting at 1
 }
 

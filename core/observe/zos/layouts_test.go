@@ -98,7 +98,7 @@ func TestFailedDisplay(t *testing.T) {
 		"server": "CSQN205I   COUNT=       2, RETURN=0000000C, REASON=00000008\n" + done,
 	} {
 		g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\n"+body), zos.Backups)
-		if len(g.Structures) > 0 || !hasFinding(g, finding.FactsUnreadable, "ended abnormally") {
+		if len(g.Structures) > 0 || !hasFinding(g, finding.ResponseInvalid, "ended abnormally") {
 			t.Errorf("%s: %v %v", name, g.Structures, g.Open)
 		}
 	}
@@ -224,8 +224,8 @@ Full logs to offload - 0 of 8
 		if !u.Structures.Printed || !strings.Contains(u.Structures.From.String(), "B7133C7222C5") || u.Structures.DataSet != "MQP.QMA1.LOGCOPY1.DS02" {
 			t.Errorf("%s: %+v", name, u.Structures)
 		}
-		if !l.Known || l.Parameters["MAXARCH"] != "1000" || m.ArchiveCapacity() != zos.Of(1000) || l.Latest.Value() != 0x12390 || l.Total != zos.Of(8) || l.ToOffload != zos.Of(0) || l.Suspended != zos.No ||
-			len(l.Copies) != 2 || l.Copies[1].Full != zos.Of(68) || l.StartedAt.String() != "2026-01-10 09:58:41" {
+		if !l.Known || l.Parameters["MAXARCH"] != "1000" || m.ArchiveCapacity() != zos.KnownNumber(1000) || l.Latest.Value() != 0x12390 || l.Total != zos.KnownNumber(8) || l.ToOffload != zos.KnownNumber(0) || l.Suspended != zos.No ||
+			len(l.Copies) != 2 || l.Copies[1].Full != zos.KnownNumber(68) || l.StartedAt.String() != "2026-01-10 09:58:41" {
 			t.Errorf("%s: %+v", name, l)
 		}
 	}
@@ -245,7 +245,7 @@ structure     size  Total In use  Saved   Empty  saved    free  rate
 _APPSTR1      256K    100      0     98       2    12%      45    0%
 End of SMDS buffer usage report
 `
-	want := zos.SpaceUsage{Known: true, Messages: zos.Of(1523), Total: zos.Of(200), Data: zos.Of(198), Used: zos.Of(150), Part: zos.Of(75)}
+	want := zos.SpaceUsage{Known: true, Messages: zos.KnownNumber(1523), Total: zos.KnownNumber(200), Data: zos.KnownNumber(198), Used: zos.KnownNumber(150), Part: zos.KnownNumber(75)}
 	for name, text := range map[string]string{
 		"published": report, "no underscore": strings.ReplaceAll(report, "_APPSTR1", " APPSTR1"), "capitals": strings.ToUpper(report),
 		"connect id": strings.ReplaceAll(report, "usage ...", "usage ... 417"),
@@ -259,7 +259,7 @@ End of SMDS buffer usage report
 		if diff := cmp.Diff(want, d.Usage); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}
-		if d.Buffers.LowestFree != zos.Of(45) || d.Buffers.Saved != zos.Of(98) || d.Buffers.BlockBytes != zos.Of(256<<10) {
+		if d.Buffers.LowestFree != zos.KnownNumber(45) || d.Buffers.Saved != zos.KnownNumber(98) || d.Buffers.BlockBytes != zos.KnownNumber(256<<10) {
 			t.Errorf("%s: %+v", name, d.Buffers)
 		}
 	}

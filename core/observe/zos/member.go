@@ -36,7 +36,7 @@ type Member struct {
 	Archive Parameters // DISPLAY ARCHIVE
 	System  Parameters // DISPLAY SYSTEM
 	Usage   LogUsage
-	BSDS    *bsds.Print // nil if missing or incomplete
+	BSDS    *bsds.Report // nil if missing or incomplete
 
 	// Archives holds the catalog entries of the member's archive data sets: all entries
 	// under the prefixes in Searched, and any others that the BSDS names.
@@ -77,7 +77,7 @@ type Log struct {
 	Offload    string // AVAILABLE, BUSY, ALLOCATING ARCHIVE, ...
 	Suspended  Flag   // by SUSPEND QMGR LOG
 	Latest     Position
-	StartedAt  mq.Stamp // time of the last restart
+	StartedAt  mq.Timestamp // time of the last restart
 	StartedRBA Position
 }
 
@@ -119,5 +119,5 @@ type StructureConnection struct {
 	Structure, Member string
 	Image             string // the z/OS image (SYSNAME)
 	Status            Status
-	FailedAt          mq.Stamp
+	FailedAt          mq.Timestamp
 }

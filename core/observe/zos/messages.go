@@ -14,11 +14,11 @@ import (
 
 // Event is an unsolicited message in a member's SYSLOG or job log.
 type Event struct {
-	Member    string   // from the message's command prefix, or else the owner of the log
-	At        mq.Stamp // local time; zero if not printed
-	ID        string   // such as CSQE217I
-	Structure string   // empty if the message names none
-	Owner     string   // of a shared message data set
+	Member    string       // from the message's command prefix, or else the owner of the log
+	At        mq.Timestamp // local time; zero if not printed
+	ID        string       // such as CSQE217I
+	Structure string       // empty if the message names none
+	Owner     string       // of a shared message data set
 	DataSet   string
 	Values    map[string]string // keyed by upper-case name: RBA, SIZE, REASON, STATUS, PAGES, TOTAL, PERCENT, ...
 	Text      string            // the message after its ID, on one line
@@ -80,14 +80,14 @@ type eventKey struct {
 
 // readMessages reads the log of each member.
 func (r *reader) readMessages() {
-	var missing []mq.Question
+	var missing []mq.Query
 	var lastErr error
 	seen := map[eventKey]bool{}
 	for _, name := range r.memberNames() {
 		body, err := r.query(mq.Syslog, name, "")
 		if err != nil {
 			lastErr = err
-			missing = append(missing, mq.Question{Language: mq.Syslog, QueueManager: name})
+			missing = append(missing, mq.Query{Language: mq.Syslog, QueueManager: name})
 			continue
 		}
 		inThisLog := map[eventKey]bool{}
@@ -145,7 +145,7 @@ func (r *reader) parseEvents(body []byte, name string) []Event {
 			events = append(events, Event{Member: name, At: parseLogTime(line.Stamp), ID: match[1], Text: match[2], Line: line.Line})
 		case current >= 0 && line.Connect != "":
 			events[current].Text = strings.TrimSuffix(events[current].Text, " "+line.Connect) + " " + line.Text
-		case current >= 0 && line.Further && !otherID.MatchString(line.Text):
+		case current >= 0 && line.Continuation && !otherID.MatchString(line.Text):
 			events[current].Text += " " + line.Text
 		default:
 			current = -1
@@ -200,10 +200,10 @@ func (r *reader) parseEventText(e *Event) {
 
 // parseLogTime parses the timestamp of a log line: "26148 02:00:01.10", the same with a
 // four-digit year, or "2026-05-28 02:00:01". It returns zero if there is no date.
-func parseLogTime(text string) mq.Stamp {
+func parseLogTime(text string) mq.Timestamp {
 	day, clock, ok := strings.Cut(strings.Replace(text, "T", " ", 1), " ")
 	if !ok {
-		return mq.Stamp{}
+		return mq.Timestamp{}
 	}
 	if len(day) == 5 {
 		day = "20" + day
@@ -213,16 +213,16 @@ func parseLogTime(text string) mq.Stamp {
 		number, _ := strconv.Atoi(day[4:])
 		date := time.Date(year, time.January, number, 0, 0, 0, 0, time.UTC)
 		if number < 1 || date.Year() != year {
-			return mq.Stamp{}
+			return mq.Timestamp{}
 		}
 		day = date.Format(time.DateOnly)
 	}
 	if seconds := len("02:00:01"); len(clock) >= seconds {
 		clock = strings.ReplaceAll(clock[:seconds], ":", ".") + clock[seconds:]
 	}
-	stamp, err := mq.ParseStamp(day + " " + clock)
+	stamp, err := mq.ParseTimestamp(day + " " + clock)
 	if err != nil {
-		return mq.Stamp{}
+		return mq.Timestamp{}
 	}
 	return stamp
 }

@@ -58,7 +58,7 @@ func TestMessages(t *testing.T) {
 	if n := len(g.EventsOf("CSQE217", "CSQE218")); n != 1 {
 		t.Errorf("%d expansions", n)
 	}
-	if total := g.EventsOf("CSQE217")[0].Number("TOTAL"); total != zos.Of(1980) {
+	if total := g.EventsOf("CSQE217")[0].Number("TOTAL"); total != zos.KnownNumber(1980) {
 		t.Errorf("total pages %v", total)
 	}
 }
@@ -67,7 +67,7 @@ func TestMessages(t *testing.T) {
 func TestInvalidResponses(t *testing.T) {
 	tests := map[string]struct {
 		blocks string
-		wanted zos.Wanted
+		wanted zos.DataKinds
 		text   string
 	}{
 		"another group":      {">>> MQSC QSG1: DISPLAY GROUP\nCSQ5102I M60A QUEUE MANAGERS IN GROUP QSG6\nNAME NUM\n---- ---\nM60A   1\n", zos.Structures, "from group QSG6"},
@@ -83,7 +83,7 @@ func TestInvalidResponses(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			g := readGroup(t, groupTranscript(test.blocks), test.wanted)
-			if !hasFinding(g, finding.FactsUnreadable, test.text) {
+			if !hasFinding(g, finding.ResponseInvalid, test.text) {
 				t.Errorf("no finding with %q: %v", test.text, g.Open)
 			}
 		})
@@ -110,18 +110,18 @@ func TestExample(t *testing.T) {
 		t.Errorf("backed up: %s of %d structures", got, len(g.Structures))
 	}
 	d, _ := g.DataSet("APPSTR1", "QMA1")
-	if d.Usage.Part != zos.Of(91) || d.Catalog == nil || d.Catalog.Extents.Value != 11 || d.Catalog.Secondary.Value != 0 {
+	if d.Usage.Part != zos.KnownNumber(91) || d.Catalog == nil || d.Catalog.Extents.Value != 11 || d.Catalog.Secondary.Value != 0 {
 		t.Errorf("the data set of QMA1: %+v", d)
 	}
 	d, _ = g.DataSet("APPSTR1", "QMBK")
-	if d.Buffers.LowestFree != zos.Of(-12) {
+	if d.Buffers.LowestFree != zos.KnownNumber(-12) {
 		t.Errorf("lowest free of QMBK: %v", d.Buffers.LowestFree)
 	}
 	if len(g.Notes) != len(g.Members) || len(g.Repository) != 2 || len(g.Allocated) != 5 || len(g.Series(zos.UsedBlocks, "APPSTR1", "QMA1")) != 36 {
 		t.Errorf("%d notes, %d rows, %d structures in XCF, %d samples", len(g.Notes), len(g.Repository), len(g.Allocated), len(g.Series(zos.UsedBlocks, "APPSTR1", "QMA1")))
 	}
 	m, _ := g.Member("QMA1")
-	if m.ArchiveRetention() != zos.Of(1) || m.ArchiveCapacity() != zos.Of(1000) || m.BSDS == nil || len(m.Archives.NonVSAM) != 16 {
+	if m.ArchiveRetention() != zos.KnownNumber(1) || m.ArchiveCapacity() != zos.KnownNumber(1000) || m.BSDS == nil || len(m.Archives.NonVSAM) != 16 {
 		t.Errorf("QMA1: retention %v, capacity %v, %d archives", m.ArchiveRetention(), m.ArchiveCapacity(), len(m.Archives.NonVSAM))
 	}
 }

@@ -71,13 +71,13 @@ var noteGroupPattern = regexp.MustCompile(`(?:^| )qsg=(\S{1,4})$`)
 
 // TagWithGroup appends the group name to a note's text. Notes are stored by member name,
 // and a test group and a production group may use the same member names.
-func Signed /*rename:Signed:TagWithGroup*/ (text, group string) string {
+func TagWithGroup(text, group string) string {
 	return strings.TrimSpace(text + " qsg=" + group)
 }
 
 // AppliesTo reports whether the note applies to a group, which it does unless it is
 // tagged with another.
-func (n Note) Of /*rename:Of:AppliesTo*/ (group string) bool {
+func (n Note) AppliesTo(group string) bool {
 	match := noteGroupPattern.FindStringSubmatch(n.Text)
 	return len(match) == 0 || strings.EqualFold(match[1], group)
 }

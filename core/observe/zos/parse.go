@@ -17,7 +17,7 @@ func parseNumber(text string) Number {
 	if err != nil {
 		return Number{}
 	}
-	return Of(value)
+	return KnownNumber(value)
 }
 
 // parseBytes parses a size such as the "256K" of DSBLOCK(256K).
@@ -55,21 +55,21 @@ func parseLRSN(text string) bsds.LRSN {
 }
 
 // parseDateTime parses a date and a time in MQ's format: "2005-06-01" and "15.56.15".
-func parseDateTime(day, clock string) mq.Stamp {
+func parseDateTime(day, clock string) mq.Timestamp {
 	day, clock = strings.TrimSpace(day), strings.TrimSpace(clock)
 	if day == "" || clock == "" {
-		return mq.Stamp{}
+		return mq.Timestamp{}
 	}
-	stamp, err := mq.ParseStamp(day + " " + clock)
+	stamp, err := mq.ParseTimestamp(day + " " + clock)
 	if err != nil {
-		return mq.Stamp{}
+		return mq.Timestamp{}
 	}
 	return stamp
 }
 
 // Time converts a local time stamp of the group to a point in time. It returns zero
 // if the stamp or the group's clock is unknown.
-func (g *Group) Time(s mq.Stamp) time.Time {
+func (g *Group) Time(s mq.Timestamp) time.Time {
 	if g.Observed.IsZero() {
 		return time.Time{}
 	}
@@ -79,17 +79,17 @@ func (g *Group) Time(s mq.Stamp) time.Time {
 // StampTime converts a local time stamp to a point in time, to the second. In the hour
 // that repeats when daylight saving time ends it returns the earlier time, so a backup
 // never appears newer than it is.
-func StampTime(s mq.Stamp, zone *time.Location) time.Time {
+func StampTime(s mq.Timestamp, zone *time.Location) time.Time {
 	if s.IsZero() {
 		return time.Time{}
 	}
-	s = s.Second()
+	s = s.WholeSeconds()
 	y, m, d := s.Date()
 	at := time.Date(y, m, d, s.Hour(), s.Minute(), s.Time.Second(), 0, zone)
 	for _, near := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {
 		_, offset := at.Add(near).Zone()
 		other := s.Add(-time.Duration(offset) * time.Second).In(zone)
-		if mq.LocalStamp(other).Equal(s.Time) && other.Before(at) {
+		if mq.LocalTimestamp(other).Equal(s.Time) && other.Before(at) {
 			at = other
 		}
 	}

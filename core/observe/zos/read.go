@@ -22,7 +22,7 @@ import (
 //
 // Read fails only if the target is not on z/OS or ctx is done. Other problems are
 // reported in Group.Open.
-func Read(ctx context.Context, querier mq.Asker, target mq.Target, wanted Wanted) (Group, error) {
+func Read(ctx context.Context, querier mq.Querier, target mq.Target, wanted DataKinds) (Group, error) {
 	if target.Platform != mq.ZOS {
 		return Group{}, fmt.Errorf("target %s is not on z/OS", target)
 	}
@@ -33,7 +33,7 @@ func Read(ctx context.Context, querier mq.Asker, target mq.Target, wanted Wanted
 		wanted &= Logs | Archives | Usage | BSDS | ArchiveCatalog | Messages | Notes | Holds | History
 	}
 	steps := []struct {
-		kinds Wanted
+		kinds DataKinds
 		read  func()
 	}{
 		{Structures | DataSets | Catalog | Allocations, r.readDefinitions},
@@ -73,7 +73,7 @@ func Read(ctx context.Context, querier mq.Asker, target mq.Target, wanted Wanted
 // reader holds the state of one call to Read.
 type reader struct {
 	ctx      context.Context
-	querier  mq.Asker
+	querier  mq.Querier
 	target   mq.Target
 	zone     *time.Location // nil if unknown
 	observed time.Time
@@ -85,7 +85,7 @@ type reader struct {
 	dataSets       map[dataSetKey]*DataSet
 	hasDefinitions bool // DISPLAY CFSTRUCT got a response
 
-	failedQueries map[mq.Question]error     // queries that failed, to avoid repeating them
+	failedQueries map[mq.Query]error        // queries that failed, to avoid repeating them
 	mqscCache     map[string]cachedResponse // last MQSC response by queue manager; one may serve many queries
 	listingCache  cachedListing             // last LISTCAT response; only one is kept because they are large
 	interned      map[string]string         // see intern
@@ -95,7 +95,7 @@ type dataSetKey struct{ structure, owner string }
 
 type cachedResponse struct {
 	body    []byte
-	replies *mqsc.Answered
+	replies *mqsc.ZOSResponse
 }
 
 type cachedListing struct {
@@ -104,18 +104,18 @@ type cachedListing struct {
 	listing      *idcams.Listing
 }
 
-func newReader(ctx context.Context, querier mq.Asker, target mq.Target) *reader {
+func newReader(ctx context.Context, querier mq.Querier, target mq.Target) *reader {
 	r := &reader{
 		ctx: ctx, querier: querier, target: target, group: Group{Name: target.Name, Admin: Structure{Name: AdminStructure}},
 		members: map[string]*Member{}, prefixes: map[string]string{}, structures: map[string]*Structure{}, dataSets: map[dataSetKey]*DataSet{},
-		failedQueries: map[mq.Question]error{}, mqscCache: map[string]cachedResponse{}, interned: map[string]string{},
+		failedQueries: map[mq.Query]error{}, mqscCache: map[string]cachedResponse{}, interned: map[string]string{},
 	}
 	if target.Zone == "" {
 		return r
 	}
 	zone, err := time.LoadLocation(target.Zone)
 	if err != nil {
-		r.addFinding(finding.FactsUnreadable, "unknown time zone %q", target.Zone)
+		r.addFinding(finding.ResponseInvalid, "unknown time zone %q", target.Zone)
 	}
 	r.zone = zone
 	return r
@@ -145,12 +145,12 @@ func (r *reader) finish() Group {
 	if r.zone != nil && !r.observed.IsZero() {
 		g.Observed = r.observed.In(r.zone)
 	}
-	g.Now = mq.LocalStamp(g.Observed)
+	g.Now = mq.LocalTimestamp(g.Observed)
 	return g
 }
 
 func (r *reader) addFinding(code finding.Code, format string, args ...any) {
-	if f := finding.About(r.target.Name, code, format, args...); !slices.Contains(r.group.Open, f) {
+	if f := finding.ForTarget(r.target.Name, code, format, args...); !slices.Contains(r.group.Open, f) {
 		r.group.Open = append(r.group.Open, f)
 	}
 }
@@ -180,14 +180,14 @@ func (r *reader) intern(value string) string {
 // query runs a query. Responses are large and not cached, so each query must have a
 // single caller. A failed query is not repeated.
 func (r *reader) query(language mq.Language, name, text string) ([]byte, error) {
-	q := mq.Question{Language: language, QueueManager: name, Text: text}
-	if name != r.target.Name && !language.OfHost() {
+	q := mq.Query{Language: language, QueueManager: name, Text: text}
+	if name != r.target.Name && !language.ServedByAgent() {
 		q.Scope = r.target.Name
 	}
 	if err, ok := r.failedQueries[q]; ok {
 		return nil, err
 	}
-	response, err := r.querier.Ask(r.ctx, q)
+	response, err := r.querier.Query(r.ctx, q)
 	if err == nil && !response.At.IsZero() && response.At.After(r.observed) && name == r.target.Name {
 		r.observed = response.At
 	}
@@ -199,7 +199,7 @@ func (r *reader) query(language mq.Language, name, text string) ([]byte, error) 
 
 // reportUnanswered records queries that got no response and adds a finding that subject
 // is unknown.
-func (r *reader) reportUnanswered(code finding.Code, subject string, queries []mq.Question, err error) {
+func (r *reader) reportUnanswered(code finding.Code, subject string, queries []mq.Query, err error) {
 	if r.ctx.Err() != nil || len(queries) == 0 {
 		return
 	}
@@ -212,7 +212,7 @@ func (r *reader) reportUnanswered(code finding.Code, subject string, queries []m
 		names = append(names, truncateQuery(name))
 	}
 	reason := "no response to " + joinFirst(names)
-	if !errors.As(err, new(*mq.NotAnswered)) && err != nil {
+	if !errors.As(err, new(*mq.NoResponseError)) && err != nil {
 		reason = err.Error()
 		if len(names) > 1 {
 			reason = joinFirst(names) + ": " + reason

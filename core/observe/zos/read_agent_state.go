@@ -39,7 +39,7 @@ func (r *reader) agentTable(language mq.Language, name, query string, columns ..
 		}
 	}
 	if err != nil {
-		r.addFinding(finding.FactsUnreadable, "%s %s: %s: %v", language, name, truncateQuery(query), err)
+		r.addFinding(finding.ResponseInvalid, "%s %s: %s: %v", language, name, truncateQuery(query), err)
 		return nil
 	}
 	return t
@@ -48,10 +48,10 @@ func (r *reader) agentTable(language mq.Language, name, query string, columns ..
 // readNotes reads the notes on the group and its members.
 func (r *reader) readNotes() {
 	for _, name := range r.groupAndMembers(r.memberNames()) {
-		for _, row := range r.agentRows(mq.Note, name, observe.NotesQuestion, "ID", "AT", "KIND") {
+		for _, row := range r.agentRows(mq.Note, name, observe.NotesQuery, "ID", "AT", "KIND") {
 			at, err := time.Parse(time.RFC3339Nano, row.Text("AT"))
 			if err != nil {
-				r.addFinding(finding.FactsUnreadable, "note on %s, line %d: %q is not a time with a UTC offset", name, row.Line, row.Text("AT"))
+				r.addFinding(finding.ResponseInvalid, "note on %s, line %d: %q is not a time with a UTC offset", name, row.Line, row.Text("AT"))
 				continue
 			}
 			n := Note{
@@ -59,7 +59,7 @@ func (r *reader) readNotes() {
 				Segment: strings.ToUpper(row.Text("SEGMENT")), Position: strings.ToUpper(row.Text("POSITION")),
 				Text: row.Text("TEXT"), Line: row.Line,
 			}
-			if n.Of(r.target.Name) {
+			if n.AppliesTo(r.target.Name) {
 				r.group.Notes = append(r.group.Notes, n)
 			}
 		}
@@ -69,14 +69,14 @@ func (r *reader) readNotes() {
 // readHolds reads the unexpired holds on the group and its members.
 func (r *reader) readHolds() {
 	for _, name := range r.groupAndMembers(r.memberNames()) {
-		for _, row := range r.agentRows(mq.HoldOn, name, observe.HoldsQuestion, "ID", "UNTIL", "SEGMENT", "REASON") {
+		for _, row := range r.agentRows(mq.Hold, name, observe.HoldsQuery, "ID", "UNTIL", "SEGMENT", "REASON") {
 			h := Hold{
 				On: name, ID: row.Text("ID"), Segment: strings.ToUpper(row.Text("SEGMENT")), Reason: row.Text("REASON"), Line: row.Line,
 			}
 			if text := row.Text("UNTIL"); text != "" {
 				until, err := time.Parse(time.RFC3339Nano, text)
 				if err != nil {
-					r.addFinding(finding.FactsUnreadable, "hold %s on %s: UNTIL %q is not a time with a UTC offset", h.ID, name, text) // the hold stays active
+					r.addFinding(finding.ResponseInvalid, "hold %s on %s: UNTIL %q is not a time with a UTC offset", h.ID, name, text) // the hold stays active
 				}
 				h.Until = until
 			}
@@ -101,21 +101,21 @@ const (
 // ReadSamples returns an unordered sequence of the selected history samples. Each
 // iteration runs the query again. A transcript ignores the selection and returns all
 // samples. Problems are added to g.Open.
-func (g *Group) ReadSamples(ctx context.Context, querier mq.Asker, selections ...mq.Selection) iter.Seq[Sample] {
+func (g *Group) ReadSamples(ctx context.Context, querier mq.Querier, selections ...mq.Selection) iter.Seq[Sample] {
 	return func(yield func(Sample) bool) {
 		if len(selections) == 0 {
 			return
 		}
 		r := newReader(ctx, querier, mq.Target{Name: g.Name})
 		r.group.Open = g.Open
-		r.samples(mq.SamplesQuestion(selections...))(yield)
+		r.samples(mq.SamplesQuery(selections...))(yield)
 		g.Open = r.group.Open
 	}
 }
 
 // readHistory reads the group's whole history, which can have millions of rows.
 func (r *reader) readHistory() {
-	r.group.History = slices.SortedStableFunc(r.samples(observe.SegmentsQuestion), func(a, b Sample) int { return a.At.Compare(b.At) })
+	r.group.History = slices.SortedStableFunc(r.samples(observe.SegmentsQuery), func(a, b Sample) int { return a.At.Compare(b.At) })
 }
 
 // samples runs a HISTORY query and returns its rows.
@@ -131,7 +131,7 @@ func (r *reader) samples(query string) iter.Seq[Sample] {
 			if cells[0] != atText || atText == "" {
 				var err error
 				if at, err = time.Parse(time.RFC3339Nano, cells[0]); err != nil {
-					r.addFinding(finding.FactsUnreadable, "history, line %d: %q is not a time with a UTC offset", line, cells[0])
+					r.addFinding(finding.ResponseInvalid, "history, line %d: %q is not a time with a UTC offset", line, cells[0])
 					atText = ""
 					continue
 				}

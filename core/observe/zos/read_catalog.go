@@ -59,23 +59,23 @@ func (r *reader) listCatalog(name, text string) (idcams.Listing, error) {
 	if cached := r.listingCache; cached.listing != nil && cached.queueManager == name && bytes.Equal(cached.body, body) {
 		return *cached.listing, nil
 	}
-	listing, err := idcams.Read(body)
+	listing, err := idcams.Parse(body)
 	if err == nil {
 		r.listingCache = cachedListing{name, body, &listing}
 		r.checkListingConsistent(name, listing)
 	} else {
-		r.addFinding(finding.FactsUnreadable, "IDCAMS %s: %.60s: %v", name, strings.ReplaceAll(text, "\n", " "), err)
+		r.addFinding(finding.ResponseInvalid, "IDCAMS %s: %.60s: %v", name, strings.ReplaceAll(text, "\n", " "), err)
 	}
 	return listing, err
 }
 
 // appendUnanswered appends a failed LISTCAT to missing, unless it failed with a parse
 // error, which listCatalog has reported.
-func appendUnanswered(missing []mq.Question, name, text string, err error) []mq.Question {
+func appendUnanswered(missing []mq.Query, name, text string, err error) []mq.Query {
 	if errors.As(err, new(*idcams.Error)) {
 		return missing
 	}
-	return append(missing, mq.Question{Language: mq.IDCAMS, QueueManager: name, Text: text})
+	return append(missing, mq.Query{Language: mq.IDCAMS, QueueManager: name, Text: text})
 }
 
 // readCatalog reads the catalog entries of the shared message data sets, because DISPLAY
@@ -112,7 +112,7 @@ func (d *DataSet) isLookedUp() bool { return d.Catalog != nil || d.NotCatalogued
 
 // listDataSets looks up data sets through the group or a member. It returns the queries
 // that got no response.
-func (r *reader) listDataSets(queueManager string, names []string, byName map[string]*DataSet) (missing []mq.Question, lastErr error) {
+func (r *reader) listDataSets(queueManager string, names []string, byName map[string]*DataSet) (missing []mq.Query, lastErr error) {
 	for len(names) > 0 {
 		batch := names[:min(listcatBatchSize, len(names))]
 		names = names[len(batch):]
@@ -141,7 +141,7 @@ func (r *reader) listDataSets(queueManager string, names []string, byName map[st
 // readArchiveCatalog reads the catalog entries of every member's archive data sets:
 // everything under its current prefixes, and any other data set in its BSDS by name.
 func (r *reader) readArchiveCatalog() {
-	var missing []mq.Question
+	var missing []mq.Query
 	var lastErr error
 	for _, name := range r.memberNames() {
 		m := r.members[name]
@@ -180,7 +180,7 @@ func (r *reader) checkListingComplete(name, text string, listing idcams.Listing)
 	if !listing.HasCode || listing.Code <= 4 {
 		return true
 	}
-	r.addFinding(finding.FactsUnreadable, "IDCAMS %s: %.60s ended with code %d: the listing may be incomplete", name, strings.ReplaceAll(text, "\n", " "), listing.Code)
+	r.addFinding(finding.ResponseInvalid, "IDCAMS %s: %.60s ended with code %d: the listing may be incomplete", name, strings.ReplaceAll(text, "\n", " "), listing.Code)
 	return false
 }
 

@@ -21,7 +21,7 @@ func (r *reader) readMembers() {
 	for _, name := range r.target.Members {
 		r.members[name] = &Member{Name: name, Status: MemberUnknown}
 	}
-	response, ok := r.queryAny("members and their states", "DISPLAY GROUP", finding.NotAnswered)
+	response, ok := r.queryAny("members and their states", "DISPLAY GROUP", finding.NoResponse)
 	if ok {
 		r.checkReportsComplete(r.target.Name, "DISPLAY GROUP", response)
 		r.parseGroupReport(response)
@@ -35,16 +35,16 @@ func (r *reader) readStandalone() {
 	m := &Member{Name: r.target.Name, Status: MemberUnknown}
 	r.group.Standalone, r.members[m.Name] = true, m
 	r.indexPrefixes()
-	response, ok := r.queryAny("queue-sharing group membership", "DISPLAY SYSTEM", finding.NotAnswered)
+	response, ok := r.queryAny("queue-sharing group membership", "DISPLAY SYSTEM", finding.NoResponse)
 	if !ok {
 		return
 	}
 	m.Status, m.System = MemberActive, parseParameters(response)
 	if report, ok := response.Message("CSQJ322"); !ok || !report.Ended() {
-		r.addFinding(finding.FactsUnreadable, "DISPLAY SYSTEM: report CSQJ322I is missing or incomplete")
+		r.addFinding(finding.ResponseInvalid, "DISPLAY SYSTEM: report CSQJ322I is missing or incomplete")
 	}
 	if group := m.System["QSGNAME"]; group != "" {
-		r.addFinding(finding.FactsUnreadable, "DISPLAY SYSTEM shows QSGNAME %s; configure that queue-sharing group as the target", group)
+		r.addFinding(finding.ResponseInvalid, "DISPLAY SYSTEM shows QSGNAME %s; configure that queue-sharing group as the target", group)
 	}
 }
 
@@ -65,19 +65,19 @@ func (r *reader) indexPrefixes() {
 }
 
 // parseGroupReport reads the members from CSQ5102I.
-func (r *reader) parseGroupReport(response mqsc.Answer) {
+func (r *reader) parseGroupReport(response mqsc.Response) {
 	report, ok := response.Message("CSQ5102")
 	if !ok {
-		r.addFinding(finding.FactsUnreadable, "DISPLAY GROUP: the response has no member report (CSQ5102I)")
+		r.addFinding(finding.ResponseInvalid, "DISPLAY GROUP: the response has no member report (CSQ5102I)")
 		return
 	}
 	if match := groupNamePattern.FindStringSubmatch(report.Text); len(match) > 1 && strings.TrimRight(match[1], "@") != strings.TrimRight(r.target.Name, "@") {
-		r.addFinding(finding.FactsUnreadable, "DISPLAY GROUP: the response is from group %s", match[1])
+		r.addFinding(finding.ResponseInvalid, "DISPLAY GROUP: the response is from group %s", match[1])
 		return
 	}
 	table, ok := report.ReadTable()
 	if !ok {
-		r.addFinding(finding.FactsUnreadable, "DISPLAY GROUP: cannot parse the table of members")
+		r.addFinding(finding.ResponseInvalid, "DISPLAY GROUP: cannot parse the table of members")
 		return
 	}
 	for _, row := range table.Rows {
@@ -112,7 +112,7 @@ func parseMemberStatus(text string) MemberStatus {
 func (r *reader) readLogs() {
 	for name, response := range r.queryEach("log status", "DISPLAY LOG") {
 		log := &r.members[name].Log
-		log.Parameters = parseParameters(response.Answer)
+		log.Parameters = parseParameters(response.Response)
 		message, ok := response.Message("CSQJ370")
 		if !ok {
 			continue
@@ -138,19 +138,19 @@ func (r *reader) readLogs() {
 // readArchives reads DISPLAY ARCHIVE of every member.
 func (r *reader) readArchives() {
 	for name, response := range r.queryEach("archive parameters", "DISPLAY ARCHIVE") {
-		r.members[name].Archive = parseParameters(response.Answer)
+		r.members[name].Archive = parseParameters(response.Response)
 	}
 }
 
 // readSystems reads DISPLAY SYSTEM of every member.
 func (r *reader) readSystems() {
 	for name, response := range r.queryEach("system parameters", "DISPLAY SYSTEM") {
-		r.members[name].System = parseParameters(response.Answer)
+		r.members[name].System = parseParameters(response.Response)
 	}
 }
 
 // parseParameters parses the report CSQJ322I.
-func parseParameters(response mqsc.Answer) Parameters {
+func parseParameters(response mqsc.Response) Parameters {
 	var parameters Parameters
 	for _, message := range response.Messages {
 		if !message.Is("CSQJ322") {
@@ -172,23 +172,23 @@ const printLogMap = "CSQJU004"
 // readBSDS reads each member's bootstrap data set. Truncated output is rejected, because
 // a partial inventory could allow the deletion of required logs.
 func (r *reader) readBSDS() {
-	var missing []mq.Question
+	var missing []mq.Query
 	var errs error
 	for _, name := range r.memberNames() {
 		body, err := r.query(mq.Job, name, printLogMap)
 		if err != nil {
 			errs = errors.Join(errs, err)
-			missing = append(missing, mq.Question{Language: mq.Job, QueueManager: name, Text: printLogMap})
+			missing = append(missing, mq.Query{Language: mq.Job, QueueManager: name, Text: printLogMap})
 			continue
 		}
-		p, err := bsds.Read(body)
+		p, err := bsds.Parse(body)
 		switch {
 		case err != nil:
-			r.addFinding(finding.FactsUnreadable, "JOB %s: %s: %v", name, printLogMap, err)
+			r.addFinding(finding.ResponseInvalid, "JOB %s: %s: %v", name, printLogMap, err)
 		case p.Member != "" && p.Member != name:
-			r.addFinding(finding.FactsUnreadable, "JOB %s: %s: the output is for queue manager %s", name, printLogMap, p.Member)
+			r.addFinding(finding.ResponseInvalid, "JOB %s: %s: the output is for queue manager %s", name, printLogMap, p.Member)
 		case p.Group != "" && (p.Group != r.target.Name || r.group.Standalone):
-			r.addFinding(finding.FactsUnreadable, "JOB %s: %s: the output is for a member of group %s", name, printLogMap, p.Group)
+			r.addFinding(finding.ResponseInvalid, "JOB %s: %s: the output is for a member of group %s", name, printLogMap, p.Group)
 		default:
 			r.members[name].BSDS = &p
 		}
@@ -235,12 +235,12 @@ func (r *reader) readApplications() {
 	if _, truncated := response.Message("CSQM298"); !ok || truncated { // CSQM298I: console output limit exceeded
 		return
 	}
-	m.Applications, m.HasApplications = countApplications(response.Answer), true
+	m.Applications, m.HasApplications = countApplications(response.Response), true
 }
 
 // countApplications groups the application connections. Channel initiator connections
 // count only if they have a channel.
-func countApplications(response mqsc.Answer) []Application {
+func countApplications(response mqsc.Response) []Application {
 	counts := map[Application]int{}
 	for _, o := range response.Objects {
 		if attrText(o, "CONN") == "" {

@@ -18,7 +18,7 @@ const allMembersScope = " CMDSCOPE(*)"
 // command runs an MQSC command and parses the response. A transcript may return the same
 // response to consecutive commands with the same verb and object, so the last one is
 // cached.
-func (r *reader) command(name, text string) (*mqsc.Answered, error) {
+func (r *reader) command(name, text string) (*mqsc.ZOSResponse, error) {
 	body, err := r.query(mq.MQSC, name, text)
 	if err != nil {
 		return nil, err
@@ -28,19 +28,19 @@ func (r *reader) command(name, text string) (*mqsc.Answered, error) {
 	}
 	replies, err := mqsc.ParseReplies(body)
 	if fault := replies.Fault(); fault != "" {
-		r.addFinding(finding.FactsUnreadable, "MQSC %s: %s: %s", name, text, fault)
+		r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: %s", name, text, fault)
 	}
 	if err == nil && replies.Empty() { // a job step that did not run leaves empty output
-		return nil, &mq.NotAnswered{Question: mq.Question{Language: mq.MQSC, QueueManager: name, Text: text}}
+		return nil, &mq.NoResponseError{Query: mq.Query{Language: mq.MQSC, QueueManager: name, Text: text}}
 	}
 	if err != nil {
-		r.addFinding(finding.FactsUnreadable, "MQSC %s: %s: %v; the rest of the response is ignored", name, text, err)
+		r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: %v; the rest of the response is ignored", name, text, err)
 	}
 	if replies.More {
-		r.addFinding(finding.FactsUnreadable, "MQSC %s: %s: the response is incomplete: its last reply set announces another", name, text)
+		r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: the response is incomplete: its last reply set announces another", name, text)
 	}
 	if reason := incompleteReason(&replies); reason != "" && mustBeComplete(text) {
-		r.addFinding(finding.FactsUnreadable, "MQSC %s: %s: the response is incomplete: %s", name, text, reason)
+		r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: the response is incomplete: %s", name, text, reason)
 	}
 	r.mqscCache[name] = cachedResponse{body, &replies}
 	return &replies, nil
@@ -48,8 +48,8 @@ func (r *reader) command(name, text string) (*mqsc.Answered, error) {
 
 // queryAny runs a command that has the same result on every member. It tries the group
 // and then each member, and returns false if none responds.
-func (r *reader) queryAny(subject, text string, code finding.Code) (mqsc.Answer, bool) {
-	var queries []mq.Question
+func (r *reader) queryAny(subject, text string, code finding.Code) (mqsc.Response, bool) {
+	var queries []mq.Query
 	var firstErr error
 	for _, name := range r.groupAndMembers(r.reachableMembers()) {
 		replies, err := r.command(name, text)
@@ -57,10 +57,10 @@ func (r *reader) queryAny(subject, text string, code finding.Code) (mqsc.Answer,
 			// Required data must be complete: objects before a failure are only part of
 			// it.
 			response := mergeReplies(replies)
-			if replies.Failed && (code == finding.NotAnswered || !hasObjects(replies)) {
-				r.addFinding(finding.FactsUnreadable, "MQSC %s: %s ended abnormally%s", name, text, failureReason(response))
+			if replies.Failed && (code == finding.NoResponse || !hasObjects(replies)) {
+				r.addFinding(finding.ResponseInvalid, "MQSC %s: %s ended abnormally%s", name, text, failureReason(response))
 			}
-			if code == finding.NotAnswered {
+			if code == finding.NoResponse {
 				r.checkDuplicateAttributes(text, response)
 			}
 			return response, true
@@ -68,14 +68,14 @@ func (r *reader) queryAny(subject, text string, code finding.Code) (mqsc.Answer,
 		if firstErr == nil {
 			firstErr = err
 		}
-		queries = append(queries, mq.Question{Language: mq.MQSC, QueueManager: name, Text: text})
+		queries = append(queries, mq.Query{Language: mq.MQSC, QueueManager: name, Text: text})
 	}
 	r.reportUnanswered(code, subject, queries[:1], firstErr)
-	return mqsc.Answer{}, false
+	return mqsc.Response{}, false
 }
 
 // failureReason returns ": " and the message before CSQ9023E, or "" if there is none.
-func failureReason(response mqsc.Answer) string {
+func failureReason(response mqsc.Response) string {
 	i := slices.IndexFunc(response.Messages, func(m mqsc.Message) bool { return m.Is("CSQ9023") })
 	if i < 1 || response.Messages[i-1].Is("CSQN205") {
 		return ""
@@ -83,11 +83,11 @@ func failureReason(response mqsc.Answer) string {
 	return ": " + response.Messages[i-1].ID + " " + response.Messages[i-1].Text
 }
 
-func mergeReplies(replies *mqsc.Answered) mqsc.Answer {
+func mergeReplies(replies *mqsc.ZOSResponse) mqsc.Response {
 	if len(replies.Replies) == 1 {
-		return replies.Replies[0].Answer
+		return replies.Replies[0].Response
 	}
-	var all mqsc.Answer
+	var all mqsc.Response
 	for _, reply := range replies.Replies {
 		all.Objects = append(all.Objects, reply.Objects...)
 		all.Messages = append(all.Messages, reply.Messages...)
@@ -95,7 +95,7 @@ func mergeReplies(replies *mqsc.Answered) mqsc.Answer {
 	return all
 }
 
-func hasObjects(replies *mqsc.Answered) bool {
+func hasObjects(replies *mqsc.ZOSResponse) bool {
 	return slices.ContainsFunc(replies.Replies, func(reply mqsc.Reply) bool { return len(reply.Objects) > 0 })
 }
 
@@ -114,7 +114,7 @@ func (s MemberStatus) Down() bool {
 // findings have a stable order.
 func (r *reader) queryEach(subject, text string) iter.Seq2[string, mqsc.Reply] {
 	byMember := map[string]mqsc.Reply{}
-	var replies *mqsc.Answered
+	var replies *mqsc.ZOSResponse
 	var err error
 	if !r.group.Standalone {
 		replies, err = r.command(r.target.Name, text+allMembersScope)
@@ -122,11 +122,11 @@ func (r *reader) queryEach(subject, text string) iter.Seq2[string, mqsc.Reply] {
 	groupResponded := replies != nil
 	if groupResponded {
 		r.assignReplies(byMember, replies, "")
-		for _, name := range replies.Silent {
+		for _, name := range replies.Unresponsive {
 			r.setCommandServer(name, No)
 		}
 	}
-	var missing []mq.Question
+	var missing []mq.Query
 	for _, name := range r.reachableMembers() {
 		if _, ok := byMember[name]; ok {
 			r.setCommandServer(name, Yes)
@@ -140,7 +140,7 @@ func (r *reader) queryEach(subject, text string) iter.Seq2[string, mqsc.Reply] {
 			if err == nil {
 				err = directErr
 			}
-			missing = append(missing, mq.Question{Language: mq.MQSC, QueueManager: name, Text: text})
+			missing = append(missing, mq.Query{Language: mq.MQSC, QueueManager: name, Text: text})
 			continue
 		}
 		r.assignReplies(byMember, direct, name)
@@ -148,7 +148,7 @@ func (r *reader) queryEach(subject, text string) iter.Seq2[string, mqsc.Reply] {
 	r.reportUnanswered(finding.NotChecked, subject, missing, err)
 	return func(yield func(string, mqsc.Reply) bool) {
 		for _, name := range slices.Sorted(maps.Keys(byMember)) {
-			r.checkReportsComplete(name, text, byMember[name].Answer)
+			r.checkReportsComplete(name, text, byMember[name].Response)
 			if !yield(name, byMember[name]) {
 				return
 			}
@@ -167,7 +167,7 @@ func (r *reader) setCommandServer(name string, flag Flag) {
 // assignReplies adds each reply to the member named by CSQN121I, or else by the command
 // prefix, or else to queried, which may be empty. Other replies are dropped: data
 // attributed to the wrong member would be worse than missing data.
-func (r *reader) assignReplies(byMember map[string]mqsc.Reply, replies *mqsc.Answered, queried string) {
+func (r *reader) assignReplies(byMember map[string]mqsc.Reply, replies *mqsc.ZOSResponse, queried string) {
 	for _, reply := range replies.Replies {
 		name := reply.QueueManager
 		if name == "" {
@@ -177,7 +177,7 @@ func (r *reader) assignReplies(byMember map[string]mqsc.Reply, replies *mqsc.Ans
 			name = queried
 		}
 		if reply.QueueManager != "" && r.members[name] == nil {
-			r.addFinding(finding.FactsUnreadable, "%s responded for the group but is not one of its members", name)
+			r.addFinding(finding.ResponseInvalid, "%s responded for the group but is not one of its members", name)
 		}
 		if r.members[name] == nil || !hasData(reply) {
 			continue

@@ -26,12 +26,12 @@ var (
 func (r *reader) readRepository() {
 	body, err := r.query(mq.DB2, r.target.Name, BackupTable)
 	if err != nil {
-		r.reportUnanswered(finding.NotChecked, "rows of "+BackupTable, []mq.Question{{Language: mq.DB2, QueueManager: r.target.Name, Text: BackupTable}}, err)
+		r.reportUnanswered(finding.NotChecked, "rows of "+BackupTable, []mq.Query{{Language: mq.DB2, QueueManager: r.target.Name, Text: BackupTable}}, err)
 		return
 	}
 	rows, err := parseBackupRows(body, r.target.Name)
 	if err != nil {
-		r.addFinding(finding.FactsUnreadable, "DB2 %s: %s: %v", r.target.Name, BackupTable, err)
+		r.addFinding(finding.ResponseInvalid, "DB2 %s: %s: %v", r.target.Name, BackupTable, err)
 	}
 	r.group.Repository, r.group.HasRepository = rows, err == nil
 	r.checkRepositoryStructures(rows)
@@ -52,7 +52,7 @@ func (r *reader) checkRepositoryStructures(rows []BackupRow) {
 		}
 	}
 	if len(names) > 0 {
-		r.addFinding(finding.FactsUnreadable, "DB2 %s: %s has rows for %s, which DISPLAY CFSTRUCT does not show: either "+
+		r.addFinding(finding.ResponseInvalid, "DB2 %s: %s has rows for %s, which DISPLAY CFSTRUCT does not show: either "+
 			"that response is incomplete or the table belongs to another group",
 			r.target.Name, BackupTable, joinFirst(names))
 	}
@@ -86,7 +86,7 @@ func parseBackupRows(body []byte, group string) ([]BackupRow, error) {
 			}
 		}
 		if at := get(row, timeColumns); at != "" {
-			if backup.At, err = mq.ParseStamp(at); err != nil {
+			if backup.At, err = mq.ParseTimestamp(at); err != nil {
 				return nil, fmt.Errorf("line %d: %w", row.Line, err)
 			}
 		}

@@ -23,7 +23,7 @@ func (r *reader) structure(name string) *Structure {
 	case name == AdminStructure:
 		return &r.group.Admin
 	case !structureName.MatchString(name): // the name is used in commands
-		r.addFinding(finding.FactsUnreadable, "%.40q is not a valid structure name", name)
+		r.addFinding(finding.ResponseInvalid, "%.40q is not a valid structure name", name)
 		return nil
 	case r.structures[name] == nil:
 		r.structures[name] = &Structure{Name: name}
@@ -40,7 +40,7 @@ func attrNumber(o mqsc.Object, name string) Number { return parseNumber(attrText
 
 // readDefinitions reads DISPLAY CFSTRUCT.
 func (r *reader) readDefinitions() {
-	response, ok := r.queryAny("definitions of structures", "DISPLAY CFSTRUCT(*) ALL", finding.NotAnswered)
+	response, ok := r.queryAny("definitions of structures", "DISPLAY CFSTRUCT(*) ALL", finding.NoResponse)
 	if !ok {
 		return
 	}
@@ -96,7 +96,7 @@ func (r *reader) queryCFStatus(kind, subject string, code finding.Code) []mqsc.O
 // readSummary reads CFSTATUS TYPE(SUMMARY).
 func (r *reader) readSummary() {
 	seen := map[string][]string{}
-	for _, o := range r.queryCFStatus("SUMMARY", "states of structures", finding.NotAnswered) {
+	for _, o := range r.queryCFStatus("SUMMARY", "states of structures", finding.NoResponse) {
 		s := r.structure(attrText(o, "CFSTATUS"))
 		if s == nil || !firstOccurrence(r, seen, "DISPLAY CFSTATUS TYPE(SUMMARY)", s.Name, stableAttributes(o)) {
 			continue
@@ -120,14 +120,14 @@ func stableAttributes(o mqsc.Object) []string {
 	return values
 }
 
-func failedAt(o mqsc.Object) mq.Stamp {
+func failedAt(o mqsc.Object) mq.Timestamp {
 	return parseDateTime(attrText(o, "FAILDATE"), attrText(o, "FAILTIME"))
 }
 
 // readBackups reads CFSTATUS TYPE(BACKUP).
 func (r *reader) readBackups() {
 	seen := map[string]Backup{}
-	for _, o := range r.queryCFStatus("BACKUP", "backups", finding.NotAnswered) {
+	for _, o := range r.queryCFStatus("BACKUP", "backups", finding.NoResponse) {
 		s := r.structure(attrText(o, "CFSTATUS"))
 		if s == nil {
 			continue
@@ -186,7 +186,7 @@ func (r *reader) readAllocations() {
 		names = append(names, name)
 	}
 	slices.Sort(names)
-	var missing []mq.Question
+	var missing []mq.Query
 	var lastErr error
 	for _, name := range names {
 		external := ExternalName(r.target.Name, name)
@@ -194,7 +194,7 @@ func (r *reader) readAllocations() {
 		body, err := r.query(mq.MVS, r.target.Name, text)
 		if err != nil {
 			lastErr = err
-			missing = append(missing, mq.Question{Language: mq.MVS, QueueManager: r.target.Name, Text: text})
+			missing = append(missing, mq.Query{Language: mq.MVS, QueueManager: r.target.Name, Text: text})
 			continue
 		}
 		for _, allocation := range parseXCF(body) {

@@ -19,7 +19,7 @@ import (
 )
 
 // readGroup reads the only target of a transcript.
-func readGroup(tb testing.TB, text []byte, wanted zos.Wanted) zos.Group {
+func readGroup(tb testing.TB, text []byte, wanted zos.DataKinds) zos.Group {
 	tb.Helper()
 	script, err := transcript.Parse("group.mqt", bytes.NewReader(text), nil)
 	if err != nil {
@@ -40,7 +40,7 @@ func readGroup(tb testing.TB, text []byte, wanted zos.Wanted) zos.Group {
 var compareOptions = []cmp.Option{
 	cmp.Comparer(func(a, b bsds.RBA) bool { return a == b }),
 	cmp.Comparer(func(a, b bsds.LRSN) bool { return a == b }),
-	cmp.Comparer(func(a, b mq.Stamp) bool { return a.Equal(b.Time) }),
+	cmp.Comparer(func(a, b mq.Timestamp) bool { return a.Equal(b.Time) }),
 	cmpopts.IgnoreFields(bsds.Log{}, "Line"),
 	cmpopts.IgnoreFields(idcams.NonVSAM{}, "Line"),
 	cmpopts.IgnoreFields(idcams.Cluster{}, "Line"),
@@ -61,7 +61,7 @@ func TestRoundTrip(t *testing.T) {
 			got := readGroup(t, zostest.Transcript(want, layout), zos.Everything&^zos.Allocations)
 			if layout == zostest.ByMember {
 				for i := range want.Members {
-					want.Members[i].CommandServer = zos.Unsaid // this layout does not use CMDSCOPE
+					want.Members[i].CommandServer = zos.FlagUnknown // this layout does not use CMDSCOPE
 				}
 			}
 			if diff := cmp.Diff(want, got, compareOptions...); diff != "" {
@@ -122,7 +122,7 @@ func TestBackupStatusLayouts(t *testing.T) {
 			if !ok {
 				t.Fatalf("no structure; %v", g.Open)
 			}
-			end, err := mq.ParseStamp("2005-06-01 15.56.15")
+			end, err := mq.ParseTimestamp("2005-06-01 15.56.15")
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -130,7 +130,7 @@ func TestBackupStatusLayouts(t *testing.T) {
 			if name == "wide" {
 				start, erba = start.Wide(), erba.Wide()
 			}
-			want := zos.Backup{Known: true, Status: zos.Active, QueueManager: "M60A", EndedAt: end, SizeMB: zos.Of(3), Start: start, End: erba, Logs: []string{"M60A"}}
+			want := zos.Backup{Known: true, Status: zos.Active, QueueManager: "M60A", EndedAt: end, SizeMB: zos.KnownNumber(3), Start: start, End: erba, Logs: []string{"M60A"}}
 			if diff := cmp.Diff(want, s.Backup, compareOptions...); diff != "" {
 				t.Error(diff)
 			}
@@ -193,8 +193,8 @@ func TestNegativeLowestFree(t *testing.T) {
 				t.Fatalf("no data set; %v", g.Open)
 			}
 			want := zos.BufferUsage{
-				Known: true, BlockBytes: zos.Of(256 << 10), Total: zos.Of(100), InUse: zos.Of(0), Saved: zos.Of(1), Empty: zos.Of(99), ReadsSaved: zos.Of(0),
-				LowestFree: zos.Of(-12), WaitRate: zos.Of(3),
+				Known: true, BlockBytes: zos.KnownNumber(256 << 10), Total: zos.KnownNumber(100), InUse: zos.KnownNumber(0), Saved: zos.KnownNumber(1), Empty: zos.KnownNumber(99), ReadsSaved: zos.KnownNumber(0),
+				LowestFree: zos.KnownNumber(-12), WaitRate: zos.KnownNumber(3),
 			}
 			if diff := cmp.Diff(want, d.Buffers); diff != "" {
 				t.Error(diff)
@@ -224,7 +224,7 @@ func TestDataSetsAreDeduplicated(t *testing.T) {
 		t.Error(diff)
 	}
 	s, _ := g.Structure("APPSTR1")
-	if got := s.Buffers(g.DataSets[0]); got != zos.Of(100) || s.Expands(g.DataSets[0]) != zos.Yes {
+	if got := s.Buffers(g.DataSets[0]); got != zos.KnownNumber(100) || s.Expands(g.DataSets[0]) != zos.Yes {
 		t.Errorf("DEFAULT is %v, %v", got, s.Expands(g.DataSets[0]))
 	}
 }
@@ -300,7 +300,7 @@ func TestNoResponses(t *testing.T) {
 		}
 	}
 	for _, query := range []string{"MQSC QSG1: DISPLAY GROUP", "MQSC QSG1: DISPLAY CFSTRUCT(*) ALL", "MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)"} {
-		if !hasFinding(g, finding.NotAnswered, query) {
+		if !hasFinding(g, finding.NoResponse, query) {
 			t.Errorf("no finding about the missing response to %s", query)
 		}
 	}

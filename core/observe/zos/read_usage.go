@@ -16,7 +16,7 @@ func (r *reader) readUsage() {
 	for name, reply := range r.queryEach("oldest required log positions", query) {
 		usage, err := parseUsage(reply)
 		if err != nil {
-			r.addFinding(finding.FactsUnreadable, "MQSC %s: %s: %v", name, query, err)
+			r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: %v", name, query, err)
 			continue
 		}
 		r.members[name].Usage = usage

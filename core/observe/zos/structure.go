@@ -31,7 +31,7 @@ type Structure struct {
 	EntriesMax  Number
 	EntriesUsed Number
 	OffloadUse  string // NONE, SMDS, DB2, BOTH
-	FailedAt    mq.Stamp
+	FailedAt    mq.Timestamp
 
 	Backup      Backup
 	Connections []StructureConnection
@@ -83,12 +83,12 @@ type OffloadRule struct{ Size, Threshold Number }
 type Backup struct {
 	Known        bool // the status was reported
 	Status       Status
-	QueueManager string   // member that took the backup; Start and End refer to its log
-	EndedAt      mq.Stamp // local, to the second
-	SizeMB       Number   // rounded down; 0 means less than 1 MB
+	QueueManager string       // member that took the backup; Start and End refer to its log
+	EndedAt      mq.Timestamp // local, to the second
+	SizeMB       Number       // rounded down; 0 means less than 1 MB
 	Start, End   Position
 	Logs         []string // members whose logs a recovery reads
-	FailedAt     mq.Stamp
+	FailedAt     mq.Timestamp
 }
 
 // Taken reports whether the structure has ever been backed up.
@@ -137,7 +137,7 @@ func (s Structure) Buffers(d DataSet) Number {
 
 // Expands returns the effective DSEXPAND of a data set.
 func (s Structure) Expands(d DataSet) Flag {
-	if d.DSExpand != Unsaid {
+	if d.DSExpand != FlagUnknown {
 		return d.DSExpand
 	}
 	return s.Defined.DSExpand
@@ -188,6 +188,6 @@ func dataSetName(group, owner string) string {
 
 // IsUnusable reports whether messages cannot be read or written through the connection. A
 // CLOSED connection is usable: it is opened on demand.
-func (c DataSetConnection) Useless /*rename:Useless:IsUnusable*/ () bool {
+func (c DataSetConnection) IsUnusable() bool {
 	return strings.HasSuffix(c.Status, "FAIL") || c.Status == "NOTENABLED" || c.Available == "ERROR" || c.Available == "STOPPED"
 }

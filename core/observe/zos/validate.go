@@ -26,7 +26,7 @@ func mustBeComplete(query string) bool {
 // incompleteReason returns why a response is incomplete, or "" if there is no sign of
 // that. A response may cover several members or queries, so the announced counts are
 // summed by object type.
-func incompleteReason(replies *mqsc.Answered) string {
+func incompleteReason(replies *mqsc.ZOSResponse) string {
 	announced, shown := map[string]int{}, map[string]int{}
 	for _, reply := range replies.Replies {
 		for _, message := range reply.Messages {
@@ -90,21 +90,21 @@ func firstOccurrence[T any](r *reader, seen map[string]T, query, name string, va
 		return true
 	}
 	if !reflect.DeepEqual(previous, value) {
-		r.addFinding(finding.FactsUnreadable, "%s: %s is reported twice with different values", query, name)
+		r.addFinding(finding.ResponseInvalid, "%s: %s is reported twice with different values", query, name)
 	}
 	return false
 }
 
 // checkDuplicateAttributes reports an object with two values for one attribute, which
 // happens if the lines between two objects were lost.
-func (r *reader) checkDuplicateAttributes(query string, response mqsc.Answer) {
+func (r *reader) checkDuplicateAttributes(query string, response mqsc.Response) {
 	for _, o := range response.Objects {
 		if isCommandEcho(o) {
 			continue
 		}
 		for _, a := range o.Attributes {
 			if first, _ := o.Get(a.Name); first != a.Value {
-				r.addFinding(finding.FactsUnreadable, "%s: %s of %s is reported twice with different values", query, a.Name, o.Attributes[0].Value)
+				r.addFinding(finding.ResponseInvalid, "%s: %s of %s is reported twice with different values", query, a.Name, o.Attributes[0].Value)
 			}
 		}
 	}
@@ -116,7 +116,7 @@ func (r *reader) checkListingConsistent(queueManager string, listing idcams.List
 	missing := slices.Sorted(slices.Values(listing.Missing))
 	for _, entry := range listing.NonVSAM {
 		if _, both := slices.BinarySearch(missing, entry.Name); both {
-			r.addFinding(finding.FactsUnreadable, "IDCAMS %s: %s is both listed and reported as not found (IDC3012I)", queueManager, entry.Name)
+			r.addFinding(finding.ResponseInvalid, "IDCAMS %s: %s is both listed and reported as not found (IDC3012I)", queueManager, entry.Name)
 			return
 		}
 	}
@@ -124,7 +124,7 @@ func (r *reader) checkListingConsistent(queueManager string, listing idcams.List
 
 // checkReportsComplete warns about reports that lack their last line. The rows that are
 // present are still used. CSQI070I is stricter: see parseUsageRows.
-func (r *reader) checkReportsComplete(name, command string, response mqsc.Answer) {
+func (r *reader) checkReportsComplete(name, command string, response mqsc.Response) {
 	for _, m := range response.Messages {
 		hasEndLine := slices.ContainsFunc([]string{"CSQE280", "CSQE285", "CSQJ322", "CSQ5102"}, m.Is)
 		if hasEndLine && !m.Ended() || m.Is("CSQJ370") && m.LogStatus().Total == "" {

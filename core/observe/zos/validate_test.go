@@ -34,7 +34,7 @@ func cfStatus(kind, attributes string) string {
 func invalidResponseText(g zos.Group) string {
 	var all []string
 	for _, f := range g.Open {
-		if f.Code == finding.FactsUnreadable {
+		if f.Code == finding.ResponseInvalid {
 			all = append(all, f.Text)
 		}
 	}
@@ -63,7 +63,7 @@ func TestIncompleteResponses(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		blocks string
-		wanted zos.Wanted
+		wanted zos.DataKinds
 		want   string // empty if no finding is expected
 	}{
 		"complete":                {structs + countMessage("2", "CFSTRUCT") + structureOne + structureTwo + normal, zos.Structures, ""},
@@ -203,7 +203,7 @@ func TestListingWithCode12(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !slices.ContainsFunc(g.Open, func(f finding.Finding) bool {
-		return f.Code == finding.FactsUnreadable && strings.Contains(f.Text, "code 12")
+		return f.Code == finding.ResponseInvalid && strings.Contains(f.Text, "code 12")
 	}) {
 		t.Errorf("findings %v", g.Open)
 	}

@@ -13,14 +13,14 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-var _ mq.Asker = (*Machine)(nil)
+var _ mq.Querier = (*Machine)(nil)
 
 // owner is the user profile under which questions are asked and commands are
 // given where no other is named.
 const owner = "QMQM"
 
-// Ask is [Machine.AskAs] of QMQM, who may ask everything.
-func (m *Machine) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+// Query is [Machine.AskAs] of QMQM, who may ask everything.
+func (m *Machine) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	return m.AskAs(ctx, owner, q)
 }
 
@@ -28,34 +28,34 @@ func (m *Machine) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 // system's clock. What the user may not see is left out or is an error, as the
 // system has it.
 //
-// What is no display is *mq.Refused; a language that the system does not
-// speak and a queue manager that it does not have are *mq.NotAnswered; an
-// error that the system would answer is *mq.Failed, with the text of its
+// What is no display is *mq.RefusedError; a language that the system does not
+// speak and a queue manager that it does not have are *mq.NoResponseError; an
+// error that the system would answer is *mq.QueryError, with the text of its
 // message. It changes nothing.
-func (m *Machine) AskAs(ctx context.Context, user string, q mq.Question) (mq.Answer, error) {
+func (m *Machine) AskAs(ctx context.Context, user string, q mq.Query) (mq.Response, error) {
 	if err := ctx.Err(); err != nil {
-		return mq.Answer{}, fmt.Errorf("asking %s: %w", q, err)
+		return mq.Response{}, fmt.Errorf("asking %s: %w", q, err)
 	}
 	class, _, err := classify.Classify(q.Language, q.Text)
 	switch {
 	case err != nil:
-		return mq.Answer{}, &mq.Refused{Question: q, Why: err.Error()}
+		return mq.Response{}, &mq.RefusedError{Query: q, Reason: err.Error()}
 	case class != classify.Display:
-		return mq.Answer{}, &mq.Refused{Question: q, Why: "it is a " + class.String()}
+		return mq.Response{}, &mq.RefusedError{Query: q, Reason: "it is a " + class.String()}
 	}
 	if _, err := m.Manager(q.QueueManager); err != nil {
-		return mq.Answer{}, &mq.NotAnswered{Question: q}
+		return mq.Response{}, &mq.NoResponseError{Query: q}
 	}
 	at := m.sys.Now()
 	body, err := viewer{m, user}.answer(ctx, q)
 	if err != nil {
-		return mq.Answer{}, failure(q, err)
+		return mq.Response{}, failure(q, err)
 	}
-	return mq.Answer{Body: body, At: at}, nil
+	return mq.Response{Body: body, At: at}, nil
 }
 
 // answer asks who speaks the language.
-func (m viewer) answer(ctx context.Context, q mq.Question) ([]byte, error) {
+func (m viewer) answer(ctx context.Context, q mq.Query) ([]byte, error) {
 	if _, err := m.sys.Profile(m.user); err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func (m viewer) answer(ctx context.Context, q mq.Question) ([]byte, error) {
 	case mq.Space:
 		return m.askSpace(q.Text)
 	default:
-		return nil, &mq.NotAnswered{Question: q}
+		return nil, &mq.NoResponseError{Query: q}
 	}
 }
 
@@ -98,16 +98,16 @@ func (m viewer) stream(path string) ([]byte, error) {
 
 // failure turns an error into one that a question may have. What is neither
 // the system's answer nor the question's fault stays what it is.
-func failure(q mq.Question, err error) error {
+func failure(q mq.Query, err error) error {
 	var escaped *os400.Error
 	switch {
-	case errors.As(err, new(*mq.NotAnswered)), errors.As(err, new(*mq.Failed)):
+	case errors.As(err, new(*mq.NoResponseError)), errors.As(err, new(*mq.QueryError)):
 		return err
 	case errors.Is(err, fs.ErrNotExist) && q.Language == mq.File:
 		t := msgtable.Of("CPFA0A9")
-		return &mq.Failed{Question: q, Body: []byte("CPFA0A9: " + t.Fill(q.Text) + "\n")}
+		return &mq.QueryError{Query: q, Body: []byte("CPFA0A9: " + t.Fill(q.Text) + "\n")}
 	case errors.As(err, &escaped):
-		return &mq.Failed{Question: q, Body: []byte(escaped.ID + ": " + escaped.Text + "\n")}
+		return &mq.QueryError{Query: q, Body: []byte(escaped.ID + ": " + escaped.Text + "\n")}
 	default:
 		return fmt.Errorf("asking %s: %w", q, err)
 	}

@@ -43,14 +43,14 @@ func TestWhatIsNotAnswered(t *testing.T) {
 		{mq.File, "TEST", "/QSYS.LIB/QMTEST.LIB/NOSPACE.USRSPC", "CPFA0A9"},
 		{mq.Space, "TEST", "IASP1", "CPF9801"},
 	} {
-		q := mq.Question{Language: test.language, QueueManager: test.manager, Text: test.question}
-		answer, err := s.m.Ask(s.ctx, q)
-		var failed *mq.Failed
+		q := mq.Query{Language: test.language, QueueManager: test.manager, Text: test.question}
+		answer, err := s.m.Query(s.ctx, q)
+		var failed *mq.QueryError
 		switch {
 		case err == nil:
 			t.Errorf("%s was answered: %s", q, answer.Body)
-		case errors.As(err, new(*mq.Refused)) && test.want == "refused":
-		case errors.As(err, new(*mq.NotAnswered)) && test.want == "unanswered":
+		case errors.As(err, new(*mq.RefusedError)) && test.want == "refused":
+		case errors.As(err, new(*mq.NoResponseError)) && test.want == "unanswered":
 		case errors.As(err, &failed) && strings.Contains(string(failed.Body), test.want):
 		default:
 			t.Errorf("%s: %v, not %s", q, err, test.want)
@@ -63,13 +63,13 @@ func TestAskAfterTheEnd(t *testing.T) {
 	s.manager("TEST")
 	ctx, cancel := context.WithCancel(s.ctx)
 	cancel()
-	q := mq.Question{Language: mq.MQSC, QueueManager: "TEST", Text: "DISPLAY QMSTATUS"}
-	if _, err := s.m.Ask(ctx, q); !errors.Is(err, context.Canceled) {
+	q := mq.Query{Language: mq.MQSC, QueueManager: "TEST", Text: "DISPLAY QMSTATUS"}
+	if _, err := s.m.Query(ctx, q); !errors.Is(err, context.Canceled) {
 		t.Errorf("with a context that has ended: %v", err)
 	}
 	s.cl("ENDMQM TEST OPTION(*IMMED)")
-	_, err := s.m.Ask(s.ctx, q)
-	var failed *mq.Failed
+	_, err := s.m.Query(s.ctx, q)
+	var failed *mq.QueryError
 	if !errors.As(err, &failed) || !strings.HasPrefix(string(failed.Body), "AMQ8146E: ") {
 		t.Errorf("with a queue manager that has ended: %v", err)
 	}
@@ -153,7 +153,7 @@ func TestAskingMeanwhile(t *testing.T) {
 	m := s.manager("TEST")
 	s.must(m.DefineQueue(s.ctx, "DEEP", nil))
 	var group sync.WaitGroup
-	for _, q := range []mq.Question{
+	for _, q := range []mq.Query{
 		{Language: mq.SQL, Text: "JOURNAL_RECEIVER_INFO"}, {Language: mq.MQSC, Text: "DISPLAY QMSTATUS"},
 		{Language: mq.MQSC, Text: "DISPLAY CONN(*)"}, {Language: mq.UsrSpc, Text: "QMTEST/AMQJRNINF"},
 		{Language: mq.SQL, Text: "MESSAGE_QUEUE_INFO"}, {Language: mq.CL, Text: "DSPMQMSTS TEST"},
@@ -161,7 +161,7 @@ func TestAskingMeanwhile(t *testing.T) {
 		q.QueueManager = "TEST"
 		group.Go(func() {
 			for range 50 {
-				if _, err := s.m.Ask(s.ctx, q); err != nil {
+				if _, err := s.m.Query(s.ctx, q); err != nil {
 					t.Errorf("%s: %v", q, err)
 				}
 			}

@@ -7,7 +7,7 @@
 // a [Result], an *os400.Error for an escape message, or an *os400.Waiting for
 // a job that waits for a reply.
 //
-// [Machine.Ask] answers the questions of package observe: services as CSV from
+// [Machine.Query] answers the questions of package observe: services as CSV from
 // the tables of services_*.go, MQSC displays in the layout of runmqsc, user
 // spaces, stream files, the room in the ASP, and CL displays.
 //

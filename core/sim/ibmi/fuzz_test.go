@@ -55,10 +55,10 @@ func FuzzAsk(f *testing.F) {
 	s := newStation(f)
 	s.manager("TEST")
 	f.Fuzz(func(t *testing.T, language, text string) {
-		q := mq.Question{Language: mq.Language(language), QueueManager: "TEST", Text: text}
-		_, err := s.m.Ask(s.ctx, q)
+		q := mq.Query{Language: mq.Language(language), QueueManager: "TEST", Text: text}
+		_, err := s.m.Query(s.ctx, q)
 		class, _, _ := classify.Classify(q.Language, text)
-		if refused := errors.As(err, new(*mq.Refused)); refused != (class != classify.Display) {
+		if refused := errors.As(err, new(*mq.RefusedError)); refused != (class != classify.Display) {
 			t.Errorf("%s is a %s: %v", q, class, err)
 		}
 	})

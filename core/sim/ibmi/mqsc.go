@@ -57,19 +57,19 @@ var errSyntax = errors.New("syntax error")
 
 // askMQSC answers a DISPLAY in the layout of runmqsc. A command that it can't
 // read is answered with AMQ8405I, as runmqsc does; a queue manager that does
-// not run is *mq.Failed with AMQ8146E, and a user who may not ask with
+// not run is *mq.QueryError with AMQ8146E, and a user who may not ask with
 // AMQ8135E.
-func (m viewer) askMQSC(q mq.Question) ([]byte, error) {
+func (m viewer) askMQSC(q mq.Query) ([]byte, error) {
 	manager, err := m.Manager(q.QueueManager)
 	if err != nil {
 		return nil, err
 	}
 	if !m.mayAdminister(m.user) {
-		return nil, &mq.Failed{Question: q, Body: []byte("AMQ8135E: " + msgtable.Of("AMQ8135").Text + "\n")}
+		return nil, &mq.QueryError{Query: q, Body: []byte("AMQ8135E: " + msgtable.Of("AMQ8135").Text + "\n")}
 	}
 	if !running(manager) {
 		t := msgtable.Of("AMQ8146")
-		return nil, &mq.Failed{Question: q, Body: []byte("AMQ8146E: " + t.Fill(manager.Name()) + "\n")}
+		return nil, &mq.QueryError{Query: q, Body: []byte("AMQ8146E: " + t.Fill(manager.Name()) + "\n")}
 	}
 	command, err := mqsc.ParseCommand(q.Text)
 	if err != nil {

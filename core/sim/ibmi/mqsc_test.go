@@ -37,7 +37,7 @@ func TestDisplays(t *testing.T) {
 		{"DISPLAY QLOCAL('a')", 0, nil, ""},
 		{"DISPLAY CONN(*) ALL", 0, nil, ""},
 	} {
-		answer, err := mqsc.ParseAnswer([]byte(s.ask(mq.MQSC, "TEST", test.question)))
+		answer, err := mqsc.ParseResponse([]byte(s.ask(mq.MQSC, "TEST", test.question)))
 		if err != nil {
 			t.Fatalf("%s: %v", test.question, err)
 		}
@@ -71,7 +71,7 @@ func TestUnreadableDisplays(t *testing.T) {
 		"DISPLAY CHSTATUS(*)",
 	} {
 		body := s.ask(mq.MQSC, "TEST", question)
-		answer, err := mqsc.ParseAnswer([]byte(body))
+		answer, err := mqsc.ParseResponse([]byte(body))
 		if err != nil || !answer.SyntaxError() || !strings.Contains(body, "AMQ8405I: ") {
 			t.Errorf("%s: %v\n%s", question, err, body)
 		}
@@ -89,7 +89,7 @@ func TestLayoutIsReadBack(t *testing.T) {
 			d.attributes = append(d.attributes, "ATTR"+string(rune('A'+i)))
 			wanted[i] = true
 		}
-		answer, err := mqsc.ParseAnswer([]byte(d.headline + "\n" + d.layout(values, wanted)))
+		answer, err := mqsc.ParseResponse([]byte(d.headline + "\n" + d.layout(values, wanted)))
 		if err != nil || len(answer.Objects) != 1 {
 			t.Fatalf("%q: %+v, %v", values, answer, err)
 		}

@@ -20,11 +20,11 @@ import (
 // hosted asks a machine as the agent does: what the host answers is empty.
 type hosted struct{ *Machine }
 
-func (h hosted) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
-	if q.Language.OfHost() {
-		return mq.Answer{}, nil
+func (h hosted) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if q.Language.ServedByAgent() {
+		return mq.Response{}, nil
 	}
-	return h.Machine.Ask(ctx, q)
+	return h.Machine.Query(ctx, q)
 }
 
 // target is how the agent knows a queue manager of the test.
@@ -64,7 +64,7 @@ func (s *station) compare(m *qmgr.Manager) {
 	s.t.Helper()
 	facts, err := ibmi.ReadJournal(s.ctx, hosted{s.m}, target(m))
 	s.must(err)
-	for _, f := range facts.Inventory.Open {
+	for _, f := range facts.Inventory.Findings {
 		s.t.Errorf("%s: finding %s: %s", m.Name(), f.Code, f.Text)
 	}
 	var listed []string
@@ -79,10 +79,10 @@ func (s *station) compare(m *qmgr.Manager) {
 		s.t.Errorf("%s: receivers %v, breaks %v, not %v", m.Name(), listed, facts.Breaks, there)
 	}
 	points := m.Points()
-	want := map[recovery.NeedKind]string{recovery.Restart: points.Startup.Receiver, recovery.Media: points.Media.Receiver}
+	want := map[recovery.RangeKind]string{recovery.Restart: points.Startup.Receiver, recovery.Media: points.Media.Receiver}
 	for kind, receiver := range want {
-		if !slices.ContainsFunc(facts.Inventory.Needs, func(n recovery.Need) bool { return n.Kind == kind && n.Name == receiver }) {
-			s.t.Errorf("%s: no need of kind %s names %s: %+v", m.Name(), kind, receiver, facts.Inventory.Needs)
+		if !slices.ContainsFunc(facts.Inventory.Required, func(n recovery.RequiredRange) bool { return n.Kind == kind && n.Name == receiver }) {
+			s.t.Errorf("%s: no need of kind %s names %s: %+v", m.Name(), kind, receiver, facts.Inventory.Required)
 		}
 	}
 }
@@ -110,14 +110,14 @@ func TestReadTrouble(t *testing.T) {
 	}
 	facts, err = ibmi.ReadJournal(s.ctx, hosted{s.m}, target(m))
 	s.must(err)
-	if len(facts.Inventory.Open) != 1 || facts.Inventory.Open[0].Code != finding.NameClash {
-		t.Errorf("findings with a name that is taken: %+v", facts.Inventory.Open)
+	if len(facts.Inventory.Findings) != 1 || facts.Inventory.Findings[0].Code != finding.NameClash {
+		t.Errorf("findings with a name that is taken: %+v", facts.Inventory.Findings)
 	}
 	s.must(m.Crash(s.ctx))
 	facts, err = ibmi.ReadJournal(s.ctx, hosted{s.m}, target(m))
 	s.must(err)
-	if !slices.ContainsFunc(facts.Inventory.Open, func(f finding.Finding) bool { return f.Code == finding.ManagerNotRunning }) {
-		t.Errorf("findings after a crash: %+v", facts.Inventory.Open)
+	if !slices.ContainsFunc(facts.Inventory.Findings, func(f finding.Finding) bool { return f.Code == finding.QueueManagerNotRunning }) {
+		t.Errorf("findings after a crash: %+v", facts.Inventory.Findings)
 	}
 }
 
@@ -136,9 +136,9 @@ func TestReadPins(t *testing.T) {
 	for _, pin := range observe.ReadPins(s.ctx, s.m, target(m)) {
 		switch pin.Kind {
 		case recovery.Restart:
-			restart = append(restart, pin.Segment+" "+pin.What)
+			restart = append(restart, pin.Segment+" "+pin.Description)
 		case recovery.Media:
-			media = append(media, pin.Segment+" "+pin.What)
+			media = append(media, pin.Segment+" "+pin.Description)
 		}
 	}
 	if len(restart) != 1 || !strings.HasPrefix(restart[0], first+" ") || !strings.Contains(restart[0], "order.exe") {

@@ -115,7 +115,7 @@ func (s *script) command(text string) string {
 
 func (s *script) question(text string) string {
 	language, rest, _ := strings.Cut(text, " ")
-	answer, err := s.m.AskAs(s.ctx, s.job.User, mq.Question{Language: mq.Language(language), QueueManager: s.manager.Name(), Text: rest})
+	answer, err := s.m.AskAs(s.ctx, s.job.User, mq.Query{Language: mq.Language(language), QueueManager: s.manager.Name(), Text: rest})
 	if err != nil {
 		return indent("! " + err.Error())
 	}

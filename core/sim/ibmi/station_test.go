@@ -129,7 +129,7 @@ func (s *station) tick(d time.Duration) {
 // ask asks a question that has to be answered.
 func (s *station) ask(language mq.Language, queueManager, text string) string {
 	s.t.Helper()
-	answer, err := s.m.Ask(s.ctx, mq.Question{Language: language, QueueManager: queueManager, Text: text})
+	answer, err := s.m.Query(s.ctx, mq.Query{Language: language, QueueManager: queueManager, Text: text})
 	if err != nil {
 		s.t.Fatalf("%s %s: %v", language, text, err)
 	}

@@ -23,26 +23,26 @@ import (
 // as they are.
 type asked struct{ *machine }
 
-func (a asked) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
-	if q.Language.OfHost() {
-		return mq.Answer{}, nil
+func (a asked) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if q.Language.ServedByAgent() {
+		return mq.Response{}, nil
 	}
 	body, err := a.answer(ctx, q)
 	if errors.Is(err, fs.ErrNotExist) {
-		return mq.Answer{}, &mq.NotAnswered{Question: q}
+		return mq.Response{}, &mq.NoResponseError{Query: q}
 	}
 	if err != nil {
-		return mq.Answer{}, &mq.Failed{Question: q, Body: []byte(err.Error())}
+		return mq.Response{}, &mq.QueryError{Query: q, Body: []byte(err.Error())}
 	}
-	return mq.Answer{Body: body, At: a.now}, nil
+	return mq.Response{Body: body, At: a.now}, nil
 }
 
-func (a asked) answer(_ context.Context, q mq.Question) ([]byte, error) {
+func (a asked) answer(_ context.Context, q mq.Query) ([]byte, error) {
 	argv, stdin := []string{"runmqsc", q.QueueManager}, q.Text+"\nend\n"
 	switch q.Language {
 	case mq.MQSC:
 	case mq.CTL:
-		words, err := classify.ControlWords(q.Text)
+		words, err := classify.ControlArgs(q.Text)
 		if err != nil {
 			return nil, err
 		}
@@ -89,11 +89,11 @@ func TestReadExtents(t *testing.T) {
 		m.must(err)
 		restart, media := m.marks()
 		log := facts.Log
-		if log.Type != multi.Linear || log.Management != want || log.Host != multi.HostRunning || log.NotHere != "" ||
+		if log.Type != multi.Linear || log.Management != want || log.Host != multi.HostRunning || log.NotRunningReason != "" ||
 			log.Restart != restart || log.Media != media || log.Primary != 8 || log.Directory != path.Dir(filepath.ToSlash(m.extent("x"))) {
 			t.Errorf("%s: %+v, wanted %s and %s", flag, log, restart, media)
 		}
-		for _, f := range facts.Inventory.Open {
+		for _, f := range facts.Inventory.Findings {
 			if f.Severity == finding.Critical && (want == multi.Manual) {
 				t.Errorf("%s: %s %s", flag, f.Code, f.Text)
 			}

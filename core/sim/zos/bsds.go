@@ -146,9 +146,9 @@ func (l *memberLog) rangesFromLRSN(lrsn uint64) ([]locatedRange, error) {
 }
 
 // logMap returns the BSDS as CSQJU004 prints it.
-func (l *memberLog) logMap() bsds.Print {
+func (l *memberLog) logMap() bsds.Report {
 	g := l.group
-	p := bsds.Print{
+	p := bsds.Report{
 		DataSet: l.bsdsName(1), Version: 2, Member: l.Name, System: g.wallClock(lrsnTime(l.bsds.LRSN)).Time,
 		HighestWritten: rbaOf(l.EndRBA), WrittenAt: lrsnTime(max(l.LastLRSN, l.bsds.LRSN)), HighestOffloaded: rbaOf(0),
 	}
@@ -201,12 +201,12 @@ func (l *memberLog) logMapEntry(dataSet string, r logRange) bsds.Log {
 }
 
 func rbaOf(n uint64) bsds.RBA {
-	rba, _ := bsds.NewRBA(n, bsds.Eight) // every uint64 fits
+	rba, _ := bsds.NewRBA(n, bsds.Width8) // every uint64 fits
 	return rba
 }
 
 func lrsnOf(n uint64) bsds.LRSN {
-	lrsn, _ := bsds.NewLRSN(n&maxLRSN, bsds.Six) // the mask makes it fit
+	lrsn, _ := bsds.NewLRSN(n&maxLRSN, bsds.Width6) // the mask makes it fit
 	return lrsn
 }
 

@@ -153,7 +153,7 @@ func TestQueriesCannotChangeTheGroup(t *testing.T) {
 	for language, text := range map[mq.Language]string{
 		mq.MQSC: "RESET CFSTRUCT(APP1) ACTION(FAIL)", mq.IDCAMS: "DELETE " + archive[strings.Index(archive, "MQ.QM01"):],
 	} {
-		if _, err := r.Ask(t.Context(), mq.Question{Language: language, QueueManager: "QM01", Text: text}); err == nil {
+		if _, err := r.Query(t.Context(), mq.Query{Language: language, QueueManager: "QM01", Text: text}); err == nil {
 			t.Errorf("%s was accepted as a query", text)
 		}
 	}
@@ -168,7 +168,7 @@ func TestDeleteAndMigrate(t *testing.T) {
 	r.put("QM01", 100, 4000)
 	submit := func(language mq.Language, text string, want string) {
 		t.Helper()
-		answer, err := r.Submit(mq.Question{Language: language, QueueManager: "QM01", Text: text})
+		answer, err := r.Submit(mq.Query{Language: language, QueueManager: "QM01", Text: text})
 		r.check(err)
 		r.contains(string(answer.Body), want)
 	}

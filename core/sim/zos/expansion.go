@@ -62,11 +62,11 @@ func (a *Allocation) increment() int64 {
 
 // extend adds one extent.
 func (a *Allocation) extend() error {
-	limit := idcams.MostExtents
+	limit := idcams.MaxExtents
 	if a.ConstraintRemoval {
-		limit = idcams.MostOnVolume * maxVolumes
+		limit = idcams.MaxExtentsPerVolume * maxVolumes
 	}
-	volume := slices.IndexFunc(a.Extents, func(n int) bool { return n < idcams.MostOnVolume })
+	volume := slices.IndexFunc(a.Extents, func(n int) bool { return n < idcams.MaxExtentsPerVolume })
 	switch {
 	case a.extentCount() >= limit:
 		return errExtentLimit

@@ -102,7 +102,7 @@ func (r *rig) contains(got string, want ...string) {
 
 func (r *rig) syslogHas(member string, want ...string) {
 	r.t.Helper()
-	answer, err := r.Ask(r.t.Context(), mq.Question{Language: mq.Syslog, QueueManager: member})
+	answer, err := r.Query(r.t.Context(), mq.Query{Language: mq.Syslog, QueueManager: member})
 	r.check(err)
 	r.contains(string(answer.Body), want...)
 }

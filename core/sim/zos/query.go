@@ -21,27 +21,27 @@ func (g *Group) Target() mq.Target {
 	return t
 }
 
-// Ask implements [mq.Asker] for MQSC DISPLAY commands, LISTCAT, CSQJU004,
+// Query implements [mq.Querier] for MQSC DISPLAY commands, LISTCAT, CSQJU004,
 // SYSLOG and CSQ.ADMIN_B_STRBACKUP. It changes nothing. An inactive member does
 // not answer MQSC, but its BSDS and SYSLOG can be read.
-func (g *Group) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (g *Group) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if err := ctx.Err(); err != nil {
-		return mq.Answer{}, err
+		return mq.Response{}, err
 	}
 	if q.Language != mq.MQSC {
 		return g.answer(g.utility(q))
 	}
 	if cmd, err := classify.ParseMQSC(q.Text); err != nil || cmd.Verb != "DISPLAY" {
-		return mq.Answer{}, &mq.Refused{Question: q, Why: "it is not a DISPLAY command"}
+		return mq.Response{}, &mq.RefusedError{Query: q, Reason: "it is not a DISPLAY command"}
 	}
 	result, err := g.mqsc(q.QueueManager, q.Text, false)
 	if errors.Is(err, engine.ErrStopped) {
-		err = &mq.NotAnswered{Question: q}
+		err = &mq.NoResponseError{Query: q}
 	}
 	return g.answer(result.Lines, err)
 }
 
-func (g *Group) utility(q mq.Question) ([]string, error) {
+func (g *Group) utility(q mq.Query) ([]string, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	m, text := g.member(q.QueueManager), normalize(q.Text)
@@ -51,7 +51,7 @@ func (g *Group) utility(q mq.Question) ([]string, error) {
 		return output.Listcat(catalog, q.Text, g.now()), err
 	case q.Language == mq.Job && text == "CSQJU004" && m != nil:
 		if m.log.bsdsErr != nil {
-			return nil, &mq.Failed{Question: q, Body: []byte("CSQJ201I CSQJU004 UTILITY PROCESSING WAS UNSUCCESSFUL: " + m.log.bsdsErr.Error())}
+			return nil, &mq.QueryError{Query: q, Body: []byte("CSQJ201I CSQJU004 UTILITY PROCESSING WAS UNSUCCESSFUL: " + m.log.bsdsErr.Error())}
 		}
 		return []string{strings.TrimSuffix(m.log.logMap().String(), "\n")}, nil
 	case q.Language == mq.Syslog && m != nil:
@@ -63,16 +63,16 @@ func (g *Group) utility(q mq.Question) ([]string, error) {
 	case q.Language == mq.DB2 && text == facts.BackupTable && g.Spec.IsGroup():
 		return g.backupTable(q)
 	}
-	return nil, &mq.NotAnswered{Question: q}
+	return nil, &mq.NoResponseError{Query: q}
 }
 
-func (g *Group) backupTable(q mq.Question) ([]string, error) {
+func (g *Group) backupTable(q mq.Query) ([]string, error) {
 	reachable := false
 	for _, m := range g.Members {
 		reachable = reachable || !m.DB2Down
 	}
 	if !reachable {
-		return nil, &mq.Failed{Question: q, Body: []byte("DSNE110E DB2P NOT VALID SUBSYSTEM ID, COMMAND TERMINATED")}
+		return nil, &mq.QueryError{Query: q, Body: []byte("DSNE110E DB2P NOT VALID SUBSYSTEM ID, COMMAND TERMINATED")}
 	}
 	var rows []facts.BackupRow
 	for _, s := range g.sortedStructures() {
@@ -86,7 +86,7 @@ func (g *Group) backupTable(q mq.Question) ([]string, error) {
 // Submit sends an MQSC command to the command server, or runs IDCAMS DELETE or
 // TSO HMIGRATE. A rejected command is not an error: the response says so, as on
 // z/OS. The error wraps [engine.ErrStopped] if no member could receive the command.
-func (g *Group) Submit(q mq.Question) (mq.Answer, error) {
+func (g *Group) Submit(q mq.Query) (mq.Response, error) {
 	if q.Language == mq.MQSC {
 		result, err := g.mqsc(q.QueueManager, q.Text, false)
 		return g.answer(result.Lines, err)
@@ -95,18 +95,18 @@ func (g *Group) Submit(q mq.Question) (mq.Answer, error) {
 	defer g.mu.Unlock()
 	switch {
 	case !g.resumed:
-		return mq.Answer{}, ErrSuspended
+		return mq.Response{}, ErrSuspended
 	case q.Language == mq.IDCAMS:
 		return g.answer(g.deleteDataSet(normalize(q.Text)))
 	case q.Language == mq.TSO:
 		return g.answer(g.migrateDataSet(normalize(q.Text)))
 	}
-	return mq.Answer{}, &mq.NotAnswered{Question: q}
+	return mq.Response{}, &mq.NoResponseError{Query: q}
 }
 
-func (g *Group) answer(lines []string, err error) (mq.Answer, error) {
+func (g *Group) answer(lines []string, err error) (mq.Response, error) {
 	if err != nil {
-		return mq.Answer{}, err
+		return mq.Response{}, err
 	}
-	return mq.Answer{Body: []byte(strings.Join(lines, "\n") + "\n"), At: g.now()}, nil
+	return mq.Response{Body: []byte(strings.Join(lines, "\n") + "\n"), At: g.now()}, nil
 }

@@ -146,7 +146,7 @@ func TestSMDSAccess(t *testing.T) {
 		{"STOP SMDSCONN(*) CFSTRUCT(APP1)", "START SMDSCONN(*) CFSTRUCT(APP1) CMDSCOPE(*)"},
 	} {
 		r.ok("QM01", commands[0])
-		if err := r.tryPut("QM01", "Q", oneBlock); !errors.Is(err, ErrSMDSUnavailable) || !r.smds("QM01").Connections[0].Useless() {
+		if err := r.tryPut("QM01", "Q", oneBlock); !errors.Is(err, ErrSMDSUnavailable) || !r.smds("QM01").Connections[0].IsUnusable() {
 			t.Errorf("after %s: %v", commands[0], err)
 		}
 		r.put("QM01", 1, 100) // does not need the data set

@@ -118,7 +118,7 @@ func (l *memberLog) status() facts.Log {
 		status.Offload = "BUSY, allocating archive data set"
 	}
 	for c := 1; c <= bsds.Copies; c++ {
-		status.Copies = append(status.Copies, facts.LogCopy{Copy: c, Full: facts.Of(l.percentFull()), DataSet: l.activeName(c, l.bsds.Current)})
+		status.Copies = append(status.Copies, facts.LogCopy{Copy: c, Full: facts.KnownNumber(l.percentFull()), DataSet: l.activeName(c, l.bsds.Current)})
 	}
 	return status
 }
@@ -177,8 +177,8 @@ func (s *structure) snapshot() facts.Structure {
 	g := s.group
 	f := facts.Structure{
 		Name: s.Name, Type: "APPL", Status: s.status(), FailedAt: g.wallClock(s.FailedAt), OffloadUse: s.offloadUse(),
-		SizeMaxKB: facts.Of(g.Spec.StructureSize >> 10), SizeUsed: facts.Of(s.percentUsed()),
-		EntriesMax: facts.Of(s.maxEntries()), EntriesUsed: facts.Of(s.entries), Connections: g.connections(s.Name, s.failed()),
+		SizeMaxKB: facts.KnownNumber(g.Spec.StructureSize >> 10), SizeUsed: facts.KnownNumber(s.percentUsed()),
+		EntriesMax: facts.KnownNumber(s.maxEntries()), EntriesUsed: facts.KnownNumber(s.entries), Connections: g.connections(s.Name, s.failed()),
 		Defined: facts.Definition{Known: true, Level: numberOf(s.Level), Recover: flagOf(s.Recover), Recauto: flagOf(s.RecAuto), Offload: "NONE"},
 	}
 	switch d := &f.Defined; s.Level {
@@ -186,14 +186,14 @@ func (s *structure) snapshot() facts.Structure {
 		d.Offload = "DB2"
 	case maxCFLevel:
 		d.Conlos, d.Offload, d.DSGroup = s.ConLoss, s.Offload, s.DSGroup
-		d.DSBlock, d.DSBufs, d.DSExpand = facts.Of(s.DSBlock), numberOf(s.DSBufs), flagOf(s.DSExpand)
+		d.DSBlock, d.DSBufs, d.DSExpand = facts.KnownNumber(s.DSBlock), numberOf(s.DSBufs), flagOf(s.DSExpand)
 		for i, rule := range s.Rules {
-			d.Rules[i] = facts.OffloadRule{Size: facts.Of(rule.Size), Threshold: facts.Of(rule.Threshold)}
+			d.Rules[i] = facts.OffloadRule{Size: facts.KnownNumber(rule.Size), Threshold: facts.KnownNumber(rule.Threshold)}
 		}
 	}
 	f.Backup = facts.Backup{Known: s.Recover, Status: f.Status, FailedAt: f.FailedAt, SizeMB: numberOf(0), Start: rbaOf(0), End: rbaOf(0)}
 	if b := s.Backup; b != nil {
-		f.Backup.QueueManager, f.Backup.EndedAt, f.Backup.SizeMB = b.Member, g.wallClock(b.Ended), facts.Of(b.Bytes>>20)
+		f.Backup.QueueManager, f.Backup.EndedAt, f.Backup.SizeMB = b.Member, g.wallClock(b.Ended), facts.KnownNumber(b.Bytes>>20)
 		f.Backup.Start, f.Backup.End, f.Backup.Logs = rbaOf(b.Start), rbaOf(b.End), g.Spec.QueueManagers()
 	} else if f.Status == facts.Active {
 		f.Backup.Status = facts.None
@@ -228,7 +228,7 @@ func (d *smds) snapshot() facts.DataSet {
 			Used: numberOf(d.usedBlocks), Part: numberOf(d.percentUsed()),
 		},
 		Buffers: facts.BufferUsage{
-			Known: true, BlockBytes: facts.Of(d.structure.DSBlock), Total: numberOf(buffers), InUse: numberOf(0), Saved: numberOf(saved), Empty: numberOf(buffers - saved),
+			Known: true, BlockBytes: facts.KnownNumber(d.structure.DSBlock), Total: numberOf(buffers), InUse: numberOf(0), Saved: numberOf(saved), Empty: numberOf(buffers - saved),
 			ReadsSaved: numberOf(p.ReadsSaved * 100 / max(p.Reads, 1)), LowestFree: numberOf(lowestFree),
 			WaitRate: numberOf((p.Waits*100 + max(p.Requests, 1) - 1) / max(p.Requests, 1)), // rounded up, so that any wait shows
 		},
@@ -270,11 +270,11 @@ func (d *smds) connection(m *member) facts.DataSetConnection {
 }
 
 // wallClock returns t in the group's time zone.
-func (g *Group) wallClock(t time.Time) mq.Stamp {
-	return mq.LocalStamp(t.In(g.now().Location()))
+func (g *Group) wallClock(t time.Time) mq.Timestamp {
+	return mq.LocalTimestamp(t.In(g.now().Location()))
 }
 
-func numberOf(n int) facts.Number { return facts.Of(int64(n)) }
+func numberOf(n int) facts.Number { return facts.KnownNumber(int64(n)) }
 
 func flagOf(yes bool) facts.Flag {
 	if yes {

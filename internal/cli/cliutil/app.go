@@ -46,7 +46,7 @@ func (a *App) Service() *service.Service {
 		Hooks: service.Hooks{
 			InvalidConfig:    func(err error) { a.ReportError(err) },
 			TranscriptLoaded: tuneGCForTranscript,
-			BeforeApply:      func() { a.ExtendGrace(agent.DefaultStop) },
+			BeforeApply:      func() { a.ExtendGrace(agent.DefaultStopTimeout) },
 		},
 	}
 }
@@ -99,7 +99,7 @@ func (a *App) ReportFormat() (report.Format, error) {
 // Print writes text to standard output. It escapes control characters, because the
 // text may contain names from files and targets.
 func (a *App) Print(text string) error {
-	if _, err := io.WriteString(a.Stdout, report.Harmless(text)); err != nil {
+	if _, err := io.WriteString(a.Stdout, report.EscapeLines(text)); err != nil {
 		return Failed(fmt.Errorf("writing the result: %w", err))
 	}
 	return nil

@@ -92,7 +92,7 @@ func (a *App) ReportError(err error) int {
 			fmt.Fprintln(a.Stderr, exit.err)
 		}
 	default:
-		fmt.Fprintf(a.Stderr, "mqhk: %s\n", report.Harmless(exit.err.Error()))
+		fmt.Fprintf(a.Stderr, "mqhk: %s\n", report.EscapeLines(exit.err.Error()))
 	}
 	return exit.code
 }

@@ -85,7 +85,7 @@ func describeDataSets(t record.Target) string {
 	text, most := "no shared message data sets", -1
 	changed := slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == string(plugins.KindCommand) })
 	for _, o := range t.Objects {
-		used, err := strconv.Atoi(o.Facts["used_percent"])
+		used, err := strconv.Atoi(o.Attributes["used_percent"])
 		i := slices.IndexFunc(t.Actions, func(a record.Action) bool {
 			return a.Kind == string(plugins.KindCommand) && a.Object == o.Name+"/"+o.Owner
 		})
@@ -93,7 +93,7 @@ func describeDataSets(t record.Target) string {
 			continue
 		}
 		most, text = used, fmt.Sprintf("SMDS of %s is %d%% full", o.Owner, used)
-		if extents, _ := strconv.Atoi(o.Facts["extents"]); extents > 1 {
+		if extents, _ := strconv.Atoi(o.Attributes["extents"]); extents > 1 {
 			text += fmt.Sprintf(" and has grown to %d extents", extents)
 		}
 		if changed {

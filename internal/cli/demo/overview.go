@@ -128,7 +128,7 @@ func runLine(when, target, plugin, result string) string {
 }
 
 // printRun prints the result of a run and saves its report.
-func (s *stage) printRun(f agent.Firing, record record.Record) error {
+func (s *stage) printRun(f agent.ScheduledRun, record record.Record) error {
 	name := f.At.Format("2006-01-02-1504-") + f.Task.Policy.Tasks[0].Name + ".txt"
 	var full strings.Builder
 	if err := report.Write(&full, record, report.Options{Format: report.Text}); err != nil {
@@ -187,8 +187,8 @@ func describeRun(record record.Record) string {
 	case smdsexpand.Name:
 		return describeDataSets(t)
 	}
-	did := agent.DeedsOf(record)
-	noun := mq.Platform(t.Platform).Piece()
+	did := agent.Summarize(record)
+	noun := mq.Platform(t.Platform).SegmentNoun()
 	kept := t.Totals.Segments
 	if t.ReadBack != nil {
 		kept = t.ReadBack.Segments

@@ -135,7 +135,7 @@ func summary(record record.Record) string {
 			saved++
 		}
 	}
-	piece := mq.Platform(t.Platform).Piece()
+	piece := mq.Platform(t.Platform).SegmentNoun()
 	text := fmt.Sprintf("%s deleted, %.1f MiB freed", counted(t.ReadBack.Deleted, piece), float64(t.ReadBack.BytesFreed)/(1<<20))
 	if saved > 0 {
 		text = fmt.Sprintf("%s saved, verified in the store, and %s", counted(saved, piece), text)

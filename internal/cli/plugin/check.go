@@ -61,7 +61,7 @@ type checkedPlugin struct {
 func (a *app) pluginCheck(ctx context.Context, binary string, c trial) error {
 	subject, options := a.subject(binary), conformance.Options{Tree: c.tree}
 	if subject.source.Path != "" {
-		options.Taken = a.Builtins.Names()
+		options.ReservedNames = a.Builtins.Names()
 	}
 	if c.transcript != "" {
 		script, err := transcript.Open(c.transcript)
@@ -79,7 +79,7 @@ func (a *app) pluginCheck(ctx context.Context, binary string, c trial) error {
 			return errors.Join(cliutil.Usage(err), stopped)
 		}
 	} // else the first check says why not
-	checked.Checks = conformance.Try(ctx, subject, options)
+	checked.Checks = conformance.Run(ctx, subject, options)
 	if err := ctx.Err(); err != nil {
 		return cliutil.Exit(cliutil.ExitInterrupted, err)
 	}
@@ -115,12 +115,12 @@ func checkedText(checked checkedPlugin) string {
 	}
 	means := make(map[string]string)
 	for _, check := range conformance.Checks() {
-		means[check.Name] = check.Fails
+		means[check.Name] = check.Impact
 	}
 	for _, v := range checked.Checks {
 		fmt.Fprintf(&b, "%-20s %s", v.Check, v.State)
-		if v.Why != "" {
-			fmt.Fprintf(&b, ": %s", v.Why)
+		if v.SkipReason != "" {
+			fmt.Fprintf(&b, ": %s", v.SkipReason)
 		}
 		b.WriteString("\n")
 		for _, problem := range v.Problems {
@@ -136,8 +136,8 @@ func checkedText(checked checkedPlugin) string {
 // subject finds what is to be tried: a built-in plugin, or a file.
 func (a *app) subject(binary string) hostSubject {
 	s := hostSubject{settings: pluginhost.Settings{
-		StopLimit: 2 * conformance.EndLimit, // the checks see whether it was late
-		Log:       a.Log.Handler(),
+		StopTimeout: 2 * conformance.StopTimeout, // the checks see whether it was late
+		Log:         a.Log.Handler(),
 	}}
 	if slices.Contains(a.Builtins.Names(), binary) {
 		s.source = pluginhost.SelfExec(binary)
@@ -158,7 +158,7 @@ type hostSubject struct {
 }
 
 // Start starts it as a process.
-func (s hostSubject) Start(ctx context.Context, options conformance.StartOptions) (conformance.Running, error) {
+func (s hostSubject) Start(ctx context.Context, options conformance.StartOptions) (conformance.Instance, error) {
 	s.settings.Stdout = options.Stdout
 	process, err := pluginhost.Start(ctx, s.source, s.settings)
 	if err != nil {
@@ -170,8 +170,8 @@ func (s hostSubject) Start(ctx context.Context, options conformance.StartOptions
 // checkedProcess is a process as the checks see it.
 type checkedProcess struct{ *pluginhost.Process }
 
-// Gone tells that the process has ended.
-func (p checkedProcess) Gone() bool {
+// HasExited tells that the process has ended.
+func (p checkedProcess) HasExited() bool {
 	select {
 	case <-p.Exited():
 		return true
@@ -181,18 +181,18 @@ func (p checkedProcess) Gone() bool {
 }
 
 // Plan has the plugin plan.
-func (p checkedProcess) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, events conformance.Events) (plugins.Plan, error) {
+func (p checkedProcess) Plan(ctx context.Context, request plugins.Request, asker mq.Querier, events conformance.Events) (plugins.Plan, error) {
 	return p.Process.Plan(ctx, request, asker, heard(events))
 }
 
 // Confirm asks whether an action was done.
-func (p checkedProcess) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, events conformance.Events) (plugins.Result, error) {
+func (p checkedProcess) Confirm(ctx context.Context, action plugins.Action, asker mq.Querier, events conformance.Events) (plugins.Result, error) {
 	return p.Process.Confirm(ctx, action, asker, heard(events))
 }
 
 // Perform has the plugin do its own action.
-func (p checkedProcess) Perform(ctx context.Context, action plugins.Action, asker mq.Asker, do conformance.Do, events conformance.Events) (plugins.Result, error) {
-	return p.Process.Perform(ctx, action, asker, pluginhost.Do(do), heard(events))
+func (p checkedProcess) Perform(ctx context.Context, action plugins.Action, asker mq.Querier, do conformance.CommandFunc, events conformance.Events) (plugins.Result, error) {
+	return p.Process.Perform(ctx, action, asker, pluginhost.CommandFunc(do), heard(events))
 }
 
 func heard(events conformance.Events) pluginhost.Events {

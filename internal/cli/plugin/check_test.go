@@ -32,14 +32,14 @@ func TestMain(m *testing.M) {
 	}
 	if defect, ok := strings.CutPrefix(os.Args[2], spoiltPrefix); ok {
 		serveSpoilt(defect, func(p plugins.Plugin) { serve.Plugin(p) })
-		fastexit.With(0)
+		fastexit.Exit(0)
 	}
 	cmd := NewServeCommand(newTestApp().App)
 	cmd.SetArgs(os.Args[2:])
 	if err := cmd.Execute(); err != nil {
 		os.Exit(1)
 	}
-	fastexit.With(0)
+	fastexit.Exit(0)
 }
 
 func newTestApp() *app {
@@ -97,14 +97,14 @@ func TestBuiltinsConform(t *testing.T) {
 				var verdicts []conformance.Verdict
 				if !testrun.Nightly() { // run all checks in memory, and only a few on processes
 					synctest.Test(t, func(t *testing.T) {
-						verdicts = conformance.Try(t.Context(), conformance.InMemory(plugin, io.Discard), options)
+						verdicts = conformance.Run(t.Context(), conformance.InMemory(plugin, io.Discard), options)
 					})
 					options.Only = []string{"plan", "standard-output"}
 				}
-				verdicts = append(verdicts, conformance.Try(t.Context(), newTestApp().subject(name), options)...)
+				verdicts = append(verdicts, conformance.Run(t.Context(), newTestApp().subject(name), options)...)
 				for _, v := range verdicts {
 					if v.State == conformance.Failed || v.State == conformance.Skipped && !slices.Contains(mayBeSkipped, v.Check) {
-						t.Errorf("%s %s: %q %s", v.Check, v.State, v.Problems, v.Why)
+						t.Errorf("%s %s: %q %s", v.Check, v.State, v.Problems, v.SkipReason)
 					}
 				}
 			})
@@ -126,7 +126,7 @@ func (spoilt) Describe() plugins.Description {
 }
 
 func (s spoilt) Plan(ctx context.Context, request plugins.Request, h plugins.Host) (plugins.Plan, error) {
-	_, err := h.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: request.Target.Name, Text: "DISPLAY QMSTATUS ALL"})
+	_, err := h.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: request.Target.Name, Text: "DISPLAY QMSTATUS ALL"})
 	plan := plugins.Plan{Objects: []plugins.Object{{Kind: "queue", Name: "A"}, {Kind: "queue", Name: "B"}}}
 	switch s {
 	case "prints":
@@ -179,9 +179,9 @@ func TestSpoiltProcessesFail(t *testing.T) {
 			t.Parallel()
 			subject := hostSubject{
 				source:   pluginhost.Source{Args: []string{"plugin-serve", spoiltPrefix + how}},
-				settings: pluginhost.Settings{StopLimit: 2 * conformance.EndLimit},
+				settings: pluginhost.Settings{StopTimeout: 2 * conformance.StopTimeout},
 			}
-			verdicts := conformance.Try(t.Context(), subject, conformance.Options{Transcript: script, Limit: time.Minute, Only: []string{want.check}})
+			verdicts := conformance.Run(t.Context(), subject, conformance.Options{Transcript: script, Timeout: time.Minute, Only: []string{want.check}})
 			if len(verdicts) != 2 || verdicts[0].State != conformance.Passed {
 				t.Fatalf("%+v", verdicts)
 			}

@@ -93,8 +93,8 @@ func listText(list []registry.Entry) string {
 			origin = ""
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", name, orDash(p.Version), p.State, orDash(p.SHA256), origin)
-		if p.Why != "" {
-			why[i] = "    " + p.Why + "\n"
+		if p.Reason != "" {
+			why[i] = "    " + p.Reason + "\n"
 		}
 		if p.Fix != "" {
 			why[i] += "    to allow it: " + p.Fix + "\n"
@@ -160,7 +160,7 @@ func fieldNotes(f schema.Field) string {
 		notes += ", required"
 	}
 	if f.Default != nil {
-		notes += ", default " + policies.Written(f.Kind, f.Default)
+		notes += ", default " + policies.FormatValue(f.Kind, f.Default)
 	}
 	if len(f.OneOf) > 0 {
 		notes += ", one of " + strings.Join(f.OneOf, " ")
@@ -169,7 +169,7 @@ func fieldNotes(f schema.Field) string {
 }
 
 func (a *app) pluginLockCommand() *cobra.Command {
-	var l registry.Locking
+	var l registry.LockOptions
 	cmd := &cobra.Command{
 		Use:   "lock NAME|FILE...",
 		Short: "Allow plugins to be started, by the hash of their files",
@@ -198,7 +198,7 @@ to the entry that the plugin has. Nothing is started.`,
 
 // pluginLock locks one plugin after the other. What goes wrong with one does
 // not keep the others; the exit status is that of the first.
-func (a *app) pluginLock(ctx context.Context, wanted []string, l registry.Locking) error {
+func (a *app) pluginLock(ctx context.Context, wanted []string, l registry.LockOptions) error {
 	known, err := a.Service().Registry()
 	if err != nil {
 		return err
@@ -206,10 +206,10 @@ func (a *app) pluginLock(ctx context.Context, wanted []string, l registry.Lockin
 	l.Log = a.Log.Handler()
 	changes := make([]registry.Change, 0, len(wanted))
 	var failures []error
-	for _, l.What = range wanted {
+	for _, l.Plugin = range wanted {
 		change, err := known.Lock(ctx, l)
 		if err != nil {
-			failures = append(failures, notLocked(l.What, err))
+			failures = append(failures, notLocked(l.Plugin, err))
 			continue
 		}
 		changes = append(changes, change)

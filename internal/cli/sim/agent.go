@@ -22,7 +22,7 @@ type AgentSimulation struct {
 	Until  time.Time
 	Jobs   []SiteJob // in order of time
 	// OnRun is called after each run. An error ends the simulation.
-	OnRun func(agent.Firing, record.Record) error
+	OnRun func(agent.ScheduledRun, record.Record) error
 
 	now time.Time // the estate's clock catches up with it before a run or job
 }
@@ -46,7 +46,7 @@ func (s *AgentSimulation) Run(ctx context.Context) error {
 	defer stop(nil)
 	err := s.App.Service().WithAgent(ctx, service.Selection{}, func(daemon *agent.Agent) error {
 		fire := daemon.Run
-		daemon.Run = func(ctx context.Context, f agent.Firing) (record.Record, error) {
+		daemon.Run = func(ctx context.Context, f agent.ScheduledRun) (record.Record, error) {
 			record, err := s.fire(ctx, f, fire)
 			if err != nil {
 				stop(fmt.Errorf("task %s at %s: %w", f.Task.Name(), f.Key, err))
@@ -80,7 +80,7 @@ func (s *AgentSimulation) Run(ctx context.Context) error {
 }
 
 // fire performs one run at the current time.
-func (s *AgentSimulation) fire(ctx context.Context, f agent.Firing, run agent.Runner) (record.Record, error) {
+func (s *AgentSimulation) fire(ctx context.Context, f agent.ScheduledRun, run agent.Runner) (record.Record, error) {
 	if err := s.catchUp(ctx); err != nil {
 		return record.Record{}, err
 	}

@@ -36,7 +36,7 @@ func Main() {
 		path = os.Args[0]
 	}
 	if code, ok := Run(filepath.Dir(path), os.Args, os.Stdin, os.Stdout, os.Stderr); ok {
-		fastexit.With(code)
+		fastexit.Exit(code)
 	}
 }
 
@@ -175,9 +175,9 @@ func (c *call) run(behaviour Behaviour, command func(*call) int) int {
 	switch behaviour {
 	case German:
 		text = german.Replace(text)
-	case Another:
+	case WrongManager:
 		text = strings.ReplaceAll(text, c.managerName(), "OTHER")
-	case Half, Killed:
+	case Truncated, Killed:
 		text = text[:len(text)/2]
 	}
 	_, _ = io.WriteString(out, text)

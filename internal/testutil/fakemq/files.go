@@ -20,7 +20,7 @@ func (h *Host) Create(m Manager) (Manager, error) {
 	m.LogType, m.Management = cmp.Or(m.LogType, "LINEAR"), cmp.Or(m.Management, "Manual")
 	m.Bytes = cmp.Or(m.Bytes, 65536)
 	m.Data, m.Log = filepath.Join(h.Root, "qmgrs", dirName), filepath.Join(h.Root, "log", dirName)
-	for _, dir := range []string{filepath.Join(m.Data, "errors"), m.Active()} {
+	for _, dir := range []string{filepath.Join(m.Data, "errors"), m.ActiveDir()} {
 		if err := os.MkdirAll(dir, 0o770); err != nil {
 			return m, err
 		}
@@ -52,14 +52,14 @@ func (h *Host) Create(m Manager) (Manager, error) {
 }
 
 // ActiveDir returns the directory of the extents.
-func (m Manager) Active /*rename:Active:ActiveDir*/ () string { return filepath.Join(m.Log, "active") }
+func (m Manager) ActiveDir() string { return filepath.Join(m.Log, "active") }
 
 func reuseName(number int) string { return "R" + mq.ExtentName(number)[1:] }
 
 // writeExtent creates a sparse file. It begins with its own name, so that no two extents
 // are equal.
 func (m Manager) writeExtent(name string) error {
-	file := filepath.Join(m.Active(), name)
+	file := filepath.Join(m.ActiveDir(), name)
 	if err := os.WriteFile(file, []byte(m.Name+" "+name+"\n"), 0o660); err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (m Manager) writeExtent(name string) error {
 
 // Extents returns the sorted names in the directory of the extents.
 func (m Manager) Extents() ([]string, error) {
-	entries, err := os.ReadDir(m.Active())
+	entries, err := os.ReadDir(m.ActiveDir())
 	var names []string
 	for _, e := range entries {
 		names = append(names, e.Name())
@@ -112,7 +112,7 @@ func (m *Manager) reuseExtents() error {
 		if needed || m.Management == "Archive" && !slices.Contains(m.Reported, number) {
 			continue
 		}
-		if err := os.Rename(filepath.Join(m.Active(), name), filepath.Join(m.Active(), reuseName(number))); err != nil {
+		if err := os.Rename(filepath.Join(m.ActiveDir(), name), filepath.Join(m.ActiveDir(), reuseName(number))); err != nil {
 			return err
 		}
 		m.Reuse = append(m.Reuse, number)

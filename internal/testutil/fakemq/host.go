@@ -24,16 +24,16 @@ import (
 
 // Manager is the state of a fake queue manager.
 type Manager struct {
-	Name                                    string
-	ID                                      string // QMID; derived from Name by default
-	Ended                                   bool
-	Status                                  string // for dspmq; Running or Ended normally by default
-	LogType                                 string // LINEAR by default
-	Management                              string // Manual by default
-	Older/*rename:Older:IsOldVersion*/ bool // before 9.0.2: no ARCHLOG, LOGTYPE or message severities
-	Mute/*rename:Mute:OmitsExtents*/ bool   // omit CURRLOG, RECLOG and MEDIALOG
-	Begun/*rename:Begun:LogStart*/ string   // optional LOGSTRDA(...) LOGSTRTI(...), reported since 9.3.2
-	Bytes                                   int64 // size of an extent; 65536 by default
+	Name         string
+	ID           string // QMID; derived from Name by default
+	Ended        bool
+	Status       string // for dspmq; Running or Ended normally by default
+	LogType      string // LINEAR by default
+	Management   string // Manual by default
+	IsOldVersion bool   // before 9.0.2: no ARCHLOG, LOGTYPE or message severities
+	OmitsExtents bool   // omit CURRLOG, RECLOG and MEDIALOG
+	LogStart     string // optional LOGSTRDA(...) LOGSTRTI(...), reported since 9.3.2
+	Bytes        int64  // size of an extent; 65536 by default
 
 	// Extent numbers. First is the oldest that Create writes.
 	First, Current, Restart, Media int
@@ -58,18 +58,18 @@ type Behaviour string
 
 // The faults.
 const (
-	German                                           Behaviour   = "german" // responds in German
-	Half/*rename:Half:Truncated*/ Behaviour          = "half"    // prints half the response and exits normally
-	Garbage                                          Behaviour   = "garbage" // prints binary garbage
-	Another/*rename:Another:WrongManager*/ Behaviour = "another" // responds as another queue manager
-	Refusing                                         Behaviour   = "refusing" // exit code 10, AMQ8135
-	Failing                                          Behaviour   = "failing"  // exit code 20, AMQ8146
-	Hanging                                          Behaviour   = "hanging"  // never exits
-	IgnoringSignals                                  Behaviour   = "stubborn" // never exits, even on SIGTERM
-	Trickling                                        Behaviour   = "dripping" // prints single bytes forever
-	Flooding                                         Behaviour   = "flooding" // prints large blocks forever
-	Forking                                          Behaviour   = "forking"  // responds, but leaves a child that holds its output open
-	Killed                                           Behaviour   = "killed"   // is killed after half the response
+	German          Behaviour = "german"   // responds in German
+	Truncated       Behaviour = "half"     // prints half the response and exits normally
+	Garbage         Behaviour = "garbage"  // prints binary garbage
+	WrongManager    Behaviour = "another"  // responds as another queue manager
+	Refusing        Behaviour = "refusing" // exit code 10, AMQ8135
+	Failing         Behaviour = "failing"  // exit code 20, AMQ8146
+	Hanging         Behaviour = "hanging"  // never exits
+	IgnoringSignals Behaviour = "stubborn" // never exits, even on SIGTERM
+	Trickling       Behaviour = "dripping" // prints single bytes forever
+	Flooding        Behaviour = "flooding" // prints large blocks forever
+	Forking         Behaviour = "forking"  // responds, but leaves a child that holds its output open
+	Killed          Behaviour = "killed"   // is killed after half the response
 )
 
 // Host is a directory tree that imitates an MQ installation.
@@ -112,7 +112,7 @@ func New(root string) (*Host, error) {
 }
 
 // SetBehaviour sets the behaviour of later calls of a command.
-func (h *Host) Behave /*rename:Behave:SetBehaviour*/ (command string, b Behaviour) error {
+func (h *Host) SetBehaviour(command string, b Behaviour) error {
 	return updateState(h.Bin, func(s *state) error {
 		s.Behaviours[command] = b
 		return nil

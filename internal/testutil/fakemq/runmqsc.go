@@ -36,7 +36,7 @@ func runmqsc(c *call) int {
 
 // message formats a message. Old versions omit the severity.
 func (m *Manager) message(id, text string) string {
-	if m.Older {
+	if m.IsOldVersion {
 		id = id[:len("AMQ0000")]
 	}
 	return id + ": " + text
@@ -131,13 +131,13 @@ func (m *Manager) displayStatus(out io.Writer) bool {
 	attributes := []string{
 		"QMNAME(" + m.Name + ")", "TYPE(QMGR)", "STATUS(RUNNING)", "CONNS(24)", "CMDSERV(RUNNING)", "CHINIT(RUNNING)",
 		"STANDBY(NOPERMIT)", "INSTNAME(Installation1)", "STARTDA(2026-05-27)", "STARTTI(06.00.00)",
-		"LOGPATH(" + m.Active() + string(filepath.Separator) + ")",
+		"LOGPATH(" + m.ActiveDir() + string(filepath.Separator) + ")",
 	}
-	if !m.Mute {
+	if !m.OmitsExtents {
 		attributes = append(attributes, "CURRLOG("+extentOrBlank(m.Current, isLinear)+")", "RECLOG("+extentOrBlank(m.Restart, isLinear)+")", "MEDIALOG("+extentOrBlank(m.Media, isLinear)+")")
 	}
-	attributes = append(attributes, strings.Fields(m.Begun)...)
-	if !m.Older {
+	attributes = append(attributes, strings.Fields(m.LogStart)...)
+	if !m.IsOldVersion {
 		waiting, err := m.archLog()
 		if err != nil {
 			fmt.Fprintln(out, err)

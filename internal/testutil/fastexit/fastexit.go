@@ -5,7 +5,7 @@ package fastexit
 import "os"
 
 // Exit ends the process with the given status.
-func With /*rename:With:Exit*/ (status int) {
+func Exit(status int) {
 	rawExit(status)
 	os.Exit(status)
 }

@@ -16,10 +16,10 @@ import (
 )
 
 // Host is a [plugins.Host] that forwards queries and discards progress and logs.
-type Host struct{ mq.Asker }
+type Host struct{ mq.Querier }
 
 // NewHost returns a Host that forwards queries to querier.
-func NewHost(querier mq.Asker) Host { return Host{querier} }
+func NewHost(querier mq.Querier) Host { return Host{querier} }
 
 // Progress implements [plugins.Host].
 func (Host) Progress(int64, int64, string) {}
@@ -32,19 +32,19 @@ func SilentHost() Host { return Host{silentQuerier{}} }
 
 type silentQuerier struct{}
 
-func (silentQuerier) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (silentQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if err := ctx.Err(); err != nil {
-		return mq.Answer{}, err
+		return mq.Response{}, err
 	}
-	return mq.Answer{}, &mq.NotAnswered{Question: q}
+	return mq.Response{}, &mq.NoResponseError{Query: q}
 }
 
 // Bundled holds the retention rules and stores of the three bundled policies for
 // Multiplatforms: conservative, fast-startup and aggressive.
 var Bundled = [3]plugins.Request{
-	{Promise: recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved, MaxDeletes: 500, MaxPercent: 90}},
-	{Promise: recovery.Promise{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved, MaxDeletes: 500}, Store: "vault"},
-	{Promise: recovery.Promise{Strategy: recovery.Aggressive, Unsaved: recovery.SaveUnsaved, MaxDeletes: 500}, Store: "vault"},
+	{Retention: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved, MaxDeletes: 500, MaxPercent: 90}},
+	{Retention: recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved, MaxDeletes: 500}, Store: "vault"},
+	{Retention: recovery.RetentionRule{Strategy: recovery.Aggressive, Unsaved: recovery.SaveUnsaved, MaxDeletes: 500}, Store: "vault"},
 }
 
 // Parse parses a transcript that has no includes.
@@ -84,7 +84,7 @@ func Text(plan plugins.Plan, code finding.Code) string {
 // Severity returns the highest severity of the findings with a code, or "" if there
 // are none.
 func Severity(plan plugins.Plan, code finding.Code) string {
-	severity, ok := finding.Worst(slices.DeleteFunc(Findings(plan), func(f finding.Finding) bool { return f.Code != code }))
+	severity, ok := finding.MaxSeverity(slices.DeleteFunc(Findings(plan), func(f finding.Finding) bool { return f.Code != code }))
 	if !ok {
 		return ""
 	}
@@ -132,8 +132,8 @@ func Actions(plan plugins.Plan) string {
 		if a.Segment.Name != "" {
 			text += " " + ShortName(a.Segment.Name)
 		}
-		if len(a.After) > 0 {
-			text += " after " + strings.Join(a.After, " ")
+		if len(a.DependsOn) > 0 {
+			text += " after " + strings.Join(a.DependsOn, " ")
 		}
 		list = append(list, text)
 	}

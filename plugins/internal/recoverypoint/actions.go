@@ -23,7 +23,7 @@ func (b *ActionBuilder) Add(kind plugins.Kind, segment recovery.Segment, reason 
 		Object:       b.Object(segment.ID),
 		Segment:      segment.ID,
 		Fingerprint:  segment.Fingerprint,
-		After:        after,
+		DependsOn:    after,
 		Reason:       reason,
 	}
 	if kind == plugins.KindArchive {
@@ -40,7 +40,7 @@ func (b *ActionBuilder) Add(kind plugins.Kind, segment recovery.Segment, reason 
 func (b ActionBuilder) Deletes(manager recovery.ManagerDecision) []plugins.Action {
 	previous := ""
 	for i, verdict := range manager.Verdicts {
-		if !verdict.Kind.Goes() {
+		if !verdict.Kind.Deletes() {
 			continue
 		}
 		segment := manager.Inventory.Segments[i]

@@ -42,7 +42,7 @@ func (o Observation) Result(check func() (plugins.State, string)) plugins.Result
 	case stopped != "":
 		return plugins.Result{State: plugins.Failed, Evidence: evidence + "; " + stopped}
 	}
-	return plugins.Result{State: plugins.Pending, After: PollInterval, Evidence: evidence}
+	return plugins.Result{State: plugins.Pending, PollAfter: PollInterval, Evidence: evidence}
 }
 
 // EncodeItems encodes key-value pairs as action items of the form "key value", omitting

@@ -23,7 +23,7 @@ type ImagePlanner struct {
 	// NewSegments counts the segments started since a run first saw the media recovery
 	// point in its current position. Images of deep queues fill several segments and
 	// the recovery point is at their start, so those must not trigger new images.
-	NewSegments func(media recovery.Need) int
+	NewSegments func(media recovery.RequiredRange) int
 	// Space returns the space of the storage that holds the log.
 	Space func() (observe.PoolSpace, error)
 	// Actions returns the commands that record the images.
@@ -76,7 +76,7 @@ func (p ImagePlanner) Plan(ctx context.Context, decision recovery.Decision, requ
 // skipReason returns why images would be harmful or useless, or "" if they may help.
 func (p ImagePlanner) skipReason(ctx context.Context, decision recovery.Decision, request plugins.Request, host plugins.Host) string {
 	inventory := decision.Managers[0].Inventory
-	for _, f := range slices.Concat(inventory.Open, decision.Findings) {
+	for _, f := range slices.Concat(inventory.Findings, decision.Findings) {
 		if f.Severity == finding.Critical || slices.Contains(p.Blockers, f.Code) {
 			return fmt.Sprintf("resolve %s first (%s)", f.Code, f.Text)
 		}
@@ -97,7 +97,7 @@ func (p ImagePlanner) skipReason(ctx context.Context, decision recovery.Decision
 	// Images free nothing if something else needs the log from as far back. Holds and
 	// replays do not move, and the restart recovery point moves with the images'
 	// checkpoint only as far as the oldest unit of work.
-	for _, need := range inventory.Needs {
+	for _, need := range inventory.Required {
 		switch {
 		case need.From > media.From:
 		case need.Kind == recovery.Hold || need.Kind == recovery.Replay:
@@ -108,7 +108,7 @@ func (p ImagePlanner) skipReason(ctx context.Context, decision recovery.Decision
 		default:
 			for _, pin := range observe.ReadPins(ctx, host, request.Target) {
 				if pin.Kind == recovery.Restart && pin.Segment == need.Name {
-					return fmt.Sprintf("the %s is as old as the media recovery point and is held by %s", p.RestartPoint, pin.What)
+					return fmt.Sprintf("the %s is as old as the media recovery point and is held by %s", p.RestartPoint, pin.Description)
 				}
 			}
 		}
@@ -121,7 +121,7 @@ func (t Terms) freedByImages(manager recovery.ManagerDecision, request plugins.R
 	if manager.Inventory.Remover != recovery.ByHousekeeper {
 		return finding.New(finding.AfterImages, "%s: the queue manager itself removes the %s that the images make superfluous", request.Target.Name, humanize.Plural(t.Segment))
 	}
-	now, later := Deletable(manager), Deletable(DecideAfterImages(manager.Inventory, request.Promise))
+	now, later := Deletable(manager), Deletable(DecideAfterImages(manager.Inventory, request.Retention))
 	var present int
 	var bytesNow, bytesLater int64
 	for _, s := range manager.Inventory.Segments {
@@ -150,9 +150,9 @@ func (t Terms) freedByImages(manager recovery.ManagerDecision, request plugins.R
 // because the images may fill several segments. Except under the conservative strategy,
 // unsaved segments are not held: one that a recovery still needs is archived and then
 // deleted.
-func DecideAfterImages(inventory recovery.Inventory, rule recovery.Promise) recovery.ManagerDecision {
+func DecideAfterImages(inventory recovery.Inventory, rule recovery.RetentionRule) recovery.ManagerDecision {
 	inventory.Segments = slices.Clone(inventory.Segments)
-	inventory.Needs = slices.Clone(inventory.Needs)
+	inventory.Required = slices.Clone(inventory.Required)
 	next := recovery.Segment{ID: recovery.SegmentID{QueueManager: inventory.QueueManager}, State: recovery.Current, From: 1, To: 1}
 	for i := range inventory.Segments {
 		s := &inventory.Segments[i]
@@ -162,8 +162,8 @@ func DecideAfterImages(inventory recovery.Inventory, rule recovery.Promise) reco
 		}
 	}
 	inventory.Segments = append(inventory.Segments, next)
-	for i := range inventory.Needs {
-		if need := &inventory.Needs[i]; need.Kind != recovery.Hold {
+	for i := range inventory.Required {
+		if need := &inventory.Required[i]; need.Kind != recovery.Hold {
 			need.From, need.Name = next.From, ""
 		}
 	}
@@ -179,7 +179,7 @@ func DecideAfterImages(inventory recovery.Inventory, rule recovery.Promise) reco
 func Deletable(manager recovery.ManagerDecision) map[recovery.SegmentID]bool {
 	found := make(map[recovery.SegmentID]bool)
 	for i, v := range manager.Verdicts {
-		if v.Kind.Goes() {
+		if v.Kind.Deletes() {
 			found[manager.Inventory.Segments[i].ID] = true
 		}
 	}

@@ -34,15 +34,15 @@ func drawInventory(t *rapid.T) recovery.Inventory {
 	if rapid.Bool().Draw(t, "one never attached") {
 		inv.Segments = append(inv.Segments, recovery.Segment{ID: recovery.SegmentID{Name: "EMPTY"}, From: recovery.Position(n + 1), To: recovery.Position(n + 1), State: recovery.Empty})
 	}
-	kinds := []recovery.NeedKind{recovery.Restart, recovery.Media, recovery.Published, recovery.Restart, recovery.Media, recovery.UnitOfWork, recovery.Hold}
+	kinds := []recovery.RangeKind{recovery.Restart, recovery.Media, recovery.Published, recovery.Restart, recovery.Media, recovery.UnitOfWork, recovery.Hold}
 	for _, kind := range kinds[rapid.IntRange(0, 2).Draw(t, "first kind"):rapid.IntRange(3, len(kinds)).Draw(t, "last kind")] {
-		inv.Needs = append(inv.Needs, recovery.Need{Kind: kind, From: recovery.Position(rapid.IntRange(1, n).Draw(t, kind.String()))})
+		inv.Required = append(inv.Required, recovery.RequiredRange{Kind: kind, From: recovery.Position(rapid.IntRange(1, n).Draw(t, kind.String()))})
 	}
 	return inv
 }
 
-func drawRule(t *rapid.T) recovery.Promise {
-	return recovery.Promise{
+func drawRule(t *rapid.T) recovery.RetentionRule {
+	return recovery.RetentionRule{
 		Strategy:   rapid.SampledFrom([]recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive}).Draw(t, "strategy"),
 		Unsaved:    rapid.SampledFrom([]recovery.Unsaved{recovery.HoldUnsaved, recovery.SaveUnsaved, recovery.DeleteUnsaved}).Draw(t, "unsaved"),
 		Margin:     rapid.IntRange(0, 2).Draw(t, "margin"),
@@ -60,7 +60,7 @@ func TestDecideAfterImagesIsUpperBound(t *testing.T) {
 		bound := Deletable(DecideAfterImages(inv, rule))
 		now := Deletable(recovery.Decide([]recovery.Inventory{inv}, rule).Managers[0])
 		later := inv
-		later.Segments, later.Needs = nil, nil
+		later.Segments, later.Required = nil, nil
 		for _, s := range inv.Segments {
 			switch {
 			case s.State == recovery.Current:
@@ -80,11 +80,11 @@ func TestDecideAfterImagesIsUpperBound(t *testing.T) {
 			}
 			later.Segments = append(later.Segments, s)
 		}
-		for _, need := range inv.Needs {
+		for _, need := range inv.Required {
 			if need.Kind != recovery.Hold {
 				need.From = recovery.Position(rapid.Uint64Range(uint64(need.From), uint64(last)+1).Draw(t, "moved"))
 			}
-			later.Needs = append(later.Needs, need)
+			later.Required = append(later.Required, need)
 		}
 		deletableLater := Deletable(recovery.Decide([]recovery.Inventory{later}, rule).Managers[0])
 		for _, s := range inv.Segments {

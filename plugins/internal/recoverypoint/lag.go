@@ -25,14 +25,14 @@ func hasRecords(s recovery.Segment) bool {
 // behind the current one. If the queue manager publishes only the older of its two
 // recovery points, that is taken as the media recovery point, since the restart recovery
 // point is rarely older.
-func Oldest(inventory recovery.Inventory, kind recovery.NeedKind) (need recovery.Need, behind int, known bool) {
-	for _, n := range inventory.Needs {
+func Oldest(inventory recovery.Inventory, kind recovery.RangeKind) (need recovery.RequiredRange, behind int, known bool) {
+	for _, n := range inventory.Required {
 		if n.Kind == kind && (!known || n.From < need.From) {
 			need, known = n, true
 		}
 	}
 	if !known && kind == recovery.Media {
-		for _, n := range inventory.Needs {
+		for _, n := range inventory.Required {
 			if n.Kind == recovery.Published {
 				need, known = n, true
 			}
@@ -48,7 +48,7 @@ func Oldest(inventory recovery.Inventory, kind recovery.NeedKind) (need recovery
 
 // UnchangedSince returns the time since which earlier runs have seen a recovery point in
 // its current segment.
-func UnchangedSince(seen []observe.Sighting, need recovery.Need) (time.Time, bool) {
+func UnchangedSince(seen []observe.PastPoint, need recovery.RequiredRange) (time.Time, bool) {
 	var since time.Time
 	for i := len(seen) - 1; i >= 0; i-- {
 		if seen[i].Kind != need.Kind {
@@ -80,12 +80,12 @@ const maxListed = 5
 // PinFindings reports what holds a lagging recovery point back: units of work for restart
 // recovery, queues for media recovery. pointName is the platform's term, such as "startup
 // recovery point".
-func PinFindings(target, pointName string, kind recovery.NeedKind, need recovery.Need, pins []observe.Pin) []finding.Finding {
+func PinFindings(target, pointName string, kind recovery.RangeKind, need recovery.RequiredRange, pins []observe.Pin) []finding.Finding {
 	matching := slices.DeleteFunc(slices.Clone(pins), func(p observe.Pin) bool { return p.Kind != kind || p.Segment != need.Name })
 	if len(matching) == 0 {
 		return nil
 	}
-	code, names := finding.PinnedByUnit, listPins(matching, "more unit", " of work")
+	code, names := finding.PinnedByUnitOfWork, listPins(matching, "more unit", " of work")
 	if kind == recovery.Media {
 		code, names = finding.PinnedByQueue, listQueues(matching)
 	}
@@ -113,7 +113,7 @@ func listQueues(pins []observe.Pin) []string {
 func listPins(pins []observe.Pin, noun, suffix string) []string {
 	var names []string
 	for _, p := range pins[:min(len(pins), maxListed)] {
-		names = append(names, p.What)
+		names = append(names, p.Description)
 	}
 	return append(names, countItem(len(pins)-len(names), noun, suffix)...)
 }

@@ -22,15 +22,15 @@ func TestFormatAge(t *testing.T) {
 // The deepest queues are named; if there are many, empty ones are only counted.
 func TestPinFindings(t *testing.T) {
 	queue := func(name string, depth int) observe.Pin {
-		return observe.Pin{Kind: recovery.Media, Segment: "AMQA000003", What: name, Depth: depth}
+		return observe.Pin{Kind: recovery.Media, Segment: "AMQA000003", Description: name, Depth: depth}
 	}
 	unit := func(name string) observe.Pin {
-		return observe.Pin{Kind: recovery.Restart, Segment: "AMQA000003", What: name}
+		return observe.Pin{Kind: recovery.Restart, Segment: "AMQA000003", Description: name}
 	}
 	empty := []observe.Pin{queue("e1", 0), queue("e2", 0), queue("e3", 0), queue("e4", 0), queue("e5", 0)}
-	elsewhere := observe.Pin{Kind: recovery.Media, Segment: "AMQA000004", What: "elsewhere", Depth: 9}
+	elsewhere := observe.Pin{Kind: recovery.Media, Segment: "AMQA000004", Description: "elsewhere", Depth: 9}
 	tests := []struct {
-		kind recovery.NeedKind
+		kind recovery.RangeKind
 		pins []observe.Pin
 		code finding.Code
 		want string // empty for no finding
@@ -41,13 +41,13 @@ func TestPinFindings(t *testing.T) {
 		{recovery.Media, append([]observe.Pin{queue("a", 1), queue("?", -1), queue("b", 2)}, empty...), finding.PinnedByQueue, "b, a, ?, 5 more queues without messages"},
 		{recovery.Media, []observe.Pin{queue("a", 1), queue("b", 2), queue("c", 3), queue("d", 4), queue("e", 5), queue("f", 6)}, finding.PinnedByQueue, "f, e, d, c, b, 1 more queue with messages"},
 		{recovery.Media, []observe.Pin{queue("a", 1), queue("b", 2), queue("c", 3), queue("d", 4), queue("e", 5), queue("z", 0)}, finding.PinnedByQueue, "e, d, c, b, a, 1 more queue without messages"},
-		{recovery.Restart, []observe.Pin{unit("u"), queue("a", 1)}, finding.PinnedByUnit, "u"},
-		{recovery.Restart, []observe.Pin{unit("1"), unit("2"), unit("3"), unit("4"), unit("5"), unit("6"), unit("7")}, finding.PinnedByUnit, "1, 2, 3, 4, 5, 2 more units of work"},
+		{recovery.Restart, []observe.Pin{unit("u"), queue("a", 1)}, finding.PinnedByUnitOfWork, "u"},
+		{recovery.Restart, []observe.Pin{unit("1"), unit("2"), unit("3"), unit("4"), unit("5"), unit("6"), unit("7")}, finding.PinnedByUnitOfWork, "1, 2, 3, 4, 5, 2 more units of work"},
 		{recovery.Restart, empty, "", ""},
 		{recovery.Media, nil, "", ""},
 	}
 	for _, test := range tests {
-		found := PinFindings("QM1", "media recovery point", test.kind, recovery.Need{Name: "AMQA000003"}, test.pins)
+		found := PinFindings("QM1", "media recovery point", test.kind, recovery.RequiredRange{Name: "AMQA000003"}, test.pins)
 		if len(found) == 0 && test.want == "" {
 			continue
 		}

@@ -40,7 +40,7 @@ type ImageSize struct {
 //     uncompressed, because media recovery restores them from it.
 //
 // noun is the platform's term for a segment: "receiver" or "extent".
-func EstimateImageSize(ctx context.Context, querier mq.Asker, target mq.Target, inventory recovery.Inventory, noun string) (ImageSize, error) {
+func EstimateImageSize(ctx context.Context, querier mq.Querier, target mq.Target, inventory recovery.Inventory, noun string) (ImageSize, error) {
 	loads, err := observe.ReadQueueLoads(ctx, querier, target)
 	if err != nil {
 		return ImageSize{}, err
@@ -70,11 +70,11 @@ func queueBound(loads []observe.QueueLoad) int64 {
 			continue
 		}
 		bound := unknownSize
-		if q.File >= 0 {
-			bound = sum(q.File, perFile)
+		if q.FileBytes >= 0 {
+			bound = sum(q.FileBytes, perFile)
 		}
-		if q.Longest >= 0 {
-			bound = minKnown(bound, product(q.Depth, sum(q.Longest, perMessage)))
+		if q.MaxMsgLen >= 0 {
+			bound = minKnown(bound, product(q.Depth, sum(q.MaxMsgLen, perMessage)))
 		}
 		if bound == unknownSize {
 			return unknownSize

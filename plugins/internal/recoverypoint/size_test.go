@@ -18,13 +18,13 @@ func TestQueueBound(t *testing.T) {
 		loads []observe.QueueLoad
 		want  int64
 	}{
-		{"empty queue", []observe.QueueLoad{{Name: "A", File: -1, Longest: -1}}, 0},
-		{"by its file", []observe.QueueLoad{{Depth: 100, File: 2 << 20, Longest: 4 << 20}}, 3 << 20},
-		{"by its longest message", []observe.QueueLoad{{Depth: 2, File: 8 << 20, Longest: 1000}}, 2 * 2024},
-		{"by its file alone", []observe.QueueLoad{{Depth: 2, File: 0, Longest: -1}}, 1 << 20},
-		{"two", []observe.QueueLoad{{Depth: 1, File: -1, Longest: 0}, {Depth: 1, File: -1, Longest: 76}}, 2124},
-		{"one without size information", []observe.QueueLoad{{Depth: 1, File: 1, Longest: 1}, {Depth: 1, File: -1, Longest: -1}}, unknownSize},
-		{"overflow", []observe.QueueLoad{{Depth: 1 << 62, File: -1, Longest: 1 << 62}, {Depth: 3, File: -1, Longest: 1 << 61}}, maxSize},
+		{"empty queue", []observe.QueueLoad{{Name: "A", FileBytes: -1, MaxMsgLen: -1}}, 0},
+		{"by its file", []observe.QueueLoad{{Depth: 100, FileBytes: 2 << 20, MaxMsgLen: 4 << 20}}, 3 << 20},
+		{"by its longest message", []observe.QueueLoad{{Depth: 2, FileBytes: 8 << 20, MaxMsgLen: 1000}}, 2 * 2024},
+		{"by its file alone", []observe.QueueLoad{{Depth: 2, FileBytes: 0, MaxMsgLen: -1}}, 1 << 20},
+		{"two", []observe.QueueLoad{{Depth: 1, FileBytes: -1, MaxMsgLen: 0}, {Depth: 1, FileBytes: -1, MaxMsgLen: 76}}, 2124},
+		{"one without size information", []observe.QueueLoad{{Depth: 1, FileBytes: 1, MaxMsgLen: 1}, {Depth: 1, FileBytes: -1, MaxMsgLen: -1}}, unknownSize},
+		{"overflow", []observe.QueueLoad{{Depth: 1 << 62, FileBytes: -1, MaxMsgLen: 1 << 62}, {Depth: 3, FileBytes: -1, MaxMsgLen: 1 << 61}}, maxSize},
 	}
 	for _, test := range tests {
 		if got := queueBound(test.loads); got != test.want {
@@ -41,18 +41,18 @@ func TestLogBound(t *testing.T) {
 		}
 		return list
 	}
-	media := []recovery.Need{{Kind: recovery.Media, From: 2}, {Kind: recovery.Restart, From: 1}}
+	media := []recovery.RequiredRange{{Kind: recovery.Media, From: 2}, {Kind: recovery.Restart, From: 1}}
 	tests := []struct {
 		name string
 		inv  recovery.Inventory
 		want int64
 	}{
-		{"since the media recovery point", recovery.Inventory{Segments: segments(recovery.Saved, recovery.Online, recovery.Saved, recovery.Current, recovery.Empty), Needs: media}, 2 + 4 + 8},
-		{"older segments are ignored", recovery.Inventory{Segments: segments(recovery.Absent, recovery.Online, recovery.Current), Needs: media}, 2 + 4},
-		{"missing segment", recovery.Inventory{Segments: segments(recovery.Saved, recovery.Absent, recovery.Current), Needs: media}, unknownSize},
-		{"segment with freed storage", recovery.Inventory{Segments: segments(recovery.Saved, recovery.Freed, recovery.Current), Needs: media}, unknownSize},
-		{"one has no size", recovery.Inventory{Segments: []recovery.Segment{{From: 2, State: recovery.Current}}, Needs: media}, unknownSize},
-		{"no media point", recovery.Inventory{Segments: segments(recovery.Current), Needs: media[1:]}, unknownSize},
+		{"since the media recovery point", recovery.Inventory{Segments: segments(recovery.Saved, recovery.Online, recovery.Saved, recovery.Current, recovery.Empty), Required: media}, 2 + 4 + 8},
+		{"older segments are ignored", recovery.Inventory{Segments: segments(recovery.Absent, recovery.Online, recovery.Current), Required: media}, 2 + 4},
+		{"missing segment", recovery.Inventory{Segments: segments(recovery.Saved, recovery.Absent, recovery.Current), Required: media}, unknownSize},
+		{"segment with freed storage", recovery.Inventory{Segments: segments(recovery.Saved, recovery.Freed, recovery.Current), Required: media}, unknownSize},
+		{"one has no size", recovery.Inventory{Segments: []recovery.Segment{{From: 2, State: recovery.Current}}, Required: media}, unknownSize},
+		{"no media point", recovery.Inventory{Segments: segments(recovery.Current), Required: media[1:]}, unknownSize},
 	}
 	for _, test := range tests {
 		if got := logBound(test.inv); got != test.want {

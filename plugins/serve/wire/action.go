@@ -43,8 +43,8 @@ func encodeAction(t *tableWriter, a *plugins.Action) *Action {
 		SegmentName:         t.ref(a.Segment.Name),
 		Fingerprint:         t.ref(a.Fingerprint),
 		Store:               t.ref(a.Store),
-		DependsOn:           t.refList(a.After),
-		TimeoutNanos:        int64(a.Within),
+		DependsOn:           t.refList(a.DependsOn),
+		TimeoutNanos:        int64(a.Timeout),
 		Reason:              t.ref(a.Reason),
 	}
 }
@@ -68,8 +68,8 @@ func decodeAction(t *tableReader, a *Action) plugins.Action {
 		},
 		Fingerprint: t.text(a.GetFingerprint()),
 		Store:       t.text(a.GetStore()),
-		After:       t.list(a.GetDependsOn()),
-		Within:      time.Duration(a.GetTimeoutNanos()),
+		DependsOn:   t.list(a.GetDependsOn()),
+		Timeout:     time.Duration(a.GetTimeoutNanos()),
 		Reason:      t.text(a.GetReason()),
 	}
 }
@@ -80,7 +80,7 @@ func actionSize(a *plugins.Action) int {
 		len(a.Command.Language) + len(a.Command.QueueManager) + len(a.Command.Text) + len(a.Object) +
 		len(a.Segment.QueueManager) + len(a.Segment.Library) + len(a.Segment.Name) +
 		len(a.Fingerprint) + len(a.Store) + len(a.Reason)
-	for _, list := range [][]string{a.Items, a.After} {
+	for _, list := range [][]string{a.Items, a.DependsOn} {
 		for _, text := range list {
 			size += len(text) + 2*refSize
 		}

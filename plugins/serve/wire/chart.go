@@ -7,7 +7,7 @@ import (
 )
 
 // addChart adds a chart as a single row, whatever its size.
-func (e *planEncoder) addChart(p *plugins.Picture) error {
+func (e *planEncoder) addChart(p *plugins.Chart) error {
 	texts, items := chartStrings(p)
 	if err := e.reserveRow(items*rowSize, texts...); err != nil {
 		return err
@@ -17,7 +17,7 @@ func (e *planEncoder) addChart(p *plugins.Picture) error {
 }
 
 // chartStrings returns all strings of a chart and its number of items.
-func chartStrings(p *plugins.Picture) (texts []string, items int) {
+func chartStrings(p *plugins.Chart) (texts []string, items int) {
 	texts = []string{string(p.Kind), p.Title, p.Unit}
 	for _, limit := range p.Limits {
 		texts = append(texts, limit.Name)
@@ -38,10 +38,10 @@ func chartStrings(p *plugins.Picture) (texts []string, items int) {
 	return texts, items + len(p.Values) + len(p.Limits) + len(p.Rows) + len(p.Points) + len(p.Marks)
 }
 
-func encodeChart(t *tableWriter, p *plugins.Picture) *Chart {
+func encodeChart(t *tableWriter, p *plugins.Chart) *Chart {
 	chart := &Chart{
 		Kind: t.ref(string(p.Kind)), Title: t.ref(p.Title), Unit: t.ref(p.Unit),
-		From: EncodeTime(p.From), To: EncodeTime(p.To), FirstKept: int64(p.Cut), Omitted: int64(p.Hidden),
+		From: EncodeTime(p.From), To: EncodeTime(p.To), FirstKept: int64(p.FirstKept), Omitted: int64(p.Omitted),
 	}
 	for _, v := range p.Values {
 		chart.Values = append(chart.Values, &ChartValue{At: EncodeTime(v.At), Value: v.Value, Forecast: v.Forecast, Low: v.Low, High: v.High})
@@ -70,51 +70,51 @@ func encodeChart(t *tableWriter, p *plugins.Picture) *Chart {
 // addCharts decodes the charts of a part. It rejects charts over the limits and
 // non-finite values, which a JSON report cannot represent.
 func (d *PlanDecoder) addCharts(t *tableReader, charts []*Chart) error {
-	if len(d.plan.Pictures)+len(charts) > plugins.MaxCharts {
+	if len(d.plan.Charts)+len(charts) > plugins.MaxCharts {
 		return fmt.Errorf("the plan has more than %d charts", plugins.MaxCharts)
 	}
 	for _, p := range charts {
 		chart, err := decodeChart(t, p)
 		if err == nil {
-			err = plugins.CheckPictures([]plugins.Picture{chart})
+			err = plugins.ValidateCharts([]plugins.Chart{chart})
 		}
 		if err != nil {
 			return err
 		}
-		d.plan.Pictures = append(d.plan.Pictures, chart)
+		d.plan.Charts = append(d.plan.Charts, chart)
 	}
 	return nil
 }
 
-func decodeChart(t *tableReader, p *Chart) (chart plugins.Picture, err error) {
-	chart = plugins.Picture{
-		Kind: plugins.PictureKind(t.text(p.GetKind())), Title: t.text(p.GetTitle()), Unit: t.text(p.GetUnit()),
+func decodeChart(t *tableReader, p *Chart) (chart plugins.Chart, err error) {
+	chart = plugins.Chart{
+		Kind: plugins.ChartKind(t.text(p.GetKind())), Title: t.text(p.GetTitle()), Unit: t.text(p.GetUnit()),
 		From: DecodeTime(p.GetFrom()), To: DecodeTime(p.GetTo()),
 	}
-	if chart.Cut, err = decodeInt("first_kept", p.GetFirstKept()); err != nil {
+	if chart.FirstKept, err = decodeInt("first_kept", p.GetFirstKept()); err != nil {
 		return chart, err
 	}
-	if chart.Hidden, err = decodeInt("omitted", p.GetOmitted()); err != nil {
+	if chart.Omitted, err = decodeInt("omitted", p.GetOmitted()); err != nil {
 		return chart, err
 	}
 	for _, v := range p.GetValues() {
-		chart.Values = append(chart.Values, plugins.PictureValue{
+		chart.Values = append(chart.Values, plugins.ChartValue{
 			At: DecodeTime(v.GetAt()), Value: v.GetValue(), Forecast: v.GetForecast(), Low: v.GetLow(), High: v.GetHigh(),
 		})
 	}
 	for _, limit := range p.GetLimits() {
-		chart.Limits = append(chart.Limits, plugins.PictureLimit{Name: t.text(limit.GetName()), Value: limit.GetValue()})
+		chart.Limits = append(chart.Limits, plugins.ChartLimit{Name: t.text(limit.GetName()), Value: limit.GetValue()})
 	}
 	for _, r := range p.GetRows() {
 		chart.Rows = append(chart.Rows, decodeChartRow(t, r))
 	}
 	for _, point := range p.GetPoints() {
-		chart.Points = append(chart.Points, plugins.PicturePoint{
+		chart.Points = append(chart.Points, plugins.ChartPoint{
 			Name: t.text(point.GetName()), At: t.text(point.GetAt()), Verdict: t.text(point.GetVerdict()), State: t.text(point.GetState()),
 		})
 	}
 	for _, m := range p.GetMarks() {
-		mark := plugins.PictureMark{Kind: t.text(m.GetKind()), At: t.text(m.GetAt())}
+		mark := plugins.ChartMark{Kind: t.text(m.GetKind()), At: t.text(m.GetAt())}
 		if mark.Point, err = decodeInt("mark point", m.GetPoint()); err != nil {
 			return chart, err
 		}
@@ -123,10 +123,10 @@ func decodeChart(t *tableReader, p *Chart) (chart plugins.Picture, err error) {
 	return chart, nil
 }
 
-func decodeChartRow(t *tableReader, r *ChartRow) plugins.PictureRow {
-	row := plugins.PictureRow{Kind: t.text(r.GetKind()), Name: t.text(r.GetName()), Text: t.text(r.GetText())}
+func decodeChartRow(t *tableReader, r *ChartRow) plugins.ChartRow {
+	row := plugins.ChartRow{Kind: t.text(r.GetKind()), Name: t.text(r.GetName()), Text: t.text(r.GetText())}
 	for _, s := range r.GetSpans() {
-		row.Spans = append(row.Spans, plugins.PictureSpan{
+		row.Spans = append(row.Spans, plugins.ChartSpan{
 			From: DecodeTime(s.GetFrom()), To: DecodeTime(s.GetTo()),
 			State: plugins.SpanState(t.text(s.GetState())), Text: t.text(s.GetText()),
 		})

@@ -31,7 +31,7 @@ func TestDecoderRejectsInvalidCharts(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			if plan, err := decodeParts(test.parts); err == nil {
-				t.Errorf("got a plan with %d charts", len(plan.Pictures))
+				t.Errorf("got a plan with %d charts", len(plan.Charts))
 			}
 		})
 	}

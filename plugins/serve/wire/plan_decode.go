@@ -34,9 +34,9 @@ func (d *PlanDecoder) Add(part *PlanPart) error {
 		if err != nil {
 			return err
 		}
-		d.plan.Decision.Promise = rule
+		d.plan.Decision.Rule = rule
 	}
-	d.plan.Again = d.plan.Again || part.GetReplan()
+	d.plan.Replan = d.plan.Replan || part.GetReplan()
 	table := &tableReader{strings: part.GetStrings()}
 	if err := d.addManager(table, part); err != nil {
 		return err
@@ -91,14 +91,14 @@ func (d *PlanDecoder) addManager(t *tableReader, part *PlanPart) error {
 		})
 	}
 	for _, n := range part.GetRequiredRanges() {
-		m.Inventory.Needs = append(m.Inventory.Needs, recovery.Need{
-			Kind: decodeEnum[recovery.NeedKind](n.GetKind()), From: recovery.Position(n.GetFrom()),
+		m.Inventory.Required = append(m.Inventory.Required, recovery.RequiredRange{
+			Kind: decodeEnum[recovery.RangeKind](n.GetKind()), From: recovery.Position(n.GetFrom()),
 			Name: t.text(n.GetName()), Entry: t.text(n.GetEntry()), Source: t.text(n.GetSource()),
-			Logged: n.GetFromErrorLog(),
+			FromErrorLog: n.GetFromErrorLog(),
 		})
 	}
 	decodeCopies(t, part.GetCopies(), &m.Inventory)
-	m.Inventory.Open = decodeFindings(t, part.GetInventoryFindings(), m.Inventory.Open)
+	m.Inventory.Findings = decodeFindings(t, part.GetInventoryFindings(), m.Inventory.Findings)
 	return nil
 }
 
@@ -108,7 +108,7 @@ func decodeHeader(t *tableReader, header *ManagerHeader) (m recovery.ManagerDeci
 	m.Inventory.Observed = DecodeTime(header.GetObserved())
 	m.Inventory.Ordered = header.GetOrdered()
 	m.Inventory.Remover = decodeEnum[recovery.Remover](header.GetRemover())
-	m.Inventory.Weakest = decodeEnum[recovery.Strategy](header.GetWeakestStrategy())
+	m.Inventory.WeakestStrategy = decodeEnum[recovery.Strategy](header.GetWeakestStrategy())
 	if m.Cut, err = decodeInt("first_kept", header.GetFirstKept()); err != nil {
 		return m, err
 	}
@@ -117,8 +117,8 @@ func decodeHeader(t *tableReader, header *ManagerHeader) (m recovery.ManagerDeci
 		from *Recovery
 	}{
 		{&m.Outlook.Restart, header.GetRestart()},
-		{&m.Outlook.Rebuild, header.GetMediaRecovery()},
-		{&m.Outlook.StartUpDamage, header.GetStartUpDamage()},
+		{&m.Outlook.Media, header.GetMediaRecovery()},
+		{&m.Outlook.StartupDamage, header.GetStartUpDamage()},
 	} {
 		if *r.to, err = decodeRecovery(t, r.from); err != nil {
 			return m, err
@@ -128,13 +128,13 @@ func decodeHeader(t *tableReader, header *ManagerHeader) (m recovery.ManagerDeci
 }
 
 func decodeRecovery(t *tableReader, r *Recovery) (out recovery.Recovery, err error) {
-	out.Ready = decodeEnum[recovery.Readiness](r.GetReady())
+	out.Readiness = decodeEnum[recovery.Readiness](r.GetReady())
 	out.First, out.Last = t.text(r.GetFirst()), t.text(r.GetLast())
 	for _, count := range []struct {
 		to   *int
 		from int64
 	}{
-		{&out.Needs, r.GetRequired()}, {&out.OnSystem, r.GetOnSystem()},
+		{&out.Total, r.GetRequired()}, {&out.OnSystem, r.GetOnSystem()},
 		{&out.InStore, r.GetInStore()}, {&out.Missing, r.GetMissing()},
 	} {
 		if *count.to, err = decodeInt("segment count", count.from); err != nil {
@@ -162,7 +162,7 @@ func decodeSegments(t *tableReader, segments []*Segment, inventory *recovery.Inv
 			From: recovery.Position(s.GetFrom()), To: recovery.Position(s.GetTo()),
 			Bytes: s.GetBytes(), State: decodeEnum[recovery.State](s.GetState()),
 			Opened: t.text(s.GetOpened()), Fingerprint: t.text(s.GetFingerprint()), Pin: t.text(s.GetPin()),
-			Unneeded: DecodeTime(s.GetUnneeded()),
+			UnneededSince: DecodeTime(s.GetUnneeded()),
 		})
 	}
 }
@@ -199,10 +199,10 @@ func (d *PlanDecoder) addPlanRows(t *tableReader, part *PlanPart) {
 			Verdict: t.text(o.GetVerdict()), Reason: t.text(o.GetReason()),
 		}
 		if len(o.GetAttributes()) > 0 {
-			object.Facts = make(map[string]string, len(o.GetAttributes()))
+			object.Attributes = make(map[string]string, len(o.GetAttributes()))
 		}
 		for _, attr := range o.GetAttributes() {
-			object.Facts[t.text(attr.GetKey())] = t.text(attr.GetValue())
+			object.Attributes[t.text(attr.GetKey())] = t.text(attr.GetValue())
 		}
 		plan.Objects = append(plan.Objects, object)
 	}

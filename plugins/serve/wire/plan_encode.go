@@ -26,7 +26,7 @@ const (
 func EncodePlan(plan plugins.Plan, send func(*PlanPart) error) error {
 	e := &planEncoder{send: send}
 	e.startPart()
-	e.part.Retention, e.part.Replan = encodeRetentionRule(plan.Decision.Promise), plan.Again
+	e.part.Retention, e.part.Replan = encodeRetentionRule(plan.Decision.Rule), plan.Replan
 	for i := range plan.Decision.Managers {
 		if err := e.addManager(i, &plan.Decision.Managers[i]); err != nil {
 			return err
@@ -98,27 +98,27 @@ func (e *planEncoder) addManager(index int, m *recovery.ManagerDecision) error {
 	if err := e.addSegments(m); err != nil {
 		return err
 	}
-	for i := range m.Inventory.Needs {
-		n := &m.Inventory.Needs[i]
+	for i := range m.Inventory.Required {
+		n := &m.Inventory.Required[i]
 		if err := e.reserveRow(0, n.Name, n.Entry, n.Source); err != nil {
 			return err
 		}
 		e.part.RequiredRanges = append(e.part.RequiredRanges, &RequiredRange{
 			Kind: RequiredRange_Kind(n.Kind), From: uint64(n.From),
-			Name: e.table.ref(n.Name), Entry: e.table.ref(n.Entry), Source: e.table.ref(n.Source), FromErrorLog: n.Logged,
+			Name: e.table.ref(n.Name), Entry: e.table.ref(n.Entry), Source: e.table.ref(n.Source), FromErrorLog: n.FromErrorLog,
 		})
 	}
 	if err := e.addCopies(m.Inventory.Copies); err != nil {
 		return err
 	}
-	return e.addFindings(m.Inventory.Open, func(p *PlanPart) *[]*Finding { return &p.InventoryFindings })
+	return e.addFindings(m.Inventory.Findings, func(p *PlanPart) *[]*Finding { return &p.InventoryFindings })
 }
 
 func (e *planEncoder) addHeader(m *recovery.ManagerDecision) error {
 	o := &m.Outlook
 	err := e.reserveRow(3*rowSize, // for the three recoveries
 		m.Inventory.QueueManager, m.Inventory.Incarnation,
-		o.Restart.First, o.Restart.Last, o.Rebuild.First, o.Rebuild.Last, o.StartUpDamage.First, o.StartUpDamage.Last)
+		o.Restart.First, o.Restart.Last, o.Media.First, o.Media.Last, o.StartupDamage.First, o.StartupDamage.Last)
 	if err != nil {
 		return err
 	}
@@ -128,18 +128,18 @@ func (e *planEncoder) addHeader(m *recovery.ManagerDecision) error {
 		Observed:        EncodeTime(m.Inventory.Observed),
 		Ordered:         m.Inventory.Ordered,
 		Remover:         ManagerHeader_Remover(m.Inventory.Remover),
-		WeakestStrategy: RetentionRule_Strategy(m.Inventory.Weakest),
+		WeakestStrategy: RetentionRule_Strategy(m.Inventory.WeakestStrategy),
 		FirstKept:       int64(m.Cut),
 		Restart:         e.encodeRecovery(o.Restart),
-		MediaRecovery:   e.encodeRecovery(o.Rebuild),
-		StartUpDamage:   e.encodeRecovery(o.StartUpDamage),
+		MediaRecovery:   e.encodeRecovery(o.Media),
+		StartUpDamage:   e.encodeRecovery(o.StartupDamage),
 	}
 	return nil
 }
 
 func (e *planEncoder) encodeRecovery(r recovery.Recovery) *Recovery {
 	return &Recovery{
-		Ready: Recovery_Readiness(r.Ready), Required: int64(r.Needs), OnSystem: int64(r.OnSystem),
+		Ready: Recovery_Readiness(r.Readiness), Required: int64(r.Total), OnSystem: int64(r.OnSystem),
 		InStore: int64(r.InStore), Missing: int64(r.Missing), First: e.table.ref(r.First), Last: e.table.ref(r.Last),
 	}
 }
@@ -174,7 +174,7 @@ func (e *planEncoder) addSegment(s *recovery.Segment) error {
 		QueueManager: e.table.ref(s.ID.QueueManager), Library: e.table.ref(s.ID.Library), Name: e.table.ref(s.ID.Name),
 		From: uint64(s.From), To: uint64(s.To), Bytes: s.Bytes, State: Segment_State(s.State),
 		Opened: e.table.ref(s.Opened), Fingerprint: e.table.ref(s.Fingerprint), Pin: e.table.ref(s.Pin),
-		Unneeded: EncodeTime(s.Unneeded),
+		Unneeded: EncodeTime(s.UnneededSince),
 	})
 	return nil
 }
@@ -229,8 +229,8 @@ func (e *planEncoder) addPlanRows(plan plugins.Plan) error {
 	if err := e.addFindings(plan.Findings, func(p *PlanPart) *[]*Finding { return &p.Findings }); err != nil {
 		return err
 	}
-	for i := range plan.Pictures {
-		if err := e.addChart(&plan.Pictures[i]); err != nil {
+	for i := range plan.Charts {
+		if err := e.addChart(&plan.Charts[i]); err != nil {
 			return err
 		}
 	}
@@ -240,9 +240,9 @@ func (e *planEncoder) addPlanRows(plan plugins.Plan) error {
 
 func (e *planEncoder) addObject(o *plugins.Object) error {
 	texts := []string{o.Kind, o.Name, o.Owner, o.Verdict, o.Reason}
-	keys := slices.Sorted(maps.Keys(o.Facts))
+	keys := slices.Sorted(maps.Keys(o.Attributes))
 	for _, key := range keys {
-		texts = append(texts, key, o.Facts[key])
+		texts = append(texts, key, o.Attributes[key])
 	}
 	if err := e.reserveRow(3*refSize*len(keys), texts...); err != nil {
 		return err
@@ -252,7 +252,7 @@ func (e *planEncoder) addObject(o *plugins.Object) error {
 		Verdict: e.table.ref(o.Verdict), Reason: e.table.ref(o.Reason),
 	}
 	for _, key := range keys {
-		object.Attributes = append(object.Attributes, &ObjectAttribute{Key: e.table.ref(key), Value: e.table.ref(o.Facts[key])})
+		object.Attributes = append(object.Attributes, &ObjectAttribute{Key: e.table.ref(key), Value: e.table.ref(o.Attributes[key])})
 	}
 	e.part.Objects = append(e.part.Objects, object)
 	return nil

@@ -22,7 +22,7 @@ func journalPlan(segments int) plugins.Plan {
 		m.Inventory.Segments = append(m.Inventory.Segments, recovery.Segment{
 			ID: id, From: recovery.Position(i * 1000), To: recovery.Position(i*1000 + 999), Bytes: 100412,
 			State: recovery.Saved, Opened: at.Add(time.Duration(i) * time.Minute).Format("2006-01-02-15.04.05.000000"),
-			Fingerprint: fmt.Sprintf("attached %d size 100412", i), Unneeded: at,
+			Fingerprint: fmt.Sprintf("attached %d size 100412", i), UnneededSince: at,
 		})
 		m.Verdicts = append(m.Verdicts, recovery.Verdict{
 			Kind: recovery.Delete, Reason: "behind", Why: "older than AMQA000008, where recovery starts",

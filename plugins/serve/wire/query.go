@@ -10,13 +10,13 @@ import (
 )
 
 // EncodeQuery encodes a query.
-func EncodeQuery(id uint64, q mq.Question) *Query {
+func EncodeQuery(id uint64, q mq.Query) *Query {
 	return &Query{Id: id, Language: string(q.Language), QueueManager: q.QueueManager, Scope: q.Scope, Text: q.Text}
 }
 
 // DecodeQuery is the inverse of [EncodeQuery]. It returns the zero query for nil.
-func DecodeQuery(q *Query) mq.Question {
-	return mq.Question{
+func DecodeQuery(q *Query) mq.Query {
+	return mq.Query{
 		Language: mq.Language(q.GetLanguage()), QueueManager: q.GetQueueManager(),
 		Scope: q.GetScope(), Text: q.GetText(),
 	}
@@ -34,7 +34,7 @@ func DecodeCommand(c *Command) plugins.Command {
 
 // EncodeResponse encodes the response to a query, or its error, as messages with at most
 // [PartSize] bytes of body each.
-func EncodeResponse(id uint64, response mq.Answer, err error) []*FromHost {
+func EncodeResponse(id uint64, response mq.Response, err error) []*FromHost {
 	body := response.Body
 	var failure *Failure
 	if err != nil {
@@ -56,11 +56,11 @@ func EncodeResponse(id uint64, response mq.Answer, err error) []*FromHost {
 
 // DecodeResponse decodes a response from its last part and the concatenated bodies of all
 // parts.
-func DecodeResponse(last *Response, body []byte) (mq.Answer, error) {
+func DecodeResponse(last *Response, body []byte) (mq.Response, error) {
 	if last.GetFailure() != nil {
-		return mq.Answer{}, DecodeError(last.GetFailure(), body)
+		return mq.Response{}, DecodeError(last.GetFailure(), body)
 	}
-	return mq.Answer{Body: body, At: DecodeTime(last.GetAt())}, nil
+	return mq.Response{Body: body, At: DecodeTime(last.GetAt())}, nil
 }
 
 // Error is an error received from the other process. Cause keeps its original type if
@@ -80,23 +80,23 @@ func (e *Error) Unwrap() error { return e.Cause }
 func EncodeError(err error) *Failure {
 	failure := &Failure{Text: err.Error()}
 	var (
-		notAnswered *mq.NotAnswered
-		refused     *mq.Refused
-		failed      *mq.Failed
-		timedOut    *mq.TimedOut
+		notAnswered *mq.NoResponseError
+		refused     *mq.RefusedError
+		failed      *mq.QueryError
+		timedOut    *mq.TimeoutError
 		remote      *Error
 	)
 	switch {
 	case errors.As(err, &notAnswered):
-		failure.Kind, failure.Query = Failure_KIND_NOT_ANSWERED, EncodeQuery(0, notAnswered.Question)
+		failure.Kind, failure.Query = Failure_KIND_NOT_ANSWERED, EncodeQuery(0, notAnswered.Query)
 	case errors.As(err, &refused):
-		failure.Kind, failure.Query = Failure_KIND_REFUSED, EncodeQuery(0, refused.Question)
-		failure.Reason = refused.Why
+		failure.Kind, failure.Query = Failure_KIND_REFUSED, EncodeQuery(0, refused.Query)
+		failure.Reason = refused.Reason
 	case errors.As(err, &failed):
-		failure.Kind, failure.Query = Failure_KIND_FAILED, EncodeQuery(0, failed.Question)
+		failure.Kind, failure.Query = Failure_KIND_FAILED, EncodeQuery(0, failed.Query)
 		failure.Body = failed.Body[:min(len(failed.Body), PartSize)]
 	case errors.As(err, &timedOut):
-		failure.Kind, failure.Query = Failure_KIND_TIMED_OUT, EncodeQuery(0, timedOut.Question)
+		failure.Kind, failure.Query = Failure_KIND_TIMED_OUT, EncodeQuery(0, timedOut.Query)
 		failure.TimeoutNanos = int64(timedOut.After)
 	case errors.Is(err, context.Canceled):
 		failure.Kind = Failure_KIND_CANCELLED
@@ -125,13 +125,13 @@ func decodeCause(f *Failure, body []byte) error {
 	query := DecodeQuery(f.GetQuery())
 	switch f.GetKind() {
 	case Failure_KIND_NOT_ANSWERED:
-		return &mq.NotAnswered{Question: query}
+		return &mq.NoResponseError{Query: query}
 	case Failure_KIND_REFUSED:
-		return &mq.Refused{Question: query, Why: f.GetReason()}
+		return &mq.RefusedError{Query: query, Reason: f.GetReason()}
 	case Failure_KIND_FAILED:
-		return &mq.Failed{Question: query, Body: body}
+		return &mq.QueryError{Query: query, Body: body}
 	case Failure_KIND_TIMED_OUT:
-		return &mq.TimedOut{Question: query, After: time.Duration(f.GetTimeoutNanos())}
+		return &mq.TimeoutError{Query: query, After: time.Duration(f.GetTimeoutNanos())}
 	case Failure_KIND_CANCELLED:
 		return context.Canceled
 	case Failure_KIND_DEADLINE:
@@ -143,7 +143,7 @@ func decodeCause(f *Failure, body []byte) error {
 
 // failedBody returns the system's output if err is a failed query.
 func failedBody(err error) []byte {
-	var failed *mq.Failed
+	var failed *mq.QueryError
 	if errors.As(err, &failed) {
 		return failed.Body
 	}

@@ -27,7 +27,7 @@ func EncodeRequest(r plugins.Request) (*Request, error) {
 			Backup: r.Target.Backup,
 		},
 		Config:    config,
-		Retention: encodeRetentionRule(r.Promise),
+		Retention: encodeRetentionRule(r.Retention),
 		Store:     r.Store,
 	}, nil
 }
@@ -57,13 +57,13 @@ func DecodeRequest(s schema.Schema, r *Request) (plugins.Request, error) {
 			Members: t.GetMembers(), Library: t.GetLibrary(), Zone: t.GetZone(),
 			Backup: t.GetBackup(),
 		},
-		Config:  config,
-		Promise: rule,
-		Store:   r.GetStore(),
+		Config:    config,
+		Retention: rule,
+		Store:     r.GetStore(),
 	}, nil
 }
 
-func encodeRetentionRule(p recovery.Promise) *RetentionRule {
+func encodeRetentionRule(p recovery.RetentionRule) *RetentionRule {
 	return &RetentionRule{
 		Strategy:    RetentionRule_Strategy(p.Strategy),
 		Margin:      int64(p.Margin),
@@ -77,7 +77,7 @@ func encodeRetentionRule(p recovery.Promise) *RetentionRule {
 	}
 }
 
-func decodeRetentionRule(p *RetentionRule) (out recovery.Promise, err error) {
+func decodeRetentionRule(p *RetentionRule) (out recovery.RetentionRule, err error) {
 	out.Strategy = decodeEnum[recovery.Strategy](p.GetStrategy())
 	out.MinAge = time.Duration(p.GetMinAgeNanos())
 	out.Unsaved = decodeEnum[recovery.Unsaved](p.GetUnsaved())
@@ -93,7 +93,7 @@ func decodeRetentionRule(p *RetentionRule) (out recovery.Promise, err error) {
 		{&out.MaxPercent, "max_percent", p.GetMaxPercent()},
 	} {
 		if *count.to, err = decodeInt(count.name, count.from); err != nil {
-			return recovery.Promise{}, err
+			return recovery.RetentionRule{}, err
 		}
 	}
 	return out, nil
@@ -101,14 +101,14 @@ func decodeRetentionRule(p *RetentionRule) (out recovery.Promise, err error) {
 
 // EncodeResult encodes the result of an action.
 func EncodeResult(r plugins.Result) *Result {
-	return &Result{Action: r.Action, State: string(r.State), PollAfterNanos: int64(r.After), Evidence: r.Evidence}
+	return &Result{Action: r.Action, State: string(r.State), PollAfterNanos: int64(r.PollAfter), Evidence: r.Evidence}
 }
 
 // DecodeResult is the inverse of [EncodeResult].
 func DecodeResult(r *Result) plugins.Result {
 	return plugins.Result{
 		Action: r.GetAction(), State: plugins.State(r.GetState()),
-		After: time.Duration(r.GetPollAfterNanos()), Evidence: r.GetEvidence(),
+		PollAfter: time.Duration(r.GetPollAfterNanos()), Evidence: r.GetEvidence(),
 	}
 }
 
@@ -130,7 +130,7 @@ func EncodeResults(results []plugins.Result) []*PreviousResults {
 }
 
 // EncodeDiagnostics encodes the result of Check.
-func EncodeDiagnostics(diagnostics []plugins.Complaint) *CheckReply {
+func EncodeDiagnostics(diagnostics []plugins.Diagnostic) *CheckReply {
 	reply := &CheckReply{}
 	for _, c := range diagnostics {
 		reply.Diagnostics = append(reply.Diagnostics, &Diagnostic{Path: c.Path, Text: c.Text})
@@ -139,10 +139,10 @@ func EncodeDiagnostics(diagnostics []plugins.Complaint) *CheckReply {
 }
 
 // DecodeDiagnostics is the inverse of [EncodeDiagnostics].
-func DecodeDiagnostics(reply *CheckReply) []plugins.Complaint {
-	var diagnostics []plugins.Complaint
+func DecodeDiagnostics(reply *CheckReply) []plugins.Diagnostic {
+	var diagnostics []plugins.Diagnostic
 	for _, c := range reply.GetDiagnostics() {
-		diagnostics = append(diagnostics, plugins.Complaint{Path: c.GetPath(), Text: c.GetText()})
+		diagnostics = append(diagnostics, plugins.Diagnostic{Path: c.GetPath(), Text: c.GetText()})
 	}
 	return diagnostics
 }

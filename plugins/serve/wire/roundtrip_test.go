@@ -212,9 +212,9 @@ func TestRequestRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, part := range EncodeResults(want.Earlier) {
+		for _, part := range EncodeResults(want.PreviousResults) {
 			for _, r := range roundTrip(t, part).GetResults() {
-				got.Earlier = append(got.Earlier, DecodeResult(r))
+				got.PreviousResults = append(got.PreviousResults, DecodeResult(r))
 			}
 		}
 		if diff := cmp.Diff(want, got, wireEqual); diff != "" {
@@ -239,7 +239,7 @@ func TestActionRoundTrip(t *testing.T) {
 }
 
 func TestDiagnosticsRoundTrip(t *testing.T) {
-	want := []plugins.Complaint{{Path: "config.record_images", Text: "needs a store"}, {}}
+	want := []plugins.Diagnostic{{Path: "config.record_images", Text: "needs a store"}, {}}
 	if diff := cmp.Diff(want, DecodeDiagnostics(roundTrip(t, EncodeDiagnostics(want)))); diff != "" {
 		t.Fatal(diff)
 	}
@@ -254,7 +254,7 @@ func TestEnumNamesMatch(t *testing.T) {
 		goName func(int32) string
 	}{
 		{"STATE_", Segment_State_name, func(n int32) string { return recovery.State(n).String() }},
-		{"KIND_", RequiredRange_Kind_name, func(n int32) string { return recovery.NeedKind(n).String() }},
+		{"KIND_", RequiredRange_Kind_name, func(n int32) string { return recovery.RangeKind(n).String() }},
 		{"KIND_", Verdict_Kind_name, func(n int32) string { return recovery.VerdictKind(n).String() }},
 		{"READINESS_", Recovery_Readiness_name, func(n int32) string { return recovery.Readiness(n).String() }},
 		{"SEVERITY_", Finding_Severity_name, func(n int32) string { return finding.Severity(n).String() }},

@@ -89,7 +89,7 @@ func (m misbehaving) Describe() plugins.Description {
 	return d
 }
 
-func (m misbehaving) Check(context.Context, plugins.Request) []plugins.Complaint {
+func (m misbehaving) Check(context.Context, plugins.Request) []plugins.Diagnostic {
 	if m == "hang in check" {
 		blockForever()
 	}
@@ -131,15 +131,15 @@ func (m misbehaving) Plan(ctx context.Context, _ plugins.Request, host plugins.H
 		blockForever()
 	case "a million queries":
 		for i := range 1_000_000 {
-			if _, err := host.Ask(ctx, newQuery(fmt.Sprintf("DISPLAY QLOCAL(Q%d)", i))); err != nil {
+			if _, err := host.Query(ctx, newQuery(fmt.Sprintf("DISPLAY QLOCAL(Q%d)", i))); err != nil {
 				return plugins.Plan{}, err
 			}
 		}
 	case "a change as a query":
-		_, err := host.Ask(ctx, newQuery("ALTER QLOCAL(A) PUT(DISABLED)"))
+		_, err := host.Query(ctx, newQuery("ALTER QLOCAL(A) PUT(DISABLED)"))
 		return plugins.Plan{}, err
 	case "two commands as a query":
-		_, err := host.Ask(ctx, newQuery("DISPLAY QLOCAL(A)\nDELETE QLOCAL(A)"))
+		_, err := host.Query(ctx, newQuery("DISPLAY QLOCAL(A)\nDELETE QLOCAL(A)"))
 		return plugins.Plan{}, err
 	}
 	return plugins.Plan{}, nil
@@ -152,7 +152,7 @@ func (m misbehaving) Confirm(context.Context, plugins.Action, plugins.Host) (plu
 	return plugins.Result{State: plugins.Done}, nil
 }
 
-func (m misbehaving) Perform(ctx context.Context, action plugins.Action, executor plugins.Hands) (plugins.Result, error) {
+func (m misbehaving) Perform(ctx context.Context, action plugins.Action, executor plugins.Executor) (plugins.Result, error) {
 	switch m {
 	case "hang in perform":
 		blockForever()
@@ -172,8 +172,8 @@ func (m misbehaving) Perform(ctx context.Context, action plugins.Action, executo
 	return plugins.Result{State: plugins.Done}, nil
 }
 
-func newQuery(text string) mq.Question {
-	return mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: text}
+func newQuery(text string) mq.Query {
+	return mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: text}
 }
 
 // leaveSleeper starts an orphaned sleep process, detached as mode describes.

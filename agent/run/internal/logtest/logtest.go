@@ -43,13 +43,13 @@ func (j Journal) Inventory() recovery.Inventory {
 		}
 		inv.Segments = append(inv.Segments, s)
 	}
-	inv.Needs = []recovery.Need{j.requiredRange(recovery.Restart, "AMQ7460", j.Restart), j.requiredRange(recovery.Media, "AMQ7462", j.Media)}
+	inv.Required = []recovery.RequiredRange{j.requiredRange(recovery.Restart, "AMQ7460", j.Restart), j.requiredRange(recovery.Media, "AMQ7462", j.Media)}
 	return inv
 }
 
-func (j Journal) requiredRange(kind recovery.NeedKind, message string, n int) recovery.Need {
+func (j Journal) requiredRange(kind recovery.RangeKind, message string, n int) recovery.RequiredRange {
 	entry := EntryTime(n, 0)
-	return recovery.Need{Kind: kind, From: recovery.Position(n - j.Oldest() + 1), Name: ReceiverName(n), Entry: entry, Source: message + " " + entry}
+	return recovery.RequiredRange{Kind: kind, From: recovery.Position(n - j.Oldest() + 1), Name: ReceiverName(n), Entry: entry, Source: message + " " + entry}
 }
 
 // EntryTime returns the time of an entry in receiver n. A receiver is attached every
@@ -60,13 +60,13 @@ func EntryTime(n, second int) string {
 
 // DeletePlan returns a plan that deletes all receivers that no recovery requires.
 func DeletePlan(inv recovery.Inventory) plugins.Plan {
-	rule := recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
+	rule := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
 	plan := plugins.Plan{Decision: recovery.Decide([]recovery.Inventory{inv}, rule)}
 	for i, v := range plan.Decision.Managers[0].Verdicts {
-		if s := inv.Segments[i]; v.Kind.Goes() {
+		if s := inv.Segments[i]; v.Kind.Deletes() {
 			plan.Actions = append(plan.Actions, plugins.Action{
 				ID: "delete-" + s.ID.Name, QueueManager: "ORDERS", Kind: plugins.KindDelete, Object: s.ID.String(),
-				Segment: s.ID, Fingerprint: s.Fingerprint, Within: 2 * time.Minute, Reason: v.Why,
+				Segment: s.ID, Fingerprint: s.Fingerprint, Timeout: 2 * time.Minute, Reason: v.Why,
 			})
 		}
 	}

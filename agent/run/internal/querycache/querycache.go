@@ -19,10 +19,10 @@ import (
 // same data. Each [View] replays them from the beginning; only new queries are sent to
 // the target.
 type Cache struct {
-	source mq.Asker
+	source mq.Querier
 
 	mu      sync.Mutex // guards entries and the results in each View
-	entries map[mq.Question]*entry
+	entries map[mq.Query]*entry
 }
 
 // entry holds the responses to one query, in the order received.
@@ -32,23 +32,23 @@ type entry struct {
 }
 
 type cachedResponse struct {
-	response mq.Answer
+	response mq.Response
 	err      error
 }
 
 // New returns an empty cache of the responses from source.
-func New(source mq.Asker) *Cache {
-	return &Cache{source: source, entries: make(map[mq.Question]*entry)}
+func New(source mq.Querier) *Cache {
+	return &Cache{source: source, entries: make(map[mq.Query]*entry)}
 }
 
 // Source returns the querier that new queries are sent to.
-func (c *Cache) Source() mq.Asker { return c.source }
+func (c *Cache) Source() mq.Querier { return c.source }
 
 // SetSource replaces the source and keeps the responses. No query may be in flight.
-func (c *Cache) SetSource(source mq.Asker) { c.source = source }
+func (c *Cache) SetSource(source mq.Querier) { c.source = source }
 
 // entry returns the entry for a query, ignoring case and white space.
-func (c *Cache) entry(q mq.Question) *entry {
+func (c *Cache) entry(q mq.Query) *entry {
 	q.Text = classify.Fold(q.Text)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -74,11 +74,11 @@ type View struct {
 }
 
 // Query returns the next cached response to q, or queries the target.
-func (v *View) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (v *View) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	c := v.cache
 	if refused := checkReadOnly(q); refused != nil {
 		v.Refused(refused)
-		return mq.Answer{}, refused
+		return mq.Response{}, refused
 	}
 	cached := v.next(ctx, q)
 	c.mu.Lock()
@@ -86,7 +86,7 @@ func (v *View) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if cached.err == nil && cached.response.At.After(v.newest) {
 		v.newest = cached.response.At
 	}
-	if errors.As(cached.err, new(*mq.NotAnswered)) && !slices.Contains(v.unanswered, q.String()) {
+	if errors.As(cached.err, new(*mq.NoResponseError)) && !slices.Contains(v.unanswered, q.String()) {
 		v.unanswered = append(v.unanswered, q.String())
 	}
 	return cached.response, cached.err
@@ -95,7 +95,7 @@ func (v *View) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 // next returns the view's next response to q. A view has one query in flight at a time,
 // to limit the load on the target, and the same query is never in flight twice. It does
 // not wait for other views' different queries, because its plugin's timeout is running.
-func (v *View) next(ctx context.Context, q mq.Question) cachedResponse {
+func (v *View) next(ctx context.Context, q mq.Query) cachedResponse {
 	e := v.cache.entry(q)
 	if err := v.lock.Acquire(ctx, 1); err != nil {
 		return cachedResponse{err: err}
@@ -107,7 +107,7 @@ func (v *View) next(ctx context.Context, q mq.Question) cachedResponse {
 	defer e.lock.Release(1)
 	n := v.replayed[e]
 	if n == len(e.responses) {
-		response, err := v.cache.source.Ask(ctx, q)
+		response, err := v.cache.source.Query(ctx, q)
 		if ctx.Err() != nil {
 			return cachedResponse{response, err} // not the target's response, so do not cache it
 		}
@@ -118,19 +118,19 @@ func (v *View) next(ctx context.Context, q mq.Question) cachedResponse {
 }
 
 // checkReadOnly rejects a query that is unknown or not a display command.
-func checkReadOnly(q mq.Question) *mq.Refused {
+func checkReadOnly(q mq.Query) *mq.RefusedError {
 	class, _, err := classify.Classify(q.Language, q.Text)
 	switch {
 	case err != nil:
-		return &mq.Refused{Question: q, Why: err.Error()}
+		return &mq.RefusedError{Query: q, Reason: err.Error()}
 	case class != classify.Display:
-		return &mq.Refused{Question: q, Why: "it is a " + class.String() + ", not a display"}
+		return &mq.RefusedError{Query: q, Reason: "it is a " + class.String() + ", not a display"}
 	}
 	return nil
 }
 
 // Refused records a query that was rejected without being sent.
-func (v *View) Refused(r *mq.Refused) {
+func (v *View) Refused(r *mq.RefusedError) {
 	v.cache.mu.Lock()
 	defer v.cache.mu.Unlock()
 	v.refused = append(v.refused, r.Error())

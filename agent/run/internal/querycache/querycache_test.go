@@ -14,9 +14,9 @@ import (
 // slowTarget takes a minute for each response.
 type slowTarget struct{}
 
-func (slowTarget) Ask(context.Context, mq.Question) (mq.Answer, error) {
+func (slowTarget) Query(context.Context, mq.Query) (mq.Response, error) {
 	time.Sleep(time.Minute)
-	return mq.Answer{}, nil
+	return mq.Response{}, nil
 }
 
 // A second query is sent when the first has been in flight for ten seconds.
@@ -40,12 +40,12 @@ func TestConcurrentQueries(t *testing.T) {
 			}
 			var wait sync.WaitGroup
 			defer wait.Wait()
-			wait.Go(func() { _, _ = first.Ask(t.Context(), mq.Question{Language: mq.MQSC, Text: "DISPLAY GROUP"}) })
+			wait.Go(func() { _, _ = first.Query(t.Context(), mq.Query{Language: mq.MQSC, Text: "DISPLAY GROUP"}) })
 			time.Sleep(10 * time.Second)
 			ctx, cancel := context.WithTimeout(t.Context(), c.limit)
 			defer cancel()
 			began := time.Now()
-			if _, err := second.Ask(ctx, mq.Question{Language: mq.MQSC, Text: c.text}); !errors.Is(err, c.err) || time.Since(began) != c.want {
+			if _, err := second.Query(ctx, mq.Query{Language: mq.MQSC, Text: c.text}); !errors.Is(err, c.err) || time.Since(began) != c.want {
 				t.Errorf("%s: %v after %s, want %v after %s", name, err, time.Since(began), c.err, c.want)
 			}
 		})

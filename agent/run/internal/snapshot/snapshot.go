@@ -24,7 +24,7 @@ type Snapshot struct {
 }
 
 // Take observes a target through its driver.
-func Take(ctx context.Context, querier mq.Asker, target mq.Target, task platform.Retention) (Snapshot, error) {
+func Take(ctx context.Context, querier mq.Querier, target mq.Target, task platform.Retention) (Snapshot, error) {
 	driver := drivers.For(target)
 	observed, err := driver.Observe(ctx, querier, target, task)
 	if err != nil {
@@ -50,9 +50,9 @@ func New(observed platform.Snapshot) Snapshot {
 
 // ReadStartTime records the queue manager's start time, so that a restart between two
 // snapshots is detected. A restart does not matter where positions are stable.
-func (snap *Snapshot) ReadStartTime(ctx context.Context, querier mq.Asker, target mq.Target) {
+func (snap *Snapshot) ReadStartTime(ctx context.Context, querier mq.Querier, target mq.Target) {
 	if !snap.StablePositions {
-		snap.StartTime = observe.ReadStart(ctx, querier, target)
+		snap.StartTime = observe.ReadStartID(ctx, querier, target)
 	}
 }
 
@@ -60,7 +60,7 @@ func (snap *Snapshot) ReadStartTime(ctx context.Context, querier mq.Asker, targe
 // complete.
 func (snap Snapshot) IncompleteReason() string {
 	for _, inv := range snap.Inventories {
-		for _, f := range inv.Open {
+		for _, f := range inv.Findings {
 			if f.Severity == finding.Critical {
 				return f.Text
 			}
@@ -144,7 +144,7 @@ func Discontinuity(earlier, later Snapshot) string {
 		case before.Incarnation != after.Incarnation:
 			return fmt.Sprintf("the identity of %s has changed from %q to %q", before.QueueManager, before.Incarnation, after.Incarnation)
 		}
-		why := recovery.WentBack(before, after)
+		why := recovery.MovedBack(before, after)
 		if later.StablePositions { // names do not identify positions: active log data sets are reused
 			why = RestartRegression(RestartPosition(before), after)
 		}
@@ -157,7 +157,7 @@ func Discontinuity(earlier, later Snapshot) string {
 
 // RestartPosition returns where the restart range begins, or 0 if that is unknown.
 func RestartPosition(inv recovery.Inventory) recovery.Position {
-	for _, n := range inv.Needs {
+	for _, n := range inv.Required {
 		if n.Kind == recovery.Restart {
 			return n.From
 		}
@@ -168,7 +168,7 @@ func RestartPosition(inv recovery.Inventory) recovery.Position {
 // RestartRegression describes a restart range that now begins before an earlier position,
 // or returns "". An unknown restart point already blocks deletion.
 func RestartRegression(earlier recovery.Position, current recovery.Inventory) string {
-	for _, n := range current.Needs {
+	for _, n := range current.Required {
 		if n.Kind == recovery.Restart && n.From < earlier {
 			return fmt.Sprintf("the restart point moved back from the log at RBA %X to the log at RBA %X", earlier, n.From)
 		}

@@ -13,7 +13,7 @@ import (
 )
 
 // RequiredData selects the data that [Build] needs.
-const Wanted = /*rename:Wanted:RequiredData*/ zos.Structures | zos.Backups | zos.Logs | zos.Archives | zos.Usage | zos.BSDS | zos.ArchiveCatalog | zos.Repository | zos.Notes | zos.Holds
+const RequiredData = zos.Structures | zos.Backups | zos.Logs | zos.Archives | zos.Usage | zos.BSDS | zos.ArchiveCatalog | zos.Repository | zos.Notes | zos.Holds
 
 // Rules determine for which page set backups the log is retained.
 type Rules struct {
@@ -27,7 +27,7 @@ type Rules struct {
 
 // MaxBackups returns the number of page set backups per member to retain log for, or 0
 // for all.
-func (r Rules) Most /*rename:Most:MaxBackups*/ () int {
+func (r Rules) MaxBackups() int {
 	if r.Generations > 0 && r.Spare {
 		return r.Generations + 1
 	}
@@ -45,7 +45,7 @@ type Facts struct {
 // Log describes the archive logs of one member.
 type Log struct {
 	Member string
-	// Inventory is the input to core/recovery. Inventory.Open includes Facts.Frozen and
+	// Inventory is the input to core/recovery. Inventory.Findings includes Facts.Frozen and
 	// the findings about this member. There are no segments if the BSDS was not read.
 	Inventory recovery.Inventory
 	// DataSets parallels Inventory.Segments. It omits archive data sets that are not
@@ -68,10 +68,10 @@ type DataSet struct {
 	Copy     int             // 1 or 2; 0 for the active logs or a gap
 	Other    int             // index of a readable other copy of the same range, or -1
 	Entry    *idcams.NonVSAM // nil if not catalogued or not looked up
-	Tape     idcams.Answer
+	Tape     idcams.YesNo
 	Migrated bool
 	Expires  idcams.Expiration
-	// Needed reports whether a recovery may read the data set. While Inventory.Open has
+	// Needed reports whether a recovery may read the data set. While Inventory.Findings has
 	// findings, other data sets may be needed too.
 	Needed bool
 }
@@ -80,8 +80,8 @@ type DataSet struct {
 // becomes a finding that blocks the deletion of all logs it might affect.
 //
 // The inventories are evaluated under [recovery.Conservative], because no store holds
-// z/OS logs. A weaker strategy is only reported (Inventory.Weakest).
-func Of /*rename:Of:Build*/ (g *zos.Group, rules Rules) Facts {
+// z/OS logs. A weaker strategy is only reported (Inventory.WeakestStrategy).
+func Build(g *zos.Group, rules Rules) Facts {
 	b := newBuilder(g, rules)
 	b.addStructureNeeds()
 	for _, l := range b.members {
@@ -112,14 +112,14 @@ type builder struct {
 }
 
 func newBuilder(g *zos.Group, rules Rules) *builder {
-	b := &builder{group: g, rules: rules, maps: logmap.NewGroup(g), byName: make(map[string]*memberLog, len(g.Members)), frozen: logmap.Doubts(g)}
+	b := &builder{group: g, rules: rules, maps: logmap.NewGroup(g), byName: make(map[string]*memberLog, len(g.Members)), frozen: logmap.BlockingFindings(g)}
 	for i := range g.Members {
 		m := &g.Members[i]
 		l := &memberLog{member: m}
 		b.members = append(b.members, l)
 		b.byName[m.Name] = l
 		if m.BSDS == nil {
-			b.freeze(finding.BSDSUnread, "the BSDS of %s was not read", m.Name)
+			b.freeze(finding.BSDSNotRead, "the BSDS of %s was not read", m.Name)
 			continue
 		}
 		l.logMap = b.maps.Members[m.Name]
@@ -130,7 +130,7 @@ func newBuilder(g *zos.Group, rules Rules) *builder {
 
 // freeze adds a finding that blocks deletion on all members.
 func (b *builder) freeze(code finding.Code, format string, args ...any) {
-	if f := finding.About(b.group.Name, code, format, args...); !slices.Contains(b.frozen, f) {
+	if f := finding.ForTarget(b.group.Name, code, format, args...); !slices.Contains(b.frozen, f) {
 		b.frozen = append(b.frozen, f)
 	}
 }
@@ -138,8 +138,8 @@ func (b *builder) freeze(code finding.Code, format string, args ...any) {
 func (l *memberLog) finish(g *zos.Group, frozen []finding.Finding) Log {
 	log := Log{Member: l.member.Name, DataSets: l.dataSets, Uncatalogued: l.uncatalogued}
 	log.Inventory = recovery.Inventory{
-		QueueManager: l.member.Name, Incarnation: l.incarnation(g), Observed: g.Observed, Weakest: recovery.Conservative,
-		Segments: l.segments, Needs: l.needs, Open: slices.Concat(frozen, l.findings),
+		QueueManager: l.member.Name, Incarnation: l.incarnation(g), Observed: g.Observed, WeakestStrategy: recovery.Conservative,
+		Segments: l.segments, Required: l.needs, Findings: slices.Concat(frozen, l.findings),
 	}
 	first := len(l.segments)
 	for _, need := range l.needs {

@@ -23,13 +23,13 @@ func TestContradictoryData(t *testing.T) {
 		{name: "name reused by another member", change: func(g *zos.Group) {
 			archiveEntry(g, 0, 1, 0).DataSet = archiveEntry(g, 1, 1, 9).DataSet
 			g.Members[0].Archives.NonVSAM = append(g.Members[0].Archives.NonVSAM, g.Members[1].Archives.NonVSAM...)
-		}, kept: "QMA1 -, QMBK -", findings: string(finding.ArchiveNamedTwice)},
+		}, kept: "QMA1 -, QMBK -", findings: string(finding.DuplicateArchiveName)},
 		{name: "both copies listed as copy 1", change: func(g *zos.Group) {
 			p := g.Members[0].BSDS
 			p.Archive[0] = slices.Insert(slices.Clone(p.Archive[0]), 1, p.Archive[1][0])
 			p.Archive[1] = p.Archive[1][1:]
-		}, kept: "QMA1 -, QMBK 5", findings: string(finding.ArchiveNamedTwice)},
-		{name: "fewer backups noted than kept", rules: two, kept: "QMA1 -, QMBK -", findings: string(finding.PageSetNotNoted)},
+		}, kept: "QMA1 -, QMBK 5", findings: string(finding.DuplicateArchiveName)},
+		{name: "fewer backups noted than kept", rules: two, kept: "QMA1 -, QMBK -", findings: string(finding.PageSetBackupNotNoted)},
 		{name: "a backup noted twice counts once", rules: two, change: func(g *zos.Group) {
 			again := []zos.Note{pageSetNote("QMA1", 3, 11), pageSetNote("QMA1", 4, 11), pageSetNote("QMBK", 5, 9)}
 			again[1].At = again[0].At.Add(time.Hour)
@@ -37,14 +37,14 @@ func TestContradictoryData(t *testing.T) {
 		}, kept: "QMA1 5, QMBK 5"},
 		{name: "RBA written after the note", change: func(g *zos.Group) {
 			g.Notes[0].At = logStart.Add(-24 * time.Hour)
-		}, kept: "QMA1 -, QMBK 5", findings: "note-unplaced on-hold"},
+		}, kept: "QMA1 -, QMBK 5", findings: "note-position-unknown on-hold"},
 		{name: "RBA not written yet", change: func(g *zos.Group) {
 			g.Members[0].Log.Latest, g.Members[0].BSDS.HighestWritten = rbaIn(7), rbaIn(7)
-		}, kept: "QMA1 -, QMBK 5", findings: "note-unplaced on-hold"},
-		{name: "spare backup not noted", rules: archives.Rules{Generations: 1, Spare: true}, kept: "QMA1 -, QMBK -", findings: string(finding.PageSetNotNoted)},
+		}, kept: "QMA1 -, QMBK 5", findings: "note-position-unknown on-hold"},
+		{name: "spare backup not noted", rules: archives.Rules{Generations: 1, Spare: true}, kept: "QMA1 -, QMBK -", findings: string(finding.PageSetBackupNotNoted)},
 		{name: "an archive has the name of an active log", change: func(g *zos.Group) {
 			g.Members[1].BSDS.Active[0][0].DataSet = archiveEntry(g, 0, 1, 0).DataSet
-		}, kept: "QMA1 -, QMBK -", findings: string(finding.ArchiveNamedTwice)},
+		}, kept: "QMA1 -, QMBK -", findings: string(finding.DuplicateArchiveName)},
 		{name: "LOGS names a non-member", change: func(g *zos.Group) {
 			g.Structures[0].Backup.Logs = []string{"QMA1", "QMZ9"}
 		}, kept: "QMA1 -, QMBK -", findings: string(finding.ArchivesFrozen)},
@@ -73,7 +73,7 @@ func TestRecreatedDataSetIsKept(t *testing.T) {
 			e.Creation = archiveEntry(g, 0, 0, 2).EndTime.Add(72 * time.Hour)
 		}
 	}
-	for _, set := range deletedDataSets(archives.Of(g, archives.Rules{}))["QMA1"] {
+	for _, set := range deletedDataSets(archives.Build(g, archives.Rules{}))["QMA1"] {
 		if set.DataSet == name {
 			t.Errorf("%s is deleted", name)
 		}

@@ -56,7 +56,7 @@ const (
 // reads all their logs.
 //
 // The caller must restrict a run to one copy and then apply rule.MaxDeletes.
-func (f Facts) Decide(g *zos.Group, rule recovery.Promise, op Operation, extra []finding.Finding) recovery.Decision {
+func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation, extra []finding.Finding) recovery.Decision {
 	effective := rule
 	if effective.Strategy != recovery.NoStrategy {
 		effective.Strategy = recovery.Conservative
@@ -68,12 +68,12 @@ func (f Facts) Decide(g *zos.Group, rule recovery.Promise, op Operation, extra [
 
 	blocking := critical(extra, g.Open, g.Failures())
 	for i := range f.Logs {
-		blocking = append(blocking, critical(f.Logs[i].Inventory.Open)...)
+		blocking = append(blocking, critical(f.Logs[i].Inventory.Findings)...)
 	}
 	decision := recovery.Decide(f.inventories(blocking), effective)
 	for log, m := range decision.Managers {
 		for i, verdict := range m.Verdicts {
-			if verdict.Kind.Goes() {
+			if verdict.Kind.Deletes() {
 				m.Verdicts[i] = f.Logs[log].DataSets[i].restrict(verdict, op, g.Now.Time)
 			}
 		}
@@ -82,7 +82,7 @@ func (f Facts) Decide(g *zos.Group, rule recovery.Promise, op Operation, extra [
 	if more := critical(decision.Findings); len(more) > 0 {
 		decision.Managers = recovery.Decide(f.inventories(slices.Concat(blocking, more)), effective).Managers
 	}
-	decision.Promise = rule
+	decision.Rule = rule
 	return decision
 }
 
@@ -95,14 +95,14 @@ func checkShare(inv recovery.Inventory, verdicts []recovery.Verdict, maxPercent 
 		if inv.Segments[i].State != recovery.Absent {
 			present++
 		}
-		if verdict.Kind.Goes() {
+		if verdict.Kind.Deletes() {
 			eligible++
 		}
 	}
 	if maxPercent == 0 || eligible*100 <= maxPercent*present {
 		return nil
 	}
-	return []finding.Finding{finding.New(finding.TooMuchAtOnce,
+	return []finding.Finding{finding.New(finding.PercentLimitExceeded,
 		"%s: %d of %d log data sets are eligible, more than max_percent = %d", inv.QueueManager, eligible, present, maxPercent)}
 }
 
@@ -116,10 +116,10 @@ func (f Facts) inventories(blocking []finding.Finding) []recovery.Inventory {
 	list := make([]recovery.Inventory, len(f.Logs))
 	for i := range f.Logs {
 		list[i] = f.Logs[i].Inventory
-		list[i].Open = slices.Clone(list[i].Open)
+		list[i].Findings = slices.Clone(list[i].Findings)
 		for _, b := range blocking {
-			if !slices.Contains(list[i].Open, b) {
-				list[i].Open = append(list[i].Open, b)
+			if !slices.Contains(list[i].Findings, b) {
+				list[i].Findings = append(list[i].Findings, b)
 			}
 		}
 	}

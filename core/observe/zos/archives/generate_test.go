@@ -53,7 +53,7 @@ func drawScenario(t *rapid.T) scenario {
 		sc.group = drawGroup(t)
 	}
 	drawLosses(t, sc.group)
-	sc.hasAnomaly = slices.ContainsFunc(sc.group.Members, func(m zos.Member) bool { return countDistinctRBAs(retainedNotes(sc, m.Name)) < sc.rules.Most() })
+	sc.hasAnomaly = slices.ContainsFunc(sc.group.Members, func(m zos.Member) bool { return countDistinctRBAs(retainedNotes(sc, m.Name)) < sc.rules.MaxBackups() })
 	if oneIn(t, 3, "odd") {
 		sc.hasAnomaly = true
 		drawAnomaly(t, sc.group)
@@ -62,8 +62,8 @@ func drawScenario(t *rapid.T) scenario {
 }
 
 // timeWritten returns a time at which an RBA was being written.
-func timeWritten(p *bsds.Print, at bsds.RBA, now time.Time) time.Time {
-	for _, place := range p.Holding(at) {
+func timeWritten(p *bsds.Report, at bsds.RBA, now time.Time) time.Time {
+	for _, place := range p.Containing(at) {
 		now = place.Log.StartTime
 	}
 	return now
@@ -138,7 +138,7 @@ func drawMember(t *rapid.T, name string, now time.Time, restart, unit int) zos.M
 	}
 	ring, offloading := 2+upTo(t, 3, "ring"), upTo(t, 2, "not archived yet")
 	m := zos.Member{Name: name, Status: zos.MemberActive, HasArchives: true, Searched: []string{"MQP." + name + ".ARC1"}}
-	p := &bsds.Print{DataSet: "MQP." + name + ".BSDS01", Version: 1, Group: "QSG1", Member: name}
+	p := &bsds.Report{DataSet: "MQP." + name + ".BSDS01", Version: 1, Group: "QSG1", Member: name}
 	next := uint64(firstByte + upTo(t, 1<<20, "first byte"))
 	for k := range count {
 		back := count - 1 - k
@@ -179,7 +179,7 @@ func drawMember(t *rapid.T, name string, now time.Time, restart, unit int) zos.M
 }
 
 // drawRBA draws an RBA from the newest ranges of a log.
-func drawRBA(t *rapid.T, p *bsds.Print, newest int, label string) uint64 {
+func drawRBA(t *rapid.T, p *bsds.Report, newest int, label string) uint64 {
 	all := rangesOf(p)
 	r := all[max(0, len(all)-1-upTo(t, newest, label))]
 	return r.from + uint64(upTo(t, int(r.to-r.from), label+" in it"))

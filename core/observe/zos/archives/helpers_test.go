@@ -29,7 +29,7 @@ const (
 var logStart = time.Date(2026, time.May, 27, 12, 0, 0, 0, time.UTC)
 
 func rba(value uint64) bsds.RBA {
-	a, err := bsds.NewRBA(value, bsds.Six)
+	a, err := bsds.NewRBA(value, bsds.Width6)
 	if err != nil {
 		panic(err)
 	}
@@ -73,7 +73,7 @@ func newMember(name string, n int) zos.Member {
 		Name: name, Status: zos.MemberActive, HasArchives: true, Searched: []string{"MQP." + name + ".ARC1", "MQP." + name + ".ARC2"},
 		Usage: zos.LogUsage{Known: true, Restart: rbaIn(n - 1), PageSets: zos.LogNeed{From: rbaIn(n - 1), Printed: true}},
 	}
-	p := &bsds.Print{DataSet: "MQP." + name + ".BSDS01", Version: 1, Group: "QSG1", Member: name, HighestWritten: rbaIn(n)}
+	p := &bsds.Report{DataSet: "MQP." + name + ".BSDS01", Version: 1, Group: "QSG1", Member: name, HighestWritten: rbaIn(n)}
 	for copyNum := range bsds.Copies {
 		for k := range n + 1 {
 			if k > n-3 {
@@ -103,7 +103,7 @@ func newMember(name string, n int) zos.Member {
 // newStructure returns a structure that owner backed up in range k.
 func newStructure(name, owner string, k int) zos.Structure {
 	return zos.Structure{
-		Name: name, Status: zos.Active, Defined: zos.Definition{Known: true, Level: zos.Of(5), Recover: zos.Yes},
+		Name: name, Status: zos.Active, Defined: zos.Definition{Known: true, Level: zos.KnownNumber(5), Recover: zos.Yes},
 		Backup: zos.Backup{Known: true, Status: zos.Active, QueueManager: owner, Start: rbaIn(k), End: rba(rbaIn(k).Value() + 16), Logs: []string{owner}},
 	}
 }
@@ -121,7 +121,7 @@ func pageSetNote(member string, id, k int) zos.Note {
 func defaultGroup() *zos.Group {
 	now := logStart.Add(12*rangeTime + rangeTime/2)
 	return &zos.Group{
-		Name: "QSG1", Observed: now, Now: mq.LocalStamp(now),
+		Name: "QSG1", Observed: now, Now: mq.LocalTimestamp(now),
 		Members:    []zos.Member{newMember("QMA1", 12), newMember("QMBK", 12)},
 		Structures: []zos.Structure{newStructure("APPL1", "QMBK", 10)},
 		Notes:      []zos.Note{pageSetNote("QMA1", 1, 8), pageSetNote("QMBK", 2, 8)},
@@ -133,7 +133,7 @@ func decide(facts archives.Facts) recovery.Decision {
 	for _, log := range facts.Logs {
 		inventories = append(inventories, log.Inventory)
 	}
-	return recovery.Decide(inventories, recovery.Promise{Strategy: recovery.Conservative})
+	return recovery.Decide(inventories, recovery.RetentionRule{Strategy: recovery.Conservative})
 }
 
 // oldestKept describes the decision for each member: the number of the oldest retained
@@ -154,7 +154,7 @@ func oldestKeptOf(log archives.Log, m recovery.ManagerDecision) string {
 	for i, v := range m.Verdicts {
 		checks := log.DataSets[i]
 		switch {
-		case v.Kind.Goes():
+		case v.Kind.Deletes():
 			deleted = append(deleted, checks.DataSet)
 			last = archiveNumber(checks.DataSet)
 		case oldest < 0 && checks.Copy > 0 && m.Inventory.Segments[i].State != recovery.Absent:
@@ -184,7 +184,7 @@ func archiveNumber(name string) int {
 func findingCodes(facts archives.Facts) string {
 	var all []finding.Finding
 	for _, log := range facts.Logs {
-		all = append(all, log.Inventory.Open...)
+		all = append(all, log.Inventory.Findings...)
 	}
 	all = append(all, decide(facts).Findings...)
 	var codes []string
@@ -198,14 +198,14 @@ func findingCodes(facts archives.Facts) string {
 // checkRetention compares oldestKept and findingCodes with the expected values.
 func checkRetention(t *testing.T, g *zos.Group, rules archives.Rules, wantKept, wantFindings string) archives.Facts {
 	t.Helper()
-	facts := archives.Of(g, rules)
+	facts := archives.Build(g, rules)
 	if got := oldestKept(facts); got != wantKept {
 		t.Errorf("kept from %q, want %q", got, wantKept)
 	}
 	if got := findingCodes(facts); got != wantFindings {
 		t.Errorf("findings %q, want %q", got, wantFindings)
 		for _, log := range facts.Logs {
-			t.Log(log.Member, log.Inventory.Open)
+			t.Log(log.Member, log.Inventory.Findings)
 		}
 		t.Log(decide(facts).Findings)
 	}

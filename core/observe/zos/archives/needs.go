@@ -44,8 +44,8 @@ func (l *memberLog) firstEndingAt(p recovery.Position) int {
 
 // needFromIndex adds a required range that starts at a segment. An index of -1 means
 // before all segments.
-func (l *memberLog) needFromIndex(kind recovery.NeedKind, index int, source string) {
-	need := recovery.Need{Kind: kind, Source: source}
+func (l *memberLog) needFromIndex(kind recovery.RangeKind, index int, source string) {
+	need := recovery.RequiredRange{Kind: kind, Source: source}
 	if index >= 0 && index < len(l.segments) {
 		need.From, need.Name = l.segments[index].From, l.segments[index].ID.Name
 	}
@@ -54,7 +54,7 @@ func (l *memberLog) needFromIndex(kind recovery.NeedKind, index int, source stri
 
 // needFromRBA adds a required range that starts at an RBA. If the RBA is older than the
 // BSDS, core/recovery reports the log as lost.
-func (l *memberLog) needFromRBA(kind recovery.NeedKind, rba bsds.RBA, source string) {
+func (l *memberLog) needFromRBA(kind recovery.RangeKind, rba bsds.RBA, source string) {
 	switch index, loc := l.locate(rba); loc {
 	case withinLog:
 		l.needFromIndex(kind, index, source)
@@ -69,14 +69,14 @@ func (l *memberLog) needFromRBA(kind recovery.NeedKind, rba bsds.RBA, source str
 func (l *memberLog) reportUnlocated(rba bsds.RBA, loc location, source string) {
 	switch {
 	case len(l.segments) == 0:
-		l.addFinding(finding.MarkUnreadable, "cannot locate %s: the BSDS lists no usable log", source)
+		l.addFinding(finding.RecoveryPointInvalid, "cannot locate %s: the BSDS lists no usable log", source)
 	case loc == afterLog:
-		l.addFinding(finding.MarkUnreadable, "%s is after the newest log in the BSDS: it belongs to another "+
+		l.addFinding(finding.RecoveryPointInvalid, "%s is after the newest log in the BSDS: it belongs to another "+
 			"log, or the BSDS listing is out of date; run CSQJU004 again", source)
 	case !rba.Known():
-		l.addFinding(finding.MarkUnreadable, "%s has no RBA", source)
+		l.addFinding(finding.RecoveryPointInvalid, "%s has no RBA", source)
 	default:
-		l.addFinding(finding.PositionsDiffer, "%s has %d bytes, but the RBAs in the BSDS have %d", source, rba.Width(), l.width)
+		l.addFinding(finding.PositionsNotComparable, "%s has %d bytes, but the RBAs in the BSDS have %d", source, rba.Width(), l.width)
 	}
 }
 
@@ -105,7 +105,7 @@ func (l *memberLog) addUsageNeeds() {
 func (l *memberLog) needRestart() {
 	usage := l.member.Usage
 	if !usage.Known || !usage.Restart.Known() || usage.Restart.Zero() {
-		l.addFinding(finding.MarkMissing, "the restart RBA is unknown: DISPLAY USAGE TYPE(DATASET) does not report it (CSQI024I, CSQI070I)")
+		l.addFinding(finding.RecoveryPointMissing, "the restart RBA is unknown: DISPLAY USAGE TYPE(DATASET) does not report it (CSQI024I, CSQI070I)")
 		return
 	}
 	rba, source := usage.Restart, "CSQI024I"
@@ -113,7 +113,7 @@ func (l *memberLog) needRestart() {
 		comparison, ok := usage.RestartOffline.Compare(rba)
 		switch {
 		case !ok || usage.RestartOffline.Zero():
-			l.addFinding(finding.MarkMissing, "the restart RBA including offline page sets is unknown: cannot compare CSQI025I %q with CSQI024I %s", usage.RestartOffline, rba)
+			l.addFinding(finding.RecoveryPointMissing, "the restart RBA including offline page sets is unknown: cannot compare CSQI025I %q with CSQI024I %s", usage.RestartOffline, rba)
 			return
 		case comparison < 0:
 			rba, source = usage.RestartOffline, "CSQI025I"
@@ -139,9 +139,9 @@ func (l *memberLog) needRestartWhileStopped(g *zos.Group) {
 	i := slices.IndexFunc(notes, func(n zos.Note) bool { return n.FromUsage() && !g.IsFutureNote(n) })
 	switch {
 	case !last.Known():
-		l.addFinding(finding.MarkMissing, "it is %s and its BSDS lists no checkpoint, so its restart RBA is unknown; start it", m.Status)
+		l.addFinding(finding.RecoveryPointMissing, "it is %s and its BSDS lists no checkpoint, so its restart RBA is unknown; start it", m.Status)
 	case i < 0:
-		l.addFinding(finding.MarkMissing, "it is %s and has no page set backup note taken from DISPLAY USAGE, so its oldest unit of work is unknown; start it", m.Status)
+		l.addFinding(finding.RecoveryPointMissing, "it is %s and has no page set backup note taken from DISPLAY USAGE, so its oldest unit of work is unknown; start it", m.Status)
 	default:
 		l.needFromRBA(recovery.Restart, last, fmt.Sprintf("last checkpoint %s of the stopped queue manager", last))
 		rba := l.noteRBA(notes[i])
@@ -177,7 +177,7 @@ func (b *builder) addHolds() {
 func (b *builder) holdMembers(members []*memberLog, sc zos.Hold) {
 	for i, l := range members {
 		if sc.Segment != "" && i == 0 {
-			l.findings = append(l.findings, finding.About(sc.On, finding.OnHold, "%s names %s, which is not in the inventory: all logs are held", sc, sc.Segment))
+			l.findings = append(l.findings, finding.ForTarget(sc.On, finding.OnHold, "%s names %s, which is not in the inventory: all logs are held", sc, sc.Segment))
 		}
 		l.hold(sc.String())
 	}

@@ -44,15 +44,15 @@ func TestUsageNeeds(t *testing.T) {
 		{name: "restart", change: usage(func(u *zos.LogUsage) { u.Restart = rbaIn(2) }), kept: "QMA1 2, QMBK 5"},
 		{name: "offline page sets are older", change: usage(func(u *zos.LogUsage) { u.RestartOffline, u.HasOffline = rbaIn(1), true }), kept: "QMA1 1, QMBK 5"},
 		{name: "offline page sets are not older", change: usage(func(u *zos.LogUsage) { u.Restart, u.RestartOffline, u.HasOffline = rbaIn(2), rbaIn(7), true }), kept: "QMA1 2, QMBK 5"},
-		{name: "invalid offline restart RBA", change: usage(func(u *zos.LogUsage) { u.HasOffline = true }), kept: "QMA1 -, QMBK 5", findings: "mark-missing"},
+		{name: "invalid offline restart RBA", change: usage(func(u *zos.LogUsage) { u.HasOffline = true }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-missing"},
 		{name: "the oldest unit of work", change: usage(func(u *zos.LogUsage) { u.Unit = zos.LogNeed{From: rbaIn(3), Printed: true} }), kept: "QMA1 3, QMBK 5"},
 		{name: "no unit of work", change: usage(func(u *zos.LogUsage) { u.Unit = zos.LogNeed{From: rba(0), Printed: true} }), kept: "QMA1 5, QMBK 5"},
-		{name: "invalid unit of work RBA", change: usage(func(u *zos.LogUsage) { u.Unit = zos.LogNeed{Printed: true} }), kept: "QMA1 -, QMBK 5", findings: "mark-unreadable"},
+		{name: "invalid unit of work RBA", change: usage(func(u *zos.LogUsage) { u.Unit = zos.LogNeed{Printed: true} }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
 		{name: "current page sets", change: usage(func(u *zos.LogUsage) { u.PageSets.From = rbaIn(4) }), kept: "QMA1 4, QMBK 5"},
-		{name: "no DISPLAY USAGE response", change: usage(func(u *zos.LogUsage) { *u = zos.LogUsage{} }), kept: "QMA1 -, QMBK 5", findings: "mark-missing"},
-		{name: "no restart RBA", change: usage(func(u *zos.LogUsage) { u.Restart = bsds.RBA{} }), kept: "QMA1 -, QMBK 5", findings: "mark-missing"},
+		{name: "no DISPLAY USAGE response", change: usage(func(u *zos.LogUsage) { *u = zos.LogUsage{} }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-missing"},
+		{name: "no restart RBA", change: usage(func(u *zos.LogUsage) { u.Restart = bsds.RBA{} }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-missing"},
 		{name: "restart before the oldest log", change: usage(func(u *zos.LogUsage) { u.Restart = rba(0x1000) }), kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
-		{name: "restart after the newest log", change: usage(func(u *zos.LogUsage) { u.Restart = rbaIn(20) }), kept: "QMA1 -, QMBK 5", findings: "mark-unreadable"},
+		{name: "restart after the newest log", change: usage(func(u *zos.LogUsage) { u.Restart = rbaIn(20) }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
 		{name: "restart of another width", change: usage(func(u *zos.LogUsage) { u.Restart = u.Restart.Wide() }), kept: "QMA1 -, QMBK 5", findings: "positions-not-comparable"},
 		{name: "restart at the first byte of a range", change: func(g *zos.Group) {
 			recentPageSets(g)
@@ -83,17 +83,17 @@ func TestPageSetNotes(t *testing.T) {
 			rules: archives.Rules{Generations: 1}, kept: "QMA1 5, QMBK 5"},
 		{name: "fewer than three ranges before", change: add(pageSetNote("QMA1", 3, 2)), kept: "QMA1 -, QMBK 5"},
 		{name: "none", change: func(g *zos.Group) { g.Notes = g.Notes[1:] }, kept: "QMA1 -, QMBK 5", findings: "page-set-backup-not-noted"},
-		{name: "no RBA", change: position(""), kept: "QMA1 -, QMBK 5", findings: "mark-unreadable"},
-		{name: "invalid RBA", change: position("yesterday"), kept: "QMA1 -, QMBK 5", findings: "mark-unreadable"},
+		{name: "no RBA", change: position(""), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
+		{name: "invalid RBA", change: position("yesterday"), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
 		{name: "an RBA of eight bytes where the BSDS has six", change: position(rbaIn(8).Wide().String()), kept: "QMA1 -, QMBK 5", findings: "positions-not-comparable"},
 		{name: "an RBA older than the BSDS", change: position("000000001000"), kept: "QMA1 -, QMBK 5", findings: "page-set-backup-too-old"},
-		{name: "an RBA newer than the BSDS", change: position("0000FF001000"), kept: "QMA1 -, QMBK 5", findings: "mark-unreadable"},
+		{name: "an RBA newer than the BSDS", change: position("0000FF001000"), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
 		{name: "the oldest of the three is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 5) }, kept: "QMA1 6, QMBK 5"},
 		{name: "the middle of the three is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 6) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
 		{name: "of a queue manager that left the group", change: add(pageSetNote("QMX", 9, 1)), kept: "QMA1 5, QMBK 5"},
-		{name: "a kind that does not apply to z/OS", change: add(zos.Note{On: "QMA1", ID: "9", Kind: "data-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK 5", findings: "note-unplaced on-hold"},
+		{name: "a kind that does not apply to z/OS", change: add(zos.Note{On: "QMA1", ID: "9", Kind: "data-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK 5", findings: "note-position-unknown on-hold"},
 		{name: "saved needs nothing", change: add(zos.Note{On: "QMA1", ID: "9", Kind: "saved", At: logStart, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
-		{name: "of the whole group", change: add(zos.Note{On: "QSG1", ID: "9", Kind: "pageset-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK -", findings: "note-unplaced on-hold"},
+		{name: "of the whole group", change: add(zos.Note{On: "QSG1", ID: "9", Kind: "pageset-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold"},
 	}
 	for _, test := range tests {
 		test.run(t)
@@ -156,7 +156,7 @@ func TestShipped(t *testing.T) {
 	tests := []retentionCase{
 		{name: "RBAs and LRSN", change: notes(shipped("QMA1", 6, lrsn), shipped("QMBK", 11, lrsn)), kept: "QMA1 3, QMBK 4", findings: "on-hold"},
 		{name: "the oldest of several", change: notes(shipped("QMA1", 11, lrsn), shipped("QMBK", 11, "lrsn="+lrsnIn(2).String())), kept: "QMA1 2, QMBK 2", findings: "on-hold"},
-		{name: "no LRSN", change: notes(shipped("QMA1", 6, "")), kept: "QMA1 -, QMBK -", findings: "note-unplaced on-hold"},
+		{name: "no LRSN", change: notes(shipped("QMA1", 6, "")), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold"},
 		{name: "no LRSN and no recoverable structure", change: func(g *zos.Group) {
 			g.Structures[0].Defined.Recover = zos.No
 			notes(shipped("QMA1", 6, ""))(g)
@@ -164,7 +164,7 @@ func TestShipped(t *testing.T) {
 		{name: "an LRSN of another width", change: notes(shipped("QMA1", 6, "lrsn=0000"+lrsnIn(2).String())), kept: "QMA1 -, QMBK -", findings: "on-hold positions-not-comparable"},
 		{name: "an LRSN before the oldest log", change: notes(shipped("QMA1", 6, "lrsn=000000000001")), kept: "QMA1 -, QMBK -", findings: "on-hold receiver-lost"},
 		{name: "a single data set", change: notes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
-		{name: "neither RBA nor data set", change: notes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart}), kept: "QMA1 -, QMBK -", findings: "mark-unreadable note-unplaced on-hold"},
+		{name: "neither RBA nor data set", change: notes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart}), kept: "QMA1 -, QMBK -", findings: "recovery-point-invalid note-position-unknown on-hold"},
 	}
 	for _, test := range tests {
 		test.run(t)
@@ -205,7 +205,7 @@ func TestStoppedMember(t *testing.T) {
 			change(g, m)
 		}
 	}
-	missing := string(finding.MarkMissing)
+	missing := string(finding.RecoveryPointMissing)
 	for _, test := range []retentionCase{
 		{name: "the note bounds units of work", change: stop(func(*zos.Group, *zos.Member) {}), kept: "QMA1 4, QMBK 9"},
 		{name: "the last checkpoint is older", change: stop(func(_ *zos.Group, m *zos.Member) { m.BSDS.Checkpoints = m.BSDS.Checkpoints[1:] }), kept: "QMA1 1, QMBK 9"},

@@ -37,7 +37,7 @@ func (b *builder) addNotes() {
 		case n.Kind == zos.NoteShipped:
 			b.addShipped(l, n)
 		default:
-			l.addFinding(finding.NoteUnplaced, "%s has a kind that does not apply to z/OS: all logs are held", n)
+			l.addFinding(finding.NotePositionUnknown, "%s has a kind that does not apply to z/OS: all logs are held", n)
 			l.hold(n.String())
 		}
 	}
@@ -52,15 +52,15 @@ func (b *builder) addNotes() {
 // fewer are noted than the site keeps, the requirements of the others are unknown and
 // deletion is blocked.
 func (b *builder) addPageSetBackups(l *memberLog) {
-	notes, noted := b.group.PageSetNotes(l.member.Name, b.rules.Most())
+	notes, noted := b.group.PageSetNotes(l.member.Name, b.rules.MaxBackups())
 	switch {
 	case len(notes) == 0:
-		l.addFinding(finding.PageSetNotNoted, "no page set backup is noted (mqhk note pageset-backup %s)", b.group.Name)
+		l.addFinding(finding.PageSetBackupNotNoted, "no page set backup is noted (mqhk note pageset-backup %s)", b.group.Name)
 	case noted < b.rules.Generations:
-		l.addFinding(finding.PageSetNotNoted, "%d page set backups are kept (page_set_generations) but only "+
+		l.addFinding(finding.PageSetBackupNotNoted, "%d page set backups are kept (page_set_generations) but only "+
 			"%d noted: the logs that the others need are unknown", b.rules.Generations, noted)
-	case noted < b.rules.Most():
-		l.addFinding(finding.PageSetNotNoted, "the strategy retains one spare page set backup in addition to the %d that the site "+
+	case noted < b.rules.MaxBackups():
+		l.addFinding(finding.PageSetBackupNotNoted, "the strategy retains one spare page set backup in addition to the %d that the site "+
 			"keeps, but it is not noted: deletion is blocked until the next backup is noted", b.rules.Generations)
 	}
 	for _, n := range notes {
@@ -75,7 +75,7 @@ func (l *memberLog) noteRBA(n zos.Note) bsds.RBA {
 	if err != nil || rba.Zero() {
 		return bsds.RBA{}
 	}
-	if rba.Width() == bsds.Six && l.width == bsds.Eight {
+	if rba.Width() == bsds.Width6 && l.width == bsds.Width8 {
 		return rba.Wide()
 	}
 	return rba
@@ -92,12 +92,12 @@ func (l *memberLog) addPageSetBackup(n zos.Note, isFuture bool) {
 	}
 	switch index, loc := l.locate(rba); {
 	case loc == withinLog && (n.At.Add(maxClockDifference).Before(l.dataSets[index].StartTime) || !isFuture && l.logMap.Unwritten(rba)):
-		l.addFinding(finding.NoteUnplaced, "%s: that RBA had not been written when the note was made: all logs are held", source)
+		l.addFinding(finding.NotePositionUnknown, "%s: that RBA had not been written when the note was made: all logs are held", source)
 		l.hold(source)
 	case loc == withinLog:
 		l.needFromIndex(recovery.PageSet, l.oldestForPageSets(index, rba), source)
 	case loc == beforeLog:
-		l.addFinding(finding.PageSetTooOld, "%s is before the oldest log in the BSDS: that backup can no longer be rolled forward", source)
+		l.addFinding(finding.PageSetBackupTooOld, "%s is before the oldest log in the BSDS: that backup can no longer be rolled forward", source)
 		l.needFromIndex(recovery.PageSet, 0, source)
 	default:
 		l.reportUnlocated(rba, loc, source)
@@ -179,7 +179,7 @@ func (b *builder) mayHaveRecoverable() bool {
 func (b *builder) holdAll(n zos.Note, detail string) {
 	for i, l := range b.members {
 		if i == 0 {
-			l.findings = append(l.findings, finding.About(b.group.Name, finding.NoteUnplaced, "%s on %s %s: all logs are held", n, n.On, detail))
+			l.findings = append(l.findings, finding.ForTarget(b.group.Name, finding.NotePositionUnknown, "%s on %s %s: all logs are held", n, n.On, detail))
 		}
 		l.hold(n.String())
 	}

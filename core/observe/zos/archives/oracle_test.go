@@ -95,7 +95,7 @@ type logRange struct {
 }
 
 // rangesOf returns the distinct ranges in a BSDS, oldest first.
-func rangesOf(p *bsds.Print) []logRange {
+func rangesOf(p *bsds.Report) []logRange {
 	var all []logRange
 	for copyNum := range bsds.Copies {
 		for _, log := range slices.Concat(p.Archive[copyNum], p.Active[copyNum]) {
@@ -223,7 +223,7 @@ func deletedDataSets(facts archives.Facts) map[string][]archives.DataSet {
 	deleted := map[string][]archives.DataSet{}
 	for i, m := range decide(facts).Managers {
 		for n, v := range m.Verdicts {
-			if v.Kind.Goes() {
+			if v.Kind.Deletes() {
 				deleted[facts.Logs[i].Member] = append(deleted[facts.Logs[i].Member], facts.Logs[i].DataSets[n])
 			}
 		}
@@ -242,7 +242,7 @@ func TestNoRecoveryIsLost(t *testing.T) {
 		sc := drawScenario(t)
 		stats.scenarios++
 		all := possibleRecoveries(t, sc)
-		facts := archives.Of(sc.group, sc.rules)
+		facts := archives.Build(sc.group, sc.rules)
 		readable := readableLogsOf(sc.group)
 		broken := map[string]bool{} // members whose log is incomplete for some recovery
 		var working []simulatedRecovery
@@ -267,7 +267,7 @@ func TestNoRecoveryIsLost(t *testing.T) {
 		stats.count(sc, broken, deleted)
 		second := deleteCopy(sc.group, deleted, 2)
 		checkRecoveries(t, second, working, "copy 2 is deleted")
-		deletedLater := deletedDataSets(archives.Of(second, sc.rules))
+		deletedLater := deletedDataSets(archives.Build(second, sc.rules))
 		checkRecoveries(t, deleteCopy(second, deletedLater, 0), working, "a second run has deleted more")
 		checkRecoveries(t, deleteCopy(sc.group, deleted, 0), working, "both copies are deleted")
 	})

@@ -29,13 +29,13 @@ type memberLog struct {
 	ranges   []logRange          // distinct ranges of all log data sets
 	oldest   recovery.Position   // first byte of the oldest log data set
 
-	needs        []recovery.Need
+	needs        []recovery.RequiredRange
 	findings     []finding.Finding
 	uncatalogued []bsds.Log
 }
 
 func (l *memberLog) addFinding(code finding.Code, format string, args ...any) {
-	if f := finding.About(l.member.Name, code, format, args...); !slices.Contains(l.findings, f) {
+	if f := finding.ForTarget(l.member.Name, code, format, args...); !slices.Contains(l.findings, f) {
 		l.findings = append(l.findings, f)
 	}
 }
@@ -160,7 +160,7 @@ func (l *memberLog) bytesWritten(from, to recovery.Position) int64 {
 func (l *memberLog) pairCopies() {
 	for i := range l.dataSets {
 		if i > 0 && l.dataSets[i].Copy > 0 && l.dataSets[i].Copy == l.dataSets[i-1].Copy && l.segments[i].From == l.segments[i-1].From && l.segments[i].To == l.segments[i-1].To {
-			l.addFinding(finding.ArchiveNamedTwice, "%s and %s both belong to copy %d and hold the same log range", l.segments[i-1].ID.Name, l.segments[i].ID.Name, l.dataSets[i].Copy)
+			l.addFinding(finding.DuplicateArchiveName, "%s and %s both belong to copy %d and hold the same log range", l.segments[i-1].ID.Name, l.segments[i].ID.Name, l.dataSets[i].Copy)
 		}
 		for j := i - 1; j <= i+1; j += 2 {
 			if j < 0 || j >= len(l.dataSets) || l.dataSets[j].Copy == 0 || l.dataSets[i].Copy == 0 {
@@ -242,11 +242,11 @@ func (l *memberLog) validateRange(log *bsds.Log) bool {
 	}
 	switch comparison, ok := log.Start.Compare(log.End); {
 	case !log.Start.Known() || !log.End.Known():
-		l.addFinding(finding.FactsUnreadable, "the BSDS has no RBA range for %s", log.DataSet)
+		l.addFinding(finding.ResponseInvalid, "the BSDS has no RBA range for %s", log.DataSet)
 	case !ok || log.Start.Width() != l.width:
-		l.addFinding(finding.PositionsDiffer, "the RBAs of %s in the BSDS have %d bytes, but others have %d", log.DataSet, log.Start.Width(), l.width)
+		l.addFinding(finding.PositionsNotComparable, "the RBAs of %s in the BSDS have %d bytes, but others have %d", log.DataSet, log.Start.Width(), l.width)
 	case comparison > 0:
-		l.addFinding(finding.FactsUnreadable, "the RBA range of %s ends before it begins", log.DataSet)
+		l.addFinding(finding.ResponseInvalid, "the RBA range of %s ends before it begins", log.DataSet)
 	default:
 		return true
 	}
@@ -258,7 +258,7 @@ func (l *memberLog) validateRange(log *bsds.Log) bool {
 func (l *memberLog) addVolume(p *archiveLog, log *bsds.Log, copyNum int) {
 	from, to := position(log.Start), position(log.End)
 	if p.copy != copyNum || from > nextPosition(p.to) || nextPosition(to) < p.from {
-		l.addFinding(finding.FactsUnreadable, "%s appears twice in the BSDS with ranges that cannot belong to one data set", log.DataSet)
+		l.addFinding(finding.ResponseInvalid, "%s appears twice in the BSDS with ranges that cannot belong to one data set", log.DataSet)
 	}
 	if from < p.from {
 		p.from, p.log.Start, p.log.StartLRSN, p.log.StartTime = from, log.Start, log.StartLRSN, log.StartTime

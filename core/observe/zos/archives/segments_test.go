@@ -60,8 +60,8 @@ func TestMissingArchives(t *testing.T) {
 		{name: "a range is missing in one copy", change: func(g *zos.Group) { editArchive(g, 2, 9, removeEntry) }, kept: "QMA1 5, QMBK 5"},
 		{name: "a range is only in the active logs", change: func(g *zos.Group) { editArchive(g, 0, 11, removeEntry) }, kept: "QMA1 5, QMBK 5"},
 		{name: "a range is only in stopped active logs", change: func(g *zos.Group) { editArchive(g, 0, 11, removeEntry); stopped(g, 11, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
-		{name: "the current log is stopped", change: func(g *zos.Group) { stopped(g, 12, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "attached-unknown receiver-lost"},
-		{name: "no active logs", change: func(g *zos.Group) { g.Members[0].BSDS.Active = [2][]bsds.Log{} }, kept: "QMA1 -, QMBK 5", findings: "attached-unknown"},
+		{name: "the current log is stopped", change: func(g *zos.Group) { stopped(g, 12, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "current-segment-unknown receiver-lost"},
+		{name: "no active logs", change: func(g *zos.Group) { g.Members[0].BSDS.Active = [2][]bsds.Log{} }, kept: "QMA1 -, QMBK 5", findings: "current-segment-unknown"},
 		{name: "single archiving", change: func(g *zos.Group) { g.Members[0].BSDS.Archive[1] = nil }, kept: "QMA1 5, QMBK 5"},
 		{name: "a copy written with CATALOG(NO) is kept", change: func(g *zos.Group) { setCatalogNo(g, 2) }, kept: "QMA1 deletes " + archiveNames("QMA1", 1, 0, 5) + ", QMBK 5", findings: "state-unknown"},
 		{name: "both copies CATALOG(NO)", change: func(g *zos.Group) { setCatalogNo(g, 1); setCatalogNo(g, 2) }, kept: "QMA1 -, QMBK 5", findings: "receiver-unreadable"},
@@ -85,13 +85,13 @@ func TestMissingArchives(t *testing.T) {
 		}, kept: "QMA1 -, QMBK 5", findings: "receiver-unreadable"},
 		{name: "a name is in both copies", change: func(g *zos.Group) {
 			editArchive(g, 2, 3, func(log *bsds.Log) bool { log.DataSet = archiveName("QMA1", 1, 3); return true })
-		}, kept: "QMA1 -, QMBK 5", findings: "facts-unreadable"},
+		}, kept: "QMA1 -, QMBK 5", findings: "response-invalid"},
 		{name: "two widths", change: func(g *zos.Group) {
 			editArchive(g, 2, 3, func(log *bsds.Log) bool { log.Start, log.End = log.Start.Wide(), log.End.Wide(); return true })
 		}, kept: "QMA1 -, QMBK 5", findings: "positions-not-comparable"},
 		{name: "no range", change: func(g *zos.Group) {
 			editArchive(g, 2, 3, func(log *bsds.Log) bool { log.Start = bsds.RBA{}; return true })
-		}, kept: "QMA1 -, QMBK 5", findings: "facts-unreadable"},
+		}, kept: "QMA1 -, QMBK 5", findings: "response-invalid"},
 	}
 	for _, test := range tests {
 		test.run(t)
@@ -141,12 +141,12 @@ func TestSegments(t *testing.T) {
 	g.Members[0] = newMember("QMA1", 4)
 	recentPageSets(g)
 	g.Notes[0].Position = rbaIn(4).String()
-	g.Structures = []zos.Structure{{Name: "APPL2", Defined: zos.Definition{Known: true, Level: zos.Of(5), Recover: zos.No}}}
+	g.Structures = []zos.Structure{{Name: "APPL2", Defined: zos.Definition{Known: true, Level: zos.KnownNumber(5), Recover: zos.No}}}
 	g.Members[0].Usage = zos.LogUsage{Known: true, Restart: rbaIn(1), PageSets: zos.LogNeed{From: rbaIn(4), Printed: true}}
 	uncatalogue(g, "QMA1", 2, 1)
 	uncatalogueBoth(g, "QMA1", 3)
 	editArchive(g, 0, 0, func(log *bsds.Log) bool { log.End = rba(firstByte + 0x7ff); return true })
-	log := archives.Of(g, archives.Rules{}).Logs[0]
+	log := archives.Build(g, archives.Rules{}).Logs[0]
 	if got, want := formatSegments(log), "0.1:saved 0.2:saved absent 1.1:saved* 1.2:absent* 2.1:saved* 2.2:saved* current"; got != want {
 		t.Errorf("segments\n%s\nwant\n%s", got, want)
 	}
@@ -172,7 +172,7 @@ func TestSegments(t *testing.T) {
 		t.Errorf("end %+v", current)
 	}
 	inv := log.Inventory
-	if inv.Segments[0].Bytes != 0x800 || inv.QueueManager != "QMA1" || !inv.Observed.Equal(g.Observed) || inv.Weakest != recovery.Conservative ||
+	if inv.Segments[0].Bytes != 0x800 || inv.QueueManager != "QMA1" || !inv.Observed.Equal(g.Observed) || inv.WeakestStrategy != recovery.Conservative ||
 		inv.Incarnation != "QMA1 of QSG1, BSDS MQP.QMA1.BSDS01 version 1" {
 		t.Errorf("inventory %+v", inv)
 	}
@@ -183,7 +183,7 @@ func TestUnarchivedActiveLogs(t *testing.T) {
 	g := defaultGroup()
 	editArchive(g, 0, 11, removeEntry)
 	editArchive(g, 0, 10, removeEntry)
-	log := archives.Of(g, archives.Rules{}).Logs[0]
+	log := archives.Build(g, archives.Rules{}).Logs[0]
 	end := log.Inventory.Segments[len(log.Inventory.Segments)-1]
 	if end.State != recovery.Current || end.From != firstByte+10*rangeBytes || end.To != firstByte+13*rangeBytes-1 || end.Bytes != 2*rangeBytes+0x124 {
 		t.Errorf("end %+v", end)
@@ -206,7 +206,7 @@ func TestVolumes(t *testing.T) {
 		t.Errorf("data set %+v", checks)
 	}
 	m.BSDS.Archive[0][4].Start = rba(half.Start.Value() + 1) // a byte is missing between them
-	checkRetention(t, g, archives.Rules{}, "QMA1 -, QMBK 5", "facts-unreadable")
+	checkRetention(t, g, archives.Rules{}, "QMA1 -, QMBK 5", "response-invalid")
 }
 
 // A data set carries its catalog entry, and any change to either changes the fingerprint.
@@ -217,7 +217,7 @@ func TestCatalogEntry(t *testing.T) {
 	entry.Expiration = idcams.Expiration{Known: true, Day: day}
 	entry.Volumes = []idcams.Volume{{Serial: "MIGRAT", Device: "00000000"}}
 	g.Members[0].Archives.NonVSAM[1].Volumes = []idcams.Volume{{Serial: "T00001", Device: "78008080"}}
-	log := archives.Of(g, archives.Rules{}).Logs[0]
+	log := archives.Build(g, archives.Rules{}).Logs[0]
 	checks := log.DataSets[0]
 	if !checks.Migrated || !checks.Expires.Day.Equal(day) || checks.Entry == nil || checks.Copy != 1 || log.DataSets[2].Tape != idcams.Yes || log.DataSets[1].Tape != idcams.No {
 		t.Errorf("data set %+v, tape %s", checks, log.DataSets[2].Tape)
@@ -233,7 +233,7 @@ func TestCatalogEntry(t *testing.T) {
 	}
 	for _, name := range []string{"volume", "catalogued again", "made again", "it ends later", "no longer migrated", "catalogued no longer"} {
 		changes[name]()
-		current := archives.Of(g, archives.Rules{}).Logs[0].Inventory.Segments[0].Fingerprint
+		current := archives.Build(g, archives.Rules{}).Logs[0].Inventory.Segments[0].Fingerprint
 		if current == previous || current == "" {
 			t.Errorf("%s: the fingerprint is still %q", name, current)
 		}
@@ -259,7 +259,7 @@ func TestStrays(t *testing.T) {
 	g.Members[1].Archives.NonVSAM = append(g.Members[1].Archives.NonVSAM, idcams.NonVSAM{Name: "MQP.SHARED.A0000001"})
 	strays := func() string {
 		var list []string
-		for _, log := range archives.Of(g, archives.Rules{}).Logs {
+		for _, log := range archives.Build(g, archives.Rules{}).Logs {
 			for _, s := range log.Strays {
 				list = append(list, log.Member+" "+s.Name)
 			}

@@ -140,7 +140,7 @@ func (b *builder) addBackup(oldest *lrsnBound, images map[string]backupImage, me
 
 // needFromLRSN adds a required range that starts at an LRSN. An LRSN applies to every
 // member, including one that only gets messages.
-func (l *memberLog) needFromLRSN(kind recovery.NeedKind, lrsn bsds.LRSN, source string) {
+func (l *memberLog) needFromLRSN(kind recovery.RangeKind, lrsn bsds.LRSN, source string) {
 	if len(l.segments) == 0 {
 		return // already reported
 	}
@@ -148,7 +148,7 @@ func (l *memberLog) needFromLRSN(kind recovery.NeedKind, lrsn bsds.LRSN, source 
 	case errors.Is(err, logmap.ErrTooOld):
 		l.needFromIndex(kind, -1, source)
 	case err != nil:
-		l.addFinding(finding.PositionsDiffer, "%s: %v", source, err)
+		l.addFinding(finding.PositionsNotComparable, "%s: %v", source, err)
 		l.needFromIndex(kind, 0, source)
 	default:
 		l.needFromIndex(kind, min(l.firstEndingAt(position(rba)), len(l.segments)-1), source)
@@ -170,7 +170,7 @@ func (b *builder) lowerBound(oldest *lrsnBound, lrsn bsds.LRSN, source string) {
 	}
 	switch comparison, ok := lrsn.Compare(oldest.lrsn); {
 	case !ok:
-		b.freeze(finding.PositionsDiffer, "the LRSN of %s has %d bytes, but that of %s has %d", source, lrsn.Width(), oldest.source, oldest.lrsn.Width())
+		b.freeze(finding.PositionsNotComparable, "the LRSN of %s has %d bytes, but that of %s has %d", source, lrsn.Width(), oldest.source, oldest.lrsn.Width())
 	case comparison < 0:
 		*oldest = lrsnBound{lrsn, source}
 	}
@@ -188,7 +188,7 @@ func (b *builder) addStructureNeeds() {
 		case b.group.Standalone:
 			b.freeze(finding.ArchivesFrozen, "DISPLAY USAGE shows a CF structure backup (CSQI070I), so %s is in a queue-sharing group; configure the group as the target", l.member.Name)
 		case !row.From.Known():
-			b.freeze(finding.MarkUnreadable, "DISPLAY USAGE of %s reports no LRSN for structure recovery (CSQI070I)", l.member.Name)
+			b.freeze(finding.RecoveryPointInvalid, "DISPLAY USAGE of %s reports no LRSN for structure recovery (CSQI070I)", l.member.Name)
 		default:
 			b.lowerBound(&oldest, row.From, fmt.Sprintf("CSQI070I CF structure recovery %s on %s", row.From, l.member.Name))
 		}

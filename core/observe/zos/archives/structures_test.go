@@ -18,7 +18,7 @@ func TestFrozen(t *testing.T) {
 	}
 	tests := []retentionCase{
 		{name: "no definitions", change: func(g *zos.Group) { g.Structures = nil }},
-		{name: "recoverability is not known", change: func(g *zos.Group) { g.Structures[0].Defined.Recover = zos.Unsaid }},
+		{name: "recoverability is not known", change: func(g *zos.Group) { g.Structures[0].Defined.Recover = zos.FlagUnknown }},
 		{name: "the level is not known", change: func(g *zos.Group) { g.Structures[0].Defined.Level = zos.Number{} }},
 		{name: "the backup is not known", change: backup(func(b *zos.Backup) { *b = zos.Backup{} })},
 		{name: "a backup without RBAs", change: backup(func(b *zos.Backup) { b.Start, b.End = bsds.RBA{}, bsds.RBA{} })},
@@ -62,15 +62,15 @@ func TestFrozen(t *testing.T) {
 
 func TestFrozenByGroupData(t *testing.T) {
 	row := func(lrsn bsds.LRSN) zos.LRSNNeed { return zos.LRSNNeed{From: lrsn, Printed: true} }
-	wide, _ := bsds.NewLRSN(1<<40, bsds.Eight)
+	wide, _ := bsds.NewLRSN(1<<40, bsds.Width8)
 	tests := []retentionCase{
 		{name: "a conditional restart is pending", change: func(g *zos.Group) {
 			g.Members[1].BSDS.Restarts = []bsds.Restart{{Active: bsds.No}, {Active: bsds.Yes, EndLRSN: wide}}
-		}, findings: string(finding.RestartPending)},
-		{name: "a BSDS was not read", change: func(g *zos.Group) { g.Members[0].BSDS = nil }, findings: string(finding.BSDSUnread)},
-		{name: "an invalid response", change: func(g *zos.Group) { g.Open = append(g.Open, finding.New(finding.FactsUnreadable, "NOTE QMA1")) }, findings: string(finding.FactsUnreadable)},
-		{name: "an invalid LRSN", change: func(g *zos.Group) { g.Members[0].Usage.Structures = row(bsds.LRSN{}) }, findings: string(finding.MarkUnreadable)},
-		{name: "LRSNs of two widths", change: func(g *zos.Group) { g.Members[0].Usage.Structures = row(wide) }, findings: string(finding.PositionsDiffer)},
+		}, findings: string(finding.ConditionalRestartPending)},
+		{name: "a BSDS was not read", change: func(g *zos.Group) { g.Members[0].BSDS = nil }, findings: string(finding.BSDSNotRead)},
+		{name: "an invalid response", change: func(g *zos.Group) { g.Open = append(g.Open, finding.New(finding.ResponseInvalid, "NOTE QMA1")) }, findings: string(finding.ResponseInvalid)},
+		{name: "an invalid LRSN", change: func(g *zos.Group) { g.Members[0].Usage.Structures = row(bsds.LRSN{}) }, findings: string(finding.RecoveryPointInvalid)},
+		{name: "LRSNs of two widths", change: func(g *zos.Group) { g.Members[0].Usage.Structures = row(wide) }, findings: string(finding.PositionsNotComparable)},
 	}
 	for _, test := range tests {
 		test.kept = "QMA1 -, QMBK -"
@@ -85,7 +85,7 @@ func TestFrozenByGroupData(t *testing.T) {
 	}, kept: "QMA1 9, QMBK 9"}.run(t)
 	g := defaultGroup()
 	g.Members[0].BSDS = nil
-	if facts := archives.Of(g, archives.Rules{}); len(facts.Frozen) != 1 || len(facts.Logs) != 2 || facts.Logs[0].Member != "QMA1" {
+	if facts := archives.Build(g, archives.Rules{}); len(facts.Frozen) != 1 || len(facts.Logs) != 2 || facts.Logs[0].Member != "QMA1" {
 		t.Errorf("facts %v", facts.Frozen)
 	}
 }
@@ -93,8 +93,8 @@ func TestFrozenByGroupData(t *testing.T) {
 // An unrecoverable structure is ignored, whatever its status.
 func TestNotRecoverable(t *testing.T) {
 	for name, defined := range map[string]zos.Definition{
-		"RECOVER(NO)": {Known: true, Level: zos.Of(5), Recover: zos.No},
-		"CFLEVEL(2)":  {Known: true, Level: zos.Of(2), Recover: zos.Yes},
+		"RECOVER(NO)": {Known: true, Level: zos.KnownNumber(5), Recover: zos.No},
+		"CFLEVEL(2)":  {Known: true, Level: zos.KnownNumber(2), Recover: zos.Yes},
 	} {
 		retentionCase{name: name, change: func(g *zos.Group) {
 			s := newStructure("APPL2", "QMBK", 1)
@@ -124,7 +124,7 @@ func TestStructures(t *testing.T) {
 		}), kept: "QMA1 9, QMBK 9, QMC1 9"},
 		{name: "an LRSN of one member keeps the logs of all", change: row(0, lrsnIn(3)), kept: "QMA1 3, QMBK 3"},
 		{name: "a newer LRSN releases nothing", change: row(0, lrsnIn(11)), kept: "QMA1 9, QMBK 9"},
-		{name: "an LRSN of zero needs nothing", change: row(0, func() bsds.LRSN { l, _ := bsds.NewLRSN(0, bsds.Six); return l }()), kept: "QMA1 9, QMBK 9"},
+		{name: "an LRSN of zero needs nothing", change: row(0, func() bsds.LRSN { l, _ := bsds.NewLRSN(0, bsds.Width6); return l }()), kept: "QMA1 9, QMBK 9"},
 		{name: "an LRSN at which a log ends keeps it", change: row(1, lrsnAt(4*rangeTime)), kept: "QMA1 3, QMBK 3"},
 		{name: "one unit later it does not", change: row(1, lrsnAt(4*rangeTime+16*time.Microsecond)), kept: "QMA1 4, QMBK 4"},
 		{name: "RBAs of two members are independent", change: late(func(g *zos.Group) {
@@ -135,7 +135,7 @@ func TestStructures(t *testing.T) {
 			g.Members[0].BSDS.Archive[0][6].EndLRSN = bsds.LRSN{}
 		}), kept: "QMA1 6, QMBK 9"},
 		{name: "an archive with a zero LRSN is kept", change: late(func(g *zos.Group) {
-			g.Members[0].BSDS.Archive[1][6].EndLRSN, _ = bsds.NewLRSN(0, bsds.Six)
+			g.Members[0].BSDS.Archive[1][6].EndLRSN, _ = bsds.NewLRSN(0, bsds.Width6)
 		}), kept: "QMA1 6, QMBK 9"},
 		{name: "a BSDS without any LRSN", change: late(func(g *zos.Group) { clearLRSNs(&g.Members[0]) }), kept: "QMA1 -, QMBK 9", findings: "positions-not-comparable"},
 		{name: "the BSDS begins after the LRSN", change: late(func(g *zos.Group) {
@@ -172,10 +172,10 @@ func TestStructures(t *testing.T) {
 func TestBackupImageNeed(t *testing.T) {
 	g := defaultGroup()
 	recentPageSets(g)
-	facts := archives.Of(g, archives.Rules{})
+	facts := archives.Build(g, archives.Rules{})
 	found := map[string]int{}
 	for _, log := range facts.Logs {
-		for _, need := range log.Inventory.Needs {
+		for _, need := range log.Inventory.Required {
 			if need.Source == "CFSTATUS(APPL1) TYPE(BACKUP) BKUPSRBA "+rbaIn(10).String()+" on QMBK" {
 				found[log.Member]++
 				if need.Name != archiveName("QMBK", 1, 10) {
@@ -224,7 +224,7 @@ func TestNeedSources(t *testing.T) {
 		"page-set: note 1 pageset-backup 2026-05-27T14:13:20Z RBA 000000108123",
 	}
 	var got []string
-	for _, need := range archives.Of(g, archives.Rules{}).Logs[0].Inventory.Needs {
+	for _, need := range archives.Build(g, archives.Rules{}).Logs[0].Inventory.Required {
 		got = append(got, fmt.Sprintf("%s: %s", need.Kind, need.Source))
 	}
 	if fmt.Sprint(got) != fmt.Sprint(want) {

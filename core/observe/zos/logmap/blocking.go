@@ -12,7 +12,7 @@ import (
 // BlockingFindings returns the critical findings that make it uncertain which logs a
 // recovery in this group would read or what they contain. While there are any, no archive
 // log is deleted and no recovery is reported as possible.
-func Doubts /*rename:Doubts:BlockingFindings*/ (g *zos.Group) []finding.Finding {
+func BlockingFindings(g *zos.Group) []finding.Finding {
 	checks := checker{group: g}
 	for _, f := range g.Open {
 		if f.Severity == finding.Critical {
@@ -35,7 +35,7 @@ type checker struct {
 }
 
 func (checks *checker) addFinding(code finding.Code, format string, args ...any) {
-	if f := finding.About(checks.group.Name, code, format, args...); !slices.Contains(checks.findings, f) {
+	if f := finding.ForTarget(checks.group.Name, code, format, args...); !slices.Contains(checks.findings, f) {
 		checks.findings = append(checks.findings, f)
 	}
 }
@@ -55,7 +55,7 @@ func (checks *checker) checkActiveLogStatus(members []zos.Member) {
 	for _, m := range members {
 		logs := slices.Concat(m.BSDS.Active[:]...)
 		if i := slices.IndexFunc(logs, func(log bsds.Log) bool { return log.Status == "" }); i >= 0 {
-			checks.addFinding(finding.FactsUnreadable, "the BSDS of %s lists active log %s without a STATUS", m.Name, logs[i].DataSet)
+			checks.addFinding(finding.ResponseInvalid, "the BSDS of %s lists active log %s without a STATUS", m.Name, logs[i].DataSet)
 		}
 	}
 }
@@ -67,7 +67,7 @@ func (checks *checker) checkConditionalRestarts(members []zos.Member) {
 	for _, m := range members {
 		for _, record := range m.BSDS.Restarts {
 			if record.Active != bsds.No {
-				checks.addFinding(finding.RestartPending, "the BSDS of %s has a conditional restart control record that is not cancelled or completed", m.Name)
+				checks.addFinding(finding.ConditionalRestartPending, "the BSDS of %s has a conditional restart control record that is not cancelled or completed", m.Name)
 			}
 		}
 	}
@@ -115,7 +115,7 @@ func (checks *checker) checkDuplicateNames(members []zos.Member) {
 			for i := range logs {
 				name := strings.ToUpper(logs[i].DataSet)
 				if other, ok := roles[name]; ok && other != role {
-					checks.addFinding(finding.ArchiveNamedTwice, "%s is both %s and %s", name, other, role)
+					checks.addFinding(finding.DuplicateArchiveName, "%s is both %s and %s", name, other, role)
 				}
 				roles[name] = role
 			}

@@ -22,12 +22,12 @@ func ArchiveRateOf(m *zos.Member, now time.Time) ArchiveRate {
 	const day = 24 * time.Hour
 	var rate ArchiveRate
 	if capacity := m.ArchiveCapacity(); capacity.Known {
-		rate.Capacity = zos.Of(min(max(capacity.Value, 0), bsds.MostArchives))
+		rate.Capacity = zos.KnownNumber(min(max(capacity.Value, 0), bsds.MaxArchives))
 	}
 	if m.BSDS == nil {
 		return rate
 	}
-	rate.PerHour, rate.RateKnown = m.BSDS.PerHour(1, day)
+	rate.PerHour, rate.RateKnown = m.BSDS.ArchivesPerHour(1, day)
 	if now.IsZero() {
 		return rate
 	}
@@ -47,9 +47,9 @@ func ArchiveRateOf(m *zos.Member, now time.Time) ArchiveRate {
 // capacity if MAXARCH is unknown. It returns false if no archive logs are written.
 func (rate ArchiveRate) Lifetime() (time.Duration, bool) {
 	if !rate.Capacity.Known {
-		return bsds.Lasting(bsds.MostArchives, rate.PerHour)
+		return bsds.EntryLifetime(bsds.MaxArchives, rate.PerHour)
 	}
-	return bsds.Lasting(int(rate.Capacity.Value), rate.PerHour)
+	return bsds.EntryLifetime(int(rate.Capacity.Value), rate.PerHour)
 }
 
 // Expires returns the first day on which a data set may be deleted. It returns false if

@@ -31,12 +31,12 @@ const (
 // safe for concurrent use.
 type Map struct {
 	Member *zos.Member
-	Print  *bsds.Print
+	Print  *bsds.Report
 
 	entries  map[string]int // data set name to index in Member.Archives.NonVSAM
 	missing  map[string]bool
-	readable *bsds.Print // data sets known to be readable
-	possible *bsds.Print // data sets not known to be missing
+	readable *bsds.Report // data sets known to be readable
+	possible *bsds.Report // data sets not known to be missing
 }
 
 // New returns the map of a member whose BSDS was read.
@@ -95,7 +95,7 @@ func (m *Map) Unwritten(at bsds.RBA) bool {
 }
 
 // Filter returns the BSDS with only the log data sets for which keep returns true.
-func (m *Map) Filter(keep func(State, *bsds.Log) bool) *bsds.Print {
+func (m *Map) Filter(keep func(State, *bsds.Log) bool) *bsds.Report {
 	p := *m.Print
 	for c := range bsds.Copies {
 		p.Active[c], p.Archive[c] = nil, nil
@@ -116,7 +116,7 @@ func (m *Map) Filter(keep func(State, *bsds.Log) bool) *bsds.Print {
 // Availability says whether a log range can be read. Cover is zero if the range
 // could not be located in the BSDS.
 type Availability struct {
-	bsds.Cover
+	bsds.Coverage
 	State  State
 	Reason string // empty if State is Readable
 }
@@ -144,13 +144,13 @@ func (m *Map) FromRBA(from bsds.RBA) Availability {
 	if newest, _, ok := m.Print.Newest(); ok && (!end.Known() || end.Before(newest.Log.End)) {
 		end = newest.Log.End
 	}
-	if end.Width() == bsds.Eight {
+	if end.Width() == bsds.Width8 {
 		from = from.Wide() // converting a BSDS (CSQJUCNV) does not change RBAs
 	}
 	switch m.Print.Find(from) {
 	case bsds.Dropped:
 		return unavailable(Missing, "the BSDS begins later")
-	case bsds.Unclear, bsds.Ahead:
+	case bsds.UnknownLocation, bsds.Ahead:
 		return unavailable(Unknown, "RBA %s is not in the BSDS", from)
 	}
 	if end.Before(from) {
@@ -182,13 +182,13 @@ func (m *Map) check(from, to bsds.RBA) Availability {
 	if rest, _ := m.readable.Cover(from, to); len(rest.Gaps) > 0 {
 		return Availability{cover, Unknown, fmt.Sprintf("the catalog does not show whether %s can be read", m.dataSetsAt(rest.Gaps[0].From))}
 	}
-	return Availability{Cover: cover, State: Readable}
+	return Availability{Coverage: cover, State: Readable}
 }
 
 // dataSetsAt lists the data sets that contain an RBA.
 func (m *Map) dataSetsAt(at bsds.RBA) string {
 	var names []string
-	for _, place := range m.Print.Holding(at) {
+	for _, place := range m.Print.Containing(at) {
 		names = append(names, place.Log.DataSet)
 	}
 	return strings.Join(names, " and ")

@@ -115,7 +115,7 @@ func (m *Map) EarliestStart(backup bsds.RBA) bsds.LRSN {
 // lrsnRange returns the widest LRSN range of the data sets that contain an RBA. High is
 // unknown for the current active log.
 func (m *Map) lrsnRange(at bsds.RBA) (low, high bsds.LRSN) {
-	for _, place := range m.Print.Holding(at) {
+	for _, place := range m.Print.Containing(at) {
 		log := place.Log
 		if !isValidLRSN(log.StartLRSN) {
 			continue
@@ -136,7 +136,7 @@ func (m *Map) lrsnRange(at bsds.RBA) (low, high bsds.LRSN) {
 func Add(l bsds.LRSN, checks time.Duration) bsds.LRSN {
 	micros := uint64(checks.Abs().Microseconds()) //nolint:gosec // not negative
 	units := micros / 16
-	if l.Width() == bsds.Eight && l.Value() > math.MaxUint64>>16 {
+	if l.Width() == bsds.Width8 && l.Value() > math.MaxUint64>>16 {
 		units = micros << 12
 	}
 	move := l.Add
@@ -149,7 +149,7 @@ func Add(l bsds.LRSN, checks time.Duration) bsds.LRSN {
 	return l
 }
 
-func isValidLRSN(l bsds.LRSN) bool { return l.Known() && !l.Zero() && !l.Open() }
+func isValidLRSN(l bsds.LRSN) bool { return l.Known() && !l.Zero() && !l.IsOpenEnd() }
 
 // Errors returned by [Map.FirstRBA].
 var (
@@ -205,7 +205,7 @@ func (m *Map) FromLRSN(lrsn bsds.LRSN) Availability {
 		return unavailable(Unknown, "%v", err)
 	}
 	a := m.FromRBA(rba)
-	if low, _ := m.lrsnRange(rba); a.State == Missing && !low.Known() && len(m.Print.Holding(rba)) > 0 {
+	if low, _ := m.lrsnRange(rba); a.State == Missing && !low.Known() && len(m.Print.Containing(rba)) > 0 {
 		a.State = Unknown // the range starts at a data set without LRSNs, so it may be too long
 	}
 	return a

@@ -36,19 +36,19 @@ func lrsnAt(hour float64) bsds.LRSN {
 }
 
 func rba(value uint64) bsds.RBA {
-	r, _ := bsds.NewRBA(value, bsds.Six)
+	r, _ := bsds.NewRBA(value, bsds.Width6)
 	return r
 }
 
 // idleGroup has a backup member whose current active log was opened at hour 0. OLD was
 // backed up at hour 50 and NEW at hour 70.
 func idleGroup() *zos.Group {
-	p := &bsds.Print{}
+	p := &bsds.Report{}
 	p.Active[0] = []bsds.Log{{DataSet: "DS01", Start: rba(0x1000), End: rba(0x1FFF), StartLRSN: lrsnAt(0), Status: bsds.NotReusable}}
 	g := &zos.Group{Observed: timeAt(71), Members: []zos.Member{{Name: "QMBK", BSDS: p}}}
 	g.Members[0].Usage.Structures = zos.LRSNNeed{From: lrsnAt(50), Printed: true}
 	for name, hour := range map[string]float64{"OLD": 50, "NEW": 70} {
-		start, stamp := rba(0x1000+uint64(hour)), mq.LocalStamp(timeAt(hour))
+		start, stamp := rba(0x1000+uint64(hour)), mq.LocalTimestamp(timeAt(hour))
 		backup := zos.Backup{Known: true, Status: zos.Active, QueueManager: "QMBK", Start: start, End: start, EndedAt: stamp}
 		g.Structures = append(g.Structures, zos.Structure{Name: name, Backup: backup})
 		g.Log = append(g.Log, zos.Event{Member: "QMBK", ID: "CSQE120I", At: stamp, Structure: name, Values: map[string]string{"RBA": start.String()}})
@@ -84,7 +84,7 @@ func TestFirstRBA(t *testing.T) {
 	log := func(start uint64, from, to float64) bsds.Log {
 		return bsds.Log{DataSet: "A", Start: rba(start), End: rba(start + 0xFFF), StartLRSN: lrsnAt(from), EndLRSN: lrsnAt(to)}
 	}
-	p := &bsds.Print{}
+	p := &bsds.Report{}
 	p.Archive[0] = []bsds.Log{log(0x1000, 1, 2), log(0x3000, 3, 4), log(0x4000, 5, 6)} // 0x2000 is not in the BSDS
 	m := logmap.New(&zos.Member{BSDS: p})
 	for hour, want := range map[float64]uint64{1.5: 0x1000, 2: 0x1000, 2.5: 0x2000, 3.5: 0x3000, 4.5: 0x4000, 7: 0x4000} {

@@ -118,10 +118,10 @@ func readEntries(b []byte) ([]entry, error) {
 func (c *control) check() error {
 	for i, e := range c.list {
 		switch {
-		case e.number != mq.ExtentNumber(e.number),
+		case e.number != mq.WrapExtentNumber(e.number),
 			e.start == 0 && i < len(c.list)-1,
 			i > 0 && e.start != 0 && e.start < c.list[i-1].start,
-			i > 0 && c.kind == Linear && e.number != mq.ExtentNumber(c.list[i-1].number+1):
+			i > 0 && c.kind == Linear && e.number != mq.WrapExtentNumber(c.list[i-1].number+1):
 			return fmt.Errorf("%w: extent %d can't be the %d. of its list", ErrTorn, e.number, i+1)
 		}
 	}

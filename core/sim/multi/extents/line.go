@@ -23,7 +23,7 @@ func full(err error) error {
 func (l *Log) readyInLine() (int, error) {
 	number := l.c.first
 	if n := len(l.c.list); n > 0 {
-		number = mq.ExtentNumber(l.c.list[n-1].number + 1)
+		number = mq.WrapExtentNumber(l.c.list[n-1].number + 1)
 	}
 	name := mq.ExtentName(number)
 	switch err := l.vacant(name, false); {

@@ -46,7 +46,7 @@ func Create(d fsys.FS, dir string, s Settings) (*Log, error) {
 		return nil, err
 	}
 	l := &Log{disk: d, dir: dir, set: set, file: &controlFile{disk: d, name: path.Join(dir, ControlName)}}
-	l.c = control{kind: set.Kind, pages: set.FilePages, first: mq.ExtentNumber(set.First), began: set.Began}
+	l.c = control{kind: set.Kind, pages: set.FilePages, first: mq.WrapExtentNumber(set.First), began: set.Began}
 	if _, err := rand.Read(l.c.id[:]); err != nil {
 		return nil, fmt.Errorf("making a log in %s: %w", dir, err)
 	}

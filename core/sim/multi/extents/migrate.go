@@ -124,7 +124,7 @@ func (l *Log) migrated(to string, then Settings) (*Log, []entry, error) {
 	n.c.kind, n.c.first, n.c.list, n.c.leaving = set.Kind, set.First, nil, nil
 	for i, e := range list {
 		if set.Kind != l.c.kind {
-			e = entry{number: mq.ExtentNumber(set.First + i), start: e.start}
+			e = entry{number: mq.WrapExtentNumber(set.First + i), start: e.start}
 		}
 		n.c.list = append(n.c.list, e)
 	}

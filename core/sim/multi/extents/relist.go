@@ -52,7 +52,7 @@ func (l *Log) nothingAhead() error {
 		if last, err := l.look(next); err != nil {
 			return err
 		} else if last.Start != 0 {
-			next = mq.ExtentNumber(next + 1)
+			next = mq.WrapExtentNumber(next + 1)
 		}
 	}
 	there, err := l.numbers(mq.LogExtent)
@@ -91,7 +91,7 @@ func (l *Log) relistOlder() error {
 	next, err := l.look(l.c.list[0].number)
 	var older []entry
 	for err == nil && next.Start != 0 && next.ID == l.c.id {
-		number := mq.ExtentNumber(l.c.list[0].number - 1 - len(older))
+		number := mq.WrapExtentNumber(l.c.list[0].number - 1 - len(older))
 		head, lookErr := l.look(number)
 		if lookErr != nil || !next.Follows(head) {
 			err = lookErr
@@ -115,7 +115,7 @@ func (l *Log) relistNewer() error {
 		if err != nil || last.Start == 0 || last.ID != l.c.id {
 			return err
 		}
-		number := mq.ExtentNumber(l.c.list[n-1].number + 1)
+		number := mq.WrapExtentNumber(l.c.list[n-1].number + 1)
 		head, err := l.look(number)
 		if err != nil || !head.Follows(last) {
 			return err

@@ -18,7 +18,7 @@ import (
 
 // small are limits that allow extents of one page, for short tests.
 var small = logsize.Limits{
-	MinPrimary: 2, MaxPrimary: 510, MinSecondary: 1, MaxSecondary: 509, MinSum: 3, MaxSum: 511, SumOfLinear: true,
+	MinPrimary: 2, MaxPrimary: 510, MinSecondary: 1, MaxSecondary: 509, MinSum: 3, MaxSum: 511, SumAppliesToLinear: true,
 	MinPages: 1, MaxPages: 65535, Primary: 3, Secondary: 2, Pages: 1,
 }
 

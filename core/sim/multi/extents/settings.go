@@ -78,8 +78,8 @@ func (s Settings) normal() (Settings, error) {
 
 // room is how many bytes of records an extent takes, bytes how long its file
 // is: it has two pages more (reference, Multiplatforms 1.4 item 19).
-func (s Settings) room() int64  { return int64(s.FilePages) * logsize.Page }
-func (s Settings) bytes() int64 { return s.room() + 2*logsize.Page }
+func (s Settings) room() int64  { return int64(s.FilePages) * logsize.PageSize }
+func (s Settings) bytes() int64 { return s.room() + 2*logsize.PageSize }
 
 // most is how many extents a restart may need.
 func (s Settings) most() int { return s.Primary + s.Secondary }

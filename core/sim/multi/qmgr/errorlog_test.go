@@ -61,7 +61,7 @@ func (s *station) marksAreTold(t *testing.T, ending string) {
 	if m.Restart.Extent != status.RecLog || m.Media.Extent != status.MediaLog {
 		t.Errorf("%s and %s are told, RECLOG(%s) MEDIALOG(%s)", m.Restart.Extent, m.Media.Extent, status.RecLog, status.MediaLog)
 	}
-	if m.Restart.Outlived != nil || m.Media.Outlived != nil || len(m.Restart.Rivals) != 0 {
+	if m.Restart.LaterLifecycleEvent != nil || m.Media.LaterLifecycleEvent != nil || len(m.Restart.Alternatives) != 0 {
 		t.Errorf("the marks are in doubt: %+v", m.Restart)
 	}
 	if m.Started == nil {

@@ -40,7 +40,7 @@ func (m *Manager) quarter() int64 { return m.extentBytes()/4 - aroundPart }
 const aroundPart = 1 << 10
 
 // extentBytes is how many bytes of records an extent takes.
-func (m *Manager) extentBytes() int64 { return int64(m.conf().log.FilePages) * logsize.Page }
+func (m *Manager) extentBytes() int64 { return int64(m.conf().log.FilePages) * logsize.PageSize }
 
 // hasManagement tells whether a release has LogManagement (9.0.2; reference,
 // Multiplatforms 1.2).

@@ -164,13 +164,13 @@ func (f *fake) define(kind engine.Kind, name string, attributes map[string]strin
 type ran struct {
 	text   string
 	code   int
-	answer mqsc.Answer
+	answer mqsc.Response
 }
 
 func run(tb testing.TB, m Manager, script ...string) ran {
 	tb.Helper()
 	out, code := Options{}.Run(tb.Context(), m, "QM1", []byte(strings.Join(script, "\n")+"\n"))
-	answer, err := mqsc.ParseAnswer(out)
+	answer, err := mqsc.ParseResponse(out)
 	if err != nil {
 		tb.Fatalf("%v in\n%s", err, out)
 	}

@@ -29,7 +29,7 @@ func FuzzRun(f *testing.F) {
 		out, code := Options{}.Run(t.Context(), m, "QM1", script)
 		// Texts are printed without quotes: one whose brackets don't balance may
 		// look torn, as that of a real queue manager does.
-		if _, err := mqsc.ParseAnswer(out); err != nil && !strings.Contains(string(script), "'") {
+		if _, err := mqsc.ParseResponse(out); err != nil && !strings.Contains(string(script), "'") {
 			t.Errorf("%v\n%s", err, out)
 		}
 		text := string(out)
@@ -39,7 +39,7 @@ func FuzzRun(f *testing.F) {
 		}
 		commands := 0
 		for _, err := range mqsc.Script(script) {
-			if err != nil && strings.HasSuffix(err.Error(), mqsc.BehindEnd) {
+			if err != nil && strings.HasSuffix(err.Error(), mqsc.CommandAfterEnd) {
 				break
 			}
 			commands++

@@ -18,14 +18,14 @@ import (
 // asker answers what a run asks, by runmqsc and the files of the station.
 type asker struct{ *station }
 
-func (a asker) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
-	answer := mq.Answer{At: a.at}
+func (a asker) Query(_ context.Context, q mq.Query) (mq.Response, error) {
+	answer := mq.Response{At: a.at}
 	var err error
 	switch {
 	case q.Language == mq.MQSC:
 		out, code := Options{}.Run(a.Context(), a.m, "QM1", []byte(q.Text+"\nend\n"))
 		if answer.Body = out; code != AllDone {
-			return mq.Answer{}, &mq.Failed{Question: q, Body: out}
+			return mq.Response{}, &mq.QueryError{Query: q, Body: out}
 		}
 		return answer, nil
 	case q.Language == mq.CTL && strings.HasPrefix(q.Text, "dspmq "):
@@ -42,10 +42,10 @@ func (a asker) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
 		if answer.Body, err = listing(q.Text); err == nil {
 			return answer, nil
 		}
-	case q.Language.OfHost():
+	case q.Language.ServedByAgent():
 		return answer, nil
 	}
-	return mq.Answer{}, &mq.NotAnswered{Question: q}
+	return mq.Response{}, &mq.NoResponseError{Query: q}
 }
 
 // listing lists a folder as the queue manager's own user has it.
@@ -86,13 +86,13 @@ func TestReadExtents(t *testing.T) {
 		if log := facts.Log; log.Type != multi.Linear || log.Management != multi.Manual || log.Current != status.CurrLog || log.Restart != status.RecLog || log.Media != status.MediaLog {
 			t.Errorf("%s: %+v", release, log)
 		}
-		for _, finding := range facts.Inventory.Open {
+		for _, finding := range facts.Inventory.Findings {
 			t.Errorf("%s: %s: %s", release, finding.Code, finding.Text)
 		}
-		manager := recovery.Decide([]recovery.Inventory{facts.Inventory}, recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}).Managers[0]
+		manager := recovery.Decide([]recovery.Inventory{facts.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}).Managers[0]
 		goes := 0
 		for i, segment := range manager.Inventory.Segments {
-			if manager.Verdicts[i].Kind.Goes() {
+			if manager.Verdicts[i].Kind.Deletes() {
 				goes++
 				if segment.ID.Name >= min(status.RecLog, status.MediaLog) {
 					t.Errorf("%s: %s goes", release, segment.ID.Name)

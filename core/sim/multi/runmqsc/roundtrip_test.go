@@ -132,9 +132,9 @@ func given(attribute *objects.Attribute, a mqsc.Attribute) string {
 }
 
 // runWhole runs one command and reads the reply.
-func runWhole(r *rapid.T, f *fake, command string) mqsc.Answer {
+func runWhole(r *rapid.T, f *fake, command string) mqsc.Response {
 	out, _ := Options{}.Run(r.Context(), f, "QM1", []byte(command+"\n"))
-	answer, err := mqsc.ParseAnswer(out)
+	answer, err := mqsc.ParseResponse(out)
 	if err != nil {
 		r.Fatalf("%v\n%s", err, out)
 	}

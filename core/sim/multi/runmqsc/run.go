@@ -107,7 +107,7 @@ func (s *session) run(ctx context.Context, script []byte) {
 	s.lines = strings.Split(strings.ToValidUTF8(string(script), "?"), "\n")
 	for statement, err := range mqsc.Script(script) {
 		var place *mqsc.Error
-		if errors.As(err, &place) && place.Text == mqsc.BehindEnd {
+		if errors.As(err, &place) && place.Text == mqsc.CommandAfterEnd {
 			break
 		}
 		s.read++

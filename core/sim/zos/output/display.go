@@ -160,7 +160,7 @@ func (r request) smds() ([]string, *rejection) {
 		if d.DSBufs.Known {
 			buffers = number(d.DSBufs)
 		}
-		if d.DSExpand != zos.Unsaid {
+		if d.DSExpand != zos.FlagUnknown {
 			expand = d.DSExpand.String()
 		}
 		return []string{"SMDS", d.Owner, "CFSTRUCT", d.Structure, "DSBUFS", buffers, "DSEXPAND", expand}
@@ -230,12 +230,12 @@ func number(n zos.Number) string    { return withUnit(n, 1, "") }
 func percent(n zos.Number) string   { return withUnit(n, 1, "%") }
 func kilobytes(n zos.Number) string { return withUnit(n, 1<<10, "K") }
 
-func formatStamp(at mq.Stamp, layout string) string {
+func formatStamp(at mq.Timestamp, layout string) string {
 	if at.IsZero() {
 		return ""
 	}
 	return at.Format(layout)
 }
 
-func date(at mq.Stamp) string      { return formatStamp(at, time.DateOnly) }
-func timeOfDay(at mq.Stamp) string { return formatStamp(at, "15.04.05") }
+func date(at mq.Timestamp) string      { return formatStamp(at, time.DateOnly) }
+func timeOfDay(at mq.Timestamp) string { return formatStamp(at, "15.04.05") }

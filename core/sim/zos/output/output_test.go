@@ -59,7 +59,7 @@ type printer struct {
 	console bool
 }
 
-func (p printer) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+func (p printer) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 	g := p.group
 	var lines []string
 	switch q.Language {
@@ -82,7 +82,7 @@ func (p printer) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
 		m, _ := g.Member(q.QueueManager)
 		lines = []string{m.BSDS.String()}
 	}
-	return mq.Answer{At: g.Observed, Body: []byte(strings.Join(lines, "\n"))}, nil
+	return mq.Response{At: g.Observed, Body: []byte(strings.Join(lines, "\n"))}, nil
 }
 
 func (p printer) display(cmd mqsc.Command) []string {
@@ -116,7 +116,7 @@ func TestParsersReadBackTheSameFacts(t *testing.T) {
 			t.Fatal(err)
 		}
 		diff := cmp.Diff(want, got, cmpopts.EquateComparable(bsds.RBA{}, bsds.LRSN{}), cmpopts.EquateEmpty(),
-			cmp.Comparer(func(a, b mq.Stamp) bool { return a.Equal(b.Time) }),
+			cmp.Comparer(func(a, b mq.Timestamp) bool { return a.Equal(b.Time) }),
 			cmpopts.SortSlices(func(a, b idcams.NonVSAM) bool { return a.Name < b.Name }),
 			cmp.FilterPath(func(p cmp.Path) bool { return p.Last().String() == ".Line" }, cmp.Ignore()))
 		if diff != "" {
@@ -216,7 +216,7 @@ func TestListcatSelection(t *testing.T) {
 		{"LISTCAT ENTRIES('MQ.ARC1' -\n 'MQ.QM01.SMDS') ALL", "MQ.QM01.SMDS", 4},
 		{"LISTCAT EVERYTHING", "", 12},
 	} {
-		got, err := idcams.Read([]byte(strings.Join(output.Listcat(catalog, tc.command, time.Time{}), "\n")))
+		got, err := idcams.Parse([]byte(strings.Join(output.Listcat(catalog, tc.command, time.Time{}), "\n")))
 		var names []string
 		for _, c := range got.Clusters {
 			names = append(names, c.Name)

@@ -35,7 +35,7 @@ func scaleUp(g *zos.Group, members, structures int) {
 func addMember(g *zos.Group, name string) {
 	first := memberName(0)
 	m := clone(g.Members[0], first, name)
-	m.Number, m.BSDS.Number = zos.Of(int64(len(g.Members)+1)), len(g.Members)+1
+	m.Number, m.BSDS.Number = zos.KnownNumber(int64(len(g.Members)+1)), len(g.Members)+1
 	g.Members = append(g.Members, m)
 	g.Log = appendCopies(g.Log, first, name, func(e zos.Event) string { return e.Member })
 	member := func(c zos.StructureConnection) string { return c.Member }

@@ -45,9 +45,9 @@ func addHistory(g *zos.Group, days int) {
 		for i := range g.DataSets {
 			d := &g.DataSets[i]
 			part := 0.3 + float64(i%5)/10 + 0.1*math.Sin(2*math.Pi*float64(hours)/24) + noise.Float64()/50
-			used := zos.Of(int64(part * float64(d.Usage.Data.Value)))
+			used := zos.KnownNumber(int64(part * float64(d.Usage.Data.Value)))
 			if hours == 0 {
-				d.Usage.Used, d.Usage.Part = used, zos.Of(used.Value*100/d.Usage.Data.Value)
+				d.Usage.Used, d.Usage.Part = used, zos.KnownNumber(used.Value*100/d.Usage.Data.Value)
 			} else {
 				g.History = append(g.History, zos.Sample{At: at, Kind: zos.UsedBlocks, Structure: d.Structure, Owner: d.Owner, Value: used})
 			}

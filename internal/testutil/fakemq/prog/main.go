@@ -12,5 +12,5 @@ import (
 func main() {
 	fakemq.Main()
 	fmt.Fprintln(os.Stderr, "run this program through a link named after an IBM MQ command")
-	fastexit.With(2)
+	fastexit.Exit(2)
 }

@@ -43,7 +43,7 @@ func (p planner) archiveActions(builder recoverypoint.ActionBuilder) []plugins.A
 		segment := p.manager.Inventory.Segments[i]
 		const reason = "the queue manager keeps the extent until it is marked as archived"
 		switch store, isCopied := copied[segment.ID]; {
-		case !p.manager.ToReport(i):
+		case !p.manager.ShouldNotify(i):
 			builder.Add(plugins.KindArchive, segment, verdict.Why)
 		case isCopied:
 			builder.Add(plugins.KindMarkArchived, segment, fmt.Sprintf("already in store %s; %s", store, reason))
@@ -77,11 +77,11 @@ func (p planner) removerFindings() []finding.Finding {
 	switch {
 	case log.Type == observemulti.Replicated:
 		setting = "the log is REPLICATED"
-	case p.manager.Inventory.Remover == recovery.OnceReported:
+	case p.manager.Inventory.Remover == recovery.ByManagerOnceArchived:
 		condition = " once they are superfluous and marked as archived"
 	}
-	found := []finding.Finding{finding.New(finding.ManagerRemoves,
-		"%s: %s: the queue manager removes and reuses extents itself%s, regardless of the %s strategy", name, setting, condition, p.request.Promise.Strategy)}
+	found := []finding.Finding{finding.New(finding.QueueManagerRemoves,
+		"%s: %s: the queue manager removes and reuses extents itself%s, regardless of the %s strategy", name, setting, condition, p.request.Retention.Strategy)}
 	return append(found, p.missingStoreFindings(name)...)
 }
 
@@ -96,7 +96,7 @@ func (p planner) missingStoreFindings(name string) []finding.Finding {
 	reason := ""
 	for i, verdict := range p.manager.Verdicts {
 		switch {
-		case p.manager.ToReport(i):
+		case p.manager.ShouldNotify(i):
 			waiting++
 		case verdict.Kind == recovery.Archive:
 			unprotected, reason = append(unprotected, p.manager.Inventory.Segments[i].ID), verdict.Why
@@ -108,7 +108,7 @@ func (p planner) missingStoreFindings(name string) []finding.Finding {
 		if len(unprotected) > 1 {
 			extents += " to " + unprotected[len(unprotected)-1].Name
 		}
-		found = append(found, finding.New(finding.BackupNotKept, "%s: %s: %s; no copy is made because the task has no store", name, extents, reason))
+		found = append(found, finding.New(finding.BackupNotProtected, "%s: %s: %s; no copy is made because the task has no store", name, extents, reason))
 	}
 	if waiting > 0 {
 		found = append(found, finding.New(finding.StoreNotConfigured,

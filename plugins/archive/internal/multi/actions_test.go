@@ -22,7 +22,7 @@ import (
 // media.
 func newLog(media int, states ...recovery.State) observemulti.ExtentFacts {
 	facts := observemulti.ExtentFacts{
-		Inventory: recovery.Inventory{QueueManager: "QM1", Incarnation: "qmid=QM1_2", Ordered: true, Weakest: recovery.FastStartup},
+		Inventory: recovery.Inventory{QueueManager: "QM1", Incarnation: "qmid=QM1_2", Ordered: true, WeakestStrategy: recovery.FastStartup},
 		Log: observemulti.Log{
 			Directory: "/var/mqm/log/QM1/active", Type: observemulti.Linear, Management: observemulti.Manual, InUse: -1, Utilised: -1,
 			Media: mq.ExtentName(media), Restart: mq.ExtentName(100 + len(states) - 2), Current: mq.ExtentName(100 + len(states) - 1),
@@ -35,7 +35,7 @@ func newLog(media int, states ...recovery.State) observemulti.ExtentFacts {
 		})
 		facts.Extents = append(facts.Extents, observemulti.Extent{Name: mq.ExtentName(100 + i), Number: 100 + i, Bytes: 16785408})
 	}
-	facts.Inventory.Needs = []recovery.Need{
+	facts.Inventory.Required = []recovery.RequiredRange{
 		{Kind: recovery.Restart, From: recovery.Position(len(states) - 1), Name: facts.Log.Restart, Source: "RECLOG of DISPLAY QMSTATUS"},
 		{Kind: recovery.Media, From: recovery.Position(media - 99), Name: facts.Log.Media, Source: "MEDIALOG of DISPLAY QMSTATUS"},
 	}
@@ -48,7 +48,7 @@ func extentID(number int) recovery.SegmentID {
 
 func decide(facts observemulti.ExtentFacts, request plugins.Request) planner {
 	request.Target = mq.Target{Name: "QM1", Platform: mq.Multiplatforms}
-	manager := recovery.Decide([]recovery.Inventory{facts.Inventory}, request.Promise).Managers[0]
+	manager := recovery.Decide([]recovery.Inventory{facts.Inventory}, request.Retention).Managers[0]
 	return planner{facts: facts, manager: manager, request: request}
 }
 
@@ -63,13 +63,13 @@ func TestActionsByLogManagement(t *testing.T) {
 	replicated := newLog(102, online, online, online, online, recovery.Current)
 	replicated.Inventory.Remover, replicated.Log.Management, replicated.Log.Type = recovery.ByManager, observemulti.Archiving, observemulti.Replicated
 	archiving := newLog(102, saved, online, online, online, recovery.Current)
-	archiving.Inventory.Remover, archiving.Log.Management = recovery.OnceReported, observemulti.Archiving
-	withRange := func(facts observemulti.ExtentFacts, kind recovery.NeedKind, from recovery.Position) observemulti.ExtentFacts {
-		facts.Inventory.Needs = append(slices.Clone(facts.Inventory.Needs), recovery.Need{Kind: kind, From: from, Name: mq.ExtentName(99 + int(from)), Source: "note 17"})
+	archiving.Inventory.Remover, archiving.Log.Management = recovery.ByManagerOnceArchived, observemulti.Archiving
+	withRange := func(facts observemulti.ExtentFacts, kind recovery.RangeKind, from recovery.Position) observemulti.ExtentFacts {
+		facts.Inventory.Required = append(slices.Clone(facts.Inventory.Required), recovery.RequiredRange{Kind: kind, From: from, Name: mq.ExtentName(99 + int(from)), Source: "note 17"})
 		return facts
 	}
 	reported := newLog(102, saved, saved, saved, online, recovery.Current)
-	reported.Inventory.Remover, reported.Log.Management = recovery.OnceReported, observemulti.Archiving
+	reported.Inventory.Remover, reported.Log.Management = recovery.ByManagerOnceArchived, observemulti.Archiving
 	copied := withRange(reported, recovery.DataBackup, 2)
 	copied.Inventory.Copies = []recovery.Copy{{Segment: extentID(101), Store: "vault", Verified: true, Incarnation: "qmid=QM1_2"}, {Segment: extentID(102), Store: "vault", Incarnation: "qmid=QM1_2"}}
 	const managed, notKept = "queue-manager-removes", "queue-manager-removes backup-not-kept"
@@ -100,7 +100,7 @@ func TestActionsByLogManagement(t *testing.T) {
 		for i, request := range plantest.Bundled {
 			p := decide(test.facts, request)
 			if got := plannedActions(p); got != test.want[i] {
-				t.Errorf("%s, %s\n got %s\nwant %s", test.name, request.Promise.Strategy, got, test.want[i])
+				t.Errorf("%s, %s\n got %s\nwant %s", test.name, request.Retention.Strategy, got, test.want[i])
 			}
 			gotCodes = append(gotCodes, plantest.Codes(plugins.Plan{Findings: p.removerFindings()}))
 			for _, a := range p.actions() {
@@ -119,7 +119,7 @@ func TestActionsByLogManagement(t *testing.T) {
 // again. Damaged copies and copies of another or unknown incarnation do not count.
 func TestArchivedExtentIsOnlyMarked(t *testing.T) {
 	facts := newLog(102, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
-	facts.Inventory.Remover = recovery.OnceReported
+	facts.Inventory.Remover = recovery.ByManagerOnceArchived
 	facts.Inventory.Copies = []recovery.Copy{
 		{Segment: extentID(100), Store: "vault", Verified: true, Incarnation: "qmid=QM1_2"},
 		{Segment: extentID(101), Store: "vault", Verified: true, Incarnation: "qmid=QM1_1"},
@@ -145,26 +145,26 @@ func TestArchivedExtentIsOnlyMarked(t *testing.T) {
 func TestBackupNotKept(t *testing.T) {
 	facts := newLog(102, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
 	facts.Inventory.Remover, facts.Log.Management = recovery.ByManager, observemulti.Automatic
-	facts.Inventory.Needs = append(facts.Inventory.Needs,
-		recovery.Need{Kind: recovery.DataBackup, From: 2, Source: "note 17 data-backup 2026-05-20T18:00:00Z"}, recovery.Need{Kind: recovery.Hold, From: 4, Source: "hold 7 case 4711"})
+	facts.Inventory.Required = append(facts.Inventory.Required,
+		recovery.RequiredRange{Kind: recovery.DataBackup, From: 2, Source: "note 17 data-backup 2026-05-20T18:00:00Z"}, recovery.RequiredRange{Kind: recovery.Hold, From: 4, Source: "hold 7 case 4711"})
 	p := decide(facts, plantest.Bundled[0])
 	found := p.removerFindings()
 	want := "QM1: 3 extents, S0000101.LOG to S0000103.LOG: needed by note 17 data-backup 2026-05-20T18:00:00Z and hold 7 case 4711 and not in a store; the queue manager may remove or reuse it at any time; no copy is made because the task has no store"
-	if len(found) != 2 || found[1].Code != finding.BackupNotKept || found[1].Severity != finding.Critical || found[1].Text != want {
+	if len(found) != 2 || found[1].Code != finding.BackupNotProtected || found[1].Severity != finding.Critical || found[1].Text != want {
 		t.Errorf("%+v\nwant %s", found, want)
 	}
 }
 
 func TestNoActionsWhenBlocked(t *testing.T) {
-	for _, remover := range []recovery.Remover{recovery.ByHousekeeper, recovery.ByManager, recovery.OnceReported} {
+	for _, remover := range []recovery.Remover{recovery.ByHousekeeper, recovery.ByManager, recovery.ByManagerOnceArchived} {
 		open := newLog(102, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
 		open.Inventory.Remover = remover
-		open.Inventory.Open = []finding.Finding{finding.New(finding.DirectoryNotProven, "QM1: no amqhlctl.lfh")}
+		open.Inventory.Findings = []finding.Finding{finding.New(finding.DirectoryNotVerified, "QM1: no amqhlctl.lfh")}
 		lost := newLog(102, recovery.Online, recovery.Online, recovery.Online, recovery.Absent, recovery.Current)
 		lost.Inventory.Remover = remover
 		for _, request := range plantest.Bundled {
 			if got := plannedActions(decide(open, request)) + plannedActions(decide(lost, request)); got != "" {
-				t.Errorf("remover %d, %s: %s", remover, request.Promise.Strategy, got)
+				t.Errorf("remover %d, %s: %s", remover, request.Retention.Strategy, got)
 			}
 		}
 	}
@@ -189,7 +189,7 @@ func TestActionsMatchVerdicts(t *testing.T) {
 				t.Fatalf("duplicate action %s", a.ID)
 			}
 			archived := false
-			for _, id := range a.After {
+			for _, id := range a.DependsOn {
 				b, ok := earlier[id]
 				if !ok {
 					t.Fatalf("%s waits for %s, which is not before it", a.ID, id)
@@ -199,7 +199,7 @@ func TestActionsMatchVerdicts(t *testing.T) {
 			kind, remover := kinds[a.Segment], p.manager.Inventory.Remover
 			switch a.Kind {
 			case plugins.KindArchive:
-				if len(a.After) > 0 || kind != recovery.ArchiveDelete && kind != recovery.Archive || a.Store != p.request.Store || a.Store == "" && remover != recovery.ByHousekeeper {
+				if len(a.DependsOn) > 0 || kind != recovery.ArchiveDelete && kind != recovery.Archive || a.Store != p.request.Store || a.Store == "" && remover != recovery.ByHousekeeper {
 					t.Fatalf("%+v of %s", a, kind)
 				}
 				if remover != recovery.ByHousekeeper {
@@ -207,15 +207,15 @@ func TestActionsMatchVerdicts(t *testing.T) {
 				}
 			case plugins.KindDelete:
 				deleted++
-				inOrder := last.ID == "" || slices.Contains(a.After, last.ID) && index[last.Segment] < index[a.Segment]
-				if remover != recovery.ByHousekeeper || !kind.Goes() || !inOrder || archived != (kind == recovery.ArchiveDelete) || p.request.Promise.Strategy == recovery.Aggressive {
+				inOrder := last.ID == "" || slices.Contains(a.DependsOn, last.ID) && index[last.Segment] < index[a.Segment]
+				if remover != recovery.ByHousekeeper || !kind.Deletes() || !inOrder || archived != (kind == recovery.ArchiveDelete) || p.request.Retention.Strategy == recovery.Aggressive {
 					t.Fatalf("%+v of %s", a, kind)
 				}
 				last = a
 			case plugins.KindMarkArchived:
 				reported++
 				_, copied := p.verifiedCopies()[a.Segment]
-				if remover != recovery.OnceReported || kind != recovery.Archive || p.manager.Inventory.Segments[index[a.Segment]].State != recovery.Online || archived == copied || p.request.Store == "" {
+				if remover != recovery.ByManagerOnceArchived || kind != recovery.Archive || p.manager.Inventory.Segments[index[a.Segment]].State != recovery.Online || archived == copied || p.request.Store == "" {
 					t.Fatalf("%+v of %s", a, kind)
 				}
 			default:
@@ -235,10 +235,10 @@ func TestActionsMatchVerdicts(t *testing.T) {
 func drawPlanner(t *rapid.T) planner {
 	states := rapid.SliceOfN(rapid.SampledFrom([]recovery.State{recovery.Online, recovery.Online, recovery.Online, recovery.Saved, recovery.Partial, recovery.Absent}), 2, 9).Draw(t, "states")
 	facts := newLog(100+rapid.IntRange(0, len(states)-1).Draw(t, "media"), append(states, recovery.Current)...)
-	facts.Inventory.Remover = rapid.SampledFrom([]recovery.Remover{recovery.ByHousekeeper, recovery.ByManager, recovery.OnceReported}).Draw(t, "remover")
+	facts.Inventory.Remover = rapid.SampledFrom([]recovery.Remover{recovery.ByHousekeeper, recovery.ByManager, recovery.ByManagerOnceArchived}).Draw(t, "remover")
 	if rapid.Bool().Draw(t, "noted") {
-		kind := rapid.SampledFrom([]recovery.NeedKind{recovery.DataBackup, recovery.Replay, recovery.Hold}).Draw(t, "kind of note")
-		facts.Inventory.Needs = append(facts.Inventory.Needs, recovery.Need{Kind: kind, From: recovery.Position(rapid.IntRange(1, len(states)).Draw(t, "from")), Source: "note 17"})
+		kind := rapid.SampledFrom([]recovery.RangeKind{recovery.DataBackup, recovery.Replay, recovery.Hold}).Draw(t, "kind of note")
+		facts.Inventory.Required = append(facts.Inventory.Required, recovery.RequiredRange{Kind: kind, From: recovery.Position(rapid.IntRange(1, len(states)).Draw(t, "from")), Source: "note 17"})
 	}
 	for i := range states {
 		if rapid.Bool().Draw(t, "copied") {
@@ -248,8 +248,8 @@ func drawPlanner(t *rapid.T) planner {
 		}
 	}
 	request := rapid.SampledFrom(plantest.Bundled[:]).Draw(t, "policy")
-	request.Promise.MaxPercent = 0
-	request.Promise.Unsaved = rapid.SampledFrom([]recovery.Unsaved{recovery.HoldUnsaved, recovery.SaveUnsaved, recovery.DeleteUnsaved}).Draw(t, "unsaved")
+	request.Retention.MaxPercent = 0
+	request.Retention.Unsaved = rapid.SampledFrom([]recovery.Unsaved{recovery.HoldUnsaved, recovery.SaveUnsaved, recovery.DeleteUnsaved}).Draw(t, "unsaved")
 	return decide(facts, request)
 }
 
@@ -261,13 +261,13 @@ func TestLongLogIsDeletedInOrder(t *testing.T) {
 	}
 	states[999] = recovery.Current
 	request := plantest.Bundled[1]
-	request.Promise.MaxDeletes = 0
+	request.Retention.MaxDeletes = 0
 	previous := ""
 	for _, a := range decide(newLog(1098, states...), request).actions() {
 		switch {
-		case a.Kind == plugins.KindArchive && len(a.After) > 0:
+		case a.Kind == plugins.KindArchive && len(a.DependsOn) > 0:
 			t.Fatalf("%+v", a)
-		case a.Kind == plugins.KindDelete && previous != "" && (len(a.After) != 2 || a.After[1] != previous):
+		case a.Kind == plugins.KindDelete && previous != "" && (len(a.DependsOn) != 2 || a.DependsOn[1] != previous):
 			t.Fatalf("%+v", a)
 		case a.Kind == plugins.KindDelete:
 			previous = a.ID

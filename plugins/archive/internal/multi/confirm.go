@@ -24,7 +24,7 @@ import (
 //
 // Any other action is an error.
 func Confirm(ctx context.Context, action plugins.Action, host plugins.Host) (plugins.Result, error) {
-	if words, err := classify.ControlWords(action.Command.Text); action.Kind != plugins.KindCommand || err != nil || words[0] != imageCommand {
+	if words, err := classify.ControlArgs(action.Command.Text); action.Kind != plugins.KindCommand || err != nil || words[0] != imageCommand {
 		return plugins.Result{}, fmt.Errorf("confirming %s: %s %q is not a command of this plugin", action.ID, action.Kind, action.Command.Text)
 	}
 	baseline, err := parseBaseline(action.Items)
@@ -41,7 +41,7 @@ func Confirm(ctx context.Context, action plugins.Action, host plugins.Host) (plu
 }
 
 func (b imageBaseline) result(facts observemulti.ExtentFacts) plugins.Result {
-	observation := recoverypoint.Observation{Findings: facts.Inventory.Open, Stopped: finding.NotThisHost}
+	observation := recoverypoint.Observation{Findings: facts.Inventory.Findings, Stopped: finding.NotRunningOnThisHost}
 	return observation.Result(func() (plugins.State, string) { return b.checkImages(facts.Log.Media) })
 }
 

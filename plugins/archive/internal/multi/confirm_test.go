@@ -21,7 +21,7 @@ import (
 // Images are confirmed by the media recovery point, not by the command's acceptance.
 func TestImageResult(t *testing.T) {
 	baseline := imageBaseline{media: "S9999998.LOG", current: "S0000003.LOG"}
-	stopped := finding.New(finding.NotThisHost, "QM1: STATUS(QUIESCING)")
+	stopped := finding.New(finding.NotRunningOnThisHost, "QM1: STATUS(QUIESCING)")
 	tests := []struct {
 		name     string
 		media    string
@@ -37,13 +37,13 @@ func TestImageResult(t *testing.T) {
 		{"unknown", "", nil, plugins.Unknown, "the media recovery point is unknown"},
 		{"ended", "S9999998.LOG", []finding.Finding{stopped}, plugins.Failed, "STATUS(QUIESCING)"},
 		{"ended after the images", "S0000003.LOG", []finding.Finding{stopped}, plugins.Done, "S0000003.LOG"},
-		{"unreadable", "S0000003.LOG", []finding.Finding{finding.New(finding.NotAnswered, "QM1: no response")}, plugins.Unknown, "no response"},
+		{"unreadable", "S0000003.LOG", []finding.Finding{finding.New(finding.NoResponse, "QM1: no response")}, plugins.Unknown, "no response"},
 		{"a warning", "S9999998.LOG", []finding.Finding{finding.New(finding.ForeignFiles, "QM1: core")}, plugins.Pending, "S9999998.LOG"},
 	}
 	for _, test := range tests {
-		facts := observemulti.ExtentFacts{Log: observemulti.Log{Media: test.media}, Inventory: recovery.Inventory{Open: test.open}}
+		facts := observemulti.ExtentFacts{Log: observemulti.Log{Media: test.media}, Inventory: recovery.Inventory{Findings: test.open}}
 		got := baseline.result(facts)
-		if got.State != test.state || !strings.Contains(got.Evidence, test.evidence) || (got.After == recoverypoint.PollInterval) != (test.state == plugins.Pending) {
+		if got.State != test.state || !strings.Contains(got.Evidence, test.evidence) || (got.PollAfter == recoverypoint.PollInterval) != (test.state == plugins.Pending) {
 			t.Errorf("%s: %+v, want %s: %s", test.name, got, test.state, test.evidence)
 		}
 	}

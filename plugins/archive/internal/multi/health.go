@@ -111,8 +111,8 @@ func checkPermissions(log observemulti.Log) string {
 // A recovery that starts in the archive would stop at the gap.
 func (p planner) archiveGapFindings() []finding.Finding {
 	segments := p.manager.Inventory.Segments
-	from, need := len(segments), recovery.Need{}
-	for _, n := range p.manager.Inventory.Needs {
+	from, need := len(segments), recovery.RequiredRange{}
+	for _, n := range p.manager.Inventory.Required {
 		if n.Kind != recovery.DataBackup && n.Kind != recovery.Media {
 			continue
 		}
@@ -131,7 +131,7 @@ func (p planner) archiveGapFindings() []finding.Finding {
 		case s.State != recovery.Absent && gap == "":
 			return nil
 		case s.State != recovery.Absent:
-			return []finding.Finding{finding.New(finding.ArchiveBroken, "%s: the archived extents starting at %s have a gap: %s is in no "+
+			return []finding.Finding{finding.New(finding.ArchiveGap, "%s: the archived extents starting at %s have a gap: %s is in no "+
 				"store, so recovery from before it (%s, %s) would stop there",
 				p.request.Target.Name, first, gap, need.Kind, need.Source)}
 		case copied[s.ID] && first == "":

@@ -19,7 +19,7 @@ func newRequest(t *testing.T, settings map[string]any) plugins.Request {
 		t.Fatal(err)
 	}
 	return plugins.Request{Config: config, Round: 1, Target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms},
-		Promise: recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}
+		Retention: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}
 }
 
 func TestLogFindings(t *testing.T) {
@@ -81,7 +81,7 @@ func TestArchiveGap(t *testing.T) {
 		name   string
 		states []recovery.State
 		from   recovery.Position
-		kind   recovery.NeedKind
+		kind   recovery.RangeKind
 		copies []int
 		want   string // the missing extent; empty if none
 	}{
@@ -98,7 +98,7 @@ func TestArchiveGap(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			facts := newLog(100+len(test.states)-2, test.states...)
-			facts.Inventory.Needs = append(facts.Inventory.Needs, recovery.Need{Kind: test.kind, From: test.from, Source: "note 17"})
+			facts.Inventory.Required = append(facts.Inventory.Required, recovery.RequiredRange{Kind: test.kind, From: test.from, Source: "note 17"})
 			for _, n := range test.copies {
 				facts.Inventory.Copies = append(facts.Inventory.Copies, recovery.Copy{Segment: extentID(max(n, -n)), Store: "vault", Verified: n > 0})
 			}
@@ -109,7 +109,7 @@ func TestArchiveGap(t *testing.T) {
 				}
 				return
 			}
-			if len(found) != 1 || found[0].Code != finding.ArchiveBroken ||
+			if len(found) != 1 || found[0].Code != finding.ArchiveGap ||
 				!strings.Contains(found[0].Text, "the archived extents starting at S0000100.LOG have a gap: "+test.want+" is in no store") {
 				t.Errorf("%v", found)
 			}

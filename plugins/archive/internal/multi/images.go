@@ -50,12 +50,12 @@ func (p planner) imagePlan(ctx context.Context, decision recovery.Decision) reco
 // writtenSinceSeen counts the extents started since a run first saw the media recovery
 // point in its current extent, using that run's restart recovery point as the log's
 // position at the time. If no run saw it move, all extents count.
-func (p planner) writtenSinceSeen(media recovery.Need) int {
+func (p planner) writtenSinceSeen(media recovery.RequiredRange) int {
 	since, known := recoverypoint.UnchangedSince(p.facts.Seen, media)
 	if !known || !p.hasMoved(media) {
 		return len(p.facts.Extents)
 	}
-	at := slices.IndexFunc(p.facts.Seen, func(s observe.Sighting) bool { return s.Kind == recovery.Restart && !s.At.Before(since) })
+	at := slices.IndexFunc(p.facts.Seen, func(s observe.PastPoint) bool { return s.Kind == recovery.Restart && !s.At.Before(since) })
 	if at < 0 {
 		return len(p.facts.Extents)
 	}
@@ -75,13 +75,13 @@ func (p planner) imageAction(reason string) plugins.Action {
 	return plugins.Action{
 		ID: string(plugins.KindCommand) + "-1", QueueManager: name, Kind: plugins.KindCommand,
 		Command: plugins.Command{Language: mq.CTL, QueueManager: name, Text: fmt.Sprintf(`%s -m %s -t all "*"`, imageCommand, name)},
-		Object:  name, Items: baseline.items(), Reason: reason, Within: p.request.Config.Duration("images_within"),
+		Object:  name, Items: baseline.items(), Reason: reason, Timeout: p.request.Config.Duration("images_within"),
 	}
 }
 
 // imagesFailed reports images of an earlier round that failed or whose outcome is unknown.
 func (p planner) imagesFailed() []finding.Finding {
-	for _, result := range p.request.Earlier {
+	for _, result := range p.request.PreviousResults {
 		if !strings.HasPrefix(result.Action, string(plugins.KindCommand)+"-") || result.State == plugins.Done {
 			continue
 		}

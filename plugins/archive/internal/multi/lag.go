@@ -19,7 +19,7 @@ import (
 )
 
 // notMovingCodes maps each recovery point to the finding that reports its lag.
-var notMovingCodes = map[recovery.NeedKind]finding.Code{recovery.Restart: finding.RestartNotMoving, recovery.Media: finding.MediaNotMoving}
+var notMovingCodes = map[recovery.RangeKind]finding.Code{recovery.Restart: finding.RestartPointNotMoving, recovery.Media: finding.MediaPointNotMoving}
 
 // pointFindings reports recovery points that lag behind, the units of work or queues that
 // hold them back, and queues without a recent media image.
@@ -28,7 +28,7 @@ func (p planner) pointFindings(ctx context.Context) []finding.Finding {
 	var pins []observe.Pin
 	mediaLags := false
 	name := p.request.Target.Name
-	for _, kind := range []recovery.NeedKind{recovery.Restart, recovery.Media} {
+	for _, kind := range []recovery.RangeKind{recovery.Restart, recovery.Media} {
 		need, behind, known := recoverypoint.Oldest(p.manager.Inventory, kind)
 		if !known || !p.hasCurrentExtent() {
 			continue
@@ -61,7 +61,7 @@ func (p planner) hasCurrentExtent() bool {
 // behind or has stayed in one extent too long while newer ones were started. The duration
 // comes from earlier runs, because an extent's modification time does not show when the
 // recovery point reached it.
-func (p planner) checkLag(ctx context.Context, need recovery.Need, behind int) (string, bool) {
+func (p planner) checkLag(ctx context.Context, need recovery.RequiredRange, behind int) (string, bool) {
 	text := fmt.Sprintf("the %s recovery point is %s behind the current extent (%s, %s)", need.Kind, humanize.Count(behind, terms.Segment), need.Name, need.Source)
 	since, hasHistory := recoverypoint.UnchangedSince(p.facts.Seen, need)
 	neverMoved := need.Kind == recovery.Media && behind > 0 && !p.hasMoved(need)
@@ -69,7 +69,7 @@ func (p planner) checkLag(ctx context.Context, need recovery.Need, behind int) (
 	if neverMoved {
 		// The recovery point may still be at the start of the log because no image was
 		// due yet. The extent name does not show this, because extent numbers wrap.
-		created, neverMoved = observe.ReadCreated(ctx, p.host, p.request.Target)
+		created, neverMoved = observe.ReadCreationTime(ctx, p.host, p.request.Target)
 		if neverMoved && p.age(created) < p.request.Config.Duration("not_moving") {
 			return text, false
 		}
@@ -86,7 +86,7 @@ func (p planner) checkLag(ctx context.Context, need recovery.Need, behind int) (
 }
 
 // formatCreated formats the queue manager's creation time. If the target's time zone is
-// unknown, [observe.ReadCreated] has subtracted an hour.
+// unknown, [observe.ReadCreationTime] has subtracted an hour.
 func (p planner) formatCreated(created time.Time) string {
 	text := created.Format(time.RFC3339)
 	if p.request.Target.Zone == "" {
@@ -104,8 +104,8 @@ func (p planner) restartPrecedesMedia() bool {
 }
 
 // hasMoved reports whether an earlier run saw the recovery point in another extent.
-func (p planner) hasMoved(need recovery.Need) bool {
-	return slices.ContainsFunc(p.facts.Seen, func(s observe.Sighting) bool { return s.Kind == need.Kind && s.Segment != need.Name })
+func (p planner) hasMoved(need recovery.RequiredRange) bool {
+	return slices.ContainsFunc(p.facts.Seen, func(s observe.PastPoint) bool { return s.Kind == need.Kind && s.Segment != need.Name })
 }
 
 // age returns the time from at to the observation, or 0 if the observation time is
@@ -135,7 +135,7 @@ func (p planner) queuesWithoutImage(ctx context.Context, mediaLags bool) []strin
 	var names []string
 	more := 0
 	for _, q := range loads {
-		if !q.ImageTold || q.Recoverable == "NO" || !p.lacksImage(q, mediaLags) {
+		if !q.HasMediaLog || q.Recoverable == "NO" || !p.lacksImage(q, mediaLags) {
 			continue
 		}
 		if len(names) == maxListedQueues {
@@ -153,9 +153,9 @@ func (p planner) queuesWithoutImage(ctx context.Context, mediaLags bool) []strin
 const maxListedQueues = 5
 
 func (p planner) lacksImage(q observe.QueueLoad, mediaLags bool) bool {
-	if q.Image == "" {
+	if q.MediaLog == "" {
 		return q.Recoverable != "" && !dynamicQueueName.MatchString(q.Name)
 	}
-	_, number, err := mq.ParseExtent(q.Image)
+	_, number, err := mq.ParseExtent(q.MediaLog)
 	return err == nil && mediaLags && mq.ExtentDistance(p.facts.Extents[0].Number, number) <= 0
 }

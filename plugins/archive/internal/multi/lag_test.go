@@ -18,13 +18,13 @@ import (
 // cannedQuerier maps prefixes of query text to responses.
 type cannedQuerier map[string]string
 
-func (a cannedQuerier) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+func (a cannedQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 	for text, body := range a {
 		if strings.HasPrefix(q.Text, text) {
-			return mq.Answer{Body: []byte(body)}, nil
+			return mq.Response{Body: []byte(body)}, nil
 		}
 	}
-	return mq.Answer{}, &mq.NotAnswered{Question: q}
+	return mq.Response{}, &mq.NoResponseError{Query: q}
 }
 
 // If the time zone is unknown, the message must show that the creation time is
@@ -48,16 +48,16 @@ func TestFormatCreated(t *testing.T) {
 func TestCheckLag(t *testing.T) {
 	now := time.Date(2026, 5, 28, 0, 0, 0, 0, time.UTC)
 	ago := func(days int) time.Time { return now.AddDate(0, 0, -days) }
-	seen := func(kind recovery.NeedKind, extent int, days int) observe.Sighting {
-		return observe.Sighting{At: ago(days), Kind: kind, Segment: mq.ExtentName(extent)}
+	seen := func(kind recovery.RangeKind, extent int, days int) observe.PastPoint {
+		return observe.PastPoint{At: ago(days), Kind: kind, Segment: mq.ExtentName(extent)}
 	}
 	const media, restart = recovery.Media, recovery.Restart
 	young, old := "QMNAME(QM1) QMID(QM1_2026-05-22_08.00.00)", "QMNAME(QM1) QMID(QM1_2026-05-02_08.00.00)"
 	tests := []struct {
 		name   string
-		kind   recovery.NeedKind
+		kind   recovery.RangeKind
 		behind int
-		seen   []observe.Sighting
+		seen   []observe.PastPoint
 		status string
 		lags   bool
 		want   string
@@ -67,16 +67,16 @@ func TestCheckLag(t *testing.T) {
 		{"far, restart", restart, 21, nil, "", true, "the restart recovery point is 21 extents behind"},
 		{"far, in a young log", media, 21, nil, young, false, ""},
 		{"far, in a young log, restart", restart, 21, nil, young, true, ""},
-		{"far, in a young log, has moved before", media, 21, []observe.Sighting{seen(media, 99, 1), seen(media, 100, 0)}, young, true, ""},
+		{"far, in a young log, has moved before", media, 21, []observe.PastPoint{seen(media, 99, 1), seen(media, 100, 0)}, young, true, ""},
 		{"far, in an old log", media, 21, nil, old, true, "no run has seen it move, and the queue manager was created at 2026-05-02T08:00:00Z (25 days)"},
 		{"near, in an old log", media, 1, nil, old, false, "the queue manager was created at 2026-05-02T08:00:00Z (25 days)"},
-		{"stalled, in an old log", media, 1, []observe.Sighting{seen(media, 100, 8)}, old, true, "; it has not moved since 2026-05-20T00:00:00Z (8 days)"},
-		{"stalled", media, 1, []observe.Sighting{seen(media, 99, 9), seen(media, 100, 8)}, "", true, "1 extent behind the current extent (S0000100.LOG, MEDIALOG); it has not moved since 2026-05-20T00:00:00Z (8 days)"},
-		{"stalled, restart", restart, 1, []observe.Sighting{seen(restart, 100, 8)}, "", true, "since 2026-05-20T00:00:00Z"},
-		{"stalled up to the limit", media, 1, []observe.Sighting{seen(media, 99, 9), seen(media, 100, 7)}, "", false, "(7 days)"},
-		{"moved away and back", media, 1, []observe.Sighting{seen(media, 100, 9), seen(media, 99, 8), seen(media, 100, 2)}, "", false, "(2 days)"},
-		{"only the other recovery point stalled", media, 1, []observe.Sighting{seen(restart, 100, 8)}, "", false, ""},
-		{"stalled, no newer extents", media, 0, []observe.Sighting{seen(media, 99, 9), seen(media, 100, 8)}, "", false, ""},
+		{"stalled, in an old log", media, 1, []observe.PastPoint{seen(media, 100, 8)}, old, true, "; it has not moved since 2026-05-20T00:00:00Z (8 days)"},
+		{"stalled", media, 1, []observe.PastPoint{seen(media, 99, 9), seen(media, 100, 8)}, "", true, "1 extent behind the current extent (S0000100.LOG, MEDIALOG); it has not moved since 2026-05-20T00:00:00Z (8 days)"},
+		{"stalled, restart", restart, 1, []observe.PastPoint{seen(restart, 100, 8)}, "", true, "since 2026-05-20T00:00:00Z"},
+		{"stalled up to the limit", media, 1, []observe.PastPoint{seen(media, 99, 9), seen(media, 100, 7)}, "", false, "(7 days)"},
+		{"moved away and back", media, 1, []observe.PastPoint{seen(media, 100, 9), seen(media, 99, 8), seen(media, 100, 2)}, "", false, "(2 days)"},
+		{"only the other recovery point stalled", media, 1, []observe.PastPoint{seen(restart, 100, 8)}, "", false, ""},
+		{"stalled, no newer extents", media, 0, []observe.PastPoint{seen(media, 99, 9), seen(media, 100, 8)}, "", false, ""},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -85,7 +85,7 @@ func TestCheckLag(t *testing.T) {
 			p := decide(facts, newRequest(t, nil))
 			p.request.Target.Zone = "UTC"
 			p.host = plantest.NewHost(cannedQuerier{"DISPLAY QMGR QMID": test.status})
-			text, isLagging := p.checkLag(t.Context(), recovery.Need{Kind: test.kind, Name: "S0000100.LOG", Source: "MEDIALOG"}, test.behind)
+			text, isLagging := p.checkLag(t.Context(), recovery.RequiredRange{Kind: test.kind, Name: "S0000100.LOG", Source: "MEDIALOG"}, test.behind)
 			if isLagging != test.lags || !strings.Contains(text, test.want) {
 				t.Errorf("%v: %s\nwant %v: %s", isLagging, text, test.lags, test.want)
 			}
@@ -134,11 +134,11 @@ func TestQueuesWithoutImage(t *testing.T) {
 // is reported even without lag, because images would not help.
 func TestRestartOlderThanMedia(t *testing.T) {
 	facts := newLog(103, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
-	facts.Inventory.Needs[0].From, facts.Inventory.Needs[0].Name = 2, "S0000101.LOG"
+	facts.Inventory.Required[0].From, facts.Inventory.Required[0].Name = 2, "S0000101.LOG"
 	p := decide(facts, newRequest(t, nil))
 	p.host = plantest.NewHost(cannedQuerier{"DISPLAY CONN": "CONN(A1) APPLTAG(batch) UOWLOG(S0000101.LOG) UOWLOGDA(2026-05-27) UOWLOGTI(21.14.03)\n"})
 	found := p.pointFindings(t.Context())
-	want := finding.New(finding.PinnedByUnit, "QM1: the restart recovery point is held at S0000101.LOG by unit of work of connection A1 (batch, started 2026-05-27 21.14.03)")
+	want := finding.New(finding.PinnedByUnitOfWork, "QM1: the restart recovery point is held at S0000101.LOG by unit of work of connection A1 (batch, started 2026-05-27 21.14.03)")
 	if !slices.Equal(found, []finding.Finding{want}) {
 		t.Errorf("%v", found)
 	}

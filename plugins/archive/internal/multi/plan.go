@@ -28,18 +28,18 @@ func Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plug
 	if err != nil {
 		return plugins.Plan{}, err
 	}
-	host.Log().Debug("log read", "extents", len(facts.Extents), "reuse", len(facts.Reuse), "open", len(facts.Inventory.Open))
-	facts.Inventory.Open = append(facts.Inventory.Open, logFindings(facts, request)...)
-	decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, request.Promise)
+	host.Log().Debug("log read", "extents", len(facts.Extents), "reuse", len(facts.Reuse), "open", len(facts.Inventory.Findings))
+	facts.Inventory.Findings = append(facts.Inventory.Findings, logFindings(facts, request)...)
+	decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, request.Retention)
 	manager := decision.Managers[0]
 	p := planner{facts: facts, manager: manager, request: request, host: host}
 	images := p.imagePlan(ctx, decision)
 	plan := plugins.Plan{
 		Decision: decision,
 		Actions:  append(images.Actions, p.actions()...),
-		Again:    len(images.Actions) > 0,
+		Replan:   len(images.Actions) > 0,
 	}
-	plan.Findings = append(plan.Findings, facts.Inventory.Open...)
+	plan.Findings = append(plan.Findings, facts.Inventory.Findings...)
 	plan.Findings = append(plan.Findings, p.removerFindings()...)
 	plan.Findings = append(plan.Findings, p.pointFindings(ctx)...)
 	plan.Findings = append(plan.Findings, p.archiveGapFindings()...)

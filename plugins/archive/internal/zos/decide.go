@@ -16,7 +16,7 @@ import (
 // decide gives every data set its verdict. It applies the rules shared with the
 // deletion guard, then selects one copy and applies the limit.
 func (p *planner) decide() {
-	p.decision = p.facts.Decide(p.group, p.request.Promise, archives.OperationFor(p.request.Promise.Strategy), p.findings)
+	p.decision = p.facts.Decide(p.group, p.request.Retention, archives.OperationFor(p.request.Retention.Strategy), p.findings)
 	p.logCopy = p.chooseCopy()
 	for i := range p.decision.Managers {
 		p.keepOtherCopy(i)
@@ -30,7 +30,7 @@ func (p *planner) decide() {
 func (p *planner) forEachEligible(log int, fn func(i int, verdict *recovery.Verdict)) {
 	verdicts := p.decision.Managers[log].Verdicts
 	for i := range verdicts {
-		if verdicts[i].Kind.Goes() {
+		if verdicts[i].Kind.Deletes() {
 			fn(i, &verdicts[i])
 		}
 	}
@@ -70,7 +70,7 @@ func (p *planner) keepOtherCopy(log int) {
 
 // applyLimit holds back all but the oldest MaxDeletes eligible data sets of a member.
 func (p *planner) applyLimit(log int) {
-	limit := p.request.Promise.MaxDeletes
+	limit := p.request.Retention.MaxDeletes
 	count := 0
 	p.forEachEligible(log, func(_ int, verdict *recovery.Verdict) {
 		if count++; limit > 0 && count > limit {
@@ -167,5 +167,5 @@ func (p *planner) keptFindings() []finding.Finding {
 	if len(parts) == 0 {
 		return nil
 	}
-	return slices.Clip([]finding.Finding{p.newFinding(finding.ArchivesStay, "of the data sets not needed for recovery, %s", strings.Join(parts, ", "))})
+	return slices.Clip([]finding.Finding{p.newFinding(finding.ArchivesSkipped, "of the data sets not needed for recovery, %s", strings.Join(parts, ", "))})
 }

@@ -51,7 +51,7 @@ func catalogEntry(tb testing.TB, g *observezos.Group, logCopy, number int) *idca
 	return nil
 }
 
-var firstMemberBSDS = sync.OnceValue(func() *bsds.Print { return zostest.Group(zostest.Size{}).Members[0].BSDS })
+var firstMemberBSDS = sync.OnceValue(func() *bsds.Report { return zostest.Group(zostest.Size{}).Members[0].BSDS })
 
 // dataSetName returns the name of an archive log of the first member of healthyGroup.
 func dataSetName(logCopy, number int) string {
@@ -61,8 +61,8 @@ func dataSetName(logCopy, number int) string {
 // planGroup plans g and validates the plan's charts.
 func planGroup(tb testing.TB, g *observezos.Group, request plugins.Request) plugins.Plan {
 	tb.Helper()
-	plan := buildPlan(g, archives.Of(g, backupRules(request)), request)
-	if err := plugins.CheckPictures(plan.Pictures); err != nil {
+	plan := buildPlan(g, archives.Build(g, backupRules(request)), request)
+	if err := plugins.ValidateCharts(plan.Charts); err != nil {
 		tb.Error(err)
 	}
 	return plan
@@ -87,7 +87,7 @@ func TestDeletesOneCopyPerRun(t *testing.T) {
 	g := healthyGroup(t)
 	plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
 	first := plantest.ArchiveLogs(plan)
-	if !strings.HasPrefix(first, "2:1 2:2 ") || strings.Contains(first, "1:") || plantest.Severity(plan, finding.ArchivesStay) != "info" {
+	if !strings.HasPrefix(first, "2:1 2:2 ") || strings.Contains(first, "1:") || plantest.Severity(plan, finding.ArchivesSkipped) != "info" {
 		t.Fatalf("%s\n%v", first, plan.Findings)
 	}
 	if v := verdictOf(t, plan, 2, 1); v.Kind != recovery.Delete || v.Reason != "not-needed" || v.Why != "not needed for recovery" {
@@ -190,7 +190,7 @@ func TestCatalogEntryDecidesVerdict(t *testing.T) {
 	})
 	t.Run("no clock", func(t *testing.T) {
 		g := healthyGroup(t)
-		g.Now, g.Observed = mq.Stamp{}, time.Time{}
+		g.Now, g.Observed = mq.Timestamp{}, time.Time{}
 		catalogEntry(t, g, 2, 3).Expiration = until(today)
 		if v := verdictOf(t, planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil)), 2, 3); v.Reason != archives.ReasonRetentionUnknown {
 			t.Errorf("%+v", v)
@@ -228,7 +228,7 @@ func TestLimits(t *testing.T) {
 	g := healthyGroup(t)
 	catalogEntry(t, g, 2, 1).Volumes = []idcams.Volume{{Serial: "T00017", Device: "78048083"}}
 	request := newGroupRequest(t, recovery.Conservative, map[string]any{copySetting: int64(2)})
-	request.Promise.MaxDeletes = 2
+	request.Retention.MaxDeletes = 2
 	plan := planGroup(t, g, request)
 	if got := plantest.ArchiveLogs(plan); got != "2:2 2:3" || plantest.Severity(plan, finding.LimitReached) == "" {
 		t.Errorf("%s %v", got, plan.Decision.Findings)
@@ -236,12 +236,12 @@ func TestLimits(t *testing.T) {
 	if v := verdictOf(t, plan, 2, 4); v.Kind != recovery.HoldBack || v.Reason != string(finding.LimitReached) {
 		t.Errorf("%+v", v)
 	}
-	request.Promise.MaxDeletes, request.Promise.MaxPercent = 0, 20
-	if plan := planGroup(t, g, request); len(plan.Actions) > 0 || plantest.Severity(plan, finding.TooMuchAtOnce) != "critical" {
+	request.Retention.MaxDeletes, request.Retention.MaxPercent = 0, 20
+	if plan := planGroup(t, g, request); len(plan.Actions) > 0 || plantest.Severity(plan, finding.PercentLimitExceeded) != "critical" {
 		t.Errorf("%s %v", plantest.ArchiveLogs(plan), plan.Decision.Findings)
 	}
 	migrated, migrate := healthyGroup(t), newGroupRequest(t, recovery.FastStartup, nil)
-	migrate.Promise.MaxPercent = 20
+	migrate.Retention.MaxPercent = 20
 	forEachEntry(migrated, func(e *idcams.NonVSAM) {
 		if !strings.HasSuffix(e.Name, "A0000002") {
 			e.Volumes = []idcams.Volume{{Serial: "MIGRAT", Device: "3010200F"}}
@@ -252,15 +252,15 @@ func TestLimits(t *testing.T) {
 	}
 	// margin and keep_newest count ranges, and keep both copies of each.
 	all := strings.Fields(plantest.ArchiveLogs(planGroup(t, healthyGroup(t), newGroupRequest(t, recovery.Conservative, nil))))
-	request.Promise.MaxPercent, request.Promise.Margin = 0, 2
+	request.Retention.MaxPercent, request.Retention.Margin = 0, 2
 	if got := strings.Fields(plantest.ArchiveLogs(planGroup(t, healthyGroup(t), request))); !slices.Equal(got, all[:len(all)-2]) {
 		t.Errorf("margin: %s of %s", got, all)
 	}
-	request.Promise.Margin, request.Promise.KeepNewest = 0, 23
+	request.Retention.Margin, request.Retention.KeepNewest = 0, 23
 	if got := plantest.ArchiveLogs(planGroup(t, healthyGroup(t), request)); got != "2:1" { // 46 data sets, including the active log
 		t.Errorf("keep_newest: %s", got)
 	}
-	request.Promise.KeepNewest, request.Promise.MinAge = 0, time.Hour
+	request.Retention.KeepNewest, request.Retention.MinAge = 0, time.Hour
 	if plan := planGroup(t, healthyGroup(t), request); len(plan.Actions) > 0 || plantest.Severity(plan, finding.NotChecked) == "" {
 		t.Errorf("min_age: %s %v", plantest.ArchiveLogs(plan), plan.Findings)
 	}
@@ -274,6 +274,6 @@ func newGroupRequest(tb testing.TB, strategy recovery.Strategy, settings map[str
 	}
 	return plugins.Request{
 		Target: mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true}, Config: config, Round: 1,
-		Promise: recovery.Promise{Strategy: strategy, Unsaved: recovery.DeleteUnsaved},
+		Retention: recovery.RetentionRule{Strategy: strategy, Unsaved: recovery.DeleteUnsaved},
 	}
 }

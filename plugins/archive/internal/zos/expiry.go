@@ -17,7 +17,7 @@ import (
 
 // rangeExpiry estimates when a required range stops being needed.
 type rangeExpiry struct {
-	need  recovery.Need
+	need  recovery.RequiredRange
 	after time.Duration // time from now; valid only if until is set
 	until string        // the event that ends the range, such as "the next structure backup"; empty if unknown
 }
@@ -33,7 +33,7 @@ const noteSourcePrefix = "note "
 // noted. Units of work, holds and recovery sets have no predictable end.
 func (p *planner) estimateExpiries(log *archives.Log) rangeExpiries {
 	var expiries rangeExpiries
-	for _, n := range log.Inventory.Needs {
+	for _, n := range log.Inventory.Required {
 		e := rangeExpiry{need: n}
 		if n.Kind == recovery.Structure {
 			e.after, e.until = p.request.Config.Duration(structuresSetting), "the next structure backup"
@@ -41,7 +41,7 @@ func (p *planner) estimateExpiries(log *archives.Log) rangeExpiries {
 		expiries = append(expiries, e)
 	}
 	slices.SortStableFunc(expiries, func(a, b rangeExpiry) int { return cmp.Compare(a.need.From, b.need.From) })
-	kept := backupRules(p.request).Most()
+	kept := backupRules(p.request).MaxBackups()
 	if kept == 0 {
 		return expiries
 	}
@@ -158,13 +158,13 @@ func (p *planner) describeExpiry(e rangeExpiry) string {
 	return fmt.Sprintf("%s until %s, about %s", text, e.until, p.group.Now.Add(e.after).Format("2006-01-02 15:04"))
 }
 
-var rangeKindNames = map[recovery.NeedKind]string{
+var rangeKindNames = map[recovery.RangeKind]string{
 	recovery.Restart: "restart", recovery.UnitOfWork: "oldest unit of work", recovery.PageSet: "page set backup",
 	recovery.Structure: "structure backups", recovery.RecoverySet: "recovery set", recovery.Hold: "hold",
 }
 
 // describeRange returns the purpose of a required range and its source.
-func describeRange(n recovery.Need) string {
+func describeRange(n recovery.RequiredRange) string {
 	name := cmp.Or(rangeKindNames[n.Kind], n.Kind.String()+" recovery point")
 	if n.Source == "" {
 		return name

@@ -48,14 +48,14 @@ func TestDeletionBlocked(t *testing.T) {
 		"the structure failed":     {state(observezos.Failed), finding.ArchivesFrozen},
 		"the structure is in use":  {state(observezos.InBackup), finding.ArchivesFrozen},
 		"structure status missing": {state(""), finding.ArchivesFrozen},
-		"recoverability not known": {func(g *observezos.Group) { recoverable(g).Defined.Recover = observezos.Unsaid }, finding.ArchivesFrozen},
-		"a BSDS that was not read": {func(g *observezos.Group) { g.Members[1].BSDS = nil }, finding.BSDSUnread},
-		"no note of one member":    {func(g *observezos.Group) { g.Notes = g.Notes[1:] }, finding.PageSetNotNoted},
-		"no note at all":           {func(g *observezos.Group) { g.Notes = nil }, finding.PageSetNotNoted},
-		"no usage of one member":   {func(g *observezos.Group) { g.Members[2].Usage = observezos.LogUsage{} }, finding.MarkMissing},
+		"recoverability not known": {func(g *observezos.Group) { recoverable(g).Defined.Recover = observezos.FlagUnknown }, finding.ArchivesFrozen},
+		"a BSDS that was not read": {func(g *observezos.Group) { g.Members[1].BSDS = nil }, finding.BSDSNotRead},
+		"no note of one member":    {func(g *observezos.Group) { g.Notes = g.Notes[1:] }, finding.PageSetBackupNotNoted},
+		"no note at all":           {func(g *observezos.Group) { g.Notes = nil }, finding.PageSetBackupNotNoted},
+		"no usage of one member":   {func(g *observezos.Group) { g.Members[2].Usage = observezos.LogUsage{} }, finding.RecoveryPointMissing},
 		"a response is missing": {func(g *observezos.Group) {
-			g.Open = append(g.Open, finding.About("QSG1", finding.FactsUnreadable, "unreadable response"))
-		}, finding.FactsUnreadable},
+			g.Open = append(g.Open, finding.ForTarget("QSG1", finding.ResponseInvalid, "unreadable response"))
+		}, finding.ResponseInvalid},
 		"a needed range is lost": {func(g *observezos.Group) {
 			uncatalogue(g, map[string]bool{dataSetName(1, 24): true, dataSetName(2, 24): true, dataSetName(1, 20): true, dataSetName(2, 20): true})
 		}, finding.ArchiveNotCatalogued},
@@ -75,7 +75,7 @@ func TestDeletionBlocked(t *testing.T) {
 				}
 				for _, m := range plan.Decision.Managers {
 					for i, v := range m.Verdicts {
-						if v.Kind.Goes() || v.Kind == recovery.Archive {
+						if v.Kind.Deletes() || v.Kind == recovery.Archive {
 							t.Errorf("%s: %s %s", strategy, m.Inventory.Segments[i].ID, v.Kind)
 						}
 					}
@@ -155,8 +155,8 @@ func TestDataSetNotInBSDS(t *testing.T) {
 }
 
 // neededLog returns a log with one range, catalogued in both copies and covered by needs.
-func neededLog(expires [2]idcams.Expiration, needs ...recovery.Need) archives.Log {
-	log := archives.Log{Member: "QMA1", Inventory: recovery.Inventory{QueueManager: "QMA1", Needs: needs}}
+func neededLog(expires [2]idcams.Expiration, needs ...recovery.RequiredRange) archives.Log {
+	log := archives.Log{Member: "QMA1", Inventory: recovery.Inventory{QueueManager: "QMA1", Required: needs}}
 	for logCopy, e := range expires {
 		d := archives.DataSet{Copy: logCopy + 1, Other: 1 - logCopy, Entry: &idcams.NonVSAM{Expiration: e}, Expires: e, Needed: true}
 		d.DataSet = dataSetName(logCopy+1, 1)
@@ -168,39 +168,39 @@ func neededLog(expires [2]idcams.Expiration, needs ...recovery.Need) archives.Lo
 
 // The current time is 02:00 on 28 May.
 func TestEarlyExpiration(t *testing.T) {
-	noted := func(n string) recovery.Need {
-		return recovery.Need{Kind: recovery.PageSet, From: 100, Source: "note " + n}
+	noted := func(n string) recovery.RequiredRange {
+		return recovery.RequiredRange{Kind: recovery.PageSet, From: 100, Source: "note " + n}
 	}
-	structure := recovery.Need{Kind: recovery.Structure, From: 100, Source: "CFSTATUS(APPL1) TYPE(BACKUP)"}
-	restart := recovery.Need{Kind: recovery.Restart, From: 100, Source: "CSQI024I"}
-	newer := recovery.Need{Kind: recovery.PageSet, From: 150, Source: "note 8"}
+	structure := recovery.RequiredRange{Kind: recovery.Structure, From: 100, Source: "CFSTATUS(APPL1) TYPE(BACKUP)"}
+	restart := recovery.RequiredRange{Kind: recovery.Restart, From: 100, Source: "CSQI024I"}
+	newer := recovery.RequiredRange{Kind: recovery.PageSet, From: 150, Source: "note 8"}
 	on := func(days int) idcams.Expiration {
 		return idcams.Expiration{Known: true, Day: time.Date(2026, time.May, 28+days, 0, 0, 0, 0, time.UTC)}
 	}
 	never, none, unknown := idcams.Expiration{Known: true, Never: true}, idcams.Expiration{Known: true}, idcams.Expiration{}
 	for name, c := range map[string]struct {
 		expires     [2]idcams.Expiration
-		needs       []recovery.Need
+		needs       []recovery.RequiredRange
 		generations int64
 		severity    string
 		text        string
 	}{
-		"never":                         {[2]idcams.Expiration{never, on(-1)}, []recovery.Need{noted("7")}, 1, "", ""},
-		"no date":                       {[2]idcams.Expiration{on(-1), none}, []recovery.Need{noted("7")}, 1, "", ""},
-		"unknown date":                  {[2]idcams.Expiration{on(-1), unknown}, []recovery.Need{noted("7")}, 1, "", ""},
-		"has expired":                   {[2]idcams.Expiration{on(-9), on(-8)}, []recovery.Need{noted("7")}, 1, "critical", "deleted from 2026-05-20;"},
-		"today, for a structure":        {[2]idcams.Expiration{on(0), on(0)}, []recovery.Need{structure}, 1, "critical", "until the next structure backup, about 2026-05-28 03:00"},
-		"tomorrow, for a structure":     {[2]idcams.Expiration{on(1), on(1)}, []recovery.Need{structure}, 1, "", ""},
-		"before the next page set copy": {[2]idcams.Expiration{on(1), on(1)}, []recovery.Need{noted("7")}, 1, "critical", "until 2 more page set backups are noted, about 2026-05-30 02:00"},
-		"before the second next backup": {[2]idcams.Expiration{on(2), on(1)}, []recovery.Need{noted("7")}, 1, "warning", "deleted from 2026-05-30;"},
-		"after the second next backup":  {[2]idcams.Expiration{on(3), on(1)}, []recovery.Need{noted("7")}, 1, "", ""},
-		"one newer backup exists":       {[2]idcams.Expiration{on(2), on(2)}, []recovery.Need{noted("7"), newer}, 1, "warning", "note 8"},
-		"the longer of two ranges":      {[2]idcams.Expiration{on(1), on(1)}, []recovery.Need{structure, noted("7")}, 1, "critical", "page set backup (note 7)"},
-		"unknown end, this week":        {[2]idcams.Expiration{on(7), on(7)}, []recovery.Need{noted("7")}, 0, "warning", "whose end is unknown"},
-		"unknown end, later":            {[2]idcams.Expiration{on(8), on(8)}, []recovery.Need{noted("7")}, 0, "", ""},
-		"a restart needs it":            {[2]idcams.Expiration{on(1), on(1)}, []recovery.Need{restart, structure}, 1, "critical", "restart (CSQI024I), whose end"},
+		"never":                         {[2]idcams.Expiration{never, on(-1)}, []recovery.RequiredRange{noted("7")}, 1, "", ""},
+		"no date":                       {[2]idcams.Expiration{on(-1), none}, []recovery.RequiredRange{noted("7")}, 1, "", ""},
+		"unknown date":                  {[2]idcams.Expiration{on(-1), unknown}, []recovery.RequiredRange{noted("7")}, 1, "", ""},
+		"has expired":                   {[2]idcams.Expiration{on(-9), on(-8)}, []recovery.RequiredRange{noted("7")}, 1, "critical", "deleted from 2026-05-20;"},
+		"today, for a structure":        {[2]idcams.Expiration{on(0), on(0)}, []recovery.RequiredRange{structure}, 1, "critical", "until the next structure backup, about 2026-05-28 03:00"},
+		"tomorrow, for a structure":     {[2]idcams.Expiration{on(1), on(1)}, []recovery.RequiredRange{structure}, 1, "", ""},
+		"before the next page set copy": {[2]idcams.Expiration{on(1), on(1)}, []recovery.RequiredRange{noted("7")}, 1, "critical", "until 2 more page set backups are noted, about 2026-05-30 02:00"},
+		"before the second next backup": {[2]idcams.Expiration{on(2), on(1)}, []recovery.RequiredRange{noted("7")}, 1, "warning", "deleted from 2026-05-30;"},
+		"after the second next backup":  {[2]idcams.Expiration{on(3), on(1)}, []recovery.RequiredRange{noted("7")}, 1, "", ""},
+		"one newer backup exists":       {[2]idcams.Expiration{on(2), on(2)}, []recovery.RequiredRange{noted("7"), newer}, 1, "warning", "note 8"},
+		"the longer of two ranges":      {[2]idcams.Expiration{on(1), on(1)}, []recovery.RequiredRange{structure, noted("7")}, 1, "critical", "page set backup (note 7)"},
+		"unknown end, this week":        {[2]idcams.Expiration{on(7), on(7)}, []recovery.RequiredRange{noted("7")}, 0, "warning", "whose end is unknown"},
+		"unknown end, later":            {[2]idcams.Expiration{on(8), on(8)}, []recovery.RequiredRange{noted("7")}, 0, "", ""},
+		"a restart needs it":            {[2]idcams.Expiration{on(1), on(1)}, []recovery.RequiredRange{restart, structure}, 1, "critical", "restart (CSQI024I), whose end"},
 	} {
-		p := newPlanner(&observezos.Group{Name: "QSG1", Now: mq.LocalStamp(zostest.Now), Observed: zostest.Now}, archives.Facts{},
+		p := newPlanner(&observezos.Group{Name: "QSG1", Now: mq.LocalTimestamp(zostest.Now), Observed: zostest.Now}, archives.Facts{},
 			newGroupRequest(t, recovery.Conservative, map[string]any{generationsSetting: c.generations}))
 		log := neededLog(c.expires, c.needs...)
 		found := p.expiryFindings(&log, p.estimateExpiries(&log))
@@ -217,7 +217,7 @@ func TestInventoryTooShort(t *testing.T) {
 	quietest := func(g *observezos.Group) *observezos.Member {
 		quiet := &g.Members[0]
 		for i := range g.Members {
-			if rate, _ := g.Members[i].BSDS.PerHour(1, day); rate < ignoreOK(quiet.BSDS.PerHour(1, day)) {
+			if rate, _ := g.Members[i].BSDS.ArchivesPerHour(1, day); rate < ignoreOK(quiet.BSDS.ArchivesPerHour(1, day)) {
 				quiet = &g.Members[i]
 			}
 		}
@@ -263,7 +263,7 @@ func TestInventoryTooShort(t *testing.T) {
 		for _, m := range g.Members {
 			plan.Findings = append(plan.Findings, p.inventoryFindings(m.Name, p.inventoryLifetimeOf(m.Name))...)
 		}
-		got, text := plantest.Severity(plan, finding.InventoryShort), plantest.Text(plan, finding.InventoryShort)
+		got, text := plantest.Severity(plan, finding.BSDSCapacityLow), plantest.Text(plan, finding.BSDSCapacityLow)
 		if got != c.severity || strings.Count(text, "the BSDS holds") != min(len(got), 1) || got != "" && !strings.Contains(text, "QSG1: "+quiet.Name+": the BSDS holds ") {
 			t.Errorf("%s: %q, want %q: %s", name, got, c.severity, text)
 		}

@@ -49,7 +49,7 @@ func (p *planner) oldestBackup(member string) (name string, age time.Duration, k
 			name, age, known = text, since, true
 		}
 	}
-	notes, _ := p.group.PageSetNotes(member, backupRules(p.request).Most())
+	notes, _ := p.group.PageSetNotes(member, backupRules(p.request).MaxBackups())
 	for _, n := range notes {
 		if !p.group.Observed.IsZero() {
 			consider(fmt.Sprintf("page set backup (note %s of %s)", n.ID, n.At.Format(time.RFC3339)), p.group.Observed.Sub(n.At))
@@ -78,7 +78,7 @@ func (p *planner) inventoryFindings(member string, s inventoryLifetime) []findin
 	if s.lifetime < s.backupAge {
 		severity = finding.Critical
 	}
-	return []finding.Finding{p.findingWithSeverity(severity, finding.InventoryShort,
+	return []finding.Finding{p.findingWithSeverity(severity, finding.BSDSCapacityLow,
 		"%s: the BSDS holds %d archive logs per copy; at %s, an entry is overwritten "+
 			"after %s, but the oldest backup that needs the log is %s old: %s",
 		member, s.Capacity.Value, s.formatRate(), recoverypoint.FormatAge(s.lifetime), recoverypoint.FormatAge(s.backupAge), s.oldestBackup)}

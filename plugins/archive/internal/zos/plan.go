@@ -19,11 +19,11 @@ import (
 // treated as a group with one member and no structures.
 func Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
 	host.Progress(0, 0, "reading the logs of "+request.Target.Name)
-	group, err := observezos.Read(ctx, host, request.Target, archives.Wanted|observezos.FailureFacts)
+	group, err := observezos.Read(ctx, host, request.Target, archives.RequiredData|observezos.FailureFacts)
 	if err != nil {
 		return plugins.Plan{}, err
 	}
-	facts := archives.Of(&group, backupRules(request))
+	facts := archives.Build(&group, backupRules(request))
 	host.Log().Debug("group read", "members", len(group.Members), "logs", len(facts.Logs), "frozen", len(facts.Frozen), "open", len(group.Open))
 	plan := buildPlan(&group, facts, request)
 	host.Progress(1, 1, "planned")
@@ -32,7 +32,7 @@ func Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plug
 
 // backupRules returns the rules that select the page set backups to retain.
 func backupRules(request plugins.Request) archives.Rules {
-	return archives.RulesFor(request.Promise.Strategy, int(request.Config.Int(generationsSetting)))
+	return archives.RulesFor(request.Retention.Strategy, int(request.Config.Int(generationsSetting)))
 }
 
 // buildPlan computes the plan from the observed data, without further queries.
@@ -45,7 +45,7 @@ func buildPlan(group *observezos.Group, facts archives.Facts, request plugins.Re
 		Objects:  p.objects(),
 		Actions:  p.actions(),
 		Findings: append(slices.Clone(p.findings), p.keptFindings()...),
-		Pictures: p.charts(),
+		Charts:   p.charts(),
 	}
 }
 
@@ -83,19 +83,19 @@ func (p *planner) collectFindings() {
 		log := &p.facts.Logs[i]
 		p.expiries = append(p.expiries, p.estimateExpiries(log))
 		p.inventories = append(p.inventories, p.inventoryLifetimeOf(log.Member))
-		addNew(log.Inventory.Open)
+		addNew(log.Inventory.Findings)
 		p.findings = append(p.findings, p.catalogFindings(log)...)
 		p.findings = append(p.findings, p.expiryFindings(log, p.expiries[i])...)
 		p.findings = append(p.findings, p.inventoryFindings(log.Member, p.inventories[i])...)
 	}
-	if p.request.Promise.MinAge > 0 {
+	if p.request.Retention.MinAge > 0 {
 		p.findings = append(p.findings, p.newFinding(finding.NotChecked,
-			"min_age = %s blocks all deletion: on z/OS, mqhk does not record when an archive log stopped being needed", p.request.Promise.MinAge))
+			"min_age = %s blocks all deletion: on z/OS, mqhk does not record when an archive log stopped being needed", p.request.Retention.MinAge))
 	}
 }
 
 func (p *planner) newFinding(code finding.Code, format string, args ...any) finding.Finding {
-	return finding.About(p.group.Name, code, format, args...)
+	return finding.ForTarget(p.group.Name, code, format, args...)
 }
 
 // findingWithSeverity is like newFinding but overrides the code's default severity.
@@ -108,7 +108,7 @@ func (p *planner) findingWithSeverity(severity finding.Severity, code finding.Co
 // migrates reports whether unneeded data sets are migrated by DFSMShsm instead of
 // deleted.
 func (p *planner) migrates() bool {
-	return archives.OperationFor(p.request.Promise.Strategy) == archives.Migrate
+	return archives.OperationFor(p.request.Retention.Strategy) == archives.Migrate
 }
 
 // Names of the task settings.

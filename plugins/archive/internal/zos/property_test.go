@@ -82,9 +82,9 @@ func TestPlanNeverDeletesTooMuch(t *testing.T) {
 		request := newGroupRequest(t, strategy, map[string]any{
 			generationsSetting: int64(rapid.IntRange(0, 2).Draw(rt, "generations")), copySetting: int64(rapid.IntRange(0, 2).Draw(rt, "copy")),
 		})
-		request.Promise.Margin = rapid.IntRange(0, 2).Draw(rt, "margin")
-		request.Promise.MaxDeletes = rapid.IntRange(0, 3).Draw(rt, "max_deletes")
-		facts := archives.Of(g, backupRules(request))
+		request.Retention.Margin = rapid.IntRange(0, 2).Draw(rt, "margin")
+		request.Retention.MaxDeletes = rapid.IntRange(0, 3).Draw(rt, "max_deletes")
+		facts := archives.Build(g, backupRules(request))
 		plan := buildPlan(g, facts, request)
 		if slices.ContainsFunc(slices.Concat(plan.Findings, plan.Decision.Findings), func(f finding.Finding) bool { return f.Severity == finding.Critical }) && len(plan.Actions) > 0 {
 			rt.Fatalf("%d actions with %v", len(plan.Actions), plan.Findings)
@@ -139,7 +139,7 @@ func BenchmarkPlanGroup(b *testing.B) {
 	zostest.NotePageSets(&g, 40)
 	forEachEntry(&g, func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true} })
 	request := newGroupRequest(b, recovery.Conservative, nil)
-	request.Promise.MaxDeletes = 500
+	request.Retention.MaxDeletes = 500
 	b.ReportAllocs()
 	for b.Loop() {
 		if plan := planGroup(b, &g, request); len(plan.Actions) != 32*500 {

@@ -62,7 +62,7 @@ func (p *planner) tallies(log int) (acted, unneeded tally) {
 
 // objects returns the group summary followed by one object per member.
 func (p *planner) objects() []plugins.Object {
-	summary := plugins.Object{Kind: kindArchives, Name: p.group.Name, Facts: factMap{}}
+	summary := plugins.Object{Kind: kindArchives, Name: p.group.Name, Attributes: factMap{}}
 	all := []plugins.Object{summary}
 	var acted, rest tally
 	for i := range p.facts.Logs {
@@ -75,9 +75,9 @@ func (p *planner) objects() []plugins.Object {
 	if i := slices.IndexFunc(p.findings, func(f finding.Finding) bool { return f.Severity == finding.Critical }); i >= 0 {
 		summary.Reason = "deletion blocked: " + p.findings[i].Text
 	}
-	f := factMap(summary.Facts)
-	f.add("strategy", cmp.Or(p.request.Promise.Strategy.String(), "none"))
-	f.add("means", strategyDescriptions[p.request.Promise.Strategy])
+	f := factMap(summary.Attributes)
+	f.add("strategy", cmp.Or(p.request.Retention.Strategy.String(), "none"))
+	f.add("means", strategyDescriptions[p.request.Retention.Strategy])
 	if p.logCopy > 0 {
 		f.add("this_run", fmt.Sprintf("copy %d", p.logCopy))
 	}
@@ -111,7 +111,7 @@ func (f factMap) add(name, value string) {
 func (p *planner) logObject(i int, acted, rest tally) plugins.Object {
 	log := &p.facts.Logs[i]
 	f := factMap{}
-	o := plugins.Object{Kind: kindLog, Name: log.Member, Facts: f, Verdict: p.verdict(acted)}
+	o := plugins.Object{Kind: kindLog, Name: log.Member, Attributes: f, Verdict: p.verdict(acted)}
 	f.add("in_this_run", acted.String())
 	f.add("not_needed_and_stays", rest.String())
 	s := p.inventories[i]
@@ -125,7 +125,7 @@ func (p *planner) logObject(i int, acted, rest tally) plugins.Object {
 	if s.hasBackup {
 		f.add("oldest_backup", s.oldestBackup+", "+recoverypoint.FormatAge(s.backupAge)+" ago")
 	}
-	width := bsds.Six
+	width := bsds.Width6
 	if m, ok := p.group.Member(log.Member); ok {
 		f.add("restart", m.Usage.Restart.String())
 		if m.Usage.HasOffline {
@@ -147,8 +147,8 @@ func (p *planner) logObject(i int, acted, rest tally) plugins.Object {
 
 // addInventoryFacts adds the BSDS archive inventory to f and returns the BSDS's RBA
 // width.
-func addInventoryFacts(f factMap, p *bsds.Print) bsds.Width {
-	width := cmp.Or(p.HighestWritten.Width(), bsds.Six)
+func addInventoryFacts(f factMap, p *bsds.Report) bsds.Width {
+	width := cmp.Or(p.HighestWritten.Width(), bsds.Width6)
 	for c := 1; c <= bsds.Copies; c++ {
 		inventory := p.Inventory(c)
 		f.add(fmt.Sprintf("archives_copy_%d", c), strconv.Itoa(inventory.Entries))
@@ -174,7 +174,7 @@ func describeDataSet(log bsds.Log) string {
 func formatRBA(p recovery.Position, width bsds.Width) string {
 	rba, err := bsds.NewRBA(uint64(p), width)
 	if err != nil {
-		rba, _ = bsds.NewRBA(uint64(p), bsds.Eight) // eight bytes hold any value
+		rba, _ = bsds.NewRBA(uint64(p), bsds.Width8) // eight bytes hold any value
 	}
 	return rba.String()
 }
@@ -184,11 +184,11 @@ func formatRBA(p recovery.Position, width bsds.Width) string {
 const maxSpans = 60
 
 // charts returns a timeline of every member's log and required range.
-func (p *planner) charts() []plugins.Picture {
+func (p *planner) charts() []plugins.Chart {
 	if p.group.Observed.IsZero() {
 		return nil
 	}
-	chart := plugins.Picture{Kind: plugins.PictureWindow, Title: "Member logs and the ranges needed for recovery", To: p.group.Observed}
+	chart := plugins.Chart{Kind: plugins.ChartWindow, Title: "Member logs and the ranges needed for recovery", To: p.group.Observed}
 	for i := range p.facts.Logs {
 		log := &p.facts.Logs[i]
 		if row := p.logRow(i); len(row.Spans) > 0 {
@@ -198,22 +198,22 @@ func (p *planner) charts() []plugins.Picture {
 	if len(chart.Rows) == 0 {
 		return nil
 	}
-	return []plugins.Picture{chart}
+	return []plugins.Chart{chart}
 }
 
 // logRow returns the chart row of a log. Adjacent data sets in the same state form one
 // span. With dual logging, the better copy is shown.
-func (p *planner) logRow(i int) plugins.PictureRow {
+func (p *planner) logRow(i int) plugins.ChartRow {
 	log := &p.facts.Logs[i]
 	acted, _ := p.tallies(i)
-	row := plugins.PictureRow{Kind: kindLog, Name: log.Member, Text: p.verdict(acted)}
+	row := plugins.ChartRow{Kind: kindLog, Name: log.Member, Text: p.verdict(acted)}
 	if acted.count > 0 {
 		row.Text += ": " + acted.String()
 	}
 	var last recovery.Position
 	for k := range log.DataSets {
 		d, s := &log.DataSets[k], &log.Inventory.Segments[k]
-		span := plugins.PictureSpan{From: p.localTime(d.StartTime), To: p.localTime(d.EndTime), State: p.spanState(d, s)}
+		span := plugins.ChartSpan{From: p.localTime(d.StartTime), To: p.localTime(d.EndTime), State: p.spanState(d, s)}
 		n := len(row.Spans)
 		switch {
 		case span.From.IsZero():
@@ -230,7 +230,7 @@ func (p *planner) logRow(i int) plugins.PictureRow {
 }
 
 // mergeLastSpans merges the last two spans if they have the same state.
-func mergeLastSpans(spans []plugins.PictureSpan) []plugins.PictureSpan {
+func mergeLastSpans(spans []plugins.ChartSpan) []plugins.ChartSpan {
 	n := len(spans)
 	if n < 2 || spans[n-1].State != spans[n-2].State {
 		return spans
@@ -262,16 +262,16 @@ func betterState(a, b plugins.SpanState) plugins.SpanState {
 }
 
 // requiredRow returns the chart row that shows the required range of a log.
-func (p *planner) requiredRow(log *archives.Log) plugins.PictureRow {
-	row := plugins.PictureRow{Kind: "needed of", Name: log.Member, Text: "start unknown"}
-	if len(log.Inventory.Needs) == 0 {
+func (p *planner) requiredRow(log *archives.Log) plugins.ChartRow {
+	row := plugins.ChartRow{Kind: "needed of", Name: log.Member, Text: "start unknown"}
+	if len(log.Inventory.Required) == 0 {
 		return row
 	}
-	oldest := slices.MinFunc(log.Inventory.Needs, func(a, b recovery.Need) int { return cmp.Compare(a.From, b.From) })
+	oldest := slices.MinFunc(log.Inventory.Required, func(a, b recovery.RequiredRange) int { return cmp.Compare(a.From, b.From) })
 	row.Text = describeRange(oldest)
 	for i := range log.DataSets {
 		if s := &log.Inventory.Segments[i]; s.To >= oldest.From && !log.DataSets[i].StartTime.IsZero() {
-			row.Spans = []plugins.PictureSpan{{From: p.localTime(log.DataSets[i].StartTime), To: p.group.Observed, State: plugins.SpanNeeded}}
+			row.Spans = []plugins.ChartSpan{{From: p.localTime(log.DataSets[i].StartTime), To: p.group.Observed, State: plugins.SpanNeeded}}
 			break
 		}
 	}
