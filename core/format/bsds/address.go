@@ -47,7 +47,7 @@ func (a address) Width() Width { return a.width }
 // Value returns the address as a number.
 func (a address) Value() uint64 { return a.value }
 
-// IsZero reports whether the address is known and all zeros, which means "no position".
+// Zero reports whether the address is known and all zeros, which means "no position".
 func (a address) Zero() bool { return a.width != 0 && a.value == 0 }
 
 // IsOpenEnd reports whether the address is all Fs, which marks the end of a log that is

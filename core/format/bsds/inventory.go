@@ -221,7 +221,7 @@ type Inventory struct {
 
 // Inventory summarizes the archive logs of copy 1 or 2.
 func (p *Report) Inventory(logCopy int) Inventory {
-	logs := p.byAge(logCopy)
+	logs := p.archivesByAge(logCopy)
 	if len(logs) == 0 {
 		return Inventory{}
 	}
@@ -229,7 +229,7 @@ func (p *Report) Inventory(logCopy int) Inventory {
 }
 
 // archivesByAge returns the archive logs of copy 1 or 2, oldest first.
-func (p *Report) byAge(logCopy int) []Log {
+func (p *Report) archivesByAge(logCopy int) []Log {
 	if logCopy < 1 || logCopy > Copies {
 		return nil
 	}
@@ -258,7 +258,7 @@ func EntryLifetime(capacity int, perHour float64) (time.Duration, bool) {
 // distinct end times.
 func (p *Report) ArchivesPerHour(logCopy int, period time.Duration) (float64, bool) {
 	var ends []time.Time
-	for _, log := range p.byAge(logCopy) {
+	for _, log := range p.archivesByAge(logCopy) {
 		if !log.EndTime.IsZero() {
 			ends = append(ends, log.EndTime)
 		}

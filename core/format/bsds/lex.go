@@ -79,11 +79,11 @@ func (s *charSet) appendFields(text string, dst []string) []string {
 
 // intern returns a shared copy of value, so that the result does not keep the input in
 // memory.
-func (r *parser) intern(value string) string {
-	shared, ok := r.interned[value]
+func (p *parser) intern(value string) string {
+	shared, ok := p.interned[value]
 	if !ok {
 		shared = strings.Clone(value)
-		r.interned[shared] = shared
+		p.interned[shared] = shared
 	}
 	return shared
 }

@@ -129,111 +129,111 @@ func hasControlChar(line string) bool {
 
 // parseLine parses one line. A report can have 100,000 lines, so cheap string tests guard
 // the regular expressions.
-func (r *parser) parseLine(text string) error {
+func (p *parser) parseLine(text string) error {
 	if strings.Contains(text, " LOG COPY ") {
 		if match := tableHeading.FindStringSubmatch(text); match != nil {
-			return r.openTable(match[0], match[1] == "ARCHIVE", match[2] == "2")
+			return p.openTable(match[0], match[1] == "ARCHIVE", match[2] == "2")
 		}
 	}
 	if strings.HasPrefix(text, "CSQ") {
 		if id := utilityMessage.FindString(text); id != "" {
-			return r.handleMessage(id)
+			return p.handleMessage(id)
 		}
 	}
 	if isDecoration(text) {
 		return nil
 	}
 	if next, ok := sectionStartedBy(text); ok {
-		return r.startSection(next)
+		return p.startSection(next)
 	}
 	switch {
 	case text[0] == '*' || strings.Contains(text, "LOG MAP OF"):
-		return r.parseHeaderLine(text)
-	case r.section == sectionLogs:
-		return r.parseLogLine(text)
-	case r.section == sectionRestarts:
-		return r.parseRestartLine(text)
-	case r.section == sectionCheckpoints:
-		return r.parseCheckpointLine(text)
-	case r.section == sectionOther && (strings.Contains(text, "DSN=") || strings.Contains(text, "STARTRBA=")):
-		return r.fail("data set listed outside the log tables")
+		return p.parseHeaderLine(text)
+	case p.section == sectionLogs:
+		return p.parseLogLine(text)
+	case p.section == sectionRestarts:
+		return p.parseRestartLine(text)
+	case p.section == sectionCheckpoints:
+		return p.parseCheckpointLine(text)
+	case p.section == sectionOther && (strings.Contains(text, "DSN=") || strings.Contains(text, "STARTRBA=")):
+		return p.fail("data set listed outside the log tables")
 	}
-	return r.parseHeaderLine(text)
+	return p.parseHeaderLine(text)
 }
 
 // openTable starts a log table, or resumes it on a continuation page.
-func (r *parser) openTable(heading string, archived, isCopy2 bool) error {
-	if r.table == heading && (r.section == sectionLogs || r.proseLine > 0) {
-		r.section, r.proseLine = sectionLogs, 0
+func (p *parser) openTable(heading string, archived, isCopy2 bool) error {
+	if p.table == heading && (p.section == sectionLogs || p.proseLine > 0) {
+		p.section, p.proseLine = sectionLogs, 0
 		return nil
 	}
-	if r.seen[heading] {
-		return r.fail("duplicate table " + heading + ": the input contains reports of two BSDSs")
+	if p.seen[heading] {
+		return p.fail("duplicate table " + heading + ": the input contains reports of two BSDSs")
 	}
-	if err := r.startSection(sectionLogs); err != nil {
+	if err := p.startSection(sectionLogs); err != nil {
 		return err
 	}
-	r.table, r.seen[heading] = heading, true
-	r.mayHaveLRSNs, r.sawShifted, r.sawLRSNs = true, false, false
-	copies := &r.report.Active
+	p.table, p.seen[heading] = heading, true
+	p.mayHaveLRSNs, p.sawShifted, p.sawLRSNs = true, false, false
+	copies := &p.report.Active
 	if archived {
-		copies = &r.report.Archive
+		copies = &p.report.Archive
 	}
-	r.logs = &copies[0]
+	p.logs = &copies[0]
 	if isCopy2 {
-		r.logs = &copies[1]
+		p.logs = &copies[1]
 	}
 	return nil
 }
 
-func (r *parser) startSection(to section) error {
-	if err := r.flush(); err != nil {
+func (p *parser) startSection(to section) error {
+	if err := p.flush(); err != nil {
 		return err
 	}
-	r.section, r.proseLine = to, 0
+	p.section, p.proseLine = to, 0
 	return nil
 }
 
 // handleMessage handles a message of the utility. An error message invalidates the
 // report, except CSQJ401E (record not found) after the log tables: it is printed for a
 // BSDS that has never had a conditional restart.
-func (r *parser) handleMessage(id string) error {
-	if id == "CSQJ401E" && r.section != sectionHeader {
-		if r.section == sectionLogs || r.proseLine > 0 {
-			return r.startSection(sectionOther)
+func (p *parser) handleMessage(id string) error {
+	if id == "CSQJ401E" && p.section != sectionHeader {
+		if p.section == sectionLogs || p.proseLine > 0 {
+			return p.startSection(sectionOther)
 		}
 		return nil
 	}
 	if !strings.HasSuffix(id, "I") || id == "CSQJ201I" { // UTILITY PROCESSING WAS UNSUCCESSFUL
-		return r.fail(id + ": the utility failed")
+		return p.fail(id + ": the utility failed")
 	}
-	if id == "CSQJ200I" && r.section != sectionHeader {
-		return r.startSection(sectionOther)
+	if id == "CSQJ200I" && p.section != sectionHeader {
+		return p.startSection(sectionOther)
 	}
 	return nil
 }
 
 // finish checks that the report is complete: it does not end inside a log table and has
 // the tables that every BSDS has.
-func (r *parser) finish() error {
-	if r.section == sectionLogs || r.proseLine > 0 && r.proseLine == r.lastNonBlank {
-		return r.fail("report is truncated in table " + r.table)
+func (p *parser) finish() error {
+	if p.section == sectionLogs || p.proseLine > 0 && p.proseLine == p.lastNonBlank {
+		return p.fail("report is truncated in table " + p.table)
 	}
-	if err := r.flush(); err != nil {
+	if err := p.flush(); err != nil {
 		return err
 	}
 	for _, heading := range []string{"ACTIVE LOG COPY 1 DATA SETS", "ARCHIVE LOG COPY 1 DATA SETS"} {
-		if !r.seen[heading] && !r.seen[strings.TrimSuffix(heading, "S")] {
-			return r.fail("missing table " + heading)
+		if !p.seen[heading] && !p.seen[strings.TrimSuffix(heading, "S")] {
+			return p.fail("missing table " + heading)
 		}
 	}
-	return r.checkWidths()
+	return p.checkWidths()
 }
 
 // checkWidths rejects addresses of different widths, which cannot come from one BSDS.
-func (r *parser) checkWidths() error {
-	rbas, lrsns := r.report.HighestWritten.width, Width(0)
-	for ref := range r.report.logs {
+func (p *parser) checkWidths() error {
+	rbas, lrsns := p.report.HighestWritten.width, Width(0)
+	for ref := range p.report.logs {
 		log := ref.log
 		for _, width := range []Width{log.Start.width, log.End.width} {
 			if rbas == 0 {
@@ -255,7 +255,7 @@ func (r *parser) checkWidths() error {
 	return nil
 }
 
-func (r *parser) fail(text string) error { return &Error{r.lineNumber, text} }
+func (p *parser) fail(text string) error { return &Error{p.lineNumber, text} }
 
 // titleLine matches the line that names the BSDS.
 var titleLine = regexp.MustCompile(`\bLOG MAP OF (?:THE )?BSDS DATA SET\b.*\bDSN ?= ?(\S+)`)
@@ -289,17 +289,17 @@ var headerFields = []headerField{
 const localTimestamp = separator + `(?:DATE` + separator + `)?([0-9.-]+) +(?:L?TIME` + separator + `)?([0-9:.]+)`
 
 // parseHeaderLine extracts the header fields in a line, if there are any.
-func (r *parser) parseHeaderLine(text string) error {
+func (p *parser) parseHeaderLine(text string) error {
 	for _, field := range headerFields {
 		match := field.pattern.FindStringSubmatch(text)
 		if match == nil {
 			continue
 		}
-		if field.pattern == titleLine && r.report.DataSet != "" && r.report.DataSet != match[1] {
-			return r.fail("the input contains a report of a second BSDS, " + match[1])
+		if field.pattern == titleLine && p.report.DataSet != "" && p.report.DataSet != match[1] {
+			return p.fail("the input contains a report of a second BSDS, " + match[1])
 		}
-		if err := field.set(&r.report, match); err != nil {
-			return r.fail(err.Error())
+		if err := field.set(&p.report, match); err != nil {
+			return p.fail(err.Error())
 		}
 	}
 	return nil
@@ -368,8 +368,8 @@ var (
 )
 
 // parseRestartLine parses a line of the conditional restart control records.
-func (r *parser) parseRestartLine(text string) error {
-	records := &r.report.Restarts
+func (p *parser) parseRestartLine(text string) error {
+	records := &p.report.Restarts
 	if newRestart.MatchString(text) || len(*records) == 0 && (restartState.MatchString(text) || restartEnd.MatchString(text)) {
 		*records = append(*records, Restart{})
 	}
@@ -391,7 +391,7 @@ func (r *parser) parseRestartLine(text string) error {
 			record.EndLRSN, err = ParseLRSN(match[2])
 		}
 		if err != nil {
-			return r.fail(err.Error())
+			return p.fail(err.Error())
 		}
 	}
 	return nil
@@ -399,8 +399,8 @@ func (r *parser) parseRestartLine(text string) error {
 
 // parseCheckpointLine parses a line of the checkpoint queue. A repeated field starts a
 // new entry.
-func (r *parser) parseCheckpointLine(text string) error {
-	queue := &r.report.Checkpoints
+func (p *parser) parseCheckpointLine(text string) error {
+	queue := &p.report.Checkpoints
 	current := func(isSet func(Checkpoint) bool) *Checkpoint {
 		if n := len(*queue); n == 0 || isSet((*queue)[n-1]) {
 			*queue = append(*queue, Checkpoint{})
@@ -422,7 +422,7 @@ func (r *parser) parseCheckpointLine(text string) error {
 		rba, err := ParseRBA(match[2])
 		switch {
 		case err != nil:
-			return r.fail(err.Error())
+			return p.fail(err.Error())
 		case match[1] == "END":
 			current(func(c Checkpoint) bool { return c.End.Known() }).End = rba
 		default:

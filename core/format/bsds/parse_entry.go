@@ -41,18 +41,18 @@ var bareLabels = map[string]bool{"STARTRBA": true, "ENDRBA": true, "STARTLRSN": 
 // addressIndex maps a label to an index in pendingEntry.addresses.
 var addressIndex = map[string]int{"STARTRBA": 0, "ENDRBA": 1, "STARTLRSN": 2, "STRTLRSN": 2, "ENDLRSN": 3}
 
-func (r *parser) parseLogLine(text string) error {
+func (p *parser) parseLogLine(text string) error {
 	hasEquals := strings.Contains(text, "=")
 	if !hasEquals && strings.HasPrefix(text, "START") && columnHeading.MatchString(text) {
-		r.mayHaveLRSNs = strings.Contains(text, "LRSN")
+		p.mayHaveLRSNs = strings.Contains(text, "LRSN")
 		return nil
 	}
 	// DSNJU004 prints these words in place of the RBAs of an unused active log.
 	if rest, unused := strings.CutPrefix(text, "EMPTY DATA SET"); unused && hasEquals {
-		if err := r.flush(); err != nil {
+		if err := p.flush(); err != nil {
 			return err
 		}
-		r.current().log.Status, text = New, rest
+		p.current().log.Status, text = New, rest
 	}
 	if hasEquals && (strings.Contains(text, " =") || strings.Contains(text, "= ")) {
 		text = spacedEquals.ReplaceAllString(text, "=")
@@ -60,23 +60,23 @@ func (r *parser) parseLogLine(text string) error {
 	if strings.Contains(text, "NOT") {
 		text = negatedKeyword.ReplaceAllString(text, "NOT$1")
 	}
-	r.words = wordSeparators.appendFields(text, r.words[:0])
-	words := r.words
+	p.words = wordSeparators.appendFields(text, p.words[:0])
+	words := p.words
 	if !hasEquals && !digits.matchesAny(text) && !slices.ContainsFunc(words, isKeyword) {
 		switch {
 		case emptyTableLine.MatchString(text):
-			return r.startSection(sectionOther)
+			return p.startSection(sectionOther)
 		case proseLine.MatchString(text):
-			err := r.startSection(sectionOther)
-			r.proseLine = r.lineNumber
+			err := p.startSection(sectionOther)
+			p.proseLine = p.lineNumber
 			return err
 		}
 	}
-	return r.parseWords(words, hasEquals && (strings.Contains(text, "DSN=") || strings.Contains(text, "DSNAME=")))
+	return p.parseWords(words, hasEquals && (strings.Contains(text, "DSN=") || strings.Contains(text, "DSNAME=")))
 }
 
 // parseWords parses the words of a line in a log table.
-func (r *parser) parseWords(words []string, lineHasName bool) error {
+func (p *parser) parseWords(words []string, lineHasName bool) error {
 	label := ""
 	for _, word := range words {
 		word = strings.Trim(word, "/") // separates the RBA, time and LRSN of a column
@@ -88,7 +88,7 @@ func (r *parser) parseWords(words []string, lineHasName bool) error {
 			label = word
 			continue
 		}
-		if err := r.parseWord(label, word, lineHasName); err != nil {
+		if err := p.parseWord(label, word, lineHasName); err != nil {
 			return err
 		}
 		label = ""
@@ -99,48 +99,48 @@ func (r *parser) parseWords(words []string, lineHasName bool) error {
 func isKeyword(word string) bool { return bareLabels[word] || keywordSetters[word] != nil }
 
 // parseWord parses one value. label is empty if the value has none.
-func (r *parser) parseWord(label, value string, lineHasName bool) error {
+func (p *parser) parseWord(label, value string, lineHasName bool) error {
 	switch index, ok := addressIndex[label]; {
 	case ok:
-		return r.addLabelledAddress(index, value)
+		return p.addLabelledAddress(index, value)
 	case label != "":
-		return r.parseAttribute(label, value)
+		return p.parseAttribute(label, value)
 	case isAddress(value):
-		return r.addAddress(value, lineHasName)
+		return p.addAddress(value, lineHasName)
 	case isPlaceholder(value):
 		return nil
-	case r.entry == nil:
-		return r.fail(strconv.Quote(value) + " is outside a log entry")
+	case p.entry == nil:
+		return p.fail(strconv.Quote(value) + " is outside a log entry")
 	case isDate(value):
-		r.entry.addDate(value)
+		p.entry.addDate(value)
 		return nil
 	case isTime(value):
-		r.entry.addTime(value)
+		p.entry.addTime(value)
 		return nil
 	}
 	if set := keywordSetters[value]; set != nil {
-		set(&r.entry.log)
+		set(&p.entry.log)
 		return nil
 	}
-	return r.fail("unexpected " + strconv.Quote(value) + " in a log entry")
+	return p.fail("unexpected " + strconv.Quote(value) + " in a log entry")
 }
 
 // addLabelledAddress stores a labelled address. A second STARTRBA starts the next entry.
-func (r *parser) addLabelledAddress(index int, value string) error {
+func (p *parser) addLabelledAddress(index int, value string) error {
 	if isPlaceholder(value) {
 		return nil
 	}
 	if !isAddress(value) {
-		return r.fail(strconv.Quote(value) + " is not a valid RBA or LRSN")
+		return p.fail(strconv.Quote(value) + " is not a valid RBA or LRSN")
 	}
-	if index == 0 && r.entry != nil && r.entry.addresses[0] != "" {
-		if err := r.flush(); err != nil {
+	if index == 0 && p.entry != nil && p.entry.addresses[0] != "" {
+		if err := p.flush(); err != nil {
 			return err
 		}
 	}
-	e := r.current()
+	e := p.current()
 	if e.addresses[index] != "" {
-		return r.fail("duplicate RBA or LRSN in one entry")
+		return p.fail("duplicate RBA or LRSN in one entry")
 	}
 	e.addresses[index] = value
 	e.count++
@@ -150,15 +150,15 @@ func (r *parser) addLabelledAddress(index int, value string) error {
 // addAddress stores an unlabelled address in the current entry, or starts a new one.
 // LRSNs follow the RBAs if the table has them, but addresses on the line of a second data
 // set name belong to that data set.
-func (r *parser) addAddress(value string, lineHasName bool) error {
-	if e := r.entry; e != nil && (e.count == 4 || e.count == 2 && !r.mayHaveLRSNs || lineHasName && e.namePos > 0 && e.nameLine < r.lineNumber) {
-		if err := r.flush(); err != nil {
+func (p *parser) addAddress(value string, lineHasName bool) error {
+	if e := p.entry; e != nil && (e.count == 4 || e.count == 2 && !p.mayHaveLRSNs || lineHasName && e.namePos > 0 && e.nameLine < p.lineNumber) {
+		if err := p.flush(); err != nil {
 			return err
 		}
 	}
-	e := r.current()
+	e := p.current()
 	if e.addresses[e.count] != "" {
-		return r.fail("entry mixes labelled and unlabelled addresses")
+		return p.fail("entry mixes labelled and unlabelled addresses")
 	}
 	if e.count == 2 {
 		e.saveState()
@@ -169,12 +169,12 @@ func (r *parser) addAddress(value string, lineHasName bool) error {
 }
 
 // current returns the pending entry, starting one if necessary.
-func (r *parser) current() *pendingEntry {
-	if r.entry == nil {
-		r.entryBuf = pendingEntry{log: Log{Line: r.lineNumber}, times: r.entryBuf.times[:0]}
-		r.entry = &r.entryBuf
+func (p *parser) current() *pendingEntry {
+	if p.entry == nil {
+		p.entryBuf = pendingEntry{log: Log{Line: p.lineNumber}, times: p.entryBuf.times[:0]}
+		p.entry = &p.entryBuf
 	}
-	return r.entry
+	return p.entry
 }
 
 // attributeSetters handle the NAME=value attributes of a log data set. Other attributes,
@@ -215,22 +215,22 @@ func (l *Log) setStatus(status Status) {
 	}
 }
 
-func (r *parser) parseAttribute(label, value string) error {
+func (p *parser) parseAttribute(label, value string) error {
 	if label == "DSN" || label == "DSNAME" {
-		return r.parseName(value)
+		return p.parseName(value)
 	}
 	set := attributeSetters[label]
 	if label == "VOL" || label == "UNIT" || label == "VOLUME" || strings.HasPrefix(label, "COPY") {
-		value = r.intern(value)
+		value = p.intern(value)
 	}
 	if set == nil || isPlaceholder(value) {
 		return nil
 	}
-	if r.entry == nil {
-		return r.fail(label + " is outside a log entry")
+	if p.entry == nil {
+		return p.fail(label + " is outside a log entry")
 	}
-	if !set(r.entry, value) {
-		return r.fail("unknown " + label + " value " + strconv.Quote(value))
+	if !set(p.entry, value) {
+		return p.fail("unknown " + label + " value " + strconv.Quote(value))
 	}
 	return nil
 }
@@ -238,21 +238,21 @@ func (r *parser) parseAttribute(label, value string) error {
 // parseName sets the data set name. A second name starts the next entry. If the addresses
 // below the first name were parsed as its LRSNs, they are really the RBAs of the second:
 // the table has LRSN columns, but the first entry has no LRSNs.
-func (r *parser) parseName(value string) error {
+func (p *parser) parseName(value string) error {
 	value = strings.Trim(value, "'")
 	if !isDataSetName(value) {
-		return r.fail(strconv.Quote(value) + " is not a valid data set name")
+		return p.fail(strconv.Quote(value) + " is not a valid data set name")
 	}
-	if e := r.entry; e != nil && e.namePos > 0 {
-		next := e.split(r.lineNumber)
-		r.sawShifted = r.sawShifted || next.shifted
-		if err := r.flush(); err != nil {
+	if e := p.entry; e != nil && e.namePos > 0 {
+		next := e.split(p.lineNumber)
+		p.sawShifted = p.sawShifted || next.shifted
+		if err := p.flush(); err != nil {
 			return err
 		}
-		r.entry = next
+		p.entry = next
 	}
-	e := r.current()
-	e.log.DataSet, e.namePos, e.nameLine = strings.Clone(value), e.count+1, r.lineNumber
+	e := p.current()
+	e.log.DataSet, e.namePos, e.nameLine = strings.Clone(value), e.count+1, p.lineNumber
 	return nil
 }
 
@@ -336,25 +336,25 @@ func (e *pendingEntry) setCreated(value string) {
 }
 
 // flush validates the pending entry and appends it to the current table.
-func (r *parser) flush() error {
-	e := r.entry
+func (p *parser) flush() error {
+	e := p.entry
 	if e == nil {
 		return nil
 	}
-	r.entry = nil
+	p.entry = nil
 	problem := e.finish()
-	r.sawLRSNs = r.sawLRSNs || e.log.StartLRSN.Known() || e.log.EndLRSN.Known()
+	p.sawLRSNs = p.sawLRSNs || e.log.StartLRSN.Known() || e.log.EndLRSN.Known()
 	switch {
 	case problem != "":
 	case e.shifted && e.log.Status == New:
 		problem = "entry " + e.log.DataSet + " has status NEW but also an RBA range"
-	case r.sawShifted && r.sawLRSNs:
+	case p.sawShifted && p.sawLRSNs:
 		problem = "ambiguous layout: addresses could be the LRSNs of one data set or the RBAs of the next"
 	}
 	if problem != "" {
 		return &Error{e.log.Line, problem}
 	}
-	*r.logs = append(*r.logs, e.log)
+	*p.logs = append(*p.logs, e.log)
 	return nil
 }
 

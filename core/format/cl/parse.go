@@ -105,23 +105,23 @@ func (c *Command) add(param Param) (problem string) {
 }
 
 // labelAndName parses the optional label and the command name.
-func (r *parser) labelAndName() (command Command, err error) {
-	r.skipBlanks()
-	if r.peek() == '?' {
-		return command, r.fail("prompting requires an interactive session")
+func (p *parser) labelAndName() (command Command, err error) {
+	p.skipBlanks()
+	if p.peek() == '?' {
+		return command, p.fail("prompting requires an interactive session")
 	}
-	first, err := r.word(':')
+	first, err := p.word(':')
 	if err != nil {
 		return command, err
 	}
-	if r.peek() == ':' {
+	if p.peek() == ':' {
 		if CheckName(first) != nil {
-			return command, r.fail("invalid label")
+			return command, p.fail("invalid label")
 		}
 		command.Label = first
-		r.pos++
-		r.skipBlanks()
-		if first, err = r.word(0); err != nil {
+		p.pos++
+		p.skipBlanks()
+		if first, err = p.word(0); err != nil {
 			return command, err
 		}
 	}
@@ -131,7 +131,7 @@ func (r *parser) labelAndName() (command Command, err error) {
 		command.Library = parts[0]
 	}
 	if len(parts) > 2 || CheckName(command.Name) != nil || len(parts) == 2 && !isLibrary(command.Library) {
-		return command, r.fail("invalid command name")
+		return command, p.fail("invalid command name")
 	}
 	return command, nil
 }
@@ -141,15 +141,15 @@ func isLibrary(name string) bool {
 }
 
 // param parses KEYWORD(values), a word, a quoted string or a list.
-func (r *parser) param() (Param, error) {
-	value, err := r.value(0)
+func (p *parser) param() (Param, error) {
+	value, err := p.value(0)
 	if err != nil {
 		return Param{}, err
 	}
 	switch value.Kind {
 	case Keyed:
 		if !isKeyword(value.Text) {
-			return Param{}, r.fail("invalid parameter keyword")
+			return Param{}, p.fail("invalid parameter keyword")
 		}
 		return Param{Keyword: value.Text, Values: value.Values}, nil
 	case List:
@@ -160,55 +160,55 @@ func (r *parser) param() (Param, error) {
 }
 
 // peek returns the next character, or 0 at the end.
-func (r *parser) peek() rune {
-	if r.pos < len(r.text) {
-		return r.text[r.pos]
+func (p *parser) peek() rune {
+	if p.pos < len(p.text) {
+		return p.text[p.pos]
 	}
 	return 0
 }
 
-func (r *parser) skipBlanks() {
-	for r.pos < len(r.text) && isBlank(r.text[r.pos]) {
-		r.pos++
+func (p *parser) skipBlanks() {
+	for p.pos < len(p.text) && isBlank(p.text[p.pos]) {
+		p.pos++
 	}
 }
 
 // skipSeparator skips blanks and reports whether there were any and more text follows.
-func (r *parser) skipSeparator() bool {
-	start := r.pos
-	r.skipBlanks()
-	return r.pos > start && r.pos < len(r.text)
+func (p *parser) skipSeparator() bool {
+	start := p.pos
+	p.skipBlanks()
+	return p.pos > start && p.pos < len(p.text)
 }
 
 // fail returns an error at the current position.
-func (r *parser) fail(text string) error {
-	at := r.end
-	if r.pos < len(r.at) {
-		at = r.at[r.pos]
+func (p *parser) fail(text string) error {
+	at := p.end
+	if p.pos < len(p.at) {
+		at = p.at[p.pos]
 	}
 	return &Error{at.line, at.column, text}
 }
 
 // value parses one value. depth is the number of enclosing parentheses.
-func (r *parser) value(depth int) (Value, error) {
-	switch c := r.peek(); {
+func (p *parser) value(depth int) (Value, error) {
+	switch c := p.peek(); {
 	case depth > maxDepth:
-		return Value{}, r.fail("parentheses are nested too deeply")
+		return Value{}, p.fail("parentheses are nested too deeply")
 	case c == '(':
-		values, err := r.list(depth)
+		values, err := p.list(depth)
 		return Value{Kind: List, Values: values}, err
 	case c == '\'':
-		text, err := r.quoted()
+		text, err := p.quoted()
 		return Value{Kind: Text, Text: text}, err
 	}
-	word, err := r.word(0)
+	word, err := p.word(0)
 	switch {
 	case err != nil:
 		return Value{}, err
-	case word == "X" && r.peek() == '\'':
-		return r.hex()
-	case r.peek() == '(' && isKeyword(strings.TrimPrefix(word, "%")):
-		values, err := r.list(depth)
+	case word == "X" && p.peek() == '\'':
+		return p.hex()
+	case p.peek() == '(' && isKeyword(strings.TrimPrefix(word, "%")):
+		values, err := p.list(depth)
 		return Value{Kind: Keyed, Text: word, Values: values}, err
 	}
 	return Value{Kind: Word, Text: word}, nil
@@ -216,23 +216,23 @@ func (r *parser) value(depth int) (Value, error) {
 
 // list parses ( value ... ). Values are separated by blanks, which are optional next to a
 // parenthesis.
-func (r *parser) list(depth int) ([]Value, error) {
-	open := r.pos
-	r.pos++
+func (p *parser) list(depth int) ([]Value, error) {
+	open := p.pos
+	p.pos++
 	var values []Value
 	for {
-		separated := r.skipSeparator()
-		switch c := r.peek(); {
+		separated := p.skipSeparator()
+		switch c := p.peek(); {
 		case c == 0:
-			r.pos = open
-			return nil, r.fail("missing closing parenthesis")
+			p.pos = open
+			return nil, p.fail("missing closing parenthesis")
 		case c == ')':
-			r.pos++
+			p.pos++
 			return values, nil
-		case len(values) > 0 && !separated && c != '(' && r.text[r.pos-1] != ')':
-			return nil, r.fail("missing blank between values")
+		case len(values) > 0 && !separated && c != '(' && p.text[p.pos-1] != ')':
+			return nil, p.fail("missing blank between values")
 		}
-		value, err := r.value(depth + 1)
+		value, err := p.value(depth + 1)
 		if err != nil {
 			return nil, err
 		}
@@ -241,72 +241,72 @@ func (r *parser) list(depth int) ([]Value, error) {
 }
 
 // quoted parses a quoted string, in which a doubled quote stands for one.
-func (r *parser) quoted() (string, error) {
-	open := r.pos
+func (p *parser) quoted() (string, error) {
+	open := p.pos
 	var b strings.Builder
-	for r.pos++; r.pos < len(r.text); r.pos++ {
-		if r.text[r.pos] != '\'' {
-			b.WriteRune(r.text[r.pos])
+	for p.pos++; p.pos < len(p.text); p.pos++ {
+		if p.text[p.pos] != '\'' {
+			b.WriteRune(p.text[p.pos])
 			continue
 		}
-		if r.pos++; r.peek() != '\'' {
+		if p.pos++; p.peek() != '\'' {
 			return b.String(), nil
 		}
 		b.WriteByte('\'')
 	}
-	r.pos = open
-	return "", r.fail("unterminated string")
+	p.pos = open
+	return "", p.fail("unterminated string")
 }
 
-func (r *parser) hex() (Value, error) {
-	digits, err := r.quoted()
+func (p *parser) hex() (Value, error) {
+	digits, err := p.quoted()
 	if err != nil {
 		return Value{}, err
 	}
 	digits = strings.ToUpper(digits)
 	if len(digits)%2 != 0 || strings.Trim(digits, "0123456789ABCDEF") != "" {
-		return Value{}, r.fail("expected pairs of hexadecimal digits")
+		return Value{}, p.fail("expected pairs of hexadecimal digits")
 	}
 	return Value{Kind: Hex, Text: digits}, nil
 }
 
 // word parses a word up to stop or the first non-word character, converting text outside
 // double quotes to upper case.
-func (r *parser) word(stop rune) (string, error) {
-	start := r.pos
+func (p *parser) word(stop rune) (string, error) {
+	start := p.pos
 	var b strings.Builder
-	for c := r.peek(); c == '"' || c != stop && isWordChar(c); c = r.peek() {
+	for c := p.peek(); c == '"' || c != stop && isWordChar(c); c = p.peek() {
 		if c != '"' {
 			b.WriteRune(upperASCII(c))
-			r.pos++
+			p.pos++
 			continue
 		}
-		name, err := r.quotedName()
+		name, err := p.quotedName()
 		if err != nil {
 			return "", err
 		}
 		b.WriteString(name)
 	}
 	if !isWord(b.String()) {
-		r.pos = start
-		return "", r.fail("expected a value or name")
+		p.pos = start
+		return "", p.fail("expected a value or name")
 	}
 	return b.String(), nil
 }
 
 // quotedName parses a name in double quotes and removes the quotes if they are
 // unnecessary.
-func (r *parser) quotedName() (string, error) {
-	for end := r.pos + 1; end < len(r.text); end++ {
-		if r.text[end] != '"' {
+func (p *parser) quotedName() (string, error) {
+	for end := p.pos + 1; end < len(p.text); end++ {
+		if p.text[end] != '"' {
 			continue
 		}
-		name := string(r.text[r.pos : end+1])
+		name := string(p.text[p.pos : end+1])
 		if CheckName(name) != nil {
-			return "", r.fail("invalid name in double quotes")
+			return "", p.fail("invalid name in double quotes")
 		}
-		r.pos = end + 1
+		p.pos = end + 1
 		return normalizeName(name), nil
 	}
-	return "", r.fail("unterminated name in double quotes")
+	return "", p.fail("unterminated name in double quotes")
 }

@@ -10,7 +10,7 @@ import (
 //	2025-10-27 14:19:42.542 | 2025-10-27T19:19:42.003Z AMQ7229I: ... [ArithInsert1(4), CommentInsert1(QM1)]
 //
 // The first timestamp comes from the log collector and the second from the message.
-// Either may be absent. Output of the container itself and of its web server is skipped.
+// Either may appear alone. Output of the container itself and of its web server is skipped.
 
 const (
 	stampForm   = "0000-00-00T00:00:00"

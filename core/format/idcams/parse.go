@@ -52,11 +52,11 @@ type parser struct {
 
 // intern returns a shared copy of value, so that the result does not keep the input in
 // memory.
-func (r *parser) intern(value string) string {
-	shared, ok := r.interned[value]
+func (p *parser) intern(value string) string {
+	shared, ok := p.interned[value]
 	if !ok {
 		shared = strings.Clone(value)
-		r.interned[shared] = shared
+		p.interned[shared] = shared
 	}
 	return shared
 }
@@ -106,51 +106,51 @@ func isPageHeading(text string, words int) bool {
 	return words >= 3 && (strings.Contains(text, "IDCAMS  SYSTEM SERVICES") || strings.Contains(text, "LISTING FROM CATALOG"))
 }
 
-func (r *parser) parseLine(text string) error {
-	r.words = splitFields(text, r.words[:0])
-	words := r.words
+func (p *parser) parseLine(text string) error {
+	p.words = splitFields(text, p.words[:0])
+	words := p.words
 	switch {
 	case len(words) == 0 || isPageHeading(text, len(words)):
 		return nil
 	case strings.HasPrefix(words[0], "IDC") && messageID.MatchString(words[0]):
-		return r.addMessage(strings.Clone(words[0]), strings.Join(words[1:], " "))
+		return p.addMessage(strings.Clone(words[0]), strings.Join(words[1:], " "))
 	case words[0] == "THE" && strings.HasPrefix(strings.TrimSpace(text), "THE NUMBER OF ENTRIES PROCESSED WAS"):
-		r.complete = true
-		return r.endEntry()
+		p.complete = true
+		return p.endEntry()
 	}
 	if kind, name, ok := parseEntryStart(words); ok {
-		return r.startEntry(kind, strings.Clone(name))
+		return p.startEntry(kind, strings.Clone(name))
 	}
-	return r.parseFields(text, words)
+	return p.parseFields(text, words)
 }
 
 // addMessage records a message and extracts missing entries and the condition code.
-func (r *parser) addMessage(id, text string) error {
-	if err := r.endEntry(); err != nil {
+func (p *parser) addMessage(id, text string) error {
+	if err := p.endEntry(); err != nil {
 		return err
 	}
-	r.listing.Messages = append(r.listing.Messages, Message{id, text, r.lineNumber})
+	p.listing.Messages = append(p.listing.Messages, Message{id, text, p.lineNumber})
 	switch id {
 	case "IDC3012I":
 		if match := notFound.FindStringSubmatch(text); match != nil {
-			r.listing.Missing = append(r.listing.Missing, strings.Trim(match[1]+match[2]+match[3], "'"))
+			p.listing.Missing = append(p.listing.Missing, strings.Trim(match[1]+match[2]+match[3], "'"))
 		}
 	case "IDC0001I", "IDC0002I":
 		match := conditionCode.FindStringSubmatch(text)
 		if match == nil {
-			return &Error{r.lineNumber, id + " has no condition code"}
+			return &Error{p.lineNumber, id + " has no condition code"}
 		}
 		code, _ := strconv.Atoi(match[1]) // the pattern allows only a few digits
-		r.listing.Code, r.listing.HasCode = max(r.listing.Code, code), true
-		r.complete = true
+		p.listing.Code, p.listing.HasCode = max(p.listing.Code, code), true
+		p.complete = true
 	}
 	return nil
 }
 
-func (r *parser) endEntry() error {
-	r.nonVSAM, r.cluster, r.volumes, r.inVolume = nil, nil, nil, false
-	if r.pendingField != "" {
-		return r.missingValueError()
+func (p *parser) endEntry() error {
+	p.nonVSAM, p.cluster, p.volumes, p.inVolume = nil, nil, nil, false
+	if p.pendingField != "" {
+		return p.missingValueError()
 	}
 	return nil
 }
@@ -169,39 +169,39 @@ func parseEntryStart(words []string) (kind, name string, ok bool) {
 }
 
 // startEntry starts an entry. A data component that follows a cluster is merged into it.
-func (r *parser) startEntry(kind, name string) error {
-	isComponent := kind == "DATA" && r.cluster != nil && r.cluster.Data == ""
-	cluster := r.cluster
-	if err := r.endEntry(); err != nil {
+func (p *parser) startEntry(kind, name string) error {
+	isComponent := kind == "DATA" && p.cluster != nil && p.cluster.Data == ""
+	cluster := p.cluster
+	if err := p.endEntry(); err != nil {
 		return err
 	}
 	if kind != "INDEX" && !isDataSetName(name) {
-		return &Error{r.lineNumber, strconv.Quote(name) + " is not a valid data set name"}
+		return &Error{p.lineNumber, strconv.Quote(name) + " is not a valid data set name"}
 	}
-	r.complete = false
+	p.complete = false
 	switch {
 	case kind == "NONVSAM":
-		r.listing.NonVSAM = append(r.listing.NonVSAM, NonVSAM{Name: name, Line: r.lineNumber})
-		r.nonVSAM = &r.listing.NonVSAM[len(r.listing.NonVSAM)-1]
-		r.volumes = &r.nonVSAM.Volumes
+		p.listing.NonVSAM = append(p.listing.NonVSAM, NonVSAM{Name: name, Line: p.lineNumber})
+		p.nonVSAM = &p.listing.NonVSAM[len(p.listing.NonVSAM)-1]
+		p.volumes = &p.nonVSAM.Volumes
 	case isComponent:
-		r.cluster, cluster.Data = cluster, name
-		r.volumes = &cluster.Volumes
+		p.cluster, cluster.Data = cluster, name
+		p.volumes = &cluster.Volumes
 	case kind == "CLUSTER", kind == "DATA":
-		r.clusters = append(r.clusters, Cluster{Line: r.lineNumber})
-		r.cluster = &r.clusters[len(r.clusters)-1]
-		r.volumes = &r.cluster.Volumes
+		p.clusters = append(p.clusters, Cluster{Line: p.lineNumber})
+		p.cluster = &p.clusters[len(p.clusters)-1]
+		p.volumes = &p.cluster.Volumes
 		if kind == "DATA" {
-			r.cluster.Data = name
+			p.cluster.Data = name
 		} else {
-			r.cluster.Name = name
+			p.cluster.Name = name
 		}
 	}
 	return nil
 }
 
-func (r *parser) missingValueError() error {
-	return &Error{r.pendingLine, fmt.Sprintf("line is truncated: %s has no value", r.pendingField)}
+func (p *parser) missingValueError() error {
+	return &Error{p.pendingLine, fmt.Sprintf("line is truncated: %s has no value", p.pendingField)}
 }
 
 // LISTCAT pads each field (name, dashes, value) to fieldWidth. A shorter numeric field at
@@ -242,14 +242,14 @@ var fieldSpecs = map[string]fieldSpec{
 
 // parseFields parses the fields and attributes in a line. Lines outside an entry, such as
 // the echoed command and the totals, are ignored.
-func (r *parser) parseFields(text string, words []string) error {
-	if r.pendingField != "" {
+func (p *parser) parseFields(text string, words []string) error {
+	if p.pendingField != "" {
 		rest := strings.TrimLeft(words[0], "-")
 		if rest == "" || rest == words[0] && !strings.ContainsRune("0123456789(", rune(rest[0])) && !strings.HasPrefix(rest, "X'") {
-			return r.missingValueError()
+			return p.missingValueError()
 		}
-		words = append([]string{r.pendingField + "--" + rest}, words[1:]...)
-		r.pendingField = ""
+		words = append([]string{p.pendingField + "--" + rest}, words[1:]...)
+		p.pendingField = ""
 	}
 	for i := 0; i < len(words); i++ {
 		word := words[i]
@@ -261,7 +261,7 @@ func (r *parser) parseFields(text string, words []string) error {
 				word += words[i]
 			}
 		}
-		if err := r.parseField(text, word, i == len(words)-1); err != nil {
+		if err := p.parseField(text, word, i == len(words)-1); err != nil {
 			return err
 		}
 	}
@@ -269,24 +269,24 @@ func (r *parser) parseFields(text string, words []string) error {
 }
 
 // parseField parses one field or attribute.
-func (r *parser) parseField(text, word string, endsLine bool) error {
+func (p *parser) parseField(text, word string, endsLine bool) error {
 	name, value := splitField(word)
 	spec := fieldSpecs[name]
 	switch {
-	case r.nonVSAM == nil && r.cluster == nil:
+	case p.nonVSAM == nil && p.cluster == nil:
 		return nil
 	case spec.set == nil || !strings.Contains(word, "-"):
-		r.parseAttribute(word)
+		p.parseAttribute(word)
 		return nil
 	case value == "" && endsLine:
-		r.pendingField, r.pendingLine = name, r.lineNumber
+		p.pendingField, p.pendingLine = name, p.lineNumber
 		return nil
 	case value == "" || value == "(NULL)":
 		return nil
 	case spec.numeric && endsLine && len(text) >= longLine && len(word) < fieldWidth:
-		return &Error{r.lineNumber, fmt.Sprintf("line is truncated in field %s", name)}
+		return &Error{p.lineNumber, fmt.Sprintf("line is truncated in field %s", name)}
 	}
-	spec.set(r, value)
+	spec.set(p, value)
 	return nil
 }
 
@@ -305,8 +305,8 @@ func splitField(word string) (name, value string) {
 
 // parseAttribute handles a word without a value. ATTRIBUTES lists every attribute that is
 // set, so the others are No.
-func (r *parser) parseAttribute(word string) {
-	c := r.cluster
+func (p *parser) parseAttribute(word string) {
+	c := p.cluster
 	if c == nil {
 		return
 	}
@@ -324,7 +324,7 @@ func (r *parser) parseAttribute(word string) {
 	case "EXT-ADDR":
 		c.Addressable = Yes
 	case "VOLUME", "VOLUMES", "STATISTICS", "ALLOCATION":
-		r.inVolume = false
+		p.inVolume = false
 	}
 }
 
@@ -341,68 +341,68 @@ func parseShareOptions(word string) (regions, systems int, ok bool) {
 	return regions, systems, closed && comma && err == nil && systemsErr == nil
 }
 
-func (r *parser) creation() *time.Time {
-	if r.nonVSAM != nil {
-		return &r.nonVSAM.Creation
+func (p *parser) creation() *time.Time {
+	if p.nonVSAM != nil {
+		return &p.nonVSAM.Creation
 	}
-	return &r.cluster.Creation
+	return &p.cluster.Creation
 }
 
-func (r *parser) expiration() *Expiration {
-	if r.nonVSAM != nil {
-		return &r.nonVSAM.Expiration
+func (p *parser) expiration() *Expiration {
+	if p.nonVSAM != nil {
+		return &p.nonVSAM.Expiration
 	}
-	return &r.cluster.Expiration
+	return &p.cluster.Expiration
 }
 
-func (r *parser) classes() *Classes {
-	if r.nonVSAM != nil {
-		return &r.nonVSAM.Classes
+func (p *parser) classes() *Classes {
+	if p.nonVSAM != nil {
+		return &p.nonVSAM.Classes
 	}
-	return &r.cluster.Classes
+	return &p.cluster.Classes
 }
 
-func (r *parser) setCatalog(name string) {
-	if r.nonVSAM != nil {
-		r.nonVSAM.Catalog = name
+func (p *parser) setCatalog(name string) {
+	if p.nonVSAM != nil {
+		p.nonVSAM.Catalog = name
 	} else {
-		r.cluster.Catalog = name
+		p.cluster.Catalog = name
 	}
 }
 
 // currentCluster returns the current cluster, or a throwaway value if there is none.
-func (r *parser) currentCluster() *Cluster {
-	if r.cluster == nil {
+func (p *parser) currentCluster() *Cluster {
+	if p.cluster == nil {
 		return &Cluster{}
 	}
-	return r.cluster
+	return p.cluster
 }
 
-func (r *parser) startVolume(serial string) {
-	*r.volumes = append(*r.volumes, Volume{Serial: serial})
-	r.inVolume = true
+func (p *parser) startVolume(serial string) {
+	*p.volumes = append(*p.volumes, Volume{Serial: serial})
+	p.inVolume = true
 }
 
 // currentVolume returns the current volume, or a throwaway value if there is none.
-func (r *parser) currentVolume() *Volume {
-	if !r.inVolume || len(*r.volumes) == 0 {
+func (p *parser) currentVolume() *Volume {
+	if !p.inVolume || len(*p.volumes) == 0 {
 		return &Volume{}
 	}
-	return &(*r.volumes)[len(*r.volumes)-1]
+	return &(*p.volumes)[len(*p.volumes)-1]
 }
 
 // sizeField returns the destination for HI-A-RBA or HI-U-RBA: the current volume if there
 // is one, otherwise the cluster.
-func (r *parser) sizeField(allocated bool) *Number {
+func (p *parser) sizeField(allocated bool) *Number {
 	switch {
-	case r.inVolume && allocated:
-		return &r.currentVolume().Allocated
-	case r.inVolume:
-		return &r.currentVolume().Used
+	case p.inVolume && allocated:
+		return &p.currentVolume().Allocated
+	case p.inVolume:
+		return &p.currentVolume().Used
 	case allocated:
-		return &r.currentCluster().Allocated
+		return &p.currentCluster().Allocated
 	}
-	return &r.currentCluster().Used
+	return &p.currentCluster().Used
 }
 
 // hexDigits returns the digits of a literal such as X'3010200F'.

@@ -60,28 +60,28 @@ type commandParser struct {
 }
 
 // next skips blanks and semicolons and reports whether a command follows.
-func (r *commandParser) next() bool {
-	for r.skipBlanks(); r.peek() == ';'; r.skipBlanks() {
-		r.pos++
+func (p *commandParser) next() bool {
+	for p.skipBlanks(); p.peek() == ';'; p.skipBlanks() {
+		p.pos++
 	}
-	return r.pos < len(r.text)
+	return p.pos < len(p.text)
 }
 
-func (r *commandParser) command() (Command, error) {
-	verb, err := r.keyword()
+func (p *commandParser) command() (Command, error) {
+	verb, err := p.keyword()
 	if err != nil {
 		return Command{}, err
 	}
 	command := Command{Verb: verb}
 	for {
-		separated := r.skipBlanks()
-		if c := r.peek(); c == 0 || c == ';' {
+		separated := p.skipBlanks()
+		if c := p.peek(); c == 0 || c == ';' {
 			return command, nil
 		}
 		if !separated && len(command.Params) == 0 {
-			return Command{}, r.fail("missing blank after the verb")
+			return Command{}, p.fail("missing blank after the verb")
 		}
-		param, err := r.param()
+		param, err := p.param()
 		if err != nil {
 			return Command{}, err
 		}
@@ -90,60 +90,60 @@ func (r *commandParser) command() (Command, error) {
 }
 
 // param parses KEYWORD or KEYWORD(values). Blanks may precede the parenthesis.
-func (r *commandParser) param() (Param, error) {
-	keyword, err := r.keyword()
+func (p *commandParser) param() (Param, error) {
+	keyword, err := p.keyword()
 	if err != nil {
 		return Param{}, err
 	}
-	saved := r.pos
-	if r.skipBlanks(); r.peek() != '(' {
-		r.pos = saved
+	saved := p.pos
+	if p.skipBlanks(); p.peek() != '(' {
+		p.pos = saved
 		return Param{Keyword: keyword}, nil
 	}
-	values, err := r.values()
+	values, err := p.values()
 	return Param{keyword, values}, err
 }
 
 // keyword parses a letter followed by letters and digits.
-func (r *commandParser) keyword() (string, error) {
-	start := r.pos
+func (p *commandParser) keyword() (string, error) {
+	start := p.pos
 	var b strings.Builder
-	for c := upperASCII(r.peek()); 'A' <= c && c <= 'Z' || r.pos > start && '0' <= c && c <= '9'; c = upperASCII(r.peek()) {
+	for c := upperASCII(p.peek()); 'A' <= c && c <= 'Z' || p.pos > start && '0' <= c && c <= '9'; c = upperASCII(p.peek()) {
 		b.WriteRune(c)
-		r.pos++
+		p.pos++
 	}
 	if b.Len() == 0 {
-		return "", r.fail("expected a keyword")
+		return "", p.fail("expected a keyword")
 	}
 	return b.String(), nil
 }
 
 // values parses ( value ... ), separated by blanks or single commas.
-func (r *commandParser) values() ([]string, error) {
-	open := r.pos
-	r.pos++
+func (p *commandParser) values() ([]string, error) {
+	open := p.pos
+	p.pos++
 	values := []string{}
 	separated := true
 	for {
-		separated = r.skipBlanks() || separated
-		switch c := r.peek(); {
+		separated = p.skipBlanks() || separated
+		switch c := p.peek(); {
 		case c == 0:
-			r.pos = open
-			return nil, r.fail("missing closing parenthesis")
+			p.pos = open
+			return nil, p.fail("missing closing parenthesis")
 		case c == ')':
-			r.pos++
+			p.pos++
 			return values, nil
 		case c == ',' && len(values) > 0:
-			r.pos++
-			if r.skipBlanks(); r.peek() == ',' || r.peek() == ')' {
-				return nil, r.fail("expected a value")
+			p.pos++
+			if p.skipBlanks(); p.peek() == ',' || p.peek() == ')' {
+				return nil, p.fail("expected a value")
 			}
 			separated = true
 			continue
 		case !separated:
-			return nil, r.fail("missing comma or blank between values")
+			return nil, p.fail("missing comma or blank between values")
 		}
-		value, err := r.value()
+		value, err := p.value()
 		if err != nil {
 			return nil, err
 		}
@@ -151,13 +151,13 @@ func (r *commandParser) values() ([]string, error) {
 	}
 }
 
-func (r *commandParser) value() (string, error) {
-	if r.peek() == '\'' {
-		return r.quoted()
+func (p *commandParser) value() (string, error) {
+	if p.peek() == '\'' {
+		return p.quoted()
 	}
 	var b strings.Builder
 	depth := 0
-	for c := r.peek(); isValueChar(c) || r.script && c >= '\u00a0' || c == '(' || c == ')' && depth > 0; c = r.peek() {
+	for c := p.peek(); isValueChar(c) || p.script && c >= '\u00a0' || c == '(' || c == ')' && depth > 0; c = p.peek() {
 		switch c {
 		case '(':
 			depth++
@@ -165,42 +165,42 @@ func (r *commandParser) value() (string, error) {
 			depth--
 		}
 		if depth > maxDepth {
-			return "", r.fail("parentheses are nested too deeply")
+			return "", p.fail("parentheses are nested too deeply")
 		}
 		b.WriteRune(upperASCII(c))
-		r.pos++
+		p.pos++
 	}
 	switch {
 	case b.Len() == 0:
-		return "", r.fail("expected a value")
+		return "", p.fail("expected a value")
 	case depth > 0:
-		return "", r.fail("missing closing parenthesis")
+		return "", p.fail("missing closing parenthesis")
 	}
 	return b.String(), nil
 }
 
 // quoted parses a quoted string, in which a doubled quote stands for one.
-func (r *commandParser) quoted() (string, error) {
-	open := r.pos
+func (p *commandParser) quoted() (string, error) {
+	open := p.pos
 	var b strings.Builder
-	for r.pos++; r.pos < len(r.text); r.pos++ {
-		if r.text[r.pos] != '\'' {
-			b.WriteRune(r.text[r.pos])
+	for p.pos++; p.pos < len(p.text); p.pos++ {
+		if p.text[p.pos] != '\'' {
+			b.WriteRune(p.text[p.pos])
 			continue
 		}
-		if r.pos++; r.peek() != '\'' {
+		if p.pos++; p.peek() != '\'' {
 			return b.String(), nil
 		}
 		b.WriteByte('\'')
 	}
-	r.pos = open
-	return "", r.fail("unterminated string")
+	p.pos = open
+	return "", p.fail("unterminated string")
 }
 
 // peek returns the next character, or 0 at the end.
-func (r *commandParser) peek() rune {
-	if r.pos < len(r.text) {
-		return r.text[r.pos]
+func (p *commandParser) peek() rune {
+	if p.pos < len(p.text) {
+		return p.text[p.pos]
 	}
 	return 0
 }
@@ -208,19 +208,19 @@ func (r *commandParser) peek() rune {
 // skipBlanks skips blanks and reports whether there were any. In a script, an unquoted
 // comma counts as a blank ("Rules for using MQSC commands"); in a command to be sent, it
 // may only separate values.
-func (r *commandParser) skipBlanks() bool {
-	start := r.pos
-	for r.pos < len(r.text) && (isBlankRune(r.text[r.pos]) || r.script && r.text[r.pos] == ',') {
-		r.pos++
+func (p *commandParser) skipBlanks() bool {
+	start := p.pos
+	for p.pos < len(p.text) && (isBlankRune(p.text[p.pos]) || p.script && p.text[p.pos] == ',') {
+		p.pos++
 	}
-	return r.pos > start
+	return p.pos > start
 }
 
 // fail returns an error at the current position.
-func (r *commandParser) fail(text string) *Error {
-	at := r.end
-	if r.pos < len(r.at) {
-		at = r.at[r.pos]
+func (p *commandParser) fail(text string) *Error {
+	at := p.end
+	if p.pos < len(p.at) {
+		at = p.at[p.pos]
 	}
 	return &Error{at.line, at.column, text}
 }

@@ -54,16 +54,16 @@ type responseParser struct {
 	row      []Attribute // reused storage for the attributes of a line
 }
 
-func (r *responseParser) parseLine(text string) error {
+func (p *responseParser) parseLine(text string) error {
 	switch {
 	case trimBlanks(text) == "":
 		return nil
 	case isEcho(text):
-		r.id, r.inObject, r.textOnly = "", false, false
+		p.id, p.inObject, p.textOnly = "", false, false
 		return nil
 	}
 	for text != "" {
-		rest, err := r.parsePart(text)
+		rest, err := p.parsePart(text)
 		if err != nil {
 			return err
 		}
@@ -73,39 +73,39 @@ func (r *responseParser) parseLine(text string) error {
 }
 
 // parsePart parses one message or one run of attributes and returns the rest of the line.
-func (r *responseParser) parsePart(text string) (string, error) {
+func (p *responseParser) parsePart(text string) (string, error) {
 	if from, to, ok := findMessageID(text); ok {
-		return r.startMessage(text[from:to], text[to:])
+		return p.startMessage(text[from:to], text[to:])
 	}
 	if isEndDetails(text) {
-		r.inObject = false
+		p.inObject = false
 		return "", nil
 	}
-	found, err := r.parseRun(text)
+	found, err := p.parseRun(text)
 	if err != nil {
 		return "", err
 	}
-	if r.textOnly || !r.addRun(found) {
-		r.addTextLine(text)
+	if p.textOnly || !p.addRun(found) {
+		p.addTextLine(text)
 		return "", nil
 	}
 	return found.rest, nil
 }
 
 // startMessage starts a message. Attributes may follow its text on the same line.
-func (r *responseParser) startMessage(id, text string) (string, error) {
-	r.id, r.inObject = id, false
-	r.textOnly = repeatsCommand(id) || !showsObject(id)
-	r.response.Messages = append(r.response.Messages, Message{ID: id})
-	message := &r.response.Messages[len(r.response.Messages)-1]
+func (p *responseParser) startMessage(id, text string) (string, error) {
+	p.id, p.inObject = id, false
+	p.textOnly = repeatsCommand(id) || !showsObject(id)
+	p.response.Messages = append(p.response.Messages, Message{ID: id})
+	message := &p.response.Messages[len(p.response.Messages)-1]
 	text = trimBlanks(strings.TrimPrefix(text, ":"))
-	if !r.textOnly && strings.IndexByte(text, '(') >= 0 {
+	if !p.textOnly && strings.IndexByte(text, '(') >= 0 {
 		for _, match := range attributeStart.FindAllStringIndex(text, maxCandidates) {
-			found, err := r.parseRun(text[match[0]:])
+			found, err := p.parseRun(text[match[0]:])
 			if err != nil {
 				return "", err
 			}
-			if r.addRun(found) {
+			if p.addRun(found) {
 				message.Text = strings.TrimRight(text[:match[0]], " \t")
 				return found.rest, nil
 			}
@@ -116,35 +116,35 @@ func (r *responseParser) startMessage(id, text string) (string, error) {
 }
 
 // parseRun parses a run of attributes, including the lines it wraps onto.
-func (r *responseParser) parseRun(text string) (attributeRun, error) {
-	found := r.scan(text)
+func (p *responseParser) parseRun(text string) (attributeRun, error) {
+	found := p.scan(text)
 	if found.state == runInvalid && mayHaveConsolePrefix(text) {
 		if prefix := consolePrefix.FindString(text); prefix != "" {
 			text = text[len(prefix):]
-			found = r.scan(text)
+			found = p.scan(text)
 		}
 	}
 	switch {
-	case r.textOnly, found.state == runComplete:
+	case p.textOnly, found.state == runComplete:
 		return found, nil
 	case found.state == runInvalid:
-		return r.scanColumnsOr(text, found), nil
+		return p.scanColumnsOr(text, found), nil
 	}
 	first, joined := text, 0
 	for found.state == runUnterminated {
-		next := r.pos + joined + 1
-		if next == len(r.lines) || joined == maxWrappedLines || cannotContinueValue(r.lines[next]) {
-			if byColumn := r.scanColumnsOr(first, attributeRun{}); byColumn.state == runComplete {
+		next := p.pos + joined + 1
+		if next == len(p.lines) || joined == maxWrappedLines || cannotContinueValue(p.lines[next]) {
+			if byColumn := p.scanColumnsOr(first, attributeRun{}); byColumn.state == runComplete {
 				return byColumn, nil
 			}
-			return attributeRun{}, r.unterminatedError(first, found)
+			return attributeRun{}, p.unterminatedError(first, found)
 		}
-		text += lineSeparator(text) + strings.TrimLeft(r.lines[next], " \t")
+		text += lineSeparator(text) + strings.TrimLeft(p.lines[next], " \t")
 		joined++
-		found = r.scan(text)
+		found = p.scan(text)
 	}
 	if found.state == runComplete {
-		r.pos += joined
+		p.pos += joined
 	}
 	return found, nil
 }
@@ -160,18 +160,18 @@ func lineSeparator(text string) string {
 }
 
 // scan parses a run into r.row. The result is valid until the next call.
-func (r *responseParser) scan(text string) attributeRun {
-	found := scanRun(text, r.row[:0])
-	if cap(found.attributes) > cap(r.row) {
-		r.row = found.attributes
+func (p *responseParser) scan(text string) attributeRun {
+	found := scanRun(text, p.row[:0])
+	if cap(found.attributes) > cap(p.row) {
+		p.row = found.attributes
 	}
 	return found
 }
 
 // scanColumnsOr parses a line with unbalanced parentheses by column position, provided
 // that it follows a message. Otherwise it returns fallback.
-func (r *responseParser) scanColumnsOr(text string, fallback attributeRun) attributeRun {
-	if r.id == "" || text != r.lines[r.pos] {
+func (p *responseParser) scanColumnsOr(text string, fallback attributeRun) attributeRun {
+	if p.id == "" || text != p.lines[p.pos] {
 		return fallback
 	}
 	if found := scanColumns(text); found.state == runComplete {
@@ -219,35 +219,35 @@ func mayHaveConsolePrefix(line string) bool {
 	return bare != "" && !isUpper(bare[0])
 }
 
-func (r *responseParser) unterminatedError(text string, found attributeRun) error {
-	line := r.lines[r.pos]
+func (p *responseParser) unterminatedError(text string, found attributeRun) error {
+	line := p.lines[p.pos]
 	at := max(0, len(line)-len(text)) + min(found.at, len(text))
 	column := utf8.RuneCountInString(line[:min(at, len(line))]) + 1
-	return &Error{r.pos + 1, column, "unterminated value"}
+	return &Error{p.pos + 1, column, "unterminated value"}
 }
 
 // addRun adds a run to the current object, or starts one, and reports whether it did.
 // Repeating the first attribute of an object starts the next object. A line of only bare
 // names is treated as prose, except for a single name inside an object.
-func (r *responseParser) addRun(found attributeRun) bool {
-	if found.state != runComplete || !found.hasValue() && (!r.inObject || len(found.attributes) != 1) {
+func (p *responseParser) addRun(found attributeRun) bool {
+	if found.state != runComplete || !found.hasValue() && (!p.inObject || len(found.attributes) != 1) {
 		return false
 	}
 	for _, attribute := range found.attributes {
-		if n := len(r.response.Objects); !r.inObject || r.response.Objects[n-1].Attributes[0].Name == attribute.Name {
-			r.response.Objects = append(r.response.Objects, Object{Message: r.id})
-			r.inObject = true
+		if n := len(p.response.Objects); !p.inObject || p.response.Objects[n-1].Attributes[0].Name == attribute.Name {
+			p.response.Objects = append(p.response.Objects, Object{Message: p.id})
+			p.inObject = true
 		}
-		last := &r.response.Objects[len(r.response.Objects)-1]
-		last.Attributes = r.store.add(last.Attributes, attribute)
+		last := &p.response.Objects[len(p.response.Objects)-1]
+		last.Attributes = p.store.add(last.Attributes, attribute)
 	}
 	return true
 }
 
 // addTextLine adds a line without attributes to the current message.
-func (r *responseParser) addTextLine(text string) {
-	if n := len(r.response.Messages); r.id != "" {
-		message := &r.response.Messages[n-1]
+func (p *responseParser) addTextLine(text string) {
+	if n := len(p.response.Messages); p.id != "" {
+		message := &p.response.Messages[n-1]
 		for text != "" && isBlank(text[len(text)-1]) {
 			text = text[:len(text)-1]
 		}

@@ -86,20 +86,20 @@ func (l logicalLine) statements(ended *bool, yield func(Statement, error) bool) 
 }
 
 // statementAt returns an empty statement positioned at start.
-func (r *commandParser) statementAt(start int) Statement {
-	at := r.end
-	if start < len(r.at) {
-		at = r.at[start]
+func (p *commandParser) statementAt(start int) Statement {
+	at := p.end
+	if start < len(p.at) {
+		at = p.at[start]
 	}
-	return Statement{Line: at.line, Column: at.column, Last: r.end.line}
+	return Statement{Line: at.line, Column: at.column, Last: p.end.line}
 }
 
 // verbAt returns the upper-case word at start without moving the parser.
-func (r *commandParser) verbAt(start int) string {
-	saved := r.pos
-	defer func() { r.pos = saved }()
-	r.pos = start
-	word, err := r.keyword()
+func (p *commandParser) verbAt(start int) string {
+	saved := p.pos
+	defer func() { p.pos = saved }()
+	p.pos = start
+	word, err := p.keyword()
 	if err != nil {
 		return ""
 	}
@@ -107,12 +107,12 @@ func (r *commandParser) verbAt(start int) string {
 }
 
 // checkDuplicates returns an error if a keyword is repeated.
-func (r *commandParser) checkDuplicates(command Command, start int) *Error {
+func (p *commandParser) checkDuplicates(command Command, start int) *Error {
 	seen := map[string]bool{}
 	for _, param := range command.Params {
 		if seen[param.Keyword] {
-			r.pos = start
-			return r.fail("duplicate keyword " + param.Keyword)
+			p.pos = start
+			return p.fail("duplicate keyword " + param.Keyword)
 		}
 		seen[param.Keyword] = true
 	}
@@ -121,10 +121,10 @@ func (r *commandParser) checkDuplicates(command Command, start int) *Error {
 
 // skipCommand skips an invalid command, up to the next unquoted semicolon or the end of
 // the line.
-func (r *commandParser) skipCommand(start int) {
+func (p *commandParser) skipCommand(start int) {
 	quoted := false
-	for r.pos = start; r.pos < len(r.text) && (quoted || r.text[r.pos] != ';'); r.pos++ {
-		quoted = quoted != (r.text[r.pos] == '\'')
+	for p.pos = start; p.pos < len(p.text) && (quoted || p.text[p.pos] != ';'); p.pos++ {
+		quoted = quoted != (p.text[p.pos] == '\'')
 	}
 }
 
