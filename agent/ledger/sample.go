@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 )
@@ -58,7 +60,7 @@ type sample struct {
 
 // samplesOf extracts at most one sample per series from a target's record.
 func samplesOf(t record.Target) []sample {
-	if t.Platform != string(mq.ZOS) {
+	if !drivers.Info(t.Platform).Samples {
 		return nil
 	}
 	var list []sample

@@ -89,7 +89,33 @@ type Info struct {
 	// point and the media recovery point.
 	RestartPointHint, MediaPointHint string
 
+	// MediaPoint is set if the log has a media recovery point.
+	MediaPoint bool
+
+	// LogFiles is set if segments are files that mqhk copies and deletes itself.
+	LogFiles bool
+
+	// Samples is set if the ledger keeps time series of the objects that plugins report.
+	Samples bool
+
+	// Script is the language of a script that an operator submits by hand.
+	Script ScriptLanguage
+
+	// ManualCheck tells an operator how to find the recovery points without mqhk. The
+	// placeholder {library} stands for the library of the segments.
+	ManualCheck string
+
 	// OptIn maps an action kind to the capability that a task must list before
 	// such actions are run. Without it they are only reported.
 	OptIn map[plugins.Kind]string
 }
+
+// ScriptLanguage is the language in which a plan is written for an operator.
+type ScriptLanguage string
+
+// The script languages.
+const (
+	CLScript    ScriptLanguage = "CL"
+	ShellScript ScriptLanguage = "shell" // PowerShell if the target runs on Windows
+	JCLScript   ScriptLanguage = "JCL"
+)

@@ -6,9 +6,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -92,7 +93,7 @@ func (b actionGroup) describe(platform string) string {
 // returns "". The rm command of a planned delete is only the manual equivalent, so it is
 // not shown after an apply.
 func fileOperationNote(action record.Action, platform string) string {
-	if mq.Platform(platform) != mq.Multiplatforms {
+	if !drivers.Info(platform).LogFiles {
 		return ""
 	}
 	switch kind := plugins.Kind(action.Kind); {

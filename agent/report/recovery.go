@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
-	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
 )
@@ -67,25 +67,12 @@ func addOutlook(d *document, target record.Target) {
 
 // manualCheckHint explains how to find the recovery points without mqhk.
 func manualCheckHint(target record.Target) string {
-	switch mq.Platform(target.Platform) {
-	case mq.IBMi: // "Journal management on IBM i", topic q021850_
-		library := cmp.Or(commonLibrary(target), "the queue manager's library")
-		return fmt.Sprintf("To check manually: see the newest AMQ7460 (restart) and AMQ7462 (media recovery) in message "+
-			"queue QMQMMSG in %s; user space AMQJRNINF in that library holds the older of the two. "+
-			"Sources, most reliable first: %s. If they disagree, the oldest receiver is used.",
-			library, strings.Join(ibmi.RecoveryPointSources(), "; "))
-	case mq.Multiplatforms: // "Determining superfluous log files", topic q018510_
-		return "To check manually: see RECLOG (restart) and MEDIALOG (media recovery) in DISPLAY " +
-			"QMSTATUS LOG. Extents before the older of the two are superfluous; compare extent " +
-			"numbers, never file times. If the queue manager is unavailable, use the newest " +
-			"AMQ7467 (restart) and AMQ7468 (media recovery) in AMQERR01.LOG; both must be " +
-			"present (IBM MQ documentation, \"Determining superfluous log files\")."
-	case mq.ZOS:
-		return "To check manually: run DISPLAY USAGE TYPE(DATASET) and DISPLAY CFSTATUS(*) " +
-			"TYPE(BACKUP) on every member, and see the log ranges in the CSQJU004 output."
-	default:
+	check := drivers.Info(target.Platform).ManualCheck
+	if check == "" {
 		return ""
 	}
+	library := cmp.Or(commonLibrary(target), "the queue manager's library")
+	return "To check manually: " + strings.ReplaceAll(check, "{library}", library)
 }
 
 // The kinds of recovery that a policy gives a guarantee for, and their explanation.

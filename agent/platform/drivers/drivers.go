@@ -28,6 +28,15 @@ func For(target mq.Target) platform.Driver {
 	return driver
 }
 
+// Info returns the properties of the platform named in a run record, or the zero Info if
+// the name is unknown.
+func Info(name string) platform.Info {
+	if driver, ok := all[mq.Platform(name)]; ok {
+		return driver.Info()
+	}
+	return platform.Info{}
+}
+
 // Dial returns the dialer of the target's platform over transport. It fails if the
 // transport cannot carry that platform's commands.
 func Dial(target mq.Target, transport connect.Transport) (connect.Dialer, error) {

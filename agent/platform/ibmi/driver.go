@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
@@ -23,7 +24,12 @@ type Driver struct{}
 // Info describes IBM i.
 func (Driver) Info() platform.Info {
 	return platform.Info{
-		SaveFiles: true, UserProfiles: true,
+		SaveFiles: true, UserProfiles: true, MediaPoint: true, Script: platform.CLScript,
+		// Source: IBM's "Journal management on IBM i", topic q021850_.
+		ManualCheck: "see the newest AMQ7460 (restart) and AMQ7462 (media recovery) in message " +
+			"queue QMQMMSG in {library}; user space AMQJRNINF in that library holds the older of the two. " +
+			"Sources, most reliable first: " + strings.Join(ibmi.RecoveryPointSources(), "; ") +
+			". If they disagree, the oldest receiver is used.",
 		RestartPointHint: "find the unit of work that pins the restart point (WRKMQMTRN) and end it",
 		MediaPointHint:   "record media images (RCDMQMIMG) to advance the media recovery point; this first needs free space for the journal",
 	}

@@ -28,6 +28,9 @@ var _ platform.Tracker = Driver{}
 func (Driver) Info() platform.Info {
 	return platform.Info{
 		Migrates: true, ObserveOnDemand: true, StablePositions: true, SharingGroups: true, TranscriptsOnly: true,
+		Samples: true, Script: platform.JCLScript,
+		ManualCheck: "run DISPLAY USAGE TYPE(DATASET) and DISPLAY CFSTATUS(*) " +
+			"TYPE(BACKUP) on every member, and see the log ranges in the CSQJU004 output.",
 		OptIn: map[plugins.Kind]string{
 			plugins.KindDelete:  policies.AllowDeleteArchiveLogs,
 			plugins.KindArchive: policies.AllowMigrateArchiveLogs,

@@ -11,6 +11,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
@@ -85,7 +88,7 @@ func planLanguage(plan record.Target) mq.Language {
 			return mq.Language(action.Language)
 		}
 	}
-	if mq.Platform(plan.Platform) == mq.IBMi {
+	if drivers.Info(plan.Platform).Script == platform.CLScript {
 		return mq.CL
 	}
 	return mq.MQSC
@@ -95,10 +98,10 @@ func planLanguage(plan record.Target) mq.Language {
 // Multiplatforms, JCL on z/OS, and otherwise the language of the commands.
 func (s *writer) setDialect(plan record.Target) {
 	s.syntax, s.isShell, s.isPowerShell, s.isJCL = commentSyntaxFor(planLanguage(plan)), false, false, false
-	switch mq.Platform(plan.Platform) {
-	case mq.Multiplatforms:
+	switch drivers.Info(plan.Platform).Script {
+	case platform.ShellScript:
 		s.syntax, s.isShell, s.isPowerShell = hashComment, true, plan.Windows
-	case mq.ZOS:
+	case platform.JCLScript:
 		s.syntax, s.isJCL = jclComment, true
 	}
 }
@@ -162,7 +165,7 @@ func (s *writer) writeInstructions(plan record.Target) {
 	case s.isJCL:
 		s.writeJCLInstructions(plan)
 	}
-	if mq.Platform(plan.Platform) != mq.IBMi {
+	if drivers.Info(plan.Platform).Script != platform.CLScript {
 		return
 	}
 	for _, action := range plan.Actions {

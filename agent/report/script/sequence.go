@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/mq"
@@ -32,7 +34,7 @@ const inStoreReason = "in-store"
 
 func newSequence(plan record.Target) sequence {
 	s := sequence{
-		actions: plan.Actions, usesFiles: mq.Platform(plan.Platform) == mq.Multiplatforms,
+		actions: plan.Actions, usesFiles: drivers.Info(plan.Platform).LogFiles,
 		byID: map[string]int{}, archiveActions: map[segmentKey][]int{}, needsStoreCopy: map[segmentKey]bool{},
 		done: make([]bool, len(plan.Actions)), firstBlocked: map[string]string{},
 	}

@@ -5,9 +5,10 @@ package summary
 import (
 	"cmp"
 
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -70,7 +71,7 @@ func CountCritical(target record.Target) int {
 // report.
 func IsNonLog(target record.Target) bool {
 	rec := target.Recovery
-	return target.NoLog || len(target.Objects) > 0 && len(target.Segments) == 0 && len(rec.Needs) == 0 && rec.Restart == nil && rec.Media == nil
+	return target.NoLog || len(target.Objects) > 0 && len(target.Segments) == 0 && len(rec.Needs) == 0 && rec.Restart == nil
 }
 
 // ObservedAt formats the time at which the target was observed.
@@ -93,7 +94,7 @@ type NamedPoint struct {
 func RecoveryPoints(target record.Target) []NamedPoint {
 	rec := target.Recovery
 	points := []NamedPoint{{"restart", rec.Restart}, {"media", rec.Media}}
-	if mq.Platform(target.Platform) == mq.ZOS {
+	if !drivers.Info(target.Platform).MediaPoint && rec.Media == nil {
 		points = points[:1]
 	}
 	for _, required := range rec.Needs {
