@@ -63,7 +63,7 @@ func (l StatusLimits) violations(targets []TargetStatus) []string {
 		}
 	}
 	if !anyScheduled && !anyRan {
-		return append(lines, "NOTHING TO WATCH: no task has a schedule, and none was ever run")
+		return append(lines, "NOTHING TO MONITOR: no task has a schedule or has ever run")
 	}
 	for _, t := range targets {
 		for _, task := range t.Tasks {
@@ -78,16 +78,16 @@ func (l StatusLimits) violations(targets []TargetStatus) []string {
 func (l StatusLimits) taskViolations(target string, task TaskStatus) []string {
 	var lines []string
 	subject := target + " " + task.Task
-	lastGood, noun := task.LastGood, "good run"
+	lastGood, noun := task.LastGood, "successful run"
 	if task.Mode == string(policies.Apply) { // a manual dry run does not show that the schedule works
-		lastGood, noun = task.LastApply, "good apply"
+		lastGood, noun = task.LastApply, "successful apply"
 	}
 	switch {
 	case l.MaxAge == 0:
 	case lastGood == nil:
-		lines = append(lines, fmt.Sprintf("TOO OLD: %s: no %s ever", subject, noun))
+		lines = append(lines, fmt.Sprintf("TOO OLD: %s: no %s recorded", subject, noun))
 	case time.Duration(lastGood.AgeSeconds)*time.Second > l.MaxAge:
-		lines = append(lines, fmt.Sprintf("TOO OLD: %s: the last %s was %s ago, more than %s", subject, noun, lastGood.Age, formatDuration(l.MaxAge)))
+		lines = append(lines, fmt.Sprintf("TOO OLD: %s: the last %s was %s ago (limit %s)", subject, noun, lastGood.Age, formatDuration(l.MaxAge)))
 	}
 	if l.FailOn.enabled && task.Error != "" && task.Last.Mode != string(policies.Apply) { // see failedApplies
 		lines = append(lines, fmt.Sprintf("FAILED: %s: the last run: %s", subject, task.Error))

@@ -15,24 +15,26 @@ import (
 )
 
 func (a *app) agentCommand() *cobra.Command {
-	var s service.Selection
+	var selection service.Selection
 	cmd := &cobra.Command{
 		Use:   "agent",
-		Short: "Stay and run on schedule",
-		Long: `Agent stays and runs each task of the policies on its schedule, in the mode
-that the schedule says: a plan where it does not say "apply". At its start it
-says in the log what it will run and when; mqhk next shows more.
-After a configuration file changes it takes no actions until it is restarted.
+		Short: "Run the scheduler in the foreground",
+		Long: `Run each scheduled task at the times set in its policy. A task is a dry run
+unless its schedule has mode = "apply". At startup the agent logs each task and
+its next run; use "mqhk next" to see later runs.
 
-SIGTERM, SIGINT or SIGHUP stops it: what goes on finishes the action it is at
-and is recorded, and the exit status is 0. After a minute, or at a second
-signal, it ends at once. See docs/agent.md.`,
+If a configuration file changes, the agent performs no actions until it is
+restarted.
+
+SIGTERM, SIGINT or SIGHUP stops the agent: running tasks finish their current
+action and are recorded, and the exit status is 0. After one minute, or on a
+second signal, the agent exits immediately. See docs/agent.md.`,
 		Example: `  mqhk agent --config /etc/mqhk --state /var/lib/mqhk --log-format json`,
 		Args:    cobra.NoArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return a.runAgent(cmd.Context(), s) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return a.runAgent(cmd.Context(), selection) },
 	}
-	a.addPolicyFlag(cmd, &s.Policies)
-	addTargetFlag(cmd, &s.Targets)
+	a.addPolicyFlag(cmd, &selection.Policies)
+	addTargetFlag(cmd, &selection.Targets)
 	return cmd
 }
 
@@ -49,53 +51,52 @@ func (a *app) runAgent(ctx context.Context, selection service.Selection) error {
 	return err
 }
 
-// mostRuns bounds --count.
-const mostRuns = 1000
+// maxUpcomingRuns is the upper limit of --count.
+const maxUpcomingRuns = 1000
 
-// upcoming is what the flags of next ask for.
-type upcoming struct {
+// nextOptions holds the flags of mqhk next.
+type nextOptions struct {
 	policies []string
 	count    int
 	from     string
 }
 
 func (a *app) nextCommand() *cobra.Command {
-	var u upcoming
+	var opts nextOptions
 	cmd := &cobra.Command{
 		Use:   "next",
-		Short: "Show when each task of the policies runs next",
-		Long: `Next shows the coming runs of each scheduled task, in the time zone of its
-schedule and in local time, and the moment at which it starts after its jitter.
-It shows what the clocks change: a time that a day does not have, and one that
-it has twice. Nothing is run.`,
+		Short: "Show the next scheduled runs of each task",
+		Long: `Show the next runs of each scheduled task, in the schedule's time zone and in
+local time, with the start time after jitter. The list takes daylight saving
+time into account, when a time of day is skipped or occurs twice. No task is run.`,
 		Example: `  mqhk next
   mqhk next --policy nightly --count 7 --from 2026-03-28T00:00:00+01:00`,
 		Args: cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error { return a.next(u) },
+		RunE: func(*cobra.Command, []string) error { return a.next(opts) },
 	}
-	a.addPolicyFlag(cmd, &u.policies)
-	cmd.Flags().IntVar(&u.count, "count", 3, "`NUMBER` of runs of each task")
-	cmd.Flags().StringVar(&u.from, "from", "", "runs from this `TIME` on: 2026-03-28T00:00:00+01:00, or without the offset for local time (default now)")
+	a.addPolicyFlag(cmd, &opts.policies)
+	cmd.Flags().IntVar(&opts.count, "count", 3, "`NUMBER` of runs to show for each task")
+	cmd.Flags().StringVar(&opts.from, "from", "", "show runs from `TIME` onwards, such as 2026-03-28T00:00:00+01:00; omit the offset for local time (default now)")
 	return cmd
 }
 
-func (a *app) next(u upcoming) error {
-	if u.count < 1 || u.count > mostRuns {
-		return cliutil.Usagef("--count %d is not between 1 and %d", u.count, mostRuns)
+func (a *app) next(opts nextOptions) error {
+	if opts.count < 1 || opts.count > maxUpcomingRuns {
+		return cliutil.Usagef("--count %d is not between 1 and %d", opts.count, maxUpcomingRuns)
 	}
-	from, err := fromTime(u.from)
+	from, err := parseFrom(opts.from)
 	if err != nil {
 		return err
 	}
-	result, err := a.Service().UpcomingRuns(u.policies, from, u.count)
+	result, err := a.Service().UpcomingRuns(opts.policies, from, opts.count)
 	if err != nil {
 		return err
 	}
-	return a.PrintResult(result, func() string { return nextText(result) })
+	return a.PrintResult(result, func() string { return formatUpcomingRuns(result) })
 }
 
-// fromTime reads --from.
-func fromTime(text string) (time.Time, error) {
+// parseFrom parses --from. An empty value means now.
+func parseFrom(text string) (time.Time, error) {
 	if text == "" {
 		return time.Now().Truncate(time.Second), nil
 	}
@@ -104,13 +105,13 @@ func fromTime(text string) (time.Time, error) {
 	}
 	t, err := time.ParseInLocation("2006-01-02T15:04:05", text, time.Local)
 	if err != nil {
-		return t, cliutil.Usagef("--from %q: write it as 2026-03-28T00:00:00+01:00, or without the offset for local time", text)
+		return t, cliutil.Usagef("invalid --from %q: use the form 2026-03-28T00:00:00+01:00, or omit the offset for local time", text)
 	}
 	return t, nil
 }
 
-// nextText writes a paragraph for each task.
-func nextText(result service.UpcomingRuns) string {
+// formatUpcomingRuns formats one paragraph per task.
+func formatUpcomingRuns(result service.UpcomingRuns) string {
 	var b strings.Builder
 	for i, t := range result.Tasks {
 		if i > 0 {
@@ -118,7 +119,7 @@ func nextText(result service.UpcomingRuns) string {
 		}
 		fmt.Fprintf(&b, "policy %s, task %s %s: ", t.Policy, t.Plugin, t.Task)
 		if t.Cron == "" {
-			b.WriteString("no schedule, it runs by hand only\n")
+			b.WriteString("no schedule, manual runs only\n")
 			continue
 		}
 		fmt.Fprintf(&b, "%s %s, mode %s", t.Cron, t.Timezone, t.Mode)
@@ -130,17 +131,17 @@ func nextText(result service.UpcomingRuns) string {
 			fmt.Fprintf(&b, "  warning: %s\n", t.Warning)
 		}
 		for _, r := range t.Runs {
-			fmt.Fprintf(&b, "  %s  local %s%s\n", nextMoment(r, t.Jitter != ""), r.Local.Format("2006-01-02 15:04:05 MST"), outOfTime(r))
+			fmt.Fprintf(&b, "  %s  local %s%s\n", formatRunTime(r, t.Jitter != ""), r.Local.Format("2006-01-02 15:04:05 MST"), daylightSavingNote(r))
 		}
 	}
 	return b.String()
 }
 
-// nextMoment gives the moment of a run in its zone, and its start where a
-// jitter sets it apart.
-func nextMoment(r service.UpcomingRun, jitter bool) string {
+// formatRunTime formats the scheduled time of r in its time zone and, if the schedule has
+// jitter, its start time.
+func formatRunTime(r service.UpcomingRun, hasJitter bool) string {
 	text := r.At.Format("Mon 2006-01-02 15:04:05 MST")
-	if jitter {
+	if hasJitter {
 		text += "  starts " + r.Starts.Format(time.TimeOnly)
 		if r.Starts.Format(time.DateOnly) != r.At.Format(time.DateOnly) {
 			text += " on " + r.Starts.Format(time.DateOnly)
@@ -149,10 +150,11 @@ func nextMoment(r service.UpcomingRun, jitter bool) string {
 	return text
 }
 
-// outOfTime says where a run is not at the time that it is written for.
-func outOfTime(r service.UpcomingRun) string {
+// daylightSavingNote returns a remark if r was moved because its scheduled time does not
+// exist on that day, and "" otherwise.
+func daylightSavingNote(r service.UpcomingRun) string {
 	if strings.HasPrefix(r.At.Format("2006-01-02T15:04"), r.Key[:16]) {
 		return ""
 	}
-	return fmt.Sprintf("  (for %s, which the clocks leave out)", strings.Replace(r.Key, "T", " ", 1))
+	return fmt.Sprintf("  (instead of %s, which is skipped by daylight saving time)", strings.Replace(r.Key, "T", " ", 1))
 }

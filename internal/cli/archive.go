@@ -19,25 +19,25 @@ import (
 )
 
 func (a *app) archiveCommand() *cobra.Command {
-	cmd := cliutil.Group("archive", "The stores: what is saved, whether it is whole, and how it comes back")
+	cmd := cliutil.Group("archive", "List, verify, restore and prune the copies in the stores")
 	cmd.AddCommand(a.archiveListCommand(), a.archiveVerifyCommand(), a.archiveRestoreCommand(), a.archivePruneCommand())
 	return cmd
 }
 
 func addCopyFilterFlags(cmd *cobra.Command, filter *service.CopyFilter) {
 	addEstateFlag(cmd, &filter.Source)
-	cmd.Flags().StringVar(&filter.Store, "store", "", "only store `NAME` of the configuration")
+	cmd.Flags().StringVar(&filter.Store, "store", "", "use only the store `NAME`")
 }
 
 func (a *app) archiveListCommand() *cobra.Command {
-	var f service.CopyFilter
+	var filter service.CopyFilter
 	cmd := &cobra.Command{
 		Use:   "list [TARGET]",
 		Short: "List the copies in the stores, oldest first",
 		Args:  cobra.MaximumNArgs(1),
-		RunE:  func(cmd *cobra.Command, args []string) error { return a.archiveList(cmd.Context(), f, args) },
+		RunE:  func(cmd *cobra.Command, args []string) error { return a.archiveList(cmd.Context(), filter, args) },
 	}
-	addCopyFilterFlags(cmd, &f)
+	addCopyFilterFlags(cmd, &filter)
 	return cmd
 }
 
@@ -47,7 +47,7 @@ func (a *app) archiveList(ctx context.Context, filter service.CopyFilter, patter
 	if err != nil {
 		return err
 	}
-	if err := a.PrintResult(list, func() string { return archiveText(list) }); err != nil {
+	if err := a.PrintResult(list, func() string { return formatCopies(list) }); err != nil {
 		return err
 	}
 	if len(list.Problems) > 0 {
@@ -57,19 +57,20 @@ func (a *app) archiveList(ctx context.Context, filter service.CopyFilter, patter
 }
 
 func (a *app) archiveVerifyCommand() *cobra.Command {
-	var f service.CopyFilter
+	var filter service.CopyFilter
 	cmd := &cobra.Command{
 		Use:   "verify [TARGET]",
-		Short: "Read every copy whole and compare it with its manifest",
-		Long: `Verify reads copies whole, whatever was found before. A copy that is not what
-was saved is marked as damaged: it counts as none from then on, until a later
-verify finds it whole or it is saved again. Exit status 3 means that a copy is
-damaged or a store is missing. mqhk status reports a failure until a later verify
-succeeds.`,
+		Short: "Verify the content of every copy against its manifest",
+		Long: `Read every copy in full and compare it with its manifest, regardless of earlier
+results. A copy that does not match is marked as damaged. It no longer counts as
+a copy until it passes a later verification or the segment is saved again.
+
+The exit status is 3 if a copy is damaged or a store is missing. "mqhk status"
+then reports a failure until a later verification succeeds.`,
 		Args: cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return a.archiveVerify(cmd.Context(), f, args) },
+		RunE: func(cmd *cobra.Command, args []string) error { return a.archiveVerify(cmd.Context(), filter, args) },
 	}
-	addCopyFilterFlags(cmd, &f)
+	addCopyFilterFlags(cmd, &filter)
 	return cmd
 }
 
@@ -79,7 +80,7 @@ func (a *app) archiveVerify(ctx context.Context, filter service.CopyFilter, patt
 	if err != nil {
 		return err
 	}
-	if err := a.PrintResult(list, func() string { return archiveText(list) }); err != nil {
+	if err := a.PrintResult(list, func() string { return formatCopies(list) }); err != nil {
 		return err
 	}
 	switch {
@@ -91,11 +92,11 @@ func (a *app) archiveVerify(ctx context.Context, filter service.CopyFilter, patt
 	return nil
 }
 
-// archiveText gives a line for each copy between a header and a sum. What is
-// wrong stands first: of a thousand copies nobody reads every line.
-func archiveText(result service.CopyList) string {
+// formatCopies formats a table of copies and a total. Problems come first, so that they
+// are not overlooked in a long list.
+func formatCopies(result service.CopyList) string {
 	if len(result.Copies)+len(result.Problems) == 0 {
-		return "no store has a copy\n"
+		return "no copies found\n"
 	}
 	var b strings.Builder
 	for _, p := range result.Problems {
@@ -110,57 +111,63 @@ func archiveText(result service.CopyList) string {
 	if len(result.Copies) == 0 {
 		return b.String()
 	}
-	timed := slices.ContainsFunc(result.Copies, func(c service.Copy) bool { return c.Opened != "" })
+	hasTimes := slices.ContainsFunc(result.Copies, func(c service.Copy) bool { return c.Opened != "" })
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "STORE\tQUEUE MANAGER\tSEGMENT\t"+times(timed, "OPENED", "CLOSED")+"MADE\tSIZE\tSTATE")
+	fmt.Fprintln(w, "STORE\tQUEUE MANAGER\tSEGMENT\t"+timeColumns(hasTimes, "OPENED", "CLOSED")+"CREATED\tSIZE\tSTATE")
 	var bytes int64
-	whole := 0
+	verified := 0
 	for _, c := range result.Copies {
 		state := "NOT VERIFIED"
 		if c.Verified {
 			state = "verified"
-			whole++
+			verified++
 		}
 		bytes += c.Bytes
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s%s\t%s\t%s\n", report.Printable(c.Store), report.Printable(c.QueueManager),
-			report.Printable(segmentName(c.Library, c.Segment)), times(timed, cmp.Or(report.Printable(c.Opened), "-"), cmp.Or(report.Printable(c.Closed), "-")),
+			report.Printable(segmentName(c.Library, c.Segment)), timeColumns(hasTimes, cmp.Or(report.Printable(c.Opened), "-"), cmp.Or(report.Printable(c.Closed), "-")),
 			report.Printable(c.Made), humanize.Bytes(c.Bytes), state)
 	}
-	_ = w.Flush() // into memory
-	fmt.Fprintf(&b, "%s, %s, %d of them verified\n", humanize.Count(len(result.Copies), "copy"), humanize.Bytes(bytes), whole)
+	_ = w.Flush() // writes to a strings.Builder cannot fail
+	fmt.Fprintf(&b, "%s, %s, %d of them verified\n", humanize.Count(len(result.Copies), "copy"), humanize.Bytes(bytes), verified)
 	return b.String()
 }
 
-// times gives the columns of when segments were opened and closed. Extents have
-// neither: their files are made before they are used.
-func times(timed bool, opened, closed string) string {
-	if !timed {
+// timeColumns returns the OPENED and CLOSED cells of a row, or "" if the table has no
+// such columns. Extents have neither time, because their files are created before they
+// are used.
+func timeColumns(hasTimes bool, opened, closed string) string {
+	if !hasTimes {
 		return ""
 	}
 	return opened + "\t" + closed + "\t"
 }
 
 func (a *app) archivePruneCommand() *cobra.Command {
-	var s service.PruneRequest
+	var request service.PruneRequest
 	cmd := &cobra.Command{
 		Use:   "prune TARGET",
-		Short: "Show the copies that no recovery needs any more, and remove them with --apply",
-		Long: `Prune looks at the target afresh, and at the copies that the stores have of it. A
-copy may go when it lies before every range of need: the restart and the media
-recovery point, each data backup that was noted and still counts, a backup queue
-manager that has not replayed, and holds. Retention counts from the oldest of
-these, never from today. Where anything is not known no copy goes.
+		Short: "Show copies that are no longer needed; delete them with --apply",
+		Long: `Query the target and find the copies in the stores that no recovery needs. A
+copy is eligible for deletion if it is older than all of the following:
 
-Without --apply it is a dry run: nothing can change. Copies are removed from
-directories of mqhk's own; what a site's archive keeps it removes itself.`,
+  - the restart and media recovery points
+  - every data backup with an active note
+  - the log that a backup queue manager has not yet replayed
+  - every hold
+
+Retention is counted from the oldest of these, not from today. If any of them
+is unknown, no copy is deleted.
+
+Without --apply this is a dry run. Only copies in directories managed by mqhk
+are deleted; an external archive must expire its own copies.`,
 		Example: `  mqhk archive prune QM1
   mqhk archive prune QM1 --store vault --apply`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return a.archivePrune(cmd.Context(), s, args[0]) },
+		RunE: func(cmd *cobra.Command, args []string) error { return a.archivePrune(cmd.Context(), request, args[0]) },
 	}
-	addEstateFlag(cmd, &s.Source)
-	cmd.Flags().StringVar(&s.Store, "store", "", "only store `NAME`")
-	cmd.Flags().BoolVar(&s.Apply, "apply", false, "remove them; without it nothing changes")
+	addEstateFlag(cmd, &request.Source)
+	cmd.Flags().StringVar(&request.Store, "store", "", "prune only the store `NAME`")
+	cmd.Flags().BoolVar(&request.Apply, "apply", false, "delete the copies (default is a dry run)")
 	return cmd
 }
 
@@ -170,70 +177,87 @@ func (a *app) archivePrune(ctx context.Context, request service.PruneRequest, ta
 	if decisions == nil {
 		return err
 	}
-	return cmp.Or(a.PrintResult(decisions, func() string { return prunedText(decisions, request.Apply) }), err)
+	return cmp.Or(a.PrintResult(decisions, func() string { return formatPruneDecisions(decisions, request.Apply) }), err)
 }
 
-// prunedText gives a line for each copy that goes, and one for each run of copies
-// that stay for the same reason.
-func prunedText(rows []service.PruneDecision, applied bool) string {
+// pruneLabels maps the JSON values of PruneDecision.Outcome to their text labels.
+var pruneLabels = map[string]string{
+	service.PruneKept:     "keep",
+	service.PruneEligible: "eligible",
+	service.PruneRemoved:  "deleted",
+}
+
+// formatPruneDecisions formats one line for each eligible or deleted copy, and one for
+// each range of copies that are kept for the same reason.
+func formatPruneDecisions(rows []service.PruneDecision, applied bool) string {
 	var b strings.Builder
 	if !applied {
 		b.WriteString("dry run: nothing was changed\n")
 	}
-	going, stays := int64(0), 0
+	freedBytes, kept := int64(0), 0
 	for from := 0; from < len(rows); {
 		r, to := rows[from], from+1
 		if r.Outcome == service.PruneKept {
 			for to < len(rows) && rows[to].Outcome == r.Outcome && rows[to].Store == r.Store && rows[to].Why == r.Why {
 				to++
 			}
-			stays += to - from
+			kept += to - from
 		} else {
-			going += r.Bytes
+			freedBytes += r.Bytes
 		}
-		what := r.Segment
+		subject := r.Segment
 		if last := rows[to-1].Segment; to-from > 1 {
-			what = fmt.Sprintf("%d copies, %s .. %s,", to-from, what, last)
+			subject = fmt.Sprintf("%d copies, %s .. %s,", to-from, subject, last)
 		}
-		fmt.Fprintf(&b, "%-9s %s in store %s: %s\n", r.Outcome, report.Printable(what), report.Printable(r.Store), report.Printable(r.Why))
+		fmt.Fprintf(&b, "%-9s %s in store %s: %s\n", cmp.Or(pruneLabels[r.Outcome], r.Outcome), report.Printable(subject), report.Printable(r.Store), report.Printable(r.Why))
 		from = to
 	}
-	fmt.Fprintf(&b, "%s stay, %s go with %s\n", humanize.Count(stays, "copy"), humanize.Count(len(rows)-stays, "copy"), humanize.Bytes(going))
+	verdict := "eligible for deletion"
+	if applied {
+		verdict = "deleted"
+	}
+	fmt.Fprintf(&b, "%s kept, %s %s (%s)\n", humanize.Count(kept, "copy"), humanize.Count(len(rows)-kept, "copy"), verdict, humanize.Bytes(freedBytes))
 	return b.String()
 }
 
 func (a *app) archiveRestoreCommand() *cobra.Command {
-	var r service.RestoreRequest
+	var request service.RestoreRequest
 	cmd := &cobra.Command{
 		Use:   "restore TARGET [SEGMENT]...",
-		Short: "Bring segments back from the stores, and hold them",
-		Long: `Restore brings segments back to the system that they were saved on: those that
-are named, as NAME, LIBRARY/NAME or a range A..B; with --needed all that a
-recovery reads and that is not on the system; or with --for exactly what one
-recovery reads of that: a restart, or a rebuild from media images. It works on a
-queue manager that does not start, too: what is needed is then what earlier runs
-saw. Where another host runs it, or nothing tells that it runs or has ended here,
-nothing is restored. The newest comes first, each from a copy that is verified while it is read.
-What was restored is held until --until. Identical segments that are already on
-the system are skipped. A damaged ledger or a full state disk does not stop a
+		Short: "Restore segments from the stores and place a hold on them",
+		Long: `Restore segments (receivers or extents) to the system that they were saved
+from. Select them in one of three ways:
+
+  SEGMENT...      by NAME, LIBRARY/NAME or a range FIRST..LAST
+  --needed        all missing segments that any recovery needs
+  --for RECOVERY  the missing segments that a restart or a media recovery needs
+
+This also works if the queue manager does not start: the needed segments are
+then determined from earlier runs. Nothing is restored if the queue manager is
+running on another host, or if it cannot be confirmed as running or ended on
+this one.
+
+Segments are restored newest first, and each copy is verified as it is read.
+Identical segments that are already on the system are skipped. Restored segments
+are held until --until. A damaged ledger or a full state disk does not prevent a
 restore, but it is then not recorded and no hold is placed.
 
-Nothing restores by itself: this command is the consent, and needs no --apply.
-With --dry-run it prints the statements and changes nothing.`,
+mqhk never restores automatically, so this command needs no --apply. Use
+--dry-run to print the commands without changing anything.`,
 		Example: `  mqhk archive restore ORDERS --needed --dry-run
   mqhk archive restore ORDERS AMQA000003..AMQA000007
   mqhk archive restore QM1 --for restart`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.archiveRestore(cmd.Context(), r, args[0], args[1:])
+			return a.archiveRestore(cmd.Context(), request, args[0], args[1:])
 		},
 	}
-	addEstateFlag(cmd, &r.Source)
-	cmd.Flags().StringVar(&r.Store, "store", "", "take copies from store `NAME` only")
-	cmd.Flags().BoolVar(&r.Needed, "needed", false, "all that a restart or a rebuild reads and that is not on the system")
-	cmd.Flags().StringVar(&r.For, "for", "", "what a `RECOVERY` reads and is not on the system: restart or media")
-	cmd.Flags().StringVar(&r.Until, "until", "", "`TIME` until which they are held at most, as 7d or 2026-06-04T12:00:00+02:00 (default 7d)")
-	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "print what would be sent, and change nothing")
+	addEstateFlag(cmd, &request.Source)
+	cmd.Flags().StringVar(&request.Store, "store", "", "restore only from the store `NAME`")
+	cmd.Flags().BoolVar(&request.Needed, "needed", false, "restore all missing segments that a restart or a media recovery needs")
+	cmd.Flags().StringVar(&request.For, "for", "", "restore the missing segments that this `RECOVERY` needs: restart or media")
+	cmd.Flags().StringVar(&request.Until, "until", "", "hold the restored segments at most until `TIME`, such as 7d or 2026-06-04T12:00:00+02:00 (default 7d)")
+	cmd.Flags().BoolVar(&request.DryRun, "dry-run", false, "print the commands without changing anything")
 	return cmd
 }
 
@@ -241,19 +265,19 @@ func (a *app) archiveRestore(ctx context.Context, request service.RestoreRequest
 	request.Target, request.Segments = target, segments
 	list, err := a.Service().Restore(ctx, request)
 	if len(list) == 0 && err == nil {
-		return a.PrintResult([]restoredRow{}, func() string { return "all that a recovery reads is on the system\n" })
+		return a.PrintResult([]restoreRow{}, func() string { return "nothing to restore: all segments needed for recovery are on the system\n" })
 	}
-	return cmp.Or(a.showRestored(list), err, restoreStatus(list))
+	return cmp.Or(a.printRestoreResults(list), err, restoreExitError(list))
 }
 
-// restoredRow is a segment as it is shown.
-type restoredRow struct {
+// restoreRow is the result of restoring one segment, in output form.
+type restoreRow struct {
 	Segment    string   `json:"segment"`
-	Last       string   `json:"last,omitempty"` // of several extents that are nowhere
+	Last       string   `json:"last,omitempty"` // end of a range of extents that have no copy
 	Store      string   `json:"store,omitempty"`
 	Opened     string   `json:"opened,omitempty"`
 	SHA256     string   `json:"sha256,omitempty"` // of the copy
-	Path       string   `json:"path,omitempty"`   // of the file that is written
+	Path       string   `json:"path,omitempty"`   // file that is written
 	Outcome    string   `json:"outcome"`
 	Evidence   string   `json:"evidence,omitempty"`
 	Statements []string `json:"statements"`
@@ -261,21 +285,21 @@ type restoredRow struct {
 	name string
 }
 
-func (a *app) showRestored(list []restore.Result) error {
-	rows := make([]restoredRow, len(list))
-	for i, one := range list {
-		rows[i] = restoredRow{
-			Segment: one.Segment.String(), Last: one.Last.Name, Store: one.Copy.Store, Opened: one.Copy.Opened, SHA256: one.Copy.SHA256, Path: one.Path,
-			Outcome: string(one.State), Evidence: one.Evidence, Statements: append([]string{}, one.Statements...), name: one.Name(),
+func (a *app) printRestoreResults(list []restore.Result) error {
+	rows := make([]restoreRow, len(list))
+	for i, result := range list {
+		rows[i] = restoreRow{
+			Segment: result.Segment.String(), Last: result.Last.Name, Store: result.Copy.Store, Opened: result.Copy.Opened, SHA256: result.Copy.SHA256, Path: result.Path,
+			Outcome: string(result.State), Evidence: result.Evidence, Statements: append([]string{}, result.Statements...), name: result.Name(),
 		}
 	}
 	if len(rows) == 0 {
 		return nil
 	}
-	return a.PrintResult(rows, func() string { return restoredText(rows) })
+	return a.PrintResult(rows, func() string { return formatRestoreRows(rows) })
 }
 
-func restoredText(rows []restoredRow) string {
+func formatRestoreRows(rows []restoreRow) string {
 	var b strings.Builder
 	for _, r := range rows {
 		fmt.Fprintf(&b, "%-8s %s", r.Outcome, report.Printable(r.name))
@@ -292,24 +316,25 @@ func restoredText(rows []restoredRow) string {
 		for i, statement := range r.Statements {
 			fmt.Fprintf(&b, "  %s\n", report.Printable(statement))
 			if i == 0 {
-				fmt.Fprintf(&b, "    (the copy in store %s goes into the save file)\n", report.Printable(r.Store))
+				fmt.Fprintf(&b, "    (the copy from store %s is written to the save file)\n", report.Printable(r.Store))
 			}
 		}
 	}
 	return b.String()
 }
 
-// restoreStatus gives the exit status of a restore.
-func restoreStatus(list []restore.Result) error {
-	done, open := false, false
-	for _, one := range list {
-		done = done || one.State == plugins.Done
-		open = open || one.State == plugins.Failed
+// restoreExitError returns the error that sets the exit code of a restore, or nil if no
+// segment failed.
+func restoreExitError(list []restore.Result) error {
+	done, failed := false, false
+	for _, result := range list {
+		done = done || result.State == plugins.Done
+		failed = failed || result.State == plugins.Failed
 	}
 	switch {
-	case open && done:
+	case failed && done:
 		return cliutil.Exit(cliutil.ExitCritical, nil)
-	case open:
+	case failed:
 		return cliutil.Exit(cliutil.ExitFailed, nil)
 	}
 	return nil

@@ -20,7 +20,7 @@ func TestArchiveListShowsWhenCopiesWereMade(t *testing.T) {
 			"STORE QUEUE MANAGER SEGMENT OPENED CLOSED MADE SIZE STATE",
 			" QM1 AMQA000001 2026-05-27-13.59.00.000000 2026-05-27-13.59.00.000000 1970-01-01T00:01:00Z "},
 	} {
-		text := strings.Join(strings.Fields(archiveText(service.CopyList{Copies: []service.Copy{test.entry}})), " ")
+		text := strings.Join(strings.Fields(formatCopies(service.CopyList{Copies: []service.Copy{test.entry}})), " ")
 		if !strings.Contains(text, test.header) || !strings.Contains(text, test.line) {
 			t.Error(text)
 		}
@@ -46,11 +46,11 @@ stays     S0000002.LOG in store vault: damaged
 stays     S0000003.LOG in store vault: needed
 5 copies stay, 2 copies go with 8.0 KiB
 `
-	if got := prunedText(rows, false); got != want {
+	if got := formatPruneDecisions(rows, false); got != want {
 		t.Errorf("got\n%s", got)
 	}
 	rows[4].Store = "other"
-	if got := prunedText(rows[2:5], true); got != "stays     2 copies, S9999999.LOG .. S0000000.LOG, in store vault: needed\nstays     S0000001.LOG in store other: needed\n3 copies stay, 0 copies go with 0 B\n" {
+	if got := formatPruneDecisions(rows[2:5], true); got != "stays     2 copies, S9999999.LOG .. S0000000.LOG, in store vault: needed\nstays     S0000001.LOG in store other: needed\n3 copies stay, 0 copies go with 0 B\n" {
 		t.Errorf("got\n%s", got)
 	}
 }

@@ -24,7 +24,7 @@ import (
 
 // Execute runs one command line and returns the exit code.
 func Execute(build cliutil.Build, args []string, stdout, stderr io.Writer) int {
-	keepInherited()
+	closeInheritedOnExec()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	// SIGPIPE, from a reader such as head, would kill the process during a run and
@@ -49,7 +49,7 @@ type app struct {
 	logLevel  string // --log-level
 	logFormat string // --log-format
 
-	noAnswer bool // help was printed by a command whose exit code 0 means yes
+	printedEligibleHelp bool // set when mqhk eligible prints its help, because its exit code 0 means "yes"
 }
 
 func newApp(build cliutil.Build, stdout, stderr io.Writer) *app {
@@ -75,7 +75,7 @@ func (a *app) finish(err error) int {
 	switch {
 	case err != nil:
 		return a.ReportError(err)
-	case a.noAnswer:
+	case a.printedEligibleHelp:
 		return cliutil.ExitUsage
 	}
 	return 0
@@ -102,7 +102,7 @@ func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:           "mqhk",
 		Version:       cliutil.Version(a.Release),
-		Short:         "Nightly housekeeping of IBM MQ that never removes what a recovery still needs",
+		Short:         "Housekeeping for IBM MQ that never deletes a log needed for recovery",
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          cobra.NoArgs,
@@ -112,45 +112,46 @@ func (a *app) root() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	flags := root.PersistentFlags()
-	flags.StringVar(&a.ConfigPath, "config", "", "`DIR` with policies, targets and stores (default ./mqhk.d, then the user's configuration directory)")
-	flags.StringVar(&a.StateDir, "state", "", "`DIR` of what is known of earlier runs (default the user's own state directory)")
-	flags.StringVar(&a.Format, "format", "text", "`FORMAT` of results: text or json; of plans and runs also markdown or script")
-	flags.StringVar(&a.logLevel, "log-level", "info", "least `LEVEL` of log records: debug, info, warn or error")
-	flags.StringVar(&a.logFormat, "log-format", "tint", "`FORM` of log records: tint for people, json for machines")
-	_ = root.RegisterFlagCompletionFunc("format", formats) // the flag is there
+	flags.StringVar(&a.ConfigPath, "config", "", "configuration `DIR` with policies, targets and stores "+
+		"(default ./mqhk.d, then the user's configuration directory)")
+	flags.StringVar(&a.StateDir, "state", "", "state `DIR` with the ledger of earlier runs (default the user's state directory)")
+	flags.StringVar(&a.Format, "format", "text", "output `FORMAT`: text or json; for plans and runs also markdown or script")
+	flags.StringVar(&a.logLevel, "log-level", "info", "minimum log `LEVEL`: debug, info, warn or error")
+	flags.StringVar(&a.logFormat, "log-format", "tint", "log `FORMAT`: tint (human-readable) or json")
+	_ = root.RegisterFlagCompletionFunc("format", completeFormats) // fails only for an unknown flag
 	root.AddCommand(demo.NewCommand(a.App, a.executeNested), a.planCommand(), a.runCommand(), a.agentCommand(), a.statusCommand(), a.historyCommand(), a.archiveCommand(),
 		a.holdCommand(), a.noteCommand(), a.eligibleCommand(), a.nextCommand(), a.targetCommand(), a.collectorCommand(),
 		a.policyCommand(), plugin.NewCommand(a.App), a.sizeCommand(), sim.NewCommand(a.App), plugin.NewServeCommand(a.App), a.versionCommand())
 	return root
 }
 
-// reported annotates the commands that print reports of plans and runs: they
-// alone know markdown and script.
-const reported = "reported"
+// annotationReport marks the commands that print a report of a plan or run. Only these
+// support the formats markdown and script.
+const annotationReport = "reported"
 
-// formats offers the formats that a command knows.
-func formats(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-	known := []string{"text", "json"}
-	if _, ok := cmd.Annotations[reported]; ok {
-		known = append(known, "markdown", "script")
+// completeFormats is the shell completion function for --format.
+func completeFormats(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+	formats := []string{"text", "json"}
+	if _, ok := cmd.Annotations[annotationReport]; ok {
+		formats = append(formats, "markdown", "script")
 	}
-	return known, cobra.ShellCompDirectiveNoFileComp
+	return formats, cobra.ShellCompDirectiveNoFileComp
 }
 
-// setUpLog makes the logger that the flags ask for. Log records go to
-// standard error; results never do.
+// setUpLog creates the logger from --log-level and --log-format. The log goes to standard
+// error, results to standard output.
 func (a *app) setUpLog() error {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(a.logLevel)); err != nil {
-		return cliutil.Usagef("--log-level %q is none of debug, info, warn, error", a.logLevel)
+		return cliutil.Usagef("invalid --log-level %q: use debug, info, warn or error", a.logLevel)
 	}
 	switch a.logFormat {
 	case "tint":
-		a.Log = slog.New(newTextLog(a.Stderr, level, cliutil.UseColor(a.Stderr)))
+		a.Log = slog.New(newTextHandler(a.Stderr, level, cliutil.UseColor(a.Stderr)))
 	case "json":
 		a.Log = slog.New(slog.NewJSONHandler(a.Stderr, &slog.HandlerOptions{Level: level}))
 	default:
-		return cliutil.Usagef("--log-format %q is none of tint, json", a.logFormat)
+		return cliutil.Usagef("invalid --log-format %q: use tint or json", a.logFormat)
 	}
 	return nil
 }

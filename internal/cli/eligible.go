@@ -13,31 +13,36 @@ import (
 )
 
 func (a *app) eligibleCommand() *cobra.Command {
-	var s service.EligibleRequest
+	var request service.EligibleRequest
 	cmd := &cobra.Command{
 		Use:   "eligible TARGET SEGMENT",
-		Short: "May this one go? Exit 0 yes, 1 no or not known, with the reason",
-		Long: `Eligible looks afresh and says whether one segment (NAME or LIBRARY/NAME) may
-be deleted now under the policies that are named. Where none is they are the
-configuration's own that have a task for the target, and the bundled conservative
-where the configuration has none of its own. It is made for a delete journal
-receiver exit program (docs/eligible.md), and for the script of a site that
-removes log extents itself. Any doubt is a no.`,
+		Short: "Check whether a segment is eligible for deletion",
+		Long: `Query the target and report whether one segment (NAME or LIBRARY/NAME) may be
+deleted now, with the reason. The exit status is 0 for yes, and 1 for no or
+unknown.
+
+Every policy named with --policy must allow the deletion. The default is the
+configuration's policies that have a task for the target, or the bundled policy
+"conservative" if the configuration defines none.
+
+This command is meant for a delete journal receiver exit program, and for
+scripts that delete log extents themselves. See docs/eligible.md.`,
 		Example: `  mqhk eligible ORDERS QMORDERS/AMQA000031
   mqhk eligible QM1 S0000100.LOG`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.eligible(cmd.Context(), s, args[0], args[1])
+			return a.eligible(cmd.Context(), request, args[0], args[1])
 		},
 	}
 	help := cmd.HelpFunc()
 	cmd.SetHelpFunc(func(cmd *cobra.Command, args []string) {
-		a.noAnswer = true // who asks takes exit status 0 for a yes
+		a.printedEligibleHelp = true // callers treat exit code 0 as "yes"
 		help(cmd, args)
 	})
-	cmd.Flags().StringArrayVar(&s.Policies, "policy", nil, "policy by `NAME|FILE` that must allow it; may be given several times (default the configuration's own, else conservative)")
-	addSourceFlags(cmd, &s.Source, "look at the answers recorded in `FILE`")
-	cmd.Flags().DurationVar(&s.MaxAge, "max-age", 0, "no, when the answers are older than this `DURATION` or their age is not known (default any age)")
+	cmd.Flags().StringArrayVar(&request.Policies, "policy", nil, "policy `NAME|FILE` that must allow the deletion; repeatable "+
+		"(default the configuration's policies, else conservative)")
+	addSourceFlags(cmd, &request.Source, "read the target's state from the transcript `FILE`")
+	cmd.Flags().DurationVar(&request.MaxAge, "max-age", 0, "answer no if the observed state is older than `DURATION` or its age is unknown (default no limit)")
 	return cmd
 }
 
@@ -47,7 +52,7 @@ func (a *app) eligible(ctx context.Context, request service.EligibleRequest, tar
 	if err != nil {
 		return err
 	}
-	if err := a.PrintResult(result, func() string { return eligibilityText(result) }); err != nil {
+	if err := a.PrintResult(result, func() string { return formatEligibility(result) }); err != nil {
 		return err
 	}
 	if !result.Eligible {
@@ -56,10 +61,10 @@ func (a *app) eligible(ctx context.Context, request service.EligibleRequest, tar
 	return nil
 }
 
-func eligibilityText(answer run.Eligibility) string {
-	word := "no"
-	if answer.Eligible {
-		word = "yes"
+func formatEligibility(result run.Eligibility) string {
+	verdict := "no"
+	if result.Eligible {
+		verdict = "yes"
 	}
-	return fmt.Sprintf("%s: %s of %s: %s\n", word, report.Printable(answer.Segment), report.Printable(answer.Target), report.Printable(answer.Why))
+	return fmt.Sprintf("%s: %s of %s: %s\n", verdict, report.Printable(result.Segment), report.Printable(result.Target), report.Printable(result.Why))
 }

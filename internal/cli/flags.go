@@ -8,7 +8,7 @@ import (
 
 // addEstateFlag adds --estate, for commands that cannot work on a transcript.
 func addEstateFlag(cmd *cobra.Command, source *service.Source) {
-	cmd.Flags().StringVar(&source.Estate, "estate", "", "the queue managers of the simulated estate in `DIR`")
+	cmd.Flags().StringVar(&source.Estate, "estate", "", "use the simulated queue managers in the estate `DIR`")
 }
 
 // addSourceFlags adds --transcript and --estate.
@@ -20,23 +20,23 @@ func addSourceFlags(cmd *cobra.Command, source *service.Source, transcriptUsage 
 
 // addPolicyFlag adds --policy, with completion of policy names.
 func (a *app) addPolicyFlag(cmd *cobra.Command, names *[]string) {
-	cmd.Flags().StringArrayVar(names, "policy", nil, "policy by `NAME|FILE`; may be given several times (default the configuration's own, else the bundled ones)")
+	cmd.Flags().StringArrayVar(names, "policy", nil, "policy `NAME|FILE`; repeatable (default the configuration's policies, else the bundled ones)")
 	_ = cmd.RegisterFlagCompletionFunc("policy", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 		return a.policyNames(), cobra.ShellCompDirectiveDefault
 	}) // fails only for an unknown flag
 }
 
 func addTargetFlag(cmd *cobra.Command, patterns *[]string) {
-	cmd.Flags().StringArrayVar(patterns, "target", nil, "`PATTERN` platform/name or name of targets; may be given several times (default all)")
+	cmd.Flags().StringArrayVar(patterns, "target", nil, "select targets by `PATTERN`, as name or platform/name; repeatable (default all)")
 }
 
 // addSelectionFlags adds --policy, --target, --transcript and --estate.
 func (a *app) addSelectionFlags(cmd *cobra.Command, selection *service.Selection) {
 	a.addPolicyFlag(cmd, &selection.Policies)
 	addTargetFlag(cmd, &selection.Targets)
-	addSourceFlags(cmd, &selection.Source, "take the answers recorded in `FILE`, without access to any system")
+	addSourceFlags(cmd, &selection.Source, "read the transcript `FILE` instead of connecting to any system")
 }
 
 func addNoLimitFlag(cmd *cobra.Command, selection *service.Selection) {
-	cmd.Flags().BoolVar(&selection.NoRateLimit, "no-limit", false, "save as fast as it goes, whatever rate the stores are given")
+	cmd.Flags().BoolVar(&selection.NoRateLimit, "no-limit", false, "ignore the rate limits of the stores when saving")
 }

@@ -14,14 +14,14 @@ func TestFormats(t *testing.T) {
 		if problem != "" {
 			t.Fatal(words, problem)
 		}
-		if offered, _ := formats(cmd, nil, ""); len(offered) != want {
+		if offered, _ := completeFormats(cmd, nil, ""); len(offered) != want {
 			t.Errorf("%s: %v", words, offered)
 		}
 	}
 }
 
 func TestStatusRejectsInvalidLimits(t *testing.T) {
-	for _, flags := range []watching{{maxAge: "soon", failOn: "never"}, {maxAge: "0s", failOn: "never"}, {failOn: "info"}} {
+	for _, flags := range []statusOptions{{maxAge: "soon", failOn: "never"}, {maxAge: "0s", failOn: "never"}, {failOn: "info"}} {
 		if _, err := flags.limits(); cliutil.ExitCode(err) != cliutil.ExitUsage {
 			t.Errorf("%+v: %v", flags, err)
 		}

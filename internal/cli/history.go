@@ -20,8 +20,8 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// looking is what the flags of history ask for.
-type looking struct {
+// historyOptions holds the flags of mqhk history.
+type historyOptions struct {
 	target  string
 	since   string
 	outcome string
@@ -30,34 +30,34 @@ type looking struct {
 }
 
 func (a *app) historyCommand() *cobra.Command {
-	var h looking
+	var opts historyOptions
 	cmd := &cobra.Command{
 		Use:         "history [RUN]",
-		Annotations: map[string]string{reported: ""},
-		Short:       "The runs that were recorded, or one of them in full",
-		Long: `History lists the runs that the ledger holds, newest first. With the ID of a run
-it shows the report of that run as it was recorded, in any --format.`,
+		Annotations: map[string]string{annotationReport: ""},
+		Short:       "List recorded runs, or show the report of one run",
+		Long: `List the runs in the ledger, newest first. With a run ID, show the recorded
+report of that run, in any --format.`,
 		Example: `  mqhk history --target ORDERS --since 7d
   mqhk history --format json 20260528T000001.114Z-3fa2b1`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
-				return a.historyRun(cmd.Context(), args[0], h.verbose)
+				return a.historyShow(cmd.Context(), args[0], opts.verbose)
 			}
-			return a.historyList(cmd.Context(), h)
+			return a.historyList(cmd.Context(), opts)
 		},
 	}
-	cmd.Flags().StringVar(&h.target, "target", "", "runs on this `TARGET`")
-	cmd.Flags().StringVar(&h.since, "since", "", "runs begun since this `TIME`: 7d ago, or 2026-05-28T00:00:00+02:00")
-	cmd.Flags().StringVar(&h.outcome, "outcome", "", "runs that ended with this `OUTCOME`")
-	cmd.Flags().IntVar(&h.limit, "limit", 20, "the newest `NUMBER` of runs; 0: all")
-	cmd.Flags().BoolVarP(&h.verbose, "verbose", "v", false, "of one run: a line for each segment")
+	cmd.Flags().StringVar(&opts.target, "target", "", "list only runs on `TARGET`")
+	cmd.Flags().StringVar(&opts.since, "since", "", "list only runs started since `TIME`, such as 7d (ago) or 2026-05-28T00:00:00+02:00")
+	cmd.Flags().StringVar(&opts.outcome, "outcome", "", "list only runs with this `OUTCOME`")
+	cmd.Flags().IntVar(&opts.limit, "limit", 20, "maximum `NUMBER` of runs to list, or 0 for all")
+	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "with a run ID, print one line per segment")
 	cmd.AddCommand(a.historyVerifyCommand(), a.historyAcceptCommand())
 	return cmd
 }
 
-// historyRun shows the record of one run.
-func (a *app) historyRun(ctx context.Context, id string, verbose bool) error {
+// historyShow prints the report of one recorded run.
+func (a *app) historyShow(ctx context.Context, id string, verbose bool) error {
 	format, err := a.ReportFormat()
 	if err != nil {
 		return err
@@ -67,13 +67,13 @@ func (a *app) historyRun(ctx context.Context, id string, verbose bool) error {
 		return err
 	}
 	if record.Run.Mode == service.RestoreMode && format == report.Text {
-		return a.Print(restoredReport(record))
+		return a.Print(formatRestoreRecord(record))
 	}
 	return a.WriteReport(record, format, verbose)
 }
 
-func (a *app) historyList(ctx context.Context, h looking) error {
-	filter, err := h.filter(time.Now())
+func (a *app) historyList(ctx context.Context, opts historyOptions) error {
+	filter, err := opts.filter(time.Now())
 	if err != nil {
 		return err
 	}
@@ -83,17 +83,17 @@ func (a *app) historyList(ctx context.Context, h looking) error {
 	}
 	return a.PrintResult(history, func() string {
 		if history.NoLedger {
-			return fmt.Sprintf("there is no ledger in %s: no run is recorded\n", report.Printable(history.Ledger))
+			return fmt.Sprintf("no runs recorded: there is no ledger in %s\n", report.Printable(history.Ledger))
 		}
-		return historyText(history.Runs)
+		return formatHistory(history.Runs)
 	})
 }
 
-// filter says which runs the flags ask for.
-func (h looking) filter(now time.Time) (ledger.Filter, error) {
+// filter converts the flags to a ledger filter.
+func (h historyOptions) filter(now time.Time) (ledger.Filter, error) {
 	f := ledger.Filter{Target: h.target, Outcome: h.outcome, Limit: h.limit}
 	if h.limit < 0 {
-		return f, cliutil.Usagef("--limit %d is less than 0", h.limit)
+		return f, cliutil.Usagef("invalid --limit %d: must not be negative", h.limit)
 	}
 	if h.since == "" {
 		return f, nil
@@ -104,48 +104,48 @@ func (h looking) filter(now time.Time) (ledger.Filter, error) {
 	}
 	var err error
 	if f.Since, err = time.Parse(time.RFC3339, h.since); err != nil {
-		return f, cliutil.Usagef("--since %q: write it as 7d, 36h or 2026-05-28T00:00:00+02:00", h.since)
+		return f, cliutil.Usagef("invalid --since %q: use a form such as 7d, 36h or 2026-05-28T00:00:00+02:00", h.since)
 	}
 	return f, nil
 }
 
-// historyText gives a line for each run, below a header.
-func historyText(runs []service.RunSummary) string {
+// formatHistory formats a table with one row per run.
+func formatHistory(runs []service.RunSummary) string {
 	if len(runs) == 0 {
-		return "no run is recorded that fits\n"
+		return "no matching runs\n"
 	}
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "RUN\tMODE\tOUTCOME\tTOOK\tTARGETS\tPOLICIES: WHAT CAME OF IT")
+	fmt.Fprintln(w, "RUN\tMODE\tOUTCOME\tDURATION\tTARGETS\tPOLICIES: RESULT")
 	for _, r := range runs {
-		took := "-"
+		duration := "-"
 		if !r.Finished.IsZero() {
-			took = r.Finished.Sub(r.Started).Round(time.Second).String()
+			duration = r.Finished.Sub(r.Started).Round(time.Second).String()
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", report.Printable(r.ID), report.Printable(r.Mode), report.Printable(r.Outcome), took,
-			report.Printable(cmp.Or(strings.Join(r.Targets, ","), "-")), historyWhat(r))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", report.Printable(r.ID), report.Printable(r.Mode), report.Printable(r.Outcome), duration,
+			report.Printable(cmp.Or(strings.Join(r.Targets, ","), "-")), formatRunResult(r))
 	}
-	_ = w.Flush() // into memory
+	_ = w.Flush() // writes to a strings.Builder cannot fail
 	return b.String()
 }
 
-// historyWhat says in short what a run decided, or did.
-func historyWhat(r service.RunSummary) string {
+// formatRunResult formats the last column of the history table.
+func formatRunResult(r service.RunSummary) string {
 	policies := report.Printable(cmp.Or(strings.Join(r.Policies, ","), "-"))
 	switch {
 	case r.Restored != nil:
-		return "restore: " + restoreCountsText(r.Restored)
+		return "restore: " + formatRestoreCounts(r.Restored)
 	case r.Mode == service.RestoreMode:
 		return "restore: -"
 	case r.Finished.IsZero():
 		return policies + ": -"
 	case r.Done != nil:
-		return policies + ": " + deedsText(*r.Done, r.Totals)
+		return policies + ": " + formatApplyCounts(*r.Done, r.Totals)
 	}
-	return policies + ": " + historyCounts(r.Totals)
+	return policies + ": " + formatPlanCounts(r.Totals)
 }
 
-func restoreCountsText(r *service.RestoreCounts) string {
+func formatRestoreCounts(r *service.RestoreCounts) string {
 	text := humanize.Count(r.Done, r.Noun)
 	if r.Failed > 0 {
 		text += fmt.Sprintf(", %d FAILED", r.Failed)
@@ -156,14 +156,14 @@ func restoreCountsText(r *service.RestoreCounts) string {
 	return text
 }
 
-// deedsText says what an apply did of what it planned.
-func deedsText(d agent.RunSummary, t record.Totals) string {
-	text := fmt.Sprintf("%d deleted of %d", d.Deleted, d.Deletes)
-	if d.Saved > 0 || t.Archive > 0 {
-		text += fmt.Sprintf(", %d saved", d.Saved)
+// formatApplyCounts summarizes what an apply did compared with its plan.
+func formatApplyCounts(summary agent.RunSummary, t record.Totals) string {
+	text := fmt.Sprintf("%d of %d deleted", summary.Deleted, summary.Deletes)
+	if summary.Saved > 0 || t.Archive > 0 {
+		text += fmt.Sprintf(", %d saved", summary.Saved)
 	}
-	if d.Freed > 0 {
-		text += fmt.Sprintf(", %s freed", humanize.Bytes(d.Freed))
+	if summary.Freed > 0 {
+		text += fmt.Sprintf(", %s freed", humanize.Bytes(summary.Freed))
 	}
 	if t.Hold > 0 {
 		text += fmt.Sprintf(", %d held", t.Hold)
@@ -174,11 +174,11 @@ func deedsText(d agent.RunSummary, t record.Totals) string {
 	return text
 }
 
-// historyCounts says in short what a plan decided.
-func historyCounts(t record.Totals) string {
-	text := fmt.Sprintf("%d of %d may go, %d held", t.Delete, t.Segments, t.Hold)
+// formatPlanCounts summarizes the decisions of a plan.
+func formatPlanCounts(t record.Totals) string {
+	text := fmt.Sprintf("%d of %d eligible for deletion, %d held", t.Delete, t.Segments, t.Hold)
 	if t.Waiting > 0 {
-		text += fmt.Sprintf(", %d WAIT FOR A STORE", t.Waiting)
+		text += fmt.Sprintf(", %d WAITING FOR A STORE", t.Waiting)
 	}
 	if t.Archive > 0 {
 		text += fmt.Sprintf(", %d to save", t.Archive)
@@ -189,12 +189,12 @@ func historyCounts(t record.Totals) string {
 	return text
 }
 
-// restoredReport shows the record of a restore. It decided nothing about what
-// is kept, so a report of a plan would be a page of what is not known.
-func restoredReport(rec record.Record) string {
+// formatRestoreRecord formats the record of a restore. A restore makes no retention
+// decisions, so the usual report would show mostly unknown values.
+func formatRestoreRecord(rec record.Record) string {
 	var b strings.Builder
 	for _, t := range rec.Targets {
-		fmt.Fprintf(&b, "RESTORE on %s: %s\n", report.Printable(t.Name), restoreCountsText(service.CountRestored(t)))
+		fmt.Fprintf(&b, "RESTORE on %s: %s\n", report.Printable(t.Name), formatRestoreCounts(service.CountRestored(t)))
 		for _, a := range t.Actions {
 			fmt.Fprintf(&b, "  %-8s %s", report.Printable(a.Outcome), report.Printable(a.Object))
 			if a.Evidence != "" {
@@ -203,14 +203,14 @@ func restoredReport(rec record.Record) string {
 			b.WriteByte('\n')
 		}
 		if t.Error != "" {
-			fmt.Fprintf(&b, "  broken off: %s\n", report.Printable(t.Error))
+			fmt.Fprintf(&b, "  aborted: %s\n", report.Printable(t.Error))
 		}
 	}
 	reason := ""
 	if len(rec.Targets) > 0 && len(rec.Targets[0].Actions) > 0 {
 		reason = ", " + report.Printable(rec.Targets[0].Actions[0].Reason)
 	}
-	fmt.Fprintf(&b, "run %s%s, %s\n  begun %s, ended %s on %s\n", report.Printable(rec.Run.ID), reason, report.Printable(rec.Run.Outcome),
+	fmt.Fprintf(&b, "run %s%s, %s\n  started %s, finished %s on %s\n", report.Printable(rec.Run.ID), reason, report.Printable(rec.Run.Outcome),
 		report.Printable(rec.Run.Started), report.Printable(cmp.Or(rec.Run.Finished, "-")), report.Printable(rec.Run.Host))
 	return b.String()
 }
@@ -218,10 +218,10 @@ func restoredReport(rec record.Record) string {
 func (a *app) historyVerifyCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "verify",
-		Short: "Check that nobody changed the ledger",
-		Long: `Verify reads the whole ledger and names the first record that is not as mqhk
-wrote it. It prints the head: how many records there are, and the sum over all
-of them. Keep it elsewhere, and compare it the next time.`,
+		Short: "Verify the integrity of the ledger",
+		Long: `Read the whole ledger and report the first record that was modified or damaged.
+On success, print the head: the number of records and the hash over all of them.
+Store the head on another system and compare it next time.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			head, err := a.Service().VerifyLedger(cmd.Context())
@@ -229,7 +229,7 @@ of them. Keep it elsewhere, and compare it the next time.`,
 				return err
 			}
 			return a.PrintResult(head, func() string {
-				return fmt.Sprintf("the ledger is as it was written: %d records, head %s\n", head.Rows, head.Sum)
+				return fmt.Sprintf("the ledger is intact: %d records, head %s\n", head.Rows, head.Sum)
 			})
 		},
 	}
@@ -239,16 +239,18 @@ func (a *app) historyAcceptCommand() *cobra.Command {
 	var reason string
 	cmd := &cobra.Command{
 		Use:   "accept",
-		Short: "Take the ledger as it is now, after it was lost, moved or put back from a copy",
-		Long: `Accept is a person's word that this ledger counts from now on, whatever was
-noted as its end before (ledger-broken), and whoever saved what the stores hold
-(ledger-empty). Look at holds and notes first: newer ones may be missing. Where
-there is nothing to accept, nothing is written.`,
+		Short: "Accept the current ledger after it was lost, moved or restored",
+		Long: `Confirm that the current ledger is the valid one from now on, even if it does
+not end at the last recorded head (finding ledger-broken) or has no record of the
+copies in the stores (finding ledger-empty).
+
+Check the holds and notes first: recent ones may be missing. If there is nothing
+to accept, the ledger is not changed.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.historyAccept(cmd.Context(), reason) },
 	}
-	cmd.Flags().StringVar(&reason, "reason", "", "why, in a few words; it stays in the ledger")
-	_ = cmd.MarkFlagRequired("reason") // the flag is there
+	cmd.Flags().StringVar(&reason, "reason", "", "reason for accepting, recorded in the ledger")
+	_ = cmd.MarkFlagRequired("reason") // fails only for an unknown flag
 	return cmd
 }
 
@@ -257,9 +259,9 @@ func (a *app) historyAccept(ctx context.Context, reason string) error {
 	if err != nil {
 		return err
 	}
-	text := "there is nothing to accept: the ledger is as it was written"
+	text := "nothing to accept: the ledger is intact"
 	if result.Accepted {
-		text = "the ledger is accepted as it is now"
+		text = "the current ledger is accepted"
 	}
-	return a.PrintResult(result, func() string { return text + "\n" + receiptText(service.Receipt{Ledger: result.Ledger}) })
+	return a.PrintResult(result, func() string { return text + "\n" + formatReceipt(service.Receipt{Ledger: result.Ledger}) })
 }

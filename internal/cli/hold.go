@@ -15,26 +15,25 @@ import (
 )
 
 func (a *app) holdCommand() *cobra.Command {
-	var h service.HoldRequest
+	var request service.HoldRequest
 	cmd := &cobra.Command{
 		Use:   "hold TARGET",
-		Short: "Keep everything of a target, or its log from one segment on",
-		Long: `Hold keeps all segments of a target, whatever a policy says, until it is lifted
-or its time is over: a support case, a migration, a recovery under way. With
---segment it keeps the log from that segment on. Times are those of the target's
-own clock.`,
+		Short: "Block deletion of a target's log, or of part of it",
+		Long: `Keep all segments of a target, regardless of policy, until the hold is lifted or
+expires. Use it during a support case, a migration or a recovery. With --segment,
+keep that segment and all later ones. Times refer to the target's clock.`,
 		Example: `  mqhk hold ORDERS --reason 'case 4711'
   mqhk hold ORDERS --segment QMORDERS/AMQA000007 --until 7d --reason 'migration'
   mqhk hold QM1 --segment S0000123.LOG --reason 'case 4712'
   mqhk hold lift 12`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return a.hold(cmd.Context(), h, args[0]) },
+		RunE: func(cmd *cobra.Command, args []string) error { return a.hold(cmd.Context(), request, args[0]) },
 	}
-	addSourceFlags(cmd, &h.Source, "look up the target in the transcript `FILE`")
-	cmd.Flags().StringVar(&h.Segment, "segment", "", "hold the log from this segment on, `NAME` or LIBRARY/NAME (default all of it)")
-	cmd.Flags().StringVar(&h.Until, "until", "", "`TIME` at which it ends, as 7d or 2026-06-04T12:00:00+02:00 (default when it is lifted)")
-	cmd.Flags().StringVar(&h.Reason, "reason", "", "why, in a few words; reports show it")
-	_ = cmd.MarkFlagRequired("reason") // the flag is there
+	addSourceFlags(cmd, &request.Source, "look up the target in the transcript `FILE`")
+	cmd.Flags().StringVar(&request.Segment, "segment", "", "hold the log from this segment onwards, as `NAME` or LIBRARY/NAME (default the whole log)")
+	cmd.Flags().StringVar(&request.Until, "until", "", "expiry `TIME`, such as 7d or 2026-06-04T12:00:00+02:00 (default until lifted)")
+	cmd.Flags().StringVar(&request.Reason, "reason", "", "reason for the hold, shown in reports")
+	_ = cmd.MarkFlagRequired("reason") // fails only for an unknown flag
 	cmd.AddCommand(a.holdListCommand(), a.holdLiftCommand())
 	return cmd
 }
@@ -45,11 +44,11 @@ func (a *app) hold(ctx context.Context, request service.HoldRequest, target stri
 	if err != nil {
 		return err
 	}
-	return a.PrintResult(added, func() string { return "held: " + holdText(added.Hold) + receiptText(added.Receipt) })
+	return a.PrintResult(added, func() string { return "held: " + formatHold(added.Hold) + formatReceipt(added.Receipt) })
 }
 
 func (a *app) holdListCommand() *cobra.Command {
-	return a.listCommand("List holds that were not lifted", a.holdList)
+	return a.listCommand("List holds that have not been lifted", a.holdList)
 }
 
 // listCommand returns the list subcommand of hold and note.
@@ -72,11 +71,11 @@ func (a *app) holdList(ctx context.Context, source service.Source, patterns []st
 	}
 	return a.PrintResult(holds, func() string {
 		if len(holds) == 0 {
-			return "nothing is held\n"
+			return "no holds\n"
 		}
 		var b strings.Builder
 		for _, h := range holds {
-			b.WriteString(holdText(h))
+			b.WriteString(formatHold(h))
 		}
 		return b.String()
 	})
@@ -85,44 +84,44 @@ func (a *app) holdList(ctx context.Context, source service.Source, patterns []st
 func (a *app) holdLiftCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "lift ID",
-		Short: "End a hold",
+		Short: "Lift a hold",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[0], 10, 64)
 			if err != nil {
-				return cliutil.Usagef("%q is not the number of a hold: mqhk hold list shows them", args[0])
+				return cliutil.Usagef("invalid hold ID %q; see mqhk hold list", args[0])
 			}
 			lifted, err := a.Service().LiftHold(cmd.Context(), id)
 			if err != nil {
 				return err
 			}
 			return a.PrintResult(lifted, func() string {
-				return fmt.Sprintf("hold %d is lifted\n", id) + receiptText(service.Receipt{Ledger: lifted.Ledger})
+				return fmt.Sprintf("hold %d lifted\n", id) + formatReceipt(service.Receipt{Ledger: lifted.Ledger})
 			})
 		},
 	}
 }
 
-func holdText(h service.Hold) string {
-	what := "all"
+func formatHold(h service.Hold) string {
+	scope := "all"
 	if h.Segment != "" {
-		what = "from " + segmentName(h.Library, h.Segment) + " on"
+		scope = "from " + segmentName(h.Library, h.Segment) + " onwards"
 	}
-	until := "until it is lifted"
+	until := "until lifted"
 	switch {
 	case !h.Active:
-		until = "over since " + h.Until.Format(time.RFC3339)
+		until = "expired " + h.Until.Format(time.RFC3339)
 	case !h.Until.IsZero():
 		until = "until " + h.Until.Format(time.RFC3339)
 	}
 	if h.Active && h.UntilStart {
 		until += " or the next clean start"
 	}
-	return fmt.Sprintf("%d  %s  %s, %s: %s (%s, %s)\n", h.ID, report.Printable(h.Target), report.Printable(what), until,
+	return fmt.Sprintf("%d  %s  %s, %s: %s (%s, %s)\n", h.ID, report.Printable(h.Target), report.Printable(scope), until,
 		report.Printable(h.Reason), report.Printable(h.By), h.Since.Format(time.RFC3339))
 }
 
-// segmentName writes LIBRARY/NAME, or NAME where there is no library.
+// segmentName returns LIBRARY/NAME, or NAME if library is empty.
 func segmentName(library, name string) string {
 	if library == "" {
 		return name
@@ -130,11 +129,11 @@ func segmentName(library, name string) string {
 	return library + "/" + name
 }
 
-// receiptText formats the lines that follow a recorded hold or note.
-func receiptText(e service.Receipt) string {
+// formatReceipt formats the lines that follow a recorded hold or note.
+func formatReceipt(receipt service.Receipt) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "  in the ledger in %s\n", report.Printable(e.Ledger))
-	for _, w := range e.Warnings {
+	fmt.Fprintf(&b, "  recorded in the ledger in %s\n", report.Printable(receipt.Ledger))
+	for _, w := range receipt.Warnings {
 		fmt.Fprintf(&b, "  warning: %s\n", report.Printable(w))
 	}
 	return b.String()

@@ -15,78 +15,76 @@ import (
 	"github.com/mqhk/mqhk/agent/report"
 )
 
-// harmless is a log handler for people, before one that writes to a terminal:
-// what comes from systems and plugins is shown as a report shows it, so that
-// nothing of it acts and nothing is lost. The writer alone would drop what it
-// takes for an escape sequence, text behind it included, and in colour let it
-// through.
-type harmless struct{ slog.Handler }
+// escapingHandler escapes control characters in log records, as reports do, so that text
+// from targets and plugins cannot control the terminal and is logged in full. On its own,
+// tint drops anything that looks like an escape sequence, along with the text after it,
+// and in colour mode passes it through.
+type escapingHandler struct{ slog.Handler }
 
-// newTextLog makes the log handler for people.
-func newTextLog(w io.Writer, level slog.Level, colour bool) slog.Handler {
-	return harmless{tint.NewTextHandler(w, &tint.Options{Level: level, TimeFormat: time.TimeOnly, NoColor: !colour})}
+// newTextHandler returns the handler for human-readable logs.
+func newTextHandler(w io.Writer, level slog.Level, colour bool) slog.Handler {
+	return escapingHandler{tint.NewTextHandler(w, &tint.Options{Level: level, TimeFormat: time.TimeOnly, NoColor: !colour})}
 }
 
-// Handle hands on a record in which nothing acts.
-func (h harmless) Handle(ctx context.Context, r slog.Record) error {
-	clean := slog.NewRecord(r.Time, r.Level, harmlessText(r.Message), r.PC)
+// Handle implements [slog.Handler].
+func (h escapingHandler) Handle(ctx context.Context, r slog.Record) error {
+	escaped := slog.NewRecord(r.Time, r.Level, escapeText(r.Message), r.PC)
 	r.Attrs(func(a slog.Attr) bool {
-		clean.AddAttrs(harmlessAttr(a))
+		escaped.AddAttrs(escapeAttr(a))
 		return true
 	})
-	return h.Handler.Handle(ctx, clean)
+	return h.Handler.Handle(ctx, escaped)
 }
 
-// WithAttrs is a handler with attributes, cleaned once.
-func (h harmless) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return harmless{h.Handler.WithAttrs(harmlessAttrs(attrs))}
+// WithAttrs implements [slog.Handler].
+func (h escapingHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return escapingHandler{h.Handler.WithAttrs(escapeAttrs(attrs))}
 }
 
-// WithGroup is a handler of a group.
-func (h harmless) WithGroup(name string) slog.Handler {
-	return harmless{h.Handler.WithGroup(harmlessText(name))}
+// WithGroup implements [slog.Handler].
+func (h escapingHandler) WithGroup(name string) slog.Handler {
+	return escapingHandler{h.Handler.WithGroup(escapeText(name))}
 }
 
-func harmlessAttrs(attrs []slog.Attr) []slog.Attr {
-	clean := make([]slog.Attr, len(attrs))
+func escapeAttrs(attrs []slog.Attr) []slog.Attr {
+	escaped := make([]slog.Attr, len(attrs))
 	for i, a := range attrs {
-		clean[i] = harmlessAttr(a)
+		escaped[i] = escapeAttr(a)
 	}
-	return clean
+	return escaped
 }
 
-func harmlessAttr(a slog.Attr) slog.Attr {
+func escapeAttr(a slog.Attr) slog.Attr {
 	value := a.Value.Resolve()
 	switch value.Kind() {
 	case slog.KindString:
-		value = slog.StringValue(harmlessText(value.String()))
+		value = slog.StringValue(escapeText(value.String()))
 	case slog.KindGroup:
-		value = slog.GroupValue(harmlessAttrs(value.Group())...)
+		value = slog.GroupValue(escapeAttrs(value.Group())...)
 	case slog.KindAny:
-		value = harmlessAny(value.Any())
+		value = escapeAny(value.Any())
 	}
-	return slog.Attr{Key: harmlessText(a.Key), Value: value}
+	return slog.Attr{Key: escapeText(a.Key), Value: value}
 }
 
-// harmlessAny gives what is no plain value as the writer would show it. An
-// error stays one, since it has a colour of its own.
-func harmlessAny(v any) slog.Value {
+// escapeAny formats v as tint would and escapes the result. An error stays an error,
+// because tint gives errors their own colour.
+func escapeAny(v any) slog.Value {
 	switch v := v.(type) {
 	case nil:
 		return slog.AnyValue(nil)
 	case error:
-		return slog.AnyValue(errors.New(harmlessText(fmt.Sprint(v)))) // Sprint survives a nil pointer
+		return slog.AnyValue(errors.New(escapeText(fmt.Sprint(v)))) // Sprint handles a nil pointer
 	case encoding.TextMarshaler:
 		if text, err := v.MarshalText(); err == nil {
-			return slog.StringValue(harmlessText(string(text)))
+			return slog.StringValue(escapeText(string(text)))
 		}
 	}
-	return slog.StringValue(harmlessText(fmt.Sprintf("%+v", v)))
+	return slog.StringValue(escapeText(fmt.Sprintf("%+v", v)))
 }
 
-// harmlessText writes the escape character in another way than a report does:
-// tint makes the four characters \x1b of a quoted text an escape again where
-// it writes in colour.
-func harmlessText(text string) string {
+// escapeText escapes control characters. Unlike a report it writes ESC as \u001b, because
+// in colour mode tint turns \x1b in a quoted string back into ESC.
+func escapeText(text string) string {
 	return strings.ReplaceAll(report.EscapeLines(text), `\x1b`, `\u001b`)
 }

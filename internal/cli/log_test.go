@@ -38,7 +38,7 @@ func TestLogTextIsHarmless(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			for _, colour := range []bool{false, true} {
 				var out bytes.Buffer
-				test.do(slog.New(newTextLog(&out, slog.LevelInfo, colour)))
+				test.do(slog.New(newTextHandler(&out, slog.LevelInfo, colour)))
 				line := out.String()
 				if colour {
 					for _, own := range []string{"\x1b[0m", "\x1b[2m", "\x1b[22m", "\x1b[92m", "\x1b[2;91m", "\x1b[91m"} {

@@ -15,7 +15,7 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
-// noteKind is a kind of note with what it tells mqhk.
+// noteKind is a kind of note with the help text of its subcommand.
 type noteKind struct {
 	kind        ledger.NoteKind
 	short, long string
@@ -23,59 +23,66 @@ type noteKind struct {
 
 func noteKinds() []noteKind {
 	return []noteKind{
-		{ledger.DataBackup, "The queue manager's data was backed up; the log is needed from that mark on", backupHelp},
-		{ledger.PageSetBackup, "Page sets were backed up (z/OS); the log is needed from that mark on", pageSetHelp},
-		{ledger.Saved, "The site saved a segment", ""},
-		{ledger.Shipped, "A segment, or a recovery set of z/OS, was sent to another site", shippedHelp},
-		{ledger.Replayed, "Another site has worked through the log up to that mark", replayedHelp},
+		{ledger.DataBackup, "Record a backup of the queue manager's data and keep the log that it needs", backupHelp},
+		{ledger.PageSetBackup, "Record a page set backup (z/OS) and keep the log that it needs", pageSetHelp},
+		{ledger.Saved, "Record that a segment was saved outside mqhk", ""},
+		{ledger.Shipped, "Record that a segment or a z/OS recovery set was sent to another site", shippedHelp},
+		{ledger.Replayed, "Record how far another site has replayed the log", replayedHelp},
 	}
 }
 
 const (
-	backupHelp = `Data-backup says that the data of a queue manager was backed up. From the mark of
-that moment on the log is kept, on the system or in a store, until mqhk note end
-says that the backup is not kept any longer.
+	backupHelp = `Record that the data of a queue manager was backed up. The log is kept from the
+position of the backup onwards, on the system or in a store, until you end the
+note with "mqhk note end".
 
-It must have been made while the queue manager was stopped, or by a snapshot that
-is atomic over its data and its log: a copy of the files of a running queue manager
-is no backup.
+The backup must be made while the queue manager is stopped, or as an atomic
+snapshot of both data and log. A copy of the files of a running queue manager is
+not a usable backup.
 
-On Multiplatforms the mark is taken afresh where none is given: the older of RECLOG
-and MEDIALOG. Then say it before the snapshot is made, or while the queue manager
-is still stopped: the points only move forward, and an older mark keeps more.`
-	replayedHelp = `Replayed says that a backup queue manager, or another site, has worked through the
-log up to and including a segment. What is newer stays until the next such note.
+On Multiplatforms the default position is the older of the current RECLOG and
+MEDIALOG. In that case, add the note before taking the snapshot, or while the
+queue manager is still stopped: these points only move forward, so an earlier
+position is safe and a later one is not.`
 
-TEXT says which site it is: notes with different texts are of different sites. Of
-each the newest counts, and the log is kept for the one that is furthest behind.
-Notes without a text are of one site. A site that is given up keeps the log until
-its note is ended (mqhk note end).`
+	replayedHelp = `Record that a backup queue manager or another site has replayed the log up to and
+including a segment. Later segments are kept until the next such note.
 
-	pageSetHelp = `Pageset-backup says that the page sets of a queue manager on z/OS were copied while
-it ran. From the mark of that moment on its archive logs are kept, until mqhk note
-end says that the copy is not kept any longer.
+TEXT identifies the site: notes with the same text, or without text, belong to
+one site. The newest note of each site applies, and the log is kept for the site
+that is furthest behind. If you decommission a site, end its note with
+"mqhk note end"; until then its log is kept.`
 
-Of a sharing group a note is made of every member, or of --member alone. Its mark is
-the oldest RBA that DISPLAY USAGE TYPE(DATASET) shows of the member: the restart RBA,
-that with offline page sets, the one for page set recovery and that of the oldest
-unit of work. They are taken from the group, or from the answers in --transcript:
-then let that job run before the page sets are copied. The values only move forward,
-and an older one keeps more; today's would keep too little. By hand: --member QMA1
---position 0000002FC0007000.
+	pageSetHelp = `Record that the page sets of a running z/OS queue manager were backed up. Its
+archive logs are kept from the position of the backup onwards, until you end the
+note with "mqhk note end".
+
+For a queue-sharing group, a note is added for every member, or only for --member.
+Its position is the oldest of the RBAs that DISPLAY USAGE TYPE(DATASET) shows: the
+restart RBA, the restart RBA including offline page sets, the page set recovery
+RBA and the RBA of the oldest unit of work.
+
+The RBAs are read from the group or from --transcript. Run the job that writes
+the transcript before the page sets are copied: RBAs only move forward, so
+earlier values are safe and later ones would keep too little log. To give the RBA
+yourself, use for example --member QMA1 --position 0000002FC0007000.
 
 A stopped member is skipped; its earlier notes still apply. A stand-alone queue
-manager is noted in the same way, or by hand with --position.`
-	shippedHelp = `Shipped says that a log piece was sent to another site. Of a sharing group it says
-that a recovery set was: page set copies, structure backups, the rows of STRBACKUP
-and the archive logs since. From its marks on the archive logs of every member are
-kept. Its marks are those of the newest page set backup that is noted, with which
-the set began: so note it before the next one.`
+manager is noted in the same way, or manually with --position.`
+
+	shippedHelp = `Record that a log segment was sent to another site.
+
+For a queue-sharing group, record that a recovery set was sent: page set backups,
+structure backups, the STRBACKUP rows and the archive logs written since. The set
+starts at the positions of the newest page set backup note, and each member's
+archive logs are kept from there onwards. Therefore add this note before you
+record the next page set backup.`
 )
 
 func (a *app) noteCommand() *cobra.Command {
-	cmd := cliutil.Group("note", "What the site's own jobs did")
-	cmd.Long = `Note records what backups and other jobs of the site did with a target's log,
-with the marks of that moment: call it at the end of such a job.`
+	cmd := cliutil.Group("note", "Record backups and other external events that affect log retention")
+	cmd.Long = `Record in the ledger what your backups and other jobs did with a target's log,
+together with the log position at that time. Call it at the end of such a job.`
 	for _, k := range noteKinds() {
 		cmd.AddCommand(a.noteKindCommand(k))
 	}
@@ -84,25 +91,25 @@ with the marks of that moment: call it at the end of such a job.`
 }
 
 func (a *app) noteKindCommand(k noteKind) *cobra.Command {
-	n := service.NoteRequest{Kind: k.kind}
+	request := service.NoteRequest{Kind: k.kind}
 	cmd := &cobra.Command{
 		Use:   string(k.kind) + " TARGET [TEXT]",
 		Short: k.short,
 		Long:  k.long,
 		Args:  cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			n.Target, n.Text = args[0], strings.Join(args[1:], " ")
-			return a.note(cmd.Context(), n)
+			request.Target, request.Text = args[0], strings.Join(args[1:], " ")
+			return a.note(cmd.Context(), request)
 		},
 	}
-	addEstateFlag(cmd, &n.Source)
+	addEstateFlag(cmd, &request.Source)
 	if k.kind == ledger.PageSetBackup || k.kind == ledger.Shipped { // noted for each member of a group
-		cmd.Flags().StringVar(&n.Transcript, "transcript", "", "take the RBAs from the answers in `FILE`")
-		cmd.Flags().StringVar(&n.Member, "member", "", "of a sharing group: of this `MEMBER` alone")
+		cmd.Flags().StringVar(&request.Transcript, "transcript", "", "read the RBAs from the transcript `FILE`")
+		cmd.Flags().StringVar(&request.Member, "member", "", "add the note only for this `MEMBER` of a queue-sharing group")
 		cmd.MarkFlagsMutuallyExclusive("transcript", "estate")
 	}
-	cmd.Flags().StringVar(&n.Segment, "segment", "", "the segment, as `NAME` or LIBRARY/NAME")
-	cmd.Flags().StringVar(&n.Position, "position", "", "the `POSITION` in the log, as the platform gives it")
+	cmd.Flags().StringVar(&request.Segment, "segment", "", "the segment, as `NAME` or LIBRARY/NAME")
+	cmd.Flags().StringVar(&request.Position, "position", "", "log `POSITION`, in the platform's format")
 	return cmd
 }
 
@@ -121,18 +128,18 @@ func (a *app) note(ctx context.Context, request service.NoteRequest) error {
 	return a.PrintResult(value, func() string {
 		var b strings.Builder
 		for _, note := range added.Notes {
-			b.WriteString("noted: " + noteText(note))
+			b.WriteString("noted: " + formatNote(note))
 		}
-		return b.String() + receiptText(added.Receipt)
+		return b.String() + formatReceipt(added.Receipt)
 	})
 }
 
 func (a *app) noteListCommand() *cobra.Command {
 	var all bool
-	cmd := a.listCommand("List notes that count", func(ctx context.Context, source service.Source, patterns []string) error {
+	cmd := a.listCommand("List active notes", func(ctx context.Context, source service.Source, patterns []string) error {
 		return a.noteList(ctx, source, patterns, all)
 	})
-	cmd.Flags().BoolVar(&all, "all", false, "those that have ended too")
+	cmd.Flags().BoolVar(&all, "all", false, "include notes that have ended")
 	return cmd
 }
 
@@ -143,31 +150,31 @@ func (a *app) noteList(ctx context.Context, source service.Source, patterns []st
 	}
 	return a.PrintResult(notes, func() string {
 		if len(notes) == 0 {
-			return "nothing is noted\n"
+			return "no notes\n"
 		}
 		var b strings.Builder
 		for _, n := range notes {
-			b.WriteString(noteText(n))
+			b.WriteString(formatNote(n))
 		}
 		return b.String()
 	})
 }
 
-func noteText(n service.Note) string {
-	mark := segmentName(n.Library, n.Segment)
+func formatNote(n service.Note) string {
+	position := segmentName(n.Library, n.Segment)
 	if n.Position != "" {
-		mark = strings.TrimSpace(mark + " " + n.Position)
+		position = strings.TrimSpace(position + " " + n.Position)
 	}
-	line := fmt.Sprintf("%d  %s  %s %s%s (%s, %s)", n.ID, report.Printable(n.Target), n.Kind, report.Printable(mark),
-		report.Printable(behind(n.Text)), report.Printable(n.By), n.At.Format(time.RFC3339))
+	line := fmt.Sprintf("%d  %s  %s %s%s (%s, %s)", n.ID, report.Printable(n.Target), n.Kind, report.Printable(position),
+		report.Printable(colonPrefixed(n.Text)), report.Printable(n.By), n.At.Format(time.RFC3339))
 	if n.Ended != nil {
-		line += fmt.Sprintf("; counts no more%s (%s, %s)", report.Printable(behind(n.Ended.Text)), report.Printable(n.Ended.By), n.Ended.At.Format(time.RFC3339))
+		line += fmt.Sprintf("; ended%s (%s, %s)", report.Printable(colonPrefixed(n.Ended.Text)), report.Printable(n.Ended.By), n.Ended.At.Format(time.RFC3339))
 	}
 	return line + "\n"
 }
 
-// behind puts a text that may be missing behind a colon.
-func behind(text string) string {
+// colonPrefixed returns ": " + text, or "" if text is empty.
+func colonPrefixed(text string) string {
 	if text == "" {
 		return ""
 	}
@@ -175,28 +182,29 @@ func behind(text string) string {
 }
 
 func (a *app) noteEndCommand() *cobra.Command {
-	var e service.EndNoteRequest
+	var request service.EndNoteRequest
 	cmd := &cobra.Command{
 		Use:   "end TARGET ID [TEXT]",
-		Short: "A note counts no more: a backup is not kept any longer",
-		Long: `End has a note count no more. A backup of the data that is not kept any longer
-needs no log, so that from the next run on its log may go. With --older all older
-notes of its kind end too: of backups those that were made before; of a backup
-queue manager that is given up all that it had replayed. Notes and their ends stay
-in the ledger; mqhk note list --all shows them.`,
+		Short: "End a note, for example when its backup has expired",
+		Long: `End a note, so that it no longer affects retention. For example, once a data
+backup has been discarded, its log can be deleted from the next run onwards.
+
+With --older, all older notes of the same kind end too: earlier backups, or all
+replay notes of a decommissioned backup queue manager. Ended notes stay in the
+ledger; "mqhk note list --all" shows them.`,
 		Example: `  mqhk note end QM1 17 'tape overwritten'
   mqhk note end QM1 17 --older`,
 		Args: cobra.RangeArgs(2, 3),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if e.ID, err = strconv.ParseInt(args[1], 10, 64); err != nil {
-				return cliutil.Usagef("%q is not the number of a note: mqhk note list shows them", args[1])
+			if request.ID, err = strconv.ParseInt(args[1], 10, 64); err != nil {
+				return cliutil.Usagef("invalid note ID %q; see mqhk note list", args[1])
 			}
-			e.Target, e.Text = args[0], strings.Join(args[2:], " ")
-			return a.noteEnd(cmd.Context(), e)
+			request.Target, request.Text = args[0], strings.Join(args[2:], " ")
+			return a.noteEnd(cmd.Context(), request)
 		},
 	}
-	addEstateFlag(cmd, &e.Source)
-	cmd.Flags().BoolVar(&e.Older, "older", false, "all older notes of its kind too")
+	addEstateFlag(cmd, &request.Source)
+	cmd.Flags().BoolVar(&request.Older, "older", false, "also end all older notes of the same kind")
 	return cmd
 }
 
@@ -208,8 +216,8 @@ func (a *app) noteEnd(ctx context.Context, request service.EndNoteRequest) error
 	return a.PrintResult(ended, func() string {
 		var b strings.Builder
 		for _, id := range ended.IDs {
-			fmt.Fprintf(&b, "note %d of %s counts no more\n", id, report.Printable(ended.Target))
+			fmt.Fprintf(&b, "note %d of %s ended\n", id, report.Printable(ended.Target))
 		}
-		return b.String() + receiptText(service.Receipt{Ledger: ended.Ledger})
+		return b.String() + formatReceipt(service.Receipt{Ledger: ended.Ledger})
 	})
 }

@@ -14,36 +14,37 @@ import (
 )
 
 func (a *app) policyCommand() *cobra.Command {
-	cmd := cliutil.Group("policy", "What is kept, and what may go")
+	cmd := cliutil.Group("policy", "List, show, validate and compare policies")
 	var source bool
 	show := &cobra.Command{
 		Use:   "show NAME|FILE...",
-		Short: "Print policies as sentences, or as they are written",
+		Short: "Describe policies in plain text, or print their source",
 		Args:  cobra.MinimumNArgs(1),
 		RunE:  func(_ *cobra.Command, args []string) error { return a.policyShow(args, source) },
 	}
-	show.Flags().BoolVar(&source, "source", false, "print a bundled policy as it is written: the start of one's own")
+	show.Flags().BoolVar(&source, "source", false, "print the HCL source of a bundled policy, as a template for your own")
 	cmd.AddCommand(
-		&cobra.Command{Use: "list", Short: "List policies and where they come from", Args: cobra.NoArgs,
+		&cobra.Command{Use: "list", Short: "List policies and where they are defined", Args: cobra.NoArgs,
 			RunE: func(*cobra.Command, []string) error { return a.policyList() }},
 		show,
-		&cobra.Command{Use: "validate [FILE|DIR]...", Short: "Find every mistake of policy files in one go",
+		&cobra.Command{Use: "validate [FILE|DIR]...", Short: "Validate policy files and report all errors",
 			RunE: func(cmd *cobra.Command, args []string) error { return a.policyValidate(cmd.Context(), args) }},
-		&cobra.Command{Use: "diff OLD NEW", Short: "Show how two policies differ in meaning", Args: cobra.ExactArgs(2),
+		&cobra.Command{Use: "diff OLD NEW", Short: "Compare the effective settings of two policies", Args: cobra.ExactArgs(2),
 			RunE: func(_ *cobra.Command, args []string) error { return a.policyDiff(args[0], args[1]) }},
 	)
 	return cmd
 }
 
-// listed is a policy in a list.
-type listed struct {
+// policyEntry is one row of mqhk policy list.
+type policyEntry struct {
 	Name        string `json:"name"`
 	Origin      string `json:"origin"` // bundled, or file:line:column
 	Description string `json:"description"`
 	Digest      string `json:"digest"`
 }
 
-// policyNames are offered by completion; a broken configuration offers none.
+// policyNames returns the policy names for shell completion, or nil if the configuration
+// is invalid.
 func (a *app) policyNames() []string {
 	configuration, err := a.Service().LoadConfig()
 	if err != nil {
@@ -61,13 +62,13 @@ func (a *app) policyList() error {
 	if err != nil {
 		return err
 	}
-	list := make([]listed, 0, len(configuration.Policies))
+	list := make([]policyEntry, 0, len(configuration.Policies))
 	for _, p := range configuration.Policies {
 		origin := "bundled"
 		if !p.Bundled {
 			origin = p.At.String()
 		}
-		list = append(list, listed{p.Name, origin, p.Description, policies.Digest(p)})
+		list = append(list, policyEntry{p.Name, origin, p.Description, policies.Digest(p)})
 	}
 	return a.PrintResult(list, func() string {
 		var b strings.Builder
@@ -78,24 +79,24 @@ func (a *app) policyList() error {
 	})
 }
 
-func (a *app) policyShow(wanted []string, source bool) error {
+func (a *app) policyShow(names []string, source bool) error {
 	configuration, err := a.Service().LoadConfig()
 	if err != nil {
 		return err
 	}
-	chosen, err := service.SelectPolicies(configuration, wanted)
+	selected, err := service.SelectPolicies(configuration, names)
 	if err != nil {
 		return err
 	}
 	var texts []string
-	for _, p := range chosen {
+	for _, p := range selected {
 		text := policies.Describe(p)
 		if source {
-			written, ok := policies.BundledSource(p.Name)
+			hcl, ok := policies.BundledSource(p.Name)
 			if !ok || !p.Bundled {
-				return cliutil.Usagef("policy %s is not bundled: it is written in %s", p.Name, p.At)
+				return cliutil.Usagef("--source works only for bundled policies; policy %s is defined in %s", p.Name, p.At)
 			}
-			text = written
+			text = hcl
 		}
 		texts = append(texts, text)
 	}
@@ -111,9 +112,9 @@ func (a *app) policyValidate(ctx context.Context, paths []string) error {
 		}
 		dir, found := svc.FindConfig()
 		if !found {
-			dir = "no configuration directory found; the bundled policies are all there is"
+			dir = "the bundled policies (no configuration directory found)"
 		}
-		return a.sayValid(configuration, dir)
+		return a.printValid(configuration, dir)
 	}
 	configuration, err := svc.ValidateFiles(ctx, paths)
 	if configuration != nil {
@@ -124,12 +125,12 @@ func (a *app) policyValidate(ctx context.Context, paths []string) error {
 	if err != nil {
 		return err
 	}
-	return a.sayValid(configuration, strings.Join(paths, ", "))
+	return a.printValid(configuration, strings.Join(paths, ", "))
 }
 
-func (a *app) sayValid(configuration *policies.Configuration, where string) error {
+func (a *app) printValid(configuration *policies.Configuration, location string) error {
 	return a.Print(fmt.Sprintf("valid: %s, %s, %s in %s\n", humanize.Count(len(service.SitePolicies(configuration)), "policy"),
-		humanize.Count(len(configuration.Targets), "target"), humanize.Count(len(configuration.Stores), "store"), where))
+		humanize.Count(len(configuration.Targets), "target"), humanize.Count(len(configuration.Stores), "store"), location))
 }
 
 func (a *app) policyDiff(older, newer string) error {
@@ -137,20 +138,20 @@ func (a *app) policyDiff(older, newer string) error {
 	if err != nil {
 		return err
 	}
-	var two [2]policies.Policy
-	for i, wanted := range []string{older, newer} {
-		found, err := service.SelectPolicies(configuration, []string{wanted})
+	var pair [2]policies.Policy
+	for i, name := range []string{older, newer} {
+		found, err := service.SelectPolicies(configuration, []string{name})
 		if err != nil {
 			return err
 		}
 		if len(found) != 1 {
-			return cliutil.Usagef("%s holds %d policies: name one", wanted, len(found))
+			return cliutil.Usagef("%s contains %d policies; name exactly one", name, len(found))
 		}
-		two[i] = found[0]
+		pair[i] = found[0]
 	}
-	lines := policies.Diff(two[0], two[1])
+	lines := policies.Diff(pair[0], pair[1])
 	if len(lines) == 0 {
-		return a.Print("no difference in meaning\n")
+		return a.Print("the policies are equivalent\n")
 	}
 	return a.Print(strings.Join(lines, "\n") + "\n")
 }

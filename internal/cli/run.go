@@ -18,89 +18,89 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// running is what the flags of run ask for.
-type running struct {
+// runOptions holds the flags of mqhk run.
+type runOptions struct {
 	service.RunRequest
 	verbose bool
 	failOn  string
 }
 
 func (a *app) runCommand() *cobra.Command {
-	var r running
+	var opts runOptions
 	cmd := &cobra.Command{
 		Use:         "run",
-		Annotations: map[string]string{reported: ""},
-		Short:       "One run now; without --apply it is a plan and recorded as one",
-		Long: `Run carries out the tasks of policies on targets and records what was seen,
-intended and done. Without --apply it changes nothing: it is a plan that is
-recorded. The first run on a target is a plan in any case, since nothing is
-known of it yet that what is seen could be held against.
+		Annotations: map[string]string{annotationReport: ""},
+		Short:       "Run policies once and record the result; a dry run without --apply",
+		Long: `Run the tasks of the policies on the targets, and record in the ledger what was
+observed, planned and done. Without --apply this is a recorded dry run. The first
+run on a target is always a dry run, because there is no earlier observation to
+compare the target with.
 
-With --plan it is the plan of a file in place of a new one. Without --apply that
-is held against what is there now, and shows what it would do, or why it is
-refused; it may be looked at as often as one likes.
+With --plan, use a saved plan instead of making a new one. Without --apply, the
+saved plan is checked against the current state, and the report shows what it
+would do or why it is refused. You can repeat this check as often as you like.
 
-A signal stops it after the action that it is at. See docs/apply.md.`,
+A signal stops the run after the current action. See docs/apply.md.`,
 		Example: `  mqhk run --policy conservative --target ORDERS
   mqhk run --policy conservative --target ORDERS --apply
   mqhk run --plan tonight.plan`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.run(cmd.Context(), r) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.run(cmd.Context(), opts) },
 	}
-	a.addSelectionFlags(cmd, &r.Selection)
-	addNoLimitFlag(cmd, &r.Selection)
-	cmd.Flags().BoolVar(&r.Apply, "apply", false, "do it: save, delete and whatever else the plan says")
-	cmd.Flags().StringVar(&r.PlanFile, "plan", "", "the plan that mqhk plan -o wrote to `FILE`, and nothing else: show what it would do now, or with --apply carry it out, once")
-	cmd.Flags().BoolVarP(&r.verbose, "verbose", "v", false, "a line for each segment instead of one for each range")
-	cmd.Flags().StringVar(&r.failOn, "fail-on", "critical", "exit with 3 on findings of this `SEVERITY` or worse: warning, critical or never")
-	cmd.Flags().DurationVar(&r.Lease, "lease", 0, "how long the claim on a target outlasts the last sign of life, at least 1s (default 2m)")
-	_ = cmd.Flags().MarkHidden("lease") // the flag is there; it is for tests and rehearsals
+	a.addSelectionFlags(cmd, &opts.Selection)
+	addNoLimitFlag(cmd, &opts.Selection)
+	cmd.Flags().BoolVar(&opts.Apply, "apply", false, "perform the planned actions, including deletions")
+	cmd.Flags().StringVar(&opts.PlanFile, "plan", "", "check the plan that mqhk plan -o saved in `FILE`, or with --apply apply it (once only)")
+	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "print one line per segment instead of one per range")
+	cmd.Flags().StringVar(&opts.failOn, "fail-on", "critical", "exit with status 3 on findings of this `SEVERITY` or higher: warning, critical or never")
+	cmd.Flags().DurationVar(&opts.Lease, "lease", 0, "how long the lease on a target lasts without renewal, at least 1s (default 2m)")
+	_ = cmd.Flags().MarkHidden("lease") // for tests and rehearsals; fails only for an unknown flag
 	return cmd
 }
 
-func (a *app) run(ctx context.Context, r running) error {
+func (a *app) run(ctx context.Context, opts runOptions) error {
 	format, err := a.ReportFormat()
 	if err != nil {
 		return err
 	}
-	if _, err := service.ParseThreshold(r.failOn); err != nil {
+	if _, err := service.ParseThreshold(opts.failOn); err != nil {
 		return err
 	}
-	record, err := a.Service().Run(ctx, r.RunRequest)
+	record, err := a.Service().Run(ctx, opts.RunRequest)
 	if err != nil && len(record.Targets) == 0 {
 		return err
 	}
-	// What was done before an interruption is shown too.
-	return cmp.Or(a.WriteReport(record, format, r.verbose), err, applied(record, r.failOn))
+	// The report is written even after an interruption, to show what was done.
+	return cmp.Or(a.WriteReport(record, format, opts.verbose), err, runExitError(record, opts.failOn))
 }
 
-// applied gives the exit status of a run: 5 where a plugin failed, 1 where
-// what was tried failed and nothing was done, 3 where it was done in part or
-// a finding is critical.
-func applied(record record.Record, failOn string) error {
+// runExitError returns the error that sets the exit code of a run: 5 if a plugin failed,
+// 1 if something failed and no action succeeded, 3 if the run is incomplete or a finding
+// reaches the failOn threshold. Otherwise it returns nil.
+func runExitError(record record.Record, failOn string) error {
 	threshold, err := service.ParseThreshold(failOn)
 	if err != nil {
 		return err
 	}
-	if err := status(record, planned{failOn: failOn}); cliutil.ExitCode(err) == cliutil.ExitPlugin {
+	if err := planExitError(record, planOptions{failOn: failOn}); cliutil.ExitCode(err) == cliutil.ExitPlugin {
 		return err
 	}
-	var done, failed, open, critical bool
+	var done, failed, incomplete, critical bool
 	for _, s := range record.Run.Skipped {
-		failed, open = failed || !s.AlreadyRun, open || !s.AlreadyRun
+		failed, incomplete = failed || !s.AlreadyRun, incomplete || !s.AlreadyRun
 	}
 	for _, t := range record.Targets {
-		failed, open = failed || t.Error != "", open || t.Error != ""
+		failed, incomplete = failed || t.Error != "", incomplete || t.Error != ""
 		for _, a := range t.Actions {
 			switch plugins.State(a.Outcome) {
 			case plugins.Done:
 				done = true
 			case plugins.Failed, plugins.Unknown:
-				failed, open = true, true
+				failed, incomplete = true, true
 			case plugins.Planned:
-				open = open || !record.DryRun && !t.Withheld(a)
+				incomplete = incomplete || !record.DryRun && !t.Withheld(a)
 			default:
-				open = true
+				incomplete = true
 			}
 		}
 		for _, f := range t.Findings {
@@ -110,85 +110,86 @@ func applied(record record.Record, failOn string) error {
 	switch {
 	case failed && !done:
 		return cliutil.Exit(cliutil.ExitFailed, nil)
-	case open || critical:
+	case incomplete || critical:
 		return cliutil.Exit(cliutil.ExitCritical, nil)
 	}
 	return nil
 }
 
-// planned is what the flags of plan ask for.
-type planned struct {
+// planOptions holds the flags of mqhk plan.
+type planOptions struct {
 	service.Selection
-	output   string
-	verbose  bool
-	detailed bool
-	failOn   string
-	need     string
+	output           string
+	verbose          bool
+	detailedExitCode bool
+	failOn           string
+	need             string
 }
 
 func (a *app) planCommand() *cobra.Command {
-	var p planned
+	var opts planOptions
 	cmd := &cobra.Command{
 		Use:         "plan",
-		Annotations: map[string]string{reported: ""},
-		Short:       "Dry run: what would be done, what is kept, and why",
-		Long: `Plan shows what each policy would delete, save first, keep and hold on each
-target, and why. It is a dry run: nothing can change. Several policies are
-shown side by side, on one observation. With -o the plan is put away too, to be
-read, approved and carried out once within a day: mqhk run --plan FILE --apply.
-A plan that does nothing is not put away, and the exit status is 1.
+		Annotations: map[string]string{annotationReport: ""},
+		Short:       "Show what would be deleted, saved and kept, and why (dry run)",
+		Long: `Show what each policy would delete, save, keep and hold on each target, and why.
+This is a dry run: it cannot change anything. Several policies are compared side
+by side, based on the same observation.
 
-With --need, when a disk is filling, the report says too what could go beyond the
-policy, the least loss of promise first, and what would do it. Nothing of that is
-planned.`,
+With -o the plan is also saved, so that it can be reviewed and then applied once,
+within a day, with "mqhk run --plan FILE --apply". A plan without actions is not
+saved, and the exit status is 1.
+
+Use --need when a disk is filling up. The report then also lists ways to free
+space beyond the policy, starting with the one that weakens recovery least. These
+are suggestions and are not part of the plan.`,
 		Example: `  mqhk plan --policy conservative --transcript orders.mqt
   mqhk plan --policy conservative --policy aggressive --target 'ibmi/*' --format markdown
   mqhk plan --policy conservative --target QM1 --need 20GiB`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.plan(cmd.Context(), p) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.plan(cmd.Context(), opts) },
 	}
-	a.addSelectionFlags(cmd, &p.Selection)
-	addNoLimitFlag(cmd, &p.Selection)
-	cmd.Flags().StringVarP(&p.output, "output", "o", "", "put the plan away in `FILE`, which must not exist yet, for mqhk run --plan")
-	cmd.Flags().BoolVarP(&p.verbose, "verbose", "v", false, "a line for each segment instead of one for each range")
-	cmd.Flags().BoolVar(&p.detailed, "detailed-exitcode", false, "exit with 2 when there is something to do")
-	cmd.Flags().StringVar(&p.need, "need", "", "say what could go to free `SIZE`, as 20GiB, and what each step would give up")
-	cmd.Flags().StringVar(&p.failOn, "fail-on", "critical", "exit with 3 on findings of this `SEVERITY` or worse: warning, critical or never")
+	a.addSelectionFlags(cmd, &opts.Selection)
+	addNoLimitFlag(cmd, &opts.Selection)
+	cmd.Flags().StringVarP(&opts.output, "output", "o", "", "save the plan to `FILE` for mqhk run --plan; the file must not exist")
+	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "print one line per segment instead of one per range")
+	cmd.Flags().BoolVar(&opts.detailedExitCode, "detailed-exitcode", false, "exit with status 2 if the plan has actions")
+	cmd.Flags().StringVar(&opts.need, "need", "", "show ways to free `SIZE`, such as 20GiB, and the effect of each on recovery")
+	cmd.Flags().StringVar(&opts.failOn, "fail-on", "critical", "exit with status 3 on findings of this `SEVERITY` or higher: warning, critical or never")
 	return cmd
 }
 
-func (a *app) plan(ctx context.Context, p planned) error {
+func (a *app) plan(ctx context.Context, opts planOptions) error {
 	format, err := a.ReportFormat()
 	if err != nil {
 		return err
 	}
-	if _, err := service.ParseThreshold(p.failOn); err != nil {
+	if _, err := service.ParseThreshold(opts.failOn); err != nil {
 		return err
 	}
-	need, err := needed(p.need)
+	need, err := parseNeed(opts.need)
 	if err != nil {
 		return err
 	}
-	record, err := a.Service().Plan(ctx, service.PlanRequest{Selection: p.Selection, BytesToFree: need, SaveTo: p.output})
-	unusable := cliutil.ExitCode(err) == cliutil.ExitPlugin && len(record.Targets) > 0 // each with its error
-	if err != nil && !unusable && !errors.Is(err, run.ErrNothingToSave) {
+	record, err := a.Service().Plan(ctx, service.PlanRequest{Selection: opts.Selection, BytesToFree: need, SaveTo: opts.output})
+	pluginFailed := cliutil.ExitCode(err) == cliutil.ExitPlugin && len(record.Targets) > 0 // the report shows each target's error
+	if err != nil && !pluginFailed && !errors.Is(err, run.ErrNothingToSave) {
 		return err
 	}
 	if format == report.Script {
-		a.warnOfAge(record)
+		a.warnIfStale(record)
 	}
-	if shown := a.WriteReport(record, format, p.verbose); shown != nil {
-		return shown
+	if writeErr := a.WriteReport(record, format, opts.verbose); writeErr != nil {
+		return writeErr
 	}
-	if ended := status(record, p); err == nil || cliutil.ExitCode(ended) == cliutil.ExitPlugin && !unusable {
-		return ended
+	if exitErr := planExitError(record, opts); err == nil || cliutil.ExitCode(exitErr) == cliutil.ExitPlugin && !pluginFailed {
+		return exitErr
 	}
 	return err
 }
 
-// needed reads --need: how many bytes of room are wanted; none where it is not
-// given.
-func needed(text string) (int64, error) {
+// parseNeed parses --need as a number of bytes. An empty value means 0.
+func parseNeed(text string) (int64, error) {
 	if text == "" {
 		return 0, nil
 	}
@@ -197,56 +198,58 @@ func needed(text string) (int64, error) {
 	case err != nil:
 		return 0, cliutil.Usagef("--need: %w", err)
 	case bytes == 0:
-		return 0, cliutil.Usagef("--need %s asks for nothing", text)
+		return 0, cliutil.Usagef("invalid --need %s: must be greater than zero", text)
 	}
 	return bytes, nil
 }
 
-// oldAnswers is the age from which on the answers that a plan was made on are
-// worth a warning: receivers and recovery points move every day.
-const oldAnswers = 24 * time.Hour
+// staleAge is the age at which an observation causes a warning. Receivers and recovery
+// points change every day.
+const staleAge = 24 * time.Hour
 
-// warnOfAge warns of statements that were planned on old answers. It is no
-// part of the record: the same observation gives the same record at any time.
-func (a *app) warnOfAge(record record.Record) {
+// warnIfStale logs a warning for each target whose plan is based on an old observation.
+// The warning is not part of the record, because the same observation must give the same
+// record at any time.
+func (a *app) warnIfStale(record record.Record) {
 	warned := make(map[string]bool)
 	for _, t := range record.Targets {
 		if slices.Contains(record.Run.Simulated, t.Name) {
-			continue // its clock is its own
+			continue // a simulated target has its own clock
 		}
 		observed, err := time.Parse(time.RFC3339, t.Observed)
-		if age := time.Since(observed); err == nil && age > oldAnswers && !warned[t.Name] {
+		if age := time.Since(observed); err == nil && age > staleAge && !warned[t.Name] {
 			warned[t.Name] = true
-			a.Log.Warn("planned on old answers: record them again before you submit anything", "target", t.Name, "observed", t.Observed, "days", int(age/oldAnswers))
+			a.Log.Warn("the plan is based on old data; record a new transcript before submitting any command", "target", t.Name, "observed", t.Observed, "days", int(age/staleAge))
 		}
 	}
 }
 
-// status gives the exit status of a plan.
-func status(record record.Record, p planned) error {
-	threshold, err := service.ParseThreshold(p.failOn)
+// planExitError returns the error that sets the exit code of a plan, or nil for exit code
+// 0.
+func planExitError(record record.Record, opts planOptions) error {
+	threshold, err := service.ParseThreshold(opts.failOn)
 	if err != nil {
 		return err
 	}
-	failed, plugin, critical, actions := false, false, false, false
+	failed, pluginFailed, critical, hasActions := false, false, false, false
 	for _, t := range record.Targets {
 		if t.Error != "" {
 			failed = true
-			plugin = plugin || t.Failure == run.FailedPlugin
+			pluginFailed = pluginFailed || t.Failure == run.FailedPlugin
 		}
-		actions = actions || len(t.Actions) > 0
+		hasActions = hasActions || len(t.Actions) > 0
 		for _, f := range t.Findings {
 			critical = critical || threshold.Includes(f.Severity)
 		}
 	}
 	switch {
-	case plugin:
+	case pluginFailed:
 		return cliutil.Exit(cliutil.ExitPlugin, nil)
 	case failed:
 		return cliutil.Exit(cliutil.ExitFailed, nil)
 	case critical:
 		return cliutil.Exit(cliutil.ExitCritical, nil)
-	case actions && p.detailed:
+	case hasActions && opts.detailedExitCode:
 		return cliutil.Exit(cliutil.ExitActions, nil)
 	}
 	return nil

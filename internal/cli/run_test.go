@@ -40,12 +40,12 @@ func TestApplied(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if got := cliutil.ExitCode(applied(test.record, "critical")); got != test.want {
+			if got := cliutil.ExitCode(runExitError(test.record, "critical")); got != test.want {
 				t.Errorf("exit %d, want %d", got, test.want)
 			}
 		})
 	}
-	if got := cliutil.ExitCode(applied(record.Record{Targets: []record.Target{critical}}, "never")); got != 0 {
+	if got := cliutil.ExitCode(runExitError(record.Record{Targets: []record.Target{critical}}, "never")); got != 0 {
 		t.Errorf("--fail-on never: exit %d", got)
 	}
 }

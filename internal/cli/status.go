@@ -17,45 +17,47 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// watching is what the flags of status ask for.
-type watching struct {
+// statusOptions holds the flags of mqhk status.
+type statusOptions struct {
 	service.Selection
 	maxAge string
 	failOn string
 }
 
 func (a *app) statusCommand() *cobra.Command {
-	var s watching
+	var opts statusOptions
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Last good run of each task on each target, and what is open",
-		Long: `Status shows, from the ledger alone, when each task of the policies last did on
-each target all that it should, how long ago that is, which firings were missed,
-which actions have no known outcome, and what is held. No system is asked.
+		Short: "Show the last successful run of each task, and unresolved problems",
+		Long: `Show, for each target and task, the last successful run and its age, missed
+scheduled runs, actions with an unknown outcome, and holds. Only the ledger is
+read; no system is queried.
 
-With --max-age and --fail-on it is made for a monitor: it ends with 3 and says
-why in a line for each reason. Both look at every task that has a schedule, or,
-where none has, at every task that was ever run. Of a schedule in mode "apply"
-only a good apply counts as a good run. With either flag, a failed apply, archive
-verify, restore or prune and a ledger that fails verification are reasons too.`,
+For monitoring, use --max-age and --fail-on: the command then prints one line per
+problem and exits with status 3. Both flags check every scheduled task or, if no
+task has a schedule, every task that has ever run. For a schedule in mode "apply",
+only a successful apply counts as a successful run. With either flag, a failed
+apply, archive verify, restore or prune is also a problem, as is a ledger that
+fails verification.`,
 		Example: `  mqhk status --max-age 26h --fail-on critical`,
 		Args:    cobra.NoArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return a.status(cmd.Context(), s) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return a.status(cmd.Context(), opts) },
 	}
-	a.addPolicyFlag(cmd, &s.Policies)
-	addTargetFlag(cmd, &s.Targets)
-	addEstateFlag(cmd, &s.Source)
-	cmd.Flags().StringVar(&s.maxAge, "max-age", "", "exit with 3 when the last good run of a task began longer than this `DURATION` ago, as 26h or 2d, or there was none")
-	cmd.Flags().StringVar(&s.failOn, "fail-on", "never", "exit with 3 when the last run of a task failed or has findings of this `SEVERITY` or worse: warning, critical or never")
+	a.addPolicyFlag(cmd, &opts.Policies)
+	addTargetFlag(cmd, &opts.Targets)
+	addEstateFlag(cmd, &opts.Source)
+	cmd.Flags().StringVar(&opts.maxAge, "max-age", "", "exit with status 3 if a task has no successful run that started within `DURATION`, such as 26h or 2d")
+	cmd.Flags().StringVar(&opts.failOn, "fail-on", "never", "exit with status 3 if the last run of a task failed or has findings "+
+		"of this `SEVERITY` or higher: warning, critical or never")
 	return cmd
 }
 
-func (a *app) status(ctx context.Context, s watching) error {
-	limits, err := s.limits()
+func (a *app) status(ctx context.Context, opts statusOptions) error {
+	limits, err := opts.limits()
 	if err != nil {
 		return err
 	}
-	status, err := a.Service().Status(ctx, s.Selection, limits)
+	status, err := a.Service().Status(ctx, opts.Selection, limits)
 	if errors.Is(err, ledger.ErrCorrupt) || errors.Is(err, ledger.ErrNotLedger) {
 		fmt.Fprintf(a.Stderr, "FAILED: %s\n", report.Printable(err.Error()))
 		return cliutil.Exit(cliutil.ExitCritical, nil)
@@ -63,7 +65,7 @@ func (a *app) status(ctx context.Context, s watching) error {
 	if err != nil {
 		return err
 	}
-	if err := a.PrintResult(status, func() string { return statusReport(status) }); err != nil {
+	if err := a.PrintResult(status, func() string { return formatStatus(status) }); err != nil {
 		return err
 	}
 	if len(status.Reasons) > 0 {
@@ -72,40 +74,39 @@ func (a *app) status(ctx context.Context, s watching) error {
 	return nil
 }
 
-func (w watching) limits() (service.StatusLimits, error) {
+func (o statusOptions) limits() (service.StatusLimits, error) {
 	var l service.StatusLimits
 	var err error
-	if l.FailOn, err = service.ParseThreshold(w.failOn); err != nil || w.maxAge == "" {
+	if l.FailOn, err = service.ParseThreshold(o.failOn); err != nil || o.maxAge == "" {
 		return l, err
 	}
-	if l.MaxAge, err = policies.ParseDuration(w.maxAge); err != nil {
-		return l, cliutil.Usagef("--max-age %q: %w", w.maxAge, err)
+	if l.MaxAge, err = policies.ParseDuration(o.maxAge); err != nil {
+		return l, cliutil.Usagef("--max-age %q: %w", o.maxAge, err)
 	}
 	if l.MaxAge <= 0 {
-		return l, cliutil.Usagef("--max-age %q is not more than 0s", w.maxAge)
+		return l, cliutil.Usagef("invalid --max-age %q: must be greater than zero", o.maxAge)
 	}
 	return l, nil
 }
 
-func statusReport(r service.Status) string {
-	text := statusLines(r.Targets)
+func formatStatus(r service.Status) string {
+	text := formatTargetStatus(r.Targets)
 	if r.NoLedger {
-		text = fmt.Sprintf("there is no ledger in %s: nothing is known of earlier runs\n", report.Printable(r.Ledger)) + text
+		text = fmt.Sprintf("no runs recorded: there is no ledger in %s\n", report.Printable(r.Ledger)) + text
 	}
 	for _, f := range r.Failures {
 		if !slices.Contains(r.Reasons, f.String()) {
 			text += report.Printable(f.String()) + "\n"
 		}
 	}
-	for _, why := range r.Reasons {
-		text += report.Printable(why) + "\n"
+	for _, reason := range r.Reasons {
+		text += report.Printable(reason) + "\n"
 	}
 	return text
 }
 
-// statusFound names what the last run of a task found, but for what is worth no
-// more than a line in its report.
-func statusFound(task service.TaskStatus) string {
+// formatLastFindings lists the warnings and critical findings of a task's last run.
+func formatLastFindings(task service.TaskStatus) string {
 	var found []string
 	for _, f := range task.Findings {
 		if f.Severity > finding.Info {
@@ -115,43 +116,43 @@ func statusFound(task service.TaskStatus) string {
 	return strings.Join(found, ", ")
 }
 
-func statusLines(targets []service.TargetStatus) string {
+func formatTargetStatus(targets []service.TargetStatus) string {
 	var b strings.Builder
 	for _, t := range targets {
 		fmt.Fprintf(&b, "%s\n", report.Printable(t.Name))
 		if len(t.Tasks) == 0 {
-			b.WriteString("  no task of the policies works on it\n")
+			b.WriteString("  no task applies to this target\n")
 		}
 		for _, task := range t.Tasks {
-			fmt.Fprintf(&b, "  %-32s last good %s, last apply %s\n", report.Printable(task.Task), statusRunText(task.LastGood), statusRunText(task.LastApply))
+			fmt.Fprintf(&b, "  %-32s last success %s, last apply %s\n", report.Printable(task.Task), formatRunStatus(task.LastGood), formatRunStatus(task.LastApply))
 			if task.Last != nil && (task.LastGood == nil || task.Last.Run != task.LastGood.Run) {
-				fmt.Fprintf(&b, "    the last run ended %s: %s\n", task.Last.Outcome, statusRunText(task.Last))
+				fmt.Fprintf(&b, "    last run %s: %s\n", task.Last.Outcome, formatRunStatus(task.Last))
 			}
-			if found := statusFound(task); found != "" {
-				fmt.Fprintf(&b, "    the last run found: %s\n", found)
+			if found := formatLastFindings(task); found != "" {
+				fmt.Fprintf(&b, "    findings of the last run: %s\n", found)
 			}
 			for _, m := range task.Missed {
 				fmt.Fprintf(&b, "    missed: %s, %s\n", report.Printable(m.Key), report.Printable(m.Why))
 			}
 		}
 		for _, o := range t.Open {
-			state := "outcome not known yet"
+			state := "outcome not yet known"
 			switch {
 			case o.Live:
-				state = "being done"
+				state = "in progress"
 			case o.State != "":
 				state = o.State
 			}
-			fmt.Fprintf(&b, "  open: %s %s, %s (run %s)\n", report.Printable(o.Action), report.Printable(o.Object), state, report.Printable(o.Run))
+			fmt.Fprintf(&b, "  unresolved: %s %s, %s (run %s)\n", report.Printable(o.Action), report.Printable(o.Object), state, report.Printable(o.Run))
 		}
 		for _, h := range t.Holds {
-			fmt.Fprintf(&b, "  held: %s", holdText(h))
+			fmt.Fprintf(&b, "  held: %s", formatHold(h))
 		}
 	}
 	return b.String()
 }
 
-func statusRunText(r *service.RunStatus) string {
+func formatRunStatus(r *service.RunStatus) string {
 	if r == nil {
 		return "never"
 	}

@@ -19,19 +19,19 @@ import (
 )
 
 func (a *app) targetCommand() *cobra.Command {
-	cmd := cliutil.Group("target", "The queue managers that mqhk knows")
+	cmd := cliutil.Group("target", "List and check targets, and record transcripts")
 	cmd.AddCommand(a.targetListCommand(), a.targetCheckCommand(), a.targetRecordCommand())
 	return cmd
 }
 
 func (a *app) targetListCommand() *cobra.Command {
-	var s service.Selection
+	var selection service.Selection
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List targets as patterns name them",
+		Short: "List targets as platform/name",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			targets, err := a.Service().Targets(cmd.Context(), s.Source, s.Targets)
+			targets, err := a.Service().Targets(cmd.Context(), selection.Source, selection.Targets)
 			if err != nil {
 				return err
 			}
@@ -42,172 +42,176 @@ func (a *app) targetListCommand() *cobra.Command {
 			return a.PrintResult(list, func() string { return strings.Join(list, "\n") + "\n" })
 		},
 	}
-	cmd.Flags().StringArrayVar(&s.Targets, "target", nil, "`PATTERN` platform/name or name; may be given several times (default all)")
-	addSourceFlags(cmd, &s.Source, "list the targets recorded in `FILE`")
+	addTargetFlag(cmd, &selection.Targets)
+	addSourceFlags(cmd, &selection.Source, "list the targets in the transcript `FILE`")
 	return cmd
 }
 
-// recording is what the flags of target record ask for.
-type recording struct {
+// recordOptions holds the flags of mqhk target record.
+type recordOptions struct {
 	service.Selection
 	output    string
 	anonymise bool
 }
 
 func (a *app) targetRecordCommand() *cobra.Command {
-	var r recording
+	var opts recordOptions
 	cmd := &cobra.Command{
 		Use:   "record",
-		Short: "Write all that is needed to make the same plan as a transcript",
-		Long: `Record asks a target everything that a plan under the bundled policies asks,
-and writes questions and answers as a transcript: a text to read, to mail and
-to plan on. With --anonymise names of hosts, users, queue managers, libraries
-and queues become pseudonyms; the plan on it is the same plan, renamed.`,
+		Short: "Record a transcript of a target for offline planning",
+		Long: `Run every query that a plan under the bundled policies needs, and write the
+queries and responses to a transcript. A transcript is a text file that you can
+read, send to others and use with "mqhk plan --transcript".
+
+With --anonymise, the names of hosts, users, queue managers, libraries and queues
+are replaced with pseudonyms. The resulting plan differs only in those names.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.record(cmd.Context(), r) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.record(cmd.Context(), opts) },
 	}
-	a.addSelectionFlags(cmd, &r.Selection)
-	cmd.Flags().StringVarP(&r.output, "output", "o", "", "write to `FILE`, which must not exist yet (default standard output)")
-	cmd.Flags().BoolVar(&r.anonymise, "anonymise", false, "replace names by pseudonyms")
+	a.addSelectionFlags(cmd, &opts.Selection)
+	cmd.Flags().StringVarP(&opts.output, "output", "o", "", "write to `FILE`, which must not exist (default standard output)")
+	cmd.Flags().BoolVar(&opts.anonymise, "anonymise", false, "replace names with pseudonyms")
 	return cmd
 }
 
-func (a *app) record(ctx context.Context, r recording) error {
-	recorded, err := a.Service().RecordTranscript(ctx, r.Selection, r.anonymise)
+func (a *app) record(ctx context.Context, opts recordOptions) error {
+	recorded, err := a.Service().RecordTranscript(ctx, opts.Selection, opts.anonymise)
 	if err != nil {
 		return err
 	}
-	return a.writeTranscript(recorded, r.output)
+	return a.writeTranscript(recorded, opts.output)
 }
 
-// writeTranscript writes to a new file, or to standard output. What an
-// administrator recorded before is never written over.
+// writeTranscript writes t to a new file, or to standard output if name is empty. It
+// never overwrites an existing file.
 func (a *app) writeTranscript(t io.WriterTo, name string) error {
 	if name == "" {
-		return failedWriting(t.WriteTo(a.Stdout))
+		return transcriptWriteError(t.WriteTo(a.Stdout))
 	}
 	file, err := os.OpenFile(filepath.Clean(name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return cliutil.Failed(fmt.Errorf("writing the transcript: %w", err))
 	}
 	if err := writeAndClose(t, file); err != nil {
-		_ = os.Remove(name) // half a transcript is none
+		_ = os.Remove(name) // do not leave a partial transcript
 		return err
 	}
 	return nil
 }
 
 func writeAndClose(t io.WriterTo, file *os.File) error {
-	err := failedWriting(t.WriteTo(file))
-	if closed := file.Close(); err == nil && closed != nil {
-		err = failedWriting(0, closed)
+	err := transcriptWriteError(t.WriteTo(file))
+	if closeErr := file.Close(); err == nil && closeErr != nil {
+		err = transcriptWriteError(0, closeErr)
 	}
 	return err
 }
 
-func failedWriting(_ int64, err error) error {
+func transcriptWriteError(_ int64, err error) error {
 	if err == nil {
 		return nil
 	}
 	return cliutil.Failed(fmt.Errorf("writing the transcript: %w", err))
 }
 
-// checking is what the flags of target check ask for.
-type checking struct {
+// checkOptions holds the flags of mqhk target check.
+type checkOptions struct {
 	service.CheckRequest
 	strict bool
 }
 
 func (a *app) targetCheckCommand() *cobra.Command {
-	var c checking
+	var opts checkOptions
 	cmd := &cobra.Command{
 		Use:   "check [PATTERN]...",
-		Short: "Test every authority and fact that is needed, without changing anything",
-		Long: `Check asks each target for what the tasks of the configuration need there: the
-facts of a plan, and the authorities for what they do. It asks displays alone,
-and prints the commands that give what is missing, for somebody who may give
-it. A target for which there is no task is checked for everything.
+		Short: "Check access and authorities on each target (read-only)",
+		Long: `Check that each target provides the data and the authorities that its configured
+tasks need. A target without tasks is checked for everything. Only display
+commands are run. The commands that grant missing authorities are printed for an
+administrator to run.
 
-What is wanted is not needed to work: without it each plan says what it could
-not check. Exit status 0: all that is needed is there, or nobody could tell;
-1: something is missing, or a target answered nothing at all. With --strict what
-is wanted, and what nobody could tell, counts as needed.`,
+mqhk works without the optional items, but each plan then reports what it could
+not check.
+
+The exit status is 1 if a required item is missing or a target does not respond,
+and 0 otherwise. With --strict, optional items and checks with an unknown result
+also cause exit status 1.`,
 		Example: `  mqhk target check
   mqhk target check --estate estate --user MQHK ORDERS`,
-		RunE: func(cmd *cobra.Command, args []string) error { return a.check(cmd.Context(), c, args) },
+		RunE: func(cmd *cobra.Command, args []string) error { return a.check(cmd.Context(), opts, args) },
 	}
-	addSourceFlags(cmd, &c.Source, "look at the answers recorded in `FILE`")
-	cmd.Flags().StringVar(&c.User, "user", "", "ask as the user `PROFILE` (with --estate; in a configuration the connection says it)")
-	cmd.Flags().BoolVar(&c.strict, "strict", false, "count what is only wanted, and what nobody could tell")
+	addSourceFlags(cmd, &opts.Source, "check the responses in the transcript `FILE`")
+	cmd.Flags().StringVar(&opts.User, "user", "", "check as the user `PROFILE` (only with --estate; otherwise the connection sets the user)")
+	cmd.Flags().BoolVar(&opts.strict, "strict", false, "also fail if an optional item is missing or a result is unknown")
 	return cmd
 }
 
-func (a *app) check(ctx context.Context, c checking, patterns []string) error {
-	c.Targets = patterns
-	result, err := a.Service().CheckTargets(ctx, c.CheckRequest)
+func (a *app) check(ctx context.Context, opts checkOptions, patterns []string) error {
+	opts.Targets = patterns
+	result, err := a.Service().CheckTargets(ctx, opts.CheckRequest)
 	if err != nil {
 		return err
 	}
-	if err := a.PrintResult(result, func() string { return checkText(result) }); err != nil {
+	if err := a.PrintResult(result, func() string { return formatCheckReport(result) }); err != nil {
 		return err
 	}
-	if result.Failed(c.strict) {
+	if result.Failed(opts.strict) {
 		return cliutil.Exit(cliutil.ExitFailed, nil)
 	}
 	return nil
 }
 
-// checkText gives what was found for people: each row with its verdict, then
-// the commands that give what is missing.
-func checkText(r service.CheckReport) string {
+// formatCheckReport formats the checks of each target and of this machine, each followed
+// by the commands that grant the missing authorities.
+func formatCheckReport(r service.CheckReport) string {
 	var b strings.Builder
 	for _, t := range r.Targets {
 		if t.Unresponsive {
-			fmt.Fprintf(&b, "%s ANSWERED NOTHING: what follows says nothing of it.\n", report.Printable(t.Name))
+			fmt.Fprintf(&b, "%s DID NOT RESPOND: its results below are not meaningful.\n", report.Printable(t.Name))
 		}
 	}
 	for _, t := range r.Targets {
-		section(&b, t.Name, t.Checks)
-		ask(&b, "To give it what is missing, submit:", t.Checks)
+		writeChecks(&b, t.Name, t.Checks)
+		writeGrants(&b, "To grant the missing authorities, run:", t.Checks)
 	}
-	section(&b, "this machine", r.Host)
-	ask(&b, "To give mqhk what is missing:", r.Host)
+	writeChecks(&b, "this machine", r.Host)
+	writeGrants(&b, "To fix the failed checks on this machine:", r.Host)
 	return b.String()
 }
 
-func section(b *strings.Builder, title string, rows []platform.CheckResult) {
-	there := 0
+func writeChecks(b *strings.Builder, title string, rows []platform.CheckResult) {
+	passed := 0
 	for _, row := range rows {
 		if row.Verdict == platform.Yes {
-			there++
+			passed++
 		}
 	}
-	fmt.Fprintf(b, "%s: %d of %d there\n", report.Printable(title), there, len(rows))
+	fmt.Fprintf(b, "%s: %d of %d checks passed\n", report.Printable(title), passed, len(rows))
 	w := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	for _, row := range rows {
-		degree := "needed"
+		level := "required"
 		if row.Optional {
-			degree = "wanted"
+			level = "optional"
 		}
-		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", row.Verdict, degree, uses(row.Uses), report.Printable(row.Description))
+		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", row.Verdict, level, joinUses(row.Uses), report.Printable(row.Description))
 		if row.Detail != "" && row.Verdict != platform.Yes {
 			fmt.Fprintf(w, "  \t\t\t  %s\n", report.Printable(row.Detail))
 		}
 	}
-	_ = w.Flush() // into memory
+	_ = w.Flush() // writes to a strings.Builder cannot fail
 	b.WriteString("\n")
 }
 
-func uses(list []platform.Use) string {
-	words := make([]string, len(list))
+func joinUses(list []platform.Use) string {
+	names := make([]string, len(list))
 	for i, u := range list {
-		words[i] = string(u)
+		names[i] = string(u)
 	}
-	return strings.Join(words, " ")
+	return strings.Join(names, " ")
 }
 
-// ask lists the commands that rows ask for, each once.
-func ask(b *strings.Builder, title string, rows []platform.CheckResult) {
+// writeGrants writes the grant commands of rows, without duplicates.
+func writeGrants(b *strings.Builder, title string, rows []platform.CheckResult) {
 	var commands []string
 	for _, row := range rows {
 		for _, text := range row.Grant {

@@ -1,5 +1,5 @@
-// Package cliutil holds what the mqhk commands share: global flags, output, exit
-// codes and signal handling.
+// Package cliutil provides the code shared by the mqhk commands: global flags, output,
+// exit codes and signal handling.
 package cliutil
 
 import (
@@ -123,7 +123,7 @@ func (a *App) PrintResult(value any, text func() string) error {
 		}
 		return nil
 	default:
-		return Usagef("--format %s is for plans only", format)
+		return Usagef("--format %s is supported only for reports of plans and runs; use text or json", format)
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 
 // Both ways: that of newer systems, and one descriptor after the other.
 func TestInheritedIsKept(t *testing.T) {
-	for name, keep := range map[string]func(){"all at once": keepInherited, "each": keepEach} {
+	for name, keep := range map[string]func(){"all at once": closeInheritedOnExec, "each": closeEachOnExec} {
 		t.Run(name, func(t *testing.T) {
 			file, err := os.Open(os.DevNull)
 			if err != nil {
