@@ -39,7 +39,7 @@ func reclaimSummary(reclaim record.Reclaim, target record.Target) cell {
 		if step.Enough == 0 {
 			continue
 		}
-		text := fmt.Sprintf("Step %q frees enough space", step.Cost)
+		text := fmt.Sprintf("Step %q frees enough space", label(step.Cost))
 		if step.Enough < step.Segments {
 			text += fmt.Sprintf(": it covers %s, of which the oldest %d would suffice", humanize.Count(step.Segments, segmentNoun(target.Platform)), step.Enough)
 		}
@@ -61,7 +61,7 @@ func reclaimStepsTable(reclaim record.Reclaim, target record.Target) table {
 			outlook.tone = media.tone
 		}
 		t.rows = append(t.rows, []cell{
-			plain(step.Cost), plain(formatRange(trimLibrary(step.First, target), trimLibrary(step.Last, target))), plain(strconv.Itoa(step.Segments)), plain(strconv.Itoa(step.Save)),
+			plain(label(step.Cost)), plain(formatRange(trimLibrary(step.First, target), trimLibrary(step.Last, target))), plain(strconv.Itoa(step.Segments)), plain(strconv.Itoa(step.Save)),
 			plain(humanize.Bytes(step.Bytes)), plain(humanize.Bytes(step.TotalBytes)), outlook,
 		})
 	}
@@ -72,7 +72,7 @@ func reclaimStepsTable(reclaim record.Reclaim, target record.Target) table {
 func reclaimStepDetails(reclaim record.Reclaim) [][]cell {
 	var items [][]cell
 	for _, step := range reclaim.Steps {
-		item := []cell{plain(step.Cost + ": " + step.Explanation)}
+		item := []cell{plain(label(step.Cost) + ": " + step.Explanation)}
 		if step.Store != "" {
 			item = append(item, plain("Archived to store "+step.Store+"."))
 		}

@@ -12,8 +12,8 @@ func TestReclaimSummary(t *testing.T) {
 		return record.ReclaimStep{Cost: cost, First: "S0000100.LOG", Last: "S0000111.LOG", Segments: segments, Enough: enough, Bytes: 1 << 20, TotalBytes: 2 << 20}
 	}
 	for want, reclaim := range map[string]record.Reclaim{
-		"Step \"nothing\" frees enough space.": {Met: true, Steps: []record.ReclaimStep{step("nothing", 12, 12)}},
-		"Step \"rebuild\" frees enough space: it covers 12 extents, of which the oldest 3 would suffice.": {Met: true, Steps: []record.ReclaimStep{step("nothing", 4, 0), step("rebuild", 12, 3)}},
+		"Step \"none\" frees enough space.": {Met: true, Steps: []record.ReclaimStep{step("nothing", 12, 12)}},
+		"Step \"media recovery\" frees enough space: it covers 12 extents, of which the oldest 3 would suffice.": {Met: true, Steps: []record.ReclaimStep{step("nothing", 4, 0), step("rebuild", 12, 3)}},
 		"NOT ENOUGH: all steps together free 2.0 MiB (2097152 bytes).":                                    {Steps: []record.ReclaimStep{step("nothing", 12, 0)}},
 		"NOT ENOUGH: all steps together free 0 bytes.":                                                    {},
 		"DELETION BLOCKED for every step: QM1: no media point":                                            {Blocked: "deletion blocked: QM1: no media point"},

@@ -128,7 +128,7 @@ func addObjects(d *document, target record.Target) {
 	}
 	t := table{header: []string{"kind", "name", "owner", "verdict", "reason"}}
 	for _, o := range target.Objects {
-		t.rows = append(t.rows, row(o.Kind, o.Name, o.Owner, o.Verdict, o.Reason))
+		t.rows = append(t.rows, row(o.Kind, o.Name, o.Owner, label(o.Verdict), o.Reason))
 	}
 	d.addHeading(2, "Objects")
 	d.addTable(t)
@@ -146,7 +146,7 @@ func addAttributes(d *document, target record.Target) {
 			s.title += " of " + o.Owner
 		}
 		for _, name := range slices.Sorted(maps.Keys(o.Attributes)) {
-			s.properties = append(s.properties, property{name, o.Attributes[name]})
+			s.properties = append(s.properties, property{name, label(o.Attributes[name])})
 		}
 		d.addProperties(s)
 	}
@@ -167,6 +167,10 @@ func addCharts(d *document, target record.Target, options Options) {
 		case plugins.ChartSeries:
 			lines = chart.Series(ch, width)
 		case plugins.ChartWindow:
+			ch.Rows = slices.Clone(ch.Rows)
+			for i := range ch.Rows {
+				ch.Rows[i].Kind = label(ch.Rows[i].Kind)
+			}
 			lines = chart.Window(ch, width)
 		}
 		switch {

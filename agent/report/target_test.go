@@ -202,7 +202,7 @@ func TestEmptyChartsOmitted(t *testing.T) {
 func TestUndrawableChartListed(t *testing.T) {
 	r := fixture.Figure1()
 	r.Targets[0].Charts[0].Kind = "series"
-	if text := render(t, r, Options{}); !strings.Contains(text, "The chain of ORDERS (series)") || !strings.Contains(text, "media 13:09:07") {
+	if text := render(t, r, Options{}); !strings.Contains(text, "Receiver chain of ORDERS (series)") || !strings.Contains(text, "media 13:09:07") {
 		t.Error(text)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/platform"
@@ -134,7 +135,8 @@ func (g *deletionGuard) refresh(ctx context.Context) error {
 		return stopErrorf(finding.RunStopped, "cannot observe %s any longer: %v", g.target.Name, err)
 	}
 	if why := snapshot.Discontinuity(g.snapshot, fresh); why != "" {
-		return stopErrorf(finding.RunStopped, "%s: %s", g.target.Name, why)
+		// Avoid repeating the name when the target is a single queue manager.
+		return stopErrorf(finding.RunStopped, "%s: %s", g.target.Name, strings.TrimPrefix(why, g.target.Name+": "))
 	}
 	g.setSnapshot(fresh)
 	g.takenAt, g.isStale = g.now(), false

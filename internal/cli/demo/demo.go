@@ -14,23 +14,23 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
-// How many nights a demo may have. Images are recorded every second night, so
-// it takes two for the recovery points to differ; many make it long.
+// Limits of --nights. Media images are recorded every second night, so the recovery
+// points differ only after two nights.
 const (
-	leastNights = 2
-	mostNights  = 30
+	minNights = 2
+	maxNights = 30
 )
 
-// demoGrace is what a demo may take to end after a signal, beside the usual:
-// a queue manager with deep queues is put away whole.
-const demoGrace = 15 * time.Second
+// extraShutdownGrace extends the time allowed for stopping after a signal, because a
+// queue manager with deep queues is slow to save.
+const extraShutdownGrace = 15 * time.Second
 
 // demoSize holds the walkthrough's workload profile, the queue of that profile to
 // damage, the receiver threshold and the extent size. Tests reduce it.
 var demoSize = struct{ profile, queue, threshold, pages string }{"deep", "ARCHIVE", "1MiB", "256"}
 
-// demonstration is what the flags of demo ask for.
-type demonstration struct {
+// options holds the flags of mqhk demo.
+type options struct {
 	dir     string
 	seed    uint64
 	nights  int
@@ -55,7 +55,7 @@ func UseSmallWorkload() {
 // NewCommand returns the command mqhk demo.
 func NewCommand(shared *cliutil.App, execute ExecuteFunc) *cobra.Command {
 	a := &app{shared, execute}
-	var d demonstration
+	var opts options
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Show all plugins and a recovery on simulated IBM i, Linux and z/OS systems",
@@ -68,54 +68,53 @@ With --verbose it is a step-by-step walkthrough instead. It compares the three
 bundled policies and shows each command as you could type it.
 
 All files stay in one directory. The next demo replaces them; a directory that
-no demo created is refused.`,
+was not created by a demo is refused.`,
 		Example: `  mqhk demo
   mqhk demo --verbose
   mqhk demo --dir elsewhere --seed 7 --nights 10`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.demo(cmd.Context(), d) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.demo(cmd.Context(), opts) },
 	}
-	cmd.Flags().StringVar(&d.dir, "dir", "mqhk-demo", "`DIR` that the demo makes, or replaces when a demo made it")
-	cmd.Flags().Uint64Var(&d.seed, "seed", 1, "`NUMBER` from which everything that is left to chance follows")
-	cmd.Flags().IntVar(&d.nights, "nights", 3, fmt.Sprintf("`NUMBER` of simulated nights, %d to %d", leastNights, mostNights))
-	cmd.Flags().BoolVar(&d.noSync, "no-sync", false, "with --verbose, do not sync the simulated logs (faster on a slow disk)")
-	cmd.Flags().BoolVar(&d.verbose, "verbose", false, "show a step-by-step walkthrough with every command")
+	cmd.Flags().StringVar(&opts.dir, "dir", "mqhk-demo", "`DIR` to create, or to replace if an earlier demo created it")
+	cmd.Flags().Uint64Var(&opts.seed, "seed", 1, "random seed `NUMBER`")
+	cmd.Flags().IntVar(&opts.nights, "nights", 3, fmt.Sprintf("`NUMBER` of simulated nights, %d to %d", minNights, maxNights))
+	cmd.Flags().BoolVar(&opts.noSync, "no-sync", false, "with --verbose, do not sync the simulated logs (faster on a slow disk)")
+	cmd.Flags().BoolVar(&opts.verbose, "verbose", false, "show a step-by-step walkthrough with every command")
 	return cmd
 }
 
-func (a *app) demo(ctx context.Context, d demonstration) error {
-	if err := a.demoUsage(d); err != nil {
+func (a *app) demo(ctx context.Context, opts options) error {
+	if err := a.validate(opts); err != nil {
 		return err
 	}
-	a.ExtendGrace(demoGrace)
-	d.version = cliutil.Version(a.Release)
-	folder, replaced, err := takeFolder(d)
+	a.ExtendGrace(extraShutdownGrace)
+	opts.version = cliutil.Version(a.Release)
+	workDir, replaced, err := acquireDirectory(opts)
 	if err != nil {
 		return err
 	}
-	defer folder.release()
-	s := &stage{app: a, folder: folder, demonstration: d, began: time.Now()}
+	defer workDir.release()
+	s := &session{app: a, workDir: workDir, options: opts, started: time.Now()}
 	if replaced != "" {
-		if err := s.Print(fmt.Sprintf("%s is replaced: %s.\n", d.dir, replaced)); err != nil {
+		if err := s.Print(fmt.Sprintf("Replacing %s: %s.\n", opts.dir, replaced)); err != nil {
 			return err
 		}
 	}
-	play, farewell := s.overview, s.overviewFarewell
-	if d.verbose {
-		play, farewell = s.walkthrough, s.farewell
+	run, printSummary := s.overview, s.printOverviewSummary
+	if opts.verbose {
+		run, printSummary = s.walkthrough, s.printWalkthroughSummary
 	}
-	err = folder.clear()
+	err = workDir.clear()
 	if err == nil {
-		err = play(ctx)
+		err = run(ctx)
 	}
-	if err := s.end(ctx, err); err != nil {
+	if err := s.finish(ctx, err); err != nil {
 		return err
 	}
-	return farewell()
+	return printSummary()
 }
 
-// demoUsage refuses what a demo can't do.
-func (a *app) demoUsage(d demonstration) error {
+func (a *app) validate(opts options) error {
 	format, err := a.ReportFormat()
 	switch {
 	case err != nil:
@@ -123,29 +122,28 @@ func (a *app) demoUsage(d demonstration) error {
 	case format != report.Text:
 		return cliutil.Usagef("--format %s: the demo prints only text; use mqhk history on its state directory for other formats", a.Format)
 	case a.ConfigPath != "" || a.StateDir != "":
-		return cliutil.Usagef("the demo has a configuration and a state of its own: --config and --state are of no use")
-	case d.dir == "":
+		return cliutil.Usagef("--config and --state cannot be used: the demo has its own configuration and state")
+	case opts.dir == "":
 		return cliutil.Usagef("--dir is empty")
-	case d.nights < leastNights || d.nights > mostNights:
-		return cliutil.Usagef("--nights %d is not from %d to %d", d.nights, leastNights, mostNights)
+	case opts.nights < minNights || opts.nights > maxNights:
+		return cliutil.Usagef("--nights %d is out of range: use %d to %d", opts.nights, minNights, maxNights)
 	}
 	return nil
 }
 
-// end notes how the demo ended, and gives its error the
-// exit status: 1 where something was not as promised.
-func (s *stage) end(ctx context.Context, err error) error {
+// finish records the outcome in the marker file and assigns exit status 1 to a failure.
+func (s *session) finish(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
-		s.Log.Info("the demo was stopped; what is there can be looked at", "dir", s.dir)
-		return errors.Join(ctx.Err(), s.folder.mark(demoStopped))
+		s.Log.Info("demo interrupted; its files were kept", "dir", s.dir)
+		return errors.Join(ctx.Err(), s.workDir.setState(stateStopped))
 	case err != nil:
-		if marked := s.folder.mark(demoFailed); marked != nil {
-			s.Log.Warn("the demo", "err", marked)
+		if markErr := s.workDir.setState(stateFailed); markErr != nil {
+			s.Log.Warn("cannot record that the demo failed", "err", markErr)
 		}
 		return cliutil.Failed(err)
 	}
-	if err := s.folder.mark(demoFinished); err != nil {
+	if err := s.workDir.setState(stateFinished); err != nil {
 		return cliutil.Failed(err)
 	}
 	return nil

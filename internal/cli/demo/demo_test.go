@@ -16,24 +16,23 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// Every difference between what was there and what came back is found: a
-// message lost, added, changed, or in another place, and a unit of work.
+// Lost, added, changed and reordered messages are detected, as are changed units of work.
 func TestDifferences(t *testing.T) {
 	random := testrun.Rand(0)
 	for _, change := range slices.Repeat([]string{"lost", "added", "body", "time", "order", "queue", "open", "doubt"}, 12) {
-		h := holdings{queues: map[string][]message{}, inDoubt: []string{"7"}}
+		snap := snapshot{queues: map[string][]message{}, inDoubt: []string{"7"}}
 		for _, name := range []string{"A", "B"} {
 			list := make([]message, 2+random.IntN(8))
 			for i := range list {
 				list[i].sequence = uint64(i + 1)
 				list[i].put, list[i].body[0] = time.Unix(random.Int64N(3), 0), byte(random.IntN(3))
 			}
-			h.queues[name] = list
+			snap.queues[name] = list
 		}
-		if found := differences(h, copied(h)); len(found) > 0 {
-			t.Fatalf("the same differs: %v", found)
+		if found := differences(snap, cloneSnapshot(snap)); len(found) > 0 {
+			t.Fatalf("identical snapshots differ: %v", found)
 		}
-		other := copied(h)
+		other := cloneSnapshot(snap)
 		a := other.queues["A"]
 		i := random.IntN(len(a) - 1)
 		switch change {
@@ -54,24 +53,23 @@ func TestDifferences(t *testing.T) {
 		case "doubt":
 			other.inDoubt = nil
 		}
-		if found := differences(h, other); len(found) == 0 {
+		if found := differences(snap, other); len(found) == 0 {
 			t.Fatalf("change %q is not detected", change)
 		}
 	}
 }
 
-func copied(h holdings) holdings {
-	c := holdings{queues: map[string][]message{}, open: h.open, inDoubt: h.inDoubt}
-	for name, list := range h.queues {
+func cloneSnapshot(snap snapshot) snapshot {
+	c := snapshot{queues: map[string][]message{}, open: snap.open, inDoubt: snap.inDoubt}
+	for name, list := range snap.queues {
 		c.queues[name] = append([]message{}, list...)
 	}
 	return c
 }
 
-// A folder is taken when it is new, empty or a demo's, and left alone
-// otherwise.
-func TestTakeFolder(t *testing.T) {
-	marked := func(state string) string {
+// Only a new, empty or demo directory is used; any other is left unchanged.
+func TestAcquireDirectory(t *testing.T) {
+	markerJSON := func(state string) string {
 		content, err := json.Marshal(marker{Schema: demoSchema, State: state, Seed: 3, Nights: 2})
 		if err != nil {
 			t.Fatal(err)
@@ -80,21 +78,21 @@ func TestTakeFolder(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name     string
-		files    map[string]string // nil: the folder is not there
+		files    map[string]string // nil if the directory does not exist
 		replaced string
 		status   int
 	}{
 		{"new", nil, "", 0},
 		{"empty", map[string]string{}, "", 0},
-		{"killed before the marker", map[string]string{demoLock: "", demoMarker + ".new": "{"}, "", 0},
-		{"finished", map[string]string{demoMarker: marked(demoFinished), "estate/estate.json": "x"}, "seed 3, 2 nights", 0},
-		{"stopped", map[string]string{demoMarker: marked(demoStopped)}, "stopped", 0},
-		{"failed", map[string]string{demoMarker: marked(demoFailed)}, "failed", 0},
-		{"killed", map[string]string{demoMarker: marked(demoRunning)}, "killed", 0},
-		{"of others", map[string]string{"letter.txt": "x"}, "", cliutil.ExitUsage},
-		{"with the name of a part", map[string]string{"estate/estate.json": "x"}, "", cliutil.ExitUsage},
-		{"a marker of another kind", map[string]string{demoMarker: `{"schema":"mqhk.demo/v2"}`}, "", cliutil.ExitUsage},
-		{"no marker", map[string]string{demoMarker: "hello"}, "", cliutil.ExitUsage},
+		{"killed before the marker", map[string]string{markerSchema: "", lockFile + ".new": "{"}, "", 0},
+		{"finished", map[string]string{lockFile: markerJSON(stateFinished), "estate/estate.json": "x"}, "seed 3, 2 nights", 0},
+		{"stopped", map[string]string{lockFile: markerJSON(stateStopped)}, "stopped", 0},
+		{"failed", map[string]string{lockFile: markerJSON(stateFailed)}, "failed", 0},
+		{"killed", map[string]string{lockFile: markerJSON(stateRunning)}, "killed", 0},
+		{"unrelated files", map[string]string{"letter.txt": "x"}, "", cliutil.ExitUsage},
+		{"demo subdirectory without a marker", map[string]string{"estate/estate.json": "x"}, "", cliutil.ExitUsage},
+		{"unknown marker schema", map[string]string{lockFile: `{"schema":"mqhk.demo/v2"}`}, "", cliutil.ExitUsage},
+		{"invalid marker", map[string]string{lockFile: "hello"}, "", cliutil.ExitUsage},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "d")
@@ -102,31 +100,31 @@ func TestTakeFolder(t *testing.T) {
 				writeFile(t, filepath.Join(dir, name), content)
 			}
 			if c.files != nil {
-				writeFile(t, filepath.Join(dir, demoLock), "")
+				writeFile(t, filepath.Join(dir, markerSchema), "")
 			}
-			before := listing(t, dir)
-			folder, replaced, err := takeFolder(demonstration{dir: dir})
+			before := listDir(t, dir)
+			workDir, replaced, err := acquireDirectory(options{dir: dir})
 			if status := cliutil.ExitCode(err); status != c.status || !strings.Contains(replaced, c.replaced) || (replaced == "") != (c.replaced == "") {
 				t.Fatalf("%d %v, replaced %q", status, err, replaced)
 			}
 			if err != nil {
-				if diff := cmp.Diff(before, listing(t, dir)); diff != "" {
-					t.Errorf("refused, and changed: %s", diff)
+				if diff := cmp.Diff(before, listDir(t, dir)); diff != "" {
+					t.Errorf("a refused directory was modified: %s", diff)
 				}
 				return
 			}
 			writeFile(t, filepath.Join(dir, "mine.txt"), "x")
-			if err := folder.clear(); err != nil {
+			if err := workDir.clear(); err != nil {
 				t.Fatal(err)
 			}
 			if _, err := os.Stat(filepath.Join(dir, "mine.txt")); err != nil {
-				t.Errorf("what others put into the folder went: %v", err)
+				t.Errorf("an unrelated file was removed: %v", err)
 			}
-			if _, _, err := takeFolder(demonstration{dir: dir}); cliutil.ExitCode(err) != cliutil.ExitFailed {
-				t.Errorf("two at once: %v", err)
+			if _, _, err := acquireDirectory(options{dir: dir}); cliutil.ExitCode(err) != cliutil.ExitFailed {
+				t.Errorf("acquiring a locked directory: %v", err)
 			}
-			folder.release()
-			again, _, err := takeFolder(demonstration{dir: dir})
+			workDir.release()
+			again, _, err := acquireDirectory(options{dir: dir})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -135,7 +133,7 @@ func TestTakeFolder(t *testing.T) {
 	}
 }
 
-// What is shown can be typed: a shell takes it apart into the same arguments.
+// A shell must parse the displayed command line into the same arguments.
 func TestCommandLine(t *testing.T) {
 	for want, args := range map[string][]string{
 		"mqhk plan --config d/mqhk.d":                           {"plan", "--config", "d/mqhk.d"},
@@ -150,7 +148,7 @@ func TestCommandLine(t *testing.T) {
 	}
 }
 
-func TestGrouped(t *testing.T) {
+func TestThousandsSeparators(t *testing.T) {
 	for n, want := range map[int]string{0: "0", 999: "999", 1000: "1,000", 41207: "41,207", 1234567: "1,234,567"} {
 		if got := humanize.Comma(n); got != want {
 			t.Errorf("%d is %s, want %s", n, got, want)
@@ -158,12 +156,11 @@ func TestGrouped(t *testing.T) {
 	}
 }
 
-// A long list is shown by its ends, and the count of what is left out is right.
-func TestShort(t *testing.T) {
-	if got := short("1\n2\n3\n4\n5\n6\n7\n"); got != "1\n2\n3\n4\n5\n6\n7\n" {
+func TestAbridged(t *testing.T) {
+	if got := abridged("1\n2\n3\n4\n5\n6\n7\n"); got != "1\n2\n3\n4\n5\n6\n7\n" {
 		t.Error(got)
 	}
-	if got := short("1\n2\n3\n4\n5\n6\n7\n8\n"); got != "1\n2\n3\n4\n... 2 more lines ...\n7\n8\n" {
+	if got := abridged("1\n2\n3\n4\n5\n6\n7\n8\n"); got != "1\n2\n3\n4\n... 2 more lines ...\n7\n8\n" {
 		t.Error(got)
 	}
 }
@@ -178,7 +175,7 @@ func writeFile(t *testing.T, path, content string) {
 	}
 }
 
-func listing(t *testing.T, dir string) []string {
+func listDir(t *testing.T, dir string) []string {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
 	if err != nil && !os.IsNotExist(err) {

@@ -16,38 +16,37 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// What a demo makes in its folder. Nothing else there is ever touched.
+// Subdirectories of the demo directory. The demo does not touch any others.
 const (
-	demoEstate  = "estate"
-	demoVault   = "vault"
-	demoState   = "state"
-	demoReports = "reports"
-	demoConfig  = "mqhk.d"
-	// Of the queue manager on Linux.
-	demoShelf       = "shelf"
-	demoLinuxConfig = "linux.d"
-	// Of the group on z/OS.
-	demoGroupConfig = "zos.d"
+	estateDir        = "estate"
+	receiverStoreDir = "vault"
+	stateDir         = "state"
+	reportsDir       = "reports"
+	configDir        = "mqhk.d"
+	// For the Linux queue manager.
+	extentStoreDir = "shelf"
+	linuxConfigDir = "linux.d"
+	// For the z/OS queue-sharing group.
+	zosConfigDir = "zos.d"
 )
 
-// The marker says that a demo made the folder. It is there before anything
-// else is made, and stays while that is replaced: whenever a demo is killed,
-// the next one knows what it left.
+// The marker file identifies a demo directory. It is written first and never removed, so
+// the next demo recognizes the directory even if this one is killed.
 const (
-	demoMarker = "demo.json"
-	demoLock   = "demo.lock"
-	demoSchema = "mqhk.demo/v1"
+	lockFile     = "demo.json"
+	markerSchema = "demo.lock"
+	demoSchema   = "mqhk.demo/v1"
 )
 
-// How far a demo has come. One that was killed is running for ever.
+// States in the marker file. A killed demo remains "running".
 const (
-	demoRunning  = "running"
-	demoStopped  = "stopped"
-	demoFailed   = "failed"
-	demoFinished = "finished"
+	stateRunning  = "running"
+	stateStopped  = "stopped"
+	stateFailed   = "failed"
+	stateFinished = "finished"
 )
 
-// marker is the content of the file of that name.
+// marker is the content of the marker file.
 type marker struct {
 	Schema  string `json:"schema"`
 	Version string `json:"version"` // of mqhk
@@ -56,34 +55,34 @@ type marker struct {
 	State   string `json:"state"`
 }
 
-// demoFolder is the folder of a demo, which this process alone works in.
-type demoFolder struct {
+// directory is the demo's working directory, locked by this process.
+type directory struct {
 	dir    string
 	lock   *flock.Flock
 	marker marker
 }
 
-// takeFolder makes the folder, or takes one that a demo made or that is empty,
-// and says what is to be replaced there. A folder of others is an error of
-// usage, one in which a demo is under way fails.
-func takeFolder(d demonstration) (folder *demoFolder, replaced string, err error) {
-	if err := os.MkdirAll(d.dir, 0o700); err != nil {
+// acquireDirectory creates and locks the demo directory, and describes the earlier demo
+// that will be replaced, if any. An existing directory must be empty or belong to a demo;
+// otherwise it is a usage error. It fails if another demo is running there.
+func acquireDirectory(opts options) (workDir *directory, replaced string, err error) {
+	if err := os.MkdirAll(opts.dir, 0o700); err != nil {
 		return nil, "", cliutil.Usagef("--dir: %w", err)
 	}
-	if err := ofDemo(d.dir); err != nil { // before the lock makes a file there
+	if err := checkOwnership(opts.dir); err != nil { // before the lock file is created
 		return nil, "", err
 	}
-	f := &demoFolder{dir: d.dir, lock: flock.New(filepath.Join(d.dir, demoLock), flock.SetPermissions(0o600))}
-	f.marker = marker{Schema: demoSchema, Version: d.version, Seed: d.seed, Nights: d.nights}
-	free, err := f.lock.TryLock()
+	f := &directory{dir: opts.dir, lock: flock.New(filepath.Join(opts.dir, markerSchema), flock.SetPermissions(0o600))}
+	f.marker = marker{Schema: demoSchema, Version: opts.version, Seed: opts.seed, Nights: opts.nights}
+	locked, err := f.lock.TryLock()
 	switch {
 	case err != nil:
-		return nil, "", cliutil.Failed(fmt.Errorf("locking the folder of the demo: %w", err))
-	case !free:
-		return nil, "", cliutil.Failed(fmt.Errorf("another demo is under way in %s: wait for its end, or name another folder with --dir", d.dir))
+		return nil, "", cliutil.Failed(fmt.Errorf("locking the demo directory: %w", err))
+	case !locked:
+		return nil, "", cliutil.Failed(fmt.Errorf("another demo is running in %s; wait for it or choose another directory with --dir", opts.dir))
 	}
-	if replaced, err = f.earlier(); err == nil {
-		err = f.mark(demoRunning)
+	if replaced, err = f.describePrevious(); err == nil {
+		err = f.setState(stateRunning)
 	}
 	if err != nil {
 		f.release()
@@ -92,29 +91,29 @@ func takeFolder(d demonstration) (folder *demoFolder, replaced string, err error
 	return f, replaced, nil
 }
 
-// ofDemo makes sure that a folder is empty or a demo's: it has the marker, or
-// nothing but what is there before it.
-func ofDemo(dir string) error {
+// checkOwnership returns an error unless dir has a marker file, or contains only files
+// that a demo creates before the marker.
+func checkOwnership(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return cliutil.Usagef("--dir: %w", err)
 	}
 	for _, e := range entries {
-		if e.Name() == demoMarker {
+		if e.Name() == lockFile {
 			return nil
 		}
 	}
 	for _, e := range entries {
-		if name := e.Name(); name != demoLock && !strings.HasPrefix(name, demoMarker) {
-			return cliutil.Usagef("%s holds %s and was not made by a demo: it stays as it is; name another folder with --dir", dir, name)
+		if name := e.Name(); name != markerSchema && !strings.HasPrefix(name, lockFile) {
+			return cliutil.Usagef("%s contains %s and was not created by a demo; choose another directory with --dir", dir, name)
 		}
 	}
 	return nil
 }
 
-// earlier tells of the demo that made what is there; empty: there is nothing.
-func (f *demoFolder) earlier() (string, error) {
-	path := filepath.Join(f.dir, demoMarker)
+// describePrevious describes the demo that last used the directory, or returns "".
+func (d *directory) describePrevious() (string, error) {
+	path := filepath.Join(d.dir, lockFile)
 	content, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
@@ -124,55 +123,55 @@ func (f *demoFolder) earlier() (string, error) {
 	}
 	var m marker
 	if err := json.Unmarshal(content, &m); err != nil || m.Schema != demoSchema {
-		return "", cliutil.Usagef("%s is not a marker of this version of the demo: remove %s yourself, or name another folder with --dir", path, f.dir)
+		return "", cliutil.Usagef("%s was not written by this version of the demo; remove %s or choose another directory with --dir", path, d.dir)
 	}
 	switch m.State {
-	case demoFinished:
-		return fmt.Sprintf("an earlier demo made it (seed %d, %d nights)", m.Seed, m.Nights), nil
-	case demoFailed, demoStopped:
-		return fmt.Sprintf("an earlier demo made it, and %s", map[string]string{demoFailed: "failed", demoStopped: "was stopped"}[m.State]), nil
+	case stateFinished:
+		return fmt.Sprintf("created by an earlier demo (seed %d, %d nights)", m.Seed, m.Nights), nil
+	case stateFailed:
+		return "created by an earlier demo that failed", nil
+	case stateStopped:
+		return "created by an earlier demo that was stopped", nil
 	default:
-		return "an earlier demo made it, and was killed", nil
+		return "created by an earlier demo that was killed", nil
 	}
 }
 
-// mark writes the marker, whole or not at all.
-func (f *demoFolder) mark(state string) error {
-	f.marker.State = state
-	content, err := json.MarshalIndent(f.marker, "", "  ")
+// setState replaces the marker file atomically.
+func (d *directory) setState(state string) error {
+	d.marker.State = state
+	content, err := json.MarshalIndent(d.marker, "", "  ")
 	if err != nil {
-		return fmt.Errorf("marking the folder of the demo: %w", err)
+		return fmt.Errorf("writing the demo's marker file: %w", err)
 	}
-	if err := fsys.Replace(fsys.At(f.dir), demoMarker, append(content, '\n')); err != nil {
-		return cliutil.Failed(fmt.Errorf("marking the folder of the demo: %w", err))
+	if err := fsys.Replace(fsys.At(d.dir), lockFile, append(content, '\n')); err != nil {
+		return cliutil.Failed(fmt.Errorf("writing the demo's marker file: %w", err))
 	}
 	return nil
 }
 
-// clear removes what an earlier demo made.
-func (f *demoFolder) clear() error {
-	for _, part := range []string{demoEstate, demoVault, demoState, demoReports, demoConfig, demoShelf, demoLinuxConfig, demoGroupConfig} {
-		if err := os.RemoveAll(filepath.Join(f.dir, part)); err != nil {
-			return fmt.Errorf("removing what an earlier demo made: %w", err)
+// clear removes the files of an earlier demo.
+func (d *directory) clear() error {
+	for _, subdir := range []string{estateDir, receiverStoreDir, stateDir, reportsDir, configDir, extentStoreDir, linuxConfigDir, zosConfigDir} {
+		if err := os.RemoveAll(filepath.Join(d.dir, subdir)); err != nil {
+			return fmt.Errorf("removing the files of an earlier demo: %w", err)
 		}
 	}
 	return nil
 }
 
-// path names a part of the folder, as it is shown too.
-func (f *demoFolder) path(parts ...string) string {
-	return filepath.Join(slices.Concat([]string{f.dir}, parts)...)
+func (d *directory) path(parts ...string) string {
+	return filepath.Join(slices.Concat([]string{d.dir}, parts)...)
 }
 
-// write writes a file of the demo.
-func (f *demoFolder) write(content string, parts ...string) error {
-	path := f.path(parts...)
+func (d *directory) write(content string, parts ...string) error {
+	path := d.path(parts...)
 	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(content), 0o600)); err != nil {
-		return fmt.Errorf("writing a file of the demo: %w", err)
+		return fmt.Errorf("writing a demo file: %w", err)
 	}
 	return nil
 }
 
-// release lets another demo have the folder. The lock's file stays: were it
-// removed, two could lock two files of its name.
-func (f *demoFolder) release() { _ = f.lock.Unlock() } // the end of the process releases it too
+// release unlocks the directory. The lock file is kept: if it were removed, two processes
+// could lock different files of the same name.
+func (d *directory) release() { _ = d.lock.Unlock() } // exiting also releases the lock

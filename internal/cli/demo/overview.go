@@ -31,7 +31,7 @@ const overviewQueue = "ARCHIVE"
 
 // overview is the default demo: the agent runs every plugin on schedule, then
 // each system fails and is recovered.
-func (s *stage) overview(ctx context.Context) error {
+func (s *session) overview(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{s.createSystems, s.runAgent, s.recoverSystems} {
 		if err := step(ctx); err != nil {
 			return err
@@ -41,7 +41,7 @@ func (s *stage) overview(ctx context.Context) error {
 }
 
 // createSystems creates the simulated systems, their workloads and the configuration.
-func (s *stage) createSystems(ctx context.Context) error {
+func (s *session) createSystems(ctx context.Context) error {
 	err := s.Print(`mqhk demo: log housekeeping on three simulated IBM MQ systems
 
   ORDERS    IBM i   queue manager with journal receivers
@@ -56,13 +56,13 @@ The logs are real files. If mqhk deletes one that is needed, recovery fails.
 	// No step depends on the simulated systems surviving a power failure, and their
 	// 10,000 syncs would take most of the time. The ledger and the stores do sync.
 	for _, args := range [][]string{
-		s.sim("init", demoManager, "--zone", demoZone, "--start", at(0, 6), "--threshold", "512KiB", "--no-sync"),
+		s.sim("init", ibmiManager, "--zone", demoZone, "--start", at(0, 6), "--threshold", "512KiB", "--no-sync"),
 		s.cl("CRTLIB LIB(MQVAULT)"),
-		s.sim("init", demoLinux, "--platform", "multiplatforms", "--pages", "128", "--primaries", "10", "--secondaries", "10"),
+		s.sim("init", linuxManager, "--platform", "multiplatforms", "--pages", "128", "--primaries", "10", "--secondaries", "10"),
 		s.initGroup("--log-size", "1MiB", "--active-logs", "20", "--dsblock", "32KiB", "--smds-primary", "2560KiB", "--smds-secondary", "1MiB"),
 		s.sim("mqsc", "QM01", "ALTER CFSTRUCT("+demoStructure+") DSEXPAND(NO)"), // for smdsexpand to correct
 	} {
-		if _, err := s.quietly(ctx, args...); err != nil {
+		if _, err := s.runQuietly(ctx, args...); err != nil {
 			return err
 		}
 	}
@@ -74,7 +74,7 @@ The logs are real files. If mqhk deletes one that is needed, recovery fails.
 	profile.Queues[0].Keep = 500
 	profile.Long = workload.Long{} // the walkthrough shows open units of work
 	err = s.updateEstate(ctx, func(e *sim.Estate) error {
-		for i, name := range []string{demoManager, demoLinux} {
+		for i, name := range []string{ibmiManager, linuxManager} {
 			if err := e.SetWorkload(name, profile, s.seed+uint64(i)); err != nil {
 				return err
 			}
@@ -84,12 +84,12 @@ The logs are real files. If mqhk deletes one that is needed, recovery fails.
 	if err != nil {
 		return err
 	}
-	return s.folder.write(overviewConfiguration, demoConfig, "demo.hcl")
+	return s.workDir.write(overviewConfiguration, configDir, "demo.hcl")
 }
 
 // runAgent runs the agent on the simulated clock and prints a line for each run.
-func (s *stage) runAgent(ctx context.Context) error {
-	if err := s.part(fmt.Sprintf("The agent runs its schedule for %d nights of simulated time", s.nights)); err != nil {
+func (s *session) runAgent(ctx context.Context) error {
+	if err := s.section(fmt.Sprintf("The agent runs its schedule for %d nights of simulated time", s.nights)); err != nil {
 		return err
 	}
 	zone, err := time.LoadLocation(demoZone)
@@ -104,15 +104,15 @@ func (s *stage) runAgent(ctx context.Context) error {
 		return err
 	}
 	quiet := cliutil.NewApp(s.Build, s.Stdout, s.Stderr)
-	quiet.ConfigPath, quiet.StateDir = s.folder.path(demoConfig), s.folder.path(demoState)
-	run := simcli.AgentSimulation{App: quiet, Estate: s.folder.path(demoEstate), Until: until, OnRun: s.printRun}
+	quiet.ConfigPath, quiet.StateDir = s.workDir.path(configDir), s.workDir.path(stateDir)
+	run := simcli.AgentSimulation{App: quiet, Estate: s.workDir.path(estateDir), Until: until, OnRun: s.printRun}
 	for day := range s.nights {
 		backup, err := simcli.ParseLocalTime(at(day, 23), zone)
 		if err != nil {
 			return err
 		}
 		run.Jobs = append(run.Jobs, simcli.SiteJob{At: backup, Run: func(ctx context.Context) error {
-			if _, err := s.quietly(ctx, s.known("note", "pageset-backup", demoGroup)...); err != nil {
+			if _, err := s.runQuietly(ctx, s.withConfig("note", "pageset-backup", demoGroup)...); err != nil {
 				return err
 			}
 			return s.Print(runLine(backup.Format(runTime), demoGroup, "-", "a site job backs up the page sets (mqhk note pageset-backup)"))
@@ -128,17 +128,17 @@ func runLine(when, target, plugin, result string) string {
 }
 
 // printRun prints the result of a run and saves its report.
-func (s *stage) printRun(f agent.ScheduledRun, record record.Record) error {
+func (s *session) printRun(f agent.ScheduledRun, record record.Record) error {
 	name := f.At.Format("2006-01-02-1504-") + f.Task.Policy.Tasks[0].Name + ".txt"
 	var full strings.Builder
 	if err := report.Write(&full, record, report.Options{Format: report.Text}); err != nil {
 		return err
 	}
-	if err := s.folder.write(full.String(), demoReports, name); err != nil {
+	if err := s.workDir.write(full.String(), reportsDir, name); err != nil {
 		return err
 	}
 	if err := CheckRun(record); err != nil {
-		return fmt.Errorf("%w; see %s", err, s.folder.path(demoReports, name))
+		return fmt.Errorf("%w; see %s", err, s.workDir.path(reportsDir, name))
 	}
 	t := record.Targets[0]
 	return s.Print(runLine(f.At.Format(runTime), t.Name, t.Plugin, describeRun(record)))
@@ -187,21 +187,21 @@ func describeRun(record record.Record) string {
 	case smdsexpand.Name:
 		return describeDataSets(t)
 	}
-	did := agent.Summarize(record)
+	totals := agent.Summarize(record)
 	noun := mq.Platform(t.Platform).SegmentNoun()
 	kept := t.Totals.Segments
 	if t.ReadBack != nil {
 		kept = t.ReadBack.Segments
 	}
 	switch {
-	case did.Deleted == 0:
+	case totals.Deleted == 0:
 		return "nothing is eligible for deletion yet"
 	case mq.Platform(t.Platform) == mq.ZOS:
-		return fmt.Sprintf("deleted %s (%s) that no recovery needs", counted(did.Deleted, "archive log"), mebibytes(did.Freed))
-	case did.Saved == did.Deleted:
-		return fmt.Sprintf("saved and deleted %s (%s); kept %d", counted(did.Deleted, noun), mebibytes(did.Freed), kept)
+		return fmt.Sprintf("deleted %s (%s) that no recovery needs", formatCount(totals.Deleted, "archive log"), mebibytes(totals.Freed))
+	case totals.Saved == totals.Deleted:
+		return fmt.Sprintf("saved and deleted %s (%s); kept %d", formatCount(totals.Deleted, noun), mebibytes(totals.Freed), kept)
 	default:
-		return fmt.Sprintf("deleted %s (%s); kept %d", counted(did.Deleted, noun), mebibytes(did.Freed), kept)
+		return fmt.Sprintf("deleted %s (%s); kept %d", formatCount(totals.Deleted, noun), mebibytes(totals.Freed), kept)
 	}
 }
 
@@ -221,16 +221,16 @@ type drillStep struct {
 	fails string // the message ID with which it must fail; empty: it must succeed
 }
 
-func (s *stage) drills() []drill {
-	recreate := []string{"rcrmqobj", "-m", demoLinux, "-t", "qlocal", overviewQueue}
-	rcrmqmobj := "RCRMQMOBJ OBJ(" + overviewQueue + ") OBJTYPE(*LCLQ) MQMNAME(" + demoManager + ")"
+func (s *session) drills() []drill {
+	recreate := []string{"rcrmqobj", "-m", linuxManager, "-t", "qlocal", overviewQueue}
+	rcrmqmobj := "RCRMQMOBJ OBJ(" + overviewQueue + ") OBJTYPE(*LCLQ) MQMNAME(" + ibmiManager + ")"
 	return []drill{
-		{demoManager, "(IBM i): queue " + overviewQueue + " is damaged", []string{"damage", overviewQueue}, []drillStep{
+		{ibmiManager, "(IBM i): queue " + overviewQueue + " is damaged", []string{"damage", overviewQueue}, []drillStep{
 			{text: "RCRMQMOBJ re-creates it from the receivers that were kept", args: s.cl(rcrmqmobj)},
 		}},
-		{demoLinux, "(Linux): queue " + overviewQueue + " is damaged", []string{"damage", overviewQueue}, []drillStep{
+		{linuxManager, "(Linux): queue " + overviewQueue + " is damaged", []string{"damage", overviewQueue}, []drillStep{
 			{text: "rcrmqobj fails with AMQ6767: the policy moved older extents to the store", args: s.control(recreate...), fails: "AMQ6767"},
-			{text: "mqhk archive restore brings them back", args: s.known("archive", "restore", demoLinux, "--for", "media")},
+			{text: "mqhk archive restore brings them back", args: s.withConfig("archive", "restore", linuxManager, "--for", "media")},
 			{text: "rcrmqobj re-creates the queue", args: s.control(recreate...)},
 		}},
 		{demoGroup, "(z/OS): structure " + demoStructure + " fails and loses its shared queues", []string{"fail-structure", demoStructure}, []drillStep{
@@ -240,8 +240,8 @@ func (s *stage) drills() []drill {
 }
 
 // recoverSystems causes a failure on each system, recovers, and compares the messages.
-func (s *stage) recoverSystems(ctx context.Context) error {
-	if err := s.part("Each system fails and is recovered"); err != nil {
+func (s *session) recoverSystems(ctx context.Context) error {
+	if err := s.section("Each system fails and is recovered"); err != nil {
 		return err
 	}
 	for i, d := range s.drills() {
@@ -255,16 +255,16 @@ func (s *stage) recoverSystems(ctx context.Context) error {
 	return nil
 }
 
-func (s *stage) runDrill(ctx context.Context, d drill) error {
-	before, err := s.holdings(ctx, d.target)
+func (s *session) runDrill(ctx context.Context, d drill) error {
+	before, err := s.takeSnapshot(ctx, d.target)
 	if err != nil {
 		return err
 	}
-	if _, err := s.quietly(ctx, s.sim(append([]string{"fault", d.target}, d.fault...)...)...); err != nil {
+	if _, err := s.runQuietly(ctx, s.sim(append([]string{"fault", d.target}, d.fault...)...)...); err != nil {
 		return err
 	}
 	for _, step := range d.steps {
-		_, err := s.quietly(ctx, step.args...)
+		_, err := s.runQuietly(ctx, step.args...)
 		switch {
 		case step.fails != "" && err == nil:
 			return fmt.Errorf("%s succeeded; expected %s", commandLine(step.args), step.fails)
@@ -281,8 +281,8 @@ func (s *stage) runDrill(ctx context.Context, d drill) error {
 	return s.Print(fmt.Sprintf("    Verified: all %s persistent messages are back, with the same order and content\n", humanize.Comma(before.count())))
 }
 
-// overviewFarewell says where to look next.
-func (s *stage) overviewFarewell() error {
+// printOverviewSummary prints the result and where to find more.
+func (s *session) printOverviewSummary() error {
 	return s.Print(fmt.Sprintf(`
 All recoveries were verified. The demo took %s.
 
@@ -290,9 +290,9 @@ All recoveries were verified. The demo took %s.
   Full reports  %s
   Run history   %s
   Step by step  mqhk demo --verbose
-`, s.elapsed(), s.folder.path(demoConfig, "demo.hcl"), s.folder.path(demoReports), commandLine([]string{"history", "--state", s.folder.path(demoState)})))
+`, s.elapsed(), s.workDir.path(configDir, "demo.hcl"), s.workDir.path(reportsDir), commandLine([]string{"history", "--state", s.workDir.path(stateDir)})))
 }
 
-func (s *stage) elapsed() string {
-	return counted(int(time.Since(s.began).Round(time.Second).Seconds()), "second")
+func (s *session) elapsed() string {
+	return formatCount(int(time.Since(s.started).Round(time.Second).Seconds()), "second")
 }

@@ -16,38 +16,34 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// reportForms are the forms in which every report is put away.
-var reportForms = map[string]report.Format{"txt": report.Text, "json": report.JSON, "md": report.Markdown}
+// reportFormats maps file extensions to the formats in which reports are saved.
+var reportFormats = map[string]report.Format{"txt": report.Text, "json": report.JSON, "md": report.Markdown}
 
-// planned plans all three policies and puts the report away in every form,
-// with the statements that a person would submit for one of them.
-func (s *stage) planned(ctx context.Context) error {
-	came, err := s.do(ctx, 0, sideBySide, s.known("plan")...)
+// savePlans plans the three bundled policies and saves the report in every format, plus
+// the CL script of policy conservative.
+func (s *session) savePlans(ctx context.Context) error {
+	result, err := s.run(ctx, 0, comparisonOnly, s.withConfig("plan")...)
 	if err != nil {
 		return err
 	}
-	if err := s.folder.write(came.out, demoReports, "three-policies.txt"); err != nil {
+	if err := s.workDir.write(result.stdout, reportsDir, "three-policies.txt"); err != nil {
 		return err
 	}
-	if err := s.putAway(ctx, "three-policies.json", s.known("plan", "--format", "json")...); err != nil {
+	if err := s.saveOutput(ctx, "three-policies.json", s.withConfig("plan", "--format", "json")...); err != nil {
 		return err
 	}
-	if err := s.putAway(ctx, "three-policies.md", s.known("plan", "--format", "markdown")...); err != nil {
+	if err := s.saveOutput(ctx, "three-policies.md", s.withConfig("plan", "--format", "markdown")...); err != nil {
 		return err
 	}
-	return s.putAway(ctx, "conservative.cl", s.known("plan", "--policy", "conservative", "--format", "script")...)
+	return s.saveOutput(ctx, "conservative.cl", s.withConfig("plan", "--policy", "conservative", "--format", "script")...)
 }
 
-// sideBySide shows the first section of a report: the policies beside each
-// other. What follows has a section for each of them.
-func sideBySide(text string) string {
+// comparisonOnly is an [outputFilter] that shows a report's policy comparison and omits
+// the sections for each policy.
+func comparisonOnly(text string) string {
 	var b strings.Builder
-	headings := 0
 	for line := range strings.Lines(text) {
 		if strings.Contains(line, ": policy ") {
-			headings++
-		}
-		if headings > 0 {
 			break
 		}
 		b.WriteString(line)
@@ -55,19 +51,18 @@ func sideBySide(text string) string {
 	return strings.TrimRight(b.String(), "\n") + "\n"
 }
 
-// putAway writes what a command prints to a file of the reports.
-func (s *stage) putAway(ctx context.Context, name string, args ...string) error {
-	out, err := s.quietly(ctx, args...)
+// saveOutput runs a command line and writes its output to the reports directory.
+func (s *session) saveOutput(ctx context.Context, name string, args ...string) error {
+	out, err := s.runQuietly(ctx, args...)
 	if err != nil {
 		return err
 	}
-	return s.folder.write(out, demoReports, name)
+	return s.workDir.write(out, reportsDir, name)
 }
 
-// recorded reads the newest run from the ledger and puts its report away under
-// a name.
-func (s *stage) recorded(ctx context.Context, name string) (record.Record, error) {
-	reader := service.Service{StateDir: s.folder.path(demoState), Log: s.Log}
+// saveLastRun reads the newest run from the ledger and saves its report in every format.
+func (s *session) saveLastRun(ctx context.Context, name string) (record.Record, error) {
+	reader := service.Service{StateDir: s.workDir.path(stateDir), Log: s.Log}
 	history, err := reader.History(ctx, ledger.Filter{Limit: 1})
 	if err != nil {
 		return record.Record{}, err
@@ -79,28 +74,28 @@ func (s *stage) recorded(ctx context.Context, name string) (record.Record, error
 	if err != nil {
 		return record, err
 	}
-	for ending, format := range reportForms {
+	for ext, format := range reportFormats {
 		var b bytes.Buffer
 		if err := report.Write(&b, record, report.Options{Format: format}); err != nil {
 			return record, fmt.Errorf("writing the report %s: %w", name, err)
 		}
-		if err := s.folder.write(b.String(), demoReports, name+"."+ending); err != nil {
+		if err := s.workDir.write(b.String(), reportsDir, name+"."+ext); err != nil {
 			return record, err
 		}
 	}
 	if len(record.Targets) != 1 {
-		return record, fmt.Errorf("run %s is about %d targets, and one was to be", record.Run.ID, len(record.Targets))
+		return record, fmt.Errorf("run %s covered %d targets instead of one", record.Run.ID, len(record.Targets))
 	}
 	return record, nil
 }
 
-// refused gives an error unless a run did nothing because it was the first on
-// its target, and the finding that says so.
-func refused(record record.Record) (finding.Finding, error) {
+// firstRunFinding returns the first-run finding of a run. It fails if there is none or if
+// the run performed an action.
+func firstRunFinding(record record.Record) (finding.Finding, error) {
 	t := record.Targets[0]
 	for _, a := range t.Actions {
 		if a.Outcome == string(plugins.Done) {
-			return finding.Finding{}, fmt.Errorf("%s %s was done in the first run on the target", a.Kind, a.Object)
+			return finding.Finding{}, fmt.Errorf("%s %s was performed in the first run on the target", a.Kind, a.Object)
 		}
 	}
 	for _, f := range t.Findings {
@@ -108,26 +103,26 @@ func refused(record record.Record) (finding.Finding, error) {
 			return f, nil
 		}
 	}
-	return finding.Finding{}, errors.New("the first run on the target does not say that it is one")
+	return finding.Finding{}, errors.New("the first run on the target has no first-run finding")
 }
 
-// carriedOut gives an error unless all that a run planned was done, and
-// something was.
-func carriedOut(record record.Record) error {
+// checkApplied returns an error unless a run completed all its actions and deleted
+// something.
+func checkApplied(record record.Record) error {
 	t := record.Targets[0]
 	for _, a := range t.Actions {
 		if a.Outcome != string(plugins.Done) {
-			return fmt.Errorf("%s %s was to be done, and is %s: %s", a.Kind, a.Object, a.Outcome, a.Evidence)
+			return fmt.Errorf("%s %s: outcome is %s instead of done: %s", a.Kind, a.Object, a.Outcome, a.Evidence)
 		}
 	}
 	if t.ReadBack == nil || t.ReadBack.Deleted == 0 {
-		return fmt.Errorf("nothing was deleted by run %s", record.Run.ID)
+		return fmt.Errorf("run %s deleted nothing", record.Run.ID)
 	}
 	return nil
 }
 
-// summary says in a sentence what an apply did.
-func summary(record record.Record) string {
+// summarizeApply describes the result of an apply in one sentence.
+func summarizeApply(record record.Record) string {
 	t := record.Targets[0]
 	saved := 0
 	for _, a := range t.Actions {
@@ -135,10 +130,10 @@ func summary(record record.Record) string {
 			saved++
 		}
 	}
-	piece := mq.Platform(t.Platform).SegmentNoun()
-	text := fmt.Sprintf("%s deleted, %.1f MiB freed", counted(t.ReadBack.Deleted, piece), float64(t.ReadBack.BytesFreed)/(1<<20))
+	noun := mq.Platform(t.Platform).SegmentNoun()
+	text := fmt.Sprintf("%s deleted, %.1f MiB freed", formatCount(t.ReadBack.Deleted, noun), float64(t.ReadBack.BytesFreed)/(1<<20))
 	if saved > 0 {
-		text = fmt.Sprintf("%s saved, verified in the store, and %s", counted(saved, piece), text)
+		text = fmt.Sprintf("%s saved, verified in the store, and %s", formatCount(saved, noun), text)
 	}
-	return fmt.Sprintf("%s; %s left on the system.", text, counted(t.ReadBack.Segments, piece))
+	return fmt.Sprintf("%s; %s left on the system.", text, formatCount(t.ReadBack.Segments, noun))
 }

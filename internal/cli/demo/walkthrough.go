@@ -6,28 +6,30 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	simcli "github.com/mqhk/mqhk/internal/cli/sim"
 )
 
-// The queue manager of the demo, on a Monday morning.
+// The IBM i queue manager, and the Monday on which the demo starts.
 const (
-	demoManager = "ORDERS"
+	ibmiManager = "ORDERS"
 	demoJournal = "QMORDERS/AMQAJRN"
 	demoDay     = "2026-01-05"
 	demoZone    = "Europe/Berlin"
 )
 
-// What people type on IBM i in the demo.
+// CL commands used in the walkthrough.
 const (
 	changeReceivers = "CHGJRN JRN(" + demoJournal + ") JRNRCV(*GEN)"
-	recordImages    = "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(" + demoManager + ") DSPJRNDTA(*YES)"
-	startManager    = "STRMQM MQMNAME(" + demoManager + ")"
+	recordImages    = "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(" + ibmiManager + ") DSPJRNDTA(*YES)"
+	startManager    = "STRMQM MQMNAME(" + ibmiManager + ")"
 )
 
-// demoConfiguration is the configuration of the demo. Its policies are the
-// bundled ones.
-const demoConfiguration = `# The configuration of the demo. Its policies are the bundled ones:
+// ibmiConfiguration is the walkthrough's configuration for IBM i. It uses the bundled
+// policies.
+const ibmiConfiguration = `# The demo's IBM i configuration. It uses the bundled policies; see
 # mqhk policy list
 
 queue_manager "ORDERS" {
@@ -39,25 +41,25 @@ queue_manager "ORDERS" {
   }
 }
 
-# Save files in a library of the system, fetched to a folder.
+# Receivers are saved to save files in a library, then copied to a directory.
 store "vault" {
   kind    = "savf"
   library = "MQVAULT"
   path    = "../vault"
 
-  # Never so on a real system: copies on the disk of the log are lost with it.
+  # Do not use on a real system: a disk failure would destroy the copies too.
   same_filesystem = true
 }
 `
 
 // walkthrough is the demo of --verbose.
-func (s *stage) walkthrough(ctx context.Context) error {
-	parts := []func(context.Context) error{
-		s.introduce, s.build, s.live, s.side, s.conservative, s.nextDay, s.aggressive,
-		s.buildLinux, s.linuxNight, s.linuxMedia, s.zosWalkthrough,
+func (s *session) walkthrough(ctx context.Context) error {
+	steps := []func(context.Context) error{
+		s.printIntroduction, s.createIBMi, s.simulateNights, s.comparePolicies, s.applyConservative, s.nextDay, s.applyAggressive,
+		s.createLinux, s.applyFastStartup, s.recoverLinuxQueue, s.zosWalkthrough,
 	}
-	for _, part := range parts {
-		if err := part(ctx); err != nil {
+	for _, step := range steps {
+		if err := step(ctx); err != nil {
 			return err
 		}
 	}
@@ -65,79 +67,83 @@ func (s *stage) walkthrough(ctx context.Context) error {
 }
 
 // updateEstate calls update with the demo's estate open.
-func (s *stage) updateEstate(ctx context.Context, update func(*sim.Estate) error) error {
-	return simcli.Update(ctx, s.App, s.folder.path(demoEstate), update)
+func (s *session) updateEstate(ctx context.Context, update func(*sim.Estate) error) error {
+	return simcli.Update(ctx, s.App, s.workDir.path(estateDir), update)
 }
 
-// sim makes a command line of the simulator.
-func (s *stage) sim(args ...string) []string {
-	return append([]string{"sim", "--estate", s.folder.path(demoEstate)}, args...)
+// sim returns an mqhk sim command line.
+func (s *session) sim(args ...string) []string {
+	return append([]string{"sim", "--estate", s.workDir.path(estateDir)}, args...)
 }
 
-// cl makes a command line that gives CL commands.
-func (s *stage) cl(commands ...string) []string {
-	return s.sim(append([]string{"cl", demoManager}, commands...)...)
+// cl returns a command line that runs CL commands.
+func (s *session) cl(commands ...string) []string {
+	return s.sim(append([]string{"cl", ibmiManager}, commands...)...)
 }
 
-// known makes a command line with the configuration and the state of the demo.
-func (s *stage) known(args ...string) []string {
-	return append(args, "--config", s.folder.path(demoConfig), "--state", s.folder.path(demoState))
+// withConfig adds the demo's configuration and state directories to a command line.
+func (s *session) withConfig(args ...string) []string {
+	return append(args, "--config", s.workDir.path(configDir), "--state", s.workDir.path(stateDir))
 }
 
-// night gives the time of the housekeeping of a night, in the estate: 02:00.
+// night returns 02:00 on night n, when housekeeping runs.
 func night(n int) string { return at(n, 2) }
 
-// at gives an hour, n days after the first.
+// at returns the local time for an hour n days after the start.
 func at(n, hour int) string {
 	day, err := time.Parse(time.DateOnly, demoDay)
 	if err != nil {
-		panic(err) // it is a constant
+		panic(err) // demoDay is a valid constant
 	}
 	return day.AddDate(0, 0, n).Add(time.Duration(hour) * time.Hour).Format("2006-01-02T15:04:05")
 }
 
-func (s *stage) introduce(context.Context) error {
-	return s.Print(fmt.Sprintf(`mqhk demo: a simulated IBM i queue manager with a real journal, three policies,
-two crashes and two recoveries; then one on Linux with a linear log, a crash and
-a media recovery; then a queue-sharing group on z/OS with a structure backup and
-RECOVER CFSTRUCT. Seed %d, %d nights, in folder %s.
-Each line behind $ is a command of this program that can be typed just so. It
-acts on this folder alone.
+func (s *session) printIntroduction(context.Context) error {
+	return s.Print(fmt.Sprintf(`mqhk demo: a walkthrough on three simulated systems
+
+  IBM i   three policies compared, two crashes and two restarts
+  Linux   a linear log, a crash and a media recovery
+  z/OS    a structure backup and RECOVER CFSTRUCT in a queue-sharing group
+
+Seed %d, %d nights, in directory %s.
+You can type each command after $ yourself. It affects only this directory.
 `, s.seed, s.nights, s.dir))
 }
 
-// build makes the queue manager, its applications and the configuration.
-func (s *stage) build(ctx context.Context) error {
-	if err := s.part("A queue manager"); err != nil {
+// createIBMi creates the IBM i queue manager, its workload and the configuration.
+func (s *session) createIBMi(ctx context.Context) error {
+	if err := s.section("A queue manager on IBM i"); err != nil {
 		return err
 	}
-	made := s.sim("init", demoManager, "--zone", demoZone, "--start", at(0, 6), "--threshold", demoSize.threshold)
+	initArgs := s.sim("init", ibmiManager, "--zone", demoZone, "--start", at(0, 6), "--threshold", demoSize.threshold)
 	if s.noSync {
-		made = append(made, "--no-sync")
+		initArgs = append(initArgs, "--no-sync")
 	}
-	if _, err := s.do(ctx, 0, firstLine, made...); err != nil {
+	if _, err := s.run(ctx, 0, firstLine, initArgs...); err != nil {
 		return err
 	}
-	if _, err := s.do(ctx, 0, short, s.sim("workload", demoManager, demoSize.profile, "--seed", fmt.Sprint(s.seed))...); err != nil {
+	if _, err := s.run(ctx, 0, abridged, s.sim("workload", ibmiManager, demoSize.profile, "--seed", fmt.Sprint(s.seed))...); err != nil {
 		return err
 	}
-	if _, err := s.do(ctx, 0, short, s.cl("CRTLIB LIB(MQVAULT)")...); err != nil {
+	if _, err := s.run(ctx, 0, abridged, s.cl("CRTLIB LIB(MQVAULT)")...); err != nil {
 		return err
 	}
-	if err := s.folder.write(demoConfiguration, demoConfig, "demo.hcl"); err != nil {
+	if err := s.workDir.write(ibmiConfiguration, configDir, "demo.hcl"); err != nil {
 		return err
 	}
-	return s.say(`The configuration is in %s: this queue manager, and a store for
-receivers, which is a library of save files and a folder that they are fetched to.
-WARNING: the store lies on the same disk as the log (same_filesystem = true).
-For a demo that will do; a disk that fails takes both.`, s.folder.path(demoConfig, "demo.hcl"))
+	return s.explain(`The configuration is in %s. It defines this queue manager and a
+store for receivers: a library of save files, which are copied to a directory.
+
+WARNING: the store is on the same disk as the log (same_filesystem = true).
+That is acceptable only in a demo: a disk failure would destroy both.`, s.workDir.path(configDir, "demo.hcl"))
 }
 
-// live lets the nights pass. The site changes receivers every night, records
-// images every second one so that the recovery points go on, last on the night
-// before the last; on the last night it has saved all receivers.
-func (s *stage) live(ctx context.Context) error {
-	if err := s.part(fmt.Sprintf("%d nights, with the site's own jobs at 02:00", s.nights)); err != nil {
+// simulateNights runs the site's own nightly jobs. They change receivers every night and
+// record media images every second night, which advances the recovery points. The last
+// images are recorded on the second-to-last night; on the last night all receivers are
+// saved.
+func (s *session) simulateNights(ctx context.Context) error {
+	if err := s.section(fmt.Sprintf("%d nights, with the site's own jobs at 02:00", s.nights)); err != nil {
 		return err
 	}
 	for n := 1; n <= s.nights; n++ {
@@ -146,87 +152,247 @@ func (s *stage) live(ctx context.Context) error {
 			commands = append(commands, recordImages)
 		}
 		if n == s.nights {
-			if err := s.afternoon(ctx, n-1); err != nil {
+			if err := s.openAfternoonUnits(ctx, n-1); err != nil {
 				return err
 			}
 			commands = append(commands, "CRTSAVF FILE(QGPL/WEEKLY)", "SAVOBJ OBJ(AMQA*) LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(QGPL/WEEKLY)")
 		}
-		if err := s.until(ctx, night(n)); err != nil {
+		if err := s.advanceTo(ctx, night(n)); err != nil {
 			return err
 		}
-		if _, err := s.do(ctx, 0, short, s.cl(commands...)...); err != nil {
+		if _, err := s.run(ctx, 0, abridged, s.cl(commands...)...); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// until lets time pass.
-func (s *stage) until(ctx context.Context, when string) error {
-	_, err := s.do(ctx, 0, short, s.sim("advance", "--until", when)...)
+func (s *session) advanceTo(ctx context.Context, when string) error {
+	_, err := s.run(ctx, 0, abridged, s.sim("advance", "--until", when)...)
 	return err
 }
 
-// afternoon goes on to 15:00 of a day and leaves two units of work there that
-// do not end: a restart has to read the log from them on.
-func (s *stage) afternoon(ctx context.Context, day int) error {
-	return s.openUnits(ctx, demoManager, day, 15)
+// openAfternoonUnits opens two units of work at 15:00 on the IBM i queue manager. A
+// restart must read the log from that point.
+func (s *session) openAfternoonUnits(ctx context.Context, day int) error {
+	return s.openUnits(ctx, ibmiManager, day, 15)
 }
 
-// openUnits goes on to an hour of a day and leaves two units of work of a queue
-// manager there, one of them in doubt.
-func (s *stage) openUnits(ctx context.Context, manager string, day, hour int) error {
-	if err := s.until(ctx, at(day, hour)); err != nil {
+// openUnits advances to the given hour and leaves one unit of work open and one in doubt.
+func (s *session) openUnits(ctx context.Context, manager string, day, hour int) error {
+	if err := s.advanceTo(ctx, at(day, hour)); err != nil {
 		return err
 	}
-	if _, err := s.do(ctx, 0, short, s.sim("fault", manager, "open-unit", "ORDERS.IN")...); err != nil {
+	if _, err := s.run(ctx, 0, abridged, s.sim("fault", manager, "open-unit", "ORDERS.IN")...); err != nil {
 		return err
 	}
-	_, err := s.do(ctx, 0, short, s.sim("fault", manager, "open-unit", "ORDERS.OUT", "prepared")...)
+	_, err := s.run(ctx, 0, abridged, s.sim("fault", manager, "open-unit", "ORDERS.OUT", "prepared")...)
 	return err
 }
 
-// side shows what the three policies would do.
-func (s *stage) side(ctx context.Context) error {
-	if err := s.part("What three policies would do tonight"); err != nil {
+func (s *session) comparePolicies(ctx context.Context) error {
+	if err := s.section("The three bundled policies compared"); err != nil {
 		return err
 	}
-	if err := s.planned(ctx); err != nil {
+	if err := s.savePlans(ctx); err != nil {
 		return err
 	}
-	return s.say(`In full, with the reason for every receiver: %s
-(.json and .md beside it). As the statements of a person: conservative.cl there.`, s.folder.path(demoReports, "three-policies.txt"))
+	return s.explain(`Full report, with the reason for every receiver: %s
+(also as .json and .md). conservative.cl has the CL commands for a manual run.`, s.workDir.path(reportsDir, "three-policies.txt"))
 }
 
-// farewell says what is there and how to go on.
-func (s *stage) farewell() error {
-	if err := s.part("What is left to look at"); err != nil {
+// printWalkthroughSummary lists the demo's files and commands to try next.
+func (s *session) printWalkthroughSummary() error {
+	if err := s.section("Files and commands to explore"); err != nil {
 		return err
 	}
-	forced := "the queue managers, running; every commit was forced to disk"
+	estateNote := "the running queue managers; every commit was synced to disk"
 	if s.noSync {
-		forced = "the queue managers, running; nothing was forced to disk (--no-sync)"
+		estateNote = "the running queue managers; not synced to disk (--no-sync)"
 	}
 	var b strings.Builder
-	for _, line := range []struct{ part, what string }{
-		{demoEstate, forced},
-		{demoVault, "the receivers that were saved, with a manifest each"},
-		{demoShelf, "the extents that were saved"},
-		{demoReports, "the reports of the plans and runs"},
-		{demoState, "the ledger: what was intended, done and seen"},
-		{demoConfig, "the configuration; another policy goes beside it"},
-		{demoLinuxConfig, "the same for the queue manager on Linux"},
-		{demoGroupConfig, "the same for the group on z/OS"},
+	for _, line := range []struct{ dir, description string }{
+		{estateDir, estateNote},
+		{receiverStoreDir, "the saved receivers, each with a manifest"},
+		{extentStoreDir, "the saved extents"},
+		{reportsDir, "the reports of the plans and runs"},
+		{stateDir, "the ledger of intents, results and observations"},
+		{configDir, "the IBM i configuration; add your own policies here"},
+		{linuxConfigDir, "the Linux configuration"},
+		{zosConfigDir, "the z/OS configuration"},
 	} {
-		fmt.Fprintf(&b, "%-24s %s\n", s.folder.path(line.part), line.what)
+		fmt.Fprintf(&b, "%-24s %s\n", s.workDir.path(line.dir), line.description)
 	}
 	b.WriteString("\n")
 	for _, args := range [][]string{
-		s.known("plan"), s.known("history"), s.known("status"), s.known("archive", "list", demoManager),
-		s.linux("plan"), s.sim("mqsc", demoLinux, "DISPLAY QMSTATUS LOG"), s.sim("status"),
+		s.withConfig("plan"), s.withConfig("history"), s.withConfig("status"), s.withConfig("archive", "list", ibmiManager),
+		s.linux("plan"), s.sim("mqsc", linuxManager, "DISPLAY QMSTATUS LOG"), s.sim("status"),
 	} {
 		fmt.Fprintf(&b, "  %s\n", commandLine(args))
 	}
 	fmt.Fprintf(&b, "\nAll recoveries were verified. The demo took %s.\n", s.elapsed())
 	return s.Print("\n" + b.String())
+}
+
+// applyConservative applies the policy that guarantees restart and media recovery without
+// a restore, and tests both.
+func (s *session) applyConservative(ctx context.Context) error {
+	if err := s.section("Policy conservative: apply, crash and restart"); err != nil {
+		return err
+	}
+	args := s.withConfig("run", "--policy", "conservative", "--apply")
+	if err := s.firstRun(ctx, "first-run", args); err != nil {
+		return err
+	}
+	if err := s.apply(ctx, "conservative", args); err != nil {
+		return err
+	}
+	before, err := s.crash(ctx, ibmiManager, s.nights)
+	if err != nil {
+		return err
+	}
+	if _, err := s.run(ctx, 0, abridged, s.cl(startManager)...); err != nil {
+		return fmt.Errorf("policy conservative guarantees a restart without a restore: %w", err)
+	}
+	if err := s.verifyRestart(ctx, ibmiManager, before); err != nil {
+		return err
+	}
+	return s.recoverIBMiQueue(ctx)
+}
+
+// firstRun shows that the first apply on a target deletes nothing, because there is no
+// earlier observation to compare with.
+func (s *session) firstRun(ctx context.Context, name string, args []string) error {
+	if _, err := s.run(ctx, cliutil.ExitCritical, silent, args...); err != nil {
+		return err
+	}
+	record, err := s.saveLastRun(ctx, name)
+	if err != nil {
+		return err
+	}
+	f, err := firstRunFinding(record)
+	if err != nil {
+		return err
+	}
+	return s.explain("Nothing was deleted, as the exit status shows. %s: %s.", f.Code, report.Printable(f.Text))
+}
+
+// apply applies a policy and saves the report under name.
+func (s *session) apply(ctx context.Context, name string, args []string) error {
+	if _, err := s.run(ctx, 0, silent, args...); err != nil {
+		return err
+	}
+	record, err := s.saveLastRun(ctx, name)
+	if err != nil {
+		return err
+	}
+	if err := checkApplied(record); err != nil {
+		return err
+	}
+	return s.explain("%s\nFull report: %s", summarizeApply(record), s.workDir.path(reportsDir, name+".txt"))
+}
+
+// crash advances to 10:00 on the given day, takes a snapshot of the messages and crashes
+// the queue manager.
+func (s *session) crash(ctx context.Context, manager string, day int) (snapshot, error) {
+	if err := s.advanceTo(ctx, at(day, 10)); err != nil {
+		return snapshot{}, err
+	}
+	before, err := s.takeSnapshot(ctx, manager)
+	if err != nil {
+		return before, err
+	}
+	if len(before.open) == 0 || len(before.inDoubt) == 0 {
+		return before, errNoUnits
+	}
+	_, err = s.run(ctx, 0, abridged, s.sim("fault", manager, "crash")...)
+	return before, err
+}
+
+// verifyRestart verifies the messages and units of work after a restart.
+func (s *session) verifyRestart(ctx context.Context, manager string, before snapshot) error {
+	if err := s.verifyAndPrint(ctx, manager, before, "the crash", "the restart"); err != nil {
+		return err
+	}
+	return s.Print(fmt.Sprintf("Units of work: %s backed out (not committed); %s still in doubt.\n",
+		formatUnits(before.open), formatUnits(before.inDoubt)))
+}
+
+// recoverIBMiQueue damages the deepest queue and re-creates it from its media image.
+func (s *session) recoverIBMiQueue(ctx context.Context) error {
+	before, err := s.takeSnapshot(ctx, ibmiManager)
+	if err != nil {
+		return err
+	}
+	if _, err := s.run(ctx, 0, abridged, s.sim("fault", ibmiManager, "damage", demoSize.queue)...); err != nil {
+		return err
+	}
+	if _, err := s.run(ctx, 0, abridged, s.cl("RCRMQMOBJ OBJ("+demoSize.queue+") OBJTYPE(*LCLQ) MQMNAME("+ibmiManager+")")...); err != nil {
+		return fmt.Errorf("policy conservative guarantees media recovery without a restore: %w", err)
+	}
+	return s.verifyAndPrint(ctx, ibmiManager, before, "the damage", "media recovery")
+}
+
+// nextDay commits the in-doubt units of work and advances to the next night.
+func (s *session) nextDay(ctx context.Context) error {
+	if err := s.section("Another day"); err != nil {
+		return err
+	}
+	before, err := s.takeSnapshot(ctx, ibmiManager)
+	if err != nil {
+		return err
+	}
+	for _, number := range before.inDoubt {
+		if _, err := s.run(ctx, 0, abridged, s.cl("RSVMQMTRN TRANNUM('0,"+number+"') MQMNAME("+ibmiManager+") RESOLVE(*COMMIT)")...); err != nil {
+			return err
+		}
+	}
+	after, err := s.takeSnapshot(ctx, ibmiManager)
+	if err != nil {
+		return err
+	}
+	if after.count() <= before.count() || len(after.inDoubt) > 0 {
+		return fmt.Errorf("committing the in-doubt units of work failed: %d messages before, %d after", before.count(), after.count())
+	}
+	if err := s.openAfternoonUnits(ctx, s.nights); err != nil {
+		return err
+	}
+	if err := s.advanceTo(ctx, night(s.nights+1)); err != nil {
+		return err
+	}
+	_, err = s.run(ctx, 0, abridged, s.cl(changeReceivers)...)
+	return err
+}
+
+// applyAggressive applies the policy that keeps the least. It guarantees a restart only
+// after the receivers are restored from the store.
+func (s *session) applyAggressive(ctx context.Context) error {
+	if err := s.section("Policy aggressive: apply, crash, restore and restart"); err != nil {
+		return err
+	}
+	if err := s.apply(ctx, "aggressive", s.withConfig("run", "--policy", "aggressive", "--apply")); err != nil {
+		return err
+	}
+	before, err := s.crash(ctx, ibmiManager, s.nights+1)
+	if err != nil {
+		return err
+	}
+	failed, err := s.run(ctx, cliutil.ExitFailed, abridged, s.cl(startManager)...)
+	if err != nil {
+		return err
+	}
+	if !strings.Contains(failed.stderr, "AMQ7432") {
+		return fmt.Errorf("expected STRMQM to fail with AMQ7432 for missing receivers, got: %s", failed.stderr)
+	}
+	if err := s.explain("As the report predicted, the receivers must be restored first. The queue " +
+		"manager\nreports the missing entry, and the store has its receiver."); err != nil {
+		return err
+	}
+	if _, err := s.run(ctx, 0, abridged, s.withConfig("archive", "restore", ibmiManager, "--needed")...); err != nil {
+		return err
+	}
+	if _, err := s.run(ctx, 0, abridged, s.cl(startManager)...); err != nil {
+		return fmt.Errorf("policy aggressive guarantees a restart after archive restore: %w", err)
+	}
+	return s.verifyRestart(ctx, ibmiManager, before)
 }

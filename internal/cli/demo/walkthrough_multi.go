@@ -7,14 +7,13 @@ import (
 	"strings"
 )
 
-// The queue manager on Linux that the demo goes on with, on another system of
-// the same estate, so by the same clock.
-const demoLinux = "PAYMENTS"
+// linuxManager runs on a second system of the same estate and shares its clock.
+const linuxManager = "PAYMENTS"
 
-// demoLinuxConfiguration is a configuration of its own: the bundled policies
-// name one store, and here it is a folder.
-const demoLinuxConfiguration = `# The configuration of the queue manager on Linux. Its policies are the bundled
-# ones: mqhk policy list
+// linuxConfiguration is separate from the IBM i configuration because the bundled
+// policies use a single store name, and here that store is a directory.
+const linuxConfiguration = `# The demo's Linux configuration. It uses the bundled policies; see
+# mqhk policy list
 
 queue_manager "PAYMENTS" {
   platform = "multiplatforms"
@@ -25,57 +24,56 @@ queue_manager "PAYMENTS" {
   }
 }
 
-# A folder: extents are copied there, compressed, with a manifest each.
+# Extents are compressed and copied to a directory, each with a manifest.
 store "vault" {
   kind = "directory"
   path = "../shelf"
 
-  # Never so on a real system: copies on the disk of the log are lost with it.
+  # Do not use on a real system: a disk failure would destroy the copies too.
   same_filesystem = true
 }
 `
 
-// linux makes a command line with the configuration of the queue manager on
-// Linux.
-func (s *stage) linux(args ...string) []string {
-	return append(args, "--config", s.folder.path(demoLinuxConfig), "--state", s.folder.path(demoState))
+// linux returns a command line with the walkthrough's Linux configuration.
+func (s *session) linux(args ...string) []string {
+	return append(args, "--config", s.workDir.path(linuxConfigDir), "--state", s.workDir.path(stateDir))
 }
 
-// control makes a command line that gives a control command.
-func (s *stage) control(argv ...string) []string {
+// control returns a command line that runs a control command.
+func (s *session) control(argv ...string) []string {
 	return s.sim(append([]string{"control", "--"}, argv...)...)
 }
 
-// buildLinux makes the second queue manager, on the morning after the last
-// crash of the first, and has it live until the night.
-func (s *stage) buildLinux(ctx context.Context) error {
-	if err := s.part("A second queue manager, on Linux, with a linear log"); err != nil {
+// createLinux creates the Linux queue manager on the morning after the last IBM i crash
+// and runs its workload until the night.
+func (s *session) createLinux(ctx context.Context) error {
+	if err := s.section("A second queue manager, on Linux, with a linear log"); err != nil {
 		return err
 	}
-	made := s.sim("init", demoLinux, "--platform", "multiplatforms", "--pages", demoSize.pages, "--primaries", "40")
-	if _, err := s.do(ctx, 0, firstLine, made...); err != nil {
+	initArgs := s.sim("init", linuxManager, "--platform", "multiplatforms", "--pages", demoSize.pages, "--primaries", "40")
+	if _, err := s.run(ctx, 0, firstLine, initArgs...); err != nil {
 		return err
 	}
 	for _, args := range [][]string{
-		s.sim("workload", demoLinux, demoSize.profile, "--seed", fmt.Sprint(s.seed)),
+		s.sim("workload", linuxManager, demoSize.profile, "--seed", fmt.Sprint(s.seed)),
 		s.sim("advance", "--until", at(s.nights+1, 13)),
-		s.control("rcdmqimg", "-m", demoLinux, "-t", "all", "*"),
+		s.control("rcdmqimg", "-m", linuxManager, "-t", "all", "*"),
 	} {
-		if _, err := s.do(ctx, 0, shortest, args...); err != nil {
+		if _, err := s.run(ctx, 0, firstAndLastLine, args...); err != nil {
 			return err
 		}
 	}
-	if err := s.openUnits(ctx, demoLinux, s.nights+1, 21); err != nil {
+	if err := s.openUnits(ctx, linuxManager, s.nights+1, 21); err != nil {
 		return err
 	}
-	if err := s.until(ctx, night(s.nights+2)); err != nil {
+	if err := s.advanceTo(ctx, night(s.nights+2)); err != nil {
 		return err
 	}
-	return s.folder.write(demoLinuxConfiguration, demoLinuxConfig, "linux.hcl")
+	return s.workDir.write(linuxConfiguration, linuxConfigDir, "linux.hcl")
 }
 
-// shortest shows the first line and the last.
-func shortest(text string) string {
+// firstAndLastLine is an [outputFilter] that shows only the first and last line.
+func firstAndLastLine(text string) string {
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	if text == "" || len(lines) <= 3 {
 		return text
@@ -83,17 +81,17 @@ func shortest(text string) string {
 	return fmt.Sprintf("%s\n... %d more lines ...\n%s\n", lines[0], len(lines)-2, lines[len(lines)-1])
 }
 
-// linuxNight plans, and applies the policy that keeps what a restart reads and
-// moves the rest to the store.
-func (s *stage) linuxNight(ctx context.Context) error {
-	if err := s.part("Policy fast-startup on Linux: applied; in the morning a crash"); err != nil {
+// applyFastStartup applies the policy that keeps the extents required for restart and
+// archives the rest, then crashes and restarts the queue manager.
+func (s *session) applyFastStartup(ctx context.Context) error {
+	if err := s.section("Policy fast-startup on Linux: apply, crash and restart"); err != nil {
 		return err
 	}
-	came, err := s.do(ctx, 0, sideBySide, s.linux("plan")...)
+	result, err := s.run(ctx, 0, comparisonOnly, s.linux("plan")...)
 	if err != nil {
 		return err
 	}
-	if err := s.folder.write(came.out, demoReports, "linux-three-policies.txt"); err != nil {
+	if err := s.workDir.write(result.stdout, reportsDir, "linux-three-policies.txt"); err != nil {
 		return err
 	}
 	args := s.linux("run", "--policy", "fast-startup", "--apply")
@@ -103,53 +101,51 @@ func (s *stage) linuxNight(ctx context.Context) error {
 	if err := s.apply(ctx, "linux-fast-startup", args); err != nil {
 		return err
 	}
-	before, err := s.crash(ctx, demoLinux, s.nights+2)
+	before, err := s.crash(ctx, linuxManager, s.nights+2)
 	if err != nil {
 		return err
 	}
-	if _, err := s.do(ctx, 0, short, s.control("strmqm", demoLinux)...); err != nil {
-		return fmt.Errorf("fast-startup promises a restart at once: %w", err)
+	if _, err := s.run(ctx, 0, abridged, s.control("strmqm", linuxManager)...); err != nil {
+		return fmt.Errorf("policy fast-startup guarantees a restart without a restore: %w", err)
 	}
-	return s.recovered(ctx, demoLinux, before)
+	return s.verifyRestart(ctx, linuxManager, before)
 }
 
-// linuxMedia damages a queue. What its re-creation reads has moved to the store,
-// and comes back from there.
-func (s *stage) linuxMedia(ctx context.Context) error {
-	if err := s.part("Media recovery on Linux"); err != nil {
+// recoverLinuxQueue damages a queue and re-creates it after restoring the required
+// extents from the store.
+func (s *session) recoverLinuxQueue(ctx context.Context) error {
+	if err := s.section("Media recovery on Linux"); err != nil {
 		return err
 	}
 	queue := demoSize.queue
-	before, err := s.holdings(ctx, demoLinux)
+	before, err := s.takeSnapshot(ctx, linuxManager)
 	if err != nil {
 		return err
 	}
-	if _, err := s.do(ctx, 0, short, s.sim("fault", demoLinux, "damage", queue)...); err != nil {
+	if _, err := s.run(ctx, 0, abridged, s.sim("fault", linuxManager, "damage", queue)...); err != nil {
 		return err
 	}
-	recreate := s.control("rcrmqobj", "-m", demoLinux, "-t", "qlocal", queue)
-	failed, err := s.do(ctx, missesExtent, short, recreate...)
+	recreate := s.control("rcrmqobj", "-m", linuxManager, "-t", "qlocal", queue)
+	failed, err := s.run(ctx, exitExtentMissing, abridged, recreate...)
 	if err != nil {
 		return err
 	}
-	if !strings.Contains(failed.problems, "AMQ6767") {
-		return fmt.Errorf("a re-creation without its extents is to fail with AMQ6767, and failed with %s", failed.problems)
+	if !strings.Contains(failed.stderr, "AMQ6767") {
+		return fmt.Errorf("expected rcrmqobj to fail with AMQ6767 for missing extents, got: %s", failed.stderr)
 	}
-	if err := s.say("As the report said: restore first."); err != nil {
+	if err := s.explain("As the report predicted, the extents must be restored first."); err != nil {
 		return err
 	}
-	if _, err := s.do(ctx, 0, short, s.linux("archive", "restore", demoLinux, "--for", "media")...); err != nil {
+	if _, err := s.run(ctx, 0, abridged, s.linux("archive", "restore", linuxManager, "--for", "media")...); err != nil {
 		return err
 	}
-	if _, err := s.do(ctx, 0, short, recreate...); err != nil {
-		return fmt.Errorf("fast-startup promises a media recovery after archive restore: %w", err)
+	if _, err := s.run(ctx, 0, abridged, recreate...); err != nil {
+		return fmt.Errorf("policy fast-startup guarantees media recovery after archive restore: %w", err)
 	}
-	return s.compare(ctx, demoLinux, before, "the damage", "the re-creation")
+	return s.verifyAndPrint(ctx, linuxManager, before, "the damage", "media recovery")
 }
 
-// missesExtent is the exit code of rcrmqobj when an extent that it reads is not
-// there (reference, Multiplatforms 3.4 item 67).
-const missesExtent = 66
+// exitExtentMissing is the exit code of rcrmqobj when a required extent is missing.
+const exitExtentMissing = 66
 
-// errFewUnits says that a crash would show little.
-var errFewUnits = errors.New("no unit of work is open, or none is in doubt: a crash would show little")
+var errNoUnits = errors.New("the crash test needs both an open and an in-doubt unit of work")

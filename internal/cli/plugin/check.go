@@ -21,36 +21,36 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// trial is what mqhk plugin check was asked for.
-type trial struct{ transcript, settings, tree string }
+// checkOptions holds the flags of mqhk plugin check.
+type checkOptions struct{ transcript, settings, tree string }
 
 func (a *app) pluginCheckCommand() *cobra.Command {
-	var c trial
+	var opts checkOptions
 	cmd := &cobra.Command{
 		Use:   "check BINARY",
-		Short: "Try whether a plugin does what every plugin must",
-		Long: `Check starts a plugin again and again and tries it: whether it says what it is,
-plans the same thing twice, survives questions without an answer, ends when it
-is asked to. docs/plugins.md lists the checks and says what each one means.
+		Short: "Run the conformance checks on a plugin",
+		Long: `Check starts a plugin several times and verifies that it describes itself, plans
+deterministically, handles failed queries and stops on request. docs/plugins.md
+explains each check.
 
-BINARY is a file, locked or not: it is started, so try what you trust. A name
-without a slash may be that of a built-in plugin. Plans are made on a transcript;
-without one no question is answered, and some checks have nothing to look at.
-Nothing is asked of any system.`,
+BINARY is the path of a plugin or the name of a built-in one. It is executed even
+if it is not locked, so check only plugins that you trust. Queries are answered
+from the transcript, never by a real system. Without a transcript all queries
+fail and some checks are skipped.`,
 		Example: `  mqhk plugin check bin/mqhk-plugin-depths --transcript testdata/queues.mqt
   mqhk plugin check journal --transcript examples/orders.mqt`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return a.pluginCheck(cmd.Context(), args[0], c) },
+		RunE: func(cmd *cobra.Command, args []string) error { return a.pluginCheck(cmd.Context(), args[0], opts) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&c.transcript, "transcript", "", "`FILE` with the answers that plans are made on")
-	flags.StringVar(&c.settings, "settings", "", "`FILE` with the settings of a config block, one a line, where the defaults will not do")
-	flags.StringVar(&c.tree, "tree", "", "`DIR` that no plan may change")
+	flags.StringVar(&opts.transcript, "transcript", "", "transcript `FILE` that answers the plugin's queries")
+	flags.StringVar(&opts.settings, "settings", "", "`FILE` with config block settings, one per line (default the plugin's defaults)")
+	flags.StringVar(&opts.tree, "tree", "", "`DIR` that must be unchanged after planning")
 	return cmd
 }
 
-// checkedPlugin is the result.
-type checkedPlugin struct {
+// checkResult is the output of mqhk plugin check.
+type checkResult struct {
 	Plugin  string                `json:"plugin"`
 	Version string                `json:"version"`
 	SHA256  string                `json:"sha256"`
@@ -58,66 +58,66 @@ type checkedPlugin struct {
 	Checks  []conformance.Verdict `json:"checks"`
 }
 
-func (a *app) pluginCheck(ctx context.Context, binary string, c trial) error {
-	subject, options := a.subject(binary), conformance.Options{Tree: c.tree}
+func (a *app) pluginCheck(ctx context.Context, binary string, opts checkOptions) error {
+	subject, options := a.subject(binary), conformance.Options{Tree: opts.tree}
 	if subject.source.Path != "" {
 		options.ReservedNames = a.Builtins.Names()
 	}
-	if c.transcript != "" {
-		script, err := transcript.Open(c.transcript)
+	if opts.transcript != "" {
+		script, err := transcript.Open(opts.transcript)
 		if err != nil {
 			return cliutil.Usage(err)
 		}
 		options.Transcript = script
 	}
-	var checked checkedPlugin
+	var result checkResult
 	if process, err := pluginhost.Start(ctx, subject.source, subject.settings); err == nil {
-		checked.Plugin, checked.Version, checked.SHA256 = process.Describe().Name, process.Describe().Version, process.SHA256()
-		options.Settings, err = settingsFrom(c.settings, process.Describe())
-		stopped := process.Stop() //nolint:contextcheck // it is ended whatever ctx says
+		result.Plugin, result.Version, result.SHA256 = process.Describe().Name, process.Describe().Version, process.SHA256()
+		options.Settings, err = loadSettings(opts.settings, process.Describe())
+		stopErr := process.Stop() //nolint:contextcheck // stop the plugin even if ctx is cancelled
 		if err != nil {
-			return errors.Join(cliutil.Usage(err), stopped)
+			return errors.Join(cliutil.Usage(err), stopErr)
 		}
-	} // else the first check says why not
-	checked.Checks = conformance.Run(ctx, subject, options)
+	} // otherwise the first check reports the error
+	result.Checks = conformance.Run(ctx, subject, options)
 	if err := ctx.Err(); err != nil {
 		return cliutil.Exit(cliutil.ExitInterrupted, err)
 	}
-	checked.Passed = !slices.ContainsFunc(checked.Checks, func(v conformance.Verdict) bool { return v.State == conformance.Failed })
-	if err := a.PrintResult(checked, func() string { return checkedText(checked) }); err != nil {
+	result.Passed = !slices.ContainsFunc(result.Checks, func(v conformance.Verdict) bool { return v.State == conformance.Failed })
+	if err := a.PrintResult(result, func() string { return formatCheckResult(result) }); err != nil {
 		return err
 	}
-	if !checked.Passed {
+	if !result.Passed {
 		return cliutil.Exit(cliutil.ExitPlugin, nil)
 	}
 	return nil
 }
 
-// settingsFrom reads a file of settings with the schema of the plugin.
-func settingsFrom(file string, description plugins.Description) (map[string]any, error) {
+// loadSettings reads a settings file and decodes it with the plugin's schema.
+func loadSettings(file string, description plugins.Description) (map[string]any, error) {
 	if file == "" {
 		return nil, nil
 	}
-	written, err := policies.ReadSettings(file)
+	raw, err := policies.ReadSettings(file)
 	if err != nil {
 		return nil, err
 	}
-	config, err := policies.DecodeConfig(written, description.Schema)
+	config, err := policies.DecodeConfig(raw, description.Schema)
 	return config.Settings(), err
 }
 
-// checkedText gives a line for each check, and below one that failed what it
-// found and what that means.
-func checkedText(checked checkedPlugin) string {
+// formatCheckResult returns a line for each check, followed by the problems and impact of
+// a failed one.
+func formatCheckResult(result checkResult) string {
 	var b strings.Builder
-	if checked.Plugin != "" {
-		fmt.Fprintf(&b, "%s %s, SHA-256 %s\n\n", checked.Plugin, checked.Version, checked.SHA256)
+	if result.Plugin != "" {
+		fmt.Fprintf(&b, "%s %s, SHA-256 %s\n\n", result.Plugin, result.Version, result.SHA256)
 	}
-	means := make(map[string]string)
+	impact := make(map[string]string)
 	for _, check := range conformance.Checks() {
-		means[check.Name] = check.Impact
+		impact[check.Name] = check.Impact
 	}
-	for _, v := range checked.Checks {
+	for _, v := range result.Checks {
 		fmt.Fprintf(&b, "%-20s %s", v.Check, v.State)
 		if v.SkipReason != "" {
 			fmt.Fprintf(&b, ": %s", v.SkipReason)
@@ -127,16 +127,16 @@ func checkedText(checked checkedPlugin) string {
 			fmt.Fprintf(&b, "    %s\n", strings.ReplaceAll(problem, "\n", "\n    "))
 		}
 		if v.State == conformance.Failed {
-			fmt.Fprintf(&b, "  What that means: %s\n", means[v.Check])
+			fmt.Fprintf(&b, "  Impact: %s\n", impact[v.Check])
 		}
 	}
 	return b.String()
 }
 
-// subject finds what is to be tried: a built-in plugin, or a file.
-func (a *app) subject(binary string) hostSubject {
-	s := hostSubject{settings: pluginhost.Settings{
-		StopTimeout: 2 * conformance.StopTimeout, // the checks see whether it was late
+// subject returns the plugin to check: a built-in plugin or a file.
+func (a *app) subject(binary string) processSubject {
+	s := processSubject{settings: pluginhost.Settings{
+		StopTimeout: 2 * conformance.StopTimeout, // longer than the checks allow, so that they detect a late stop
 		Log:         a.Log.Handler(),
 	}}
 	if slices.Contains(a.Builtins.Names(), binary) {
@@ -146,32 +146,32 @@ func (a *app) subject(binary string) hostSubject {
 	s.source = pluginhost.Source{Path: binary}
 	name := strings.TrimPrefix(strings.TrimSuffix(filepath.Base(binary), ".exe"), "mqhk-plugin-")
 	if registry.FileName(name) == filepath.Base(binary) && plugins.CheckName(name) == "" {
-		s.source.Name = name // as a host takes it from the file
+		s.source.Name = name // the agent also derives the name from the file name
 	}
 	return s
 }
 
-// hostSubject is a plugin's file, as the checks start it.
-type hostSubject struct {
+// processSubject starts the plugin under test as a process.
+type processSubject struct {
 	source   pluginhost.Source
 	settings pluginhost.Settings
 }
 
-// Start starts it as a process.
-func (s hostSubject) Start(ctx context.Context, options conformance.StartOptions) (conformance.Instance, error) {
+// Start implements [conformance.Subject].
+func (s processSubject) Start(ctx context.Context, options conformance.StartOptions) (conformance.Instance, error) {
 	s.settings.Stdout = options.Stdout
 	process, err := pluginhost.Start(ctx, s.source, s.settings)
 	if err != nil {
 		return nil, err
 	}
-	return checkedProcess{process}, nil
+	return processInstance{process}, nil
 }
 
-// checkedProcess is a process as the checks see it.
-type checkedProcess struct{ *pluginhost.Process }
+// processInstance adapts a plugin process to [conformance.Instance].
+type processInstance struct{ *pluginhost.Process }
 
-// HasExited tells that the process has ended.
-func (p checkedProcess) HasExited() bool {
+// HasExited reports whether the process has exited.
+func (p processInstance) HasExited() bool {
 	select {
 	case <-p.Exited():
 		return true
@@ -180,22 +180,22 @@ func (p checkedProcess) HasExited() bool {
 	}
 }
 
-// Plan has the plugin plan.
-func (p checkedProcess) Plan(ctx context.Context, request plugins.Request, asker mq.Querier, events conformance.Events) (plugins.Plan, error) {
-	return p.Process.Plan(ctx, request, asker, heard(events))
+// Plan calls the plugin's Plan method.
+func (p processInstance) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, events conformance.Events) (plugins.Plan, error) {
+	return p.Process.Plan(ctx, request, querier, hostEvents(events))
 }
 
-// Confirm asks whether an action was done.
-func (p checkedProcess) Confirm(ctx context.Context, action plugins.Action, asker mq.Querier, events conformance.Events) (plugins.Result, error) {
-	return p.Process.Confirm(ctx, action, asker, heard(events))
+// Confirm calls the plugin's Confirm method.
+func (p processInstance) Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, events conformance.Events) (plugins.Result, error) {
+	return p.Process.Confirm(ctx, action, querier, hostEvents(events))
 }
 
-// Perform has the plugin do its own action.
-func (p checkedProcess) Perform(ctx context.Context, action plugins.Action, asker mq.Querier, do conformance.CommandFunc, events conformance.Events) (plugins.Result, error) {
-	return p.Process.Perform(ctx, action, asker, pluginhost.CommandFunc(do), heard(events))
+// Perform calls the plugin's Perform method.
+func (p processInstance) Perform(ctx context.Context, action plugins.Action, querier mq.Querier, run conformance.CommandFunc, events conformance.Events) (plugins.Result, error) {
+	return p.Process.Perform(ctx, action, querier, pluginhost.CommandFunc(run), hostEvents(events))
 }
 
-func heard(events conformance.Events) pluginhost.Events {
+func hostEvents(events conformance.Events) pluginhost.Events {
 	handler := events.Log
 	if handler == nil {
 		handler = slog.DiscardHandler

@@ -30,8 +30,8 @@ func TestMain(m *testing.M) {
 	if len(os.Args) < 3 || os.Args[1] != "plugin-serve" {
 		os.Exit(m.Run())
 	}
-	if defect, ok := strings.CutPrefix(os.Args[2], spoiltPrefix); ok {
-		serveSpoilt(defect, func(p plugins.Plugin) { serve.Plugin(p) })
+	if defect, ok := strings.CutPrefix(os.Args[2], faultyPrefix); ok {
+		serveFaulty(defect, func(p plugins.Plugin) { serve.Plugin(p) })
 		fastexit.Exit(0)
 	}
 	cmd := NewServeCommand(newTestApp().App)
@@ -62,18 +62,17 @@ func openTranscript(t *testing.T, path string) *transcript.Transcript {
 	return script
 }
 
-// The plugins that ship do what every plugin must.
 func TestBuiltinsConform(t *testing.T) {
 	skipIfShort(t)
 	images := map[string]any{"record_images": true}
 	for name, entry := range newTestApp().Builtins {
 		plugin := entry.Plugin
-		tried := 0
+		samples := 0
 		for _, sample := range []struct {
 			script   string
 			platform mq.Platform
-			only     string         // the plugin that it is for; empty: all
-			settings map[string]any // of its config block
+			only     string         // plugin to use it with; empty for all
+			settings map[string]any // config block
 		}{
 			{script: "examples/orders.mqt", platform: mq.IBMi},
 			{script: "examples/qm1.mqt", platform: mq.Multiplatforms},
@@ -84,7 +83,7 @@ func TestBuiltinsConform(t *testing.T) {
 			if !slices.Contains(plugin.Describe().Platforms, sample.platform) || sample.only != "" && sample.only != name {
 				continue
 			}
-			tried++
+			samples++
 			t.Run(name+"/"+filepath.Base(sample.script), func(t *testing.T) {
 				options := conformance.Options{Transcript: openTranscript(t, sample.script), Settings: sample.settings, Tree: "template", Rounds: testrun.Pick(1, 5)}
 				mayBeSkipped := []string{"perform", "actions", "findings"}
@@ -109,43 +108,43 @@ func TestBuiltinsConform(t *testing.T) {
 				}
 			})
 		}
-		if tried == 0 {
-			t.Errorf("there is no transcript for %s", name)
+		if samples == 0 {
+			t.Errorf("no transcript for %s", name)
 		}
 	}
 }
 
-// spoilt is a plugin that is bad in one way.
-type spoilt string
+// faultyPlugin is a plugin with the named defect.
+type faultyPlugin string
 
-func (spoilt) Describe() plugins.Description {
+func (faultyPlugin) Describe() plugins.Description {
 	return plugins.Description{
-		Name: "spoilt", Version: "1.0.0", Doc: "Asks one thing.",
+		Name: "faulty", Version: "1.0.0", Doc: "Sends one query.",
 		Platforms: []mq.Platform{mq.Multiplatforms}, Languages: []mq.Language{mq.MQSC},
 	}
 }
 
-func (s spoilt) Plan(ctx context.Context, request plugins.Request, h plugins.Host) (plugins.Plan, error) {
+func (s faultyPlugin) Plan(ctx context.Context, request plugins.Request, h plugins.Host) (plugins.Plan, error) {
 	_, err := h.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: request.Target.Name, Text: "DISPLAY QMSTATUS ALL"})
 	plan := plugins.Plan{Objects: []plugins.Object{{Kind: "queue", Name: "A"}, {Kind: "queue", Name: "B"}}}
 	switch s {
 	case "prints":
 		fmt.Println("got here")
-	case "prints past the library":
+	case "writes to descriptor 1":
 		_, _ = os.NewFile(1, "stdout").WriteString("got there\n")
-	case "map":
-		inOrder := map[string]plugins.Object{"A": plan.Objects[0], "B": plan.Objects[1]}
+	case "depends on map order":
+		byName := map[string]plugins.Object{"A": plan.Objects[0], "B": plan.Objects[1]}
 		plan.Objects = nil
-		for _, object := range inOrder {
+		for _, object := range byName {
 			plan.Objects = append(plan.Objects, object)
 		}
-	case "sees how often it was started":
+	case "depends on its process ID":
 		plan.Objects[0].Reason = fmt.Sprint(os.Getpid())
-	case "dies without an answer":
+	case "exits when a query fails":
 		if err != nil {
 			os.Exit(3)
 		}
-	case "does not heed its context":
+	case "ignores its context":
 		if err != nil {
 			time.Sleep(time.Minute)
 		}
@@ -153,44 +152,43 @@ func (s spoilt) Plan(ctx context.Context, request plugins.Request, h plugins.Hos
 	return plan, err
 }
 
-// serveSpoilt serves such a plugin where this process was started as one.
-func serveSpoilt(how string, serve func(plugins.Plugin)) {
-	serve(spoilt(how))
-	if how == "does not stop" {
+func serveFaulty(defect string, serve func(plugins.Plugin)) {
+	serve(faultyPlugin(defect))
+	if defect == "does not stop" {
 		signal.Ignore()
 		time.Sleep(time.Minute)
 	}
 }
 
-// The checks find in a process what they find in memory.
-func TestSpoiltProcessesFail(t *testing.T) {
+// The checks must detect defects in a real process as they do in memory.
+func TestFaultyProcessesFailChecks(t *testing.T) {
 	skipIfShort(t)
 	script := openTranscript(t, "examples/qm1.mqt")
-	for how, want := range map[string]struct{ check, says string }{
-		"prints":                        {"standard-output", `"got here"`},
-		"prints past the library":       {"standard-output", `"got there"`},
-		"map":                           {"determinism", `"Name": "B"`},
-		"sees how often it was started": {"determinism", `"Reason"`},
-		"dies without an answer":        {"no-answers", "exit status 3"},
-		"does not heed its context":     {"deadline", "the plugin was still running"},
-		"does not stop":                 {"stop", "stopping the plugin while idle"},
+	for defect, want := range map[string]struct{ check, message string }{
+		"prints":                    {"standard-output", `"got here"`},
+		"writes to descriptor 1":    {"standard-output", `"got there"`},
+		"depends on map order":      {"determinism", `"Name": "B"`},
+		"depends on its process ID": {"determinism", `"Reason"`},
+		"exits when a query fails":  {"no-answers", "exit status 3"},
+		"ignores its context":       {"deadline", "the plugin was still running"},
+		"does not stop":             {"stop", "stopping the plugin while idle"},
 	} {
-		t.Run(how, func(t *testing.T) {
+		t.Run(defect, func(t *testing.T) {
 			t.Parallel()
-			subject := hostSubject{
-				source:   pluginhost.Source{Args: []string{"plugin-serve", spoiltPrefix + how}},
+			subject := processSubject{
+				source:   pluginhost.Source{Args: []string{"plugin-serve", faultyPrefix + defect}},
 				settings: pluginhost.Settings{StopTimeout: 2 * conformance.StopTimeout},
 			}
 			verdicts := conformance.Run(t.Context(), subject, conformance.Options{Transcript: script, Timeout: time.Minute, Only: []string{want.check}})
 			if len(verdicts) != 2 || verdicts[0].State != conformance.Passed {
 				t.Fatalf("%+v", verdicts)
 			}
-			if v := verdicts[1]; v.State != conformance.Failed || !strings.Contains(strings.Join(v.Problems, "\n"), want.says) {
-				t.Errorf("%s %s: %q, want %q", v.Check, v.State, v.Problems, want.says)
+			if v := verdicts[1]; v.State != conformance.Failed || !strings.Contains(strings.Join(v.Problems, "\n"), want.message) {
+				t.Errorf("%s %s: %q, want %q", v.Check, v.State, v.Problems, want.message)
 			}
 		})
 	}
 }
 
-// spoiltPrefix begins the name under which a spoilt plugin is served.
-const spoiltPrefix = "spoilt: "
+// faultyPrefix marks a plugin-serve argument that selects a [faultyPlugin].
+const faultyPrefix = "faulty: "

@@ -24,13 +24,13 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// newPlugin holds the files of a new plugin, as templates.
+// templates holds the files of a new plugin.
 //
 //go:embed template
-var newPlugin embed.FS
+var templates embed.FS
 
-// newFiles says where the files go.
-var newFiles = map[string]string{
+// templatePaths maps each template to its path in the new module.
+var templatePaths = map[string]string{
 	"main.go":        "main.go",
 	"plugin.go":      "plugin.go",
 	"queues.go":      "queues.go",
@@ -41,7 +41,7 @@ var newFiles = map[string]string{
 	"gitignore":      ".gitignore",
 }
 
-// scaffold is what mqhk plugin new was asked for.
+// scaffold holds the arguments of mqhk plugin new. The templates use its exported fields.
 type scaffold struct {
 	Name, Module string
 	dir, replace string
@@ -52,12 +52,12 @@ func (a *app) pluginNewCommand() *cobra.Command {
 	var n scaffold
 	cmd := &cobra.Command{
 		Use:   "new NAME",
-		Short: "Write the module of a new plugin, with its tests",
-		Long: `New writes a Go module with a plugin that works: it reports queues that are
-filling up. Change it into what you need. Its tests, a transcript that they plan
-on, a policy and a README are there; docs/plugins.md goes on from here.
+		Short: "Generate a Go module for a new plugin, with tests",
+		Long: `New generates a Go module with a working example plugin that reports queues that
+are filling up. It includes tests, a transcript, a policy and a README. See
+docs/plugins.md for the next steps.
 
-Nothing is overwritten: the directory must be new, or empty.`,
+The directory must be new or empty; no file is overwritten.`,
 		Example: `  mqhk plugin new depths
   mqhk plugin new depths --module git.example.com/mq/mqhk-plugin-depths --replace ~/src/mqhk`,
 		Args: cobra.ExactArgs(1),
@@ -67,9 +67,9 @@ Nothing is overwritten: the directory must be new, or empty.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&n.dir, "dir", "", "`DIR` that it is written into (default mqhk-plugin-NAME)")
+	flags.StringVar(&n.dir, "dir", "", "output `DIR` (default mqhk-plugin-NAME)")
 	flags.StringVar(&n.Module, "module", "", "`PATH` of the module (default example.com/mqhk-plugin-NAME)")
-	flags.StringVar(&n.replace, "replace", "", "`DIR` of a checkout of mqhk that it is built with, instead of a release")
+	flags.StringVar(&n.replace, "replace", "", "build against the mqhk checkout in `DIR` instead of a release")
 	return cmd
 }
 
@@ -81,19 +81,19 @@ func (a *app) pluginNew(ctx context.Context, n scaffold) error {
 	if err != nil {
 		return err
 	}
-	if err := writeNew(ctx, n.dir, files); err != nil {
+	if err := writeFiles(ctx, n.dir, files); err != nil {
 		return err
 	}
-	return a.Print(n.next())
+	return a.Print(n.nextSteps())
 }
 
-// complete checks what was asked for and fills in the rest.
+// complete validates the arguments and fills in defaults.
 func (n *scaffold) complete() error {
 	if problem := plugins.CheckName(n.Name); problem != "" {
 		return cliutil.Usagef("%s", problem)
 	}
 	if slices.Contains(n.build.Builtins.Names(), n.Name) {
-		return cliutil.Usagef("a built-in plugin is named %s; no other can take its place", n.Name)
+		return cliutil.Usagef("%s is the name of a built-in plugin; choose another name", n.Name)
 	}
 	if n.dir == "" {
 		n.dir = "mqhk-plugin-" + n.Name
@@ -113,24 +113,24 @@ func (n *scaffold) complete() error {
 	}
 	n.replace = filepath.ToSlash(replace)
 	if _, err := os.Stat(filepath.Join(replace, "go.mod")); err != nil {
-		return cliutil.Usagef("--replace: there is no checkout of mqhk: %v", err)
+		return cliutil.Usagef("--replace: not a checkout of mqhk: %v", err)
 	}
 	return nil
 }
 
-// files gives the content of all files by their paths.
+// files returns the contents of the new module, keyed by path.
 func (n *scaffold) files() (map[string][]byte, error) {
-	files := make(map[string][]byte, len(newFiles)+2)
-	for name, path := range newFiles {
-		text, err := newPlugin.ReadFile("template/" + name + ".tmpl")
+	files := make(map[string][]byte, len(templatePaths)+2)
+	for name, path := range templatePaths {
+		text, err := templates.ReadFile("template/" + name + ".tmpl")
 		if err != nil {
-			return nil, fmt.Errorf("the plugin that new ones are made from: %w", err)
+			return nil, fmt.Errorf("reading the plugin template: %w", err)
 		}
-		path, err := n.fill(path)
+		path, err := n.render(path)
 		if err != nil {
 			return nil, err
 		}
-		content, err := n.fill(string(text))
+		content, err := n.render(string(text))
 		if err != nil {
 			return nil, err
 		}
@@ -141,23 +141,23 @@ func (n *scaffold) files() (map[string][]byte, error) {
 	return files, err
 }
 
-// fill puts the names into a template. Its marks are not those of Go, of which
-// the files are full.
-func (n *scaffold) fill(text string) ([]byte, error) {
-	made, err := template.New("").Delims("[[", "]]").Parse(text)
+// render executes a template. The delimiters are [[ and ]], because Go source contains {{
+// and }}.
+func (n *scaffold) render(text string) ([]byte, error) {
+	tmpl, err := template.New("").Delims("[[", "]]").Parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("a file of a new plugin: %w", err)
+		return nil, fmt.Errorf("parsing the plugin template: %w", err)
 	}
 	var b bytes.Buffer
-	err = made.Execute(&b, n)
+	err = tmpl.Execute(&b, n)
 	return b.Bytes(), err
 }
 
-// writeNew writes files into a directory that is new, or empty.
-func writeNew(ctx context.Context, dir string, files map[string][]byte) error {
-	switch there, err := os.ReadDir(dir); {
-	case err == nil && len(there) > 0:
-		return cliutil.Usagef("%s holds %s already: nothing is overwritten", dir, there[0].Name())
+// writeFiles writes files into a directory that must be new or empty.
+func writeFiles(ctx context.Context, dir string, files map[string][]byte) error {
+	switch entries, err := os.ReadDir(dir); {
+	case err == nil && len(entries) > 0:
+		return cliutil.Usagef("%s is not empty (it contains %s); choose another directory with --dir", dir, entries[0].Name())
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return cliutil.Usagef("%v", err)
 	}
@@ -173,7 +173,7 @@ func writeNew(ctx context.Context, dir string, files map[string][]byte) error {
 	return nil
 }
 
-// createFile makes a file that is not there, and the directories to it.
+// createFile creates a file and its parent directories. It fails if the file exists.
 func createFile(path string, content []byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
@@ -186,8 +186,8 @@ func createFile(path string, content []byte) error {
 	return errors.Join(err, file.Close())
 }
 
-// next says what to type next.
-func (n *scaffold) next() string {
+// nextSteps returns the commands that build and try the new plugin.
+func (n *scaffold) nextSteps() string {
 	binary := "bin/mqhk-plugin-" + n.Name
 	lines := [][]string{
 		{"cd", n.dir},
@@ -201,19 +201,18 @@ func (n *scaffold) next() string {
 		lines = slices.Insert(lines, 1, []string{"go", "mod", "tidy"})
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "The plugin %s is in %s. What next:\n\n", n.Name, n.dir)
-	for _, words := range lines {
-		if line, ok := shell.Line(words...); ok {
+	fmt.Fprintf(&b, "Created plugin %s in %s. Next steps:\n\n", n.Name, n.dir)
+	for _, args := range lines {
+		if line, ok := shell.Line(args...); ok {
 			fmt.Fprintf(&b, "  %s\n", line)
 		}
 	}
 	return b.String()
 }
 
-// kitModules are the modules that the packages for plugins are built with: those
-// of plugins/serve, plugins/plugintest and what they import. A test holds this
-// list against the import graph.
-var kitModules = []string{
+// sdkModules lists the modules that plugins/serve and plugins/plugintest depend on. A
+// test compares it with the import graph.
+var sdkModules = []string{
 	"github.com/dustin/go-humanize",
 	"github.com/fatih/color",
 	"github.com/golang/protobuf",
@@ -231,11 +230,11 @@ var kitModules = []string{
 	"google.golang.org/protobuf",
 }
 
-// unreleased stands for the version of a checkout.
-const unreleased = "v0.0.0"
+// placeholderVersion is the required version of mqhk when a checkout replaces it.
+const placeholderVersion = "v0.0.0"
 
-// releasedVersion gives the version of this program that a module can require;
-// empty: it was built from a checkout, perhaps with changes ("+dirty").
+// releasedVersion returns the version of mqhk that a module can require, or "" if mqhk
+// was built from a checkout, possibly a modified one ("+dirty").
 func releasedVersion(release string) string {
 	version := cliutil.ModuleVersion()
 	if release != "" {
@@ -247,39 +246,39 @@ func releasedVersion(release string) string {
 	return version
 }
 
-// modFiles gives go.mod and go.sum of a new plugin: the versions are those that
-// this program was built with.
+// modFiles returns go.mod and go.sum for a new plugin, with the dependency versions that
+// mqhk was built with.
 func (n *scaffold) modFiles() (mod, sum []byte, err error) {
-	ours, err := modfile.Parse("go.mod", versions.GoMod, nil)
+	mqhkMod, err := modfile.Parse("go.mod", versions.GoMod, nil)
 	if err != nil {
-		return nil, nil, fmt.Errorf("the go.mod of this program: %w", err)
+		return nil, nil, fmt.Errorf("parsing the go.mod of mqhk: %w", err)
 	}
 	version := releasedVersion(n.build.Release)
 	if n.replace == "" && version == "" {
-		return nil, nil, cliutil.Usagef("this mqhk was built from a checkout, and no release has its packages: name the checkout with --replace DIR")
+		return nil, nil, cliutil.Usagef("this mqhk is a development build with no released module version; specify its checkout with --replace DIR")
 	}
 	if n.replace != "" {
-		version = unreleased
+		version = placeholderVersion
 	}
-	made := new(modfile.File)
-	if err := made.AddModuleStmt(n.Module); err != nil {
+	file := new(modfile.File)
+	if err := file.AddModuleStmt(n.Module); err != nil {
 		return nil, nil, fmt.Errorf("writing go.mod: %w", err)
 	}
-	if err := made.AddGoStmt(ours.Go.Version); err != nil {
+	if err := file.AddGoStmt(mqhkMod.Go.Version); err != nil {
 		return nil, nil, fmt.Errorf("writing go.mod: %w", err)
 	}
-	requires := []*modfile.Require{{Mod: module.Version{Path: ours.Module.Mod.Path, Version: version}}}
-	for _, r := range ours.Require {
-		if slices.Contains(kitModules, r.Mod.Path) {
+	requires := []*modfile.Require{{Mod: module.Version{Path: mqhkMod.Module.Mod.Path, Version: version}}}
+	for _, r := range mqhkMod.Require {
+		if slices.Contains(sdkModules, r.Mod.Path) {
 			requires = append(requires, &modfile.Require{Mod: r.Mod, Indirect: true})
 		}
 	}
-	made.SetRequireSeparateIndirect(requires)
+	file.SetRequireSeparateIndirect(requires)
 	if n.replace != "" {
-		if err := made.AddReplace(ours.Module.Mod.Path, "", n.replace, ""); err != nil {
+		if err := file.AddReplace(mqhkMod.Module.Mod.Path, "", n.replace, ""); err != nil {
 			return nil, nil, fmt.Errorf("writing go.mod: %w", err)
 		}
 	}
-	mod, err = made.Format()
+	mod, err = file.Format()
 	return mod, versions.GoSum, err
 }

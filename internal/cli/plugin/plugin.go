@@ -25,16 +25,16 @@ type app struct{ *cliutil.App }
 // NewCommand returns the command mqhk plugin.
 func NewCommand(shared *cliutil.App) *cobra.Command {
 	a := &app{shared}
-	cmd := cliutil.Group("plugin", "The programs that do the tasks")
+	cmd := cliutil.Group("plugin", "List, lock, check and create plugins")
 	cmd.AddCommand(
-		&cobra.Command{Use: "list", Short: "List plugins, and how each stands with the lock file",
-			Long: `List shows the built-in plugins, those of others in the directory that the
-configuration names, and those that the lock file names and that are not there:
-with version, hash, state, and what keeps one from being started. It starts the
-built-in ones only.`,
+		&cobra.Command{Use: "list", Short: "List plugins and their lock state",
+			Long: `List shows the built-in plugins, the third-party plugins in the configured
+directory, and locked plugins whose file is missing. For each it shows the version,
+hash, state and any reason why it cannot be started. Only the built-in plugins
+are executed.`,
 			Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error { return a.pluginList(cmd.Context()) }},
-		&cobra.Command{Use: "describe NAME", Short: "Show what a plugin does and what its config block may hold", Args: cobra.ExactArgs(1), ValidArgsFunction: a.pluginNames,
+		&cobra.Command{Use: "describe NAME", Short: "Show a plugin's description and settings", Args: cobra.ExactArgs(1), ValidArgsFunction: a.completeNames,
 			RunE: func(cmd *cobra.Command, args []string) error { return a.pluginDescribe(cmd.Context(), args[0]) }},
 		a.pluginLockCommand(),
 	)
@@ -42,45 +42,45 @@ built-in ones only.`,
 	return cmd
 }
 
-// pluginNames offers the names of plugins.
-func (a *app) pluginNames(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-	known, err := a.Service().Registry()
+// completeNames provides shell completion of plugin names.
+func (a *app) completeNames(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+	reg, err := a.Service().Registry()
 	if err != nil {
 		return a.Builtins.Names(), cobra.ShellCompDirectiveNoFileComp
 	}
-	return known.Names(), cobra.ShellCompDirectiveNoFileComp
+	return reg.Names(), cobra.ShellCompDirectiveNoFileComp
 }
 
 func (a *app) pluginList(ctx context.Context) error {
-	known, err := a.Service().Registry()
+	reg, err := a.Service().Registry()
 	if err != nil {
 		return err
 	}
 	var list []registry.Entry
 	for _, name := range a.Builtins.Names() {
-		description, hash, err := a.Service().DescribePlugin(ctx, known, name)
+		description, hash, err := a.Service().DescribePlugin(ctx, reg, name)
 		if err != nil {
 			return err
 		}
 		list = append(list, registry.Entry{Name: name, Version: description.Version, Origin: string(registry.BuiltIn), SHA256: hash, State: registry.BuiltIn})
 	}
-	others, unread := known.List()
-	list = append(list, others...)
-	if err := a.PrintResult(list, func() string { return listText(list) }); err != nil {
+	thirdParty, listErr := reg.List()
+	list = append(list, thirdParty...)
+	if err := a.PrintResult(list, func() string { return formatList(list) }); err != nil {
 		return err
 	}
-	if unread != nil {
-		return cliutil.Usage(unread)
+	if listErr != nil {
+		return cliutil.Usage(listErr)
 	}
 	return nil
 }
 
-// listText gives a line for each plugin, and below it what keeps it from being
+// formatList returns a line for each plugin, followed by any reason why it cannot be
 // started.
-func listText(list []registry.Entry) string {
+func formatList(list []registry.Entry) string {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.DiscardEmptyColumns)
-	why := make(map[int]string)
+	notes := make(map[int]string)
 	for i, p := range list {
 		name, origin := p.Name, p.Origin
 		if plugins.CheckName(name) != "" {
@@ -94,16 +94,16 @@ func listText(list []registry.Entry) string {
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", name, orDash(p.Version), p.State, orDash(p.SHA256), origin)
 		if p.Reason != "" {
-			why[i] = "    " + p.Reason + "\n"
+			notes[i] = "    " + p.Reason + "\n"
 		}
 		if p.Fix != "" {
-			why[i] += "    to allow it: " + p.Fix + "\n"
+			notes[i] += "    to allow it: " + p.Fix + "\n"
 		}
 	}
-	_ = w.Flush() // a strings.Builder takes everything
+	_ = w.Flush() // cannot fail
 	var text strings.Builder
 	for i, line := range strings.Split(strings.TrimSuffix(b.String(), "\n"), "\n") {
-		text.WriteString(strings.TrimRight(line, " ") + "\n" + why[i])
+		text.WriteString(strings.TrimRight(line, " ") + "\n" + notes[i])
 	}
 	return text.String()
 }
@@ -116,22 +116,22 @@ func orDash(text string) string {
 }
 
 func (a *app) pluginDescribe(ctx context.Context, name string) error {
-	known, err := a.Service().Registry()
+	reg, err := a.Service().Registry()
 	if err != nil {
 		return err
 	}
-	description, hash, err := a.Service().DescribePlugin(ctx, known, name)
+	description, hash, err := a.Service().DescribePlugin(ctx, reg, name)
 	if err != nil {
 		return err
 	}
-	return a.PrintResult(description, func() string { return descriptionText(description, hash) })
+	return a.PrintResult(description, func() string { return formatDescription(description, hash) })
 }
 
-func descriptionText(description plugins.Description, hash string) string {
+func formatDescription(description plugins.Description, hash string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s %s\n%s\n\n", description.Name, description.Version, description.Doc)
 	fmt.Fprintf(&b, "platforms  %s\n", join(description.Platforms))
-	fmt.Fprintf(&b, "questions  %s\n", join(description.Languages))
+	fmt.Fprintf(&b, "queries    %s\n", join(description.Languages))
 	fmt.Fprintf(&b, "actions    %s\n", join(description.Actions))
 	fmt.Fprintf(&b, "sha256     %s\n", hash)
 	if len(description.Schema.Fields) > 0 {
@@ -140,18 +140,18 @@ func descriptionText(description plugins.Description, hash string) string {
 		for _, f := range description.Schema.Fields {
 			fmt.Fprintf(w, "  %s\t# %s%s: %s\n", f.Name, f.Kind, fieldNotes(f), f.Doc)
 		}
-		_ = w.Flush() // a strings.Builder takes everything
+		_ = w.Flush() // cannot fail
 		b.WriteString("}\n")
 	}
 	return b.String()
 }
 
 func join[T ~string](list []T) string {
-	words := make([]string, len(list))
+	texts := make([]string, len(list))
 	for i, w := range list {
-		words[i] = string(w)
+		texts[i] = string(w)
 	}
-	return strings.Join(words, ", ")
+	return strings.Join(texts, ", ")
 }
 
 func fieldNotes(f schema.Field) string {
@@ -169,52 +169,52 @@ func fieldNotes(f schema.Field) string {
 }
 
 func (a *app) pluginLockCommand() *cobra.Command {
-	var l registry.LockOptions
+	var opts registry.LockOptions
 	cmd := &cobra.Command{
 		Use:   "lock NAME|FILE...",
-		Short: "Allow plugins to be started, by the hash of their files",
-		Long: `Lock writes name, version, protocol and SHA-256 of plugins into the file
-plugins.lock.hcl of the configuration directory. A plugin that is not in it, or
-whose file differs, is not started. A NAME is that of a file mqhk-plugin-NAME in
-the directory of plugins; what has a slash is the path of a FILE.
+		Short: "Allow plugins to run by recording their hashes",
+		Long: `Lock records the name, version, protocol and SHA-256 of plugins in
+plugins.lock.hcl in the configuration directory. A plugin that is not listed there,
+or whose hash differs, is not started. NAME refers to mqhk-plugin-NAME in the plugin
+directory; an argument that contains a slash is the path of a FILE.
 
-Each plugin is started once, to learn what it is: do this only with what you
-trust as much as mqhk itself. An entry that says something else is shown beside
-the new one and stays, unless --replace is given.
+Each plugin is executed once to read its description, so lock only plugins that you
+trust as much as mqhk itself. If a different entry exists, both are shown and the
+existing one is kept unless --replace is given.
 
-With --platform only the hash of a file for another system is taken, and added
-to the entry that the plugin has. Nothing is started.`,
+With --platform, the hash of a binary for another platform is added to the plugin's
+existing entry. The binary is not executed.`,
 		Example: `  mqhk plugin lock fdc
   mqhk plugin lock --replace fdc
   mqhk plugin lock --platform aix/ppc64 dist/aix/mqhk-plugin-fdc`,
 		Args:              cobra.MinimumNArgs(1),
-		ValidArgsFunction: a.pluginNames,
-		RunE:              func(cmd *cobra.Command, args []string) error { return a.pluginLock(cmd.Context(), args, l) },
+		ValidArgsFunction: a.completeNames,
+		RunE:              func(cmd *cobra.Command, args []string) error { return a.pluginLock(cmd.Context(), args, opts) },
 	}
-	cmd.Flags().BoolVar(&l.Replace, "replace", false, "give up what an entry says, if it says something else")
-	cmd.Flags().StringVar(&l.Platform, "platform", "", "the file is for another system, `GOOS/GOARCH`")
+	cmd.Flags().BoolVar(&opts.Replace, "replace", false, "replace an existing entry that differs")
+	cmd.Flags().StringVar(&opts.Platform, "platform", "", "`GOOS/GOARCH` of a binary for another platform")
 	return cmd
 }
 
-// pluginLock locks one plugin after the other. What goes wrong with one does
-// not keep the others; the exit status is that of the first.
-func (a *app) pluginLock(ctx context.Context, wanted []string, l registry.LockOptions) error {
-	known, err := a.Service().Registry()
+// pluginLock locks each plugin and continues after errors. The exit status is that of the
+// first error.
+func (a *app) pluginLock(ctx context.Context, names []string, opts registry.LockOptions) error {
+	reg, err := a.Service().Registry()
 	if err != nil {
 		return err
 	}
-	l.Log = a.Log.Handler()
-	changes := make([]registry.Change, 0, len(wanted))
+	opts.Log = a.Log.Handler()
+	changes := make([]registry.Change, 0, len(names))
 	var failures []error
-	for _, l.Plugin = range wanted {
-		change, err := known.Lock(ctx, l)
+	for _, opts.Plugin = range names {
+		change, err := reg.Lock(ctx, opts)
 		if err != nil {
-			failures = append(failures, notLocked(l.Plugin, err))
+			failures = append(failures, lockError(opts.Plugin, err))
 			continue
 		}
 		changes = append(changes, change)
 	}
-	if err := a.PrintResult(changes, func() string { return lockedText(changes) }); err != nil {
+	if err := a.PrintResult(changes, func() string { return formatLockChanges(changes) }); err != nil {
 		return err
 	}
 	if len(failures) == 0 {
@@ -223,8 +223,8 @@ func (a *app) pluginLock(ctx context.Context, wanted []string, l registry.LockOp
 	return cliutil.Exit(cliutil.ExitCode(failures[0]), errors.Join(failures...))
 }
 
-// notLocked gives what went wrong its exit status.
-func notLocked(what string, err error) error {
+// lockError wraps an error with the appropriate exit status.
+func lockError(name string, err error) error {
 	var (
 		refused  *registry.RefusedError
 		conflict *registry.ConflictError
@@ -234,26 +234,25 @@ func notLocked(what string, err error) error {
 		return cliutil.Failed(fmt.Errorf("not locked: %w", err))
 	case errors.Is(err, registry.ErrNoConfiguration),
 		errors.As(err, &refused) && refused.State == registry.Missing:
-		return cliutil.Usagef("plugin %s: not locked: %w", what, err)
+		return cliutil.Usagef("plugin %s: not locked: %w", name, err)
 	default:
-		return service.PluginError(what, fmt.Errorf("not locked: %w", err))
+		return service.PluginError(name, fmt.Errorf("not locked: %w", err))
 	}
 }
 
-// lockedText says what was locked.
-func lockedText(changes []registry.Change) string {
+func formatLockChanges(changes []registry.Change) string {
 	var b strings.Builder
 	for _, c := range changes {
-		done := "locked"
+		status := "locked"
 		if !c.Changed {
-			done = "locked before, unchanged:"
+			status = "already locked:"
 		}
-		fmt.Fprintf(&b, "%s %s %s, protocol %d, for %s in %s\n    %s  %s\n", done, c.Name, c.Version, c.Protocol, c.Platform, c.LockFile, c.SHA256, c.File)
+		fmt.Fprintf(&b, "%s %s %s, protocol %d, for %s in %s\n    %s  %s\n", status, c.Name, c.Version, c.Protocol, c.Platform, c.LockFile, c.SHA256, c.File)
 		if len(c.Dropped) > 0 {
-			fmt.Fprintf(&b, "    the hashes for %s were of another version and are gone: add those of this one with --platform\n", strings.Join(c.Dropped, ", "))
+			fmt.Fprintf(&b, "    removed the hashes for %s, which belong to another version; add the new ones with --platform\n", strings.Join(c.Dropped, ", "))
 		}
 		if c.Elsewhere {
-			fmt.Fprintf(&b, "    it is not in the directory of plugins: before it can be started, copy it there as %s\n", registry.FileName(c.Name))
+			fmt.Fprintf(&b, "    the file is not in the plugin directory; copy it there as %s before use\n", registry.FileName(c.Name))
 		}
 	}
 	return b.String()

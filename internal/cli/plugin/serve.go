@@ -10,17 +10,17 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve"
 )
 
-// nothingName is a plugin that does nothing. It is in no list and no policy
-// can name it; serving it shows what a bare start costs on a machine.
-const nothingName = "nothing"
+// noopName names a hidden plugin that does nothing. Policies cannot use it; it exists to
+// measure the cost of starting a plugin.
+const noopName = "nothing"
 
-type nothing struct{ version string }
+type noopPlugin struct{ version string }
 
-func (n nothing) Describe() plugins.Description {
-	return plugins.Description{Name: nothingName, Version: n.version, Doc: "Does nothing."}
+func (n noopPlugin) Describe() plugins.Description {
+	return plugins.Description{Name: noopName, Version: n.version, Doc: "Does nothing."}
 }
 
-func (nothing) Plan(context.Context, plugins.Request, plugins.Host) (plugins.Plan, error) {
+func (noopPlugin) Plan(context.Context, plugins.Request, plugins.Host) (plugins.Plan, error) {
 	return plugins.Plan{}, nil
 }
 
@@ -29,17 +29,17 @@ func (nothing) Plan(context.Context, plugins.Request, plugins.Host) (plugins.Pla
 func NewServeCommand(a *cliutil.App) *cobra.Command {
 	return &cobra.Command{
 		Use:    "plugin-serve NAME",
-		Short:  "Serve a built-in plugin to the mqhk that started it",
+		Short:  "Serve a built-in plugin to the parent mqhk process",
 		Hidden: true,
 		Args:   cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			entry, ok := a.Builtins[args[0]]
 			plugin := entry.Plugin
-			if args[0] == nothingName {
-				plugin, ok = nothing{cliutil.Version(a.Release)}, true
+			if args[0] == noopName {
+				plugin, ok = noopPlugin{cliutil.Version(a.Release)}, true
 			}
 			if !ok {
-				return cliutil.Usagef("there is no built-in plugin %q", args[0])
+				return cliutil.Usagef("unknown built-in plugin %q", args[0])
 			}
 			cliutil.TuneGCForPlugin()
 			serve.Plugin(plugin)

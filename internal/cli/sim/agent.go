@@ -42,12 +42,12 @@ func (s *AgentSimulation) Run(ctx context.Context) error {
 	if err := s.catchUp(ctx); err != nil {
 		return err
 	}
-	serving, stop := context.WithCancelCause(ctx)
+	serveCtx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	err := s.App.Service().WithAgent(ctx, service.Selection{}, func(daemon *agent.Agent) error {
-		fire := daemon.Run
+		run := daemon.Run
 		daemon.Run = func(ctx context.Context, f agent.ScheduledRun) (record.Record, error) {
-			record, err := s.fire(ctx, f, fire)
+			record, err := s.runOnce(ctx, f, run)
 			if err != nil {
 				stop(fmt.Errorf("task %s at %s: %w", f.Task.Name(), f.Key, err))
 			}
@@ -57,10 +57,10 @@ func (s *AgentSimulation) Run(ctx context.Context) error {
 			Simulated: true,
 			Now:       func() time.Time { return s.now },
 			After: func(d time.Duration) <-chan time.Time {
-				if serving.Err() != nil {
+				if serveCtx.Err() != nil {
 					return nil // no timeout for stopping: the current run ends first
 				}
-				if err := s.sleep(serving, d); err != nil {
+				if err := s.sleep(serveCtx, d); err != nil {
 					stop(err)
 				}
 				elapsed := make(chan time.Time, 1)
@@ -68,19 +68,19 @@ func (s *AgentSimulation) Run(ctx context.Context) error {
 				return elapsed
 			},
 		}
-		return daemon.Serve(serving)
+		return daemon.Serve(serveCtx)
 	})
 	if err != nil {
 		return err
 	}
-	if err := context.Cause(serving); !errors.Is(err, errSimulationEnded) {
+	if err := context.Cause(serveCtx); !errors.Is(err, errSimulationEnded) {
 		return err
 	}
 	return s.catchUp(ctx)
 }
 
-// fire performs one run at the current time.
-func (s *AgentSimulation) fire(ctx context.Context, f agent.ScheduledRun, run agent.Runner) (record.Record, error) {
+// runOnce performs one scheduled run at the current time.
+func (s *AgentSimulation) runOnce(ctx context.Context, f agent.ScheduledRun, run agent.Runner) (record.Record, error) {
 	if err := s.catchUp(ctx); err != nil {
 		return record.Record{}, err
 	}

@@ -20,13 +20,13 @@ import (
 	"github.com/mqhk/mqhk/internal/shell"
 )
 
-func (s *simulated) mqscCommand() *cobra.Command {
+func (s *app) mqscCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "mqsc QUEUE-MANAGER [COMMAND]...",
 		Short: "Issue MQSC commands on a Multiplatforms or z/OS queue manager",
-		Long: `Mqsc gives commands, or the standard input where there are none, to a queue
-manager and prints what runmqsc prints. The exit status is that of runmqsc: 10
-when a command failed, 20 when the queue manager could not be asked.
+		Long: `Mqsc sends the commands, or standard input if none are given, to a queue manager
+and prints the runmqsc output. The exit status is that of runmqsc: 10 if a
+command failed, 20 if the queue manager is not available.
 On z/OS it prints the replies and messages that the console would show.`,
 		Example: `  mqhk sim mqsc QM1 'DISPLAY QMSTATUS ALL'
   mqhk sim mqsc QM1 'ALTER QMGR IMGSCHED(AUTO) IMGINTVL(60)' 'DEFINE QLOCAL(PAYMENTS)'
@@ -42,7 +42,7 @@ On z/OS it prints the replies and messages that the console would show.`,
 				}
 			}
 			argv := []string{"runmqsc", args[0]}
-			return s.control(cmd.Context(), argv, script, func(e *sim.Estate) (sim.Ended, error) {
+			return s.runControl(cmd.Context(), argv, script, func(e *sim.Estate) (sim.Ended, error) {
 				if e.Group(args[0]) != nil {
 					return e.Console(cmd.Context(), args[0], script)
 				}
@@ -56,15 +56,15 @@ On z/OS it prints the replies and messages that the console would show.`,
 	}
 }
 
-func (s *simulated) controlCommand() *cobra.Command {
+func (s *app) controlCommand() *cobra.Command {
 	var system string
 	cmd := &cobra.Command{
 		Use:   "control -- COMMAND [ARGUMENT]...",
-		Short: "Give a control command on a system of Multiplatforms: strmqm, rcdmqimg, dmpmqlog, ...",
-		Long: `Control carries out a control command as the administrator of a machine would,
-with the output and the exit status of the command. Runmqsc reads its commands
-from the standard input. In an estate with several systems it goes to that of the
-queue manager which it names; --system says which one where it names none.`,
+		Short: "Run a Multiplatforms control command: strmqm, rcdmqimg, dmpmqlog, ...",
+		Long: `Control runs a control command on a simulated system and passes on its output and
+exit status. Runmqsc reads its commands from standard input. If the estate has
+several systems, the command runs on the system of the queue manager it names.
+Use --system for a command that names no queue manager.`,
 		Example: `  mqhk sim control -- rcdmqimg -m QM1 -t all '*'
   mqhk sim control -- endmqm -i QM1
   mqhk sim control -- dmpmqlog -m QM1 -b`,
@@ -77,7 +77,7 @@ queue manager which it names; --system says which one where it names none.`,
 					return cliutil.Failed(fmt.Errorf("reading the commands: %w", err))
 				}
 			}
-			return s.control(cmd.Context(), args, script, func(e *sim.Estate) (sim.Ended, error) {
+			return s.runControl(cmd.Context(), args, script, func(e *sim.Estate) (sim.Ended, error) {
 				site, err := e.SiteOf(args)
 				if system != "" {
 					site, err = e.SiteNamed(system)
@@ -93,45 +93,45 @@ queue manager which it names; --system says which one where it names none.`,
 	return cmd
 }
 
-// control carries out a control command: one that only shows something beside
-// others who have the estate.
-func (s *simulated) control(ctx context.Context, argv []string, stdin []byte, run func(*sim.Estate) (sim.Ended, error)) error {
-	with := s.work
+// runControl runs a control command. A display-only command opens the estate read-only,
+// so it does not wait for other users of the estate.
+func (s *app) runControl(ctx context.Context, argv []string, stdin []byte, run func(*sim.Estate) (sim.Ended, error)) error {
+	withEstate := s.updateEstate
 	if sim.Shows(argv, stdin) {
-		with = s.look
+		withEstate = s.viewEstate
 	}
-	return with(ctx, func(e *sim.Estate) error {
-		ended, err := run(e)
+	return withEstate(ctx, func(e *sim.Estate) error {
+		result, err := run(e)
 		if err != nil {
 			return err
 		}
-		return s.pass(ended)
+		return s.forwardResult(result)
 	})
 }
 
-// pass hands on what a control command came to: its output as it is, since
-// programs read it, and its exit code.
-func (s *simulated) pass(ended sim.Ended) error {
-	if _, err := s.Stdout.Write(ended.Out); err != nil {
+// forwardResult passes on a control command's exit code and its output. The output is not
+// escaped, because programs parse it.
+func (s *app) forwardResult(result sim.Ended) error {
+	if _, err := s.Stdout.Write(result.Out); err != nil {
 		return cliutil.Failed(fmt.Errorf("writing the result: %w", err))
 	}
-	if _, err := s.Stderr.Write(ended.Err); err != nil {
+	if _, err := s.Stderr.Write(result.Err); err != nil {
 		return cliutil.Failed(fmt.Errorf("writing the result: %w", err))
 	}
-	if ended.Code != 0 {
-		return cliutil.Exit(ended.Code, nil)
+	if result.Code != 0 {
+		return cliutil.Exit(result.Code, nil)
 	}
 	return nil
 }
 
-func (s *simulated) clCommand() *cobra.Command {
+func (s *app) clCommand() *cobra.Command {
 	var file, user string
 	cmd := &cobra.Command{
 		Use:   "cl QUEUE-MANAGER [COMMAND]...",
-		Short: "Give CL commands on the system of a queue manager, in one batch job",
-		Long: `Cl gives commands one after the other and stops at the first that fails: what
-CHGJOB sets holds for those behind it. An inquiry such as CPA7025 leaves the job
-waiting (MSGW) until SNDRPY answers it or ENDJOB ends it.`,
+		Short: "Run CL commands in one batch job on a queue manager's system",
+		Long: `Cl runs the commands in order in one job and stops at the first failure. CHGJOB
+settings apply to the commands that follow. An inquiry such as CPA7025 leaves the
+job waiting (MSGW) until SNDRPY replies to it or ENDJOB ends the job.`,
 		Example: `  mqhk sim cl ORDERS 'CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)'
   mqhk sim cl ORDERS 'CHGJOB INQMSGRPY(*DFT)' 'DLTJRNRCV JRNRCV(QMORDERS/AMQA000000)'
   mqhk plan --estate estate --policy conservative --format script | mqhk sim cl ORDERS --file -`,
@@ -139,32 +139,32 @@ waiting (MSGW) until SNDRPY answers it or ENDJOB ends it.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			commands := args[1:]
 			if (file == "") == (len(commands) == 0) {
-				return cliutil.Usagef("say which commands, or --file which file has them")
+				return cliutil.Usagef("specify either commands or --file")
 			}
 			if file != "" {
 				var err error
-				if commands, err = script(cmd.InOrStdin(), file); err != nil {
+				if commands, err = readCLScript(cmd.InOrStdin(), file); err != nil {
 					return err
 				}
 			}
-			return s.work(cmd.Context(), func(e *sim.Estate) error { return s.cl(cmd.Context(), e, args[0], user, commands) })
+			return s.updateEstate(cmd.Context(), func(e *sim.Estate) error { return s.runCL(cmd.Context(), e, args[0], user, commands) })
 		},
 	}
-	cmd.Flags().StringVar(&user, "user", "", "user `PROFILE` whose job it is (default QMQM, who may do everything)")
-	cmd.Flags().StringVar(&file, "file", "", "give the commands in `FILE`, one a line as a plan's script has them; - for standard input")
+	cmd.Flags().StringVar(&user, "user", "", "user `PROFILE` that runs the job (default QMQM, which has all authorities)")
+	cmd.Flags().StringVar(&file, "file", "", "read the commands from `FILE`, one per line as in a plan's script; - for standard input")
 	return cmd
 }
 
-// script reads the commands of a file. It is read whole, and all of it must be
-// CL, before the first is given.
-func script(stdin io.Reader, file string) ([]string, error) {
+// readCLScript reads and parses a whole file, so that no command runs if any line is
+// invalid.
+func readCLScript(stdin io.Reader, file string) ([]string, error) {
 	if file != "-" {
-		opened, err := os.Open(filepath.Clean(file))
+		f, err := os.Open(filepath.Clean(file))
 		if err != nil {
 			return nil, cliutil.Usage(err)
 		}
-		defer opened.Close()
-		stdin = opened
+		defer f.Close()
+		stdin = f
 	}
 	text, err := io.ReadAll(stdin)
 	if err != nil {
@@ -181,16 +181,16 @@ func script(stdin io.Reader, file string) ([]string, error) {
 	return commands, nil
 }
 
-func (s *simulated) cl(ctx context.Context, e *sim.Estate, manager, user string, commands []string) error {
+func (s *app) runCL(ctx context.Context, e *sim.Estate, manager, user string, commands []string) error {
 	job := e.JobOf(user)
 	for _, text := range commands {
 		result, err := e.CL(ctx, manager, job, text)
-		if printed := s.Print(answer(result)); printed != nil {
-			return printed
+		if printErr := s.Print(formatCLResult(result)); printErr != nil {
+			return printErr
 		}
 		var waiting *os400.Waiting
 		if errors.As(err, &waiting) {
-			return fmt.Errorf("job %s waits (MSGW): %w; SNDRPY MSGKEY(%d) RPY(I or C) answers it", job.Name, waiting, waiting.Key)
+			return fmt.Errorf("job %s is waiting (MSGW): %w; reply with SNDRPY MSGKEY(%d) RPY(I or C)", job.Name, waiting, waiting.Key)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", text, err)
@@ -199,78 +199,79 @@ func (s *simulated) cl(ctx context.Context, e *sim.Estate, manager, user string,
 	return nil
 }
 
-// answer gives what a command said, as a job log shows it, and its print.
-func answer(result ibmi.Result) string {
+// formatCLResult returns a command's messages in job log style, followed by its output.
+func formatCLResult(result ibmi.Result) string {
 	var b strings.Builder
-	for _, note := range result.Messages {
-		fmt.Fprintf(&b, "%s: %s\n", note.ID, note.Text)
+	for _, message := range result.Messages {
+		fmt.Fprintf(&b, "%s: %s\n", message.ID, message.Text)
 	}
 	b.WriteString(result.Output)
 	return b.String()
 }
 
-func (s *simulated) commandsCommand() *cobra.Command {
-	var system, self string
+func (s *app) commandsCommand() *cobra.Command {
+	var system, program string
 	cmd := &cobra.Command{
 		Use:   "commands DIR",
-		Short: "Write runmqsc, dspmq, rcdmqimg and the others as scripts that talk to the simulator",
-		Long: `Commands writes the control commands of a simulated machine to a folder. Where it
-is the bin of connection "local", or the first of PATH, a simulated queue manager
-is used exactly as a real one. Each script is a mqhk sim control of this program
-on this estate, with the same output and exit status; one that changes something
-waits until others let go of the estate.`,
+		Short: "Generate runmqsc, dspmq, rcdmqimg and other scripts that call the simulator",
+		Long: `Commands writes the control commands of a simulated system to a directory. Set it
+as "bin" of connection "local", or put it first in PATH, to use a simulated queue
+manager like a real one. Each script calls mqhk sim control on this estate and has
+the same output and exit status. A command that makes changes waits while another
+process is using the estate.`,
 		Example: `  mqhk sim commands mqm/bin
   PATH=$PWD/mqm/bin:$PATH rcdmqimg -m QM1 -t all '*'`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if self == "" {
+			if program == "" {
 				var err error
-				if self, err = os.Executable(); err != nil {
-					return cliutil.Failed(fmt.Errorf("finding this program: %w", err))
+				if program, err = os.Executable(); err != nil {
+					return cliutil.Failed(fmt.Errorf("locating the mqhk executable: %w", err))
 				}
 			}
-			return s.look(cmd.Context(), func(e *sim.Estate) error {
+			return s.viewEstate(cmd.Context(), func(e *sim.Estate) error {
 				site, err := e.SiteNamed(system)
 				if err != nil {
 					return err
 				}
-				return s.writeCommands(args[0], self, site)
+				return s.writeCommands(args[0], program, site)
 			})
 		},
 	}
 	cmd.Flags().StringVar(&system, "system", "", "`NAME` of the system (default the only one)")
-	cmd.Flags().StringVar(&self, "program", "", "`PATH` of mqhk that the scripts run (default this program)")
+	cmd.Flags().StringVar(&program, "program", "", "`PATH` of mqhk that the scripts run (default this program)")
 	return cmd
 }
 
-// writeCommands writes the scripts and says how they are used.
-func (s *simulated) writeCommands(dir, self string, site sim.Site) error {
+// writeCommands writes the scripts and prints a connection block that uses them.
+func (s *app) writeCommands(dir, program string, site sim.Site) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("writing the commands: %w", err)
 	}
 	for _, name := range sim.ControlCommands() {
-		line, ok := shell.Line(absolute(self), "--log-level", "error", "sim", "--estate", absolute(s.dir), "control", "--system", site.Name(), "--", name)
+		line, ok := shell.Line(absPath(program), "--log-level", "error", "sim", "--estate", absPath(s.dir), "control", "--system", site.Name(), "--", name)
 		if !ok {
-			return cliutil.Usagef("a script can't name %q and %q: they hold what can't be shown", absolute(self), absolute(s.dir))
+			return cliutil.Usagef("cannot use %q and %q in a script: a path contains unprintable characters", absPath(program), absPath(s.dir))
 		}
 		err := writeScript(filepath.Join(dir, name), "#!/bin/sh\nexec "+line+" \"$@\"\n")
 		if errors.Is(err, fs.ErrExist) {
-			return cliutil.Usagef("%s holds a command %s that is another: name a folder of its own", dir, name)
+			return cliutil.Usagef("%s already contains a different %s; choose an empty directory", dir, name)
 		}
 		if err != nil {
 			return fmt.Errorf("writing the commands: %w", err)
 		}
 	}
-	return s.Print(fmt.Sprintf("%d commands are in %s.\n\nconnection \"local\" {\n  bin  = %q\n  data = %q\n}\n",
-		len(sim.ControlCommands()), dir, absolute(dir), site.DataRoot()))
+	return s.Print(fmt.Sprintf("Wrote %d commands to %s.\n\nconnection \"local\" {\n  bin  = %q\n  data = %q\n}\n",
+		len(sim.ControlCommands()), dir, absPath(dir), site.DataRoot()))
 }
 
-// writeScript writes a script, or leaves it as it is where it says the same. A
-// file that says something else is somebody's own, or that of another estate.
+// writeScript creates a script unless an identical one exists. It returns [fs.ErrExist]
+// rather than overwrite a different file, which may belong to the user or to another
+// estate.
 func writeScript(path, script string) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o700) //nolint:gosec // it is to be run
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o700) //nolint:gosec // the script must be executable
 	if errors.Is(err, fs.ErrExist) {
-		if there, read := os.ReadFile(path); read == nil && string(there) == script {
+		if existing, readErr := os.ReadFile(path); readErr == nil && string(existing) == script {
 			return nil
 		}
 		return err

@@ -25,41 +25,40 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// made is what the flags of sim init ask for.
-type made struct {
+// initOptions holds the flags of sim init.
+type initOptions struct {
 	name, platform, system string
 	configure              bool
-	zone, start            string // of a new estate
+	zone, start            string // for a new estate
 	noSync                 bool
-	ofEstate               bool // a flag was given that only a new estate takes
-	ibmi                   madeIBMi
-	multi                  madeMulti
+	hasEstateFlags         bool // a flag for new estates was given
+	ibmi                   ibmiFlags
+	multi                  multiFlags
 	zos                    zosFlags
 }
 
-// maker is what makes queue managers of a platform.
-type maker interface {
-	// flags adds the flags that are for the platform alone.
-	flags(*pflag.FlagSet)
-	// spec turns their texts into what the estate takes.
+// platformFlags holds the flags of sim init for one platform.
+type platformFlags interface {
+	// register adds the flags to a flag set.
+	register(*pflag.FlagSet)
+	// spec validates the flags and returns the specification of the queue manager.
 	spec(name, system string) (sim.Spec, error)
-	// mistake tells whether an error is one of what was asked for.
-	mistake(error) bool
+	// isUsageError reports whether an error was caused by invalid flag values.
+	isUsageError(error) bool
 }
 
-// makers gives those of all platforms.
-func (m *made) makers() map[mq.Platform]maker {
-	return map[mq.Platform]maker{mq.IBMi: &m.ibmi, mq.Multiplatforms: &m.multi, mq.ZOS: &m.zos}
+func (o *initOptions) byPlatform() map[mq.Platform]platformFlags {
+	return map[mq.Platform]platformFlags{mq.IBMi: &o.ibmi, mq.Multiplatforms: &o.multi, mq.ZOS: &o.zos}
 }
 
-func (s *simulated) initCommand() *cobra.Command {
-	var m made
+func (s *app) initCommand() *cobra.Command {
+	var opts initOptions
 	cmd := &cobra.Command{
 		Use:   "init QUEUE-MANAGER",
-		Short: "Make a queue manager and start it, in a new estate or one that is there",
-		Long: `Init makes a queue manager with its journal or its log and starts it. The estate
-is made if it is not there; its zone and its clock are those of its first queue
-manager. Each queue manager has a system of its own unless --system names one.
+		Short: "Create and start a simulated queue manager",
+		Long: `Init creates a queue manager with its journal or log and starts it. If the estate
+does not exist, it is created with the given time zone and start time. Each queue
+manager gets its own system unless --system names one.
 With --platform zos and --members, the name is that of a queue-sharing group.`,
 		Example: `  mqhk sim init ORDERS --zone Europe/Berlin --threshold 4MiB
   mqhk sim init PAYMENTS --first-receiver AMQA099998
@@ -68,100 +67,99 @@ With --platform zos and --members, the name is that of a queue-sharing group.`,
 		Args: cobra.ExactArgs(1),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&m.platform, "platform", string(mq.IBMi), "`PLATFORM` of the queue manager: ibmi, multiplatforms or zos")
-	flags.StringVar(&m.system, "system", "", "`NAME` of the system (default a new one)")
-	flags.BoolVar(&m.configure, "configure", false, "write its connection to the configuration directory too (--config, default ./mqhk.d)")
-	flags.StringVar(&m.zone, "zone", "UTC", "time zone `AREA/CITY` of a new estate")
-	flags.StringVar(&m.start, "start", "2026-01-05T06:00:00", "`TIME` at which the clock of a new estate begins, in its zone")
-	flags.BoolVar(&m.noSync, "no-sync", false, "force nothing to disk in a new estate: for rehearsals only")
-	only := map[mq.Platform][]string{} // flags of one platform
-	for platform, maker := range m.makers() {
-		own := pflag.NewFlagSet("", pflag.ContinueOnError)
-		maker.flags(own)
-		own.VisitAll(func(f *pflag.Flag) {
-			only[platform] = append(only[platform], f.Name)
+	flags.StringVar(&opts.platform, "platform", string(mq.IBMi), "`PLATFORM` of the queue manager: ibmi, multiplatforms or zos")
+	flags.StringVar(&opts.system, "system", "", "`NAME` of the system (default a new one)")
+	flags.BoolVar(&opts.configure, "configure", false, "also write its connection block to the configuration directory (--config, default ./mqhk.d)")
+	flags.StringVar(&opts.zone, "zone", "UTC", "time zone `AREA/CITY` of a new estate")
+	flags.StringVar(&opts.start, "start", "2026-01-05T06:00:00", "start `TIME` of a new estate, in its time zone")
+	flags.BoolVar(&opts.noSync, "no-sync", false, "do not sync a new estate to disk (faster, but not safe against power failure)")
+	flagNames := map[mq.Platform][]string{}
+	for platform, group := range opts.byPlatform() {
+		set := pflag.NewFlagSet("", pflag.ContinueOnError)
+		group.register(set)
+		set.VisitAll(func(f *pflag.Flag) {
+			flagNames[platform] = append(flagNames[platform], f.Name)
 			f.Usage = string(platform) + ": " + f.Usage
 			flags.AddFlag(f)
 		})
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		m.name = args[0]
-		m.ofEstate = slices.ContainsFunc([]string{"zone", "start", "no-sync"}, cmd.Flags().Changed)
-		for platform, names := range only {
-			if i := slices.IndexFunc(names, cmd.Flags().Changed); i >= 0 && m.platform != string(platform) {
-				return cliutil.Usagef("--%s is for --platform %s", names[i], platform)
+		opts.name = args[0]
+		opts.hasEstateFlags = slices.ContainsFunc([]string{"zone", "start", "no-sync"}, cmd.Flags().Changed)
+		for platform, names := range flagNames {
+			if i := slices.IndexFunc(names, cmd.Flags().Changed); i >= 0 && opts.platform != string(platform) {
+				return cliutil.Usagef("--%s requires --platform %s", names[i], platform)
 			}
 		}
-		return s.init(cmd.Context(), m)
+		return s.runInit(cmd.Context(), opts)
 	}
 	return cmd
 }
 
-func (s *simulated) init(ctx context.Context, m made) error {
-	maker, known := m.makers()[mq.Platform(m.platform)]
-	if !known {
-		return cliutil.Usagef("--platform %q: ibmi, multiplatforms and zos can be simulated", m.platform)
+func (s *app) runInit(ctx context.Context, opts initOptions) error {
+	flags, ok := opts.byPlatform()[mq.Platform(opts.platform)]
+	if !ok {
+		return cliutil.Usagef("invalid --platform %q: use ibmi, multiplatforms or zos", opts.platform)
 	}
-	spec, err := maker.spec(m.name, m.system)
+	spec, err := flags.spec(opts.name, opts.system)
 	if err != nil {
 		return err
 	}
 	var file string
-	if m.configure {
-		if file, err = s.blockFile(m.name); err != nil {
+	if opts.configure {
+		if file, err = s.newConfigPath(opts.name); err != nil {
 			return err
 		}
 	}
-	estate, err := s.openOrMake(ctx, m)
+	estate, err := s.openOrCreate(ctx, opts)
 	if err != nil {
-		return simError(err)
+		return withExitCode(err)
 	}
 	zone := estate.Now().Location().String()
-	added := estate.Add(ctx, spec)
-	if errors.Is(added, fs.ErrExist) || maker.mistake(added) {
-		added = cliutil.Usage(added)
+	addErr := estate.Add(ctx, spec)
+	if errors.Is(addErr, fs.ErrExist) || flags.isUsageError(addErr) {
+		addErr = cliutil.Usage(addErr)
 	}
-	if err := errors.Join(added, estate.Close(ctx)); err != nil {
-		return simError(err)
+	if err := errors.Join(addErr, estate.Close(ctx)); err != nil {
+		return withExitCode(err)
 	}
-	block := m.block(absolute(s.dir), zone)
+	block := opts.configBlock(absPath(s.dir), zone)
 	if file == "" {
-		return s.Print(fmt.Sprintf("%s is started in %s.\n\n%s", m.name, s.dir, block))
+		return s.Print(fmt.Sprintf("Started %s in %s.\n\n%s", opts.name, s.dir, block))
 	}
-	if err := writeBlock(file, block); err != nil {
+	if err := createConfigFile(file, block); err != nil {
 		return err
 	}
-	return s.Print(fmt.Sprintf("%s is started in %s. Its connection is in %s.\n", m.name, s.dir, file))
+	return s.Print(fmt.Sprintf("Started %s in %s. Its connection is in %s.\n", opts.name, s.dir, file))
 }
 
-// block writes how the queue manager is reached.
-func (m *made) block(estate, zone string) string {
+// configBlock returns the HCL block that connects to the queue manager.
+func (o *initOptions) configBlock(estate, zone string) string {
 	var b strings.Builder
-	if m.zos.IsGroup() {
-		b.WriteString(m.zos.groupHeader(zone))
+	if o.zos.IsGroup() {
+		b.WriteString(o.zos.groupHeader(zone))
 	} else {
-		fmt.Fprintf(&b, "queue_manager %q {\n  platform = %q\n  zone     = %q\n\n", m.name, m.platform, zone)
+		fmt.Fprintf(&b, "queue_manager %q {\n  platform = %q\n  zone     = %q\n\n", o.name, o.platform, zone)
 	}
 	fmt.Fprintf(&b, "  connection \"sim\" {\n    estate = %q\n  }\n}\n", estate)
 	return b.String()
 }
 
-// blockFile gives the file of a queue manager's own block in the configuration
-// directory. One that is there already is an error: it stays as it is.
-func (s *simulated) blockFile(queueManager string) (string, error) {
+// newConfigPath returns the path for a queue manager's configuration file. It fails if
+// the file exists.
+func (s *app) newConfigPath(queueManager string) (string, error) {
 	dir := s.ConfigPath
 	if dir == "" {
 		dir = "mqhk.d"
 	}
 	path := filepath.Join(dir, mqini.MangledName(queueManager)+".hcl")
 	if _, err := os.Lstat(path); err == nil {
-		return "", cliutil.Usagef("--configure: %s is there already", path)
+		return "", cliutil.Usagef("--configure: %s already exists", path)
 	}
 	return path, nil
 }
 
-// writeBlock writes the file of a queue manager's block, which is not there.
-func writeBlock(path, block string) error {
+func createConfigFile(path, block string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return cliutil.Failed(fmt.Errorf("writing the connection: %w", err))
 	}
@@ -176,109 +174,109 @@ func writeBlock(path, block string) error {
 	return nil
 }
 
-// madeIBMi is what the flags for IBM i ask for.
-type madeIBMi struct {
+// ibmiFlags holds the IBM i flags of sim init.
+type ibmiFlags struct {
 	sim.IBMi
 	threshold, asp, letter, names string
 }
 
-func (m *madeIBMi) flags(flags *pflag.FlagSet) {
-	flags.StringVar(&m.Library, "library", "", "`LIBRARY` of the queue manager (default QM and its name)")
-	flags.StringVar(&m.letter, "letter", "A", "`LETTER` of the journal: AMQAJRN")
-	flags.StringVar(&m.threshold, "threshold", "100000KiB", "`SIZE` at which a receiver is changed, from 64KiB")
-	flags.StringVar(&m.FirstReceiver, "first-receiver", "", "`NAME` of the first receiver (default AMQA000000)")
-	flags.StringVar(&m.SizeOption, "size-option", "", "`OPTION` that bounds sequence numbers: MAXOPT1, MAXOPT2 or MAXOPT3")
-	flags.StringVar(&m.names, "names", "five", "digits of a receiver's name that count: `five` (9.x) or six (V6)")
-	flags.StringVar(&m.asp, "asp", "", "`SIZE` of a new system's ASP (default without a limit)")
-	flags.BoolVar(&m.OldMessages, "old-messages", false, "AMQ7460 and AMQ7462 name a time and no receiver, as V5.2 did")
+func (f *ibmiFlags) register(flags *pflag.FlagSet) {
+	flags.StringVar(&f.Library, "library", "", "`LIBRARY` of the queue manager (default QM and its name)")
+	flags.StringVar(&f.letter, "letter", "A", "`LETTER` of the journal: AMQAJRN")
+	flags.StringVar(&f.threshold, "threshold", "100000KiB", "receiver threshold `SIZE`, at least 64KiB")
+	flags.StringVar(&f.FirstReceiver, "first-receiver", "", "`NAME` of the first receiver (default AMQA000000)")
+	flags.StringVar(&f.SizeOption, "size-option", "", "receiver size `OPTION`, which limits sequence numbers: MAXOPT1, MAXOPT2 or MAXOPT3")
+	flags.StringVar(&f.names, "names", "five", "number of counter digits in receiver names: `five` (9.x) or six (V6)")
+	flags.StringVar(&f.asp, "asp", "", "`SIZE` of a new system's ASP (default unlimited)")
+	flags.BoolVar(&f.OldMessages, "old-messages", false, "issue AMQ7460 and AMQ7462 with a time but no receiver, as V5.2 did")
 }
 
-func (m *madeIBMi) spec(name, system string) (sim.Spec, error) {
-	m.Name, m.System = name, system
-	size, err := policies.ParseSize(m.threshold)
+func (f *ibmiFlags) spec(name, system string) (sim.Spec, error) {
+	f.Name, f.System = name, system
+	size, err := policies.ParseSize(f.threshold)
 	if err != nil {
 		return nil, cliutil.Usagef("--threshold: %v", err)
 	}
-	m.Threshold = size / 1024
-	if m.asp != "" {
-		if m.Settings.Capacity, err = policies.ParseSize(m.asp); err != nil {
+	f.Threshold = size / 1024
+	if f.asp != "" {
+		if f.Settings.Capacity, err = policies.ParseSize(f.asp); err != nil {
 			return nil, cliutil.Usagef("--asp: %v", err)
 		}
 	}
-	if len(m.letter) != 1 || m.letter[0] < 'A' || m.letter[0] > 'Z' {
-		return nil, cliutil.Usagef("--letter %q is no letter from A to Z", m.letter)
+	if len(f.letter) != 1 || f.letter[0] < 'A' || f.letter[0] > 'Z' {
+		return nil, cliutil.Usagef("invalid --letter %q: use A to Z", f.letter)
 	}
-	m.Letter = m.letter[0]
-	switch m.names {
+	f.Letter = f.letter[0]
+	switch f.names {
 	case "five":
 	case "six":
-		m.Settings.SixDigits = true
+		f.Settings.SixDigits = true
 	default:
-		return nil, cliutil.Usagef("--names %q is neither five nor six", m.names)
+		return nil, cliutil.Usagef("invalid --names %q: use five or six", f.names)
 	}
-	return m.IBMi, nil
+	return f.IBMi, nil
 }
 
-func (m *madeIBMi) mistake(err error) bool {
+func (f *ibmiFlags) isUsageError(err error) bool {
 	return errors.Is(err, ibmiqmgr.ErrName) || errors.As(err, new(*os400.Error))
 }
 
-// madeMulti is what the flags for Multiplatforms ask for.
-type madeMulti struct {
+// multiFlags holds the Multiplatforms flags of sim init.
+type multiFlags struct {
 	sim.Multi
 	log, management, fileSystem, first string
 }
 
-func (m *madeMulti) flags(flags *pflag.FlagSet) {
-	flags.StringVar(&m.log, "log", "linear", "`KIND` of the log: linear or circular")
-	flags.StringVar(&m.management, "management", "", "LogManagement of a linear log: `manual`, automatic or archive (default manual)")
-	flags.IntVar(&m.Log.Primary, "primaries", 0, "`NUMBER` of primary log files (default that of the release)")
-	flags.IntVar(&m.Log.Secondary, "secondaries", 0, "`NUMBER` of secondary log files (default that of the release)")
-	flags.IntVar(&m.Log.FilePages, "pages", 0, "`NUMBER` of pages of 4 KB in each log file (default that of the release)")
-	flags.StringVar(&m.first, "first-extent", "", "`NAME` of a linear log's first extent (default S0000000.LOG)")
-	flags.StringVar(&m.Settings.Release, "release", "9.4.0.0", "`V.R.M.F` of a new system's installation")
-	flags.BoolVar(&m.JSON, "json-log", false, "write the error log as JSON beside the text")
-	flags.StringVar(&m.fileSystem, "file-system", "", "`SIZE` of a new system's file system (default without a limit)")
+func (f *multiFlags) register(flags *pflag.FlagSet) {
+	flags.StringVar(&f.log, "log", "linear", "`KIND` of the log: linear or circular")
+	flags.StringVar(&f.management, "management", "", "LogManagement of a linear log: `manual`, automatic or archive (default manual)")
+	flags.IntVar(&f.Log.Primary, "primaries", 0, "`NUMBER` of primary log files (default that of the release)")
+	flags.IntVar(&f.Log.Secondary, "secondaries", 0, "`NUMBER` of secondary log files (default that of the release)")
+	flags.IntVar(&f.Log.FilePages, "pages", 0, "`NUMBER` of 4 KB pages in each log file (default that of the release)")
+	flags.StringVar(&f.first, "first-extent", "", "`NAME` of a linear log's first extent (default S0000000.LOG)")
+	flags.StringVar(&f.Settings.Release, "release", "9.4.0.0", "`V.R.M.F` of a new system's installation")
+	flags.BoolVar(&f.JSON, "json-log", false, "also write the error log as JSON")
+	flags.StringVar(&f.fileSystem, "file-system", "", "`SIZE` of a new system's file system (default unlimited)")
 }
 
-func (m *madeMulti) spec(name, system string) (sim.Spec, error) {
-	m.Name, m.System = name, system
+func (f *multiFlags) spec(name, system string) (sim.Spec, error) {
+	f.Name, f.System = name, system
 	kinds := map[string]extents.Kind{"linear": extents.Linear, "circular": extents.Circular}
 	managements := map[string]extents.Management{"": "", "manual": extents.Manual, "automatic": extents.Automatic, "archive": extents.Archive}
-	var known bool
-	if m.Log.Kind, known = kinds[strings.ToLower(m.log)]; !known {
-		return nil, cliutil.Usagef("--log %q is neither linear nor circular", m.log)
+	var ok bool
+	if f.Log.Kind, ok = kinds[strings.ToLower(f.log)]; !ok {
+		return nil, cliutil.Usagef("invalid --log %q: use linear or circular", f.log)
 	}
-	if m.Log.Management, known = managements[strings.ToLower(m.management)]; !known {
-		return nil, cliutil.Usagef("--management %q is none of manual, automatic, archive", m.management)
+	if f.Log.Management, ok = managements[strings.ToLower(f.management)]; !ok {
+		return nil, cliutil.Usagef("invalid --management %q: use manual, automatic or archive", f.management)
 	}
-	if m.Log.Kind == extents.Circular && (m.management != "" || m.first != "") {
-		return nil, cliutil.Usagef("--management and --first-extent are of a linear log")
+	if f.Log.Kind == extents.Circular && (f.management != "" || f.first != "") {
+		return nil, cliutil.Usagef("--management and --first-extent require a linear log")
 	}
-	if m.first != "" {
-		kind, number, err := mq.ParseExtent(m.first)
+	if f.first != "" {
+		kind, number, err := mq.ParseExtent(f.first)
 		if err != nil || kind != mq.LogExtent {
-			return nil, cliutil.Usagef("--first-extent %q: write it as S0000000.LOG", m.first)
+			return nil, cliutil.Usagef("invalid --first-extent %q: use the format S0000000.LOG", f.first)
 		}
-		m.Log.First = number
+		f.Log.First = number
 	}
-	if m.fileSystem != "" {
+	if f.fileSystem != "" {
 		var err error
-		if m.Settings.FileSystem, err = policies.ParseSize(m.fileSystem); err != nil {
+		if f.Settings.FileSystem, err = policies.ParseSize(f.fileSystem); err != nil {
 			return nil, cliutil.Usagef("--file-system: %v", err)
 		}
 	}
-	return m.Multi, nil
+	return f.Multi, nil
 }
 
-func (m *madeMulti) mistake(err error) bool {
+func (f *multiFlags) isUsageError(err error) bool {
 	return errors.Is(err, multiqmgr.ErrName) || errors.Is(err, extents.ErrSettings) || errors.Is(err, sim.ErrUsage)
 }
 
 // zosFlags holds the z/OS flags of sim init.
 type zosFlags struct{ sim.ZOS }
 
-func (z *zosFlags) flags(flags *pflag.FlagSet) {
+func (z *zosFlags) register(flags *pflag.FlagSet) {
 	size := func(bytes *int64, name, help string) {
 		flags.Func(name, help, func(text string) (err error) {
 			*bytes, err = policies.ParseSize(text)
@@ -307,7 +305,7 @@ func (z *zosFlags) spec(name, system string) (sim.Spec, error) {
 	return z.ZOS, nil
 }
 
-func (z *zosFlags) mistake(err error) bool {
+func (z *zosFlags) isUsageError(err error) bool {
 	return errors.Is(err, simzos.ErrInvalid) || errors.Is(err, sim.ErrUsage)
 }
 

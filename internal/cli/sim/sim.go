@@ -14,59 +14,59 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
-// simulated holds what the commands of the simulator share.
-type simulated struct {
+// app holds the state shared by the sim subcommands.
+type app struct {
 	*cliutil.App
 	dir string // --estate
 }
 
 // NewCommand returns the command mqhk sim.
 func NewCommand(a *cliutil.App) *cobra.Command {
-	s := &simulated{App: a}
-	cmd := cliutil.Group("sim", "The simulated estate by hand")
-	cmd.Long = `Sim works on a simulated estate: queue managers with real journals and logs on
-disk that really lose and really recover messages, in one folder with a clock of
-its own. Time passes there only as these commands say. See docs/simulator.md.`
+	s := &app{App: a}
+	cmd := cliutil.Group("sim", "Create and operate simulated queue managers")
+	cmd.Long = `Sim operates on an estate: a directory of simulated queue managers with its own
+clock. Their journals and logs are real files, so a recovery fails if a required
+one is missing. Only these commands advance the clock. See docs/simulator.md.`
 	cmd.PersistentFlags().StringVar(&s.dir, "estate", "estate", "`DIR` of the estate")
 	cmd.AddCommand(s.initCommand(), s.statusCommand(), s.advanceCommand(), s.workloadCommand(), s.faultCommand(), s.clCommand(),
 		s.mqscCommand(), s.controlCommand(), s.commandsCommand())
 	return cmd
 }
 
-// work opens the estate, does something with it and closes it, whatever came
-// of it.
-func (s *simulated) work(ctx context.Context, do func(*sim.Estate) error) error {
-	waiting := func() bool { return false }
+// updateEstate opens the estate for writing, calls fn and closes the estate, even if fn
+// fails.
+func (s *app) updateEstate(ctx context.Context, fn func(*sim.Estate) error) error {
+	cancelNotice := func() bool { return false }
 	if sim.InUse(s.dir) {
-		waiting = time.AfterFunc(time.Second, func() { s.Log.Info("another command has the estate, waiting", "estate", s.dir) }).Stop
+		cancelNotice = time.AfterFunc(time.Second, func() { s.Log.Info("waiting: the estate is in use by another command", "estate", s.dir) }).Stop
 	}
 	estate, err := sim.Open(ctx, s.dir)
-	waiting()
+	cancelNotice()
 	if err != nil {
-		return simError(err)
+		return withExitCode(err)
 	}
 	for _, problem := range estate.Problems() {
-		s.Log.Warn("estate", "estate", s.dir, "err", problem)
+		s.Log.Warn("problem in estate", "estate", s.dir, "err", problem)
 	}
-	return simError(errors.Join(do(estate), estate.Close(ctx)))
+	return withExitCode(errors.Join(fn(estate), estate.Close(ctx)))
 }
 
 // Update opens the estate in dir, calls update and closes the estate.
 func Update(ctx context.Context, a *cliutil.App, dir string, update func(*sim.Estate) error) error {
-	return (&simulated{App: a, dir: dir}).work(ctx, update)
+	return (&app{App: a, dir: dir}).updateEstate(ctx, update)
 }
 
-// look does something with the estate that changes nothing.
-func (s *simulated) look(ctx context.Context, do func(*sim.Estate) error) error {
+// viewEstate calls fn with the estate opened read-only.
+func (s *app) viewEstate(ctx context.Context, fn func(*sim.Estate) error) error {
 	estate, err := sim.Look(ctx, s.dir)
 	if err != nil {
-		return simError(err)
+		return withExitCode(err)
 	}
-	return simError(errors.Join(do(estate), estate.Close(ctx)))
+	return withExitCode(errors.Join(fn(estate), estate.Close(ctx)))
 }
 
-// simError classes an error of the estate.
-func simError(err error) error {
+// withExitCode assigns an exit code to a simulator error that has none.
+func withExitCode(err error) error {
 	switch {
 	case err == nil || cliutil.ExitCode(err) != 0:
 		return err
@@ -77,38 +77,36 @@ func simError(err error) error {
 	}
 }
 
-// openOrMake opens the estate, or makes it where there is none.
-func (s *simulated) openOrMake(ctx context.Context, m made) (*sim.Estate, error) {
+func (s *app) openOrCreate(ctx context.Context, opts initOptions) (*sim.Estate, error) {
 	estate, err := sim.Open(ctx, s.dir)
-	if err == nil && m.ofEstate {
-		return nil, errors.Join(cliutil.Usagef("the estate in %s is there already: --zone, --start and --no-sync are of a new one", s.dir), estate.Close(ctx))
+	if err == nil && opts.hasEstateFlags {
+		return nil, errors.Join(cliutil.Usagef("estate %s already exists; --zone, --start and --no-sync apply only to a new estate", s.dir), estate.Close(ctx))
 	}
 	if !errors.Is(err, sim.ErrNoEstate) {
 		return estate, err
 	}
-	zone, err := time.LoadLocation(m.zone)
+	zone, err := time.LoadLocation(opts.zone)
 	if err != nil {
 		return nil, cliutil.Usagef("--zone: %v", err)
 	}
-	start, err := ParseLocalTime(m.start, zone)
+	start, err := ParseLocalTime(opts.start, zone)
 	if err != nil {
 		return nil, cliutil.Usagef("--start: %v", err)
 	}
-	estate, err = sim.Create(ctx, s.dir, sim.Settings{Zone: m.zone, Start: start, NoSync: m.noSync})
+	estate, err = sim.Create(ctx, s.dir, sim.Settings{Zone: opts.zone, Start: start, NoSync: opts.noSync})
 	if errors.Is(err, fs.ErrExist) {
 		return nil, cliutil.Usage(err)
 	}
 	return estate, err
 }
 
-func absolute(name string) string {
+func absPath(name string) string {
 	if path, err := filepath.Abs(name); err == nil {
 		return path
 	}
 	return name
 }
 
-// passed notes how far time is.
-func (s *simulated) passed(now time.Time) {
-	s.Log.Debug("time passes", "estate", s.dir, "now", now.Format(time.DateTime))
+func (s *app) logProgress(now time.Time) {
+	s.Log.Debug("clock advanced", "estate", s.dir, "now", now.Format(time.DateTime))
 }

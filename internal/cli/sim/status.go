@@ -16,15 +16,15 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-func (s *simulated) statusCommand() *cobra.Command {
+func (s *app) statusCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
 		Short: "Show the estate: clock, queue managers, their logs, recovery points",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return s.look(cmd.Context(), func(e *sim.Estate) error {
+			return s.viewEstate(cmd.Context(), func(e *sim.Estate) error {
 				status := e.Status()
-				return s.PrintResult(status, func() string { return statusText(status) })
+				return s.PrintResult(status, func() string { return formatStatus(status) })
 			})
 		},
 	}
@@ -32,38 +32,38 @@ func (s *simulated) statusCommand() *cobra.Command {
 
 const statusTime = "2006-01-02 15:04:05"
 
-func statusText(st sim.Status) string {
+func formatStatus(st sim.Status) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "It is %s (%s) in %s.\n", st.Time.Format(statusTime), st.Zone, st.Folder)
+	fmt.Fprintf(&b, "Simulated time: %s (%s), estate %s\n", st.Time.Format(statusTime), st.Zone, st.Folder)
 	if st.NoSync {
-		b.WriteString("Nothing is forced to disk (no-sync): a rehearsal, which a power failure may damage.\n")
+		b.WriteString("Writes are not synced to disk (--no-sync); a power failure may damage the estate.\n")
 	}
 	for _, m := range st.Managers {
 		b.WriteString("\n")
-		managerText(&b, st, m)
+		writeManager(&b, st, m)
 	}
 	return b.String()
 }
 
-func managerText(b *strings.Builder, st sim.Status, m sim.ManagerStatus) {
+func writeManager(b *strings.Builder, st sim.Status, m sim.ManagerStatus) {
 	w := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(w, "%s\t%s on system %s\n", m.Name, m.State, m.System)
 	if !m.Clock.Equal(st.Time) {
-		fmt.Fprintf(w, "clock\t%s, put by hand\n", m.Clock.Format(statusTime))
+		fmt.Fprintf(w, "clock\t%s, set manually\n", m.Clock.Format(statusTime))
 	}
 	switch {
 	case m.JournalStatus != nil:
-		journalText(w, m)
+		writeJournal(w, m)
 	case m.Log != nil:
-		logText(w, m)
+		writeLog(w, m)
 	}
 	switch {
 	case m.Problem != "":
 		fmt.Fprintf(w, "problem\t%s\n", m.Problem)
 	case m.ZOS != nil:
-		zosText(w, m.ZOS)
+		writeZOS(w, m.ZOS)
 	default:
-		workText(w, m.Work)
+		writeQueues(w, m.Work)
 	}
 	if m.Workload == "" {
 		m.Workload = "none"
@@ -72,11 +72,11 @@ func managerText(b *strings.Builder, st sim.Status, m sim.ManagerStatus) {
 	for _, job := range m.Waiting {
 		fmt.Fprintf(w, "waiting\t%s\n", job)
 	}
-	_ = w.Flush() // into memory
+	_ = w.Flush() // cannot fail
 }
 
-// journalText shows the journal of IBM i.
-func journalText(w io.Writer, m sim.ManagerStatus) {
+// writeJournal writes the status of an IBM i journal.
+func writeJournal(w io.Writer, m sim.ManagerStatus) {
 	fmt.Fprintf(w, "journal\t%s: %s, %.1f MiB, attached %s\n", m.Journal, humanize.Count(m.Receivers, "receiver"), float64(m.Bytes)/(1<<20), m.Attached)
 	if m.Unsaved > 0 {
 		fmt.Fprintf(w, "\t%d detached and not saved\n", m.Unsaved)
@@ -84,12 +84,12 @@ func journalText(w io.Writer, m sim.ManagerStatus) {
 	if m.Free != nil {
 		fmt.Fprintf(w, "ASP\t%.1f MiB free\n", float64(*m.Free)/(1<<20))
 	}
-	fmt.Fprintf(w, "startup point\t%s\n", pointText(m.Startup))
-	fmt.Fprintf(w, "media point\t%s\n", pointText(m.Media))
+	fmt.Fprintf(w, "startup point\t%s\n", formatPoint(m.Startup))
+	fmt.Fprintf(w, "media point\t%s\n", formatPoint(m.Media))
 }
 
-// logText shows the log of Multiplatforms.
-func logText(w io.Writer, m sim.ManagerStatus) {
+// writeLog writes the status of a Multiplatforms log.
+func writeLog(w io.Writer, m sim.ManagerStatus) {
 	l := m.Log
 	kind := strings.ToLower(l.Type)
 	if l.Management != "" {
@@ -104,15 +104,15 @@ func logText(w io.Writer, m sim.ManagerStatus) {
 		fmt.Fprintf(w, "file system\t%.1f MiB free\n", float64(*m.Free)/(1<<20))
 	}
 	for _, point := range [][2]string{{"current extent", l.Current}, {"restart point", l.Restart}, {"media point", l.Media}} {
-		fmt.Fprintf(w, "%s\t%s\n", point[0], cmp.Or(point[1], "none told"))
+		fmt.Fprintf(w, "%s\t%s\n", point[0], cmp.Or(point[1], "not reported"))
 	}
 }
 
-// workText shows queues and units of work; nobody can tell of a queue manager
-// that does not run.
-func workText(w io.Writer, work *sim.Work) {
+// writeQueues writes the queues and units of work. work is nil if the queue manager is
+// not running.
+func writeQueues(w io.Writer, work *sim.Work) {
 	if work == nil {
-		fmt.Fprint(w, "queues\tnot known: it does not run\n")
+		fmt.Fprint(w, "queues\tunknown: the queue manager is not running\n")
 		return
 	}
 	fmt.Fprintf(w, "queues\t%d with %s", work.Queues, humanize.Count(work.Messages, "message"))
@@ -126,7 +126,7 @@ func workText(w io.Writer, work *sim.Work) {
 	fmt.Fprintln(w)
 }
 
-func pointText(p sim.Point) string {
+func formatPoint(p sim.Point) string {
 	switch {
 	case p.Time.IsZero():
 		return "not published yet"
@@ -137,8 +137,8 @@ func pointText(p sim.Point) string {
 	}
 }
 
-// zosText prints the members, structures and data sets for sim status.
-func zosText(w io.Writer, status *simzos.Status) {
+// writeZOS writes the members, structures and data sets.
+func writeZOS(w io.Writer, status *simzos.Status) {
 	queues := func(q simzos.QueueStatus, kind string) string {
 		return humanize.Count(q.Queues, kind+" queue") + " with " + humanize.Count(q.Messages, "message")
 	}

@@ -27,12 +27,12 @@ const (
 )
 
 // initGroup returns the command line that creates the group.
-func (s *stage) initGroup(flags ...string) []string {
+func (s *session) initGroup(flags ...string) []string {
 	return append(s.sim("init", demoGroup, "--platform", "zos", "--members", "QM01,QM02", "--backup-member", demoBackupMember), flags...)
 }
 
 // readGroup reads the messages on the shared queues of the demo's workload.
-func (h *holdings) readGroup(group *simzos.Group, name string) error {
+func (snap *snapshot) readGroup(group *simzos.Group, name string) error {
 	profile, err := workload.Named(demoGroupProfile)
 	if err != nil {
 		return err
@@ -42,9 +42,9 @@ func (h *holdings) readGroup(group *simzos.Group, name string) error {
 		if err != nil {
 			return fmt.Errorf("reading the messages of %s: %w", q.Name, err)
 		}
-		h.queues[q.Name] = nil
+		snap.queues[q.Name] = nil
 		for _, m := range found {
-			h.add(q.Name, m)
+			snap.add(q.Name, m)
 		}
 	}
 	return nil
@@ -82,17 +82,17 @@ func describeBackups(t record.Target) string {
 // describeDataSets summarizes a run of smdsexpand: the fullest data set, or the
 // fullest of those that the run changed.
 func describeDataSets(t record.Target) string {
-	text, most := "no shared message data sets", -1
+	text, highest := "no shared message data sets", -1
 	changed := slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == string(plugins.KindCommand) })
 	for _, o := range t.Objects {
 		used, err := strconv.Atoi(o.Attributes["used_percent"])
 		i := slices.IndexFunc(t.Actions, func(a record.Action) bool {
 			return a.Kind == string(plugins.KindCommand) && a.Object == o.Name+"/"+o.Owner
 		})
-		if err != nil || used <= most || changed && i < 0 {
+		if err != nil || used <= highest || changed && i < 0 {
 			continue
 		}
-		most, text = used, fmt.Sprintf("SMDS of %s is %d%% full", o.Owner, used)
+		highest, text = used, fmt.Sprintf("SMDS of %s is %d%% full", o.Owner, used)
 		if extents, _ := strconv.Atoi(o.Attributes["extents"]); extents > 1 {
 			text += fmt.Sprintf(" and has grown to %d extents", extents)
 		}
@@ -108,20 +108,20 @@ func describeDataSets(t record.Target) string {
 }
 
 // zosWalkthrough backs up the structures of a group and recovers one.
-func (s *stage) zosWalkthrough(ctx context.Context) error {
-	if err := s.part("A queue-sharing group on z/OS: structure backup and recovery"); err != nil {
+func (s *session) zosWalkthrough(ctx context.Context) error {
+	if err := s.section("A queue-sharing group on z/OS: structure backup and recovery"); err != nil {
 		return err
 	}
-	if _, err := s.do(ctx, 0, firstLine, s.initGroup("--configure", "--config", s.folder.path(demoGroupConfig))...); err != nil {
+	if _, err := s.run(ctx, 0, firstLine, s.initGroup("--configure", "--config", s.workDir.path(zosConfigDir))...); err != nil {
 		return err
 	}
 	for _, step := range []struct {
 		args   []string
 		status int
-		show   excerpt
+		show   outputFilter
 		note   string
 	}{
-		{s.sim("workload", demoGroup, demoGroupProfile, "--seed", fmt.Sprint(s.seed)), 0, short, ""},
+		{s.sim("workload", demoGroup, demoGroupProfile, "--seed", fmt.Sprint(s.seed)), 0, abridged, ""},
 		{s.sim("advance", "3h"), 0, firstLine, ""},
 		{s.zos("note", "pageset-backup", demoGroup), 0, silent, ""},
 		{s.zos("run", "--policy", "conservative"), cliutil.ExitCritical, silent, "The dry run reports a critical finding: the structures have never been backed up."},
@@ -129,30 +129,30 @@ func (s *stage) zosWalkthrough(ctx context.Context) error {
 		{s.sim("mqsc", "QM01", "DISPLAY CFSTATUS("+demoStructure+") TYPE(BACKUP)"), 0, unabridged, ""},
 		{s.sim("advance", "1h"), 0, firstLine, ""},
 	} {
-		_, err := s.do(ctx, step.status, step.show, step.args...)
+		_, err := s.run(ctx, step.status, step.show, step.args...)
 		if err == nil && step.note != "" {
-			err = s.say("%s", step.note)
+			err = s.explain("%s", step.note)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	before, err := s.holdings(ctx, demoGroup)
+	before, err := s.takeSnapshot(ctx, demoGroup)
 	if err != nil {
 		return err
 	}
 	for _, args := range [][]string{s.sim("fault", demoGroup, "fail-structure", demoStructure), s.sim("mqsc", demoBackupMember, recoverStructure)} {
-		if _, err := s.do(ctx, 0, short, args...); err != nil {
+		if _, err := s.run(ctx, 0, abridged, args...); err != nil {
 			return err
 		}
 	}
-	return s.compare(ctx, demoGroup, before, "the failure", "RECOVER")
+	return s.verifyAndPrint(ctx, demoGroup, before, "the failure", "RECOVER")
 }
 
 // zos returns a command line with the walkthrough's configuration of the group.
-func (s *stage) zos(args ...string) []string {
-	return slices.Concat(args, []string{"--config", s.folder.path(demoGroupConfig), "--state", s.folder.path(demoState)})
+func (s *session) zos(args ...string) []string {
+	return slices.Concat(args, []string{"--config", s.workDir.path(zosConfigDir), "--state", s.workDir.path(stateDir)})
 }
 
-// unabridged shows all of a command's output.
+// unabridged is an [outputFilter] that shows everything.
 func unabridged(text string) string { return text }

@@ -1,0 +1,186 @@
+package demo
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/internal/humanize"
+)
+
+// message holds the compared properties of a persistent message.
+type message struct {
+	sequence uint64
+	put      time.Time
+	body     [sha256.Size]byte
+}
+
+func (m message) equal(o message) bool {
+	return m.sequence == o.sequence && m.put.Equal(o.put) && m.body == o.body
+}
+
+func (m message) String() string {
+	return fmt.Sprintf("message %d, put %s", m.sequence, m.put.Format(time.RFC3339))
+}
+
+// snapshot is the state of a queue manager's messages. A recovery must restore the
+// committed persistent messages, in order, and the in-doubt units of work. It must back
+// out the open units of work.
+type snapshot struct {
+	queues  map[string][]message
+	open    []string
+	inDoubt []string
+}
+
+// count returns the number of messages.
+func (snap snapshot) count() int {
+	n := 0
+	for _, list := range snap.queues {
+		n += len(list)
+	}
+	return n
+}
+
+// takeSnapshot reads every message of a queue manager or queue-sharing group.
+func (s *session) takeSnapshot(ctx context.Context, manager string) (snapshot, error) {
+	snap := snapshot{queues: map[string][]message{}}
+	err := s.updateEstate(ctx, func(e *sim.Estate) error {
+		if group := e.Group(manager); group != nil {
+			return snap.readGroup(group, manager)
+		}
+		qmgr := e.Engine(manager)
+		if qmgr == nil {
+			return fmt.Errorf("queue manager %s is not running", manager)
+		}
+		for _, u := range qmgr.Units() {
+			switch {
+			case u.Prepared:
+				snap.inDoubt = append(snap.inDoubt, fmt.Sprint(u.ID))
+			case u.Changes > 0:
+				snap.open = append(snap.open, fmt.Sprint(u.ID))
+			}
+		}
+		return snap.read(ctx, qmgr)
+	})
+	return snap, err
+}
+
+// read reads the messages of all queues except the SYSTEM queues.
+func (snap *snapshot) read(ctx context.Context, qmgr *engine.Engine) error {
+	for _, o := range qmgr.Objects() {
+		name := o.Ref.Name
+		if o.Ref.Kind != engine.Queue || strings.HasPrefix(name, "SYSTEM.") {
+			continue
+		}
+		snap.queues[name] = nil // record empty queues too
+		err := qmgr.Browse(name, func(got engine.Message) bool {
+			snap.add(name, got)
+			return ctx.Err() == nil
+		})
+		if err != nil {
+			return fmt.Errorf("reading the messages of %s: %w", name, err)
+		}
+	}
+	return ctx.Err()
+}
+
+// add records a message if it is persistent.
+func (snap *snapshot) add(queue string, m engine.Message) {
+	if m.Persistent {
+		snap.queues[queue] = append(snap.queues[queue], message{m.Sequence, m.Put, sha256.Sum256(m.Body)})
+	}
+}
+
+const maxDifferencesShown = 5
+
+// differences describes each difference between the snapshots taken before and after a
+// recovery.
+func differences(before, after snapshot) []string {
+	var diffs []string
+	for _, name := range slices.Sorted(maps.Keys(mergeMaps(before.queues, after.queues))) {
+		diffs = append(diffs, queueDifferences(name, before.queues[name], after.queues[name])...)
+	}
+	if !slices.Equal(before.inDoubt, after.inDoubt) {
+		diffs = append(diffs, fmt.Sprintf("in-doubt units of work changed from %s to %s", formatUnits(before.inDoubt), formatUnits(after.inDoubt)))
+	}
+	if len(after.open) > 0 {
+		diffs = append(diffs, "the restart did not back out these units of work: "+formatUnits(after.open))
+	}
+	return diffs
+}
+
+func mergeMaps(a, b map[string][]message) map[string][]message {
+	both := maps.Clone(a)
+	if both == nil {
+		both = map[string][]message{}
+	}
+	maps.Copy(both, b)
+	return both
+}
+
+// queueDifferences compares the messages of one queue.
+func queueDifferences(name string, before, after []message) []string {
+	if slices.EqualFunc(before, after, message.equal) {
+		return nil
+	}
+	var diffs []string
+	found := make(map[uint64]message, len(after))
+	for _, m := range after {
+		found[m.sequence] = m
+	}
+	for _, m := range before {
+		switch got, ok := found[m.sequence]; {
+		case !ok:
+			diffs = append(diffs, fmt.Sprintf("%s: %s, is missing", name, m))
+		case !got.equal(m):
+			diffs = append(diffs, fmt.Sprintf("%s: %s, has changed", name, m))
+		}
+		delete(found, m.sequence)
+	}
+	for _, sequence := range slices.Sorted(maps.Keys(found)) {
+		diffs = append(diffs, fmt.Sprintf("%s: %s, is unexpected", name, found[sequence]))
+	}
+	if len(diffs) == 0 {
+		diffs = append(diffs, name+": the order of the messages has changed")
+	}
+	return diffs
+}
+
+// verify returns an error unless a queue manager or group has exactly the
+// messages and in-doubt units of work that it had before.
+func (s *session) verify(ctx context.Context, manager string, before snapshot, recovery string) error {
+	after, err := s.takeSnapshot(ctx, manager)
+	if err != nil {
+		return err
+	}
+	if diffs := differences(before, after); len(diffs) > 0 {
+		if more := len(diffs) - maxDifferencesShown; more > 0 {
+			diffs = append(diffs[:maxDifferencesShown], fmt.Sprintf("and %d more differences", more))
+		}
+		return fmt.Errorf("%s restored %d of %d committed persistent messages:\n  %s", recovery, after.count(), before.count(), strings.Join(diffs, "\n  "))
+	}
+	return nil
+}
+
+// verifyAndPrint calls verify and prints the result.
+func (s *session) verifyAndPrint(ctx context.Context, manager string, before snapshot, failure, recovery string) error {
+	if err := s.verify(ctx, manager, before, recovery); err != nil {
+		return err
+	}
+	return s.explain("Committed persistent messages before %s: %s; after %s: %s, all "+
+		"identical.\nCompared the order, put time and content of each message on %s.",
+		failure, humanize.Comma(before.count()), recovery, humanize.Comma(before.count()), formatCount(len(before.queues), "queue"))
+}
+
+func formatUnits(numbers []string) string {
+	if len(numbers) == 0 {
+		return "none"
+	}
+	return strings.Join(numbers, ", ")
+}
