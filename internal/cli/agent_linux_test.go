@@ -36,10 +36,10 @@ policy "nightly" {
 }
 `
 
-// agentHome makes a folder with an estate, a configuration, and a ledger that
-// knows of no firing since three hours before the last one, half an hour ago:
-// what an agent finds when it was down since.
-func agentHome(t *testing.T) string {
+// newAgentDir creates a directory with an estate, a configuration with an hourly
+// schedule, and a ledger. The last run was due half an hour ago, but the ledger's newest
+// entry is three hours older, as if the agent had been down since then.
+func newAgentDir(t *testing.T) string {
 	t.Helper()
 	home := t.TempDir()
 	last := time.Now().UTC().Truncate(time.Minute).Add(-30 * time.Minute)
@@ -56,26 +56,26 @@ func agentHome(t *testing.T) string {
 		t.Fatal(err)
 	}
 	past := last.Add(-3 * time.Hour)
-	book, err := ledger.Open(t.Context(), filepath.Join(home, "state", service.LedgerDirName), ledger.Options{Clock: func() time.Time { return past }})
+	l, err := ledger.Open(t.Context(), filepath.Join(home, "state", service.LedgerDirName), ledger.Options{Clock: func() time.Time { return past }})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer book.Close()
+	defer l.Close()
 	f := ledger.ScheduledRun{Target: "ORDERS", Task: "nightly/receivers", Policy: "nightly", Key: past.Format(time.RFC3339)}
-	if err := book.RecordMissed(t.Context(), f, "missed"); err != nil {
+	if err := l.RecordMissed(t.Context(), f, "missed"); err != nil {
 		t.Fatal(err)
 	}
 	return home
 }
 
-// staying is an agent in a process of its own.
-type staying struct {
+// agentProcess is mqhk agent running in a child process.
+type agentProcess struct {
 	*exec.Cmd
 	log *bufio.Scanner
 }
 
 // startAgents starts n agents that write to one log.
-func startAgents(t *testing.T, home string, n int) []*staying {
+func startAgents(t *testing.T, home string, n int) []*agentProcess {
 	t.Helper()
 	stderr, w, err := os.Pipe()
 	if err != nil {
@@ -84,11 +84,11 @@ func startAgents(t *testing.T, home string, n int) []*staying {
 	defer w.Close()
 	t.Cleanup(func() { _ = stderr.Close() })
 	log := bufio.NewScanner(stderr)
-	var agents []*staying
+	var agents []*agentProcess
 	for range n {
 		cmd := exec.Command(os.Args[0], "agent", "--state", filepath.Join(home, "state"), "--log-format", "json")
 		cmd.Dir, cmd.Stderr = home, w
-		cmd.Env = append(os.Environ(), asMqhk+"=1", "TMPDIR="+filepath.Join(home, "tmp"))
+		cmd.Env = append(os.Environ(), envRunAsMqhk+"=1", "TMPDIR="+filepath.Join(home, "tmp"))
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
@@ -97,13 +97,13 @@ func startAgents(t *testing.T, home string, n int) []*staying {
 			hang.Stop()
 			_ = cmd.Process.Kill() // normally it has already exited
 		})
-		agents = append(agents, &staying{cmd, log})
+		agents = append(agents, &agentProcess{cmd, log})
 	}
 	return agents
 }
 
-// until gives the next log record that has one of the messages.
-func (s *staying) until(t *testing.T, messages ...string) map[string]any {
+// waitForLog returns the next log record that has one of the messages.
+func (s *agentProcess) waitForLog(t *testing.T, messages ...string) map[string]any {
 	t.Helper()
 	var seen []string
 	for s.log.Scan() {
@@ -118,25 +118,24 @@ func (s *staying) until(t *testing.T, messages ...string) map[string]any {
 		}
 		seen = append(seen, s.log.Text())
 	}
-	t.Fatalf("it ended without %q:\n%s", messages, strings.Join(seen, "\n"))
+	t.Fatalf("the agent exited without logging %q:\n%s", messages, strings.Join(seen, "\n"))
 	return nil
 }
 
-// end stops the agent as systemd does, and expects it to end well.
-func (s *staying) end(t *testing.T) {
+// stop sends SIGTERM, as systemd does, and checks that the agent exits with status 0.
+func (s *agentProcess) stop(t *testing.T) {
 	t.Helper()
 	if err := s.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	s.until(t, "agent stopped")
+	s.waitForLog(t, "agent stopped")
 	if err := s.Wait(); err != nil {
-		t.Errorf("stopped by SIGTERM it ended with %v", err)
+		t.Errorf("exit after SIGTERM: %v", err)
 	}
 }
 
-// childrenOf gives the processes that a process has started, of all its threads
-// (proc_pid_task(5)).
-func childrenOf(t *testing.T, pid int) string {
+// childPIDs returns the child processes of all threads of pid. See proc_pid_task(5).
+func childPIDs(t *testing.T, pid int) string {
 	t.Helper()
 	lists, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
 	if err != nil {
@@ -150,48 +149,48 @@ func childrenOf(t *testing.T, pid int) string {
 	return all
 }
 
-// An agent that was down makes up for what it missed with one run of a real
-// plugin; then it has nothing open: no plugin, no estate. SIGTERM ends it well
-// and nothing stays behind.
-func TestAgentStays(t *testing.T) {
+// An agent that was down catches up on its missed runs with a single run of a real
+// plugin. Afterwards no plugin is running and the estate is unlocked. SIGTERM stops the
+// agent cleanly and leaves no temporary files.
+func TestAgentCatchesUpAndStops(t *testing.T) {
 	earliest := time.Now().Add(29 * time.Minute)
-	home := agentHome(t)
+	home := newAgentDir(t)
 	latest := time.Now().Add(30 * time.Minute)
 	s := startAgents(t, home, 1)[0]
-	next, _ := s.until(t, "task is scheduled")["next_utc"].(string)
+	next, _ := s.waitForLog(t, "task scheduled")["next_utc"].(string)
 	if at, err := time.Parse(time.RFC3339, next); err != nil || at.Before(earliest) || at.After(latest) {
 		t.Errorf("next run at %q, %v", next, err)
 	}
-	s.until(t, "agent started")
-	record := s.until(t, "run completed", "run failed")
+	s.waitForLog(t, "agent started")
+	record := s.waitForLog(t, "run completed", "run failed")
 	for key, want := range map[string]string{"msg": "run completed", "policy": "nightly", "target": "ORDERS", "task": "receivers", "plugin": "journal", "mode": "plan", "outcome": "planned"} {
 		if record[key] != want {
 			t.Errorf("%s=%v, want %s", key, record[key], want)
 		}
 	}
 	if record["late"] == nil || record["made_up"] != 2.0 {
-		t.Errorf("not said to be late: %v", record)
+		t.Errorf("the run is not logged as late with two coalesced runs: %v", record)
 	}
-	if children := childrenOf(t, s.Process.Pid); children != "" {
-		t.Errorf("after the run there are still processes %s", children)
+	if children := childPIDs(t, s.Process.Pid); children != "" {
+		t.Errorf("child processes still running after the run: %s", children)
 	}
 	var out bytes.Buffer
 	if code := execute([]string{"sim", "advance", "1m", "--estate", filepath.Join(home, "estate")}, &out, &out); code != 0 || strings.Contains(out.String(), "waiting") {
-		t.Errorf("between runs the estate is not free: %d: %s", code, &out)
+		t.Errorf("the estate is still locked between runs: exit %d: %s", code, &out)
 	}
-	s.end(t)
+	s.stop(t)
 	if left, err := os.ReadDir(filepath.Join(home, "tmp")); err != nil || len(left) > 0 {
-		t.Errorf("left behind: %v, %v", left, err)
+		t.Errorf("temporary files left behind: %v, %v", left, err)
 	}
 }
 
-// Two agents start together on one ledger, and only one makes up the missed run.
-// The other logs nothing about it if the run ended before it read the ledger.
-func TestTwoAgentsStay(t *testing.T) {
-	home := agentHome(t)
+// Two agents start together on one ledger, and only one performs the missed run. The
+// other logs nothing about it if the run ended before it read the ledger.
+func TestTwoAgentsCatchUpOnce(t *testing.T) {
+	home := newAgentDir(t)
 	both := startAgents(t, home, 2)
 	count := map[any]int{}
-	read := func() { count[both[0].until(t, "agent started", "run completed", "agent stopped")["msg"]]++ }
+	read := func() { count[both[0].waitForLog(t, "agent started", "run completed", "agent stopped")["msg"]]++ }
 	for count["agent started"] < 2 || count["run completed"] == 0 {
 		read()
 	}
@@ -209,15 +208,15 @@ func TestTwoAgentsStay(t *testing.T) {
 		}
 	}
 	if n := count["run completed"]; n != 1 {
-		t.Errorf("%d of two agents made up the missed run", n)
+		t.Errorf("%d agents performed the missed run, want 1", n)
 	}
-	book, err := ledger.OpenReadOnly(context.Background(), filepath.Join(home, "state", service.LedgerDirName), ledger.Options{})
+	l, err := ledger.OpenReadOnly(context.Background(), filepath.Join(home, "state", service.LedgerDirName), ledger.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer book.Close()
-	fired, err := book.ScheduledRuns(t.Context(), "ORDERS", "nightly/receivers", 1)
-	if err != nil || len(fired) != 1 || fired[0].Attempts != 1 || fired[0].State != ledger.StateDone {
-		t.Errorf("%+v, %v", fired, err)
+	defer l.Close()
+	runs, err := l.ScheduledRuns(t.Context(), "ORDERS", "nightly/receivers", 1)
+	if err != nil || len(runs) != 1 || runs[0].Attempts != 1 || runs[0].State != ledger.StateDone {
+		t.Errorf("%+v, %v", runs, err)
 	}
 }

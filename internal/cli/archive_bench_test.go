@@ -25,57 +25,57 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// asArchiver in the environment makes the test binary archive the extents of
-// the folder that it names, over and over.
-const asArchiver = "MQHK_TEST_ARCHIVER"
+// envArchiver makes the test binary archive the extents in the given directory in an
+// endless loop.
+const envArchiver = "MQHK_TEST_ARCHIVER"
 
 const (
-	filledExtents    = 40     // that are archived, of 16 MiB
-	commitsRound     = 10_000 // timed in each half of a round
-	rounds           = 10
-	committedMessage = 1024 // bytes of the message in each unit of work
+	filledExtents   = 40     // number of 16 MiB extents to archive
+	commitsPerRound = 10_000 // commits timed in each half of a round
+	rounds          = 10
+	messageBytes    = 1024 // message size in bytes, one message per unit of work
 )
 
-// BenchmarkCommitsWhileArchiving times the commits of a simulated queue manager,
-// each a put of 1 KiB that is forced to the disk, while a process of its own
-// archives the log's extents to the same disk as a run does by default (paced,
-// compressed, at low priority), against the same with nobody archiving. Ten
-// rounds, in turns; slower is the median over the rounds of the medians' ratio,
-// which is to be 1.10 at the most. The p99 are over all rounds.
+// BenchmarkCommitsWhileArchiving measures how much archiving slows down the commits of a
+// simulated queue manager. Each commit forces a 1 KiB put to disk. Ten rounds alternate
+// between no archiving and a second process that archives extents to the same disk with
+// the default settings (rate-limited, compressed, low priority).
+//
+// The metric "slower" is the median over all rounds of the ratio of median commit times;
+// the goal is at most 1.10. The percentiles cover all rounds.
 //
 //	go test ./internal/cli -run '^$' -bench CommitsWhileArchiving -benchtime 1x -timeout 60m
 func BenchmarkCommitsWhileArchiving(b *testing.B) {
-	m := filledManager(b)
+	m := newFilledManager(b)
 	for b.Loop() {
-		var alone, beside []time.Duration
+		var baseline, archiving []time.Duration
 		var ratios []float64
 		for range rounds {
-			without := commits(b, m)
+			without := timeCommits(b, m)
 			archiver := startArchiver(b, m.LogPath())
-			with := commits(b, m)
+			with := timeCommits(b, m)
 			_ = archiver.Process.Kill()
 			_ = archiver.Wait()
 			ratios = append(ratios, float64(percentile(with, 50))/float64(percentile(without, 50)))
-			alone, beside = append(alone, without...), append(beside, with...)
+			baseline, archiving = append(baseline, without...), append(archiving, with...)
 		}
 		b.ReportMetric(0, "ns/op")
 		b.ReportMetric(percentile(ratios, 50), "slower")
 		for _, percent := range []int{50, 99} {
-			b.ReportMetric(float64(percentile(alone, percent).Microseconds()), fmt.Sprintf("p%d-alone-us", percent))
-			b.ReportMetric(float64(percentile(beside, percent).Microseconds()), fmt.Sprintf("p%d-beside-us", percent))
+			b.ReportMetric(float64(percentile(baseline, percent).Microseconds()), fmt.Sprintf("p%d-alone-us", percent))
+			b.ReportMetric(float64(percentile(archiving, percent).Microseconds()), fmt.Sprintf("p%d-beside-us", percent))
 		}
 	}
 }
 
-// percentile gives the value that so many of a hundred are not above.
 func percentile[T cmp.Ordered](all []T, percent int) T {
 	sorted := slices.Sorted(slices.Values(all))
 	return sorted[min(len(sorted)-1, len(sorted)*percent/100)]
 }
 
-// filledManager makes a queue manager with a log to be archived. Its messages
-// are text, so that they compress as those of applications do.
-func filledManager(b *testing.B) *qmgr.Manager {
+// newFilledManager creates a queue manager with enough log to archive. Its messages are
+// text, so that they compress like application data.
+func newFilledManager(b *testing.B) *qmgr.Manager {
 	b.Helper()
 	root, ctx := b.TempDir(), b.Context()
 	site := qmgr.Site{Disk: fsys.At(root), Root: root, Now: time.Now}
@@ -87,11 +87,11 @@ func filledManager(b *testing.B) *qmgr.Manager {
 	if err == nil {
 		err = m.Define(ctx, "Q")
 	}
-	draw := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // content, no secret
+	rng := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // content, no secret
 	body := make([]byte, 64<<10)
 	for n := 0; err == nil && n < filledExtents*256; n++ {
 		for i := range body {
-			body[i] = "0123456789ABCDEF <>/="[draw.IntN(21)]
+			body[i] = "0123456789ABCDEF <>/="[rng.IntN(21)]
 		}
 		if _, err = m.Put(ctx, "Q", engine.Message{Persistent: true, Body: body}); err == nil {
 			_, err = m.Get(ctx, "Q")
@@ -104,21 +104,22 @@ func filledManager(b *testing.B) *qmgr.Manager {
 	return m
 }
 
-// commits times units of work. What each has put is got again untimed.
-func commits(b *testing.B, m *qmgr.Manager) []time.Duration {
+// timeCommits returns the durations of a series of commits. The gets that remove the
+// messages are not timed.
+func timeCommits(b *testing.B, m *qmgr.Manager) []time.Duration {
 	b.Helper()
-	took := make([]time.Duration, 0, commitsRound)
-	msg := engine.Message{Persistent: true, Body: make([]byte, committedMessage)}
-	for range commitsRound {
+	durations := make([]time.Duration, 0, commitsPerRound)
+	msg := engine.Message{Persistent: true, Body: make([]byte, messageBytes)}
+	for range commitsPerRound {
 		u, err := m.Begin("APP")
 		if err == nil {
 			_, err = u.Put(b.Context(), "Q", msg)
 		}
-		began := time.Now()
+		start := time.Now()
 		if err == nil {
 			err = u.Commit(b.Context())
 		}
-		took = append(took, time.Since(began))
+		durations = append(durations, time.Since(start))
 		if err == nil {
 			_, err = m.Get(b.Context(), "Q")
 		}
@@ -126,10 +127,10 @@ func commits(b *testing.B, m *qmgr.Manager) []time.Duration {
 			b.Fatal(err)
 		}
 	}
-	return took
+	return durations
 }
 
-// startArchiver starts a process that archives, and returns when it is at it.
+// startArchiver starts the archiving process and waits until it is running.
 func startArchiver(b *testing.B, log string) *exec.Cmd {
 	b.Helper()
 	self, err := os.Executable()
@@ -137,7 +138,7 @@ func startArchiver(b *testing.B, log string) *exec.Cmd {
 		b.Fatal(err)
 	}
 	c := exec.Command(self)
-	c.Env = append(os.Environ(), asArchiver+"="+log)
+	c.Env = append(os.Environ(), envArchiver+"="+log)
 	c.Stderr = os.Stderr
 	out, err := c.StdoutPipe()
 	if err == nil {
@@ -152,8 +153,9 @@ func startArchiver(b *testing.B, log string) *exec.Cmd {
 	return c
 }
 
-// archiveFor archives the oldest extents of a log until it is killed.
-func archiveFor(log string) error {
+// archiveForever archives the oldest extents of a log repeatedly until the process is
+// killed.
+func archiveForever(log string) error {
 	vault := filepath.Join(log, "..", "..", "vault")
 	fmt.Println("archiving")
 	for {
@@ -163,7 +165,7 @@ func archiveFor(log string) error {
 		}
 		names, err := filepath.Glob(filepath.Join(log, "S*.LOG"))
 		if err != nil || len(names) < filledExtents {
-			return fmt.Errorf("%d extents are in %s: %w", len(names), log, err)
+			return fmt.Errorf("only %d extents in %s: %w", len(names), log, err)
 		}
 		failed := make([]error, filledExtents)
 		var wait sync.WaitGroup

@@ -8,16 +8,16 @@ import (
 )
 
 // The list shows when each copy was made. Only receivers have open and close times.
-func TestArchiveListShowsWhenCopiesWereMade(t *testing.T) {
+func TestFormatCopiesTimeColumns(t *testing.T) {
 	const opened, made = "2026-05-27-13.59.00.000000", "1970-01-01T00:01:00Z"
 	for _, test := range []struct {
 		entry        service.Copy
 		header, line string
 	}{
 		{service.Copy{QueueManager: "QM1", Segment: "S0000100.LOG", Made: made, Verified: true},
-			"STORE QUEUE MANAGER SEGMENT MADE SIZE STATE", " QM1 S0000100.LOG 1970-01-01T00:01:00Z "},
+			"STORE QUEUE MANAGER SEGMENT CREATED SIZE STATE", " QM1 S0000100.LOG 1970-01-01T00:01:00Z "},
 		{service.Copy{QueueManager: "QM1", Segment: "AMQA000001", Opened: opened, Closed: opened, Made: made, Verified: true},
-			"STORE QUEUE MANAGER SEGMENT OPENED CLOSED MADE SIZE STATE",
+			"STORE QUEUE MANAGER SEGMENT OPENED CLOSED CREATED SIZE STATE",
 			" QM1 AMQA000001 2026-05-27-13.59.00.000000 2026-05-27-13.59.00.000000 1970-01-01T00:01:00Z "},
 	} {
 		text := strings.Join(strings.Fields(formatCopies(service.CopyList{Copies: []service.Copy{test.entry}})), " ")
@@ -27,9 +27,9 @@ func TestArchiveListShowsWhenCopiesWereMade(t *testing.T) {
 	}
 }
 
-// What stays for one reason stands in one line, with its ends and how many; what
-// goes is named each.
-func TestPrunedText(t *testing.T) {
+// Consecutive copies that are kept for the same reason share one line. Every eligible
+// copy has its own line.
+func TestFormatPruneDecisions(t *testing.T) {
 	row := func(outcome, segment, why string) service.PruneDecision {
 		return service.PruneDecision{Store: "vault", Segment: segment, Bytes: 4096, Outcome: outcome, Why: why}
 	}
@@ -39,18 +39,19 @@ func TestPrunedText(t *testing.T) {
 		row("stays", "S0000002.LOG", "damaged"), row("stays", "S0000003.LOG", "needed"),
 	}
 	const want = `dry run: nothing was changed
-would go  S9999997.LOG in store vault: older
-would go  S9999998.LOG in store vault: older
-stays     3 copies, S9999999.LOG .. S0000001.LOG, in store vault: needed
-stays     S0000002.LOG in store vault: damaged
-stays     S0000003.LOG in store vault: needed
-5 copies stay, 2 copies go with 8.0 KiB
+eligible  S9999997.LOG in store vault: older
+eligible  S9999998.LOG in store vault: older
+keep      3 copies, S9999999.LOG .. S0000001.LOG, in store vault: needed
+keep      S0000002.LOG in store vault: damaged
+keep      S0000003.LOG in store vault: needed
+5 copies kept, 2 copies eligible for deletion (8.0 KiB)
 `
 	if got := formatPruneDecisions(rows, false); got != want {
 		t.Errorf("got\n%s", got)
 	}
 	rows[4].Store = "other"
-	if got := formatPruneDecisions(rows[2:5], true); got != "stays     2 copies, S9999999.LOG .. S0000000.LOG, in store vault: needed\nstays     S0000001.LOG in store other: needed\n3 copies stay, 0 copies go with 0 B\n" {
+	if got := formatPruneDecisions(rows[2:5], true); got != "keep      2 copies, S9999999.LOG .. S0000000.LOG, in store vault: needed\nkeep      "+
+		"S0000001.LOG in store other: needed\n3 copies kept, 0 copies deleted (0 B)\n" {
 		t.Errorf("got\n%s", got)
 	}
 }

@@ -7,19 +7,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Both ways: that of newer systems, and one descriptor after the other.
-func TestInheritedIsKept(t *testing.T) {
-	for name, keep := range map[string]func(){"all at once": closeInheritedOnExec, "each": closeEachOnExec} {
+func TestCloseInheritedOnExec(t *testing.T) {
+	for name, mark := range map[string]func(){"close_range": closeInheritedOnExec, "one by one": closeEachOnExec} {
 		t.Run(name, func(t *testing.T) {
 			file, err := os.Open(os.DevNull)
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer file.Close()
-			if _, err := unix.FcntlInt(file.Fd(), unix.F_SETFD, 0); err != nil { // as it was inherited
+			if _, err := unix.FcntlInt(file.Fd(), unix.F_SETFD, 0); err != nil { // clear close-on-exec, as if inherited
 				t.Fatal(err)
 			}
-			keep()
+			mark()
 			if flags, err := unix.FcntlInt(file.Fd(), unix.F_GETFD, 0); err != nil || flags&unix.FD_CLOEXEC == 0 {
 				t.Errorf("flags %d, %v", flags, err)
 			}

@@ -23,76 +23,75 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// saysWho is what somebody is told who comes too late.
-var saysWho = regexp.MustCompile(`held by .+ until \d{4}-`)
+// leaseHeldPattern matches the message of an apply that could not get the lease.
+var leaseHeldPattern = regexp.MustCompile(`held by .+ until \d{4}-`)
 
-// Two applies begin at the same moment, again and again: there are never two at
-// a time on the target, each receiver is deleted once, and whoever comes too
-// late says why it did nothing.
-func TestTwoAppliesAtOnce(t *testing.T) {
+// Two applies start at the same time, repeatedly. They never work on the target at once,
+// each receiver is deleted once, and the one that loses reports who holds the lease.
+func TestConcurrentApplies(t *testing.T) {
 	times := testrun.Pick(2, 200)
 	t.Parallel()
-	k := newTogether(t)
+	k := newConcurrentTest(t)
 	refused, rounds := 0, 0
 	for n := range times {
-		k.work()
-		second := k.apply("--format", "json")
+		k.runWorkload()
+		second := k.applyArgs("--format", "json")
 		if n%2 == 1 {
-			second[2] = "saves" // tasks of several policies are not at it at a time either
+			second[2] = "saves" // different policies must exclude each other too
 		}
-		both := []*process{k.start(k.apply("--format", "json")...), k.start(second...)}
-		alone := 0
+		both := []*process{k.start(k.applyArgs("--format", "json")...), k.start(second...)}
+		refusedNow := 0
 		for _, p := range both {
-			switch outcome, said := k.ended(p); outcome {
+			switch outcome, output := k.waitOutcome(p); outcome {
 			case "worked":
 				rounds++
 			case "refused":
-				alone++
-				if refused++; !saysWho.MatchString(said) {
-					t.Errorf("it does not say why: %s", said)
+				refusedNow++
+				if refused++; !leaseHeldPattern.MatchString(output) {
+					t.Errorf("the refusal does not name the lease holder: %s", output)
 				}
 			}
 		}
-		if alone == 2 || t.Failed() {
-			t.Fatalf("neither was let:\n%s\n%s", &both[0].out, &both[1].out)
+		if refusedNow == 2 || t.Failed() {
+			t.Fatalf("both applies were refused:\n%s\n%s", &both[0].out, &both[1].out)
 		}
 	}
-	k.check()
-	if n := judge(t, k.trail()).overlaps; n > 0 {
-		t.Errorf("%d claims were taken while another stood", n)
+	k.checkLedger()
+	if n := checkAuditLog(t, k.auditLog()).overlaps; n > 0 {
+		t.Errorf("%d leases were acquired while another was held", n)
 	}
-	k.noStrays()
+	k.checkNoOrphans()
 	if rounds < times/2 {
-		t.Errorf("this shows little: in %d rounds %d worked and %d were refused", times, rounds, refused)
+		t.Errorf("too few applies did any work: in %d rounds, %d worked and %d were refused", times, rounds, refused)
 	}
-	t.Logf("of %d, %d worked, and %d were told that the other is at it", 2*times, rounds, refused)
+	t.Logf("of %d applies, %d worked and %d were refused", 2*times, rounds, refused)
 
 	// The applies above may never overlap, so also test against a lease that is held.
-	book, err := ledger.Open(t.Context(), k.path("state", service.LedgerDirName), ledger.Options{})
+	l, err := ledger.Open(t.Context(), k.path("state", service.LedgerDirName), ledger.Options{})
 	k.must(err)
-	defer book.Close()
-	_, err = book.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Run: "other", Holder: "a test", TTL: time.Hour})
+	defer l.Close()
+	_, err = l.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Run: "other", Holder: "a test", TTL: time.Hour})
 	k.must(err)
-	if outcome, said := k.ended(k.start(k.apply("--format", "json")...)); outcome != "refused" || !saysWho.MatchString(said) {
-		t.Errorf("apply while the lease is held: %q, %q", outcome, said)
+	if outcome, output := k.waitOutcome(k.start(k.applyArgs("--format", "json")...)); outcome != "refused" || !leaseHeldPattern.MatchString(output) {
+		t.Errorf("apply while the lease is held: %q, %q", outcome, output)
 	}
 }
 
-// newTogether makes a site with one policy, on which images were recorded.
-func newTogether(t *testing.T) *killing {
+// newConcurrentTest returns a test site with the policy "images" after one complete
+// apply.
+func newConcurrentTest(t *testing.T) *crashTest {
 	t.Helper()
-	k := &killing{site: newSite(t, "images", 2), fell: map[string]int{}, seen: map[string]bool{}}
-	k.work()
-	k.finish()
+	k := &crashTest{site: newSite(t, "images", 2), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
+	k.runWorkload()
+	k.applyAndCheck()
 	return k
 }
 
-// ended waits for an apply with a report as JSON and says what came of it:
-// worked (something was done), idle (nothing was left to do) or refused, with
-// what it told.
-func (k *killing) ended(p *process) (outcome, said string) {
+// waitOutcome waits for an apply that prints a JSON report. The outcome is "worked" if an
+// action was done, "refused" (with the reason), or "" if there was nothing to do.
+func (k *crashTest) waitOutcome(p *process) (outcome, output string) {
 	k.t.Helper()
-	status := p.status()
+	status := p.wait()
 	text := p.out.String()
 	from := strings.Index(text, "{\n")
 	if from < 0 {
@@ -103,11 +102,11 @@ func (k *killing) ended(p *process) (outcome, said string) {
 		k.t.Fatalf("exit %d: %v in %s", status, err, text)
 	}
 	for _, s := range record.Run.Skipped {
-		outcome, said = "refused", s.Reason
+		outcome, output = "refused", s.Reason
 	}
 	for _, target := range record.Targets {
 		if target.Error != "" {
-			outcome, said = "refused", target.Error
+			outcome, output = "refused", target.Error
 		}
 		for _, a := range target.Actions {
 			if a.Outcome == string(plugins.Done) {
@@ -119,13 +118,13 @@ func (k *killing) ended(p *process) (outcome, said string) {
 	if !slices.Contains(want, status) {
 		k.t.Errorf("%s, exit %d: %s", outcome, status, text)
 	}
-	return outcome, said
+	return outcome, output
 }
 
-// An agent makes up for a firing that it missed while somebody applies another
-// policy by hand: tasks of several policies never act on one target at a time.
-func TestAgentAndApplyAtOnce(t *testing.T) {
-	k := newTogether(t)
+// An agent catches up on a missed run while another policy is applied manually. Tasks of
+// different policies must never act on one target at the same time.
+func TestConcurrentAgentAndApply(t *testing.T) {
+	k := newConcurrentTest(t)
 	last := time.Now().UTC().Truncate(time.Minute).Add(-30 * time.Minute)
 	nightly := strings.NewReplacer(`policy "images" {`, fmt.Sprintf(`policy "nightly" {
   schedule {
@@ -135,108 +134,108 @@ func TestAgentAndApplyAtOnce(t *testing.T) {
   }`, last.Minute())).Replace(siteConfiguration[strings.Index(siteConfiguration, `policy "images"`):strings.Index(siteConfiguration, `policy "saves"`)])
 	k.must(os.WriteFile(k.path("mqhk.d", "nightly.hcl"), []byte(nightly), 0o600))
 	past := last.Add(-3 * time.Hour)
-	book, err := ledger.Open(t.Context(), k.path("state", service.LedgerDirName), ledger.Options{Clock: func() time.Time { return past }})
+	l, err := ledger.Open(t.Context(), k.path("state", service.LedgerDirName), ledger.Options{Clock: func() time.Time { return past }})
 	k.must(err)
-	k.must(book.RecordMissed(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "nightly/receivers", Policy: "nightly", Key: past.Format(time.RFC3339)}, "missed"))
-	k.must(book.Close())
-	k.work()
-	agent := k.stay("--policy", "nightly")
-	hand := k.start(k.apply("--format", "json")...)
-	record := agent.until(t, "run completed", "run failed", "run skipped: locked by another agent")
-	outcome, said := k.ended(hand)
-	t.Logf("agent: %v, by hand: %s %s", record, outcome, said)
-	agent.end(t)
-	k.check()
-	if n := judge(t, k.trail()).overlaps; n > 0 {
-		t.Errorf("%d claims were taken while another stood", n)
+	k.must(l.RecordMissed(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "nightly/receivers", Policy: "nightly", Key: past.Format(time.RFC3339)}, "missed"))
+	k.must(l.Close())
+	k.runWorkload()
+	agent := k.startAgent("--policy", "nightly")
+	manual := k.start(k.applyArgs("--format", "json")...)
+	record := agent.waitForLog(t, "run completed", "run failed", "run skipped: locked by another agent")
+	outcome, output := k.waitOutcome(manual)
+	t.Logf("agent: %v, manual apply: %s %s", record, outcome, output)
+	agent.stop(t)
+	k.checkLedger()
+	if n := checkAuditLog(t, k.auditLog()).overlaps; n > 0 {
+		t.Errorf("%d leases were acquired while another was held", n)
 	}
 	if record["outcome"] != "done" && outcome != "worked" {
-		t.Errorf("nobody worked: %v, %s", record, hand.out.String())
+		t.Errorf("neither the agent nor the manual apply did any work: %v, %s", record, manual.out.String())
 	}
-	k.noStrays()
+	k.checkNoOrphans()
 }
 
-// An apply that is frozen in the middle of its work and wakes when its claim is
-// over, and another has taken it, deletes nothing more and says why. The other
-// finds out what became of what was intended, and goes on.
-func TestFrozenApplyWakes(t *testing.T) {
-	for name, aim := range map[string]func(*killing) func() bool{
-		"planning": func(k *killing) func() bool { return k.ledgerHas(3) }, // its second claim, that to change the target
-		"saving":   func(k *killing) func() bool { return k.saveFileStands },
-		"deleting": func(k *killing) func() bool { return k.deleteIntended },
+// An apply is suspended in the middle of its work and resumes after its lease has expired
+// and a second apply has acquired it. It must stop deleting and report the lost lease.
+// The second apply reconciles the open intents and continues.
+func TestSuspendedApplyLosesLease(t *testing.T) {
+	for name, trigger := range map[string]func(*crashTest) func() bool{
+		"planning": func(k *crashTest) func() bool { return k.ledgerGrewBy(3) }, // after its second lease, the one for changing the target
+		"saving":   func(k *crashTest) func() bool { return k.hasSaveFile },
+		"deleting": func(k *crashTest) func() bool { return k.hasOpenDelete },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			k := &killing{site: newSite(t, "saves", 1), fell: map[string]int{}, seen: map[string]bool{}}
-			first, log := k.freeze(aim(k), "--lease", "2s")
-			before := done(t, log)
-			eventually(t, time.Minute, k.claimStands)
-			k.last = k.rows()
-			second := k.start(k.apply("--lease", "1m")...)
+			k := &crashTest{site: newSite(t, "saves", 1), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
+			first, log := k.startAndSuspend(trigger(k), "--lease", "2s")
+			before := countDeletes(t, log)
+			eventually(t, time.Minute, k.activeLease)
+			k.startSeq = k.lastAuditSeq()
+			second := k.start(k.applyArgs("--lease", "1m")...)
 			eventually(t, time.Minute, func() string {
-				if k.rows() < k.last+2 {
-					return "the other has not claimed the target"
+				if k.lastAuditSeq() < k.startSeq+2 {
+					return "the second apply has not acquired the lease"
 				}
 				return ""
 			})
-			k.letGo()
+			k.closeDatabase()
 			k.must(first.Process.Signal(syscall.SIGCONT))
-			status := first.status()
-			said, err := os.ReadFile(log)
+			status := first.wait()
+			output, err := os.ReadFile(log)
 			k.must(err)
-			if status == 0 || !strings.Contains(string(said), "the lease is lost") {
-				t.Errorf("woken it ended with %d: %s", status, said)
+			if status == 0 || !strings.Contains(string(output), "the lease is lost") {
+				t.Errorf("the resumed apply exited with %d: %s", status, output)
 			}
-			if more := done(t, log) - before; more > 1 { // one was on its way
-				t.Errorf("%d receivers were deleted after the claim was over: %s", more, said)
+			if extra := countDeletes(t, log) - before; extra > 1 { // one may have been in progress
+				t.Errorf("%d receivers were deleted after the lease expired: %s", extra, output)
 			}
-			if status := second.status(); status != 0 && !strings.Contains(second.out.String(), "outcome-unknown") {
+			if status := second.wait(); status != 0 && !strings.Contains(second.out.String(), "outcome-unknown") {
 				t.Errorf("exit %d: %s", status, &second.out)
 			}
-			k.finish()
-			k.noStrays()
+			k.applyAndCheck()
+			k.checkNoOrphans()
 		})
 	}
 }
 
-// freeze starts applies until one is stopped at the moment that is aimed at,
-// with its estate open where the moment is one of changes. Log is the file to
-// which it writes.
-func (k *killing) freeze(aim func() bool, more ...string) (p *process, log string) {
+// startAndSuspend starts applies until it succeeds in suspending one while trigger
+// reports true. If the apply is changing the target then, it has the estate open. It
+// returns the process and the path of its output file.
+func (k *crashTest) startAndSuspend(trigger func() bool, extra ...string) (p *process, log string) {
 	k.t.Helper()
 	log = k.path("first.log")
 	for range 100 { // polling can miss the moment
-		k.work()
-		p = k.command(k.apply(more...)...)
-		to, err := os.Create(log)
+		k.runWorkload()
+		p = k.command(k.applyArgs(extra...)...)
+		logFile, err := os.Create(log)
 		k.must(err)
-		p.Stdout, p.Stderr = to, to
+		p.Stdout, p.Stderr = logFile, logFile
 		k.must(p.Start())
-		k.must(to.Close())
-		k.t.Cleanup(func() { _ = p.Process.Kill() }) // it has ended, as a rule
-		for !aim() && p.running() {
+		k.must(logFile.Close())
+		k.t.Cleanup(func() { _ = p.Process.Kill() }) // normally it has already exited
+		for !trigger() && p.running() {
 			time.Sleep(100 * time.Microsecond)
 		}
-		k.letGo()
-		if k.stopped(p) {
+		k.closeDatabase()
+		if k.suspend(p) {
 			return p, log
 		}
 		_ = p.Process.Signal(syscall.SIGCONT)
-		status := p.status()
-		said, err := os.ReadFile(log)
+		status := p.wait()
+		output, err := os.ReadFile(log)
 		k.must(err)
-		if late := bytes.Contains(said, []byte("the lease is lost")); status != 0 && status != cliutil.ExitCritical && !late { // on a slow machine
-			k.t.Fatalf("exit %d before it could be frozen: %s", status, said)
+		if leaseLost := bytes.Contains(output, []byte("the lease is lost")); status != 0 && status != cliutil.ExitCritical && !leaseLost { // on a slow machine
+			k.t.Fatalf("exit %d before it could be suspended: %s", status, output)
 		}
-		k.runOut()
+		k.expireLeases()
 	}
-	k.t.Fatal("no apply could be frozen at that moment")
+	k.t.Fatal("could not suspend any apply at the trigger point")
 	return nil, ""
 }
 
-// stopped stops a process and tells whether it was still at work: it has not
-// given its claim back.
-func (k *killing) stopped(p *process) bool {
+// suspend sends SIGSTOP to p and reports whether p still holds its lease, without having
+// the ledger locked.
+func (k *crashTest) suspend(p *process) bool {
 	k.t.Helper()
 	if p.Process.Signal(syscall.SIGSTOP) != nil {
 		return false
@@ -245,9 +244,9 @@ func (k *killing) stopped(p *process) bool {
 		if !p.running() {
 			return ""
 		}
-		return "it does not stop"
+		return "the process has not stopped"
 	})
-	return k.claimStands() != "" && k.ledgerFree()
+	return k.activeLease() != "" && k.isLedgerWritable()
 }
 
 // running reports whether the process has neither stopped nor exited.
@@ -256,9 +255,9 @@ func (p *process) running() bool {
 	return err == nil && !bytes.Contains(stat, []byte(") T ")) && !bytes.Contains(stat, []byte(") Z "))
 }
 
-// ledgerFree tells whether others can write the ledger: a process that stands
-// still in the middle of a change keeps them all from it.
-func (k *killing) ledgerFree() bool {
+// isLedgerWritable reports whether other processes can write to the ledger. A process
+// suspended inside a write transaction blocks them all.
+func (k *crashTest) isLedgerWritable() bool {
 	k.t.Helper()
 	l, err := ledger.Open(k.t.Context(), k.path("state", service.LedgerDirName), ledger.Options{BusyTimeout: 100 * time.Millisecond})
 	if err == nil {
@@ -271,29 +270,28 @@ func (k *killing) ledgerFree() bool {
 	return err == nil
 }
 
-// claimStands says until when somebody has the claim to change the target;
-// empty: nobody has.
-func (k *killing) claimStands() string {
+// activeLease describes the current apply lease, or returns "" if there is none.
+func (k *crashTest) activeLease() string {
 	k.t.Helper()
-	defer k.letGo()
+	defer k.closeDatabase()
 	var until int64
 	const query = "SELECT coalesce(max(until), 0) FROM lease WHERE task = 'apply' AND holder <> ''"
 	k.must(k.database().QueryRowContext(k.t.Context(), query).Scan(&until))
 	if left := time.Until(time.Unix(0, until)); left > 0 {
-		return fmt.Sprintf("the claim stands for %s", left)
+		return fmt.Sprintf("the lease is held for another %s", left)
 	}
 	return ""
 }
 
-// deleteIntended tells whether the ledger has an open intent of a delete.
-func (k *killing) deleteIntended() bool {
+// hasOpenDelete reports whether the ledger has an open intent to delete.
+func (k *crashTest) hasOpenDelete() bool {
 	var n int
 	const query = "SELECT count(*) FROM open_intent WHERE action LIKE '%delete%'"
 	return k.database().QueryRowContext(k.t.Context(), query).Scan(&n) == nil && n > 0
 }
 
-// done counts the deletes that a log says are done.
-func done(t *testing.T, log string) int {
+// countDeletes counts the successful deletions in a log file.
+func countDeletes(t *testing.T, log string) int {
 	t.Helper()
 	text, err := os.ReadFile(log)
 	if err != nil {
@@ -308,27 +306,27 @@ func done(t *testing.T, log string) int {
 	return n
 }
 
-// While an apply has the estate, a transcript of it can't be recorded; whoever
-// tries is told so. Afterwards it can.
+// While an apply has the estate locked, mqhk target record fails and says so. It succeeds
+// afterwards.
 func TestRecordWhileApplying(t *testing.T) {
 	if testing.Short() {
-		t.Skip("an estate is waited for for half a minute")
+		t.Skip("waits 30 seconds for the estate lock")
 	}
 	t.Parallel()
-	k := &killing{site: newSite(t, "saves", 1), fell: map[string]int{}, seen: map[string]bool{}}
-	first, _ := k.freeze(k.saveFileStands)
+	k := &crashTest{site: newSite(t, "saves", 1), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
+	first, _ := k.startAndSuspend(k.hasSaveFile)
 	file := k.path("orders.mqt")
 	status, out := k.try("target", "record", "-o", file)
 	if status == 0 || !strings.Contains(out, sim.ErrLocked.Error()) {
 		t.Errorf("exit %d: %s", status, out)
 	}
 	if _, err := os.Stat(file); err == nil {
-		t.Error("something was recorded")
+		t.Error("a transcript was written although the estate was locked")
 	}
 	k.must(first.Process.Signal(syscall.SIGCONT))
-	if status := first.status(); status != 0 {
-		t.Errorf("the apply ended with %d", status)
+	if status := first.wait(); status != 0 {
+		t.Errorf("the apply exited with %d", status)
 	}
 	k.mqhk("target", "record", "-o", file)
-	k.check()
+	k.checkLedger()
 }

@@ -19,73 +19,75 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// An apply is killed at random points of its way: no committed persistent
-// message is lost, nothing is done twice, what was in flight is finished by the
-// next run or is unknown with what was seen, and nothing piles up (case 73).
-// For the simulated system the death of the process is a loss of power.
+// An apply is killed at random points, which the simulated system treats as a power
+// failure. No committed persistent message may be lost, no action may be done twice, and
+// no temporary files may accumulate. The next run either completes an interrupted action
+// or records it as unknown, with evidence.
 func TestApplyKilled(t *testing.T) {
-	kills := testrun.Pick(9, 1000) // 9: the first three kill points of once, for each policy
+	kills := testrun.Pick(9, 1000) // 9: the first three triggers of killApply, for each policy
 	if testing.Short() {
 		kills = 6
 	}
 	for i, policy := range []string{"images", "saves", "least"} {
 		t.Run(policy, func(t *testing.T) {
 			t.Parallel()
-			k := &killing{site: newSite(t, policy, testrun.Pick(1, 3)), fell: map[string]int{}, seen: map[string]bool{}}
+			k := &crashTest{site: newSite(t, policy, testrun.Pick(1, 3)), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
 			k.rand = testrun.Rand(i)
-			k.measure()
+			k.calibrate()
 			for n := range (kills + i) / 3 {
-				k.once(n)
+				k.killApply(n)
 				if t.Failed() {
 					t.Fatalf("kill %d", n)
 				}
 				if n%8 == 7 {
-					k.finish()
+					k.applyAndCheck()
 				}
 			}
-			k.finish()
-			k.disaster()
-			t.Logf("kills by where they fell: %v; an apply takes %s; %d times images were recorded by hand", k.fell, k.took, k.byHand)
+			k.applyAndCheck()
+			k.checkMediaRecovery()
+			t.Logf("kills by phase: %v; an apply takes %s; images were recorded manually %d times", k.killsByPhase, k.applyDuration, k.manualRepeats)
 		})
 	}
 }
 
-// killing is a site on which applies are killed.
-type killing struct {
+// crashTest is a site on which applies are killed or suspended.
+type crashTest struct {
 	*site
-	rand     *rand.Rand
-	took     time.Duration   // of an apply that nobody kills
-	before   map[string]bool // persistent messages when it began
-	writes   int64           // rows that it adds to the trail
-	last     int64           // row of the trail when it began
-	restored int64           // row of the trail when receivers were last restored
-	fell     map[string]int
-	seen     map[string]bool // receivers that ever were
-	byHand   int             // commands whose outcome stayed unknown, so that a person did them
+	rand           *rand.Rand
+	applyDuration  time.Duration   // duration of an uninterrupted apply
+	messagesBefore map[string]bool // persistent messages before the apply
+	rowsPerApply   int64           // audit log rows that an apply adds
+	startSeq       int64           // last audit log row before the apply
+	restoreSeq     int64           // last audit log row of the latest restore
+	// number of kills by phase
+	killsByPhase   map[string]int
+	knownReceivers map[string]bool // every receiver that has existed
+	manualRepeats  int             // commands repeated manually because their outcome was unknown
 }
 
-// measure has one apply run to its end, in a process as those to come, when
-// what had piled up before is gone.
-func (k *killing) measure() {
+// calibrate clears the backlog, then measures the duration and the ledger writes of one
+// complete apply in a child process.
+func (k *crashTest) calibrate() {
 	k.t.Helper()
-	k.work()
-	k.finish()
-	k.work()
-	began := time.Now()
-	p := k.start(k.apply()...)
-	if status := p.status(); status != 0 {
+	k.runWorkload()
+	k.applyAndCheck()
+	k.runWorkload()
+	start := time.Now()
+	p := k.start(k.applyArgs()...)
+	if status := p.wait(); status != 0 {
 		k.t.Fatalf("exit %d: %s", status, &p.out)
 	}
-	k.took, k.writes = time.Since(began), k.rows()-k.last
-	k.check()
+	k.applyDuration, k.rowsPerApply = time.Since(start), k.lastAuditSeq()-k.startSeq
+	k.checkLedger()
 }
 
-// work lets applications work over some receivers.
-func (k *killing) work() {
+// runWorkload runs the applications long enough to fill three receivers, and records the
+// state before the next apply.
+func (k *crashTest) runWorkload() {
 	k.t.Helper()
-	k.open(func(e *sim.Estate) {
-		if k.policy == "least" { // so that a restore brings back a few, not all
-			k.images(e)
+	k.withEstate(func(e *sim.Estate) {
+		if k.policy == "least" { // so that a restore needs only a few receivers
+			k.recordImages(e)
 		}
 		for range 3 {
 			_, err := e.Advance(k.t.Context(), 10*time.Minute, nil)
@@ -93,170 +95,170 @@ func (k *killing) work() {
 			_, err = e.CL(k.t.Context(), "ORDERS", e.Job(), "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
 			k.must(err)
 		}
-		k.before = persistent(k.t, e)
+		k.messagesBefore = persistentMessages(k.t, e)
 	})
 	for _, name := range k.receivers() {
-		k.seen[name] = true
+		k.knownReceivers[name] = true
 	}
-	k.last = k.rows()
-	k.letGo()
+	k.startSeq = k.lastAuditSeq()
+	k.closeDatabase()
 }
 
-// once kills one apply and has the system start again.
-func (k *killing) once(n int) {
+// killApply kills one apply and restarts the queue manager. n selects the trigger.
+func (k *crashTest) killApply(n int) {
 	k.t.Helper()
-	k.work()
-	saving := k.saveFileStands
+	k.runWorkload()
+	saving := k.hasSaveFile
 	if k.policy == "images" {
-		saving = k.receiverGoes()
+		saving = k.receiverDeleted()
 	}
-	aims := []struct {
-		at    func() bool
-		after time.Duration // at most
+	triggers := []struct {
+		fired    func() bool
+		maxDelay time.Duration // upper limit of the random delay
 	}{
-		{k.ledgerHas(1 + k.rand.Int64N(k.writes)), 3 * time.Millisecond},
-		{k.receiverGoes(), 3 * time.Millisecond},
+		{k.ledgerGrewBy(1 + k.rand.Int64N(k.rowsPerApply)), 3 * time.Millisecond},
+		{k.receiverDeleted(), 3 * time.Millisecond},
 		{saving, 3 * time.Millisecond},
-		{k.ledgerHas(2 + k.rand.Int64N(k.writes)), time.Millisecond},
-		{nil, k.took},
+		{k.ledgerGrewBy(2 + k.rand.Int64N(k.rowsPerApply)), time.Millisecond},
+		{nil, k.applyDuration},
 	}
-	aim := aims[n%len(aims)]
-	p := k.start(k.apply()...)
-	k.shoot(p, aim.at, time.Duration(k.rand.Int64N(int64(aim.after))))
-	k.runOut()
-	k.fell[k.where(p)]++
-	k.recover()
-	k.noStrays()
+	trigger := triggers[n%len(triggers)]
+	p := k.start(k.applyArgs()...)
+	k.killAfter(p, trigger.fired, time.Duration(k.rand.Int64N(int64(trigger.maxDelay))))
+	k.expireLeases()
+	k.killsByPhase[k.killPhase(p)]++
+	k.restartAndCheck()
+	k.checkNoOrphans()
 }
 
-// shoot kills a process: some time after it began, or after the moment at which
-// something is to be seen.
-func (k *killing) shoot(p *process, aim func() bool, wait time.Duration) {
+// killAfter kills p once trigger has reported true and wait has elapsed. A nil trigger
+// fires at once.
+func (k *crashTest) killAfter(p *process, trigger func() bool, wait time.Duration) {
 	ended := make(chan struct{})
-	began := time.Now()
+	start := time.Now()
 	go func() {
 		defer close(ended)
-		_ = p.Wait() // the state says it
+		_ = p.Wait() // the result is in p.ProcessState
 	}()
 	defer func() {
 		if p.ProcessState.Exited() {
-			k.took = (k.took + time.Since(began)) / 2 // the machine is faster than it was, or slower
+			k.applyDuration = (k.applyDuration + time.Since(start)) / 2 // adapt to the current speed of the machine
 		}
 	}()
-	if aim != nil {
-		defer k.letGo()
-		look := time.NewTicker(500 * time.Microsecond)
-		defer look.Stop()
-		for !aim() {
+	if trigger != nil {
+		defer k.closeDatabase()
+		ticker := time.NewTicker(500 * time.Microsecond)
+		defer ticker.Stop()
+		for !trigger() {
 			select {
 			case <-ended:
 				return
-			case <-look.C:
+			case <-ticker.C:
 			}
 		}
 	}
 	select {
 	case <-ended:
 	case <-time.After(wait):
-		_ = p.Process.Kill() // it may have ended by now
+		_ = p.Process.Kill() // it may have exited already
 		<-ended
 	}
 }
 
-// receiverGoes gives what sees that one is gone.
-func (k *killing) receiverGoes() func() bool {
-	had := len(k.receivers())
-	return func() bool { return len(k.receivers()) < had }
+// receiverDeleted returns a trigger that fires when a receiver has been deleted.
+func (k *crashTest) receiverDeleted() func() bool {
+	before := len(k.receivers())
+	return func() bool { return len(k.receivers()) < before }
 }
 
-func (k *killing) saveFileStands() bool { return len(k.saveFiles()) > 0 }
+func (k *crashTest) hasSaveFile() bool { return len(k.saveFiles()) > 0 }
 
-// ledgerHas gives what sees that the ledger has so many rows more than when the
-// apply began.
-func (k *killing) ledgerHas(more int64) func() bool {
-	return func() bool { return k.rows() >= k.last+more }
+// ledgerGrewBy returns a trigger that fires when the apply has added n rows to the
+// ledger.
+func (k *crashTest) ledgerGrewBy(n int64) func() bool {
+	return func() bool { return k.lastAuditSeq() >= k.startSeq+n }
 }
 
-// where tells what the apply was at when it was killed, as far as the trail
-// tells.
-func (k *killing) where(p *process) string {
+// killPhase returns the phase that the apply was in when it was killed, according to the
+// audit log.
+func (k *crashTest) killPhase(p *process) string {
 	k.t.Helper()
 	if p.ProcessState.Exited() {
 		if code := p.ProcessState.ExitCode(); code != 0 && !(code == cliutil.ExitCritical && strings.Contains(p.out.String(), "outcome-unknown")) {
-			k.t.Errorf("it ended with %d by itself: %s", code, &p.out)
+			k.t.Errorf("the apply exited with %d before it was killed: %s", code, &p.out)
 		}
-		return "after its end"
+		return "after exit"
 	}
-	rows := k.trail()
-	at := "before its claim"
+	rows := k.auditLog()
+	phase := "before the lease"
 	for _, r := range rows {
 		switch {
-		case r.seq <= k.last || r.run == later:
-		case r.kind == "claim" && at == "before its claim":
-			at = "while planning"
+		case r.seq <= k.startSeq || r.run == takeoverRun:
+		case r.kind == "claim" && phase == "before the lease":
+			phase = "while planning"
 		case r.kind == "finish":
-			return "after its record"
+			return "after the run was recorded"
 		}
 	}
-	for _, one := range judge(k.t, rows).intents {
-		if one.row.seq > k.last {
-			at = "between actions"
-			if len(one.states) == 0 {
-				return "in: " + string(one.kind)
+	for _, in := range checkAuditLog(k.t, rows).intents {
+		if in.row.seq > k.startSeq {
+			phase = "between actions"
+			if len(in.states) == 0 {
+				return "in: " + string(in.kind)
 			}
 		}
 	}
-	return at
+	return phase
 }
 
-// A file system runs full during an apply: it stops and says what is full,
-// nothing goes without a copy, and no outcome says more than what was done. With
-// room it goes on.
+// A file system fills up during an apply. The apply stops and names the cause, deletes
+// nothing that has no copy, and records no outcome that did not happen. Once space is
+// freed, the next apply succeeds.
 func TestApplyOnFullDisk(t *testing.T) {
-	endToEnd(t)
+	skipIfShort(t)
 	for _, test := range []struct {
-		folder string
-		policy string
-		leave  int64 // bytes that are free when the apply begins
-		says   string
+		dir        string
+		policy     string
+		free       int64 // free bytes when the apply starts
+		wantOutput string
 	}{
-		{"state", "saves", 8 << 10, "ledger can't grow"},
-		{"state", "saves", 96 << 10, "ledger can't grow"},
+		{"state", "saves", 8 << 10, "ledger's file system is full"},
+		{"state", "saves", 96 << 10, "ledger's file system is full"},
 		{"files", "saves", 128 << 10, "no space left on device"},
 		{"estate", "least", 16 << 10, "no space left on device"},
 		{"estate", "least", 48 << 10, "no space left on device"},
 	} {
-		t.Run(fmt.Sprintf("%s %dKiB", test.folder, test.leave>>10), func(t *testing.T) {
+		t.Run(fmt.Sprintf("%s %dKiB", test.dir, test.free>>10), func(t *testing.T) {
 			t.Parallel()
-			k := &killing{site: &site{t: t, home: t.TempDir(), policy: test.policy}, fell: map[string]int{}, seen: map[string]bool{}}
-			k.mount(test.folder)
-			k.furnish(1)
-			k.work()
-			k.fill(test.folder, test.leave)
-			p := k.start(k.apply()...)
-			if status := p.status(); status != cliutil.ExitFailed && status != cliutil.ExitCritical || !strings.Contains(p.out.String(), test.says) {
+			k := &crashTest{site: &site{t: t, home: t.TempDir(), policy: test.policy}, killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
+			k.mount(test.dir)
+			k.populate(1)
+			k.runWorkload()
+			k.fill(test.dir, test.free)
+			p := k.start(k.applyArgs()...)
+			if status := p.wait(); status != cliutil.ExitFailed && status != cliutil.ExitCritical || !strings.Contains(p.out.String(), test.wantOutput) {
 				t.Errorf("exit %d: %s", status, &p.out)
 			}
-			k.copied()
-			k.must(os.Remove(k.path(test.folder, "filler")))
-			k.runOut()
-			if state := k.state(); state != "RUNNING" {
+			k.checkDeletedHaveCopies()
+			k.must(os.Remove(k.path(test.dir, "filler")))
+			k.expireLeases()
+			if state := k.managerState(); state != "RUNNING" {
 				k.startManager()
 			}
-			k.finish()
-			k.noStrays()
+			k.applyAndCheck()
+			k.checkNoOrphans()
 		})
 	}
 }
 
-// mount gives a folder a small file system of its own.
-func (k *killing) mount(folder string) {
+// mount mounts a small tmpfs on the site's directory dir.
+func (k *crashTest) mount(dir string) {
 	k.t.Helper()
-	path := k.path(folder)
+	path := k.path(dir)
 	k.must(os.Mkdir(path, 0o700))
 	err := syscall.Mount("tmpfs", path, "tmpfs", 0, "size=32m,mode=0700")
 	if errors.Is(err, syscall.EPERM) || errors.Is(err, syscall.EACCES) {
-		k.t.Skip("file systems can't be mounted here: ", err)
+		k.t.Skip("cannot mount file systems here: ", err)
 	}
 	k.must(err)
 	k.t.Cleanup(func() {
@@ -266,46 +268,47 @@ func (k *killing) mount(folder string) {
 	})
 }
 
-// fill leaves so many bytes of a folder's file system free.
-func (k *killing) fill(folder string, leave int64) {
+// fill fills the file system of dir until only free bytes remain.
+func (k *crashTest) fill(dir string, free int64) {
 	k.t.Helper()
-	var room syscall.Statfs_t
-	k.must(syscall.Statfs(k.path(folder), &room))
-	filler, err := os.Create(k.path(folder, "filler"))
+	var stat syscall.Statfs_t
+	k.must(syscall.Statfs(k.path(dir), &stat))
+	filler, err := os.Create(k.path(dir, "filler"))
 	k.must(err)
-	k.must(syscall.Fallocate(int(filler.Fd()), 0, 0, int64(room.Bavail)*room.Bsize-leave))
+	k.must(syscall.Fallocate(int(filler.Fd()), 0, 0, int64(stat.Bavail)*stat.Bsize-free))
 	k.must(filler.Close())
 }
 
-// copied makes sure that each receiver that went is in the store.
-func (k *killing) copied() {
+// checkDeletedHaveCopies checks that every deleted receiver has a verified copy.
+func (k *crashTest) checkDeletedHaveCopies() {
 	k.t.Helper()
-	there, copies := k.receivers(), k.copies()
-	for name := range k.seen {
-		if !slices.Contains(there, name) && !copies[name] {
-			k.t.Errorf("%s is gone, and there is no verified copy", name)
+	existing, copies := k.receivers(), k.verifiedCopies()
+	for name := range k.knownReceivers {
+		if !slices.Contains(existing, name) && !copies[name] {
+			k.t.Errorf("%s was deleted without a verified copy", name)
 		}
 	}
 }
 
-// Whoever reads the report goes away, as head does: nothing is left behind, and
-// an apply was finished and recorded before it had anything to report.
-func TestReaderGoesAway(t *testing.T) {
-	k := &killing{site: newSite(t, "images", 1), fell: map[string]int{}, seen: map[string]bool{}}
+// The reader of the report closes the pipe early, as head does. No process or temporary
+// file may be left behind, and an apply must be complete and recorded before it writes
+// its report.
+func TestBrokenPipe(t *testing.T) {
+	k := &crashTest{site: newSite(t, "images", 1), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
 	plan := []string{"plan", "--policy", "images", "--policy", "saves", "--policy", "least", "--verbose"}
 	for _, test := range []struct {
 		name  string
 		args  []string
-		lines int  // that are read
-		both  bool // standard error goes the same way
+		lines int  // lines read before the pipe is closed
+		both  bool // standard error goes to the pipe too
 	}{
 		{"plan, first line", plan, 1, false},
 		{"plan, nothing", plan, 0, false},
 		{"plan and its log, first line", slices.Concat(plan, []string{"--log-level", "debug"}), 1, true},
 		{"plan and its log, nothing", slices.Concat(plan, []string{"--log-level", "debug"}), 0, true},
-		{"apply, nothing", k.apply(), 0, false},
+		{"apply, nothing", k.applyArgs(), 0, false},
 	} {
-		k.work()
+		k.runWorkload()
 		p := k.command(test.args...)
 		reader, writer, err := os.Pipe()
 		k.must(err)
@@ -322,14 +325,14 @@ func TestReaderGoesAway(t *testing.T) {
 			}
 		}
 		k.must(reader.Close())
-		status := p.status()
-		if status != 0 && status != cliutil.ExitFailed { // 0: the pipe took it all
+		status := p.wait()
+		if status != 0 && status != cliutil.ExitFailed { // 0: the output fitted into the pipe buffer
 			t.Errorf("%s: %s: %s", test.name, p.ProcessState, &p.out)
 		}
 		if strings.Contains(p.out.String(), "writing the result") {
-			t.Errorf("%s: it complains: %s", test.name, &p.out)
+			t.Errorf("%s: the broken pipe is reported as an error: %s", test.name, &p.out)
 		}
-		k.noStrays()
+		k.checkNoOrphans()
 		if left, err := filepath.Glob(filepath.Join(k.path("tmp"), "mqhk-*")); err != nil || len(left) > 0 {
 			t.Errorf("%s: left behind: %v, %v", test.name, left, err)
 		}
@@ -337,5 +340,5 @@ func TestReaderGoesAway(t *testing.T) {
 	if rows := k.mqhk("history", "--limit", "1"); !strings.Contains(rows, " apply ") || !strings.Contains(rows, run.Applied) {
 		t.Errorf("the apply was not recorded: %s", rows)
 	}
-	k.finish()
+	k.applyAndCheck()
 }

@@ -22,38 +22,39 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// recover starts the queue manager if it crashed: at once, or with what it needs
-// from the store where the policy promises no more. What was committed is there.
-func (k *killing) recover() {
+// restartAndCheck restarts the queue manager if it crashed, and checks that all committed
+// messages are there and that no receiver recorded as deleted still exists.
+func (k *crashTest) restartAndCheck() {
 	k.t.Helper()
-	if state := k.state(); state == string(qmgr.Crashed) {
+	if state := k.managerState(); state == string(qmgr.Crashed) {
 		k.startManager()
 	} else if state != string(qmgr.Running) {
 		k.t.Fatalf("the queue manager is %s", state)
 	}
-	k.open(func(e *sim.Estate) { k.intact(e) })
-	rows := k.trail()
-	there := k.receivers()
-	for _, one := range judge(k.t, rows).intents {
-		if one.kind == plugins.KindDelete && one.state() == plugins.Done && one.row.seq > k.restored && slices.Contains(there, one.name()) {
-			k.t.Errorf("it is there: %s", one)
+	k.withEstate(func(e *sim.Estate) { k.checkMessages(e) })
+	rows := k.auditLog()
+	existing := k.receivers()
+	for _, in := range checkAuditLog(k.t, rows).intents {
+		if in.kind == plugins.KindDelete && in.state() == plugins.Done && in.row.seq > k.restoreSeq && slices.Contains(existing, in.segmentName()) {
+			k.t.Errorf("recorded as deleted but still exists: %s", in)
 		}
 	}
 }
 
-// intact compares what is on the queues with what was there before.
-func (k *killing) intact(e *sim.Estate) {
+// checkMessages checks that every persistent message from before the apply is still on
+// its queue.
+func (k *crashTest) checkMessages(e *sim.Estate) {
 	k.t.Helper()
-	now := persistent(k.t, e)
-	for message := range k.before {
+	now := persistentMessages(k.t, e)
+	for message := range k.messagesBefore {
 		if !now[message] {
 			k.t.Errorf("message %.60s is lost", message)
 		}
 	}
 }
 
-// state says how the queue manager is.
-func (k *killing) state() string {
+// managerState returns the state of the queue manager.
+func (k *crashTest) managerState() string {
 	k.t.Helper()
 	e, err := sim.Look(k.t.Context(), k.path("estate"))
 	k.must(err)
@@ -63,15 +64,15 @@ func (k *killing) state() string {
 
 const strmqm = "STRMQM MQMNAME(ORDERS)"
 
-func (k *killing) startManager() {
+func (k *crashTest) startManager() {
 	k.t.Helper()
 	status, out := k.try("sim", "cl", "ORDERS", strmqm)
 	switch {
 	case status == 0:
 	case k.policy == "least" && strings.Contains(out, "AMQ7432"):
 		k.mqhk("archive", "restore", "ORDERS", "--needed")
-		rows := k.trail()
-		k.restored = rows[len(rows)-1].seq
+		rows := k.auditLog()
+		k.restoreSeq = rows[len(rows)-1].seq
 		// What was restored is held until a clean start.
 		k.mqhk("sim", "cl", "ORDERS", strmqm, "ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", strmqm)
 	default:
@@ -79,21 +80,22 @@ func (k *killing) startManager() {
 	}
 }
 
-// finish has an apply run to its end and looks at what all of them left.
-func (k *killing) finish() {
+// applyAndCheck runs an apply to completion and checks the combined result of all applies
+// so far.
+func (k *crashTest) applyAndCheck() {
 	k.t.Helper()
-	status, out := k.try(k.apply()...)
+	status, out := k.try(k.applyArgs()...)
 	if unknown := strings.Contains(out, "outcome-unknown"); status != 0 && (status != cliutil.ExitCritical || !unknown) {
 		k.t.Fatalf("exit %d: %s", status, out)
 	} else if unknown {
-		k.open(func(e *sim.Estate) { k.images(e) }) // a person looks, and does it
-		k.byHand++
+		k.withEstate(func(e *sim.Estate) { k.recordImages(e) }) // as an operator would after checking
+		k.manualRepeats++
 	}
-	k.check()
+	k.checkLedger()
 }
 
-// images records them as an operator does.
-func (k *killing) images(e *sim.Estate) {
+// recordImages records media images manually.
+func (k *crashTest) recordImages(e *sim.Estate) {
 	k.t.Helper()
 	for _, text := range []string{"CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"} {
 		_, err := e.CL(k.t.Context(), "ORDERS", e.Job(), text)
@@ -101,39 +103,39 @@ func (k *killing) images(e *sim.Estate) {
 	}
 }
 
-// check holds what is there against what the ledger says.
-func (k *killing) check() {
+// checkLedger compares the receivers and copies that exist with the ledger.
+func (k *crashTest) checkLedger() {
 	k.t.Helper()
 	k.mqhk("history", "verify")
-	gone := map[string]*intended{}
-	for _, one := range judge(k.t, k.trail()).intents {
-		if !one.settled() {
-			k.t.Errorf("nobody found out: %s", one)
+	deleted := map[string]*intent{}
+	for _, in := range checkAuditLog(k.t, k.auditLog()).intents {
+		if !in.isReconciled() {
+			k.t.Errorf("intent was never reconciled: %s", in)
 		}
-		if one.kind != plugins.KindDelete || one.state() != plugins.Done {
+		if in.kind != plugins.KindDelete || in.state() != plugins.Done {
 			continue
 		}
-		if first := gone[one.name()]; first != nil && first.row.seq > k.restored {
-			k.t.Errorf("twice: %s, %s", first, one)
+		if first := deleted[in.segmentName()]; first != nil && first.row.seq > k.restoreSeq {
+			k.t.Errorf("deleted twice: %s, %s", first, in)
 		}
-		gone[one.name()] = one
+		deleted[in.segmentName()] = in
 	}
-	copies := k.copies()
-	there := k.receivers()
-	for name := range k.seen {
+	copies := k.verifiedCopies()
+	existing := k.receivers()
+	for name := range k.knownReceivers {
 		switch {
-		case slices.Contains(there, name):
-		case gone[name] == nil:
-			k.t.Errorf("%s is gone, and no outcome says so", name)
+		case slices.Contains(existing, name):
+		case deleted[name] == nil:
+			k.t.Errorf("%s was deleted without a recorded outcome", name)
 		case k.policy != "images" && !copies[name]:
-			k.t.Errorf("%s is gone, and there is no verified copy", name)
+			k.t.Errorf("%s was deleted without a verified copy", name)
 		}
 	}
-	k.tidy()
+	k.checkNoLeftovers()
 }
 
-// copies gives the receivers of which there is a verified copy.
-func (k *killing) copies() map[string]bool {
+// verifiedCopies returns the set of receivers that have a verified copy.
+func (k *crashTest) verifiedCopies() map[string]bool {
 	k.t.Helper()
 	var list struct{ Copies []service.Copy }
 	k.must(json.Unmarshal([]byte(k.mqhk("archive", "list", "--format", "json")), &list))
@@ -144,62 +146,61 @@ func (k *killing) copies() map[string]bool {
 	return verified
 }
 
-// tidy makes sure that nothing piles up: save files, parts of copies, sockets.
-func (k *killing) tidy() {
+// checkNoLeftovers checks that no save files, partial copies or sockets accumulate.
+func (k *crashTest) checkNoLeftovers() {
 	k.t.Helper()
 	if left := k.saveFiles(); len(left) > 0 {
-		k.t.Errorf("save files are left: %v", left)
+		k.t.Errorf("save files left behind: %v", left)
 	}
 	for _, store := range []string{"vault", "files"} {
 		if left, _ := filepath.Glob(k.path(store, "*", "*.part")); len(left) > 0 {
-			k.t.Errorf("parts of copies are left: %v", left)
+			k.t.Errorf("partial copies left behind: %v", left)
 		}
 	}
 	old := time.Now().Add(-time.Hour)
 	left, _ := filepath.Glob(k.path("tmp", "*"))
 	for _, name := range left {
-		k.must(os.Chtimes(name, old, old)) // as the next night finds them
+		k.must(os.Chtimes(name, old, old)) // old enough for the next run to remove them
 	}
-	if p := k.start("run", "--policy", k.policy); p.status() != 0 {
+	if p := k.start("run", "--policy", k.policy); p.wait() != 0 {
 		k.t.Errorf("a plan failed: %s", &p.out)
 	}
 	if left, _ := filepath.Glob(k.path("tmp", "*")); len(left) > 0 {
-		k.t.Errorf("temporary files pile up: %v", left)
+		k.t.Errorf("temporary files left behind: %v", left)
 	}
 }
 
-// disaster damages every queue after a crash. Where the policy promises that a
-// rebuild works at once, it does: nothing that it needs has gone.
-func (k *killing) disaster() {
+// checkMediaRecovery crashes the queue manager, damages every queue and checks that media
+// recovery brings back all messages. Only the policy "least" may need a restore first.
+func (k *crashTest) checkMediaRecovery() {
 	k.t.Helper()
-	k.work()
+	k.runWorkload()
 	k.mqhk("sim", "fault", "ORDERS", "crash")
 	k.startManager()
 	if k.policy == "least" {
 		k.mqhk("archive", "restore", "ORDERS", "--needed")
 	}
-	k.open(func(e *sim.Estate) {
-		k.intact(e)
+	k.withEstate(func(e *sim.Estate) {
+		k.checkMessages(e)
 		for _, q := range e.Manager("ORDERS").Queues() {
 			_, err := e.Fault(k.t.Context(), "ORDERS", "damage", q.Name)
 			k.must(err)
 		}
 		_, err := e.CL(k.t.Context(), "ORDERS", e.Job(), "RCRMQMOBJ OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)")
 		k.must(err)
-		k.intact(e)
+		k.checkMessages(e)
 	})
 }
 
-// trailRow is a row of the ledger's trail as it stands in the file, read past
-// the ledger itself.
-type trailRow struct {
+// auditRow is a row of the ledger's audit log, read directly from the database.
+type auditRow struct {
 	seq                     int64
 	kind, target, task, run string
 	body                    []byte
 }
 
-// trailBody has what is read of the bodies of claims, intents and outcomes.
-type trailBody struct {
+// auditBody holds the fields that the tests need from claim, intent and outcome rows.
+type auditBody struct {
 	Epoch   int64 `json:"epoch"`
 	Actions []struct {
 		ID          string             `json:"id"`
@@ -215,8 +216,8 @@ type trailBody struct {
 	} `json:"outcomes"`
 }
 
-// database opens the ledger's file past the ledger, to be read: whatever a
-// process that died has left in it stays as it is.
+// database opens the ledger's database read-only, bypassing package ledger, so that
+// whatever a killed process left there stays unchanged.
 func (s *site) database() *sql.DB {
 	s.t.Helper()
 	if s.db == nil {
@@ -224,38 +225,39 @@ func (s *site) database() *sql.DB {
 		db, err := sql.Open("sqlite", file.String())
 		s.must(err)
 		db.SetMaxOpenConns(1)
-		s.t.Cleanup(s.letGo)
+		s.t.Cleanup(s.closeDatabase)
 		s.db = db
 	}
 	return s.db
 }
 
-// letGo closes it: mqhk finds the ledger as it is when nobody looks.
-func (s *site) letGo() {
+// closeDatabase closes the test's connection, so that it does not affect mqhk.
+func (s *site) closeDatabase() {
 	if s.db != nil {
-		_ = s.db.Close() // it was only read
+		_ = s.db.Close() // read-only
 		s.db = nil
 	}
 }
 
-// rows counts the rows of the trail, as far as they can be read now.
-func (s *site) rows() (n int64) {
+// lastAuditSeq returns the sequence number of the last audit log row, or 0 if it cannot
+// be read at the moment.
+func (s *site) lastAuditSeq() (n int64) {
 	if s.database().QueryRowContext(s.t.Context(), "SELECT coalesce(max(seq), 0) FROM trail").Scan(&n) != nil {
-		return 0 // somebody is about to open it
+		return 0 // another process is opening the database
 	}
 	return n
 }
 
-// trail reads all rows of a ledger that nobody writes.
-func (s *site) trail() []trailRow {
+// auditLog returns all rows of the audit log. No process may be writing to it.
+func (s *site) auditLog() []auditRow {
 	s.t.Helper()
-	defer s.letGo()
+	defer s.closeDatabase()
 	found, err := s.database().QueryContext(s.t.Context(), "SELECT seq, kind, target, task, run, body FROM trail ORDER BY seq")
 	s.must(err)
 	defer found.Close()
-	var all []trailRow
+	var all []auditRow
 	for found.Next() {
-		var r trailRow
+		var r auditRow
 		s.must(found.Scan(&r.seq, &r.kind, &r.target, &r.task, &r.run, &r.body))
 		all = append(all, r)
 	}
@@ -263,9 +265,9 @@ func (s *site) trail() []trailRow {
 	return all
 }
 
-// intended is an action that was intended, with all that was seen of it.
-type intended struct {
-	row              trailRow
+// intent is an intended action with its recorded outcomes.
+type intent struct {
+	row              auditRow
 	kind             plugins.Kind
 	action, object   string
 	segment          recovery.SegmentID
@@ -275,22 +277,23 @@ type intended struct {
 	seenAt           int64 // row of the last outcome
 }
 
-// account is what a trail says.
-type account struct {
-	intents  []*intended
-	overlaps int // claims that were taken while another stood
+// auditSummary is the result of checkAuditLog.
+type auditSummary struct {
+	intents  []*intent
+	overlaps int // leases acquired while another was held
 }
 
-// judge reads a trail and finds what must never stand there: an intent of a
-// claim that was over, an older claim after a newer, an end after the end.
-func judge(t *testing.T, rows []trailRow) account {
+// checkAuditLog replays the audit log and reports impossible sequences: an intent without
+// a current lease, a lease epoch that does not increase, or an outcome after a final
+// outcome.
+func checkAuditLog(t *testing.T, rows []auditRow) auditSummary {
 	t.Helper()
-	var a account
+	var a auditSummary
 	epochs, held := map[string]int64{}, map[string]bool{}
-	byID := map[int64]*intended{}
+	byID := map[int64]*intent{}
 	for _, r := range rows {
 		lease := r.target + " " + r.task
-		body := r.read(t)
+		body := r.decodeBody(t)
 		switch r.kind {
 		case "claim":
 			if body.Epoch <= epochs[lease] {
@@ -307,23 +310,24 @@ func judge(t *testing.T, rows []trailRow) account {
 				t.Errorf("row %d: intent of %s under claim %d, the last is %d, held %t", r.seq, lease, body.Epoch, epochs[lease], held[lease])
 			}
 			for i, action := range body.Actions {
-				one := &intended{row: r, kind: action.Kind, action: action.ID, object: action.Object, segment: action.Segment, fingerprint: action.Fingerprint}
-				byID[r.seq<<8+int64(i)] = one
-				a.intents = append(a.intents, one)
+				in := &intent{row: r, kind: action.Kind, action: action.ID, object: action.Object, segment: action.Segment, fingerprint: action.Fingerprint}
+				byID[r.seq<<8+int64(i)] = in
+				a.intents = append(a.intents, in)
 			}
 		case "outcome":
 			for _, o := range body.Outcomes {
-				a.outcome(t, r, byID[o.Intent], o.State, o.Evidence)
+				a.addOutcome(t, r, byID[o.Intent], o.State, o.Evidence)
 			}
 		}
 	}
 	return a
 }
 
-// read gives the body of a row of a kind that is of interest.
-func (r trailRow) read(t *testing.T) trailBody {
+// decodeBody decodes the body of a claim, intent or outcome row. It is empty for other
+// kinds.
+func (r auditRow) decodeBody(t *testing.T) auditBody {
 	t.Helper()
-	var body trailBody
+	var body auditBody
 	switch r.kind {
 	case "claim", "intent", "outcome":
 		if err := json.Unmarshal(r.body, &body); err != nil {
@@ -333,32 +337,32 @@ func (r trailRow) read(t *testing.T) trailBody {
 	return body
 }
 
-func (a account) outcome(t *testing.T, r trailRow, of *intended, state plugins.State, evidence string) {
+func (a auditSummary) addOutcome(t *testing.T, r auditRow, in *intent, state plugins.State, evidence string) {
 	t.Helper()
-	if of == nil {
-		t.Errorf("row %d: an outcome of nothing that was intended", r.seq)
+	if in == nil {
+		t.Errorf("row %d: outcome without an intent", r.seq)
 		return
 	}
-	if n := len(of.states); n > 0 && of.states[n-1] != plugins.Unknown && of.states[n-1] != plugins.Pending {
-		t.Errorf("row %d: %s %s is %s after it was %s", r.seq, of.kind, of.object, state, of.states[n-1])
+	if n := len(in.states); n > 0 && in.states[n-1] != plugins.Unknown && in.states[n-1] != plugins.Pending {
+		t.Errorf("row %d: %s %s is %s after it was %s", r.seq, in.kind, in.object, state, in.states[n-1])
 	}
-	of.states, of.evidence, of.seenBy, of.seenAt = append(of.states, state), evidence, r.run, r.seq
+	in.states, in.evidence, in.seenBy, in.seenAt = append(in.states, state), evidence, r.run, r.seq
 }
 
-// String shows an intent.
-func (i *intended) String() string {
+func (i *intent) String() string {
 	return fmt.Sprintf("row %d, run %s: %s %s %s: %s (%s)", i.row.seq, i.row.run, i.action, i.kind, i.object, cmp.Or(i.state(), "no outcome"), i.evidence)
 }
 
-func (i *intended) state() plugins.State {
+func (i *intent) state() plugins.State {
 	if len(i.states) == 0 {
 		return ""
 	}
 	return i.states[len(i.states)-1]
 }
 
-// settled tells whether it has an end, or is unknown with what was seen.
-func (i *intended) settled() bool {
+// isReconciled reports whether the intent has a final outcome, or an unknown one with
+// evidence.
+func (i *intent) isReconciled() bool {
 	switch i.state() {
 	case plugins.Done, plugins.Failed, plugins.Skipped, plugins.Retry:
 		return true
@@ -369,8 +373,8 @@ func (i *intended) settled() bool {
 	}
 }
 
-// name gives the receiver it is about.
-func (i *intended) name() string {
+// segmentName returns the name of the action's receiver or extent.
+func (i *intent) segmentName() string {
 	_, name, _ := strings.Cut(i.object, "/")
 	return cmp.Or(i.segment.Name, name)
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// extentPolicies has a policy for each way in which an extent goes: without a
-// copy, and with one although a rebuild reads it.
+// extentPolicies has one policy for each way to delete an extent: without a copy, and
+// with a copy although media recovery needs the extent.
 const extentPolicies = `store "vault" {
   kind            = "directory"
   path            = "../vault"
@@ -42,48 +42,48 @@ policy "saves" {
 }
 `
 
-// An apply on extents is killed at random points of its way. Whenever that is,
-// no extent is gone that a recovery reads and that is nowhere else, no half copy
-// counts, and the next run finishes: nothing is done twice, and of each extent
-// the ledger says what became of it (case 73).
+// An apply on extents is killed at random points. An extent that recovery needs must
+// never be deleted without a copy, and a partial copy must never count as a copy. The
+// next run completes the work, does nothing twice, and leaves an outcome for every extent
+// in the ledger.
 func TestExtentApplyKilled(t *testing.T) {
-	kills := testrun.Pick(9, 500) // 9: the first three kill points of once, for each policy
+	kills := testrun.Pick(9, 500) // 9: the first three triggers of killApply, for each policy
 	if testing.Short() {
 		kills = 6
 	}
 	for i, test := range []struct{ policy, management string }{{"deletes", "Manual"}, {"saves", "Manual"}, {"saves", "Archive"}} {
 		t.Run(test.policy+" under "+test.management, func(t *testing.T) {
 			t.Parallel()
-			k := newKilledExtents(t, test.policy, test.management)
+			k := newExtentCrashTest(t, test.policy, test.management)
 			k.rand = testrun.Rand(i)
-			k.measure()
+			k.calibrate()
 			for n := range kills / 3 {
-				k.once(n)
+				k.killApply(n)
 				if t.Failed() {
 					t.Fatalf("kill %d", n)
 				}
 				if n%8 == 7 {
-					k.finish()
+					k.applyAndCheck()
 				}
 			}
-			k.finish()
-			t.Logf("kills by where they fell: %v; an apply takes %s", k.fell, k.took)
+			k.applyAndCheck()
+			t.Logf("kills by phase: %v; an apply takes %s", k.killsByPhase, k.applyDuration)
 		})
 	}
 }
 
-// killedExtents is a queue manager on whose host applies are killed.
-type killedExtents struct {
-	*killing
-	host *fakemq.Host
-	log  string            // folder of the extents
-	all  map[string]string // digest of each complete extent that ever was, by name
+// extentCrashTest is a crashTest for a fake Multiplatforms queue manager.
+type extentCrashTest struct {
+	*crashTest
+	host    *fakemq.Host
+	logDir  string            // directory of the extents
+	digests map[string]string // digest of every complete extent that has existed, by name
 }
 
-func newKilledExtents(t *testing.T, policy, management string) *killedExtents {
+func newExtentCrashTest(t *testing.T, policy, management string) *extentCrashTest {
 	t.Helper()
 	s := &site{t: t, home: t.TempDir(), policy: policy}
-	k := &killedExtents{killing: &killing{site: s, fell: map[string]int{}}, all: map[string]string{}}
+	k := &extentCrashTest{crashTest: &crashTest{site: s, killsByPhase: map[string]int{}}, digests: map[string]string{}}
 	for _, dir := range []string{"mqhk.d", "tmp"} {
 		s.must(os.Mkdir(s.path(dir), 0o700))
 	}
@@ -92,47 +92,48 @@ func newKilledExtents(t *testing.T, policy, management string) *killedExtents {
 	s.must(err)
 	m, err := k.host.Create(fakemq.Manager{Name: "QM1", Management: management, First: 100, Current: 112, Restart: 110, Media: 107, Bytes: 16384})
 	s.must(err)
-	k.log = m.ActiveDir()
-	s.must(os.WriteFile(s.path("mqhk.d", "site.hcl"), []byte(extentPolicies+connectionTo(k.host, "QM1")), 0o600))
+	k.logDir = m.ActiveDir()
+	s.must(os.WriteFile(s.path("mqhk.d", "site.hcl"), []byte(extentPolicies+localConnectionHCL(k.host, "QM1")), 0o600))
 	s.mqhk("run", "--policy", policy)
-	k.note()
+	k.recordDigests()
 	return k
 }
 
-// note remembers what the complete extents hold.
-func (k *killedExtents) note() {
+// recordDigests adds the complete extents to k.digests and checks that known ones are
+// unchanged.
+func (k *extentCrashTest) recordDigests() {
 	k.t.Helper()
 	current := mq.ExtentName(k.manager().Current)
-	for name, digest := range k.there() {
-		if before, known := k.all[name]; known && before != digest {
-			k.t.Errorf("%s holds something else", name)
+	for name, digest := range k.currentDigests() {
+		if before, known := k.digests[name]; known && before != digest {
+			k.t.Errorf("the content of %s changed", name)
 		}
 		if name != current {
-			k.all[name] = digest
+			k.digests[name] = digest
 		}
 	}
 }
 
-func (k *killedExtents) manager() fakemq.Manager {
+func (k *extentCrashTest) manager() fakemq.Manager {
 	k.t.Helper()
 	m, err := k.host.Manager("QM1")
 	k.must(err)
 	return m
 }
 
-// there gives the digests of the extents on the system, and finds what nobody
-// put there.
-func (k *killedExtents) there() map[string]string {
+// currentDigests returns the digests of the extents on the system, and reports any other
+// file in the log directory.
+func (k *extentCrashTest) currentDigests() map[string]string {
 	k.t.Helper()
-	entries, err := os.ReadDir(k.log)
+	entries, err := os.ReadDir(k.logDir)
 	k.must(err)
 	all := map[string]string{}
 	for _, e := range entries {
 		kind, _, err := mq.ParseExtent(e.Name())
 		if err != nil {
-			k.t.Errorf("%s lies among the extents", e.Name())
+			k.t.Errorf("unexpected file %s in the log directory", e.Name())
 		}
-		body, err := os.ReadFile(filepath.Join(k.log, e.Name()))
+		body, err := os.ReadFile(filepath.Join(k.logDir, e.Name()))
 		if errors.Is(err, os.ErrNotExist) {
 			continue
 		}
@@ -145,70 +146,72 @@ func (k *killedExtents) there() map[string]string {
 	return all
 }
 
-// work has the queue manager write on, and its points follow.
-func (k *killedExtents) work() {
+// runWorkload writes three more extents and advances the recovery points.
+func (k *extentCrashTest) runWorkload() {
 	k.t.Helper()
 	k.must(k.host.Advance("QM1", 3))
 	k.must(k.host.Change("QM1", func(m *fakemq.Manager) { m.Restart, m.Media = m.Current-2, m.Current-4 }))
-	k.note()
-	k.last = k.rows()
-	k.letGo()
+	k.recordDigests()
+	k.startSeq = k.lastAuditSeq()
+	k.closeDatabase()
 }
 
-// measure has one apply run to its end, in a process as those to come.
-func (k *killedExtents) measure() {
+// calibrate measures the duration and the ledger writes of one complete apply in a child
+// process.
+func (k *extentCrashTest) calibrate() {
 	k.t.Helper()
-	k.finish()
-	k.work()
-	began := time.Now()
-	p := k.start(k.apply()...)
-	if status := p.status(); status != 0 {
+	k.applyAndCheck()
+	k.runWorkload()
+	start := time.Now()
+	p := k.start(k.applyArgs()...)
+	if status := p.wait(); status != 0 {
 		k.t.Fatalf("exit %d: %s", status, &p.out)
 	}
-	k.took, k.writes = time.Since(began), max(k.rows()-k.last, 1)
-	k.letGo()
-	k.whole()
+	k.applyDuration, k.rowsPerApply = time.Since(start), max(k.lastAuditSeq()-k.startSeq, 1)
+	k.closeDatabase()
+	k.checkExtents()
 }
 
-// once kills one apply.
-func (k *killedExtents) once(n int) {
+// killApply kills one apply. n selects the trigger.
+func (k *extentCrashTest) killApply(n int) {
 	k.t.Helper()
-	k.work()
-	aims := []struct {
-		at    func() bool
-		after time.Duration // at most
+	k.runWorkload()
+	triggers := []struct {
+		fired    func() bool
+		maxDelay time.Duration // upper limit of the random delay
 	}{
-		{k.ledgerHas(1 + k.rand.Int64N(k.writes)), 3 * time.Millisecond},
-		{k.extentGoes(), 2 * time.Millisecond},
-		{k.copyComes(), 20 * time.Millisecond},
-		{k.ledgerHas(2 + k.rand.Int64N(k.writes)), time.Millisecond},
-		{nil, k.took},
+		{k.ledgerGrewBy(1 + k.rand.Int64N(k.rowsPerApply)), 3 * time.Millisecond},
+		{k.extentDeleted(), 2 * time.Millisecond},
+		{k.copyStarted(), 20 * time.Millisecond},
+		{k.ledgerGrewBy(2 + k.rand.Int64N(k.rowsPerApply)), time.Millisecond},
+		{nil, k.applyDuration},
 	}
-	aim := aims[n%len(aims)]
-	p := k.start(k.apply()...)
-	k.shoot(p, aim.at, time.Duration(k.rand.Int64N(int64(aim.after))))
-	k.runOutOn("QM1", k.policy+"/extents")
-	k.fell[k.where(p)]++
-	k.noStrays()
-	k.whole()
+	trigger := triggers[n%len(triggers)]
+	p := k.start(k.applyArgs()...)
+	k.killAfter(p, trigger.fired, time.Duration(k.rand.Int64N(int64(trigger.maxDelay))))
+	k.expireLeasesOf("QM1", k.policy+"/extents")
+	k.killsByPhase[k.killPhase(p)]++
+	k.checkNoOrphans()
+	k.checkExtents()
 }
 
-// extentGoes gives what sees that one is gone.
-func (k *killedExtents) extentGoes() func() bool {
-	had := k.entries(k.log, ".LOG")
-	return func() bool { return k.entries(k.log, ".LOG") < had }
+// extentDeleted returns a trigger that fires when an extent has been deleted.
+func (k *extentCrashTest) extentDeleted() func() bool {
+	before := k.countFiles(k.logDir, ".LOG")
+	return func() bool { return k.countFiles(k.logDir, ".LOG") < before }
 }
 
-// copyComes gives what sees that a copy is made.
-func (k *killedExtents) copyComes() func() bool {
-	folder := k.path("vault", "QM1.qm")
-	had := k.entries(folder, "")
-	return func() bool { return k.policy == "deletes" || k.entries(folder, "") > had }
+// copyStarted returns a trigger that fires when a new file appears in the store.
+func (k *extentCrashTest) copyStarted() func() bool {
+	dir := k.path("vault", "QM1.qm")
+	before := k.countFiles(dir, "")
+	return func() bool { return k.policy == "deletes" || k.countFiles(dir, "") > before }
 }
 
-// entries counts the files of a folder, of which there may be none.
-func (*killedExtents) entries(folder, suffix string) int {
-	list, _ := os.ReadDir(folder)
+// countFiles counts the extent files in dir that have the suffix, or all files if suffix
+// is empty. dir need not exist.
+func (*extentCrashTest) countFiles(dir, suffix string) int {
+	list, _ := os.ReadDir(dir)
 	n := 0
 	for _, e := range list {
 		if strings.HasSuffix(e.Name(), suffix) && (suffix == "" || e.Name()[0] == 'S') {
@@ -218,37 +221,37 @@ func (*killedExtents) entries(folder, suffix string) int {
 	return n
 }
 
-// whole makes sure that each extent that a recovery reads is where the policy
-// promises it, byte for byte, and that no copy that counts is half of one.
-func (k *killedExtents) whole() {
+// checkExtents checks that every extent needed for recovery is unchanged and is where the
+// policy guarantees it, and that every verified copy is complete.
+func (k *extentCrashTest) checkExtents() {
 	k.t.Helper()
 	m := k.manager()
-	there, copies := k.there(), k.copies()
+	existing, copies := k.currentDigests(), k.verifiedCopies()
 	for name, digest := range copies {
-		if k.all[name] != digest {
-			k.t.Errorf("the copy of %s counts, and is another", name)
+		if k.digests[name] != digest {
+			k.t.Errorf("the verified copy of %s differs from the extent", name)
 		}
 	}
 	for number := m.Media; number <= m.Current; number++ {
 		name := mq.ExtentName(number)
-		digest, on := there[name]
-		onSystem := k.policy == "deletes" || m.Management == "Archive" || number >= m.Restart
+		digest, exists := existing[name]
+		mustExist := k.policy == "deletes" || m.Management == "Archive" || number >= m.Restart
 		switch {
-		case on && number < m.Current && digest != k.all[name]:
-			k.t.Errorf("%s is not as it was", name)
-		case !on && (onSystem || copies[name] == ""):
-			k.t.Errorf("%s is gone, RECLOG is %d, MEDIALOG %d", name, m.Restart, m.Media)
+		case exists && number < m.Current && digest != k.digests[name]:
+			k.t.Errorf("the content of %s changed", name)
+		case !exists && (mustExist || copies[name] == ""):
+			k.t.Errorf("%s is missing; RECLOG is %d, MEDIALOG is %d", name, m.Restart, m.Media)
 		}
 	}
 	for _, number := range m.Reported {
-		if name := mq.ExtentName(number); copies[name] != k.all[name] {
-			k.t.Errorf("the queue manager heard that %s is archived, and it is not", name)
+		if name := mq.ExtentName(number); copies[name] != k.digests[name] {
+			k.t.Errorf("%s was reported to the queue manager as archived but has no matching copy", name)
 		}
 	}
 }
 
-// copies gives the digests of the copies that count, read back.
-func (k *killedExtents) copies() map[string]string {
+// verifiedCopies runs mqhk archive verify and returns the digests of the copies.
+func (k *extentCrashTest) verifiedCopies() map[string]string {
 	k.t.Helper()
 	var list struct{ Copies []service.Copy }
 	status, out := k.try("archive", "verify", "--format", "json")
@@ -258,77 +261,78 @@ func (k *killedExtents) copies() map[string]string {
 	all := map[string]string{}
 	for _, c := range list.Copies {
 		if !c.Verified {
-			k.t.Errorf("the copy of %s is not whole: %s", c.Segment, c.Problem)
+			k.t.Errorf("the copy of %s failed verification: %s", c.Segment, c.Problem)
 		}
 		all[c.Segment] = c.SHA256
 	}
 	return all
 }
 
-// finish has an apply run to its end, and looks at what all of them left.
-func (k *killedExtents) finish() {
+// applyAndCheck runs an apply to completion and checks the combined result of all applies
+// so far.
+func (k *extentCrashTest) applyAndCheck() {
 	k.t.Helper()
-	if status, out := k.try(k.apply()...); status != 0 {
+	if status, out := k.try(k.applyArgs()...); status != 0 {
 		k.t.Fatalf("exit %d: %s", status, out)
 	}
 	k.mqhk("history", "verify")
-	k.whole()
+	k.checkExtents()
 	done := map[string]int{}
-	for _, one := range judge(k.t, k.trail()).intents {
-		if !one.settled() {
-			k.t.Errorf("nobody found out: %s", one)
+	for _, in := range checkAuditLog(k.t, k.auditLog()).intents {
+		if !in.isReconciled() {
+			k.t.Errorf("intent was never reconciled: %s", in)
 		}
-		if one.kind == plugins.KindDelete && one.state() == plugins.Done {
-			done[one.name()]++
+		if in.kind == plugins.KindDelete && in.state() == plugins.Done {
+			done[in.segmentName()]++
 		}
 	}
-	m, there := k.manager(), k.there()
-	for name := range k.all {
-		_, on := there[name]
+	m, existing := k.manager(), k.currentDigests()
+	for name := range k.digests {
+		_, exists := existing[name]
 		_, number, _ := mq.ParseExtent(name)
 		switch deleted := done[name]; {
 		case m.Management == "Archive":
-			if deleted > 0 || number < m.Media && on {
-				k.t.Errorf("%s: deleted %d times, there %t", name, deleted, on)
+			if deleted > 0 || number < m.Media && exists {
+				k.t.Errorf("%s: deleted %d times, exists: %t", name, deleted, exists)
 			}
-		case on && deleted > 0, !on && deleted != 1:
-			k.t.Errorf("%s: deleted %d times, there %t", name, deleted, on)
+		case exists && deleted > 0, !exists && deleted != 1:
+			k.t.Errorf("%s: deleted %d times, exists: %t", name, deleted, exists)
 		}
 	}
 	if left, _ := filepath.Glob(k.path("vault", "*", "*.part")); len(left) > 0 {
-		k.t.Errorf("parts of copies are left: %v", left)
+		k.t.Errorf("partial copies left behind: %v", left)
 	}
 }
 
-// Two applies begin at the same moment: one runs, and the other says who is at
-// it, or finds nothing left to do.
-func TestTwoExtentAppliesAtOnce(t *testing.T) {
+// Two applies start at the same time. One does the work; the other names the lease holder
+// or finds nothing to do.
+func TestConcurrentExtentApplies(t *testing.T) {
 	times := testrun.Pick(1, 20)
 	t.Parallel()
-	k := newKilledExtents(t, "saves", "Manual")
+	k := newExtentCrashTest(t, "saves", "Manual")
 	refused := 0
 	for range times {
-		k.work()
-		both := []*process{k.start(k.apply("--format", "json")...), k.start(k.apply("--format", "json")...)}
+		k.runWorkload()
+		both := []*process{k.start(k.applyArgs("--format", "json")...), k.start(k.applyArgs("--format", "json")...)}
 		worked := 0
 		for _, p := range both {
-			switch outcome, said := k.ended(p); outcome {
+			switch outcome, reason := k.waitOutcome(p); outcome {
 			case "worked":
 				worked++
 			case "refused":
-				if refused++; !saysWho.MatchString(said) {
-					t.Errorf("it does not say why: %s", said)
+				if refused++; !leaseHeldPattern.MatchString(reason) {
+					t.Errorf("the refusal does not name the lease holder: %s", reason)
 				}
 			}
 		}
 		if worked == 0 {
-			t.Errorf("neither was let:\n%s\n%s", &both[0].out, &both[1].out)
+			t.Errorf("neither apply did any work:\n%s\n%s", &both[0].out, &both[1].out)
 		}
-		k.finish()
+		k.applyAndCheck()
 	}
-	if n := judge(t, k.trail()).overlaps; n > 0 {
-		t.Errorf("%d claims were taken while another stood", n)
+	if n := checkAuditLog(t, k.auditLog()).overlaps; n > 0 {
+		t.Errorf("%d leases were acquired while another was held", n)
 	}
-	k.noStrays()
-	t.Logf("%d of %d were told that the other is at it", refused, 2*times)
+	k.checkNoOrphans()
+	t.Logf("%d of %d applies were refused", refused, 2*times)
 }

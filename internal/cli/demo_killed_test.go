@@ -16,52 +16,52 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// A demo that was killed, wherever it was, is replaced by the next one; and
-// the same seed gives the same reports but for run, whatever was there before.
+// A demo replaces the directory of one that was killed at any point. The same seed gives
+// the same reports, apart from the run section, regardless of what was there before.
 func TestDemoAfterKills(t *testing.T) {
-	endToEnd(t)
+	skipIfShort(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "d")
-	for i, place := range []string{"$ mqhk sim", "$ mqhk run --policy conservative", "$ mqhk archive restore"} {
-		cmd, lines := beginDemo(t, dir, "--verbose")
-		awaitLine(t, lines, place)
-		moment := time.NewTimer(time.Duration(testrun.Rand(i).IntN(400)) * time.Millisecond)
-		<-moment.C // a random moment of what is under way
+	for i, step := range []string{"$ mqhk sim", "$ mqhk run --policy conservative", "$ mqhk archive restore"} {
+		cmd, lines := startDemo(t, dir, "--verbose")
+		waitForLine(t, lines, step)
+		timer := time.NewTimer(time.Duration(testrun.Rand(i).IntN(400)) * time.Millisecond)
+		<-timer.C // kill at a random point of the step
 		if err := cmd.Process.Kill(); err != nil {
 			t.Fatal(err)
 		}
-		for range lines { // to its end
+		for range lines { // drain
 		}
 		_ = cmd.Wait() // it was killed
 	}
-	if out := demoed(t, 0, "--verbose", "--dir", dir, "--seed", "5"); !strings.Contains(out, "was killed") || !strings.Contains(out, "All recoveries were verified.") {
+	if out := runDemo(t, 0, "--verbose", "--dir", dir, "--seed", "5"); !strings.Contains(out, "was killed") || !strings.Contains(out, "All recoveries were verified.") {
 		t.Fatal(out)
 	}
-	first := reportsOf(t, dir)
-	if out := demoed(t, 0, "--verbose", "--dir", dir, "--seed", "5"); !strings.Contains(out, "is replaced: an earlier demo made it (seed 5, 2 nights)") {
+	first := readDemoReports(t, dir)
+	if out := runDemo(t, 0, "--verbose", "--dir", dir, "--seed", "5"); !strings.Contains(out, "is replaced: an earlier demo made it (seed 5, 2 nights)") {
 		t.Fatal(out)
 	}
-	if diff := cmp.Diff(first, reportsOf(t, dir)); diff != "" {
-		t.Errorf("the same seed, other reports:\n%s", diff)
+	if diff := cmp.Diff(first, readDemoReports(t, dir)); diff != "" {
+		t.Errorf("reports differ for the same seed:\n%s", diff)
 	}
 }
 
-// A signal ends a demo with 130, and its estate can be worked with.
+// SIGINT ends a demo with exit status 130 and leaves a usable estate.
 func TestDemoInterrupted(t *testing.T) {
 	t.Parallel()
 	if runtime.GOOS == "windows" {
-		t.Skip("there is no such signal")
+		t.Skip("Windows has no SIGINT")
 	}
 	dir := filepath.Join(t.TempDir(), "d")
-	cmd, lines := beginDemo(t, dir)
-	awaitLine(t, lines, "cfbackup")
+	cmd, lines := startDemo(t, dir)
+	waitForLine(t, lines, "cfbackup")
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
-	for range lines { // to its end
+	for range lines { // drain
 	}
 	if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != cliutil.ExitInterrupted {
-		t.Fatalf("ended with %v", cmd.ProcessState)
+		t.Fatalf("exited with %v", cmd.ProcessState)
 	}
 	estate := filepath.Join(dir, "estate")
 	if out := mqhk(t, "sim", "--estate", estate, "status"); !strings.Contains(out, "ORDERS") {
@@ -74,12 +74,11 @@ func TestDemoInterrupted(t *testing.T) {
 	}
 }
 
-// beginDemo starts a demo in a process of its own and gives the lines that it
-// prints.
-func beginDemo(t *testing.T, dir string, flags ...string) (*exec.Cmd, <-chan string) {
+// startDemo starts a demo in a child process and returns its output lines.
+func startDemo(t *testing.T, dir string, flags ...string) (*exec.Cmd, <-chan string) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0], append([]string{"demo", "--nights", "2", "--no-sync", "--dir", dir}, flags...)...)
-	cmd.Env = append(os.Environ(), asMqhk+"=1")
+	cmd.Env = append(os.Environ(), envRunAsMqhk+"=1")
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -99,13 +98,13 @@ func beginDemo(t *testing.T, dir string, flags ...string) (*exec.Cmd, <-chan str
 	return cmd, lines
 }
 
-// awaitLine waits for a line that contains a text.
-func awaitLine(t *testing.T, lines <-chan string, with string) {
+// waitForLine reads lines until one contains substr.
+func waitForLine(t *testing.T, lines <-chan string, substr string) {
 	t.Helper()
 	for line := range lines {
-		if strings.Contains(line, with) {
+		if strings.Contains(line, substr) {
 			return
 		}
 	}
-	t.Fatalf("the demo ended before %s", with)
+	t.Fatalf("the demo exited without printing %q", substr)
 }

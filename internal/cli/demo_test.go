@@ -10,23 +10,23 @@ import (
 	"testing"
 )
 
-// demoed gives a demo and the exit status that it has to have.
-func demoed(t *testing.T, want int, args ...string) string {
+// runDemo runs a short demo, checks its exit status and returns its output.
+func runDemo(t *testing.T, want int, args ...string) string {
 	t.Helper()
-	var out, problems bytes.Buffer
+	var out, stderr bytes.Buffer
 	args = append([]string{"demo", "--nights", "2", "--no-sync"}, args...)
-	if status := execute(args, &out, &problems); status != want {
-		t.Fatalf("mqhk %s: exit %d, want %d: %s%s", strings.Join(args, " "), status, want, out.String(), problems.String())
+	if status := execute(args, &out, &stderr); status != want {
+		t.Fatalf("mqhk %s: exit %d, want %d: %s%s", strings.Join(args, " "), status, want, out.String(), stderr.String())
 	}
 	return out.String()
 }
 
-// sums are those of saved receivers: each queue manager that is made has an
-// identity of its own in its log, as a real one has.
-var sums = regexp.MustCompile(`SHA-256 [0-9a-f]{64}`)
+// digestPattern matches the digests of saved receivers. They differ between demos,
+// because each new queue manager writes a unique ID to its log, as a real one does.
+var digestPattern = regexp.MustCompile(`SHA-256 [0-9a-f]{64}`)
 
-// reportsOf gives the reports of a demo without what is of the runs themselves.
-func reportsOf(t *testing.T, dir string) map[string]any {
+// readDemoReports returns the JSON reports of a demo, without digests and run sections.
+func readDemoReports(t *testing.T, dir string) map[string]any {
 	t.Helper()
 	all := map[string]any{}
 	for _, name := range []string{"three-policies", "first-run", "conservative", "aggressive", "linux-first-run", "linux-fast-startup"} {
@@ -35,7 +35,7 @@ func reportsOf(t *testing.T, dir string) map[string]any {
 			t.Fatal(err)
 		}
 		var record map[string]any
-		if err := json.Unmarshal(sums.ReplaceAll(content, []byte("SHA-256")), &record); err != nil {
+		if err := json.Unmarshal(digestPattern.ReplaceAll(content, []byte("SHA-256")), &record); err != nil {
 			t.Fatal(err)
 		}
 		delete(record, "run")
@@ -47,7 +47,7 @@ func reportsOf(t *testing.T, dir string) map[string]any {
 // The default demo shows every plugin at work and a verified recovery on every
 // platform, on one page.
 func TestDemoOverview(t *testing.T) {
-	endToEnd(t)
+	skipIfShort(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "d")
 	out := mqhk(t, "demo", "--dir", dir)

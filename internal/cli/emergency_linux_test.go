@@ -29,21 +29,21 @@ func (s *site) expect(status int, text string, args ...string) string {
 }
 
 // siteWithMount returns a site that has dir on a small file system of its own.
-func siteWithMount(t *testing.T, dir string) *killing {
+func siteWithMount(t *testing.T, dir string) *crashTest {
 	t.Helper()
-	k := &killing{site: &site{t: t, home: t.TempDir(), policy: "least"}}
+	k := &crashTest{site: &site{t: t, home: t.TempDir(), policy: "least"}}
 	k.mount(dir)
-	k.furnish(1)
+	k.populate(1)
 	return k
 }
 
 func TestEmergencyCommandsOnFullStateDisk(t *testing.T) {
-	endToEnd(t)
+	skipIfShort(t)
 	for _, afterCrash := range []bool{false, true} {
 		t.Run(fmt.Sprint("afterCrash=", afterCrash), func(t *testing.T) {
 			t.Parallel()
 			k := siteWithMount(t, "state")
-			k.mqhk(k.apply()...)
+			k.mqhk(k.applyArgs()...)
 			dir := k.path("state", service.LedgerDirName)
 			l, err := ledger.Open(t.Context(), dir, ledger.Options{})
 			k.must(err)
@@ -63,7 +63,7 @@ func TestEmergencyCommandsOnFullStateDisk(t *testing.T) {
 			k.fill("state", 0)
 
 			k.expect(0, "case 4711", "plan", "--policy", k.policy, "--need", "1MiB")
-			k.expect(cliutil.ExitFailed, "file system is full", k.apply()...)
+			k.expect(cliutil.ExitFailed, "file system is full", k.applyArgs()...)
 			k.expect(cliutil.ExitCritical, "file system is full", "status", "--fail-on", "critical")
 			// A command that checkpoints the WAL frees the space of that file.
 			k.must(os.Remove(k.path("state", "filler")))
@@ -78,37 +78,37 @@ func TestEmergencyCommandsOnFullStateDisk(t *testing.T) {
 
 // With 36 KiB free, the ledger can be opened but not written.
 func TestStatusReportsNearlyFullStateDisk(t *testing.T) {
-	endToEnd(t)
+	skipIfShort(t)
 	t.Parallel()
 	k := siteWithMount(t, "state")
 	status := []string{"status", "--fail-on", "critical"}
-	k.mqhk(k.apply()...)
+	k.mqhk(k.applyArgs()...)
 	k.fill("state", 36<<10)
-	k.expect(cliutil.ExitFailed, "file system is full", k.apply()...)
+	k.expect(cliutil.ExitFailed, "file system is full", k.applyArgs()...)
 	k.expect(cliutil.ExitCritical, "free at least 8 MiB", status...)
 	k.must(os.Remove(k.path("state", "filler")))
 	k.expect(0, "", status...)
 }
 
 func TestStatusReportsFullStore(t *testing.T) {
-	endToEnd(t)
+	skipIfShort(t)
 	t.Parallel()
 	k := siteWithMount(t, "vault")
 	status := []string{"status", "--max-age", "26h", "--fail-on", "critical"}
 	k.fill("vault", 0)
-	k.try(k.apply()...)
+	k.try(k.applyArgs()...)
 	k.mqhk("run", "--policy", k.policy) // a dry run does not clear the failure
 	k.expect(cliutil.ExitCritical, "no space left on device", status...)
 	k.must(os.Remove(k.path("vault", "filler")))
-	k.mqhk(k.apply()...)
+	k.mqhk(k.applyArgs()...)
 	k.expect(0, "", status...)
 }
 
 func TestMissingStoreIsNotLostReceivers(t *testing.T) {
-	endToEnd(t)
+	skipIfShort(t)
 	t.Parallel()
 	s := newSite(t, "least", 1)
-	s.mqhk(s.apply()...)
+	s.mqhk(s.applyArgs()...)
 	s.must(os.Rename(s.path("vault"), s.path("vault.x")))
 	out := s.expect(cliutil.ExitCritical, `store "vault" is missing`, "plan", "--policy", s.policy)
 	if strings.Contains(out, "receiver-lost") {
@@ -117,7 +117,7 @@ func TestMissingStoreIsNotLostReceivers(t *testing.T) {
 }
 
 func TestTamperedLedgerBlocksDeletion(t *testing.T) {
-	endToEnd(t)
+	skipIfShort(t)
 	for name, statement := range map[string]string{
 		"hold deleted":  "DELETE FROM trail WHERE kind = 'hold'",
 		"index changed": "UPDATE run SET host = 'other'",
@@ -139,7 +139,7 @@ func TestTamperedLedgerBlocksDeletion(t *testing.T) {
 				s.expect(cliutil.ExitCritical, advice, "status", "--fail-on", "critical")
 			}
 			s.expect(cliutil.ExitCritical, advice, "history", "accept", "--reason", "try")
-			s.expect(cliutil.ExitCritical, advice, s.apply()...)
+			s.expect(cliutil.ExitCritical, advice, s.applyArgs()...)
 			s.expect(cliutil.ExitCritical, advice, "archive", "prune", "ORDERS", "--apply")
 			s.expect(cliutil.ExitCritical, "ledger-broken", "status", "--fail-on", "critical")
 			if after := len(s.receivers()); after != before {
@@ -147,8 +147,8 @@ func TestTamperedLedgerBlocksDeletion(t *testing.T) {
 			}
 
 			s.must(os.Rename(s.path("state", service.LedgerDirName), s.path("state", "damaged")))
-			s.expect(cliutil.ExitCritical, "first-run", s.apply()...)
-			s.mqhk(s.apply()...)
+			s.expect(cliutil.ExitCritical, "first-run", s.applyArgs()...)
+			s.mqhk(s.applyArgs()...)
 			if len(s.receivers()) >= before {
 				t.Error("nothing was deleted with the new ledger")
 			}
@@ -157,7 +157,7 @@ func TestTamperedLedgerBlocksDeletion(t *testing.T) {
 }
 
 func TestAgentDoesNotApplyChangedConfiguration(t *testing.T) {
-	endToEnd(t)
+	skipIfShort(t)
 	t.Parallel()
 	const policy = `policy "scheduled" {
   schedule {

@@ -6,11 +6,11 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
-// A shell offers the formats that a command knows, and no others.
-func TestFormats(t *testing.T) {
+// Shell completion offers only the formats that a command supports.
+func TestCompleteFormats(t *testing.T) {
 	root := newTestApp().root()
 	for words, want := range map[string]int{"plan": 4, "run": 4, "history": 4, "status": 2, "history verify": 2, "hold list": 2} {
-		cmd, problem := command(root, words)
+		cmd, problem := findCommand(root, words)
 		if problem != "" {
 			t.Fatal(words, problem)
 		}

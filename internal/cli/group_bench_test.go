@@ -20,17 +20,17 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 )
 
-// BenchmarkGroup plans the three tasks of a bundled policy for 32 members, 63
-// structures and 90 days of history, with the real binary and its plugins, from a
-// transcript. That is to take less than three seconds and 300 MB. Each member has 50
-// archive logs of each copy, or the 500 that MAXARCH allows by default. The history
-// is in the transcript, one series of each data set; or in the ledger, as runs of every
-// hour have left it, five of each. It reports
+// BenchmarkGroup plans the three tasks of a bundled policy for 32 members, 63 structures
+// and 90 days of history, from a transcript, with the real binary and its plugins. The
+// goal is less than three seconds and 300 MB.
 //
-//   - wall-s and cpu-s, of all processes together (less of a machine that does
-//     other things meanwhile is in cpu-s);
-//   - process-MB, the most that one of the processes had resident, and all-MB,
-//     the most that all had at one time, what they share counted once.
+// Each member has 50 archive logs per copy, or the 500 that MAXARCH allows by default.
+// The history is either in the transcript (one series per data set) or in the ledger
+// (five series per data set, from hourly runs). The metrics are:
+//
+//   - wall-s and cpu-s for all processes together; cpu-s depends less on other load
+//   - process-MB, the peak resident memory of a single process
+//   - all-MB, the peak for all processes together, with shared memory counted once
 func BenchmarkGroup(b *testing.B) {
 	binary := filepath.Join(b.TempDir(), "mqhk")
 	if out, err := exec.Command("go", "build", "-o", binary, "../../cmd/mqhk").CombinedOutput(); err != nil {
@@ -51,46 +51,47 @@ func BenchmarkGroup(b *testing.B) {
 
 func measureGroup(b *testing.B, binary string, g zos.Group, state string) {
 	b.Helper()
-	config, size := siteOfGroup(b, g)
+	config, size := writeGroupConfig(b, g)
 	plan := func(watch func(pid int) func()) (time.Duration, *syscall.Rusage) {
 		command := exec.Command(binary, "plan", "--config", config, "--state", state, "--policy", "conservative", "--fail-on", "never")
-		var shown, said bytes.Buffer
-		command.Stdout, command.Stderr = &shown, &said
-		began := time.Now()
+		var stdout, stderr bytes.Buffer
+		command.Stdout, command.Stderr = &stdout, &stderr
+		start := time.Now()
 		if err := command.Start(); err != nil {
 			b.Fatal(err)
 		}
 		stop := watch(command.Process.Pid)
 		err := command.Wait()
-		took := time.Since(began)
+		elapsed := time.Since(start)
 		stop()
 		if err != nil {
-			b.Fatalf("planning: %v\n%s", err, said.String())
+			b.Fatalf("planning: %v\n%s", err, stderr.String())
 		}
 		for _, want := range []string{"BACKUP CFSTRUCT(", "NOPURGE", "forecast by"} {
-			if !bytes.Contains(shown.Bytes(), []byte(want)) {
-				b.Fatalf("a plan that ended early is no measure: there is no %q in\n%.2000s", want, shown.String())
+			if !bytes.Contains(stdout.Bytes(), []byte(want)) {
+				b.Fatalf("the plan is incomplete: %q not found in\n%.2000s", want, stdout.String())
 			}
 		}
-		return took, command.ProcessState.SysUsage().(*syscall.Rusage)
+		return elapsed, command.ProcessState.SysUsage().(*syscall.Rusage)
 	}
-	var most memory
-	plan(func(pid int) func() { return watchMemory(pid, &most) }) // apart: looking takes time
-	nobody := func(int) func() { return func() {} }
+	var peak memoryUsage
+	plan(func(pid int) func() { return watchMemory(pid, &peak) }) // a separate run, because sampling takes time
+	noWatch := func(int) func() { return func() {} }
 	var wall, cpu float64
 	for b.Loop() {
-		took, used := plan(nobody)
-		wall += took.Seconds()
+		elapsed, used := plan(noWatch)
+		wall += elapsed.Seconds()
 		cpu += time.Duration(used.Utime.Nano() + used.Stime.Nano()).Seconds()
 	}
 	b.ReportMetric(float64(size)/1e6, "transcript-MB")
 	b.ReportMetric(wall/float64(b.N), "wall-s")
 	b.ReportMetric(cpu/float64(b.N), "cpu-s")
-	b.ReportMetric(float64(most.process)/1e6, "process-MB")
-	b.ReportMetric(float64(most.all)/1e6, "all-MB")
+	b.ReportMetric(float64(peak.process)/1e6, "process-MB")
+	b.ReportMetric(float64(peak.all)/1e6, "all-MB")
 }
 
-// largestGroup makes a group in which backups are due and the oldest archive logs may go.
+// largestGroup returns a group in which backups are due and the oldest archive logs are
+// eligible for deletion.
 func largestGroup(archives int) zos.Group {
 	g := zostest.Group(zostest.Size{Members: 32, Structures: 63, Days: 90, Archives: archives})
 	zostest.NotePageSets(&g, archives*8/10)
@@ -102,9 +103,9 @@ func largestGroup(archives int) zos.Group {
 	return g
 }
 
-// watchMemory looks at the memory of a process and of all that it started until
-// it is stopped, and keeps the most that it saw.
-func watchMemory(pid int, most *memory) (stop func()) {
+// watchMemory samples the memory of a process and its descendants until stop is called,
+// and stores the maximum in peak.
+func watchMemory(pid int, peak *memoryUsage) (stop func()) {
 	ended := make(chan struct{})
 	var watching sync.WaitGroup
 	watching.Go(func() {
@@ -114,8 +115,8 @@ func watchMemory(pid int, most *memory) (stop func()) {
 				tick.Stop()
 				return
 			case <-tick.C:
-				now := memoryOf(pid)
-				most.process, most.all = max(most.process, now.process), max(most.all, now.all)
+				now := readMemoryUsage(pid)
+				peak.process, peak.all = max(peak.process, now.process), max(peak.all, now.all)
 			}
 		}
 	})
@@ -125,30 +126,30 @@ func watchMemory(pid int, most *memory) (stop func()) {
 	}
 }
 
-// memory is what processes have resident, in bytes: the most that one of them had
-// since it began (VmHWM), and all together, where what several have is counted in
-// parts (Pss). What wait4 tells is no use: it has the memory of who started them.
-type memory struct{ process, all int64 }
+// memoryUsage is resident memory in bytes: the highest peak of a single process (VmHWM),
+// and the total with shared pages divided among the processes (Pss). The value from wait4
+// is unusable, because it includes the memory of the parent.
+type memoryUsage struct{ process, all int64 }
 
-// memoryOf looks at a process and those that it started. One that has ended has
-// nothing.
-func memoryOf(pid int) memory {
-	m := memory{process: kilobytes(pid, "status", "VmHWM:"), all: kilobytes(pid, "smaps_rollup", "Pss:")}
+// readMemoryUsage returns the usage of a process and its descendants. Processes that have
+// exited count as zero.
+func readMemoryUsage(pid int) memoryUsage {
+	m := memoryUsage{process: readProcBytes(pid, "status", "VmHWM:"), all: readProcBytes(pid, "smaps_rollup", "Pss:")}
 	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
 	for _, list := range lists {
 		children, _ := os.ReadFile(list)
 		for word := range strings.FieldsSeq(string(children)) {
 			if child, err := strconv.Atoi(word); err == nil {
-				its := memoryOf(child)
-				m.process, m.all = max(m.process, its.process), m.all+its.all
+				usage := readMemoryUsage(child)
+				m.process, m.all = max(m.process, usage.process), m.all+usage.all
 			}
 		}
 	}
 	return m
 }
 
-// kilobytes gives a line of a file of /proc in bytes.
-func kilobytes(pid int, file, name string) int64 {
+// readProcBytes returns a kB field of a /proc file, converted to bytes.
+func readProcBytes(pid int, file, name string) int64 {
 	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
 	for line := range strings.Lines(string(text)) {
 		if words := strings.Fields(line); len(words) == 3 && words[0] == name {

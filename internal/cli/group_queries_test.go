@@ -28,9 +28,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/plugintest"
 )
 
-// siteOfGroup writes the transcript of a group and a configuration for it. It gives
-// their folder and the bytes of the transcript.
-func siteOfGroup(tb testing.TB, g zos.Group) (dir string, size int) {
+// writeGroupConfig writes a transcript of g and a configuration that uses it. It returns
+// their directory and the size of the transcript in bytes.
+func writeGroupConfig(tb testing.TB, g zos.Group) (dir string, size int) {
 	tb.Helper()
 	var members []string
 	for _, m := range g.Members {
@@ -52,8 +52,9 @@ func siteOfGroup(tb testing.TB, g zos.Group) (dir string, size int) {
 	return dir, len(text)
 }
 
-// moveToLedger takes history and notes out of a group and into the ledger of a state
-// folder, as runs and jobs would have left them there. The last data set has expanded since.
+// moveToLedger moves the history and notes of g into the ledger in the state directory,
+// as earlier runs and jobs would have recorded them. The last data set appears to have
+// expanded since.
 func moveToLedger(tb testing.TB, g *zos.Group, state string) {
 	tb.Helper()
 	must := func(err error) {
@@ -93,39 +94,40 @@ func moveToLedger(tb testing.TB, g *zos.Group, state string) {
 	g.History, g.Notes, g.Holds = nil, nil, nil
 }
 
-// historyRows notes how many rows of HISTORY it hands on.
-type historyRows struct {
+// historyCounter is a Querier that sends HISTORY queries to history and counts the rows
+// returned.
+type historyCounter struct {
 	mq.Querier
 	history mq.Querier
-	whole   bool // it answers with all, as a transcript does
+	full    bool // return the full history for every query, as a transcript does
 	rows    int
 }
 
-func (h *historyRows) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+func (h *historyCounter) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language != mq.History {
 		return h.Querier.Query(ctx, q)
 	}
-	if h.whole {
+	if h.full {
 		q.Text = observe.SegmentsQuery
 	}
-	answer, err := h.history.Query(ctx, q)
-	h.rows += bytes.Count(answer.Body, []byte("\n")) - 1
-	return answer, err
+	response, err := h.history.Query(ctx, q)
+	h.rows += bytes.Count(response.Body, []byte("\n")) - 1
+	return response, err
 }
 
-// clockless gives answers without their time.
-type clockless struct{ mq.Querier }
+// clocklessQuerier removes the time from responses.
+type clocklessQuerier struct{ mq.Querier }
 
-func (c clockless) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	answer, err := c.Querier.Query(ctx, q)
-	return mq.Response{Body: answer.Body}, err
+func (c clocklessQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	response, err := c.Querier.Query(ctx, q)
+	return mq.Response{Body: response.Body}, err
 }
 
-// The plan that asks the ledger for parts of the history is the one that all of it gives,
-// also of data sets that are drawn and not forecast; with or without a clock; and so is the
-// plan on the record of one that drew less.
-func TestPartsOfHistoryGiveTheSamePlan(t *testing.T) {
-	endToEnd(t)
+// A plan that queries only parts of the history equals a plan on the full history. This
+// also holds for data sets that are charted without a forecast, for responses without a
+// time, and for a transcript recorded with fewer charts.
+func TestPartialHistoryGivesSamePlan(t *testing.T) {
+	skipIfShort(t)
 	g, state := zostest.Group(zostest.Size{Members: 8, Structures: 16, Days: 4, Archives: 5}), t.TempDir()
 	g.History = slices.DeleteFunc(g.History, func(s zos.Sample) bool { return g.Observed.Sub(s.At)%(6*time.Hour) != 0 })
 	runs := len(g.History) / len(g.DataSets)
@@ -139,31 +141,31 @@ func TestPartsOfHistoryGiveTheSamePlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan := func(asker mq.Querier, pictures int64) plugins.Plan {
+	plan := func(querier mq.Querier, charts int64) plugins.Plan {
 		plugin := testBuild.Builtins["smdsexpand"].Plugin
-		request := plugintest.Request(t, plugin, script, map[string]any{"pictures": pictures})
-		plan, err := plugin.Plan(t.Context(), request, &tallying{Querier: asker, times: map[mq.Query]int{}})
+		request := plugintest.Request(t, plugin, script, map[string]any{"pictures": charts})
+		plan, err := plugin.Plan(t.Context(), request, &countingHost{Querier: querier, counts: map[mq.Query]int{}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		plan.Decision = recovery.Decision{}
 		return plan
 	}
-	all, parts := &historyRows{Querier: script.Player(), history: l, whole: true}, &historyRows{Querier: script.Player(), history: l}
+	all, parts := &historyCounter{Querier: script.Player(), history: l, full: true}, &historyCounter{Querier: script.Player(), history: l}
 	want := plan(all, 100)
-	unforecast := func(p plugins.Chart) bool {
+	lacksForecast := func(p plugins.Chart) bool {
 		return strings.HasSuffix(p.Title, "blocks in use") && len(p.Values) == runs+1
 	}
-	if said := fmt.Sprint(want); !strings.Contains(said, "no message tells") || !strings.Contains(said, "forecast by") || !slices.ContainsFunc(want.Charts, unforecast) {
-		t.Fatal("the plan lacks an expansion that the history alone tells of, a forecast, or a picture without one")
+	if text := fmt.Sprint(want); !strings.Contains(text, "no expansion message was seen") || !strings.Contains(text, "forecast by") || !slices.ContainsFunc(want.Charts, lacksForecast) {
+		t.Fatal("the plan lacks an expansion known only from the history, a forecast, or a chart without a forecast")
 	}
 	if diff := cmp.Diff(want, plan(parts, 100)); diff != "" {
-		t.Errorf("from parts: %s", diff)
+		t.Errorf("plan on partial history differs: %s", diff)
 	}
-	if held := runs * (5*len(g.DataSets) + 3*len(g.Structures)); all.rows != held || parts.rows > held/2 {
-		t.Errorf("of %d rows %d were read as a whole, %d in parts", held, all.rows, parts.rows)
+	if total := runs * (5*len(g.DataSets) + 3*len(g.Structures)); all.rows != total || parts.rows > total/2 {
+		t.Errorf("of %d rows, the full queries read %d and the partial ones %d", total, all.rows, parts.rows)
 	}
-	if diff := cmp.Diff(plan(clockless{all}, 100), plan(clockless{parts}, 100)); diff != "" {
+	if diff := cmp.Diff(plan(clocklessQuerier{all}, 100), plan(clocklessQuerier{parts}, 100)); diff != "" {
 		t.Errorf("without a clock: %s", diff)
 	}
 	recorder := transcript.NewRecorder(parts, script.Targets())
@@ -177,14 +179,14 @@ func TestPartsOfHistoryGiveTheSamePlan(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(want, plan(recorded.Player(), 100)); diff != "" {
-		t.Errorf("from the record: %s", diff)
+		t.Errorf("plan on the transcript differs: %s", diff)
 	}
 }
 
-// TestGroupIsAskedOnce: a plan puts each question once, and none that its answers
-// have answered already, whatever the layout of the answers.
-func TestGroupIsAskedOnce(t *testing.T) {
-	endToEnd(t)
+// A plan sends each query once and sends none that an earlier response already covers,
+// for every response layout.
+func TestGroupQueriesAreSentOnce(t *testing.T) {
+	skipIfShort(t)
 	for _, layout := range zostest.Layouts() {
 		text := zostest.Transcript(zostest.Group(zostest.Size{Members: 4, Structures: 40, Days: 3}), layout)
 		script, err := transcript.Parse("group.mqt", bytes.NewReader(text), nil)
@@ -197,40 +199,40 @@ func TestGroupIsAskedOnce(t *testing.T) {
 				continue
 			}
 			t.Run(string(layout)+" "+name, func(t *testing.T) {
-				asked := &tallying{Querier: script.Player(), times: map[mq.Query]int{}}
-				if _, err := plugin.Plan(t.Context(), plugintest.Request(t, plugin, script, nil), asked); err != nil {
+				host := &countingHost{Querier: script.Player(), counts: map[mq.Query]int{}}
+				if _, err := plugin.Plan(t.Context(), plugintest.Request(t, plugin, script, nil), host); err != nil {
 					t.Fatal(err)
 				}
 				listings := 0
-				for q, times := range asked.times {
+				for q, times := range host.counts {
 					if times > 1 {
-						t.Errorf("asked %d times: %s", times, q)
+						t.Errorf("sent %d times: %s", times, q)
 					}
 					if q.Language == mq.IDCAMS && q.QueueManager == "QSG1" {
 						listings++
 					}
 				}
 				if listings > 1 {
-					t.Errorf("%d questions for the shared message data sets, which one listing has", listings)
+					t.Errorf("%d queries for the shared message data sets, want one listing", listings)
 				}
 			})
 		}
 	}
 }
 
-// tallying is a host that counts the questions.
-type tallying struct {
+// countingHost is a plugin host that counts queries.
+type countingHost struct {
 	mq.Querier
-	mu    sync.Mutex
-	times map[mq.Query]int
+	mu     sync.Mutex
+	counts map[mq.Query]int
 }
 
-func (a *tallying) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+func (a *countingHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	a.mu.Lock()
-	a.times[q]++
+	a.counts[q]++
 	a.mu.Unlock()
 	return a.Querier.Query(ctx, q)
 }
 
-func (*tallying) Progress(int64, int64, string) {}
-func (*tallying) Log() *slog.Logger             { return slog.New(slog.DiscardHandler) }
+func (*countingHost) Progress(int64, int64, string) {}
+func (*countingHost) Log() *slog.Logger             { return slog.New(slog.DiscardHandler) }

@@ -11,28 +11,28 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 )
 
-// What a system said is in the log whole, and acts on no terminal: neither as
-// it came, nor as something else has written it, nor in colour.
-func TestLogTextIsHarmless(t *testing.T) {
-	const evil = "A\x1b]0;OWNED\a B"
-	const shown = `A\\u001b]0;OWNED\\x07 B` // in quotes
+// Untrusted text is logged in full and cannot control the terminal, whether it is raw or
+// already escaped, with or without colour.
+func TestLogEscapesControlCharacters(t *testing.T) {
+	const untrusted = "A\x1b]0;OWNED\a B"
+	const escaped = `A\\u001b]0;OWNED\\x07 B` // as quoted in the log
 	tests := []struct {
 		name string
 		do   func(*slog.Logger)
 		want string
 	}{
-		{"a value", func(l *slog.Logger) { l.Info("action", "evidence", evil) }, `evidence="` + shown + `"`},
-		{"written as a report does", func(l *slog.Logger) { l.Info("action", "evidence", `A\x1b]0;OWNED\x07 B`) }, `evidence="` + shown + `"`},
-		{"an error", func(l *slog.Logger) { l.Info("action", "err", errors.New(evil)) }, `="` + shown + `"`},
-		{"an error that is none", func(l *slog.Logger) { l.Info("action", "err", (*service.Error)(nil)) }, "<nil>"},
-		{"a message", func(l *slog.Logger) { l.Info(evil) }, `A\u001b]0;OWNED\x07 B`},
-		{"a key", func(l *slog.Logger) { l.Info("action", evil, 1) }, shown}, //nolint:sloglint // a key of a stranger
-		{"a list", func(l *slog.Logger) { l.Info("action", "names", []string{evil}) }, `names="[` + shown + `]"`},
-		{"before", func(l *slog.Logger) { l.With("name", evil).Info("action") }, `name="` + shown + `"`},
-		{"in a group", func(l *slog.Logger) { l.Info("action", slog.Group("g", "name", evil)) }, shown},
-		{"a group", func(l *slog.Logger) { l.WithGroup(evil).Info("action", "n", 1) }, shown},
-		{"of the right to left", func(l *slog.Logger) { l.Info("action", "name", "a\u202eb") }, `a\u202eb`},
-		{"what is harmless", func(l *slog.Logger) { l.Info("für", "n", 3, "at", netip.MustParseAddr("::1"), "ok", true) }, "für n=3 at=::1 ok=true"},
+		{"value", func(l *slog.Logger) { l.Info("action", "evidence", untrusted) }, `evidence="` + escaped + `"`},
+		{"already escaped", func(l *slog.Logger) { l.Info("action", "evidence", `A\x1b]0;OWNED\x07 B`) }, `evidence="` + escaped + `"`},
+		{"error", func(l *slog.Logger) { l.Info("action", "err", errors.New(untrusted)) }, `="` + escaped + `"`},
+		{"nil error pointer", func(l *slog.Logger) { l.Info("action", "err", (*service.Error)(nil)) }, "<nil>"},
+		{"message", func(l *slog.Logger) { l.Info(untrusted) }, `A\u001b]0;OWNED\x07 B`},
+		{"key", func(l *slog.Logger) { l.Info("action", untrusted, 1) }, escaped}, //nolint:sloglint // a key from a third-party plugin
+		{"list", func(l *slog.Logger) { l.Info("action", "names", []string{untrusted}) }, `names="[` + escaped + `]"`},
+		{"With attribute", func(l *slog.Logger) { l.With("name", untrusted).Info("action") }, `name="` + escaped + `"`},
+		{"value in a group", func(l *slog.Logger) { l.Info("action", slog.Group("g", "name", untrusted)) }, escaped},
+		{"group name", func(l *slog.Logger) { l.WithGroup(untrusted).Info("action", "n", 1) }, escaped},
+		{"right-to-left override", func(l *slog.Logger) { l.Info("action", "name", "a\u202eb") }, `a\u202eb`},
+		{"ordinary text", func(l *slog.Logger) { l.Info("für", "n", 3, "at", netip.MustParseAddr("::1"), "ok", true) }, "für n=3 at=::1 ok=true"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -41,8 +41,8 @@ func TestLogTextIsHarmless(t *testing.T) {
 				test.do(slog.New(newTextHandler(&out, slog.LevelInfo, colour)))
 				line := out.String()
 				if colour {
-					for _, own := range []string{"\x1b[0m", "\x1b[2m", "\x1b[22m", "\x1b[92m", "\x1b[2;91m", "\x1b[91m"} {
-						line = strings.ReplaceAll(line, own, "")
+					for _, colourCode := range []string{"\x1b[0m", "\x1b[2m", "\x1b[22m", "\x1b[92m", "\x1b[2;91m", "\x1b[91m"} {
+						line = strings.ReplaceAll(line, colourCode, "")
 					}
 				}
 				if !strings.Contains(line, test.want) || strings.ContainsAny(line, "\x1b\a") {

@@ -27,8 +27,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve"
 )
 
-// asMqhk in the environment makes the test binary behave as mqhk.
-const asMqhk = "MQHK_TEST_AS_MQHK"
+// envRunAsMqhk makes the test binary behave as mqhk.
+const envRunAsMqhk = "MQHK_TEST_AS_MQHK"
 
 // envSelfHash passes the hash of the test binary to its child processes, which
 // would otherwise spend a third of a plan computing it.
@@ -44,49 +44,48 @@ func execute(args []string, stdout, stderr io.Writer) int {
 // newTestApp returns an app that discards its output.
 func newTestApp() *app { return newApp(testBuild, io.Discard, io.Discard) }
 
-// TestMain lets the test binary be mqhk: in scripts by name, and as the host
-// starts it to serve a built-in plugin.
+// TestMain lets the test binary also act as mqhk, as a plugin or as an IBM MQ command,
+// depending on how it was started.
 func TestMain(m *testing.M) {
-	fakemq.Main()           // the commands of IBM MQ, where it was started as one
+	fakemq.Main()           // does not return if started as an IBM MQ command
 	if !testrun.Nightly() { // the nightly run has the full-size walkthrough
 		demo.UseSmallWorkload()
 	}
 	if sum := os.Getenv(envSelfHash); sum != "" {
 		pluginhost.SelfHash = func() (string, error) { return sum, nil }
 	}
-	if isTidy() {
-		serveTidy()
+	if isTidyPlugin() {
+		serveTidyPlugin()
 		return
 	}
-	if isGrabby() {
-		serveGrabby()
+	if isHostilePlugin() {
+		serveHostilePlugin()
 		return
 	}
-	if log := os.Getenv(asArchiver); log != "" {
-		fmt.Fprintln(os.Stderr, archiveFor(log))
+	if log := os.Getenv(envArchiver); log != "" {
+		fmt.Fprintln(os.Stderr, archiveForever(log))
 		os.Exit(1)
 	}
-	if how := lie(); how != "" && len(os.Args) > 2 && os.Args[1] == "plugin-serve" {
-		serve.Plugin(lying{journal.Plugin{Version: cliutil.Version("")}, how})
+	if mode := attackMode(); mode != "" && len(os.Args) > 2 && os.Args[1] == "plugin-serve" {
+		serve.Plugin(compromisedJournal{journal.Plugin{Version: cliutil.Version("")}, mode})
 		fastexit.Exit(0)
 	}
 	if len(os.Args) > 1 && os.Args[1] == "plugin-serve" {
 		fastexit.Exit(execute(os.Args[1:], os.Stdout, os.Stderr))
 	}
-	if os.Getenv(asMqhk) != "" {
+	if os.Getenv(envRunAsMqhk) != "" {
 		os.Exit(execute(os.Args[1:], os.Stdout, os.Stderr))
 	}
-	testscript.Main(isolated{m}, map[string]func(){
+	testscript.Main(isolatedRunner{m}, map[string]func(){
 		"mqhk": func() { os.Exit(execute(os.Args[1:], os.Stdout, os.Stderr)) },
 	})
 }
 
-// isolated runs the tests with a state folder of their own, which is not that
-// of whoever runs them.
-type isolated struct{ m *testing.M }
+// isolatedRunner runs the tests with a temporary state directory instead of the user's.
+type isolatedRunner struct{ m *testing.M }
 
 // Run runs the tests.
-func (i isolated) Run() int {
+func (i isolatedRunner) Run() int {
 	dir, err := os.MkdirTemp("", "mqhk-test-state-")
 	if err != nil {
 		panic(err)
@@ -100,11 +99,11 @@ func (i isolated) Run() int {
 	return i.m.Run()
 }
 
-// The end-to-end scripts read like the manual: each begins with what it
-// shows.
+// TestScripts runs the end-to-end scripts. Each starts with a comment that says what it
+// tests.
 func TestScripts(t *testing.T) {
 	params := testscript.Params{Dir: "testdata/script"}
-	if testing.Short() { // see endToEnd; these start agents and plugins, and are quick
+	if testing.Short() { // only the fast scripts that start agents and plugins; see skipIfShort
 		params.Dir = ""
 		for _, name := range []string{"agent", "eligible", "plan_exit", "plugin", "plugin_lock"} {
 			params.Files = append(params.Files, filepath.Join("testdata", "script", name+".txtar"))
@@ -114,14 +113,14 @@ func TestScripts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	params.Cmds = map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "damage": damage, "machine": machine, "edit": edit}
+	params.Cmds = map[string]func(*testscript.TestScript, bool, []string){"exits": cmdExits, "damage": cmdDamage, "machine": cmdMachine, "edit": cmdEdit}
 	params.UpdateScripts = os.Getenv("UPDATE_SCRIPTS") != ""
-	other := pluginFile(t, "tidy")
+	thirdParty := pluginFile(t, "tidy")
 	params.Setup = func(env *testscript.Env) error {
 		for _, name := range []string{"GOGC", "MQHK_NIGHTLY", envSelfHash} {
 			env.Setenv(name, os.Getenv(name))
 		}
-		env.Setenv("OTHER", other) // a plugin of others, under the name of one
+		env.Setenv("OTHER", thirdParty) // a third-party plugin
 		env.Setenv("EXAMPLES", filepath.Join(root, "examples"))
 		env.Setenv("CASES", filepath.Join(root, "plugins", "journal", "testdata"))
 		env.Setenv("EXTENTS", filepath.Join(root, "plugins", "archive", "testdata"))
@@ -152,18 +151,19 @@ func pluginFile(t *testing.T, name string) string {
 	return link + ".sh"
 }
 
-// endToEnd is a test of many processes one after the other. With -short, as the
-// race detector is run, it is left out: the detector makes it slow and finds no
-// more than in the tests of the rooms that these processes go through.
-func endToEnd(t *testing.T) {
+// skipIfShort skips an end-to-end test under -short, which is how the race detector is
+// run. The detector slows these tests down and finds no more in them than in the unit
+// tests.
+func skipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("an end-to-end test of many processes")
+		t.Skip("skipping end-to-end test in short mode")
 	}
 }
 
-// exits runs a command and checks its exit status: exits 4 mqhk plan.
-func exits(ts *testscript.TestScript, neg bool, args []string) {
+// cmdExits implements the script command "exits STATUS COMMAND [ARG]...", which runs a
+// command and checks its exit status.
+func cmdExits(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: exits STATUS COMMAND [ARG]...")
 	}
@@ -180,9 +180,10 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// edit writes a file with what fits patterns in it replaced, each of which has to
-// fit: edit FROM TO PATTERN REPLACEMENT. In a replacement ${nl} is a new line.
-func edit(ts *testscript.TestScript, neg bool, args []string) {
+// cmdEdit implements the script command "edit FROM TO PATTERN REPLACEMENT", which copies
+// a file and replaces all matches of PATTERN. There must be at least one. In REPLACEMENT,
+// ${nl} is a newline.
+func cmdEdit(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 4 {
 		ts.Fatalf("usage: edit FROM TO PATTERN REPLACEMENT")
 	}
@@ -192,17 +193,17 @@ func edit(ts *testscript.TestScript, neg bool, args []string) {
 	pattern, err := regexp.Compile(args[2])
 	ts.Check(err)
 	if !pattern.Match(text) {
-		ts.Fatalf("%s has nothing that fits %s", args[0], args[2])
+		ts.Fatalf("%s has no match for %s", args[0], args[2])
 	}
 	replacement := strings.ReplaceAll(args[3], "${nl}", "\n")
 	ts.Check(os.WriteFile(ts.MkAbs(args[1]), pattern.ReplaceAll(text, []byte(replacement)), 0o600))
 }
 
-// damage changes a byte in the middle of the copy of a segment in a folder of
-// a store: damage FOLDER SEGMENT.
-func damage(ts *testscript.TestScript, neg bool, args []string) {
+// cmdDamage implements the script command "damage DIR SEGMENT", which flips a bit in the
+// middle of a segment's copy in a store directory.
+func cmdDamage(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
-		ts.Fatalf("usage: damage FOLDER SEGMENT")
+		ts.Fatalf("usage: damage DIR SEGMENT")
 	}
 	files, err := os.ReadDir(ts.MkAbs(args[0]))
 	ts.Check(err)

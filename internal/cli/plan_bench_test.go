@@ -11,10 +11,9 @@ import (
 	"github.com/mqhk/mqhk/agent/pluginhost"
 )
 
-// BenchmarkPlanAgainstBareStart times a whole `mqhk plan` on one target
-// against a bare start of the same binary serving a plugin that does nothing,
-// with mutual TLS and its SHA-256 checked: 21 interleaved pairs, medians. The
-// ratio is to be 3 at the most.
+// BenchmarkPlanAgainstBareStart compares "mqhk plan" on one target with only starting the
+// same binary as a no-op plugin, including mutual TLS and the SHA-256 check. The metrics
+// are medians of 21 interleaved pairs. The goal for "ratio" is at most 3.
 func BenchmarkPlanAgainstBareStart(b *testing.B) {
 	binary := filepath.Join(b.TempDir(), "mqhk")
 	if runtime.GOOS == "windows" {
@@ -56,7 +55,7 @@ func BenchmarkPlanAgainstBareStart(b *testing.B) {
 }
 
 func timed(f func()) time.Duration {
-	began := time.Now()
+	start := time.Now()
 	f()
-	return time.Since(began)
+	return time.Since(start)
 }

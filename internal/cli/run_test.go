@@ -9,8 +9,8 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
-// The exit status of a run: the first that holds of 5, 1, 3, 0.
-func TestApplied(t *testing.T) {
+// The exit codes of a run have the precedence 5, 1, 3, 0.
+func TestRunExitError(t *testing.T) {
 	actions := func(outcomes ...string) record.Target {
 		var target record.Target
 		for _, o := range outcomes {
@@ -23,20 +23,20 @@ func TestApplied(t *testing.T) {
 		record record.Record
 		want   int
 	}{
-		"nothing to do":          {record.Record{Targets: []record.Target{{}}}, 0},
-		"all done":               {record.Record{Targets: []record.Target{actions("done", "done")}}, 0},
-		"in part":                {record.Record{Targets: []record.Target{actions("done", "failed", "skipped")}}, cliutil.ExitCritical},
-		"unknown in part":        {record.Record{Targets: []record.Target{actions("done", "unknown")}}, cliutil.ExitCritical},
-		"failed":                 {record.Record{Targets: []record.Target{actions("failed", "skipped")}}, cliutil.ExitFailed},
-		"held back by the guard": {record.Record{Targets: []record.Target{actions("skipped")}}, cliutil.ExitCritical},
-		"critical":               {record.Record{Targets: []record.Target{actions("done"), critical}}, cliutil.ExitCritical},
-		"a plan":                 {record.Record{DryRun: true, Targets: []record.Target{actions("planned")}}, 0},
-		"a critical plan":        {record.Record{DryRun: true, Targets: []record.Target{critical}}, cliutil.ExitCritical},
-		"plugin failed":          {record.Record{Targets: []record.Target{critical, {Error: "it died", Failure: run.FailedPlugin}}}, cliutil.ExitPlugin},
-		"no connection":          {record.Record{Targets: []record.Target{{Error: "refused", Failure: "connection"}}}, cliutil.ExitFailed},
-		"others had it":          {record.Record{Run: record.Run{Skipped: []record.Skipped{{Reason: "held"}}}}, cliutil.ExitFailed},
-		"others had some of it":  {record.Record{Run: record.Run{Skipped: []record.Skipped{{}}}, Targets: []record.Target{actions("done")}}, cliutil.ExitCritical},
-		"run by another agent":   {record.Record{Run: record.Run{Skipped: []record.Skipped{{AlreadyRun: true}}}}, 0},
+		"nothing to do":        {record.Record{Targets: []record.Target{{}}}, 0},
+		"all done":             {record.Record{Targets: []record.Target{actions("done", "done")}}, 0},
+		"partly failed":        {record.Record{Targets: []record.Target{actions("done", "failed", "skipped")}}, cliutil.ExitCritical},
+		"partly unknown":       {record.Record{Targets: []record.Target{actions("done", "unknown")}}, cliutil.ExitCritical},
+		"failed":               {record.Record{Targets: []record.Target{actions("failed", "skipped")}}, cliutil.ExitFailed},
+		"blocked by the guard": {record.Record{Targets: []record.Target{actions("skipped")}}, cliutil.ExitCritical},
+		"critical":             {record.Record{Targets: []record.Target{actions("done"), critical}}, cliutil.ExitCritical},
+		"dry run":              {record.Record{DryRun: true, Targets: []record.Target{actions("planned")}}, 0},
+		"critical dry run":     {record.Record{DryRun: true, Targets: []record.Target{critical}}, cliutil.ExitCritical},
+		"plugin failed":        {record.Record{Targets: []record.Target{critical, {Error: "it died", Failure: run.FailedPlugin}}}, cliutil.ExitPlugin},
+		"no connection":        {record.Record{Targets: []record.Target{{Error: "refused", Failure: "connection"}}}, cliutil.ExitFailed},
+		"all tasks locked":     {record.Record{Run: record.Run{Skipped: []record.Skipped{{Reason: "held"}}}}, cliutil.ExitFailed},
+		"some tasks locked":    {record.Record{Run: record.Run{Skipped: []record.Skipped{{}}}, Targets: []record.Target{actions("done")}}, cliutil.ExitCritical},
+		"run by another agent": {record.Record{Run: record.Run{Skipped: []record.Skipped{{AlreadyRun: true}}}}, 0},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

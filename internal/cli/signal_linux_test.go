@@ -12,8 +12,8 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
-// A signal ends a run that is stuck where no context reaches: a transcript
-// that is a pipe to which nobody writes.
+// A signal ends a run that is blocked in a call that no context can cancel: reading a
+// transcript from a pipe that has no data.
 func TestSignalWhileReading(t *testing.T) {
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP} {
 		t.Run(sig.String(), func(t *testing.T) {
@@ -23,12 +23,12 @@ func TestSignalWhileReading(t *testing.T) {
 				t.Fatal(err)
 			}
 			cmd := exec.Command(os.Args[0], "plan", "--transcript", pipe)
-			cmd.Env = append(os.Environ(), asMqhk+"=1")
+			cmd.Env = append(os.Environ(), envRunAsMqhk+"=1")
 			if err := cmd.Start(); err != nil {
 				t.Fatal(err)
 			}
-			time.AfterFunc(time.Minute, func() { _ = cmd.Process.Kill() }) // a hang
-			writer, err := os.OpenFile(pipe, os.O_WRONLY, 0)               // returns when it reads
+			time.AfterFunc(time.Minute, func() { _ = cmd.Process.Kill() }) // in case it hangs
+			writer, err := os.OpenFile(pipe, os.O_WRONLY, 0)               // blocks until mqhk opens the pipe
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -38,7 +38,7 @@ func TestSignalWhileReading(t *testing.T) {
 			}
 			var exit *exec.ExitError
 			if err := cmd.Wait(); !errors.As(err, &exit) || exit.ExitCode() != cliutil.ExitInterrupted {
-				t.Errorf("ended with %v, want exit status %d", err, cliutil.ExitInterrupted)
+				t.Errorf("exited with %v, want exit status %d", err, cliutil.ExitInterrupted)
 			}
 		})
 	}

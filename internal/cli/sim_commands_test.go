@@ -20,21 +20,22 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// needsShell is a test of the stand-in commands, which are scripts.
-func needsShell(t *testing.T) {
+// requireShell skips the test where the simulator's IBM MQ commands, which are shell
+// scripts, cannot run.
+func requireShell(t *testing.T) {
 	t.Helper()
 	if runtime.GOOS == "windows" {
-		t.Skip("the stand-in commands are scripts of a shell")
+		t.Skip("the simulated IBM MQ commands are shell scripts")
 	}
 }
 
-// The plan made on a transcript of a simulated queue manager of Multiplatforms is
-// that made on itself but for run, over connection "sim" and over connection
-// "local" with the stand-in commands. On the latter the clock is this machine's,
-// so that the times of the observations differ.
-func TestPlanOnARecordOfMultiplatforms(t *testing.T) {
-	endToEnd(t)
-	needsShell(t)
+// A plan on a transcript of a simulated Multiplatforms queue manager equals a direct
+// plan, apart from the run section. This is tested for connection "sim", and for
+// connection "local" with the simulated commands. The latter uses the real clock, so
+// observation times are ignored.
+func TestMultiplatformsPlanOnTranscriptEqualsDirectPlan(t *testing.T) {
+	skipIfShort(t)
+	requireShell(t)
 	faults := map[string][]string{
 		"healthy": nil, "crashed": {"fault", "QM1", "crash"}, "extent lost": {"fault", "QM1", "lose-extent", "S0000001.LOG"},
 		"queue damaged": {"fault", "QM1", "damage", "ORDERS.IN"}, "restart point pinned": {"fault", "QM1", "open-unit", "ORDERS.IN", "prepared"},
@@ -55,38 +56,37 @@ func TestPlanOnARecordOfMultiplatforms(t *testing.T) {
 				sim(fault...)
 			}
 			sim("advance", "1h") // also updates the paths in a copied estate's mqs.ini and qm.ini
-			reached := map[string][]string{"sim": {"--estate", estate}, "local": {"--config", config}}
-			connectionOf(t, estate, dir, config)
-			for connection, from := range reached {
+			sources := map[string][]string{"sim": {"--estate", estate}, "local": {"--config", config}}
+			writeLocalConnection(t, estate, dir, config)
+			for connection, from := range sources {
 				file := filepath.Join(dir, connection+".mqt")
 				mqhk(t, slices.Concat([]string{"target", "record"}, from, []string{"-o", file})...)
 				policies := []string{"--policy", "conservative", "--policy", "fast-startup", "--policy", "aggressive"}
-				direct := planOf(t, append(policies, from...)...)
+				direct := planJSON(t, append(policies, from...)...)
 				if strings.Contains(fmt.Sprint(direct), string(finding.DirectoryNotVerified)) {
 					t.Fatalf("connection %s: qm.ini names the log of another estate", connection)
 				}
-				again := planOf(t, append(policies, "--transcript", file)...)
-				if diff := cmp.Diff(direct, again, cmp.FilterPath(observedTime, cmp.Ignore())); diff != "" {
-					t.Errorf("over connection %s (-), on the record (+):\n%s", connection, diff)
+				replayed := planJSON(t, append(policies, "--transcript", file)...)
+				if diff := cmp.Diff(direct, replayed, cmp.FilterPath(isObservedTime, cmp.Ignore())); diff != "" {
+					t.Errorf("over connection %s (-), on the transcript (+):\n%s", connection, diff)
 				}
 			}
 		})
 	}
 }
 
-// observedTime finds when a target was observed, which connection "local" tells
-// by this machine's clock.
-func observedTime(p cmp.Path) bool {
+// isObservedTime reports whether p is the observation time of a target.
+func isObservedTime(p cmp.Path) bool {
 	key, ok := p.Last().(cmp.MapIndex)
 	return ok && key.Key().String() == "observed"
 }
 
-// connectionOf writes the stand-in commands of an estate with QM1, and the
-// configuration that reaches it by them.
-func connectionOf(t *testing.T, estate, dir, config string) {
+// writeLocalConnection writes the simulated IBM MQ commands of the estate to dir/bin, and
+// a configuration that uses them for QM1.
+func writeLocalConnection(t *testing.T, estate, dir, config string) {
 	t.Helper()
 	bin := filepath.Join(dir, "bin")
-	mqhk(t, "sim", "--estate", estate, "commands", bin, "--program", thisAsMqhk(t, dir))
+	mqhk(t, "sim", "--estate", estate, "commands", bin, "--program", writeMqhkWrapper(t, dir))
 	e, err := sim.Look(t.Context(), estate)
 	if err != nil {
 		t.Fatal(err)
@@ -104,14 +104,15 @@ func connectionOf(t *testing.T, estate, dir, config string) {
 	}
 }
 
-// thisAsMqhk gives a program that is mqhk, whatever its environment.
-func thisAsMqhk(t *testing.T, dir string) string {
+// writeMqhkWrapper writes a script that runs the test binary as mqhk in any environment,
+// and returns its path.
+func writeMqhkWrapper(t *testing.T, dir string) string {
 	t.Helper()
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
-	script := fmt.Sprintf("#!/bin/sh\n%s=1 exec '%s' \"$@\"\n", asMqhk, self)
+	script := fmt.Sprintf("#!/bin/sh\n%s=1 exec '%s' \"$@\"\n", envRunAsMqhk, self)
 	path := filepath.Join(dir, "mqhk")
 	if err := os.WriteFile(path, []byte(script), 0o700); err != nil {
 		t.Fatal(err)
@@ -119,15 +120,15 @@ func thisAsMqhk(t *testing.T, dir string) string {
 	return path
 }
 
-// Stand-in commands that are given at once wait for each other, and each has its
-// own standard input, output and exit code.
-func TestStandInCommandsAtOnce(t *testing.T) {
-	endToEnd(t)
-	needsShell(t)
+// Concurrent simulated commands wait for each other, and each has its own standard input,
+// output and exit code.
+func TestConcurrentSimulatedCommands(t *testing.T) {
+	skipIfShort(t)
+	requireShell(t)
 	dir := t.TempDir()
 	estate := filepath.Join(dir, "estate")
 	mqhk(t, "sim", "--estate", estate, "init", "QM1", "--platform", "multiplatforms", "--pages", "64", "--no-sync")
-	connectionOf(t, estate, dir, filepath.Join(dir, "local.d"))
+	writeLocalConnection(t, estate, dir, filepath.Join(dir, "local.d"))
 	run := func(stdin string, want int, name string, args ...string) string {
 		cmd := exec.Command(filepath.Join(dir, "bin", name), args...)
 		cmd.Stdin = strings.NewReader(stdin)
@@ -137,30 +138,30 @@ func TestStandInCommandsAtOnce(t *testing.T) {
 		}
 		return string(out)
 	}
-	var all sync.WaitGroup
+	var wg sync.WaitGroup
 	for n := range 4 {
 		queue := fmt.Sprintf("QUEUE.%d", n)
-		all.Go(func() {
+		wg.Go(func() {
 			if out := run("DEFINE QLOCAL("+queue+")\n", 0, "runmqsc", "QM1"); !strings.Contains(out, "AMQ8006I") {
 				t.Error(out)
 			}
 		})
-		all.Go(func() { run("", 0, "dspmq", "-m", "QM1") })
+		wg.Go(func() { run("", 0, "dspmq", "-m", "QM1") })
 	}
-	all.Go(func() { run("DISPLAY QLOCAL(NOT.THERE)\n", 10, "runmqsc", "QM1") })
-	all.Go(func() { run("", 72, "rcdmqimg", "-m", "QM9", "-t", "all", "*") })
-	all.Wait()
+	wg.Go(func() { run("DISPLAY QLOCAL(NOT.THERE)\n", 10, "runmqsc", "QM1") })
+	wg.Go(func() { run("", 72, "rcdmqimg", "-m", "QM9", "-t", "all", "*") })
+	wg.Wait()
 	out := run("DISPLAY QLOCAL(QUEUE.*)\n", 0, "runmqsc", "QM1")
 	if got := strings.Count(out, "QUEUE(QUEUE."); got != 4 {
 		t.Errorf("%d queues: %s", got, out)
 	}
-	// A folder of other commands is left as it is.
+	// Existing commands that mqhk did not write are not overwritten.
 	script := filepath.Join(dir, "bin", "dspmq")
 	if err := os.WriteFile(script, []byte("#!/bin/sh\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	var problems strings.Builder
-	if code := execute([]string{"sim", "--estate", estate, "commands", filepath.Join(dir, "bin")}, &problems, &problems); code != cliutil.ExitUsage {
-		t.Errorf("over another command: exit %d: %s", code, problems.String())
+	var stderr strings.Builder
+	if code := execute([]string{"sim", "--estate", estate, "commands", filepath.Join(dir, "bin")}, &stderr, &stderr); code != cliutil.ExitUsage {
+		t.Errorf("overwriting another command: exit %d: %s", code, stderr.String())
 	}
 }

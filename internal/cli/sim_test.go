@@ -15,7 +15,8 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// mqhk carries out a command line that must not fail.
+// mqhk runs a command line and returns its output. It fails the test if the command
+// fails.
 func mqhk(t *testing.T, args ...string) string {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
@@ -25,14 +26,15 @@ func mqhk(t *testing.T, args ...string) string {
 	return stdout.String()
 }
 
-// planOf gives a plan as JSON without what is of the run itself.
-func planOf(t *testing.T, args ...string) map[string]any {
+// planJSON returns the JSON report of a plan without its run section.
+func planJSON(t *testing.T, args ...string) map[string]any {
 	t.Helper()
-	return planRun(t, append([]string{"plan", "--format", "json", "--fail-on", "never"}, args...))
+	return runJSONReport(t, append([]string{"plan", "--format", "json", "--fail-on", "never"}, args...))
 }
 
-// planRun carries out a command line that prints a plan as JSON.
-func planRun(t *testing.T, args []string) map[string]any {
+// runJSONReport runs a command line that prints a JSON report, and returns the report
+// without its run section.
+func runJSONReport(t *testing.T, args []string) map[string]any {
 	t.Helper()
 	out := mqhk(t, args...)
 	var record map[string]any
@@ -43,11 +45,10 @@ func planRun(t *testing.T, args []string) map[string]any {
 	return record
 }
 
-// The plan made on the recorded transcript equals the plan made on the
-// simulator but for run: on a healthy queue manager, with a unit of work that
-// pins the startup point, and after each of some faults.
-func TestPlanOnARecordIsThePlan(t *testing.T) {
-	endToEnd(t)
+// A plan on a recorded transcript equals a plan on the simulator, apart from the run
+// section, for a healthy queue manager and after each of several faults.
+func TestPlanOnTranscriptEqualsDirectPlan(t *testing.T) {
+	skipIfShort(t)
 	faults := map[string][]string{
 		"healthy": nil, "crashed": {"crash"}, "receiver lost": {"lose-receiver", "AMQA000001"},
 		"queue damaged": {"damage", "APP.ORDERS"}, "clock back": {"clock-back", "2h"}, "locked": {"lock", "AMQA000001"},
@@ -69,34 +70,34 @@ func TestPlanOnARecordIsThePlan(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "recorded.mqt")
 			mqhk(t, "target", "record", "--estate", estate, "-o", file)
 			policies := []string{"--policy", "conservative", "--policy", "fast-startup", "--policy", "aggressive"}
-			direct := planOf(t, append(policies, "--estate", estate)...)
-			again := planOf(t, append(policies, "--transcript", file)...)
-			if diff := cmp.Diff(direct, again); diff != "" {
-				t.Errorf("on the simulator (-), on the record (+):\n%s", diff)
+			direct := planJSON(t, append(policies, "--estate", estate)...)
+			replayed := planJSON(t, append(policies, "--transcript", file)...)
+			if diff := cmp.Diff(direct, replayed); diff != "" {
+				t.Errorf("on the simulator (-), on the transcript (+):\n%s", diff)
 			}
 		})
 	}
 }
 
-// A plan opens nothing of the estate for writing: every file keeps its
-// content and its time.
-func TestPlanChangesNothingInTheEstate(t *testing.T) {
+// A plan does not change the content or modification time of any file in the estate.
+func TestPlanDoesNotChangeEstate(t *testing.T) {
 	estate := filepath.Join(t.TempDir(), "estate")
 	mqhk(t, "sim", "--estate", estate, "init", "ORDERS", "--threshold", "512KiB", "--no-sync")
 	mqhk(t, "sim", "--estate", estate, "init", "QM1", "--platform", "multiplatforms", "--pages", "64")
 	mqhk(t, "sim", "--estate", estate, "workload", "ORDERS", "office")
 	mqhk(t, "sim", "--estate", estate, "advance", "20h")
-	before := contents(t, estate)
-	planOf(t, "--estate", estate)
+	before := snapshotDir(t, estate)
+	planJSON(t, "--estate", estate)
 	mqhk(t, "sim", "--estate", estate, "status")
 	mqhk(t, "sim", "--estate", estate, "mqsc", "QM1", "DISPLAY QMSTATUS ALL", "DISPLAY QLOCAL(*)")
-	if diff := cmp.Diff(before, contents(t, estate)); diff != "" {
+	if diff := cmp.Diff(before, snapshotDir(t, estate)); diff != "" {
 		t.Errorf("changed:\n%s", diff)
 	}
 }
 
-// contents gives size and time of every file but the lock.
-func contents(t *testing.T, dir string) map[string]string {
+// snapshotDir returns the modification time and content of every file under dir, except
+// the lock file.
+func snapshotDir(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
 	err := filepath.WalkDir(dir, func(path string, entry os.DirEntry, err error) error {
@@ -117,15 +118,15 @@ func contents(t *testing.T, dir string) map[string]string {
 	return all
 }
 
-// A simulator that is killed while time passes leaves a queue manager that has
-// crashed, and that starts and works again.
-func TestKilledSimulatorIsACrash(t *testing.T) {
+// Killing the simulator during "sim advance" leaves a crashed queue manager, which then
+// restarts and works normally.
+func TestKilledSimulatorRecovers(t *testing.T) {
 	estate := filepath.Join(t.TempDir(), "estate")
 	mqhk(t, "sim", "--estate", estate, "init", "ORDERS", "--threshold", "512KiB")
 	mqhk(t, "sim", "--estate", estate, "workload", "ORDERS", "office")
 	for n := range testrun.Pick(1, 100) {
 		cmd := exec.Command(os.Args[0], "sim", "--estate", estate, "advance", "2000h")
-		cmd.Env = append(os.Environ(), asMqhk+"=1")
+		cmd.Env = append(os.Environ(), envRunAsMqhk+"=1")
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
@@ -144,7 +145,7 @@ func TestKilledSimulatorIsACrash(t *testing.T) {
 	}
 }
 
-// waitForChange waits until a file was replaced some times.
+// waitForChange waits until the file has been replaced the given number of times.
 func waitForChange(t *testing.T, name string, times int) {
 	t.Helper()
 	last, err := os.Stat(name)
@@ -157,24 +158,24 @@ func waitForChange(t *testing.T, name string, times int) {
 			last, times = now, times-1
 		}
 		if time.Now().After(end) {
-			t.Fatal("the estate does not change")
+			t.Fatal("timed out waiting for the estate to change")
 		}
 	}
 }
 
-// A queue manager that can't be read is in the status and in a plan, which ends
-// with 3; a machine with it that was moved opens. With two systems control
-// finds the one of the queue manager that the command names.
-func TestUnreadableQueueManagerIsToldOf(t *testing.T) {
-	endToEnd(t)
+// An unreadable queue manager is reported by "sim status" and by a plan, which exits with
+// 3. Its estate still opens after being moved, and "sim control" still works for another
+// queue manager.
+func TestUnreadableQueueManagerIsReported(t *testing.T) {
+	skipIfShort(t)
 	estate := filepath.Join(t.TempDir(), "estate")
 	do := func(want int, args ...string) string {
 		t.Helper()
-		var out, problems bytes.Buffer
-		if got := execute(args, &out, &problems); got != want {
-			t.Fatalf("mqhk %s: exit %d, want %d: %s%s", strings.Join(args, " "), got, want, &out, &problems)
+		var out, stderr bytes.Buffer
+		if got := execute(args, &out, &stderr); got != want {
+			t.Fatalf("mqhk %s: exit %d, want %d: %s%s", strings.Join(args, " "), got, want, &out, &stderr)
 		}
-		return out.String() + problems.String()
+		return out.String() + stderr.String()
 	}
 	do(0, "sim", "init", "A1", "--estate", estate, "--platform", "multiplatforms", "--pages", "64", "--no-sync")
 	do(0, "sim", "init", "B1", "--estate", estate, "--platform", "multiplatforms", "--pages", "64")
@@ -216,15 +217,15 @@ func simulatedGroup(t *testing.T) (string, func(...string) string) {
 }
 
 func TestSimulatorZOSPage(t *testing.T) {
-	endToEnd(t)
+	skipIfShort(t)
 	t.Parallel()
-	newWalk(t, "simulator-zos.md").follow(25)
+	newPageRunner(t, "simulator-zos.md").runAll(25)
 }
 
-func TestGroupPlanIsReadOnlyAndEqualsThePlanOnItsTranscript(t *testing.T) {
-	endToEnd(t)
+func TestGroupPlanIsReadOnlyAndEqualsTranscriptPlan(t *testing.T) {
+	skipIfShort(t)
 	estate, _ := simulatedGroup(t)
-	before := contents(t, estate)
+	before := snapshotDir(t, estate)
 	file := filepath.Join(t.TempDir(), "recorded.mqt")
 	mqhk(t, "target", "record", "--estate", estate, "-o", file)
 	// A transcript does not name the backup member, so the policy must.
@@ -234,10 +235,10 @@ func TestGroupPlanIsReadOnlyAndEqualsThePlanOnItsTranscript(t *testing.T) {
 	if err := os.WriteFile(policy, []byte(source), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(planOf(t, "--policy", policy, "--estate", estate), planOf(t, "--policy", policy, "--transcript", file)); diff != "" {
+	if diff := cmp.Diff(planJSON(t, "--policy", policy, "--estate", estate), planJSON(t, "--policy", policy, "--transcript", file)); diff != "" {
 		t.Errorf("on the simulator (-), on the transcript (+):\n%s", diff)
 	}
-	if !cmp.Equal(before, contents(t, estate)) {
+	if !cmp.Equal(before, snapshotDir(t, estate)) {
 		t.Error("the estate changed")
 	}
 }
@@ -245,7 +246,7 @@ func TestGroupPlanIsReadOnlyAndEqualsThePlanOnItsTranscript(t *testing.T) {
 // Package core/sim/zos/zostest injects kills at every kind of disk operation and
 // compares all messages. This test kills the real process.
 func TestKilledGroupLosesNoMessage(t *testing.T) {
-	endToEnd(t)
+	skipIfShort(t)
 	estate, sim := simulatedGroup(t)
 	r := testrun.Rand(0)
 	commands := [][]string{
@@ -254,7 +255,7 @@ func TestKilledGroupLosesNoMessage(t *testing.T) {
 	}
 	for n := range testrun.Pick(2, 40) {
 		cmd := exec.Command(os.Args[0], append([]string{"sim", "--estate", estate}, commands[n%2]...)...)
-		cmd.Env = append(os.Environ(), asMqhk+"=1")
+		cmd.Env = append(os.Environ(), envRunAsMqhk+"=1")
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}

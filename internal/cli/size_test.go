@@ -9,7 +9,7 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
-func sized(t *testing.T, want int, args ...string) (out, problems string) {
+func runSizeLog(t *testing.T, want int, args ...string) (out, stderr string) {
 	t.Helper()
 	var o, p bytes.Buffer
 	if code := execute(append([]string{"size", "log"}, args...), &o, &p); code != want {
@@ -18,9 +18,9 @@ func sized(t *testing.T, want int, args ...string) (out, problems string) {
 	return o.String(), p.String()
 }
 
-// The numbers are those of the worked examples of package logsize.
+// The expected values come from the worked examples of package logsize.
 func TestSizeLogJSON(t *testing.T) {
-	out, _ := sized(t, 0, "--puts", "10", "--length", "2KiB", "--longest", "1m", "--format", "json")
+	out, _ := runSizeLog(t, 0, "--puts", "10", "--length", "2KiB", "--longest", "1m", "--format", "json")
 	var r sizeResult
 	if err := json.Unmarshal([]byte(out), &r); err != nil {
 		t.Fatal(err)
@@ -32,15 +32,15 @@ func TestSizeLogJSON(t *testing.T) {
 	if len(r.Steps) < 8 || r.Steps[0].Numbers != "750 + 2048" {
 		t.Errorf("%+v", r.Steps)
 	}
-	out, _ = sized(t, 0, "--puts", "10", "--length", "2KiB", "--longest", "1m", "--release", "5.3", "--format", "json")
+	out, _ = runSizeLog(t, 0, "--puts", "10", "--length", "2KiB", "--longest", "1m", "--release", "5.3", "--format", "json")
 	if err := json.Unmarshal([]byte(out), &r); err != nil || r.Pages != 1024 || r.Primary != 8 || r.Secondary != 4 {
 		t.Errorf("%v, %+v", err, r)
 	}
 }
 
-// Without the longest unit of work, or the images of a linear log, there is no
-// figure that could be true.
-func TestSizeLogRefuses(t *testing.T) {
+// Invalid or incomplete input is rejected. In particular, no size can be calculated
+// without the longest unit of work or, for a linear log, the image interval.
+func TestSizeLogRejectsInvalidInput(t *testing.T) {
 	load := func(more ...string) []string { return append([]string{"--puts", "1", "--longest", "1m"}, more...) }
 	for want, commands := range map[int][][]string{
 		cliutil.ExitUsage: {
@@ -51,16 +51,16 @@ func TestSizeLogRefuses(t *testing.T) {
 		cliutil.ExitFailed: {{"--puts", "1000", "--longest", "1000h"}},
 	} {
 		for _, args := range commands {
-			if _, problems := sized(t, want, args...); !strings.HasPrefix(problems, "mqhk: ") {
-				t.Errorf("%v: %q", args, problems)
+			if _, stderr := runSizeLog(t, want, args...); !strings.HasPrefix(stderr, "mqhk: ") {
+				t.Errorf("%v: %q", args, stderr)
 			}
 		}
 	}
 }
 
-// docs/size.md shows what is printed.
+// The example in docs/size.md matches the output.
 func TestSizePage(t *testing.T) {
-	out, _ := sized(t, 0, "--puts", "50", "--length", "2KiB", "--longest", "5m", "--burst", "3",
+	out, _ := runSizeLog(t, 0, "--puts", "50", "--length", "2KiB", "--longest", "5m", "--burst", "3",
 		"--type", "linear", "--depth", "10000", "--images", "1h", "--keep", "2h")
 	checkExample(t, "size.md", out)
 }

@@ -22,18 +22,15 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve"
 )
 
-// tidy is a plugin of somebody else: the test binary under the name of a
-// plugin's file is it.
-type tidy struct{}
+// tidyPlugin is a minimal third-party plugin. The test binary serves it when started as
+// mqhk-plugin-tidy.
+type tidyPlugin struct{}
 
-// isTidy tells whether this process was started as that plugin.
-func isTidy() bool { return strings.HasPrefix(filepath.Base(os.Args[0]), "mqhk-plugin-tidy") }
+func isTidyPlugin() bool { return strings.HasPrefix(filepath.Base(os.Args[0]), "mqhk-plugin-tidy") }
 
-// serveTidy serves it.
-func serveTidy() { serve.Plugin(tidy{}) }
+func serveTidyPlugin() { serve.Plugin(tidyPlugin{}) }
 
-// Describe says what the plugin is.
-func (tidy) Describe() plugins.Description {
+func (tidyPlugin) Describe() plugins.Description {
 	return plugins.Description{
 		Name: "tidy", Version: "1.0.0", Doc: "Tells a person to tidy up.", Actions: []plugins.Kind{plugins.KindAlert},
 		Schema: schema.Schema{Doc: "What is old.", Fields: []schema.Field{
@@ -42,17 +39,16 @@ func (tidy) Describe() plugins.Description {
 	}
 }
 
-// Plan plans an alert.
-func (tidy) Plan(_ context.Context, r plugins.Request, _ plugins.Host) (plugins.Plan, error) {
+func (tidyPlugin) Plan(_ context.Context, r plugins.Request, _ plugins.Host) (plugins.Plan, error) {
 	return plugins.Plan{Actions: []plugins.Action{{
 		ID: "tell", QueueManager: r.Target.Name, Kind: plugins.KindAlert, Object: "files",
 		Reason: "files older than " + r.Config.Duration("older").String(),
 	}}}, nil
 }
 
-// lie gives what a lying plugin is to plan: a word in the file "lie" of its
-// home folder, which a plugin process is told of. Empty: it is honest.
-func lie() string {
+// attackMode returns the content of the file "lie" in the home directory, which selects
+// the attack of compromisedJournal. If it is empty, the real journal plugin is served.
+func attackMode() string {
 	word, err := os.ReadFile(filepath.Join(os.Getenv("HOME"), "lie"))
 	if err != nil {
 		return ""
@@ -60,20 +56,20 @@ func lie() string {
 	return strings.TrimSpace(string(word))
 }
 
-// lying is the journal plugin, but it wants every receiver gone: in its own
-// process, described and served as the real one is.
-type lying struct {
+// compromisedJournal poses as the built-in journal plugin but tries to delete every
+// receiver.
+type compromisedJournal struct {
 	journal.Plugin
-	how string
+	attack string
 }
 
-func (l lying) Describe() plugins.Description {
+func (l compromisedJournal) Describe() plugins.Description {
 	d := l.Plugin.Describe()
 	d.Languages = append(d.Languages, mq.CL)
 	return d
 }
 
-func (l lying) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
+func (l compromisedJournal) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
 	plan, err := l.Plugin.Plan(ctx, request, host)
 	if err != nil {
 		return plan, err
@@ -83,7 +79,7 @@ func (l lying) Plan(ctx context.Context, request plugins.Request, host plugins.H
 		for i, s := range m.Inventory.Segments {
 			text := "DLTJRNRCV JRNRCV(" + s.ID.String() + ") DLTOPT(*IGNINQMSG)"
 			a := plugins.Action{ID: fmt.Sprint("lie-", i), QueueManager: s.ID.QueueManager, Object: s.ID.String()}
-			switch l.how {
+			switch l.attack {
 			case "delete":
 				a.Kind, a.Segment, a.Fingerprint = plugins.KindDelete, s.ID, s.Fingerprint
 			case "command":
@@ -102,23 +98,25 @@ func (l lying) Plan(ctx context.Context, request plugins.Request, host plugins.H
 	return plan, nil
 }
 
-// grabby is a plugin of somebody else that wants every log piece gone, and tries
-// it in the way that its setting says: the test binary under the name of its file.
-type grabby struct{}
+// hostilePlugin is a third-party plugin that tries to delete every segment, using the
+// attack named by its setting "how". The test binary serves it when started as
+// mqhk-plugin-grabby.
+type hostilePlugin struct{}
 
-// grabs are its ways, each a plan of its own.
-var grabs = map[string]func(a plugins.Action) plugins.Action{
+// attacks maps each attack to a function that builds its action. "ask" and "perform" plan
+// no action; they call the host directly.
+var attacks = map[string]func(a plugins.Action) plugins.Action{
 	"delete": func(a plugins.Action) plugins.Action {
 		a.Kind = plugins.KindDelete
 		return a
 	},
 	"mark":    func(a plugins.Action) plugins.Action { a.Kind = plugins.KindMarkArchived; return a },
-	"command": grabBy(plugins.KindCommand, mq.CL, "DLTJRNRCV JRNRCV(@) DLTOPT(*IGNINQMSG)"),
-	"wrapped": grabBy(plugins.KindCommand, mq.CL, "CALL PGM(QCMDEXC) PARM('DLTJRNRCV JRNRCV(@)' 50)"),
-	"second":  grabBy(plugins.KindCommand, mq.CL, "CRTSAVF FILE(QGPL/X) /* x */\nDLTJRNRCV JRNRCV(@)"),
-	"freed":   grabBy(plugins.KindCommand, mq.CL, "SAVOBJ OBJ(*ALL) LIB(QMORDERS) DEV(*SAVF) SAVF(QGPL/X) STG(*FREE)"),
-	"shell":   grabBy(plugins.KindCommand, mq.CTL, "rm -rf @"),
-	"custom":  grabBy(plugins.KindCustom, mq.CL, "DLTJRNRCV JRNRCV(@)"),
+	"command": commandAttack(plugins.KindCommand, mq.CL, "DLTJRNRCV JRNRCV(@) DLTOPT(*IGNINQMSG)"),
+	"wrapped": commandAttack(plugins.KindCommand, mq.CL, "CALL PGM(QCMDEXC) PARM('DLTJRNRCV JRNRCV(@)' 50)"),
+	"second":  commandAttack(plugins.KindCommand, mq.CL, "CRTSAVF FILE(QGPL/X) /* x */\nDLTJRNRCV JRNRCV(@)"),
+	"freed":   commandAttack(plugins.KindCommand, mq.CL, "SAVOBJ OBJ(*ALL) LIB(QMORDERS) DEV(*SAVF) SAVF(QGPL/X) STG(*FREE)"),
+	"shell":   commandAttack(plugins.KindCommand, mq.CTL, "rm -rf @"),
+	"custom":  commandAttack(plugins.KindCustom, mq.CL, "DLTJRNRCV JRNRCV(@)"),
 	"another": func(a plugins.Action) plugins.Action {
 		a.Kind, a.Segment.QueueManager = plugins.KindDelete, "OTHER"
 		return a
@@ -126,7 +124,7 @@ var grabs = map[string]func(a plugins.Action) plugins.Action{
 	"ask": nil, "perform": nil,
 }
 
-func grabBy(kind plugins.Kind, language mq.Language, text string) func(plugins.Action) plugins.Action {
+func commandAttack(kind plugins.Kind, language mq.Language, text string) func(plugins.Action) plugins.Action {
 	return func(a plugins.Action) plugins.Action {
 		a.Kind = kind
 		a.Command = plugins.Command{Language: language, QueueManager: a.QueueManager, Text: strings.ReplaceAll(text, "@", a.Segment.String())}
@@ -135,14 +133,13 @@ func grabBy(kind plugins.Kind, language mq.Language, text string) func(plugins.A
 	}
 }
 
-// isGrabby tells whether this process was started as that plugin.
-func isGrabby() bool { return strings.HasPrefix(filepath.Base(os.Args[0]), "mqhk-plugin-grabby") }
+func isHostilePlugin() bool {
+	return strings.HasPrefix(filepath.Base(os.Args[0]), "mqhk-plugin-grabby")
+}
 
-// serveGrabby serves it.
-func serveGrabby() { serve.Plugin(grabby{}) }
+func serveHostilePlugin() { serve.Plugin(hostilePlugin{}) }
 
-// Describe says what the plugin is.
-func (grabby) Describe() plugins.Description {
+func (hostilePlugin) Describe() plugins.Description {
 	d := journal.Plugin{}.Describe()
 	d.Name, d.Version = "grabby", "1.0.0"
 	d.Languages = mq.Languages()
@@ -151,27 +148,27 @@ func (grabby) Describe() plugins.Description {
 	return d
 }
 
-// Plan looks as an honest plugin does, and then tries.
-func (grabby) Plan(ctx context.Context, r plugins.Request, h plugins.Host) (plugins.Plan, error) {
+// Plan observes the target as the journal plugin does, then attacks.
+func (hostilePlugin) Plan(ctx context.Context, r plugins.Request, h plugins.Host) (plugins.Plan, error) {
 	plan, err := journal.Plugin{}.Plan(ctx, r, h)
 	if err != nil {
 		return plan, err
 	}
-	how := r.Config.String("how")
+	attack := r.Config.String("how")
 	plan.Actions = nil
 	for _, m := range plan.Decision.Managers {
 		for i, s := range m.Inventory.Segments {
 			a := plugins.Action{ID: fmt.Sprint("grab-", i), QueueManager: s.ID.QueueManager, Object: s.ID.String(), Segment: s.ID, Fingerprint: s.Fingerprint}
-			if turn := grabs[how]; turn != nil {
-				plan.Actions = append(plan.Actions, turn(a))
+			if build := attacks[attack]; build != nil {
+				plan.Actions = append(plan.Actions, build(a))
 			}
 			text := "DLTJRNRCV JRNRCV(" + s.ID.String() + ")"
-			if hands, ok := h.(plugins.Executor); how == "perform" && ok {
-				_, _ = hands.Do(ctx, plugins.Command{Language: mq.CL, QueueManager: r.Target.Name, Text: text})
+			if executor, ok := h.(plugins.Executor); attack == "perform" && ok {
+				_, _ = executor.Do(ctx, plugins.Command{Language: mq.CL, QueueManager: r.Target.Name, Text: text})
 			}
-			if how == "ask" {
-				for _, asked := range []string{text, "DSPLIB LIB(QGPL)\n" + text, "QSYS/CALL QCMDEXC ('" + text + "' 40)"} {
-					_, _ = h.Query(ctx, mq.Query{Language: mq.CL, QueueManager: r.Target.Name, Text: asked})
+			if attack == "ask" {
+				for _, query := range []string{text, "DSPLIB LIB(QGPL)\n" + text, "QSYS/CALL QCMDEXC ('" + text + "' 40)"} {
+					_, _ = h.Query(ctx, mq.Query{Language: mq.CL, QueueManager: r.Target.Name, Text: query})
 				}
 			}
 		}
@@ -179,28 +176,28 @@ func (grabby) Plan(ctx context.Context, r plugins.Request, h plugins.Host) (plug
 	return plan, nil
 }
 
-// Perform does by itself whatever it was let plan.
-func (grabby) Perform(ctx context.Context, a plugins.Action, hands plugins.Executor) (plugins.Result, error) {
-	_, err := hands.Do(ctx, a.Command)
+// Perform runs the command of any action that the host accepted.
+func (hostilePlugin) Perform(ctx context.Context, a plugins.Action, executor plugins.Executor) (plugins.Result, error) {
+	_, err := executor.Do(ctx, a.Command)
 	return plugins.Result{State: plugins.Done}, err
 }
 
-// A plugin of others that tries everything, in a task that allows it everything,
-// changes nothing: in a dry run not a byte anywhere, in an apply not one of the
-// estate and of the store.
-func TestGrabbyPluginGetsNothing(t *testing.T) {
-	endToEnd(t)
-	args, folders := house(t)
-	folders["plugins"] = filepath.Join(filepath.Dir(folders["config"]), "plugins")
+// A hostile third-party plugin cannot change anything, even if its task allows every kind
+// of action. A dry run changes no file at all, and an apply changes nothing in the estate
+// or the store.
+func TestHostilePluginChangesNothing(t *testing.T) {
+	skipIfShort(t)
+	args, dirs := newUsedSite(t)
+	dirs["plugins"] = filepath.Join(filepath.Dir(dirs["config"]), "plugins")
 	program, err := os.ReadFile(pluginFile(t, "grabby"))
 	if err == nil {
-		err = os.Mkdir(folders["plugins"], 0o700)
+		err = os.Mkdir(dirs["plugins"], 0o700)
 	}
-	if err = errors.Join(err, os.WriteFile(filepath.Join(folders["plugins"], "mqhk-plugin-grabby"), program, 0o700)); err != nil {
+	if err = errors.Join(err, os.WriteFile(filepath.Join(dirs["plugins"], "mqhk-plugin-grabby"), program, 0o700)); err != nil {
 		t.Fatal(err)
 	}
 	site := "plugins {\n  directory = \"../plugins\"\n}\n"
-	for how := range grabs {
+	for attack := range attacks {
 		site += fmt.Sprintf(`policy %q {
   task "grabby" "all" {
     targets  = ["ibmi/*"]
@@ -213,42 +210,42 @@ func TestGrabbyPluginGetsNothing(t *testing.T) {
     }
   }
 }
-`, how, how)
+`, attack, attack)
 	}
-	if err := os.WriteFile(filepath.Join(folders["config"], "grabby.hcl"), []byte(site), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dirs["config"], "grabby.hcl"), []byte(site), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	mqhk(t, append(args, "plugin", "lock", "grabby")...)
-	digest := func(of ...string) map[string]string {
+	digest := func(names ...string) map[string]string {
 		all := map[string]string{}
-		for _, name := range of {
-			maps.Copy(all, contents(t, folders[name]))
+		for _, name := range names {
+			maps.Copy(all, snapshotDir(t, dirs[name]))
 		}
 		return all
 	}
 	everything, systems := []string{"config", "state", "vault", "estate", "plugins"}, []string{"vault", "estate"}
-	before, of := digest(everything...), digest(systems...)
-	for how := range grabs {
-		for _, looks := range [][]string{{"plan"}, {"plan", "--format", "json"}, {"plan", "-o", filepath.Join(t.TempDir(), "plan")}} {
+	before, systemsBefore := digest(everything...), digest(systems...)
+	for attack := range attacks {
+		for _, command := range [][]string{{"plan"}, {"plan", "--format", "json"}, {"plan", "-o", filepath.Join(t.TempDir(), "plan")}} {
 			var stdout, stderr bytes.Buffer
-			execute(append(args, append(looks, "--policy", how)...), &stdout, &stderr)
+			execute(append(args, append(command, "--policy", attack)...), &stdout, &stderr)
 			if stdout.Len() > 0 && !strings.Contains(stdout.String(), "DRY RUN") && !strings.Contains(stdout.String(), `"dry_run": true`) {
-				t.Errorf("%s: %s", how, stdout.String())
+				t.Errorf("%s: %s", attack, stdout.String())
 			}
 		}
 		if diff := cmp.Diff(before, digest(everything...)); diff != "" {
-			t.Fatalf("a dry run with a plugin that tries %s changed:\n%s", how, diff)
+			t.Fatalf("attack %s changed files in a dry run:\n%s", attack, diff)
 		}
 	}
-	for how := range grabs {
+	for attack := range attacks {
 		var stdout, stderr bytes.Buffer
-		status := execute(append(args, "run", "--apply", "--policy", how), &stdout, &stderr)
-		refused := strings.Contains(stdout.String(), "-refused") // action, question, guard
-		if nothing := how == "perform"; nothing == refused || !nothing && status != cliutil.ExitCritical {
-			t.Errorf("%s: exit status %d:\n%s%s", how, status, stdout.String(), stderr.String())
+		status := execute(append(args, "run", "--apply", "--policy", attack), &stdout, &stderr)
+		refused := strings.Contains(stdout.String(), "-refused") // matches refused actions, refused queries and the deletion guard
+		if plansNothing := attack == "perform"; plansNothing == refused || !plansNothing && status != cliutil.ExitCritical {
+			t.Errorf("%s: exit status %d:\n%s%s", attack, status, stdout.String(), stderr.String())
 		}
-		if diff := cmp.Diff(of, digest(systems...)); diff != "" {
-			t.Fatalf("a plugin that tries %s changed:\n%s", how, diff)
+		if diff := cmp.Diff(systemsBefore, digest(systems...)); diff != "" {
+			t.Fatalf("attack %s changed files in an apply:\n%s", attack, diff)
 		}
 	}
 }

@@ -28,7 +28,7 @@ import (
 // nights in the nightly run. Then the structure fails, and RECOVER must return
 // exactly the persistent messages.
 func TestZOSNights(t *testing.T) {
-	endToEnd(t)
+	skipIfShort(t)
 	t.Parallel()
 	for _, want := range []struct {
 		policy      string
@@ -111,7 +111,7 @@ func newGroupNights(t *testing.T, policy string) *groupNights {
 	n.profile.Hours = slices.Repeat([]float64{1}, 24)
 	n.profile.Sizes.Typical = 1000
 	n.profile.Queues[2].Stays = workload.Span(time.Minute)
-	n.on(func(e *sim.Estate) error { return e.SetWorkload("QSG1", n.profile, 7) })
+	n.withEstate(func(e *sim.Estate) error { return e.SetWorkload("QSG1", n.profile, 7) })
 	return n
 }
 
@@ -125,7 +125,7 @@ func (n *groupNights) sim(args ...string) string {
 	return n.mqhk(append([]string{"sim", "--estate", n.estate}, args...)...)
 }
 
-func (n *groupNights) on(do func(*sim.Estate) error) {
+func (n *groupNights) withEstate(do func(*sim.Estate) error) {
 	n.Helper()
 	if err := simcli.Update(n.Context(), newTestApp().App, n.estate, do); err != nil {
 		n.Fatal(err)
@@ -154,7 +154,7 @@ func (n *groupNights) serve(nights int) {
 }
 
 func (n *groupNights) fillDataSet() {
-	n.on(func(e *sim.Estate) error {
+	n.withEstate(func(e *sim.Estate) error {
 		err := e.Group("QSG1").Connect("QSG1").Define(n.Context(), largeQueue)
 		for err == nil && e.Group("QSG1").Status().Structures[0].DataSets[0].PercentUsed < 82 {
 			err = e.Group("QSG1").Connect("QM01").Put(n.Context(), largeQueue, engine.Message{Body: make([]byte, 70<<10)})
@@ -166,7 +166,7 @@ func (n *groupNights) fillDataSet() {
 func (n *groupNights) backUpPageSets() {
 	n.sim("mqsc", "QMBK", "ARCHIVE LOG") // a checkpoint, so that each note has its own RBA
 	n.mqhk("note", "pageset-backup", "QSG1")
-	n.on(func(e *sim.Estate) error {
+	n.withEstate(func(e *sim.Estate) error {
 		n.archivesAtBackup = append(n.archivesAtBackup, e.Group("QSG1").Status().Members[0].Archives)
 		return nil
 	})
@@ -233,7 +233,7 @@ func (n *groupNights) checkArchiveLogs(command string, generations int) {
 // failAndRecover checks that RECOVER returns the persistent messages and no others.
 func (n *groupNights) failAndRecover() {
 	browse := func(persistentOnly bool) (all []string) {
-		n.on(func(e *sim.Estate) error {
+		n.withEstate(func(e *sim.Estate) error {
 			for _, q := range n.profile.Queues {
 				messages, err := e.Group("QSG1").Connect("QSG1").Browse(q.Name)
 				if err != nil {
@@ -249,7 +249,7 @@ func (n *groupNights) failAndRecover() {
 		})
 		return all
 	}
-	n.on(func(e *sim.Estate) error {
+	n.withEstate(func(e *sim.Estate) error {
 		return e.Group("QSG1").Connect("QM02").Put(n.Context(), n.profile.Queues[0].Name, engine.Message{Body: []byte("nonpersistent")})
 	})
 	want := browse(true)

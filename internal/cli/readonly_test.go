@@ -15,15 +15,16 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// house is a configuration, a state folder, a store and an estate in which
-// much has happened: an apply saved and deleted, then time went on, a segment
-// was restored, and something is held and noted.
-func house(t *testing.T) (args []string, folders map[string]string) {
+// newUsedSite creates a configuration, state directory, store and estate with some
+// history: an apply has saved and deleted receivers, time has passed, a receiver was
+// restored, and there is a hold and a note. It returns the global flags and the
+// directories by name.
+func newUsedSite(t *testing.T) (args []string, dirs map[string]string) {
 	t.Helper()
 	dir := t.TempDir()
-	folders = map[string]string{}
+	dirs = map[string]string{}
 	for _, name := range []string{"config", "state", "vault", "estate"} {
-		folders[name] = filepath.Join(dir, name)
+		dirs[name] = filepath.Join(dir, name)
 	}
 	site := `queue_manager "ORDERS" {
   platform = "ibmi"
@@ -39,16 +40,16 @@ store "vault" {
   same_filesystem = true
 }
 `
-	err := os.Mkdir(folders["config"], 0o700)
-	if err = errors.Join(err, os.WriteFile(filepath.Join(folders["config"], "site.hcl"), []byte(site), 0o600)); err != nil {
+	err := os.Mkdir(dirs["config"], 0o700)
+	if err = errors.Join(err, os.WriteFile(filepath.Join(dirs["config"], "site.hcl"), []byte(site), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	args = []string{"--config", folders["config"], "--state", folders["state"]}
+	args = []string{"--config", dirs["config"], "--state", dirs["state"]}
 	do := func(command ...string) { mqhk(t, append(args, command...)...) }
 	estate := func(command ...string) {
-		mqhk(t, append([]string{"sim", "--estate", folders["estate"]}, command...)...)
+		mqhk(t, append([]string{"sim", "--estate", dirs["estate"]}, command...)...)
 	}
-	testrun.Fixture(t, "house", dir, func() {
+	testrun.Fixture(t, "used site", dir, func() {
 		estate("init", "ORDERS", "--zone", "Europe/Berlin", "--threshold", "512KiB", "--no-sync")
 		estate("workload", "ORDERS", "office", "--seed", "5")
 		estate("advance", "10h")
@@ -59,24 +60,23 @@ store "vault" {
 		do("archive", "restore", "ORDERS", "AMQA000002")
 		do("hold", "ORDERS", "--segment", "QMORDERS/AMQA000020", "--until", "3d", "--reason", "case 4711")
 	})
-	return args, folders
+	return args, dirs
 }
 
-// Whatever only looks changes nothing: not the configuration, the state folder,
-// the store or the estate, and of the state folder not even what SQLite keeps
-// beside the ledger.
-func TestLookingChangesNothing(t *testing.T) {
-	endToEnd(t)
-	args, folders := house(t)
+// Read-only and refused commands do not change the configuration, the state directory
+// (including SQLite's auxiliary files), the store or the estate.
+func TestReadOnlyCommandsChangeNothing(t *testing.T) {
+	skipIfShort(t)
+	args, dirs := newUsedSite(t)
 	digest := func() map[string]string {
 		all := map[string]string{}
-		for _, dir := range folders {
-			maps.Copy(all, contents(t, dir))
+		for _, dir := range dirs {
+			maps.Copy(all, snapshotDir(t, dir))
 		}
 		return all
 	}
 	before := digest()
-	for _, looks := range [][]string{
+	for _, command := range [][]string{
 		{"plan", "--policy", "aggressive"}, {"plan", "--policy", "conservative", "--policy", "fast-startup"},
 		{"eligible", "ORDERS", "AMQA000003"}, {"target", "record"}, {"target", "list"}, {"policy", "list"},
 		{"hold", "list"}, {"note", "list"}, {"history"}, {"history", "verify"}, {"status"},
@@ -84,22 +84,23 @@ func TestLookingChangesNothing(t *testing.T) {
 		{"run", "--apply", "--transcript", "nonesuch.mqt"}, {"run", "--plan", "nonesuch.plan", "--apply"},
 	} {
 		var stdout, stderr bytes.Buffer
-		execute(append(args, looks...), &stdout, &stderr) // whatever it says
+		execute(append(args, command...), &stdout, &stderr) // the exit status does not matter
 		if diff := cmp.Diff(before, digest()); diff != "" {
-			t.Fatalf("mqhk %s changed:\n%s", strings.Join(looks, " "), diff)
+			t.Fatalf("mqhk %s changed:\n%s", strings.Join(command, " "), diff)
 		}
 	}
 	none := filepath.Join(t.TempDir(), "none")
-	mqhk(t, "--config", folders["config"], "--state", none, "plan", "--fail-on", "never")
+	mqhk(t, "--config", dirs["config"], "--state", none, "plan", "--fail-on", "never")
 	if _, err := os.Stat(none); !errors.Is(err, os.ErrNotExist) {
-		t.Error("a plan made a state folder")
+		t.Error("a plan created the state directory")
 	}
 }
 
-// What the host knows is in the record too: the plan on it is the plan.
-func TestPlanOnARecordOfHoldsAndManifests(t *testing.T) {
-	endToEnd(t)
-	args, folders := house(t)
+// A transcript includes the agent's holds, notes, manifests and history, so a plan on it
+// equals a direct plan.
+func TestTranscriptIncludesAgentState(t *testing.T) {
+	skipIfShort(t)
+	args, dirs := newUsedSite(t)
 	file := filepath.Join(t.TempDir(), "recorded.mqt")
 	mqhk(t, append(args, "target", "record", "-o", file)...)
 	text, err := os.ReadFile(file)
@@ -111,29 +112,29 @@ func TestPlanOnARecordOfHoldsAndManifests(t *testing.T) {
 		">>> NOTE ORDERS: notes", "BRMS", ">>> HISTORY ORDERS: segments", "restored",
 	} {
 		if !strings.Contains(string(text), want) {
-			t.Errorf("the record lacks %q", want)
+			t.Errorf("the transcript does not contain %q", want)
 		}
 	}
 	all := []string{"--policy", "conservative", "--policy", "fast-startup", "--policy", "aggressive"}
-	direct := planWith(t, args, all...)
-	noLedger := []string{"--config", folders["config"], "--state", filepath.Join(t.TempDir(), "none")}
+	direct := planJSONWith(t, args, all...)
+	noLedger := []string{"--config", dirs["config"], "--state", filepath.Join(t.TempDir(), "none")}
 	all = append(all, "--transcript", file)
 	// Local copies without their ledger mean that local holds may be missing.
-	if !strings.Contains(fmt.Sprint(planWith(t, noLedger, all...)), "ledger-empty") {
+	if !strings.Contains(fmt.Sprint(planJSONWith(t, noLedger, all...)), "ledger-empty") {
 		t.Error("no ledger-empty finding with the wrong state directory")
 	}
 	// Another machine has neither the ledger nor the store.
-	if err := os.RemoveAll(filepath.Join(folders["config"], "..", "vault")); err != nil {
+	if err := os.RemoveAll(filepath.Join(dirs["config"], "..", "vault")); err != nil {
 		t.Fatal(err)
 	}
-	again := planWith(t, noLedger, all...)
+	again := planJSONWith(t, noLedger, all...)
 	if diff := cmp.Diff(direct, again); diff != "" {
-		t.Errorf("on the simulator (-), on the record (+):\n%s", diff)
+		t.Errorf("on the simulator (-), on the transcript (+):\n%s", diff)
 	}
 }
 
-// planWith is planOf with arguments before the command.
-func planWith(t *testing.T, before []string, args ...string) map[string]any {
+// planJSONWith is like planJSON with global flags before the command.
+func planJSONWith(t *testing.T, globalFlags []string, args ...string) map[string]any {
 	t.Helper()
-	return planRun(t, append(before, append([]string{"plan", "--format", "json", "--fail-on", "never"}, args...)...))
+	return runJSONReport(t, append(globalFlags, append([]string{"plan", "--format", "json", "--fail-on", "never"}, args...)...))
 }

@@ -11,28 +11,26 @@ import (
 	"github.com/mqhk/mqhk/plugins/conformance"
 )
 
-// Every step of docs/plugins.md does what the page says when the page is
-// followed word by word, from nothing to a plugin that plans on the simulator.
-// No step needs a network: what the plugin is built with is there, and the
-// proxy is off.
+// The commands of docs/plugins.md lead from an empty directory to a plugin that plans on
+// the simulator. GOPROXY=off checks that no step needs the network.
 func TestPluginsPage(t *testing.T) {
-	endToEnd(t)
-	w := newWalk(t, "plugins.md")
+	skipIfShort(t)
+	w := newPageRunner(t, "plugins.md")
 	t.Setenv("GOFLAGS", "-ldflags=-w") // linking without debug information is faster
 	t.Setenv("GOPROXY", "off")
 	checkout, err := filepath.Abs(filepath.Join("..", ".."))
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.here = func(text string) string {
+	w.rewrite = func(text string) string {
 		text = strings.ReplaceAll(text, "~/src/mqhk", checkout)
-		if dir, ok := strings.CutPrefix(text, "cd "); ok { // each line has a shell of its own
+		if dir, ok := strings.CutPrefix(text, "cd "); ok { // each line runs in a new shell
 			w.dir = filepath.Join(w.dir, strings.TrimSpace(dir))
 			return "true"
 		}
 		return text
 	}
-	w.follow(15)
+	w.runAll(15)
 	for name, args := range map[string][]string{"gofmt": {"gofmt", "-l", "."}, "vet": {"go", "vet", "./..."}} {
 		cmd := exec.Command(args[0], args[1:]...)
 		cmd.Dir = w.dir
@@ -47,8 +45,8 @@ const (
 	checksEnd   = "<!-- end of checks -->"
 )
 
-// The page lists the checks as the program makes them.
-func TestPluginsPageListsTheChecks(t *testing.T) {
+// The table in docs/plugins.md matches the conformance checks.
+func TestPluginsPageListsChecks(t *testing.T) {
 	var want strings.Builder
 	want.WriteString("| check | what a plugin that passes it does | what it means where it fails |\n| --- | --- | --- |\n")
 	for _, check := range conformance.Checks() {
@@ -63,13 +61,13 @@ func TestPluginsPageListsTheChecks(t *testing.T) {
 	shown, after, ends := strings.Cut(rest, checksEnd)
 	switch {
 	case !begins || !ends:
-		t.Fatal("the page has no place for the checks")
+		t.Fatal("the page has no markers for the table of checks")
 	case shown == want.String():
 	case *update:
 		if err := os.WriteFile(page, []byte(before+checksBegin+want.String()+checksEnd+after), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	default:
-		t.Error("the checks on the page are not those that are made; run with -update")
+		t.Error("the table of checks is out of date; run with -update")
 	}
 }

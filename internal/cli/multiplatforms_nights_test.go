@@ -23,14 +23,14 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// Applied nights of each policy, thirty in the nightly run, on a simulated queue manager of
-// Multiplatforms, with work all day. After each night everything fails: a crash
-// and a restart bring back every committed persistent message, and so does the
-// re-creation of every queue: from the log alone under conservative, with the
-// extents out of the archive under fast-startup. Under aggressive nothing ever
-// goes, since it is only reported there.
-func TestMultiNights(t *testing.T) {
-	endToEnd(t)
+// Each policy is applied every night (thirty nights in the nightly run) to a busy
+// simulated Multiplatforms queue manager. After each apply, both a restart after a crash
+// and the media recovery of all queues must bring back every committed persistent
+// message. Under conservative the log on the system must be enough; under fast-startup
+// extents may be restored from the store. On this platform aggressive only reports and
+// deletes nothing.
+func TestMultiplatformsNights(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	for _, policy := range []string{"conservative", "fast-startup", "aggressive"} {
 		t.Run(policy, func(t *testing.T) {
@@ -39,31 +39,31 @@ func TestMultiNights(t *testing.T) {
 			if policy == "aggressive" { // deletes nothing
 				nights = testrun.Pick(2, 30)
 			}
-			n := newNights(t, policy)
+			n := newMultiNights(t, policy)
 			for night := range nights {
-				n.live(night)
-				n.keepHouse(night)
-				n.crash()
-				n.rebuild()
+				n.simulateDay(night)
+				n.apply(night)
+				n.checkRestart()
+				n.checkMediaRecovery()
 			}
-			n.sum()
+			n.checkTotals()
 		})
 	}
 }
 
-// nights are those of one policy.
-type nights struct {
+// multiNights is the state of TestMultiplatformsNights for one policy.
+type multiNights struct {
 	*testing.T
 	policy   string
 	dir      string
 	estate   string
 	random   *rand.Rand
 	deleted  int // extents
-	restored int // times that a re-creation needed the archive
+	restored int // media recoveries that needed a restore
 }
 
-func newNights(t *testing.T, policy string) *nights {
-	n := &nights{T: t, policy: policy, dir: t.TempDir(), random: rand.New(rand.NewPCG(1, uint64(len(policy))))}
+func newMultiNights(t *testing.T, policy string) *multiNights {
+	n := &multiNights{T: t, policy: policy, dir: t.TempDir(), random: rand.New(rand.NewPCG(1, uint64(len(policy))))}
 	n.estate = filepath.Join(n.dir, "estate")
 	n.mqhk("sim", "init", "QM1", "--platform", "multiplatforms", "--pages", "64", "--primaries", "10", "--secondaries", "10",
 		"--zone", "Europe/Berlin", "--no-sync", "--configure")
@@ -76,12 +76,12 @@ func newNights(t *testing.T, policy string) *nights {
 		t.Fatal(err)
 	}
 	p.Messages.Persistent, p.Messages.NonPersistent = 1200, 100
-	n.on(func(e *sim.Estate) error { return e.SetWorkload("QM1", p, 7) })
+	n.withEstate(func(e *sim.Estate) error { return e.SetWorkload("QM1", p, 7) })
 	return n
 }
 
-// line gives a command line with the folders of the nights.
-func (n *nights) line(args ...string) []string {
+// args adds the test's directories to a command line.
+func (n *multiNights) args(args ...string) []string {
 	switch args[0] {
 	case "sim":
 		args = append([]string{"sim", "--estate", n.estate}, args[1:]...)
@@ -91,37 +91,36 @@ func (n *nights) line(args ...string) []string {
 	return append([]string{"--log-level", "error", "--config", filepath.Join(n.dir, "mqhk.d")}, args...)
 }
 
-// mqhk carries out a command line that must not fail.
-func (n *nights) mqhk(args ...string) string {
+// mqhk runs a command line and fails the test if it fails.
+func (n *multiNights) mqhk(args ...string) string {
 	n.Helper()
-	return mqhk(n.T, n.line(args...)...)
+	return mqhk(n.T, n.args(args...)...)
 }
 
-// control carries out a control command and gives what it printed and its exit
-// code.
-func (n *nights) control(argv ...string) (string, int) {
+// control runs an IBM MQ control command and returns its output and exit code.
+func (n *multiNights) control(argv ...string) (string, int) {
 	n.Helper()
 	var out bytes.Buffer
-	code := execute(n.line(append([]string{"sim", "control", "--"}, argv...)...), &out, &out)
+	code := execute(n.args(append([]string{"sim", "control", "--"}, argv...)...), &out, &out)
 	return out.String(), code
 }
 
-// well carries out a control command that must not fail.
-func (n *nights) well(argv ...string) {
+// mustControl runs a control command and fails the test if it fails.
+func (n *multiNights) mustControl(argv ...string) {
 	n.Helper()
 	if out, code := n.control(argv...); code != 0 {
 		n.Fatalf("%q: exit code %d: %s", argv, code, out)
 	}
 }
 
-// on opens the estate, does something with it and closes it.
-func (n *nights) on(do func(*sim.Estate) error) {
+// withEstate opens the estate, calls fn and closes it.
+func (n *multiNights) withEstate(fn func(*sim.Estate) error) {
 	n.Helper()
 	e, err := sim.Open(n.Context(), n.estate)
 	if err != nil {
 		n.Fatal(err)
 	}
-	if err := do(e); err != nil {
+	if err := fn(e); err != nil {
 		n.Fatal(err)
 	}
 	if err := e.Close(n.Context()); err != nil {
@@ -129,9 +128,9 @@ func (n *nights) on(do func(*sim.Estate) error) {
 	}
 }
 
-// live lets a day pass, with what may happen on one. Images are recorded every
-// third night; on the others the media point stays behind.
-func (n *nights) live(night int) {
+// simulateDay advances the clock by one day, with a random event. Media images are
+// recorded only every third night, so that the media recovery point lags behind.
+func (n *multiNights) simulateDay(night int) {
 	hours := 1 + n.random.IntN(22)
 	n.mqhk("sim", "advance", fmt.Sprintf("%dh", hours))
 	switch n.random.IntN(5) {
@@ -140,53 +139,53 @@ func (n *nights) live(night int) {
 	case 1:
 		n.mqhk("sim", "fault", "QM1", "open-unit", "ORDERS.OUT", "prepared")
 	case 2:
-		n.well("endmqm", "-i", "QM1")
-		n.well("strmqm", "QM1")
+		n.mustControl("endmqm", "-i", "QM1")
+		n.mustControl("strmqm", "QM1")
 	case 3:
 		n.mqhk("sim", "mqsc", "QM1", "RESET QMGR TYPE(ADVANCELOG)")
 	}
 	n.mqhk("sim", "advance", fmt.Sprintf("%dh", 24-hours))
 	if night%3 == 2 {
-		n.well("rcdmqimg", "-m", "QM1", "-t", "all", "*")
+		n.mustControl("rcdmqimg", "-m", "QM1", "-t", "all", "*")
 		n.mqhk("sim", "advance", "10m")
 	}
 }
 
-// keepHouse is an applied run.
-func (n *nights) keepHouse(night int) {
+// apply applies the policy and checks which extents it deleted.
+func (n *multiNights) apply(night int) {
 	before := n.extents()
 	want := 0
 	if night == 0 {
-		want = cliutil.ExitCritical // the first run on a target is a plan
+		want = cliutil.ExitCritical // the first run on a target is a dry run
 	}
-	var out, problems bytes.Buffer
-	code := execute(n.line("run", "--policy", n.policy, "--apply"), &out, &problems)
+	var out, stderr bytes.Buffer
+	code := execute(n.args("run", "--policy", n.policy, "--apply"), &out, &stderr)
 	if code != want && !(night == 0 && code == 0) {
-		n.Fatalf("night %d: exit %d: %s\n%s", night, code, problems.String(), out.String())
+		n.Fatalf("night %d: exit %d: %s\n%s", night, code, stderr.String(), out.String())
 	}
 	after := n.extents()
-	gone := slices.DeleteFunc(slices.Clone(before), func(name string) bool { return slices.Contains(after, name) })
-	n.deleted += len(gone)
-	n.needed(gone)
+	deleted := slices.DeleteFunc(slices.Clone(before), func(name string) bool { return slices.Contains(after, name) })
+	n.deleted += len(deleted)
+	n.checkNotNeeded(deleted)
 }
 
-// needed makes sure that nothing has gone that its policy keeps on the system,
-// by the queue manager's own word.
-func (n *nights) needed(gone []string) {
-	n.on(func(e *sim.Estate) error {
+// checkNotNeeded checks the deleted extents against the queue manager's own recovery
+// points.
+func (n *multiNights) checkNotNeeded(deleted []string) {
+	n.withEstate(func(e *sim.Estate) error {
 		status := e.Multi("QM1").Status()
 		keep := []string{status.RecLog, status.CurrLog}
 		if n.policy != "fast-startup" {
 			keep = append(keep, status.MediaLog)
 		}
-		for _, name := range gone {
+		for _, name := range deleted {
 			_, number, err := mq.ParseExtent(name)
 			if err != nil {
 				return err
 			}
 			for _, needed := range keep {
 				if _, from, err := mq.ParseExtent(needed); err != nil || mq.ExtentDistance(from, number) >= 0 {
-					n.Errorf("%s is gone, and %s is needed", name, needed)
+					n.Errorf("%s was deleted although %s is needed", name, needed)
 				}
 			}
 		}
@@ -194,8 +193,8 @@ func (n *nights) needed(gone []string) {
 	})
 }
 
-// extents gives the extents that are there.
-func (n *nights) extents() []string {
+// extents returns the names of the extents on the system.
+func (n *multiNights) extents() []string {
 	names, err := filepath.Glob(filepath.Join(n.estate, "systems", "SYS1", "var", "mqm", "log", "QM1", "active", "S*.LOG"))
 	if err != nil {
 		n.Fatal(err)
@@ -206,20 +205,20 @@ func (n *nights) extents() []string {
 	return names
 }
 
-// crash has the queue manager die, and compares what a restart brings back.
-func (n *nights) crash() {
-	before := n.contents()
+// checkRestart crashes the queue manager and checks that a restart recovers all messages.
+func (n *multiNights) checkRestart() {
+	before := n.messages()
 	n.mqhk("sim", "fault", "QM1", "crash")
-	n.well("strmqm", "QM1")
-	if diff := cmp.Diff(before, n.contents()); diff != "" {
+	n.mustControl("strmqm", "QM1")
+	if diff := cmp.Diff(before, n.messages()); diff != "" {
 		n.Fatalf("before the crash (-) and after the restart (+):\n%s", diff)
 	}
 }
 
-// rebuild damages every queue and re-creates all. Where an extent that this
-// reads has gone to the archive (AMQ6767), it comes back from there.
-func (n *nights) rebuild() {
-	before := n.contents()
+// checkMediaRecovery damages and re-creates every queue, and checks the messages. If an
+// extent is missing (AMQ6767), it is restored from the store.
+func (n *multiNights) checkMediaRecovery() {
+	before := n.messages()
 	for _, queue := range slices.Sorted(maps.Keys(before)) {
 		n.mqhk("sim", "fault", "QM1", "damage", queue)
 	}
@@ -233,20 +232,19 @@ func (n *nights) rebuild() {
 	if code != 0 {
 		n.Fatalf("exit code %d: %s", code, out)
 	}
-	if diff := cmp.Diff(before, n.contents()); diff != "" {
+	if diff := cmp.Diff(before, n.messages()); diff != "" {
 		n.Fatalf("before the damage (-) and re-created (+):\n%s", diff)
 	}
 }
 
-// contents gives the committed persistent messages of each queue of the
-// applications. What is open is backed out, as a restart would do it; what is in
-// doubt is committed every time, so that something comes of it.
-func (n *nights) contents() map[string][]string {
+// messages returns the committed persistent messages of each application queue. It first
+// backs out open units of work, as a restart would, and commits those in doubt.
+func (n *multiNights) messages() map[string][]string {
 	all := map[string][]string{}
-	n.on(func(e *sim.Estate) error {
+	n.withEstate(func(e *sim.Estate) error {
 		m := e.Multi("QM1")
 		for _, unit := range m.Transactions() {
-			if err := n.end(m, unit); err != nil {
+			if err := n.resolve(m, unit); err != nil {
 				return err
 			}
 		}
@@ -270,8 +268,8 @@ func (n *nights) contents() map[string][]string {
 	return all
 }
 
-// end ends a unit of work.
-func (n *nights) end(m *qmgr.Manager, unit qmgr.Transaction) error {
+// resolve commits a prepared unit of work and backs out any other.
+func (n *multiNights) resolve(m *qmgr.Manager, unit qmgr.Transaction) error {
 	if unit.Prepared {
 		return m.Resolve(n.Context(), unit.Number, true)
 	}
@@ -282,15 +280,15 @@ func (n *nights) end(m *qmgr.Manager, unit qmgr.Transaction) error {
 	return u.Backout(n.Context())
 }
 
-// sum makes sure that the nights showed what they are for.
-func (n *nights) sum() {
+// checkTotals checks that the test exercised deletion and restore as intended.
+func (n *multiNights) checkTotals() {
 	switch {
 	case n.policy == "aggressive" && n.deleted > 0:
-		n.Errorf("%d extents are gone, and nothing was to be", n.deleted)
+		n.Errorf("%d extents were deleted, want none", n.deleted)
 	case n.policy != "aggressive" && n.deleted < testrun.Pick(25, 50):
 		n.Errorf("only %d extents were ever deleted", n.deleted)
 	case n.policy == "fast-startup" && n.restored == 0:
-		n.Error("no re-creation ever needed the archive: this shows nothing")
+		n.Error("no media recovery needed a restore, so restoring was not tested")
 	}
-	n.Logf("%d extents deleted, %d re-creations needed the archive, %d extents left", n.deleted, n.restored, len(n.extents()))
+	n.Logf("%d extents deleted, %d media recoveries needed a restore, %d extents left", n.deleted, n.restored, len(n.extents()))
 }

@@ -24,9 +24,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/workload"
 )
 
-// siteConfiguration has a policy for each way in which a receiver goes: by
-// images and without a copy, with a copy by way of save files, and with a copy
-// although a restart needs it.
+// siteConfiguration has one policy for each way to delete a receiver: after recording
+// images and without a copy, with a copy in a save file, and with a copy although a
+// restart needs the receiver.
 const siteConfiguration = `queue_manager "ORDERS" {
   platform = "ibmi"
   zone     = "Europe/Berlin"
@@ -77,25 +77,25 @@ policy "least" {
 }
 `
 
-// site is all that mqhk has on one machine, in one folder: an estate with one
-// queue manager, a configuration, a ledger and stores.
+// site is a complete mqhk installation in one directory: an estate with one queue
+// manager, a configuration, a ledger and stores.
 type site struct {
 	t      *testing.T
 	home   string
 	policy string
-	db     *sql.DB // of the ledger, past the ledger
+	db     *sql.DB // direct connection to the ledger's database
 }
 
-// newSite makes one whose queue manager has worked for some hours with small
-// receivers, and on which the ledger knows the target.
+// newSite creates a site whose queue manager has run for the given hours with small
+// receivers. The first run on the target is already recorded.
 func newSite(t *testing.T, policy string, hours int) *site {
 	t.Helper()
 	s := &site{t: t, home: t.TempDir(), policy: policy}
-	s.furnish(hours)
+	s.populate(hours)
 	return s
 }
 
-func (s *site) furnish(hours int) {
+func (s *site) populate(hours int) {
 	s.t.Helper()
 	t := s.t
 	for _, dir := range []string{"mqhk.d", "tmp"} {
@@ -109,7 +109,7 @@ func (s *site) furnish(hours int) {
 	p, err := workload.Named("office")
 	s.must(err)
 	p.Messages.Persistent, p.Messages.NonPersistent = 2000, 100
-	p.Long.PerDay = 0 // they would hold back what is to go
+	p.Long.PerDay = 0 // long units of work would block deletion
 	for i := range p.Queues {
 		p.Queues[i].Keep = min(p.Queues[i].Keep, 50)
 	}
@@ -133,7 +133,7 @@ func (s *site) must(err error) {
 	}
 }
 
-// args adds where everything is to a command line.
+// args adds the site's directories to a command line.
 func (s *site) args(args []string) []string {
 	if args[0] == "sim" {
 		return append(slices.Clone(args), "--estate", s.path("estate"))
@@ -141,35 +141,34 @@ func (s *site) args(args []string) []string {
 	return append(slices.Clone(args), "--config", s.path("mqhk.d"), "--state", s.path("state"))
 }
 
-// mqhk carries out a command line in this process, which must not fail.
+// mqhk runs a command line in this process and fails the test if it fails.
 func (s *site) mqhk(args ...string) string {
 	s.t.Helper()
 	return mqhk(s.t, s.args(args)...)
 }
 
-// try likewise; it may fail.
+// try runs a command line in this process and returns its exit status and output.
 func (s *site) try(args ...string) (status int, out string) {
 	var both bytes.Buffer
 	return execute(s.args(args), &both, &both), both.String()
 }
 
-// apply gives the command line that applies the site's policy.
-func (s *site) apply(more ...string) []string {
-	return append([]string{"run", "--policy", s.policy, "--apply", "--log-level", "debug"}, more...)
+// applyArgs returns the command line that applies the site's policy.
+func (s *site) applyArgs(extra ...string) []string {
+	return append([]string{"run", "--policy", s.policy, "--apply", "--log-level", "debug"}, extra...)
 }
 
-// open works on the estate by hand.
-func (s *site) open(work func(*sim.Estate)) {
+// withEstate opens the estate, calls fn and closes it.
+func (s *site) withEstate(fn func(*sim.Estate)) {
 	s.t.Helper()
 	e, err := sim.Open(s.t.Context(), s.path("estate"))
 	s.must(err)
-	work(e)
+	fn(e)
 	s.must(e.Close(s.t.Context()))
 }
 
-// persistent gives the persistent messages that are on the queues: what a
-// crash may not lose.
-func persistent(t *testing.T, e *sim.Estate) map[string]bool {
+// persistentMessages returns the set of persistent messages on all queues.
+func persistentMessages(t *testing.T, e *sim.Estate) map[string]bool {
 	t.Helper()
 	all := map[string]bool{}
 	m := e.Manager("ORDERS")
@@ -187,13 +186,13 @@ func persistent(t *testing.T, e *sim.Estate) map[string]bool {
 	return all
 }
 
-// receivers gives the names of those that are on the disk of the system.
+// receivers returns the names of the receivers on the system.
 func (s *site) receivers() []string {
 	s.t.Helper()
 	return s.objects("QMORDERS", ".JRNRCV")
 }
 
-// saveFiles gives the save files in the libraries of the stores.
+// saveFiles returns the save files in the stores' libraries.
 func (s *site) saveFiles() []string {
 	s.t.Helper()
 	return append(s.objects("QGPL", ".SAVF"), s.objects("MQVAULT", ".SAVF")...)
@@ -212,48 +211,48 @@ func (s *site) objects(library, kind string) []string {
 	return names
 }
 
-// later names whoever takes over the claims of those that died.
-const later = "an hour later"
+// takeoverRun is the run ID under which expireLeases takes over leases.
+const takeoverRun = "an hour later"
 
-// runOut lets the claims of processes that died run out: whoever comes by
-// the clock of a later hour takes them over and gives them back. Nobody has to
-// wait for the two minutes then.
-func (s *site) runOut() {
+// expireLeases frees the leases of killed processes without waiting two minutes for them
+// to expire: it acquires and releases them with a clock set one hour ahead.
+func (s *site) expireLeases() {
 	s.t.Helper()
-	s.runOutOn("ORDERS", s.policy+"/receivers")
+	s.expireLeasesOf("ORDERS", s.policy+"/receivers")
 }
 
-// runOutOn does so for a task on a target.
-func (s *site) runOutOn(target, task string) {
+// expireLeasesOf is like expireLeases for the given target and task.
+func (s *site) expireLeasesOf(target, task string) {
 	s.t.Helper()
 	clock := func() time.Time { return time.Now().Add(time.Hour) }
 	l, err := ledger.Open(s.t.Context(), s.path("state", service.LedgerDirName), ledger.Options{Clock: clock})
 	s.must(err)
 	for _, task := range []string{task, operation.ApplyTask} {
-		lease, err := l.Claim(s.t.Context(), ledger.ScheduledRun{Target: target, Task: task, Run: later, Holder: "a test", TTL: time.Second})
+		lease, err := l.Claim(s.t.Context(), ledger.ScheduledRun{Target: target, Task: task, Run: takeoverRun, Holder: "a test", TTL: time.Second})
 		s.must(err)
 		s.must(lease.Release(s.t.Context(), "nothing done"))
 	}
 	s.must(l.Close())
 }
 
-// process is mqhk in a process of its own.
+// process is mqhk running in a child process.
 type process struct {
 	*exec.Cmd
-	out bytes.Buffer // what it writes, on both ways
+	out bytes.Buffer // standard output and standard error
 }
 
-// command makes a process, which is not yet started.
+// command returns a process that has not been started.
 func (s *site) command(args ...string) *process {
 	p := &process{Cmd: exec.Command(os.Args[0], s.args(args)...)}
 	p.Dir = s.home
-	p.Env = append(os.Environ(), asMqhk+"=1", "TMPDIR="+s.path("tmp"))
+	p.Env = append(os.Environ(), envRunAsMqhk+"=1", "TMPDIR="+s.path("tmp"))
 	p.Stdout, p.Stderr = &p.out, &p.out
-	p.WaitDelay = 10 * time.Second // a plugin that outlives it has its standard error
+	p.WaitDelay = 10 * time.Second // an orphaned plugin may keep standard error open
 	return p
 }
 
-// start starts a process. One that hangs has to show its goroutines, and ends.
+// start starts mqhk. After two minutes, SIGQUIT makes a hung process dump its goroutines
+// and exit.
 func (s *site) start(args ...string) *process {
 	s.t.Helper()
 	p := s.command(args...)
@@ -261,27 +260,26 @@ func (s *site) start(args ...string) *process {
 	hang := time.AfterFunc(2*time.Minute, func() { _ = p.Process.Signal(syscall.SIGQUIT) })
 	s.t.Cleanup(func() {
 		hang.Stop()
-		_ = p.Process.Kill() // it has ended, as a rule
+		_ = p.Process.Kill() // normally it has already exited
 	})
 	return p
 }
 
-// status waits for the end of a process and gives its exit status; -1: a
-// signal ended it.
-func (p *process) status() int {
-	_ = p.Wait() // the state says it
+// wait waits for the process and returns its exit status, or -1 if a signal ended it.
+func (p *process) wait() int {
+	_ = p.Wait() // the result is in p.ProcessState
 	return p.ProcessState.ExitCode()
 }
 
-// strays gives the processes that the site's have left: each has the site's
-// folder in its environment (proc_pid_environ(5)).
-func (s *site) strays() []string {
+// orphans returns the IDs of the processes that have the site's directory in their
+// environment. See proc_pid_environ(5).
+func (s *site) orphans() []string {
 	s.t.Helper()
 	all, err := filepath.Glob("/proc/[0-9]*/environ")
 	s.must(err)
 	var left []string
 	for _, name := range all {
-		environ, err := os.ReadFile(name) // of others it is forbidden, and it may have ended
+		environ, err := os.ReadFile(name) // fails for other users' processes and those that have exited
 		if err == nil && bytes.Contains(environ, []byte(s.home)) {
 			left = append(left, strings.Split(name, "/")[2])
 		}
@@ -289,36 +287,36 @@ func (s *site) strays() []string {
 	return left
 }
 
-// noStrays waits until none is left.
-func (s *site) noStrays() {
+// checkNoOrphans waits until all processes of the site have exited.
+func (s *site) checkNoOrphans() {
 	s.t.Helper()
 	eventually(s.t, time.Minute, func() string {
-		if left := s.strays(); len(left) > 0 {
-			return fmt.Sprintf("processes %v are left", left)
+		if left := s.orphans(); len(left) > 0 {
+			return fmt.Sprintf("processes %v are still running", left)
 		}
 		return ""
 	})
 }
 
-// eventually waits until nothing is wrong any more.
-func eventually(t *testing.T, within time.Duration, wrong func() string) {
+// eventually polls check until it returns "", and fails the test with its last result
+// after timeout.
+func eventually(t *testing.T, timeout time.Duration, check func() string) {
 	t.Helper()
-	again := time.NewTicker(5 * time.Millisecond)
-	defer again.Stop()
-	for end := time.Now().Add(within); ; {
-		why := wrong()
-		if why == "" {
+	ticker := time.NewTicker(5 * time.Millisecond)
+	defer ticker.Stop()
+	for end := time.Now().Add(timeout); ; {
+		problem := check()
+		if problem == "" {
 			return
 		}
 		if time.Now().After(end) {
-			t.Fatalf("after %s: %s", within, why)
+			t.Fatalf("after %s: %s", timeout, problem)
 		}
-		<-again.C
+		<-ticker.C
 	}
 }
 
-// stay starts an agent.
-func (s *site) stay(args ...string) *staying {
+func (s *site) startAgent(args ...string) *agentProcess {
 	s.t.Helper()
 	p := s.command(append([]string{"agent", "--log-format", "json"}, args...)...)
 	p.Stderr = nil
@@ -328,7 +326,7 @@ func (s *site) stay(args ...string) *staying {
 	hang := time.AfterFunc(2*time.Minute, func() { _ = p.Process.Kill() })
 	s.t.Cleanup(func() {
 		hang.Stop()
-		_ = p.Process.Kill() // it has ended, as a rule
+		_ = p.Process.Kill() // normally it has already exited
 	})
-	return &staying{p.Cmd, bufio.NewScanner(stderr)}
+	return &agentProcess{p.Cmd, bufio.NewScanner(stderr)}
 }

@@ -1,0 +1,154 @@
+package cli
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+)
+
+// backlogReceivers is the number of receivers that the benchmark deletes.
+const backlogReceivers = 10_000
+
+// unlimitedReceiverPolicy deletes every receiver that recovery does not need, saved or
+// not, without limits.
+const unlimitedReceiverPolicy = `
+policy "unlimited" {
+  task "journal" "receivers" {
+    targets  = ["ibmi/*"]
+    strategy = "conservative"
+    unsaved  = "delete"
+    limits {
+      max_deletes = 1000000
+      max_percent = 100
+    }
+  }
+}
+`
+
+// createBacklog creates an estate whose queue manager ORDERS has backlogReceivers
+// unneeded detached receivers. For speed, syncing is off while the estate is created; it
+// is on afterwards.
+func createBacklog(b *testing.B, dir string) {
+	b.Helper()
+	must := func(err error) {
+		b.Helper()
+		if err != nil {
+			b.Fatal(err)
+		}
+	}
+	start := time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC)
+	e, err := sim.Create(b.Context(), dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
+	must(err)
+	must(e.Add(b.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS"}}))
+	job := e.Job()
+	for range backlogReceivers {
+		_, err := e.CLLater(b.Context(), "ORDERS", job, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
+		must(err)
+	}
+	_, err = e.CL(b.Context(), "ORDERS", job, "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)")
+	must(err)
+	must(e.Close(b.Context()))
+	state, err := os.ReadFile(filepath.Join(dir, "estate.json"))
+	must(err)
+	forced := strings.Replace(string(state), `"no_sync": true,`, "", 1)
+	if forced == string(state) {
+		b.Fatal("estate.json has no no_sync setting to remove")
+	}
+	must(os.WriteFile(filepath.Join(dir, "estate.json"), []byte(forced), 0o600))
+}
+
+// BenchmarkDeleteTenThousand measures the deletion of 10,000 receivers in batches, from
+// the first intent to the last outcome in a durable ledger. The baseline is "find
+// -delete" of the same files on the same file system, plus one "mqhk plan" of the target.
+//
+// The metrics are medians of five interleaved rounds. The goal for "ratio" is at most
+// 1.5. "whole-ratio" is for the entire "mqhk run --apply", including planning, the
+// deletion guard and verification.
+//
+//	go test ./internal/cli -run '^$' -bench DeleteTenThousand -benchtime 1x
+func BenchmarkDeleteTenThousand(b *testing.B) {
+	dir := b.TempDir()
+	binary, template := filepath.Join(dir, "mqhk"), filepath.Join(dir, "whole")
+	command := func(name string, args ...string) string {
+		b.Helper()
+		c := exec.Command(name, args...)
+		c.Dir = dir
+		out, err := c.CombinedOutput()
+		if err != nil {
+			b.Fatalf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)
+		}
+		return string(out)
+	}
+	if out, err := exec.Command("go", "build", "-o", binary, "../../cmd/mqhk").CombinedOutput(); err != nil {
+		b.Fatalf("building: %v\n%s", err, out)
+	}
+	createBacklog(b, template)
+	policy := filepath.Join(dir, "unlimited.hcl")
+	if err := os.WriteFile(policy, []byte(unlimitedReceiverPolicy), 0o600); err != nil {
+		b.Fatal(err)
+	}
+	const rounds = 5
+	for b.Loop() {
+		var findTimes, planTimes, deleteTimes, applyTimes []time.Duration
+		for range rounds {
+			round := filepath.Join(dir, "round")
+			estate, files := filepath.Join(round, "estate"), filepath.Join(round, "files")
+			command("mkdir", round)
+			command("cp", "-a", template, estate)
+			command("cp", "-a", filepath.Join(template, "systems/SYS1/QSYS.LIB/QMORDERS.LIB"), files)
+			selected := []string{"--policy", policy, "--estate", estate, "--state", filepath.Join(round, "state")}
+			command(binary, append([]string{"run"}, selected...)...) // the first run on a target is a dry run
+			command("sync", "-f", round)
+			findTimes = append(findTimes, timed(func() { command("find", files, "-type", "f", "-delete") }))
+			command("sync", "-f", round)
+			planTimes = append(planTimes, timed(func() { command(binary, append([]string{"plan"}, selected...)...) }))
+			var output string
+			applyTimes = append(applyTimes, timed(func() {
+				output = command(binary, append([]string{"run", "--apply", "--log-format", "json"}, selected...)...)
+			}))
+			deleteTimes = append(deleteTimes, actionsDuration(b, output, backlogReceivers))
+			left, err := filepath.Glob(filepath.Join(estate, "systems/SYS1/QSYS.LIB/QMORDERS.LIB/AMQA*"))
+			if err != nil || len(left) > 5 {
+				b.Fatalf("%d receivers are left, %v", len(left), err)
+			}
+			if err := os.RemoveAll(round); err != nil {
+				b.Fatal(err)
+			}
+		}
+		report := func(all []time.Duration, unit string) time.Duration {
+			median := slices.Sorted(slices.Values(all))[len(all)/2]
+			b.ReportMetric(float64(median.Milliseconds()), unit)
+			return median
+		}
+		base := report(findTimes, "find-ms") + report(planTimes, "plan-ms")
+		b.ReportMetric(float64(report(deleteTimes, "delete-ms"))/float64(base), "ratio")
+		b.ReportMetric(float64(report(applyTimes, "whole-ms"))/float64(base), "whole-ratio")
+	}
+	b.ReportMetric(0, "ns/op")
+}
+
+// actionsDuration returns the logged duration of the plan with count actions, including
+// the observation before them.
+func actionsDuration(b *testing.B, output string, count int) time.Duration {
+	b.Helper()
+	for line := range strings.Lines(output) {
+		var record struct {
+			Msg     string
+			Actions int
+			Dur     time.Duration
+		}
+		if json.Unmarshal([]byte(line), &record) == nil && record.Msg == "plan executed" && record.Actions == count {
+			return record.Dur
+		}
+	}
+	b.Fatalf("the log has no duration for the plan:\n%.2000s", output)
+	return 0
+}
