@@ -4,23 +4,27 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
+	"sync"
 
 	"github.com/mqhk/mqhk/core/format/cl"
+	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/msgtable"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
+	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 )
 
-// command is one row of the table of commands.
+// command defines a CL command.
 type command struct {
 	name string
-	// positional: how many of the parameters may be given without a keyword,
-	// in the order of params.
+	// positional is the number of leading params that may be given without a keyword.
 	positional int
 	params     []parameter
 	run        func(ctx context.Context, c *call) error
 }
 
-// call is one command that is being carried out.
+// call is one invocation of a command.
 type call struct {
 	machine *Machine
 	sys     *os400.System
@@ -29,56 +33,56 @@ type call struct {
 	result  *Result
 }
 
-// note sends a message of the table to the job.
-func (c *call) note(kind NoteKind, id string, args ...any) {
+// send sends a message from package msgtable to the job.
+func (c *call) send(kind MessageKind, id string, args ...any) {
 	t := msgtable.Of(id)
-	c.result.Messages = append(c.result.Messages, Note{ID: id, Text: t.Fill(args...), Kind: kind})
+	c.result.Messages = append(c.result.Messages, JobMessage{ID: id, Text: t.Fill(args...), Kind: kind})
 }
 
-// done sends a completion message.
-func (c *call) done(id string, args ...any) { c.note(Completion, id, args...) }
+// complete sends a completion message.
+func (c *call) complete(id string, args ...any) { c.send(Completion, id, args...) }
 
-// pass sends to the job what is on a message queue too, in the same words.
-func (c *call) pass(kind NoteKind, m os400.Message) {
-	c.result.Messages = append(c.result.Messages, Note{ID: m.ID, Text: m.Text, Kind: kind})
+// forward copies a message from a message queue to the job.
+func (c *call) forward(kind MessageKind, m os400.Message) {
+	c.result.Messages = append(c.result.Messages, JobMessage{ID: m.ID, Text: m.Text, Kind: kind})
 }
 
-// blame sends the message of an error as a diagnostic one.
-func (c *call) blame(e *os400.Error) {
-	c.result.Messages = append(c.result.Messages, Note{ID: e.ID, Text: e.Text, Kind: Diagnostic})
+// sendDiagnostic sends an escape message to the job as a diagnostic message.
+func (c *call) sendDiagnostic(e *os400.Error) {
+	c.result.Messages = append(c.result.Messages, JobMessage{ID: e.ID, Text: e.Text, Kind: Diagnostic})
 }
 
-// libraries in which a command may be said to be.
+// commandLibraries are the valid library qualifiers of a command name.
 var commandLibraries = map[string]bool{"": true, "QSYS": true, "QMQM": true, "*LIBL": true}
 
-// Run carries out one CL command in a job. An escape message is an
-// *os400.Error, a job that waits for a reply an *os400.Waiting; both come with
-// what was sent and printed before. CHGJOB changes the job. Any other error
-// says that the simulator could not do its work.
+// Run runs one CL command in job, which CHGJOB modifies. It returns an *os400.Error for
+// an escape message and an *os400.Waiting if the job waits for a reply; in both cases the
+// Result holds the messages and output so far. Any other error is a failure of the
+// simulator.
 //
-// A command may leave something done when it fails, as on a real system: a
-// generic DLTJRNRCV what it deleted before.
+// As on a real system, a failed command may have partial effects: a generic DLTJRNRCV
+// does not restore the receivers it has already deleted.
 func (m *Machine) Run(ctx context.Context, job *os400.Job, text string) (Result, error) {
 	result, err := m.RunLater(ctx, job, text)
-	if forced := m.sys.Force(); forced != nil && err == nil {
-		err = forced
+	if forceErr := m.sys.Force(); forceErr != nil && err == nil {
+		err = forceErr
 	}
 	return result, err
 }
 
-// RunLater is Run for one of many commands: what DLTJRNRCV deletes is durable,
-// and its storage free, once [os400.System.Force] has returned nil. Of every
-// other command it is at once, and with it all that was deleted before.
-func (m *Machine) RunLater(ctx context.Context, job *os400.Job, text string) (Result, error) {
+// RunUnforced is like Run, for batches of commands: deletions by DLTJRNRCV are durable,
+// and their storage is freed, only after [os400.System.Force] succeeds. Any other command
+// is durable at once, and makes earlier deletions durable too.
+func (m *Machine) RunLater /*rename:RunLater:RunUnforced*/ (ctx context.Context, job *os400.Job, text string) (Result, error) {
 	var result Result
 	c := &call{machine: m, sys: m.sys, job: job, result: &result}
-	row, err := c.prepare(text)
+	cmd, err := c.parse(text)
 	if err != nil {
 		return result, err
 	}
-	err = c.permitted(row)
+	err = c.authorizeCommand(cmd)
 	if err == nil {
-		err = row.run(ctx, c)
+		err = cmd.run(ctx, c)
 	}
 	if err != nil {
 		var escaped *os400.Error
@@ -89,38 +93,189 @@ func (m *Machine) RunLater(ctx context.Context, job *os400.Job, text string) (Re
 		case errors.As(err, &escaped):
 			return result, escaped
 		default:
-			return result, fmt.Errorf("running %s: %w", row.name, err)
+			return result, fmt.Errorf("running %s: %w", cmd.name, err)
 		}
 	}
 	return result, nil
 }
 
-// prepare finds the command and reads its parameters. Whatever is wrong is
-// told in diagnostic messages, and CPF0006 ends it.
-func (c *call) prepare(text string) (*command, error) {
+// parse looks up the command and parses its parameters. Errors are sent as diagnostic
+// messages, followed by escape message CPF0006.
+func (c *call) parse(text string) (*command, error) {
 	given, err := cl.Parse(text)
 	if err != nil {
-		c.note(Diagnostic, "CPD0020", err)
+		c.send(Diagnostic, "CPD0020", err)
 		return nil, os400.Escape("CPF0006", os400.ID{}, "*N")
 	}
-	row, known := commandNamed(given.Name)
+	cmd, known := findCommand(given.Name)
 	if !known || !commandLibraries[given.Library] {
 		library := given.Library
 		if library == "" {
 			library = "*LIBL"
 		}
-		c.note(Diagnostic, "CPD0030", given.Name, library)
+		c.send(Diagnostic, "CPD0030", given.Name, library)
 		return nil, os400.Escape("CPF0006", os400.ID{}, given.Name)
 	}
-	args, faults := row.read(given)
-	for _, f := range faults {
+	args, errs := cmd.parseArgs(given)
+	for _, f := range errs {
 		if !f.silent {
-			c.note(Diagnostic, f.id, f.args...)
+			c.send(Diagnostic, f.id, f.args...)
 		}
 	}
-	if len(faults) > 0 {
-		return nil, os400.Escape("CPF0006", os400.ID{}, row.name)
+	if len(errs) > 0 {
+		return nil, os400.Escape("CPF0006", os400.ID{}, cmd.name)
 	}
 	c.args = args
-	return row, nil
+	return cmd, nil
+}
+
+// commandTable caches the result of allCommands.
+var commandTable struct {
+	once sync.Once
+	all  []command
+}
+
+// commands returns all commands, sorted by name.
+func commands() []command {
+	commandTable.once.Do(func() { commandTable.all = allCommands() })
+	return commandTable.all
+}
+
+func allCommands() []command {
+	all := slices.Concat(managerCommands(), mediaCommands(), transactionCommands(), queueCommands(), remoteCommands(),
+		journalCommands(), receiverCommands(), saveCommands(), messageCommands(), jobCommands(), systemCommands(),
+		profileCommands(), authorityCommands())
+	slices.SortFunc(all, func(a, b command) int { return strings.Compare(a.name, b.name) })
+	return all
+}
+
+// Commands returns the names of the supported CL commands, sorted.
+func Commands() []string {
+	var names []string
+	for _, c := range commands() {
+		names = append(names, c.name)
+	}
+	return names
+}
+
+func findCommand(name string) (*command, bool) {
+	all := commands()
+	at, found := slices.BinarySearchFunc(all, name, func(c command, name string) int { return strings.Compare(c.name, name) })
+	if !found {
+		return nil, false
+	}
+	return &all[at], true
+}
+
+// Parameters shared by many commands.
+var (
+	managerParam = parameter{keyword: "MQMNAME", kind: kindText, high: 48, specials: []string{"*DFT"}, defaultValue: "*DFT"}
+	// A batch job has no screen, so OUTPUT(*) prints too.
+	outputParam = parameter{keyword: "OUTPUT", kind: kindSpecial, specials: []string{"*", "*PRINT"}, defaultValue: "*"}
+	textParam   = parameter{keyword: "TEXT", kind: kindAny}
+)
+
+// required returns p as a required parameter.
+func required(p parameter) parameter {
+	p.required, p.defaultValue = true, ""
+	return p
+}
+
+// choice returns a parameter that takes one of values; the first is the default.
+func choice(keyword string, values ...string) parameter {
+	return parameter{keyword: keyword, kind: kindSpecial, specials: values, defaultValue: values[0]}
+}
+
+// ignoredParams returns parameters that accept any value and have no effect.
+func ignoredParams(keywords ...string) []parameter {
+	var all []parameter
+	for _, keyword := range keywords {
+		all = append(all, parameter{keyword: keyword, kind: kindAny})
+	}
+	return all
+}
+
+// MessageKind is the type of a JobMessage.
+type MessageKind string
+
+// The kinds of message a command sends, other than escape messages.
+const (
+	Completion MessageKind = "completion" // the command succeeded
+	Diagnostic MessageKind = "diagnostic" // explains a failure
+	Info       MessageKind = "info"       // additional information
+)
+
+// JobMessage is a message that a command sent to its job.
+type JobMessage struct {
+	ID   string // such as CPC2191
+	Text string
+	Kind MessageKind
+}
+
+// String formats the message as the PASE system utility does.
+func (n JobMessage) String() string { return n.ID + ": " + n.Text }
+
+// Result holds the messages, in order, and the printed output of a command, even if it
+// failed.
+type Result struct {
+	Messages []JobMessage
+	Output   string // newline-terminated lines from OUTPUT(*PRINT)
+}
+
+// String returns the messages followed by the output.
+func (r Result) String() string {
+	var b strings.Builder
+	for _, msg := range r.Messages {
+		b.WriteString(msg.String() + "\n")
+	}
+	b.WriteString(r.Output)
+	return b.String()
+}
+
+// escape returns an escape message of CL or MQ. [os400.Escape] returns those of the
+// operating system.
+func escape(id string, object os400.ID, args ...any) *os400.Error {
+	return &os400.Error{ID: id, Text: msgtable.Of(id).Fill(args...), Object: object}
+}
+
+// mqErrors maps queue manager errors to escape messages. The message data is the name of
+// the queue manager if namesManager is set, otherwise that of the object.
+var mqErrors = []struct {
+	err          error
+	id           string
+	namesManager bool
+}{
+	{qmgr.ErrNotRunning, "AMQ8146", true},
+	{qmgr.ErrRunning, "AMQ8010", true},
+	{qmgr.ErrExists, "AMQ8110", true},
+	{qmgr.ErrName, "AMQ7048", true},
+	{qmgr.ErrOpenUnits, "SIM0009", true},
+	{qmgr.ErrNotInDoubt, "SIM0010", false},
+	{engine.ErrStopped, "AMQ8146", true},
+	{engine.ErrNoObject, "AMQ8147", false},
+	{engine.ErrExists, "AMQ8150", false},
+	{engine.ErrName, "AMQ8147", false},
+	{engine.ErrDamaged, "AMQ8149", false},
+	{engine.ErrInUse, "AMQ8148", false},
+	{engine.ErrNotEmpty, "AMQ8143", false},
+	{engine.ErrNotQueue, "AMQ8147", false},
+}
+
+// mqEscape converts a queue manager error to an escape message. Escape messages and
+// unknown errors are returned unchanged.
+func mqEscape(err error, manager, name string) error {
+	if errors.As(err, new(*os400.Error)) {
+		return err
+	}
+	for _, row := range mqErrors {
+		if !errors.Is(err, row.err) {
+			continue
+		}
+		subject := name
+		if row.namesManager {
+			subject = manager
+		}
+		return escape(row.id, os400.ID{Name: subject}, subject)
+	}
+	return err
 }

@@ -10,9 +10,8 @@ import (
 	"github.com/mqhk/mqhk/core/format/cl"
 )
 
-// The table is read by people: a default that its own parameter would refuse,
-// or a keyword in two places, would make it say two things.
-func TestTableOfCommands(t *testing.T) {
+// Every default must be valid for its parameter, and keywords must be unique.
+func TestCommandDefinitions(t *testing.T) {
 	for _, c := range commands() {
 		if c.positional > len(c.params) {
 			t.Errorf("%s has %d positional parameters of %d", c.name, c.positional, len(c.params))
@@ -23,26 +22,26 @@ func TestTableOfCommands(t *testing.T) {
 				t.Errorf("%s has %s twice", c.name, p.keyword)
 			}
 			seen[p.keyword] = true
-			if p.required && p.fallback != "" {
+			if p.required && p.defaultValue != "" {
 				t.Errorf("%s: %s is required and has a default", c.name, p.keyword)
 			}
-			if p.fallback != "" && !p.accepts(cl.Value{Text: p.fallback}) {
-				t.Errorf("%s: %s does not take its default %s", c.name, p.keyword, p.fallback)
+			if p.defaultValue != "" && !p.accepts(cl.Value{Text: p.defaultValue}) {
+				t.Errorf("%s: %s does not take its default %s", c.name, p.keyword, p.defaultValue)
 			}
 			for _, word := range p.specials {
 				if word != strings.ToUpper(word) || word[0] != '*' {
-					t.Errorf("%s: %s: %q is no special value", c.name, p.keyword, word)
+					t.Errorf("%s: %s: invalid special value %q", c.name, p.keyword, word)
 				}
 			}
 		}
 	}
 }
 
-func TestReadArguments(t *testing.T) {
+func TestParseArgs(t *testing.T) {
 	for _, test := range []struct {
-		text   string
-		faults []string // ids, a silent one in brackets
-		args   map[string][]string
+		text string
+		errs []string // message IDs, silent ones in parentheses
+		args map[string][]string
 	}{
 		{"DLTJRNRCV LIBA/AMQA000001", nil, map[string][]string{"JRNRCV": {"LIBA/AMQA000001"}, "DLTOPT": {"*NONE"}}},
 		{"DLTJRNRCV JRNRCV(LIBA/AMQA0*) DLTOPT(*IGNINQMSG '*igntgtrcv')", nil,
@@ -72,20 +71,20 @@ func TestReadArguments(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", test.text, err)
 		}
-		row, known := commandNamed(given.Name)
+		cmd, known := findCommand(given.Name)
 		if !known {
 			t.Fatalf("%s is not known", given.Name)
 		}
-		args, faults := row.read(given)
+		args, errs := cmd.parseArgs(given)
 		var ids []string
-		for _, f := range faults {
+		for _, f := range errs {
 			if f.silent {
 				f.id = "(" + f.id + ")"
 			}
 			ids = append(ids, f.id)
 		}
-		if !slices.Equal(ids, test.faults) {
-			t.Errorf("%s: faults %v, not %v", test.text, ids, test.faults)
+		if !slices.Equal(ids, test.errs) {
+			t.Errorf("%s: errors = %v, want %v", test.text, ids, test.errs)
 		}
 		if test.args == nil {
 			continue
@@ -100,7 +99,7 @@ func TestReadArguments(t *testing.T) {
 	}
 }
 
-func TestObjectOfAnArgument(t *testing.T) {
+func TestObjectArgument(t *testing.T) {
 	for text, want := range map[string]string{
 		"WRKJRNA LIBA/AMQAJRN":         "LIBA/AMQAJRN",
 		"WRKJRNA AMQAJRN":              "QGPL/AMQAJRN",
@@ -112,10 +111,10 @@ func TestObjectOfAnArgument(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		row, _ := commandNamed(given.Name)
-		args, faults := row.read(given)
-		if got := args.object("JRN", general).String(); len(faults) > 0 || got != want {
-			t.Errorf("%s: %s %v, not %s", text, got, faults, want)
+		cmd, _ := findCommand(given.Name)
+		args, errs := cmd.parseArgs(given)
+		if got := args.object("JRN", defaultLib).String(); len(errs) > 0 || got != want {
+			t.Errorf("%s: got %s, %v, want %s", text, got, errs, want)
 		}
 	}
 }

@@ -2,40 +2,41 @@ package ibmi
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// objectTypes are the values of OBJTYPE that there are objects of.
+// objectTypes are the supported values of OBJTYPE.
 var objectTypes = []string{"*CMD", "*FILE", "*JRN", "*JRNRCV", "*LIB", "*MSGQ", "*USRPRF", "*USRSPC"}
 
 // authorityCommands grant, revoke, show and test authority to objects.
 func authorityCommands() []command {
-	name := parameter{keyword: "OBJ", kind: object, required: true}
-	names := parameter{keyword: "OBJ", kind: generic, specials: []string{"*ALL"}, required: true}
-	kind := parameter{keyword: "OBJTYPE", kind: special, specials: objectTypes, required: true}
-	users := parameter{keyword: "USER", kind: simple, specials: []string{everybody}, most: 50, required: true}
-	words := parameter{keyword: "AUT", kind: special, specials: os400.AuthorityWords(), most: 10, required: true}
-	tested := words
-	tested.required, tested.specials, tested.fallback = false, append([]string{"*NONE"}, words.specials[:3]...), "*NONE"
-	tested.specials = append(tested.specials, words.specials[4:]...)
+	name := parameter{keyword: "OBJ", kind: kindObject, required: true}
+	names := parameter{keyword: "OBJ", kind: kindGeneric, specials: []string{"*ALL"}, required: true}
+	kind := parameter{keyword: "OBJTYPE", kind: kindSpecial, specials: objectTypes, required: true}
+	users := parameter{keyword: "USER", kind: kindName, specials: []string{publicUser}, maxValues: 50, required: true}
+	authority := parameter{keyword: "AUT", kind: kindSpecial, specials: os400.AuthorityWords(), maxValues: 10, required: true}
+	tested := authority
+	tested.required, tested.specials, tested.defaultValue = false, append([]string{"*NONE"}, authority.specials[:3]...), "*NONE"
+	tested.specials = append(tested.specials, authority.specials[4:]...)
 	return []command{
-		{"GRTOBJAUT", 4, []parameter{names, kind, users, words}, grantAuthority},
-		{"RVKOBJAUT", 4, []parameter{names, kind, users, words}, revokeAuthority},
-		{"DSPOBJAUT", 2, []parameter{name, kind, output}, showAuthority},
+		{"GRTOBJAUT", 4, []parameter{names, kind, users, authority}, grantAuthority},
+		{"RVKOBJAUT", 4, []parameter{names, kind, users, authority}, revokeAuthority},
+		{"DSPOBJAUT", 2, []parameter{name, kind, outputParam}, showAuthority},
 		{"CHKOBJ", 2, []parameter{name, kind, tested}, checkObject},
 	}
 }
 
-// objects gives what OBJ and OBJTYPE name: libraries, profiles and commands in
-// their own libraries, whatever library is said. CPF9801: there is none.
+// objects returns the objects selected by OBJ and OBJTYPE, or CPF9801 if there are none.
+// The library qualifier is ignored for libraries, profiles and commands.
 func (c *call) objects() ([]os400.Object, error) {
 	kind := c.args.text("OBJTYPE")[1:]
-	id := c.args.object("OBJ", general)
+	id := c.args.object("OBJ", defaultLib)
 	if q := c.args.text("OBJ"); q == "*ALL" || kind != "JRNRCV" {
-		o := objectOf(kind, id)
-		return []os400.Object{o}, c.machine.there(o)
+		o := resolveObject(kind, id)
+		return []os400.Object{o}, c.machine.checkExists(o)
 	}
 	var found []os400.Object
 	for _, r := range c.sys.ReceiversIn(id.Library) {
@@ -49,110 +50,111 @@ func (c *call) objects() ([]os400.Object, error) {
 	return found, nil
 }
 
-// objectOf gives an object in the library that it is in.
-func objectOf(kind string, id os400.ID) os400.Object {
+// resolveObject returns the object with its actual library filled in.
+func resolveObject(kind string, id os400.ID) os400.Object {
 	switch kind {
 	case "LIB", "USRPRF":
 		id.Library = systemLib
 	case "CMD":
 		return commandObject(id.Name)
 	case "MSGQ":
-		if id.Library == general && id.Name == operator.Name {
-			id = operator // QSYS is on every job's library list
+		if id.Library == defaultLib && id.Name == operatorQueue.Name {
+			id = operatorQueue // QSYS is on every job's library list
 		}
 	}
 	return os400.Object{ID: id, Type: kind}
 }
 
 func grantAuthority(_ context.Context, c *call) error {
-	return c.eachGrant("CPC2201", c.sys.Grant)
+	return c.changeAuthority("CPC2201", c.sys.Grant)
 }
 
 func revokeAuthority(_ context.Context, c *call) error {
-	return c.eachGrant("CPC2202", c.sys.Revoke)
+	return c.changeAuthority("CPC2202", c.sys.Revoke)
 }
 
-// eachGrant does something with the authority of each user to each object.
-func (c *call) eachGrant(done string, do func(os400.Object, string, os400.Authority) error) error {
+// changeAuthority calls apply for every selected object and user, and sends completion
+// message msgID each time.
+func (c *call) changeAuthority(msgID string, apply func(os400.Object, string, os400.Authority) error) error {
 	objects, err := c.objects()
 	if err != nil {
 		return err
 	}
-	words, err := os400.ParseAuthority(c.args.texts("AUT")...)
+	authority, err := os400.ParseAuthority(c.args.texts("AUT")...)
 	if err != nil {
-		c.note(Diagnostic, "CPD0084", "AUT", strings.Join(c.args.texts("AUT"), " "), "*EXCLUDE alone")
+		c.send(Diagnostic, "CPD0084", "AUT", strings.Join(c.args.texts("AUT"), " "), "*EXCLUDE alone")
 		return escape("CPF0006", os400.ID{}, "*N")
 	}
 	users := c.args.texts("USER")
 	for _, user := range users {
-		if _, err := c.sys.Profile(user); err != nil && user != everybody {
+		if _, err := c.sys.Profile(user); err != nil && user != publicUser {
 			return err
 		}
 	}
 	for _, o := range objects {
-		if !c.mayGrant(o, words) {
+		if !c.canGrant(o, authority) {
 			return os400.Escape("CPF2207", o.ID, o.Type)
 		}
 		for _, user := range users {
-			if err := do(o, user, words); err != nil {
+			if err := apply(o, user, authority); err != nil {
 				return err
 			}
-			c.done(done, words, o, user)
+			c.complete(msgID, authority, o, user)
 		}
 	}
 	return nil
 }
 
-// mayGrant tells whether the user may pass authority on: with *OBJMGT, what it
-// has itself, but not *OBJMGT (IBM Documentation, GRTOBJAUT). Its owner may,
-// which here is who has all of it.
-func (c *call) mayGrant(o os400.Object, words os400.Authority) bool {
+// canGrant reports whether the user may grant authority to o. A user with *OBJMGT may
+// grant any authority they hold except *OBJMGT (IBM Documentation, GRTOBJAUT). The owner,
+// modelled as any user with *ALL, may grant everything.
+func (c *call) canGrant(o os400.Object, authority os400.Authority) bool {
 	a := c.machine.access(c.job.User, o)
-	return a.Has(os400.AutAll) || a.Has(os400.ObjMgt) && a.Has(words) && words&os400.ObjMgt == 0
+	return a.Has(os400.AutAll) || a.Has(os400.ObjMgt) && a.Has(authority) && authority&os400.ObjMgt == 0
 }
 
-// showAuthority prints who may do what with an object; who has no *OBJMGT sees
-// what it may do itself.
+// showAuthority implements DSPOBJAUT. A user without *OBJMGT sees only their own
+// authority.
 func showAuthority(_ context.Context, c *call) error {
-	o := objectOf(c.args.text("OBJTYPE")[1:], c.args.object("OBJ", general))
-	if err := c.find(o); err != nil {
+	o := resolveObject(c.args.text("OBJTYPE")[1:], c.args.object("OBJ", defaultLib))
+	if err := c.locate(o); err != nil {
 		return err
 	}
 	own := c.machine.access(c.job.User, o)
 	rows := [][]string{{"User", "Authority"}}
 	if !own.Has(os400.ObjMgt) {
 		rows = append(rows, []string{c.job.User, own.String()})
-		c.columns("Display Object Authority - "+o.String(), "authorities", rows)
+		c.printTable("Display Object Authority - "+o.String(), "authorities", rows)
 		return nil
 	}
 	for _, g := range c.machine.privileges(o) {
 		rows = append(rows, []string{g.User, g.Authority.String()})
 	}
-	c.columns("Display Object Authority - "+o.String(), "authorities", rows)
+	c.printTable("Display Object Authority - "+o.String(), "authorities", rows)
 	return nil
 }
 
-// find says why the user can't look at an object: its library is not there or
-// is closed to it, or the object is not there.
-func (c *call) find(o os400.Object) error {
+// locate returns an error if o or its library does not exist, or the user is not
+// authorized to the library.
+func (c *call) locate(o os400.Object) error {
 	if o.Type != "LIB" && o.Type != "CMD" && o.Type != "USRPRF" {
 		library := libraryObject(o.Library)
-		if err := c.machine.there(library); err != nil {
+		if err := c.machine.checkExists(library); err != nil {
 			return err
 		}
-		if !c.machine.reaches(c.job.User, o.Library) {
+		if !c.machine.canSearch(c.job.User, o.Library) {
 			return os400.Escape("CPF9820", os400.ID{Name: o.Library})
 		}
 	}
-	return c.machine.there(o)
+	return c.machine.checkExists(o)
 }
 
-// checkObject is CHKOBJ, the test of an authority that changes nothing: it
-// says nothing where all is well. CPF9801, CPF9810: it is not there; CPF9802,
-// CPF9820: the user lacks an authority.
+// checkObject implements CHKOBJ, which sends no message on success. It fails with CPF9801
+// or CPF9810 if the object does not exist, and with CPF9802 or CPF9820 if the user lacks
+// authority.
 func checkObject(_ context.Context, c *call) error {
-	o := objectOf(c.args.text("OBJTYPE")[1:], c.args.object("OBJ", general))
-	if err := c.find(o); err != nil {
+	o := resolveObject(c.args.text("OBJTYPE")[1:], c.args.object("OBJ", defaultLib))
+	if err := c.locate(o); err != nil {
 		return err
 	}
 	if c.args.has("AUT", "*NONE") {
@@ -165,5 +167,85 @@ func checkObject(_ context.Context, c *call) error {
 	if !c.machine.access(c.job.User, o).Has(wanted) {
 		return os400.Escape("CPF9802", o.ID, o.Type)
 	}
+	return nil
+}
+
+// profileCommands create, change and show user profiles. Only special authorities and the
+// group profile are modelled.
+func profileCommands() []command {
+	name := parameter{keyword: "USRPRF", kind: kindName, required: true}
+	special := func(first ...string) parameter {
+		return parameter{keyword: "SPCAUT", kind: kindSpecial, maxValues: 8, specials: append(first, os400.SpecialWords()...), defaultValue: first[0]}
+	}
+	group := func(first ...string) parameter {
+		return parameter{keyword: "GRPPRF", kind: kindName, specials: first, defaultValue: first[0]}
+	}
+	ignored := ignoredParams("PASSWORD", "STATUS", "USRCLS", "INLPGM", "INLMNU", "LMTCPB", "TEXT", "CCSID", "HOMEDIR", "JOBD", "MSGQ")
+	return []command{
+		{"CRTUSRPRF", 1, append([]parameter{name, special("*NONE"), group("*NONE")}, ignored...), createProfile},
+		{"CHGUSRPRF", 1, append([]parameter{name, special("*SAME", "*NONE"), group("*SAME", "*NONE")}, ignored...), changeProfile},
+		{"DSPUSRPRF", 2, []parameter{
+			{keyword: "USRPRF", kind: kindName, required: true, specials: []string{"*CURRENT"}}, choice("TYPE", "*BASIC"), outputParam,
+		}, showProfile},
+	}
+}
+
+func createProfile(_ context.Context, c *call) error {
+	p := c.updatedProfile(os400.Profile{Name: c.args.text("USRPRF")})
+	if err := c.sys.CreateProfile(p); err != nil {
+		return err
+	}
+	c.complete("CPC2204", p.Name)
+	return nil
+}
+
+func changeProfile(_ context.Context, c *call) error {
+	before, err := c.sys.Profile(c.args.text("USRPRF"))
+	if err != nil {
+		return err
+	}
+	p := c.updatedProfile(before)
+	if err := c.sys.ChangeProfile(p); err != nil {
+		return err
+	}
+	c.complete("CPC2205", p.Name)
+	return nil
+}
+
+// updatedProfile returns p with the command's parameters applied.
+func (c *call) updatedProfile(p os400.Profile) os400.Profile {
+	if authorities := c.args.texts("SPCAUT"); !slices.Contains(authorities, "*SAME") {
+		p.Special = slices.DeleteFunc(authorities, func(value string) bool { return value == "*NONE" })
+	}
+	switch group := c.args.text("GRPPRF"); group {
+	case "*SAME":
+	case "*NONE":
+		p.Group = ""
+	default:
+		p.Group = group
+	}
+	return p
+}
+
+// showProfile implements DSPUSRPRF. Showing another user's profile requires *READ
+// authority to it or *SECADM; otherwise it fails with CPF2217.
+func showProfile(_ context.Context, c *call) error {
+	name := c.args.text("USRPRF")
+	if name == "*CURRENT" {
+		name = c.job.User
+	}
+	p, err := c.sys.Profile(name)
+	if err != nil {
+		return err
+	}
+	object := os400.Object{ID: os400.ID{Library: systemLib, Name: name}, Type: "USRPRF"}
+	if name != c.job.User && !c.sys.Special(c.job.User, "*SECADM") && !c.machine.access(c.job.User, object).Has(os400.Read) {
+		return os400.Escape("CPF2217", os400.ID{Name: name})
+	}
+	c.print("Display User Profile - Basic",
+		field{"User profile", p.Name},
+		field{"Special authority", ifElse(len(p.Special) == 0, "*NONE", strings.Join(p.Special, " "))},
+		field{"Group profile", ifElse(p.Group == "", "*NONE", p.Group)},
+	)
 	return nil
 }

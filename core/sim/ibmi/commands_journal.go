@@ -3,54 +3,57 @@ package ibmi
 import (
 	"context"
 	"errors"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// general is where an object is that is named without a library: the library
-// that a new job has for its own objects. The system's are in QSYS.
+// Unqualified object names resolve to defaultLib, a new job's default library. System
+// objects are in systemLib.
 const (
-	general   = "QGPL"
-	systemLib = "QSYS"
+	defaultLib = "QGPL"
+	systemLib  = "QSYS"
 )
 
-// journalCommands work on journals (reference, IBM i 1.7, 3.3).
+// journalCommands work on journals.
 func journalCommands() []command {
-	journal := parameter{keyword: "JRN", kind: object, required: true}
-	first := parameter{keyword: "JRNRCV", kind: object, required: true}
-	// *ASSOC is ours: IBM i associates restored receivers by option 9 of WRKJRN,
-	// which is a screen, or by QSYS2.ASSOCIATE_JOURNAL_RECEIVER.
-	next := parameter{keyword: "JRNRCV", kind: object, specials: []string{"*SAME", "*GEN", "*ASSOC"}, fallback: "*SAME"}
-	queue := parameter{keyword: "MSGQ", kind: object, fallback: "QSYS/QSYSOPR"}
-	same := parameter{keyword: "MSGQ", kind: object, specials: []string{"*SAME"}, fallback: "*SAME"}
+	journal := parameter{keyword: "JRN", kind: kindObject, required: true}
+	first := parameter{keyword: "JRNRCV", kind: kindObject, required: true}
+	// *ASSOC is a simulator extension. IBM i associates restored receivers with the
+	// interactive option 9 of WRKJRN, or with QSYS2.ASSOCIATE_JOURNAL_RECEIVER.
+	next := parameter{keyword: "JRNRCV", kind: kindObject, specials: []string{"*SAME", "*GEN", "*ASSOC"}, defaultValue: "*SAME"}
+	queue := parameter{keyword: "MSGQ", kind: kindObject, defaultValue: "QSYS/QSYSOPR"}
+	same := parameter{keyword: "MSGQ", kind: kindObject, specials: []string{"*SAME"}, defaultValue: "*SAME"}
 	return []command{
 		{"CRTJRN", 2, append([]parameter{
 			journal, first, queue, choice("MNGRCV", "*SYSTEM", "*USER"), choice("DLTRCV", "*NO", "*YES"),
 			choice("RCVSIZOPT", "*SYSDFT", "*NONE", "*MAXOPT1", "*MAXOPT2", "*MAXOPT3"),
-		}, noEffect("TEXT", "ASP", "AUT")...), createJournal},
+		}, ignoredParams("TEXT", "ASP", "AUT")...), createJournal},
 		{"CHGJRN", 2, []parameter{
 			journal, next, choice("SEQOPT", "*CONT", "*RESET"), same,
-			choice("MNGRCV", "*SAME", "*SYSTEM", "*USER"), choice("DLTRCV", "*SAME", "*NO", "*YES"), ofText,
+			choice("MNGRCV", "*SAME", "*SYSTEM", "*USER"), choice("DLTRCV", "*SAME", "*NO", "*YES"), textParam,
 		}, changeJournal},
 		{"DLTJRN", 1, []parameter{journal}, deleteJournal},
-		{"WRKJRNA", 1, []parameter{journal, output, choice("DETAIL", "*CURATR", "*RCVDIR")}, showJournal},
+		{"WRKJRNA", 1, []parameter{journal, outputParam, choice("DETAIL", "*CURATR", "*RCVDIR")}, showJournal},
 	}
 }
 
-// createJournal attaches a receiver to the new journal: one that was never
-// attached, made before by CRTJRNRCV. [os400.System.CreateJournal] makes the
-// first receiver itself, so the empty one gives its place up to it.
+// createJournal implements CRTJRN, which attaches an unused receiver created by
+// CRTJRNRCV. [os400.System.CreateJournal] creates the first receiver itself, so the empty
+// one is removed first.
 func createJournal(_ context.Context, c *call) error {
-	first, err := c.sys.Receiver(c.args.object("JRNRCV", general))
+	first, err := c.sys.Receiver(c.args.object("JRNRCV", defaultLib))
 	if err != nil {
 		return err
 	}
 	spec := os400.JournalSpec{
-		ID: c.args.object("JRN", general), First: first.ID, Threshold: first.Threshold,
+		ID: c.args.object("JRN", defaultLib), First: first.ID, Threshold: first.Threshold,
 		UserManaged: c.args.has("MNGRCV", "*USER"), DeleteReceivers: c.args.has("DLTRCV", "*YES"),
 		SizeOption: sizeOptions[c.args.text("RCVSIZOPT")], MessageQueue: c.args.object("MSGQ", systemLib),
 	}
-	if err := c.checkNew(spec, first); err != nil {
+	if err := c.checkNewJournal(spec, first); err != nil {
 		return err
 	}
 	if err := c.sys.Remove(first.ID); err != nil {
@@ -59,12 +62,13 @@ func createJournal(_ context.Context, c *call) error {
 	if err := c.sys.CreateJournal(spec); err != nil {
 		return errors.Join(err, c.sys.CreateReceiver(first.ID, first.Threshold))
 	}
-	c.done("CPC7011", spec.ID)
-	return errors.Join(c.own("JRN", spec.ID), c.own("JRNRCV", first.ID))
+	c.complete("CPC7011", spec.ID)
+	return errors.Join(c.setOwner("JRN", spec.ID), c.setOwner("JRNRCV", first.ID))
 }
 
-// checkNew says why a journal can't be made with a receiver.
-func (c *call) checkNew(spec os400.JournalSpec, first os400.Receiver) error {
+// checkNewJournal returns an error if the journal cannot be created with first as its
+// receiver.
+func (c *call) checkNewJournal(spec os400.JournalSpec, first os400.Receiver) error {
 	if _, err := c.sys.Messages(spec.MessageQueue); err != nil {
 		return err
 	}
@@ -79,16 +83,311 @@ func (c *call) checkNew(spec os400.JournalSpec, first os400.Receiver) error {
 	}
 }
 
-// sizeOptions are the values of RCVSIZOPT; *SYSDFT bounds the sequence numbers
-// as *MAXOPT2 does (reference, IBM i 1.4).
+// sizeOptions maps the values of RCVSIZOPT. *SYSDFT has the same sequence number limit as
+// *MAXOPT2.
 var sizeOptions = map[string]string{"*SYSDFT": "MAXOPT2", "*NONE": "", "*MAXOPT1": "MAXOPT1", "*MAXOPT2": "MAXOPT2", "*MAXOPT3": "MAXOPT3"}
 
-// deleteJournal leaves the receivers, in no directory.
+// deleteJournal implements DLTJRN. The receivers remain, in no receiver directory.
 func deleteJournal(_ context.Context, c *call) error {
-	id := c.args.object("JRN", general)
+	id := c.args.object("JRN", defaultLib)
 	if err := c.sys.DeleteJournal(id); err != nil {
 		return err
 	}
-	c.done("CPC2191", id, "JRN")
+	c.complete("CPC2191", id, "JRN")
 	return c.sys.Forget(os400.Object{ID: id, Type: "JRN"})
+}
+
+// changeJournal implements CHGJRN.
+func changeJournal(ctx context.Context, c *call) error {
+	id := c.args.object("JRN", defaultLib)
+	change, err := c.journalChange(id)
+	if err != nil {
+		return err
+	}
+	if c.args.has("JRNRCV", "*ASSOC") {
+		if err := c.associate(id); err != nil || change == (os400.Change{}) {
+			return err
+		}
+	}
+	before, err := c.sys.Journal(id)
+	if err != nil {
+		return err
+	}
+	if err := c.sys.ChangeJournal(ctx, id, change); err != nil {
+		return err
+	}
+	after, err := c.sys.Journal(id)
+	if err != nil {
+		return err
+	}
+	changes := describeChanges(before, after)
+	if len(changes) == 0 {
+		c.complete("SIM0015", id)
+		return nil
+	}
+	c.complete("CPC7013", id, strings.Join(changes, ", "))
+	return nil
+}
+
+// journalChange returns the change that the CHGJRN parameters request.
+func (c *call) journalChange(id os400.ID) (os400.Change, error) {
+	change := os400.Change{Reset: c.args.has("SEQOPT", "*RESET")}
+	switch receiver := c.args.text("JRNRCV"); receiver {
+	case "*SAME", "*ASSOC":
+	case "*GEN":
+		change.Receiver = receiver
+	default:
+		to := c.args.object("JRNRCV", id.Library)
+		change.Receiver, change.Library = to.Name, to.Library
+	}
+	if managed := c.args.text("MNGRCV"); managed != "*SAME" {
+		byUser := managed == "*USER"
+		change.UserManaged = &byUser
+	}
+	if deletes := c.args.text("DLTRCV"); deletes != "*SAME" {
+		bySystem := deletes == "*YES"
+		change.DeleteReceivers = &bySystem
+	}
+	if c.args.has("MSGQ", "*SAME") {
+		return change, nil
+	}
+	queue := c.args.object("MSGQ", systemLib)
+	change.MessageQueue = &queue
+	_, err := c.sys.Messages(queue)
+	return change, err
+}
+
+// describeChanges lists the journal attributes that differ between before and after.
+func describeChanges(before, after os400.Journal) []string {
+	var all []string
+	if after.Attached != before.Attached {
+		all = append(all, "receiver "+after.Attached.String()+" is attached")
+	}
+	if after.UserManaged != before.UserManaged {
+		all = append(all, "MNGRCV("+ifElse(after.UserManaged, "*USER", "*SYSTEM")+")")
+	}
+	if after.DeleteReceivers != before.DeleteReceivers {
+		all = append(all, "DLTRCV("+ifElse(after.DeleteReceivers, "*YES", "*NO")+")")
+	}
+	if now := messageQueue(after); now != messageQueue(before) {
+		all = append(all, "MSGQ("+now.String()+")")
+	}
+	return all
+}
+
+// associate adds restored receivers to the journal's receiver chain.
+func (c *call) associate(journal os400.ID) error {
+	n, err := c.sys.Associate(journal)
+	if err != nil {
+		return err
+	}
+	c.complete("SIM0016", os400.Counted(n, "receiver"), journal)
+	return nil
+}
+
+// receiverCommands work on journal receivers.
+func receiverCommands() []command {
+	name := parameter{keyword: "JRNRCV", kind: kindObject, required: true}
+	genericName := parameter{keyword: "JRNRCV", kind: kindGeneric, required: true}
+	return []command{
+		{"CRTJRNRCV", 1, append([]parameter{
+			name, {keyword: "THRESHOLD", kind: kindNumber, low: 1, high: maxThreshold, specials: []string{"*NONE"}, defaultValue: "1500000"},
+		}, ignoredParams("TEXT", "ASP", "UNIT", "AUT")...), createReceiver},
+		{"DLTJRNRCV", 2, []parameter{
+			genericName,
+			{keyword: "DLTOPT", kind: kindSpecial, maxValues: 3, specials: []string{"*NONE", "*IGNINQMSG", "*IGNTGTRCV", "*IGNEXITPGM"}, defaultValue: "*NONE", silent: true},
+		}, deleteReceivers},
+		{"DSPJRNRCVA", 1, []parameter{name, outputParam}, showReceiver},
+	}
+}
+
+// createReceiver implements CRTJRNRCV. THRESHOLD(*NONE) is stored as 0.
+func createReceiver(_ context.Context, c *call) error {
+	id := c.args.object("JRNRCV", defaultLib)
+	if err := c.sys.CreateReceiver(id, c.args.number("THRESHOLD")); err != nil {
+		return err
+	}
+	c.complete("CPC7012", id)
+	return c.setOwner("JRNRCV", id)
+}
+
+// deleteReceivers implements DLTJRNRCV. A generic name deletes in directory order and
+// stops at the first failure: receivers must be deleted in the order they were detached,
+// so the rest would fail too.
+func deleteReceivers(ctx context.Context, c *call) error {
+	options := os400.DeleteOptions{
+		IgnoreInquiry: c.args.has("DLTOPT", "*IGNINQMSG"),
+		IgnoreTargets: c.args.has("DLTOPT", "*IGNTGTRCV"),
+		IgnoreExits:   c.args.has("DLTOPT", "*IGNEXITPGM"),
+	}
+	pattern := c.args.object("JRNRCV", defaultLib)
+	if !strings.HasSuffix(pattern.Name, "*") {
+		return c.deleteReceiver(ctx, pattern, options)
+	}
+	names := c.matchingReceivers(pattern)
+	if len(names) == 0 {
+		return os400.Escape("CPF9801", pattern, "JRNRCV")
+	}
+	for i, id := range names {
+		err := c.deleteReceiver(ctx, id, options)
+		var escaped *os400.Error
+		if errors.As(err, &escaped) {
+			c.sendDiagnostic(escaped)
+			return escape("CPF2117", pattern, os400.Counted(i, "object"), len(names)-i)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// deleteReceiver deletes one receiver without forcing the deletion to disk; see
+// [Machine.RunUnforced].
+func (c *call) deleteReceiver(ctx context.Context, id os400.ID, options os400.DeleteOptions) error {
+	if err := c.authorizeDelete(id, options); err != nil {
+		return err
+	}
+	if err := c.sys.DeleteReceiverLater(ctx, *c.job, id, options); err != nil {
+		return err
+	}
+	c.complete("CPC2191", id, "JRNRCV")
+	return nil
+}
+
+// matchingReceivers returns the receivers that match a generic name: in directory order
+// for each journal, then those in no directory.
+func (c *call) matchingReceivers(pattern os400.ID) []os400.ID {
+	var found []os400.ID
+	seen := map[os400.ID]bool{}
+	add := func(r os400.Receiver) {
+		if r.Library == pattern.Library && matchName(pattern.Name, r.Name) && !seen[r.ID] {
+			found, seen[r.ID] = append(found, r.ID), true
+		}
+	}
+	for _, journal := range c.sys.Journals("") {
+		for _, r := range c.sys.Receivers(journal.ID) {
+			add(r)
+		}
+	}
+	for _, r := range c.sys.ReceiversIn(pattern.Library) {
+		add(r)
+	}
+	return found
+}
+
+// remoteCommands add and remove the remote journals of a queue manager.
+func remoteCommands() []command {
+	database := parameter{keyword: "RMTJRNRDB", kind: kindName, required: true}
+	journal := parameter{keyword: "JRN", kind: kindName, specials: []string{"*DFT"}, defaultValue: "*DFT"}
+	return []command{
+		{"ADDMQMJRN", 2, []parameter{
+			required(managerParam), journal, database,
+			choice("RMTJRNSTS", "*ACTIVE", "*INACTIVE"),
+			choice("RMTJRNDLV", "*ASYNC", "*SYNC"),
+			{keyword: "RMTJRNTIMO", kind: kindNumber, low: 1, high: 3600, specials: []string{"*DFT"}, defaultValue: "*DFT"},
+		}, addRemote},
+		{"RMVMQMJRN", 2, []parameter{required(managerParam), journal, database}, removeRemote},
+		{"WRKMQMJRN", 1, []parameter{managerParam, outputParam}, listJournals},
+	}
+}
+
+// addRemote implements ADDMQMJRN. RMTJRNRDB is required because a queue manager library
+// holds only one local journal. The default name is the first unused AMQxJRN in the
+// library, as for another instance's journal.
+func addRemote(_ context.Context, c *call) error {
+	manager, err := c.manager()
+	if err != nil {
+		return err
+	}
+	remote := os400.ID{Library: manager.Library(), Name: c.args.text("JRN")}
+	if remote.Name == "*DFT" {
+		remote.Name = c.unusedJournalName(manager.Library())
+	}
+	r := os400.Remote{
+		ID: remote, Database: c.args.text("RMTJRNRDB"), Active: c.args.has("RMTJRNSTS", "*ACTIVE"), Sync: c.args.has("RMTJRNDLV", "*SYNC"),
+	}
+	if err := c.sys.AddRemote(manager.Journal(), r); err != nil {
+		return err
+	}
+	c.complete("SIM0003", remote, r.Database)
+	return nil
+}
+
+// unusedJournalName returns the first name AMQxJRN not used in library, or AMQZJRN if all
+// are used.
+func (c *call) unusedJournalName(library string) string {
+	taken := map[string]bool{}
+	for _, j := range c.sys.Journals(library) {
+		taken[j.Name] = true
+		for _, r := range j.Remotes {
+			taken[r.Name] = true
+		}
+	}
+	letter := 'A'
+	for letter < 'Z' && taken["AMQ"+string(letter)+"JRN"] {
+		letter++
+	}
+	return "AMQ" + string(letter) + "JRN"
+}
+
+// removeRemote implements RMVMQMJRN. JRN(*DFT) matches any remote journal on the
+// database.
+func removeRemote(_ context.Context, c *call) error {
+	manager, err := c.manager()
+	if err != nil {
+		return err
+	}
+	journal, err := c.sys.Journal(manager.Journal())
+	if err != nil {
+		return err
+	}
+	name, database := c.args.text("JRN"), c.args.text("RMTJRNRDB")
+	at := slices.IndexFunc(journal.Remotes, func(r os400.Remote) bool {
+		return r.Database == database && (name == "*DFT" || name == r.Name)
+	})
+	if at < 0 {
+		return escape("SIM0005", os400.ID{Name: name}, manager.Name(), name, database)
+	}
+	remote := journal.Remotes[at].ID
+	if err := c.sys.RemoveRemote(journal.ID, remote); err != nil {
+		return err
+	}
+	c.complete("SIM0004", remote, database)
+	return nil
+}
+
+// listJournals implements WRKMQMJRN: the local journal, then its remote journals.
+func listJournals(_ context.Context, c *call) error {
+	manager, err := c.manager()
+	if err != nil {
+		return err
+	}
+	journal, err := c.sys.Journal(manager.Journal())
+	if err != nil {
+		return err
+	}
+	rows := [][]string{{"Journal", "Library", "Type", "Database", "Status", "Delivery", "Entries behind"}}
+	rows = append(rows, []string{journal.Name, journal.Library, "*LOCAL"})
+	for _, r := range journal.Remotes {
+		rows = append(rows, []string{
+			r.Name, r.Library, "*REMOTE", r.Database, "*" + remoteState(r), deliveryMode(r), strconv.FormatUint(r.Behind, 10),
+		})
+	}
+	c.printTable("Work with Queue Manager Journals", "journals", rows)
+	return nil
+}
+
+func remoteState(r os400.Remote) string {
+	if r.Active {
+		return "ACTIVE"
+	}
+	return "INACTIVE"
+}
+
+func deliveryMode(r os400.Remote) string {
+	if r.Sync {
+		return "*SYNC"
+	}
+	return "*ASYNC"
 }

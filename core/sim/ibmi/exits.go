@@ -10,11 +10,11 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// ExitPrograms gives the programs that can be registered for the exit point
-// QIBM_QJO_DLT_JRNRCV, by LIBRARY/NAME:
+// ExitPrograms returns the programs that can be registered for exit point
+// QIBM_QJO_DLT_JRNRCV, keyed by LIBRARY/NAME:
 //
-//	QGPL/VETO           says no to every deletion
-//	MQJRNMNT/JRNMAINT   says yes to receivers that jrnmaint would delete
+//	QGPL/VETO           rejects every deletion
+//	MQJRNMNT/JRNMAINT   allows the deletions that jrnmaint would make
 func ExitPrograms() map[string]os400.ExitProgram {
 	return map[string]os400.ExitProgram{
 		"QGPL/VETO":         func(*os400.System, os400.Receiver) (bool, error) { return false, nil },
@@ -22,14 +22,13 @@ func ExitPrograms() map[string]os400.ExitProgram {
 	}
 }
 
-// journalMaintenance is the logic of the published jrnmaint as an exit program
-// (reference, IBM i 3.6, 4.2): scanning from the newest receiver, the first
-// that was attached before the entry of AMQJRNINF is the oldest to keep. What
-// lies before that one may go. As there, names are not used, 13 characters are
-// compared and a tie keeps one more.
+// journalMaintenance implements the published jrnmaint logic as an exit program. It keeps
+// the newest receiver attached before the time in AMQJRNINF and all later ones. Like the
+// original, it ignores receiver names, compares 13-character timestamps, and keeps one
+// more receiver on a tie.
 //
-// Receivers of journals that are not a queue manager's are none of its
-// business: they may go. A space that is missing or holds no time keeps all.
+// Receivers of non-MQ journals may always be deleted. If AMQJRNINF is missing or invalid,
+// none may.
 func journalMaintenance(s *os400.System, r os400.Receiver) (bool, error) {
 	if !strings.HasPrefix(r.Journal.Name, "AMQ") {
 		return true, nil
@@ -39,18 +38,18 @@ func journalMaintenance(s *os400.System, r os400.Receiver) (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("reading user space %s: %w", space, err)
 	}
-	mark, err := compareForm(fromEBCDIC(content))
+	cutoff, err := parseCutoff(fromEBCDIC(content))
 	if err != nil {
 		return false, fmt.Errorf("user space %s: %w", space, err)
 	}
-	return mayGo(s.Receivers(r.Journal), r.ID, mark), nil
+	return isDeletable(s.Receivers(r.Journal), r.ID, cutoff), nil
 }
 
-// mayGo tells whether a receiver lies before the oldest one to keep, for a mark
-// in the form that is compared.
-func mayGo(receivers []os400.Receiver, id os400.ID, mark string) bool {
+// isDeletable reports whether receiver id precedes the oldest one to keep. The cutoff has
+// the form CYYMMDDHHMMSS.
+func isDeletable(receivers []os400.Receiver, id os400.ID, cutoff string) bool {
 	for oldest := len(receivers) - 1; oldest >= 0; oldest-- {
-		if attachForm(receivers[oldest].Attach) >= mark {
+		if formatAttachTime(receivers[oldest].Attach) >= cutoff {
 			continue
 		}
 		for _, older := range receivers[:oldest] {
@@ -63,17 +62,17 @@ func mayGo(receivers []os400.Receiver, id os400.ID, mark string) bool {
 	return false
 }
 
-// compareForm makes the 13 characters that jrnmaint compares, CYYMMDDHHMMSS,
-// of the 37 of AMQJRNINF: C is 0 when the year begins with 1, else 1, and the
-// milliseconds are cut off (reference, IBM i 2.3).
-func compareForm(space string) (string, error) {
-	const length, stamp = 37, 20
+// parseCutoff converts the 37 characters of AMQJRNINF to the CYYMMDDHHMMSS timestamp that
+// jrnmaint compares. C is 0 if the year begins with 1, otherwise 1; milliseconds are
+// dropped.
+func parseCutoff(space string) (string, error) {
+	const length, timeOffset = 37, 20
 	if len(space) < length {
-		return "", fmt.Errorf("it holds %d characters instead of %d", len(space), length)
+		return "", fmt.Errorf("content has %d characters, want %d", len(space), length)
 	}
-	digits := space[stamp:length]
+	digits := space[timeOffset:length]
 	if strings.Trim(digits, "0123456789") != "" {
-		return "", fmt.Errorf("%q is no time of an entry", digits)
+		return "", fmt.Errorf("invalid entry timestamp %q", digits)
 	}
 	century := "1"
 	if digits[0] == '1' {
@@ -82,8 +81,8 @@ func compareForm(space string) (string, error) {
 	return century + digits[2:14], nil
 }
 
-// attachForm gives an attach time as the journal API does: CYYMMDDHHMMSS.
-func attachForm(attach time.Time) string {
+// formatAttachTime formats an attach time as the journal API does: CYYMMDDHHMMSS.
+func formatAttachTime(attach time.Time) string {
 	if attach.IsZero() {
 		return strings.Repeat("0", 13)
 	}
@@ -94,7 +93,7 @@ func attachForm(attach time.Time) string {
 	return century + attach.Format("060102150405")
 }
 
-// fromEBCDIC decodes CCSID 37, the job's in which the queue manager writes.
+// fromEBCDIC decodes CCSID 37, the CCSID of the queue manager's job.
 func fromEBCDIC(content []byte) string {
 	text, err := charmap.CodePage037.NewDecoder().Bytes(content)
 	if err != nil {

@@ -11,9 +11,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Whatever is typed, nothing panics, and what is refused is refused with an
-// escape message. The system is one that can't be written: a command that would
-// change something fails there.
+// FuzzCL checks that no input panics, that a successful command produces a message or
+// output, and that escape messages are complete. The disk is read-only, so commands that
+// write fail.
 func FuzzCL(f *testing.F) {
 	for _, seed := range []string{
 		"DLTJRNRCV JRNRCV(QMTEST/AMQA*) DLTOPT(*IGNINQMSG)", "WRKJRNA JRN(QMTEST/AMQAJRN) DETAIL(*RCVDIR)", "CHGJRN QMTEST/AMQAJRN *GEN",
@@ -24,17 +24,17 @@ func FuzzCL(f *testing.F) {
 	} {
 		f.Add(seed)
 	}
-	s := newStation(f)
-	s.manager("TEST")
+	s := newFixture(f)
+	s.startManager("TEST")
 	s.must(s.m.Suspend(s.ctx))
 	s.disk = fsys.ReadOnly(s.disk)
 	s.reopen()
 	f.Fuzz(func(t *testing.T, text string) {
 		job := *s.job
 		result, err := s.m.Run(s.ctx, &job, text)
-		silent := strings.Contains(strings.ToUpper(text), "CHKOBJ") // it says nothing where all is well
+		silent := strings.Contains(strings.ToUpper(text), "CHKOBJ") // CHKOBJ sends no message on success
 		if err == nil && len(result.Messages) == 0 && result.Output == "" && !silent {
-			t.Errorf("%q left nothing", text)
+			t.Errorf("%q produced no message or output", text)
 		}
 		var escaped *os400.Error
 		if errors.As(err, &escaped) && (escaped.ID == "" || escaped.Text == "") {
@@ -43,8 +43,8 @@ func FuzzCL(f *testing.F) {
 	})
 }
 
-// Whatever is asked, nothing panics, and what is no display is not answered.
-func FuzzAsk(f *testing.F) {
+// FuzzQuery checks that no query panics and that only displays are accepted.
+func FuzzQuery(f *testing.F) {
 	for _, seed := range [][2]string{
 		{"MQSC", "DISPLAY QLOCAL(*) WHERE(CURDEPTH GT 0)"}, {"MQSC", "DIS QMSTATUS LOG"}, {"MQSC", "DISPLAY CONN(''')"},
 		{"SQL", "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_ID='AMQ7460'"}, {"SQL", "ASP_INFO"}, {"USRSPC", "QMTEST/AMQJRNINF"}, {"USRSPC", "/"},
@@ -52,8 +52,8 @@ func FuzzAsk(f *testing.F) {
 	} {
 		f.Add(seed[0], seed[1])
 	}
-	s := newStation(f)
-	s.manager("TEST")
+	s := newFixture(f)
+	s.startManager("TEST")
 	f.Fuzz(func(t *testing.T, language, text string) {
 		q := mq.Query{Language: mq.Language(language), QueueManager: "TEST", Text: text}
 		_, err := s.m.Query(s.ctx, q)

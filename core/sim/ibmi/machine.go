@@ -12,20 +12,19 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 )
 
-// Machine is one IBM i system with its queue managers. Its methods may be
-// called from any goroutine.
+// Machine is an IBM i system with its queue managers. It is safe for concurrent use.
 type Machine struct {
 	sys *os400.System
 
 	mu       sync.Mutex
 	managers []*qmgr.Manager // in the order of mqs.ini
-	// Taken tells whether a name is that of a queue manager elsewhere; nil:
-	// none is. Set it before the machine is used.
-	Taken func(name string) bool
+	// NameInUse, if not nil, reports whether a queue manager on another system has the
+	// name. Set it before using the Machine.
+	Taken/*rename:Taken:NameInUse*/ func(name string) bool
 }
 
-// Open gives a system with the queue managers of its mqs.ini. It only reads:
-// those that ran go on when [Machine.Resume] says so.
+// Open opens the queue managers listed in the system's mqs.ini. It writes nothing;
+// suspended queue managers stay suspended until [Machine.Resume].
 func Open(sys *os400.System) (*Machine, error) {
 	m := &Machine{sys: sys}
 	names, err := qmgr.List(sys)
@@ -42,17 +41,17 @@ func Open(sys *os400.System) (*Machine, error) {
 	return m, nil
 }
 
-// System gives the operating system.
+// System returns the operating system.
 func (m *Machine) System() *os400.System { return m.sys }
 
-// Managers gives the queue managers in the order in which they were created.
+// Managers returns the queue managers in order of creation.
 func (m *Machine) Managers() []*qmgr.Manager {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.Clone(m.managers)
 }
 
-// Manager gives the queue manager of a name. AMQ8118 when there is none.
+// Manager returns the named queue manager, or AMQ8118 if it does not exist.
 func (m *Machine) Manager(name string) (*qmgr.Manager, error) {
 	for _, manager := range m.Managers() {
 		if manager.Name() == name {
@@ -62,20 +61,20 @@ func (m *Machine) Manager(name string) (*qmgr.Manager, error) {
 	return nil, escape("AMQ8118", os400.ID{Name: name}, name, "")
 }
 
-// Default gives the queue manager that was made with DFTQMGR(*YES). AMQ8118
-// when none was, also where there is only one: it has to be named.
+// Default returns the queue manager created with DFTQMGR(*YES). If there is none it fails
+// with AMQ8118, even if the system has only one queue manager.
 func (m *Machine) Default() (*qmgr.Manager, error) {
 	name, err := qmgr.Default(m.sys)
 	if err != nil {
 		return nil, fmt.Errorf("finding the default queue manager: %w", err)
 	}
 	if name == "" {
-		return nil, escape("AMQ8118", os400.ID{Name: "*DFT"}, "*DFT", ": none was created with DFTQMGR(*YES). Say which with MQMNAME")
+		return nil, escape("AMQ8118", os400.ID{Name: "*DFT"}, "*DFT", ": none was created with DFTQMGR(*YES). Specify MQMNAME")
 	}
 	return m.Manager(name)
 }
 
-// Create makes a queue manager (CRTMQM). It is left ended.
+// Create creates a queue manager (CRTMQM) without starting it.
 func (m *Machine) Create(ctx context.Context, spec qmgr.Spec) (*qmgr.Manager, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -90,25 +89,24 @@ func (m *Machine) Create(ctx context.Context, spec qmgr.Spec) (*qmgr.Manager, er
 	return manager, nil
 }
 
-// Resume goes on with the queue managers that were suspended.
+// Resume resumes all suspended queue managers.
 func (m *Machine) Resume(ctx context.Context) error {
-	return m.each("resuming", (*qmgr.Manager).Suspended, func(manager *qmgr.Manager) error { return manager.Resume(ctx) })
+	return m.forEach("resuming", (*qmgr.Manager).Suspended, func(manager *qmgr.Manager) error { return manager.Resume(ctx) })
 }
 
-// Suspend stops the running queue managers as they are, for the time between
-// two uses of the simulator. The Machine is then only good for questions.
+// Suspend suspends the running queue managers between two runs of the simulator. Until
+// Resume, the Machine serves only queries.
 func (m *Machine) Suspend(ctx context.Context) error {
-	return m.each("suspending", inMemory, func(manager *qmgr.Manager) error { return manager.Suspend(ctx) })
+	return m.forEach("suspending", isInMemory, func(manager *qmgr.Manager) error { return manager.Suspend(ctx) })
 }
 
-// Tick has the system and its running queue managers do what is due at its
-// present time. What a queue manager meets there, such as a full ASP, it tells
-// on its message queues: that is no error of the tick.
+// Tick runs the periodic work that is due on the system and its running queue managers.
+// Conditions such as a full ASP are reported on message queues, not as errors.
 func (m *Machine) Tick(ctx context.Context) error {
 	if err := m.sys.Tick(ctx); err != nil {
-		return fmt.Errorf("what is due on system %s: %w", m.sys.Settings().Name, err)
+		return fmt.Errorf("running periodic work on system %s: %w", m.sys.Settings().Name, err)
 	}
-	return m.each("what is due in", inMemory, func(manager *qmgr.Manager) error {
+	return m.forEach("running periodic work of", isInMemory, func(manager *qmgr.Manager) error {
 		err := manager.Tick(ctx)
 		if errors.As(err, new(*os400.Error)) || errors.Is(err, engine.ErrStopped) {
 			return nil
@@ -117,24 +115,23 @@ func (m *Machine) Tick(ctx context.Context) error {
 	})
 }
 
-// each does something with some of the queue managers, with the others too
-// when it fails for one.
-func (m *Machine) each(what string, which func(*qmgr.Manager) bool, do func(*qmgr.Manager) error) error {
-	var all error
+// forEach calls fn for every queue manager that matches, and joins the errors.
+func (m *Machine) forEach(op string, match func(*qmgr.Manager) bool, fn func(*qmgr.Manager) error) error {
+	var errs error
 	for _, manager := range m.Managers() {
-		if !which(manager) {
+		if !match(manager) {
 			continue
 		}
-		if err := do(manager); err != nil {
-			all = errors.Join(all, fmt.Errorf("%s queue manager %s: %w", what, manager.Name(), err))
+		if err := fn(manager); err != nil {
+			errs = errors.Join(errs, fmt.Errorf("%s queue manager %s: %w", op, manager.Name(), err))
 		}
 	}
-	return all
+	return errs
 }
 
-// running tells whether a queue manager runs, as one sees it: also one that is
-// suspended.
-func running(manager *qmgr.Manager) bool { return manager.Status().State == string(qmgr.Running) }
+// isRunning reports whether a queue manager is shown as running, which includes suspended
+// ones.
+func isRunning(manager *qmgr.Manager) bool { return manager.Status().State == string(qmgr.Running) }
 
-// inMemory tells whether it really does.
-func inMemory(manager *qmgr.Manager) bool { return running(manager) && !manager.Suspended() }
+// isInMemory reports whether a queue manager is running and not suspended.
+func isInMemory(manager *qmgr.Manager) bool { return isRunning(manager) && !manager.Suspended() }

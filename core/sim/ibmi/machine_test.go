@@ -10,18 +10,18 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 )
 
-// A suspended machine can be looked at, and goes on where it was: with the
-// unit of work that was open. One that was not suspended has crashed.
+// Resume restores the open unit of work. A queue manager that is reopened without having
+// been suspended has crashed.
 func TestSuspendAndResume(t *testing.T) {
-	s := newStation(t)
-	m := s.manager("TEST")
+	s := newFixture(t)
+	m := s.startManager("TEST")
 	s.must(m.DefineQueue(s.ctx, "DEEP", nil))
 	unit, err := m.Begin("order.exe")
 	s.must(err)
 	_, err = unit.Put(s.ctx, "DEEP", engine.Message{Persistent: true, Body: []byte("order")})
 	s.must(err)
 	s.must(s.m.Suspend(s.ctx))
-	s.must(s.m.Suspend(s.ctx)) // one that is suspended stays it
+	s.must(s.m.Suspend(s.ctx)) // idempotent
 	s.reopen()
 	s.must(s.m.Tick(s.ctx))
 	if _, err := s.m.Run(s.ctx, s.job, "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL)"); !isEscape(err, "AMQ8146") {
@@ -35,13 +35,13 @@ func TestSuspendAndResume(t *testing.T) {
 	s.must(err)
 	s.must(unit.Commit(s.ctx))
 	if _, err := m.Get(s.ctx, "DEEP"); err != nil {
-		t.Errorf("getting what was committed: %v", err)
+		t.Errorf("getting the committed message: %v", err)
 	}
 	s.reopen()
 	m, err = s.m.Manager("TEST")
 	s.must(err)
 	if got := m.Status().State; got != string(qmgr.Crashed) {
-		t.Errorf("a queue manager that nobody suspended is %s", got)
+		t.Errorf("state after reopening without Suspend = %s", got)
 	}
 }
 
@@ -51,26 +51,26 @@ func isEscape(err error, id string) bool {
 }
 
 func TestManagerNames(t *testing.T) {
-	s := newStation(t)
-	s.manager("TEST")
+	s := newFixture(t)
+	s.startManager("TEST")
 	if _, err := s.m.Manager("OTHER"); !isEscape(err, "AMQ8118") {
-		t.Errorf("a queue manager that is not there: %v", err)
+		t.Errorf("unknown queue manager: %v", err)
 	}
 	if _, err := s.m.Create(s.ctx, qmgr.Spec{Name: "TEST"}); !isEscape(err, "AMQ8110") {
-		t.Errorf("a queue manager that is there: %v", err)
+		t.Errorf("duplicate queue manager: %v", err)
 	}
 	if _, err := s.m.Create(s.ctx, qmgr.Spec{Name: "a b"}); !isEscape(err, "AMQ7048") {
-		t.Errorf("a name that is none: %v", err)
+		t.Errorf("invalid name: %v", err)
 	}
 	if all := s.m.Managers(); len(all) != 1 {
 		t.Errorf("%d queue managers", len(all))
 	}
 }
 
-// A full ASP is no error of the tick; with room again everything goes on.
+// A full ASP does not make Tick fail, and puts succeed once space is available.
 func TestTickWithFullASP(t *testing.T) {
-	s := newStation(t)
-	m := s.manager("TEST")
+	s := newFixture(t)
+	m := s.startManager("TEST")
 	s.must(m.DefineQueue(s.ctx, "DEEP", nil))
 	s.must(s.m.System().SetCapacity(s.m.System().Storage().Used + 64<<10))
 	full := false
@@ -87,6 +87,6 @@ func TestTickWithFullASP(t *testing.T) {
 	s.must(s.m.System().SetCapacity(0))
 	s.tick(time.Hour)
 	if _, err := m.Put(s.ctx, "DEEP", engine.Message{Persistent: true, Body: []byte("order")}); err != nil {
-		t.Errorf("putting with room again: %v", err)
+		t.Errorf("put after freeing space: %v", err)
 	}
 }

@@ -4,7 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
+	"time"
 	"unicode/utf8"
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
@@ -13,34 +16,34 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 )
 
-// attribute is one attribute of what a DISPLAY shows; an empty value is
-// printed as NAME( ).
+// attribute is an attribute shown by a DISPLAY command. An empty value is printed as
+// NAME( ).
 type attribute[T any] struct {
 	name  string
 	value func(T) string
 }
 
-// display is one DISPLAY command.
+// display defines an MQSC DISPLAY command.
 type display struct {
-	attributes []string
-	identity   int                 // how many of them are always shown
-	named      bool                // it takes the name of an object
-	types      []string            // values of TYPE
-	groups     map[string][]string // keywords that stand for several attributes
-	headline   string              // of each object
-	missing    string              // when nothing fits
-	// show gives the values of all attributes, object by object.
+	attributes  []string
+	alwaysShown int                 // number of leading attributes that are always shown
+	takesName   bool                // the command takes an object name
+	types       []string            // values of TYPE
+	groups      map[string][]string // keywords that stand for several attributes
+	headline    string              // printed before each object
+	notFound    string              // printed when no object matches
+	// show returns the values of all attributes for each matching object.
 	show func(manager *qmgr.Manager, name string) [][]string
 }
 
-// displayOf makes the attributes of a display and what it shows.
-func displayOf[T any](d display, all func(*qmgr.Manager, string) []T, attributes ...attribute[T]) display {
+// newDisplay completes d with the given attributes of the objects that list returns.
+func newDisplay[T any](d display, list func(*qmgr.Manager, string) []T, attributes ...attribute[T]) display {
 	for _, a := range attributes {
 		d.attributes = append(d.attributes, a.name)
 	}
 	d.show = func(manager *qmgr.Manager, name string) [][]string {
 		var objects [][]string
-		for _, object := range all(manager, name) {
+		for _, object := range list(manager, name) {
 			values := make([]string, len(attributes))
 			for i, a := range attributes {
 				values[i] = a.value(object)
@@ -52,22 +55,21 @@ func displayOf[T any](d display, all func(*qmgr.Manager, string) []T, attributes
 	return d
 }
 
-// errSyntax says that the queue manager can't read a command: AMQ8405I.
+// errSyntax is reported as AMQ8405I.
 var errSyntax = errors.New("syntax error")
 
-// askMQSC answers a DISPLAY in the layout of runmqsc. A command that it can't
-// read is answered with AMQ8405I, as runmqsc does; a queue manager that does
-// not run is *mq.QueryError with AMQ8146E, and a user who may not ask with
-// AMQ8135E.
-func (m viewer) askMQSC(q mq.Query) ([]byte, error) {
-	manager, err := m.Manager(q.QueueManager)
+// queryMQSC runs a DISPLAY command and formats the response as runmqsc does, with
+// AMQ8405I for a syntax error. It returns *mq.QueryError with AMQ8146E if the queue
+// manager is not running, and with AMQ8135E if the user is not authorized.
+func (v userView) queryMQSC(q mq.Query) ([]byte, error) {
+	manager, err := v.Manager(q.QueueManager)
 	if err != nil {
 		return nil, err
 	}
-	if !m.mayAdminister(m.user) {
+	if !v.isMQAdmin(v.user) {
 		return nil, &mq.QueryError{Query: q, Body: []byte("AMQ8135E: " + msgtable.Of("AMQ8135").Text + "\n")}
 	}
-	if !running(manager) {
+	if !isRunning(manager) {
 		t := msgtable.Of("AMQ8146")
 		return nil, &mq.QueryError{Query: q, Body: []byte("AMQ8146E: " + t.Fill(manager.Name()) + "\n")}
 	}
@@ -76,20 +78,19 @@ func (m viewer) askMQSC(q mq.Query) ([]byte, error) {
 		return nil, fmt.Errorf("reading MQSC: %w", err)
 	}
 	echo := "     1 : " + command.String() + "\n"
-	shown, err := perform(command, manager)
-	if err != nil { // what runmqsc prints is an answer too
+	shown, err := runDisplay(command, manager)
+	if err != nil { // runmqsc reports syntax errors in its normal output
 		shown = "AMQ8405I: Syntax error detected at or near end of command segment below:-\n" + command.String() + "\n"
 	}
 	return []byte(echo + shown), nil
 }
 
-// perform shows what a DISPLAY asks for.
-func perform(command mqsc.Command, manager *qmgr.Manager) (string, error) {
-	d, known := displayNamed(command.Object())
-	if !known || d.named == (command.Name() == "") {
+func runDisplay(command mqsc.Command, manager *qmgr.Manager) (string, error) {
+	d, known := findDisplay(command.Object())
+	if !known || d.takesName == (command.Name() == "") {
 		return "", errSyntax
 	}
-	wanted, err := d.wanted(command)
+	selected, err := d.selectAttributes(command)
 	if err != nil {
 		return "", err
 	}
@@ -103,18 +104,18 @@ func perform(command mqsc.Command, manager *qmgr.Manager) (string, error) {
 			continue
 		}
 		b.WriteString(d.headline + "\n")
-		b.WriteString(d.layout(values, wanted))
+		b.WriteString(d.layout(values, selected))
 	}
 	if b.Len() == 0 {
-		return strings.ReplaceAll(d.missing, "&1", command.Name()) + "\n", nil
+		return strings.ReplaceAll(d.notFound, "&1", command.Name()) + "\n", nil
 	}
 	return b.String(), nil
 }
 
-// wanted reads which attributes are asked for; without any, or with ALL, all.
-func (d display) wanted(command mqsc.Command) ([]bool, error) {
-	wanted := make([]bool, len(d.attributes))
-	asked := false
+// selectAttributes reports which attributes the command requests. The default is ALL.
+func (d display) selectAttributes(command mqsc.Command) ([]bool, error) {
+	selected := make([]bool, len(d.attributes))
+	explicit := false
 	for _, param := range command.Params[1:] {
 		switch names, isGroup := d.groups[param.Keyword]; {
 		case param.Keyword == "WHERE":
@@ -129,29 +130,28 @@ func (d display) wanted(command mqsc.Command) ([]bool, error) {
 			fallthrough
 		case isGroup:
 			for _, name := range names {
-				wanted[slices.Index(d.attributes, name)] = true
+				selected[slices.Index(d.attributes, name)] = true
 			}
-			asked = true
+			explicit = true
 		case slices.Contains(d.attributes, param.Keyword):
-			wanted[slices.Index(d.attributes, param.Keyword)] = true
-			asked = true
+			selected[slices.Index(d.attributes, param.Keyword)] = true
+			explicit = true
 		default:
 			return nil, errSyntax
 		}
 	}
-	for i := range wanted {
-		wanted[i] = wanted[i] || !asked || i < d.identity
+	for i := range selected {
+		selected[i] = selected[i] || !explicit || i < d.alwaysShown
 	}
-	return wanted, nil
+	return selected, nil
 }
 
-// columnWidth is how wide the first column of runmqsc is, behind the three
-// blanks of each line (reference, IBM i 7.5).
+// columnWidth is the width of runmqsc's first column, after the three-space indent.
 const columnWidth = 40
 
-// layout prints attributes in two columns. One that is too wide for the first
-// has its line to itself.
-func (d display) layout(values []string, wanted []bool) string {
+// layout formats attributes in two columns. An attribute too wide for the first column
+// gets its own line.
+func (d display) layout(values []string, selected []bool) string {
 	var b strings.Builder
 	left := ""
 	flush := func() {
@@ -161,10 +161,10 @@ func (d display) layout(values []string, wanted []bool) string {
 		}
 	}
 	for i, name := range d.attributes {
-		if !wanted[i] {
+		if !selected[i] {
 			continue
 		}
-		text := name + "(" + either(values[i] == "", " ", values[i]) + ")"
+		text := name + "(" + ifElse(values[i] == "", " ", values[i]) + ")"
 		gap := columnWidth - utf8.RuneCountInString(left)
 		if left != "" && gap > 0 {
 			left += strings.Repeat(" ", gap) + text
@@ -177,3 +177,177 @@ func (d display) layout(values []string, wanted []bool) string {
 	flush()
 	return b.String()
 }
+
+// filter parses WHERE(attribute operator value). Without WHERE, every object matches.
+func (d display) filter(command mqsc.Command) (func(values []string) bool, error) {
+	where, given := command.Get("WHERE")
+	if !given {
+		return func([]string) bool { return true }, nil
+	}
+	filter := mqsc.ParseFilter(where)
+	if filter == nil || !slices.Contains(d.attributes, filter.Attribute) {
+		return nil, errSyntax
+	}
+	at := slices.Index(d.attributes, filter.Attribute)
+	return func(values []string) bool { return filter.Match(values[at]) }, nil
+}
+
+// displays holds the supported DISPLAY commands by object type and synonym.
+var displays = sync.OnceValue(func() map[string]display {
+	status, manager, depth, local, connection := displayStatus(), displayManager(), displayQueueStatus(), displayLocal(), displayConnection()
+	return map[string]display{
+		"QMSTATUS": status,
+		"QMGR":     manager,
+		"QSTATUS":  depth, "QS": depth,
+		"QUEUE": local, "Q": local, "QLOCAL": local, "QL": local,
+		"CONN": connection,
+	}
+})
+
+func findDisplay(object string) (display, bool) {
+	d, known := displays()[object]
+	return d, known
+}
+
+// MQSC date and time layouts.
+const (
+	mqscDate = "2006-01-02"
+	mqscTime = "15.04.05"
+)
+
+// formatMQSCTime formats t, or returns "" for the zero time.
+func formatMQSCTime(t time.Time, layout string) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.Format(layout)
+}
+
+// displayStatus defines DISPLAY QMSTATUS. It shows the receivers of the last published
+// recovery points, or asterisks for a receiver that is not on the system.
+func displayStatus() display {
+	type row struct {
+		qmgr.Status
+		connections int
+	}
+	return newDisplay(
+		display{
+			alwaysShown: 2, headline: "AMQ8705I: Display Queue Manager Status Details.",
+			groups: map[string][]string{"LOG": {"CURRLOG", "LOGPATH", "MEDIALOG", "RECLOG"}},
+		},
+		func(m *qmgr.Manager, _ string) []row { return []row{{m.Status(), len(m.Transactions())}} },
+		attribute[row]{"QMNAME", func(r row) string { return r.Name }},
+		attribute[row]{"STATUS", func(r row) string { return r.State }},
+		attribute[row]{"CONNS", func(r row) string { return strconv.Itoa(r.connections) }},
+		attribute[row]{"CURRLOG", func(r row) string { return r.CurrLog }},
+		attribute[row]{"LOGPATH", func(r row) string { return r.LogPath }},
+		attribute[row]{"MEDIALOG", func(r row) string { return r.MediaLog }},
+		attribute[row]{"RECLOG", func(r row) string { return r.RecLog }},
+		attribute[row]{"STARTDA", func(r row) string { return formatMQSCTime(r.Started, mqscDate) }},
+		attribute[row]{"STARTTI", func(r row) string { return formatMQSCTime(r.Started, mqscTime) }},
+	)
+}
+
+// displayManager defines DISPLAY QMGR for the attributes that are simulated.
+func displayManager() display {
+	constant := func(text string) func(*qmgr.Manager) string { return func(*qmgr.Manager) string { return text } }
+	return newDisplay(
+		display{alwaysShown: 1, headline: "AMQ8408I: Display Queue Manager details."},
+		func(m *qmgr.Manager, _ string) []*qmgr.Manager { return []*qmgr.Manager{m} },
+		attribute[*qmgr.Manager]{"QMNAME", (*qmgr.Manager).Name},
+		attribute[*qmgr.Manager]{"PLATFORM", constant("OS400")},
+		attribute[*qmgr.Manager]{"CMDLEVEL", constant("930")},
+		attribute[*qmgr.Manager]{"VERSION", constant("09030000")},
+		attribute[*qmgr.Manager]{"CCSID", constant("37")},
+		attribute[*qmgr.Manager]{"DESCR", constant("")},
+		attribute[*qmgr.Manager]{"SYNCPT", constant("")},
+	)
+}
+
+// matchingQueues returns the local queues that match a name, which may be generic.
+func matchingQueues(m *qmgr.Manager, name string) []qmgr.Queue {
+	var found []qmgr.Queue
+	for _, q := range m.Queues() {
+		if matchName(name, q.Name) {
+			found = append(found, q)
+		}
+	}
+	return found
+}
+
+// displayQueueStatus defines DISPLAY QSTATUS TYPE(QUEUE). MEDIALOG is the receiver of the
+// queue's last media image.
+func displayQueueStatus() display {
+	type row = qmgr.Queue
+	return newDisplay(
+		display{
+			alwaysShown: 2, takesName: true, types: []string{"QUEUE"},
+			headline: "AMQ8450I: Display queue status details.", notFound: "AMQ8147I: IBM MQ object &1 not found.",
+		},
+		matchingQueues,
+		attribute[row]{"QUEUE", func(q row) string { return q.Name }},
+		attribute[row]{"TYPE", func(row) string { return "QUEUE" }},
+		attribute[row]{"CURDEPTH", func(q row) string { return strconv.Itoa(q.Depth) }},
+		attribute[row]{"MEDIALOG", func(q row) string { return q.MediaReceiver }},
+		attribute[row]{"UNCOM", func(q row) string { return ifElse(q.Uncommitted > 0, "YES", "NO") }},
+	)
+}
+
+// displayLocal defines DISPLAY QLOCAL and DISPLAY QUEUE; all queues are local. Unset
+// attributes show their defaults.
+func displayLocal() display {
+	type row = qmgr.Queue
+	stored := func(name, defaultValue string) attribute[row] {
+		return attribute[row]{name, func(q row) string {
+			if value, set := q.Attributes[name]; set {
+				return value
+			}
+			return defaultValue
+		}}
+	}
+	return newDisplay(
+		display{
+			alwaysShown: 2, takesName: true, types: []string{"QLOCAL", "ALL"},
+			headline: "AMQ8409I: Display Queue details.", notFound: "AMQ8147I: IBM MQ object &1 not found.",
+		},
+		matchingQueues,
+		attribute[row]{"QUEUE", func(q row) string { return q.Name }},
+		attribute[row]{"TYPE", func(row) string { return "QLOCAL" }},
+		attribute[row]{"CURDEPTH", func(q row) string { return strconv.Itoa(q.Depth) }},
+		stored("DEFPSIST", "NO"), stored("DESCR", ""), stored("GET", "ENABLED"), stored("MAXDEPTH", "5000"),
+		stored("MAXMSGL", "4194304"), stored("PUT", "ENABLED"), stored("USAGE", "NORMAL"),
+	)
+}
+
+// displayConnection defines DISPLAY CONN, with one connection per open unit of work.
+// UOWLOG is blank until the unit has a journal entry.
+func displayConnection() display {
+	type row = qmgr.Transaction
+	return newDisplay(
+		display{
+			alwaysShown: 2, takesName: true, types: []string{"CONN", "*"},
+			headline: "AMQ8276I: Display Connection details.", notFound: "AMQ8461I: Connection identifier &1 not found.",
+		},
+		func(m *qmgr.Manager, name string) []row {
+			var found []row
+			for _, t := range m.Transactions() {
+				if matchName(name, connectionID(t)) {
+					found = append(found, t)
+				}
+			}
+			return found
+		},
+		attribute[row]{"CONN", connectionID},
+		attribute[row]{"TYPE", func(row) string { return "CONN" }},
+		attribute[row]{"APPLTAG", func(t row) string { return t.Application }},
+		attribute[row]{"UOWLOG", func(t row) string { return t.Receiver }},
+		attribute[row]{"UOWLOGDA", func(t row) string { return formatMQSCTime(t.Started, mqscDate) }},
+		attribute[row]{"UOWLOGTI", func(t row) string { return formatMQSCTime(t.Started, mqscTime) }},
+		attribute[row]{"UOWSTATE", func(t row) string { return t.State }},
+		attribute[row]{"UOWSTDA", func(t row) string { return formatMQSCTime(t.Started, mqscDate) }},
+		attribute[row]{"UOWSTTI", func(t row) string { return formatMQSCTime(t.Started, mqscTime) }},
+	)
+}
+
+// connectionID returns the connection identifier of a unit of work.
+func connectionID(t qmgr.Transaction) string { return fmt.Sprintf("%016X", t.Number) }

@@ -10,17 +10,17 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// What runmqsc prints is read back by the reader that reads real answers.
+// The output is checked with the parser used for real runmqsc responses.
 func TestDisplays(t *testing.T) {
-	s := newStation(t)
-	m := s.manager("TEST")
+	s := newFixture(t)
+	m := s.startManager("TEST")
 	s.must(m.DefineQueue(s.ctx, "A", map[string]string{"DESCR": "orders (of the day)"}))
 	s.must(m.DefineQueue(s.ctx, "A.VERY.LONG.NAME.OF.A.QUEUE.THAT.TAKES.A.LINE", nil))
 	for _, test := range []struct {
-		question string
-		objects  int               // that are shown
-		first    map[string]string // attributes of the first
-		missing  string            // an attribute that it has not
+		query   string
+		objects int               // number of objects shown
+		first   map[string]string // attributes of the first object
+		missing string            // an attribute that must not be shown
 	}{
 		{"DISPLAY QMSTATUS", 1, map[string]string{"QMNAME": "TEST", "STATUS": "RUNNING", "CURRLOG": "AMQA000000", "LOGPATH": "", "STARTDA": "2026-05-28", "STARTTI": "02.00.00"}, ""},
 		{"DISPLAY QMSTATUS ALL", 1, map[string]string{"RECLOG": "AMQA000000", "MEDIALOG": "AMQA000000"}, ""},
@@ -37,71 +37,69 @@ func TestDisplays(t *testing.T) {
 		{"DISPLAY QLOCAL('a')", 0, nil, ""},
 		{"DISPLAY CONN(*) ALL", 0, nil, ""},
 	} {
-		answer, err := mqsc.ParseResponse([]byte(s.ask(mq.MQSC, "TEST", test.question)))
+		resp, err := mqsc.ParseResponse([]byte(s.mustQuery(mq.MQSC, "TEST", test.query)))
 		if err != nil {
-			t.Fatalf("%s: %v", test.question, err)
+			t.Fatalf("%s: %v", test.query, err)
 		}
-		if len(answer.Objects) != test.objects || answer.SyntaxError() {
-			t.Errorf("%s: %+v", test.question, answer)
+		if len(resp.Objects) != test.objects || resp.SyntaxError() {
+			t.Errorf("%s: %+v", test.query, resp)
 			continue
 		}
 		if test.objects == 0 {
-			if len(answer.Messages) != 1 {
-				t.Errorf("%s: messages %+v", test.question, answer.Messages)
+			if len(resp.Messages) != 1 {
+				t.Errorf("%s: messages %+v", test.query, resp.Messages)
 			}
 			continue
 		}
 		for name, want := range test.first {
-			if got, shown := answer.Objects[0].Get(name); got != want || !shown {
-				t.Errorf("%s: %s(%s), not %s", test.question, name, got, want)
+			if got, shown := resp.Objects[0].Get(name); got != want || !shown {
+				t.Errorf("%s: got %s(%s), want %s", test.query, name, got, want)
 			}
 		}
-		if _, shown := answer.Objects[0].Get(test.missing); shown {
-			t.Errorf("%s shows %s", test.question, test.missing)
+		if _, shown := resp.Objects[0].Get(test.missing); shown {
+			t.Errorf("%s shows %s", test.query, test.missing)
 		}
 	}
 }
 
-func TestUnreadableDisplays(t *testing.T) {
-	s := newStation(t)
-	s.manager("TEST")
-	for _, question := range []string{
+func TestDisplaySyntaxErrors(t *testing.T) {
+	s := newFixture(t)
+	s.startManager("TEST")
+	for _, query := range []string{
 		"DISPLAY QMSTATUS(X)", "DISPLAY QLOCAL", "DISPLAY QMSTATUS COLOUR", "DISPLAY QLOCAL(A) CURDEPTH(3)", "DISPLAY QSTATUS(A) TYPE(HANDLE)",
 		"DISPLAY QLOCAL(A) WHERE(CURDEPTH GT)", "DISPLAY QLOCAL(A) WHERE(COLOUR EQ RED)", "DISPLAY QLOCAL(A) WHERE(CURDEPTH IS 3)",
 		"DISPLAY CHSTATUS(*)",
 	} {
-		body := s.ask(mq.MQSC, "TEST", question)
-		answer, err := mqsc.ParseResponse([]byte(body))
-		if err != nil || !answer.SyntaxError() || !strings.Contains(body, "AMQ8405I: ") {
-			t.Errorf("%s: %v\n%s", question, err, body)
+		body := s.mustQuery(mq.MQSC, "TEST", query)
+		resp, err := mqsc.ParseResponse([]byte(body))
+		if err != nil || !resp.SyntaxError() || !strings.Contains(body, "AMQ8405I: ") {
+			t.Errorf("%s: %v\n%s", query, err, body)
 		}
 	}
 }
 
-// Whatever the values are, the reader of real answers gets them back; quotes and
-// brackets apart, which runmqsc prints so that nobody can tell.
-func TestLayoutIsReadBack(t *testing.T) {
+// Values with quotes or parentheses are excluded because runmqsc prints them ambiguously.
+func TestLayoutRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		values := rapid.SliceOfN(rapid.StringMatching(`([A-Za-z0-9*.,/-]([A-Za-z0-9 *.,/-]{0,44}[A-Za-z0-9*.,/-])?)?`), 1, 8).Draw(t, "values")
 		d := display{headline: "AMQ8409I: Display Queue details."}
-		wanted := make([]bool, len(values))
+		selected := make([]bool, len(values))
 		for i := range values {
 			d.attributes = append(d.attributes, "ATTR"+string(rune('A'+i)))
-			wanted[i] = true
+			selected[i] = true
 		}
-		answer, err := mqsc.ParseResponse([]byte(d.headline + "\n" + d.layout(values, wanted)))
-		if err != nil || len(answer.Objects) != 1 {
-			t.Fatalf("%q: %+v, %v", values, answer, err)
+		resp, err := mqsc.ParseResponse([]byte(d.headline + "\n" + d.layout(values, selected)))
+		if err != nil || len(resp.Objects) != 1 {
+			t.Fatalf("%q: %+v, %v", values, resp, err)
 		}
 		for i, value := range values {
-			if got, shown := answer.Objects[0].Get(d.attributes[i]); got != value || !shown {
-				t.Errorf("%s is %q, not %q", d.attributes[i], got, value)
+			if got, shown := resp.Objects[0].Get(d.attributes[i]); got != value || !shown {
+				t.Errorf("%s = %q, want %q", d.attributes[i], got, value)
 			}
 		}
 	})
 }
 
-// The layout is that of the reference, IBM i 7.5.
 func TestTwoColumns(t *testing.T) {
 	d := display{attributes: []string{"QMNAME", "STATUS", "CURRLOG", "LOGPATH", "DESCR", "MEDIALOG"}}
 	wide := strings.Repeat("x", 40)
@@ -111,6 +109,6 @@ func TestTwoColumns(t *testing.T) {
 		"   DESCR(" + wide + ")\n" +
 		"   MEDIALOG(AMQA000043)\n"
 	if got != want {
-		t.Errorf("got\n%s\nnot\n%s", got, want)
+		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }

@@ -17,87 +17,87 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 )
 
-// hosted asks a machine as the agent does: what the host answers is empty.
-type hosted struct{ *Machine }
+// agentQuerier queries a Machine, and returns empty responses for the queries that the
+// agent serves itself.
+type agentQuerier struct{ *Machine }
 
-func (h hosted) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+func (h agentQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language.ServedByAgent() {
 		return mq.Response{}, nil
 	}
 	return h.Machine.Query(ctx, q)
 }
 
-// target is how the agent knows a queue manager of the test.
-func target(m *qmgr.Manager) mq.Target {
+func targetFor(m *qmgr.Manager) mq.Target {
 	return mq.Target{Name: m.Name(), Platform: mq.IBMi, Library: m.Library()}
 }
 
-// What package observe reads from a machine is what the machine has: marks,
-// receivers and their order. Nothing is open on a healthy system.
+// The observed recovery points and receivers match the machine's, and a healthy system
+// has no findings.
 func TestReadJournal(t *testing.T) {
-	s := newStation(t)
+	s := newFixture(t)
 	s.clock.step = 1500 * time.Millisecond
-	m := s.manager("TEST")
-	other := s.manager("OTHER")
+	m := s.startManager("TEST")
+	other := s.startManager("OTHER")
 	for _, manager := range []*qmgr.Manager{m, other} {
 		s.must(manager.DefineQueue(s.ctx, "DEEP", nil))
 	}
 	s.fill(m, "DEEP", 4)
 	s.fill(other, "DEEP", 1)
-	s.cl("CHGJRN JRN(QMTEST/AMQAJRN) JRNRCV(*GEN)")
-	s.cl("RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(TEST) DSPJRNDTA(*YES)")
+	s.mustRun("CHGJRN JRN(QMTEST/AMQAJRN) JRNRCV(*GEN)")
+	s.mustRun("RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(TEST) DSPJRNDTA(*YES)")
 	s.fill(m, "DEEP", 2)
-	s.compare(m)
+	s.checkObserved(m)
 	s.must(s.m.Suspend(s.ctx))
-	s.compare(m)
+	s.checkObserved(m)
 	s.reopen()
 	suspended, err := s.m.Manager("TEST")
 	s.must(err)
-	s.compare(suspended)
+	s.checkObserved(suspended)
 	s.must(s.m.Resume(s.ctx))
 	s.fill(suspended, "DEEP", 1)
-	s.compare(suspended)
+	s.checkObserved(suspended)
 }
 
-// compare reads the journal of a queue manager and holds it against the truth.
-func (s *station) compare(m *qmgr.Manager) {
+// checkObserved reads the journal of m through queries and compares it with the actual
+// state.
+func (s *fixture) checkObserved(m *qmgr.Manager) {
 	s.t.Helper()
-	facts, err := ibmi.ReadJournal(s.ctx, hosted{s.m}, target(m))
+	state, err := ibmi.ReadJournal(s.ctx, agentQuerier{s.m}, targetFor(m))
 	s.must(err)
-	for _, f := range facts.Inventory.Findings {
+	for _, f := range state.Inventory.Findings {
 		s.t.Errorf("%s: finding %s: %s", m.Name(), f.Code, f.Text)
 	}
 	var listed []string
-	for _, r := range facts.Receivers {
+	for _, r := range state.Receivers {
 		listed = append(listed, r.ID.Name+" "+r.Status)
 	}
-	var there []string
+	var actual []string
 	for _, r := range s.m.System().Receivers(m.Journal()) {
-		there = append(there, r.Name+" "+string(r.Status))
+		actual = append(actual, r.Name+" "+string(r.Status))
 	}
-	if !slices.Equal(listed, there) || len(facts.Breaks) > 0 {
-		s.t.Errorf("%s: receivers %v, breaks %v, not %v", m.Name(), listed, facts.Breaks, there)
+	if !slices.Equal(listed, actual) || len(state.Breaks) > 0 {
+		s.t.Errorf("%s: got receivers %v, breaks %v, want %v", m.Name(), listed, state.Breaks, actual)
 	}
 	points := m.Points()
 	want := map[recovery.RangeKind]string{recovery.Restart: points.Startup.Receiver, recovery.Media: points.Media.Receiver}
 	for kind, receiver := range want {
-		if !slices.ContainsFunc(facts.Inventory.Required, func(n recovery.RequiredRange) bool { return n.Kind == kind && n.Name == receiver }) {
-			s.t.Errorf("%s: no need of kind %s names %s: %+v", m.Name(), kind, receiver, facts.Inventory.Required)
+		if !slices.ContainsFunc(state.Inventory.Required, func(n recovery.RequiredRange) bool { return n.Kind == kind && n.Name == receiver }) {
+			s.t.Errorf("%s: no required range of kind %s starts at %s: %+v", m.Name(), kind, receiver, state.Inventory.Required)
 		}
 	}
 }
 
-// What goes wrong on the system is seen through its answers.
-func TestReadTrouble(t *testing.T) {
-	s := newStation(t)
+func TestReadJournalProblems(t *testing.T) {
+	s := newFixture(t)
 	s.clock.step = 1500 * time.Millisecond
-	m := s.manager("TEST")
+	m := s.startManager("TEST")
 	s.must(m.DefineQueue(s.ctx, "DEEP", nil))
-	s.cl("ADDMQMJRN TEST RMTJRNRDB(PAY2) RMTJRNSTS(*INACTIVE)")
+	s.mustRun("ADDMQMJRN TEST RMTJRNRDB(PAY2) RMTJRNSTS(*INACTIVE)")
 	s.fill(m, "DEEP", 1)
-	facts, err := ibmi.ReadJournal(s.ctx, hosted{s.m}, target(m))
+	state, err := ibmi.ReadJournal(s.ctx, agentQuerier{s.m}, targetFor(m))
 	s.must(err)
-	for _, segment := range facts.Inventory.Segments {
+	for _, segment := range state.Inventory.Segments {
 		if !strings.Contains(segment.Pin, "PAY2 is inactive") {
 			t.Errorf("%s is pinned by %q", segment.ID, segment.Pin)
 		}
@@ -108,23 +108,23 @@ func TestReadTrouble(t *testing.T) {
 		_, err := m.Put(s.ctx, "DEEP", engine.Message{Persistent: true, Body: make([]byte, 6000)})
 		s.must(err)
 	}
-	facts, err = ibmi.ReadJournal(s.ctx, hosted{s.m}, target(m))
+	state, err = ibmi.ReadJournal(s.ctx, agentQuerier{s.m}, targetFor(m))
 	s.must(err)
-	if len(facts.Inventory.Findings) != 1 || facts.Inventory.Findings[0].Code != finding.NameClash {
-		t.Errorf("findings with a name that is taken: %+v", facts.Inventory.Findings)
+	if len(state.Inventory.Findings) != 1 || state.Inventory.Findings[0].Code != finding.NameClash {
+		t.Errorf("findings after a name clash: %+v", state.Inventory.Findings)
 	}
 	s.must(m.Crash(s.ctx))
-	facts, err = ibmi.ReadJournal(s.ctx, hosted{s.m}, target(m))
+	state, err = ibmi.ReadJournal(s.ctx, agentQuerier{s.m}, targetFor(m))
 	s.must(err)
-	if !slices.ContainsFunc(facts.Inventory.Findings, func(f finding.Finding) bool { return f.Code == finding.QueueManagerNotRunning }) {
-		t.Errorf("findings after a crash: %+v", facts.Inventory.Findings)
+	if !slices.ContainsFunc(state.Inventory.Findings, func(f finding.Finding) bool { return f.Code == finding.QueueManagerNotRunning }) {
+		t.Errorf("findings after a crash: %+v", state.Inventory.Findings)
 	}
 }
 
-// An open unit of work and a queue without a newer image show what they pin.
+// Open units of work and old media images are reported as pins.
 func TestReadPins(t *testing.T) {
-	s := newStation(t)
-	m := s.manager("TEST")
+	s := newFixture(t)
+	m := s.startManager("TEST")
 	s.must(m.DefineQueue(s.ctx, "DEEP", nil))
 	unit, err := m.Begin("order.exe")
 	s.must(err)
@@ -133,7 +133,7 @@ func TestReadPins(t *testing.T) {
 	first := s.receivers(m)[0].Name
 	s.fill(m, "DEEP", 3)
 	var restart, media []string
-	for _, pin := range observe.ReadPins(s.ctx, s.m, target(m)) {
+	for _, pin := range observe.ReadPins(s.ctx, s.m, targetFor(m)) {
 		switch pin.Kind {
 		case recovery.Restart:
 			restart = append(restart, pin.Segment+" "+pin.Description)
@@ -142,7 +142,7 @@ func TestReadPins(t *testing.T) {
 		}
 	}
 	if len(restart) != 1 || !strings.HasPrefix(restart[0], first+" ") || !strings.Contains(restart[0], "order.exe") {
-		t.Errorf("pins of the startup point: %q, not %s", restart, first)
+		t.Errorf("restart pins = %q, want %s", restart, first)
 	}
 	for _, q := range m.Queues() {
 		if !slices.ContainsFunc(media, func(pin string) bool {
@@ -152,20 +152,20 @@ func TestReadPins(t *testing.T) {
 		}
 	}
 	s.must(unit.Commit(s.ctx))
-	if pins := observe.ReadPins(s.ctx, s.m, target(m)); slices.ContainsFunc(pins, func(p observe.Pin) bool { return p.Kind == recovery.Restart }) {
+	if pins := observe.ReadPins(s.ctx, s.m, targetFor(m)); slices.ContainsFunc(pins, func(p observe.Pin) bool { return p.Kind == recovery.Restart }) {
 		t.Errorf("pins after the commit: %+v", pins)
 	}
 }
 
-// jrnmaint, registered as an exit program, makes DLTRCV(*YES) safe: what a
-// restart or a rebuild needs stays (reference, IBM i 3.6).
+// With jrnmaint as the exit program, receivers needed for restart or media recovery
+// cannot be deleted, which makes DLTRCV(*YES) safe.
 func TestMaintenanceExit(t *testing.T) {
-	s := newStation(t)
-	m := s.manager("TEST")
+	s := newFixture(t)
+	m := s.startManager("TEST")
 	s.must(m.DefineQueue(s.ctx, "DEEP", nil))
 	s.fill(m, "DEEP", 5)
-	s.cl("CHGJRN JRN(QMTEST/AMQAJRN) JRNRCV(*GEN)")
-	s.cl("RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(TEST) DSPJRNDTA(*YES)")
+	s.mustRun("CHGJRN JRN(QMTEST/AMQAJRN) JRNRCV(*GEN)")
+	s.mustRun("RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(TEST) DSPJRNDTA(*YES)")
 	s.fill(m, "DEEP", 1)
 	needed := m.Points().Media.Receiver
 	before := s.receivers(m)
@@ -173,7 +173,7 @@ func TestMaintenanceExit(t *testing.T) {
 	if cut < 2 {
 		t.Fatalf("%s is receiver %d: nothing to delete", needed, cut)
 	}
-	s.cl("ADDEXITPGM QIBM_QJO_DLT_JRNRCV DRCV0100 *LOW MQJRNMNT/JRNMAINT")
+	s.mustRun("ADDEXITPGM QIBM_QJO_DLT_JRNRCV DRCV0100 *LOW MQJRNMNT/JRNMAINT")
 	for i, r := range before[:len(before)-1] {
 		_, err := s.m.Run(s.ctx, s.job, "DLTJRNRCV "+r.ID.String()+" DLTOPT(*IGNINQMSG)")
 		if (err == nil) != (i < cut) {
@@ -187,5 +187,5 @@ func TestMaintenanceExit(t *testing.T) {
 	_, err := m.Start(s.ctx)
 	s.must(err)
 	s.tick(time.Minute)
-	s.compare(m)
+	s.checkObserved(m)
 }

@@ -9,91 +9,89 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// kind says what the values of a parameter are.
-type kind uint8
+// paramKind is the type of a parameter's values.
+type paramKind uint8
 
 const (
-	special   kind = iota // one of the special values, and nothing else
-	simple                // a name without a library
-	object                // a name, with its library or without
-	generic               // likewise, or the beginning of names: AMQA00*
-	character             // text, in quotes or not: names of queues and queue managers
-	number                // a whole number from low to high
-	key                   // of a message: X'0000002A' or a number
-	anything              // what changes nothing here
+	kindSpecial    paramKind = iota // special values only
+	kindName                        // an unqualified name
+	kindObject                      // a name, optionally qualified with a library
+	kindGeneric                     // like kindObject, or a generic name such as AMQA00*
+	kindText                        // quoted or unquoted text, such as a queue name
+	kindNumber                      // an integer from low to high
+	kindMessageKey                  // a message key: X'0000002A' or a number
+	kindAny                         // any value; the parameter is ignored
 )
 
-// parameter is one parameter of a command.
+// parameter defines a command parameter.
 type parameter struct {
 	keyword  string
-	kind     kind
+	kind     paramKind
 	required bool
-	// specials are values with an asterisk that may stand instead of a name,
-	// a text or a number.
+	// specials are the values starting with an asterisk that are also accepted.
 	specials []string
-	// fallback is what holds when the parameter is left out; empty: nothing.
-	fallback string
-	// most values that it takes; 0: one.
-	most int
-	// low and high bound a number, high the characters of a text.
+	// defaultValue, if not empty, applies when the parameter is omitted.
+	defaultValue string
+	// maxValues is the maximum number of values; 0 means one.
+	maxValues int
+	// low and high are the limits of a number; high also limits the length of text.
 	low, high int64
-	// silent: what is wrong with a value never reaches who gave the command,
-	// who sees CPF0006 alone (trap 14 of the reference).
+	// silent suppresses the diagnostic for an invalid value, so that the caller sees only
+	// CPF0006, as on a real system.
 	silent bool
 }
 
-// accepts tells whether a value is one that the parameter takes.
+// accepts reports whether v is a valid value for the parameter.
 func (p parameter) accepts(v cl.Value) bool {
 	if p.isSpecial(v) {
 		return true
 	}
 	switch p.kind {
-	case anything:
+	case kindAny:
 		return true
-	case simple:
+	case kindName:
 		q, ok := v.Qualified()
 		return ok && q.Library == "" && cl.CheckName(q.Name) == nil || v.Kind == cl.Text && cl.CheckName(v.Text) == nil
-	case object:
-		return qualified(v, cl.CheckName)
-	case generic:
-		return qualified(v, checkGeneric)
-	case character:
+	case kindObject:
+		return isObjectName(v, cl.CheckName)
+	case kindGeneric:
+		return isObjectName(v, checkGeneric)
+	case kindText:
 		return (v.Kind == cl.Word || v.Kind == cl.Text) && v.Text != "" && int64(len(v.Text)) <= p.high && !strings.HasPrefix(v.Text, "&")
-	case number:
+	case kindNumber:
 		n, err := strconv.ParseInt(v.Text, 10, 64)
 		return v.Kind == cl.Word && err == nil && p.low <= n && n <= p.high
-	case key:
-		_, ok := messageKey(v)
+	case kindMessageKey:
+		_, ok := parseMessageKey(v)
 		return ok
 	default:
 		return false
 	}
 }
 
-// count says how many values the parameter takes.
-func (p parameter) count() string {
-	if p.most > 1 {
-		return "1 to " + os400.Counted(p.most, "value")
+// describeCount describes how many values the parameter takes.
+func (p parameter) describeCount() string {
+	if p.maxValues > 1 {
+		return "1 to " + os400.Counted(p.maxValues, "value")
 	}
 	return "1 value"
 }
 
-// allowed says which values the parameter takes, for who gave another.
-func (p parameter) allowed() string {
-	forms := map[kind]string{
-		simple: "a name", object: "a name, also LIBRARY/NAME", generic: "a name, also LIBRARY/NAME and with * at its end",
-		character: fmt.Sprintf("1 to %d characters", p.high), number: fmt.Sprintf("%d to %d", p.low, p.high),
-		key: "a message key, X'0000002A' or a number",
+// describeValues describes the valid values, for error messages.
+func (p parameter) describeValues() string {
+	forms := map[paramKind]string{
+		kindName: "a name", kindObject: "a name, also LIBRARY/NAME", kindGeneric: "a name, also LIBRARY/NAME and with * at its end",
+		kindText: fmt.Sprintf("1 to %d characters", p.high), kindNumber: fmt.Sprintf("%d to %d", p.low, p.high),
+		kindMessageKey: "a message key, X'0000002A' or a number",
 	}
 	all := p.specials
-	if form, ok := forms[p.kind]; ok {
-		all = append([]string{form}, all...)
+	if layout, ok := forms[p.kind]; ok {
+		all = append([]string{layout}, all...)
 	}
 	return strings.Join(all, ", ")
 }
 
-// isSpecial tells whether a value is one of the parameter's special values. In
-// quotes they are the same.
+// isSpecial reports whether v, quoted or not, is one of the parameter's special values.
 func (p parameter) isSpecial(v cl.Value) bool {
 	for _, word := range p.specials {
 		if v.Is(word) || v.Kind == cl.Text && strings.EqualFold(v.Text, word) {
@@ -103,25 +101,24 @@ func (p parameter) isSpecial(v cl.Value) bool {
 	return false
 }
 
-// qualified tells whether a value is a name that check takes, in a library
-// that has a name, is the job's current one or on its list.
-func qualified(v cl.Value, check func(string) error) bool {
+// isObjectName reports whether v is a name that passes check, optionally qualified with a
+// library name, *LIBL or *CURLIB.
+func isObjectName(v cl.Value, check func(string) error) bool {
 	q, ok := v.Qualified()
 	if !ok || check(q.Name) != nil {
 		return false
 	}
-	return q.Library == "" || onList(q.Library) || cl.CheckName(q.Library) == nil
+	return q.Library == "" || isJobLibrary(q.Library) || cl.CheckName(q.Library) == nil
 }
 
-// onList tells the special values that stand for the job's libraries.
-func onList(library string) bool { return library == "*LIBL" || library == "*CURLIB" }
+func isJobLibrary(library string) bool { return library == "*LIBL" || library == "*CURLIB" }
 
-// checkGeneric takes a name, or the beginning of one with an asterisk.
+// checkGeneric validates a name with an optional trailing asterisk.
 func checkGeneric(name string) error { return cl.CheckName(strings.TrimSuffix(name, "*")) }
 
-// messageKey reads the key of a message, four bytes in hexadecimal as
-// MESSAGE_QUEUE_INFO shows them or a number.
-func messageKey(v cl.Value) (uint64, bool) {
+// parseMessageKey parses a message key: a number, or four bytes in hexadecimal as shown
+// by MESSAGE_QUEUE_INFO.
+func parseMessageKey(v cl.Value) (uint64, bool) {
 	base := 10
 	switch v.Kind {
 	case cl.Hex:
@@ -132,4 +129,144 @@ func messageKey(v cl.Value) (uint64, bool) {
 	}
 	n, err := strconv.ParseUint(v.Text, base, 64)
 	return n, err == nil && n > 0
+}
+
+// arguments holds a command's parameter values by keyword, including the defaults of
+// omitted parameters.
+type arguments map[string][]cl.Value
+
+// paramError is an error in a command's parameters: a diagnostic message ID from package
+// msgtable and its data. Silent errors are not sent to the job.
+type paramError struct {
+	id     string
+	args   []any
+	silent bool
+}
+
+// parseArgs validates the given parameters against the command's definition and returns
+// them with all errors found.
+func (c *command) parseArgs(given cl.Command) (arguments, []paramError) {
+	args, errs := arguments{}, []paramError(nil)
+	for i, param := range given.Params {
+		p, perr := c.findParameter(i, param)
+		if perr != nil {
+			errs = append(errs, *perr)
+			continue
+		}
+		if _, duplicate := args[p.keyword]; duplicate {
+			errs = append(errs, paramError{id: "CPD0041", args: []any{p.keyword}})
+			continue
+		}
+		values, perr := p.validate(param.Values)
+		if perr != nil {
+			errs = append(errs, *perr)
+		}
+		args[p.keyword] = values
+	}
+	return args, append(errs, c.applyDefaults(args)...)
+}
+
+// findParameter looks up a parameter by keyword, or by position if it was given without
+// one.
+func (c *command) findParameter(position int, given cl.Param) (*parameter, *paramError) {
+	if given.Keyword == "" {
+		if position >= c.positional {
+			return nil, &paramError{id: "CPD0031", args: []any{c.name, os400.Counted(c.positional, "positional parameter")}}
+		}
+		return &c.params[position], nil
+	}
+	for i := range c.params {
+		if c.params[i].keyword == given.Keyword {
+			return &c.params[i], nil
+		}
+	}
+	return nil, &paramError{id: "CPD0043", args: []any{given.Keyword}}
+}
+
+// validate checks the given values and returns them with special values converted to
+// upper case.
+func (p *parameter) validate(given []cl.Value) ([]cl.Value, *paramError) {
+	if len(given) == 0 || len(given) > max(p.maxValues, 1) && p.kind != kindAny {
+		return given, &paramError{id: "CPD0038", args: []any{p.keyword, p.describeCount(), len(given)}, silent: p.silent}
+	}
+	var values []cl.Value
+	for _, v := range given {
+		switch {
+		case p.isSpecial(v):
+			v = cl.Value{Text: strings.ToUpper(v.Text)}
+		case !p.accepts(v):
+			return given, &paramError{id: "CPD0084", args: []any{p.keyword, v.String(), p.describeValues()}, silent: p.silent}
+		}
+		values = append(values, v)
+	}
+	return values, nil
+}
+
+// applyDefaults fills in default values and reports missing required parameters.
+func (c *command) applyDefaults(args arguments) []paramError {
+	var errs []paramError
+	for _, p := range c.params {
+		if _, given := args[p.keyword]; given {
+			continue
+		}
+		switch {
+		case p.required:
+			errs = append(errs, paramError{id: "CPD0071", args: []any{p.keyword}})
+		case p.defaultValue != "":
+			args[p.keyword] = []cl.Value{{Text: p.defaultValue}}
+		}
+	}
+	return errs
+}
+
+// isSet reports whether a parameter has a value, which may be its default.
+func (a arguments) isSet(keyword string) bool { return len(a[keyword]) > 0 }
+
+// text returns the first value of a parameter, or "" if it has none.
+func (a arguments) text(keyword string) string {
+	if !a.isSet(keyword) {
+		return ""
+	}
+	return a[keyword][0].Text
+}
+
+// texts returns all values of a parameter.
+func (a arguments) texts(keyword string) []string {
+	var all []string
+	for _, v := range a[keyword] {
+		all = append(all, v.Text)
+	}
+	return all
+}
+
+// has reports whether value is among the values of a parameter.
+func (a arguments) has(keyword, value string) bool {
+	for _, v := range a[keyword] {
+		if v.Text == value {
+			return true
+		}
+	}
+	return false
+}
+
+// number returns the value of a numeric parameter, or 0 for a special value.
+func (a arguments) number(keyword string) int64 {
+	n, err := strconv.ParseInt(a.text(keyword), 10, 64)
+	if err != nil {
+		return 0
+	}
+	return n
+}
+
+// object returns the object that a parameter names. An unqualified name, *LIBL and
+// *CURLIB resolve to library.
+func (a arguments) object(keyword, library string) os400.ID {
+	if !a.isSet(keyword) {
+		return os400.ID{}
+	}
+	q, _ := a[keyword][0].Qualified()
+	if q.Library == "" || isJobLibrary(q.Library) {
+		q.Library = library
+	}
+	return os400.ID{Library: q.Library, Name: q.Name}
 }

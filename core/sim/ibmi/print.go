@@ -1,53 +1,55 @@
 package ibmi
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// The forms of dates in prints: those of a job with DATFMT(*MDY) (reference,
-// IBM i 7.1, 7.7).
+// Date layouts of a job with DATFMT(*MDY).
 const (
-	day        = "01/02/06"
-	dayAndTime = "01/02/06  15:04:05"
+	dateLayout     = "01/02/06"
+	dateTimeLayout = "01/02/06  15:04:05"
 )
 
-// dayOf gives a date as prints show it; zeros for none.
-func dayOf(t time.Time) string {
+// formatDate formats the date of t, with zeros for the zero time.
+func formatDate(t time.Time) string {
 	if t.IsZero() {
 		return "00/00/00"
 	}
-	return t.Format(day)
+	return t.Format(dateLayout)
 }
 
-// momentOf gives date and time; zeros for none.
-func momentOf(t time.Time) string {
+// formatDateTime formats t, with zeros for the zero time.
+func formatDateTime(t time.Time) string {
 	if t.IsZero() {
 		return "00/00/00  00:00:00"
 	}
-	return t.Format(dayAndTime)
+	return t.Format(dateTimeLayout)
 }
 
-// field is a line of a print: a name, dots and a value.
+// field is a line of printed output: a name, a dotted leader and a value.
 type field struct {
 	name  string
 	value any
 }
 
-// fieldWidth is how wide name and dots are.
+// fieldWidth is the width of the name and its leader.
 const fieldWidth = 28
 
 func (f field) String() string {
 	name := f.name + " "
 	for width := utf8.RuneCountInString(name); width < fieldWidth; width++ {
-		name += string(". "[width%2]) // the dots of all lines stand below each other
+		name += string(". "[width%2]) // align the dots across lines
 	}
 	return strings.TrimRight(fmt.Sprintf("%s:   %v", name, f.value), " ")
 }
 
-// print adds a title and fields to what the command prints.
+// print appends a title and fields to the command's output.
 func (c *call) print(title string, fields ...field) {
 	var b strings.Builder
 	if title != "" {
@@ -59,20 +61,18 @@ func (c *call) print(title string, fields ...field) {
 	c.result.Output += b.String()
 }
 
-// pageWidth is how wide a print is.
 const pageWidth = 76
 
-// center puts a title in the middle of the page.
+// center centers a title on the page.
 func center(title string) string {
 	return strings.Repeat(" ", max(0, pageWidth-utf8.RuneCountInString(title))/2) + title
 }
 
-// columns prints rows under their headings, each column as wide as its widest
-// cell, two blanks between them. Where there are headings alone it says that
-// there are no things of that name instead.
-func (c *call) columns(title, things string, rows [][]string) {
+// printTable prints rows, the first of which holds the headings, in aligned columns.
+// Without data rows it prints "(no <noun>)".
+func (c *call) printTable(title, noun string, rows [][]string) {
 	if len(rows) == 1 {
-		c.result.Output += center(title) + "\n(no " + things + ")\n"
+		c.result.Output += center(title) + "\n(no " + noun + ")\n"
 		return
 	}
 	var widths []int
@@ -94,4 +94,106 @@ func (c *call) columns(title, things string, rows [][]string) {
 		b.WriteString(strings.TrimRight(line.String(), " ") + "\n")
 	}
 	c.result.Output += b.String()
+}
+
+// showJournal implements WRKJRNA: the attributes followed by the receiver directory, or
+// only the directory with DETAIL(*RCVDIR).
+func showJournal(_ context.Context, c *call) error {
+	journal, err := c.sys.Journal(c.args.object("JRN", defaultLib))
+	if err != nil {
+		return err
+	}
+	receivers := c.sys.Receivers(journal.ID)
+	if c.args.has("DETAIL", "*RCVDIR") {
+		c.result.Output += formatDirectory(receivers)
+		return nil
+	}
+	c.print("Work with Journal Attributes",
+		field{"Journal", journal.Name}, field{"Library", journal.Library},
+		field{"Attached receiver", journal.Attached.Name}, field{"Library", journal.Attached.Library},
+		field{"Message queue", messageQueue(journal).Name}, field{"Library", messageQueue(journal).Library},
+		field{"Manage receivers", ifElse(journal.UserManaged, "*USER", "*SYSTEM")},
+		field{"Delete receivers", ifElse(journal.DeleteReceivers, "*YES", "*NO")},
+		field{"Receiver size options", sizeOption(journal)},
+		field{"Journal type", ifElse(journal.Remote, "*REMOTE", "*LOCAL")},
+		field{"Number of receivers", len(receivers)},
+	)
+	c.result.Output += formatDirectory(receivers)
+	return nil
+}
+
+// formatDirectory formats the receiver directory, with dates only and sizes in KB.
+func formatDirectory(receivers []os400.Receiver) string {
+	var b strings.Builder
+	total := int64(0)
+	for _, r := range receivers {
+		total += kilobytes(r.Size)
+	}
+	b.WriteString(strings.Repeat(" ", 29) + "Receiver Directory\n")
+	fmt.Fprintf(&b, "Total size of receivers (in kilobytes). . . . . . :   %d\n", total)
+	b.WriteString("                              Attach     Save                    Size\n")
+	b.WriteString("Number   Receiver    Library    Date       Date        Status       (K)\n")
+	for _, r := range receivers {
+		fmt.Fprintf(&b, "%s    %-10s  %-10s %-8s   %-8s    %-8s %8d\n",
+			directoryNumber(r), r.Name, r.Library, formatDate(r.Attach), formatDate(r.Save), r.Status, kilobytes(r.Size))
+	}
+	return b.String()
+}
+
+// directoryNumber returns a receiver's five-digit number: the chain and its position in
+// the chain.
+func directoryNumber(r os400.Receiver) string {
+	return fmt.Sprintf("%02d%03d", r.Number.Chain, r.Number.Place)
+}
+
+// showReceiver implements DSPJRNRCVA.
+func showReceiver(_ context.Context, c *call) error {
+	r, err := c.sys.Receiver(c.args.object("JRNRCV", defaultLib))
+	if err != nil {
+		return err
+	}
+	journal := r.Journal
+	if journal == (os400.ID{}) {
+		journal = os400.ID{Library: "", Name: "*NONE"}
+	}
+	var b strings.Builder
+	row := func(layout string, args ...any) {
+		b.WriteString(strings.TrimRight(fmt.Sprintf(layout, args...), " ") + "\n")
+	}
+	row("Receiver . . . . . . :   %-10s      Library . . . :   %s", r.Name, r.Library)
+	row("Journal  . . . . . . :   %-10s      Library . . . :   %s", journal.Name, journal.Library)
+	row("Threshold (K)  . . . :   %-10d      Size (K) . . :   %d", r.Threshold, kilobytes(r.Size))
+	row("Attach date / time . :   %s", formatDateTime(r.Attach))
+	row("Detach date / time . :   %s", formatDateTime(r.Detach))
+	row("Save date / time . . :   %s", formatDateTime(r.Save))
+	row("Number of entries  . :   %-10d      Status . . . . :   %s", r.Entries(), r.Status)
+	row("First sequence number:   %-10d      Last  . . . . :   %d", r.First, r.Last)
+	c.result.Output += b.String()
+	return nil
+}
+
+// kilobytes converts bytes to units of 1024, rounding up as the system does.
+func kilobytes(size int64) int64 { return (size + 1023) / 1024 }
+
+// messageQueue returns the queue that receives a journal's messages.
+func messageQueue(j os400.Journal) os400.ID {
+	if j.MessageQueue == (os400.ID{}) {
+		return operatorQueue
+	}
+	return j.MessageQueue
+}
+
+// sizeOption returns the journal's RCVSIZOPT value.
+func sizeOption(j os400.Journal) string {
+	if j.SizeOption == "" {
+		return "*NONE"
+	}
+	return "*" + j.SizeOption
+}
+
+func ifElse(cond bool, yes, no string) string {
+	if cond {
+		return yes
+	}
+	return no
 }

@@ -7,13 +7,12 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// The figures are those of the reference, IBM i 7.1.
 func TestDirectoryLayout(t *testing.T) {
 	date := func(month, dayOfMonth int) time.Time {
 		return time.Date(2024, time.Month(month), dayOfMonth, 3, 4, 5, 0, time.UTC)
 	}
 	id := func(name string) os400.ID { return os400.ID{Library: "QMPAYROLL", Name: name} }
-	got := directory([]os400.Receiver{
+	got := formatDirectory([]os400.Receiver{
 		{ID: id("AMQA000041"), Number: os400.Number{Place: 41}, Status: os400.Saved, Attach: date(3, 2), Save: date(3, 3), Size: 100412 << 10},
 		{ID: id("AMQA000044"), Number: os400.Number{Place: 44}, Status: os400.Partial, Attach: date(3, 9), Save: date(3, 10), Size: 100396 << 10},
 		{ID: id("AMQA100044"), Number: os400.Number{Chain: 1, Place: 1}, Status: os400.Online, Attach: date(3, 10), Size: 61208<<10 - 1},
@@ -29,7 +28,7 @@ Number   Receiver    Library    Date       Date        Status       (K)
 01002    AMQA100045  QMPAYROLL  03/10/24   00/00/00    ATTACHED    49536
 `
 	if got != want {
-		t.Errorf("got\n%s\nnot\n%s", got, want)
+		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
 
@@ -40,6 +39,6 @@ func TestFields(t *testing.T) {
 		"Restart recovery receiver . :\n" +
 		"Number of receivers . . . . :   12\n"
 	if c.result.Output != want {
-		t.Errorf("got\n%s\nnot\n%s", c.result.Output, want)
+		t.Errorf("got\n%s\nwant\n%s", c.result.Output, want)
 	}
 }

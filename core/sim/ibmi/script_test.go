@@ -20,16 +20,17 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 )
 
-var update = flag.Bool("update", false, "write the answers into the scripts")
+var update = flag.Bool("update", false, "rewrite the expected output in the scripts")
 
-// A script holds lines that do something, and below each what came of it:
+// TestScripts runs testdata/*.txt. Each action is followed by its expected output,
+// indented:
 //
-//	> CL command        its messages and print; "! " before an escape message, "? " for a job that waits
-//	? LANGUAGE text     a question to the queue manager that was named last; "! " before its error
-//	$ verb arguments    what no command does: see steps
+//	> CL command        messages and output; "! " marks an escape message, "?? " a waiting job
+//	? LANGUAGE text     a query to the current queue manager; "! " marks an error
+//	$ verb arguments    an action that has no CL command; see script.step
 //	# comment
 //
-// Sizes, which depend on the form of the log, are shown as #.
+// Sizes depend on the log format and are replaced by #.
 func TestScripts(t *testing.T) {
 	names, err := filepath.Glob(filepath.Join("testdata", "*.txt"))
 	if err != nil || len(names) == 0 {
@@ -42,8 +43,8 @@ func TestScripts(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			s := &script{station: newStation(t), used: used}
-			got := s.play(string(want))
+			s := &script{fixture: newFixture(t), used: used}
+			got := s.run(string(want))
 			if *update {
 				s.must(os.WriteFile(name, []byte(got), 0o600))
 			} else if diff := cmp.Diff(string(want), got); diff != "" {
@@ -59,27 +60,27 @@ func TestScripts(t *testing.T) {
 }
 
 type script struct {
-	*station
+	*fixture
 	used    map[string]bool
 	manager *qmgr.Manager
 	units   []*qmgr.Unit
 }
 
 var (
-	sizes    = regexp.MustCompile(`(?m)(Size \(K\) . . :   |receivers \(in kilobytes\)[ .]*:   |ATTACHED|ONLINE|SAVED|FREED|PARTIAL|EMPTY) *\d+$`)
-	firstOne = regexp.MustCompile(`[A-Za-z]+`)
+	sizePattern = regexp.MustCompile(`(?m)(Size \(K\) . . :   |receivers \(in kilobytes\)[ .]*:   |ATTACHED|ONLINE|SAVED|FREED|PARTIAL|EMPTY) *\d+$`)
+	firstWord   = regexp.MustCompile(`[A-Za-z]+`)
 )
 
-// play gives the script with the answers that came.
-func (s *script) play(text string) string {
+// run runs the script and returns it with the actual output.
+func (s *script) run(text string) string {
 	var out strings.Builder
 	for line := range strings.Lines(text) {
 		line = strings.TrimSuffix(line, "\n")
 		switch {
 		case strings.HasPrefix(line, "> "):
-			out.WriteString(line + "\n" + s.command(line[2:]))
+			out.WriteString(line + "\n" + s.runCommand(line[2:]))
 		case strings.HasPrefix(line, "? "):
-			out.WriteString(line + "\n" + s.question(line[2:]))
+			out.WriteString(line + "\n" + s.runQuery(line[2:]))
 		case strings.HasPrefix(line, "$ "):
 			s.step(strings.Fields(line[2:]))
 			out.WriteString(line + "\n")
@@ -90,8 +91,8 @@ func (s *script) play(text string) string {
 	return out.String()
 }
 
-func (s *script) command(text string) string {
-	s.used[strings.ToUpper(firstOne.FindString(text))] = true
+func (s *script) runCommand(text string) string {
+	s.used[strings.ToUpper(firstWord.FindString(text))] = true
 	result, err := s.m.Run(s.ctx, s.job, text)
 	s.clock.advance(2 * time.Second)
 	out := strings.ReplaceAll(result.String(), "\n", "\n  ")
@@ -105,41 +106,41 @@ func (s *script) command(text string) string {
 	case err != nil:
 		s.t.Errorf("%s: no escape message: %v", text, err)
 	}
-	for _, note := range result.Messages {
-		if note.Text == "" || strings.Contains(note.Text, "&") {
-			s.t.Errorf("%s: message %s has the text %q", text, note.ID, note.Text)
+	for _, msg := range result.Messages {
+		if msg.Text == "" || strings.Contains(msg.Text, "&") {
+			s.t.Errorf("%s: message %s has the text %q", text, msg.ID, msg.Text)
 		}
 	}
 	return indent(out)
 }
 
-func (s *script) question(text string) string {
+func (s *script) runQuery(text string) string {
 	language, rest, _ := strings.Cut(text, " ")
-	answer, err := s.m.AskAs(s.ctx, s.job.User, mq.Query{Language: mq.Language(language), QueueManager: s.manager.Name(), Text: rest})
+	resp, err := s.m.AskAs(s.ctx, s.job.User, mq.Query{Language: mq.Language(language), QueueManager: s.manager.Name(), Text: rest})
 	if err != nil {
 		return indent("! " + err.Error())
 	}
-	return indent(string(answer.Body))
+	return indent(string(resp.Body))
 }
 
-// indent puts two blanks before each line and takes those behind it away.
+// indent masks sizes, trims each line and indents it by two spaces.
 func indent(text string) string {
 	var out strings.Builder
-	for line := range strings.Lines(sizes.ReplaceAllString(strings.TrimRight(text, " \n"), "$1 #")) {
+	for line := range strings.Lines(sizePattern.ReplaceAllString(strings.TrimRight(text, " \n"), "$1 #")) {
 		out.WriteString(strings.TrimRight("  "+strings.TrimSpace(line), " ") + "\n")
 	}
 	return out.String()
 }
 
-// step does what no command does.
-func (s *script) step(words []string) {
+// step performs a "$" action.
+func (s *script) step(fields []string) {
 	s.t.Helper()
 	sys := s.m.System()
 	var err error
-	switch args := words[1:]; words[0] {
-	case "manager": // NAME: made with small receivers and started
-		s.manager = s.station.manager(args[0])
-	case "use": // NAME: the one that is meant from here on
+	switch args := fields[1:]; fields[0] {
+	case "manager": // NAME: create and start a queue manager with small receivers
+		s.manager = s.fixture.startManager(args[0])
+	case "use": // NAME: select the current queue manager
 		s.manager, err = s.m.Manager(args[0])
 	case "fill": // QUEUE RECEIVERS
 		n, _ := strconv.Atoi(args[1])
@@ -173,10 +174,10 @@ func (s *script) step(words []string) {
 		s.tick(d)
 	case "job":
 		s.job = &os400.Job{Name: fmt.Sprintf("%06d/QMQM/%s", len(args[0]), args[0]), User: "QMQM"}
-	case "user": // NAME: whose job it is from here on
+	case "user": // NAME: run the following commands as this user
 		s.job = &os400.Job{Name: "000003/" + args[0] + "/NIGHTLY", User: args[0]}
 	default:
-		s.t.Fatalf("no step %q", words)
+		s.t.Fatalf("no step %q", fields)
 	}
 	s.must(err)
 }

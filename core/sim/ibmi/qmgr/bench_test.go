@@ -8,12 +8,12 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// A busy application: units of work of ten persistent messages of 500 bytes,
-// put and got, forced every hundred of them. Issue 3 wants a million messages
-// in less than thirty seconds.
+// BenchmarkUnits simulates a busy application: each unit of work puts and gets ten
+// persistent 500-byte messages, and every hundredth is forced. The goal is a million
+// messages in under 30 seconds.
 func BenchmarkUnits(b *testing.B) {
 	ctx := b.Context()
-	c := &clock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
+	c := &fakeClock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
 	sys, err := os400.Create(os400.Options{Disk: fsys.At(b.TempDir()), Now: c.read}, os400.Settings{Name: "PAY1"})
 	var m *Manager
 	if err == nil {
@@ -25,7 +25,7 @@ func BenchmarkUnits(b *testing.B) {
 	if err == nil {
 		err = m.DefineQueue(ctx, "A", nil)
 	}
-	message := body(500)
+	message := sizedMessage(500)
 	for n := 0; b.Loop() && err == nil; n++ {
 		var u *Unit
 		u, err = m.Begin("BATCH")

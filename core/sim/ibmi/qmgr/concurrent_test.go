@@ -8,66 +8,64 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// Methods from many goroutines at once, with questions meanwhile: while the
-// system changes receivers, and while a person does.
+// Applications and queries run concurrently with automatic and manual receiver changes.
 func TestConcurrent(t *testing.T) {
-	images := func(s *station) error {
+	images := func(s *fixture) error {
 		_, err := s.m.RecordImages(t.Context(), Selection{Name: "*ALL", Type: "*ALL", Checkpoint: true})
 		return err
 	}
-	change := func(s *station) error {
+	change := func(s *fixture) error {
 		return s.sys.ChangeJournal(t.Context(), s.m.Journal(), os400.Change{Receiver: "*GEN"})
 	}
 	for name, c := range map[string]struct {
-		threshold int64
-		meanwhile []func(*station) error
+		threshold  int64
+		background []func(*fixture) error
 	}{
-		"by the system": {64, []func(*station) error{images, images}},
-		"by both":       {64, []func(*station) error{images, change, change}},
-		"by a person":   {thresholdDefault, []func(*station) error{images, change, change}},
+		"automatic":            {64, []func(*fixture) error{images, images}},
+		"automatic and manual": {64, []func(*fixture) error{images, change, change}},
+		"manual":               {defaultThreshold, []func(*fixture) error{images, change, change}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newStation(t, t, Spec{Threshold: c.threshold})
-			var all sync.WaitGroup
+			s := newFixture(t, t, Spec{Threshold: c.threshold})
+			var wg sync.WaitGroup
 			for n := range 8 {
-				all.Go(func() { s.apply(n) })
+				wg.Go(func() { s.runApplication(n) })
 			}
-			for _, do := range c.meanwhile {
-				all.Go(func() {
+			for _, fn := range c.background {
+				wg.Go(func() {
 					for range 5 {
-						if err := do(s); err != nil {
+						if err := fn(s); err != nil {
 							t.Error(err)
 						}
 					}
 				})
 			}
-			all.Go(s.look)
-			all.Wait()
+			wg.Go(s.pollStatus)
+			wg.Wait()
 			before := len(s.receivers())
-			s.power()
+			s.powerFail()
 			s.start()
 			if a, b := len(s.bodies("A")), len(s.bodies("B")); a != 200 || b != 24 || before < 5 {
 				t.Errorf("%d and %d messages, %d receivers", a, b, before)
 			}
-			s.entriesAgree()
-			s.rebuildAll()
+			s.checkEntryCounts()
+			s.recoverAllQueues()
 		})
 	}
 }
 
-// apply is what one of the applications does.
-func (s *station) apply(n int) {
+func (s *fixture) runApplication(n int) {
 	ctx := s.testT.Context()
 	for i := range 25 {
 		u, err := s.m.Begin(fmt.Sprint("APP", n))
 		if err == nil {
-			_, err = u.Put(ctx, "A", body(1000))
+			_, err = u.Put(ctx, "A", sizedMessage(1000))
 		}
 		if err == nil {
 			err = u.Commit(ctx)
 		}
 		if err == nil && i%10 == 0 {
-			_, err = s.m.Put(ctx, "B", body(2000))
+			_, err = s.m.Put(ctx, "B", sizedMessage(2000))
 		}
 		if err != nil {
 			s.t.Errorf("application %d: %v", n, err)
@@ -75,8 +73,7 @@ func (s *station) apply(n int) {
 	}
 }
 
-// look asks whatever can be asked.
-func (s *station) look() {
+func (s *fixture) pollStatus() {
 	for range 50 {
 		_, _, _, _ = s.m.Status(), s.m.Points(), s.m.Queues(), s.m.Transactions()
 		_ = s.sys.Receivers(s.m.Journal())

@@ -15,16 +15,15 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// Bounds of THRESHOLD in KB (reference, IBM i 1.2). The least is that of the
-// simulator, so that small journals can be rehearsed; CRTMQM takes 100000.
+// Default and limits of THRESHOLD in KB. The simulator's minimum is below CRTMQM's
+// 100000, to allow small test journals.
 const (
-	thresholdDefault = 100_000
-	thresholdLeast   = 64
-	thresholdMost    = 1_000_000_000
+	defaultThreshold = 100_000
+	minThreshold     = 64
+	maxThreshold     = 1_000_000_000
 )
 
-// systemQueues are the local queues that every queue manager has, as far as
-// they matter here.
+// systemQueues are the simulated subset of the default local queues.
 var systemQueues = []string{
 	"SYSTEM.DEFAULT.LOCAL.QUEUE", "SYSTEM.DEAD.LETTER.QUEUE",
 	"SYSTEM.ADMIN.COMMAND.QUEUE", "SYSTEM.ADMIN.LOGGER.EVENT", "SYSTEM.ADMIN.QMGR.EVENT",
@@ -32,7 +31,7 @@ var systemQueues = []string{
 	"SYSTEM.CHANNEL.SYNCQ", "SYSTEM.PENDING.DATA.QUEUE",
 }
 
-// The objects that a queue manager has once, beside its queues.
+// The queue manager object and the object catalogue.
 const (
 	kindManager   engine.Kind = "queue-manager"
 	kindCatalogue engine.Kind = "catalogue"
@@ -40,12 +39,12 @@ const (
 	catalogueName = "QMQMOBJCAT"
 )
 
-// Create makes a queue manager, as CRTMQM does: its library, the journal with
-// a first receiver, QMQMMSG, the SYSTEM queues, qm.ini and its stanza in
-// mqs.ini. It is left ended; AMQJRNINF comes with the first start. Errors wrap
-// [ErrName], [ErrExists] or the escape message of the system. The stanza is
-// written last: a queue manager that could not be made whole is not known, and
-// what was made of it stays for a person to look at.
+// Create creates a queue manager as CRTMQM does: its library, journal, first receiver,
+// QMQMMSG, SYSTEM queues, qm.ini and mqs.ini stanza. It is not started, so AMQJRNINF does
+// not exist yet. Errors wrap [ErrName], [ErrExists] or an escape message.
+//
+// The stanza is written last, so a partly created queue manager is not registered. Its
+// files are left for inspection.
 func Create(ctx context.Context, sys *os400.System, spec Spec) (*Manager, error) {
 	m, err := create(ctx, sys, spec)
 	if err != nil {
@@ -55,48 +54,47 @@ func Create(ctx context.Context, sys *os400.System, spec Spec) (*Manager, error)
 }
 
 func create(ctx context.Context, sys *os400.System, spec Spec) (*Manager, error) {
-	m, err := planned(sys, spec)
+	m, err := newManager(sys, spec)
 	if err != nil {
 		return nil, err
 	}
-	// The file of the directory comes first, so that one that was begun and
-	// never finished is not taken for free.
-	m.kept = kept{Format: format, Spec: m.spec, Directory: m.directory, State: Ended}
-	if err := m.change(func(*kept) {}); err != nil {
+	// Write sim.json first, so that the directory of an interrupted create is not reused.
+	m.saved = savedState{Format: stateVersion, Spec: m.spec, Directory: m.directory, State: Ended}
+	if err := m.updateState(func(*savedState) {}); err != nil {
 		return nil, err
 	}
-	if err := m.makePlatform(); err != nil {
+	if err := m.createSystemObjects(); err != nil {
 		return nil, err
 	}
-	if err := m.makeObjects(ctx); err != nil {
-		return nil, m.refused(err)
+	if err := m.createMQObjects(ctx); err != nil {
+		return nil, m.toEscape(err)
 	}
-	if err := sys.WriteFile(m.path("qm.ini"), m.configuration()); err != nil {
+	if err := sys.WriteFile(m.path("qm.ini"), m.qmIni()); err != nil {
 		return nil, err
 	}
-	return m, register(sys, entry{m.spec.Name, m.spec.Library, m.directory}, m.spec.Default)
+	return m, register(sys, registryEntry{m.spec.Name, m.spec.Library, m.directory}, m.spec.Default)
 }
 
-// planned fills in what the specification leaves open and checks it.
-func planned(sys *os400.System, spec Spec) (*Manager, error) {
+// newManager validates spec and fills in its defaults.
+func newManager(sys *os400.System, spec Spec) (*Manager, error) {
 	if err := checkName(spec.Name); err != nil {
 		return nil, err
 	}
 	known, all, err := readRegistry(sys)
 	if err == nil && len(all) == 0 {
-		err = firstRegistry(sys)
+		err = createRegistry(sys)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(known, func(e entry) bool { return e.name == spec.Name }) {
+	if slices.ContainsFunc(known, func(e registryEntry) bool { return e.name == spec.Name }) {
 		return nil, ErrExists
 	}
 	if spec.Threshold == 0 {
-		spec.Threshold = thresholdDefault
+		spec.Threshold = defaultThreshold
 	}
-	if spec.Threshold < thresholdLeast || spec.Threshold > thresholdMost {
-		return nil, fmt.Errorf("THRESHOLD(%d) is not between %d and %d", spec.Threshold, thresholdLeast, thresholdMost)
+	if spec.Threshold < minThreshold || spec.Threshold > maxThreshold {
+		return nil, fmt.Errorf("THRESHOLD(%d) is not between %d and %d", spec.Threshold, minThreshold, maxThreshold)
 	}
 	if spec.Letter == 0 {
 		spec.Letter = 'A'
@@ -108,7 +106,7 @@ func planned(sys *os400.System, spec Spec) (*Manager, error) {
 		spec.FirstReceiver = "AMQ" + string(spec.Letter) + "000000"
 	}
 	if digits, ok := strings.CutPrefix(spec.FirstReceiver, "AMQ"+string(spec.Letter)); !ok || len(digits) != 6 || strings.Trim(digits, "0123456789") != "" {
-		return nil, fmt.Errorf("the first receiver %q is not AMQ%c and six digits", spec.FirstReceiver, spec.Letter)
+		return nil, fmt.Errorf("first receiver %q must be AMQ%c followed by six digits", spec.FirstReceiver, spec.Letter)
 	}
 	if spec.Library == "" {
 		spec.Library = libraryFor(spec.Name, sys.HasLibrary)
@@ -116,13 +114,13 @@ func planned(sys *os400.System, spec Spec) (*Manager, error) {
 	directory := directoryFor(spec.Name, func(d string) bool {
 		_, err := sys.ReadFile(statePath(d))
 		return !errors.Is(err, fs.ErrNotExist) ||
-			slices.ContainsFunc(known, func(e entry) bool { return strings.EqualFold(e.directory, d) })
+			slices.ContainsFunc(known, func(e registryEntry) bool { return strings.EqualFold(e.directory, d) })
 	})
 	return &Manager{sys: sys, spec: spec, directory: directory, applications: engine.NewApplicationTable(nil)}, nil
 }
 
-// makePlatform makes what IBM i has of the queue manager.
-func (m *Manager) makePlatform() error {
+// createSystemObjects creates the library, message queue and journal.
+func (m *Manager) createSystemObjects() error {
 	if err := m.sys.CreateLibrary(m.spec.Library); err != nil {
 		return err
 	}
@@ -137,21 +135,21 @@ func (m *Manager) makePlatform() error {
 	})
 }
 
-// makeObjects makes the queue manager object, the catalogue and the SYSTEM
-// queues in a log of their own, and ends.
-func (m *Manager) makeObjects(ctx context.Context) error {
+// createMQObjects starts a new log, defines the queue manager object, catalogue and
+// SYSTEM queues in it, and ends the engine.
+func (m *Manager) createMQObjects(ctx context.Context) error {
 	o, err := m.openJournal()
 	if err != nil {
 		return err
 	}
 	var id wal.ID
 	_, _ = rand.Read(id[:]) // never fails
-	e, err := engine.Create(ctx, o, m.options(o), id)
+	e, err := engine.Create(ctx, o, m.engineOptions(o), id)
 	if err != nil {
 		return errors.Join(err, o.log.Close(0))
 	}
 	o.engine.Store(e)
-	for _, ref := range firstObjects(m.spec.Name) {
+	for _, ref := range initialObjects(m.spec.Name) {
 		if err := e.Define(ctx, ref, nil); err != nil {
 			return errors.Join(err, e.Crash(), o.log.Close(o.Entries()))
 		}
@@ -159,7 +157,7 @@ func (m *Manager) makeObjects(ctx context.Context) error {
 	return errors.Join(e.End(ctx), o.log.Close(o.Entries()))
 }
 
-func firstObjects(name string) []engine.Ref {
+func initialObjects(name string) []engine.Ref {
 	refs := []engine.Ref{{Kind: kindManager, Name: name}, {Kind: kindCatalogue, Name: catalogueName}}
 	for _, queue := range systemQueues {
 		refs = append(refs, engine.Ref{Kind: engine.Queue, Name: queue})
@@ -167,8 +165,7 @@ func firstObjects(name string) []engine.Ref {
 	return refs
 }
 
-// options are what the engine runs with.
-func (m *Manager) options(o *owner) engine.Options {
+func (m *Manager) engineOptions(o *journalWriter) engine.Options {
 	return engine.Options{
 		Disk:      m.sys.Disk(),
 		Folder:    os400.Path(m.path("objects")),
@@ -178,14 +175,13 @@ func (m *Manager) options(o *owner) engine.Options {
 	}
 }
 
-// path gives the path of a file of the queue manager.
-func (m *Manager) path(name string) string { return managers + "/" + m.directory + "/" + name }
+// path returns the path of a file in the queue manager's directory.
+func (m *Manager) path(name string) string { return managersDir + "/" + m.directory + "/" + name }
 
-// configuration gives qm.ini as CRTMQM writes it. A start does not read it:
-// what it says about receivers the journal keeps, and new receivers inherit it
-// (reference, IBM i 1.2).
-func (m *Manager) configuration() []byte {
-	return writeIni([]stanza{{"Log", []setting{
+// qmIni returns qm.ini as CRTMQM writes it. Start does not read it: the journal stores
+// the receiver settings, and new receivers inherit them.
+func (m *Manager) qmIni() []byte {
+	return formatIni([]stanza{{"Log", []setting{
 		{"LogPath", m.spec.Library},
 		{"LogReceiverSize", strconv.FormatInt(m.spec.Threshold, 10)},
 	}}})

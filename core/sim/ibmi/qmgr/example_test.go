@@ -11,8 +11,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// A queue manager is created, started, used, and its recovery points are
-// forced forward as the manual says: RCDMQMIMG with DSPJRNDTA(*YES).
+// This example creates and uses a queue manager, then advances its recovery points with
+// RCDMQMIMG DSPJRNDTA(*YES), as IBM recommends.
 func Example() {
 	ctx := context.Background()
 	now := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)

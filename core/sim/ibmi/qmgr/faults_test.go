@@ -12,12 +12,12 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// An IPL while the queue manager is down attaches a receiver; the start writes
-// in it, with numbers from 1 on.
+// An IPL while the queue manager is down attaches a new receiver, whose sequence numbers
+// start at 1.
 func TestIPLWhileDown(t *testing.T) {
 	for _, clean := range []bool{true, false} {
-		s := station1(t)
-		s.put("A", text("1"))
+		s := defaultFixture(t)
+		s.put("A", textMessage("1"))
 		if clean {
 			s.must(s.m.End(t.Context(), EndOptions{}))
 		} else {
@@ -25,7 +25,7 @@ func TestIPLWhileDown(t *testing.T) {
 		}
 		before := len(s.receivers())
 		s.must(s.sys.IPL(t.Context()))
-		s.open()
+		s.reopen()
 		s.start()
 		all := s.sys.Receivers(s.m.Journal())
 		last := all[len(all)-1]
@@ -33,21 +33,20 @@ func TestIPLWhileDown(t *testing.T) {
 			t.Fatalf("clean %v: %d receivers, the last is %+v", clean, len(all), last)
 		}
 		if old := all[len(all)-2]; old.Status != os400.Online || old.End != last.Start {
-			t.Errorf("clean %v: the one before is %+v", clean, old)
+			t.Errorf("clean %v: previous receiver is %+v", clean, old)
 		}
-		s.put("A", text("2"))
-		s.power()
+		s.put("A", textMessage("2"))
+		s.powerFail()
 		s.start()
 		if got := s.bodies("A"); !slices.Equal(got, []string{"1", "2"}) {
 			t.Errorf("clean %v: %q", clean, got)
 		}
-		s.entriesAgree()
+		s.checkEntryCounts()
 	}
 }
 
-// entriesAgree compares what the directory says of receivers with what is in
-// them.
-func (s *station) entriesAgree() {
+// checkEntryCounts compares the receiver directory with the receivers' contents.
+func (s *fixture) checkEntryCounts() {
 	s.t.Helper()
 	next := uint64(0)
 	for _, r := range s.sys.Receivers(s.m.Journal()) {
@@ -60,7 +59,7 @@ func (s *station) entriesAgree() {
 			s.t.Errorf("%s: the directory says %d to %d, %d entries are in it", r.Name, r.First, r.Last, n)
 		}
 		if r.First == 0 {
-			continue // it has none
+			continue // empty receiver
 		}
 		if next != 0 && r.First != next && r.First != 1 {
 			s.t.Errorf("%s begins with %d, want %d", r.Name, r.First, next)
@@ -69,9 +68,9 @@ func (s *station) entriesAgree() {
 	}
 }
 
-// CHGJRN by hand, with an open unit of work: it goes on in the next receiver.
+// An open unit of work continues in the next receiver after CHGJRN.
 func TestManualChange(t *testing.T) {
-	s := station1(t)
+	s := defaultFixture(t)
 	u := s.begin("LONG")
 	s.unitPut(u, "A", "1")
 	before := s.receivers()
@@ -81,44 +80,44 @@ func TestManualChange(t *testing.T) {
 	if got := s.receivers(); len(got) != len(before)+1 || s.m.Status().CurrLog != got[len(got)-1] {
 		t.Errorf("receivers %q, current %s", got, s.m.Status().CurrLog)
 	}
-	s.power()
+	s.powerFail()
 	s.start()
 	if got := s.bodies("A"); !slices.Equal(got, []string{"1", "2"}) {
 		t.Errorf("%q", got)
 	}
-	s.entriesAgree()
+	s.checkEntryCounts()
 }
 
-// The image of a deep queue fills receivers one after the other.
+// The image of a deep queue spans several receivers.
 func TestDeepImage(t *testing.T) {
-	s := station1(t)
+	s := defaultFixture(t)
 	s.fill("A", 5)
 	before, publications := len(s.receivers()), len(s.messages("AMQ7460"))
-	s.images()
+	s.recordAllImages()
 	if n := len(s.receivers()); n < before+4 {
-		t.Errorf("the image of five receivers' messages filled %d", n-before)
+		t.Errorf("image of five receivers of messages filled only %d receivers", n-before)
 	}
 	if n := len(s.messages("AMQ7460")) - publications; n != 1 {
 		t.Errorf("published %d times", n)
 	}
-	for _, receiver := range s.before(s.m.Points().Media.Receiver) {
+	for _, receiver := range s.receiversBefore(s.m.Points().Media.Receiver) {
 		s.must(s.sys.Remove(s.id(receiver)))
 	}
-	s.rebuildAll()
-	s.power()
+	s.recoverAllQueues()
+	s.powerFail()
 	s.start()
-	s.entriesAgree()
+	s.checkEntryCounts()
 }
 
-// The generated name is there already: CPI70E3 once, the attached receiver
-// grows until a person attaches another one (reference, IBM i 1.1).
+// If the generated receiver name exists, CPI70E3 is sent once and the attached receiver
+// grows until an operator attaches another.
 func TestNameClash(t *testing.T) {
-	s := station1(t)
+	s := defaultFixture(t)
 	attached := s.m.Status().CurrLog
 	clash := s.sys.NextName(s.id(attached))
 	s.must(s.sys.CreateReceiver(clash, 64))
 	for range 40 {
-		s.put("A", body(6000))
+		s.put("A", sizedMessage(6000))
 	}
 	if now := s.m.Status().CurrLog; now != attached {
 		t.Errorf("attached is %s", now)
@@ -135,98 +134,97 @@ func TestNameClash(t *testing.T) {
 	if len(s.bodies("A")) < 40 {
 		t.Error("messages are missing")
 	}
-	s.power()
+	s.powerFail()
 	s.start()
-	s.rebuildAll()
+	s.recoverAllQueues()
 }
 
-// A full ASP: CPA7090 reason 1, the operator is asked once, nothing is lost,
-// and with room it goes on.
+// A full ASP causes CPA7090 reason 1 and one inquiry to the operator. No message is lost,
+// and work continues once space is available.
 func TestFullASP(t *testing.T) {
-	s := station1(t)
-	s.put("A", text("before"))
+	s := defaultFixture(t)
+	s.put("A", textMessage("before"))
 	s.must(s.sys.SetCapacity(s.sys.Storage().Used + 10_000))
-	var refused *os400.Error
+	var escape *os400.Error
 	count := 1
-	for refused == nil {
-		_, err := s.m.Put(t.Context(), "A", body(6000))
-		if errors.As(err, &refused); refused == nil {
+	for escape == nil {
+		_, err := s.m.Put(t.Context(), "A", sizedMessage(6000))
+		if errors.As(err, &escape); escape == nil {
 			s.must(err)
 			count++
 		}
 	}
 	want := "CPA7090: Entry not journaled to journal AMQAJRN in QMTEST, receiver " + s.m.Status().CurrLog +
 		" in QMTEST. Reason code 1: there is no storage left. (C R)"
-	if refused.Error() != want || !errors.Is(refused, syscall.ENOSPC) {
-		t.Errorf("%v", refused)
+	if escape.Error() != want || !errors.Is(escape, syscall.ENOSPC) {
+		t.Errorf("%v", escape)
 	}
 	for range 3 {
-		if _, err := s.m.Put(t.Context(), "A", body(6000)); !errors.As(err, &refused) {
+		if _, err := s.m.Put(t.Context(), "A", sizedMessage(6000)); !errors.As(err, &escape) {
 			t.Errorf("%v", err)
 		}
 	}
-	if sent := s.messagesOn(operator, "CPA7090"); len(sent) != 1 || sent[0].Kind != os400.Inquiry {
+	if sent := s.messagesOn(operatorQueue, "CPA7090"); len(sent) != 1 || sent[0].Kind != os400.Inquiry {
 		t.Errorf("%+v", sent)
 	}
 	s.must(s.m.Suspend(t.Context()))
-	s.open()
+	s.reopen()
 	s.must(s.m.Resume(t.Context()))
 	if s.sys.Storage().Total == 0 {
-		t.Error("the limit is gone")
+		t.Error("capacity limit was lost")
 	}
 	s.must(s.sys.SetCapacity(0))
-	s.put("A", text("after"))
-	s.power()
+	s.put("A", textMessage("after"))
+	s.powerFail()
 	s.start()
 	if n := len(s.bodies("A")); n != count+1 {
 		t.Errorf("%d messages, want %d", n, count+1)
 	}
-	s.rebuildAll()
+	s.recoverAllQueues()
 }
 
-// The sequence numbers are used up: CPA7090 reason 4 until a person resets
-// them (reference, IBM i 1.4).
+// Exhausted sequence numbers cause CPA7090 reason 4 until they are reset.
 func TestSequenceMaximum(t *testing.T) {
-	s := newStation(t, t, Spec{Threshold: thresholdDefault})
+	s := newFixture(t, t, Spec{Threshold: defaultThreshold})
 	j, err := s.sys.Journal(s.m.Journal())
 	s.must(err)
 	s.must(s.sys.ChangeJournal(t.Context(), s.m.Journal(), os400.Change{Receiver: "*GEN"}))
 	s.must(s.sys.SetSequence(s.m.Journal(), j.MaxSequence()-20))
-	var refused *os400.Error
+	var escape *os400.Error
 	count := 0
-	for ; refused == nil && count < 30; count++ {
-		if _, err := s.m.Put(t.Context(), "A", text("x")); !errors.As(err, &refused) {
+	for ; escape == nil && count < 30; count++ {
+		if _, err := s.m.Put(t.Context(), "A", textMessage("x")); !errors.As(err, &escape) {
 			s.must(err)
 		}
 	}
-	if refused == nil || refused.ID != "CPA7090" || !strings.Contains(refused.Text, "Reason code 4") {
-		t.Fatalf("after %d: %v", count, refused)
+	if escape == nil || escape.ID != "CPA7090" || !strings.Contains(escape.Text, "Reason code 4") {
+		t.Fatalf("after %d: %v", count, escape)
 	}
-	if sent := s.messagesOn(operator, "CPA7090"); len(sent) != 1 {
-		t.Errorf("asked %d times", len(sent))
+	if sent := s.messagesOn(operatorQueue, "CPA7090"); len(sent) != 1 {
+		t.Errorf("CPA7090 was sent %d times", len(sent))
 	}
 	s.must(s.sys.ChangeJournal(t.Context(), s.m.Journal(), os400.Change{Receiver: "*GEN", Reset: true}))
-	s.put("A", text("y"))
+	s.put("A", textMessage("y"))
 	if n := len(s.bodies("A")); n != count {
 		t.Errorf("%d messages, want %d", n, count)
 	}
 }
 
-// A prepared unit of work pins the startup mark over restarts, and is found
-// with its application.
+// A prepared unit of work holds back the startup recovery point across restarts and keeps
+// its application name.
 func TestPreparedPinsStartup(t *testing.T) {
-	s := station1(t)
+	s := defaultFixture(t)
 	u := s.begin("PAYROLL")
 	s.unitPut(u, "A", "in doubt")
 	s.must(u.Prepare(t.Context(), []byte("xid")))
 	pinned := s.m.Transactions()[0]
 	for range 2 {
 		s.fill("B", 2)
-		s.images()
-		s.power()
-		done := s.start()
-		if len(done.InDoubt) != 1 || s.m.Points().Startup.Receiver != pinned.Receiver {
-			t.Fatalf("%+v, published %+v", done, s.m.Points())
+		s.recordAllImages()
+		s.powerFail()
+		restart := s.start()
+		if len(restart.InDoubt) != 1 || s.m.Points().Startup.Receiver != pinned.Receiver {
+			t.Fatalf("%+v, published %+v", restart, s.m.Points())
 		}
 	}
 	got := s.m.Transactions()
@@ -236,11 +234,11 @@ func TestPreparedPinsStartup(t *testing.T) {
 	}
 	active := s.begin("OTHER")
 	if err := s.m.Resolve(t.Context(), active.Number(), true); !errors.Is(err, ErrNotInDoubt) {
-		t.Errorf("resolving one that is active: %v", err)
+		t.Errorf("resolving an active unit of work: %v", err)
 	}
 	s.must(active.Backout(t.Context()))
 	s.must(s.m.Resolve(t.Context(), got[0].Number, true))
-	s.images()
+	s.recordAllImages()
 	if s.m.Points().Startup.Receiver == pinned.Receiver || len(s.m.Transactions()) != 0 {
 		t.Errorf("published %+v", s.m.Points())
 	}
@@ -249,14 +247,14 @@ func TestPreparedPinsStartup(t *testing.T) {
 	}
 }
 
-// Ends: a controlled one waits for units of work, only one with images moves
-// the media mark of a deep queue.
-func TestEnds(t *testing.T) {
-	s := station1(t)
-	s.put("A", text("deep"))
+// A controlled end fails while units of work are open. Only an end with images moves the
+// media recovery point of a non-empty queue.
+func TestEndOptions(t *testing.T) {
+	s := defaultFixture(t)
+	s.put("A", textMessage("deep"))
 	u := s.begin("LONG")
 	s.unitPut(u, "B", "x")
-	if err := s.m.End(t.Context(), EndOptions{}); !errors.Is(err, ErrUnits) || s.m.Status().State != string(Running) {
+	if err := s.m.End(t.Context(), EndOptions{}); !errors.Is(err, ErrOpenUnits) || s.m.Status().State != string(Running) {
 		t.Errorf("controlled end: %v, %s", err, s.m.Status().State)
 	}
 	media := func(queue string) engine.Mark {
@@ -271,24 +269,23 @@ func TestEnds(t *testing.T) {
 	}
 	s.start()
 	if media("A") != a || len(s.bodies("B")) != 0 {
-		t.Errorf("without images that of A moved, or B has messages")
+		t.Errorf("immediate end recorded an image of A, or B has messages")
 	}
 	s.must(s.m.End(t.Context(), EndOptions{}))
 	s.start()
 	if media("A") != a || media("B") == b {
-		t.Errorf("an end records the images of empty queues, and of no others")
+		t.Errorf("end without images must record images of empty queues only")
 	}
 	s.must(s.m.End(t.Context(), EndOptions{Images: true}))
 	s.start()
 	if media("A") == a {
-		t.Errorf("the end with images left A alone")
+		t.Errorf("end with images did not record an image of A")
 	}
-	s.entriesAgree()
+	s.checkEntryCounts()
 }
 
-// What needs a running queue manager says so, and what needs an ended one too.
 func TestWrongState(t *testing.T) {
-	s := station1(t)
+	s := defaultFixture(t)
 	ctx := t.Context()
 	if _, err := s.m.Start(ctx); !errors.Is(err, ErrRunning) {
 		t.Errorf("second start: %v", err)
@@ -303,8 +300,8 @@ func TestWrongState(t *testing.T) {
 		t.Errorf("open: %v", err)
 	}
 	s.must(s.m.End(ctx, EndOptions{}))
-	for what, do := range map[string]func(context.Context) error{
-		"put":     func(ctx context.Context) error { _, err := s.m.Put(ctx, "A", text("")); return err },
+	for op, fn := range map[string]func(context.Context) error{
+		"put":     func(ctx context.Context) error { _, err := s.m.Put(ctx, "A", textMessage("")); return err },
 		"end":     func(ctx context.Context) error { return s.m.End(ctx, EndOptions{}) },
 		"crash":   s.m.Crash,
 		"suspend": s.m.Suspend,
@@ -313,15 +310,15 @@ func TestWrongState(t *testing.T) {
 			return err
 		},
 	} {
-		if err := do(ctx); !errors.Is(err, ErrNotRunning) || !errors.Is(err, engine.ErrStopped) {
-			t.Errorf("%s: %v", what, err)
+		if err := fn(ctx); !errors.Is(err, ErrNotRunning) || !errors.Is(err, engine.ErrStopped) {
+			t.Errorf("%s: %v", op, err)
 		}
 	}
 	s.must(s.m.Tick(ctx))
 }
 
 func TestSelections(t *testing.T) {
-	s := station1(t)
+	s := defaultFixture(t)
 	for _, c := range []struct {
 		name, kind string
 		want       int
@@ -349,6 +346,6 @@ func TestSelections(t *testing.T) {
 	var damaged *DamagedError
 	if n != len(systemQueues)+3 || !errors.Is(err, engine.ErrDamaged) || !errors.As(err, &damaged) ||
 		len(damaged.Objects) != 1 || err.Error() != "recording media images: A *LCLQ: the object is damaged" {
-		t.Errorf("with one that is damaged: %d, %v", n, err)
+		t.Errorf("with a damaged queue: %d, %v", n, err)
 	}
 }

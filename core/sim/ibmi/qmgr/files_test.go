@@ -16,12 +16,12 @@ import (
 
 const marker = "no other file has this"
 
-// onFolder makes a queue manager in a folder, with messages on queue A, and
-// ends it cleanly.
-func onFolder(t *testing.T, root string, suspend bool) {
+// createOnDisk creates a queue manager in root, puts messages on queue A, and suspends or
+// ends it.
+func createOnDisk(t *testing.T, root string, suspend bool) {
 	t.Helper()
 	ctx := t.Context()
-	c := &clock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
+	c := &fakeClock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
 	sys, err := os400.Create(os400.Options{Disk: fsys.At(root), Now: c.read}, os400.Settings{Name: "PAY1"})
 	if err != nil {
 		t.Fatal(err)
@@ -35,7 +35,7 @@ func onFolder(t *testing.T, root string, suspend bool) {
 	}
 	for range 20 {
 		if err == nil {
-			_, err = m.Put(ctx, "A", text(strings.Repeat(marker+" ", 250)))
+			_, err = m.Put(ctx, "A", textMessage(strings.Repeat(marker+" ", 250)))
 		}
 	}
 	if err != nil {
@@ -45,7 +45,7 @@ func onFolder(t *testing.T, root string, suspend bool) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err = u.Put(ctx, "A", text(marker)); err == nil {
+	if _, err = u.Put(ctx, "A", textMessage(marker)); err == nil {
 		err = u.Prepare(ctx, nil)
 	}
 	if err == nil && suspend {
@@ -58,8 +58,7 @@ func onFolder(t *testing.T, root string, suspend bool) {
 	}
 }
 
-// files lists the files below a folder.
-func files(t *testing.T, root string) []string {
+func listFiles(t *testing.T, root string) []string {
 	t.Helper()
 	var all []string
 	err := filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
@@ -74,24 +73,24 @@ func files(t *testing.T, root string) []string {
 	return all
 }
 
-func holdsBodies(name string) bool {
+func isDataFile(name string) bool {
 	return strings.HasSuffix(name, ".JRNRCV") || strings.HasPrefix(filepath.Base(name), "queue-")
 }
 
-// Issue 3: only receivers and queue files contain message bodies.
-func TestBodiesAreNowhereElse(t *testing.T) {
+// Only receivers and queue files may contain message bodies.
+func TestBodiesOnlyInDataFiles(t *testing.T) {
 	for _, suspend := range []bool{false, true} {
 		root := t.TempDir()
-		onFolder(t, root, suspend)
+		createOnDisk(t, root, suspend)
 		found := 0
-		for _, name := range files(t, root) {
+		for _, name := range listFiles(t, root) {
 			content, err := os.ReadFile(name)
 			if err != nil {
 				t.Fatal(err)
 			}
 			switch {
 			case !bytes.Contains(content, []byte(marker)):
-			case holdsBodies(name):
+			case isDataFile(name):
 				found++
 			default:
 				t.Errorf("%s contains message bodies", name)
@@ -103,16 +102,16 @@ func TestBodiesAreNowhereElse(t *testing.T) {
 	}
 }
 
-// Issue 3: after a clean end and a delete of any other file, restart works
-// with every message or says what is missing.
-func TestAnyOtherFileDeleted(t *testing.T) {
+// If any other file is deleted after a clean end, restart either keeps every message or
+// names the missing file.
+func TestRestartWithMissingFile(t *testing.T) {
 	root := t.TempDir()
-	onFolder(t, root, false)
-	all := slices.DeleteFunc(files(t, root), holdsBodies)
+	createOnDisk(t, root, false)
+	all := slices.DeleteFunc(listFiles(t, root), isDataFile)
 	if len(all) < 6 {
 		t.Fatalf("only %q", all)
 	}
-	works := 0
+	restarted := 0
 	for _, name := range all {
 		content, err := os.ReadFile(name)
 		if err != nil {
@@ -128,7 +127,7 @@ func TestAnyOtherFileDeleted(t *testing.T) {
 		n, err := restartIn(t, copied)
 		switch {
 		case err == nil && n == 20:
-			works++
+			restarted++
 		case err == nil:
 			t.Errorf("without %s: started with %d messages", name, n)
 		case !strings.Contains(err.Error(), filepath.Base(name)):
@@ -138,12 +137,12 @@ func TestAnyOtherFileDeleted(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	t.Logf("of %d files, %d are not needed for a restart", len(all), works)
+	t.Logf("of %d files, %d are not needed for a restart", len(all), restarted)
 }
 
-// restartIn starts the queue manager of a folder and counts the messages.
+// restartIn starts the queue manager in root and counts its messages.
 func restartIn(t *testing.T, root string) (int, error) {
-	c := &clock{now: time.Date(2026, 5, 29, 2, 0, 0, 0, time.UTC)}
+	c := &fakeClock{now: time.Date(2026, 5, 29, 2, 0, 0, 0, time.UTC)}
 	sys, err := os400.Open(os400.Options{Disk: fsys.At(root), Now: c.read})
 	if err != nil {
 		return 0, err

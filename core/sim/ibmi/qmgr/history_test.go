@@ -13,24 +13,23 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// history is a station with what its queues must hold.
+// history is a fixture with a model of the expected queue contents.
 type history struct {
-	*station
-	rapid *rapid.T
-	want  map[string][]string
-	unit  *Unit // that is open
-	mine  map[string][]string
-	next  int
+	*fixture
+	rapid       *rapid.T
+	want        map[string][]string
+	unit        *Unit // the open unit of work, if any
+	uncommitted map[string][]string
+	next        int
 }
 
-// Whatever happens in whatever order: acknowledged messages are there after
-// every end, published marks never go back, the directory agrees with the
-// receivers, and without the receivers before the older published mark
-// everything still works.
+// After any sequence of actions, acknowledged messages survive, published recovery points
+// never move back, the directory matches the receivers, and receivers before the older
+// recovery point are not needed.
 func TestHistories(t *testing.T) {
 	testrun.Checks(t, 20, 300)
 	rapid.Check(t, func(rt *rapid.T) {
-		h := &history{station: newStation(rt, t, Spec{}), rapid: rt, want: map[string][]string{}}
+		h := &history{fixture: newFixture(rt, t, Spec{}), rapid: rt, want: map[string][]string{}}
 		h.must(h.m.DefineQueue(t.Context(), "U", nil))
 		for range rapid.IntRange(1, 25).Draw(rt, "steps") {
 			before := h.m.Points()
@@ -63,15 +62,15 @@ func (h *history) step(action string) {
 			h.t.Fatal(err)
 		}
 	case "unit":
-		h.work()
+		h.putInUnit()
 	case "commit", "back out", "later":
-		h.settle(action)
+		h.endUnit(action)
 	case "images":
-		h.images()
+		h.recordAllImages()
 	case "change":
 		h.must(h.sys.ChangeJournal(ctx, h.m.Journal(), os400.Change{Receiver: "*GEN"}))
 	case "rebuild":
-		h.rebuildAll()
+		h.recoverAllQueues()
 	default:
 		h.outage(action)
 	}
@@ -79,24 +78,24 @@ func (h *history) step(action string) {
 
 func (h *history) putNext(queue string, size int) {
 	h.next++
-	m := body(size)
+	m := sizedMessage(size)
 	m.Body = append(m.Body, fmt.Sprint(h.next)...)
 	h.put(queue, m)
 	h.want[queue] = append(h.want[queue], string(m.Body))
 }
 
-// work does something in a unit of work that stays open.
-func (h *history) work() {
+// putInUnit puts a message in a unit of work that stays open.
+func (h *history) putInUnit() {
 	if h.unit == nil {
-		h.unit, h.mine = h.begin("LONG"), map[string][]string{}
+		h.unit, h.uncommitted = h.begin("LONG"), map[string][]string{}
 	}
 	h.next++
 	m := fmt.Sprint("in a unit of work ", h.next)
 	h.unitPut(h.unit, "U", m)
-	h.mine["U"] = append(h.mine["U"], m)
+	h.uncommitted["U"] = append(h.uncommitted["U"], m)
 }
 
-func (h *history) settle(action string) {
+func (h *history) endUnit(action string) {
 	if h.unit == nil {
 		return
 	}
@@ -109,19 +108,19 @@ func (h *history) settle(action string) {
 		h.must(h.m.Force(ctx))
 	default:
 		h.must(h.unit.Backout(ctx))
-		h.mine = nil
+		h.uncommitted = nil
 	}
-	h.want["U"] = append(h.want["U"], h.mine["U"]...)
-	h.unit, h.mine = nil, nil
+	h.want["U"] = append(h.want["U"], h.uncommitted["U"]...)
+	h.unit, h.uncommitted = nil, nil
 }
 
-// outage is what the queue manager does not see coming, or does.
+// outage stops the queue manager in the given way and brings it back.
 func (h *history) outage(action string) {
 	ctx := h.testT.Context()
 	switch action {
 	case "suspend":
 		h.must(h.m.Suspend(ctx))
-		h.open()
+		h.reopen()
 		h.must(h.m.Resume(ctx))
 		if h.unit != nil {
 			u, err := h.m.Unit(h.unit.Number())
@@ -136,22 +135,22 @@ func (h *history) outage(action string) {
 		h.must(h.sys.IPL(ctx))
 	case "prune":
 		h.prune()
-		h.power()
+		h.powerFail()
 	default:
 		h.disk.CrashAfter(rapid.Int64Range(0, h.disk.Unsynced()).Draw(h.rapid, "kept"))
-		h.power()
+		h.powerFail()
 	}
-	h.unit, h.mine = nil, nil
+	h.unit, h.uncommitted = nil, nil
 	h.start()
 }
 
-// prune removes by hand what the conservative strategy would.
+// prune removes the receivers before the one named in AMQJRNINF.
 func (h *history) prune() {
 	space, err := h.sys.Space(h.m.Space())
 	h.must(err)
 	for _, receiver := range h.receivers() {
 		if string(ebcdic(receiver)) == string(space[:10]) {
-			for _, old := range h.before(receiver) {
+			for _, old := range h.receiversBefore(receiver) {
 				h.must(h.sys.Remove(h.id(old)))
 			}
 			return
@@ -164,18 +163,18 @@ func (h *history) check(before Points) {
 	h.t.Helper()
 	for _, queue := range []string{"A", "B", "U"} {
 		if got := h.bodies(queue); !slices.Equal(got, h.want[queue]) {
-			h.t.Fatalf("on %s are %d messages, want %d", queue, len(got), len(h.want[queue]))
+			h.t.Fatalf("queue %s has %d messages, want %d", queue, len(got), len(h.want[queue]))
 		}
 	}
 	now := h.m.Points()
 	for _, p := range [][2]Point{{before.Startup, now.Startup}, {before.Media, now.Media}} {
-		if p[1].Time.Before(p[0].Time) || p[1].Receiver == Gone {
+		if p[1].Time.Before(p[0].Time) || p[1].Receiver == MissingReceiver {
 			h.t.Fatalf("published %+v after %+v", p[1], p[0])
 		}
 	}
 	marks := h.marks()
 	if now.Startup.Time.After(marks.Restart.Time) || now.Media.Time.After(marks.Media.Time) {
-		h.t.Fatalf("published %+v, the truth is %+v", now, marks)
+		h.t.Fatalf("published %+v is ahead of actual %+v", now, marks)
 	}
-	h.entriesAgree()
+	h.checkEntryCounts()
 }

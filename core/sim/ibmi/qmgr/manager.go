@@ -1,120 +1,118 @@
 package qmgr
 
 import (
+	"errors"
 	"fmt"
 	"hash/crc32"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// Spec is CRTMQM: what a queue manager is made with.
+// Spec holds the parameters of CRTMQM.
 type Spec struct {
 	// Name is MQMNAME, 1 to 48 letters, digits and . / _ %.
 	Name string
-	// Library is MQMLIB; empty for *AUTO: QM and the name in capitals, cut to
-	// 10 characters and made unique.
+	// Library is MQMLIB. Empty means *AUTO: QM and the upper-case name, truncated to 10
+	// characters and made unique.
 	Library string
-	// Letter of the journal AMQxJRN, A to Z; 0: A. A multi-instance queue
-	// manager has one for each instance.
+	// Letter is the x in the journal name AMQxJRN, A to Z; 0 means A. Each instance of a
+	// multi-instance queue manager has its own.
 	Letter byte
-	// Threshold of the journal receivers in KB: 100000 to 1000000000 on a real
-	// system; the simulator takes 64 and more, and shows it as it is. 0: 100000.
+	// Threshold is the receiver threshold in KB; 0 means 100000. A real system allows
+	// 100000 to 1000000000; the simulator allows as little as 64.
 	Threshold int64
-	// FirstReceiver is the name of the first journal receiver; empty:
-	// AMQx000000.
+	// FirstReceiver is the name of the first receiver; empty means AMQx000000.
 	FirstReceiver string
-	// OldMessages: AMQ7460 and AMQ7462 carry the time alone, as those of V5.1
-	// and V5.2 do.
+	// OldMessages makes AMQ7460 and AMQ7462 contain only the time, as in V5.1 and V5.2.
 	OldMessages bool
-	// SizeOption is RCVSIZOPT of the journal without its asterisk: MAXOPT1,
-	// MAXOPT2, MAXOPT3 or nothing.
+	// SizeOption is the journal's RCVSIZOPT without the asterisk: MAXOPT1, MAXOPT2,
+	// MAXOPT3 or empty.
 	SizeOption string
-	// Default is DFTQMGR(*YES): from now on [Default] is this one, as mqs.ini
-	// says.
+	// Default is DFTQMGR(*YES); see [Default].
 	Default bool `json:",omitempty"`
-	// NoSync leaves syncs out, for rehearsals.
+	// NoSync skips disk syncs, for speed.
 	NoSync bool
 }
 
-// Manager is a queue manager. One process at a time has it.
+// Manager is a queue manager. Only one process may use it at a time.
 type Manager struct {
 	sys       *os400.System
 	spec      Spec   // with the defaults filled in
-	directory string // below qmgrs
+	directory string // name of its directory under qmgrs
 
-	// life is held by what starts or ends the queue manager, and shared by
-	// what needs it running.
-	life   sync.RWMutex
-	engine *engine.Engine // nil: it is not in memory
-	owner  *owner         // of the journal meanwhile
+	// runMu is held exclusively to start or stop the queue manager, and shared by
+	// operations that need it running.
+	runMu  sync.RWMutex
+	engine *engine.Engine // nil if not in memory
+	writer *journalWriter // set while engine is set
 
-	working sync.Mutex  // held by who takes a checkpoint that is due
-	full    atomic.Bool // the operator has been told that the journal is full
+	checkpointMu sync.Mutex  // held while taking a checkpoint that is due
+	fullReported atomic.Bool // CPA7090 has been sent to the operator
 
-	// applications are those of the units of work that have not ended; kept
-	// has them as they were when it was written.
+	// applications names the applications of open units of work. saved holds a copy as of
+	// the last write.
 	applications *engine.ApplicationTable
 
-	mu   sync.Mutex
-	kept kept
+	mu    sync.Mutex
+	saved savedState
 }
 
-// Name gives MQMNAME.
+// Name returns MQMNAME.
 func (m *Manager) Name() string { return m.spec.Name }
 
-// Library gives MQMLIB.
+// Library returns MQMLIB.
 func (m *Manager) Library() string { return m.spec.Library }
 
-// Journal gives the queue manager's journal, AMQxJRN in its library.
+// Journal returns the ID of the queue manager's journal, AMQxJRN.
 func (m *Manager) Journal() os400.ID {
 	return os400.ID{Library: m.spec.Library, Name: "AMQ" + string(m.spec.Letter) + "JRN"}
 }
 
-// MessageQueue gives QMQMMSG in its library.
+// MessageQueue returns the ID of the queue manager's QMQMMSG.
 func (m *Manager) MessageQueue() os400.ID {
 	return os400.ID{Library: m.spec.Library, Name: "QMQMMSG"}
 }
 
-// Space gives the user space AMQJRNINF in its library. It is there from the
-// first start on.
+// Space returns the ID of user space AMQJRNINF, which is created at the first start.
 func (m *Manager) Space() os400.ID { return os400.ID{Library: m.spec.Library, Name: "AMQJRNINF"} }
 
-// Engine gives the engine that runs; nil: none. It is for tests of
-// properties: what goes past the manager takes no checkpoint.
+// Engine returns the running engine, or nil. It is for tests: operations that bypass the
+// Manager do not trigger checkpoints.
 func (m *Manager) Engine() *engine.Engine {
-	m.life.RLock()
-	defer m.life.RUnlock()
+	m.runMu.RLock()
+	defer m.runMu.RUnlock()
 	return m.engine
 }
 
-// use does something with the engine while the queue manager runs.
-func (m *Manager) use(what string, do func(*engine.Engine) error) error {
-	m.life.RLock()
-	defer m.life.RUnlock()
+// withEngine calls fn with the running engine, or returns ErrNotRunning.
+func (m *Manager) withEngine(op string, fn func(*engine.Engine) error) error {
+	m.runMu.RLock()
+	defer m.runMu.RUnlock()
 	if m.engine == nil {
-		return fmt.Errorf("%s on queue manager %s: %w", what, m.Name(), ErrNotRunning)
+		return fmt.Errorf("%s on queue manager %s: %w", op, m.Name(), ErrNotRunning)
 	}
-	return do(m.engine)
+	return fn(m.engine)
 }
 
-// job gives the name of a job: NUMBER/USER/NAME. A job of the queue manager
-// itself has number 0, one of an application that of its unit of work. The
-// number is made of the queue manager's name, so that it is the same in every
-// rehearsal.
+// job returns a qualified job name, NUMBER/USER/NAME. The number argument is 0 for the
+// queue manager's own jobs and the unit of work number for applications. The job number
+// is derived from the queue manager name so that runs are reproducible.
 func (m *Manager) job(name string, number uint64) string {
-	owner := user
+	jobUser := mqUser
 	if number != 0 {
-		owner = "QUSER"
+		jobUser = "QUSER"
 	}
 	base := uint64(crc32.ChecksumIEEE([]byte(m.Name()))) % 400_000
-	return fmt.Sprintf("%06d/%s/%s", 100_000+(base+number)%900_000, owner, jobName(name))
+	return fmt.Sprintf("%06d/%s/%s", 100_000+(base+number)%900_000, jobUser, jobName(name))
 }
 
-// jobName makes an application's name one that a job can have.
+// jobName converts an application name to a valid job name.
 func jobName(application string) string {
 	name := strings.Map(func(c rune) rune {
 		switch {
@@ -128,4 +126,130 @@ func jobName(application string) string {
 		return "QMQJOB"
 	}
 	return name[:min(len(name), libraryLength)]
+}
+
+// Open opens the named queue manager without starting it. It returns [ErrUnknown] for an
+// unknown name; if mqs.ini or sim.json is missing (fs.ErrNotExist) or unreadable, the
+// error names the file. A suspended queue manager needs [Manager.Resume]; one that was
+// running and not suspended has crashed.
+func Open(sys *os400.System, name string) (*Manager, error) {
+	e, err := findEntry(sys, name)
+	if err != nil {
+		return nil, err
+	}
+	saved, err := readState(sys, e.directory)
+	if err != nil {
+		return nil, fmt.Errorf("opening queue manager %s: %w", name, err)
+	}
+	if saved.Name != name || saved.Library != e.library || saved.Directory != e.directory {
+		return nil, fmt.Errorf("opening queue manager %s: %s belongs to queue manager %s in library %s, but %s specifies library %s",
+			name, statePath(e.directory), saved.Name, saved.Library, registryIni, e.library)
+	}
+	if saved.State == Running && !saved.Suspended {
+		saved.State = Crashed
+	}
+	m := &Manager{sys: sys, spec: saved.Spec, directory: saved.Directory, saved: saved, applications: engine.NewApplicationTable(saved.Applications)}
+	return m, nil
+}
+
+// Status is what DISPLAY QMSTATUS shows.
+type Status struct {
+	Name  string
+	State string // a [State]
+	// CurrLog is the attached receiver. RecLog and MediaLog are the receivers of the last
+	// published recovery points, or empty if there are none.
+	CurrLog, RecLog, MediaLog string
+	// LogPath is blank on IBM i.
+	LogPath string
+	// Started is the time of the last start, or zero if there was none.
+	Started time.Time
+}
+
+// Status returns the status of the queue manager, running or not.
+func (m *Manager) Status() Status {
+	saved, points := m.state(), m.Points()
+	s := Status{
+		Name: saved.Name, State: string(saved.State),
+		RecLog: points.Startup.Receiver, MediaLog: points.Media.Receiver,
+	}
+	if !saved.Started.IsZero() {
+		s.Started = m.localTime(saved.Started)
+	}
+	if j, err := m.sys.Journal(m.Journal()); err == nil {
+		s.CurrLog = j.Attached.Name
+	}
+	return s
+}
+
+// Suspended reports whether the queue manager is waiting for [Manager.Resume].
+func (m *Manager) Suspended() bool { return m.state().Suspended }
+
+// Errors about queue manager names and states.
+var (
+	// ErrName means the queue manager name is invalid.
+	ErrName = errors.New("not a valid queue manager name")
+	// ErrExists means the name is already in use (AMQ8110).
+	ErrExists = errors.New("the queue manager already exists")
+	// ErrUnknown means mqs.ini does not list the queue manager (AMQ8118).
+	ErrUnknown = errors.New("the queue manager does not exist")
+	// ErrRunning means the queue manager is already running (AMQ8041).
+	ErrRunning = errors.New("the queue manager is running")
+	// ErrNotRunning means the queue manager is not running (AMQ8146). It wraps
+	// engine.ErrStopped.
+	ErrNotRunning = fmt.Errorf("it was not started: %w", engine.ErrStopped)
+	// ErrNotSuspended means there is nothing to resume.
+	ErrNotSuspended = errors.New("the queue manager is not suspended")
+)
+
+// maxName is the length of MQMNAME (MQ_Q_MGR_NAME_LENGTH).
+const maxName = 48
+
+// libraryLength is the length of an IBM i object name.
+const libraryLength = 10
+
+// checkName accepts what MQMNAME takes: 1 to 48 letters, digits and . / _ %.
+func checkName(name string) error {
+	if name == "" || len(name) > maxName {
+		return fmt.Errorf("%w: %q", ErrName, name)
+	}
+	for _, c := range []byte(name) {
+		letter := c|0x20 >= 'a' && c|0x20 <= 'z'
+		if !letter && !strings.ContainsRune("0123456789./_%", rune(c)) {
+			return fmt.Errorf("%w: %q", ErrName, name)
+		}
+	}
+	return nil
+}
+
+// libraryFor returns the library name for MQMLIB(*AUTO): QM and the upper-case name,
+// truncated to 10 characters (for example QMTEST, QMSATURN.Q). If that is taken, a number
+// replaces its end; how MQ makes the name unique is not documented.
+func libraryFor(name string, taken func(string) bool) string {
+	base := "QM" + strings.Map(func(c rune) rune {
+		if c == '/' || c == '%' {
+			return '_' // not valid in an object name
+		}
+		return c
+	}, strings.ToUpper(name))
+	base = base[:min(len(base), libraryLength)]
+	for library, n := base, 1; ; n++ {
+		if !taken(library) {
+			return library
+		}
+		suffix := strconv.Itoa(n)
+		library = base[:min(len(base), libraryLength-len(suffix))] + suffix
+	}
+}
+
+// directoryFor returns the name of the queue manager's directory. Dots become exclamation
+// marks and slashes become ampersands. The integrated file system ignores case, so names
+// can collide; a number is then appended.
+func directoryFor(name string, taken func(string) bool) string {
+	base := strings.NewReplacer(".", "!", "/", "&").Replace(name)
+	for directory, n := base, 0; ; n++ {
+		if !taken(directory) {
+			return directory
+		}
+		directory = fmt.Sprintf("%s.%03d", base, n)
+	}
 }

@@ -5,45 +5,44 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/msgtable"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// The program and the user that send messages: the checkpoint process and the
-// product's profile (reference, IBM i 3.2, 7.3).
+// Messages are sent by the checkpoint process, running under the product's profile.
 const (
-	program = "AMQALMPX"
-	user    = "QMQM"
+	checkpointProgram = "AMQALMPX"
+	mqUser            = "QMQM"
 )
 
-// fields are the values that a message carries, by their names in the table.
+// fields holds the substitution values of a message, by their names in package msgtable.
 type fields map[string]string
 
-// at adds a time: as a person reads it and as substitution data has it.
-func (f fields) at(t time.Time) fields {
+// withTime adds t, formatted both for message text and for substitution data.
+func (f fields) withTime(t time.Time) fields {
 	f["stamp"] = t.Format("2006-01-02 15.04.05.000")
 	f["date"] = t.Format("20060102")
 	f["time"] = t.Format("150405") + milliseconds(t)
 	return f
 }
 
-// message makes a message of the table. In the old form the two messages of
-// the recovery points carry the time alone.
-func message(id string, f fields, old bool) os400.Message {
+// newMessage builds a message from package msgtable. If old is set, AMQ7460 and AMQ7462
+// contain only the time.
+func newMessage(id string, f fields, old bool) os400.Message {
 	m := msgtable.Of(id)
 	text, data := m.Say(f, old)
 	return os400.Message{
 		ID: id, Kind: os400.Informational, Severity: m.Severity,
-		Text: text, Help: m.Help, Tokens: data, Program: program, User: user,
+		Text: text, Help: m.Help, Tokens: data, Program: checkpointProgram, User: mqUser,
 	}
 }
 
-// tell sends a message of the table to the queue manager's queue. Where
-// somebody has deleted that, it is made anew: a queue manager must not be kept
-// from running by it.
-func (m *Manager) tell(id string, f fields) error {
-	msg := message(id, f, m.spec.OldMessages)
-	msg.Job = m.job(program, 0)
+// send sends a message to QMQMMSG. It re-creates the queue if it was deleted, since that
+// must not stop the queue manager.
+func (m *Manager) send(id string, f fields) error {
+	msg := newMessage(id, f, m.spec.OldMessages)
+	msg.Job = m.job(checkpointProgram, 0)
 	_, err := m.sys.Send(m.MessageQueue(), msg)
 	var escape *os400.Error
 	if errors.As(err, &escape) && escape.ID == "CPF9801" {
@@ -57,10 +56,33 @@ func (m *Manager) tell(id string, f fields) error {
 	return nil
 }
 
-// char10 gives the name of an object in its field, as char(10) has it.
+// char10 pads or truncates name to a CHAR(10) field.
 func char10(name string) string { return fmt.Sprintf("%-10.10s", name) }
 
-// milliseconds gives the three digits behind the second.
+// milliseconds returns the milliseconds of t as three digits.
 func milliseconds(t time.Time) string {
 	return fmt.Sprintf("%03d", t.Nanosecond()/int(time.Millisecond))
+}
+
+// Published returns the last AMQ7460 and AMQ7462, for commands that also send them to
+// their job. It returns nil before the first start.
+func (m *Manager) Published() []os400.Message {
+	points := m.Points()
+	if points.Published.IsZero() {
+		return nil
+	}
+	return []os400.Message{
+		newMessage("AMQ7460", points.Startup.fields(), m.spec.OldMessages),
+		newMessage("AMQ7462", points.Media.fields(), m.spec.OldMessages),
+	}
+}
+
+// Recreated returns message AMQ7461 for an object.
+func Recreated(ref engine.Ref) os400.Message { return newMessage("AMQ7461", objectFields(ref), false) }
+
+// Damaged returns message AMQ7472 for an object.
+func Damaged(ref engine.Ref) os400.Message { return newMessage("AMQ7472", objectFields(ref), false) }
+
+func objectFields(ref engine.Ref) fields {
+	return fields{"object": ref.Name, "type": typeOf(ref.Kind)}
 }

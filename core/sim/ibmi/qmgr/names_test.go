@@ -7,7 +7,6 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Reference, IBM i 1.1.
 func TestLibraryAndDirectory(t *testing.T) {
 	for _, c := range []struct{ name, library, directory string }{
 		{"TEST", "QMTEST", "TEST"},
@@ -27,11 +26,11 @@ func TestLibraryAndDirectory(t *testing.T) {
 
 func TestTakenNames(t *testing.T) {
 	taken := map[string]bool{"QMSATURN.Q": true, "QMSATURN.1": true, "QMTEST": true, "TEST": true, "TEST.000": true}
-	is := func(name string) bool { return taken[name] }
+	isTaken := func(name string) bool { return taken[name] }
 	for got, want := range map[string]string{
-		libraryFor("saturn.queue", is): "QMSATURN.2",
-		libraryFor("TEST", is):         "QMTEST1",
-		directoryFor("TEST", is):       "TEST.001",
+		libraryFor("saturn.queue", isTaken): "QMSATURN.2",
+		libraryFor("TEST", isTaken):         "QMTEST1",
+		directoryFor("TEST", isTaken):       "TEST.001",
 	} {
 		if got != want {
 			t.Errorf("%s, want %s", got, want)
@@ -39,7 +38,7 @@ func TestTakenNames(t *testing.T) {
 	}
 }
 
-func TestNamesFit(t *testing.T) {
+func TestLibraryNamesValid(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		taken := map[string]bool{}
 		for range rapid.IntRange(1, 30).Draw(t, "managers") {
@@ -56,10 +55,10 @@ func TestNamesFit(t *testing.T) {
 	})
 }
 
-func TestNoNames(t *testing.T) {
+func TestInvalidNames(t *testing.T) {
 	for _, name := range []string{"", "A B", "A!", "\u00c4", strings.Repeat("A", 49)} {
 		if err := checkName(name); err == nil {
-			t.Errorf("%q was taken", name)
+			t.Errorf("%q was accepted", name)
 		}
 	}
 }
@@ -73,7 +72,7 @@ func TestJobNames(t *testing.T) {
 			t.Errorf("job of %q: %s", application, got)
 		}
 	}
-	if got := m.job(program, 0); !strings.HasSuffix(got, "/QMQM/AMQALMPX") || got != m.job(program, 0) {
+	if got := m.job(checkpointProgram, 0); !strings.HasSuffix(got, "/QMQM/AMQALMPX") || got != m.job(checkpointProgram, 0) {
 		t.Errorf("job of the queue manager: %s", got)
 	}
 }

@@ -9,32 +9,32 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// Queue is a local queue as it is shown.
+// Queue is the status of a local queue.
 type Queue struct {
 	Name        string
-	Depth       int // messages whose put is committed
-	Uncommitted int // puts and gets of units of work that have not ended
-	// MediaReceiver holds the beginning of the queue's last image; [Gone] when
-	// it is not on the system. MediaTime is the time of that entry.
+	Depth       int // committed messages
+	Uncommitted int // puts and gets in open units of work
+	// MediaReceiver holds the start of the queue's last media image, or is
+	// [MissingReceiver]. MediaTime is the time of that entry.
 	MediaReceiver string
 	MediaTime     time.Time
 	Damaged       bool
-	Attributes    map[string]string // nil of a damaged one
+	Attributes    map[string]string // nil if damaged
 }
 
-// Queues gives the local queues by name: of a suspended queue manager as they
-// were, of an ended one none.
+// Queues returns the local queues, sorted by name. A suspended queue manager returns them
+// as of the suspension, and an ended one returns none.
 func (m *Manager) Queues() []Queue {
-	m.life.RLock()
-	defer m.life.RUnlock()
+	m.runMu.RLock()
+	defer m.runMu.RUnlock()
 	if m.engine == nil {
-		return m.read().Queues
+		return m.state().Queues
 	}
-	return m.queuesNow()
+	return m.currentQueues()
 }
 
-// queuesNow asks the engine. The caller has the lock of the life.
-func (m *Manager) queuesNow() []Queue {
+// currentQueues reads the queues from the engine. The caller must hold runMu.
+func (m *Manager) currentQueues() []Queue {
 	var all []Queue
 	for _, o := range m.engine.Objects() {
 		if o.Ref.Kind != engine.Queue {
@@ -50,34 +50,34 @@ func (m *Manager) queuesNow() []Queue {
 	return all
 }
 
-// DefineQueue defines a local queue. The attributes are kept word for word.
+// DefineQueue defines a local queue. The attributes are stored verbatim.
 func (m *Manager) DefineQueue(ctx context.Context, name string, attributes map[string]string) error {
-	return m.work(ctx, "defining queue "+name, func(e *engine.Engine) error {
+	return m.write(ctx, "defining queue "+name, func(e *engine.Engine) error {
 		return e.Define(ctx, engine.Ref{Kind: engine.Queue, Name: name}, attributes)
 	})
 }
 
 // AlterQueue replaces the attributes of a local queue.
 func (m *Manager) AlterQueue(ctx context.Context, name string, attributes map[string]string) error {
-	return m.work(ctx, "altering queue "+name, func(e *engine.Engine) error {
+	return m.write(ctx, "altering queue "+name, func(e *engine.Engine) error {
 		return e.Alter(ctx, engine.Ref{Kind: engine.Queue, Name: name}, attributes)
 	})
 }
 
-// DeleteQueue deletes a local queue, one with messages only if it is to be
-// purged (engine.ErrNotEmpty). One with uncommitted changes is engine.ErrInUse.
+// DeleteQueue deletes a local queue. It returns engine.ErrNotEmpty if the queue has
+// messages and purge is false, and engine.ErrInUse if it has uncommitted changes.
 func (m *Manager) DeleteQueue(ctx context.Context, name string, purge bool) error {
-	return m.work(ctx, "deleting queue "+name, func(e *engine.Engine) error {
+	return m.write(ctx, "deleting queue "+name, func(e *engine.Engine) error {
 		return e.Delete(ctx, engine.Ref{Kind: engine.Queue, Name: name}, purge)
 	})
 }
 
-// Put puts a message on a queue, outside a unit of work, and gives its
-// sequence there. A persistent one is durable when it returns. The errors are
-// those of the engine, and CPA7090 when the journal takes no entries.
+// Put puts a message on a queue outside a unit of work and returns its sequence number. A
+// persistent message is durable when Put returns. It fails with an engine error, or with
+// CPA7090 if the journal is full.
 func (m *Manager) Put(ctx context.Context, queue string, msg engine.Message) (uint64, error) {
 	var sequence uint64
-	err := m.work(ctx, "putting", func(e *engine.Engine) (err error) {
+	err := m.write(ctx, "putting", func(e *engine.Engine) (err error) {
 		sequence, err = e.Put(ctx, queue, msg)
 		return err
 	})
@@ -87,15 +87,15 @@ func (m *Manager) Put(ctx context.Context, queue string, msg engine.Message) (ui
 // Get takes the first message of a queue, outside a unit of work.
 func (m *Manager) Get(ctx context.Context, queue string) (engine.Message, error) {
 	var msg engine.Message
-	err := m.work(ctx, "getting", func(e *engine.Engine) (err error) {
+	err := m.write(ctx, "getting", func(e *engine.Engine) (err error) {
 		msg, err = e.Get(ctx, queue)
 		return err
 	})
 	return msg, err
 }
 
-// Browse goes through the messages of a queue that are available, until yield
-// returns false. Yield must not call the queue manager.
+// Browse calls yield for each available message on a queue until it returns false. yield
+// must not call the Manager.
 func (m *Manager) Browse(queue string, yield func(engine.Message) bool) error {
-	return m.use("browsing", func(e *engine.Engine) error { return e.Browse(queue, yield) })
+	return m.withEngine("browsing", func(e *engine.Engine) error { return e.Browse(queue, yield) })
 }

@@ -1,6 +1,8 @@
 package qmgr
 
 import (
+	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,20 +12,18 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// Where the product keeps its files (reference, IBM i 1.1).
+// Locations of the product's files.
 const (
-	prefix      = "/QIBM/UserData/mqm"
-	registryIni = prefix + "/mqs.ini"
-	managers    = prefix + "/qmgrs"
+	dataDir     = "/QIBM/UserData/mqm"
+	registryIni = dataDir + "/mqs.ini"
+	managersDir = dataDir + "/qmgrs"
 )
 
-// entry is the stanza of a queue manager in mqs.ini.
-type entry struct{ name, library, directory string }
+// registryEntry is a QueueManager stanza of mqs.ini.
+type registryEntry struct{ name, library, directory string }
 
-// List gives the names of the queue managers that mqs.ini knows, in its
-// order. On a system without any there is no file and that is no error; where
-// there are directories of queue managers and no file the error wraps
-// fs.ErrNotExist.
+// List returns the queue manager names in mqs.ini, in file order. A missing file is an
+// error, wrapping fs.ErrNotExist, only if the system has a queue manager journal.
 func List(sys *os400.System) ([]string, error) {
 	all, _, err := readRegistry(sys)
 	if err != nil {
@@ -36,56 +36,53 @@ func List(sys *os400.System) ([]string, error) {
 	return names, nil
 }
 
-// readRegistry gives the stanzas of queue managers, and the file as a whole.
-func readRegistry(sys *os400.System) ([]entry, []stanza, error) {
+// readRegistry returns the queue manager entries and all stanzas of mqs.ini.
+func readRegistry(sys *os400.System) ([]registryEntry, []stanza, error) {
 	content, err := sys.ReadFile(registryIni)
-	if errors.Is(err, fs.ErrNotExist) && !inUse(sys) {
+	if errors.Is(err, fs.ErrNotExist) && !hasMQJournal(sys) {
 		return nil, nil, nil
 	}
 	var all []stanza
 	if err == nil {
-		all, err = readIni(content)
+		all, err = parseIni(content)
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("reading %s: %w", registryIni, err)
 	}
-	var found []entry
+	var found []registryEntry
 	for i := range all {
 		if s := &all[i]; strings.EqualFold(s.name, "QueueManager") {
-			found = append(found, entry{s.get("Name"), s.get("Library"), s.get("Directory")})
+			found = append(found, registryEntry{s.get("Name"), s.get("Library"), s.get("Directory")})
 		}
 	}
 	return found, all, nil
 }
 
-// inUse tells whether the system has the journal of a queue manager.
-func inUse(sys *os400.System) bool {
+func hasMQJournal(sys *os400.System) bool {
 	return slices.ContainsFunc(sys.Journals(""), func(j os400.Journal) bool {
 		return len(j.Name) == len("AMQAJRN") && strings.HasPrefix(j.Name, "AMQ") && strings.HasSuffix(j.Name, "JRN")
 	})
 }
 
-// lookUp finds the stanza of a queue manager.
-func lookUp(sys *os400.System, name string) (entry, error) {
+func findEntry(sys *os400.System, name string) (registryEntry, error) {
 	all, _, err := readRegistry(sys)
 	if err != nil {
-		return entry{}, err
+		return registryEntry{}, err
 	}
-	if i := slices.IndexFunc(all, func(e entry) bool { return e.name == name }); i >= 0 {
+	if i := slices.IndexFunc(all, func(e registryEntry) bool { return e.name == name }); i >= 0 {
 		return all[i], nil
 	}
-	return entry{}, fmt.Errorf("queue manager %s: %w", name, ErrUnknown)
+	return registryEntry{}, fmt.Errorf("queue manager %s: %w", name, ErrUnknown)
 }
 
-// register adds the stanza of a queue manager to mqs.ini. As the default one it
-// takes the place of the one before.
-func register(sys *os400.System, e entry, isDefault bool) error {
+// register adds a queue manager to mqs.ini. A new default replaces the previous one.
+func register(sys *os400.System, e registryEntry, isDefault bool) error {
 	_, all, err := readRegistry(sys)
 	if err != nil {
 		return err
 	}
 	all = append(all, stanza{"QueueManager", []setting{
-		{"Name", e.name}, {"Prefix", prefix}, {"Library", e.library}, {"Directory", e.directory},
+		{"Name", e.name}, {"Prefix", dataDir}, {"Library", e.library}, {"Directory", e.directory},
 	}})
 	if isDefault {
 		all = slices.DeleteFunc(all, func(s stanza) bool { return strings.EqualFold(s.name, defaultStanza) })
@@ -98,8 +95,8 @@ func register(sys *os400.System, e entry, isDefault bool) error {
 // platforms.
 const defaultStanza = "DefaultQueueManager"
 
-// Default gives the name of the queue manager that was made with
-// DFTQMGR(*YES), the last of them; empty: there is none.
+// Default returns the name of the last queue manager created with DFTQMGR(*YES), or "" if
+// there is none.
 func Default(sys *os400.System) (string, error) {
 	_, all, err := readRegistry(sys)
 	if err != nil {
@@ -113,15 +110,70 @@ func Default(sys *os400.System) (string, error) {
 	return "", nil
 }
 
-// firstRegistry makes mqs.ini on a system without queue managers: from then on
-// one that is missing was deleted.
-func firstRegistry(sys *os400.System) error {
-	return writeRegistry(sys, []stanza{{"AllQueueManagers", []setting{{"DefaultPrefix", prefix}}}})
+// createRegistry writes the initial mqs.ini, so that a missing file later means it was
+// deleted.
+func createRegistry(sys *os400.System) error {
+	return writeRegistry(sys, []stanza{{"AllQueueManagers", []setting{{"DefaultPrefix", dataDir}}}})
 }
 
 func writeRegistry(sys *os400.System, all []stanza) error {
-	if err := sys.WriteFile(registryIni, writeIni(all)); err != nil {
+	if err := sys.WriteFile(registryIni, formatIni(all)); err != nil {
 		return fmt.Errorf("writing %s: %w", registryIni, err)
 	}
 	return nil
+}
+
+// stanza is a section of mqs.ini or qm.ini, with its keys in order.
+type stanza struct {
+	name string
+	keys []setting
+}
+
+type setting struct{ name, value string }
+
+// get returns the value of a key, ignoring the case of its name.
+func (s *stanza) get(name string) string {
+	for _, saved := range s.keys {
+		if strings.EqualFold(saved.name, name) {
+			return saved.value
+		}
+	}
+	return ""
+}
+
+// parseIni parses stanzas: a "name:" line followed by key=value lines. Indentation,
+// spaces around = and CRLF are ignored, and # starts a comment line.
+func parseIni(content []byte) ([]stanza, error) {
+	var all []stanza
+	lines := bufio.NewScanner(bytes.NewReader(content))
+	for n := 1; lines.Scan(); n++ {
+		line := strings.TrimSpace(lines.Text())
+		key, value, isKey := strings.Cut(line, "=")
+		switch {
+		case line == "" || strings.HasPrefix(line, "#"):
+		case !isKey && strings.HasSuffix(line, ":") && len(line) > 1:
+			all = append(all, stanza{name: strings.TrimSpace(line[:len(line)-1])})
+		case isKey && len(all) > 0 && strings.TrimSpace(key) != "":
+			last := &all[len(all)-1]
+			last.keys = append(last.keys, setting{strings.TrimSpace(key), strings.TrimSpace(value)})
+		default:
+			return nil, fmt.Errorf("line %d: expected a stanza name or a key inside a stanza", n)
+		}
+	}
+	if err := lines.Err(); err != nil {
+		return nil, err
+	}
+	return all, nil
+}
+
+// formatIni is the inverse of parseIni.
+func formatIni(all []stanza) []byte {
+	var b bytes.Buffer
+	for _, s := range all {
+		fmt.Fprintf(&b, "%s:\n", s.name)
+		for _, saved := range s.keys {
+			fmt.Fprintf(&b, "   %s=%s\n", saved.name, saved.value)
+		}
+	}
+	return b.Bytes()
 }

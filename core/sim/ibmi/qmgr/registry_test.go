@@ -1,10 +1,14 @@
 package qmgr
 
-import "testing"
+import (
+	"bytes"
+	"reflect"
+	"testing"
+)
 
-// The default queue manager is the last that was made so.
+// The last queue manager created with Default is the default.
 func TestDefault(t *testing.T) {
-	s := station1(t)
+	s := defaultFixture(t)
 	for _, c := range []struct {
 		spec Spec
 		want string
@@ -25,21 +29,71 @@ func TestDefault(t *testing.T) {
 	}
 }
 
-// What a command shows of the recovery points is what was sent.
+// Published returns the messages that were last sent to QMQMMSG.
 func TestPublished(t *testing.T) {
 	for _, old := range []bool{false, true} {
-		s := newStation(t, t, Spec{OldMessages: old})
-		s.images()
-		for _, told := range s.m.Published() {
-			sent := s.messages(told.ID)
-			if len(sent) == 0 || sent[len(sent)-1].Text != told.Text {
-				t.Errorf("old %v: %q is not what was sent last", old, told.Text)
+		s := newFixture(t, t, Spec{OldMessages: old})
+		s.recordAllImages()
+		for _, msg := range s.m.Published() {
+			sent := s.messages(msg.ID)
+			if len(sent) == 0 || sent[len(sent)-1].Text != msg.Text {
+				t.Errorf("old %v: %q is not the last message sent", old, msg.Text)
 			}
 		}
-		never, err := Create(t.Context(), s.sys, Spec{Name: "OTHER"})
+		unstarted, err := Create(t.Context(), s.sys, Spec{Name: "OTHER"})
 		s.must(err)
-		if n := len(s.m.Published()); n != 2 || never.Published() != nil {
-			t.Errorf("old %v: %d published, and %v of one that never started", old, n, never.Published())
+		if n := len(s.m.Published()); n != 2 || unstarted.Published() != nil {
+			t.Errorf("old %v: %d published; unstarted queue manager published %v", old, n, unstarted.Published())
 		}
 	}
+}
+
+func TestParseIni(t *testing.T) {
+	const content = "# a comment\r\nAllQueueManagers:\n   DefaultPrefix=/QIBM/UserData/mqm\r\n\n" +
+		"  QueueManager:\n Name = saturn.queue.manager\n\tPrefix=/QIBM/UserData/mqm\nlibrary=QMSATURN.Q\n   Directory=saturn!queue!manager\n"
+	all, err := parseIni([]byte(content))
+	if err != nil || len(all) != 2 {
+		t.Fatalf("%v, %v", all, err)
+	}
+	qm := &all[1]
+	for key, want := range map[string]string{
+		"Name": "saturn.queue.manager", "Library": "QMSATURN.Q", "Directory": "saturn!queue!manager", "DataPath": "",
+	} {
+		if got := qm.get(key); got != want {
+			t.Errorf("%s is %q, want %q", key, got, want)
+		}
+	}
+}
+
+func TestParseIniErrors(t *testing.T) {
+	for content, want := range map[string]string{
+		"Name=X\n":          "line 1: expected a stanza name or a key inside a stanza",
+		"Log:\n\nhello\n":   "line 3: expected a stanza name or a key inside a stanza",
+		":\n":               "line 1: expected a stanza name or a key inside a stanza",
+		"Log:\n   =value\n": "line 2: expected a stanza name or a key inside a stanza",
+	} {
+		if _, err := parseIni([]byte(content)); err == nil || err.Error() != want {
+			t.Errorf("%q: %v, want %s", content, err, want)
+		}
+	}
+}
+
+func FuzzParseIni(f *testing.F) {
+	f.Add([]byte("QueueManager:\n   Name=TEST\n   Library=QMTEST\n   Directory=TEST\n"))
+	f.Add([]byte("# x\r\n  Log :\r\n LogReceiverSize = 100000\r\n"))
+	f.Add([]byte("A:\nx=y=z\n"))
+	f.Fuzz(func(t *testing.T, content []byte) {
+		all, err := parseIni(content)
+		if err != nil {
+			return
+		}
+		written := formatIni(all)
+		again, err := parseIni(written)
+		if err != nil || !bytes.Equal(formatIni(again), written) || len(again) != len(all) {
+			t.Fatalf("%q was formatted as %q, which parses as %v, %v", content, written, again, err)
+		}
+		if len(all) > 0 && !reflect.DeepEqual(all, again) {
+			t.Fatalf("%#v became %#v", all, again)
+		}
+	})
 }

@@ -9,113 +9,112 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// State is what DSPMQM shows of a queue manager.
+// State is a queue manager's status as shown by DSPMQM.
 type State string
 
-// The states. A suspended queue manager is shown as running: that it is not
-// in memory between two commands of the simulator is nobody's business.
+// Queue manager states. A suspended queue manager is shown as Running, because suspension
+// is internal to the simulator.
 const (
 	Running State = "RUNNING"
 	Ended   State = "ENDED NORMALLY"
 	Crashed State = "ENDED UNEXPECTEDLY"
 )
 
-// kept is the file sim.json: what the simulator must know of a queue manager
-// and neither the system nor the engine does. No message bodies are in it.
-type kept struct {
+// savedState is the content of sim.json: the state that neither the system nor the engine
+// stores. It holds no message bodies.
+type savedState struct {
 	Format int
 	Spec
 	Directory string
 	State     State
 	Suspended bool
-	Started   time.Time // of the last start
+	Started   time.Time // time of the last start
 	Points    Points
-	// ChangeDue: the system has changed receivers, and the checkpoint for it
-	// was not taken yet.
+	// ChangeDue is set if the checkpoint for an automatic receiver change is pending.
 	ChangeDue bool `json:",omitempty"`
-	// Receivers are names with the position of the first entry, from the older
-	// of both marks on: a receiver that is gone is still known by its name.
-	Receivers []placed
-	// Applications are those of the units of work that have not ended.
+	// Receivers lists the receivers from the older recovery point on, so that a deleted
+	// one can still be named.
+	Receivers []receiverStart
+	// Applications names the applications of open units of work.
 	Applications map[uint64]string
-	// Queues and Transactions are what is shown while suspended.
+	// Queues and Transactions are reported while the queue manager is suspended.
 	Queues       []Queue       `json:",omitempty"`
 	Transactions []Transaction `json:",omitempty"`
 }
 
-// format of sim.json.
-const format = 1
+// stateVersion is the format version of sim.json.
+const stateVersion = 1
 
-// placed is a receiver and where in the log it begins.
-type placed struct {
+// receiverStart is a receiver's name and the log position of its first entry.
+type receiverStart struct {
 	Name  string
 	Start wal.LSN
 }
 
-// statePath gives the path of sim.json.
-func statePath(directory string) string { return managers + "/" + directory + "/sim.json" }
+// statePath returns the path of sim.json.
+func statePath(directory string) string { return managersDir + "/" + directory + "/sim.json" }
 
-// parseState reads the content of sim.json.
-func parseState(content []byte) (kept, error) {
-	var k kept
-	if err := json.Unmarshal(content, &k); err != nil {
-		return kept{}, err
+// parseState parses and validates sim.json.
+func parseState(content []byte) (savedState, error) {
+	var saved savedState
+	if err := json.Unmarshal(content, &saved); err != nil {
+		return savedState{}, err
 	}
-	if k.Format != format {
-		return kept{}, fmt.Errorf("it has format %d; this program reads %d", k.Format, format)
+	if saved.Format != stateVersion {
+		return savedState{}, fmt.Errorf("unsupported format %d; this program reads format %d", saved.Format, stateVersion)
 	}
-	if err := checkName(k.Name); err != nil {
-		return kept{}, err
+	if err := checkName(saved.Name); err != nil {
+		return savedState{}, err
 	}
-	switch k.State {
+	switch saved.State {
 	case Running, Ended, Crashed:
 	default:
-		return kept{}, fmt.Errorf("%q is no state of a queue manager", k.State)
+		return savedState{}, fmt.Errorf("invalid queue manager state %q", saved.State)
 	}
-	if k.Suspended && k.State != Running {
-		return kept{}, fmt.Errorf("suspended, and %s", k.State)
+	if saved.Suspended && saved.State != Running {
+		return savedState{}, fmt.Errorf("queue manager is suspended but its state is %s", saved.State)
 	}
-	if k.Library == "" || len(k.Library) > libraryLength || k.Directory == "" || k.Letter < 'A' || k.Letter > 'Z' {
-		return kept{}, fmt.Errorf("library %q, directory %q or journal letter %q can't be", k.Library, k.Directory, k.Letter)
+	if saved.Library == "" || len(saved.Library) > libraryLength || saved.Directory == "" || saved.Letter < 'A' || saved.Letter > 'Z' {
+		return savedState{}, fmt.Errorf("invalid library %q, directory %q or journal letter %q", saved.Library, saved.Directory, saved.Letter)
 	}
-	return k, nil
+	return saved, nil
 }
 
-// readState reads the file of the queue manager in a directory.
-func readState(sys *os400.System, directory string) (kept, error) {
+// readState reads sim.json from a queue manager's directory.
+func readState(sys *os400.System, directory string) (savedState, error) {
 	content, err := sys.ReadFile(statePath(directory))
-	var k kept
+	var saved savedState
 	if err == nil {
-		k, err = parseState(content)
+		saved, err = parseState(content)
 	}
 	if err != nil {
-		return kept{}, fmt.Errorf("reading %s: %w", statePath(directory), err)
+		return savedState{}, fmt.Errorf("reading %s: %w", statePath(directory), err)
 	}
-	return k, nil
+	return saved, nil
 }
 
-// read gives what is kept. Its maps and slices are not changed any more.
-func (m *Manager) read() kept {
+// state returns the saved state. Its maps and slices are never modified.
+func (m *Manager) state() savedState {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.kept
+	return m.saved
 }
 
-// change changes what is kept and writes it down, whole and durable. When
-// that fails what is kept stays as it was.
-func (m *Manager) change(how func(*kept)) error {
+// updateState applies update and writes sim.json atomically and durably. On failure the
+// state is unchanged.
+func (m *Manager) updateState(update func(*savedState)) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	k := m.kept
-	how(&k)
-	k.Applications = m.applications.Names()
-	content, err := json.MarshalIndent(&k, "", "  ")
+	saved := m.saved
+	update(&saved)
+	saved.Applications = m.applications.Names()
+	content, err := json.MarshalIndent(&saved, "", "  ")
 	if err == nil {
-		err = m.sys.WriteFile(statePath(k.Directory), append(content, '\n'))
+		err = m.sys.WriteFile(statePath(saved.Directory), append(content, '\n'))
 	}
 	if err != nil {
-		return fmt.Errorf("writing %s: %w", statePath(k.Directory), err)
+		return fmt.Errorf("writing %s: %w", statePath(saved.Directory), err)
 	}
-	m.kept = k
+	m.saved = saved
 	return nil
 }

@@ -21,7 +21,7 @@ func TestParseState(t *testing.T) {
 		`{"Format":1,"Name":"TEST","Library":"QMTEST","Letter":33,"Directory":"TEST","State":"RUNNING"}`,
 	} {
 		if _, err := parseState([]byte(bad)); err == nil {
-			t.Errorf("%s was taken", bad)
+			t.Errorf("%s was accepted", bad)
 		}
 	}
 }
@@ -39,7 +39,7 @@ func FuzzParseState(f *testing.F) {
 			_, err = parseState(again)
 		}
 		if err != nil {
-			t.Fatalf("%s was taken, and then not: %v", content, err)
+			t.Fatalf("%s does not survive a round trip: %v", content, err)
 		}
 	})
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// outside is everything that a person sees of a queue manager.
-func (s *station) outside() string {
+// snapshot describes the externally visible state of the queue manager.
+func (s *fixture) snapshot() string {
 	s.t.Helper()
 	messages, err := s.sys.Messages(s.m.MessageQueue())
 	s.must(err)
@@ -22,52 +22,51 @@ func (s *station) outside() string {
 	s.must(err)
 	status := s.m.Status()
 	return fmt.Sprintln(status.Name, status.State, status.CurrLog, status.RecLog, status.MediaLog, status.Started.UnixNano(),
-		s.m.Points().Published.UnixNano(), s.receivers(), len(messages), space, seenQueues(s.m.Queues()), seenTransactions(s.m.Transactions()))
+		s.m.Points().Published.UnixNano(), s.receivers(), len(messages), space, formatQueues(s.m.Queues()), formatTransactions(s.m.Transactions()))
 }
 
-func seenQueues(all []Queue) (text string) {
+func formatQueues(all []Queue) (text string) {
 	for _, q := range all {
 		text += fmt.Sprintln(q.Name, q.Depth, q.Uncommitted, q.MediaReceiver, q.MediaTime.UnixNano(), q.Damaged, q.Attributes)
 	}
 	return text
 }
 
-func seenTransactions(all []Transaction) (text string) {
+func formatTransactions(all []Transaction) (text string) {
 	for _, t := range all {
 		text += fmt.Sprintln(t.Number, t.State, t.Application, t.Job, t.Started.UnixNano(), t.Receiver, t.Changes, t.XID)
 	}
 	return text
 }
 
-// Between two commands of the simulator nothing is seen of its absence.
 func TestSuspensionIsInvisible(t *testing.T) {
-	s := station1(t)
+	s := defaultFixture(t)
 	s.fill("A", 1)
-	u, doubt := s.begin("LONG"), s.begin("PAYROLL")
+	u, inDoubt := s.begin("LONG"), s.begin("PAYROLL")
 	s.unitPut(u, "B", "open")
-	s.unitPut(doubt, "B", "prepared")
-	s.must(doubt.Prepare(t.Context(), []byte("xid")))
+	s.unitPut(inDoubt, "B", "prepared")
+	s.must(inDoubt.Prepare(t.Context(), []byte("xid")))
 	_, err := s.m.Put(t.Context(), "A", engine.Message{Body: []byte("not persistent")})
 	s.must(err)
 	s.must(s.m.Damage(t.Context(), "SYSTEM.CHANNEL.INITQ"))
-	before, contents, marks := s.outside(), s.contents(), s.marks()
+	before, contents, marks := s.snapshot(), s.contents(), s.marks()
 
 	s.must(s.m.Suspend(t.Context()))
-	if got := s.outside(); got != before {
+	if got := s.snapshot(); got != before {
 		t.Errorf("suspended:\n%s\nwas\n%s", got, before)
 	}
-	s.open()
-	if got := s.outside(); got != before || !s.m.Suspended() {
+	s.reopen()
+	if got := s.snapshot(); got != before || !s.m.Suspended() {
 		t.Errorf("in another process:\n%s\nwas\n%s", got, before)
 	}
 	if _, err := s.m.Start(t.Context()); !errors.Is(err, ErrRunning) {
-		t.Errorf("start of a suspended one: %v", err)
+		t.Errorf("Start while suspended: %v", err)
 	}
-	if _, err := s.m.Put(t.Context(), "A", text("x")); !errors.Is(err, ErrNotRunning) {
-		t.Errorf("put on a suspended one: %v", err)
+	if _, err := s.m.Put(t.Context(), "A", textMessage("x")); !errors.Is(err, ErrNotRunning) {
+		t.Errorf("Put while suspended: %v", err)
 	}
 	s.must(s.m.Resume(t.Context()))
-	if got := s.outside(); got != before || s.marks() != marks || s.m.Suspended() {
+	if got := s.snapshot(); got != before || s.marks() != marks || s.m.Suspended() {
 		t.Errorf("resumed:\n%s\nwas\n%s", got, before)
 	}
 	if got := s.contents(); fmt.Sprint(got) != fmt.Sprint(contents) {
@@ -81,17 +80,16 @@ func TestSuspensionIsInvisible(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 	s.fill("A", 2)
-	s.entriesAgree()
+	s.checkEntryCounts()
 }
 
-// What was due when it was suspended is due when it goes on.
-func TestDueOverSuspension(t *testing.T) {
-	s := station1(t)
+func TestDueCheckpointSurvivesSuspend(t *testing.T) {
+	s := defaultFixture(t)
 	s.fill("A", 1)
 	published := len(s.messages("AMQ7460"))
-	s.m.owner.changed.Store(true)
+	s.m.writer.changed.Store(true)
 	s.must(s.m.Suspend(t.Context()))
-	s.open()
+	s.reopen()
 	s.must(s.m.Resume(t.Context()))
 	s.must(s.m.Tick(t.Context()))
 	if n := len(s.messages("AMQ7460")); n != published+1 {
@@ -99,16 +97,15 @@ func TestDueOverSuspension(t *testing.T) {
 	}
 }
 
-// A process that dies after it has resumed leaves a crash, one that dies while
-// suspended leaves nothing.
-func TestDeathAroundSuspension(t *testing.T) {
-	s := station1(t)
-	s.put("A", text("1"))
+// A process failure after Resume is a crash; one while suspended has no effect.
+func TestCrashAroundSuspend(t *testing.T) {
+	s := defaultFixture(t)
+	s.put("A", textMessage("1"))
 	s.must(s.m.Suspend(t.Context()))
 	s.disk.Crash()
-	s.open()
+	s.reopen()
 	s.must(s.m.Resume(t.Context()))
-	s.power()
+	s.powerFail()
 	if s.m.Suspended() || s.m.Status().State != string(Crashed) {
 		t.Errorf("%+v", s.m.Status())
 	}
@@ -119,46 +116,47 @@ func TestDeathAroundSuspension(t *testing.T) {
 	if got := s.bodies("A"); !slices.Equal(got, []string{"1"}) {
 		t.Errorf("%q", got)
 	}
-	// A crash is a fault that a suspended one can have too.
+	// A suspended queue manager can be crashed too.
 	s.must(s.m.Suspend(t.Context()))
 	s.must(s.m.Crash(t.Context()))
 	s.start()
-	s.rebuildAll()
+	s.recoverAllQueues()
 }
 
-// A change of receivers while it is suspended: it goes on in the new one.
+// After a receiver change while suspended, the queue manager continues in the new
+// receiver.
 func TestChangeWhileSuspended(t *testing.T) {
-	s := station1(t)
-	s.put("A", text("1"))
+	s := defaultFixture(t)
+	s.put("A", textMessage("1"))
 	s.must(s.m.Suspend(t.Context()))
 	s.must(s.sys.ChangeJournal(t.Context(), s.m.Journal(), os400.Change{Receiver: "*GEN"}))
-	s.open()
+	s.reopen()
 	s.must(s.m.Resume(t.Context()))
-	s.put("A", text("2"))
+	s.put("A", textMessage("2"))
 	all := s.sys.Receivers(s.m.Journal())
 	if last := all[len(all)-1]; last.Start == 0 || last.Name != s.m.Status().CurrLog {
 		t.Errorf("%+v", last)
 	}
-	s.power()
+	s.powerFail()
 	s.start()
 	if got := s.bodies("A"); !slices.Equal(got, []string{"1", "2"}) {
 		t.Errorf("%q", got)
 	}
-	s.entriesAgree()
+	s.checkEntryCounts()
 }
 
-// A disk that fails stops the queue manager: it can't be suspended, has
-// crashed then, and starts when the disk is well.
+// A disk error stops the queue manager: Suspend fails and marks it as crashed, and it
+// starts again once the disk works.
 func TestFailedDisk(t *testing.T) {
-	s := station1(t)
-	s.put("A", text("1"))
+	s := defaultFixture(t)
+	s.put("A", textMessage("1"))
 	s.disk.Fault(func(op crashtest.Op) error {
 		if op.Kind == crashtest.Sync && strings.HasSuffix(op.Name, ".JRNRCV") {
 			return syscall.EIO
 		}
 		return nil
 	})
-	if _, err := s.m.Put(t.Context(), "A", text("2")); !errors.Is(err, engine.ErrStopped) || !errors.Is(err, syscall.EIO) {
+	if _, err := s.m.Put(t.Context(), "A", textMessage("2")); !errors.Is(err, engine.ErrStopped) || !errors.Is(err, syscall.EIO) {
 		t.Errorf("put: %v", err)
 	}
 	if err := s.m.Suspend(t.Context()); !errors.Is(err, engine.ErrStopped) || s.m.Status().State != string(Crashed) {

@@ -8,13 +8,13 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// broken has a damaged queue A whose image is in the first of the receivers,
-// and save files with all of them: EARLY has the second one as it was while
-// attached, LATE all that are detached.
-func broken(t *testing.T) (s *station, late, early os400.ID, first, second string) {
+// newDamagedFixture returns a fixture with a damaged queue A whose image is in receiver
+// first. Save file early holds receiver second as it was while attached; late holds both
+// after they were detached.
+func newDamagedFixture(t *testing.T) (s *fixture, late, early os400.ID, first, second string) {
 	t.Helper()
-	s = station1(t)
-	s.put("A", body(100))
+	s = defaultFixture(t)
+	s.put("A", sizedMessage(100))
 	_, err := s.m.RecordImages(t.Context(), Selection{Name: "A", Type: "*Q"})
 	s.must(err)
 	first = s.m.Status().CurrLog
@@ -33,54 +33,53 @@ func broken(t *testing.T) (s *station, late, early os400.ID, first, second strin
 	return s, late, early, first, second
 }
 
-// AMQ7432 names the receiver from which on the chain can't be read, and says
-// what is the matter with it.
-func TestBreach(t *testing.T) {
-	type bench struct {
-		*station
+// AMQ7432 names the first unreadable receiver and the reason.
+func TestChainBreak(t *testing.T) {
+	type savedFixture struct {
+		*fixture
 		late, early os400.ID
 	}
-	restore := func(b bench, file os400.ID, receiver string) {
+	restore := func(b savedFixture, file os400.ID, receiver string) {
 		_, err := b.sys.RestoreReceivers([]string{receiver}, b.m.Library(), file, b.m.Library())
 		b.must(err)
 	}
 	for _, c := range []struct {
-		name   string
-		spoil  func(b bench, first, second string)
-		second bool // it is to blame, else the first
-		detail string
+		name       string
+		corrupt    func(b savedFixture, first, second string)
+		wantSecond bool // the error names the second receiver instead of the first
+		detail     string
 	}{
-		{"both gone", func(b bench, first, second string) {
+		{"both deleted", func(b savedFixture, first, second string) {
 			b.must(b.sys.Remove(b.id(second)))
 			b.must(b.sys.Remove(b.id(first)))
 		}, false, "is not on the system"},
-		{"the second gone", func(b bench, _, second string) {
+		{"second deleted", func(b savedFixture, _, second string) {
 			b.must(b.sys.Remove(b.id(second)))
 		}, true, "is not on the system"},
-		{"the first back, the second gone", func(b bench, first, second string) {
+		{"first restored, second deleted", func(b savedFixture, first, second string) {
 			b.must(b.sys.Remove(b.id(second)))
 			b.must(b.sys.Remove(b.id(first)))
 			restore(b, b.late, first)
 		}, true, "is not on the system"},
-		{"the second partial", func(b bench, first, second string) {
+		{"second partial", func(b savedFixture, first, second string) {
 			b.must(b.sys.Remove(b.id(second)))
 			b.must(b.sys.Remove(b.id(first)))
 			restore(b, b.early, second)
 			restore(b, b.late, first)
 		}, true, "is PARTIAL"},
-		{"oldest first", func(b bench, first, second string) {
+		{"restored oldest first", func(b savedFixture, first, second string) {
 			b.must(b.sys.Remove(b.id(second)))
 			b.must(b.sys.Remove(b.id(first)))
 			restore(b, b.late, first)
 			restore(b, b.late, second)
 		}, false, "is not associated with its journal"},
-		{"the second damaged", func(b bench, _, second string) {
+		{"second damaged", func(b savedFixture, _, second string) {
 			b.must(b.sys.MarkDamaged(b.id(second)))
 		}, true, "is marked as damaged (CPF8136)"},
-		{"the second's file gone", func(b bench, _, second string) {
+		{"file of second deleted", func(b savedFixture, _, second string) {
 			b.must(b.disk.Remove(b.sys.FileOf(b.id(second))))
 		}, true, "has no data on the disk"},
-		{"a byte of the second", func(b bench, _, second string) {
+		{"bit flip in second", func(b savedFixture, _, second string) {
 			name := b.sys.FileOf(b.id(second))
 			content, err := b.disk.Contents(name)
 			b.must(err)
@@ -89,17 +88,17 @@ func TestBreach(t *testing.T) {
 		}, true, "is damaged at byte 8192 of its file"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s, late, early, first, second := broken(t)
-			c.spoil(bench{s, late, early}, first, second)
-			blamed, other := first, second
-			if c.second {
-				blamed, other = second, first
+			s, late, early, first, second := newDamagedFixture(t)
+			c.corrupt(savedFixture{s, late, early}, first, second)
+			reported, other := first, second
+			if c.wantSecond {
+				reported, other = second, first
 			}
 			_, err := s.m.Recreate(t.Context(), Selection{Name: "A", Type: "*Q"})
-			s.unavailable(err, blamed, zeroTime)
+			s.wantUnavailable(err, reported, zeroTime)
 			var escape *os400.Error
 			errors.As(err, &escape)
-			if escape.Object.Name != blamed || !strings.Contains(escape.Text, "receiver "+blamed+" in library QMTEST "+c.detail) ||
+			if escape.Object.Name != reported || !strings.Contains(escape.Text, "receiver "+reported+" in library QMTEST "+c.detail) ||
 				strings.Contains(escape.Text, other) {
 				t.Errorf("%q", escape.Text)
 			}
@@ -107,40 +106,38 @@ func TestBreach(t *testing.T) {
 	}
 }
 
-// A receiver without entries begins where the one behind it does, and is not to
-// blame.
-func TestBreachBehindAnEmptyReceiver(t *testing.T) {
-	s := station1(t)
-	s.put("A", body(100))
+// An empty receiver has the same start position as the next one and must not be reported.
+func TestChainBreakAfterEmptyReceiver(t *testing.T) {
+	s := defaultFixture(t)
+	s.put("A", sizedMessage(100))
 	_, err := s.m.RecordImages(t.Context(), Selection{Name: "A", Type: "*Q"})
 	s.must(err)
 	for range 3 {
 		s.must(s.sys.ChangeJournal(t.Context(), s.m.Journal(), os400.Change{Receiver: "*GEN"}))
 	}
-	behind := s.m.Status().CurrLog
+	next := s.m.Status().CurrLog
 	s.fill("B", 1)
 	s.must(s.m.Damage(t.Context(), "A"))
-	if all := s.sys.Receivers(s.m.Journal()); all[len(all)-3].Entries() != 0 || all[len(all)-2].Name != behind {
+	if all := s.sys.Receivers(s.m.Journal()); all[len(all)-3].Entries() != 0 || all[len(all)-2].Name != next {
 		t.Fatalf("%+v", all)
 	}
-	s.must(s.sys.MarkDamaged(s.id(behind)))
+	s.must(s.sys.MarkDamaged(s.id(next)))
 	_, err = s.m.Recreate(t.Context(), Selection{Name: "A", Type: "*Q"})
-	s.unavailable(err, behind, zeroTime)
+	s.wantUnavailable(err, next, zeroTime)
 	if !strings.Contains(err.Error(), "marked as damaged") {
 		t.Error(err)
 	}
-	s.must(s.sys.Remove(s.id(behind)))
+	s.must(s.sys.Remove(s.id(next)))
 	_, err = s.m.Recreate(t.Context(), Selection{Name: "A", Type: "*Q"})
-	s.unavailable(err, behind, zeroTime)
+	s.wantUnavailable(err, next, zeroTime)
 	if !strings.Contains(err.Error(), "not on the system") {
 		t.Error(err)
 	}
 }
 
-// A receiver that was restored before the one that follows joins when it is
-// associated, and the command that failed works.
-func TestBreachMended(t *testing.T) {
-	s, late, _, first, second := broken(t)
+// Associating receivers that were restored oldest first repairs the chain.
+func TestChainBreakRepaired(t *testing.T) {
+	s, late, _, first, second := newDamagedFixture(t)
 	for _, receiver := range []string{second, first} {
 		s.must(s.sys.Remove(s.id(receiver)))
 	}

@@ -13,45 +13,45 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
+	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
 )
 
-// clock is the system's, in summer time. It goes when it is told, and by a step
-// whenever it is looked at: with one of more than a second nothing happens in
-// the second in which a receiver was attached, which observe would warn of.
-type clock struct {
+// fakeClock advances by step on every read. With a step above one second, no event shares
+// a second with a receiver's attach time, which package observe would warn about.
+type fakeClock struct {
 	mu   sync.Mutex
 	now  time.Time
 	step time.Duration
 }
 
-func (c *clock) read() time.Time {
+func (c *fakeClock) read() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.now = c.now.Add(c.step)
 	return c.now
 }
 
-func (c *clock) advance(d time.Duration) {
+func (c *fakeClock) advance(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.now = c.now.Add(d)
 }
 
-// station is a machine on a disk in memory, and the job that works on it.
-type station struct {
+// fixture is a Machine on an in-memory disk, with a job to run commands in.
+type fixture struct {
 	t     testing.TB
 	ctx   context.Context
 	disk  fsys.FS
-	clock *clock
+	clock *fakeClock
 	m     *Machine
 	job   *os400.Job
 }
 
-func newStation(tb testing.TB) *station {
+func newFixture(tb testing.TB) *fixture {
 	tb.Helper()
-	s := &station{
+	s := &fixture{
 		t: tb, ctx: context.Background(), disk: crashtest.New(),
-		clock: &clock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("CEST", 7200))},
+		clock: &fakeClock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("CEST", 7200))},
 		job:   &os400.Job{Name: "000001/QMQM/NIGHTLY", User: "QMQM"},
 	}
 	sys, err := os400.Create(s.options(), os400.Settings{Name: "PAY1"})
@@ -61,12 +61,12 @@ func newStation(tb testing.TB) *station {
 	return s
 }
 
-func (s *station) options() os400.Options {
+func (s *fixture) options() os400.Options {
 	return os400.Options{Disk: s.disk, Now: s.clock.read, Exits: ExitPrograms()}
 }
 
 // reopen opens the machine as another process would.
-func (s *station) reopen() {
+func (s *fixture) reopen() {
 	s.t.Helper()
 	sys, err := os400.Open(s.options())
 	s.must(err)
@@ -74,16 +74,15 @@ func (s *station) reopen() {
 	s.must(err)
 }
 
-func (s *station) must(err error) {
+func (s *fixture) must(err error) {
 	s.t.Helper()
 	if err != nil {
 		s.t.Fatal(err)
 	}
 }
 
-// manager makes a queue manager that runs, with receivers of 64 KB: the default
-// one.
-func (s *station) manager(name string) *qmgr.Manager {
+// startManager creates and starts a default queue manager with 64 KB receivers.
+func (s *fixture) startManager(name string) *qmgr.Manager {
 	s.t.Helper()
 	m, err := s.m.Create(s.ctx, qmgr.Spec{Name: name, Threshold: 64, Default: true})
 	s.must(err)
@@ -92,8 +91,8 @@ func (s *station) manager(name string) *qmgr.Manager {
 	return m
 }
 
-// cl gives a command that has to work.
-func (s *station) cl(text string) Result {
+// mustRun runs a CL command that must succeed.
+func (s *fixture) mustRun(text string) Result {
 	s.t.Helper()
 	result, err := s.m.Run(s.ctx, s.job, text)
 	if err != nil {
@@ -103,8 +102,8 @@ func (s *station) cl(text string) Result {
 	return result
 }
 
-// fill puts messages on a queue until the journal has some receivers more.
-func (s *station) fill(m *qmgr.Manager, queue string, receivers int) {
+// fill puts messages on a queue until the given number of receivers has been added.
+func (s *fixture) fill(m *qmgr.Manager, queue string, receivers int) {
 	s.t.Helper()
 	for want := len(s.receivers(m)) + receivers; len(s.receivers(m)) < want; {
 		_, err := m.Put(s.ctx, queue, engine.Message{Persistent: true, Body: []byte(strings.Repeat("order ", 1000))})
@@ -113,12 +112,12 @@ func (s *station) fill(m *qmgr.Manager, queue string, receivers int) {
 	}
 }
 
-func (s *station) receivers(m *qmgr.Manager) []os400.Receiver {
+func (s *fixture) receivers(m *qmgr.Manager) []os400.Receiver {
 	return s.m.System().Receivers(m.Journal())
 }
 
-// tick lets time pass, minute by minute.
-func (s *station) tick(d time.Duration) {
+// tick advances the clock by d, calling Tick every minute.
+func (s *fixture) tick(d time.Duration) {
 	s.t.Helper()
 	for end := s.clock.read().Add(d); s.clock.read().Before(end); {
 		s.clock.advance(time.Minute)
@@ -126,12 +125,12 @@ func (s *station) tick(d time.Duration) {
 	}
 }
 
-// ask asks a question that has to be answered.
-func (s *station) ask(language mq.Language, queueManager, text string) string {
+// mustQuery runs a query that must succeed.
+func (s *fixture) mustQuery(language mq.Language, queueManager, text string) string {
 	s.t.Helper()
-	answer, err := s.m.Query(s.ctx, mq.Query{Language: language, QueueManager: queueManager, Text: text})
+	resp, err := s.m.Query(s.ctx, mq.Query{Language: language, QueueManager: queueManager, Text: text})
 	if err != nil {
 		s.t.Fatalf("%s %s: %v", language, text, err)
 	}
-	return string(answer.Body)
+	return string(resp.Body)
 }

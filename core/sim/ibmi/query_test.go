@@ -13,13 +13,13 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-func TestWhatIsNotAnswered(t *testing.T) {
-	s := newStation(t)
-	s.manager("TEST")
+func TestQueryErrors(t *testing.T) {
+	s := newFixture(t)
+	s.startManager("TEST")
 	for _, test := range []struct {
-		language          mq.Language
-		manager, question string
-		want              string // refused, unanswered, or what the body of a failure holds
+		language       mq.Language
+		manager, query string
+		want           string // "refused", "unanswered", or a substring of the error body
 	}{
 		{mq.CL, "TEST", "DLTJRNRCV JRNRCV(QMTEST/AMQA000000)", "refused"},
 		{mq.CL, "TEST", "CHGJRN JRN(QMTEST/AMQAJRN) JRNRCV(*GEN)", "refused"},
@@ -43,46 +43,46 @@ func TestWhatIsNotAnswered(t *testing.T) {
 		{mq.File, "TEST", "/QSYS.LIB/QMTEST.LIB/NOSPACE.USRSPC", "CPFA0A9"},
 		{mq.Space, "TEST", "IASP1", "CPF9801"},
 	} {
-		q := mq.Query{Language: test.language, QueueManager: test.manager, Text: test.question}
-		answer, err := s.m.Query(s.ctx, q)
+		q := mq.Query{Language: test.language, QueueManager: test.manager, Text: test.query}
+		resp, err := s.m.Query(s.ctx, q)
 		var failed *mq.QueryError
 		switch {
 		case err == nil:
-			t.Errorf("%s was answered: %s", q, answer.Body)
+			t.Errorf("%s succeeded: %s", q, resp.Body)
 		case errors.As(err, new(*mq.RefusedError)) && test.want == "refused":
 		case errors.As(err, new(*mq.NoResponseError)) && test.want == "unanswered":
 		case errors.As(err, &failed) && strings.Contains(string(failed.Body), test.want):
 		default:
-			t.Errorf("%s: %v, not %s", q, err, test.want)
+			t.Errorf("%s: got %v, want %s", q, err, test.want)
 		}
 	}
 }
 
-func TestAskAfterTheEnd(t *testing.T) {
-	s := newStation(t)
-	s.manager("TEST")
+func TestQueryCanceledOrEnded(t *testing.T) {
+	s := newFixture(t)
+	s.startManager("TEST")
 	ctx, cancel := context.WithCancel(s.ctx)
 	cancel()
 	q := mq.Query{Language: mq.MQSC, QueueManager: "TEST", Text: "DISPLAY QMSTATUS"}
 	if _, err := s.m.Query(ctx, q); !errors.Is(err, context.Canceled) {
-		t.Errorf("with a context that has ended: %v", err)
+		t.Errorf("canceled context: %v", err)
 	}
-	s.cl("ENDMQM TEST OPTION(*IMMED)")
+	s.mustRun("ENDMQM TEST OPTION(*IMMED)")
 	_, err := s.m.Query(s.ctx, q)
 	var failed *mq.QueryError
 	if !errors.As(err, &failed) || !strings.HasPrefix(string(failed.Body), "AMQ8146E: ") {
-		t.Errorf("with a queue manager that has ended: %v", err)
+		t.Errorf("ended queue manager: %v", err)
 	}
 }
 
-// Two services asked without and with their schema, and with conditions.
+// Services are queried with and without a schema and conditions.
 func TestServiceRows(t *testing.T) {
-	s := newStation(t)
-	test, other := s.manager("TEST"), s.manager("OTHER")
+	s := newFixture(t)
+	test, other := s.startManager("TEST"), s.startManager("OTHER")
 	s.must(test.DefineQueue(s.ctx, "DEEP", nil))
 	s.fill(test, "DEEP", 2)
 	s.fill(test, "DEEP", 0)
-	for question, rows := range map[string]int{
+	for query, rows := range map[string]int{
 		"QSYS2.JOURNAL_INFO":                                                      2,
 		"JOURNAL_INFO JOURNAL_LIBRARY='QMTEST'":                                   1,
 		"JOURNAL_INFO JOURNAL_LIBRARY='QMTEST   '":                                1,
@@ -97,60 +97,59 @@ func TestServiceRows(t *testing.T) {
 		"REPLY_LIST_INFO": 0,
 		"ACTIVE_JOB_INFO": 0,
 	} {
-		table, err := mq.ReadTable([]byte(s.ask(mq.SQL, "TEST", question)))
+		table, err := mq.ReadTable([]byte(s.mustQuery(mq.SQL, "TEST", query)))
 		s.must(err)
 		if got := len(table.Rows()); got != rows {
-			t.Errorf("%s: %d rows, not %d", question, got, rows)
+			t.Errorf("%s: got %d rows, want %d", query, got, rows)
 		}
 	}
 }
 
-// What has no value is null, and a size is in KB.
+// Missing values are null and sizes are in KB.
 func TestReceiverColumns(t *testing.T) {
-	s := newStation(t)
-	m := s.manager("TEST")
+	s := newFixture(t)
+	m := s.startManager("TEST")
 	s.must(m.DefineQueue(s.ctx, "DEEP", nil))
 	s.fill(m, "DEEP", 1)
-	table, err := mq.ReadTable([]byte(s.ask(mq.SQL, "TEST", "JOURNAL_RECEIVER_INFO")))
+	table, err := mq.ReadTable([]byte(s.mustQuery(mq.SQL, "TEST", "JOURNAL_RECEIVER_INFO")))
 	s.must(err)
 	rows := table.Rows()
 	for i, r := range s.receivers(m) {
 		row := rows[i]
-		if got := row.Text("SIZE"); got != count(uint64(kilobytes(r.Size))) {
+		if got := row.Text("SIZE"); got != nullIfZero(uint64(kilobytes(r.Size))) {
 			t.Errorf("%s: SIZE %s of %d bytes", r.Name, got, r.Size)
 		}
 		for column, value := range map[string]string{
-			"ATTACH_TIMESTAMP": stamp(r.Attach), "DETACH_TIMESTAMP": stamp(r.Detach), "SAVE_TIMESTAMP": "",
+			"ATTACH_TIMESTAMP": sqlTimestamp(r.Attach), "DETACH_TIMESTAMP": sqlTimestamp(r.Detach), "SAVE_TIMESTAMP": "",
 			"PREVIOUS_JOURNAL_RECEIVER": r.Previous.Name, "NEXT_JOURNAL_RECEIVER": r.Next.Name,
-			"FIRST_SEQUENCE_NUMBER": count(r.First), "LAST_SEQUENCE_NUMBER": count(r.Last),
+			"FIRST_SEQUENCE_NUMBER": nullIfZero(r.First), "LAST_SEQUENCE_NUMBER": nullIfZero(r.Last),
 		} {
 			if got := row.Text(column); got != value {
-				t.Errorf("%s: %s %q, not %q", r.Name, column, got, value)
+				t.Errorf("%s: %s = %q, want %q", r.Name, column, got, value)
 			}
 		}
 	}
 }
 
-// Sizes are in bytes for SPACE and in millions for the service.
-func TestRoom(t *testing.T) {
-	s := newStation(t)
-	s.manager("TEST")
+// SPACE reports bytes; ASP_INFO reports millions of bytes.
+func TestQueryDiskSpace(t *testing.T) {
+	s := newFixture(t)
+	s.startManager("TEST")
 	s.must(s.m.System().SetCapacity(64_000_000))
 	storage := s.m.System().Storage()
-	if got, want := s.ask(mq.Space, "TEST", "*system"), fmt.Sprintf("size 64000000\nfree %d\n", storage.Free); got != want {
-		t.Errorf("SPACE: %q, not %q", got, want)
+	if got, want := s.mustQuery(mq.Space, "TEST", "*system"), fmt.Sprintf("size 64000000\nfree %d\n", storage.Free); got != want {
+		t.Errorf("SPACE = %q, want %q", got, want)
 	}
-	table, err := mq.ReadTable([]byte(s.ask(mq.SQL, "TEST", "QSYS2.ASP_INFO ASP_NUMBER='1'")))
+	table, err := mq.ReadTable([]byte(s.mustQuery(mq.SQL, "TEST", "QSYS2.ASP_INFO ASP_NUMBER='1'")))
 	s.must(err)
 	if row := table.Rows()[0]; row.Text("TOTAL_CAPACITY") != "64" || row.Text("TOTAL_CAPACITY_AVAILABLE") != strconv.FormatInt(storage.Free/1_000_000, 10) {
 		t.Errorf("ASP_INFO: %v of %+v", row, storage)
 	}
 }
 
-// Questions may be asked while the queue manager works.
-func TestAskingMeanwhile(t *testing.T) {
-	s := newStation(t)
-	m := s.manager("TEST")
+func TestConcurrentQueries(t *testing.T) {
+	s := newFixture(t)
+	m := s.startManager("TEST")
 	s.must(m.DefineQueue(s.ctx, "DEEP", nil))
 	var group sync.WaitGroup
 	for _, q := range []mq.Query{
@@ -171,17 +170,16 @@ func TestAskingMeanwhile(t *testing.T) {
 	group.Wait()
 }
 
-// A question changes nothing: what was asked once is answered the same again.
-func TestAskingChangesNothing(t *testing.T) {
-	s := newStation(t)
-	m := s.manager("TEST")
+func TestQueryIsReadOnly(t *testing.T) {
+	s := newFixture(t)
+	m := s.startManager("TEST")
 	s.must(m.DefineQueue(s.ctx, "DEEP", nil))
 	_, err := m.Put(s.ctx, "DEEP", engine.Message{Persistent: true, Body: []byte("order")})
 	s.must(err)
 	for range 2 {
-		before := s.ask(mq.MQSC, "TEST", "DISPLAY QSTATUS(*)") + s.ask(mq.SQL, "TEST", "MESSAGE_QUEUE_INFO")
-		s.ask(mq.CL, "TEST", "WRKJRNA JRN(QMTEST/AMQAJRN) OUTPUT(*PRINT) DETAIL(*RCVDIR)")
-		after := s.ask(mq.MQSC, "TEST", "DISPLAY QSTATUS(*)") + s.ask(mq.SQL, "TEST", "MESSAGE_QUEUE_INFO")
+		before := s.mustQuery(mq.MQSC, "TEST", "DISPLAY QSTATUS(*)") + s.mustQuery(mq.SQL, "TEST", "MESSAGE_QUEUE_INFO")
+		s.mustQuery(mq.CL, "TEST", "WRKJRNA JRN(QMTEST/AMQAJRN) OUTPUT(*PRINT) DETAIL(*RCVDIR)")
+		after := s.mustQuery(mq.MQSC, "TEST", "DISPLAY QSTATUS(*)") + s.mustQuery(mq.SQL, "TEST", "MESSAGE_QUEUE_INFO")
 		if before != after {
 			t.Errorf("before\n%s\nafter\n%s", before, after)
 		}

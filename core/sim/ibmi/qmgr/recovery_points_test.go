@@ -11,55 +11,53 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// seen is what can be counted from outside and inside.
-type seen struct {
+// checkpointState is the last checkpoint and the number of publications.
+type checkpointState struct {
 	checkpoint engine.Mark
 	published  int
 }
 
-func (s *station) seen() seen {
-	return seen{s.marks().Checkpoint, len(s.messages("AMQ7460"))}
+func (s *fixture) checkpointState() checkpointState {
+	return checkpointState{s.marks().Checkpoint, len(s.messages("AMQ7460"))}
 }
 
-// expect asserts what an occasion did.
-func (s *station) expect(what string, before seen, checkpoint, publication bool) {
+// expect checks whether a checkpoint and a publication occurred since before.
+func (s *fixture) expect(desc string, before checkpointState, checkpoint, publication bool) {
 	s.t.Helper()
-	after := s.seen()
+	after := s.checkpointState()
 	if got := after.checkpoint != before.checkpoint; got != checkpoint {
-		s.t.Errorf("%s: checkpoint %v, want %v", what, got, checkpoint)
+		s.t.Errorf("%s: checkpoint %v, want %v", desc, got, checkpoint)
 	}
 	want := before.published
 	if publication {
 		want++
 	}
 	if media := len(s.messages("AMQ7462")); after.published != want || media != want {
-		s.t.Errorf("%s: %d AMQ7460 and %d AMQ7462, want %d", what, after.published, media, want)
+		s.t.Errorf("%s: %d AMQ7460 and %d AMQ7462, want %d", desc, after.published, media, want)
 	}
 }
 
-// records puts messages until the log has so many records since the last
-// checkpoint.
-func (s *station) records(n uint64) {
+// writeRecords puts messages until the log has n records since the last checkpoint.
+func (s *fixture) writeRecords(n uint64) {
 	s.t.Helper()
 	for s.m.Engine().Status().Records < n {
-		s.put("A", text("x"))
+		s.put("A", textMessage("x"))
 	}
 }
 
-// Reference, IBM i 3.2 and 2.1: each occasion, and no other.
-func TestOccasionsOfTime(t *testing.T) {
-	s := newStation(t, t, Spec{Threshold: thresholdDefault})
-	s.images()
-	before := s.seen()
+func TestPeriodicCheckpoints(t *testing.T) {
+	s := newFixture(t, t, Spec{Threshold: defaultThreshold})
+	s.recordAllImages()
+	before := s.checkpointState()
 	s.clock.advance(31 * time.Minute)
-	s.records(100 - 1)
+	s.writeRecords(100 - 1)
 	s.must(s.m.Tick(t.Context()))
 	s.expect("31 minutes and 99 records", before, false, false)
-	s.put("A", text("x"))
+	s.put("A", textMessage("x"))
 	s.expect("31 minutes and 100 records", before, true, false)
 
-	before = s.seen()
-	s.records(100 + 50)
+	before = s.checkpointState()
+	s.writeRecords(100 + 50)
 	s.clock.advance(29 * time.Minute)
 	s.must(s.m.Tick(t.Context()))
 	s.expect("29 minutes and 150 records", before, false, false)
@@ -67,7 +65,7 @@ func TestOccasionsOfTime(t *testing.T) {
 	s.must(s.m.Tick(t.Context()))
 	s.expect("31 minutes and 150 records", before, true, false)
 
-	before = s.seen()
+	before = s.checkpointState()
 	u := s.begin("BATCH")
 	for range 10_000 - 1 {
 		s.unitPut(u, "A", "x")
@@ -77,12 +75,12 @@ func TestOccasionsOfTime(t *testing.T) {
 	s.expect("10000 records", before, true, false)
 }
 
-func TestOccasionsOfCommands(t *testing.T) {
-	s := newStation(t, t, Spec{Threshold: thresholdDefault})
+func TestCommandCheckpoints(t *testing.T) {
+	s := newFixture(t, t, Spec{Threshold: defaultThreshold})
 	ctx := t.Context()
 	for _, c := range []struct {
 		Selection
-		yes bool
+		want bool
 	}{
 		{Selection{"*ALL", "*ALL", true}, true},
 		{Selection{"*ALL", "*ALL", false}, false},
@@ -92,18 +90,18 @@ func TestOccasionsOfCommands(t *testing.T) {
 		{Selection{"*ALL", "*CTLG", true}, false},
 		{Selection{"*ALL", "*CHL", true}, false},
 	} {
-		before := s.seen()
+		before := s.checkpointState()
 		_, err := s.m.RecordImages(ctx, c.Selection)
 		s.must(err)
-		s.expect(fmt.Sprintf("RCDMQMIMG %+v", c.Selection), before, c.yes, c.yes)
+		s.expect(fmt.Sprintf("RCDMQMIMG %+v", c.Selection), before, c.want, c.want)
 	}
-	before := s.seen()
+	before := s.checkpointState()
 	s.must(s.sys.ChangeJournal(ctx, s.m.Journal(), os400.Change{Receiver: "*GEN"}))
 	s.must(s.m.Tick(ctx))
-	s.put("A", text("x"))
-	s.expect("CHGJRN by hand", before, false, false)
+	s.put("A", textMessage("x"))
+	s.expect("manual CHGJRN", before, false, false)
 
-	before = s.seen()
+	before = s.checkpointState()
 	s.must(s.m.Damage(ctx, "B"))
 	_, err := s.m.Recreate(ctx, Selection{Name: "*ALL", Type: "*ALL"})
 	s.must(err)
@@ -111,7 +109,7 @@ func TestOccasionsOfCommands(t *testing.T) {
 	s.must(s.m.DeleteQueue(ctx, "B", true))
 	s.expect("RCRMQMOBJ and others", before, false, false)
 
-	published := s.seen().published
+	published := s.checkpointState().published
 	s.must(s.m.End(ctx, EndOptions{Images: true}))
 	if n := len(s.messages("AMQ7460")); n != published {
 		t.Errorf("the end published %d times", n-published)
@@ -123,9 +121,9 @@ func TestOccasionsOfCommands(t *testing.T) {
 }
 
 func TestAutomaticChangePublishes(t *testing.T) {
-	s := station1(t)
-	s.images()
-	before, receivers := s.seen(), len(s.receivers())
+	s := defaultFixture(t)
+	s.recordAllImages()
+	before, receivers := s.checkpointState(), len(s.receivers())
 	s.fill("A", 1)
 	if n := len(s.receivers()); n != receivers+1 {
 		t.Fatalf("%d receivers were begun", n-receivers)
@@ -133,16 +131,15 @@ func TestAutomaticChangePublishes(t *testing.T) {
 	s.expect("automatic change of receivers", before, true, true)
 }
 
-// Nothing is there before the first start.
-func TestSpaceComesWithTheFirstStart(t *testing.T) {
-	s := station1(t)
+func TestUserSpaceCreatedAtFirstStart(t *testing.T) {
+	s := defaultFixture(t)
 	m, err := Create(t.Context(), s.sys, Spec{Name: "pluto.queue.manager"})
 	s.must(err)
 	if m.Library() != "QMPLUTO.QU" || m.Status().State != string(Ended) || m.Points() != (Points{}) {
 		t.Errorf("%s, %+v", m.Library(), m.Status())
 	}
 	if _, err := s.sys.Space(m.Space()); err == nil {
-		t.Error("AMQJRNINF is there before the first start")
+		t.Error("AMQJRNINF exists before the first start")
 	}
 	_, err = m.Start(t.Context())
 	s.must(err)
@@ -152,43 +149,42 @@ func TestSpaceComesWithTheFirstStart(t *testing.T) {
 	}
 	names, err := List(s.sys)
 	if err != nil || fmt.Sprint(names) != "[TEST pluto.queue.manager]" {
-		t.Errorf("mqs.ini knows %q, %v", names, err)
+		t.Errorf("mqs.ini lists %q, %v", names, err)
 	}
 }
 
-// What is published is the truth of that moment, and the space is the older
-// of both marks.
+// The published points match the engine's marks, and AMQJRNINF holds the older one.
 func TestPublishedMarks(t *testing.T) {
-	s := station1(t)
-	check := func(what string, mediaIsOlder bool) {
+	s := defaultFixture(t)
+	check := func(desc string, mediaIsOlder bool) {
 		t.Helper()
 		p, marks := s.m.Points(), s.marks()
-		if p.Startup.Receiver != s.holding(marks.Restart) || p.Media.Receiver != s.holding(marks.Media) {
-			t.Errorf("%s: published %+v, the marks are in %s and %s", what, p, s.holding(marks.Restart), s.holding(marks.Media))
+		if p.Startup.Receiver != s.receiverHolding(marks.Restart) || p.Media.Receiver != s.receiverHolding(marks.Media) {
+			t.Errorf("%s: published %+v, the marks are in %s and %s", desc, p, s.receiverHolding(marks.Restart), s.receiverHolding(marks.Media))
 		}
 		older := p.Startup
 		if mediaIsOlder {
 			older = p.Media
 		}
 		if (marks.Media.LSN < marks.Restart.LSN) != mediaIsOlder {
-			t.Errorf("%s: media mark %v, startup mark %v", what, marks.Media, marks.Restart)
+			t.Errorf("%s: media mark %v, startup mark %v", desc, marks.Media, marks.Restart)
 		}
 		content, err := s.sys.Space(s.m.Space())
-		if err != nil || !bytes.Equal(content, information(older)) {
-			t.Errorf("%s: AMQJRNINF %X, want %+v: %v", what, content, older, err)
+		if err != nil || !bytes.Equal(content, encodeJournalInfo(older)) {
+			t.Errorf("%s: AMQJRNINF %X, want %+v: %v", desc, content, older, err)
 		}
 		status := s.m.Status()
 		if status.RecLog != p.Startup.Receiver || status.MediaLog != p.Media.Receiver || status.CurrLog != s.receivers()[len(s.receivers())-1] {
-			t.Errorf("%s: status %+v", what, status)
+			t.Errorf("%s: status %+v", desc, status)
 		}
 		for id, point := range map[string]Point{"AMQ7460": p.Startup, "AMQ7462": p.Media} {
 			sent := s.messages(id)
 			newest := sent[len(sent)-1]
 			if newest.Tokens != char10(point.Receiver)+char10(point.Library)+point.Time.Format("20060102150405")+milliseconds(point.Time) {
-				t.Errorf("%s: %s carries %q", what, id, newest.Tokens)
+				t.Errorf("%s: %s carries %q", desc, id, newest.Tokens)
 			}
 			if newest.Program != "AMQALMPX" || !strings.HasSuffix(newest.Job, "/QMQM/AMQALMPX") || newest.Severity != 0 {
-				t.Errorf("%s: %s is %+v", what, id, newest)
+				t.Errorf("%s: %s is %+v", desc, id, newest)
 			}
 		}
 	}
@@ -197,57 +193,56 @@ func TestPublishedMarks(t *testing.T) {
 	u := s.begin("LONG")
 	s.unitPut(u, "B", "holds the startup mark")
 	s.fill("A", 2)
-	s.images()
+	s.recordAllImages()
 	check("images with a long unit of work", false)
-	if seen := s.m.Points().Startup; len(s.before(seen.Receiver)) == 0 || s.m.Transactions()[0].Receiver != seen.Receiver {
-		t.Errorf("%+v does not hold %+v", s.m.Transactions(), seen)
+	if startup := s.m.Points().Startup; len(s.receiversBefore(startup.Receiver)) == 0 || s.m.Transactions()[0].Receiver != startup.Receiver {
+		t.Errorf("%+v does not hold %+v", s.m.Transactions(), startup)
 	}
 }
 
-// Outside nothing moves between publications.
-func TestPointsStay(t *testing.T) {
-	s := newStation(t, t, Spec{Threshold: thresholdDefault})
-	s.images()
-	before, space := s.m.Points(), must2(s.sys.Space(s.m.Space()))
+func TestPointsUnchangedBetweenPublications(t *testing.T) {
+	s := newFixture(t, t, Spec{Threshold: defaultThreshold})
+	s.recordAllImages()
+	before, space := s.m.Points(), mustBytes(s.sys.Space(s.m.Space()))
 	s.clock.advance(31 * time.Minute)
-	s.records(100)
+	s.writeRecords(100)
 	_, err := s.m.RecordImages(t.Context(), Selection{Name: "A", Type: "*Q"})
 	s.must(err)
-	if s.m.Points() != before || !bytes.Equal(space, must2(s.sys.Space(s.m.Space()))) {
+	if s.m.Points() != before || !bytes.Equal(space, mustBytes(s.sys.Space(s.m.Space()))) {
 		t.Errorf("%+v became %+v", before, s.m.Points())
 	}
-	if inside := s.marks().Restart.Time; !inside.After(before.Startup.Time) {
-		t.Errorf("the startup mark itself stayed at %v", inside)
+	if actual := s.marks().Restart.Time; !actual.After(before.Startup.Time) {
+		t.Errorf("the startup mark itself stayed at %v", actual)
 	}
 }
 
-func must2(b []byte, err error) []byte {
+func mustBytes(b []byte, err error) []byte {
 	if err != nil {
 		panic(err)
 	}
 	return b
 }
 
-// Asterisks in messages and space when the receiver is gone.
-func TestAsterisks(t *testing.T) {
-	s := aged(t)
-	s.must(s.sys.Remove(s.id(s.holding(s.marks().Media))))
+// The messages and AMQJRNINF show asterisks for a missing receiver.
+func TestPublishMissingReceiver(t *testing.T) {
+	s := newAgedFixture(t)
+	s.must(s.sys.Remove(s.id(s.receiverHolding(s.marks().Media))))
 	s.fill("B", 1)
 	p := s.m.Points()
-	if p.Media.Receiver != Gone || p.Media.Library != s.m.Library() {
+	if p.Media.Receiver != MissingReceiver || p.Media.Library != s.m.Library() {
 		t.Errorf("%+v", p)
 	}
 	sent := s.messages("AMQ7462")
-	if !strings.HasPrefix(sent[len(sent)-1].Tokens, Gone) || !strings.Contains(sent[len(sent)-1].Text, Gone) {
+	if !strings.HasPrefix(sent[len(sent)-1].Tokens, MissingReceiver) || !strings.Contains(sent[len(sent)-1].Text, MissingReceiver) {
 		t.Errorf("%+v", sent[len(sent)-1])
 	}
-	if content := must2(s.sys.Space(s.m.Space())); !bytes.Equal(content[:10], bytes.Repeat([]byte{0x5C}, 10)) {
+	if content := mustBytes(s.sys.Space(s.m.Space())); !bytes.Equal(content[:10], bytes.Repeat([]byte{0x5C}, 10)) {
 		t.Errorf("AMQJRNINF: %X", content)
 	}
 }
 
-func TestOldFormOnTheQueue(t *testing.T) {
-	s := newStation(t, t, Spec{OldMessages: true, Letter: 'B'})
+func TestPublishOldFormat(t *testing.T) {
+	s := newFixture(t, t, Spec{OldMessages: true, Letter: 'B'})
 	if s.m.Journal().Name != "AMQBJRN" || s.receivers()[0] != "AMQB000000" {
 		t.Errorf("journal %s, receivers %q", s.m.Journal(), s.receivers())
 	}
@@ -260,11 +255,11 @@ func TestOldFormOnTheQueue(t *testing.T) {
 	}
 }
 
-// Case 3: the clock goes back. The older of both marks is the one that comes
-// first in the journal, whatever its time says.
+// When the clock goes back, the older recovery point is still the one that comes first in
+// the journal.
 func TestClockGoesBack(t *testing.T) {
-	s := station1(t)
-	s.images()
+	s := defaultFixture(t)
+	s.recordAllImages()
 	media := s.marks().Media
 	s.clock.advance(-time.Hour)
 	s.fill("A", 2)
@@ -272,7 +267,23 @@ func TestClockGoesBack(t *testing.T) {
 	if marks.Media != media || !marks.Restart.Time.Before(media.Time) {
 		t.Fatalf("%+v", marks)
 	}
-	if content := must2(s.sys.Space(s.m.Space())); !bytes.Equal(content, information(p.Media)) {
+	if content := mustBytes(s.sys.Space(s.m.Space())); !bytes.Equal(content, encodeJournalInfo(p.Media)) {
 		t.Errorf("AMQJRNINF: %X, want %+v", content, p.Media)
+	}
+}
+
+func TestEventRules(t *testing.T) {
+	want := map[event][2]bool{ // checkpoint, publication
+		onStart: {true, true}, onEnd: {true, false}, onInterval: {true, false}, onRecords: {true, false},
+		onAutoChange: {true, true}, onAllImages: {true, true}, onSomeImages: {false, false}, onManualChange: {false, false},
+	}
+	for _, rule := range eventRules {
+		if w, ok := want[rule.name]; !ok || w != [2]bool{rule.checkpoint, rule.publish} || rule.source == "" {
+			t.Errorf("%+v", rule)
+		}
+		delete(want, rule.name)
+	}
+	if len(want) > 0 {
+		t.Errorf("no rows for %v", want)
 	}
 }

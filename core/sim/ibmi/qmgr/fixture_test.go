@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -24,33 +26,33 @@ type tester interface {
 	Errorf(string, ...any)
 }
 
-// clock is the system's: an hour of summer time, a millisecond a look.
-type clock struct {
+// fakeClock advances by a millisecond on every read.
+type fakeClock struct {
 	mu  sync.Mutex
 	now time.Time
 }
 
-func (c *clock) read() time.Time {
+func (c *fakeClock) read() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.now = c.now.Add(time.Millisecond)
 	return c.now
 }
 
-func (c *clock) advance(d time.Duration) {
+func (c *fakeClock) advance(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.now = c.now.Add(d)
 }
 
-// traced is a disk that remembers which receivers were opened for reading.
-type traced struct {
+// tracingFS records which receivers are opened for reading.
+type tracingFS struct {
 	fsys.FS
 	mu     sync.Mutex
 	opened []string
 }
 
-func (d *traced) Open(name string) (fsys.File, error) {
+func (d *tracingFS) Open(name string) (fsys.File, error) {
 	d.mu.Lock()
 	if base, ok := strings.CutSuffix(path.Base(name), ".JRNRCV"); ok && !slices.Contains(d.opened, base) {
 		d.opened = append(d.opened, base)
@@ -59,25 +61,25 @@ func (d *traced) Open(name string) (fsys.File, error) {
 	return d.FS.Open(name)
 }
 
-func (d *traced) forget() { d.mu.Lock(); d.opened = nil; d.mu.Unlock() }
+func (d *tracingFS) reset() { d.mu.Lock(); d.opened = nil; d.mu.Unlock() }
 
-// station is a system with one queue manager on a disk that can crash.
-type station struct {
+// fixture is a system with one queue manager on a disk that can crash.
+type fixture struct {
 	t      tester
 	testT  *testing.T
 	disk   *crashtest.Disk
-	traced *traced
-	clock  *clock
+	tracer *tracingFS
+	clock  *fakeClock
 	sys    *os400.System
 	m      *Manager
 }
 
-// newStation gives a queue manager that runs, with queues A and B.
-func newStation(t tester, testT *testing.T, spec Spec) *station {
+// newFixture returns a fixture with a running queue manager and queues A and B.
+func newFixture(t tester, testT *testing.T, spec Spec) *fixture {
 	t.Helper()
 	d := crashtest.New()
-	s := &station{t: t, testT: testT, disk: d, traced: &traced{FS: d}}
-	s.clock = &clock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("CEST", 7200))}
+	s := &fixture{t: t, testT: testT, disk: d, tracer: &tracingFS{FS: d}}
+	s.clock = &fakeClock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("CEST", 7200))}
 	var err error
 	s.sys, err = os400.Create(s.options(), os400.Settings{Name: "PAY1"})
 	s.must(err)
@@ -96,36 +98,36 @@ func newStation(t tester, testT *testing.T, spec Spec) *station {
 	return s
 }
 
-func station1(t *testing.T) *station { t.Helper(); return newStation(t, t, Spec{}) }
+func defaultFixture(t *testing.T) *fixture { t.Helper(); return newFixture(t, t, Spec{}) }
 
-func (s *station) options() os400.Options {
-	return os400.Options{Disk: s.traced, Now: s.clock.read}
+func (s *fixture) options() os400.Options {
+	return os400.Options{Disk: s.tracer, Now: s.clock.read}
 }
 
-func (s *station) must(err error) {
+func (s *fixture) must(err error) {
 	s.t.Helper()
 	if err != nil {
 		s.t.Fatal(err)
 	}
 }
 
-func (s *station) start() engine.Restarted {
+func (s *fixture) start() engine.Restarted {
 	s.t.Helper()
-	done, err := s.m.Start(s.testT.Context())
+	restart, err := s.m.Start(s.testT.Context())
 	s.must(err)
-	return done
+	return restart
 }
 
-// power ends everything at once and opens what the disk has kept.
-func (s *station) power() {
+// powerFail crashes the disk and the queue manager, then reopens them.
+func (s *fixture) powerFail() {
 	s.t.Helper()
 	s.disk.Crash()
-	_ = s.m.Crash(s.testT.Context()) // its files have died with the disk
-	s.open()
+	_ = s.m.Crash(s.testT.Context()) // fails because the disk has crashed
+	s.reopen()
 }
 
-// open opens system and queue manager as another process would.
-func (s *station) open() {
+// reopen opens the system and the queue manager as another process would.
+func (s *fixture) reopen() {
 	s.t.Helper()
 	var err error
 	s.sys, err = os400.Open(s.options())
@@ -134,49 +136,49 @@ func (s *station) open() {
 	s.must(err)
 }
 
-// crash ends the queue manager alone.
-func (s *station) crash() { s.t.Helper(); s.must(s.m.Crash(s.testT.Context())) }
+// crash crashes only the queue manager.
+func (s *fixture) crash() { s.t.Helper(); s.must(s.m.Crash(s.testT.Context())) }
 
-func body(n int) engine.Message {
+func sizedMessage(n int) engine.Message {
 	return engine.Message{Persistent: true, Body: []byte(strings.Repeat("secret-", n/7+1)[:n])}
 }
 
-func (s *station) put(queue string, m engine.Message) {
+func (s *fixture) put(queue string, m engine.Message) {
 	s.t.Helper()
 	_, err := s.m.Put(s.testT.Context(), queue, m)
 	s.must(err)
 }
 
-// fill puts messages on a queue until it has begun some receivers more.
-func (s *station) fill(queue string, receivers int) {
+// fill puts messages on a queue until the given number of receivers has been added.
+func (s *fixture) fill(queue string, receivers int) {
 	s.t.Helper()
 	for want := len(s.receivers()) + receivers; len(s.receivers()) < want; {
-		s.put(queue, body(6000))
+		s.put(queue, sizedMessage(6000))
 	}
 }
 
-func (s *station) begin(application string) *Unit {
+func (s *fixture) begin(application string) *Unit {
 	s.t.Helper()
 	u, err := s.m.Begin(application)
 	s.must(err)
 	return u
 }
 
-func (s *station) unitPut(u *Unit, queue, text string) {
+func (s *fixture) unitPut(u *Unit, queue, text string) {
 	s.t.Helper()
 	_, err := u.Put(s.testT.Context(), queue, engine.Message{Persistent: true, Body: []byte(text)})
 	s.must(err)
 }
 
-// images is RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) DSPJRNDTA(*YES).
-func (s *station) images() {
+// recordAllImages runs RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) DSPJRNDTA(*YES).
+func (s *fixture) recordAllImages() {
 	s.t.Helper()
 	_, err := s.m.RecordImages(s.testT.Context(), Selection{Name: "*ALL", Type: "*ALL", Checkpoint: true})
 	s.must(err)
 }
 
-// receivers names the journal's receivers in their order.
-func (s *station) receivers() []string {
+// receivers returns the names of the journal's receivers, oldest first.
+func (s *fixture) receivers() []string {
 	var names []string
 	for _, r := range s.sys.Receivers(s.m.Journal()) {
 		names = append(names, r.Name)
@@ -184,12 +186,11 @@ func (s *station) receivers() []string {
 	return names
 }
 
-func (s *station) id(receiver string) os400.ID {
+func (s *fixture) id(receiver string) os400.ID {
 	return os400.ID{Library: s.m.Library(), Name: receiver}
 }
 
-// before gives the receivers before one.
-func (s *station) before(receiver string) []string {
+func (s *fixture) receiversBefore(receiver string) []string {
 	s.t.Helper()
 	all := s.receivers()
 	i := slices.Index(all, receiver)
@@ -199,8 +200,8 @@ func (s *station) before(receiver string) []string {
 	return all[:i]
 }
 
-// take removes a receiver by hand and gives a function that restores it.
-func (s *station) take(receiver string) (back func()) {
+// saveAndRemove removes a receiver and returns a function that restores it.
+func (s *fixture) saveAndRemove(receiver string) (restore func()) {
 	s.t.Helper()
 	file := os400.ID{Library: "QGPL", Name: "S" + receiver[1:]}
 	s.must(s.sys.CreateSaveFile(file))
@@ -220,8 +221,9 @@ func (s *station) take(receiver string) (back func()) {
 	}
 }
 
-// unavailable asserts AMQ7432 of a receiver, as an error and on QMQMMSG.
-func (s *station) unavailable(err error, receiver string, entry time.Time) *engine.LogError {
+// wantUnavailable checks that err is AMQ7432 for the receiver, and that it was sent to
+// QMQMMSG.
+func (s *fixture) wantUnavailable(err error, receiver string, entry time.Time) *engine.LogError {
 	s.t.Helper()
 	var escape *os400.Error
 	if !errors.As(err, &escape) || escape.ID != "AMQ7432" {
@@ -233,35 +235,35 @@ func (s *station) unavailable(err error, receiver string, entry time.Time) *engi
 	}
 	for _, internal := range []string{"LSN", "log position", "segment", ".JRNRCV", "record"} {
 		if strings.Contains(err.Error(), internal) {
-			s.t.Errorf("%q speaks of a %s", err, internal)
+			s.t.Errorf("%q mentions the internal term %s", err, internal)
 		}
 	}
 	sent := s.messages("AMQ7432")
 	if len(sent) == 0 || sent[len(sent)-1].Text != escape.Text {
 		s.t.Errorf("on QMQMMSG: %+v", sent)
 	}
-	var lost *engine.LogError
-	if !errors.As(err, &lost) {
+	var logErr *engine.LogError
+	if !errors.As(err, &logErr) {
 		s.t.Fatalf("%v has no *engine.LogError in it", err)
 	}
-	return lost
+	return logErr
 }
 
-// messages gives those of QMQMMSG with an id.
-func (s *station) messages(id string) []os400.Message {
+// messages returns the messages on QMQMMSG with the given ID.
+func (s *fixture) messages(id string) []os400.Message {
 	s.t.Helper()
 	return s.messagesOn(s.m.MessageQueue(), id)
 }
 
-func (s *station) messagesOn(queue os400.ID, id string) []os400.Message {
+func (s *fixture) messagesOn(queue os400.ID, id string) []os400.Message {
 	s.t.Helper()
 	all, err := s.sys.Messages(queue)
 	s.must(err)
 	return slices.DeleteFunc(all, func(m os400.Message) bool { return m.ID != id })
 }
 
-// bodies gives what a browser of a queue sees.
-func (s *station) bodies(queue string) []string {
+// bodies returns the bodies of the available messages on a queue.
+func (s *fixture) bodies(queue string) []string {
 	s.t.Helper()
 	var all []string
 	s.must(s.m.Browse(queue, func(m engine.Message) bool {
@@ -271,8 +273,8 @@ func (s *station) bodies(queue string) []string {
 	return all
 }
 
-// contents gives the bodies on all queues.
-func (s *station) contents() map[string][]string {
+// contents returns the message bodies of all non-empty queues.
+func (s *fixture) contents() map[string][]string {
 	s.t.Helper()
 	all := map[string][]string{}
 	for _, q := range s.m.Queues() {
@@ -283,8 +285,8 @@ func (s *station) contents() map[string][]string {
 	return all
 }
 
-// rebuildAll damages every queue and re-creates it.
-func (s *station) rebuildAll() {
+// recoverAllQueues damages every queue, re-creates it and checks its messages.
+func (s *fixture) recoverAllQueues() {
 	s.t.Helper()
 	ctx := s.testT.Context()
 	before := s.contents()
@@ -296,12 +298,12 @@ func (s *station) rebuildAll() {
 		s.t.Fatalf("re-created %d of %d: %v", n, len(s.m.Queues()), err)
 	}
 	if after := s.contents(); fmt.Sprint(after) != fmt.Sprint(before) {
-		s.t.Fatalf("%d queues with other messages than before", len(after))
+		s.t.Fatalf("contents of %d queues changed during media recovery", len(after))
 	}
 }
 
-// holding gives the receiver that has a mark.
-func (s *station) holding(mark engine.Mark) string {
+// receiverHolding returns the name of the receiver that contains mark.
+func (s *fixture) receiverHolding(mark engine.Mark) string {
 	s.t.Helper()
 	r, ok := s.sys.Holding(s.m.Journal(), mark.LSN)
 	if !ok {
@@ -310,21 +312,40 @@ func (s *station) holding(mark engine.Mark) string {
 	return r.Name
 }
 
-func (s *station) marks() engine.Marks { return s.m.Engine().Status().Marks }
+func (s *fixture) marks() engine.Marks { return s.m.Engine().Status().Marks }
 
-// aged has a journal of some receivers: the media mark lies behind the first
-// ones, the startup mark behind the media mark, the attached one last.
-func aged(t *testing.T) *station {
+// newAgedFixture returns a fixture with several receivers before the media recovery
+// point, and more between it and the startup recovery point.
+func newAgedFixture(t *testing.T) *fixture {
 	t.Helper()
-	s := station1(t)
+	s := defaultFixture(t)
 	s.fill("A", 3)
-	s.images()
+	s.recordAllImages()
 	s.fill("B", 4)
 	s.must(s.m.Tick(t.Context()))
-	media, restart := s.holding(s.marks().Media), s.holding(s.marks().Restart)
+	media, restart := s.receiverHolding(s.marks().Media), s.receiverHolding(s.marks().Restart)
 	all := s.receivers()
 	if i, j := slices.Index(all, media), slices.Index(all, restart); i < 2 || j <= i+1 {
 		t.Fatalf("media mark in %s, startup mark in %s of %q", media, restart, all)
 	}
 	return s
+}
+
+var zeroTime time.Time
+
+var numberPattern = regexp.MustCompile(`\d+`)
+
+func numbersIn(text string) []int64 {
+	var all []int64
+	for _, digits := range numberPattern.FindAllString(text, -1) {
+		if n, err := strconv.ParseInt(digits, 10, 64); err == nil {
+			all = append(all, n)
+		}
+	}
+	return all
+}
+
+// textMessage returns a persistent message.
+func textMessage(body string) engine.Message {
+	return engine.Message{Persistent: true, Body: []byte(body)}
 }

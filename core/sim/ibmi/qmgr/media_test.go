@@ -7,17 +7,16 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// The third promise of the strategies: a start that needs a damaged object
-// needs the receiver of its image too. The queue manager object and the
-// catalogue are such objects, always.
-func TestStartNeedsItsOwnObjects(t *testing.T) {
+// Restart must recover a damaged queue manager object or catalogue, so it also needs the
+// receiver with that object's image.
+func TestStartRecoversManagerObjects(t *testing.T) {
 	for _, object := range []string{"*MQM", "*CTLG"} {
 		for _, end := range []string{"crash", "end"} {
 			t.Run(object+" "+end, func(t *testing.T) {
-				s := station1(t)
-				all, err := s.m.Engine().Object(ownRef(object))
+				s := defaultFixture(t)
+				obj, err := s.m.Engine().Object(managerObjectRef(object))
 				s.must(err)
-				receiver, media := s.holding(all.Media), all.Media.Time
+				receiver, media := s.receiverHolding(obj.Media), obj.Media.Time
 				s.fill("A", 2)
 				_, err = s.m.RecordImages(t.Context(), Selection{Name: "*ALL", Type: "*LCLQ"})
 				s.must(err)
@@ -25,41 +24,41 @@ func TestStartNeedsItsOwnObjects(t *testing.T) {
 				s.must(s.m.Tick(t.Context()))
 				s.must(s.m.Damage(t.Context(), object))
 				if end == "crash" {
-					s.power()
+					s.powerFail()
 				} else {
 					s.must(s.m.End(t.Context(), EndOptions{Immediate: true}))
 				}
-				back := s.take(receiver)
+				restore := s.saveAndRemove(receiver)
 				_, err = s.m.Start(t.Context())
-				lost := s.unavailable(err, receiver, media)
-				if lost.Object != ownRef(object) || lost.Purpose != engine.ForRebuild {
-					t.Errorf("%+v", lost)
+				logErr := s.wantUnavailable(err, receiver, media)
+				if logErr.Object != managerObjectRef(object) || logErr.Purpose != engine.ForRebuild {
+					t.Errorf("%+v", logErr)
 				}
-				back()
-				done := s.start()
-				if !slices.Equal(done.Rebuilt, []engine.Ref{ownRef(object)}) || len(done.Damaged) != 0 || len(s.messages("AMQ7461")) != 1 {
-					t.Errorf("%+v", done)
+				restore()
+				restart := s.start()
+				if !slices.Equal(restart.Rebuilt, []engine.Ref{managerObjectRef(object)}) || len(restart.Damaged) != 0 || len(s.messages("AMQ7461")) != 1 {
+					t.Errorf("%+v", restart)
 				}
-				s.rebuildAll()
+				s.recoverAllQueues()
 			})
 		}
 	}
 }
 
-func ownRef(object string) engine.Ref {
+func managerObjectRef(object string) engine.Ref {
 	if object == "*MQM" {
 		return engine.Ref{Kind: kindManager, Name: "TEST"}
 	}
 	return engine.Ref{Kind: kindCatalogue, Name: catalogueName}
 }
 
-// RCRMQMOBJ re-creates them too, without a restart.
-func TestRecreateOwnObjects(t *testing.T) {
-	s := station1(t)
+// RCRMQMOBJ recovers them without a restart.
+func TestRecreateManagerObjects(t *testing.T) {
+	s := defaultFixture(t)
 	for _, object := range []string{"*MQM", "*ctlg"} {
 		s.must(s.m.Damage(t.Context(), object))
 	}
-	if sent := s.messages("AMQ7472"); len(sent) != 2 || sent[0].Text != Damaged(ownRef("*MQM")).Text {
+	if sent := s.messages("AMQ7472"); len(sent) != 2 || sent[0].Text != Damaged(managerObjectRef("*MQM")).Text {
 		t.Errorf("%+v", sent)
 	}
 	if n, err := s.m.Recreate(t.Context(), Selection{Name: "*ALL", Type: "*MQM"}); n != 1 || err != nil {
@@ -68,15 +67,14 @@ func TestRecreateOwnObjects(t *testing.T) {
 	if n, err := s.m.Recreate(t.Context(), Selection{Name: "*ALL", Type: "*ALL"}); n != 1 || err != nil {
 		t.Errorf("re-created %d, %v", n, err)
 	}
-	if sent := s.messages("AMQ7461"); len(sent) != 2 || sent[1].Text != Recreated(ownRef("*CTLG")).Text {
+	if sent := s.messages("AMQ7461"); len(sent) != 2 || sent[1].Text != Recreated(managerObjectRef("*CTLG")).Text {
 		t.Errorf("%+v", sent)
 	}
 }
 
-// What a crash will lose can be known before it, and not after.
-func TestMemoryOnly(t *testing.T) {
-	s := station1(t)
-	s.put("A", text("kept"))
+func TestCountNonPersistent(t *testing.T) {
+	s := defaultFixture(t)
+	s.put("A", textMessage("kept"))
 	s.put("A", engine.Message{Body: []byte("1")})
 	s.put("B", engine.Message{Body: []byte("2")})
 	if n := s.m.MemoryOnly(); n != 2 {

@@ -1,0 +1,154 @@
+package qmgr
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/mqhk/mqhk/core/sim/engine"
+)
+
+// eventRule says whether an event causes a checkpoint and publishes the recovery points.
+type eventRule struct {
+	name event
+	// checkpoint is set if the event causes a checkpoint, and byEngine if the engine
+	// takes it itself.
+	checkpoint, byEngine bool
+	// publish is set if the event sends AMQ7460 and AMQ7462 and updates AMQJRNINF.
+	publish bool
+	source  string
+}
+
+type event string
+
+const (
+	onStart        event = "start"
+	onEnd          event = "end"
+	onInterval     event = "interval"
+	onRecords      event = "records"
+	onAutoChange   event = "automatic change of receivers"
+	onAllImages    event = "RCDMQMIMG *ALL *ALL DSPJRNDTA(*YES)"
+	onSomeImages   event = "any other RCDMQMIMG"
+	onManualChange event = "manual CHGJRN"
+)
+
+// IBM MQ documentation topics that eventRules cites.
+const (
+	checkpointsTopic = `"Checkpoints on IBM MQ for IBM i"`
+	journalTopic     = `"Journal management on IBM i"`
+)
+
+// eventRules has one rule for every event.
+var eventRules = []eventRule{
+	{name: onStart, checkpoint: true, byEngine: true, publish: true, source: checkpointsTopic + ", " + journalTopic},
+	{name: onEnd, checkpoint: true, byEngine: true, source: checkpointsTopic + "; not listed in " + journalTopic},
+	{name: onInterval, checkpoint: true, source: checkpointsTopic + "; not every checkpoint publishes"},
+	{name: onRecords, checkpoint: true, source: checkpointsTopic + "; not every checkpoint publishes"},
+	{name: onAutoChange, checkpoint: true, publish: true, source: checkpointsTopic + ", " + journalTopic},
+	{name: onAllImages, checkpoint: true, publish: true, source: "RCDMQMIMG, " + checkpointsTopic + ", " + journalTopic},
+	{name: onSomeImages, source: "RCDMQMIMG: images without a checkpoint"},
+	{name: onManualChange, source: "inferred: not listed in " + checkpointsTopic},
+}
+
+// handleEvent applies the rule for an event.
+func (m *Manager) handleEvent(ctx context.Context, name event, e *engine.Engine) error {
+	for _, rule := range eventRules {
+		if rule.name != name {
+			continue
+		}
+		if rule.checkpoint && !rule.byEngine {
+			if _, err := e.Checkpoint(ctx); err != nil {
+				return fmt.Errorf("checkpoint on %s: %w", name, err)
+			}
+		}
+		if rule.publish {
+			if err := m.publish(e); err != nil {
+				return fmt.Errorf("publishing the recovery points on %s: %w", name, err)
+			}
+		}
+		return nil
+	}
+	panic("unknown event: " + string(name))
+}
+
+// Tick takes a checkpoint if one is due, and publishes the recovery points after an
+// automatic receiver change. Operations that write to the journal do this themselves.
+// Tick does nothing if the queue manager is not running.
+func (m *Manager) Tick(ctx context.Context) error {
+	m.runMu.RLock()
+	defer m.runMu.RUnlock()
+	if m.engine == nil {
+		return nil
+	}
+	m.checkpointMu.Lock()
+	defer m.checkpointMu.Unlock()
+	if err := m.toEscape(m.checkpointIfDue(ctx)); err != nil {
+		return fmt.Errorf("housekeeping of queue manager %s: %w", m.Name(), err)
+	}
+	return nil
+}
+
+// checkpointIfDue handles the event that is due, if any. After a failure the event stays
+// due. The caller must hold checkpointMu, and runMu for reading.
+func (m *Manager) checkpointIfDue(ctx context.Context) error {
+	name := m.dueEvent()
+	if name == "" {
+		return nil
+	}
+	if err := m.writer.log.Full(); err != nil {
+		return err
+	}
+	if name == onAutoChange {
+		m.writer.changed.Store(false) // clear it first, so that a concurrent change is not missed
+	}
+	err := m.handleEvent(ctx, name, m.engine)
+	if err != nil && name == onAutoChange {
+		m.writer.changed.Store(true)
+	}
+	return err
+}
+
+// dueEvent returns the event that is due, or "". Checkpoint thresholds count journal
+// records (IBM MQ, "Checkpoints on IBM MQ for IBM i").
+func (m *Manager) dueEvent() event {
+	records, _ := m.engine.Written()
+	if m.writer.changed.Load() {
+		return onAutoChange
+	}
+	if records < engine.MinIntervalOperations {
+		return "" // avoid Status, which visits every object
+	}
+	switch engine.CheckpointDue(records, m.engine.Status().Marks.Checkpoint.Time, m.sys.Now()) {
+	case engine.TriggerOperations:
+		return onRecords
+	case engine.TriggerInterval:
+		return onInterval
+	}
+	return ""
+}
+
+// write runs an operation that may write to the journal, then takes any checkpoint that
+// has become due. A failed checkpoint does not fail the operation; it stays due and the
+// next call retries it.
+func (m *Manager) write(ctx context.Context, op string, fn func(*engine.Engine) error) error {
+	return m.withEngine(op, func(e *engine.Engine) error {
+		if err := m.toEscape(m.writer.log.Full()); err != nil {
+			return err
+		}
+		before := uint64(0)
+		full := m.fullReported.Load()
+		if full {
+			_, before = e.Written()
+		}
+		if err := m.toEscape(fn(e)); err != nil {
+			return err
+		}
+		if _, now := e.Written(); full && now > before {
+			m.fullReported.Store(false) // the journal accepts entries again
+		}
+		if m.checkpointMu.TryLock() {
+			defer m.checkpointMu.Unlock()
+			_ = m.toEscape(m.checkpointIfDue(ctx))
+		}
+		return nil
+	})
+}

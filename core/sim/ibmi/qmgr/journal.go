@@ -1,0 +1,164 @@
+package qmgr
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
+	"github.com/mqhk/mqhk/core/wal"
+)
+
+// journalWriter connects the engine to a journal. It supplies the engine with receivers,
+// and lets the system count entries and request receiver changes.
+type journalWriter struct {
+	sys     *os400.System
+	journal os400.ID
+	log     *os400.Log
+
+	// base is the engine's record count when the attached receiver began. It is negative
+	// if the receiver already had entries when the journal was opened.
+	base         atomic.Int64
+	engine       atomic.Pointer[engine.Engine] // nil until the engine has started
+	initialFile  string                        // file of the receiver that was attached when the journal was opened
+	manualChange bool                          // the change in progress is a CHGJRN; guarded by the engine's lock
+	changed      atomic.Bool                   // the system changed receivers, so a checkpoint is due
+}
+
+var (
+	_ engine.Owner = (*journalWriter)(nil)
+	_ os400.Writer = (*journalWriter)(nil)
+)
+
+// openJournal registers the queue manager as the journal's writer.
+func (m *Manager) openJournal() (*journalWriter, error) {
+	o := &journalWriter{sys: m.sys, journal: m.Journal()}
+	attached, entries, err := o.attached()
+	if err != nil {
+		return nil, fmt.Errorf("opening journal %s: %w", o.journal, err)
+	}
+	if o.log, err = m.sys.OpenJournal(o.journal, o); err != nil {
+		return nil, fmt.Errorf("opening journal %s: %w", o.journal, err)
+	}
+	j, err := m.sys.Journal(o.journal)
+	if err != nil {
+		return nil, errors.Join(err, o.log.Close(entries))
+	}
+	if j.Attached != attached {
+		// A crash occurred after the next receiver was begun but before it was attached.
+		// An unreadable receiver counts as empty.
+		entries, _ = m.sys.CountEntries(j.Attached)
+	}
+	o.initialFile = m.sys.FileOf(j.Attached)
+	o.base.Store(-int64(entries))
+	return o, nil
+}
+
+// attached returns the attached receiver and its entry count, which is accurate only
+// while the journal has no writer.
+func (o *journalWriter) attached() (os400.ID, uint64, error) {
+	j, err := o.sys.Journal(o.journal)
+	if err != nil {
+		return os400.ID{}, 0, err
+	}
+	r, err := o.sys.Receiver(j.Attached)
+	return r.ID, r.Entries(), err
+}
+
+// Now returns the system time.
+func (o *journalWriter) Now() time.Time { return o.sys.Now() }
+
+// Segments lists the receivers that can be read.
+func (o *journalWriter) Segments() []wal.Segment { return o.log.Segments() }
+
+// Open opens a receiver.
+func (o *journalWriter) Open(name string) (wal.Source, error) { return o.log.Open(name) }
+
+// Next attaches a new receiver. If the system has suspended receiver changes (CPI70E3),
+// the log stays in the current receiver, which grows without limit.
+func (o *journalWriter) Next(ctx context.Context) (wal.Layout, error) {
+	o.manualChange = ctx.Value(manualChangeKey{}) != nil
+	layout, err := o.log.Next(ctx)
+	if errors.Is(err, os400.ErrSuspended) {
+		err = fmt.Errorf("%w: %w", engine.ErrStay, err)
+	}
+	return layout, err
+}
+
+// Begun records the position at which a receiver starts.
+func (o *journalWriter) Begun(s wal.Segment, records uint64) error {
+	if err := o.log.Begun(s, records); err != nil {
+		return err
+	}
+	if s.Name == o.initialFile && records == 0 {
+		return nil // its start was lost in a crash; its entries are already counted
+	}
+	o.base.Store(int64(records))
+	if !o.manualChange {
+		o.changed.Store(true)
+	}
+	return nil
+}
+
+// Checkpointed does nothing: the recovery points are read when they are published.
+func (o *journalWriter) Checkpointed(engine.Marks) {}
+
+// Imaged does nothing, for the same reason as Checkpointed.
+func (o *journalWriter) Imaged(engine.Ref, engine.Marks) {}
+
+// manualChangeKey is the context key that marks a receiver change requested by CHGJRN.
+type manualChangeKey struct{}
+
+// Change switches to the next receiver for CHGJRN.
+func (o *journalWriter) Change(ctx context.Context) error {
+	e := o.engine.Load()
+	if e == nil {
+		return fmt.Errorf("changing receivers: %w", ErrNotRunning)
+	}
+	return e.Rotate(context.WithValue(ctx, manualChangeKey{}, true))
+}
+
+// Entries returns the number of entries in the attached receiver. It must not be called
+// with the engine locked.
+func (o *journalWriter) Entries() uint64 {
+	for {
+		base, e := o.base.Load(), o.engine.Load()
+		if e == nil {
+			return uint64(max(0, -base))
+		}
+		_, written := e.Written()
+		records := int64(written)
+		if base == o.base.Load() && records >= base {
+			return uint64(records - base)
+		}
+	}
+}
+
+// checkWritable returns an error if the journal's sequence numbers are exhausted. A newly
+// attached, empty receiver may reset them, so in that case the check is left until the
+// receiver is begun.
+func (o *journalWriter) checkWritable() error {
+	segments := o.log.Segments()
+	if n := len(segments); n > 0 && segments[n-1].Start == 0 {
+		return nil
+	}
+	return o.log.Full()
+}
+
+// close releases the journal after a clean end.
+func (o *journalWriter) close() error { return o.log.Close(o.Entries()) }
+
+// closeAfterCrash releases the journal after a crash. Unforced records never became
+// entries, so the entries are counted in the receiver itself.
+func (o *journalWriter) closeAfterCrash() error {
+	n := o.Entries()
+	if j, err := o.sys.Journal(o.journal); err == nil {
+		if counted, err := o.sys.CountEntries(j.Attached); err == nil {
+			n = counted
+		}
+	}
+	return o.log.Close(n)
+}

@@ -1,0 +1,190 @@
+package qmgr
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
+	"github.com/mqhk/mqhk/core/wal"
+)
+
+// toEscape converts an engine or disk error to an escape message: AMQ7432 if a needed
+// receiver is unavailable, CPA7090 if the journal is full. Other errors and nil are
+// returned unchanged.
+func (m *Manager) toEscape(err error) error {
+	var logErr *engine.LogError
+	var escape *os400.Error
+	switch {
+	case errors.As(err, &escape) && escape.ID == "AMQ7432":
+		return err
+	case errors.As(err, &logErr):
+		return m.reportUnavailable(logErr, err)
+	case errors.As(err, &escape) && escape.ID == "CPA7090":
+		return m.reportJournalFull(escape, err)
+	case errors.Is(err, syscall.ENOSPC):
+		return m.reportJournalFull(nil, err)
+	}
+	return err
+}
+
+// reportUnavailable returns AMQ7432 and sends it to QMQMMSG. The message gives the time
+// of the needed entry or, if only the position of the break is known, a lower bound for
+// it. The escape message wraps the *engine.LogError but does not include its text.
+func (m *Manager) reportUnavailable(logErr *engine.LogError, err error) error {
+	b := m.findBreak(cmp.Or(logErr.At, logErr.From.LSN))
+	when := logErr.From.Time
+	if b.since.After(when) {
+		when = b.since
+	}
+	f := fields{"detail": b.detail(logErr), "purpose": describePurpose(logErr)}.withTime(m.localTime(when).Truncate(time.Millisecond))
+	object := os400.ID{Library: b.library, Name: cmp.Or(b.name, m.Journal().Name)}
+	escape := &os400.Error{ID: "AMQ7432", Text: newMessage("AMQ7432", f, false).Text, Object: object, Err: err}
+	return errors.Join(escape, m.send("AMQ7432", f)) // sending fails only on a disk error
+}
+
+func describePurpose(logErr *engine.LogError) string {
+	if logErr.Purpose == engine.ForRestart {
+		return "the start of the queue manager"
+	}
+	return "re-creating object " + logErr.Object.Name + ", type " + typeOf(logErr.Object.Kind)
+}
+
+// operatorQueue receives inquiry messages from batch jobs.
+var operatorQueue = os400.ID{Library: "QSYS", Name: "QSYSOPR"}
+
+// reportJournalFull returns escape message CPA7090 and sends it to the operator as an
+// inquiry, once until the journal accepts entries again. If escape is nil, the reason is
+// 1 (no storage); the journal itself creates the message for reason 4 (sequence numbers
+// exhausted).
+func (m *Manager) reportJournalFull(escape *os400.Error, err error) error {
+	result := err
+	if escape == nil {
+		escape = m.noSpaceError(err)
+		result = escape
+	}
+	if m.fullReported.Swap(true) {
+		return result
+	}
+	inquiry := os400.Message{
+		ID: escape.ID, Kind: os400.Inquiry, Severity: 99, Text: escape.Text,
+		Job: m.job(checkpointProgram, 0), User: mqUser, Program: checkpointProgram,
+	}
+	if _, err := m.sys.Send(operatorQueue, inquiry); err != nil {
+		m.fullReported.Store(false) // no space for the message either; retry next time
+		return fmt.Errorf("%w (notifying the operator failed: %w)", result, err)
+	}
+	return result
+}
+
+// noSpaceError returns CPA7090 with reason 1 for the attached receiver.
+func (m *Manager) noSpaceError(err error) *os400.Error {
+	j, journalErr := m.sys.Journal(m.Journal())
+	return os400.NotJournaled(m.Journal(), j.Attached, os400.NoStorage, errors.Join(err, journalErr))
+}
+
+// chainBreak describes the first receiver at which the journal cannot be read.
+type chainBreak struct {
+	name, library string
+	// receiver is its directory entry, or zero if it is not on the system.
+	receiver os400.Receiver
+	file     string // path on disk
+	// since is a lower bound for the time of the unreadable entries, or zero if unknown.
+	since time.Time
+	// associable means the receiver is intact and only needs to be associated with the
+	// journal.
+	associable bool
+}
+
+// findBreak returns the receiver at which reading from position at fails. A restored,
+// unassociated receiver is not the cause if the chain ends at a later one.
+func (m *Manager) findBreak(at wal.LSN) chainBreak {
+	candidates := m.sys.Associable(m.Journal())
+	b := m.receiverAt(at)
+	for b.isIntact() && !b.receiver.Associated {
+		r := b.receiver
+		if b.associable = slices.Contains(candidates, r.ID); b.associable || r.End == 0 {
+			return b
+		}
+		next := m.receiverAt(r.End)
+		if next.receiver.Associated {
+			return b // the break is between the two
+		}
+		if next.name == "" {
+			next.name = r.Next.Name
+		}
+		if next.since.IsZero() {
+			next.since = r.Detach
+		}
+		b = next
+	}
+	return b
+}
+
+// receiverAt returns the receiver that holds or held position at.
+func (m *Manager) receiverAt(at wal.LSN) chainBreak {
+	b := chainBreak{library: m.spec.Library}
+	starts := m.receiverStarts()
+	for _, p := range starts {
+		if p.Start <= at {
+			b.name = p.Name
+		}
+	}
+	// An empty receiver starts and ends at the same position as the next one starts, so
+	// skip empty receivers. There are at most len(starts) of them.
+	for range starts {
+		r, err := m.sys.Receiver(os400.ID{Library: b.library, Name: b.name})
+		switch {
+		case err != nil || r.Start == 0 || r.Start > at:
+			return b // deleted; any receiver with this name is a different one
+		case r.End != 0 && r.End <= at:
+			b.name, b.since = r.Next.Name, r.Detach
+			continue
+		}
+		b.receiver, b.file, b.since = r, m.sys.FileOf(r.ID), r.Attach
+		if r.Status == os400.Partial {
+			b.since = r.Save // it holds the entries up to the save
+		}
+		return b
+	}
+	return b
+}
+
+// isIntact reports whether the receiver is on the system with all its entries, according
+// to the directory.
+func (b *chainBreak) isIntact() bool {
+	r := &b.receiver
+	return r.Name != "" && !r.Damaged && r.Status != os400.Freed && r.Status != os400.Partial
+}
+
+// detail describes the problem with the receiver. CHGJRN JRNRCV(*ASSOC) is the
+// simulator's substitute for the interactive option 9 of WRKJRN.
+func (b *chainBreak) detail(logErr *engine.LogError) string {
+	receiver := fmt.Sprintf("receiver %s in library %s ", b.name, b.library)
+	switch r := &b.receiver; {
+	case b.name == "":
+		return "no receiver on the system contains it"
+	case r.Name == "":
+		return receiver + "is not on the system"
+	case r.Damaged:
+		return receiver + "is marked as damaged (CPF8136)"
+	case r.Status == os400.Freed:
+		return receiver + "is FREED, it has no data"
+	case r.Status == os400.Partial:
+		return receiver + "is PARTIAL, it was saved while it was attached and lacks the entries from then on"
+	case b.associable:
+		return receiver + "is not associated with its journal; use WRKJRN option 9 (in the simulator, CHGJRN JRNRCV(*ASSOC))"
+	case !r.Associated:
+		return receiver + "does not join the one that follows, the chain is broken between them"
+	case errors.Is(logErr, fs.ErrNotExist):
+		return receiver + "has no data on the disk"
+	case logErr.Segment == b.file:
+		return receiver + fmt.Sprintf("is damaged at byte %d of its file", logErr.Offset)
+	}
+	return receiver + "can't be read"
+}

@@ -1,0 +1,242 @@
+package qmgr
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/mqhk/mqhk/core/sim/engine"
+)
+
+// ErrOpenUnits means that a controlled end would have to wait for open units of work.
+var ErrOpenUnits = errors.New("units of work are open")
+
+// Start starts the queue manager as STRMQM does. It replays the journal from the startup
+// recovery point, recovers the damaged objects it needs, backs out open units of work,
+// takes a checkpoint and publishes the recovery points. It sends AMQ7472 for each object
+// that remains damaged.
+//
+// If a needed receiver is unavailable, the error is an *os400.Error AMQ7432 that wraps
+// the *engine.LogError and is also sent to QMQMMSG; Start can be retried after restoring
+// the receivers. Any other missing file is an *engine.FileError. A running or suspended
+// queue manager returns [ErrRunning].
+func (m *Manager) Start(ctx context.Context) (engine.Restarted, error) {
+	m.runMu.Lock()
+	defer m.runMu.Unlock()
+	if m.engine != nil || m.state().Suspended {
+		return engine.Restarted{}, fmt.Errorf("starting queue manager %s: %w", m.Name(), ErrRunning)
+	}
+	restart, err := m.start(ctx)
+	if err != nil {
+		return restart, fmt.Errorf("starting queue manager %s: %w", m.Name(), m.toEscape(err))
+	}
+	return restart, nil
+}
+
+func (m *Manager) start(ctx context.Context) (engine.Restarted, error) {
+	o, err := m.openJournal()
+	if err != nil {
+		return engine.Restarted{}, err
+	}
+	if err := o.checkWritable(); err != nil {
+		return engine.Restarted{}, errors.Join(err, o.log.Close(o.Entries()))
+	}
+	e, restart, err := engine.Start(ctx, o, m.engineOptions(o))
+	if err != nil {
+		return restart, errors.Join(err, o.closeAfterCrash())
+	}
+	o.engine.Store(e)
+	if err := m.finishStart(ctx, o, e, restart); err != nil {
+		return restart, errors.Join(err, e.Crash(), o.closeAfterCrash(), m.recordStop(Crashed))
+	}
+	m.engine, m.writer = e, o
+	return restart, nil
+}
+
+// finishStart completes a start once the engine is running.
+func (m *Manager) finishStart(ctx context.Context, o *journalWriter, e *engine.Engine, restart engine.Restarted) error {
+	if err := m.sendForObjects("AMQ7461", restart.Rebuilt); err != nil {
+		return err
+	}
+	if err := m.sendForObjects("AMQ7472", restart.Damaged); err != nil {
+		return err
+	}
+	if err := e.Image(ctx, managerObjects(e)...); err != nil {
+		return err
+	}
+	o.changed.Store(false) // the start publishes the recovery points anyway
+	m.applications.Retain(restart.InDoubt)
+	if err := m.updateState(func(saved *savedState) {
+		saved.State, saved.Started, saved.ChangeDue = Running, m.sys.Now(), false
+	}); err != nil {
+		return err
+	}
+	return m.handleEvent(ctx, onStart, e)
+}
+
+// sendForObjects sends message id once for each object.
+func (m *Manager) sendForObjects(id string, refs []engine.Ref) error {
+	for _, ref := range refs {
+		if err := m.send(id, objectFields(ref)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// EndOptions holds the parameters of ENDMQM.
+type EndOptions struct {
+	// Images is RCDMQMIMG(*YES), the default with ENDCCTJOB(*YES). Without it, non-empty
+	// queues get no new image, so the media recovery point may not move.
+	Images bool
+	// Immediate is OPTION(*IMMED): open units of work are backed out. Without it, End
+	// returns [ErrOpenUnits] where ENDMQM would wait.
+	Immediate bool
+}
+
+// End ends the queue manager as ENDMQM does. It takes a checkpoint but does not publish
+// the recovery points. If the engine's shutdown fails, the queue manager has crashed;
+// after an earlier error it is still running.
+func (m *Manager) End(ctx context.Context, opts EndOptions) error {
+	m.runMu.Lock()
+	defer m.runMu.Unlock()
+	if m.engine == nil {
+		return fmt.Errorf("ending queue manager %s: %w", m.Name(), ErrNotRunning)
+	}
+	if err := m.end(ctx, opts); err != nil {
+		return fmt.Errorf("ending queue manager %s: %w", m.Name(), m.toEscape(err))
+	}
+	return nil
+}
+
+func (m *Manager) end(ctx context.Context, opts EndOptions) error {
+	if !opts.Immediate {
+		for _, u := range m.engine.Units() {
+			if !u.Prepared {
+				return fmt.Errorf("unit of work %d: %w", u.ID, ErrOpenUnits)
+			}
+		}
+	}
+	if err := m.writer.log.Full(); err != nil {
+		return err
+	}
+	refs := objectsWithoutMessages(m.engine)
+	if opts.Images {
+		refs = undamagedObjects(m.engine)
+	}
+	if err := m.engine.Image(ctx, refs...); err != nil {
+		return err
+	}
+	if err := m.handleEvent(ctx, onEnd, m.engine); err != nil {
+		return err
+	}
+	e, o := m.engine, m.writer
+	m.engine, m.writer = nil, nil
+	state, err := Ended, e.End(ctx)
+	if err != nil {
+		state = Crashed
+	}
+	return errors.Join(err, o.close(), m.recordStop(state))
+}
+
+// Crash injects a fault: the queue manager ends as if its processes were killed, and
+// unforced log data is lost. A suspended queue manager is marked as crashed.
+func (m *Manager) Crash(context.Context) error {
+	m.runMu.Lock()
+	defer m.runMu.Unlock()
+	var err error
+	switch {
+	case m.engine != nil:
+		err = errors.Join(m.engine.Crash(), m.writer.closeAfterCrash())
+		m.engine, m.writer = nil, nil
+	case !m.state().Suspended:
+		return fmt.Errorf("crashing queue manager %s: %w", m.Name(), ErrNotRunning)
+	}
+	if err := errors.Join(err, m.recordStop(Crashed)); err != nil {
+		return fmt.Errorf("crashing queue manager %s: %w", m.Name(), err)
+	}
+	return nil
+}
+
+// recordStop saves the state in which the queue manager stopped.
+func (m *Manager) recordStop(state State) error {
+	return m.updateState(func(saved *savedState) {
+		saved.State, saved.Suspended, saved.Queues, saved.Transactions = state, false, nil, nil
+	})
+}
+
+// Suspend unloads the queue manager between two runs of the simulator. It takes no
+// checkpoint and writes no journal entry, so [Manager.Resume] continues as if it had kept
+// running. A suspended queue manager serves only queries. Resume or crash it before
+// changing the system, for example by an IPL or CHGJRN.
+func (m *Manager) Suspend(ctx context.Context) error {
+	m.runMu.Lock()
+	defer m.runMu.Unlock()
+	if m.engine == nil {
+		return fmt.Errorf("suspending queue manager %s: %w", m.Name(), ErrNotRunning)
+	}
+	if err := m.sys.Unlimited(func() error { return m.suspend(ctx) }); err != nil {
+		return fmt.Errorf("suspending queue manager %s: %w", m.Name(), m.toEscape(err))
+	}
+	return nil
+}
+
+func (m *Manager) suspend(ctx context.Context) error {
+	queues, transactions := m.currentQueues(), m.currentTransactions()
+	e, o := m.engine, m.writer
+	if err := e.Suspend(ctx); err != nil {
+		if !errors.Is(err, engine.ErrStopped) {
+			return err // still running
+		}
+		m.engine, m.writer = nil, nil
+		return errors.Join(err, o.closeAfterCrash(), m.recordStop(Crashed))
+	}
+	m.engine, m.writer = nil, nil
+	due := o.changed.Load()
+	return errors.Join(o.close(), m.updateState(func(saved *savedState) {
+		saved.Suspended, saved.ChangeDue, saved.Queues, saved.Transactions = true, due, queues, transactions
+	}))
+}
+
+// Resume continues after [Manager.Suspend]. It first durably clears the suspension, so
+// that a later process failure counts as a crash. If the engine's suspend data is
+// incomplete (engine.ErrNotSuspended), the queue manager is marked as crashed; after any
+// other error Resume can be retried.
+func (m *Manager) Resume(ctx context.Context) error {
+	m.runMu.Lock()
+	defer m.runMu.Unlock()
+	if !m.state().Suspended {
+		return fmt.Errorf("resuming queue manager %s: %w", m.Name(), ErrNotSuspended)
+	}
+	if err := m.sys.Unlimited(func() error { return m.resume(ctx) }); err != nil {
+		return fmt.Errorf("resuming queue manager %s: %w", m.Name(), m.toEscape(err))
+	}
+	return nil
+}
+
+func (m *Manager) resume(ctx context.Context) error {
+	o, err := m.openJournal()
+	if err != nil {
+		return err
+	}
+	before := m.state()
+	if err := m.updateState(func(saved *savedState) { saved.Suspended, saved.Queues, saved.Transactions = false, nil, nil }); err != nil {
+		return errors.Join(err, o.close())
+	}
+	e, err := engine.Resume(ctx, o, m.engineOptions(o))
+	if err != nil {
+		after := func(saved *savedState) {
+			saved.Suspended, saved.Queues, saved.Transactions = true, before.Queues, before.Transactions
+		}
+		if errors.Is(err, engine.ErrNotSuspended) {
+			after = func(saved *savedState) { saved.State = Crashed }
+		}
+		return errors.Join(err, o.close(), m.updateState(after))
+	}
+	o.engine.Store(e)
+	if before.ChangeDue {
+		o.changed.Store(true)
+	}
+	m.engine, m.writer = e, o
+	return nil
+}

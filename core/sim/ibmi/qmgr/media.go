@@ -1,0 +1,241 @@
+package qmgr
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
+)
+
+// RecordImages records media images as RCDMQMIMG does and returns their number. The image
+// of a deep queue may span several receivers. If all objects are selected and
+// s.Checkpoint is set, it takes a checkpoint and publishes the recovery points; otherwise
+// the media recovery point moves without being published. Damaged objects are skipped and
+// reported at the end in a *[DamagedError].
+func (m *Manager) RecordImages(ctx context.Context, s Selection) (int, error) {
+	count := 0
+	var damaged DamagedError
+	err := m.write(ctx, "recording media images", func(e *engine.Engine) error {
+		m.checkpointMu.Lock()
+		defer m.checkpointMu.Unlock()
+		objects, err := s.objects(e)
+		if err != nil {
+			return err
+		}
+		for _, o := range objects {
+			err := e.Image(ctx, o.Ref)
+			switch {
+			case errors.Is(err, engine.ErrDamaged):
+				damaged.Objects = append(damaged.Objects, o.Ref)
+			case errors.Is(err, engine.ErrNoObject): // deleted concurrently
+			case err != nil:
+				return err
+			default:
+				count++
+			}
+		}
+		return m.afterImages(ctx, e, s)
+	})
+	if len(damaged.Objects) > 0 {
+		err = errors.Join(err, &damaged)
+	}
+	return count, err
+}
+
+// afterImages takes the checkpoint and publishes the recovery points if s asks for it.
+func (m *Manager) afterImages(ctx context.Context, e *engine.Engine, s Selection) error {
+	if !s.isAll() || !s.Checkpoint {
+		return m.handleEvent(ctx, onSomeImages, e)
+	}
+	// This checkpoint also covers any receiver changes that the images caused.
+	changed := m.writer.changed.Swap(false)
+	err := m.handleEvent(ctx, onAllImages, e)
+	if err != nil && changed {
+		m.writer.changed.Store(true)
+	}
+	return err
+}
+
+// Recreate recovers damaged objects from their media images as RCRMQMOBJ does, sends
+// AMQ7461 for each, and returns their number. Undamaged objects are skipped.
+//
+// If a needed receiver is unavailable, it stops with an *os400.Error AMQ7432 that wraps
+// the *engine.LogError and is also sent to QMQMMSG. Objects already recovered stay
+// recovered.
+func (m *Manager) Recreate(ctx context.Context, s Selection) (int, error) {
+	count := 0
+	err := m.write(ctx, "re-creating objects", func(e *engine.Engine) error {
+		objects, err := s.objects(e)
+		if err != nil {
+			return err
+		}
+		for _, o := range objects {
+			recovered, err := e.Rebuild(ctx, o.Ref)
+			if err != nil {
+				return fmt.Errorf("re-creating %s: %w", o.Ref, err)
+			}
+			if !recovered {
+				continue
+			}
+			count++
+			if err := m.sendForObjects("AMQ7461", []engine.Ref{o.Ref}); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return count, err
+}
+
+// ErrSelection means that OBJTYPE is invalid or OBJ is empty.
+var ErrSelection = errors.New("invalid object selection")
+
+// Selection holds the OBJ and OBJTYPE parameters of RCDMQMIMG and RCRMQMOBJ.
+type Selection struct {
+	// Name is *ALL, a generic name that ends in an asterisk, or a name.
+	Name string
+	// Type is *ALL, *Q, *LCLQ, *MQM, *CTLG or another value of OBJTYPE.
+	Type string
+	// Checkpoint is DSPJRNDTA(*YES): with *ALL and *ALL it takes a checkpoint
+	// and publishes the recovery points.
+	Checkpoint bool
+}
+
+// objectTypes maps OBJTYPE values to object kinds. Types without a kind are valid but not
+// simulated (IBM MQ, RCDMQMIMG and RCRMQMOBJ).
+var objectTypes = map[string][]engine.Kind{
+	"*ALL":  {engine.Queue, kindManager, kindCatalogue},
+	"*Q":    {engine.Queue},
+	"*LCLQ": {engine.Queue},
+	"*MQM":  {kindManager},
+	"*CTLG": {kindCatalogue},
+	"*ALSQ": nil, "*MDLQ": nil, "*RMTQ": nil, "*AUTHINFO": nil, "*NMLIST": nil, "*PRC": nil, "*CHL": nil,
+	"*CLTCN": nil, "*LSR": nil, "*SVC": nil, "*SYNCFILE": nil, "*TOPIC": nil, "*CLCHLTAB": nil,
+}
+
+// typeOf returns the OBJTYPE value that messages use for kind.
+func typeOf(kind engine.Kind) string {
+	switch kind {
+	case kindManager:
+		return "*MQM"
+	case kindCatalogue:
+		return "*CTLG"
+	}
+	return "*LCLQ"
+}
+
+func (s Selection) isAll() bool { return s.Name == "*ALL" && s.Type == "*ALL" }
+
+// objects returns the selected objects in order of definition. It returns
+// engine.ErrNoObject if a non-generic name matches nothing.
+func (s Selection) objects(e *engine.Engine) ([]engine.Object, error) {
+	kinds, ok := objectTypes[s.Type]
+	if !ok || s.Name == "" {
+		return nil, fmt.Errorf("%w: OBJ(%s) OBJTYPE(%s)", ErrSelection, s.Name, s.Type)
+	}
+	var found []engine.Object
+	for _, o := range e.Objects() {
+		if slices.Contains(kinds, o.Ref.Kind) && s.matches(o.Ref.Name) {
+			found = append(found, o)
+		}
+	}
+	if len(found) == 0 && s.Name != "*ALL" && !strings.HasSuffix(s.Name, "*") {
+		return nil, fmt.Errorf("%s, type %s: %w", s.Name, s.Type, engine.ErrNoObject)
+	}
+	return found, nil
+}
+
+func (s Selection) matches(name string) bool {
+	return s.Name == "*" || os400.Generic(s.Name, name)
+}
+
+// managerObjects returns the objects whose images MQ records automatically (*CTLG and
+// *MQM).
+func managerObjects(e *engine.Engine) []engine.Ref {
+	return filterObjects(e, func(o engine.Object) bool { return o.Ref.Kind != engine.Queue })
+}
+
+// objectsWithoutMessages returns the objects whose images are recorded at every end: all
+// except non-empty local queues.
+func objectsWithoutMessages(e *engine.Engine) []engine.Ref {
+	return filterObjects(e, func(o engine.Object) bool {
+		return o.Ref.Kind != engine.Queue || o.Depth == 0 && o.Uncommitted == 0
+	})
+}
+
+func undamagedObjects(e *engine.Engine) []engine.Ref {
+	return filterObjects(e, func(engine.Object) bool { return true })
+}
+
+// filterObjects returns the undamaged objects that match.
+func filterObjects(e *engine.Engine, match func(engine.Object) bool) []engine.Ref {
+	var refs []engine.Ref
+	for _, o := range e.Objects() {
+		if !o.Damaged && match(o) {
+			refs = append(refs, o.Ref)
+		}
+	}
+	return refs
+}
+
+// DamagedError lists the damaged objects whose media images could not be recorded. It
+// wraps engine.ErrDamaged.
+type DamagedError struct {
+	Objects []engine.Ref // at least one, in order of definition
+}
+
+// Error names the objects with their types.
+func (e *DamagedError) Error() string {
+	names := make([]string, len(e.Objects))
+	for i, ref := range e.Objects {
+		names[i] = ref.Name + " " + typeOf(ref.Kind)
+	}
+	return fmt.Sprintf("recording media images: %s: %v", strings.Join(names, ", "), engine.ErrDamaged)
+}
+
+// Unwrap returns engine.ErrDamaged.
+func (e *DamagedError) Unwrap() error { return engine.ErrDamaged }
+
+// Damage injects a fault by damaging an object and sends AMQ7472. The object is a local
+// queue name, *MQM for the queue manager object or *CTLG for the catalogue.
+func (m *Manager) Damage(ctx context.Context, object string) error {
+	ref := engine.Ref{Kind: engine.Queue, Name: object}
+	switch strings.ToUpper(object) {
+	case typeOf(kindManager):
+		ref = engine.Ref{Kind: kindManager, Name: m.Name()}
+	case typeOf(kindCatalogue):
+		ref = engine.Ref{Kind: kindCatalogue, Name: catalogueName}
+	}
+	return m.write(ctx, "damaging "+object, func(e *engine.Engine) error {
+		if err := e.Damage(ctx, ref); err != nil {
+			return err
+		}
+		return m.sendForObjects("AMQ7472", []engine.Ref{ref})
+	})
+}
+
+// CountNonPersistent returns the number of non-persistent messages, which [Manager.Crash]
+// would lose. Messages hidden by a unit of work are not counted. It returns 0 if the
+// queue manager is not in memory.
+func (m *Manager) MemoryOnly /*rename:MemoryOnly:CountNonPersistent*/ () int {
+	n := 0
+	count := func(msg engine.Message) bool {
+		if !msg.Persistent {
+			n++
+		}
+		return true
+	}
+	_ = m.withEngine("counting messages", func(e *engine.Engine) error { // a stopped queue manager has no messages
+		for _, o := range e.Objects() {
+			if o.Ref.Kind == engine.Queue {
+				_ = e.Browse(o.Ref.Name, count) // nor has a damaged or deleted queue
+			}
+		}
+		return nil
+	})
+	return n
+}
