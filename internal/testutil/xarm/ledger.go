@@ -1,7 +1,7 @@
-// Package xarm is a resource manager for units of work that a simulated queue
-// manager coordinates: accounts with balances in one file, which survives every
-// crash. A transaction's changes are in memory until it is prepared, and counted
-// when it is committed.
+// Package xarm is a fake XA resource manager for testing units of work that a simulated
+// queue manager coordinates. It keeps account balances in one crash-safe file. The
+// changes of a transaction are held in memory until it is prepared, and applied when it
+// is committed.
 package xarm
 
 import (
@@ -18,11 +18,10 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// ErrPrepared says that a transaction is prepared and takes no more changes.
+// ErrPrepared reports an attempt to change a prepared transaction.
 var ErrPrepared = errors.New("the transaction is prepared")
 
-// Ledger is the resource manager. Its methods may be called from any number of
-// goroutines.
+// Ledger is the resource manager. It is safe for concurrent use.
 type Ledger struct {
 	disk fsys.FS
 	file string
@@ -30,28 +29,28 @@ type Ledger struct {
 
 	mu    sync.Mutex
 	state state
-	open  map[string]changes // of transactions that are not prepared
+	open  map[string]amounts // transactions not yet prepared, by XID in hexadecimal
 }
 
-// changes are what is added to accounts.
-type changes map[string]int64
+// amounts maps account names to balances or to changes in balance.
+type amounts map[string]int64
 
 // state is the content of the file.
 type state struct {
 	Format   int
-	Balances changes
-	Prepared map[string]changes // by XID in hexadecimal
+	Balances amounts
+	Prepared map[string]amounts // by XID in hexadecimal
 }
 
-const format = 1
+const formatVersion = 1
 
-// Open gives the ledger in a file of the disk; one that is not there is empty.
+// Open opens the ledger stored in file. A missing file yields an empty ledger.
 func Open(d fsys.FS, file, name string) (*Ledger, error) {
-	l := &Ledger{disk: d, file: file, name: name, open: map[string]changes{}}
+	l := &Ledger{disk: d, file: file, name: name, open: map[string]amounts{}}
 	content, err := fsys.ReadAll(d, file)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		l.state = state{Format: format, Balances: changes{}, Prepared: map[string]changes{}}
+		l.state = state{Format: formatVersion, Balances: amounts{}, Prepared: map[string]amounts{}}
 		return l, nil
 	case err == nil:
 		l.state, err = parse(content)
@@ -63,12 +62,12 @@ func Open(d fsys.FS, file, name string) (*Ledger, error) {
 }
 
 func parse(content []byte) (state, error) {
-	s := state{Balances: changes{}, Prepared: map[string]changes{}}
+	s := state{Balances: amounts{}, Prepared: map[string]amounts{}}
 	if err := json.Unmarshal(content, &s); err != nil {
 		return state{}, err
 	}
-	if s.Format != format {
-		return state{}, fmt.Errorf("it has format %d; this program reads %d", s.Format, format)
+	if s.Format != formatVersion {
+		return state{}, fmt.Errorf("unsupported format %d, want %d", s.Format, formatVersion)
 	}
 	for xid := range s.Prepared {
 		if _, err := hex.DecodeString(xid); err != nil {
@@ -76,18 +75,18 @@ func parse(content []byte) (state, error) {
 		}
 	}
 	if s.Balances == nil {
-		s.Balances = changes{}
+		s.Balances = amounts{}
 	}
 	if s.Prepared == nil {
-		s.Prepared = map[string]changes{}
+		s.Prepared = map[string]amounts{}
 	}
 	return s, nil
 }
 
-// Name gives the name that it was opened with.
+// Name returns the name passed to [Open].
 func (l *Ledger) Name() string { return l.name }
 
-// Add changes an account in a transaction.
+// Add adds amount to an account within a transaction.
 func (l *Ledger) Add(xid []byte, account string, amount int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -96,32 +95,32 @@ func (l *Ledger) Add(xid []byte, account string, amount int64) error {
 		return fmt.Errorf("changing account %s: %w", account, ErrPrepared)
 	}
 	if l.open[key] == nil {
-		l.open[key] = changes{}
+		l.open[key] = amounts{}
 	}
 	l.open[key][account] += amount
 	return nil
 }
 
-// Balance gives what is committed on an account.
+// Balance returns the committed balance of an account.
 func (l *Ledger) Balance(account string) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.state.Balances[account]
 }
 
-// Prepare makes the changes of a transaction survive.
+// Prepare makes the changes of a transaction durable.
 func (l *Ledger) Prepare(_ context.Context, xid []byte) error {
 	key := hex.EncodeToString(xid)
-	return l.change("preparing", key, func(s *state) {
+	return l.update("preparing", key, func(s *state) {
 		s.Prepared[key] = l.open[key]
 	})
 }
 
-// Commit counts the changes of a prepared transaction. One that is not known
-// has been committed before.
+// Commit applies the changes of a prepared transaction. An unknown transaction is treated
+// as already committed.
 func (l *Ledger) Commit(_ context.Context, xid []byte) error {
 	key := hex.EncodeToString(xid)
-	return l.change("committing", key, func(s *state) {
+	return l.update("committing", key, func(s *state) {
 		for account, amount := range s.Prepared[key] {
 			s.Balances[account] += amount
 		}
@@ -129,13 +128,13 @@ func (l *Ledger) Commit(_ context.Context, xid []byte) error {
 	})
 }
 
-// Rollback forgets the changes of a transaction, prepared or not.
+// Rollback discards the changes of a transaction, prepared or not.
 func (l *Ledger) Rollback(_ context.Context, xid []byte) error {
 	key := hex.EncodeToString(xid)
-	return l.change("rolling back", key, func(s *state) { delete(s.Prepared, key) })
+	return l.update("rolling back", key, func(s *state) { delete(s.Prepared, key) })
 }
 
-// Recover gives the transactions that are prepared.
+// Recover returns the prepared transactions.
 func (l *Ledger) Recover(context.Context) ([][]byte, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -150,19 +149,19 @@ func (l *Ledger) Recover(context.Context) ([][]byte, error) {
 	return all, nil
 }
 
-// change changes the file, as a whole and durably; what it was stays when that
-// fails. The transaction is open no more.
-func (l *Ledger) change(what, key string, how func(*state)) error {
+// update applies fn to a copy of the state, saves it atomically and removes the
+// transaction from the open set. If saving fails, nothing changes.
+func (l *Ledger) update(op, key string, fn func(*state)) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	next := state{Format: format, Balances: maps.Clone(l.state.Balances), Prepared: maps.Clone(l.state.Prepared)}
-	how(&next)
+	next := state{Format: formatVersion, Balances: maps.Clone(l.state.Balances), Prepared: maps.Clone(l.state.Prepared)}
+	fn(&next)
 	content, err := json.MarshalIndent(&next, "", " ")
 	if err == nil {
 		err = fsys.Replace(l.disk, l.file, append(content, '\n'))
 	}
 	if err != nil {
-		return fmt.Errorf("%s transaction %s in ledger %s: %w", what, key, l.name, err)
+		return fmt.Errorf("%s transaction %s in ledger %s: %w", op, key, l.name, err)
 	}
 	l.state = next
 	delete(l.open, key)

@@ -29,16 +29,16 @@ func TestTransactions(t *testing.T) {
 		t.Error(l.Balance("A"))
 	}
 
-	d.Crash() // what is prepared survives, what is not does not
+	d.Crash() // only prepared transactions survive
 	l, err = Open(d, "bank", "BANK")
 	must(t, err)
-	if left, err := l.Recover(t.Context()); err != nil || len(left) != 1 || string(left[0]) != "one" {
-		t.Error(left, err)
+	if prepared, err := l.Recover(t.Context()); err != nil || len(prepared) != 1 || string(prepared[0]) != "one" {
+		t.Error(prepared, err)
 	}
-	must(t, l.Prepare(t.Context(), two)) // of nothing
+	must(t, l.Prepare(t.Context(), two)) // its changes were lost in the crash
 	must(t, l.Commit(t.Context(), two))
 	must(t, l.Commit(t.Context(), one))
-	must(t, l.Commit(t.Context(), one)) // it is told again
+	must(t, l.Commit(t.Context(), one)) // repeated commit
 	if l.Balance("A") != 5 {
 		t.Error(l.Balance("A"))
 	}
@@ -51,8 +51,8 @@ func TestTransactions(t *testing.T) {
 	d.Crash()
 	l, err = Open(d, "bank", "BANK")
 	must(t, err)
-	if left, _ := l.Recover(t.Context()); l.Balance("A") != 5 || left != nil {
-		t.Error(l.Balance("A"), left)
+	if prepared, _ := l.Recover(t.Context()); l.Balance("A") != 5 || prepared != nil {
+		t.Error(l.Balance("A"), prepared)
 	}
 }
 
@@ -61,7 +61,7 @@ func TestDamagedFile(t *testing.T) {
 		d := crashtest.New()
 		d.Put("bank", []byte(content))
 		if _, err := Open(d, "bank", "BANK"); err == nil {
-			t.Errorf("%q is opened", content)
+			t.Errorf("Open accepted %q", content)
 		}
 	}
 }
@@ -75,13 +75,13 @@ func FuzzParse(f *testing.F) {
 		if err != nil {
 			return
 		}
-		left, err := l.Recover(t.Context())
+		prepared, err := l.Recover(t.Context())
 		must(t, err)
-		for _, xid := range left {
+		for _, xid := range prepared {
 			must(t, l.Commit(t.Context(), xid))
 		}
-		if left, _ := l.Recover(t.Context()); left != nil {
-			t.Error(left)
+		if prepared, _ := l.Recover(t.Context()); prepared != nil {
+			t.Error(prepared)
 		}
 	})
 }

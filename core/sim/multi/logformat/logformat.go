@@ -1,6 +1,6 @@
-// Package logformat is what the log of a queue manager on Multiplatforms holds
-// beside the records of the engine, and how its positions are written: qmgr
-// writes it, dmpmqlog and displays read it.
+// Package logformat defines the log entries that a Multiplatforms queue manager adds to
+// the engine's records, and the text form of log positions. Package qmgr writes them;
+// dmpmqlog and the DISPLAY commands read them.
 package logformat
 
 import (
@@ -11,18 +11,17 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// The kinds of notes about a queue manager's life (reference, Multiplatforms 5).
+// Kinds of notes that record the start and end of a queue manager.
 const (
 	Started = "started"
-	Stopped = "stopped" // the text says how
+	Stopped = "stopped" // the note's text is the shutdown mode
 )
 
-// What begins the keys of what the log keeps for the coordinator of global units
-// of work (reference, Multiplatforms 5): who takes part, and the transactions
-// whose commit is decided. Forgetting one is Transaction Forget.
+// Key prefixes of the transaction coordinator's log entries: the participants, and the
+// commit decisions. Dropping a decision writes a Transaction Forget record.
 const (
-	Participant = "participant " // the number; a Resource in JSON
-	Prepared    = "prepared "    // the XID in hexadecimal; the numbers in JSON
+	Participant = "participant " // followed by the RMID; the value is a Resource in JSON
+	Prepared    = "prepared "    // followed by the XID in hex; the value is the RMIDs in JSON
 )
 
 // Resource is an XAResourceManager stanza of qm.ini.
@@ -30,15 +29,15 @@ type Resource struct {
 	Name, SwitchFile, OpenString, CloseString string
 }
 
-// LSN is a position in the log as MQ prints it: <0:0:8:65136>, four decimal
-// words of sixteen bits (reference, Multiplatforms 1.4 item 26).
-func LSN(at wal.LSN) string { return string(AppendLSN(nil, at)) }
+// LSN formats a log position as MQ does: four decimal 16-bit words, such as
+// <0:0:8:65136>.
+func LSN(lsn wal.LSN) string { return string(AppendLSN(nil, lsn)) }
 
-// AppendLSN writes it behind what is there.
-func AppendLSN(b []byte, at wal.LSN) []byte {
+// AppendLSN appends the formatted log position to b.
+func AppendLSN(b []byte, lsn wal.LSN) []byte {
 	b = append(b, '<')
 	for shift := 48; shift >= 0; shift -= 16 {
-		b = strconv.AppendUint(b, uint64(uint16(at>>shift)), 10)
+		b = strconv.AppendUint(b, uint64(uint16(lsn>>shift)), 10)
 		if shift > 0 {
 			b = append(b, ':')
 		}
@@ -46,17 +45,17 @@ func AppendLSN(b []byte, at wal.LSN) []byte {
 	return append(b, '>')
 }
 
-// ParseLSN reads it as the arguments of dmpmqlog have it, without brackets, or
-// with them.
+// ParseLSN parses a log position. The angle brackets are optional, as in the arguments of
+// dmpmqlog.
 func ParseLSN(text string) (wal.LSN, error) {
 	words := strings.Split(strings.TrimSuffix(strings.TrimPrefix(text, "<"), ">"), ":")
-	var at wal.LSN
+	var lsn wal.LSN
 	for _, word := range words {
 		n, err := strconv.ParseUint(word, 10, 16)
 		if err != nil || len(words) != 4 {
-			return 0, fmt.Errorf("%q is no LSN: nnnn:nnnn:nnnn:nnnn", text)
+			return 0, fmt.Errorf("invalid LSN %q: want nnnn:nnnn:nnnn:nnnn", text)
 		}
-		at = at<<16 | wal.LSN(n)
+		lsn = lsn<<16 | wal.LSN(n)
 	}
-	return at, nil
+	return lsn, nil
 }

@@ -17,8 +17,8 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// What a queue manager of 9.4.2 says of itself: CMDLEVEL(942), VERSION(09040200).
-func TestForms(t *testing.T) {
+// A 9.4.2 queue manager reports CMDLEVEL(942) and VERSION(09040200).
+func TestFormats(t *testing.T) {
 	l := Level{9, 4, 2, 0}
 	if l.Command() != 942 || l.Digits() != "09040200" || l.String() != "9.4.2.0" || l.Product() != "IBM MQ" || !l.Severity() {
 		t.Error(l.Command(), l.Digits(), l, l.Product(), l.Severity())

@@ -10,61 +10,61 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 )
 
-// Form says what values an attribute may have.
-type Form uint8
+// ValueType is the type of an attribute's values.
+type ValueType uint8
 
-// The forms.
+// Value types.
 const (
-	Text   Form = iota // up to Length characters
-	Number             // from Least to Most, or one of the words
-	Word               // one of the words
-	Flag               // two words of which one is shown without a value: SHARE, NOSHARE
-	List               // texts of up to Length characters, apart by commas
+	Text   ValueType = iota // up to Length characters
+	Number                  // from Min to Max, or one of Keywords
+	Enum                    // one of Keywords
+	Flag                    // one of two keywords, written without a value: SHARE, NOSHARE
+	List                    // up to Max comma-separated strings of up to Length characters
 )
 
-// Attribute is one attribute of a kind.
+// Attribute describes an attribute of an object type.
 type Attribute struct {
 	Name string
-	// No is the other word of a flag.
-	No    string
-	Form  Form
-	Words []string
-	// Least and Most bound a number; Length a text, and each of a list.
-	Least, Most int64
-	Length      int
-	// Usual is the value of a new object, and UsualOf that of one whose
-	// selector has a value, where it differs.
-	Usual   string
-	UsualOf map[string]string
-	// Only are the values of the selector that have the attribute; nil: all.
-	Only []string
-	// Since is the first level that has it; zero: all.
+	// Negation is the negative keyword of a flag, such as NOSHARE.
+	Negation string
+	Form/*rename:Form:Type*/ ValueType
+	Words/*rename:Words:Keywords*/ []string
+	// Min and Max bound a number. Length limits a string, or each string in a list.
+	Least /*rename:Least:Min*/, Most/*rename:Most:Max*/ int64
+	Length int
+	// Default is the value in a new object. DefaultBySubtype overrides it for certain
+	// values of the class's selector.
+	Default          string
+	DefaultBySubtype map[string]string
+	// Subtypes lists the selector values that have the attribute. Nil means all.
+	Subtypes []string
+	// Since is the first release with the attribute. Zero means all.
 	Since mqversion.Level
-	// Fixed: it is shown and never set. Made: it is set by DEFINE alone.
-	Fixed, Made bool
+	// ReadOnly attributes cannot be set. DefineOnly attributes can be set only by DEFINE.
+	Fixed /*rename:Fixed:ReadOnly*/, Made/*rename:Made:DefineOnly*/ bool
 }
 
-func (a *Attribute) at(l mqversion.Level) bool {
+func (a *Attribute) existsAt(l mqversion.Level) bool {
 	return l.AtLeast(a.Since.Version, a.Since.Release, a.Since.Modification)
 }
 
-func (a *Attribute) usual(selected string) string {
-	if value, ok := a.UsualOf[selected]; ok {
+func (a *Attribute) defaultFor(subtype string) string {
+	if value, ok := a.DefaultBySubtype[subtype]; ok {
 		return value
 	}
-	return a.Usual
+	return a.Default
 }
 
-// Check takes the values of NAME(values) and gives the one that is kept, or
-// says why it can't be. A blank value stands for none.
+// Check validates the values of NAME(values) and returns the value to store. A blank
+// value is treated as empty.
 func (a *Attribute) Check(values []string) (string, error) {
 	switch {
 	case a.Form == List:
-		return a.list(values)
+		return a.checkList(values)
 	case len(values) == 0:
 		values = []string{""}
 	case len(values) > 1 && a.Form == Text && a.Length > 0:
-		values = []string{strings.Join(values, ",")} // as CONNAME has them
+		values = []string{strings.Join(values, ",")} // as in CONNAME
 	case len(values) > 1:
 		return "", fmt.Errorf("%s takes one value", a.Name)
 	}
@@ -72,7 +72,7 @@ func (a *Attribute) Check(values []string) (string, error) {
 	switch a.Form {
 	case Text:
 		if utf8.RuneCountInString(value) > a.Length {
-			return "", fmt.Errorf("%s takes %d characters", a.Name, a.Length)
+			return "", fmt.Errorf("%s takes at most %d characters", a.Name, a.Length)
 		}
 		return value, nil
 	case Number:
@@ -84,81 +84,79 @@ func (a *Attribute) Check(values []string) (string, error) {
 	if slices.Contains(a.Words, value) {
 		return value, nil
 	}
-	return "", fmt.Errorf("%s does not take %q", a.Name, value)
+	return "", fmt.Errorf("%s: invalid value %q", a.Name, value)
 }
 
-func (a *Attribute) list(values []string) (string, error) {
-	var kept []string
+func (a *Attribute) checkList(values []string) (string, error) {
+	var valid []string
 	for _, value := range values {
 		value = strings.TrimSpace(value)
 		switch {
 		case value == "":
 			continue
 		case len(value) > a.Length || strings.Contains(value, ","):
-			return "", fmt.Errorf("%s does not take %q", a.Name, value)
+			return "", fmt.Errorf("%s: invalid value %q", a.Name, value)
 		}
-		kept = append(kept, value)
+		valid = append(valid, value)
 	}
-	if len(kept) > int(a.Most) {
-		return "", fmt.Errorf("%s takes %d values", a.Name, a.Most)
+	if len(valid) > int(a.Most) {
+		return "", fmt.Errorf("%s takes at most %d values", a.Name, a.Most)
 	}
-	return strings.Join(kept, ","), nil
+	return strings.Join(valid, ","), nil
 }
-
-// The makers of the rows of the tables.
 
 func text(name string, length int) Attribute {
 	return Attribute{Name: name, Form: Text, Length: length}
 }
 
-// object is a text that names an object.
-func object(name string) Attribute { return text(name, 48) }
+// objectName describes an attribute that names an object.
+func objectName(name string) Attribute { return text(name, 48) }
 
-// number is one from least to most, or one of the words.
-func number(name string, usual, least, most int64, words ...string) Attribute {
-	return Attribute{Name: name, Form: Number, Usual: strconv.FormatInt(usual, 10), Least: least, Most: most, Words: words}
+// number describes an attribute that is a number in a range or one of the keywords.
+func number(name string, defaultValue, lowest, highest int64, words ...string) Attribute {
+	return Attribute{Name: name, Form: Number, Default: strconv.FormatInt(defaultValue, 10), Least: lowest, Most: highest, Words: words}
 }
 
-// word is one of the words, of which the first is usual.
-func word(name string, words ...string) Attribute {
-	return Attribute{Name: name, Form: Word, Usual: words[0], Words: words}
+// enum describes an attribute that is one of the keywords. The first is the default.
+func enum(name string, words ...string) Attribute {
+	return Attribute{Name: name, Form: Enum, Default: words[0], Words: words}
 }
 
-// flag is one of two words, of which the first is usual.
-func flag(usual, other string) Attribute {
-	name, no := usual, other
-	if strings.HasPrefix(usual, "NO") {
-		name, no = other, usual
+// flag describes a pair of keywords. The first is the default.
+func flag(defaultValue, other string) Attribute {
+	name, negation := defaultValue, other
+	if strings.HasPrefix(defaultValue, "NO") {
+		name, negation = other, defaultValue
 	}
-	return Attribute{Name: name, No: no, Form: Flag, Usual: usual, Words: []string{name, no}}
+	return Attribute{Name: name, Negation: negation, Form: Flag, Default: defaultValue, Words: []string{name, negation}}
 }
 
-func list(name string, length int, most int64) Attribute {
-	return Attribute{Name: name, Form: List, Length: length, Most: most}
+func list(name string, length int, maxItems int64) Attribute {
+	return Attribute{Name: name, Form: List, Length: length, Most: maxItems}
 }
 
-// shown is an attribute that the queue manager itself sets.
-func shown(name, usual string) Attribute {
-	return Attribute{Name: name, Form: Text, Usual: usual, Fixed: true}
+// readOnly describes an attribute that only the queue manager sets.
+func readOnly(name, defaultValue string) Attribute {
+	return Attribute{Name: name, Form: Text, Default: defaultValue, Fixed: true}
 }
 
-func (a Attribute) as(usual string) Attribute {
-	a.Usual = usual
+func (a Attribute) withDefault(defaultValue string) Attribute {
+	a.Default = defaultValue
 	return a
 }
 
-// usually gives the value for one value of the selector.
-func (a Attribute) usually(selected, usual string) Attribute {
-	of := map[string]string{selected: usual}
-	for k, v := range a.UsualOf {
-		of[k] = v
+// withDefaultFor sets the default for one selector value.
+func (a Attribute) withDefaultFor(subtype, defaultValue string) Attribute {
+	defaults := map[string]string{subtype: defaultValue}
+	for k, v := range a.DefaultBySubtype {
+		defaults[k] = v
 	}
-	a.UsualOf = of
+	a.DefaultBySubtype = defaults
 	return a
 }
 
-func (a Attribute) only(selected ...string) Attribute {
-	a.Only = selected
+func (a Attribute) only(subtype ...string) Attribute {
+	a.Subtypes = subtype
 	return a
 }
 
@@ -167,7 +165,7 @@ func (a Attribute) since(version, release, modification int) Attribute {
 	return a
 }
 
-func (a Attribute) made() Attribute {
+func (a Attribute) defineOnly() Attribute {
 	a.Made = true
 	return a
 }

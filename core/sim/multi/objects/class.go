@@ -7,7 +7,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 )
 
-// The kinds of objects.
+// Object kinds.
 const (
 	Queue         = engine.Queue
 	RemoteQueue   = engine.Kind("remote-queue")
@@ -26,59 +26,61 @@ const (
 	QueueManager  = engine.Kind("queue-manager")
 )
 
-// Kinds of files that a queue manager has once. They are no objects of the
-// engine's; rcdmqimg and rcrmqobj know them (reference, Multiplatforms 3.4 item
-// 64).
+// Kinds of files that exist once per queue manager. They are not MQSC objects, but
+// rcdmqimg and rcrmqobj accept them.
 const (
 	Catalogue          = engine.Kind("catalogue")
 	SyncFile           = engine.Kind("syncfile")
 	ClientChannelTable = engine.Kind("client-channel-table")
 )
 
-// Class is what is known of a kind of objects.
+// Class describes a kind of object.
 type Class struct {
 	Kind engine.Kind
-	// MQSC is the keyword of DEFINE, and Short its synonyms; TYPE(MQSC) is
-	// what a display of queues shows.
-	MQSC  string
-	Short []string
-	// Heading is the attribute that has the name in a display: QUEUE( ).
+	// MQSC is the keyword used in DEFINE and shown as the TYPE of a queue. Synonyms lists
+	// its abbreviations.
+	MQSC     string
+	Synonyms []string
+	// Heading is the attribute under which DISPLAY shows the name, such as QUEUE.
 	Heading string
-	// Word names the kind in messages of control commands, and Words are all
-	// that -t takes for it.
-	Word  string
-	Words []string
-	// Family: no two objects of a family have the same name. A local queue and
-	// an alias are both queues.
+	// TypeName names the kind in control command messages. TypeOptions lists the -t
+	// values that select it.
+	TypeName    string
+	TypeOptions []string
+	// Family is the namespace of the kind. For example, a local queue and an alias queue
+	// cannot have the same name.
 	Family string
-	// Longest is the length of the longest name.
-	Longest int
-	// Selector is the attribute that decides which others there are: CHLTYPE.
+	// MaxNameLength is the maximum length of an object name.
+	Longest/*rename:Longest:MaxNameLength*/ int
+	// Selector is the attribute, such as CHLTYPE, that determines which other attributes
+	// an object has.
 	Selector string
-	// Default is the object that a new one is made like; where there is a
-	// selector, by its value.
+	// Default names the default object for each selector value, or for "" if there is no
+	// selector.
 	Default map[string]string
-	// Image says that the kind has media images on a linear log. Channels have
-	// none (SEED 7.1: what is not logged can't be replayed).
-	Image bool
-	// Shown, Created, Changed and Deleted are the ids of messages.
-	Shown, Created, Changed, Deleted string
-	// Attributes in the order of a display, behind heading and selector.
+	// HasImage is set if objects of the kind have media images in a linear log. Channels
+	// do not.
+	HasImage bool
+	// DisplayID, CreatedID, ChangedID and DeletedID are the message IDs of the MQSC
+	// responses.
+	Shown /*rename:Shown:DisplayID*/, Created /*rename:Created:CreatedID*/, Changed /*rename:Changed:ChangedID*/, Deleted/*rename:Deleted:DeletedID*/ string
+	// Attributes lists the attributes in the order that DISPLAY prints them after the
+	// heading and the selector.
 	Attributes []Attribute
 }
 
-// Of gives the class of a kind. Kinds are constants of the program; one that
-// has no class is a mistake in it.
-func Of(kind engine.Kind) *Class {
+// ClassOf returns the class of a kind. It panics if the kind has none, which is a
+// programming error.
+func Of /*rename:Of:ClassOf*/ (kind engine.Kind) *Class {
 	for i := range classes {
 		if classes[i].Kind == kind {
 			return &classes[i]
 		}
 	}
-	panic("no such kind of objects: " + string(kind))
+	panic("unknown object kind: " + string(kind))
 }
 
-// Classes gives all classes.
+// Classes returns all classes.
 func Classes() []*Class {
 	all := make([]*Class, len(classes))
 	for i := range classes {
@@ -87,17 +89,17 @@ func Classes() []*Class {
 	return all
 }
 
-// ByKeyword finds the class that MQSC calls so: QLOCAL, QL.
-func ByKeyword(word string) (*Class, bool) {
+// ByKeyword returns the class for an MQSC keyword such as QLOCAL or QL.
+func ByKeyword(keyword string) (*Class, bool) {
 	for i := range classes {
-		if c := &classes[i]; c.MQSC == word || slices.Contains(c.Short, word) {
+		if c := &classes[i]; c.MQSC == keyword || slices.Contains(c.Synonyms, keyword) {
 			return c, true
 		}
 	}
 	return nil, false
 }
 
-// FamilyOf gives the kinds that share their names with a kind, itself first.
+// FamilyOf returns kind followed by the other kinds in its namespace.
 func FamilyOf(kind engine.Kind) []engine.Kind {
 	kinds := []engine.Kind{kind}
 	for i := range classes {
@@ -108,26 +110,26 @@ func FamilyOf(kind engine.Kind) []engine.Kind {
 	return kinds
 }
 
-// Attribute finds an attribute that objects of a level have, by its name or,
-// where it has two words, by either.
+// Attribute returns the named attribute if it exists at release l. A flag is found by
+// either of its keywords.
 func (c *Class) Attribute(l mqversion.Level, name string) (*Attribute, bool) {
 	for i := range c.Attributes {
 		a := &c.Attributes[i]
-		if (a.Name == name || a.No == name) && a.at(l) {
+		if (a.Name == name || a.Negation == name) && a.existsAt(l) {
 			return a, true
 		}
 	}
 	return nil, false
 }
 
-// Has tells whether an object has an attribute: one of a channel depends on
-// its CHLTYPE.
+// Has reports whether an object with the given attributes has a at release l. For a
+// channel, that depends on CHLTYPE.
 func (c *Class) Has(l mqversion.Level, a *Attribute, attributes map[string]string) bool {
-	return a.at(l) && (a.Only == nil || slices.Contains(a.Only, attributes[c.Selector]))
+	return a.existsAt(l) && (a.Subtypes == nil || slices.Contains(a.Subtypes, attributes[c.Selector]))
 }
 
-// Showing gives the attributes that an object has, in the order of a display.
-func (c *Class) Showing(l mqversion.Level, attributes map[string]string) []*Attribute {
+// DisplayAttributes returns the attributes that an object has, in display order.
+func (c *Class) Showing /*rename:Showing:DisplayAttributes*/ (l mqversion.Level, attributes map[string]string) []*Attribute {
 	var shown []*Attribute
 	for i := range c.Attributes {
 		if a := &c.Attributes[i]; c.Has(l, a, attributes) {
@@ -137,31 +139,118 @@ func (c *Class) Showing(l mqversion.Level, attributes map[string]string) []*Attr
 	return shown
 }
 
-// Value gives an attribute's value: what was set, else that of a new object.
+// Value returns the value of a in attributes, or its default.
 func (c *Class) Value(a *Attribute, attributes map[string]string) string {
 	if value, set := attributes[a.Name]; set {
 		return value
 	}
-	return a.usual(attributes[c.Selector])
+	return a.defaultFor(attributes[c.Selector])
 }
 
-// Differences drops those attributes whose value is that of a new object.
-func (c *Class) Differences(attributes map[string]string) map[string]string {
-	kept := make(map[string]string, len(attributes))
+// WithoutDefaults returns a copy of attributes without those that have their default
+// value.
+func (c *Class) Differences /*rename:Differences:WithoutDefaults*/ (attributes map[string]string) map[string]string {
+	result := make(map[string]string, len(attributes))
 	for name, value := range attributes {
 		i := slices.IndexFunc(c.Attributes, func(a Attribute) bool { return a.Name == name })
-		if i < 0 || value != c.Attributes[i].usual(attributes[c.Selector]) {
-			kept[name] = value
+		if i < 0 || value != c.Attributes[i].defaultFor(attributes[c.Selector]) {
+			result[name] = value
 		}
 	}
-	return kept
+	return result
 }
 
-// Usual gives the value of an attribute that objects of a kind have where
-// nobody has set it; empty: it is not known.
-func Usual(kind engine.Kind, l mqversion.Level, name string) string {
+// DefaultValue returns the default value of an attribute, or "" if the attribute is
+// unknown.
+func DefaultValue(kind engine.Kind, l mqversion.Level, name string) string {
 	if a, ok := Of(kind).Attribute(l, name); ok {
-		return a.usual("")
+		return a.defaultFor("")
 	}
 	return ""
+}
+
+// classes lists all object kinds in the order used by DISPLAY QUEUE and crtmqm. Some of
+// the TypeOptions have not been verified against rcdmqimg and rcrmqobj.
+var classes = []Class{
+	{
+		Kind: Queue, MQSC: "QLOCAL", Synonyms: []string{"QL"}, Heading: "QUEUE", Family: "queue", Longest: 48, HasImage: true,
+		TypeName: "qlocal", TypeOptions: []string{"qlocal", "ql", "queue", "q"}, Default: map[string]string{"": "SYSTEM.DEFAULT.LOCAL.QUEUE"},
+		Shown: "AMQ8409", Created: "AMQ8006", Changed: "AMQ8008", Deleted: "AMQ8007", Attributes: localQueueAttributes,
+	},
+	{
+		Kind: AliasQueue, MQSC: "QALIAS", Synonyms: []string{"QA"}, Heading: "QUEUE", Family: "queue", Longest: 48, HasImage: true,
+		TypeName: "qalias", TypeOptions: []string{"qalias", "qa", "queue", "q"}, Default: map[string]string{"": "SYSTEM.DEFAULT.ALIAS.QUEUE"},
+		Shown: "AMQ8409", Created: "AMQ8006", Changed: "AMQ8008", Deleted: "AMQ8007", Attributes: aliasQueueAttributes,
+	},
+	{
+		Kind: RemoteQueue, MQSC: "QREMOTE", Synonyms: []string{"QR"}, Heading: "QUEUE", Family: "queue", Longest: 48, HasImage: true,
+		TypeName: "qremote", TypeOptions: []string{"qremote", "qr", "queue", "q"}, Default: map[string]string{"": "SYSTEM.DEFAULT.REMOTE.QUEUE"},
+		Shown: "AMQ8409", Created: "AMQ8006", Changed: "AMQ8008", Deleted: "AMQ8007", Attributes: remoteQueueAttributes,
+	},
+	{
+		Kind: ModelQueue, MQSC: "QMODEL", Synonyms: []string{"QM"}, Heading: "QUEUE", Family: "queue", Longest: 48, HasImage: true,
+		TypeName: "qmodel", TypeOptions: []string{"qmodel", "qm", "queue", "q"}, Default: map[string]string{"": "SYSTEM.DEFAULT.MODEL.QUEUE"},
+		Shown: "AMQ8409", Created: "AMQ8006", Changed: "AMQ8008", Deleted: "AMQ8007", Attributes: modelQueueAttributes,
+	},
+	{
+		Kind: Process, MQSC: "PROCESS", Synonyms: []string{"PRO"}, Heading: "PROCESS", Family: "process", Longest: 48, HasImage: true,
+		TypeName: "process", TypeOptions: []string{"process", "prcs"}, Default: map[string]string{"": "SYSTEM.DEFAULT.PROCESS"},
+		Shown: "AMQ8407", Created: "AMQ8010", Changed: "AMQ8012", Deleted: "AMQ8011", Attributes: processAttributes,
+	},
+	{
+		Kind: Namelist, MQSC: "NAMELIST", Synonyms: []string{"NL"}, Heading: "NAMELIST", Family: "namelist", Longest: 48, HasImage: true,
+		TypeName: "namelist", TypeOptions: []string{"namelist", "nl"}, Default: map[string]string{"": "SYSTEM.DEFAULT.NAMELIST"},
+		Shown: "AMQ8550", Created: "AMQ8552", Changed: "AMQ8551", Deleted: "AMQ8553", Attributes: namelistAttributes,
+	},
+	{
+		Kind: Channel, MQSC: "CHANNEL", Synonyms: []string{"CHL"}, Heading: "CHANNEL", Family: "channel", Longest: 20,
+		TypeName: "channel", TypeOptions: []string{"channel", "chl"}, Selector: "CHLTYPE", Default: map[string]string{
+			"SDR": "SYSTEM.DEF.SENDER", "SVR": "SYSTEM.DEF.SERVER", "RCVR": "SYSTEM.DEF.RECEIVER", "RQSTR": "SYSTEM.DEF.REQUESTER",
+			"SVRCONN": "SYSTEM.DEF.SVRCONN", "CLUSSDR": "SYSTEM.DEF.CLUSSDR", "CLUSRCVR": "SYSTEM.DEF.CLUSRCVR", "AMQP": "SYSTEM.DEF.AMQP",
+		},
+		Shown: "AMQ8414", Created: "AMQ8014", Changed: "AMQ8016", Deleted: "AMQ8015", Attributes: channelAttributes,
+	},
+	{
+		Kind: ClientChannel, MQSC: "CLNTCONN", Heading: "CHANNEL", Family: "client-channel", Longest: 20,
+		TypeName: "clntconn", TypeOptions: []string{"clntconn", "clcn"}, Default: map[string]string{"": "SYSTEM.DEF.CLNTCONN"},
+		Shown: "AMQ8414", Created: "AMQ8014", Changed: "AMQ8016", Deleted: "AMQ8015", Attributes: clientChannelAttributes,
+	},
+	{
+		Kind: Listener, MQSC: "LISTENER", Synonyms: []string{"LSTR"}, Heading: "LISTENER", Family: "listener", Longest: 48, HasImage: true,
+		TypeName: "listener", TypeOptions: []string{"listener", "lstr"}, Default: map[string]string{"": "SYSTEM.DEFAULT.LISTENER.TCP"},
+		Shown: "AMQ8630", Created: "AMQ8626", Changed: "AMQ8623", Deleted: "AMQ8624", Attributes: listenerAttributes,
+	},
+	{
+		Kind: Service, MQSC: "SERVICE", Heading: "SERVICE", Family: "service", Longest: 48, HasImage: true,
+		TypeName: "service", TypeOptions: []string{"service", "srvc"}, Default: map[string]string{"": "SYSTEM.DEFAULT.SERVICE"},
+		Shown: "AMQ8629", Created: "AMQ8625", Changed: "AMQ8622", Deleted: "AMQ8621", Attributes: serviceAttributes,
+	},
+	{
+		Kind: Topic, MQSC: "TOPIC", Heading: "TOPIC", Family: "topic", Longest: 48, HasImage: true,
+		TypeName: "topic", TypeOptions: []string{"topic", "top"}, Default: map[string]string{"": "SYSTEM.DEFAULT.TOPIC"},
+		Shown: "AMQ8633", Created: "AMQ8690", Changed: "AMQ8691", Deleted: "AMQ8692", Attributes: topicAttributes,
+	},
+	{
+		Kind: Subscription, MQSC: "SUB", Heading: "SUB", Family: "subscription", Longest: 48,
+		TypeName: "sub", Default: map[string]string{"": "SYSTEM.DEFAULT.SUB"},
+		Shown: "AMQ8096", Created: "AMQ8094", Changed: "AMQ8095", Deleted: "AMQ8097", Attributes: subscriptionAttributes,
+	},
+	{
+		Kind: AuthInfo, MQSC: "AUTHINFO", Heading: "AUTHINFO", Family: "auth-info", Longest: 48, HasImage: true,
+		TypeName: "authinfo", TypeOptions: []string{"authinfo"}, Selector: "AUTHTYPE", Default: map[string]string{
+			"CRLLDAP": "SYSTEM.DEFAULT.AUTHINFO.CRLLDAP", "OCSP": "SYSTEM.DEFAULT.AUTHINFO.OCSP",
+			"IDPWOS": "SYSTEM.DEFAULT.AUTHINFO.IDPWOS", "IDPWLDAP": "SYSTEM.DEFAULT.AUTHINFO.IDPWLDAP",
+		},
+		Shown: "AMQ8566", Created: "AMQ8563", Changed: "AMQ8567", Deleted: "AMQ8564", Attributes: authInfoAttributes,
+	},
+	{
+		Kind: CommInfo, MQSC: "COMMINFO", Heading: "COMMINFO", Family: "comm-info", Longest: 48, HasImage: true,
+		TypeName: "comminfo", TypeOptions: []string{"comminfo"}, Default: map[string]string{"": "SYSTEM.DEFAULT.COMMINFO.MULTICAST"},
+		Shown: "AMQ8864", Created: "AMQ8861", Changed: "AMQ8862", Deleted: "AMQ8863", Attributes: commInfoAttributes,
+	},
+	{
+		Kind: QueueManager, MQSC: "QMGR", Heading: "QMNAME", Family: "queue-manager", Longest: 48, HasImage: true,
+		TypeName: "qmgr", TypeOptions: []string{"qmgr"},
+		Shown: "AMQ8408", Changed: "AMQ8005", Attributes: managerAttributes,
+	},
 }

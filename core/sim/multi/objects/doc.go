@@ -1,9 +1,7 @@
-// Package objects says what kinds of objects a queue manager on Multiplatforms
-// has: how MQSC, rcdmqimg and messages call them, which attributes they have in
-// the order in which a DISPLAY shows them, what these may be set to, and which
-// objects crtmqm makes.
+// Package objects describes the object types of a queue manager on Multiplatforms: their
+// names in MQSC, rcdmqimg and messages, their attributes with display order and valid
+// values, and the default objects that crtmqm creates.
 //
-// An object is kept with those attributes alone that are not what the table says
-// of a new one, so that the log takes of it what a queue manager's own does; see
-// [Class.Value] and [Class.Differences].
+// An object is stored with only its non-default attributes, so that it uses about as much
+// log space as in MQ. See [Class.Value] and [Class.WithoutDefaults].
 package objects

@@ -7,41 +7,42 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// otherWords are type words of files that are no objects.
-var otherWords = map[string]engine.Kind{
+// fileTypeNames maps the -t values for files that are not MQSC objects.
+var fileTypeNames = map[string]engine.Kind{
 	"catalog": Catalogue, "ctlg": Catalogue, "syncfile": SyncFile, "clchltab": ClientChannelTable,
 }
 
-// ByWord gives the kinds that a type word of rcdmqimg and rcrmqobj stands for:
-// all and * for every object, q for every kind of queue. False: it is none.
-func ByWord(word string) ([]engine.Kind, bool) {
-	word = strings.ToLower(word)
-	if kind, ok := otherWords[word]; ok {
+// ByTypeName returns the kinds that a -t value of rcdmqimg or rcrmqobj selects, and
+// whether the value is valid. "all" and "*" select every kind, and "q" every kind of
+// queue.
+func ByWord /*rename:ByWord:ByTypeName*/ (typeName string) ([]engine.Kind, bool) {
+	typeName = strings.ToLower(typeName)
+	if kind, ok := fileTypeNames[typeName]; ok {
 		return []engine.Kind{kind}, true
 	}
 	var kinds []engine.Kind
 	for _, c := range Classes() {
-		if word == "all" || word == "*" || slices.Contains(c.Words, word) {
+		if typeName == "all" || typeName == "*" || slices.Contains(c.TypeOptions, typeName) {
 			kinds = append(kinds, c.Kind)
 		}
 	}
 	return kinds, kinds != nil
 }
 
-// WordOf gives the word by which messages call a kind: "Media image for object
-// QL.A, type qlocal recorded."
-func WordOf(kind engine.Kind) string {
-	for word, other := range otherWords {
-		if other == kind && word != "ctlg" {
-			return word
+// TypeName returns the name of a kind in messages such as "Media image for object QL.A,
+// type qlocal recorded."
+func WordOf /*rename:WordOf:TypeName*/ (kind engine.Kind) string {
+	for typeName, other := range fileTypeNames {
+		if other == kind && typeName != "ctlg" {
+			return typeName
 		}
 	}
-	return Of(kind).Word
+	return Of(kind).TypeName
 }
 
-// Once tells whether a queue manager has one thing of a kind, whose name is left
-// out in commands (reference, Multiplatforms 3.4 item 64).
-func Once(kind engine.Kind) bool {
+// IsSingleton reports whether a queue manager has exactly one object of the kind.
+// Commands omit its name.
+func Once /*rename:Once:IsSingleton*/ (kind engine.Kind) bool {
 	switch kind {
 	case QueueManager, Catalogue, SyncFile, ClientChannelTable:
 		return true
@@ -49,19 +50,17 @@ func Once(kind engine.Kind) bool {
 	return false
 }
 
-// Recoverable tells whether an object has media images, and so can be created
-// anew from the log, on a queue manager with a linear log: the kind has them,
-// and neither the object nor the queue manager says otherwise (IMGRCOVO,
-// IMGRCOVQ: reference, Multiplatforms 1.3). An attribute that is not set is the
-// usual one: images are kept.
+// Recoverable reports whether an object can be recreated from a linear log: its kind has
+// media images, and neither IMGRCOVO nor IMGRCOVQ excludes it. By default they exclude
+// nothing.
 func Recoverable(ref engine.Ref, attributes, manager map[string]string) bool {
 	switch ref.Kind {
 	case Catalogue, SyncFile:
-		return true // of the queue manager itself
+		return true // part of the queue manager itself
 	case ClientChannelTable:
-		return false // made anew from what the queue manager has
+		return false // derived from the channels, without an image
 	}
-	if c := Of(ref.Kind); !c.Image {
+	if c := Of(ref.Kind); !c.HasImage {
 		return false
 	}
 	switch ref.Kind {
@@ -79,9 +78,9 @@ func Recoverable(ref engine.Ref, attributes, manager map[string]string) bool {
 	return true
 }
 
-// Fits tells whether a name is the one that is wanted, which may be generic: a
-// star at its end stands for anything.
-func Fits(wanted, name string) bool {
+// MatchName reports whether name matches pattern, in which a trailing "*" matches any
+// suffix.
+func Fits /*rename:Fits:MatchName*/ (wanted, name string) bool {
 	if stem, generic := strings.CutSuffix(wanted, "*"); generic {
 		return strings.HasPrefix(name, stem)
 	}

@@ -11,22 +11,18 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
-// ErrAccess says that a file is not as the queue manager made it: somebody
-// else's, or without the permissions that it needs. Files restored by root
-// without those of the backup are so (SEED 7.4.1; reference, Multiplatforms
-// 10, trap 28).
-var ErrAccess = errors.New("the queue manager can't use the file")
+// ErrAccess reports that a file has the wrong owner or insufficient permissions, as
+// happens when root restores a backup without preserving them.
+var ErrAccess = errors.New("the queue manager cannot access the file")
 
-// What a queue manager needs of its files and folders.
+// Permissions that a queue manager requires on its files and directories.
 const (
-	needFile   = 0o600
-	needFolder = 0o700
+	requiredFileMode = 0o600
+	requiredDirMode  = 0o700
 )
 
-// checkAccess looks at everything a start uses: its folders, which may be
-// empty, its configuration and checkpoint file, the log's control file, the
-// extents and the files of objects. It compares with what was written down
-// when they were made, so it finds what is wrong for a process of root too.
+// checkAccess checks every file and directory that a start uses. It compares modes and
+// owners instead of opening the files, so it also detects problems when running as root.
 func (m *Manager) checkAccess() error {
 	if m.site.Stat == nil {
 		return nil
@@ -37,7 +33,7 @@ func (m *Manager) checkAccess() error {
 	return m.checkTree(m.dataDir)
 }
 
-// checkTree checks a folder and what is below it.
+// checkTree checks a directory recursively.
 func (m *Manager) checkTree(name string) error {
 	if err := m.checkFile(name); err != nil {
 		return err
@@ -47,25 +43,25 @@ func (m *Manager) checkTree(name string) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("looking into folder %s: %w", m.site.Path(name), err)
+		return fmt.Errorf("listing directory %s: %w", m.site.Path(name), err)
 	}
 	for _, n := range names {
-		if m.isStrangers(name, n) {
+		if m.isForeignLogFile(name, n) {
 			continue
 		}
-		below := path.Join(name, n)
-		info, err := m.site.Stat(below)
+		child := path.Join(name, n)
+		info, err := m.site.Stat(child)
 		if errors.Is(err, fs.ErrNotExist) {
-			continue // a link to nothing, or gone meanwhile: who needs it says so
+			continue // dangling link, or just deleted; reported later if the file is needed
 		}
 		if err != nil {
-			return fmt.Errorf("looking at %s: %w", m.site.Path(below), err)
+			return fmt.Errorf("checking %s: %w", m.site.Path(child), err)
 		}
 		switch {
 		case info.IsDir() && n != "errors":
-			err = m.checkTree(below)
+			err = m.checkTree(child)
 		case !info.IsDir() && !strings.HasPrefix(n, "."):
-			err = m.checkFile(below)
+			err = m.checkFile(child)
 		}
 		if err != nil {
 			return err
@@ -74,10 +70,10 @@ func (m *Manager) checkTree(name string) error {
 	return nil
 }
 
-// isStrangers tells whether a name in the folders of the log is not the log's:
-// whoever copies extents may leave files there, which no start needs.
-func (m *Manager) isStrangers(folder, name string) bool {
-	switch folder {
+// isForeignLogFile reports whether an entry in a log directory does not belong to the
+// log. Tools that copy extents may leave such files, and a start ignores them.
+func (m *Manager) isForeignLogFile(dir, name string) bool {
+	switch dir {
 	case m.conf().logDir:
 		return name != extents.ControlName && name != extents.ActiveName
 	case path.Join(m.conf().logDir, extents.ActiveName):
@@ -87,38 +83,38 @@ func (m *Manager) isStrangers(folder, name string) bool {
 	return false
 }
 
-// checkFile checks one file or folder.
+// checkFile checks the permissions and owner of one file or directory.
 func (m *Manager) checkFile(name string) error {
 	info, err := m.site.Stat(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // who needs it says so, better
+		return nil // reported later, with more context, if the file is needed
 	}
 	if err != nil {
-		return fmt.Errorf("looking at %s: %w", m.site.Path(name), err)
+		return fmt.Errorf("checking %s: %w", m.site.Path(name), err)
 	}
-	need := fs.FileMode(needFile)
+	need := fs.FileMode(requiredFileMode)
 	if info.IsDir() {
-		need = needFolder
+		need = requiredDirMode
 	}
 	if info.Mode().Perm()&need != need {
 		return fmt.Errorf("%w: %s has permissions %04o", ErrAccess, m.site.Path(name), info.Mode().Perm())
 	}
-	owner, want := ownerOf(info), m.read().Owner
+	owner, want := ownerOf(info), m.currentState().Owner
 	if want.Known && owner.Known && owner.User != want.User {
-		return fmt.Errorf("%w: %s is owned by user %d, the queue manager's files by user %d",
+		return fmt.Errorf("%w: %s is owned by user %d, want user %d",
 			ErrAccess, m.site.Path(name), owner.User, want.User)
 	}
 	return nil
 }
 
-// ownedBy gives whose the data folder is.
-func (m *Manager) ownedBy() owning {
+// dataDirOwner returns the owner of the data directory, if known.
+func (m *Manager) dataDirOwner() fileOwner {
 	if m.site.Stat == nil {
-		return owning{}
+		return fileOwner{}
 	}
 	info, err := m.site.Stat(m.dataDir)
 	if err != nil {
-		return owning{}
+		return fileOwner{}
 	}
 	return ownerOf(info)
 }

@@ -2,4 +2,4 @@
 
 package qmgr
 
-var ownedBySomebody any
+var otherUserStat any

@@ -12,19 +12,18 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
-// stranger is a file's owner that is not the queue manager's.
-type stranger struct{ fs.FileInfo }
+// otherUserFile makes a file appear to belong to another user.
+type otherUserFile struct{ fs.FileInfo }
 
-func (stranger) Sys() any { return ownedBySomebody }
+func (otherUserFile) Sys() any { return otherUserStat }
 
-// Files that are not as the queue manager made them keep it from starting, a
-// process of root too: a restore has to keep permissions (SEED 7.4.1).
-func TestPermissionsAreKept(t *testing.T) {
-	s := ready(t, extents.Linear)
+// A wrong mode or owner prevents a start, even as root, so a restore must preserve both.
+func TestStartChecksPermissions(t *testing.T) {
+	s := startWithMessage(t, extents.Linear)
 	s.end()
 	for _, name := range []string{
-		s.file("qm.ini"), s.file("amqalchk.fil"), s.file("queues/Q/q"), s.file("queues/Q"), s.file("ssl"), s.file("."),
-		s.extent("S0000000.LOG"), filepath.Join(s.root, s.m.LogDir(), extents.ControlName), filepath.Join(s.root, s.m.LogDir(), "active"),
+		s.dataPath("qm.ini"), s.dataPath("amqalchk.fil"), s.dataPath("queues/Q/q"), s.dataPath("queues/Q"), s.dataPath("ssl"), s.dataPath("."),
+		s.extentPath("S0000000.LOG"), filepath.Join(s.root, s.m.LogDir(), extents.ControlName), filepath.Join(s.root, s.m.LogDir(), "active"),
 	} {
 		info, err := os.Stat(name)
 		s.must(err)
@@ -36,37 +35,37 @@ func TestPermissionsAreKept(t *testing.T) {
 		}
 	}
 	s.start()
-	s.holds("Q", "kept")
+	s.wantQueue("Q", "kept")
 	s.end()
 
-	// Another owner, as root's restore leaves it.
+	// A restore by root leaves files with another owner.
 	stat := s.m.site.Stat
 	s.m.site.Stat = func(name string) (fs.FileInfo, error) {
 		info, err := stat(name)
 		if err == nil && filepath.Base(name) == "S0000000.LOG" {
-			return stranger{info}, nil
+			return otherUserFile{info}, nil
 		}
 		return info, err
 	}
 	_, err := s.m.Start(s.ctx)
-	if ownedBySomebody != nil {
-		s.refuses(err, ErrAccess)
+	if otherUserStat != nil {
+		s.wantError(err, ErrAccess)
 	}
 	s.m.site.Stat = stat
 	s.start()
-	s.holds("Q", "kept")
+	s.wantQueue("Q", "kept")
 }
 
-// An estate that was moved belongs to who has moved it.
+// A moved estate belongs to the user who moved it.
 func TestMovedEstate(t *testing.T) {
-	s := ready(t, extents.Linear)
+	s := startWithMessage(t, extents.Linear)
 	s.end()
 	to := t.TempDir()
 	copyTree(t, filepath.Join(s.root, "var"), filepath.Join(to, "var"))
 	site := siteAt(to, s.clock, "")
 	_, err := Open(site, "QM1", s.m.DataDir())
 	if err == nil {
-		t.Error("qm.ini names the folder where the estate was, and it opens")
+		t.Error("Open succeeded although qm.ini names the old location")
 	}
 	ini := filepath.Join(to, s.m.path(configFile))
 	content, err := os.ReadFile(ini)
@@ -84,17 +83,17 @@ func TestMovedEstate(t *testing.T) {
 	s.must(m.End(s.ctx, EndOptions{Immediate: true}))
 }
 
-// A queue manager whose file sim.json is gone starts as one that has crashed.
+// Without sim.json the queue manager starts as after a crash.
 func TestStateFileLost(t *testing.T) {
-	s := ready(t, extents.Linear)
+	s := startWithMessage(t, extents.Linear)
 	s.end()
-	s.must(os.Remove(s.file(stateFile)))
+	s.must(os.Remove(s.dataPath(stateFile)))
 	s.reopen()
 	if s.m.State() != EndedUnexpectedly {
 		t.Error(s.m.State())
 	}
 	s.start()
-	s.holds("Q", "kept")
+	s.wantQueue("Q", "kept")
 	if s.m.Status().Started.IsZero() || s.m.Status().Started.Before(s.clock.read().Add(-time.Minute)) {
 		t.Error(s.m.Status().Started)
 	}

@@ -4,4 +4,4 @@ package qmgr
 
 import "syscall"
 
-var ownedBySomebody any = &syscall.Stat_t{Uid: 54321, Gid: 54321}
+var otherUserStat any = &syscall.Stat_t{Uid: 54321, Gid: 54321}

@@ -8,7 +8,7 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// BenchmarkCommit is a unit of work of one message of 1 KiB, forced to the disk.
+// BenchmarkCommit measures a unit of work with one 1 KiB message.
 func BenchmarkCommit(b *testing.B) {
 	for name, noSync := range map[string]bool{"forced": false, "no sync": true} {
 		b.Run(name, func(b *testing.B) {
@@ -25,7 +25,7 @@ func BenchmarkCommit(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
-			msg := text(long(1024))
+			msg := persistent(payload(1024))
 			for b.Loop() {
 				u, err := m.Begin("APP")
 				if err == nil {

@@ -12,38 +12,37 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
-// The client channel definition table, @ipcc/AMQCLCHL.TAB, holds the client-
-// connection channels for clients that copy it. It is made of the objects, so
-// that no log is needed to make it anew (reference, Multiplatforms 3.4 item 68).
-// Its file is that of an object of the engine, which sees when it is damaged;
-// what stands in it is the simulator's own, in place of IBM's binary form.
+// The client channel definition table, @ipcc/AMQCLCHL.TAB, lists the client-connection
+// channels. It is derived from the channel objects, so it can be recreated without the
+// log. The simulator stores it as an engine object, which provides damage detection, and
+// does not use IBM's binary format.
 
-// tabulated is what follows a change of an object: the table holds it from now
-// on.
-func (m *Manager) tabulated(ctx context.Context, e *engine.Engine, ref engine.Ref) error {
+// updateChannelTableFor updates the table if the changed object is a client-connection
+// channel.
+func (m *Manager) updateChannelTableFor(ctx context.Context, e *engine.Engine, ref engine.Ref) error {
 	if ref.Kind != objects.ClientChannel {
 		return nil
 	}
-	return m.keepTable(ctx, e)
+	return m.updateChannelTable(ctx, e)
 }
 
-// tableNeeds is for [Manager.tabulated].
-func (m *Manager) tableNeeds(ref engine.Ref, attributes map[string]string) int64 {
+// channelTableCost returns the log space that updateChannelTableFor may use.
+func (m *Manager) channelTableCost(ref engine.Ref, attributes map[string]string) int64 {
 	if ref.Kind != objects.ClientChannel {
 		return 0
 	}
-	return attributesNeed(m.costs.Define+m.costs.Alter, tableOf(m.Objects())) + attributesNeed(len(ref.Name), attributes)
+	return attributesCost(m.costs.Define+m.costs.Alter, channelTableEntries(m.Objects())) + attributesCost(len(ref.Name), attributes)
 }
 
-// keepTable makes the table hold the channels that there are, and its file too.
-// A damaged one stays so until rcrmqobj.
-func (m *Manager) keepTable(ctx context.Context, e *engine.Engine) error {
-	m.tabling.Lock()
-	defer m.tabling.Unlock()
-	want := tableOf(e.Objects())
+// updateChannelTable brings the table and its file up to date with the current channels.
+// A damaged table stays damaged until rcrmqobj recreates it.
+func (m *Manager) updateChannelTable(ctx context.Context, e *engine.Engine) error {
+	m.channelTableMu.Lock()
+	defer m.channelTableMu.Unlock()
+	want := channelTableEntries(e.Objects())
 	o, err := e.Object(channelTable)
 	switch {
-	case errors.Is(err, engine.ErrNoObject): // a crash came between rcrmqobj and its end
+	case errors.Is(err, engine.ErrNoObject): // a crash interrupted rcrmqobj
 		err = e.Define(ctx, channelTable, want)
 	case err == nil && !o.Damaged && !maps.Equal(o.Attributes, want):
 		err = e.Alter(ctx, channelTable, want)
@@ -52,32 +51,31 @@ func (m *Manager) keepTable(ctx context.Context, e *engine.Engine) error {
 		err = e.Harden(ctx, channelTable)
 	}
 	if errors.Is(err, engine.ErrDamaged) {
-		m.noticeDamage(e)
+		m.reportNewDamage(e)
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("making the client channel definition table: %w", err)
+		return fmt.Errorf("updating the client channel definition table: %w", err)
 	}
 	return nil
 }
 
-// tableOf gives what the table holds of the channels among some objects: of each
-// its attributes as MQSC has them, by its name. When it was altered is nothing
-// to a client.
-func tableOf(all []engine.Object) map[string]string {
+// channelTableEntries maps the name of each client-connection channel to its attributes
+// in MQSC syntax. Clients do not need ALTDATE and ALTTIME.
+func channelTableEntries(all []engine.Object) map[string]string {
 	table := map[string]string{}
 	for _, o := range all {
 		if o.Ref.Kind != objects.ClientChannel || o.Damaged {
 			continue
 		}
-		var words []string
+		var clauses []string
 		for _, name := range slices.Sorted(maps.Keys(o.Attributes)) {
 			if name == "ALTDATE" || name == "ALTTIME" {
 				continue
 			}
-			words = append(words, name+"('"+strings.ReplaceAll(o.Attributes[name], "'", "''")+"')")
+			clauses = append(clauses, name+"('"+strings.ReplaceAll(o.Attributes[name], "'", "''")+"')")
 		}
-		table[o.Ref.Name] = strings.Join(words, " ")
+		table[o.Ref.Name] = strings.Join(clauses, " ")
 	}
 	return table
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// The client channel definition table has a channel as soon as that is defined,
-// in its file too, and a start makes up for a crash in between the two.
+// The table and its file are updated when a channel is defined, and a start completes an
+// update that a crash interrupted.
 func TestChannelTable(t *testing.T) {
-	for _, kind := range kinds {
-		s := inMemory(t, Spec{Log: small(kind, extents.Manual)})
+	for _, kind := range logKinds {
+		s := newMemoryFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
 		s.start()
 		file := func() []byte {
 			content, err := fsys.ReadAll(s.site.Disk, s.m.path("@ipcc/AMQCLCHL.TAB"))
@@ -26,20 +26,21 @@ func TestChannelTable(t *testing.T) {
 		if content := file(); !bytes.Contains(content, []byte("TO.QM1")) || !bytes.Contains(content, []byte("CONNAME('h(1414)')")) {
 			t.Errorf("%q", content)
 		}
-		// Past the manager, as one that died behind the definition.
+		// Bypass the manager to simulate a crash right after the definition.
 		s.must(s.m.Engine().Define(s.ctx, engine.Ref{Kind: objects.ClientChannel, Name: "LATE"}, map[string]string{"CONNAME": "late"}))
 		s.must(s.m.Crash())
 		s.start()
 		if content := file(); !bytes.Contains(content, []byte("CONNAME('late')")) {
 			t.Errorf("%q", content)
 		}
-		// A power failure does not take what the file has: the log has it first.
+		// The change is logged before the file is written, so it survives a power
+		// failure.
 		s.must(s.m.DeleteObject(s.ctx, channel, false))
-		s.crash.Crash()
+		s.crashDisk.Crash()
 		s.reopen()
 		s.start()
 		o, err := s.m.Object(channelTable)
-		if _, there := o.Attributes[channel.Name]; err != nil || o.Damaged || there || o.Attributes["LATE"] != "CONNAME('late')" {
+		if _, found := o.Attributes[channel.Name]; err != nil || o.Damaged || found || o.Attributes["LATE"] != "CONNAME('late')" {
 			t.Errorf("%+v, %v", o, err)
 		}
 	}

@@ -11,13 +11,12 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
-// Applications that work at the same time while the log fills, images are
-// recorded, questions asked: nothing waits for ever, and what is committed is
-// what is there.
-func TestManyApplications(t *testing.T) {
-	for _, kind := range kinds {
+// Applications run concurrently with a filling log, images and status queries. Nothing
+// deadlocks, and the queue holds exactly the committed messages.
+func TestConcurrentApplications(t *testing.T) {
+	for _, kind := range logKinds {
 		t.Run(string(kind), func(t *testing.T) {
-			s := inMemory(t, Spec{Log: small(kind, extents.Automatic)})
+			s := newMemoryFixture(t, Spec{Log: smallLog(kind, extents.Automatic)})
 			s.start()
 			s.define("Q")
 			var mu sync.Mutex
@@ -27,18 +26,18 @@ func TestManyApplications(t *testing.T) {
 					t.Error(err)
 				}
 			}
-			var all sync.WaitGroup
+			var wg sync.WaitGroup
 			for a := range 6 {
-				all.Go(func() {
+				wg.Go(func() {
 					for n := range 12 {
-						bodies := s.application(a, n, fail)
+						bodies := s.runTransaction(a, n, fail)
 						mu.Lock()
 						want = append(want, bodies...)
 						mu.Unlock()
 					}
 				})
 			}
-			all.Go(func() {
+			wg.Go(func() {
 				for range 5 {
 					if kind == extents.Linear {
 						_, err := s.m.Image(s.ctx, Selection{"queue", "Q"})
@@ -51,30 +50,30 @@ func TestManyApplications(t *testing.T) {
 					s.m.QueueStatus()
 				}
 			})
-			all.Wait()
+			wg.Wait()
 			got := s.bodies("Q")
 			slices.Sort(got)
 			slices.Sort(want)
 			if !slices.Equal(got, want) {
-				t.Errorf("%d messages, wanted %d", len(got), len(want))
+				t.Errorf("%d messages, want %d", len(got), len(want))
 			}
 			s.must(s.m.Crash())
 			s.start()
-			again := s.bodies("Q")
-			slices.Sort(again)
-			if !slices.Equal(again, want) {
-				t.Errorf("after a crash %d messages, wanted %d", len(again), len(want))
+			recovered := s.bodies("Q")
+			slices.Sort(recovered)
+			if !slices.Equal(recovered, want) {
+				t.Errorf("after a crash %d messages, want %d", len(recovered), len(want))
 			}
 		})
 	}
 }
 
-// application does a unit of work, or puts a message outside one, and gives
-// what it has committed.
-func (s *station) application(a, n int, fail func(error)) []string {
-	body := func(i int) string { return fmt.Sprintf("%d.%d.%d:%s", a, n, i, long(6000)) }
+// runTransaction runs step n of application a, either a unit of work or a single put, and
+// returns the committed messages.
+func (s *fixture) runTransaction(a, n int, fail func(error)) []string {
+	body := func(i int) string { return fmt.Sprintf("%d.%d.%d:%s", a, n, i, payload(6000)) }
 	if n%3 == 0 {
-		if _, err := s.m.Put(s.ctx, "Q", text(body(0))); err != nil {
+		if _, err := s.m.Put(s.ctx, "Q", persistent(body(0))); err != nil {
 			fail(err)
 			return nil
 		}
@@ -87,7 +86,7 @@ func (s *station) application(a, n int, fail func(error)) []string {
 	}
 	var bodies []string
 	for i := range 4 {
-		if _, err := u.Put(s.ctx, "Q", text(body(i))); err != nil {
+		if _, err := u.Put(s.ctx, "Q", persistent(body(i))); err != nil {
 			fail(err)
 			fail(u.Backout(s.ctx))
 			return nil

@@ -1,50 +1,54 @@
 package qmgr
 
-import "github.com/mqhk/mqhk/core/sim/engine"
+import (
+	"github.com/mqhk/mqhk/core/logsize"
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
+)
 
-// What operations need of the log at most, for which room is made before they
-// begin: the table of log overhead, and what a boundary between two extents may
-// waste.
+// The cost functions return an upper bound, in bytes, on the log space that an operation
+// uses. The space is reserved before the operation begins. It covers the documented log
+// overhead and the space wasted at extent boundaries.
 
-// putNeeds is for a put.
-func (m *Manager) putNeeds(msg engine.Message) int64 {
+// putCost returns the cost of putting msg.
+func (m *Manager) putCost(msg engine.Message) int64 {
 	if !msg.Persistent && !msg.AsQueue {
 		return 0
 	}
-	part := m.part()
-	pieces := (len(msg.Body) + part - 1) / part
-	return m.withWaste(int64(m.costs.Put+len(msg.Body)+m.costs.Part*pieces), min(len(msg.Body), part))
+	part := m.messagePartSize()
+	parts := (len(msg.Body) + part - 1) / part
+	return m.withBoundaryWaste(int64(m.costs.Put+len(msg.Body)+m.costs.Part*parts), min(len(msg.Body), part))
 }
 
-// withWaste adds what records of a length may leave unused at the end of each
-// extent that they go over: a whole record, if others write between them. What no
-// log of this size would take then is counted as written by nobody else: a message
-// that fits is not refused for what might be.
-func (m *Manager) withWaste(need int64, piece int) int64 {
-	extent, lost := m.extentBytes(), int64(piece+m.costs.Put)
-	most := need + (need/max(1, extent-lost)+1)*lost
-	if most <= m.wholeLog()-slack || int64(piece)+aroundPart > extent {
-		return most
+// withBoundaryWaste adds to need the space that records of partSize bytes may leave
+// unused at the end of each extent. In the worst case, with concurrent writers, that is
+// one whole record per extent. If the worst case exceeds the size of the log, it assumes
+// no concurrent writers, so that a message that fits is not rejected.
+func (m *Manager) withBoundaryWaste(need int64, partSize int) int64 {
+	extent, waste := m.extentBytes(), int64(partSize+m.costs.Put)
+	worstCase := need + (need/max(1, extent-waste)+1)*waste
+	if worstCase <= m.logCapacity()-safetyMargin || int64(partSize)+maxPartOverhead > extent {
+		return worstCase
 	}
-	record := int64(piece) + aroundPart
-	lost = extent % record
-	return min(most, need+(need/(extent-lost)+1)*lost+record)
+	record := int64(partSize) + maxPartOverhead
+	waste = extent % record
+	return min(worstCase, need+(need/(extent-waste)+1)*waste+record)
 }
 
-// attributesNeed is for a record with the attributes of an object, which the
-// table's size is a least for.
-func attributesNeed(least int, attributes map[string]string) int64 {
-	n := least
+// attributesCost returns the cost of a record that holds attributes and has a fixed
+// overhead of base bytes.
+func attributesCost(base int, attributes map[string]string) int64 {
+	n := base
 	for name, value := range attributes {
 		n += len(name) + len(value) + 4
 	}
 	return int64(n)
 }
 
-// imageNeeds is for an image: of a queue, of all its messages (reference,
-// Multiplatforms 4.5 item 99).
-func (m *Manager) imageNeeds(e *engine.Engine, o engine.Object) (int64, error) {
-	need := attributesNeed(m.costs.Image+m.costs.ImagePart, o.Attributes)
+// imageCost returns the cost of an image of o. The image of a queue includes all its
+// messages.
+func (m *Manager) imageCost(e *engine.Engine, o engine.Object) (int64, error) {
+	need := attributesCost(m.costs.Image+m.costs.ImagePart, o.Attributes)
 	if o.Ref.Kind != engine.Queue {
 		return need, nil
 	}
@@ -52,7 +56,44 @@ func (m *Manager) imageNeeds(e *engine.Engine, o engine.Object) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	piece := int64(m.imagePart())
-	need += bytes + (bytes/piece+1)*int64(m.costs.ImagePart)
-	return m.withWaste(need, int(min(bytes, piece))), nil
+	partSize := int64(m.imagePartSize())
+	need += bytes + (bytes/partSize+1)*int64(m.costs.ImagePart)
+	return m.withBoundaryWaste(need, int(min(bytes, partSize))), nil
 }
+
+// Log overhead in bytes of operations that package logsize does not need.
+const (
+	defineCost = 1500
+	deleteCost = 300
+	alterCost  = 1024
+)
+
+// costsOf converts the log overhead of a release to engine costs. All published figures
+// are approximate.
+func costsOf(o logsize.Overhead) engine.Costs {
+	return engine.Costs{
+		Put: int(o.Put), Part: int(o.PutSegment), Get: int(o.Get),
+		Commit: int(o.Commit), Backout: int(o.Backout), BackoutEach: int(o.BackoutEach),
+		Define: defineCost, Delete: deleteCost, Alter: alterCost,
+		Image: int(o.Image), ImagePart: int(o.ImageSegment),
+		Checkpoint: int(o.Checkpoint), CheckpointUnit: int(o.ActiveUnit),
+	}
+}
+
+// messagePartSize and imagePartSize return the most message or image data in one record:
+// the release's limit, reduced if necessary so that four records fit in an extent.
+func (m *Manager) messagePartSize() int { return int(min(m.overhead.Segment, m.quarterExtent())) }
+func (m *Manager) imagePartSize() int   { return int(min(m.overhead.ImagePart, m.quarterExtent())) }
+
+// quarterExtent returns the data that fits in a quarter of an extent.
+func (m *Manager) quarterExtent() int64 { return m.extentBytes()/4 - maxPartOverhead }
+
+// maxPartOverhead is an upper bound on the record overhead and page headers that the log
+// adds to one part.
+const maxPartOverhead = 1 << 10
+
+// extentBytes returns the record capacity of an extent.
+func (m *Manager) extentBytes() int64 { return int64(m.conf().log.FilePages) * logsize.PageSize }
+
+// hasLogManagement reports whether a release supports LogManagement.
+func hasLogManagement(l mqversion.Level) bool { return l.AtLeast(9, 0, 2) }

@@ -15,11 +15,10 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Create makes a queue manager, as crtmqm does: its folders, the log with its
-// primary extents, the queue manager object and the SYSTEM objects, qm.ini. It
-// is left ended. Its definition in mqs.ini is the system's to write, last. A
-// queue manager that could not be made whole has no qm.ini; what was made of it
-// stays for a person to look at.
+// Create creates a queue manager as crtmqm does: its directories, the log with its
+// primary extents, the queue manager object, the SYSTEM objects and qm.ini. The queue
+// manager is left ended, and the caller adds it to mqs.ini. If Create fails, there is no
+// qm.ini and the files created so far are left for inspection.
 func Create(ctx context.Context, site Site, spec Spec) (*Manager, error) {
 	m, err := create(ctx, site, spec)
 	if err != nil {
@@ -36,7 +35,7 @@ func create(ctx context.Context, site Site, spec Spec) (*Manager, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := m.place(&spec); err != nil {
+	if err := m.chooseDirs(&spec); err != nil {
 		return nil, err
 	}
 	spec.Log.Limits, spec.Log.Began = logsize.LimitsOf(m.level.String(), false), m.site.Now()
@@ -48,30 +47,30 @@ func create(ctx context.Context, site Site, spec Spec) (*Manager, error) {
 		return nil, err
 	}
 	spec.Log = log.Settings()
-	configuration := m.configuration(spec)
-	c, err := m.site.readConfig(configuration)
+	configuration := m.initialINI(spec)
+	c, err := m.site.parseConfig(configuration)
 	if err != nil {
 		return nil, err
 	}
 	c.log = spec.Log
-	m.configured.Store(&c)
-	if err := m.makeObjects(ctx, log, spec); err != nil {
+	m.config.Store(&c)
+	if err := m.createObjects(ctx, log, spec); err != nil {
 		return nil, err
 	}
-	m.kept = kept{Format: format, State: EndedNormally, Owner: m.ownedBy(), Root: m.site.Root}
-	if err := m.change(func(*kept) {}); err != nil {
+	m.state = savedState{Format: stateFormat, State: EndedNormally, Owner: m.dataDirOwner(), Root: m.site.Root}
+	if err := m.updateState(func(*savedState) {}); err != nil {
 		return nil, err
 	}
-	return m, m.write(m.path(configFile), configuration)
+	return m, m.replaceFile(m.path(configFile), configuration)
 }
 
-// place chooses the folders where the specification does not.
-func (m *Manager) place(spec *Spec) error {
-	taken := func(directory string) bool {
-		return m.there(path.Join(m.site.Data, "qmgrs", directory, configFile)) ||
-			m.there(path.Join(m.site.Data, "log", directory, extents.ControlName))
+// chooseDirs sets the data and log directories, using defaults where spec has none.
+func (m *Manager) chooseDirs(spec *Spec) error {
+	isTaken := func(directory string) bool {
+		return m.fileExists(path.Join(m.site.Data, "qmgrs", directory, configFile)) ||
+			m.fileExists(path.Join(m.site.Data, "log", directory, extents.ControlName))
 	}
-	directory, err := DirectoryFor(spec.Name, taken)
+	directory, err := DirectoryFor(spec.Name, isTaken)
 	if err != nil && (spec.DataDir == "" || spec.LogDir == "") {
 		return err
 	}
@@ -82,28 +81,29 @@ func (m *Manager) place(spec *Spec) error {
 	if logDir == "" {
 		logDir = path.Join(m.site.Data, "log", directory)
 	}
-	m.configured.Store(&config{logDir: logDir})
-	if m.there(m.path(configFile)) {
+	m.config.Store(&config{logDir: logDir})
+	if m.fileExists(m.path(configFile)) {
 		return fmt.Errorf("%w: %s", ErrExists, m.site.Path(m.path(configFile)))
 	}
 	return nil
 }
 
-// there tells whether a file is.
-func (m *Manager) there(name string) bool {
+// fileExists reports whether a file exists. If that cannot be determined, it returns
+// true.
+func (m *Manager) fileExists(name string) bool {
 	f, err := m.disk().Open(name)
 	if err != nil {
 		return !errors.Is(err, fs.ErrNotExist)
 	}
-	_ = f.Close() // it was only read
+	_ = f.Close() // opened read-only
 	return true
 }
 
-// makeObjects makes the queue manager object and the SYSTEM objects in a log
-// of their own, and ends. Their definitions are their first images.
-func (m *Manager) makeObjects(ctx context.Context, log *extents.Log, spec Spec) error {
-	o := m.ownerOf(log)
-	o.quiet = true // nobody is told anything of a queue manager that is being made
+// createObjects defines the queue manager object and the SYSTEM objects in the new log
+// and ends the engine. The definitions serve as the first media images.
+func (m *Manager) createObjects(ctx context.Context, log *extents.Log, spec Spec) error {
+	o := m.newLogOwner(log)
+	o.quiet = true // crtmqm writes no error log messages
 	now := m.site.Now()
 	attributes := map[string]string{
 		"QMID":   m.name + "_" + now.Format("2006-01-02_15.04.05"),
@@ -113,88 +113,89 @@ func (m *Manager) makeObjects(ctx context.Context, log *extents.Log, spec Spec) 
 	if spec.DeadQ != "" {
 		attributes["DEADQ"] = spec.DeadQ
 	}
-	m.own.Store(&attributes)
-	e, err := engine.Create(ctx, o, m.options(), log.ID())
+	m.attributes.Store(&attributes)
+	e, err := engine.Create(ctx, o, m.engineOptions(), log.ID())
 	if err != nil {
 		return err
 	}
-	first := []objects.Definition{
-		{Ref: m.ownRef(), Attributes: attributes}, {Ref: catalogue}, {Ref: syncFile},
+	builtin := []objects.Definition{
+		{Ref: m.managerRef(), Attributes: attributes}, {Ref: catalogue}, {Ref: syncFile},
 	}
-	for _, s := range append(first, objects.System(m.level)...) {
+	for _, s := range append(builtin, objects.System(m.level)...) {
 		if err == nil {
 			err = e.Define(ctx, s.Ref, s.Attributes)
 		}
 	}
 	if err == nil {
-		err = m.keepTable(ctx, e)
+		err = m.updateChannelTable(ctx, e)
 	}
 	if err != nil {
 		return errors.Join(err, e.Crash())
 	}
-	return errors.Join(e.End(ctx), o.failure())
+	return errors.Join(e.End(ctx), o.takeError())
 }
 
-// The files that a queue manager has once, which commands name as objects.
+// Files that exist once per queue manager and that control commands treat as objects.
 var (
 	catalogue    = engine.Ref{Kind: objects.Catalogue, Name: "QMQMOBJCAT"}
 	syncFile     = engine.Ref{Kind: objects.SyncFile, Name: "AMQRSYNA.DAT"}
 	channelTable = engine.Ref{Kind: objects.ClientChannelTable, Name: "AMQCLCHL.TAB"}
 )
 
-// ownRef is the queue manager object.
-func (m *Manager) ownRef() engine.Ref { return engine.Ref{Kind: objects.QueueManager, Name: m.name} }
+// managerRef returns the reference to the queue manager object.
+func (m *Manager) managerRef() engine.Ref {
+	return engine.Ref{Kind: objects.QueueManager, Name: m.name}
+}
 
-// options are what the engine runs with.
-func (m *Manager) options() engine.Options {
+func (m *Manager) engineOptions() engine.Options {
 	return engine.Options{
-		Disk: m.disk(), Folder: m.dataDir, Files: files{}, NoSync: m.site.NoSync,
-		Costs: &m.costs, Part: m.part(), ImagePart: m.imagePart(), Detail: true,
-		Essential:   func(r engine.Ref) bool { return r == m.ownRef() },
-		Recoverable: m.recoverable, Manager: m.ownRef(),
+		Disk: m.disk(), Folder: m.dataDir, Files: fileLayout{}, NoSync: m.site.NoSync,
+		Costs: &m.costs, Part: m.messagePartSize(), ImagePart: m.imagePartSize(), Detail: true,
+		Essential:   func(r engine.Ref) bool { return r == m.managerRef() },
+		Recoverable: m.isRecoverable, Manager: m.managerRef(),
 		Rules: m.rules,
 	}
 }
 
-// Open finds a queue manager by its data folder, and reads its qm.ini. Nothing
-// is started and nothing written: one that was suspended waits for
-// [Manager.Resume], one that ran and was not has crashed.
+// Open opens the queue manager in dataDir and reads its qm.ini. It starts nothing and
+// writes nothing. A suspended queue manager waits for [Manager.Resume]; one that was
+// running and not suspended is treated as crashed.
 func Open(site Site, name, dataDir string) (*Manager, error) {
 	m, err := newManager(site, name, dataDir)
 	if err != nil {
 		return nil, err
 	}
-	if err := m.reread(); err != nil {
+	if err := m.reloadConfig(); err != nil {
 		return nil, fmt.Errorf("opening queue manager %s: %w", name, err)
 	}
-	k, err := readState(m.disk(), m.path(stateFile))
+	state, err := readState(m.disk(), m.path(stateFile))
 	if err != nil {
 		return nil, fmt.Errorf("opening queue manager %s: %w", name, err)
 	}
-	if k.State == Running && !k.Suspended {
-		k.State = EndedUnexpectedly
+	if state.State == Running && !state.Suspended {
+		state.State = EndedUnexpectedly
 	}
-	if k.Root != m.site.Root || !k.Owner.Known {
-		k.Owner, k.Root = m.ownedBy(), m.site.Root // the estate was moved
+	if state.Root != m.site.Root || !state.Owner.Known {
+		state.Owner, state.Root = m.dataDirOwner(), m.site.Root // the estate was moved
 	}
-	m.kept = k
-	m.applications = engine.NewApplicationTable(k.Applications)
-	for number, g := range k.Globals {
+	m.state = state
+	m.applications = engine.NewApplicationTable(state.Applications)
+	for number, g := range state.Globals {
 		m.globals[number] = g
 	}
-	if k.Suspended {
-		m.shown, err = m.readView()
+	if state.Suspended {
+		m.suspendedSnapshot, err = m.readSnapshot()
 	}
 	return m, err
 }
 
-// readManager reads the qm.ini in a data folder.
-func (s Site) readManager(dataDir string) (config, error) {
+// loadConfig reads the qm.ini in dataDir.
+func (s Site) loadConfig(dataDir string) (config, error) {
 	name := path.Join(dataDir, configFile)
 	content, err := fsys.ReadAll(s.Disk, name)
 	var c config
 	if err == nil {
-		c, err = s.readConfig(content)
+		c, err = s.parseConfig(content)
 	}
 	if err != nil {
 		return config{}, fmt.Errorf("reading %s: %w", s.Path(name), err)

@@ -15,63 +15,53 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
-// The scenarios of damage, by their letters in reference, Multiplatforms 4.6.
-// Each breaks real files.
+// These tests cover IBM's damage and recovery scenarios by corrupting or deleting real
+// files.
 
 func queueRef(name string) engine.Ref { return engine.Ref{Kind: engine.Queue, Name: name} }
 
-// ready makes a started queue manager with a queue that holds a message.
-func ready(t *testing.T, kind extents.Kind) *station {
-	s := onDisk(t, Spec{Log: small(kind, extents.Manual)})
-	s.start()
-	s.define("Q")
-	s.put("Q", "kept")
-	return s
-}
-
-// b: the queue manager object is damaged while it runs: pre-emptive shutdown.
-// Linear: the next start makes it anew, with its file deleted or not. Circular:
-// no start.
+// Damage to the queue manager object causes a pre-emptive end. With a linear log the next
+// start recreates the object, whether or not its file was deleted. With a circular log
+// the start fails.
 func TestManagerObjectDamagedRunning(t *testing.T) {
-	for _, kind := range kinds {
+	for _, kind := range logKinds {
 		for _, deleted := range []bool{false, true} {
-			s := ready(t, kind)
-			if err := os.WriteFile(s.file("qmanager/QMANAGER"), []byte("rubbish"), 0o600); err != nil {
+			s := startWithMessage(t, kind)
+			if err := os.WriteFile(s.dataPath("qmanager/QMANAGER"), []byte("rubbish"), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			s.refuses(s.m.Verify(s.ctx, s.m.ownRef()), engine.ErrDamaged)
+			s.wantError(s.m.Verify(s.ctx, s.m.managerRef()), engine.ErrDamaged)
 			if s.m.State() != EndedPreemptively || s.m.Engine() != nil {
 				t.Fatal(kind, s.m.State())
 			}
-			if !slices.Contains(s.told(0), "AMQ7472") {
-				t.Error(s.told(0))
+			if !slices.Contains(s.loggedIDs(0), "AMQ7472") {
+				t.Error(s.loggedIDs(0))
 			}
 			if deleted {
-				s.must(os.Remove(s.file("qmanager/QMANAGER")))
+				s.must(os.Remove(s.dataPath("qmanager/QMANAGER")))
 			}
 			s.reopen()
 			done, err := s.m.Start(s.ctx)
 			if kind == extents.Circular {
-				s.refuses(err, engine.ErrNotRecoverable)
-				s.says(err, "AMQ7472")
+				s.wantError(err, engine.ErrNotRecoverable)
+				s.wantMessageID(err, "AMQ7472")
 				continue
 			}
 			s.must(err)
-			if !slices.Contains(done.Rebuilt, s.m.ownRef()) {
+			if !slices.Contains(done.Rebuilt, s.m.managerRef()) {
 				t.Error(done.Rebuilt)
 			}
-			s.holds("Q", "kept")
+			s.wantQueue("Q", "kept")
 			s.end()
 		}
 	}
 }
 
-// b, by a checkpoint that finds it.
-func TestManagerObjectDamagedAtACheckpoint(t *testing.T) {
-	s := ready(t, extents.Linear)
+func TestManagerObjectDamagedAtCheckpoint(t *testing.T) {
+	s := startWithMessage(t, extents.Linear)
 	s.must(s.m.AlterManager(s.ctx, map[string]string{"DESCR": "changed"}))
-	s.must(os.Remove(s.file("qmanager/QMANAGER")))
-	_ = s.m.Checkpoint(s.ctx) // whether it says so is not the point
+	s.must(os.Remove(s.dataPath("qmanager/QMANAGER")))
+	_ = s.m.Checkpoint(s.ctx) // only the resulting state matters
 	if s.m.State() != EndedPreemptively {
 		t.Fatal(s.m.State())
 	}
@@ -81,54 +71,54 @@ func TestManagerObjectDamagedAtACheckpoint(t *testing.T) {
 	}
 }
 
-// c: the queue manager object is damaged at the start.
 func TestManagerObjectDamagedAtStart(t *testing.T) {
-	for _, kind := range kinds {
-		s := ready(t, kind)
+	for _, kind := range logKinds {
+		s := startWithMessage(t, kind)
 		s.end()
-		s.must(os.Remove(s.file("qmanager/QMANAGER")))
+		s.must(os.Remove(s.dataPath("qmanager/QMANAGER")))
 		_, err := s.m.Start(s.ctx)
 		if kind == extents.Circular {
 			if err == nil {
-				t.Error("it starts")
+				t.Error("Start succeeded")
 			}
 			continue
 		}
 		s.must(err)
-		s.holds("Q", "kept")
+		s.wantQueue("Q", "kept")
 	}
 }
 
-// d: a local queue with uncommitted work is damaged at the start. Linear: it is
-// made anew; circular: it is damaged, its uncommitted work ignored, AMQ7472.
+// A start finds a damaged local queue with uncommitted work and writes AMQ7472. With a
+// linear log it recreates the queue. With a circular log the queue stays damaged and the
+// work is ignored.
 func TestQueueWithWorkDamagedAtStart(t *testing.T) {
-	for _, kind := range kinds {
-		s := ready(t, kind)
+	for _, kind := range logKinds {
+		s := startWithMessage(t, kind)
 		u, err := s.m.Begin("APP")
 		s.must(err)
-		_, err = u.Put(s.ctx, "Q", text("uncommitted"))
+		_, err = u.Put(s.ctx, "Q", persistent("uncommitted"))
 		s.must(err)
 		s.must(s.m.Force(s.ctx))
 		s.must(s.m.Checkpoint(s.ctx))
 		s.must(s.m.Crash())
-		s.must(os.WriteFile(s.file("queues/Q/q"), []byte("rubbish"), 0o600))
-		n := len(s.told(0))
+		s.must(os.WriteFile(s.dataPath("queues/Q/q"), []byte("rubbish"), 0o600))
+		n := len(s.loggedIDs(0))
 		done := s.start()
-		if !slices.Contains(s.told(n), "AMQ7472") {
-			t.Error(kind, s.told(n))
+		if !slices.Contains(s.loggedIDs(n), "AMQ7472") {
+			t.Error(kind, s.loggedIDs(n))
 		}
 		if kind == extents.Linear {
 			if !slices.Equal(done.Rebuilt, []engine.Ref{queueRef("Q")}) {
 				t.Error(done)
 			}
-			s.holds("Q", "kept")
+			s.wantQueue("Q", "kept")
 			continue
 		}
 		if !slices.Equal(done.Damaged, []engine.Ref{queueRef("Q")}) {
 			t.Error(done)
 		}
 		_, err = s.m.Get(s.ctx, "Q")
-		s.reason(err, ObjectDamaged)
+		s.wantReason(err, ObjectDamaged)
 		s.must(s.m.DeleteObject(s.ctx, queueRef("Q"), true))
 		s.define("Q")
 		s.put("Q", "new")
@@ -136,37 +126,37 @@ func TestQueueWithWorkDamagedAtStart(t *testing.T) {
 	}
 }
 
-// e and f: a single object is damaged, or its file deleted, while the queue
-// manager runs: it goes on; linear: rcrmqobj; circular: delete and define.
+// The queue manager keeps running when the file of one object is damaged or deleted. The
+// remedy is rcrmqobj for a linear log, and DELETE and DEFINE for a circular log.
 func TestSingleObjectDamagedRunning(t *testing.T) {
-	breaks := map[string]func(*station){
-		"flipped bytes": func(s *station) { s.must(os.WriteFile(s.file("queues/Q/q"), []byte("rubbish"), 0o600)) },
-		"rm":            func(s *station) { s.must(os.Remove(s.file("queues/Q/q"))) },
-		"directory": func(s *station) {
-			s.must(os.Remove(s.file("queues/Q/q")))
-			s.must(os.Mkdir(s.file("queues/Q/q"), 0o700))
+	breaks := map[string]func(*fixture){
+		"flipped bytes": func(s *fixture) { s.must(os.WriteFile(s.dataPath("queues/Q/q"), []byte("rubbish"), 0o600)) },
+		"rm":            func(s *fixture) { s.must(os.Remove(s.dataPath("queues/Q/q"))) },
+		"directory": func(s *fixture) {
+			s.must(os.Remove(s.dataPath("queues/Q/q")))
+			s.must(os.Mkdir(s.dataPath("queues/Q/q"), 0o700))
 		},
 	}
 	for name, damage := range breaks {
-		for _, kind := range kinds {
+		for _, kind := range logKinds {
 			t.Run(name+string(kind), func(t *testing.T) {
-				s := ready(t, kind)
+				s := startWithMessage(t, kind)
 				s.must(s.m.Checkpoint(s.ctx))
 				damage(s)
-				s.put("Q", "later") // nobody has noticed
+				s.put("Q", "later") // the damage is not detected yet
 				err := s.m.Verify(s.ctx, queueRef("Q"))
-				s.refuses(err, engine.ErrDamaged)
-				_, err = s.m.Put(s.ctx, "Q", text("x"))
-				s.reason(err, ObjectDamaged)
-				if s.m.State() != Running || !slices.Contains(s.told(0), "AMQ7472") {
-					t.Error(s.m.State(), s.told(0))
+				s.wantError(err, engine.ErrDamaged)
+				_, err = s.m.Put(s.ctx, "Q", persistent("x"))
+				s.wantReason(err, ObjectDamaged)
+				if s.m.State() != Running || !slices.Contains(s.loggedIDs(0), "AMQ7472") {
+					t.Error(s.m.State(), s.loggedIDs(0))
 				}
 				if name == "directory" {
-					s.must(os.Remove(s.file("queues/Q/q"))) // who has put it there takes it away
+					s.must(os.Remove(s.dataPath("queues/Q/q"))) // the administrator must remove the directory
 				}
 				got, err := s.m.Recreate(s.ctx, Selection{"queue", "Q"})
 				if kind == extents.Circular {
-					s.says(err, "AMQ7044")
+					s.wantMessageID(err, "AMQ7044")
 					s.must(s.m.DeleteObject(s.ctx, queueRef("Q"), true))
 					s.define("Q")
 					return
@@ -175,41 +165,41 @@ func TestSingleObjectDamagedRunning(t *testing.T) {
 				if len(got) != 1 || got[0].Outcome != Recreated || got[0].Err != nil {
 					t.Errorf("%+v", got)
 				}
-				s.holds("Q", "kept", "later")
+				s.wantQueue("Q", "kept", "later")
 				s.end()
 				s.start()
-				s.holds("Q", "kept", "later")
+				s.wantQueue("Q", "kept", "later")
 			})
 		}
 	}
 }
 
-// g: an extent that media recovery needs is missing: AMQ6767. Put back with all
-// later ones, the same command works.
+// Media recovery fails with AMQ6767 if an extent is missing, and succeeds once it is
+// restored.
 func TestExtentMissingForMediaRecovery(t *testing.T) {
-	s := ready(t, extents.Linear)
+	s := startWithMessage(t, extents.Linear)
 	for range 100 {
-		s.put("Q", long(10_000))
+		s.put("Q", payload(10_000))
 	}
 	s.must(s.m.Checkpoint(s.ctx))
 	restart, media := s.watermarks()
 	if restart == media {
 		t.Fatal(restart, media)
 	}
-	content, err := os.ReadFile(s.extent(media))
+	content, err := os.ReadFile(s.extentPath(media))
 	s.must(err)
-	s.must(os.Remove(s.extent(media)))
+	s.must(os.Remove(s.extentPath(media)))
 	s.must(s.m.Damage(s.ctx, queueRef("Q")))
 	got, err := s.m.Recreate(s.ctx, Selection{"all", "*"})
-	s.says(err, "AMQ6767")
-	s.refuses(err, ErrNoImage)
+	s.wantMessageID(err, "AMQ6767")
+	s.wantError(err, ErrNoImage)
 	if len(got) != 1 || got[0].Outcome != NoImage {
 		t.Errorf("%+v", got)
 	}
 	if last := s.errorLog(); !strings.Contains(last[len(last)-1], media) {
 		t.Error(last[len(last)-1])
 	}
-	s.must(os.WriteFile(s.extent(media), content, 0o600))
+	s.must(os.WriteFile(s.extentPath(media), content, 0o600))
 	if _, err = s.m.Recreate(s.ctx, Selection{"all", "*"}); err != nil {
 		t.Fatal(err)
 	}
@@ -218,27 +208,26 @@ func TestExtentMissingForMediaRecovery(t *testing.T) {
 	}
 }
 
-// h and n: needed extents are deleted while the queue manager runs: it runs on,
-// ends cleanly and does not start (SEED 7.3); copied back, it starts with all
-// messages.
+// If a needed extent is deleted, the queue manager keeps running and ends cleanly, but
+// does not start again. Once the extent is restored, it starts with all messages.
 func TestNeededExtentDeletedRunning(t *testing.T) {
-	for _, kind := range kinds {
+	for _, kind := range logKinds {
 		t.Run(string(kind), func(t *testing.T) {
-			s := ready(t, kind)
+			s := startWithMessage(t, kind)
 			u, err := s.m.Begin("APP")
 			s.must(err)
-			_, err = u.Put(s.ctx, "Q", text("in doubt"))
+			_, err = u.Put(s.ctx, "Q", persistent("in doubt"))
 			s.must(err)
 			s.must(u.Prepare(s.ctx, []byte("x")))
 			for range 40 {
-				s.put("Q", long(10_000))
+				s.put("Q", payload(10_000))
 			}
 			s.must(s.m.Checkpoint(s.ctx))
 			// The first extent is needed for the prepared unit of work.
 			first := "S0000000.LOG"
-			content, err := os.ReadFile(s.extent(first))
+			content, err := os.ReadFile(s.extentPath(first))
 			s.must(err)
-			s.must(os.Remove(s.extent(first)))
+			s.must(os.Remove(s.extentPath(first)))
 			s.put("Q", "after the deletion")
 			s.end()
 			if s.m.State() != EndedImmediately {
@@ -246,17 +235,17 @@ func TestNeededExtentDeletedRunning(t *testing.T) {
 			}
 			s.reopen()
 			_, err = s.m.Start(s.ctx)
-			s.says(err, "AMQ7017")
-			// Again: nothing has been made in its place (IT24871).
-			if _, err := os.Stat(s.extent(first)); !errors.Is(err, fs.ErrNotExist) {
+			s.wantMessageID(err, "AMQ7017")
+			// The failed start must not create a replacement extent (APAR IT24871).
+			if _, err := os.Stat(s.extentPath(first)); !errors.Is(err, fs.ErrNotExist) {
 				t.Error(err)
 			}
 			_, err = s.m.Start(s.ctx)
-			s.says(err, "AMQ7017")
-			if !slices.Contains(s.told(0), "AMQ7017") {
-				t.Error(s.told(0))
+			s.wantMessageID(err, "AMQ7017")
+			if !slices.Contains(s.loggedIDs(0), "AMQ7017") {
+				t.Error(s.loggedIDs(0))
 			}
-			s.must(os.WriteFile(s.extent(first), content, 0o600))
+			s.must(os.WriteFile(s.extentPath(first), content, 0o600))
 			done := s.start()
 			if len(done.InDoubt) != 1 {
 				t.Error(done)
@@ -268,22 +257,22 @@ func TestNeededExtentDeletedRunning(t *testing.T) {
 	}
 }
 
-// h: flipped bytes in an extent that a restart needs.
+// Corruption in an extent needed for restart prevents the start.
 func TestRestartExtentDamaged(t *testing.T) {
-	for _, kind := range kinds {
-		s := ready(t, kind)
+	for _, kind := range logKinds {
+		s := startWithMessage(t, kind)
 		for range 10 {
-			s.put("Q", long(10_000))
+			s.put("Q", payload(10_000))
 		}
 		s.must(s.m.Crash())
-		name := s.extent("S0000000.LOG")
+		name := s.extentPath("S0000000.LOG")
 		content, err := os.ReadFile(name)
 		s.must(err)
 		broken := slices.Clone(content)
-		broken[bytes.Index(broken, []byte(long(100)))+5000] ^= 0x40
+		broken[bytes.Index(broken, []byte(payload(100)))+5000] ^= 0x40
 		s.must(os.WriteFile(name, broken, 0o600))
 		_, err = s.m.Start(s.ctx)
-		s.says(err, "AMQ7017")
+		s.wantMessageID(err, "AMQ7017")
 		s.must(os.WriteFile(name, content, 0o600))
 		s.start()
 		if depth, err := s.m.Depth("Q"); err != nil || depth != 11 {
@@ -292,77 +281,77 @@ func TestRestartExtentDamaged(t *testing.T) {
 	}
 }
 
-// i: automatic media recovery fails at the start: no start; the backup of data
-// and log together starts.
+// The start fails if automatic media recovery does. Restoring a backup of data and log
+// together fixes it.
 func TestAutomaticMediaRecoveryFails(t *testing.T) {
-	s := ready(t, extents.Linear)
+	s := startWithMessage(t, extents.Linear)
 	s.end()
 	backup := t.TempDir()
 	copyTree(t, filepath.Join(s.root, "var"), filepath.Join(backup, "var"))
 	s.start()
 	for range 100 {
-		s.put("Q", long(10_000))
+		s.put("Q", payload(10_000))
 	}
 	u, err := s.m.Begin("APP")
 	s.must(err)
-	_, err = u.Put(s.ctx, "Q", text("uncommitted"))
+	_, err = u.Put(s.ctx, "Q", persistent("uncommitted"))
 	s.must(err)
 	s.must(s.m.Checkpoint(s.ctx))
 	s.must(s.m.Crash())
 	_, media := s.watermarks()
-	s.must(os.Remove(s.extent(media)))
-	s.must(os.Remove(s.file("queues/Q/q")))
+	s.must(os.Remove(s.extentPath(media)))
+	s.must(os.Remove(s.dataPath("queues/Q/q")))
 	_, err = s.m.Start(s.ctx)
-	s.says(err, "AMQ6767")
+	s.wantMessageID(err, "AMQ6767")
 	restoreTree(t, filepath.Join(backup, "var"), filepath.Join(s.root, "var"))
 	s.reopen()
 	s.start()
-	s.holds("Q", "kept")
+	s.wantQueue("Q", "kept")
 }
 
-// j: the directory structure is broken: no start, and the folder is named; with
-// everything restored from a backup it starts.
+// A missing directory prevents the start and is named in the error. Restoring a full
+// backup fixes it.
 func TestDirectoryStructureBroken(t *testing.T) {
-	for _, kind := range kinds {
-		s := ready(t, kind)
+	for _, kind := range logKinds {
+		s := startWithMessage(t, kind)
 		s.end()
 		backup := t.TempDir()
 		copyTree(t, filepath.Join(s.root, "var"), filepath.Join(backup, "var"))
-		// An empty folder counts too (SEED 7.4.1).
-		s.must(os.RemoveAll(s.file("startprm")))
+		// Even an empty directory is required.
+		s.must(os.RemoveAll(s.dataPath("startprm")))
 		_, err := s.m.Start(s.ctx)
 		var missing *engine.FileError
 		if !errors.As(err, &missing) || !strings.Contains(missing.Name, "startprm") || !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("%v", err)
 		}
 		s.must(os.RemoveAll(filepath.Join(s.root, s.m.LogDir())))
-		s.must(os.Mkdir(s.file("startprm"), 0o700))
+		s.must(os.Mkdir(s.dataPath("startprm"), 0o700))
 		_, err = s.m.Start(s.ctx)
-		s.says(err, "AMQ7017")
+		s.wantMessageID(err, "AMQ7017")
 		restoreTree(t, filepath.Join(backup, "var"), filepath.Join(s.root, "var"))
 		s.reopen()
 		s.start()
-		s.holds("Q", "kept")
+		s.wantQueue("Q", "kept")
 	}
 }
 
-// k: the data are lost and the structure was made again, the log is fine:
-// linear starts, and rcrmqobj brings everything back but channels.
+// The data is lost and the empty directories are recreated, but the log is intact. With a
+// linear log the queue manager starts, and rcrmqobj recreates everything except channels.
 func TestDataLost(t *testing.T) {
-	for _, kind := range kinds {
-		s := ready(t, kind)
+	for _, kind := range logKinds {
+		s := startWithMessage(t, kind)
 		s.must(s.m.DefineObject(s.ctx, engine.Ref{Kind: objects.Channel, Name: "TO.B"}, map[string]string{"CHLTYPE": "SDR"}))
 		s.must(s.m.DefineObject(s.ctx, engine.Ref{Kind: objects.Process, Name: "P"}, nil))
 		s.must(s.m.Checkpoint(s.ctx))
 		s.must(s.m.Crash())
-		for _, folder := range []string{"queues", "procdef", "channel", "namelist", "qmanager", "topic"} {
-			s.must(os.RemoveAll(s.file(folder)))
-			s.must(os.Mkdir(s.file(folder), 0o700))
+		for _, dir := range []string{"queues", "procdef", "channel", "namelist", "qmanager", "topic"} {
+			s.must(os.RemoveAll(s.dataPath(dir)))
+			s.must(os.Mkdir(s.dataPath(dir), 0o700))
 		}
 		_, err := s.m.Start(s.ctx)
 		if kind == extents.Circular {
 			if err == nil {
-				t.Error("it starts without its own object")
+				t.Error("Start succeeded without the queue manager object")
 			}
 			continue
 		}
@@ -372,7 +361,7 @@ func TestDataLost(t *testing.T) {
 		if len(got) < 60 {
 			t.Error(len(got))
 		}
-		s.holds("Q", "kept")
+		s.wantQueue("Q", "kept")
 		channel, err := s.m.Object(engine.Ref{Kind: objects.Channel, Name: "TO.B"})
 		if err != nil || !channel.Damaged {
 			t.Error(channel, err)
@@ -384,19 +373,19 @@ func TestDataLost(t *testing.T) {
 	}
 }
 
-// l: data restored from a backup, current undamaged logs kept, on linear: the
-// start rolls forward to the newest state.
+// If the data is restored from a backup and the current linear log is kept, the start
+// rolls forward to the latest state.
 func TestDataRestoredLogsKept(t *testing.T) {
-	s := ready(t, extents.Linear)
+	s := startWithMessage(t, extents.Linear)
 	s.define("GONE")
 	s.end()
-	restartThen, _ := s.watermarks() // what the backup needs of the log
+	backupRestart, _ := s.watermarks() // the oldest extent that the backup needs
 	backup := t.TempDir()
 	copyTree(t, filepath.Join(s.root, s.m.DataDir()), filepath.Join(backup, "data"))
 	for round := range 3 {
 		s.start()
 		for range 30 {
-			s.put("Q", long(10_000))
+			s.put("Q", payload(10_000))
 		}
 		s.define("NEW" + string(rune('A'+round)))
 		s.put("NEW"+string(rune('A'+round)), "new")
@@ -409,40 +398,40 @@ func TestDataRestoredLogsKept(t *testing.T) {
 	restoreTree(t, filepath.Join(backup, "data"), filepath.Join(s.root, s.m.DataDir()))
 	s.reopen()
 	done := s.start()
-	if extent, _ := s.m.owner.log.Extent(done.From.LSN); extent != restartThen {
-		t.Errorf("read from %s, the backup noted %s", extent, restartThen)
+	if extent, _ := s.m.logOwner.log.Extent(done.From.LSN); extent != backupRestart {
+		t.Errorf("replay began in %s, want %s", extent, backupRestart)
 	}
 	if depth, err := s.m.Depth("Q"); err != nil || depth != 91 {
 		t.Error(depth, err)
 	}
 	for _, name := range []string{"NEWA", "NEWB", "NEWC"} {
-		s.holds(name, "new")
+		s.wantQueue(name, "new")
 	}
 	if _, err := s.m.Object(queueRef("GONE")); !errors.Is(err, engine.ErrNoObject) {
 		t.Error(err)
 	}
 	s.end()
 
-	// Without the extent that it needs first, it does not start.
+	// The start fails without the oldest extent that the backup needs.
 	restoreTree(t, filepath.Join(backup, "data"), filepath.Join(s.root, s.m.DataDir()))
-	s.must(os.Remove(s.extent(restartThen)))
+	s.must(os.Remove(s.extentPath(backupRestart)))
 	s.reopen()
 	_, err := s.m.Start(s.ctx)
-	s.says(err, "AMQ7017")
+	s.wantMessageID(err, "AMQ7017")
 }
 
-// m: data and log of different ages, data newer: refused. So it is on a circular
-// log with data that are older, once the ring has gone over what they need.
-func TestDifferentAgesRefused(t *testing.T) {
-	for _, kind := range kinds {
-		s := ready(t, kind)
+// The start fails if the data is newer than the log, or if it is older and a circular log
+// has overwritten the records it needs.
+func TestDataAndLogAgeMismatch(t *testing.T) {
+	for _, kind := range logKinds {
+		s := startWithMessage(t, kind)
 		s.end()
 		backup := t.TempDir()
 		copyTree(t, filepath.Join(s.root, s.m.DataDir()), filepath.Join(backup, "data"))
 		copyTree(t, filepath.Join(s.root, s.m.LogDir()), filepath.Join(backup, "log"))
 		s.start()
 		for range 300 {
-			s.put("Q", long(10_000))
+			s.put("Q", payload(10_000))
 		}
 		s.end()
 		newer := t.TempDir()
@@ -450,19 +439,19 @@ func TestDifferentAgesRefused(t *testing.T) {
 		restoreTree(t, filepath.Join(backup, "log"), filepath.Join(s.root, s.m.LogDir()))
 		s.reopen()
 		_, err := s.m.Start(s.ctx)
-		s.says(err, "AMQ7017")
+		s.wantMessageID(err, "AMQ7017")
 		if kind == extents.Circular {
 			restoreTree(t, filepath.Join(newer, "log"), filepath.Join(s.root, s.m.LogDir()))
 			restoreTree(t, filepath.Join(backup, "data"), filepath.Join(s.root, s.m.DataDir()))
 			s.reopen()
 			_, err = s.m.Start(s.ctx)
-			s.says(err, "AMQ7017")
+			s.wantMessageID(err, "AMQ7017")
 		}
-		// Both of the same time: it starts.
+		// Data and log from the same backup start.
 		restoreTree(t, filepath.Join(backup, "log"), filepath.Join(s.root, s.m.LogDir()))
 		restoreTree(t, filepath.Join(backup, "data"), filepath.Join(s.root, s.m.DataDir()))
 		s.reopen()
 		s.start()
-		s.holds("Q", "kept")
+		s.wantQueue("Q", "kept")
 	}
 }

@@ -1,8 +1,8 @@
-// Package qmgr is an IBM MQ queue manager on Multiplatforms: package engine
-// over a log of package extents. It adds what the platform adds: folders,
-// qm.ini and permissions, the occasions of checkpoints and of media images, the
-// full log, the publication of the recovery points (AMQ7467, AMQ7468, AMQ7490),
-// the messages of the error log, and the coordination of global units of work.
+// Package qmgr simulates an IBM MQ queue manager on Multiplatforms. It runs
+// package engine on a log from package extents and adds the platform's behaviour:
+// directories, qm.ini and permissions, checkpoint and media image triggers,
+// log-full handling, publication of the recovery points (AMQ7467, AMQ7468,
+// AMQ7490), the error log, and coordination of global units of work.
 //
 //	m, err := qmgr.Create(ctx, site, qmgr.Spec{Name: "QM1"})    // crtmqm, left ended
 //	done, err := m.Start(ctx)                                   // strmqm
@@ -10,39 +10,38 @@
 //	all, err := m.Image(ctx, qmgr.Selection{"all", "*"})        // rcdmqimg -t all '*'
 //	err = m.End(ctx, qmgr.EndOptions{})                         // endmqm -w
 //
-// # What is seen from outside
+// # Recovery points
 //
-// A queue manager knows at every moment which record of its log a start and a
-// media recovery would need. It shows that only when a checkpoint is complete,
-// so what QMSTATUS and the messages say is older than the truth, never newer: a
-// mark that they gave may have moved on, and does not go back.
+// The queue manager always knows the oldest log record needed for restart and for
+// media recovery, but publishes these points only when a checkpoint completes.
+// The values in QMSTATUS and in the error log may therefore be older than the true
+// ones, never newer, and they never move back.
 //
-// # When the log fills
+// # Log full
 //
-// The records that a restart needs may take as many extents as there are
-// primary and secondary ones, on a linear log too. Before work begins, room.go
-// promises it the room that the table of package logsize says it takes, and
-// keeps back what the end of every unit of work and two checkpoints will take. Where
-// there is none it takes a checkpoint; where that frees nothing it rolls back
-// the oldest unit of work, whose application gets reason 2003; where that can't
-// be, since it is in doubt, or the file system is what is full, work gets
-// reason 2102. Commits and backouts never do.
+// The records needed for restart may span at most the primary and secondary
+// extents, even in a linear log. Each operation first reserves the space that
+// package logsize gives for it (see logspace.go). A further reserve is kept for
+// ending every unit of work and for two checkpoints. When space runs out, the
+// queue manager takes a checkpoint. If that frees nothing, it rolls back the
+// oldest unit of work, whose application gets reason 2003. If that unit is in
+// doubt, or the file system is full, the operation fails with reason 2102.
+// Commits and backouts never fail for lack of log space.
 //
-// # What is where
+// # Files
 //
 //	var/mqm/qmgrs/<name>/qm.ini            configuration
-//	        .../amqalchk.fil               checkpoint file: where a start begins
-//	        .../queues/<name>/q, procdef/  files of the objects (engine)
+//	        .../amqalchk.fil               checkpoint file: where restart begins
+//	        .../queues/<name>/q, procdef/  object files (written by the engine)
 //	        .../errors/AMQERR01.LOG        error log
-//	        .../sim.json                   what only the simulator keeps
-//	        .../sim-suspended.json         what is shown while it is suspended
+//	        .../sim.json                   simulator state
+//	        .../sim-suspended.json         status snapshot while suspended
 //	var/mqm/log/<name>/amqhlctl.lfh        log control file
 //	        .../active/S0000000.LOG        extents
 //
-// # Threads
+// # Concurrency
 //
-// Methods may be called from any goroutine. Locks are taken in this order: that
-// of a manager's life, that of its work (checkpoints, room), that of the room,
-// the engine's, those of the log and of the manager's own state. Methods of the
-// engine's owner take none of the first three.
+// Methods are safe for concurrent use. The lock order is Manager.lifecycleMu,
+// Manager.checkpointMu, logSpace.mu, the engine's lock, and finally the log's lock
+// and Manager.mu. Methods of logOwner take none of the first three.
 package qmgr

@@ -8,31 +8,32 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// Errors of names, and of what a queue manager is asked in the wrong state.
+// Errors for invalid names and for requests made in the wrong state.
 var (
-	// ErrName: not a name that a queue manager can have.
-	ErrName = errors.New("not a valid queue manager name")
-	// ErrExists: there is a queue manager of this name (AMQ8110).
-	ErrExists = errors.New("the queue manager exists already")
-	// ErrRunning: it runs already (AMQ5625).
+	// ErrInvalidName reports an invalid queue manager name.
+	ErrName = /*rename:ErrName:ErrInvalidName*/ errors.New("not a valid queue manager name")
+	// ErrExists reports that the queue manager already exists (AMQ8110).
+	ErrExists = errors.New("the queue manager already exists")
+	// ErrRunning reports that the queue manager is already running (AMQ5625).
 	ErrRunning = errors.New("the queue manager is running")
-	// ErrNotRunning: it does not run (AMQ8146). It is an engine.ErrStopped.
-	ErrNotRunning = fmt.Errorf("it was not started: %w", engine.ErrStopped)
-	// ErrNotSuspended: there is nothing to resume.
+	// ErrNotRunning reports that the queue manager is not running (AMQ8146). It wraps
+	// [engine.ErrStopped].
+	ErrNotRunning = fmt.Errorf("not started: %w", engine.ErrStopped)
+	// ErrNotSuspended reports that there is nothing to resume.
 	ErrNotSuspended = errors.New("the queue manager is not suspended")
-	// ErrUnits: units of work are open, and a controlled end waits for them.
-	ErrUnits = errors.New("units of work are open")
-	// ErrNotInDoubt: only prepared units of work are resolved.
+	// ErrOpenUnits reports that open units of work prevent a controlled end.
+	ErrUnits = /*rename:ErrUnits:ErrOpenUnits*/ errors.New("units of work are open")
+	// ErrNotInDoubt reports an attempt to resolve a unit of work that is not prepared.
 	ErrNotInDoubt = errors.New("the unit of work is not in doubt")
-	// ErrLogType: the queue manager's log, or its management, is not of the
-	// kind that the command is for (MQRCCF_LOG_TYPE_ERROR).
-	ErrLogType = errors.New("the log is not of the kind that this is for")
-	// ErrNoImage: the object has no media image that could be read
-	// (rcrmqobj, exit code 66).
+	// ErrLogType reports that a command does not apply to this log type or log management
+	// mode (MQRCCF_LOG_TYPE_ERROR).
+	ErrLogType = errors.New("the command does not apply to this log type")
+	// ErrNoImage reports that the media image of an object cannot be read (rcrmqobj exit
+	// code 66).
 	ErrNoImage = errors.New("the media image of the object is not available")
 )
 
-// Reason codes that applications get (MQRC).
+// Reason codes (MQRC) returned to applications.
 const (
 	BackedOut        = 2003 // MQRC_BACKED_OUT
 	GetInhibited     = 2016 // MQRC_GET_INHIBITED
@@ -51,13 +52,13 @@ const (
 	Stopping         = 2162 // MQRC_Q_MGR_STOPPING
 )
 
-// Error is what a queue manager refuses with a message, a reason code, or both.
+// Error is a failure that has an MQ message ID, a reason code, or both.
 type Error struct {
-	// ID of the message, such as "AMQ7017"; empty: none.
+	// ID is the message ID, such as "AMQ7017", or empty.
 	ID string
-	// Reason is the MQRC that an application gets; 0: it is no application's.
+	// Reason is the MQRC returned to the application, or 0.
 	Reason int
-	// Inserts of the message.
+	// Inserts holds the message inserts.
 	Inserts Inserts
 	// Err is the cause.
 	Err error
@@ -73,18 +74,18 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("reason %d: %v", e.Reason, e.Err)
 }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
 
-// baseOf gives the name of an extent from that of its file; of none, none.
-func baseOf(segment string) string {
+// extentNameOf returns the extent name in a segment path, or "" for an empty path.
+func extentNameOf(segment string) string {
 	if segment == "" {
 		return ""
 	}
 	return path.Base(segment)
 }
 
-// reasons are the reason codes of the engine's errors.
+// reasons maps engine errors to reason codes.
 var reasons = []struct {
 	err    error
 	reason int
@@ -103,8 +104,7 @@ var reasons = []struct {
 	{engine.ErrPriority, PriorityError},
 }
 
-// Reason gives the reason code of an error that a method has answered; 0: it
-// has none.
+// Reason returns the reason code for an error from this package, or 0 if it has none.
 func Reason(err error) int {
 	var e *Error
 	if errors.As(err, &e) && e.Reason != 0 {

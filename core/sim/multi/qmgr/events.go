@@ -9,12 +9,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
-// loggerEventQueue is where logger events go (reference, Multiplatforms 3.3).
 const loggerEventQueue = "SYSTEM.ADMIN.LOGGER.EVENT"
 
-// The numbers of a logger event (reference, Multiplatforms 3.1 and 3.2 item 59;
-// those of the header and of the parameter that names the queue manager are from
-// memory).
+// PCF constants for a logger event. The header constants and MQCA_Q_MGR_NAME have not
+// been checked against IBM's documentation.
 const (
 	pcfEvent        = 7  // MQCFT_EVENT
 	pcfString       = 4  // MQCFT_STRING
@@ -36,78 +34,75 @@ const (
 	pcfArchiveLog = 3208 // MQCACF_ARCHIVE_LOG_EXTENT_NAME
 )
 
-// parameter is a string of an event.
-type parameter struct {
+// pcfParameter is a string parameter of an event.
+type pcfParameter struct {
 	id    uint32
 	value string
 }
 
-// eventsOn tells whether the queue manager writes logger events: LOGGEREV, and
-// only of a linear log.
-func (m *Manager) eventsOn() bool { return m.linear() && m.attribute("LOGGEREV") == "ENABLED" }
+// loggerEventsEnabled reports whether LOGGEREV is enabled and the log is linear.
+func (m *Manager) loggerEventsEnabled() bool {
+	return m.isLinear() && m.attribute("LOGGEREV") == "ENABLED"
+}
 
-// event writes a logger event: when an extent was begun, at a start, when events
-// are switched on, and after media images (reference, Multiplatforms 3.3 item
-// 60). An event that its queue does not take is lost, as that of any queue
-// manager: applications go on.
-func (m *Manager) event(ctx context.Context, e *engine.Engine) {
-	if !m.eventsOn() {
+// putLoggerEvent writes a logger event. MQ writes one for a new extent, at startup, when
+// events are enabled, and after recording media images. As in MQ, an event that cannot be
+// put is lost without affecting applications.
+func (m *Manager) putLoggerEvent(ctx context.Context, e *engine.Engine) {
+	if !m.loggerEventsEnabled() {
 		return
 	}
-	msg := engine.Message{AsQueue: true, Priority: engine.PriorityAsQueue, Body: pcf(m.loggerStatus(e))}
+	msg := engine.Message{AsQueue: true, Priority: engine.PriorityAsQueue, Body: encodeEvent(m.loggerEventParameters(e))}
 	if !e.Persists(loggerEventQueue, msg) {
 		_, _ = e.Put(ctx, loggerEventQueue, msg)
 		return
 	}
-	need := m.putNeeds(msg)
-	ok, wasFull := m.promise(e, need)
+	need := m.putCost(msg)
+	ok, wasFull := m.tryReserveSpace(e, need)
 	if !ok {
-		return // there is no room for it, and nobody is rolled back for an event
+		return // no log space, and an event never causes a rollback
 	}
-	defer m.release(need)
+	defer m.releaseSpace(need)
 	if wasFull {
-		m.owner.fail(m.tell("AMQ7464", Inserts{C1: m.name}))
+		m.logOwner.deferError(m.logMessage("AMQ7464", Inserts{C1: m.name}))
 	}
 	_, err := e.Put(ctx, loggerEventQueue, msg)
-	m.counted(err, true)
+	m.countOperation(err, true)
 }
 
-// eventIfDue writes the one of an extent that was begun.
-func (m *Manager) eventIfDue(ctx context.Context, e *engine.Engine) {
-	if m.owner.unreported.Swap(false) {
-		m.event(ctx, e)
+// putPendingEvent writes a logger event if one is pending.
+func (m *Manager) putPendingEvent(ctx context.Context, e *engine.Engine) {
+	if m.logOwner.eventPending.Swap(false) {
+		m.putLoggerEvent(ctx, e)
 	}
 }
 
-// loggerStatus gives the fields of an event (reference, Multiplatforms 3.3 item
-// 61).
-func (m *Manager) loggerStatus(e *engine.Engine) []parameter {
-	log := m.owner.log.Status(e.Position())
-	now, _ := m.owner.published()
-	all := []parameter{
+func (m *Manager) loggerEventParameters(e *engine.Engine) []pcfParameter {
+	log := m.logOwner.log.Status(e.Position())
+	current, _ := m.logOwner.published()
+	all := []pcfParameter{
 		{pcfManager, m.name}, {pcfCurrentLog, log.Current},
-		{pcfRestartLog, now.Restart.Extent}, {pcfMediaLog, now.Media.Extent}, {pcfLogPath, m.LogPath()},
+		{pcfRestartLog, current.Restart.Extent}, {pcfMediaLog, current.Media.Extent}, {pcfLogPath, m.LogPath()},
 	}
 	if log.Management == extents.Archive {
-		all = append(all, parameter{pcfArchiveLog, log.Archived})
+		all = append(all, pcfParameter{pcfArchiveLog, log.Archived})
 	}
 	return all
 }
 
-// pcf gives an event message: MQCFH and a MQCFST for each parameter, in the
-// numbers of a little-endian system. Structures are filled up to a multiple of
-// four bytes.
-func pcf(parameters []parameter) []byte {
-	b := numbers(nil, pcfEvent, pcfHeader, 1, loggerEvent, 1, pcfLast, pcfWarning, loggerStatus, uint32(len(parameters)))
+// encodeEvent returns an event message: an MQCFH followed by one MQCFST per parameter,
+// little-endian, each padded to a multiple of four bytes.
+func encodeEvent(parameters []pcfParameter) []byte {
+	b := appendUint32s(nil, pcfEvent, pcfHeader, 1, loggerEvent, 1, pcfLast, pcfWarning, loggerStatus, uint32(len(parameters)))
 	for _, p := range parameters {
-		fill := (4 - len(p.value)%4) % 4
-		b = numbers(b, pcfString, uint32(pcfStringHeader+len(p.value)+fill), p.id, utf8, uint32(len(p.value)))
-		b = append(append(b, p.value...), strings.Repeat("\x00", fill)...)
+		padding := (4 - len(p.value)%4) % 4
+		b = appendUint32s(b, pcfString, uint32(pcfStringHeader+len(p.value)+padding), p.id, utf8, uint32(len(p.value)))
+		b = append(append(b, p.value...), strings.Repeat("\x00", padding)...)
 	}
 	return b
 }
 
-func numbers(b []byte, all ...uint32) []byte {
+func appendUint32s(b []byte, all ...uint32) []byte {
 	for _, n := range all {
 		b = binary.LittleEndian.AppendUint32(b, n)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// A queue manager crashes, and has everything that was acknowledged.
+// Acknowledged messages survive a crash of the queue manager.
 func Example() {
 	ctx := context.Background()
 	now := time.Date(2026, 7, 14, 22, 0, 0, 0, time.UTC)

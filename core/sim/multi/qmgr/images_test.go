@@ -12,20 +12,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
-// fill writes so many extents of 256 KiB full, without leaving messages.
-func (s *station) fill(n int) {
-	s.Helper()
-	for range 26 * n {
-		s.put("FILL", long(9_000))
-		_, err := s.m.Get(s.ctx, "FILL")
-		s.must(err)
-	}
-}
-
-// An image of one queue moves MEDIALOG only if that queue held it (reference,
-// Multiplatforms 4.5 item 101).
-func TestImageMovesMediaLogOnlyOfThePin(t *testing.T) {
-	s := inMemory(t, Spec{Log: small(extents.Linear, extents.Manual)})
+// An image of one queue advances MEDIALOG only if that queue was holding it back.
+func TestImageAdvancesMediaLog(t *testing.T) {
+	s := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
 	s.start()
 	s.define("FILL", "OLD")
 	s.put("OLD", "never read")
@@ -71,9 +60,8 @@ func TestImageMovesMediaLogOnlyOfThePin(t *testing.T) {
 	}
 }
 
-// What an rcdmqimg tells of each object (reference, Multiplatforms 3.4 item 67).
-func TestOutcomesOfImages(t *testing.T) {
-	s := inMemory(t, Spec{Log: small(extents.Linear, extents.Manual)})
+func TestImageOutcomes(t *testing.T) {
+	s := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
 	s.start()
 	s.define("Q", "BROKEN")
 	s.must(s.m.DefineObject(s.ctx, engine.Ref{Kind: objects.Queue, Name: "OUT"}, map[string]string{"IMGRCOVQ": "NO"}))
@@ -99,10 +87,10 @@ func TestOutcomesOfImages(t *testing.T) {
 		}
 	}
 	_, err := s.m.Image(s.ctx, Selection{"queue", "NOBODY"})
-	s.refuses(err, engine.ErrNoObject)
+	s.wantError(err, engine.ErrNoObject)
 	_, err = s.m.Image(s.ctx, Selection{"cube", "*"})
-	s.refuses(err, ErrSelection)
-	// The queue that is not recoverable holds no log, and can't be recreated.
+	s.wantError(err, ErrObjectType)
+	// A queue that is not recoverable cannot be recreated.
 	s.must(s.m.Damage(s.ctx, queueRef("OUT")))
 	got, err := s.m.Recreate(s.ctx, Selection{"queue", "OUT"})
 	if err != nil || got[0].Outcome != NotRecoverable {
@@ -112,8 +100,8 @@ func TestOutcomesOfImages(t *testing.T) {
 		t.Errorf("%+v, %v", got, err)
 	}
 
-	for _, kind := range kinds { // these need no image
-		c := inMemory(t, Spec{Log: small(kind, extents.Manual)})
+	for _, kind := range logKinds { // derived files need no image
+		c := newMemoryFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
 		c.start()
 		for _, ref := range []engine.Ref{syncFile, channelTable} {
 			c.must(c.m.Damage(c.ctx, ref))
@@ -127,17 +115,16 @@ func TestOutcomesOfImages(t *testing.T) {
 		}
 		c.end()
 	}
-	c := inMemory(t, Spec{Log: small(extents.Circular, extents.Manual)})
+	c := newMemoryFixture(t, Spec{Log: smallLog(extents.Circular, extents.Manual)})
 	c.start()
 	_, err = c.m.Image(c.ctx, Selection{"all", "*"})
-	c.refuses(err, ErrLogType)
-	c.says(err, "AMQ7044")
+	c.wantError(err, ErrLogType)
+	c.wantMessageID(err, "AMQ7044")
 }
 
-// At a clean end images are taken of processes, queues that are not local and
-// empty local queues, of nothing else (SEED 7.2.2.3).
-func TestImagesAtTheEnd(t *testing.T) {
-	s := inMemory(t, Spec{Log: small(extents.Linear, extents.Manual)})
+// A clean end records images only of processes, non-local queues and empty local queues.
+func TestImagesAtEnd(t *testing.T) {
+	s := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
 	s.start()
 	s.define("FILL", "EMPTY", "FULL")
 	s.put("FULL", "x")
@@ -161,13 +148,11 @@ func TestImagesAtTheEnd(t *testing.T) {
 			want = o.Ref.Name != "FULL"
 		}
 		if moved != want {
-			t.Errorf("%s: its media mark has moved: %v", o.Ref, moved)
+			t.Errorf("%s: media recovery point moved = %v", o.Ref, moved)
 		}
 	}
 }
 
-// Automatic images: by minutes, by megabytes, and only where they are switched
-// on (reference, Multiplatforms 1.3).
 func TestAutomaticImages(t *testing.T) {
 	for _, test := range []struct {
 		name       string
@@ -184,7 +169,7 @@ func TestAutomaticImages(t *testing.T) {
 		{"both off", map[string]string{"IMGSCHED": "AUTO", "IMGINTVL": "OFF", "IMGLOGLN": "OFF"}, 300, 6, false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			s := inMemory(t, Spec{Log: small(extents.Linear, extents.Automatic)})
+			s := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Automatic)})
 			s.start()
 			s.define("FILL", "Q")
 			s.put("Q", "kept")
@@ -195,16 +180,16 @@ func TestAutomaticImages(t *testing.T) {
 				}
 				s.must(s.m.AlterManager(s.ctx, attributes))
 			}
-			s.end() // the attributes are known again after a start
+			s.end() // the attributes must survive a restart
 			s.start()
 			q, err := s.m.Object(queueRef("Q"))
 			s.must(err)
 			s.fill(test.extents)
 			s.clock.advance(time.Duration(test.minutes) * time.Minute)
 			s.must(s.m.Tick(s.ctx))
-			now, err := s.m.Object(queueRef("Q"))
+			after, err := s.m.Object(queueRef("Q"))
 			s.must(err)
-			if moved := now.Media != q.Media; moved != test.want {
+			if moved := after.Media != q.Media; moved != test.want {
 				t.Errorf("an image was taken: %v", moved)
 			}
 			if media := s.m.Status().MediaLog; (media != "S0000000.LOG") != (test.want && test.extents > 1) && test.extents > 1 {
@@ -214,9 +199,9 @@ func TestAutomaticImages(t *testing.T) {
 	}
 }
 
-// IMGRCOVO and IMGRCOVQ: what is not recoverable holds no log.
-func TestWhatIsNotRecoverableHoldsNoLog(t *testing.T) {
-	s := inMemory(t, Spec{Log: small(extents.Linear, extents.Manual)})
+// Objects excluded by IMGRCOVO and IMGRCOVQ do not hold back MEDIALOG.
+func TestUnrecoverableObjectsReleaseMediaLog(t *testing.T) {
+	s := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
 	s.start()
 	s.define("FILL", "Q")
 	s.put("Q", "x")
@@ -238,10 +223,10 @@ func TestWhatIsNotRecoverableHoldsNoLog(t *testing.T) {
 	}
 }
 
-// Under management Automatic extents are reused and deleted by the queue
-// manager, and AMQ7490 counts them.
+// With LogManagement=Automatic the queue manager reuses and deletes extents, and AMQ7490
+// counts them.
 func TestAutomaticManagement(t *testing.T) {
-	s := inMemory(t, Spec{Log: small(extents.Linear, extents.Automatic)})
+	s := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Automatic)})
 	s.start()
 	s.define("FILL")
 	for range 4 {
@@ -262,13 +247,13 @@ func TestAutomaticManagement(t *testing.T) {
 	if names := s.extentNames(); len(names) > 8 {
 		t.Errorf("%q", names)
 	}
-	s.refuses(s.m.SetArchived("S0000000.LOG"), ErrLogType)
+	s.wantError(s.m.SetArchived("S0000000.LOG"), ErrLogType)
 }
 
-// Under management Archive an extent goes only when it was reported: SET LOG,
-// RESET QMGR TYPE(ARCHLOG).
+// With LogManagement=Archive an extent is released only after SET LOG or RESET QMGR
+// TYPE(ARCHLOG) marks it archived.
 func TestArchiveManagement(t *testing.T) {
-	s := inMemory(t, Spec{Log: small(extents.Linear, extents.Archive)})
+	s := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Archive)})
 	s.start()
 	s.define("FILL")
 	s.fill(4)
@@ -281,28 +266,28 @@ func TestArchiveManagement(t *testing.T) {
 	if slices.Contains(s.extentNames(), "S0000000.LOG") || s.m.Status().Log.Archived != "S0000001.LOG" {
 		t.Error(s.extentNames(), s.m.Status().Log.Archived)
 	}
-	s.refuses(s.m.SetArchived(s.m.Status().CurrLog), extents.ErrCurrent)
-	s.refuses(s.m.SetArchived("S0000000.LOG"), extents.ErrNotFound)
-	s.refuses(s.m.SetArchived("R0000001.LOG"), extents.ErrReuse)
-	s.must(s.m.ArchiveUpTo(s.m.owner.log.Oldest()))
+	s.wantError(s.m.SetArchived(s.m.Status().CurrLog), extents.ErrCurrent)
+	s.wantError(s.m.SetArchived("S0000000.LOG"), extents.ErrNotFound)
+	s.wantError(s.m.SetArchived("R0000001.LOG"), extents.ErrReuse)
+	s.must(s.m.ArchiveUpTo(s.m.logOwner.log.Oldest()))
 	current := s.m.Status().CurrLog
 	s.must(s.m.AdvanceLog(s.ctx))
 	if next := s.m.Status().CurrLog; next == current {
 		t.Error(next)
 	}
 	s.must(s.m.SetArchived(current))
-	s.must(s.m.SetArchived(current)) // accepted
+	s.must(s.m.SetArchived(current)) // repeating is not an error
 	if _, err := s.m.ReduceLog(s.ctx, extents.ReduceMax); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestLogCommandsOfACircularLog(t *testing.T) {
-	s := inMemory(t, Spec{Log: small(extents.Circular, extents.Manual)})
+func TestLogCommandsOnCircularLog(t *testing.T) {
+	s := newMemoryFixture(t, Spec{Log: smallLog(extents.Circular, extents.Manual)})
 	s.start()
-	s.refuses(s.m.SetArchived("S0000000.LOG"), ErrLogType)
-	s.refuses(s.m.ArchiveUpTo("S0000000.LOG"), ErrLogType)
-	s.refuses(s.m.AdvanceLog(s.ctx), ErrLogType)
+	s.wantError(s.m.SetArchived("S0000000.LOG"), ErrLogType)
+	s.wantError(s.m.ArchiveUpTo("S0000000.LOG"), ErrLogType)
+	s.wantError(s.m.AdvanceLog(s.ctx), ErrLogType)
 	if s := s.m.Status(); s.CurrLog+s.RecLog+s.MediaLog != "" {
 		t.Errorf("%+v", s)
 	}

@@ -9,49 +9,46 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
-// SetArchived takes the word that an extent was archived: SET LOG
-// ARCHIVED(name). One that was reported before is accepted. That the error log
-// says so there (reference, Multiplatforms 3.2 item 53) is left out: no source
-// has the id of the message. The errors are those of package extents.
+// SetArchived records that an extent was archived: SET LOG ARCHIVED(name). Repeating the
+// call is not an error. MQ then writes an error log message, which is omitted here
+// because its ID is not documented. Errors come from package extents.
 func (m *Manager) SetArchived(name string) error {
-	return m.use("SET LOG", func(*engine.Engine) error {
-		return m.logCommand(m.owner.log.Archived(name))
+	return m.withEngine("SET LOG", func(*engine.Engine) error {
+		return m.wrapLogTypeError(m.logOwner.log.Archived(name))
 	})
 }
 
-// ArchiveUpTo takes the word that an extent and all older ones were archived:
-// RESET QMGR TYPE(ARCHLOG) ARCHIVED(name).
+// ArchiveUpTo records that an extent and all older ones were archived: RESET QMGR
+// TYPE(ARCHLOG) ARCHIVED(name).
 func (m *Manager) ArchiveUpTo(name string) error {
-	return m.use("RESET QMGR TYPE(ARCHLOG)", func(*engine.Engine) error {
-		return m.logCommand(m.owner.log.ArchivedUpTo(name))
+	return m.withEngine("RESET QMGR TYPE(ARCHLOG)", func(*engine.Engine) error {
+		return m.wrapLogTypeError(m.logOwner.log.ArchivedUpTo(name))
 	})
 }
 
-// AdvanceLog goes on in the next extent, so that the one before can be copied:
-// RESET QMGR TYPE(ADVANCELOG), for linear logs (reference, Multiplatforms 3.2
-// item 55).
+// AdvanceLog switches a linear log to the next extent, so that the previous one can be
+// copied: RESET QMGR TYPE(ADVANCELOG).
 func (m *Manager) AdvanceLog(ctx context.Context) error {
-	const what = "RESET QMGR TYPE(ADVANCELOG)"
-	if !m.linear() {
-		return fmt.Errorf("%s: %w", what, ErrLogType)
+	const command = "RESET QMGR TYPE(ADVANCELOG)"
+	if !m.isLinear() {
+		return fmt.Errorf("%s: %w", command, ErrLogType)
 	}
-	return m.work(ctx, what, m.extentBytes(), func(e *engine.Engine) error { return e.Rotate(ctx) })
+	return m.withLogSpace(ctx, command, m.extentBytes(), func(e *engine.Engine) error { return e.Rotate(ctx) })
 }
 
-// ReduceLog removes extents that are not in use: RESET QMGR TYPE(REDUCELOG). It
-// gives how many were removed; fewer than asked for is extents.ErrNotReduced.
-func (m *Manager) ReduceLog(_ context.Context, how extents.Reduction) (int, error) {
+// ReduceLog removes unused extents: RESET QMGR TYPE(REDUCELOG). It returns the number
+// removed, with [extents.ErrNotReduced] if that is fewer than requested.
+func (m *Manager) ReduceLog(_ context.Context, reduction extents.Reduction) (int, error) {
 	removed := 0
-	err := m.use("RESET QMGR TYPE(REDUCELOG)", func(*engine.Engine) (err error) {
-		removed, err = m.owner.log.Reduce(how)
-		return m.logCommand(err)
+	err := m.withEngine("RESET QMGR TYPE(REDUCELOG)", func(*engine.Engine) (err error) {
+		removed, err = m.logOwner.log.Reduce(reduction)
+		return m.wrapLogTypeError(err)
 	})
 	return removed, err
 }
 
-// logCommand makes the wrong kind of log the error that all commands have for
-// it.
-func (m *Manager) logCommand(err error) error {
+// wrapLogTypeError converts [extents.ErrLogType] to [ErrLogType].
+func (m *Manager) wrapLogTypeError(err error) error {
 	if errors.Is(err, extents.ErrLogType) {
 		return fmt.Errorf("%w: %w", ErrLogType, err)
 	}

@@ -17,46 +17,47 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Manager is a queue manager. One process at a time has it.
+// Manager is a simulated queue manager. Only one process may use it at a time.
 type Manager struct {
 	site  Site
 	level mqversion.Level
-	// overhead and costs are what operations take of the log at the release.
+	// overhead and costs give the log space that operations use at this release.
 	overhead logsize.Overhead
 	costs    engine.Costs
 	name     string
 	dataDir  string
-	// configured is what qm.ini had at the last start, or when it was opened.
-	configured atomic.Pointer[config]
+	// config is qm.ini as of the last Open or Start.
+	config atomic.Pointer[config]
 
-	// life is held by what starts or ends the queue manager, and shared by
-	// what needs it running.
-	life   sync.RWMutex
-	engine *engine.Engine // nil: it is not in memory
-	owner  *owner         // of the log meanwhile
-	shown  *view          // what a suspended one shows; nil: nothing
+	// lifecycleMu is held exclusively to start or end the queue manager, and shared by
+	// operations that need it running.
+	lifecycleMu       sync.RWMutex
+	engine            *engine.Engine // nil if ended or suspended
+	logOwner          *logOwner      // nil whenever engine is
+	suspendedSnapshot *snapshot      // set only while suspended
 
-	working sync.Mutex // held by who takes checkpoints and images, and makes room
-	tabling sync.Mutex // held by who makes the client channel definition table
-	room    room
+	checkpointMu   sync.Mutex // serializes checkpoints and attempts to free log space
+	channelTableMu sync.Mutex // guards the client channel definition table
+	logSpace       logSpace
 	// operations counts persistent puts and gets since the last checkpoint.
 	operations atomic.Int64
-	// doomed: the queue manager object is damaged, so it ends.
-	doomed atomic.Bool
-	// own are the attributes of the queue manager object. Nobody changes the map.
-	own      atomic.Pointer[map[string]string]
-	altering sync.Mutex // held by who alters an object
-	errlog   errorLog
-	// applications are those of the units of work that have not ended; kept
-	// has them as they were when it was written.
+	// mustEnd is set when the queue manager object is damaged.
+	mustEnd atomic.Bool
+	// attributes caches the attributes of the queue manager object. The map is never
+	// modified.
+	attributes atomic.Pointer[map[string]string]
+	alterMu    sync.Mutex // serializes AlterObject
+	errlog     errorLog
+	// applications names the application of each open unit of work. The saved state holds
+	// a copy as of the last save.
 	applications *engine.ApplicationTable
 
-	mu        sync.Mutex
-	kept      kept
-	damaged   map[engine.Ref]bool // that AMQ7472 has told of
-	resources map[string]ResourceManager
-	globals   map[uint64]*global // by unit of work
-	step      func(string) error // for tests: see between
+	mu             sync.Mutex
+	state          savedState
+	damageReported map[engine.Ref]bool // objects for which AMQ7472 was written
+	resources      map[string]ResourceManager
+	globals        map[uint64]*globalUnit // by unit of work
+	stepHook       func(string) error     // for tests; see runStepHook
 }
 
 func newManager(site Site, name, dataDir string) (*Manager, error) {
@@ -67,120 +68,118 @@ func newManager(site Site, name, dataDir string) (*Manager, error) {
 	}
 	m := &Manager{
 		site: site, level: l, name: name, dataDir: dataDir,
-		applications: engine.NewApplicationTable(nil), damaged: map[engine.Ref]bool{}, resources: map[string]ResourceManager{}, globals: map[uint64]*global{},
+		applications: engine.NewApplicationTable(nil), damageReported: map[engine.Ref]bool{}, resources: map[string]ResourceManager{}, globals: map[uint64]*globalUnit{},
 	}
 	m.overhead = logsize.OverheadOf(l.String())
 	m.costs = costsOf(m.overhead)
 	m.errlog.manager = m
-	m.configured.Store(&config{})
+	m.config.Store(&config{})
 	return m, nil
 }
 
-// Name gives the name of the queue manager.
+// Name returns the name of the queue manager.
 func (m *Manager) Name() string { return m.name }
 
-// DataDir gives the data folder on the disk.
+// DataDir returns the data directory, relative to [Site.Disk].
 func (m *Manager) DataDir() string { return m.dataDir }
 
-// LogDir gives the folder on the disk that has the log's control file, with
-// active below it.
+// LogDir returns the log directory, relative to [Site.Disk]. It holds the control file
+// and the subdirectory "active".
 func (m *Manager) LogDir() string { return m.conf().logDir }
 
-// LogSettings gives what qm.ini said of the log at the last start.
+// LogSettings returns the log settings in qm.ini as of the last start.
 func (m *Manager) LogSettings() extents.Settings { return m.conf().log }
 
-// DataPath and LogPath give the real paths of both folders.
+// DataPath returns the absolute path of the data directory.
 func (m *Manager) DataPath() string { return m.site.Path(m.dataDir) }
 
-// LogPath gives the real path of the folder of the extents, as LOGPATH of
-// DISPLAY QMSTATUS has it (reference, Multiplatforms 1.4 item 16).
+// LogPath returns the absolute path of the extent directory, as in LOGPATH of DISPLAY
+// QMSTATUS.
 func (m *Manager) LogPath() string { return m.site.Path(m.conf().logDir) + "/active/" }
 
-// Now gives the time in the system's zone.
+// Now returns the current time in the system's time zone.
 func (m *Manager) Now() time.Time { return m.site.Now() }
 
-// path gives the name on the disk of a file in the data folder.
+// path returns the disk name of a file in the data directory.
 func (m *Manager) path(name string) string { return path.Join(m.dataDir, name) }
 
-// conf gives the configuration.
-func (m *Manager) conf() *config { return m.configured.Load() }
+func (m *Manager) conf() *config { return m.config.Load() }
 
-// disk is the site's.
 func (m *Manager) disk() fsys.FS { return m.site.Disk }
 
-// local gives a time as the system's clock would show it.
-func (m *Manager) local(t time.Time) time.Time {
+// localTime converts t to the system's time zone.
+func (m *Manager) localTime(t time.Time) time.Time {
 	if t.IsZero() {
 		return t
 	}
 	return t.In(m.site.Now().Location())
 }
 
-// Engine gives the engine that runs; nil: none. It is for tests of properties:
-// what goes past the manager takes no checkpoint.
+// Engine returns the running engine, or nil. It is meant for tests: operations made
+// directly on the engine trigger no checkpoints.
 func (m *Manager) Engine() *engine.Engine {
-	m.life.RLock()
-	defer m.life.RUnlock()
+	m.lifecycleMu.RLock()
+	defer m.lifecycleMu.RUnlock()
 	return m.engine
 }
 
-// use does something with the engine while the queue manager runs.
-func (m *Manager) use(what string, do func(*engine.Engine) error) error {
-	m.life.RLock()
-	defer m.life.RUnlock()
+// withEngine calls fn with the running engine. The description op is used in the error if
+// the queue manager is not running.
+func (m *Manager) withEngine(op string, fn func(*engine.Engine) error) error {
+	m.lifecycleMu.RLock()
+	defer m.lifecycleMu.RUnlock()
 	if m.engine == nil {
-		return fmt.Errorf("%s on queue manager %s: %w", what, m.name, ErrNotRunning)
+		return fmt.Errorf("%s on queue manager %s: %w", op, m.name, ErrNotRunning)
 	}
-	return do(m.engine)
+	return fn(m.engine)
 }
 
-// work does something that may write in the log once there is room for it,
-// and then what has become due by it. That the work is done is not taken back
-// by an error of the latter: it stays due, and the next one to come tries
-// again.
-func (m *Manager) work(ctx context.Context, what string, need int64, do func(*engine.Engine) error) error {
-	err := m.use(what, func(e *engine.Engine) error {
-		if err := m.admit(ctx, e, need); err != nil {
-			return fmt.Errorf("%s: %w", what, err)
+// withLogSpace reserves need bytes of log space, calls fn, and then takes any checkpoint
+// and writes any event that has become due. A failed checkpoint does not fail the
+// operation; the next operation retries it.
+func (m *Manager) withLogSpace(ctx context.Context, op string, need int64, fn func(*engine.Engine) error) error {
+	err := m.withEngine(op, func(e *engine.Engine) error {
+		if err := m.reserveSpace(ctx, e, need); err != nil {
+			return fmt.Errorf("%s: %w", op, err)
 		}
-		err := do(e)
-		m.release(need)
-		if err := m.refused(e, err); err != nil {
+		err := fn(e)
+		m.releaseSpace(need)
+		if err := m.translateError(e, err); err != nil {
 			return err
 		}
-		if m.working.TryLock() {
-			defer m.working.Unlock()
-			_ = m.refused(e, m.catchUp(ctx, e))
+		if m.checkpointMu.TryLock() {
+			defer m.checkpointMu.Unlock()
+			_ = m.translateError(e, m.checkpointIfDue(ctx, e))
 		}
-		m.eventIfDue(ctx, e)
+		m.putPendingEvent(ctx, e)
 		return nil
 	})
-	m.fall(ctx)
+	m.endIfDamaged(ctx)
 	return err
 }
 
-// refused turns what went wrong below into what an application or a person
-// gets for it. Damage that was found is told of.
-func (m *Manager) refused(e *engine.Engine, err error) error {
-	var known *Error
+// translateError converts an engine or log error to the error that MQ would return, and
+// reports any damage found.
+func (m *Manager) translateError(e *engine.Engine, err error) error {
+	var mqErr *Error
 	switch {
-	case err == nil, errors.As(err, &known):
+	case err == nil, errors.As(err, &mqErr):
 		return err
 	case errors.Is(err, engine.ErrBackedOut):
 		return &Error{Reason: BackedOut, Err: err}
 	case errors.Is(err, engine.ErrDamaged):
-		m.noticeDamage(e)
+		m.reportNewDamage(e)
 		return &Error{Reason: ObjectDamaged, Err: err}
 	case isLogFull(err):
-		return m.logFull(err)
+		return m.logFullError(err)
 	}
 	return err
 }
 
-// process gives the number of a process. One of the queue manager itself has
-// number 0, one of an application that of its unit of work. It is made of the
-// queue manager's name, so that it is the same in every rehearsal.
-func (m *Manager) process(number uint64) int {
+// pid returns a simulated process ID: that of the queue manager for number 0, otherwise
+// that of the application with this unit of work number. It is derived from the queue
+// manager name so that runs are reproducible.
+func (m *Manager) pid(number uint64) int {
 	base := uint64(crc32.ChecksumIEEE([]byte(m.name))) % 20_000
 	return int(2_000 + (base+number)%30_000)
 }

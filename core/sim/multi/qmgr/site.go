@@ -13,38 +13,36 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Site is where queue managers live: a system with an installation of IBM MQ.
+// Site describes the system and IBM MQ installation on which queue managers run.
 type Site struct {
-	// Disk holds every file, by names relative to Root.
+	// Disk holds all files, named relative to Root.
 	Disk fsys.FS
-	// Root is the real folder that the disk stands for: configuration files,
-	// LOGPATH and messages name files below it. Empty: names are absolute as
-	// on a system of its own.
+	// Root is the real directory that Disk represents. It prefixes the paths in
+	// configuration files, LOGPATH and messages. If it is empty, those paths look as they
+	// would on a real system.
 	Root string
-	// Data is the product's folder on the disk; empty: var/mqm.
+	// Data is the MQ data directory on Disk. The default is var/mqm.
 	Data string
-	// Now gives the time in the system's zone.
+	// Now returns the current time in the system's time zone.
 	Now func() time.Time
-	// Release is that of the installation, such as 9.3.2; empty: 9.4.0.0.
+	// Release is the MQ version, such as 9.3.2. The default is 9.4.0.0.
 	Release string
-	// Stat tells about a file of the disk: its owner and its permissions.
-	// Nil: nobody looks at them. See [StatBelow].
+	// Stat returns the owner and mode of a file on Disk. If it is nil, they are not
+	// checked. See [StatBelow].
 	Stat func(name string) (fs.FileInfo, error)
-	// NoSync leaves syncs out, for rehearsals.
+	// NoSync skips file syncs, trading durability for speed.
 	NoSync bool
-	// Host and Installation are names that messages carry.
+	// Host and Installation are the names that appear in messages.
 	Host, Installation string
 }
 
-// defaultRelease is that of an installation that does not say.
 const defaultRelease = "9.4.0.0"
 
-// StatBelow tells about the files of a disk that is a folder of the system.
+// StatBelow returns a [Site.Stat] function for a disk rooted at a real directory.
 func StatBelow(root string) func(string) (fs.FileInfo, error) {
 	return func(name string) (fs.FileInfo, error) { return os.Stat(root + "/" + name) }
 }
 
-// withDefaults fills in what is left open.
 func (s Site) withDefaults() Site {
 	if s.Data == "" {
 		s.Data = "var/mqm"
@@ -64,38 +62,37 @@ func (s Site) withDefaults() Site {
 	return s
 }
 
-// level reads the release.
 func (s Site) level() (mqversion.Level, error) { return mqversion.Parse(s.Release) }
 
-// installationPath is where the product is.
 func (s Site) installationPath() string { return s.Root + "/opt/mqm" }
 
-// Path gives the real path of a name on the disk.
+// Path returns the absolute path of a file on the disk.
 func (s Site) Path(name string) string { return s.Root + "/" + name }
 
-// name gives the name on the disk of a real path; false: it is elsewhere.
-func (s Site) name(there string) (string, bool) {
-	rest, ok := strings.CutPrefix(path.Clean(there), path.Clean(s.Root+"/"))
+// diskName is the inverse of Path. It returns false if the path is not on the disk.
+func (s Site) diskName(absPath string) (string, bool) {
+	rest, ok := strings.CutPrefix(path.Clean(absPath), path.Clean(s.Root+"/"))
 	rest = strings.TrimPrefix(rest, "/")
 	return rest, ok && rest != ""
 }
 
-// Spec is crtmqm: what a queue manager is made with.
+// Spec holds the arguments of crtmqm.
 type Spec struct {
-	// Name of the queue manager: 1 to 48 letters, digits and . / _ %.
+	// Name is the queue manager name: 1 to 48 letters, digits and . / _ %.
 	Name string
-	// Log is -lc, -ll, -lla, -lln, -lp, -ls and -lf.
+	// Log corresponds to -lc, -ll, -lla, -lln, -lp, -ls and -lf.
 	Log extents.Settings
-	// DataDir and LogDir are its folders on the disk; empty: below the
-	// product's, under the transformed name.
+	// DataDir and LogDir are directories on the disk. By default they are below
+	// [Site.Data] and named by [DirectoryFor].
 	DataDir, LogDir string
-	// DeadQ is -u: the dead-letter queue.
+	// DeadQ is the dead-letter queue (-u).
 	DeadQ string
-	// Attributes are others of the queue manager object: -c and -d.
+	// Attributes holds further queue manager attributes (-c and -d).
 	Attributes map[string]string
 	// JSON adds a DiagnosticMessages stanza that writes AMQERR01.json.
 	JSON bool
-	// ErrorLogSize of the QMErrorLog stanza, in bytes; 0: the release's own.
+	// ErrorLogSize is written to the QMErrorLog stanza, in bytes. Zero selects the
+	// default of the release.
 	ErrorLogSize int64
 	// Resources are the XAResourceManager stanzas.
 	Resources []Resource

@@ -6,17 +6,18 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"path"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// State is what dspmq -o status shows of a queue manager (reference,
-// Multiplatforms 3.4 item 73).
+// State is the status that dspmq shows for a queue manager.
 type State string
 
-// The states. A suspended queue manager is shown as running: that it is not
-// in memory between two commands of the simulator is nobody's business.
+// Queue manager states. Suspension is internal to the simulator, so a suspended queue
+// manager is shown as running.
 const (
 	Running           State = "Running"
 	EndedNormally     State = "Ended normally"
@@ -25,115 +26,114 @@ const (
 	EndedPreemptively State = "Ended preemptively"
 )
 
-// The files of the simulator's own, in the data folder: what is kept, and what
-// is shown of a suspended queue manager.
+// Simulator files in the data directory: the saved state, and the snapshot of a suspended
+// queue manager.
 const (
 	stateFile          = "sim.json"
 	suspendedStateFile = "sim-suspended.json"
 )
 
-// kept is the file sim.json in the data folder: what the simulator must know
-// of a queue manager and neither its configuration nor the engine has. A queue
-// manager whose file is gone starts without it, as one that has crashed.
-type kept struct {
+// savedState is the content of sim.json: state that is in neither qm.ini nor the engine.
+// If the file is missing, the queue manager is treated as crashed.
+type savedState struct {
 	Format    int
 	State     State
 	Suspended bool
-	Started   time.Time // of the last start
+	Started   time.Time // time of the last start
 	// LogStart and LogStartTime identify the record at which the last start
 	// began to replay the log.
 	LogStart     uint64
 	LogStartTime time.Time
-	// Owner is who made the queue manager's files: those that somebody else's
-	// hands have put there can't be read by it.
-	Owner owning
-	// Root is where the estate was when Owner was written down.
+	// Owner is the owner of the queue manager's files. It cannot use files that belong to
+	// another user.
+	Owner fileOwner
+	// Root is the location of the estate when Owner was recorded.
 	Root string
-	// Applications are those of the units of work that have not ended.
+	// Applications names the application of each open unit of work.
 	Applications map[uint64]string `json:",omitempty"`
-	// Globals are the units of work of a suspended one that it coordinates.
-	Globals map[uint64]*global `json:",omitempty"`
-	// Operations are those since the last checkpoint, of a suspended one.
+	// Globals holds the global units of work of a suspended queue manager.
+	Globals map[uint64]*globalUnit `json:",omitempty"`
+	// Operations counts the operations between the last checkpoint and the suspension.
 	Operations int64 `json:",omitempty"`
-	// Beyond is how many extents more than qm.ini has a suspended one may use.
-	Beyond int `json:",omitempty"`
-	// ToldUsed is the percentage of each file system that AMQ5782I told last.
-	ToldUsed map[string]int `json:",omitempty"`
+	// ExtraExtents is the number of extents that a suspended queue manager may use beyond
+	// the limit in qm.ini.
+	ExtraExtents int `json:"Beyond,omitempty"`
+	// LoggedUsage is the percentage last reported by AMQ5782I for each file system.
+	LoggedUsage map[string]int `json:"ToldUsed,omitempty"`
 }
 
-// owning is the user and the group of a file.
-type owning struct {
+// fileOwner is the user and group of a file.
+type fileOwner struct {
 	User, Group uint32
 	Known       bool
 }
 
-// format of sim.json.
-const format = 1
+// stateFormat is the format version of sim.json.
+const stateFormat = 1
 
-// parseState reads the content of sim.json.
-func parseState(content []byte) (kept, error) {
-	var k kept
-	if err := json.Unmarshal(content, &k); err != nil {
-		return kept{}, err
+// parseState parses and validates the content of sim.json.
+func parseState(content []byte) (savedState, error) {
+	var state savedState
+	if err := json.Unmarshal(content, &state); err != nil {
+		return savedState{}, err
 	}
-	if k.Format != format {
-		return kept{}, fmt.Errorf("it has format %d; this program reads %d", k.Format, format)
+	if state.Format != stateFormat {
+		return savedState{}, fmt.Errorf("unsupported format %d, want %d", state.Format, stateFormat)
 	}
-	switch k.State {
+	switch state.State {
 	case Running, EndedNormally, EndedImmediately, EndedUnexpectedly, EndedPreemptively:
 	default:
-		return kept{}, fmt.Errorf("%q is no state of a queue manager", k.State)
+		return savedState{}, fmt.Errorf("invalid queue manager state %q", state.State)
 	}
-	if k.Suspended && k.State != Running {
-		return kept{}, fmt.Errorf("suspended, and %s", k.State)
+	if state.Suspended && state.State != Running {
+		return savedState{}, fmt.Errorf("suspended queue manager has state %q", state.State)
 	}
-	return k, nil
+	return state, nil
 }
 
-// readState reads the file; one that is not there is that of a queue manager
-// that has crashed.
-func readState(d fsys.FS, name string) (kept, error) {
+// readState reads sim.json. A missing file yields the state of a crashed queue manager.
+func readState(d fsys.FS, name string) (savedState, error) {
 	content, err := fsys.ReadAll(d, name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return kept{Format: format, State: EndedUnexpectedly}, nil
+		return savedState{Format: stateFormat, State: EndedUnexpectedly}, nil
 	}
-	var k kept
+	var state savedState
 	if err == nil {
-		k, err = parseState(content)
+		state, err = parseState(content)
 	}
 	if err != nil {
-		return kept{}, fmt.Errorf("reading %s: %w", name, err)
+		return savedState{}, fmt.Errorf("reading %s: %w", name, err)
 	}
-	return k, nil
+	return state, nil
 }
 
-// read gives what is kept. Its maps are not changed any more.
-func (m *Manager) read() kept {
+// currentState returns a copy of the saved state. Its maps are never modified.
+func (m *Manager) currentState() savedState {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.kept
+	return m.state
 }
 
-// change changes what is kept and writes it down, whole and durable. When
-// that fails what is kept stays as it was.
-func (m *Manager) change(how func(*kept)) error {
+// updateState applies update to the state and saves it atomically. If saving fails, the
+// state is unchanged.
+func (m *Manager) updateState(update func(*savedState)) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	k := m.kept
-	how(&k)
-	k.Applications, k.Globals = m.applications.Names(), maps.Clone(m.globals)
-	if err := m.save(stateFile, &k); err != nil {
+	state := m.state
+	update(&state)
+	state.Applications, state.Globals = m.applications.Names(), maps.Clone(m.globals)
+	if err := m.saveJSON(stateFile, &state); err != nil {
 		return err
 	}
-	m.kept = k
+	m.state = state
 	return nil
 }
 
-// save writes a file of the simulator's own.
-func (m *Manager) save(name string, value any) error {
+// saveJSON writes value to a file in the data directory.
+func (m *Manager) saveJSON(name string, value any) error {
 	content, err := json.MarshalIndent(value, "", " ")
 	if err == nil {
-		err = m.write(m.path(name), append(content, '\n'))
+		err = m.replaceFile(m.path(name), append(content, '\n'))
 	}
 	if err != nil {
 		return fmt.Errorf("writing %s: %w", m.path(name), err)
@@ -141,10 +141,17 @@ func (m *Manager) save(name string, value any) error {
 	return nil
 }
 
-// write gives a file a new content as a whole.
-func (m *Manager) write(name string, content []byte) error {
+// replaceFile replaces a file atomically.
+func (m *Manager) replaceFile(name string, content []byte) error {
 	if m.site.NoSync {
 		return fsys.ReplaceNoSync(m.site.Disk, name, content)
 	}
 	return fsys.Replace(m.site.Disk, name, content)
+}
+
+// IsSimulatorFile reports whether a file in the data directory holds simulator state and
+// would not exist on a real queue manager.
+func OwnFile /*rename:OwnFile:IsSimulatorFile*/ (name string) bool {
+	base := strings.TrimSuffix(path.Base(name), fsys.NewSuffix)
+	return base == stateFile || base == "suspended" || strings.HasPrefix(base, "sim-") || strings.HasSuffix(base, ".mem")
 }

@@ -1,6 +1,11 @@
 package qmgr
 
 import (
+	"cmp"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strconv"
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
@@ -8,81 +13,80 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// Status is what DISPLAY QMSTATUS ALL shows (reference, Multiplatforms 3.1).
+// Status holds the values of DISPLAY QMSTATUS ALL.
 type Status struct {
 	Name    string
 	State   State
 	Release string
-	// Started is when the queue manager was started last, in the system's
-	// zone; zero: never.
+	// Started is the time of the last start in the system's time zone, or zero.
 	Started time.Time
 	// Connections is CONNS.
 	Connections int
-	// Host and installation: HOSTNAME, INSTNAME, INSTPATH.
+	// Host, Installation and InstallationPath are HOSTNAME, INSTNAME and INSTPATH.
 	Host, Installation, InstallationPath string
-	// CurrLog, RecLog and MediaLog are extents, as they were published last;
-	// empty on a circular log, and before the first checkpoint.
+	// CurrLog, RecLog and MediaLog are extent names as last published. They are empty for
+	// a circular log and before the first checkpoint.
 	CurrLog, RecLog, MediaLog string
-	// LogPath is the real path of the folder of the extents, with active.
+	// LogPath is the absolute path of the extent directory, including "active".
 	LogPath string
-	// Log is what the log itself knows: ARCHLOG, sizes in MB, and so on.
+	// Log is the status of the log itself, such as ARCHLOG and the sizes in MB.
 	Log extents.Status
 	// DiskLSN is DISKLSN. LogStart and LogStartTime are LOGSTRL, LOGSTRDA and
 	// LOGSTRTI: the record at which the last start began to replay the log.
 	// They advance at every restart, as in published output of MQ 9.4.2.
 	DiskLSN, LogStart wal.LSN
 	LogStartTime      time.Time
-	// Checkpoints, CheckpointOperations and CheckpointBytes are CHKPTCNT,
-	// CHKPTOPS and CHKPTSZ: checkpoints since the start, operations and bytes
-	// since the last one. What they count exactly is not documented.
+	// Checkpoints, CheckpointOperations and CheckpointBytes are CHKPTCNT, CHKPTOPS and
+	// CHKPTSZ: checkpoints since the start, and operations and bytes since the last
+	// checkpoint. IBM does not document exactly what they count.
 	Checkpoints, CheckpointOperations, CheckpointBytes int64
-	// Data is the data folder's real path; DataSize and DataUsed are its file
-	// system in bytes, QMFSSZ and QMFSUSE; 0: not known.
+	// DataPath is the absolute path of the data directory. DataSize and DataUsed (QMFSSZ
+	// and QMFSUSE) describe its file system in bytes, and are 0 if unknown.
 	DataPath           string
 	DataSize, DataUsed int64
 }
 
-// Connection is one of DISPLAY CONN: an application with its unit of work.
+// Connection is one entry of DISPLAY CONN: an application and its unit of work.
 type Connection struct {
 	ID          string // CONN: 16 hexadecimal digits
 	Application string // APPLTAG
 	User        string // USERID
 	PID, TID    int
-	// Unit of work; 0: none. URType is QMGR or XA, UnitState NONE, ACTIVE or
-	// PREPARED, QMURID and EXTURID its identifiers.
+	// Unit is the unit of work number, or 0. UnitState is NONE, ACTIVE or PREPARED, and
+	// URType is QMGR or XA. QMURID and XID (EXTURID) identify the unit.
 	Unit      uint64
 	UnitState string
 	URType    string
 	QMURID    string
 	XID       []byte
-	// Since is when the unit of work was begun (UOWSTDA, UOWSTTI).
+	// Since is when the unit of work began (UOWSTDA, UOWSTTI).
 	Since time.Time
-	// UOWLog is the extent of its first record; empty: none, or a circular
-	// log, which shows none. UOWLogTime is that record's time (UOWLOGDA,
+	// UOWLog is the extent that holds the unit's first record; it is empty if there is no
+	// record or the log is circular. UOWLogTime is the time of that record (UOWLOGDA,
 	// UOWLOGTI).
 	UOWLog     string
 	UOWLogTime time.Time
 	Changes    int
 }
 
-// QueueStatus is one of DISPLAY QSTATUS TYPE(QUEUE).
+// QueueStatus is one entry of DISPLAY QSTATUS TYPE(QUEUE).
 type QueueStatus struct {
 	Name        string
 	Depth       int // messages whose put is committed
-	Current     int // CURDEPTH: with those put and without those got in units of work
+	Current     int // CURDEPTH: includes uncommitted puts, excludes uncommitted gets
 	Uncommitted int // UNCOM is YES when there are any
-	// Putting and Getting are OPPROCS and IPPROCS: of the handles that
-	// applications have, those that units of work use.
+	// Putting and Getting are OPPROCS and IPPROCS. Only handles used by units of work are
+	// counted.
 	Putting, Getting int
-	// FileBytes is the length of the queue's file; CURFSIZE shows it in MB.
-	// MaxFile is CURMAXFS, the most MB that it may have.
+	// FileBytes is the size of the queue file, which CURFSIZE shows in MB. MaxFile is
+	// CURMAXFS, its maximum size in MB.
 	FileBytes, MaxFile int64
-	// MediaLog is the extent of the queue's media recovery record; empty on a
-	// circular log, and of a queue that is not media-recoverable.
-	MediaLog       string
-	MediaTime      time.Time
-	Damaged        bool
-	MediaRecovered bool
+	// MediaLog is the extent that holds the queue's media recovery record. It is empty if
+	// the log is circular or the queue is not media-recoverable.
+	MediaLog         string
+	MediaTime        time.Time
+	Damaged          bool
+	MediaRecoverable bool
 }
 
 // Transaction is a unit of work as dspmqtrn shows it.
@@ -91,34 +95,164 @@ type Transaction struct {
 	Prepared    bool
 	Application string
 	XID         []byte
-	// Ours: the queue manager itself coordinates it. Another one's is for
-	// rsvmqtrn.
-	Ours    bool
+	// Internal is set if the queue manager itself is the coordinator. Externally
+	// coordinated units are resolved with rsvmqtrn.
+	Ours/*rename:Ours:Internal*/ bool
 	Started time.Time
 	UOWLog  string
 	Changes int
 }
 
-// point shows where in the log a mark is: an extent and a time.
-type point struct {
+// recoveryPoint is a log position with its extent and time.
+type recoveryPoint struct {
 	LSN    wal.LSN
 	Extent string
 	Time   time.Time
 }
 
-// points are what was published last.
-type points struct {
-	Restart, Media point
+// recoveryPoints holds the last published recovery points.
+type recoveryPoints struct {
+	Restart, Media recoveryPoint
 	Published      time.Time
 }
 
-// EngineStatus gives what the engine knows of log and marks at this moment,
-// published or not. It is for tests of properties.
+// EngineStatus returns the engine's current status, including recovery points that are
+// not yet published. It is meant for tests.
 func (m *Manager) EngineStatus() (engine.Status, error) {
-	m.life.RLock()
-	defer m.life.RUnlock()
+	m.lifecycleMu.RLock()
+	defer m.lifecycleMu.RUnlock()
 	if m.engine == nil {
 		return engine.Status{}, ErrNotRunning
 	}
 	return m.engine.Status(), nil
+}
+
+// Status returns the values of DISPLAY QMSTATUS ALL. The queue manager need not be
+// running.
+func (m *Manager) Status() Status {
+	state := m.currentState()
+	s := Status{
+		Name: m.name, State: state.State, Release: m.level.String(), Started: m.localTime(state.Started),
+		Host: m.site.Host, Installation: m.site.Installation, InstallationPath: m.site.installationPath(),
+		LogPath: m.LogPath(), DataPath: m.DataPath(),
+	}
+	s.DataSize, s.DataUsed = m.diskUsage(m.dataDir)
+	v := m.snapshot()
+	if v == nil {
+		return s
+	}
+	s.Connections = len(m.connections(v))
+	s.Log = v.Log
+	if m.isLinear() {
+		s.CurrLog, s.RecLog, s.MediaLog = v.Log.Current, v.Points.Restart.Extent, v.Points.Media.Extent
+	}
+	s.DiskLSN, s.LogStart, s.LogStartTime = v.Durable, v.Log.StartedLSN, m.localTime(v.Log.Started)
+	if state.LogStart != 0 { // not recorded in older estates
+		s.LogStart, s.LogStartTime = wal.LSN(state.LogStart), m.localTime(state.LogStartTime)
+	}
+	s.Checkpoints, s.CheckpointOperations, s.CheckpointBytes = v.Checkpoints, v.Operations, v.Bytes
+	return s
+}
+
+// Suspended reports whether the queue manager is waiting for [Manager.Resume].
+func (m *Manager) Suspended() bool { return m.currentState().Suspended }
+
+// State returns the state of the queue manager.
+func (m *Manager) State() State { return m.currentState().State }
+
+// Connections returns the applications that have a unit of work, oldest first. Any
+// application that holds back RECLOG is among them.
+func (m *Manager) Connections() []Connection {
+	v := m.snapshot()
+	if v == nil {
+		return nil
+	}
+	return m.connections(v)
+}
+
+func (m *Manager) connections(v *snapshot) []Connection {
+	all := make([]Connection, 0, len(v.Units))
+	for _, u := range v.Units {
+		c := Connection{
+			ID:          fmt.Sprintf("%08X%08X", crc32.ChecksumIEEE([]byte(m.name)), uint32(u.ID)),
+			Application: v.Applications[u.ID], User: "app",
+			PID: m.pid(u.ID), TID: 1,
+			Unit: u.ID, UnitState: unitState(u), URType: "QMGR", QMURID: fmt.Sprintf("0.%d", u.ID),
+			XID: u.XID, Changes: u.Changes,
+		}
+		if len(u.XID) > 0 {
+			c.URType = "XA"
+		}
+		if u.First.LSN != 0 {
+			c.Since, c.UOWLogTime = m.localTime(u.First.Time), m.localTime(u.First.Time)
+			c.UOWLog = v.Extents[u.First.LSN]
+		}
+		all = append(all, c)
+	}
+	return all
+}
+
+func unitState(u engine.UnitInfo) string {
+	switch {
+	case u.Prepared:
+		return "PREPARED"
+	case u.First.LSN != 0 || u.Changes > 0:
+		return "ACTIVE"
+	}
+	return "NONE"
+}
+
+// Transactions returns the open units of work that have written to the log, oldest first:
+// dspmqtrn -a.
+func (m *Manager) Transactions() []Transaction {
+	v := m.snapshot()
+	if v == nil {
+		return nil
+	}
+	var all []Transaction
+	for _, u := range v.Units {
+		if u.First.LSN == 0 {
+			continue
+		}
+		all = append(all, Transaction{
+			Number: u.ID, Prepared: u.Prepared, Application: v.Applications[u.ID], XID: u.XID,
+			Ours: m.isOwnXID(u.XID), Started: m.localTime(u.First.Time), UOWLog: v.Extents[u.First.LSN], Changes: u.Changes,
+		})
+	}
+	return all
+}
+
+// maxFileMB returns the maximum size of a queue file in MB. The default has not been
+// checked against IBM's documentation.
+func maxFileMB(attributes map[string]string) int64 {
+	if n, err := strconv.ParseInt(attributes["MAXFSIZE"], 10, 64); err == nil {
+		return n
+	}
+	return 2_088_960
+}
+
+// QueueStatus returns the status of the local queues, sorted by name: DISPLAY QSTATUS
+// TYPE(QUEUE).
+func (m *Manager) QueueStatus() []QueueStatus {
+	v := m.snapshot()
+	if v == nil {
+		return nil
+	}
+	var all []QueueStatus
+	for _, o := range v.Objects {
+		if o.Ref.Kind != engine.Queue {
+			continue
+		}
+		s := QueueStatus{
+			Name: o.Ref.Name, Depth: o.Depth, Current: o.Current, FileBytes: o.FileBytes, MaxFile: maxFileMB(o.Attributes),
+			Putting: v.Users[o.Ref.Name].Putting, Getting: v.Users[o.Ref.Name].Getting, Uncommitted: o.Uncommitted, Damaged: o.Damaged,
+			MediaRecoverable: o.Recoverable,
+		}
+		if s.MediaRecoverable {
+			s.MediaLog, s.MediaTime = v.Extents[o.Media.LSN], m.localTime(o.Media.Time)
+		}
+		all = append(all, s)
+	}
+	slices.SortFunc(all, func(a, b QueueStatus) int { return cmp.Compare(a.Name, b.Name) })
+	return all
 }

@@ -2,18 +2,23 @@ package qmgr
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/multi/extents"
+	"github.com/mqhk/mqhk/core/wal"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Suspend takes the queue manager out of memory between two commands of the
-// simulator, so that [Manager.Resume] goes on as if nothing had been: no
-// checkpoint, no message, no record. Afterwards only questions are answered.
+// Suspend unloads the queue manager between two simulator commands. It takes no
+// checkpoint and writes no message or log record, so [Manager.Resume] continues as if
+// nothing had happened. A suspended queue manager supports only status queries.
 func (m *Manager) Suspend(ctx context.Context) error {
-	m.life.Lock()
-	defer m.life.Unlock()
+	m.lifecycleMu.Lock()
+	defer m.lifecycleMu.Unlock()
 	if m.engine == nil {
 		return fmt.Errorf("suspending queue manager %s: %w", m.name, ErrNotRunning)
 	}
@@ -24,86 +29,154 @@ func (m *Manager) Suspend(ctx context.Context) error {
 }
 
 func (m *Manager) suspend(ctx context.Context) error {
-	v := m.look()
-	if err := m.save(suspendedStateFile, v); err != nil {
+	v := m.snapshotLocked()
+	if err := m.saveJSON(suspendedStateFile, v); err != nil {
 		return err
 	}
-	operations, beyond := m.operations.Load(), m.owner.beyond
+	operations, extra := m.operations.Load(), m.logOwner.extraExtents
 	if err := m.engine.Suspend(ctx); err != nil {
 		if !errors.Is(err, engine.ErrStopped) {
-			return err // it goes on running
+			return err // the queue manager is still running
 		}
-		m.engine, m.owner = nil, nil
-		return errors.Join(err, m.stop(EndedUnexpectedly))
+		m.engine, m.logOwner = nil, nil
+		return errors.Join(err, m.saveEndState(EndedUnexpectedly))
 	}
-	m.engine, m.owner, m.shown = nil, nil, v
-	return m.change(func(k *kept) { k.Suspended, k.Operations, k.Beyond = true, operations, beyond })
+	m.engine, m.logOwner, m.suspendedSnapshot = nil, nil, v
+	return m.updateState(func(state *savedState) {
+		state.Suspended, state.Operations, state.ExtraExtents = true, operations, extra
+	})
 }
 
-// Resume goes on where [Manager.Suspend] left off. The suspension is over,
-// durably, before anything happens: a crash from then on is a crash. When the
-// engine finds no whole suspension (engine.ErrNotSuspended) the queue manager
-// counts as crashed; after any other error the call can be repeated.
+// Resume continues after [Manager.Suspend]. It first clears the suspended flag durably,
+// so that a later crash is treated as one. If the engine's suspend files are incomplete
+// ([engine.ErrNotSuspended]), the queue manager is treated as crashed. After any other
+// error the call can be retried.
 func (m *Manager) Resume(ctx context.Context) error {
 	if err := m.resumeLocked(ctx); err != nil {
 		return fmt.Errorf("resuming queue manager %s: %w", m.name, err)
 	}
-	m.fall(ctx) // if somebody has damaged its own object meanwhile
+	m.endIfDamaged(ctx) // the queue manager object may have been damaged while suspended
 	return nil
 }
 
 func (m *Manager) resumeLocked(ctx context.Context) error {
-	m.life.Lock()
-	defer m.life.Unlock()
-	if !m.read().Suspended {
+	m.lifecycleMu.Lock()
+	defer m.lifecycleMu.Unlock()
+	if !m.currentState().Suspended {
 		return ErrNotSuspended
 	}
 	return m.resume(ctx)
 }
 
 func (m *Manager) resume(ctx context.Context) error {
-	o, err := m.openLog(m.read().Beyond)
+	o, err := m.openLog(m.currentState().ExtraExtents)
 	if err != nil {
 		return err
 	}
-	if err := m.change(func(k *kept) { k.Suspended = false }); err != nil {
+	if err := m.updateState(func(state *savedState) { state.Suspended = false }); err != nil {
 		return err
 	}
-	e, err := engine.Resume(ctx, o, m.options())
+	e, err := engine.Resume(ctx, o, m.engineOptions())
 	if err != nil {
-		after := func(k *kept) { k.Suspended = true }
+		update := func(state *savedState) { state.Suspended = true }
 		if errors.Is(err, engine.ErrNotSuspended) {
-			m.shown = nil
-			after = func(k *kept) { k.State = EndedUnexpectedly }
+			m.suspendedSnapshot = nil
+			update = func(state *savedState) { state.State = EndedUnexpectedly }
 		}
-		return errors.Join(err, m.change(after))
+		return errors.Join(err, m.updateState(update))
 	}
 	marks := e.Status().Marks
-	o.restart.Store(uint64(marks.Restart.LSN))
-	o.restore(m.shown, marks)
-	if m.shown != nil {
-		for _, object := range m.shown.Objects {
+	o.restartLSN.Store(uint64(marks.Restart.LSN))
+	o.restore(m.suspendedSnapshot, marks)
+	if m.suspendedSnapshot != nil {
+		for _, object := range m.suspendedSnapshot.Objects {
 			if object.Damaged {
-				m.toldOf(object.Ref)
+				m.markDamageReported(object.Ref)
 			}
 		}
 	}
-	m.engine, m.owner, m.shown = e, o, nil
-	m.operations.Store(m.read().Operations)
-	m.room.clear()
-	m.learn(e)
-	m.noticeDamage(e)                               // what has happened to files meanwhile
-	_ = m.disk().Remove(m.path(suspendedStateFile)) // nobody reads it any more
+	m.engine, m.logOwner, m.suspendedSnapshot = e, o, nil
+	m.operations.Store(m.currentState().Operations)
+	m.logSpace.reset()
+	m.cacheAttributes(e)
+	m.reportNewDamage(e)                            // files may have changed while suspended
+	_ = m.disk().Remove(m.path(suspendedStateFile)) // a leftover file is ignored
 	return nil
 }
 
-// restore takes over what was published before a suspension.
-func (o *owner) restore(v *view, marks engine.Marks) {
+// restore restores the recovery points that were published before a suspension.
+func (o *logOwner) restore(v *snapshot, marks engine.Marks) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if v != nil {
 		o.points, o.checkpoints = v.Points, v.Checkpoints
 		return
 	}
-	o.points = points{Restart: o.pointAt(marks.Restart), Media: o.pointAt(marks.Media)}
+	o.points = recoveryPoints{Restart: o.pointAt(marks.Restart), Media: o.pointAt(marks.Media)}
+}
+
+// snapshot holds all status data of a running queue manager. It is saved on suspension,
+// so that status queries work without loading the queue manager or writing to the disk.
+type snapshot struct {
+	Objects      []engine.Object
+	Units        []engine.UnitInfo
+	Applications map[uint64]string
+	Users        map[string]engine.Users // by queue name
+	Log          extents.Status
+	Points       recoveryPoints
+	// Extents maps log positions to extent names, for the first record of each unit of
+	// work and the media recovery record of each object.
+	Extents           map[wal.LSN]string `json:"Places"`
+	End, Durable      wal.LSN
+	Operations, Bytes int64
+	Checkpoints       int64
+}
+
+// snapshotLocked returns a snapshot of the running or suspended queue manager, or nil if
+// it has ended. The caller must hold lifecycleMu.
+func (m *Manager) snapshotLocked() *snapshot {
+	if m.engine == nil {
+		return m.suspendedSnapshot
+	}
+	e, o := m.engine, m.logOwner
+	s := e.Status()
+	v := &snapshot{
+		Objects: e.Objects(), Units: e.Units(), Applications: m.applications.Names(), Extents: map[wal.LSN]string{}, Users: e.Users(),
+		Log: o.log.Status(s.End), End: s.End, Durable: s.Durable,
+		Operations: m.operations.Load(), Bytes: int64(s.End - s.Marks.Checkpoint.LSN),
+	}
+	v.Points, v.Checkpoints = o.published()
+	if !o.linear {
+		return v
+	}
+	for _, u := range v.Units {
+		v.Extents[u.First.LSN] = o.pointAt(u.First).Extent
+	}
+	for i := range v.Objects {
+		v.Extents[v.Objects[i].Media.LSN] = o.pointAt(v.Objects[i].Media).Extent
+	}
+	return v
+}
+
+// snapshot is like snapshotLocked but takes the lock.
+func (m *Manager) snapshot() *snapshot {
+	m.lifecycleMu.RLock()
+	defer m.lifecycleMu.RUnlock()
+	return m.snapshotLocked()
+}
+
+// readSnapshot reads the snapshot saved by Suspend.
+func (m *Manager) readSnapshot() (*snapshot, error) {
+	content, err := fsys.ReadAll(m.disk(), m.path(suspendedStateFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil //nolint:nilnil // without the file there is no snapshot
+	}
+	var v snapshot
+	if err == nil {
+		err = json.Unmarshal(content, &v)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading %s: %w", m.path(suspendedStateFile), err)
+	}
+	return &v, nil
 }

@@ -11,13 +11,12 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Between two commands of the simulator the queue manager is not in memory, and
-// nobody sees that: neither who asks it meanwhile, on a disk where nothing can
-// be changed, nor who goes on.
+// Suspension is invisible, both to status queries on a read-only disk and to applications
+// after Resume.
 func TestSuspendAndResume(t *testing.T) {
-	for _, kind := range kinds {
+	for _, kind := range logKinds {
 		t.Run(string(kind), func(t *testing.T) {
-			s := onDisk(t, Spec{Log: small(kind, extents.Manual)})
+			s := newDiskFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
 			s.start()
 			s.define("Q", "FILL")
 			s.put("Q", "one")
@@ -25,61 +24,61 @@ func TestSuspendAndResume(t *testing.T) {
 			s.must(err)
 			u, err := s.m.Begin("APP")
 			s.must(err)
-			_, err = u.Put(s.ctx, "Q", text("uncommitted"))
+			_, err = u.Put(s.ctx, "Q", persistent("uncommitted"))
 			s.must(err)
 			s.fill(1)
-			n := len(s.told(0))
+			n := len(s.loggedIDs(0))
 			want := []any{s.m.Status(), s.m.Connections(), s.m.Transactions(), s.m.QueueStatus(), s.m.Objects(), s.m.Attributes()}
 			s.must(s.m.Suspend(s.ctx))
 
-			looking := s.site
-			looking.Disk = fsys.ReadOnly(s.site.Disk)
-			m, err := Open(looking, s.m.Name(), s.m.DataDir())
+			readOnly := s.site
+			readOnly.Disk = fsys.ReadOnly(s.site.Disk)
+			m, err := Open(readOnly, s.m.Name(), s.m.DataDir())
 			s.must(err)
 			got := []any{m.Status(), m.Connections(), m.Transactions(), m.QueueStatus(), m.Objects(), m.Attributes()}
 			for i := range want {
-				if !sameTimes(got[i], want[i]) {
+				if !equalIgnoringZones(got[i], want[i]) {
 					t.Errorf("suspended:\n%+v\nbefore:\n%+v", got[i], want[i])
 				}
 			}
 			if m.State() != Running {
 				t.Error(m.State())
 			}
-			_, err = m.Put(s.ctx, "Q", text("x"))
-			s.refuses(err, ErrNotRunning)
+			_, err = m.Put(s.ctx, "Q", persistent("x"))
+			s.wantError(err, ErrNotRunning)
 
 			s.reopen()
 			_, err = s.m.Start(s.ctx)
-			s.refuses(err, ErrRunning)
+			s.wantError(err, ErrRunning)
 			s.must(s.m.Resume(s.ctx))
 			got = []any{s.m.Status(), s.m.Connections(), s.m.Transactions(), s.m.QueueStatus(), s.m.Objects(), s.m.Attributes()}
 			for i := range want {
-				if !sameTimes(got[i], want[i]) {
+				if !equalIgnoringZones(got[i], want[i]) {
 					t.Errorf("resumed:\n%+v\nbefore:\n%+v", got[i], want[i])
 				}
 			}
-			s.holds("Q", "one", "in memory")
+			s.wantQueue("Q", "one", "in memory")
 			u, err = s.m.Unit(u.Number())
 			s.must(err)
 			s.must(u.Commit(s.ctx))
-			s.holds("Q", "one", "in memory", "uncommitted")
-			if told := s.told(n); len(told) != 0 {
-				t.Errorf("it was told %q", told)
+			s.wantQueue("Q", "one", "in memory", "uncommitted")
+			if logged := s.loggedIDs(n); len(logged) != 0 {
+				t.Errorf("unexpected messages %q", logged)
 			}
-			s.refuses(s.m.Resume(s.ctx), ErrNotSuspended)
+			s.wantError(s.m.Resume(s.ctx), ErrNotSuspended)
 			s.end()
 		})
 	}
 }
 
-// sameTimes compares what is shown; the file of a suspension has times without
-// the name of their zone.
-func sameTimes(a, b any) bool {
-	return reflect.DeepEqual(normal(reflect.ValueOf(a)), normal(reflect.ValueOf(b)))
+// equalIgnoringZones compares two values, ignoring time zones, whose names the snapshot
+// file does not keep.
+func equalIgnoringZones(a, b any) bool {
+	return reflect.DeepEqual(normalize(reflect.ValueOf(a)), normalize(reflect.ValueOf(b)))
 }
 
-// normal makes values comparable: times in UTC, empty ones nil.
-func normal(v reflect.Value) any {
+// normalize converts times to Unix nanoseconds and makes nil and empty collections equal.
+func normalize(v reflect.Value) any {
 	if t, ok := v.Interface().(time.Time); ok {
 		return t.UnixNano()
 	}
@@ -87,28 +86,27 @@ func normal(v reflect.Value) any {
 	case reflect.Struct:
 		all := []any{}
 		for i := range v.NumField() {
-			all = append(all, normal(v.Field(i)))
+			all = append(all, normalize(v.Field(i)))
 		}
 		return all
 	case reflect.Slice:
 		all := []any{}
 		for i := range v.Len() {
-			all = append(all, normal(v.Index(i)))
+			all = append(all, normalize(v.Index(i)))
 		}
 		return all
 	case reflect.Map:
 		all := map[any]any{}
 		for _, key := range v.MapKeys() {
-			all[key.Interface()] = normal(v.MapIndex(key))
+			all[key.Interface()] = normalize(v.MapIndex(key))
 		}
 		return all
 	}
 	return v.Interface()
 }
 
-// A suspended queue manager that crashes is as after any crash.
-func TestCrashOfASuspendedOne(t *testing.T) {
-	s := ready(t, extents.Linear)
+func TestCrashWhileSuspended(t *testing.T) {
+	s := startWithMessage(t, extents.Linear)
 	s.must(s.m.Suspend(s.ctx))
 	s.must(s.m.Crash())
 	s.reopen()
@@ -116,27 +114,26 @@ func TestCrashOfASuspendedOne(t *testing.T) {
 		t.Error(s.m.State())
 	}
 	s.start()
-	s.holds("Q", "kept")
+	s.wantQueue("Q", "kept")
 }
 
-// A suspension of which files are gone is a crash.
-func TestLostSuspension(t *testing.T) {
-	s := ready(t, extents.Linear)
+// Missing suspend files are treated as a crash.
+func TestSuspendFilesLost(t *testing.T) {
+	s := startWithMessage(t, extents.Linear)
 	s.must(s.m.Suspend(s.ctx))
-	s.must(os.Remove(s.file("suspended")))
-	s.must(os.Remove(s.file(suspendedStateFile)))
+	s.must(os.Remove(s.dataPath("suspended")))
+	s.must(os.Remove(s.dataPath(suspendedStateFile)))
 	s.reopen()
-	s.refuses(s.m.Resume(s.ctx), engine.ErrNotSuspended)
+	s.wantError(s.m.Resume(s.ctx), engine.ErrNotSuspended)
 	if s.m.State() != EndedUnexpectedly {
 		t.Error(s.m.State())
 	}
 	s.start()
-	s.holds("Q", "kept")
+	s.wantQueue("Q", "kept")
 }
 
-// A counted operation before a suspension counts after it.
-func TestOperationsAreCountedOverASuspension(t *testing.T) {
-	s := ready(t, extents.Linear)
+func TestOperationCountSurvivesSuspend(t *testing.T) {
+	s := startWithMessage(t, extents.Linear)
 	s.must(s.m.Suspend(s.ctx))
 	s.must(s.m.Resume(s.ctx))
 	if got := s.m.Status().CheckpointOperations; got != 1 {

@@ -7,25 +7,24 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// Unit is a unit of work of an application. It lives as long as the queue
-// manager is in memory; after a Resume ask for it again.
+// Unit is an application's unit of work. It is valid only while the queue manager is in
+// memory; after [Manager.Resume], get it again with [Manager.Unit].
 type Unit struct {
 	manager *Manager
 	unit    *engine.Unit
-	global  *global // nil: of the queue manager alone
+	global  *globalUnit // nil for a local unit of work
 }
 
-// Begin begins a unit of work of an application, whose name is what DISPLAY
-// CONN shows as APPLTAG.
+// Begin starts a unit of work. DISPLAY CONN shows the application name as APPLTAG.
 func (m *Manager) Begin(application string) (*Unit, error) {
 	return m.begin(application, nil, (*engine.Engine).Begin)
 }
 
-// begin begins one, global or not.
-func (m *Manager) begin(application string, g *global, how func(*engine.Engine) (*engine.Unit, error)) (*Unit, error) {
+// begin starts a unit of work, which is global if g is not nil.
+func (m *Manager) begin(application string, g *globalUnit, start func(*engine.Engine) (*engine.Unit, error)) (*Unit, error) {
 	var u *engine.Unit
-	err := m.use("beginning a unit of work", func(e *engine.Engine) (err error) {
-		u, err = how(e)
+	err := m.withEngine("beginning a unit of work", func(e *engine.Engine) (err error) {
+		u, err = start(e)
 		return err
 	})
 	if err != nil {
@@ -40,11 +39,10 @@ func (m *Manager) begin(application string, g *global, how func(*engine.Engine) 
 	return &Unit{manager: m, unit: u, global: g}, nil
 }
 
-// Unit gives a unit of work that has not ended by its number; engine.ErrEnded:
-// there is none.
+// Unit returns the open unit of work with the given number, or [engine.ErrEnded].
 func (m *Manager) Unit(number uint64) (*Unit, error) {
 	var u *engine.Unit
-	err := m.use("finding a unit of work", func(e *engine.Engine) (err error) {
+	err := m.withEngine("finding a unit of work", func(e *engine.Engine) (err error) {
 		u, err = e.Unit(number)
 		return err
 	})
@@ -56,54 +54,54 @@ func (m *Manager) Unit(number uint64) (*Unit, error) {
 	return &Unit{manager: m, unit: u, global: m.globals[number]}, nil
 }
 
-// Number gives the number of the unit of work, unique in the queue manager.
+// Number returns the number of the unit of work, which is unique within the queue
+// manager.
 func (u *Unit) Number() uint64 { return u.unit.ID() }
 
-// Put puts a message on a queue; others see it after the commit. Reason 2003
-// says that the unit of work was rolled back because the log was full: it has
-// to be ended by Commit, which fails so too, or Backout.
+// Put puts a message, which other applications see after the commit. Reason 2003 means
+// that the unit of work was rolled back because the log was full. The application must
+// then call Backout, or Commit, which fails with the same reason.
 func (u *Unit) Put(ctx context.Context, queue string, msg engine.Message) (uint64, error) {
 	var sequence uint64
-	err := u.manager.work(ctx, "putting", u.manager.putNeeds(msg), func(e *engine.Engine) (err error) {
-		counts := e.Persists(queue, msg)
+	err := u.manager.withLogSpace(ctx, "putting", u.manager.putCost(msg), func(e *engine.Engine) (err error) {
+		persistent := e.Persists(queue, msg)
 		sequence, err = u.unit.Put(ctx, queue, msg)
-		u.manager.counted(err, counts)
+		u.manager.countOperation(err, persistent)
 		return err
 	})
 	return sequence, err
 }
 
-// Get takes the first message of a queue that is available.
+// Get removes and returns the first available message of a queue.
 func (u *Unit) Get(ctx context.Context, queue string) (engine.Message, error) {
 	var msg engine.Message
-	err := u.manager.work(ctx, "getting", int64(u.manager.costs.Get), func(*engine.Engine) (err error) {
+	err := u.manager.withLogSpace(ctx, "getting", int64(u.manager.costs.Get), func(*engine.Engine) (err error) {
 		msg, err = u.unit.Get(ctx, queue)
-		u.manager.counted(err, msg.Persistent)
+		u.manager.countOperation(err, msg.Persistent)
 		return err
 	})
 	return msg, err
 }
 
-// counted counts an operation towards the next checkpoint.
-func (m *Manager) counted(err error, persistent bool) {
+// countOperation counts a successful persistent operation towards the next checkpoint.
+func (m *Manager) countOperation(err error, persistent bool) {
 	if err == nil && persistent {
 		m.operations.Add(1)
 	}
 }
 
-// Prepare makes the unit of work survive every crash, in doubt until its
-// coordinator, which is not the queue manager, says what becomes of it. The
-// application's name is kept with it.
+// Prepare makes the unit of work and its application name durable. The unit stays in
+// doubt, across crashes, until its external coordinator resolves it.
 func (u *Unit) Prepare(ctx context.Context, xid []byte) error {
-	return u.manager.work(ctx, "preparing", int64(u.manager.costs.Commit), func(*engine.Engine) error {
+	return u.manager.withLogSpace(ctx, "preparing", int64(u.manager.costs.Commit), func(*engine.Engine) error {
 		if err := u.unit.Prepare(ctx, xid); err != nil {
 			return err
 		}
-		return u.manager.change(func(*kept) {})
+		return u.manager.updateState(func(*savedState) {})
 	})
 }
 
-// Commit makes the changes final; they are durable when it returns.
+// Commit commits the changes. They are durable when it returns.
 func (u *Unit) Commit(ctx context.Context) error {
 	if u.global != nil {
 		return u.manager.commitGlobal(ctx, u)
@@ -111,8 +109,8 @@ func (u *Unit) Commit(ctx context.Context) error {
 	return u.end(ctx, "committing", func() error { return u.unit.Commit(ctx) })
 }
 
-// CommitLater makes the changes final in memory; they are durable after the
-// next [Manager.Force], and until then survive a crash whole or not at all.
+// CommitLater commits the changes without forcing the log. They are durable after the
+// next [Manager.Force]; an earlier crash keeps all of them or none.
 func (u *Unit) CommitLater(ctx context.Context) error {
 	if u.global != nil {
 		return u.manager.commitGlobal(ctx, u)
@@ -131,25 +129,25 @@ func (u *Unit) Backout(ctx context.Context) error {
 	return u.end(ctx, "backing out", func() error { return u.unit.Backout(ctx) })
 }
 
-// end ends the unit of work. The reserve of the log has room for it. One that
-// was rolled back has ended too, whatever it answers.
-func (u *Unit) end(ctx context.Context, what string, do func() error) error {
-	return u.manager.work(ctx, what, 0, func(e *engine.Engine) error {
-		err := do()
-		if _, there := e.Unit(u.unit.ID()); there != nil {
+// end ends the unit of work by calling fn, using the log's reserve. A unit that was
+// already rolled back is ended too, although fn returns an error.
+func (u *Unit) end(ctx context.Context, op string, fn func() error) error {
+	return u.manager.withLogSpace(ctx, op, 0, func(e *engine.Engine) error {
+		err := fn()
+		if _, lookupErr := e.Unit(u.unit.ID()); lookupErr != nil {
 			u.manager.applications.Remove(u.unit.ID())
 		}
 		return err
 	})
 }
 
-// Force makes durable what [Unit.CommitLater] has left to it.
+// Force makes the changes committed by [Unit.CommitLater] durable.
 func (m *Manager) Force(ctx context.Context) error {
-	return m.use("forcing the log", func(e *engine.Engine) error { return m.refused(e, e.Force(ctx, 0)) })
+	return m.withEngine("forcing the log", func(e *engine.Engine) error { return m.translateError(e, e.Force(ctx, 0)) })
 }
 
-// Resolve commits or backs out a unit of work that is in doubt, as rsvmqtrn
-// does; another one is [ErrNotInDoubt].
+// Resolve commits or backs out an in-doubt unit of work as rsvmqtrn does. It returns
+// [ErrNotInDoubt] if the unit is not prepared.
 func (m *Manager) Resolve(ctx context.Context, number uint64, commit bool) error {
 	for _, t := range m.Transactions() {
 		if t.Number == number && !t.Prepared {
@@ -166,11 +164,11 @@ func (m *Manager) Resolve(ctx context.Context, number uint64, commit bool) error
 	return u.Backout(ctx)
 }
 
-// forgetUnits leaves the applications of those units of work alone that are
-// in doubt after a start; none of them is worked in any more.
-func (m *Manager) forgetUnits(left []engine.UnitInfo) {
-	m.applications.Retain(left)
+// resetUnits runs after a start. It keeps only the application names of in-doubt units of
+// work, and clears the active global units.
+func (m *Manager) resetUnits(inDoubt []engine.UnitInfo) {
+	m.applications.Retain(inDoubt)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.globals = map[uint64]*global{}
+	m.globals = map[uint64]*globalUnit{}
 }

@@ -10,17 +10,16 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// The ring is gone over many times, and the numbers of a linear log begin anew
-// behind 9999999: after a crash of the system in every round each message that
-// was acknowledged is there.
-func TestCrashesWhileTheLogWraps(t *testing.T) {
+// A circular log wraps repeatedly, and linear extent numbers wrap after 9999999. Every
+// acknowledged message survives a system crash in each round.
+func TestCrashesWhileLogWraps(t *testing.T) {
 	for _, settings := range []extents.Settings{
 		{Kind: extents.Circular, Primary: 3, Secondary: 3, FilePages: 64},
 		{Kind: extents.Linear, Primary: 3, Secondary: 3, FilePages: 64, First: 9_999_995},
 		{Kind: extents.Linear, Management: extents.Automatic, Primary: 3, Secondary: 3, FilePages: 64, First: 9_999_995},
 	} {
 		t.Run(string(settings.Kind)+string(settings.Management), func(t *testing.T) {
-			s := inMemory(t, Spec{Log: settings})
+			s := newMemoryFixture(t, Spec{Log: settings})
 			s.start()
 			s.define("FILL", "KEPT")
 			var kept, open []string
@@ -31,7 +30,7 @@ func TestCrashesWhileTheLogWraps(t *testing.T) {
 				kept = append(kept, body)
 				u, err := s.m.Begin("APP")
 				s.must(err)
-				_, err = u.Put(s.ctx, "KEPT", text("open "+body))
+				_, err = u.Put(s.ctx, "KEPT", persistent("open "+body))
 				s.must(err)
 				s.fill(1)
 				if settings.Kind == extents.Linear {
@@ -39,7 +38,7 @@ func TestCrashesWhileTheLogWraps(t *testing.T) {
 					s.must(err)
 					seen[s.m.Status().CurrLog], seen[s.m.Status().RecLog] = true, true
 				}
-				if round == 7 { // a unit of work in doubt over two rounds
+				if round == 7 { // stays in doubt for two rounds
 					s.must(u.Prepare(s.ctx, []byte("in doubt")))
 					open = append(open, "open "+body)
 				}
@@ -52,20 +51,20 @@ func TestCrashesWhileTheLogWraps(t *testing.T) {
 					}
 				}
 				s.must(s.m.Crash())
-				s.crash.CrashAfter(int64(round * 100))
+				s.crashDisk.CrashAfter(int64(round * 100))
 				s.reopen()
 				s.start()
 				got := s.bodies("KEPT")
 				slices.Sort(got)
 				want := slices.Sorted(slices.Values(kept))
 				if !slices.Equal(got, want) {
-					t.Fatalf("round %d: %q, wanted %q", round, got, want)
+					t.Fatalf("round %d: %q, want %q", round, got, want)
 				}
 			}
 			status, err := s.m.EngineStatus()
 			s.must(err)
 			if ring := wal.LSN(6 * 64 * 4096); status.End < 2*ring {
-				t.Errorf("the log ends at %d: it did not go twice over %d", status.End, ring)
+				t.Errorf("the log ends at %d, want at least twice its size of %d", status.End, ring)
 			}
 			if settings.Kind == extents.Linear && (!seen["S9999999.LOG"] || !seen["S0000000.LOG"] || !seen["S0000001.LOG"]) {
 				t.Errorf("the extents seen are %v", seen)

@@ -2,6 +2,7 @@ package qmgr
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -9,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,56 +19,55 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/logformat"
 )
 
-// ResourceManager is a database, say, whose changes are committed together with
-// those of the queue manager, which coordinates: XA with one-phase left out.
-// The methods are durable when they return, and may be called again for what
-// is done already: a transaction that it does not know has ended.
+// ResourceManager is an XA resource, such as a database, whose changes the queue manager
+// commits together with its own. One-phase commit is not supported. Each method is
+// durable when it returns and is idempotent: an unknown transaction is treated as already
+// ended.
 type ResourceManager interface {
-	// Name is that of its XAResourceManager stanza in qm.ini.
+	// Name returns the name in its XAResourceManager stanza in qm.ini.
 	Name() string
-	// Prepare makes the changes of a transaction survive until it is told
-	// what becomes of them.
+	// Prepare makes the changes of a transaction durable until Commit or Rollback.
 	Prepare(ctx context.Context, xid []byte) error
 	Commit(ctx context.Context, xid []byte) error
 	Rollback(ctx context.Context, xid []byte) error
-	// Recover gives the transactions that are prepared.
+	// Recover returns the prepared transactions.
 	Recover(ctx context.Context) ([][]byte, error)
 }
 
-// What the log keeps for the coordinator, under these keys (reference,
-// Multiplatforms 5): who takes part, and the transactions whose commit is
-// decided. Forgetting one is Transaction Forget.
+// Key prefixes of the coordinator's log entries: the participants, and the commit
+// decisions. Dropping a decision writes a Transaction Forget record.
 const (
 	keyParticipant = logformat.Participant
 	keyPrepared    = logformat.Prepared
 )
 
-// global is a unit of work that the queue manager coordinates.
-type global struct {
+// globalUnit is a unit of work that the queue manager coordinates.
+type globalUnit struct {
 	XID       []byte
 	Resources []string
 }
 
-// ErrResource says that a resource manager has no stanza in qm.ini, or is not
+// ErrResource reports that a resource manager has no stanza in qm.ini or is not
 // connected.
 var ErrResource = errors.New("no such resource manager")
 
-// Connect makes a resource manager known, and resolves what was left in doubt
-// between it and the queue manager.
+// Connect registers a resource manager and resolves any transactions left in doubt with
+// it.
 func (m *Manager) Connect(ctx context.Context, r ResourceManager) error {
-	return m.use("connecting to resource manager "+r.Name(), func(e *engine.Engine) error {
-		if !m.hasStanza(r.Name()) {
+	return m.withEngine("connecting to resource manager "+r.Name(), func(e *engine.Engine) error {
+		if !m.hasResourceStanza(r.Name()) {
 			return fmt.Errorf("%w: qm.ini has no stanza for %s", ErrResource, r.Name())
 		}
 		m.mu.Lock()
 		m.resources[r.Name()] = r
 		m.mu.Unlock()
-		return m.resolveOurs(ctx, e)
+		return m.resolveInternal(ctx, e)
 	})
 }
 
-// hasStanza tells whether qm.ini has an XAResourceManager stanza of a name.
-func (m *Manager) hasStanza(name string) bool {
+// hasResourceStanza reports whether qm.ini has an XAResourceManager stanza with this
+// name.
+func (m *Manager) hasResourceStanza(name string) bool {
 	return slices.ContainsFunc(m.conf().resources, func(r Resource) bool { return r.Name == name })
 }
 
@@ -78,10 +79,10 @@ func (m *Manager) BeginGlobal(ctx context.Context, application string, resources
 			return nil, fmt.Errorf("beginning a global unit of work: %w: %s", ErrResource, name)
 		}
 	}
-	if err := m.participate(ctx, resources); err != nil {
+	if err := m.registerParticipants(ctx, resources); err != nil {
 		return nil, err
 	}
-	g := &global{XID: m.newXID(), Resources: resources}
+	g := &globalUnit{XID: m.newXID(), Resources: resources}
 	return m.begin(application, g, func(e *engine.Engine) (*engine.Unit, error) { return e.BeginGlobal(g.XID) })
 }
 
@@ -91,8 +92,7 @@ func (m *Manager) resource(name string) ResourceManager {
 	return m.resources[name]
 }
 
-// XID gives the identifier that resource managers know a global unit of work
-// by; nil: it is none.
+// XID returns the transaction ID of a global unit of work, or nil for a local one.
 func (u *Unit) XID() []byte {
 	if u.global == nil {
 		return nil
@@ -100,26 +100,25 @@ func (u *Unit) XID() []byte {
 	return bytes.Clone(u.global.XID)
 }
 
-// newXID makes the identifier of a unit of work: unique, and known as our own.
+// newXID returns a unique transaction ID that isOwnXID recognizes.
 func (m *Manager) newXID() []byte {
-	var drawn [8]byte
-	_, _ = rand.Read(drawn[:]) // never fails
-	return fmt.Appendf(nil, "%s%016X", m.xidPrefix(), drawn)
+	var random [8]byte
+	_, _ = rand.Read(random[:]) // never fails
+	return fmt.Appendf(nil, "%s%016X", m.xidPrefix(), random)
 }
 
 func (m *Manager) xidPrefix() string {
 	return fmt.Sprintf("AMQ%08X", crc32.ChecksumIEEE([]byte(m.name)))
 }
 
-// ours tells whether an identifier is of a unit of work that the queue manager
-// coordinates itself.
-func (m *Manager) ours(xid []byte) bool { return strings.HasPrefix(string(xid), m.xidPrefix()) }
+// isOwnXID reports whether this queue manager coordinates the transaction.
+func (m *Manager) isOwnXID(xid []byte) bool { return strings.HasPrefix(string(xid), m.xidPrefix()) }
 
-// participate writes down who takes part, once for each. The number that a
-// resource manager gets, its RMID, stays with its name: 0 is the queue manager.
-func (m *Manager) participate(ctx context.Context, resources []string) error {
-	const most = 1024 // bytes of a stanza
-	return m.work(ctx, "writing participants", most*int64(len(resources)), func(e *engine.Engine) error {
+// registerParticipants logs each resource manager the first time it takes part, assigning
+// it a permanent RMID. RMID 0 is the queue manager.
+func (m *Manager) registerParticipants(ctx context.Context, resources []string) error {
+	const maxStanzaBytes = 1024
+	return m.withLogSpace(ctx, "writing participants", maxStanzaBytes*int64(len(resources)), func(e *engine.Engine) error {
 		ids, err := participants(e)
 		if err != nil {
 			return err
@@ -142,8 +141,8 @@ func (m *Manager) participate(ctx context.Context, resources []string) error {
 	})
 }
 
-// participants gives the numbers of the resource managers that have ever taken
-// part, by their names.
+// participants returns the RMIDs, by name, of all resource managers that have ever taken
+// part.
 func participants(e *engine.Engine) (map[string]int, error) {
 	ids := map[string]int{}
 	for key, value := range e.Kept() {
@@ -164,30 +163,30 @@ func participants(e *engine.Engine) (map[string]int, error) {
 	return ids, nil
 }
 
-// commitGlobal commits in two phases. Until the decision is in the log a crash
-// rolls everything back, from then on it commits everything.
+// commitGlobal performs a two-phase commit. A crash before the decision is logged rolls
+// everything back; a crash after it commits everything.
 func (m *Manager) commitGlobal(ctx context.Context, u *Unit) error {
 	g := u.global
-	err := m.work(ctx, "committing", 0, func(e *engine.Engine) error {
+	err := m.withLogSpace(ctx, "committing", 0, func(e *engine.Engine) error {
 		if err := m.prepareGlobal(ctx, e, u); err != nil {
 			return errors.Join(err, m.undoGlobal(ctx, u))
 		}
-		if err := m.between("decided"); err != nil {
+		if err := m.runStepHook("decided"); err != nil {
 			return err
 		}
 		if err := u.unit.Commit(ctx); err != nil {
 			return err
 		}
-		m.forgetGlobal(u)
-		if err := m.between("committed"); err != nil {
+		m.removeGlobal(u)
+		if err := m.runStepHook("committed"); err != nil {
 			return err
 		}
-		return m.tellCommit(ctx, e, g.XID, g.Resources)
+		return m.commitResources(ctx, e, g.XID, g.Resources)
 	})
 	return err
 }
 
-// prepareGlobal is the first phase, with the decision as its end.
+// prepareGlobal performs the first phase and logs the commit decision.
 func (m *Manager) prepareGlobal(ctx context.Context, e *engine.Engine, u *Unit) error {
 	numbers, err := participants(e)
 	if err != nil {
@@ -203,14 +202,14 @@ func (m *Manager) prepareGlobal(ctx context.Context, e *engine.Engine, u *Unit) 
 			return fmt.Errorf("preparing resource manager %s: %w", name, err)
 		}
 		ids = append(ids, numbers[name])
-		if err := m.between("prepared " + name); err != nil {
+		if err := m.runStepHook("prepared " + name); err != nil {
 			return err
 		}
 	}
 	if err := u.unit.Prepare(ctx, u.global.XID); err != nil {
 		return fmt.Errorf("preparing: %w", err)
 	}
-	if err := m.between("prepared"); err != nil {
+	if err := m.runStepHook("prepared"); err != nil {
 		return err
 	}
 	value, err := json.Marshal(ids)
@@ -220,59 +219,219 @@ func (m *Manager) prepareGlobal(ctx context.Context, e *engine.Engine, u *Unit) 
 	return e.Keep(ctx, keyPrepared+hex.EncodeToString(u.global.XID), value)
 }
 
-// tellCommit is the second phase, for the others. One that can't be told is
-// told later: the decision is kept until then.
-func (m *Manager) tellCommit(ctx context.Context, e *engine.Engine, xid []byte, resources []string) error {
-	all := true
+// commitResources performs the second phase on the resource managers. If one is
+// unavailable, the decision is kept so that it can be delivered later.
+func (m *Manager) commitResources(ctx context.Context, e *engine.Engine, xid []byte, resources []string) error {
+	allCommitted := true
 	for _, name := range resources {
 		r := m.resource(name)
 		if r == nil || r.Commit(ctx, xid) != nil {
-			all = false
+			allCommitted = false
 			continue
 		}
-		if err := m.between("told " + name); err != nil {
+		if err := m.runStepHook("committed " + name); err != nil {
 			return err
 		}
 	}
-	if !all {
+	if !allCommitted {
 		return nil
 	}
 	return e.Drop(ctx, keyPrepared+hex.EncodeToString(xid))
 }
 
-// backOutGlobal backs out on all sides.
+// backOutGlobal backs out the queue manager and all resource managers.
 func (m *Manager) backOutGlobal(ctx context.Context, u *Unit) error {
-	return m.work(ctx, "backing out", 0, func(*engine.Engine) error { return m.undoGlobal(ctx, u) })
+	return m.withLogSpace(ctx, "backing out", 0, func(*engine.Engine) error { return m.undoGlobal(ctx, u) })
 }
 
 func (m *Manager) undoGlobal(ctx context.Context, u *Unit) error {
-	if err := m.between("undoing"); err != nil {
+	if err := m.runStepHook("undoing"); err != nil {
 		return err
 	}
-	var failed error
+	var errs error
 	for _, name := range u.global.Resources {
 		if r := m.resource(name); r != nil {
-			failed = errors.Join(failed, r.Rollback(ctx, u.global.XID))
+			errs = errors.Join(errs, r.Rollback(ctx, u.global.XID))
 		}
 	}
 	if err := u.unit.Backout(ctx); err != nil && !errors.Is(err, engine.ErrEnded) {
-		return errors.Join(failed, err)
+		return errors.Join(errs, err)
 	}
-	m.forgetGlobal(u)
-	return failed
+	m.removeGlobal(u)
+	return errs
 }
 
-func (m *Manager) forgetGlobal(u *Unit) {
+func (m *Manager) removeGlobal(u *Unit) {
 	m.applications.Remove(u.Number())
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.globals, u.Number())
 }
 
-// between is where tests end everything; nil: nowhere.
-func (m *Manager) between(step string) error {
-	if m.step == nil {
+// runStepHook calls the test hook, if any, between the steps of a two-phase commit.
+func (m *Manager) runStepHook(step string) error {
+	if m.stepHook == nil {
 		return nil
 	}
-	return m.step(step)
+	return m.stepHook(step)
+}
+
+// resolveInternal resolves the internally coordinated transactions left by a crash or an
+// unavailable resource manager. It commits those with a logged decision and rolls back
+// the rest. Externally coordinated units of work stay in doubt.
+func (m *Manager) resolveInternal(ctx context.Context, e *engine.Engine) error {
+	decided, err := decisions(e)
+	if err != nil {
+		return err
+	}
+	for _, u := range e.Units() {
+		if !u.Prepared || !m.isOwnXID(u.XID) || m.inProgress(u.XID) {
+			continue
+		}
+		if err := m.resolveOne(ctx, e, u, decided[string(u.XID)] != nil); err != nil {
+			return fmt.Errorf("resolving unit of work %d: %w", u.ID, err)
+		}
+	}
+	var errs error
+	for xid, names := range decided {
+		if !m.inProgress([]byte(xid)) {
+			errs = errors.Join(errs, m.commitResources(ctx, e, []byte(xid), names))
+		}
+	}
+	return errors.Join(errs, m.rollBackUndecided(ctx, decided))
+}
+
+// decisions returns, for each XID with a logged commit decision, the names of the
+// participating resource managers.
+func decisions(e *engine.Engine) (map[string][]string, error) {
+	numbers, err := participants(e)
+	if err != nil {
+		return nil, err
+	}
+	byNumber := map[int]string{}
+	for name, id := range numbers {
+		byNumber[id] = name
+	}
+	decided := map[string][]string{}
+	for key, value := range e.Kept() {
+		text, ok := strings.CutPrefix(key, keyPrepared)
+		if !ok {
+			continue
+		}
+		xid, err := hex.DecodeString(text)
+		var ids []int
+		if err == nil {
+			err = json.Unmarshal(value, &ids)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("reading the decision %q: %w", key, err)
+		}
+		names := []string{}
+		for _, id := range ids {
+			if id != 0 { // the queue manager itself
+				names = append(names, byNumber[id])
+			}
+		}
+		decided[string(xid)] = names
+	}
+	return decided, nil
+}
+
+func (m *Manager) resolveOne(ctx context.Context, e *engine.Engine, u engine.UnitInfo, commit bool) error {
+	unit, err := e.Unit(u.ID)
+	if err != nil {
+		return err
+	}
+	if commit {
+		err = unit.Commit(ctx)
+	} else {
+		err = unit.Backout(ctx)
+	}
+	if err == nil {
+		m.applications.Remove(u.ID)
+	}
+	return err
+}
+
+// rollBackUndecided rolls back this queue manager's transactions that a resource manager
+// has prepared but that have no commit decision.
+func (m *Manager) rollBackUndecided(ctx context.Context, decided map[string][]string) error {
+	m.mu.Lock()
+	all := make([]ResourceManager, 0, len(m.resources))
+	for _, r := range m.resources {
+		all = append(all, r)
+	}
+	m.mu.Unlock()
+	var errs error
+	for _, r := range all {
+		prepared, err := r.Recover(ctx)
+		errs = errors.Join(errs, err)
+		for _, xid := range prepared {
+			if m.isOwnXID(xid) && decided[string(xid)] == nil && !m.inProgress(xid) {
+				errs = errors.Join(errs, r.Rollback(ctx, xid))
+			}
+		}
+	}
+	return errs
+}
+
+// inProgress reports whether an application is still using or committing the transaction.
+func (m *Manager) inProgress(xid []byte) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, g := range m.globals {
+		if slices.Equal(g.XID, xid) {
+			return true
+		}
+	}
+	return false
+}
+
+// ResolveInternal resolves the internally coordinated in-doubt transactions with the
+// resource managers that are available: rsvmqtrn -a.
+func (m *Manager) ResolveOurs /*rename:ResolveOurs:ResolveInternal*/ (ctx context.Context) error {
+	return m.withLogSpace(ctx, "resolving transactions", 0, func(e *engine.Engine) error { return m.resolveInternal(ctx, e) })
+}
+
+// Undelivered is an internally coordinated transaction whose commit decision has not
+// reached every resource manager.
+type Undelivered struct {
+	XID []byte
+	// Resources lists the participants, sorted by RMID.
+	Resources []Participant
+}
+
+// Participant is a resource manager in a transaction.
+type Participant struct {
+	RMID int
+	Name string
+}
+
+// Undelivered returns the undelivered transactions, for dspmqtrn -i. It returns
+// [ErrNotRunning] if the queue manager is ended or suspended.
+func (m *Manager) Undelivered() ([]Undelivered, error) {
+	var all []Undelivered
+	err := m.withEngine("querying transactions", func(e *engine.Engine) error {
+		decided, err := decisions(e)
+		if err != nil {
+			return err
+		}
+		ids, err := participants(e)
+		if err != nil {
+			return err
+		}
+		for _, xid := range slices.Sorted(maps.Keys(decided)) {
+			if m.inProgress([]byte(xid)) {
+				continue
+			}
+			u := Undelivered{XID: []byte(xid)}
+			for _, name := range decided[xid] {
+				u.Resources = append(u.Resources, Participant{ids[name], name})
+			}
+			slices.SortFunc(u.Resources, func(a, b Participant) int { return cmp.Compare(a.RMID, b.RMID) })
+			all = append(all, u)
+		}
+		return nil
+	})
+	return all, err
 }

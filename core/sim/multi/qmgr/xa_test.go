@@ -13,202 +13,202 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/xarm"
 )
 
-var errDied = errors.New("everything has died")
+var errCrashed = errors.New("simulated crash")
 
-// bank is a queue manager with a resource manager.
-type bank struct {
-	*station
+// xaFixture is a queue manager with a connected resource manager.
+type xaFixture struct {
+	*fixture
 	ledger *xarm.Ledger
 }
 
-func newBank(t *testing.T, kind extents.Kind) *bank {
-	s := onCrashDisk(t.Context(), t, Spec{
-		Log: small(kind, extents.Manual),
+func newXAFixture(t *testing.T, kind extents.Kind) *xaFixture {
+	s := newCrashFixture(t.Context(), t, Spec{
+		Log: smallLog(kind, extents.Manual),
 		Resources: []Resource{
 			{Name: "OTHER", SwitchFile: "other.so"},
 			{Name: "BANK", SwitchFile: "bank.so", OpenString: "open", CloseString: "close"},
 		},
 	})
-	t.Cleanup(s.halt)
-	b := &bank{station: s}
+	t.Cleanup(s.close)
+	b := &xaFixture{fixture: s}
 	b.start()
 	b.define("Q")
 	b.connect()
 	return b
 }
 
-func (b *bank) connect() {
+func (b *xaFixture) connect() {
 	b.Helper()
 	var err error
-	b.ledger, err = xarm.Open(b.crash, "bank.json", "BANK")
+	b.ledger, err = xarm.Open(b.crashDisk, "bank.json", "BANK")
 	b.must(err)
 	b.must(b.m.Connect(b.ctx, b.ledger))
 }
 
-// transfer puts a message and books in one unit of work.
-func (b *bank) transfer(message string, amount int64) (*Unit, error) {
+// transfer puts a message and credits an account in one global unit of work.
+func (b *xaFixture) transfer(message string, amount int64) (*Unit, error) {
 	u, err := b.m.BeginGlobal(b.ctx, "PAY", "BANK")
 	if err != nil {
 		return nil, err
 	}
-	if _, err := u.Put(b.ctx, "Q", text(message)); err != nil {
+	if _, err := u.Put(b.ctx, "Q", persistent(message)); err != nil {
 		return nil, err
 	}
 	return u, b.ledger.Add(u.XID(), "A", amount)
 }
 
-// die ends the queue manager and the resource manager, and brings both up
-// again.
-func (b *bank) die() {
+// crashAndRestart crashes and restarts both the queue manager and the resource manager.
+func (b *xaFixture) crashAndRestart() {
 	b.Helper()
 	b.must(b.m.Crash())
-	b.crash.Crash()
+	b.crashDisk.Crash()
 	b.reopen()
 	b.start()
 	b.connect()
 }
 
-// agrees wants both sides to have so many transfers of 10.
-func (b *bank) agrees(want int) {
+// wantTransfers checks that both sides have committed want transfers of 10 and that
+// nothing is in doubt.
+func (b *xaFixture) wantTransfers(want int) {
 	b.Helper()
 	if got := len(b.bodies("Q")); got != want || b.ledger.Balance("A") != int64(10*want) {
-		b.Fatalf("%d messages and a balance of %d, wanted %d transfers", got, b.ledger.Balance("A"), want)
+		b.Fatalf("%d messages and a balance of %d, want %d transfers", got, b.ledger.Balance("A"), want)
 	}
-	if left, err := b.ledger.Recover(b.ctx); err != nil || left != nil {
-		b.Fatalf("the ledger is in doubt of %q, %v", left, err)
+	if pending, err := b.ledger.Recover(b.ctx); err != nil || pending != nil {
+		b.Fatalf("the ledger has in-doubt transactions %q, %v", pending, err)
 	}
-	if left := b.m.Transactions(); left != nil {
-		b.Fatalf("the queue manager is in doubt of %+v", left)
+	if pending := b.m.Transactions(); pending != nil {
+		b.Fatalf("the queue manager has open transactions %+v", pending)
 	}
 	for key := range b.m.Engine().Kept() {
 		if strings.HasPrefix(key, keyPrepared) {
-			b.Fatalf("%s is not forgotten", key)
+			b.Fatalf("decision %s was not dropped", key)
 		}
 	}
 }
 
 func TestGlobalUnits(t *testing.T) {
-	for _, kind := range kinds {
-		b := newBank(t, kind)
+	for _, kind := range logKinds {
+		b := newXAFixture(t, kind)
 		u, err := b.transfer("one", 10)
 		b.must(err)
 		b.must(u.Commit(b.ctx))
-		b.agrees(1)
+		b.wantTransfers(1)
 		u, err = b.transfer("two", 10)
 		b.must(err)
 		b.must(u.Backout(b.ctx))
-		b.agrees(1)
-		b.die()
-		b.agrees(1)
+		b.wantTransfers(1)
+		b.crashAndRestart()
+		b.wantTransfers(1)
 		if _, err := b.m.BeginGlobal(b.ctx, "PAY", "NOBODY"); !errors.Is(err, ErrResource) {
 			t.Error(err)
 		}
-		stranger, err := xarm.Open(b.crash, "stranger", "STRANGER")
+		unconfigured, err := xarm.Open(b.crashDisk, "stranger", "STRANGER")
 		b.must(err)
-		b.refuses(b.m.Connect(b.ctx, stranger), ErrResource)
+		b.wantError(b.m.Connect(b.ctx, unconfigured), ErrResource)
 	}
 }
 
-// After a crash between any two steps of a two-phase commit both sides agree:
-// nothing before the decision, everything from it on.
-func TestCrashBetweenAnySteps(t *testing.T) {
+// After a crash between any two steps of a two-phase commit, both sides roll back if the
+// decision was not logged, and both commit if it was.
+func TestCrashDuringTwoPhaseCommit(t *testing.T) {
 	var steps []string
-	b := newBank(t, extents.Linear)
-	b.m.step = func(step string) error { steps = append(steps, step); return nil }
+	b := newXAFixture(t, extents.Linear)
+	b.m.stepHook = func(step string) error { steps = append(steps, step); return nil }
 	u, err := b.transfer("one", 10)
 	b.must(err)
 	b.must(u.Commit(b.ctx))
-	if want := []string{"prepared BANK", "prepared", "decided", "committed", "told BANK"}; !slices.Equal(steps, want) {
+	if want := []string{"prepared BANK", "prepared", "decided", "committed", "committed BANK"}; !slices.Equal(steps, want) {
 		t.Fatalf("%q", steps)
 	}
-	for _, kind := range kinds {
+	for _, kind := range logKinds {
 		for n, at := range steps {
-			b := newBank(t, kind)
-			b.m.step = func(step string) error {
+			b := newXAFixture(t, kind)
+			b.m.stepHook = func(step string) error {
 				if step == at || step == "undoing" {
-					return errDied
+					return errCrashed
 				}
 				return nil
 			}
 			u, err := b.transfer("one", 10)
 			b.must(err)
-			b.refuses(u.Commit(b.ctx), errDied)
-			b.die()
+			b.wantError(u.Commit(b.ctx), errCrashed)
+			b.crashAndRestart()
 			want := 0
 			if n >= slices.Index(steps, "decided") {
 				want = 1
 			}
-			b.agrees(want)
-			b.die()
-			b.agrees(want)
+			b.wantTransfers(want)
+			b.crashAndRestart()
+			b.wantTransfers(want)
 		}
 	}
 }
 
-// The power fails at any operation of the disk, under both sides.
-func TestPowerFailsInATwoPhaseCommit(t *testing.T) {
+// Both sides agree after a power failure at any disk operation.
+func TestPowerFailureDuringTwoPhaseCommit(t *testing.T) {
 	done := false
 	for n := 0; !done; n++ {
-		b := newBank(t, extents.Linear)
+		b := newXAFixture(t, extents.Linear)
 		u, err := b.transfer("one", 10)
 		b.must(err)
 		done = true
 		count := 0
-		b.crash.Fault(failAfter(n, &count, &done))
+		b.crashDisk.Fault(failAfter(n, &count, &done))
 		committed := u.Commit(b.ctx) == nil
-		b.crash.Fault(nil)
-		b.die()
+		b.crashDisk.Fault(nil)
+		b.crashAndRestart()
 		got := len(b.bodies("Q"))
 		if committed && got != 1 {
 			t.Fatalf("after %d operations: committed, and %d messages", n, got)
 		}
-		b.agrees(got)
+		b.wantTransfers(got)
 		if n > 1000 {
-			t.Fatal("it never ends")
+			t.Fatal("the commit never completed")
 		}
 	}
 }
 
-// A resource manager that is away when it is to be told is told later, after
-// any number of restarts; until then nothing is forgotten.
-func TestResourceManagerAway(t *testing.T) {
-	b := newBank(t, extents.Linear)
-	away := &absent{Ledger: b.ledger}
-	b.must(b.m.Connect(b.ctx, away))
+// The commit decision for an unavailable resource manager is kept across restarts and
+// delivered later.
+func TestResourceManagerUnavailable(t *testing.T) {
+	b := newXAFixture(t, extents.Linear)
+	failing := &failingLedger{Ledger: b.ledger}
+	b.must(b.m.Connect(b.ctx, failing))
 	u, err := b.transfer("one", 10)
 	b.must(err)
-	away.gone = true
+	failing.failCommit = true
 	b.must(u.Commit(b.ctx))
-	b.holds("Q", "one")
+	b.wantQueue("Q", "one")
 	b.must(b.m.Crash())
 	b.start()
-	b.holds("Q", "one")
+	b.wantQueue("Q", "one")
 	b.must(b.m.Checkpoint(b.ctx))
 	b.end()
 	b.start()
 	if b.ledger.Balance("A") != 0 {
-		t.Error("it was told while it was away")
+		t.Error("the unavailable resource manager committed")
 	}
 	b.connect()
-	b.agrees(1)
+	b.wantTransfers(1)
 }
 
-// A resource manager that can't prepare has everything rolled back.
-func TestResourceManagerRefuses(t *testing.T) {
-	b := newBank(t, extents.Linear)
-	away := &absent{Ledger: b.ledger, refuses: true}
-	b.must(b.m.Connect(b.ctx, away))
+// If a resource manager cannot prepare, both sides roll back.
+func TestResourceManagerPrepareFails(t *testing.T) {
+	b := newXAFixture(t, extents.Linear)
+	failing := &failingLedger{Ledger: b.ledger, failPrepare: true}
+	b.must(b.m.Connect(b.ctx, failing))
 	u, err := b.transfer("one", 10)
 	b.must(err)
 	if err := u.Commit(b.ctx); err == nil {
-		t.Error("it was committed")
+		t.Error("Commit succeeded")
 	}
-	b.agrees(0)
+	b.wantTransfers(0)
 }
 
 // Global units of work survive a suspension.
 func TestGlobalUnitSuspended(t *testing.T) {
-	b := newBank(t, extents.Linear)
+	b := newXAFixture(t, extents.Linear)
 	u, err := b.transfer("one", 10)
 	b.must(err)
 	b.must(b.m.Suspend(b.ctx))
@@ -218,15 +218,15 @@ func TestGlobalUnitSuspended(t *testing.T) {
 	u, err = b.m.Unit(u.Number())
 	b.must(err)
 	b.must(u.Commit(b.ctx))
-	b.agrees(1)
+	b.wantTransfers(1)
 }
 
-// A unit of work of another coordinator stays in doubt, and holds RECLOG.
-func TestOutsideCoordinator(t *testing.T) {
-	b := newBank(t, extents.Linear)
+// An externally coordinated unit of work stays in doubt and holds back RECLOG.
+func TestExternalCoordinator(t *testing.T) {
+	b := newXAFixture(t, extents.Linear)
 	u, err := b.m.Begin("CICS")
 	b.must(err)
-	_, err = u.Put(b.ctx, "Q", text("in doubt"))
+	_, err = u.Put(b.ctx, "Q", persistent("in doubt"))
 	b.must(err)
 	b.must(u.Prepare(b.ctx, []byte("CICS 1")))
 	before := b.m.Connections()[0]
@@ -234,60 +234,60 @@ func TestOutsideCoordinator(t *testing.T) {
 		t.Errorf("%+v", before)
 	}
 	for range 60 {
-		b.put("Q", long(10_000))
+		b.put("Q", payload(10_000))
 	}
-	b.die()
+	b.crashAndRestart()
 	b.must(b.m.Checkpoint(b.ctx))
 	if s := b.m.Status(); s.RecLog != "S0000000.LOG" || s.CurrLog == "S0000000.LOG" {
 		t.Errorf("RECLOG %s, CURRLOG %s", s.RecLog, s.CurrLog)
 	}
-	left := b.m.Transactions()
-	if len(left) != 1 || left[0].Ours || string(left[0].XID) != "CICS 1" || left[0].Application != "CICS" {
-		t.Fatalf("%+v", left)
+	pending := b.m.Transactions()
+	if len(pending) != 1 || pending[0].Ours || string(pending[0].XID) != "CICS 1" || pending[0].Application != "CICS" {
+		t.Fatalf("%+v", pending)
 	}
-	b.must(b.m.Resolve(b.ctx, left[0].Number, true))
+	b.must(b.m.Resolve(b.ctx, pending[0].Number, true))
 	b.must(b.m.Checkpoint(b.ctx))
 	if s := b.m.Status(); s.RecLog == "S0000000.LOG" {
-		t.Error("it still holds the log")
+		t.Error("RECLOG did not advance after the unit was resolved")
 	}
 	open, err := b.m.Begin("APP")
 	b.must(err)
-	_, err = open.Put(b.ctx, "Q", text("x"))
+	_, err = open.Put(b.ctx, "Q", persistent("x"))
 	b.must(err)
-	b.refuses(b.m.Resolve(b.ctx, open.Number(), true), ErrNotInDoubt)
-	b.refuses(b.m.Resolve(b.ctx, 999, true), engine.ErrEnded)
+	b.wantError(b.m.Resolve(b.ctx, open.Number(), true), ErrNotInDoubt)
+	b.wantError(b.m.Resolve(b.ctx, 999, true), engine.ErrEnded)
 }
 
-// absent is a ledger that may be away.
-type absent struct {
+// failingLedger is a ledger whose Commit or Prepare can be made to fail.
+type failingLedger struct {
 	*xarm.Ledger
-	gone, refuses bool
+	failCommit, failPrepare bool
 }
 
-func (a *absent) Prepare(ctx context.Context, xid []byte) error {
-	if a.refuses {
-		return fmt.Errorf("preparing: %w", errDied)
+func (a *failingLedger) Prepare(ctx context.Context, xid []byte) error {
+	if a.failPrepare {
+		return fmt.Errorf("preparing: %w", errCrashed)
 	}
 	return a.Ledger.Prepare(ctx, xid)
 }
 
-func (a *absent) Commit(ctx context.Context, xid []byte) error {
-	if a.gone {
-		return fmt.Errorf("committing: %w", errDied)
+func (a *failingLedger) Commit(ctx context.Context, xid []byte) error {
+	if a.failCommit {
+		return fmt.Errorf("committing: %w", errCrashed)
 	}
 	return a.Ledger.Commit(ctx, xid)
 }
 
-// In a log that is full a global unit of work can be committed too: all of its
-// records have their place in the reserve.
-func TestGlobalUnitsInAFullLog(t *testing.T) {
-	for _, kind := range kinds {
-		b := newBank(t, kind)
-		doubt, err := b.m.Begin("CICS")
+// A global unit of work can commit in a full log, because the reserve covers all its
+// records.
+func TestGlobalUnitsInFullLog(t *testing.T) {
+	for _, kind := range logKinds {
+		b := newXAFixture(t, kind)
+		inDoubt, err := b.m.Begin("CICS")
 		b.must(err)
-		_, err = doubt.Put(b.ctx, "SYSTEM.DEFAULT.LOCAL.QUEUE", text("in doubt"))
+		_, err = inDoubt.Put(b.ctx, "SYSTEM.DEFAULT.LOCAL.QUEUE", persistent("in doubt"))
 		b.must(err)
-		b.must(doubt.Prepare(b.ctx, []byte("CICS 1")))
+		b.must(inDoubt.Prepare(b.ctx, []byte("CICS 1")))
 		var units []*Unit
 		for n := range 10 {
 			u, err := b.transfer(fmt.Sprint("transfer ", n), 10)
@@ -295,15 +295,15 @@ func TestGlobalUnitsInAFullLog(t *testing.T) {
 			units = append(units, u)
 		}
 		for err == nil {
-			_, err = b.m.Put(b.ctx, "SYSTEM.DEFAULT.LOCAL.QUEUE", text(long(700)))
+			_, err = b.m.Put(b.ctx, "SYSTEM.DEFAULT.LOCAL.QUEUE", persistent(payload(700)))
 		}
-		b.reason(err, ResourceProblem)
+		b.wantReason(err, ResourceProblem)
 		for _, u := range units {
 			b.must(u.Commit(b.ctx))
 		}
-		b.must(doubt.Backout(b.ctx))
-		b.agrees(10)
-		b.die()
-		b.agrees(10)
+		b.must(inDoubt.Backout(b.ctx))
+		b.wantTransfers(10)
+		b.crashAndRestart()
+		b.wantTransfers(10)
 	}
 }

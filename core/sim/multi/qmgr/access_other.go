@@ -1,0 +1,8 @@
+//go:build !unix
+
+package qmgr
+
+import "io/fs"
+
+// newLogOwner returns an unknown owner: this platform has no Unix user IDs.
+func ownerOf(fs.FileInfo) fileOwner { return fileOwner{} }

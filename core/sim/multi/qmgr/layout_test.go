@@ -1,0 +1,102 @@
+package qmgr
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/multi/extents"
+	"github.com/mqhk/mqhk/core/sim/multi/objects"
+)
+
+// See the IBM topic "IBM MQ file names".
+func TestDirectoryNames(t *testing.T) {
+	for _, test := range []struct {
+		name  string
+		taken []string
+		want  string
+	}{
+		{"QM1", nil, "QM1"},
+		{"QM.ROH", nil, "QM!ROH"},
+		{"A/B.C_%", nil, "A&B!C_%"},
+		{"QM1", []string{"QM1"}, "QM1.000"},
+		{"QM1", []string{"QM1", "QM1.000"}, "QM1.001"},
+	} {
+		got, err := DirectoryFor(test.name, func(d string) bool {
+			for _, taken := range test.taken {
+				if d == taken {
+					return true
+				}
+			}
+			return false
+		})
+		if err != nil || got != test.want {
+			t.Errorf("%s: %s, %v", test.name, got, err)
+		}
+	}
+	if _, err := DirectoryFor("QM1", func(string) bool { return true }); !errors.Is(err, ErrExists) {
+		t.Error(err)
+	}
+}
+
+func TestQueueManagerNames(t *testing.T) {
+	for name, want := range map[string]bool{
+		"QM1": true, "a.b/c_d%9": true, strings.Repeat("Q", 48): true,
+		"": false, strings.Repeat("Q", 49): false, "QM 1": false, "QM!": false, "Ü": false, "QM-1": false,
+	} {
+		if err := checkName(name); (err == nil) != want {
+			t.Errorf("%q: %v", name, err)
+		}
+	}
+}
+
+func TestCreateDirectoryCollision(t *testing.T) {
+	s := newDiskFixture(t, Spec{Name: "QM1", Log: smallLog(extents.Circular, extents.Manual)})
+	second, err := Create(s.ctx, s.site, Spec{Name: "QM1", Log: smallLog(extents.Linear, extents.Manual)})
+	s.must(err) // duplicate names are detected by the caller, using mqs.ini
+	if got := second.DataDir() + " " + second.LogDir(); got != "var/mqm/qmgrs/QM1.000 var/mqm/log/QM1.000" {
+		t.Error(got)
+	}
+	_, err = Create(s.ctx, s.site, Spec{Name: "QM1", DataDir: "var/mqm/qmgrs/QM1", Log: smallLog(extents.Linear, extents.Manual)})
+	s.wantError(err, ErrExists)
+	_, err = Create(s.ctx, s.site, Spec{Name: "NOT GOOD", Log: smallLog(extents.Linear, extents.Manual)})
+	s.wantError(err, ErrName)
+	other, err := Create(s.ctx, s.site, Spec{Name: "QM2", DataDir: "data/two", LogDir: "logs/two", Log: smallLog(extents.Linear, extents.Manual)})
+	s.must(err)
+	_, err = other.Start(s.ctx)
+	s.must(err)
+	if other.LogPath() != s.root+"/logs/two/active/" || other.DataPath() != s.root+"/data/two" {
+		t.Error(other.LogPath(), other.DataPath())
+	}
+	s.must(other.End(s.ctx, EndOptions{}))
+}
+
+// See the IBM topic "Directory structure on AIX and Linux systems".
+func TestFileLayout(t *testing.T) {
+	for ref, want := range map[engine.Ref]string{
+		{Kind: objects.Queue, Name: "QL.A"}:            "queues/QL!A/q",
+		{Kind: objects.Queue, Name: "A/B"}:             "queues/A&B/q",
+		{Kind: objects.Process, Name: "P.1"}:           "procdef/P!1",
+		{Kind: objects.Namelist, Name: "N"}:            "namelist/N",
+		{Kind: objects.Channel, Name: "TO.B"}:          "channel/TO!B",
+		{Kind: objects.ClientChannel, Name: "C"}:       "clntconn/C",
+		{Kind: objects.QueueManager, Name: "QM.1"}:     "qmanager/QMANAGER",
+		{Kind: objects.Catalogue, Name: "QMQMOBJCAT"}:  "qmanager/QMQMOBJCAT",
+		{Kind: objects.SyncFile, Name: "AMQRSYNA.DAT"}: "channel/AMQRSYNA.DAT",
+		{Kind: objects.Service, Name: "S"}:             "services/S",
+		{Kind: objects.Topic, Name: "T"}:               "topic/T",
+		{Kind: objects.AliasQueue, Name: "QL.A"}:       "queues/QL!A/alias-queue",
+	} {
+		if got := (fileLayout{}).Object(ref); got != want {
+			t.Errorf("%s: %s", ref, got)
+		}
+	}
+	dirs := strings.Join(fileLayout{}.Folders(), " ") + " "
+	for _, c := range objects.Classes() {
+		dir, _, _ := strings.Cut((fileLayout{}).Object(engine.Ref{Kind: c.Kind, Name: "X"}), "/")
+		if !strings.Contains(dirs, dir+" ") {
+			t.Errorf("no directory %s for %s in %s", dir, c.Kind, dirs)
+		}
+	}
+}

@@ -1,0 +1,316 @@
+package qmgr
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"syscall"
+
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/multi/extents"
+	"github.com/mqhk/mqhk/core/sim/multi/logformat"
+)
+
+// Start starts the queue manager as strmqm does. It replays the log from the restart
+// point, recreates essential damaged objects if the log allows, backs out open units of
+// work, takes a checkpoint and publishes the recovery points.
+//
+// If the log cannot be opened or does not reach back to the restart point, Start returns
+// an [*Error] with ID AMQ7017; it succeeds once the extents are restored. It returns an
+// [*engine.FileError] for a missing file or directory, [ErrAccess] for a wrong owner or
+// mode, and [ErrRunning] if the queue manager is running or suspended.
+func (m *Manager) Start(ctx context.Context) (engine.Restarted, error) {
+	m.lifecycleMu.Lock()
+	defer m.lifecycleMu.Unlock()
+	if m.engine != nil || m.currentState().Suspended {
+		return engine.Restarted{}, fmt.Errorf("starting queue manager %s: %w", m.name, ErrRunning)
+	}
+	restarted, err := m.start(ctx)
+	if err != nil {
+		return restarted, fmt.Errorf("starting queue manager %s: %w", m.name, err)
+	}
+	return restarted, nil
+}
+
+func (m *Manager) start(ctx context.Context) (engine.Restarted, error) {
+	if err := m.reloadConfig(); err != nil {
+		return engine.Restarted{}, err
+	}
+	if err := m.checkAccess(); err != nil {
+		return engine.Restarted{}, err
+	}
+	o, e, restarted, err := m.startEngine(ctx)
+	if err != nil {
+		return restarted, m.reportStartFailure(err)
+	}
+	if err := m.finishStart(ctx, o, e, restarted); err != nil {
+		return restarted, errors.Join(err, e.Crash(), m.saveEndState(EndedUnexpectedly))
+	}
+	return restarted, nil
+}
+
+// maxExtraExtents is the number of extents that a start may use beyond the limit in
+// qm.ini.
+const maxExtraExtents = 16
+
+// startEngine opens the log and starts the engine. An in-doubt unit of work can keep the
+// log full, every start and end writes a little more, and only a running queue manager
+// can resolve the unit. So if less than the reserve is free, startEngine retries with one
+// more extent than qm.ini allows. This is specific to the simulator; MQ has other
+// mechanisms, such as the soft log.
+func (m *Manager) startEngine(ctx context.Context) (o *logOwner, e *engine.Engine, first engine.Restarted, err error) {
+	maxExtra := maxExtraExtents
+	for extra := 0; ; extra++ {
+		if o, err = m.openLog(extra); extra > 0 && errors.Is(err, extents.ErrSettings) {
+			maxExtra = extra - 1 // the release allows no more
+			o, err = m.openLog(maxExtra)
+		}
+		if err != nil {
+			return nil, nil, first, err
+		}
+		o.quiet = true
+		var restarted engine.Restarted
+		e, restarted, err = engine.Start(ctx, o, m.engineOptions())
+		if extra == 0 || e == nil {
+			first = restarted // later attempts have nothing left to recover
+		}
+		switch {
+		case extra >= maxExtra, err != nil && !errors.Is(err, extents.ErrFull):
+			return o, e, first, err
+		case err == nil && o.freeSpace(e) >= m.minFreeSpace(e), err == nil && o.isDiskLimited():
+			return o, e, first, nil
+		case err == nil:
+			if err := e.Crash(); err != nil {
+				return nil, nil, first, err
+			}
+		}
+	}
+}
+
+// reloadConfig reads qm.ini again, because the extent counts may have changed.
+func (m *Manager) reloadConfig() error {
+	c, err := m.site.loadConfig(m.dataDir)
+	if err != nil {
+		return err
+	}
+	m.config.Store(&c)
+	m.errlog.reset()
+	return nil
+}
+
+// reportStartFailure converts a start error to an MQ error and writes it to the error
+// log: AMQ7017 if the log is unavailable, AMQ6767 if an extent needed for media recovery
+// is, and AMQ7472 if the queue manager object cannot be recreated. Errors unrelated to
+// the log are returned unchanged.
+func (m *Manager) reportStartFailure(err error) error {
+	var logErr *engine.LogError
+	var control *extents.ControlError
+	var mqErr *Error
+	switch {
+	case errors.As(err, &logErr) && logErr.Purpose == engine.ForRebuild:
+		mqErr = m.missingExtentError(logErr, err)
+	case errors.As(err, &logErr), errors.As(err, &control), errors.Is(err, extents.ErrForeign):
+		mqErr = &Error{ID: "AMQ7017", Err: err}
+	case errors.Is(err, engine.ErrNotRecoverable):
+		mqErr = &Error{ID: "AMQ7472", Inserts: objectInserts(m.managerRef()), Err: err}
+	case isLogFull(err):
+		return m.logFullError(err)
+	default:
+		return err
+	}
+	err = errors.Join(mqErr, m.logMessage(mqErr.ID, mqErr.Inserts)) // logging fails only on a disk error
+	if mqErr.ID == "AMQ7017" {
+		err = errors.Join(err, m.writeFDC(probeLogNotAvailable, mqErr.Inserts))
+	}
+	return err
+}
+
+// missingExtentError returns AMQ6767 for an extent that media recovery needs.
+func (m *Manager) missingExtentError(logErr *engine.LogError, err error) *Error {
+	return &Error{ID: "AMQ6767", Inserts: Inserts{C1: extentNameOf(logErr.Segment), C2: m.name}, Err: err}
+}
+
+// finishStart completes a start once the engine is running.
+func (m *Manager) finishStart(ctx context.Context, o *logOwner, e *engine.Engine, restarted engine.Restarted) error {
+	m.engine, m.logOwner = e, o
+	m.mustEnd.Store(false)
+	m.operations.Store(0)
+	m.logSpace.reset()
+	m.resetUnits(restarted.InDoubt)
+	m.cacheAttributes(e)
+	err := m.logReplay(o, restarted)
+	if tableErr := m.updateChannelTable(ctx, e); errors.Is(tableErr, engine.ErrStopped) {
+		err = errors.Join(err, tableErr) // after other errors, such as a full log, the next change updates the table
+	}
+	if err == nil {
+		err = m.reportStartupDamage(e, restarted)
+	}
+	if err == nil {
+		err = e.Note(ctx, noteStarted, nil)
+	}
+	if err == nil {
+		err = m.updateState(func(state *savedState) {
+			state.State, state.Started = Running, m.site.Now()
+			state.LogStart, state.LogStartTime = uint64(restarted.From.LSN), restarted.From.Time
+		})
+	}
+	if err == nil {
+		err = errors.Join(m.resolveInternal(ctx, e), ignoreDiskFull(m.ensureReserveFile()))
+	}
+	if err == nil {
+		// MQ writes AMQ7467 and AMQ7468 before AMQ8003 (docs/evidence.md).
+		o.quiet = false
+		err = errors.Join(o.publish(), m.logStarted(), o.takeError())
+		o.eventPending.Store(false)
+		m.putLoggerEvent(ctx, e)
+	}
+	if err != nil {
+		m.engine, m.logOwner = nil, nil
+	}
+	return err
+}
+
+// Kinds of log notes that record a start and an end.
+const (
+	noteStarted = logformat.Started
+	noteStopped = logformat.Stopped
+)
+
+// logReplay writes the messages that describe restart recovery.
+func (m *Manager) logReplay(o *logOwner, restarted engine.Restarted) error {
+	from := o.pointAt(restarted.From)
+	units := len(restarted.BackedOut) + len(restarted.InDoubt)
+	return errors.Join(
+		m.logMessage("AMQ7374", Inserts{A2: int64(from.LSN), C1: LSN(from.LSN), C2: formatTime(m.localTime(from.Time)), C3: from.Extent}),
+		m.logMessage("AMQ7229", Inserts{A1: int64(restarted.Records), C1: m.name}),
+		m.logMessage("AMQ7230", Inserts{C1: m.name}),
+		m.logMessage("AMQ7231", Inserts{A1: int64(restarted.Undone), C1: m.name}),
+		m.logMessage("AMQ7232", Inserts{C1: m.name}),
+		m.logMessage("AMQ7233", Inserts{A1: int64(len(restarted.BackedOut)), A2: int64(units), C1: m.name}),
+	)
+}
+
+// logStarted writes AMQ8003 and the file system usage.
+func (m *Manager) logStarted() error {
+	return errors.Join(
+		m.logMessage("AMQ8003", Inserts{C1: m.name, C2: m.level.String()}),
+		m.logDiskUsage(true),
+	)
+}
+
+// EndOptions holds the options of endmqm. The zero value is a controlled end (-c or -w).
+// Where MQ would wait for open units of work, [Manager.End] returns [ErrOpenUnits].
+type EndOptions struct {
+	// Immediate (-i) backs out open units of work.
+	Immediate bool
+	// Preemptive (-p) takes no checkpoint and records no images.
+	Preemptive bool
+}
+
+// End ends the queue manager as endmqm does. With a linear log it first records images of
+// processes, non-local queues and empty local queues. It then takes a checkpoint. If the
+// shutdown itself fails, the queue manager is left as after a crash; after an earlier
+// error it is still running.
+func (m *Manager) End(ctx context.Context, opts EndOptions) error {
+	m.lifecycleMu.Lock()
+	defer m.lifecycleMu.Unlock()
+	if m.engine == nil {
+		return fmt.Errorf("ending queue manager %s: %w", m.name, ErrNotRunning)
+	}
+	if err := m.end(ctx, opts); err != nil {
+		return fmt.Errorf("ending queue manager %s: %w", m.name, err)
+	}
+	return nil
+}
+
+func (m *Manager) end(ctx context.Context, opts EndOptions) error {
+	e := m.engine
+	if opts.Preemptive {
+		return m.endPreemptively(ctx)
+	}
+	state, mode := EndedNormally, "Quiesce"
+	if opts.Immediate {
+		state, mode = EndedImmediately, "Immediate"
+	} else if err := checkNoOpenUnits(e); err != nil {
+		return err
+	}
+	// A newly damaged object, or a log with no space for the images, does not prevent the
+	// end.
+	if err := m.imageAtEnd(ctx, e); err != nil && errors.Is(err, engine.ErrStopped) {
+		return err
+	}
+	// Neither does a file system with no space for the last checkpoint: all acknowledged
+	// work is in the log, and the next start replays it.
+	err := ignoreDiskFull(e.Note(ctx, noteStopped, []byte(mode)))
+	err = errors.Join(err, ignoreDiskFull(e.End(ctx)), ignoreDiskFull(m.logOwner.takeError()))
+	m.engine, m.logOwner = nil, nil
+	if err != nil {
+		return errors.Join(err, m.saveEndState(EndedUnexpectedly))
+	}
+	return errors.Join(m.saveEndState(state), m.logMessage("AMQ8004", Inserts{C1: m.name}))
+}
+
+// checkNoOpenUnits returns [ErrOpenUnits] if a controlled end would have to wait.
+func checkNoOpenUnits(e *engine.Engine) error {
+	for _, u := range e.Units() {
+		if !u.Prepared && u.Changes > 0 {
+			return fmt.Errorf("unit of work %d: %w", u.ID, ErrUnits)
+		}
+	}
+	return nil
+}
+
+// Crash ends the queue manager as if its processes were killed: log records that were not
+// forced are lost. It also works on a suspended queue manager.
+func (m *Manager) Crash() error {
+	m.lifecycleMu.Lock()
+	defer m.lifecycleMu.Unlock()
+	var err error
+	switch {
+	case m.engine != nil:
+		err = m.engine.Crash()
+		m.engine, m.logOwner = nil, nil
+	case !m.currentState().Suspended:
+		return fmt.Errorf("crashing queue manager %s: %w", m.name, ErrNotRunning)
+	}
+	if err := errors.Join(err, m.saveEndState(EndedUnexpectedly)); err != nil {
+		return fmt.Errorf("crashing queue manager %s: %w", m.name, err)
+	}
+	return nil
+}
+
+// saveEndState saves how the queue manager ended.
+func (m *Manager) saveEndState(state State) error {
+	m.suspendedSnapshot = nil
+	ended := func(s *savedState) { s.State, s.Suspended = state, false }
+	err := m.updateState(ended)
+	if errors.Is(err, syscall.ENOSPC) && m.disk().Remove(m.path(reserveFile)) == nil {
+		return m.updateState(ended)
+	}
+	return err
+}
+
+// endIfDamaged ends the queue manager pre-emptively if the queue manager object is
+// damaged. It is called after each operation, with no lock held.
+func (m *Manager) endIfDamaged(ctx context.Context) {
+	if !m.mustEnd.Load() {
+		return
+	}
+	m.lifecycleMu.Lock()
+	defer m.lifecycleMu.Unlock()
+	if m.engine != nil && m.mustEnd.Load() {
+		_ = m.endPreemptively(ctx) // it ends regardless; the next start reports any problem
+	}
+}
+
+// endPreemptively forces the log and stops without a checkpoint.
+func (m *Manager) endPreemptively(ctx context.Context) error {
+	e := m.engine
+	err := e.Note(ctx, noteStopped, []byte("Preemptive"))
+	if err == nil {
+		err = e.Force(ctx, 0)
+	}
+	err = errors.Join(err, e.Crash())
+	m.engine, m.logOwner = nil, nil
+	return errors.Join(err, m.saveEndState(EndedPreemptively), m.logMessage("AMQ8004", Inserts{C1: m.name}))
+}

@@ -1,0 +1,263 @@
+package qmgr
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/multi/extents"
+	"github.com/mqhk/mqhk/core/wal"
+)
+
+// logSpace tracks the log space reserved by operations in progress. A further reserve
+// (see minFreeSpace) ensures that every unit of work can be committed or backed out, and
+// that the checkpoint that frees the log still fits.
+type logSpace struct {
+	mu              sync.Mutex
+	reserved        int64
+	fullLogged      bool // AMQ7463 was written and not yet followed by AMQ7464
+	rejectionLogged bool // the same for AMQ6709, or AMQ6767 for the next extent
+}
+
+func (r *logSpace) reset() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.reserved, r.fullLogged, r.rejectionLogged = 0, false, false
+}
+
+// releaseSpace releases a reservation.
+func (m *Manager) releaseSpace(need int64) {
+	m.logSpace.mu.Lock()
+	defer m.logSpace.mu.Unlock()
+	m.logSpace.reserved -= need
+}
+
+// reserveSpace reserves need bytes of log space, freeing space if necessary: first by a
+// checkpoint, then by rolling back the oldest unit of work. If neither helps, it fails
+// with reason 2102 (and AMQ6708 if the file system is full). Commits and backouts pass 0
+// because minFreeSpace covers them.
+func (m *Manager) reserveSpace(ctx context.Context, e *engine.Engine, need int64) error {
+	if need == 0 {
+		return nil
+	}
+	for {
+		ok, wasFull := m.tryReserveSpace(e, need)
+		if ok {
+			if wasFull {
+				return m.logMessage("AMQ7464", Inserts{C1: m.name})
+			}
+			return nil
+		}
+		if err := m.reclaimSpace(ctx, e, need); err != nil {
+			return err
+		}
+	}
+}
+
+// tryReserveSpace reserves need bytes if they are available, and also reports whether the
+// log had been full.
+func (m *Manager) tryReserveSpace(e *engine.Engine, need int64) (ok, wasFull bool) {
+	m.logSpace.mu.Lock()
+	defer m.logSpace.mu.Unlock()
+	if m.availableSpace(e) < need {
+		return false, false
+	}
+	m.logSpace.reserved += need
+	wasFull, m.logSpace.fullLogged, m.logSpace.rejectionLogged = m.logSpace.fullLogged, false, false
+	return true, wasFull
+}
+
+// availableSpace returns the bytes that can still be reserved. The caller must hold
+// logSpace.mu.
+func (m *Manager) availableSpace(e *engine.Engine) int64 {
+	return m.logOwner.freeSpace(e) - m.minFreeSpace(e) - m.logSpace.reserved
+}
+
+// freeSpace returns the bytes that can still be written to the log.
+func (o *logOwner) freeSpace(e *engine.Engine) int64 {
+	return o.log.Room(wal.LSN(o.restartLSN.Load()), e.Position())
+}
+
+// isDiskLimited reports whether the file system, not the number of extents, limits the
+// log.
+func (o *logOwner) isDiskLimited() bool { return o.log.Limited(wal.LSN(o.restartLSN.Load())) }
+
+// logCapacity returns the record capacity of all primary and secondary extents.
+func (m *Manager) logCapacity() int64 {
+	return int64(m.conf().log.Primary+m.conf().log.Secondary) * m.extentBytes()
+}
+
+// safetyMargin covers space that cannot be predicted: gaps at the end of extents, and a
+// record for each object that a checkpoint finds damaged.
+const safetyMargin = 32 << 10
+
+// decisionBytes is the size of a coordinator's decision record.
+const decisionBytes = 2048
+
+// minFreeSpace returns the log space that must stay free: enough to commit or back out
+// every unit of work and to take two checkpoints.
+func (m *Manager) minFreeSpace(e *engine.Engine) int64 {
+	c := m.costs
+	units := e.Units()
+	var ends int64
+	for _, u := range units {
+		ends += int64(max(c.Commit, c.Backout+c.BackoutEach*u.Changes)) + wal.Align
+		if len(u.XID) > 0 {
+			ends += int64(2*c.Commit) + decisionBytes // the first phase, and the decision
+		}
+	}
+	checkpoint := int64(c.Checkpoint + c.CheckpointUnit*len(units))
+	return ends + 2*checkpoint + safetyMargin
+}
+
+// hasSpace reports whether need bytes can be reserved.
+func (m *Manager) hasSpace(e *engine.Engine, need int64) bool {
+	m.logSpace.mu.Lock()
+	defer m.logSpace.mu.Unlock()
+	return m.availableSpace(e) >= need
+}
+
+// reclaimSpace frees part of the log, or returns why it cannot.
+func (m *Manager) reclaimSpace(ctx context.Context, e *engine.Engine, need int64) error {
+	m.checkpointMu.Lock()
+	defer m.checkpointMu.Unlock()
+	if m.hasSpace(e, need) {
+		return nil // another goroutine freed space
+	}
+	if need > m.logCapacity()-safetyMargin {
+		// The operation can never fit, so a rollback would not help.
+		return m.logFullError(extents.ErrFull)
+	}
+	if m.logOwner.isDiskLimited() && !m.checkpointWouldFree(e) {
+		if taken := m.logOwner.log.Taken(); taken != nil {
+			return m.logFullError(taken)
+		}
+		return m.logFullError(fmt.Errorf("the log file system is full: %w", syscall.ENOSPC))
+	}
+	if m.checkpointWouldFree(e) {
+		return m.translateError(e, m.checkpoint(ctx, e))
+	}
+	if err := m.rollBackOldest(ctx, e); err != nil {
+		return err
+	}
+	return m.translateError(e, m.checkpoint(ctx, e))
+}
+
+// checkpointWouldFree reports whether a checkpoint would move the restart point to
+// another extent.
+func (m *Manager) checkpointWouldFree(e *engine.Engine) bool {
+	oldest := e.Position()
+	for _, u := range e.Units() {
+		if u.First.LSN != 0 {
+			oldest = min(oldest, u.First.LSN)
+		}
+	}
+	before, _ := m.logOwner.log.Extent(wal.LSN(m.logOwner.restartLSN.Load()))
+	after, _ := m.logOwner.log.Extent(oldest)
+	return before != after
+}
+
+// rollBackOldest rolls back the unit of work with the oldest log record. If that unit is
+// prepared, it fails: the unit cannot be rolled back, and rolling back another would free
+// nothing.
+func (m *Manager) rollBackOldest(ctx context.Context, e *engine.Engine) error {
+	var oldest *engine.UnitInfo
+	for _, u := range e.Units() {
+		if u.First.LSN != 0 && (oldest == nil || u.First.LSN < oldest.First.LSN) {
+			oldest = &u
+		}
+	}
+	if err := m.reportLogFull(oldest); err != nil {
+		return err
+	}
+	if oldest == nil || oldest.Prepared {
+		return m.noLogSpaceError(extents.ErrFull)
+	}
+	if err := e.BackOut(ctx, oldest.ID); err != nil && !errors.Is(err, engine.ErrEnded) {
+		return m.translateError(e, err)
+	}
+	return m.logMessage("AMQ7469", Inserts{C1: m.name})
+}
+
+// longRunning is the age at which a unit of work is blamed for a full log (AMQ7465).
+// Below it, the log is reported as too small (AMQ7466). IBM does not document the
+// threshold.
+const longRunning = time.Minute
+
+// reportLogFull writes AMQ7463 and its cause, once each time the log fills. The oldest
+// unit of work is nil if there is none.
+func (m *Manager) reportLogFull(oldest *engine.UnitInfo) error {
+	m.logSpace.mu.Lock()
+	logged := m.logSpace.fullLogged
+	m.logSpace.fullLogged = true
+	m.logSpace.mu.Unlock()
+	if logged {
+		return nil
+	}
+	inserts, causeID := Inserts{C1: m.name}, "AMQ7466"
+	if oldest != nil && m.site.Now().Sub(oldest.First.Time) >= longRunning {
+		causeID = "AMQ7465"
+	}
+	err := errors.Join(m.logMessage("AMQ7463", inserts), m.logMessage(causeID, inserts))
+	if oldest != nil {
+		err = errors.Join(err,
+			m.logMessage("AMQ7486", Inserts{C1: fmt.Sprintf("0.%d", oldest.ID)}), m.logMessage("AMQ7487", Inserts{C1: m.applications.Name(oldest.ID)}))
+	}
+	return err
+}
+
+// isLogFull reports whether err means that the log cannot accept more records.
+func isLogFull(err error) bool {
+	return errors.Is(err, extents.ErrFull) || errors.Is(err, extents.ErrOccupied) || errors.Is(err, syscall.ENOSPC)
+}
+
+// logFullError logs and returns the MQ error for a log that cannot accept records:
+// AMQ6708 if the file system is full, AMQ6767 if a foreign file has the name of the next
+// extent, and AMQ7463 otherwise.
+func (m *Manager) logFullError(err error) error {
+	var taken *extents.TakenError
+	if errors.As(err, &taken) {
+		return m.extentNameTakenError(taken, err)
+	}
+	if errors.Is(err, syscall.ENOSPC) {
+		inserts := Inserts{C1: m.LogPath(), C2: m.name}
+		return errors.Join(&Error{ID: "AMQ6708", Reason: ResourceProblem, Inserts: inserts, Err: err}, m.logMessage("AMQ6708", inserts))
+	}
+	return errors.Join(m.noLogSpaceError(err), m.reportLogFull(nil))
+}
+
+// extentNameTakenError returns the error for a foreign file that has the name of the next
+// extent, and logs it once. MQ's behaviour is not documented; the simulator treats it
+// like a full file system.
+func (m *Manager) extentNameTakenError(taken *extents.TakenError, err error) error {
+	inserts := Inserts{C1: m.site.Path(taken.Name), C2: m.name}
+	mqErr := &Error{ID: "AMQ6767", Reason: ResourceProblem, Inserts: inserts, Err: err}
+	if !m.markRejectionLogged() {
+		return errors.Join(mqErr, m.logMessage(mqErr.ID, inserts))
+	}
+	return mqErr
+}
+
+// markRejectionLogged records that a rejection was logged, and returns whether one had
+// been since space was last available.
+func (m *Manager) markRejectionLogged() bool {
+	m.logSpace.mu.Lock()
+	defer m.logSpace.mu.Unlock()
+	logged := m.logSpace.rejectionLogged
+	m.logSpace.rejectionLogged = true
+	return logged
+}
+
+// noLogSpaceError returns the error for an operation for which no log space can be freed.
+// The first time, it also writes AMQ6709 and an FDC file.
+func (m *Manager) noLogSpaceError(err error) error {
+	mqErr := &Error{ID: "AMQ7463", Reason: ResourceProblem, Inserts: Inserts{C1: m.name}, Err: err}
+	if m.markRejectionLogged() {
+		return mqErr
+	}
+	return errors.Join(mqErr, m.logMessage("AMQ6709", mqErr.Inserts), m.writeFDC(probeLogFull, mqErr.Inserts))
+}

@@ -1,0 +1,221 @@
+package qmgr
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"strconv"
+
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/multi/objects"
+)
+
+// Objects returns all objects in definition order. It returns the snapshot for a
+// suspended queue manager and nil for an ended one.
+func (m *Manager) Objects() []engine.Object {
+	if v := m.snapshot(); v != nil {
+		return v.Objects
+	}
+	return nil
+}
+
+// Object returns an object, even if it is damaged, or [engine.ErrNoObject].
+func (m *Manager) Object(ref engine.Ref) (engine.Object, error) {
+	v := m.snapshot()
+	if v == nil {
+		return engine.Object{}, fmt.Errorf("%s: %w", ref, ErrNotRunning)
+	}
+	for _, o := range v.Objects {
+		if o.Ref == ref {
+			return o, nil
+		}
+	}
+	return engine.Object{}, fmt.Errorf("%s: %w", ref, engine.ErrNoObject)
+}
+
+// DefineObject creates an object. The attributes are stored verbatim.
+func (m *Manager) DefineObject(ctx context.Context, ref engine.Ref, attributes map[string]string) error {
+	need := attributesCost(m.costs.Define, attributes) + m.channelTableCost(ref, attributes)
+	return m.withLogSpace(ctx, "defining "+ref.String(), need, func(e *engine.Engine) error {
+		if err := e.Define(ctx, ref, attributes); err != nil {
+			return err
+		}
+		return m.updateChannelTableFor(ctx, e, ref)
+	})
+}
+
+// DeleteObject deletes an object, which may be damaged. It returns [engine.ErrNotEmpty]
+// for a queue with messages unless purge is set, and [engine.ErrInUse] for a queue with
+// uncommitted changes.
+func (m *Manager) DeleteObject(ctx context.Context, ref engine.Ref, purge bool) error {
+	need := int64(m.costs.Delete) + m.channelTableCost(ref, nil)
+	return m.withLogSpace(ctx, "deleting "+ref.String(), need, func(e *engine.Engine) error {
+		if err := e.Delete(ctx, ref, purge); err != nil {
+			return err
+		}
+		m.clearDamageReported(ref)
+		return m.updateChannelTableFor(ctx, e, ref)
+	})
+}
+
+// ClearQueue removes every message from a local queue: CLEAR QLOCAL.
+func (m *Manager) ClearQueue(ctx context.Context, name string) error {
+	return m.withLogSpace(ctx, "clearing queue "+name, int64(m.costs.Delete), func(e *engine.Engine) error {
+		return e.Clear(ctx, name)
+	})
+}
+
+// Attributes returns the attributes of the queue manager object, or nil if the queue
+// manager has ended or the object is damaged.
+func (m *Manager) Attributes() map[string]string {
+	o, err := m.Object(m.managerRef())
+	if err != nil {
+		return nil
+	}
+	return maps.Clone(o.Attributes)
+}
+
+// Define creates a local queue for a workload, with the maximum MAXDEPTH and MAXMSGL. It
+// is not an error if the queue exists.
+func (m *Manager) Define(ctx context.Context, queue string) error {
+	err := m.DefineObject(ctx, engine.Ref{Kind: engine.Queue, Name: queue}, map[string]string{"MAXDEPTH": "999999999", "MAXMSGL": "104857600"})
+	if errors.Is(err, engine.ErrExists) {
+		return nil
+	}
+	return err
+}
+
+// Depth returns the number of messages on a queue whose put is committed.
+func (m *Manager) Depth(queue string) (int, error) {
+	depth := 0
+	err := m.withEngine("querying the depth of "+queue, func(e *engine.Engine) error {
+		o, err := e.Object(engine.Ref{Kind: engine.Queue, Name: queue})
+		if err == nil && o.Damaged {
+			err = fmt.Errorf("%s: %w", o.Ref, engine.ErrDamaged)
+		}
+		depth = o.Depth
+		return m.translateError(e, err)
+	})
+	return depth, err
+}
+
+// Put puts a message outside a unit of work and returns its sequence number on the queue.
+// A persistent message is durable when Put returns. See [Reason] for errors.
+func (m *Manager) Put(ctx context.Context, queue string, msg engine.Message) (uint64, error) {
+	var sequence uint64
+	err := m.withLogSpace(ctx, "putting", m.putCost(msg), func(e *engine.Engine) (err error) {
+		persistent := e.Persists(queue, msg)
+		sequence, err = e.Put(ctx, queue, msg)
+		m.countOperation(err, persistent)
+		return err
+	})
+	return sequence, err
+}
+
+// Get removes and returns the first message of a queue, outside a unit of work.
+func (m *Manager) Get(ctx context.Context, queue string) (engine.Message, error) {
+	var msg engine.Message
+	err := m.withLogSpace(ctx, "getting", int64(m.costs.Get), func(e *engine.Engine) (err error) {
+		msg, err = e.Get(ctx, queue)
+		m.countOperation(err, msg.Persistent)
+		return err
+	})
+	return msg, err
+}
+
+// Browse calls yield for each available message on a queue until yield returns false. The
+// yield function must not call the queue manager.
+func (m *Manager) Browse(queue string, yield func(engine.Message) bool) error {
+	return m.withEngine("browsing", func(e *engine.Engine) error { return m.translateError(e, e.Browse(queue, yield)) })
+}
+
+// AlterManager replaces the attributes of the queue manager object: ALTER QMGR.
+func (m *Manager) AlterManager(ctx context.Context, attributes map[string]string) error {
+	return m.AlterObject(ctx, m.managerRef(), attributes)
+}
+
+// AlterObject replaces the attributes of an object. If that makes objects
+// media-recoverable (through IMGRCOVQ or IMGRCOVO), their images are first recorded
+// durably, because older extents may be gone and MEDIALOG never moves back. If the log
+// has no space for the images, nothing is altered.
+func (m *Manager) AlterObject(ctx context.Context, ref engine.Ref, attributes map[string]string) error {
+	m.alterMu.Lock()
+	defer m.alterMu.Unlock()
+	err := m.withEngine("altering "+ref.String(), func(e *engine.Engine) error {
+		err := m.imageNewlyRecoverable(ctx, e, ref, attributes)
+		if err != nil {
+			e.Forgo()
+		}
+		return err
+	})
+	if err != nil {
+		m.endIfDamaged(ctx)
+		return err
+	}
+	need := attributesCost(m.costs.Alter, attributes) + m.channelTableCost(ref, attributes)
+	return m.withLogSpace(ctx, "altering "+ref.String(), need, func(e *engine.Engine) error {
+		if err := e.Alter(ctx, ref, attributes); err != nil {
+			e.Forgo()
+			return err
+		}
+		wereEnabled := m.loggerEventsEnabled()
+		if m.cacheAttributes(e); !wereEnabled {
+			m.logOwner.eventPending.Store(true)
+		}
+		return m.updateChannelTableFor(ctx, e, ref)
+	})
+}
+
+// imageNewlyRecoverable records an image of each object that the new attributes make
+// recoverable. It skips objects that were damaged or deleted in the meantime.
+func (m *Manager) imageNewlyRecoverable(ctx context.Context, e *engine.Engine, ref engine.Ref, attributes map[string]string) error {
+	for _, o := range e.Becoming(ref, attributes) {
+		err := m.recordImage(ctx, e, o, e.ImageAhead)
+		if err != nil && !errors.Is(err, engine.ErrDamaged) && !errors.Is(err, engine.ErrNoObject) {
+			return m.translateError(e, err)
+		}
+	}
+	return nil
+}
+
+// recordImage reserves log space for an image of o and calls image.
+func (m *Manager) recordImage(ctx context.Context, e *engine.Engine, o engine.Object, image func(context.Context, ...engine.Ref) error) error {
+	need, err := m.imageCost(e, o)
+	if err != nil {
+		return err
+	}
+	if err := m.reserveSpace(ctx, e, need); err != nil {
+		return err
+	}
+	defer m.releaseSpace(need)
+	return image(ctx, o.Ref)
+}
+
+// rules returns the limits that the attributes of a local queue or of the queue manager
+// impose on applications. Other attributes have no effect (see docs/limits.md).
+func (m *Manager) rules(ref engine.Ref, attributes map[string]string) engine.Rules {
+	value := func(name string) string {
+		if set, ok := attributes[name]; ok {
+			return set
+		}
+		return objects.DefaultValue(ref.Kind, m.level, name)
+	}
+	number := func(name string) int {
+		if n, err := strconv.Atoi(value(name)); err == nil {
+			return n
+		}
+		return -1
+	}
+	switch ref.Kind {
+	case objects.Queue:
+		return engine.Rules{
+			NoPut: value("PUT") == "DISABLED", NoGet: value("GET") == "DISABLED",
+			MaxDepth: number("MAXDEPTH"), MaxLength: number("MAXMSGL"), MaxChanges: -1,
+			Priority: max(0, number("DEFPRTY")), Persistent: value("DEFPSIST") == "YES", Arrival: value("MSGDLVSQ") == "FIFO",
+		}
+	case objects.QueueManager:
+		return engine.Rules{MaxDepth: -1, MaxLength: number("MAXMSGL"), MaxChanges: number("MAXUMSGS")}
+	}
+	return engine.Rules{MaxDepth: -1, MaxLength: -1, MaxChanges: -1}
+}

@@ -1,0 +1,86 @@
+package qmgr
+
+import "slices"
+
+// modelMessage is a message in the model.
+type modelMessage struct {
+	body         string
+	putBy, gotBy uint64 // units of work with an uncommitted put or get, or 0
+}
+
+// model is the expected state of the queue manager.
+type model struct {
+	queues map[string][]modelMessage
+	units  map[uint64]*Unit
+	// prepared holds the units of work that survive a crash.
+	prepared     map[uint64]bool
+	messageCount int
+}
+
+func (m *model) clone() *model {
+	c := &model{queues: map[string][]modelMessage{}, units: m.units, prepared: map[uint64]bool{}, messageCount: m.messageCount}
+	for name, items := range m.queues {
+		c.queues[name] = slices.Clone(items)
+	}
+	for id, p := range m.prepared {
+		c.prepared[id] = p
+	}
+	return c
+}
+
+// end commits or backs out a unit of work.
+func (m *model) end(unit uint64, commit bool) {
+	for name, items := range m.queues {
+		kept := items[:0:0]
+		for _, i := range items {
+			switch {
+			case i.gotBy == unit && commit, i.putBy == unit && !commit:
+				continue
+			case i.gotBy == unit:
+				i.gotBy = 0
+			}
+			if i.putBy == unit {
+				i.putBy = 0
+			}
+			kept = append(kept, i)
+		}
+		m.queues[name] = kept
+	}
+	delete(m.prepared, unit)
+}
+
+// crash backs out all units of work that are not prepared.
+func (m *model) crash() {
+	for _, items := range m.queues {
+		for _, i := range items {
+			for _, unit := range []uint64{i.putBy, i.gotBy} {
+				if unit != 0 && !m.prepared[unit] {
+					m.end(unit, false)
+				}
+			}
+		}
+	}
+}
+
+// visible returns the messages that a browse should find.
+func (m *model) visible(queue string) []string {
+	all := []string{}
+	for _, i := range m.queues[queue] {
+		if i.putBy == 0 && i.gotBy == 0 {
+			all = append(all, i.body)
+		}
+	}
+	return all
+}
+
+// isEmptyUnit reports whether a unit of work has no changes.
+func (m *model) isEmptyUnit(id uint64) bool {
+	for _, items := range m.queues {
+		for _, i := range items {
+			if i.putBy == id || i.gotBy == id {
+				return false
+			}
+		}
+	}
+	return true
+}

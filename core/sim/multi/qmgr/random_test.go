@@ -1,0 +1,437 @@
+package qmgr
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/multi/extents"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+)
+
+// history applies random operations to a queue manager and to its model.
+type history struct {
+	*fixture
+	r     *rapid.T
+	model *model
+	// before is the model before the current step.
+	before *model
+	prune  bool // delete extents older than both recovery points
+	kind   extents.Kind
+}
+
+var historyQueues = []string{"A", "B"}
+
+func (h *history) setUp() {
+	h.start()
+	h.define(historyQueues...)
+	h.model = &model{queues: map[string][]modelMessage{}, units: map[uint64]*Unit{}, prepared: map[uint64]bool{}}
+}
+
+// drawBody draws a message body, which may be longer than one log record.
+func (h *history) drawBody() string {
+	h.model.messageCount++
+	n := rapid.SampledFrom([]int{10, 3000, 20_000, 70_000}).Draw(h.r, "bytes")
+	return fmt.Sprintf("%d:%s", h.model.messageCount, strings.Repeat("m", n))
+}
+
+// openUnits returns the units of work that are not prepared.
+func (h *history) openUnits() []uint64 {
+	var ids []uint64
+	for id := range h.model.units {
+		if !h.model.prepared[id] {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// drawUnit returns an open unit of work, a new one, or 0 for none.
+func (h *history) drawUnit() uint64 {
+	ids := h.openUnits()
+	switch n := rapid.IntRange(0, 4).Draw(h.r, "unit"); {
+	case n < 2:
+		return 0
+	case n == 2 && len(ids) < 3 || len(ids) == 0:
+		u, err := h.m.Begin("APP")
+		if err != nil {
+			return 0
+		}
+		h.model.units[u.Number()] = u
+		return u.Number()
+	}
+	return rapid.SampledFrom(ids).Draw(h.r, "which")
+}
+
+// handleBackedOut reports whether err is reason 2003 and, if so, ends the unit of work in
+// the model.
+func (h *history) handleBackedOut(unit uint64, err error) bool {
+	if unit == 0 || !errors.Is(err, engine.ErrBackedOut) {
+		return false
+	}
+	_ = h.model.units[unit].Backout(h.ctx)
+	h.model.end(unit, false)
+	delete(h.model.units, unit)
+	return true
+}
+
+func (h *history) put() error {
+	queue, unit, body := rapid.SampledFrom(historyQueues).Draw(h.r, "queue"), h.drawUnit(), h.drawBody()
+	var err error
+	i := modelMessage{body: body, putBy: unit}
+	h.model.queues[queue] = append(h.model.queues[queue], i)
+	if unit == 0 {
+		_, err = h.m.Put(h.ctx, queue, persistent(body))
+	} else {
+		_, err = h.model.units[unit].Put(h.ctx, queue, persistent(body))
+	}
+	h.syncRollbacks()
+	if err != nil && (h.handleBackedOut(unit, err) || Reason(err) == ResourceProblem) {
+		h.model.queues[queue] = slices.DeleteFunc(h.model.queues[queue], func(i modelMessage) bool { return i.body == body })
+		return nil
+	}
+	return err
+}
+
+// syncRollbacks updates the model for units of work that a full log rolled back but whose
+// applications have not yet seen the error.
+func (h *history) syncRollbacks() {
+	e := h.m.Engine()
+	if e == nil {
+		return
+	}
+	active := map[uint64]bool{}
+	for _, u := range e.Units() {
+		active[u.ID] = true
+	}
+	for id := range h.model.units {
+		if !active[id] {
+			h.model.end(id, false)
+		}
+	}
+}
+
+func (h *history) get() error {
+	queue, unit := rapid.SampledFrom(historyQueues).Draw(h.r, "queue"), h.drawUnit()
+	var msg engine.Message
+	var err error
+	if unit == 0 {
+		msg, err = h.m.Get(h.ctx, queue)
+	} else {
+		msg, err = h.model.units[unit].Get(h.ctx, queue)
+	}
+	h.syncRollbacks()
+	items := h.model.queues[queue]
+	at := slices.IndexFunc(items, func(i modelMessage) bool { return i.gotBy == 0 && (i.putBy == 0 || i.putBy == unit) })
+	switch {
+	case h.handleBackedOut(unit, err), Reason(err) == ResourceProblem:
+		return nil
+	case errors.Is(err, engine.ErrNoMessage) && at < 0, at < 0 && err != nil:
+		return ignore(err, engine.ErrNoMessage)
+	case err == nil && (at < 0 || string(msg.Body) != items[at].body):
+		h.Fatalf("got %.20q, want message %d of %.20q", msg.Body, at, messageIDs(h.model.visible(queue)))
+	}
+	if unit == 0 {
+		h.model.queues[queue] = slices.Delete(slices.Clone(items), at, at+1)
+	} else {
+		items[at].gotBy = unit
+	}
+	return err
+}
+
+// ignore returns nil if err matches target.
+func ignore(err, target error) error {
+	if errors.Is(err, target) {
+		return nil
+	}
+	return err
+}
+
+// finishUnit commits, backs out or prepares a unit of work.
+func (h *history) finishUnit() error {
+	ids := slices.Sorted(func(yield func(uint64) bool) {
+		for id := range h.model.units {
+			if !yield(id) {
+				return
+			}
+		}
+	})
+	if len(ids) == 0 {
+		return nil
+	}
+	id := rapid.SampledFrom(ids).Draw(h.r, "which")
+	u := h.model.units[id]
+	action := rapid.IntRange(0, 3).Draw(h.r, "how")
+	if action == 3 && !h.model.prepared[id] && len(h.model.prepared) == 0 {
+		h.model.prepared[id] = true
+		err := u.Prepare(h.ctx, fmt.Appendf(nil, "other %d", id))
+		if err != nil && Reason(err) == ResourceProblem {
+			delete(h.model.prepared, id)
+			return nil
+		}
+		h.syncRollbacks()
+		if h.handleBackedOut(id, err) {
+			delete(h.model.prepared, id)
+			return nil
+		}
+		return err
+	}
+	commit := action != 0
+	h.model.end(id, commit)
+	delete(h.model.units, id)
+	var err error
+	if commit {
+		err = u.Commit(h.ctx)
+	} else {
+		err = u.Backout(h.ctx)
+	}
+	if errors.Is(err, engine.ErrBackedOut) {
+		h.model = h.before.clone()
+		h.model.end(id, false)
+		delete(h.model.units, id)
+		return nil
+	}
+	return err
+}
+
+// housekeep advances the clock, triggers a tick, checkpoint or image, and prunes the log.
+func (h *history) housekeep() error {
+	h.clock.advance(40 * 60e9)
+	var err error
+	switch rapid.IntRange(0, 2).Draw(h.r, "housekeeping action") {
+	case 0:
+		err = h.m.Tick(h.ctx)
+	case 1:
+		err = h.m.Checkpoint(h.ctx)
+	default:
+		if h.kind == extents.Linear {
+			_, err = h.m.Image(h.ctx, Selection{"queue", "*"})
+		}
+	}
+	h.syncRollbacks()
+	if err != nil && Reason(err) == ResourceProblem {
+		return nil
+	}
+	if err == nil && h.prune {
+		err = h.pruneExtents()
+	}
+	return err
+}
+
+// pruneExtents deletes the extents older than both recovery points, or marks them
+// archived.
+func (h *history) pruneExtents() error {
+	s := h.m.Status()
+	_, keep, err := mq.ParseExtent(s.RecLog)
+	if err != nil {
+		return fmt.Errorf("%+v, points %+v: %w", s, h.m.snapshot(), err)
+	}
+	if _, media, err := mq.ParseExtent(s.MediaLog); err == nil && mq.ExtentDistance(media, keep) > 0 {
+		keep = media
+	}
+	for _, name := range h.extentNames() {
+		kind, number, err := mq.ParseExtent(name)
+		if err != nil || kind != mq.LogExtent || mq.ExtentDistance(number, keep) <= 0 {
+			continue
+		}
+		if h.m.conf().log.Management == extents.Archive {
+			err = h.m.SetArchived(name)
+			if errors.Is(err, extents.ErrNotFound) {
+				err = nil
+			}
+		} else if h.m.conf().log.Management == extents.Manual {
+			err = h.site.Disk.Remove(path.Join(h.m.LogDir(), "active", name))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// step performs one random operation. It fails if the disk loses power.
+func (h *history) step() error {
+	h.before = h.model.clone()
+	switch n := rapid.IntRange(0, 19).Draw(h.r, "step"); {
+	case n < 9:
+		return h.put()
+	case n < 13:
+		return h.get()
+	case n < 17:
+		return h.finishUnit()
+	case n < 18:
+		return h.restartOrSuspend()
+	}
+	return h.housekeep()
+}
+
+// restartOrSuspend either ends and starts the queue manager, or suspends and resumes it.
+func (h *history) restartOrSuspend() error {
+	if rapid.Bool().Draw(h.r, "suspend") {
+		if err := h.m.Suspend(h.ctx); err != nil {
+			return err
+		}
+		if err := h.m.Resume(h.ctx); err != nil {
+			return err
+		}
+		for id := range h.model.units {
+			u, err := h.m.Unit(id)
+			if err != nil {
+				h.Fatalf("unit of work %d after a suspension: %v", id, err)
+			}
+			h.model.units[id] = u
+		}
+		return nil
+	}
+	err := h.m.End(h.ctx, EndOptions{Immediate: true})
+	if err != nil && !errors.Is(err, extents.ErrFull) {
+		return err
+	}
+	h.model.crash()
+	h.model.units = map[uint64]*Unit{}
+	if _, err = h.m.Start(h.ctx); err != nil {
+		return err
+	}
+	for id := range h.model.prepared {
+		h.model.units[id], _ = h.m.Unit(id)
+	}
+	return nil
+}
+
+// powerCycle simulates a power failure, restarts the queue manager and compares it with
+// the model.
+func (h *history) powerCycle(seed uint64) {
+	h.crashDisk.Fault(nil)
+	if h.m.Engine() != nil {
+		_ = h.m.Crash()
+	}
+	h.crashDisk.CrashScattered(rand.New(rand.NewPCG(seed, 1)))
+	h.restartAfterCrash()
+	h.model.crash()
+	h.before.crash()
+	h.model.units, h.before.units = map[uint64]*Unit{}, map[uint64]*Unit{}
+	if !h.matchesQueues(h.model) || !h.matchesPrepared(h.model) {
+		if !h.matchesQueues(h.before) || !h.matchesPrepared(h.before) {
+			for _, q := range historyQueues {
+				h.Logf("%s: %.30q; the model %.30q; before the last step %.30q", q, messageIDs(h.bodies(q)), messageIDs(h.model.visible(q)), messageIDs(h.before.visible(q)))
+			}
+			h.Fatal("the queues do not match the acknowledged operations")
+		}
+		h.model = h.before
+	}
+	for id := range h.model.prepared {
+		h.model.units[id], _ = h.m.Unit(id) // a unit without changes may be gone
+	}
+}
+
+// restartAfterCrash starts the queue manager. The power may fail again during the start.
+func (h *history) restartAfterCrash() {
+	for powerFailsAfter := rapid.IntRange(-100, 100).Draw(h.r, "disk operations before the start fails"); ; powerFailsAfter = -1 {
+		h.reopen()
+		if h.m.Suspended() {
+			h.must(h.m.Crash())
+		}
+		if powerFailsAfter < 0 {
+			h.start()
+			return
+		}
+		h.crashDisk.Fault(crashtest.FailAfter(powerFailsAfter, crashtest.ErrPower))
+		_, err := h.m.Start(h.ctx)
+		h.crashDisk.Fault(nil)
+		if err == nil {
+			return
+		}
+		h.wantError(err, crashtest.ErrPower)
+		h.crashDisk.Crash()
+	}
+}
+
+// matchesPrepared reports whether the in-doubt units of work match the model. A unit
+// without changes is optional.
+func (h *history) matchesPrepared(m *model) bool {
+	inDoubt := map[uint64]bool{}
+	for _, tr := range h.m.Transactions() {
+		inDoubt[tr.Number] = true
+		if !m.prepared[tr.Number] {
+			return false
+		}
+	}
+	for id := range m.prepared {
+		if !inDoubt[id] && !m.isEmptyUnit(id) {
+			return false
+		}
+		if !inDoubt[id] {
+			delete(m.prepared, id)
+		}
+	}
+	return true
+}
+
+func messageIDs(all []string) []string {
+	var h []string
+	for _, body := range all {
+		head, _, _ := strings.Cut(body, ":")
+		h = append(h, head)
+	}
+	return h
+}
+
+func (h *history) matchesQueues(m *model) bool {
+	for _, q := range historyQueues {
+		if !slices.Equal(h.bodies(q), m.visible(q)) {
+			return false
+		}
+	}
+	return true
+}
+
+func TestRandomHistories(t *testing.T) {
+	testrun.Checks(t, 8, 300)
+	tests := map[string]extents.Settings{
+		"circular":  {Kind: extents.Circular, Primary: 2, Secondary: 2, FilePages: 64},
+		"manual":    {Kind: extents.Linear, Primary: 2, Secondary: 2, FilePages: 64, First: 9_999_998},
+		"automatic": {Kind: extents.Linear, Management: extents.Automatic, Primary: 2, Secondary: 2, FilePages: 64, First: 9_999_998},
+		"archive":   {Kind: extents.Linear, Management: extents.Archive, Primary: 2, Secondary: 2, FilePages: 64, First: 9_999_998},
+	}
+	for name, settings := range tests {
+		t.Run(name, func(t *testing.T) {
+			rapid.Check(t, func(r *rapid.T) {
+				h := &history{fixture: newCrashFixture(t.Context(), r, Spec{Log: settings}), r: r, kind: settings.Kind}
+				h.prune = settings.Kind == extents.Linear
+				h.setUp()
+				defer h.close()
+				for range rapid.IntRange(1, 4).Draw(r, "crashes") {
+					steps := rapid.IntRange(1, 60).Draw(r, "steps")
+					powerFailsAfter := rapid.IntRange(0, 400).Draw(r, "disk operations before the power fails")
+					h.crashDisk.Fault(crashtest.FailAfter(powerFailsAfter, crashtest.ErrPower))
+					for range steps {
+						if err := h.step(); err != nil {
+							if !errors.Is(err, crashtest.ErrPower) && !errors.Is(err, engine.ErrStopped) {
+								r.Fatal(err)
+							}
+							break
+						}
+					}
+					h.powerCycle(uint64(rapid.IntRange(0, 1000).Draw(r, "seed")))
+				}
+				h.end()
+				h.reopen()
+				h.start()
+				h.model.crash()
+				if !h.matchesQueues(h.model) {
+					r.Fatal("the queues changed across a clean end")
+				}
+			})
+		})
+	}
+}
