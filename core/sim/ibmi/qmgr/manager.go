@@ -152,7 +152,7 @@ func Open(sys *os400.System, name string) (*Manager, error) {
 	return m, nil
 }
 
-// Status is what DISPLAY QMSTATUS shows.
+// Status holds the attributes of DISPLAY QMSTATUS.
 type Status struct {
 	Name  string
 	State string // a [State]
@@ -207,7 +207,7 @@ const maxName = 48
 // libraryLength is the length of an IBM i object name.
 const libraryLength = 10
 
-// checkName accepts what MQMNAME takes: 1 to 48 letters, digits and . / _ %.
+// checkName validates MQMNAME: 1 to 48 letters, digits and . / _ %.
 func checkName(name string) error {
 	if name == "" || len(name) > maxName {
 		return fmt.Errorf("%w: %q", ErrName, name)
