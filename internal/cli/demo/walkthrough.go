@@ -143,7 +143,7 @@ That is acceptable only in a demo: a disk failure would destroy both.`, s.workDi
 // images are recorded on the second-to-last night; on the last night all receivers are
 // saved.
 func (s *session) simulateNights(ctx context.Context) error {
-	if err := s.section(fmt.Sprintf("%d nights, with the site's own jobs at 02:00", s.nights)); err != nil {
+	if err := s.section(fmt.Sprintf("Normal operation for %d nights, with site jobs at 02:00", s.nights)); err != nil {
 		return err
 	}
 	for n := 1; n <= s.nights; n++ {
