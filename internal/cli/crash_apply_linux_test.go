@@ -303,10 +303,10 @@ func TestBrokenPipe(t *testing.T) {
 		both  bool // standard error goes to the pipe too
 	}{
 		{"plan, first line", plan, 1, false},
-		{"plan, nothing", plan, 0, false},
-		{"plan and its log, first line", slices.Concat(plan, []string{"--log-level", "debug"}), 1, true},
-		{"plan and its log, nothing", slices.Concat(plan, []string{"--log-level", "debug"}), 0, true},
-		{"apply, nothing", k.applyArgs(), 0, false},
+		{"plan, no lines", plan, 0, false},
+		{"plan and log, first line", slices.Concat(plan, []string{"--log-level", "debug"}), 1, true},
+		{"plan and log, no lines", slices.Concat(plan, []string{"--log-level", "debug"}), 0, true},
+		{"apply, no lines", k.applyArgs(), 0, false},
 	} {
 		k.runWorkload()
 		p := k.command(test.args...)

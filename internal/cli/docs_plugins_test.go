@@ -58,11 +58,11 @@ func TestPluginsPageListsChecks(t *testing.T) {
 		t.Fatal(err)
 	}
 	before, rest, begins := strings.Cut(string(text), checksBegin)
-	shown, after, ends := strings.Cut(rest, checksEnd)
+	documented, after, ends := strings.Cut(rest, checksEnd)
 	switch {
 	case !begins || !ends:
 		t.Fatal("the page has no markers for the table of checks")
-	case shown == want.String():
+	case documented == want.String():
 	case *update:
 		if err := os.WriteFile(page, []byte(before+checksBegin+want.String()+checksEnd+after), 0o644); err != nil {
 			t.Fatal(err)

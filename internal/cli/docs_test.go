@@ -180,19 +180,19 @@ var transcriptBlock = regexp.MustCompile("(?ms)^```\n([^`]*^>>> QMGR .*?)^```$")
 // Multiplatforms one is complete enough for a plan without critical findings.
 func TestDocumentedTranscriptsAreValid(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
-	shown := transcriptBlock.FindAllStringSubmatch(readDocs(t)["docs/transcript.md"], -1)
-	if len(shown) != 2 {
-		t.Fatalf("the page has %d transcripts", len(shown))
+	examples := transcriptBlock.FindAllStringSubmatch(readDocs(t)["docs/transcript.md"], -1)
+	if len(examples) != 2 {
+		t.Fatalf("the page has %d transcripts", len(examples))
 	}
 	for i, want := range []struct {
 		code   int
 		output string
 	}{
 		{cliutil.ExitCritical, "CRITICAL"}, // IBM i: only a few blocks, to show the format
-		{0, "S0000100.LOG .. S0000101.LOG       2  32.0 MiB  online   delete"},
+		{0, "S0000100.LOG .. S0000101.LOG      2  32.0 MiB  online   delete"},
 	} {
 		path := filepath.Join(t.TempDir(), "shown.mqt")
-		if err := os.WriteFile(path, []byte(shown[i][1]), 0o600); err != nil {
+		if err := os.WriteFile(path, []byte(examples[i][1]), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		var out, stderr strings.Builder

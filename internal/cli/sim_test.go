@@ -139,7 +139,7 @@ func TestKilledSimulatorRecovers(t *testing.T) {
 			t.Fatalf("kill %d: %s", n, out)
 		}
 		mqhk(t, "sim", "--estate", estate, "cl", "ORDERS", "STRMQM MQMNAME(ORDERS)")
-		if out := mqhk(t, "sim", "--estate", estate, "advance", "1h"); strings.Contains(out, "rested") {
+		if out := mqhk(t, "sim", "--estate", estate, "advance", "1h"); strings.Contains(out, "workload paused") {
 			t.Fatalf("kill %d: %s", n, out)
 		}
 	}
