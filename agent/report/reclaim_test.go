@@ -23,7 +23,7 @@ func TestReclaimSummary(t *testing.T) {
 		var d document
 		addReclaim(&d, target)
 		for _, o := range []string{renderText(d, Options{}), strings.ReplaceAll(renderMarkdown(d), "*", "")} {
-			if !strings.Contains(strings.Join(strings.Fields(o), " "), "Options to free 20.0 GiB") || !strings.Contains(o, want) {
+			if !strings.Contains(o, "Options to free 20.0 GiB") || !strings.Contains(strings.Join(strings.Fields(o), " "), want) {
 				t.Errorf("%q is not in\n%s", want, o)
 			}
 		}
