@@ -10,8 +10,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// A machine in memory: a queue manager is made and started, its objects are
-// imaged, and it ends.
+// This example creates and starts a queue manager on an in-memory host, records a media
+// image and ends the queue manager.
 func ExampleHost_Run() {
 	ctx := context.Background()
 	now := time.Date(2026, 3, 10, 22, 0, 0, 0, time.UTC)

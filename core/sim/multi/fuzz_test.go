@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// What was given to a command is among its flags and operands, whole.
+// Parsing yields only known flags, and no more values than there were arguments.
 func FuzzArguments(f *testing.F) {
 	f.Add("-m QM1 -t all *")
 	f.Add("-mQM1 -lla -lf 64 --")
@@ -21,11 +21,11 @@ func FuzzArguments(f *testing.F) {
 	f.Fuzz(func(t *testing.T, line string) {
 		known := []string{"m=", "z", "l", "ll", "lla", "lf=", "t="}
 		args := strings.Split(line, " ")
-		given, words, err := parseArguments(args, known)
+		given, operands, err := parseArguments(args, known)
 		if err != nil {
 			return
 		}
-		n := len(words)
+		n := len(operands)
 		for name, values := range given {
 			takes := slices.Contains(known, name+"=")
 			if !takes && !slices.Contains(known, name) {
@@ -34,12 +34,12 @@ func FuzzArguments(f *testing.F) {
 			for _, v := range values {
 				n++
 				if takes && !slices.Contains(args, "-"+name+v) {
-					n++ // its value was a word of its own
+					n++ // the value was a separate argument
 				}
 			}
 		}
 		if n > len(args) {
-			t.Errorf("%q gives %v and %q", args, given, words)
+			t.Errorf("%q gives %v and %q", args, given, operands)
 		}
 	})
 }
@@ -48,19 +48,19 @@ func FuzzHostState(f *testing.F) {
 	f.Add([]byte(`{"Format":1,"Name":"lnx1","Release":"9.4","Quiescing":["QM1"]}`))
 	f.Add([]byte(`{"Format":2}`))
 	f.Fuzz(func(t *testing.T, content []byte) {
-		if s, err := parseHost(content); err == nil && (s.Format != hostFormat || s.FileSystem < 0) {
+		if s, err := parseHostState(content); err == nil && (s.Format != hostFormat || s.FileSystem < 0) {
 			t.Errorf("%+v", s)
 		}
 	})
 }
 
-// A stanza that is taken out of a file takes no other with it.
-func FuzzWithoutStanza(f *testing.F) {
+// Removing a stanza leaves all others intact.
+func FuzzRemoveStanza(f *testing.F) {
 	f.Add([]byte("QueueManager:\n Name=QM1\nQueueManager:\n Name=A\nLog:\n"))
 	f.Add([]byte("QueueManager:\r\n   Name=QM1\r\n# QM1"))
 	f.Fuzz(func(t *testing.T, content []byte) {
 		ini := machineIni{content, mqini.Parse(content)}
-		after, err := ini.without("QueueManager", "QM1")
+		after, err := ini.removeStanza("QueueManager", "QM1")
 		if err != nil {
 			if !bytes.Equal(after.content, content) {
 				t.Errorf("%q was changed", content)
@@ -75,17 +75,16 @@ func FuzzWithoutStanza(f *testing.F) {
 		}
 		got = mqini.Parse(after.content).Stanzas
 		if !slices.EqualFunc(want, got, sameStanza) {
-			t.Errorf("%q: %v, wanted %v", content, got, want)
+			t.Errorf("%q: %v, want %v", content, got, want)
 		}
 	})
 }
 
-// A configuration that was moved names everything below the new folder, as often
-// as it is moved, and back again it is what it was.
+// rebase is idempotent and reversible.
 func TestRebase(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		folder := rapid.StringMatching(`(/[a-c]{1,3}){1,4}`)
-		from, to := folder.Draw(t, "from"), folder.Draw(t, "to")
+		dir := rapid.StringMatching(`(/[a-c]{1,3}){1,4}`)
+		from, to := dir.Draw(t, "from"), dir.Draw(t, "to")
 		content := []byte("Log:\n   LogPath=" + from + "/var/mqm/log/QM1/\n   LogType=LINEAR\n# LogPath=/somewhere\n   Other=" + from + "x/y\n")
 		moved := rebase(content, from, to)
 		if !bytes.Contains(moved, []byte("LogPath="+to+"/var/mqm/log/QM1/\n")) || !bytes.Contains(moved, []byte("Other="+from+"x/y")) {
@@ -94,17 +93,17 @@ func TestRebase(t *testing.T) {
 		if again := rebase(moved, from, to); !bytes.Equal(again, moved) {
 			t.Errorf("again, %s to %s:\n%s", from, to, again)
 		}
-		if back := rebase(moved, to, from); !bytes.Equal(back, content) && !strings.HasPrefix(from+"x", to+"/") {
-			t.Errorf("back, %s to %s:\n%s", to, from, back)
+		if restore := rebase(moved, to, from); !bytes.Equal(restore, content) && !strings.HasPrefix(from+"x", to+"/") {
+			t.Errorf("back, %s to %s:\n%s", to, from, restore)
 		}
 	})
 }
 
-// Whatever is typed, a command ends; and one that fails says why.
+// Every command terminates, and prints a message if it fails.
 func FuzzRun(f *testing.F) {
 	for name, c := range commands() {
 		f.Add(name+" QM1", "")
-		for _, flag := range c.takes {
+		for _, flag := range c.supported {
 			f.Add(name+" -"+strings.TrimSuffix(flag, "=")+" QM1 -m QM1 -t all *", "DISPLAY QMGR ALL\n")
 		}
 	}
@@ -124,7 +123,7 @@ func FuzzRun(f *testing.F) {
 		}
 		r := h.Run(t.Context(), strings.Split(line, " "), []byte(stdin))
 		if r.Code != 0 && len(r.Err) == 0 && len(r.Out) == 0 && !strings.Contains(line, "-z") {
-			t.Errorf("%q: exit code %d and no word", line, r.Code)
+			t.Errorf("%q: exit code %d without output", line, r.Code)
 		}
 	})
 }

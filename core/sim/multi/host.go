@@ -16,77 +16,75 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Options are what a host runs with.
+// Options configure how a host runs.
 type Options struct {
-	// Disk holds every file of the host, by names relative to Root.
+	// Disk holds all files of the host. Names are relative to Root.
 	Disk fsys.FS
-	// Root is the real folder that the disk stands for. Empty: files have the
-	// names that they have on a machine of its own, and no owners.
+	// Root is the real directory of Disk. If it is empty, paths look like those on a real
+	// host and file ownership is not checked.
 	Root string
-	// Now gives the time in the zone of the host; nil: the real one.
+	// Now returns the current time in the host's time zone. The default is time.Now.
 	Now func() time.Time
-	// NoSync leaves syncs out, for rehearsals.
+	// NoSync skips fsync calls.
 	NoSync bool
 }
 
-// Settings are what a host is made with.
+// Settings describe a new host.
 type Settings struct {
-	// Name of the host; empty: localhost.
+	// Name is the host name. The default is localhost.
 	Name string
-	// Release of the installation, V.R.M.F; empty: 9.4.0.0.
+	// Release is the installed release, as V.R.M.F. The default is 9.4.0.0.
 	Release string
-	// Zone of its clock, Area/City.
+	// Zone is the time zone, as Area/City.
 	Zone string
-	// FileSystem is the size of the file system in bytes; 0: without a limit.
+	// FileSystem is the size of the file system in bytes, or 0 for no limit.
 	FileSystem int64
 }
 
-// Where things are on the disk of a host. One file system holds all that a
-// queue manager writes.
+// Locations on the host's disk. Queue managers write to a single file system.
 const (
-	dataFolder   = "var/mqm"
-	mqsIni       = dataFolder + "/mqs.ini"
+	dataDir      = "var/mqm"
+	mqsIni       = dataDir + "/mqs.ini"
 	installation = "Installation1"
 )
 
-// Host is a machine with its queue managers. It is for one goroutine at a time.
+// Host is a simulated machine with its queue managers. It is not safe for concurrent use.
 type Host struct {
-	opts     Options
-	disk     *quota.Disk
-	level    mqversion.Level
-	state    hostState
-	managers []*qmgr.Manager
-	lost     []lostManager
-	// Taken tells whether a name is that of a queue manager elsewhere; nil:
-	// none is. Set it before the host is used.
-	Taken func(name string) bool
+	opts       Options
+	disk       *quota.Disk
+	level      mqversion.Level
+	state      hostState
+	managers   []*qmgr.Manager
+	unreadable []unreadableManager
+	// NameInUse, if not nil, reports whether a queue manager on another host has the
+	// name. Set it before using the host.
+	Taken/*rename:Taken:NameInUse*/ func(name string) bool
 }
 
-// Modes are those of the product's files and folders: of mqm and its group, and
-// of nobody else. What is made in a folder is of its group.
+// Modes are the permissions of IBM MQ's files and directories: only user and group mqm
+// have access, and new files inherit the directory's group.
 var Modes = fsys.Modes{File: 0o660, Folder: fs.ModeSetgid | 0o770}
 
-// ErrTaken says that a queue manager elsewhere has the name.
-var ErrTaken = errors.New("the name is that of a queue manager elsewhere")
+// ErrNameInUse means that a queue manager on another host has the name.
+var ErrNameInUse = errors.New("name is used by a queue manager on another host")
 
-// Create makes a host on a disk that is empty: an installation without queue
-// managers.
+// Create creates a host without queue managers on an empty disk.
 func Create(o Options, s Settings) (*Host, error) {
 	h := newHost(o, hostState{Format: hostFormat, Settings: s.withDefaults(), Root: o.Root})
 	err := h.setLevel()
-	for _, folder := range []string{"qmgrs", "log", "errors", "trace", "exits", "exits64", "sockets"} {
+	for _, dir := range []string{"qmgrs", "log", "errors", "trace", "exits", "exits64", "sockets"} {
 		if err == nil {
-			err = h.disk.MkdirAll(path.Join(dataFolder, folder))
+			err = h.disk.MkdirAll(path.Join(dataDir, dir))
 		}
 	}
 	if err == nil {
-		err = h.write(mqsIni, h.firstIni())
+		err = h.replaceFile(mqsIni, h.initialIni())
 	}
 	if err == nil {
 		err = h.saveState()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("making host %s: %w", h.state.Name, err)
+		return nil, fmt.Errorf("creating host %s: %w", h.state.Name, err)
 	}
 	return h, nil
 }
@@ -101,10 +99,9 @@ func (s Settings) withDefaults() Settings {
 	return s
 }
 
-// Open gives a host that is there, with the queue managers of its mqs.ini. It
-// only reads, but for one whose folder was moved: its configuration files name
-// others by their real paths, and are written anew. On a disk that can't be
-// written they are read as if they had been.
+// Open opens an existing host and the queue managers in its mqs.ini. It writes only if
+// the host's directory was moved, to update the absolute paths in the configuration
+// files. On a read-only disk these updates are applied in memory.
 func Open(o Options) (*Host, error) {
 	h := newHost(o, hostState{})
 	if err := h.open(); err != nil {
@@ -121,20 +118,20 @@ func (h *Host) open() error {
 	if err := h.setLevel(); err != nil {
 		return err
 	}
-	if roots := h.roots(); len(roots) > 0 {
-		if err := h.moved(); err != nil {
-			return fmt.Errorf("it was moved from %s: %w", roots[0], err)
+	if roots := h.previousRoots(); len(roots) > 0 {
+		if err := h.relocate(); err != nil {
+			return fmt.Errorf("updating paths after a move from %s: %w", roots[0], err)
 		}
 	}
-	places, err := h.places()
+	dirs, err := h.managerDirs()
 	if err != nil {
 		return err
 	}
-	for _, p := range places {
-		if m, err := qmgr.Open(h.site(), p.name, p.folder); err == nil {
+	for _, p := range dirs {
+		if m, err := qmgr.Open(h.site(), p.name, p.dir); err == nil {
 			h.managers = append(h.managers, m)
-		} else { // somebody has removed its files, and may put them back
-			h.lost = append(h.lost, lostManager{p, err})
+		} else { // its files are missing, but may be restored later
+			h.unreadable = append(h.unreadable, unreadableManager{p, err})
 		}
 	}
 	return nil
@@ -145,14 +142,14 @@ func newHost(o Options, s hostState) *Host {
 		o.Now = time.Now
 	}
 	h := &Host{opts: o, state: s}
-	h.disk = h.fileSystem(o.Disk)
+	h.disk = h.withQuota(o.Disk)
 	return h
 }
 
-// fileSystem gives a disk the host's limit. What only the simulator has takes
-// nothing of it, so that a host whose file system is full can be left.
-func (h *Host) fileSystem(d fsys.FS) *quota.Disk {
-	limited := quota.New(d, dataFolder, h.state.FileSystem)
+// withQuota applies the host's size limit to d. The simulator's own files do not count,
+// so that state can be saved when the file system is full.
+func (h *Host) withQuota(d fsys.FS) *quota.Disk {
+	limited := quota.New(d, dataDir, h.state.FileSystem)
 	limited.Exclude(qmgr.OwnFile)
 	return limited
 }
@@ -162,23 +159,23 @@ func (h *Host) setLevel() (err error) {
 	return err
 }
 
-// site is where the queue managers live.
+// site returns the environment of the host's queue managers.
 func (h *Host) site() qmgr.Site {
 	s := qmgr.Site{
-		Disk: h.disk, Root: h.opts.Root, Data: dataFolder, Now: h.opts.Now, Release: h.level.String(),
+		Disk: h.disk, Root: h.opts.Root, Data: dataDir, Now: h.opts.Now, Release: h.level.String(),
 		NoSync: h.opts.NoSync, Host: h.state.Name, Installation: installation,
 	}
-	// A disk in memory has no owners and permissions to look at.
+	// An in-memory disk has no owners or permissions to check.
 	if _, err := os.Stat(filepath.Join(filepath.FromSlash(h.opts.Root), hostFile)); h.opts.Root != "" && err == nil {
 		s.Stat = qmgr.StatBelow(h.opts.Root)
 	}
 	return s
 }
 
-// Managers gives the queue managers in the order in which they were created.
+// Managers returns the queue managers in order of creation.
 func (h *Host) Managers() []*qmgr.Manager { return h.managers }
 
-// Manager gives a queue manager by its name; nil: there is none.
+// Manager returns the named queue manager, or nil.
 func (h *Host) Manager(name string) *qmgr.Manager {
 	for _, m := range h.managers {
 		if m.Name() == name {
@@ -188,47 +185,47 @@ func (h *Host) Manager(name string) *qmgr.Manager {
 	return nil
 }
 
-// Name gives the name of the host.
+// Name returns the host name.
 func (h *Host) Name() string { return h.state.Name }
 
-// DataRoot gives the real path of the folder of mqs.ini.
-func (h *Host) DataRoot() string { return h.real(dataFolder) }
+// DataRoot returns the absolute path of the directory that contains mqs.ini.
+func (h *Host) DataRoot() string { return h.absPath(dataDir) }
 
-// real gives the real path of a name on the disk.
-func (h *Host) real(name string) string { return h.opts.Root + "/" + name }
+// absPath returns the absolute path of a name on the disk.
+func (h *Host) absPath(name string) string { return h.opts.Root + "/" + name }
 
-// write gives a file a new content as a whole.
-func (h *Host) write(name string, content []byte) error {
+// replaceFile atomically replaces the content of a file.
+func (h *Host) replaceFile(name string, content []byte) error {
 	if h.opts.NoSync {
 		return fsys.ReplaceNoSync(h.disk, name, content)
 	}
 	return fsys.Replace(h.disk, name, content)
 }
 
-// Create makes a queue manager, as crtmqm does: what its log is not said to be
-// is taken from LogDefaults of mqs.ini. It is left ended.
+// Create creates a queue manager, like crtmqm, and leaves it stopped. Unset log settings
+// come from the LogDefaults stanza of mqs.ini.
 func (h *Host) Create(ctx context.Context, spec qmgr.Spec) (*qmgr.Manager, error) {
-	return h.create(ctx, spec, parents{})
+	return h.create(ctx, spec, parentDirs{})
 }
 
-func (h *Host) create(ctx context.Context, spec qmgr.Spec, below parents) (*qmgr.Manager, error) {
+func (h *Host) create(ctx context.Context, spec qmgr.Spec, parents parentDirs) (*qmgr.Manager, error) {
 	switch {
-	case h.Manager(spec.Name) != nil || h.lostOf(spec.Name) != nil:
+	case h.Manager(spec.Name) != nil || h.findUnreadable(spec.Name) != nil:
 		return nil, fmt.Errorf("creating queue manager %s: %w", spec.Name, qmgr.ErrExists)
 	case h.Taken != nil && h.Taken(spec.Name):
-		return nil, fmt.Errorf("creating queue manager %s: %w", spec.Name, ErrTaken)
+		return nil, fmt.Errorf("creating queue manager %s: %w", spec.Name, ErrNameInUse)
 	}
 	ini, err := h.readIni()
 	if err != nil {
 		return nil, err
 	}
-	ini.logDefaults(&spec.Log)
-	if err := h.place(&spec, below, ini); err != nil {
+	ini.applyLogDefaults(&spec.Log)
+	if err := h.chooseDirs(&spec, parents, ini); err != nil {
 		return nil, fmt.Errorf("creating queue manager %s: %w", spec.Name, err)
 	}
 	m, err := qmgr.Create(ctx, h.site(), spec)
 	if err == nil {
-		err = h.write(mqsIni, ini.with(h.stanza(m)))
+		err = h.replaceFile(mqsIni, ini.appendStanza(h.stanza(m)))
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("creating queue manager %s: %w", spec.Name, err), h.removeTree(spec.LogDir), h.removeTree(spec.DataDir))
@@ -237,14 +234,15 @@ func (h *Host) create(ctx context.Context, spec qmgr.Spec, below parents) (*qmgr
 	return m, nil
 }
 
-// Room gives size and free bytes of the file system, where it has a limit.
-func (h *Host) Room() (size, free int64, limited bool) {
-	size, used, limited := h.disk.Space(dataFolder)
+// DiskSpace returns the size and free bytes of the file system, if it is limited.
+func (h *Host) Room /*rename:Room:DiskSpace*/ () (size, free int64, limited bool) {
+	size, used, limited := h.disk.Space(dataDir)
 	return size, max(0, size-used), limited
 }
 
-// Limit leaves so many bytes of the file system free; negative: it has no limit.
-func (h *Host) Limit(free int64) error {
+// SetFreeSpace resizes the file system so that free bytes remain. A negative value
+// removes the limit.
+func (h *Host) Limit /*rename:Limit:SetFreeSpace*/ (free int64) error {
 	size := int64(0)
 	if free >= 0 {
 		size = max(1, h.disk.Used()+free)
@@ -254,24 +252,24 @@ func (h *Host) Limit(free int64) error {
 	return h.saveState()
 }
 
-// Tick has the running queue managers do what is due at the present time, and
-// ends those that were told to once their work is done. What one can't do does
-// not hold up the others.
+// Tick runs the work that is due on each running queue manager, and ends quiescing ones
+// that have no open units of work. An error in one queue manager does not stop the
+// others.
 func (h *Host) Tick(ctx context.Context) error {
-	var failed error
+	var errs error
 	for _, m := range h.managers {
-		failed = errors.Join(failed, m.Tick(ctx))
+		errs = errors.Join(errs, m.Tick(ctx))
 	}
-	return errors.Join(failed, h.quiesce(ctx))
+	return errors.Join(errs, h.endQuiesced(ctx))
 }
 
-// Suspend stops the running queue managers as they are.
+// Suspend saves the state of the running queue managers so that they can be resumed.
 func (h *Host) Suspend(ctx context.Context) error {
-	var failed error
+	var errs error
 	for _, m := range h.managers {
 		if m.Engine() != nil {
-			failed = errors.Join(failed, m.Suspend(ctx))
+			errs = errors.Join(errs, m.Suspend(ctx))
 		}
 	}
-	return failed
+	return errs
 }

@@ -8,35 +8,34 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// hostFile holds what the simulator must know of a host and mqs.ini has not.
+// hostFile holds the host state that mqs.ini has no place for.
 const hostFile = "sim-host.json"
 
-// hostFormat of the file.
+// hostFormat is the format version of hostFile.
 const hostFormat = 1
 
-// hostState is the file.
+// hostState is the content of hostFile.
 type hostState struct {
 	Format int
 	Settings
-	// Root is where the host was when its configuration files were written.
+	// Root is the host's directory when its configuration files were last written.
 	Root string
-	// Earlier are the folders where it was before, the newest first.
+	// Earlier lists its previous directories, newest first.
 	Earlier []string `json:",omitempty"`
-	// Quiescing are the queue managers that end once their work is done.
+	// Quiescing lists the queue managers that end when their units of work are complete.
 	Quiescing []string `json:",omitempty"`
 }
 
-// parseHost reads the content of the file.
-func parseHost(content []byte) (hostState, error) {
+func parseHostState(content []byte) (hostState, error) {
 	var s hostState
 	if err := json.Unmarshal(content, &s); err != nil {
 		return hostState{}, err
 	}
 	switch {
 	case s.Format != hostFormat:
-		return hostState{}, fmt.Errorf("it has format %d; this program reads %d", s.Format, hostFormat)
+		return hostState{}, fmt.Errorf("unsupported format %d, expected %d", s.Format, hostFormat)
 	case s.FileSystem < 0:
-		return hostState{}, fmt.Errorf("a file system of %d bytes", s.FileSystem)
+		return hostState{}, fmt.Errorf("invalid file system size %d", s.FileSystem)
 	}
 	return s, nil
 }
@@ -44,7 +43,7 @@ func parseHost(content []byte) (hostState, error) {
 func (h *Host) readState() error {
 	content, err := fsys.ReadAll(h.disk, hostFile)
 	if err == nil {
-		h.state, err = parseHost(content)
+		h.state, err = parseHostState(content)
 	}
 	if err != nil {
 		return fmt.Errorf("reading %s: %w", hostFile, err)
@@ -55,7 +54,7 @@ func (h *Host) readState() error {
 func (h *Host) saveState() error {
 	content, err := json.MarshalIndent(h.state, "", " ")
 	if err == nil {
-		err = h.write(hostFile, append(content, '\n'))
+		err = h.replaceFile(hostFile, append(content, '\n'))
 	}
 	if err != nil {
 		return fmt.Errorf("writing %s: %w", hostFile, err)
@@ -63,10 +62,10 @@ func (h *Host) saveState() error {
 	return nil
 }
 
-// setQuiescing writes down whether a queue manager ends once its work is done.
-func (h *Host) setQuiescing(name string, ends bool) error {
+// setQuiescing records whether a queue manager is quiescing.
+func (h *Host) setQuiescing(name string, quiescing bool) error {
 	others := slices.DeleteFunc(slices.Clone(h.state.Quiescing), func(n string) bool { return n == name })
-	if ends {
+	if quiescing {
 		others = append(others, name)
 	}
 	if slices.Equal(others, h.state.Quiescing) {

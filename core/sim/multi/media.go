@@ -14,155 +14,154 @@ import (
 )
 
 var mediaCommands = map[string]command{
-	"rcdmqimg": {usage: "rcdmqimg [-m QMgrName] [-z] [-l] -t ObjectType [GenericObjName]", takes: []string{"m=", "z", "l", "t="}, badUse: badArguments, run: rcdmqimg},
-	"rcrmqobj": {usage: "rcrmqobj [-m QMgrName] [-z] -t ObjectType [GenericObjName]", takes: []string{"m=", "z", "t="}, badUse: badArguments, run: rcrmqobj},
+	"rcdmqimg": {usage: "rcdmqimg [-m QMgrName] [-z] [-l] -t ObjectType [GenericObjName]", supported: []string{"m=", "z", "l", "t="}, usageCode: exitBadArguments, run: rcdmqimg},
+	"rcrmqobj": {usage: "rcrmqobj [-m QMgrName] [-z] -t ObjectType [GenericObjName]", supported: []string{"m=", "z", "t="}, usageCode: exitBadArguments, run: rcrmqobj},
 }
 
-// selection reads -t and the name behind it.
-func (c *call) selection() (qmgr.Selection, error) {
+// parseSelection parses -t and the object name.
+func (c *invocation) parseSelection() (qmgr.Selection, error) {
 	s := qmgr.Selection{Type: strings.ToLower(c.flags.value("t"))}
 	var ok bool
-	if s.Name, ok = c.single(); !ok {
-		// What a shell makes of a star without quotes is a list of files.
-		return s, fmt.Errorf("one name of objects, not %d: put '*' in quotes", len(c.words))
+	if s.Name, ok = c.optionalOperand(); !ok {
+		// The shell expands an unquoted * to a list of files.
+		return s, fmt.Errorf("expected one object name, got %d: put '*' in quotes", len(c.operands))
 	}
 	kinds, known := objects.ByWord(s.Type)
 	switch {
 	case !known:
-		return s, fmt.Errorf("-t %s is no type of objects", c.flags.value("t"))
+		return s, fmt.Errorf("invalid -t %s: unknown object type", c.flags.value("t"))
 	case s.Name == "" && (len(kinds) > 1 || !objects.Once(kinds[0])):
-		return s, errors.New("the name of the objects is missing")
+		return s, errors.New("missing object name")
 	}
 	return s, nil
 }
 
-// mediaCall is what rcdmqimg and rcrmqobj have in common: the arguments, and a
-// queue manager that runs.
-func (c *call) mediaCall() (m *qmgr.Manager, s qmgr.Selection, code int) {
-	s, err := c.selection()
+// parseMediaArgs returns the running queue manager and the selected objects for rcdmqimg
+// and rcrmqobj.
+func (c *invocation) parseMediaArgs() (m *qmgr.Manager, s qmgr.Selection, code int) {
+	s, err := c.parseSelection()
 	if err != nil {
-		return nil, s, c.wrong("%v", err)
+		return nil, s, c.usageError("%v", err)
 	}
-	m, code = c.running()
+	m, code = c.runningManager()
 	return m, s, code
 }
 
-// rcdmqimg records media images. Its exit code is that of the worst that came
-// of an object.
-func rcdmqimg(c *call) int {
-	m, s, code := c.mediaCall()
+// rcdmqimg records media images. It exits with the worst code of any object.
+func rcdmqimg(c *invocation) int {
+	m, s, code := c.parseMediaArgs()
 	if m == nil {
 		return code
 	}
 	all, err := m.Image(c.ctx, s)
 	for _, image := range all {
-		none := image.Outcome == qmgr.NotRecoverable || image.Outcome == qmgr.Temporary
-		if none && strings.HasSuffix(s.Name, "*") {
-			continue // of many objects those that have no images are passed over
+		hasNoImage := image.Outcome == qmgr.NotRecoverable || image.Outcome == qmgr.Temporary
+		if hasNoImage && strings.HasSuffix(s.Name, "*") {
+			continue // a generic name skips objects that cannot have an image
 		}
-		code = worse(code, c.outcome(image.Ref, image.Outcome))
+		code = worseCode(code, c.reportOutcome(image.Ref, image.Outcome))
 	}
 	switch {
 	case err != nil:
-		return c.notDone(s, err)
-	case code == done && !slices.ContainsFunc(all, func(i qmgr.Imaged) bool { return i.Outcome == qmgr.Recorded }):
-		return c.refuse(nothingProcessed, "AMQ7080", amqerr.Inserts{})
+		return c.reportMediaError(s, err)
+	case code == exitOK && !slices.ContainsFunc(all, func(i qmgr.Imaged) bool { return i.Outcome == qmgr.Recorded }):
+		return c.fail(exitNothingProcessed, "AMQ7080", amqerr.Inserts{})
 	case c.flags.has("l"):
-		c.needed(m)
+		c.printOldestExtents(m)
 	}
 	return code
 }
 
-// needed reports the oldest extents that are needed: -l. They are in the error
-// log, since a checkpoint was taken.
-func (c *call) needed(m *qmgr.Manager) {
+// printOldestExtents implements -l. The checkpoint has also written these messages to the
+// error log.
+func (c *invocation) printOldestExtents(m *qmgr.Manager) {
 	status := m.Status()
-	fmt.Fprintln(&c.notes, amqerr.Say(c.level, "AMQ7467", amqerr.Inserts{C1: m.Name(), C2: status.RecLog}))
-	fmt.Fprintln(&c.notes, amqerr.Say(c.level, "AMQ7468", amqerr.Inserts{C1: m.Name(), C2: status.MediaLog}))
+	fmt.Fprintln(&c.info, amqerr.Say(c.level, "AMQ7467", amqerr.Inserts{C1: m.Name(), C2: status.RecLog}))
+	fmt.Fprintln(&c.info, amqerr.Say(c.level, "AMQ7468", amqerr.Inserts{C1: m.Name(), C2: status.MediaLog}))
 }
 
-// rcrmqobj creates damaged objects anew from their images.
-func rcrmqobj(c *call) int {
-	m, s, code := c.mediaCall()
+// rcrmqobj re-creates damaged objects from their media images.
+func rcrmqobj(c *invocation) int {
+	m, s, code := c.parseMediaArgs()
 	if m == nil {
 		return code
 	}
 	all, err := m.Recreate(c.ctx, s)
 	for _, r := range all {
-		code = worse(code, c.outcome(r.Ref, r.Outcome))
+		code = worseCode(code, c.reportOutcome(r.Ref, r.Outcome))
 	}
-	var lost *engine.LogError
+	var logErr *engine.LogError
 	switch {
-	case errors.As(err, &lost):
-		var refused *qmgr.Error
-		if errors.As(err, &refused) {
-			c.refuse(noMediaImage, refused.ID, refused.Inserts)
+	case errors.As(err, &logErr):
+		var mqErr *qmgr.Error
+		if errors.As(err, &mqErr) {
+			c.fail(exitNoMediaImage, mqErr.ID, mqErr.Inserts)
 		}
-		return c.refuse(noMediaImage, "AMQ7042", amqerr.Inserts{C1: lost.Object.Name, C2: objects.WordOf(lost.Object.Kind)})
+		return c.fail(exitNoMediaImage, "AMQ7042", amqerr.Inserts{C1: logErr.Object.Name, C2: objects.WordOf(logErr.Object.Kind)})
 	case err != nil:
-		return c.notDone(s, err)
+		return c.reportMediaError(s, err)
 	case len(all) == 0:
-		return c.refuse(nothingProcessed, "AMQ7080", amqerr.Inserts{})
+		return c.fail(exitNothingProcessed, "AMQ7080", amqerr.Inserts{})
 	}
 	return code
 }
 
-// outcomes are the messages and exit codes of what came of an object (reference,
-// Multiplatforms 3.4 item 67; most of the codes unverified there).
+// outcomes maps the result for an object to its message and exit code. Most of the codes
+// are unverified.
 var outcomes = map[qmgr.Outcome]struct {
 	id   string
 	code int
 }{
-	qmgr.Recorded:       {"AMQ7086", done},
-	qmgr.Recreated:      {"AMQ7081", done},
-	qmgr.Sound:          {"AMQ7082", nothingProcessed},
-	qmgr.NotRecoverable: {"AMQ7042", notRecoverable},
-	qmgr.IsDamaged:      {"AMQ7084", objectDamaged},
-	qmgr.NoImage:        {"AMQ7042", noMediaImage},
-	qmgr.Busy:           {"AMQ7088", objectInUse},
-	qmgr.Temporary:      {"AMQ7087", temporaryObject},
+	qmgr.Recorded:       {"AMQ7086", exitOK},
+	qmgr.Recreated:      {"AMQ7081", exitOK},
+	qmgr.Sound:          {"AMQ7082", exitNothingProcessed},
+	qmgr.NotRecoverable: {"AMQ7042", exitNotRecoverable},
+	qmgr.IsDamaged:      {"AMQ7084", exitObjectDamaged},
+	qmgr.NoImage:        {"AMQ7042", exitNoMediaImage},
+	qmgr.Busy:           {"AMQ7088", exitObjectInUse},
+	qmgr.Temporary:      {"AMQ7087", exitTemporaryObject},
 }
 
-// outcome prints what came of an object and gives its exit code.
-func (c *call) outcome(ref engine.Ref, came qmgr.Outcome) int {
-	o, known := outcomes[came]
+// reportOutcome prints the result for an object and returns its exit code.
+func (c *invocation) reportOutcome(ref engine.Ref, outcome qmgr.Outcome) int {
+	o, known := outcomes[outcome]
 	if !known {
-		return c.failed(fmt.Errorf("%s: %s", ref, came))
+		return c.reportError(fmt.Errorf("%s: %s", ref, outcome))
 	}
 	inserts := amqerr.Inserts{C1: ref.Name, C2: objects.WordOf(ref.Kind)}
 	switch {
-	case o.code == done:
-		c.say(o.id, inserts)
-		return done
-	case came == qmgr.NoImage: // told with the error
-		return done
+	case o.code == exitOK:
+		c.printMessage(o.id, inserts)
+		return exitOK
+	case outcome == qmgr.NoImage: // reported by the caller, with the error
+		return exitOK
 	}
-	return c.refuse(o.code, o.id, inserts)
+	return c.fail(o.code, o.id, inserts)
 }
 
-// worse gives the worse of two exit codes: that of damage before others, and
-// any before none.
-func worse(a, b int) int {
-	if a == objectDamaged || b == done {
+// worseCode returns the more severe exit code. Damage outranks other failures.
+func worseCode(a, b int) int {
+	if a == exitObjectDamaged || b == exitOK {
 		return a
 	}
 	return b
 }
 
-// notDone is what neither command could do at all.
-func (c *call) notDone(s qmgr.Selection, err error) int {
-	var full *qmgr.Error
+// reportMediaError reports an error that stopped rcdmqimg or rcrmqobj and returns the
+// exit code.
+func (c *invocation) reportMediaError(s qmgr.Selection, err error) int {
+	var mqErr *qmgr.Error
 	switch {
 	case errors.Is(err, qmgr.ErrLogType):
-		return c.refuse(noMediaRecovery, "AMQ7044", amqerr.Inserts{})
+		return c.fail(exitNoMediaRecovery, "AMQ7044", amqerr.Inserts{})
 	case errors.Is(err, engine.ErrNoObject) && strings.HasSuffix(s.Name, "*"):
-		return c.refuse(nothingProcessed, "AMQ7080", amqerr.Inserts{})
+		return c.fail(exitNothingProcessed, "AMQ7080", amqerr.Inserts{})
 	case errors.Is(err, engine.ErrNoObject):
-		return c.refuse(nothingProcessed, "AMQ7085", amqerr.Inserts{C1: s.Name, C2: s.Type})
+		return c.fail(exitNothingProcessed, "AMQ7085", amqerr.Inserts{C1: s.Name, C2: s.Type})
 	case errors.Is(err, syscall.ENOSPC):
-		return c.refuse(noStorage, "AMQ7083", amqerr.Inserts{})
-	case isFull(err), errors.As(err, &full) && full.Reason == qmgr.ResourceProblem:
-		return c.refuse(resourceProblem, "AMQ7083", amqerr.Inserts{})
+		return c.fail(exitNoStorage, "AMQ7083", amqerr.Inserts{})
+	case isFull(err), errors.As(err, &mqErr) && mqErr.Reason == qmgr.ResourceProblem:
+		return c.fail(exitResourceProblem, "AMQ7083", amqerr.Inserts{})
 	}
-	return c.failed(err)
+	return c.reportError(err)
 }

@@ -18,64 +18,64 @@ import (
 
 var mqscCommands = map[string]command{
 	"runmqsc": {
-		usage: "runmqsc [-e] [-v] [-f File] [QMgrName]", takes: []string{"e", "v", "f="}, badUse: runmqsc.NotRun, run: runScript,
-		// A queue manager elsewhere, a client connection, a user.
-		refuses: []string{"n", "c", "x", "w=", "m=", "u=", "r="},
+		usage: "runmqsc [-e] [-v] [-f File] [QMgrName]", supported: []string{"e", "v", "f="}, usageCode: runmqsc.ExitNotRun, run: runScript,
+		// Remote queue managers, client connections and user IDs.
+		unsupported: []string{"n", "c", "x", "w=", "m=", "u=", "r="},
 	},
 	"dmpmqcfg": {
-		usage:  "dmpmqcfg [-m QMgrName] [-n Name] [-t Type] [-x Export] [-o mqsc | 1line | 2line] [-a] [-z]",
-		takes:  []string{"m=", "n=", "t=", "x=", "o=", "a", "z"},
-		badUse: badArguments, run: dmpmqcfg,
-		refuses: []string{"c", "d=", "r=", "s=", "u=", "w="},
+		usage:     "dmpmqcfg [-m QMgrName] [-n Name] [-t Type] [-x Export] [-o mqsc | 1line | 2line] [-a] [-z]",
+		supported: []string{"m=", "n=", "t=", "x=", "o=", "a", "z"},
+		usageCode: exitBadArguments, run: dmpmqcfg,
+		unsupported: []string{"c", "d=", "r=", "s=", "u=", "w="},
 	},
 	"dmpmqlog": {
-		usage:  "dmpmqlog [-b | -s StartLSN | -n ExtentNumber] [-e EndLSN] [-f LogFilePath] [-m QMgrName]",
-		takes:  []string{"b", "s=", "n=", "e=", "f=", "m="},
-		badUse: badArguments, run: dumpLog,
+		usage:     "dmpmqlog [-b | -s StartLSN | -n ExtentNumber] [-e EndLSN] [-f LogFilePath] [-m QMgrName]",
+		supported: []string{"b", "s=", "n=", "e=", "f=", "m="},
+		usageCode: exitBadArguments, run: dumpLog,
 	},
 }
 
-// runScript is runmqsc: MQSC commands on standard input, or in a file of the
-// host (reference, Multiplatforms 8 item 122).
-func runScript(c *call) int {
-	name, ok := c.single()
+// runScript implements runmqsc. It reads MQSC commands from standard input or from a file
+// on the host.
+func runScript(c *invocation) int {
+	name, ok := c.optionalOperand()
 	if !ok {
-		return c.wrong("runmqsc takes one name of a queue manager")
+		return c.usageError("runmqsc accepts one queue manager name")
 	}
 	script := c.stdin
 	if c.flags.has("f") {
-		file, err := c.name(c.flags.value("f"))
+		file, err := c.diskName(c.flags.value("f"))
 		if err == nil {
 			script, err = fsys.ReadAll(c.disk, file)
 		}
 		if err != nil {
 			fmt.Fprintln(&c.err, err)
-			return runmqsc.NotRun
+			return runmqsc.ExitNotRun
 		}
 	}
 	if name == "" {
-		m, _ := c.queueManager("", "AMQ8118", runmqsc.NotRun)
+		m, _ := c.queueManager("", "AMQ8118", runmqsc.ExitNotRun)
 		if m == nil {
-			return runmqsc.NotRun
+			return runmqsc.ExitNotRun
 		}
 		name = m.Name()
 	}
-	var on runmqsc.Manager
+	var manager runmqsc.Manager
 	if m := c.Manager(name); m != nil {
-		on = m
+		manager = m
 	}
 	opts := runmqsc.Options{NoEcho: c.flags.has("e"), Verify: c.flags.has("v")}
-	out, code := opts.Run(c.ctx, on, name, script)
+	out, code := opts.Run(c.ctx, manager, name, script)
 	c.out.Write(out)
 	return code
 }
 
-// dumpLog is dmpmqlog. The queue manager must not run: what is in its log then
-// is not all on the disk (reference, Multiplatforms 3.4 item 69).
-func dumpLog(c *call) int {
+// dumpLog implements dmpmqlog. The queue manager must be stopped, or part of its log
+// would not be on disk.
+func dumpLog(c *invocation) int {
 	opts := dmpmqlog.Options{
 		Base: c.flags.has("b"), Extent: c.flags.value("n"), Zone: c.opts.Now().Location(), Data: true,
-		Say: func(id string) string { return amqerr.Say(c.level, id, amqerr.Inserts{}) + "\n" },
+		FormatMessage: func(id string) string { return amqerr.Say(c.level, id, amqerr.Inserts{}) + "\n" },
 	}
 	var err error
 	for flag, to := range map[string]*wal.LSN{"s": &opts.Start, "e": &opts.End} {
@@ -85,18 +85,18 @@ func dumpLog(c *call) int {
 	}
 	switch {
 	case err != nil:
-		return c.wrong("%v", err)
-	case len(c.words) > 0 || len(c.flags.among("b", "s", "n")) > 1:
-		return c.wrong("dmpmqlog takes one of -b, -s and -n")
+		return c.usageError("%v", err)
+	case len(c.operands) > 0 || len(c.flags.present("b", "s", "n")) > 1:
+		return c.usageError("dmpmqlog accepts only one of -b, -s and -n")
 	}
-	folder, settings, code := c.dumped()
-	if code != done {
+	dir, settings, code := c.findLog()
+	if code != exitOK {
 		return code
 	}
-	log, err := extents.Open(fsys.ReadOnly(c.disk), folder, settings)
+	log, err := extents.Open(fsys.ReadOnly(c.disk), dir, settings)
 	if err != nil {
 		fmt.Fprintln(&c.err, err)
-		return c.undumped(logNotAvailable, "AMQ7017")
+		return c.failDump(exitLogNotAvailable, "AMQ7017")
 	}
 	set := log.Settings()
 	restart, _ := log.Marks()
@@ -107,48 +107,47 @@ func dumpLog(c *call) int {
 	return c.dump(source, opts)
 }
 
-// dumped gives the log that is meant: that of a queue manager that is down, or
-// of a folder with its control file.
-func (c *call) dumped() (folder string, settings extents.Settings, code int) {
-	m, code := c.queueManager(c.flags.value("m"), "AMQ7048", nameError)
+// findLog returns the log to dump: the directory given with -f, or the log of a stopped
+// queue manager.
+func (c *invocation) findLog() (dir string, settings extents.Settings, code int) {
+	m, code := c.queueManager(c.flags.value("m"), "AMQ7048", exitNameError)
 	if m == nil {
-		return "", settings, c.undumped(code, "")
+		return "", settings, c.failDump(code, "")
 	}
 	if !c.flags.has("f") {
 		if m.State() == qmgr.Running {
-			return "", settings, c.undumped(alreadyRuns, "AMQ7005")
+			return "", settings, c.failDump(exitRunning, "AMQ7005")
 		}
-		return m.LogDir(), m.LogSettings(), done
+		return m.LogDir(), m.LogSettings(), exitOK
 	}
-	folder, err := c.name(c.flags.value("f"))
+	dir, err := c.diskName(c.flags.value("f"))
 	if err != nil {
 		fmt.Fprintln(&c.err, err)
-		return "", settings, c.undumped(badLogLocation, "")
+		return "", settings, c.failDump(exitBadLogLocation, "")
 	}
-	return strings.TrimSuffix(folder, "/"+extents.ActiveName), m.LogSettings(), done
+	return strings.TrimSuffix(dir, "/"+extents.ActiveName), m.LogSettings(), exitOK
 }
 
-// undumped says that nothing was dumped, and why.
-func (c *call) undumped(code int, id string) int {
-	c.print("%s", amqerr.Say(c.level, "AMQ7701", amqerr.Inserts{}))
+// failDump prints the messages of a failed dump and returns code.
+func (c *invocation) failDump(code int, id string) int {
+	c.printLine("%s", amqerr.Say(c.level, "AMQ7701", amqerr.Inserts{}))
 	if id != "" {
-		c.refuse(code, id, amqerr.Inserts{})
+		c.fail(code, id, amqerr.Inserts{})
 	}
-	c.print("%s", amqerr.Say(c.level, "AMQ7716", amqerr.Inserts{}))
+	c.printLine("%s", amqerr.Say(c.level, "AMQ7716", amqerr.Inserts{}))
 	return code
 }
 
-// dump prints the log.
-func (c *call) dump(source dmpmqlog.Source, opts dmpmqlog.Options) int {
+func (c *invocation) dump(source dmpmqlog.Source, opts dmpmqlog.Options) int {
 	var to io.Writer = &c.out
 	err := dmpmqlog.Dump(c.ctx, to, source, opts)
 	switch {
 	case err == nil:
-		return done
+		return exitOK
 	case errors.Is(err, dmpmqlog.ErrOptions), errors.Is(err, dmpmqlog.ErrCircular), errors.Is(err, dmpmqlog.ErrExtent), errors.Is(err, dmpmqlog.ErrStart):
 		fmt.Fprintln(&c.err, err)
-		return badArguments
+		return exitBadArguments
 	}
 	fmt.Fprintln(&c.err, err)
-	return unexpected
+	return exitUnexpected
 }

@@ -15,11 +15,11 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// firstIni gives mqs.ini of an installation without queue managers. The
-// defaults of a log are those of the release (reference, Multiplatforms 1.2).
-func (h *Host) firstIni() []byte {
+// initialIni returns the mqs.ini of a new installation, with the log defaults of its
+// release.
+func (h *Host) initialIni() []byte {
 	limits := logsize.LimitsOf(h.level.String(), false)
-	data := h.real(dataFolder)
+	data := h.absPath(dataDir)
 	return fmt.Appendf(nil, `#*******************************************************************#
 #* Module Name: mqs.ini                                            *#
 #* Type       : IBM MQ Machine-wide Configuration File             *#
@@ -40,7 +40,7 @@ LogDefaults:
 `, data, limits.Primary, limits.Secondary, limits.Pages)
 }
 
-// machineIni is mqs.ini as it was read.
+// machineIni is the raw and parsed content of mqs.ini.
 type machineIni struct {
 	content []byte
 	file    mqini.File
@@ -49,24 +49,22 @@ type machineIni struct {
 func (h *Host) readIni() (machineIni, error) {
 	content, err := fsys.ReadAll(h.disk, mqsIni)
 	if err != nil {
-		return machineIni{}, fmt.Errorf("reading %s: %w", h.real(mqsIni), err)
+		return machineIni{}, fmt.Errorf("reading %s: %w", h.absPath(mqsIni), err)
 	}
 	return machineIni{content, mqini.Parse(content)}, nil
 }
 
-// stanza gives the definition of a queue manager, as dspmqinf shows it too.
-// DataPath stands there when crtmqm -md was given ("QueueManager stanza of the
-// mqs.ini file").
+// stanza returns the QueueManager stanza of m, as dspmqinf shows it. DataPath is present
+// only if crtmqm -md was used ("QueueManager stanza of the mqs.ini file").
 func (h *Host) stanza(m *qmgr.Manager) string {
-	place := fmt.Sprintf("   Prefix=%s\n   Directory=%s\n", h.real(dataFolder), path.Base(m.DataDir()))
-	if path.Dir(m.DataDir()) != dataFolder+"/qmgrs" {
-		place += fmt.Sprintf("   DataPath=%s\n", m.DataPath())
+	location := fmt.Sprintf("   Prefix=%s\n   Directory=%s\n", h.absPath(dataDir), path.Base(m.DataDir()))
+	if path.Dir(m.DataDir()) != dataDir+"/qmgrs" {
+		location += fmt.Sprintf("   DataPath=%s\n", m.DataPath())
 	}
-	return fmt.Sprintf("QueueManager:\n   Name=%s\n%s   InstallationName=%s\n", m.Name(), place, installation)
+	return fmt.Sprintf("QueueManager:\n   Name=%s\n%s   InstallationName=%s\n", m.Name(), location, installation)
 }
 
-// with gives the file with one stanza more.
-func (i machineIni) with(stanza string) []byte {
+func (i machineIni) appendStanza(stanza string) []byte {
 	text := string(i.content)
 	if text != "" && !strings.HasSuffix(text, "\n") {
 		text += "\n"
@@ -74,13 +72,11 @@ func (i machineIni) with(stanza string) []byte {
 	return []byte(text + stanza)
 }
 
-// errUnclear says that a stanza can't be taken out of mqs.ini alone.
-var errUnclear = errors.New("mqs.ini is not clear enough to be changed: edit it")
+var errAmbiguousIni = errors.New("cannot remove the stanza from mqs.ini without affecting others; edit the file manually")
 
-// without gives the file without the stanzas of a kind whose Name is the given
-// one. What a person wrote in the others stays as it is: where that is not
-// certain it is [errUnclear].
-func (i machineIni) without(kind, name string) (machineIni, error) {
+// removeStanza returns the file without the stanzas of the given kind and Name. It fails
+// with [errAmbiguousIni] if that would change any other stanza.
+func (i machineIni) removeStanza(kind, name string) (machineIni, error) {
 	lines := strings.SplitAfter(string(i.content), "\n")
 	rest := mqini.File{}
 	for _, s := range i.file.Stanzas {
@@ -95,29 +91,29 @@ func (i machineIni) without(kind, name string) (machineIni, error) {
 	content := []byte(strings.Join(lines, ""))
 	after := machineIni{content, mqini.Parse(content)}
 	if !slices.EqualFunc(after.file.Stanzas, rest.Stanzas, sameStanza) {
-		return i, errUnclear
+		return i, errAmbiguousIni
 	}
 	return after, nil
 }
 
-// sameStanza tells whether two stanzas say the same, wherever they stand.
+// sameStanza reports whether two stanzas are equal, ignoring their positions.
 func sameStanza(a, b mqini.Stanza) bool {
 	return a.Name == b.Name && slices.EqualFunc(a.Attributes, b.Attributes, func(x, y mqini.Attribute) bool {
 		return x.Name == y.Name && x.Value == y.Value
 	})
 }
 
-// withoutManager gives the file without a queue manager, and with no default one
-// if it was that.
-func (i machineIni) withoutManager(name string) (machineIni, error) {
-	after, err := i.without("QueueManager", name)
+// removeManager returns the file without a queue manager, which is also cleared as the
+// default.
+func (i machineIni) removeManager(name string) (machineIni, error) {
+	after, err := i.removeStanza("QueueManager", name)
 	if err != nil {
 		return i, err
 	}
-	return after.without("DefaultQueueManager", name)
+	return after.removeStanza("DefaultQueueManager", name)
 }
 
-// defaultManager gives the name in the DefaultQueueManager stanza; empty: none.
+// defaultManager returns the name in the DefaultQueueManager stanza, or "".
 func (i machineIni) defaultManager() string {
 	s, ok := i.file.Get("DefaultQueueManager")
 	if !ok {
@@ -127,13 +123,13 @@ func (i machineIni) defaultManager() string {
 	return name
 }
 
-// logDefaults fills in what a log is not said to be. What LogDefaults does not
-// say either is the release's own.
-func (i machineIni) logDefaults(log *extents.Settings) {
+// applyLogDefaults fills unset fields of log from the LogDefaults stanza. Fields that
+// remain unset get the defaults of the release later.
+func (i machineIni) applyLogDefaults(log *extents.Settings) {
 	s, _ := i.file.Get("LogDefaults")
 	number := func(name string, to *int) {
 		if text, ok := s.Get(name); ok && *to == 0 {
-			*to, _ = strconv.Atoi(text) // 0, if it is none: the release's
+			*to, _ = strconv.Atoi(text) // an invalid number selects the release's default
 		}
 	}
 	number("LogPrimaryFiles", &log.Primary)
@@ -147,46 +143,45 @@ func (i machineIni) logDefaults(log *extents.Settings) {
 	}
 }
 
-// logDefaultPath gives the folder on the disk that logs are in by default.
+// logDefaultPath returns the default parent directory of logs on the disk.
 func (h *Host) logDefaultPath(i machineIni) (string, error) {
 	s, _ := i.file.Get("LogDefaults")
 	text, ok := s.Get("LogDefaultPath")
 	if !ok {
-		return dataFolder + "/log", nil
+		return dataDir + "/log", nil
 	}
-	return h.name(text)
+	return h.diskName(text)
 }
 
-// name gives the name on the disk of a real path; what is elsewhere is
-// [errElsewhere].
-func (h *Host) name(there string) (string, error) {
-	below, ok := strings.CutPrefix(path.Clean(there), strings.TrimSuffix(h.opts.Root, "/")+"/")
-	if !ok || below == "" {
-		return "", fmt.Errorf("%w: %s", errElsewhere, there)
+// diskName converts an absolute path to a name on the disk, or fails with
+// [errOutsideRoot].
+func (h *Host) diskName(abs string) (string, error) {
+	rel, ok := strings.CutPrefix(path.Clean(abs), strings.TrimSuffix(h.opts.Root, "/")+"/")
+	if !ok || rel == "" {
+		return "", fmt.Errorf("%w: %s", errOutsideRoot, abs)
 	}
-	return below, nil
+	return rel, nil
 }
 
-// place is where a queue manager of mqs.ini has its data.
-type place struct{ name, folder string }
+// managerDir is a queue manager in mqs.ini and its data directory.
+type managerDir struct{ name, dir string }
 
-// places gives the queue managers of mqs.ini.
-func (h *Host) places() ([]place, error) {
+func (h *Host) managerDirs() ([]managerDir, error) {
 	ini, err := h.readIni()
 	if err != nil {
 		return nil, err
 	}
-	var all []place
+	var all []managerDir
 	for _, m := range mqini.Managers(ini.file) {
-		folder, ok := m.DataDir()
+		dir, ok := m.DataDir()
 		if !ok || m.Name == "" {
-			return nil, fmt.Errorf("%s, line %d: it does not say where the data of a queue manager are: %v", h.real(mqsIni), m.Line, m.Problems)
+			return nil, fmt.Errorf("%s, line %d: stanza has no queue manager name or data directory: %v", h.absPath(mqsIni), m.Line, m.Problems)
 		}
-		name, err := h.name(folder)
+		name, err := h.diskName(dir)
 		if err != nil {
-			return nil, fmt.Errorf("%s, line %d: %w", h.real(mqsIni), m.Line, err)
+			return nil, fmt.Errorf("%s, line %d: %w", h.absPath(mqsIni), m.Line, err)
 		}
-		all = append(all, place{m.Name, name})
+		all = append(all, managerDir{m.Name, name})
 	}
 	return all, nil
 }

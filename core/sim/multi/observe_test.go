@@ -19,15 +19,15 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
-// asked answers questions as connection local does: commands by the host, files
-// as they are.
-type asked struct{ *machine }
+// hostQuerier responds to queries like a local connection: it runs commands on the host
+// and reads its files.
+type hostQuerier struct{ *testHost }
 
-func (a asked) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+func (a hostQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language.ServedByAgent() {
 		return mq.Response{}, nil
 	}
-	body, err := a.answer(ctx, q)
+	body, err := a.respond(ctx, q)
 	if errors.Is(err, fs.ErrNotExist) {
 		return mq.Response{}, &mq.NoResponseError{Query: q}
 	}
@@ -37,20 +37,20 @@ func (a asked) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	return mq.Response{Body: body, At: a.now}, nil
 }
 
-func (a asked) answer(_ context.Context, q mq.Query) ([]byte, error) {
+func (a hostQuerier) respond(_ context.Context, q mq.Query) ([]byte, error) {
 	argv, stdin := []string{"runmqsc", q.QueueManager}, q.Text+"\nend\n"
 	switch q.Language {
 	case mq.MQSC:
 	case mq.CTL:
-		words, err := classify.ControlArgs(q.Text)
+		args, err := classify.ControlArgs(q.Text)
 		if err != nil {
 			return nil, err
 		}
-		argv, stdin = words, ""
+		argv, stdin = args, ""
 	case mq.File:
 		return os.ReadFile(strings.Replace(q.Text, "/var/mqm/mqs.ini", a.root+"/var/mqm/mqs.ini", 1))
 	case mq.LogDir:
-		return listing(q.Text)
+		return listDir(q.Text)
 	default:
 		return nil, fs.ErrNotExist
 	}
@@ -61,8 +61,8 @@ func (a asked) answer(_ context.Context, q mq.Query) ([]byte, error) {
 	return r.Out, nil
 }
 
-func listing(folder string) ([]byte, error) {
-	entries, err := os.ReadDir(folder)
+func listDir(dir string) ([]byte, error) {
+	entries, err := os.ReadDir(dir)
 	var b strings.Builder
 	for _, e := range entries {
 		info, err := e.Info()
@@ -74,41 +74,41 @@ func listing(folder string) ([]byte, error) {
 	return []byte(b.String()), err
 }
 
-// What package observe reads from a host by its commands and files is what the
-// host has: type, management, where the log is, whether it runs, and the marks.
+// The agent's observation of a host matches its log type, management, directory, status
+// and oldest required extents.
 func TestReadExtents(t *testing.T) {
 	for flag, want := range map[string]multi.LogManagement{"-ll": multi.Manual, "-lla": multi.Automatic, "-lln": multi.Archiving} {
-		m := newMachine(t, Settings{})
-		m.well("crtmqm", flag, "-lf", "64", "-lp", "8", "QM1")
-		m.well("strmqm", "QM1")
+		m := newTestHost(t, Settings{})
+		m.mustRun("crtmqm", flag, "-lf", "64", "-lp", "8", "QM1")
+		m.mustRun("strmqm", "QM1")
 		m.mqsc("DEFINE QLOCAL(Q)")
-		m.put("Q", numbered(0, 100)...)
-		m.well("rcdmqimg", "-m", "QM1", "-t", "all", "*")
-		m.put("Q", numbered(100, 150)...)
-		facts, err := multi.ReadExtents(t.Context(), asked{m}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: "Europe/Berlin"})
+		m.put("Q", numberedMessages(0, 100)...)
+		m.mustRun("rcdmqimg", "-m", "QM1", "-t", "all", "*")
+		m.put("Q", numberedMessages(100, 150)...)
+		observed, err := multi.ReadExtents(t.Context(), hostQuerier{m}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: "Europe/Berlin"})
 		m.must(err)
-		restart, media := m.marks()
-		log := facts.Log
+		restart, media := m.oldestRequired()
+		log := observed.Log
 		if log.Type != multi.Linear || log.Management != want || log.Host != multi.HostRunning || log.NotRunningReason != "" ||
-			log.Restart != restart || log.Media != media || log.Primary != 8 || log.Directory != path.Dir(filepath.ToSlash(m.extent("x"))) {
-			t.Errorf("%s: %+v, wanted %s and %s", flag, log, restart, media)
+			log.Restart != restart || log.Media != media || log.Primary != 8 || log.Directory != path.Dir(filepath.ToSlash(m.extentPath("x"))) {
+			t.Errorf("%s: %+v, want %s and %s", flag, log, restart, media)
 		}
-		for _, f := range facts.Inventory.Findings {
+		for _, f := range observed.Inventory.Findings {
 			if f.Severity == finding.Critical && (want == multi.Manual) {
 				t.Errorf("%s: %s %s", flag, f.Code, f.Text)
 			}
 		}
-		if len(facts.Inventory.Segments) < 4 {
-			t.Errorf("%s: %d segments", flag, len(facts.Inventory.Segments))
+		if len(observed.Inventory.Segments) < 4 {
+			t.Errorf("%s: %d segments", flag, len(observed.Inventory.Segments))
 		}
-		m.well("endmqm", "-i", "QM1")
-		if facts, err = multi.ReadExtents(t.Context(), asked{m}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: "Europe/Berlin"}); err != nil || facts.Log.Host != multi.HostEnded {
-			t.Errorf("ended: %v, %v", facts.Log.Host, err)
+		m.mustRun("endmqm", "-i", "QM1")
+		if observed, err = multi.ReadExtents(t.Context(), hostQuerier{m}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: "Europe/Berlin"}); err != nil || observed.Log.Host != multi.HostEnded {
+			t.Errorf("ended: %v, %v", observed.Log.Host, err)
 		}
 	}
-	circular := ready(t, extents.Circular)
-	facts, err := multi.ReadExtents(t.Context(), asked{circular}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: "Europe/Berlin"})
-	if err != nil || facts.Log.Type != multi.Circular || len(facts.Inventory.Segments) != 0 {
-		t.Errorf("%+v, %v", facts.Log, err)
+	circular := newRunningHost(t, extents.Circular)
+	observed, err := multi.ReadExtents(t.Context(), hostQuerier{circular}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: "Europe/Berlin"})
+	if err != nil || observed.Log.Type != multi.Circular || len(observed.Inventory.Segments) != 0 {
+		t.Errorf("%+v, %v", observed.Log, err)
 	}
 }

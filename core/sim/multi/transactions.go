@@ -11,156 +11,156 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
-var unitCommands = map[string]command{
+var transactionCommands = map[string]command{
 	"dspmqtrn": {
-		usage: "dspmqtrn [-a] [-e] [-i] [-q] -m QMgrName", takes: []string{"m=", "a", "e", "i", "q"}, badUse: badArguments, run: dspmqtrn,
-		refuses: []string{"h"},
+		usage: "dspmqtrn [-a] [-e] [-i] [-q] -m QMgrName", supported: []string{"m=", "a", "e", "i", "q"}, usageCode: exitBadArguments, run: dspmqtrn,
+		unsupported: []string{"h"},
 	},
-	// Heuristic outcomes, and resource managers that are forgotten, are not
-	// simulated.
+	// Heuristic completion and forgetting resource managers are not simulated.
 	"rsvmqtrn": {
-		usage: "rsvmqtrn -m QMgrName (-a | -b Transaction | -c Transaction)", takes: []string{"m=", "a", "b=", "c="}, badUse: badArguments, run: rsvmqtrn,
-		refuses: []string{"f=", "r="},
+		usage: "rsvmqtrn -m QMgrName (-a | -b Transaction | -c Transaction)", supported: []string{"m=", "a", "b=", "c="}, usageCode: exitBadArguments, run: rsvmqtrn,
+		unsupported: []string{"f=", "r="},
 	},
 }
 
-// running gives the queue manager that -m names, if it runs.
-func (c *call) running() (*qmgr.Manager, int) {
-	m, code := c.queueManager(c.flags.value("m"), "AMQ7048", nameError)
+// runningManager returns the queue manager named by -m if it is running, or else nil and
+// an exit code.
+func (c *invocation) runningManager() (*qmgr.Manager, int) {
+	m, code := c.queueManager(c.flags.value("m"), "AMQ7048", exitNameError)
 	if m == nil {
 		return nil, code
 	}
 	if m.State() != qmgr.Running {
-		return nil, c.refuse(notAvailable, "AMQ8146", amqerr.Inserts{C1: m.Name()})
+		return nil, c.fail(exitNotAvailable, "AMQ8146", amqerr.Inserts{C1: m.Name()})
 	}
-	return m, done
+	return m, exitOK
 }
 
-// dspmqtrn shows units of work: those in doubt of other coordinators with -e,
-// those of the queue manager's own with -i, both without either, and with -a
-// every one there is: who holds RECLOG is among them (reference, Multiplatforms
-// 3.1 item 52). How they are printed is from memory.
-func dspmqtrn(c *call) int {
-	if len(c.words) > 0 {
-		return c.wrong("dspmqtrn takes no name but behind -m")
+// dspmqtrn shows in-doubt units of work: externally coordinated ones with -e, internally
+// coordinated ones with -i, and both by default. With -a it shows all units of work,
+// including the one that holds back RECLOG. The output format is unverified.
+func dspmqtrn(c *invocation) int {
+	if len(c.operands) > 0 {
+		return c.usageError("dspmqtrn accepts no operands; name the queue manager with -m")
 	}
-	m, code := c.running()
+	m, code := c.runningManager()
 	if m == nil {
 		return code
 	}
 	all := c.flags.has("a")
-	ours, others := c.flags.has("i") || c.flags.has("q"), c.flags.has("e")
-	if !all && !ours && !others {
-		ours, others = true, true
+	internal, external := c.flags.has("i") || c.flags.has("q"), c.flags.has("e")
+	if !all && !internal && !external {
+		internal, external = true, true
 	}
 	shown := 0
 	for _, t := range m.Transactions() {
-		if all || t.Prepared && (t.Ours && ours || !t.Ours && others) {
+		if all || t.Prepared && (t.Ours && internal || !t.Ours && external) {
 			shown++
-			c.transaction(t)
+			c.printTransaction(t)
 		}
 	}
-	if all || ours {
-		more, err := m.Undelivered()
+	if all || internal {
+		pending, err := m.Undelivered()
 		if err != nil && !errors.Is(err, qmgr.ErrNotRunning) {
-			return c.failed(err)
+			return c.reportError(err)
 		}
-		shown += len(more)
-		c.undelivered(more)
+		shown += len(pending)
+		c.printUndelivered(pending)
 	}
 	if shown == 0 {
-		c.print("There are no such transactions on queue manager '%s'.", m.Name())
+		c.printLine("There are no such transactions on queue manager '%s'.", m.Name())
 	}
-	return done
+	return exitOK
 }
 
-// transaction prints one.
-func (c *call) transaction(t qmgr.Transaction) {
+func (c *invocation) printTransaction(t qmgr.Transaction) {
 	state := "ACTIVE"
 	if t.Prepared {
 		state = "PREPARED"
 	}
-	c.print("%s", amqerr.Say(c.level, "AMQ7056", amqerr.Inserts{A1: int64(t.Number >> 32), A2: int64(uint32(t.Number))}))
-	c.print("   Status(%s) ApplTag(%s)", state, t.Application)
+	c.printLine("%s", amqerr.Say(c.level, "AMQ7056", amqerr.Inserts{A1: int64(t.Number >> 32), A2: int64(uint32(t.Number))}))
+	c.printLine("   Status(%s) ApplTag(%s)", state, t.Application)
 	if !t.Started.IsZero() {
-		c.print("   Started(%s) UOWLog(%s)", t.Started.Format("2006-01-02 15.04.05"), t.UOWLog)
+		c.printLine("   Started(%s) UOWLog(%s)", t.Started.Format("2006-01-02 15.04.05"), t.UOWLog)
 	}
 	if len(t.XID) > 0 {
-		c.print("   XID(%X)", t.XID)
+		c.printLine("   XID(%X)", t.XID)
 	}
 }
 
-// undelivered prints transactions that some resource manager has not heard of:
-// the queue manager, number 0, has committed, the others have prepared.
-func (c *call) undelivered(all []qmgr.Undelivered) {
+// printUndelivered prints transactions that the queue manager (resource manager 0) has
+// committed while other resource managers are still prepared.
+func (c *invocation) printUndelivered(all []qmgr.Undelivered) {
 	for _, u := range all {
-		c.print("XID(%X)", u.XID)
-		c.print("%s", amqerr.Say(c.level, "AMQ7107", amqerr.Inserts{A1: 0}))
+		c.printLine("XID(%X)", u.XID)
+		c.printLine("%s", amqerr.Say(c.level, "AMQ7107", amqerr.Inserts{A1: 0}))
 		for _, r := range u.Resources {
-			c.print("%s RMName(%s)", amqerr.Say(c.level, "AMQ7104", amqerr.Inserts{A1: int64(r.RMID)}), r.Name)
+			c.printLine("%s RMName(%s)", amqerr.Say(c.level, "AMQ7104", amqerr.Inserts{A1: int64(r.RMID)}), r.Name)
 		}
 	}
 }
 
-// unitName is the number of a unit of work as it is printed: its two halves.
-func unitName(number uint64) string { return fmt.Sprintf("%d,%d", number>>32, uint32(number)) }
+// formatTransactionNumber formats a transaction number as its high and low 32 bits.
+func formatTransactionNumber(number uint64) string {
+	return fmt.Sprintf("%d,%d", number>>32, uint32(number))
+}
 
-// parseUnit reads it; a number alone is the lower half.
-func parseUnit(text string) (uint64, error) {
-	high, low, both := strings.Cut(text, ",")
-	if !both {
+// parseTransactionNumber parses "high,low" or "low".
+func parseTransactionNumber(text string) (uint64, error) {
+	high, low, hasHigh := strings.Cut(text, ",")
+	if !hasHigh {
 		high, low = "0", text
 	}
 	h, err := strconv.ParseUint(high, 10, 32)
-	l, also := strconv.ParseUint(low, 10, 32)
-	if err := errors.Join(err, also); err != nil {
-		return 0, fmt.Errorf("%q is no number of a transaction", text)
+	l, lowErr := strconv.ParseUint(low, 10, 32)
+	if err := errors.Join(err, lowErr); err != nil {
+		return 0, fmt.Errorf("invalid transaction number %q", text)
 	}
 	return h<<32 | l, nil
 }
 
-// rsvmqtrn ends units of work that are in doubt: -c and -b one of another
-// coordinator by its number, -a all of the queue manager's own, which a resource
-// manager that was away has left.
-func rsvmqtrn(c *call) int {
-	how := c.flags.among("a", "b", "c")
-	if len(c.words) > 0 || len(how) != 1 || !c.flags.has("m") {
-		return c.wrong("rsvmqtrn takes -m and one of -a, -b and -c")
+// rsvmqtrn resolves in-doubt units of work. -c commits and -b backs out an externally
+// coordinated one. -a resolves all internally coordinated ones left by an unavailable
+// resource manager.
+func rsvmqtrn(c *invocation) int {
+	modes := c.flags.present("a", "b", "c")
+	if len(c.operands) > 0 || len(modes) != 1 || !c.flags.has("m") {
+		return c.usageError("rsvmqtrn requires -m and one of -a, -b and -c")
 	}
-	m, code := c.running()
+	m, code := c.runningManager()
 	if m == nil {
 		return code
 	}
-	if how[0] == "a" {
+	if modes[0] == "a" {
 		return c.resolveAll(m)
 	}
-	number, err := parseUnit(c.flags.value(how[0]))
+	number, err := parseTransactionNumber(c.flags.value(modes[0]))
 	if err != nil {
-		return c.wrong("%v", err)
+		return c.usageError("%v", err)
 	}
-	switch err := m.Resolve(c.ctx, number, how[0] == "c"); {
+	switch err := m.Resolve(c.ctx, number, modes[0] == "c"); {
 	case errors.Is(err, engine.ErrEnded), errors.Is(err, qmgr.ErrNotInDoubt):
-		fmt.Fprintf(&c.err, "Transaction %s is not known to be in doubt.\n", unitName(number))
-		return unknownUnit
+		fmt.Fprintf(&c.err, "Transaction %s is not known to be in doubt.\n", formatTransactionNumber(number))
+		return exitUnknownTransaction
 	case err != nil:
-		return c.failed(err)
+		return c.reportError(err)
 	}
-	return done
+	return exitOK
 }
 
-// resolveAll has the queue manager tell its resource managers once more.
-func (c *call) resolveAll(m *qmgr.Manager) int {
+// resolveAll retries delivering outcomes to the resource managers.
+func (c *invocation) resolveAll(m *qmgr.Manager) int {
 	err := m.ResolveOurs(c.ctx)
-	var left []qmgr.Undelivered
+	var pending []qmgr.Undelivered
 	if err == nil {
-		left, err = m.Undelivered()
+		pending, err = m.Undelivered()
 	}
 	switch {
 	case err != nil:
-		return c.failed(err)
-	case len(left) > 0:
-		fmt.Fprintf(&c.err, "%d transactions could not be resolved.\n", len(left))
-		return unresolved
+		return c.reportError(err)
+	case len(pending) > 0:
+		fmt.Fprintf(&c.err, "%d transactions could not be resolved.\n", len(pending))
+		return exitUnresolved
 	}
-	return done
+	return exitOK
 }

@@ -1,8 +1,7 @@
-// Package amqerr writes the error logs of a simulated queue manager on
-// Multiplatforms, AMQERR01.LOG to AMQERR03.LOG and the .json beside them, and
-// holds the one table of the messages that are in them and that commands print.
+// Package amqerr writes the error logs of a simulated Multiplatforms queue manager:
+// AMQERR01.LOG to AMQERR03.LOG and their .json counterparts. It also holds the catalog of
+// messages that appear in these logs and in command output.
 //
-// A [Writer] writes in the layout of a release: that of 7.0, that of 7.5 with
-// host and queue manager, or that of 9.x with the time in UTC and the inserts.
-// Package core/format/errlog reads each of them.
+// A [Writer] uses the layout of its release: 7.0, 7.5 (adds host and queue manager) or
+// 9.x (adds UTC time and inserts). Package core/format/errlog parses all of them.
 package amqerr

@@ -1,6 +1,7 @@
 package amqerr
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -8,31 +9,31 @@ import (
 	"unicode/utf8"
 )
 
-// width is where a line of an error log ends at the latest, and how long the
-// line is that closes a record (reference, Multiplatforms 2.2 items 34 and 36).
-const width = 79
+// lineWidth is the maximum line length, and the length of the separator that ends a
+// record.
+const lineWidth = 79
 
-// indent is how far the further lines of a header are indented; the line that
-// closes the header is one blank shorter.
+// indent precedes the continuation lines of a header. The blank line that ends the header
+// is one space shorter.
 const indent = "                    "
 
-// fillIn fills in what a message leaves out.
-func (m *Message) fillIn() {
+// normalize sets defaults and sanitizes the inserts.
+func (m *Message) normalize() {
 	if m.Process == 0 {
 		m.Process = 2272
 	}
-	if m.from == (origin{}) {
-		m.from = originOf(m.ID)
-		m.Process += m.from.process
+	if m.origin == (origin{}) {
+		m.origin = originOf(m.ID)
+		m.Process += m.origin.process
 	}
 	for _, c := range []*string{&m.C1, &m.C2, &m.C3} {
-		*c = plain(*c)
+		*c = sanitize(*c)
 	}
 }
 
-// plain makes a text one that stands in a line: what would end or break it
-// becomes a blank, and bytes that are no UTF-8 a mark.
-func plain(text string) string {
+// sanitize replaces control characters and line separators with spaces, and invalid UTF-8
+// with "?".
+func sanitize(text string) string {
 	return strings.Map(func(c rune) rune {
 		if unicode.IsControl(c) || c == '\u2028' || c == '\u2029' {
 			return ' '
@@ -41,30 +42,23 @@ func plain(text string) string {
 	}, strings.ToValidUTF8(text, "?"))
 }
 
-// text gives a record of the text log.
-func (s Settings) text(m Message) []byte {
+// formatText returns the record for the text log.
+func (s Settings) formatText(m Message) []byte {
 	t := Of(m.ID)
 	lines := s.header(m)
-	lines = append(lines, wrap(t.head(s.Release)+fill(t.Text, s.Release, m.Inserts))...)
+	lines = append(lines, wrap(t.prefix(s.Release)+expand(t.Text, s.Release, m.Inserts))...)
 	lines = append(lines, "", "EXPLANATION:")
-	lines = append(lines, wrap(fill(orElse(t.Explanation, "The simulated queue manager wrote this message."), s.Release, m.Inserts))...)
+	lines = append(lines, wrap(expand(cmp.Or(t.Explanation, "The simulated queue manager wrote this message."), s.Release, m.Inserts))...)
 	lines = append(lines, "ACTION:")
-	lines = append(lines, wrap(fill(orElse(t.Action, "None."), s.Release, m.Inserts))...)
-	closing := fmt.Sprintf("----- %s : %d ", m.from.module(), m.from.line)
-	lines = append(lines, closing+strings.Repeat("-", max(3, width-len(closing))), "")
+	lines = append(lines, wrap(expand(cmp.Or(t.Action, "None."), s.Release, m.Inserts))...)
+	closing := fmt.Sprintf("----- %s : %d ", m.origin.module(), m.origin.line)
+	lines = append(lines, closing+strings.Repeat("-", max(3, lineWidth-len(closing))), "")
 	return []byte(strings.Join(lines, "\n"))
 }
 
-func orElse(text, otherwise string) string {
-	if text == "" {
-		return otherwise
-	}
-	return text
-}
-
-// header gives the lines above the message, as the layout has them.
+// header returns the lines that precede the message.
 func (s Settings) header(m Message) []string {
-	lines := []string{fmt.Sprintf("%s - Process(%d.%d) User(%s) Program(%s)", m.At.Format(dateForm), m.Process, thread, s.User, m.from.program)}
+	lines := []string{fmt.Sprintf("%s - Process(%d.%d) User(%s) Program(%s)", m.At.Format(dateLayout), m.Process, threadID, s.User, m.origin.program)}
 	form := layoutOf(s.Release)
 	if form == layout70 {
 		return lines
@@ -75,17 +69,17 @@ func (s Settings) header(m Message) []string {
 	}
 	lines = append(lines, indent+"Host("+s.Host+") Installation("+s.Installation+")", version)
 	if form >= layout91 {
-		lines = append(lines, indent+"Time("+stamp(m)+")")
-		lines = append(lines, inserts(m)...)
+		lines = append(lines, indent+"Time("+utcTimestamp(m)+")")
+		lines = append(lines, insertLines(m)...)
 	}
 	return append(lines, indent[1:])
 }
 
-func stamp(m Message) string { return m.At.UTC().Format("2006-01-02T15:04:05.000Z") }
+func utcTimestamp(m Message) string { return m.At.UTC().Format("2006-01-02T15:04:05.000Z") }
 
-// inserts gives the lines of the inserts that are used: both numbers in one
-// line, each text in its own.
-func inserts(m Message) []string {
+// insertLines returns the header lines for the inserts in use: one for both numbers and
+// one for each text.
+func insertLines(m Message) []string {
 	var lines, numbers []string
 	for i, value := range m.arith() {
 		if value != "" {
@@ -103,8 +97,8 @@ func inserts(m Message) []string {
 	return lines
 }
 
-// wrap breaks a text at blanks into lines that are as full as can be. A word
-// that is longer than a line has one to itself.
+// wrap breaks text at spaces into lines of at most lineWidth characters. A longer word
+// gets its own line.
 func wrap(text string) []string {
 	var lines []string
 	row, length := "", 0
@@ -113,7 +107,7 @@ func wrap(text string) []string {
 		switch {
 		case row == "":
 			row, length = word, n
-		case length+1+n <= width:
+		case length+1+n <= lineWidth:
 			row, length = row+" "+word, length+1+n
 		default:
 			lines = append(lines, row)
@@ -123,12 +117,11 @@ func wrap(text string) []string {
 	return append(lines, row)
 }
 
-// levels are the words of loglevel, by severity.
-var levels = map[byte]string{'I': "INFO", 'W': "WARNING", 'E': "ERROR", 'S': "ERROR", 'T': "ERROR"}
+// logLevels maps severities to JSON loglevel values.
+var logLevels = map[byte]string{'I': "INFO", 'W': "WARNING", 'E': "ERROR", 'S': "ERROR", 'T': "ERROR"}
 
-// record is an object of the JSON log, in the order in which it is written
-// (reference, Multiplatforms 2.3 item 42).
-type record struct {
+// jsonRecord is a record of the JSON log, with its fields in IBM's order.
+type jsonRecord struct {
 	ID               string      `json:"ibm_messageId"`
 	Arith1           json.Number `json:"ibm_arithInsert1"`
 	Arith2           json.Number `json:"ibm_arithInsert2"`

@@ -8,19 +8,17 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 )
 
-// Text is a row of the table: what the catalogue of messages has for an id.
-// In its texts {A1}, {A2} and {C1} to {C3} stand for the inserts, {P} for the
-// name of the product.
-type Text struct {
-	ID       string // AMQ7467, without the letter of its severity
+// Template is an entry of the message catalog. In its texts, {A1}, {A2} and {C1} to {C3}
+// stand for the inserts and {P} for the product name.
+type Template struct {
+	ID       string // such as AMQ7467, without the severity letter
 	Severity byte   // I, W, E, S or T
 	Text     string
-	// Explanation and Action stand in the error log below the message; empty:
-	// nothing is known of them, and a sentence of the simulator's own stands
-	// there.
+	// Explanation and Action follow the message in the error log. If they are empty, a
+	// generic sentence is written.
 	Explanation, Action string
-	// Source says where the id and what it is about are from. Wordings are
-	// exact only where it says so.
+	// Source says where the ID and its meaning come from. The wording is exact only if
+	// Source says so.
 	Source string
 }
 
@@ -28,12 +26,11 @@ type Text struct {
 type Inserts struct {
 	A1, A2     int64
 	C1, C2, C3 string
-	// Percent stands in the place of A1 with two decimals, as AMQ5782 has it;
-	// 0: it has none.
+	// Percent, if not zero, replaces A1 and is printed with two decimals, as in AMQ5782.
 	Percent float64
 }
 
-// arith gives the arithmetic inserts as they are printed; empty: not used.
+// arith returns the formatted arithmetic inserts, with "" for unused ones.
 func (i Inserts) arith() [2]string {
 	var texts [2]string
 	for n, value := range []int64{i.A1, i.A2} {
@@ -56,24 +53,24 @@ func (i Inserts) percent() string {
 
 func (i Inserts) comment() [3]string { return [3]string{i.C1, i.C2, i.C3} }
 
-// Of gives the row of an id. Ids are constants of the program; one that is not
-// in the table is a mistake in it.
-func Of(id string) Text {
-	i, ok := slices.BinarySearchFunc(Table, id, func(t Text, id string) int { return strings.Compare(t.ID, id) })
+// Lookup returns the template for id. It panics if there is none, because IDs are
+// constants in the program.
+func Of /*rename:Of:Lookup*/ (id string) Template {
+	i, ok := slices.BinarySearchFunc(Catalog, id, func(t Template, id string) int { return strings.Compare(t.ID, id) })
 	if !ok {
-		panic("no such message in the table: " + id)
+		panic("message is not in the catalog: " + id)
 	}
-	return Table[i]
+	return Catalog[i]
 }
 
-// Known tells whether the table has an id.
+// Known reports whether id is in the catalog.
 func Known(id string) bool {
-	_, ok := slices.BinarySearchFunc(Table, id, func(t Text, id string) int { return strings.Compare(t.ID, id) })
+	_, ok := slices.BinarySearchFunc(Catalog, id, func(t Template, id string) int { return strings.Compare(t.ID, id) })
 	return ok
 }
 
-// fill puts inserts into one of the texts.
-func fill(text string, l mqversion.Level, i Inserts) string {
+// expand substitutes the inserts into text.
+func expand(text string, l mqversion.Level, i Inserts) string {
 	first := i.percent()
 	if first == "" {
 		first = fmt.Sprint(i.A1)
@@ -83,20 +80,21 @@ func fill(text string, l mqversion.Level, i Inserts) string {
 	).Replace(text)
 }
 
-// Say gives the message as a command of a release prints it, on one line:
-// "AMQ8005I: IBM MQ queue manager changed."
-func Say(l mqversion.Level, id string, i Inserts) string {
+// Format returns a message as a command of release l prints it, such as "AMQ8005I: IBM MQ
+// queue manager changed."
+func Say /*rename:Say:Format*/ (l mqversion.Level, id string, i Inserts) string {
 	t := Of(id)
-	return t.head(l) + fill(t.Text, l, i)
+	return t.prefix(l) + expand(t.Text, l, i)
 }
 
-// Prose gives the text of the message without its id, as commands of 7.x print
-// some of theirs ("Object QL.A, type qlocal recreated."; reference,
-// Multiplatforms 3.4 item 66).
-func Prose(l mqversion.Level, id string, i Inserts) string { return fill(Of(id).Text, l, i) }
+// FormatWithoutID returns only the text of a message, such as "Object QL.A, type qlocal
+// recreated."
+func FormatWithoutID(l mqversion.Level, id string, i Inserts) string {
+	return expand(Of(id).Text, l, i)
+}
 
-// head gives "AMQ8005I: ".
-func (t Text) head(l mqversion.Level) string {
+// prefix returns the start of a message, such as "AMQ8005I: ".
+func (t Template) prefix(l mqversion.Level) string {
 	if l.Severity() {
 		return t.ID + string(rune(t.Severity)) + ": "
 	}

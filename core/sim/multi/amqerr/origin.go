@@ -5,19 +5,18 @@ import (
 	"slices"
 )
 
-// origin is the part of the queue manager that writes a message.
+// origin is the queue manager process that writes a message.
 type origin struct {
 	program string
-	process int // behind the first one
-	line    int // of its source
+	process int // offset from the first process ID
+	line    int // source line number
 }
 
-// thread is that of every message.
-const thread = 1
+// threadID is the thread of every message.
+const threadID = 1
 
-// origins are the programs of the product's that write messages: the one that
-// starts the others, those that applications work in, and the one that moves the
-// log, which writes what is not among these (from memory).
+// origins assigns messages to the execution controller, the agent process and, by
+// default, the logger. The assignment is unverified.
 var origins = []struct {
 	origin
 
@@ -28,7 +27,7 @@ var origins = []struct {
 	{origin{program: "amqzmuc0", process: 4}, nil},
 }
 
-// originOf gives who writes a message. The line is made up, and always the same.
+// originOf returns the origin of a message. The line number is fictitious but stable.
 func originOf(id string) origin {
 	from := origins[len(origins)-1].origin
 	for _, o := range origins {

@@ -17,14 +17,14 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// marks reads all logs that are there as the reader of a run does.
-func marks(tb testing.TB, d fsys.FS, endings ...string) errlog.Marks {
+// readWatermarks parses all error logs, as the agent does.
+func readWatermarks(tb testing.TB, d fsys.FS, exts ...string) errlog.Marks {
 	tb.Helper()
 	var files []errlog.File
-	for _, ending := range endings {
+	for _, ext := range exts {
 		for n := 1; n <= 3; n++ {
-			name := fmt.Sprintf("AMQERR%02d%s", n, ending)
-			files = append(files, errlog.File{Name: folder + "/" + name, Log: strings.NewReader(content(tb, d, name))})
+			name := fmt.Sprintf("AMQERR%02d%s", n, ext)
+			files = append(files, errlog.File{Name: errorDir + "/" + name, Log: strings.NewReader(readLog(tb, d, name))})
 		}
 	}
 	read, err := errlog.Watermarks("QM1", files...)
@@ -34,51 +34,50 @@ func marks(tb testing.TB, d fsys.FS, endings ...string) errlog.Marks {
 	return read
 }
 
-// Over rotations: no file is longer than ErrorLogSize, every message of the
-// three files is read, in order, and the points are the newest ones.
+// After several rotations no file exceeds ErrorLogSize, the messages are in order, and
+// the newest watermarks are found.
 func TestRotation(t *testing.T) {
 	for name, s := range layouts {
 		t.Run(name, func(t *testing.T) {
-			s.Size = smallestSize
+			s.Size = minSize
 			d := crashtest.New()
 			w := open(t, d, s)
 			const pairs = 150
 			for i := range pairs {
-				when := at.Add(time.Duration(i) * time.Hour)
-				write(t, w, point("AMQ7467", fmt.Sprintf("S%07d.LOG", i+20), when))
-				write(t, w, point("AMQ7468", fmt.Sprintf("S%07d.LOG", i), when))
+				when := testTime.Add(time.Duration(i) * time.Hour)
+				write(t, w, extentMessage("AMQ7467", fmt.Sprintf("S%07d.LOG", i+20), when))
+				write(t, w, extentMessage("AMQ7468", fmt.Sprintf("S%07d.LOG", i), when))
 			}
-			endings := []string{".LOG"}
+			exts := []string{".LOG"}
 			if s.JSON {
-				endings = append(endings, ".json")
+				exts = append(exts, ".json")
 			}
-			for _, ending := range endings {
+			for _, ext := range exts {
 				next := 0
 				for n := 3; n >= 1; n-- {
-					log := content(t, d, fmt.Sprintf("AMQERR%02d%s", n, ending))
-					if len(log) > smallestSize || len(log) == 0 {
-						t.Errorf("AMQERR%02d%s has %d bytes", n, ending, len(log))
+					log := readLog(t, d, fmt.Sprintf("AMQERR%02d%s", n, ext))
+					if len(log) > minSize || len(log) == 0 {
+						t.Errorf("AMQERR%02d%s has %d bytes", n, ext, len(log))
 					}
-					next = inOrder(t, log, next)
+					next = checkOrder(t, log, next)
 				}
 				if next != 2*pairs {
-					t.Errorf("%s ends with message %d", ending, next)
+					t.Errorf("%s ends with message %d", ext, next)
 				}
-				m := marks(t, d, ending)
+				m := readWatermarks(t, d, ext)
 				if m.Restart == nil || m.Media == nil || m.Restart.Extent != "S0000169.LOG" || m.Media.Extent != "S0000149.LOG" {
-					t.Errorf("%s: restart %+v, media %+v", ending, m.Restart, m.Media)
+					t.Errorf("%s: restart %+v, media %+v", ext, m.Restart, m.Media)
 				}
 				if m.Damages != 0 || m.Unfinished || len(m.Gaps) > 0 || m.Complete {
-					t.Errorf("%s: %+v", ending, m)
+					t.Errorf("%s: %+v", ext, m)
 				}
 			}
 		})
 	}
 }
 
-// inOrder reads a log whose messages follow each other, and gives the number
-// of the next.
-func inOrder(tb testing.TB, log string, next int) int {
+// checkOrder checks that the messages in log are consecutive and returns the next number.
+func checkOrder(tb testing.TB, log string, next int) int {
 	tb.Helper()
 	for r, err := range errlog.Scan(strings.NewReader(log)) {
 		if err != nil {
@@ -99,51 +98,49 @@ func inOrder(tb testing.TB, log string, next int) int {
 			number -= 40
 		}
 		if next != 0 && number != next {
-			tb.Fatalf("message %d behind %d", number, next-1)
+			tb.Fatalf("message %d follows %d", number, next-1)
 		}
 		next = number + 1
 	}
 	return next
 }
 
-// A queue manager of before 9.0.4 keeps 2 MB, one of today 32 MB; what is out of
-// range is refused.
+// The default size is 2 MB before 9.0.4 and 32 MB since. Sizes out of range are rejected.
 func TestSizes(t *testing.T) {
-	if w := open(t, fsys.At(t.TempDir()), settings("7.5")); w.set.Size != 2<<20 {
-		t.Error(w.set.Size)
+	if w := open(t, fsys.At(t.TempDir()), settings("7.5")); w.settings.Size != 2<<20 {
+		t.Error(w.settings.Size)
 	}
-	if w := open(t, fsys.At(t.TempDir()), settings("9.4")); w.set.Size != 32<<20 {
-		t.Error(w.set.Size)
+	if w := open(t, fsys.At(t.TempDir()), settings("9.4")); w.settings.Size != 32<<20 {
+		t.Error(w.settings.Size)
 	}
 	s := settings("9.4")
 	for _, s.Size = range []int64{1, 32767, 2147483649, -1} {
-		if _, err := Open(fsys.At(t.TempDir()), folder, s); !errors.Is(err, ErrSize) {
+		if _, err := Open(fsys.At(t.TempDir()), errorDir, s); !errors.Is(err, ErrSize) {
 			t.Errorf("%d: %v", s.Size, err)
 		}
 	}
 }
 
-// A crash of the system tears the last records and takes others. What was
-// written behind it is read, and the reader says where the damage is.
-func TestTornByACrash(t *testing.T) {
+// Records written after a torn record can still be read.
+func TestTornRecord(t *testing.T) {
 	for name, s := range layouts {
 		t.Run(name, func(t *testing.T) {
 			for cut := 1; cut < 400; cut += 7 {
 				d := crashtest.New()
-				write(t, open(t, d, s), point("AMQ7467", "S0000001.LOG", at))
+				write(t, open(t, d, s), extentMessage("AMQ7467", "S0000001.LOG", testTime))
 				truncate(t, d, "AMQERR01.LOG", cut)
 				if s.JSON {
 					truncate(t, d, "AMQERR01.json", cut)
 				}
 				w := open(t, d, s)
-				write(t, w, point("AMQ7467", "S0000002.LOG", at.Add(time.Hour)))
-				write(t, w, point("AMQ7468", "S0000001.LOG", at.Add(time.Hour)))
-				m := marks(t, d, ".LOG")
+				write(t, w, extentMessage("AMQ7467", "S0000002.LOG", testTime.Add(time.Hour)))
+				write(t, w, extentMessage("AMQ7468", "S0000001.LOG", testTime.Add(time.Hour)))
+				m := readWatermarks(t, d, ".LOG")
 				if m.Restart == nil || m.Restart.Extent != "S0000002.LOG" || m.Media == nil || m.Restart.Damaged || m.Unfinished {
 					t.Fatalf("cut by %d: %+v", cut, m)
 				}
 				if s.JSON {
-					if m := marks(t, d, ".json"); m.Restart == nil || m.Restart.Extent != "S0000002.LOG" || m.Media == nil {
+					if m := readWatermarks(t, d, ".json"); m.Restart == nil || m.Restart.Extent != "S0000002.LOG" || m.Media == nil {
 						t.Fatalf("cut by %d: %+v", cut, m)
 					}
 				}
@@ -152,10 +149,10 @@ func TestTornByACrash(t *testing.T) {
 	}
 }
 
-// truncate cuts bytes off the end of a log, but never all of them.
+// truncate removes bytes from the end of a log, leaving at least one.
 func truncate(tb testing.TB, d fsys.FS, name string, cut int) {
 	tb.Helper()
-	f, err := d.OpenWrite(folder + "/" + name)
+	f, err := d.OpenWrite(errorDir + "/" + name)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -168,21 +165,20 @@ func truncate(tb testing.TB, d fsys.FS, name string, cut int) {
 	}
 }
 
-// Whenever the system crashes, the next start has all three files, and a
-// reader has no complaint but damage.
+// After a crash at any point, Open restores all three files and new records can be read.
 func TestCrashWhileRotating(t *testing.T) {
 	testrun.Checks(t, 30, 300)
 	rapid.Check(t, func(t *rapid.T) {
 		d := crashtest.New()
 		s := json94()
-		s.Size, s.NoSync = smallestSize, false
+		s.Size, s.NoSync = minSize, false
 		for round := range 3 {
-			w, err := Open(d, folder, s)
+			w, err := Open(d, errorDir, s)
 			if err != nil {
 				t.Fatal(err)
 			}
 			for i := range rapid.IntRange(0, 80).Draw(t, "messages") {
-				if err := w.Write(point("AMQ7467", "S0000001.LOG", at.Add(time.Duration(round*100+i)*time.Minute))); err != nil {
+				if err := w.Write(extentMessage("AMQ7467", "S0000001.LOG", testTime.Add(time.Duration(round*100+i)*time.Minute))); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -192,16 +188,16 @@ func TestCrashWhileRotating(t *testing.T) {
 				d.CrashAfter(rapid.Int64Range(0, 1<<17).Draw(t, "kept"))
 			}
 		}
-		w, err := Open(d, folder, s)
+		w, err := Open(d, errorDir, s)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := w.Write(point("AMQ7467", "S0000777.LOG", at.Add(1000*time.Minute))); err != nil {
+		if err := w.Write(extentMessage("AMQ7467", "S0000777.LOG", testTime.Add(1000*time.Minute))); err != nil {
 			t.Fatal(err)
 		}
 		var files []errlog.File
 		for n := 1; n <= 3; n++ {
-			name := fmt.Sprintf("%s/AMQERR%02d.LOG", folder, n)
+			name := fmt.Sprintf("%s/AMQERR%02d.LOG", errorDir, n)
 			body, err := fsys.ReadAll(d, name)
 			if err != nil {
 				t.Fatal(err)
@@ -215,16 +211,15 @@ func TestCrashWhileRotating(t *testing.T) {
 	})
 }
 
-// A log that somebody took away is made anew.
-func TestRemovedByHand(t *testing.T) {
+func TestDeletedLogIsRecreated(t *testing.T) {
 	d := fsys.At(t.TempDir())
 	w := open(t, d, settings("9.4"))
-	write(t, w, point("AMQ7467", "S0000001.LOG", at))
-	if err := d.Remove(folder + "/AMQERR01.LOG"); err != nil {
+	write(t, w, extentMessage("AMQ7467", "S0000001.LOG", testTime))
+	if err := d.Remove(errorDir + "/AMQERR01.LOG"); err != nil {
 		t.Fatal(err)
 	}
-	write(t, w, point("AMQ7467", "S0000002.LOG", at))
-	if m := marks(t, d, ".LOG"); m.Restart.Extent != "S0000002.LOG" || m.Records != 1 {
+	write(t, w, extentMessage("AMQ7467", "S0000002.LOG", testTime))
+	if m := readWatermarks(t, d, ".LOG"); m.Restart.Extent != "S0000002.LOG" || m.Records != 1 {
 		t.Errorf("%+v", m)
 	}
 }

@@ -2,7 +2,6 @@ package amqerr
 
 import "slices"
 
-// Table is the one table of messages, by id. Texts that no source gives are
-// marked as from memory or as the simulator's own: whoever finds out more mends
-// a row.
-var Table = slices.Concat(tableOfLogs, tableOfCommands)
+// Catalog holds all messages, sorted by ID. Entries without a published source are marked
+// "from memory" or "wording ours"; correct them when a source is found.
+var Catalog = slices.Concat(logMessages, commandMessages)

@@ -1,7 +1,7 @@
 package amqerr
 
-// tableOfCommands are those of runmqsc and of queue managers as a whole.
-var tableOfCommands = []Text{
+// commandMessages are the messages of runmqsc and of the queue manager lifecycle.
+var commandMessages = []Template{
 	{ID: "AMQ8001", Severity: 'I', Text: "{P} queue manager '{C1}' created.", Source: "from memory"},
 	{ID: "AMQ8002", Severity: 'I', Text: "{P} queue manager '{C1}' deleted.", Source: "from memory"},
 	{ID: "AMQ8003", Severity: 'I', Text: "{P} queue manager '{C1}' started using V{C2}.", Source: "reference, Multiplatforms 2.1 [CLOG]"},

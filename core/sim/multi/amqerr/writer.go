@@ -12,92 +12,87 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// layout is how text records are written.
+// layout is the format of text records.
 type layout uint8
 
-// The layouts.
 const (
-	layout70 layout = iota // nothing between the first line and the message
-	layout75               // with host, installation, release and queue manager
-	layout91               // with the time in UTC and the inserts
+	layout70 layout = iota // one header line
+	layout75               // adds host, installation, release and queue manager
+	layout91               // adds UTC time and inserts
 )
 
-// dateForm is the form of the first line's date and time, which is of the locale
-// of the queue manager: here that of the United States.
-const dateForm = "01/02/2006 03:04:05 PM"
+// dateLayout is the format of the date and time in a record's first line. It depends on
+// the locale; the simulator uses en_US.
+const dateLayout = "01/02/2006 03:04:05 PM"
 
-// Settings say how an error log is written, and what is the same in all of its
-// records.
+// Settings configure an error log and hold the values common to all its records.
 type Settings struct {
 	Release mqversion.Level
-	// JSON writes AMQERR01.json beside the text, OnlyJSON in its place: a
-	// service of a DiagnosticMessages stanza (reference, Multiplatforms 2.3).
+	// JSON writes AMQERR01.json in addition to the text log, and OnlyJSON instead of it,
+	// like a DiagnosticMessages stanza.
 	JSON, OnlyJSON bool
-	// Prefix of the files' names; empty: AMQERR.
+	// Prefix starts the file names. The default is AMQERR.
 	Prefix string
-	// Size is ErrorLogSize, in bytes; 0: that of the release.
+	// Size is ErrorLogSize in bytes. The default depends on the release.
 	Size   int64
 	NoSync bool
 
 	Host, Installation, InstallationPath string
 	QueueManager, QMID                   string
-	// User that the queue manager runs under; empty: mqm.
+	// User is the user that runs the queue manager. The default is mqm.
 	User string
 }
 
-// Message is one that is to be written. The severity and the texts are the
-// table's.
+// Message is a message to write. Its severity and texts come from the catalog.
 type Message struct {
 	ID string
-	// At has the zone of the system: the first line of a record is in it.
+	// At is in the system's time zone, which the first line of a record uses.
 	At time.Time
 	Inserts
-	// Process is the first of those of the queue manager. Which of them wrote the
-	// message is the table's.
+	// Process is the queue manager's first process ID. An offset for the writing process
+	// is added.
 	Process int
 
-	from origin
+	origin origin
 }
 
-// Writer writes the error logs of one queue manager, or of a system. It keeps
-// no file open: one that somebody takes away is made anew. Its methods may be
-// called from any number of goroutines.
+// Writer writes the error logs of a queue manager or a system. It keeps no file open, so
+// a deleted log is re-created. It is safe for concurrent use.
 type Writer struct {
-	disk   fsys.FS
-	folder string
-	set    Settings
+	disk     fsys.FS
+	dir      string
+	settings Settings
 
 	mu   sync.Mutex
-	last time.Time // of the last record, for sequence numbers that are never equal
+	last time.Time // time of the last record; keeps sequence numbers unique
 }
 
-// The sizes of ErrorLogSize ("QMErrorLog stanza"; reference, Multiplatforms 2.2
-// item 31).
+// Limits and defaults of ErrorLogSize ("QMErrorLog stanza").
 const (
-	smallestSize = 32768
-	largestSize  = 2147483648
-	oldSize      = 2 << 20  // before 9.0.4
-	defaultSize  = 32 << 20 // since
+	minSize        = 32768
+	maxSize        = 2147483648
+	oldDefaultSize = 2 << 20  // before 9.0.4
+	defaultSize    = 32 << 20 // from 9.0.4
 )
 
-// ErrSize says that ErrorLogSize is out of its range.
-var ErrSize = errors.New("ErrorLogSize is from 32768 to 2147483648")
+// ErrSize means that ErrorLogSize is out of range.
+var ErrSize = errors.New("ErrorLogSize must be between 32768 and 2147483648")
 
-// Open gives a writer of the error logs in a folder, which is made where it is
-// not there, and the three files of each kind with it. A record that a crash
-// left torn stays as it is: the next begins behind it (case 27).
-func Open(d fsys.FS, folder string, s Settings) (*Writer, error) {
+// Open returns a writer for the error logs in dir, creating the directory and the three
+// files of each format if necessary. A record torn by a crash is kept, and the next
+// record is appended after it.
+func Open(d fsys.FS, dir string, s Settings) (*Writer, error) {
 	s, err := s.withDefaults()
 	if err != nil {
 		return nil, err
 	}
-	w := &Writer{disk: d, folder: folder, set: s}
-	if err := d.MkdirAll(folder); err != nil {
-		return nil, fmt.Errorf("making the folder of the error logs: %w", err)
+	w := &Writer{disk: d, dir: dir, settings: s}
+	if err := d.MkdirAll(dir); err != nil {
+		return nil, fmt.Errorf("creating the error log directory: %w", err)
 	}
-	for _, ending := range w.endings() {
-		for n := 1; n <= files; n++ {
-			if err := w.ensure(n, ending); err != nil {
+	for _, ext := range w.extensions() {
+		for n := 1; n <= fileCount; n++ {
+			if err := w.ensure(n, ext); err != nil {
 				return nil, err
 			}
 		}
@@ -105,15 +100,14 @@ func Open(d fsys.FS, folder string, s Settings) (*Writer, error) {
 	return w, nil
 }
 
-// withDefaults fills in what is left open.
 func (s Settings) withDefaults() (Settings, error) {
 	if s.Size == 0 {
 		s.Size = defaultSize
 		if !s.Release.AtLeast(9, 0, 4) {
-			s.Size = oldSize
+			s.Size = oldDefaultSize
 		}
 	}
-	if s.Size < smallestSize || s.Size > largestSize {
+	if s.Size < minSize || s.Size > maxSize {
 		return s, fmt.Errorf("%w: %d", ErrSize, s.Size)
 	}
 	if s.Prefix == "" {
@@ -125,8 +119,8 @@ func (s Settings) withDefaults() (Settings, error) {
 	return s, nil
 }
 
-// layoutOf gives the layout that a release writes (reference, Multiplatforms
-// 2.2 items 33 and 34; which release was the first is from memory).
+// layoutOf returns the layout of a release. The first release of each layout is
+// unverified.
 func layoutOf(l mqversion.Level) layout {
 	switch {
 	case l.AtLeast(9, 0, 0):
@@ -137,31 +131,31 @@ func layoutOf(l mqversion.Level) layout {
 	return layout70
 }
 
-// files is how many of a kind there are: 01 is the newest.
-const files = 3
+// fileCount is the number of files per format. File 01 is the newest.
+const fileCount = 3
 
 const (
-	textEnding = ".LOG"
-	jsonEnding = ".json"
+	textExt = ".LOG"
+	jsonExt = ".json"
 )
 
-func (w *Writer) endings() []string {
+func (w *Writer) extensions() []string {
 	switch {
-	case w.set.OnlyJSON:
-		return []string{jsonEnding}
-	case w.set.JSON:
-		return []string{textEnding, jsonEnding}
+	case w.settings.OnlyJSON:
+		return []string{jsonExt}
+	case w.settings.JSON:
+		return []string{textExt, jsonExt}
 	}
-	return []string{textEnding}
+	return []string{textExt}
 }
 
-func (w *Writer) name(n int, ending string) string {
-	return path.Join(w.folder, fmt.Sprintf("%s%02d%s", w.set.Prefix, n, ending))
+func (w *Writer) name(n int, ext string) string {
+	return path.Join(w.dir, fmt.Sprintf("%s%02d%s", w.settings.Prefix, n, ext))
 }
 
-// ensure makes an empty file where there is none.
-func (w *Writer) ensure(n int, ending string) error {
-	f, err := w.disk.Create(w.name(n, ending))
+// ensure creates an empty file if it does not exist.
+func (w *Writer) ensure(n int, ext string) error {
+	f, err := w.disk.Create(w.name(n, ext))
 	if errors.Is(err, fs.ErrExist) {
 		return nil
 	}
@@ -169,25 +163,24 @@ func (w *Writer) ensure(n int, ending string) error {
 		err = f.Close()
 	}
 	if err != nil {
-		return fmt.Errorf("making an error log: %w", err)
+		return fmt.Errorf("creating an error log: %w", err)
 	}
 	return nil
 }
 
-// Write writes a message in each of the logs. Like a queue manager it does not
-// force it to the disk: a crash of the system may take the last records, or
-// tear one.
+// Write appends m to each log. Like a real queue manager it does not sync, so a system
+// crash can lose or tear the last records.
 func (w *Writer) Write(m Message) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	m.fillIn()
+	m.normalize()
 	var err error
-	for _, ending := range w.endings() {
-		record := w.set.text
-		if ending == jsonEnding {
-			record = func(m Message) []byte { return w.set.object(m, w.sequence(m.At)) }
+	for _, ext := range w.extensions() {
+		record := w.settings.formatText
+		if ext == jsonExt {
+			record = func(m Message) []byte { return w.settings.formatJSON(m, w.sequence(m.At)) }
 		}
-		err = errors.Join(err, w.add(ending, record(m)))
+		err = errors.Join(err, w.appendRecord(ext, record(m)))
 	}
 	if err != nil {
 		return fmt.Errorf("writing %s: %w", m.ID, err)
@@ -195,7 +188,7 @@ func (w *Writer) Write(m Message) error {
 	return nil
 }
 
-// sequence gives a time that is later than that of every record before.
+// sequence returns at, adjusted to be later than all previous records.
 func (w *Writer) sequence(at time.Time) time.Time {
 	if !at.After(w.last) {
 		at = w.last.Add(1)
@@ -204,17 +197,17 @@ func (w *Writer) sequence(at time.Time) time.Time {
 	return at
 }
 
-// add writes a record behind the last one of the newest file.
-func (w *Writer) add(ending string, record []byte) (err error) {
-	f, size, err := w.newest(ending)
+// appendRecord appends a record to the newest file, rotating first if it would not fit.
+func (w *Writer) appendRecord(ext string, record []byte) (err error) {
+	f, size, err := w.openNewest(ext)
 	if err != nil {
 		return err
 	}
-	if size > 0 && size+int64(len(record)) > w.set.Size {
-		if err := errors.Join(f.Close(), w.rotate(ending)); err != nil {
+	if size > 0 && size+int64(len(record)) > w.settings.Size {
+		if err := errors.Join(f.Close(), w.rotate(ext)); err != nil {
 			return err
 		}
-		if f, size, err = w.newest(ending); err != nil {
+		if f, size, err = w.openNewest(ext); err != nil {
 			return err
 		}
 	}
@@ -222,9 +215,9 @@ func (w *Writer) add(ending string, record []byte) (err error) {
 	return errors.Join(err, f.Close())
 }
 
-// newest opens AMQERR01, and makes it where it is not there.
-func (w *Writer) newest(ending string) (fsys.File, int64, error) {
-	name := w.name(1, ending)
+// openNewest opens or creates AMQERR01 and returns its size.
+func (w *Writer) openNewest(ext string) (fsys.File, int64, error) {
+	name := w.name(1, ext)
 	f, err := w.disk.OpenWrite(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		f, err = w.disk.Create(name)
@@ -239,18 +232,17 @@ func (w *Writer) newest(ending string) (fsys.File, int64, error) {
 	return f, size, nil
 }
 
-// rotate makes 02 to 03 and 01 to 02: the oldest is gone (reference,
-// Multiplatforms 2.2 item 31). After a crash in between one of them is missing,
-// which the next Open makes good.
-func (w *Writer) rotate(ending string) error {
-	for n := files - 1; n >= 1; n-- {
-		err := w.disk.Rename(w.name(n, ending), w.name(n+1, ending))
+// rotate renames 02 to 03 and 01 to 02, discarding the oldest file. A crash in between
+// leaves one file missing, which the next Open creates.
+func (w *Writer) rotate(ext string) error {
+	for n := fileCount - 1; n >= 1; n-- {
+		err := w.disk.Rename(w.name(n, ext), w.name(n+1, ext))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("rotating: %w", err)
 		}
 	}
-	if w.set.NoSync {
-		return w.ensure(1, ending)
+	if w.settings.NoSync {
+		return w.ensure(1, ext)
 	}
-	return errors.Join(w.ensure(1, ending), w.disk.SyncDir(w.folder))
+	return errors.Join(w.ensure(1, ext), w.disk.SyncDir(w.dir))
 }

@@ -15,9 +15,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-const folder = "var/mqm/qmgrs/QM1/errors"
+const errorDir = "var/mqm/qmgrs/QM1/errors"
 
-var at = time.Date(2026, 5, 28, 2, 0, 0, 123_000_000, time.FixedZone("CEST", 7200))
+var testTime = time.Date(2026, 5, 28, 2, 0, 0, 123_000_000, time.FixedZone("CEST", 7200))
 
 func settings(release string) Settings {
 	l, err := mqversion.Parse(release)
@@ -32,7 +32,7 @@ func settings(release string) Settings {
 
 func open(tb testing.TB, d fsys.FS, s Settings) *Writer {
 	tb.Helper()
-	w, err := Open(d, folder, s)
+	w, err := Open(d, errorDir, s)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -46,27 +46,27 @@ func write(tb testing.TB, w *Writer, m Message) {
 	}
 }
 
-func content(tb testing.TB, d fsys.FS, name string) string {
+func readLog(tb testing.TB, d fsys.FS, name string) string {
 	tb.Helper()
-	body, err := fsys.ReadAll(d, folder+"/"+name)
+	body, err := fsys.ReadAll(d, errorDir+"/"+name)
 	if err != nil {
 		tb.Fatal(err)
 	}
 	return string(body)
 }
 
-func point(id, extent string, at time.Time) Message {
+func extentMessage(id, extent string, at time.Time) Message {
 	return Message{ID: id, At: at, Inserts: Inserts{C1: "QM1", C2: extent}}
 }
 
-// The layout of 9.1 (reference, Multiplatforms 2.2 item 34), byte for byte.
+// The 9.1 layout, byte for byte.
 func TestLayout91(t *testing.T) {
 	d := fsys.At(t.TempDir())
 	w := open(t, d, settings("9.1.0.0"))
-	m := point("AMQ7467", "S0000112.LOG", at)
-	m.from, m.Process = origin{program: "amqzmuc0", line: 439}, 14223
+	m := extentMessage("AMQ7467", "S0000112.LOG", testTime)
+	m.origin, m.Process = origin{program: "amqzmuc0", line: 439}, 14223
 	write(t, w, m)
-	got := content(t, d, "AMQERR01.LOG")
+	got := readLog(t, d, "AMQERR01.LOG")
 	want := strings.Join([]string{
 		"05/28/2026 02:00:00 AM - Process(14223.1) User(mqm) Program(amqzmuc0)",
 		"                    Host(h1) Installation(Installation1)",
@@ -89,9 +89,8 @@ func TestLayout91(t *testing.T) {
 	}
 }
 
-// Where the extent stands: with a short name of the queue manager as the first
-// token of the second line, with a long one as the third; in AMQ7468 as the
-// fourth (reference, Multiplatforms 2.2 item 36).
+// Wrapping moves the extent name. In the second line of AMQ7467 it is the first token for
+// a short queue manager name and the third for a long one; in AMQ7468 it is the fourth.
 func TestWrapping(t *testing.T) {
 	l := mqversion.Level{Version: 9, Release: 4}
 	for _, test := range []struct {
@@ -109,7 +108,6 @@ func TestWrapping(t *testing.T) {
 	}
 }
 
-// layouts are the ways in which a queue manager writes.
 var layouts = map[string]Settings{"7.0": settings("7.0.1"), "7.5": settings("7.5.0.9"), "9.1": settings("9.1.0.0"), "9.4, JSON": json94()}
 
 func json94() Settings {
@@ -118,30 +116,30 @@ func json94() Settings {
 	return s
 }
 
-// Every message of the table is read back in every layout.
+// Every catalog message can be parsed in every layout.
 func TestReadBack(t *testing.T) {
 	for name, s := range layouts {
 		t.Run(name, func(t *testing.T) {
 			d := crashtest.New()
 			w := open(t, d, s)
 			var sent []Message
-			for i, row := range Table {
-				m := Message{ID: row.ID, At: at.Add(time.Duration(i) * time.Minute), Inserts: Inserts{
+			for i, row := range Catalog {
+				m := Message{ID: row.ID, At: testTime.Add(time.Duration(i) * time.Minute), Inserts: Inserts{
 					A1: int64(i), A2: 8, C1: "QM1", C2: "S0000112.LOG", C3: "a long text (with brackets) that takes more than a line of the log, and more",
 				}}
 				sent = append(sent, m)
 				write(t, w, m)
 			}
-			check(t, s, sent, content(t, d, "AMQERR01.LOG"), errlog.Text)
+			checkRecords(t, s, sent, readLog(t, d, "AMQERR01.LOG"), errlog.Text)
 			if s.JSON {
-				check(t, s, sent, content(t, d, "AMQERR01.json"), errlog.JSON)
+				checkRecords(t, s, sent, readLog(t, d, "AMQERR01.json"), errlog.JSON)
 			}
 		})
 	}
 }
 
-// check holds what is read against what was sent.
-func check(t interface {
+// checkRecords compares the parsed log with the messages that were written.
+func checkRecords(t interface {
 	Fatalf(string, ...any)
 	Fatal(...any)
 }, s Settings, sent []Message, log string, layout errlog.Layout) {
@@ -151,9 +149,9 @@ func check(t interface {
 			t.Fatal(err)
 		}
 		if i == len(sent) {
-			t.Fatalf("more than was sent: %+v", r)
+			t.Fatalf("unexpected extra record: %+v", r)
 		}
-		want := expected(s, sent[i], r, layout)
+		want := expectedRecord(s, sent[i], r, layout)
 		if diff := cmp.Diff(want, r); diff != "" {
 			t.Fatal(diff)
 		}
@@ -164,20 +162,20 @@ func check(t interface {
 	}
 }
 
-// expected is what a reader must make of a message; where it stands is taken
-// from what was read.
-func expected(s Settings, m Message, got errlog.Record, layout errlog.Layout) errlog.Record {
-	m.fillIn()
-	said := strings.Join(strings.Fields(Say(s.Release, m.ID, m.Inserts)), " ")
+// expectedRecord returns the record that parsing m must yield. Its position is copied
+// from got.
+func expectedRecord(s Settings, m Message, got errlog.Record, layout errlog.Layout) errlog.Record {
+	m.normalize()
+	text := strings.Join(strings.Fields(Say(s.Release, m.ID, m.Inserts)), " ")
 	row := Of(m.ID)
 	want := errlog.Record{
 		ID: m.ID, Severity: errlog.Severity(row.Severity), Time: m.At.UTC().Truncate(time.Millisecond), Clock: errlog.UTC,
-		QueueManager: "QM1", Host: "h1", Process: fmt.Sprint(m.Process), Program: m.from.program, Version: s.Release.String(),
-		Arith: m.arith(), Comment: m.comment(), Text: said, Layout: layout, Line: got.Line, Offset: got.Offset,
+		QueueManager: "QM1", Host: "h1", Process: fmt.Sprint(m.Process), Program: m.origin.program, Version: s.Release.String(),
+		Arith: m.arith(), Comment: m.comment(), Text: text, Layout: layout, Line: got.Line, Offset: got.Offset,
 	}
 	if layout == errlog.JSON {
-		want.Module = fmt.Sprintf("%s:%d", m.from.module(), m.from.line)
-		want.Text = row.ID + string(rune(row.Severity)) + ": " + fill(row.Text, s.Release, m.Inserts)
+		want.Module = fmt.Sprintf("%s:%d", m.origin.module(), m.origin.line)
+		want.Text = row.ID + string(rune(row.Severity)) + ": " + expand(row.Text, s.Release, m.Inserts)
 		return want
 	}
 	want.Date = m.At.Format("01/02/2006 03:04:05 PM")
@@ -186,10 +184,10 @@ func expected(s Settings, m Message, got errlog.Record, layout errlog.Layout) er
 	}
 	form := layoutOf(s.Release)
 	if form < layout91 {
-		// The local time alone: whether day or month comes first is not told.
+		// Only local time is logged, and the order of day and month is ambiguous.
 		want.Arith, want.Comment, want.Time, want.Clock = [2]string{}, [3]string{}, got.Time, got.Clock
-		if want.Clock == errlog.Local && !got.Time.Equal(wall(m.At)) {
-			want.Time = wall(m.At)
+		if want.Clock == errlog.Local && !got.Time.Equal(wallClock(m.At)) {
+			want.Time = wallClock(m.At)
 		}
 	}
 	if form == layout70 {
@@ -198,51 +196,51 @@ func expected(s Settings, m Message, got errlog.Record, layout errlog.Layout) er
 	return want
 }
 
-// wall is what the system's clock shows, as a reader keeps it.
-func wall(at time.Time) time.Time {
+// wallClock returns the local time of at, labelled as UTC as the parser does.
+func wallClock(at time.Time) time.Time {
 	return time.Date(at.Year(), at.Month(), at.Day(), at.Hour(), at.Minute(), at.Second(), 0, time.UTC)
 }
 
-// Whatever stands in the inserts, the message is read back.
+// Messages with arbitrary inserts can be parsed.
 func TestAnyInserts(t *testing.T) {
 	s, _ := json94().withDefaults()
 	ids := []string{"AMQ7467", "AMQ7472", "AMQ6767", "AMQ7490", "AMQ8003"}
 	rapid.Check(t, func(t *rapid.T) {
 		value := rapid.StringMatching(`[!-'*-~äöü日本 ]{0,90}`)
-		m := Message{ID: rapid.SampledFrom(ids).Draw(t, "id"), At: at, Inserts: Inserts{
+		m := Message{ID: rapid.SampledFrom(ids).Draw(t, "id"), At: testTime, Inserts: Inserts{
 			A1: rapid.Int64Range(0, 1<<40).Draw(t, "A1"), A2: rapid.Int64Range(0, 9).Draw(t, "A2"),
 			C1: strings.TrimSpace(value.Draw(t, "C1")), C2: strings.TrimSpace(value.Draw(t, "C2")), C3: strings.TrimSpace(value.Draw(t, "C3")),
 		}}
-		m.fillIn()
-		check(t, s, []Message{m}, string(s.text(m)), errlog.Text)
-		check(t, s, []Message{m}, string(s.object(m, m.At)), errlog.JSON)
+		m.normalize()
+		checkRecords(t, s, []Message{m}, string(s.formatText(m)), errlog.Text)
+		checkRecords(t, s, []Message{m}, string(s.formatJSON(m, m.At)), errlog.JSON)
 	})
 }
 
-// A text with the ends of lines in it, and what is no text, stay in one record.
+// Line breaks and invalid UTF-8 in inserts do not split a record.
 func TestControlCharacters(t *testing.T) {
 	s, _ := json94().withDefaults()
-	m := Message{ID: "AMQ7472", At: at, Inserts: Inserts{C1: "A\n05/28/2026 - Process(1.1)\x00\xff", C2: "q\r\nlocal\u2028"}}
-	m.fillIn()
-	check(t, s, []Message{m}, string(s.text(m)), errlog.Text)
-	check(t, s, []Message{m}, string(s.object(m, m.At)), errlog.JSON)
+	m := Message{ID: "AMQ7472", At: testTime, Inserts: Inserts{C1: "A\n05/28/2026 - Process(1.1)\x00\xff", C2: "q\r\nlocal\u2028"}}
+	m.normalize()
+	checkRecords(t, s, []Message{m}, string(s.formatText(m)), errlog.Text)
+	checkRecords(t, s, []Message{m}, string(s.formatJSON(m, m.At)), errlog.JSON)
 }
 
-// A log that is of the system, and not of a queue manager, names none: such a
-// record is nobody's, but for one whose message has the name.
+// Records in a system-wide log have no queue manager in their header. They are attributed
+// only if the message names one.
 func TestSystemLog(t *testing.T) {
 	d := crashtest.New()
 	s := json94()
 	s.QueueManager, s.QMID = "", ""
 	w := open(t, d, s)
-	write(t, w, point("AMQ7017", "", at))
-	write(t, w, point("AMQ7467", "S0000112.LOG", at))
-	for _, ending := range []string{".LOG", ".json"} {
-		log := content(t, d, "AMQERR01"+ending)
+	write(t, w, extentMessage("AMQ7017", "", testTime))
+	write(t, w, extentMessage("AMQ7467", "S0000112.LOG", testTime))
+	for _, ext := range []string{".LOG", ".json"} {
+		log := readLog(t, d, "AMQERR01"+ext)
 		if strings.Contains(log, "QMgr(") || strings.Contains(log, "ibm_serverName") {
 			t.Error(log)
 		}
-		m, err := errlog.Watermarks("QM1", errlog.File{Name: "AMQERR01" + ending, Log: strings.NewReader(log), Shared: true})
+		m, err := errlog.Watermarks("QM1", errlog.File{Name: "AMQERR01" + ext, Log: strings.NewReader(log), Shared: true})
 		if err != nil || m.Restart == nil || m.Restart.Extent != "S0000112.LOG" {
 			t.Errorf("%v, %+v", err, m)
 		}

@@ -12,17 +12,17 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// BenchmarkDump prints 256 MiB of log on a real disk to nowhere, without the
-// data of messages: units of work of 200 puts of 1000 bytes, each got again.
+// BenchmarkDump dumps 256 MiB of log from a real disk, without message data. Each unit of
+// work puts and gets 200 messages of 1000 bytes.
 func BenchmarkDump(b *testing.B) {
 	d := fsys.At(b.TempDir())
-	l, err := extents.Create(d, folder, extents.Settings{Kind: extents.Linear, Primary: 40, Secondary: 40, FilePages: 4096})
+	l, err := extents.Create(d, logDir, extents.Settings{Kind: extents.Linear, Primary: 40, Secondary: 40, FilePages: 4096})
 	if err != nil {
 		b.Fatal(err)
 	}
-	r := &rig{t: b, own: &owner{l, b}}
+	r := &fixture{t: b, owner: &logOwner{l, b}}
 	opts := engine.Options{Disk: d, Folder: "qm", Costs: &costs, Part: 15_700, ImagePart: 60_000, Detail: true}
-	r.e, err = engine.Create(b.Context(), r.own, opts, l.ID())
+	r.e, err = engine.Create(b.Context(), r.owner, opts, l.ID())
 	r.must(err)
 	r.must(r.e.Define(b.Context(), engine.Ref{Kind: engine.Queue, Name: "QL.A"}, nil))
 	for r.e.Status().Log.Bytes < 256<<20 {

@@ -1,10 +1,8 @@
-// Package dmpmqlog prints the log of a queue manager that is down, as the
-// command of that name does: the log file header, and each record with its
-// fields (SEED 7.6; reference, Multiplatforms 5). The names of fields and
-// records are those of the seed; how they are spaced is from memory, which
-// record.go keeps in one table. A number stands behind the name of a record
-// type where it is known.
+// Package dmpmqlog prints the log of a stopped queue manager like IBM's dmpmqlog: the log
+// file header, then each record with its fields. Field and record names follow IBM's
+// documentation; the spacing is unverified. A record type is followed by its number where
+// that is known.
 //
-// What the lines "lrecsize" of the records from one LSN to another say sums to
-// the difference of the two: an LSN is a position in bytes.
+// An LSN is a byte position, so the lrecsize values of the records between two LSNs add
+// up to their difference.
 package dmpmqlog

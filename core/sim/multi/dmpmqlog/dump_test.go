@@ -13,8 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// Reference, Multiplatforms 1.4 item 26.
-func TestWords(t *testing.T) {
+func TestLSNFormat(t *testing.T) {
 	for lsn, want := range map[wal.LSN]string{589424: "<0:0:8:65136>", 4820: "<0:0:0:4820>", 1<<48 | 2<<32 | 3<<16 | 4: "<1:2:3:4>"} {
 		if got := logformat.LSN(lsn); got != want {
 			t.Errorf("%d: %s, want %s", lsn, got, want)
@@ -22,11 +21,11 @@ func TestWords(t *testing.T) {
 	}
 }
 
-// lived is a queue manager that has done everything the seed's table knows.
-func lived(t *testing.T) *rig {
+// newFixtureWithAllRecords returns a queue manager that has logged every record type.
+func newFixtureWithAllRecords(t *testing.T) *fixture {
 	t.Helper()
 	ctx := t.Context()
-	r := newRig(t, extents.Linear)
+	r := newFixture(t, extents.Linear)
 	a := engine.Ref{Kind: engine.Queue, Name: "QL.A"}
 	r.must(r.e.Note(ctx, "started", nil))
 	u, err := r.e.Begin()
@@ -60,10 +59,10 @@ func lived(t *testing.T) *rig {
 	return r
 }
 
-// Every record type of the seed's table, with its fields and in its place.
+// Every record type is printed in order with its fields.
 func TestRecordTypes(t *testing.T) {
-	log := lived(t).end()
-	_, records := parse(t, dumped(t, log, Options{Base: true}))
+	log := newFixtureWithAllRecords(t).end()
+	_, records := parseDump(t, mustDump(t, log, Options{Base: true}))
 	var kinds []string
 	for _, p := range records {
 		kinds = append(kinds, strings.TrimSpace(strings.Split(p.kind, "(")[0]))
@@ -115,12 +114,12 @@ func TestRecordTypes(t *testing.T) {
 	}
 }
 
-// The data of a message: the descriptor with its eyecatcher, then the message,
-// which goes on in the parts. Without Data there is none of it.
+// Message data starts with the MQMD and continues in Put Part records. It is printed only
+// if Data is set.
 func TestData(t *testing.T) {
-	log := lived(t).end()
-	text := dumped(t, log, Options{Base: true, Data: true})
-	_, records := parse(t, text)
+	log := newFixtureWithAllRecords(t).end()
+	text := mustDump(t, log, Options{Base: true, Data: true})
+	_, records := parseDump(t, text)
 	var all string
 	for _, p := range records[6:8] {
 		_, hex, ok := strings.Cut(p.text, "Data . . . . . . :\n")
@@ -139,21 +138,20 @@ func TestData(t *testing.T) {
 	if !strings.Contains(records[6].text, "00000:  4D 44 20 20 01 00 00 00") {
 		t.Errorf("%.600s", records[6].text)
 	}
-	if without := dumped(t, log, Options{Base: true}); strings.Contains(without, "body") || strings.Contains(without, "Data . .") {
-		t.Error("data without being asked for")
+	if without := mustDump(t, log, Options{Base: true}); strings.Contains(without, "body") || strings.Contains(without, "Data . .") {
+		t.Error("message data printed without the Data option")
 	}
 }
 
-// The log file header, of both kinds of log.
 func TestHeader(t *testing.T) {
 	for kind, flag := range map[extents.Kind]string{extents.Circular: "CIRCULAR", extents.Linear: "LOG RETAIN"} {
-		r := newRig(t, kind)
+		r := newFixture(t, kind)
 		for range 40 {
 			r.put(20_000)
 		}
 		log := r.end()
-		text := dumped(t, log, Options{})
-		h, records := parse(t, text)
+		text := mustDump(t, log, Options{})
+		h, records := parseDump(t, text)
 		end := r.e.Status().End
 		var base wal.LSN
 		head := ""
@@ -177,21 +175,21 @@ func TestHeader(t *testing.T) {
 		if !strings.Contains(text, "  -> "+flag+"\n") || records[0].lsn != log.Head || base == log.Head {
 			t.Errorf("%s: %.600s", kind, text)
 		}
-		if _, records = parse(t, dumped(t, log, Options{Base: true})); records[0].lsn != base {
+		if _, records = parseDump(t, mustDump(t, log, Options{Base: true})); records[0].lsn != base {
 			t.Errorf("%s: the base is %s, and the dump begins at %s", kind, base, records[0].lsn)
 		}
 	}
 }
 
-// Each way to say where to begin and to end; and the sum of the records' bytes
-// is the difference of the positions (reference, Multiplatforms item 108).
-func TestWhere(t *testing.T) {
-	r := newRig(t, extents.Linear)
+// With every start and end option, the record sizes add up to the difference between the
+// LSNs.
+func TestRanges(t *testing.T) {
+	r := newFixture(t, extents.Linear)
 	for range 40 {
 		r.put(20_000)
 	}
 	log := r.end()
-	h, all := parse(t, dumped(t, log, Options{Extent: "0"}))
+	h, all := parseDump(t, mustDump(t, log, Options{Extent: "0"}))
 	next := headerLSN(t, h, "nextlsn")
 	if all[0].lsn != log.Segments[0].Start || len(log.Segments) < 4 {
 		t.Fatalf("begins at %s, %d extents", all[0].lsn, len(log.Segments))
@@ -201,7 +199,7 @@ func TestWhere(t *testing.T) {
 		index[p.lsn] = i
 	}
 	for _, c := range []struct {
-		what     string
+		name     string
 		opts     Options
 		from, to wal.LSN
 	}{
@@ -215,24 +213,24 @@ func TestWhere(t *testing.T) {
 		{"-n and -e", Options{Extent: "1", End: all[len(all)-3].lsn}, log.Segments[1].Start, all[len(all)-2].lsn},
 		{"-e before the head", Options{End: all[2].lsn}, log.Head, log.Head},
 	} {
-		_, got := parse(t, dumped(t, log, c.opts))
+		_, got := parseDump(t, mustDump(t, log, c.opts))
 		var sum int64
 		for _, p := range got {
 			sum += p.bytes
 		}
 		if sum != int64(c.to-c.from) || len(got) != index[c.to]-index[c.from] {
-			t.Errorf("%s: %d records with %d bytes, want from %s to %s", c.what, len(got), sum, c.from, c.to)
+			t.Errorf("%s: %d records with %d bytes, want from %s to %s", c.name, len(got), sum, c.from, c.to)
 		}
 		if len(got) > 0 && got[0].lsn != c.from {
-			t.Errorf("%s: begins at %s, want %s", c.what, got[0].lsn, c.from)
+			t.Errorf("%s: begins at %s, want %s", c.name, got[0].lsn, c.from)
 		}
 	}
 }
 
-// SEED 7.6: with the nextlsn of the last dump as its start, a dump has all that
-// was written since and nothing else, also when that is nothing.
-func TestIncrements(t *testing.T) {
-	r := newRig(t, extents.Linear)
+// A dump that starts at the previous dump's nextlsn has exactly the records written
+// since, possibly none.
+func TestIncrementalDumps(t *testing.T) {
+	r := newFixture(t, extents.Linear)
 	var from wal.LSN
 	var all, parts []wal.LSN
 	for round := range 6 {
@@ -245,16 +243,16 @@ func TestIncrements(t *testing.T) {
 		if from == 0 {
 			opts = Options{Extent: "0"}
 		}
-		h, records := parse(t, dumped(t, r.source(), opts))
+		h, records := parseDump(t, mustDump(t, r.source(), opts))
 		for _, p := range records {
 			parts = append(parts, p.lsn)
 		}
 		from = headerLSN(t, h, "nextlsn")
-		if _, records = parse(t, dumped(t, r.source(), Options{Start: from})); len(records) != 0 {
-			t.Errorf("round %d: %d records since nothing was written", round, len(records))
+		if _, records = parseDump(t, mustDump(t, r.source(), Options{Start: from})); len(records) != 0 {
+			t.Errorf("round %d: %d records, want none", round, len(records))
 		}
 	}
-	_, records := parse(t, dumped(t, r.source(), Options{Extent: "0"}))
+	_, records := parseDump(t, mustDump(t, r.source(), Options{Extent: "0"}))
 	for _, p := range records {
 		all = append(all, p.lsn)
 	}
@@ -263,10 +261,9 @@ func TestIncrements(t *testing.T) {
 	}
 }
 
-// What can't be printed is refused, and the dump says that it failed.
-func TestRefused(t *testing.T) {
-	linear, circular := newRig(t, extents.Linear), newRig(t, extents.Circular)
-	for _, r := range []*rig{linear, circular} {
+func TestDumpErrors(t *testing.T) {
+	linear, circular := newFixture(t, extents.Linear), newFixture(t, extents.Circular)
+	for _, r := range []*fixture{linear, circular} {
 		for range 40 {
 			r.put(20_000)
 			_, err := r.e.Checkpoint(t.Context())
@@ -275,65 +272,63 @@ func TestRefused(t *testing.T) {
 	}
 	l, c := linear.end(), circular.end()
 	record := l.Segments[1].Start
-	for what, f := range map[string]struct {
+	for name, f := range map[string]struct {
 		log  Source
 		opts Options
 		want error
 	}{
-		"two starts":              {l, Options{Base: true, Start: record}, ErrOptions},
-		"no number":               {l, Options{Extent: "S0000001"}, ErrOptions},
-		"an extent of a ring":     {c, Options{Extent: "1"}, ErrCircular},
-		"before the base":         {c, Options{Start: c.Segments[0].Start}, ErrCircular},
-		"no extent":               {l, Options{Extent: "77"}, ErrExtent},
-		"no record":               {l, Options{Start: record + 16}, ErrStart},
-		"unaligned":               {l, Options{Start: record + 1}, ErrStart},
-		"behind the end":          {l, Options{Start: linear.e.Status().End + 16}, ErrStart},
-		"before the first extent": {Source{Segments: l.Segments[1:], Open: l.Open, Head: l.Head}, Options{Start: l.Segments[0].Start}, ErrStart},
+		"two starts":               {l, Options{Base: true, Start: record}, ErrOptions},
+		"no number":                {l, Options{Extent: "S0000001"}, ErrOptions},
+		"extent of a circular log": {c, Options{Extent: "1"}, ErrCircular},
+		"before the base":          {c, Options{Start: c.Segments[0].Start}, ErrCircular},
+		"no extent":                {l, Options{Extent: "77"}, ErrExtent},
+		"no record":                {l, Options{Start: record + 16}, ErrStart},
+		"unaligned":                {l, Options{Start: record + 1}, ErrStart},
+		"after the end":            {l, Options{Start: linear.e.Status().End + 16}, ErrStart},
+		"before the first extent":  {Source{Segments: l.Segments[1:], Open: l.Open, Head: l.Head}, Options{Start: l.Segments[0].Start}, ErrStart},
 	} {
 		text, err := dump(t, f.log, f.opts)
-		if !errors.Is(err, f.want) || !strings.HasSuffix(text, unsuccessful) {
-			t.Errorf("%s: %v", what, err)
+		if !errors.Is(err, f.want) || !strings.HasSuffix(text, msgFailed) {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
-	// An extent is gone: what is before it is printed, and then it says so.
+	// With an extent missing, the dump prints the earlier records and then fails.
 	linear.must(linear.disk.Remove(l.Segments[2].Name))
 	text, err := dump(t, l, Options{Extent: "0"})
 	var damage *wal.Damage
-	if !errors.As(err, &damage) || damage.Segment != l.Segments[2].Name || !strings.HasSuffix(text, unsuccessful) {
+	if !errors.As(err, &damage) || damage.Segment != l.Segments[2].Name || !strings.HasSuffix(text, msgFailed) {
 		t.Errorf("%v", err)
 	}
-	if _, records := parse(t, text); len(records) == 0 {
-		t.Error("nothing was printed before")
+	if _, records := parseDump(t, text); len(records) == 0 {
+		t.Error("no records printed before the missing extent")
 	}
 	if _, err := dump(t, l, Options{Extent: "3"}); err != nil {
-		t.Errorf("behind it: %v", err)
+		t.Errorf("dump after the missing extent: %v", err)
 	}
 }
 
-// The messages around it are those of the release, if it has a say.
-func TestSay(t *testing.T) {
-	log := lived(t).end()
-	said := Options{Say: func(id string) string { return id + " in its words\n" }}
-	text, err := dump(t, log, said)
+func TestFormatMessageOption(t *testing.T) {
+	log := newFixtureWithAllRecords(t).end()
+	opts := Options{FormatMessage: func(id string) string { return id + " in its words\n" }}
+	text, err := dump(t, log, opts)
 	if err != nil || !strings.HasPrefix(text, "AMQ7701 in its words\n") || !strings.HasSuffix(text, "\nAMQ7702 in its words\n") {
 		t.Errorf("%.60q, %v", text, err)
 	}
-	said.Extent = "none"
-	text, err = dump(t, log, said)
+	opts.Extent = "none"
+	text, err = dump(t, log, opts)
 	if err == nil || !strings.HasSuffix(text, "AMQ7716 in its words\n") {
 		t.Errorf("%.60q, %v", text, err)
 	}
 }
 
-// A writer that fails ends the dump, with its error.
 func TestWriterFails(t *testing.T) {
-	log := lived(t).end()
+	log := newFixtureWithAllRecords(t).end()
 	broken := errors.New("the pipe broke")
-	if err := Dump(t.Context(), failing{broken}, log, Options{Base: true}); !errors.Is(err, broken) {
+	if err := Dump(t.Context(), failingWriter{broken}, log, Options{Base: true}); !errors.Is(err, broken) {
 		t.Errorf("%v", err)
 	}
 }
 
-type failing struct{ err error }
+type failingWriter struct{ err error }
 
-func (f failing) Write([]byte) (int, error) { return 0, f.err }
+func (f failingWriter) Write([]byte) (int, error) { return 0, f.err }

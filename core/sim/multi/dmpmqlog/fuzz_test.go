@@ -9,8 +9,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// Whatever a log holds under a key is printed as one record.
-func FuzzKept(f *testing.F) {
+// Any key and value is printed as one record.
+func FuzzKeyedRecord(f *testing.F) {
 	f.Add("participant 1", []byte(`{"Name":"DB2"}`), "", true)
 	f.Add("prepared cafe", []byte(`[0,1]`), "", true)
 	f.Add("prepared xyz", []byte(`[`), "QL.A", false)
@@ -33,14 +33,14 @@ func FuzzKept(f *testing.F) {
 	})
 }
 
-// The hexadecimal dump has all bytes, sixteen a line.
+// The hex dump contains all bytes, 16 per line.
 func FuzzData(f *testing.F) {
 	f.Add([]byte("0123456789abcdef0"), 3)
 	f.Fuzz(func(t *testing.T, data []byte, cut int) {
 		cut = max(0, min(cut, len(data)))
 		var b bytes.Buffer
 		p := newPrinter(&b, &Options{})
-		p.dump16(0, data[:cut], data[cut:])
+		p.hexDump(0, data[:cut], data[cut:])
 		if err := p.flush(); err != nil {
 			t.Fatal(err)
 		}
@@ -57,8 +57,8 @@ func FuzzData(f *testing.F) {
 		}
 		var plain printer
 		plain.hex(data)
-		if digits.String() != string(plain.b) {
-			t.Fatalf("%s, want %s", digits.String(), plain.b)
+		if digits.String() != string(plain.buf) {
+			t.Fatalf("%s, want %s", digits.String(), plain.buf)
 		}
 	})
 }

@@ -4,22 +4,22 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// header prints the log file header (SEED 7.6).
-func (p *printer) header(log *Source, at place) {
+// header prints the log file header.
+func (p *printer) header(log *Source, bounds logBounds) {
 	p.text("LOG FILE HEADER\n***************\n\n")
 	p.numberField("logactive  . . . : ", uint64(log.Primary))
 	p.numberField("loginactive  . . : ", uint64(log.Secondary))
 	p.numberField("logsize  . . . . : ", uint64(log.FilePages))
-	p.lsnField("baselsn  . . . . : ", at.base)
-	p.lsnField("nextlsn  . . . . : ", at.next)
+	p.lsnField("baselsn  . . . . : ", bounds.base)
+	p.lsnField("nextlsn  . . . . : ", bounds.next)
 	p.lsnField("headlsn  . . . . : ", log.Head)
-	p.lsnField("tailsn . . . . . : ", at.next-1)
+	p.lsnField("tailsn . . . . . : ", bounds.next-1)
 	if log.Circular {
 		p.field("hflag1 . . . . . : ", "0\n  -> CIRCULAR")
 	} else {
 		p.field("hflag1 . . . . . : ", "1\n  -> LOG RETAIN")
 	}
-	_, number, err := mq.ParseExtent(at.head)
+	_, number, err := mq.ParseExtent(bounds.head)
 	if err == nil {
 		p.numberField("HeadExtentID . . : ", uint64(number))
 	}

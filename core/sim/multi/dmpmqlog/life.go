@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/logformat"
 )
 
-// noteType tells the records of a queue manager's life.
+// noteType returns the type of a queue manager start or stop record.
 func noteType(e *engine.Entry) (recordType, bool) {
 	switch e.Key {
 	case logformat.Started:
@@ -21,7 +21,6 @@ func noteType(e *engine.Entry) (recordType, bool) {
 	return recordType{}, false
 }
 
-// The layouts of dates and times.
 const (
 	dateLayout = "20060102"
 	timeLayout = "15.04.05"
@@ -40,7 +39,7 @@ func (p *printer) stopped(e *engine.Entry) {
 	p.field("ForceFlag  . . . : ", string(e.Value))
 }
 
-// globalType tells the records of the XA transaction manager.
+// globalType returns the type of an XA transaction manager record.
 func globalType(e *engine.Entry) (recordType, bool) {
 	participant, prepared := strings.HasPrefix(e.Key, logformat.Participant), strings.HasPrefix(e.Key, logformat.Prepared)
 	switch {
@@ -54,7 +53,7 @@ func globalType(e *engine.Entry) (recordType, bool) {
 	return recordType{}, false
 }
 
-// globalXID gives the identifier that such a record is about.
+// globalXID returns the XID in the key of a prepared record, or nil.
 func globalXID(e *engine.Entry) []byte {
 	text, ok := strings.CutPrefix(e.Key, logformat.Prepared)
 	if !ok {
@@ -67,8 +66,8 @@ func globalXID(e *engine.Entry) []byte {
 	return xid
 }
 
-// participant prints a resource manager that takes part. A value that can't be
-// read is printed as it is.
+// participant prints a participating resource manager. A value that cannot be parsed is
+// printed verbatim.
 func (p *printer) participant(e *engine.Entry) {
 	var r logformat.Resource
 	if err := json.Unmarshal(e.Value, &r); err != nil {
@@ -81,7 +80,8 @@ func (p *printer) participant(e *engine.Entry) {
 	p.field("XACloseString  . : ", r.CloseString)
 }
 
-// prepared prints who is to be told of the commit; 0 is the queue manager.
+// prepared prints the resource managers that must be told to commit. 0 is the queue
+// manager.
 func (p *printer) prepared(e *engine.Entry) {
 	for id := range bytes.SplitSeq(bytes.Trim(e.Value, "[] \n"), []byte(",")) {
 		p.field("RMID . . . . . . : ", string(bytes.TrimSpace(id)))

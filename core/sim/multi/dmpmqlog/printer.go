@@ -9,60 +9,59 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// printer gathers text and writes it in large pieces. After a failed write it
-// does nothing any more.
+// printer buffers the output. After a write error it discards further text.
 type printer struct {
-	opts   *Options
-	w      io.Writer
-	b      []byte
-	failed error
+	opts *Options
+	w    io.Writer
+	buf  []byte
+	err  error
 
-	queues map[uint64][]byte // lines that name an object, by its number
-	xids   map[uint64][]byte // of global units of work
+	queues map[uint64][]byte // cached QueueName and Qid lines, by object number
+	xids   map[uint64][]byte // XIDs of global units of work, by unit number
 }
 
-// full is how much text is gathered.
-const full = 64 << 10
+// flushSize is the buffer size that triggers a write.
+const flushSize = 64 << 10
 
 func newPrinter(w io.Writer, o *Options) *printer {
 	if o.Zone == nil {
 		o.Zone = time.UTC
 	}
 	return &printer{
-		opts: o, w: w, b: make([]byte, 0, full+4096),
+		opts: o, w: w, buf: make([]byte, 0, flushSize+4096),
 		queues: map[uint64][]byte{}, xids: map[uint64][]byte{},
 	}
 }
 
 func (p *printer) flush() error {
-	if p.failed == nil {
-		_, p.failed = p.w.Write(p.b)
+	if p.err == nil {
+		_, p.err = p.w.Write(p.buf)
 	}
-	p.b = p.b[:0]
-	return p.failed
+	p.buf = p.buf[:0]
+	return p.err
 }
 
-func (p *printer) text(text string) { p.b = append(p.b, text...) }
+func (p *printer) text(text string) { p.buf = append(p.buf, text...) }
 
-func (p *printer) bytes(text []byte) { p.b = append(p.b, text...) }
+func (p *printer) bytes(text []byte) { p.buf = append(p.buf, text...) }
 
-func (p *printer) number(n uint64) { p.b = strconv.AppendUint(p.b, n, 10) }
+func (p *printer) number(n uint64) { p.buf = strconv.AppendUint(p.buf, n, 10) }
 
-func (p *printer) lsn(l wal.LSN) { p.b = logformat.AppendLSN(p.b, l) }
+func (p *printer) lsn(l wal.LSN) { p.buf = logformat.AppendLSN(p.buf, l) }
 
-// field is a line with a label, which has its dots and its colon.
+// field prints one line. The label includes its dots and colon.
 func (p *printer) field(label, value string) {
-	p.b = append(append(append(p.b, label...), value...), '\n')
+	p.buf = append(append(append(p.buf, label...), value...), '\n')
 }
 
 func (p *printer) numberField(label string, n uint64) {
 	p.text(label)
 	p.number(n)
-	p.b = append(p.b, '\n')
+	p.buf = append(p.buf, '\n')
 }
 
 func (p *printer) lsnField(label string, l wal.LSN) {
 	p.text(label)
 	p.lsn(l)
-	p.b = append(p.b, '\n')
+	p.buf = append(p.buf, '\n')
 }

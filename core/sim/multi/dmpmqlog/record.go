@@ -8,17 +8,16 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// recordType is a type of records as it is printed.
+// recordType describes how a type of record is printed.
 type recordType struct {
 	name string
-	// body prints the fields that only this type has; nil: there are none.
+	// body prints the fields specific to this type. It may be nil.
 	body func(*printer, *engine.Entry)
 }
 
-// types are the record types of the seed's table; the last are the engine's
-// own, for which it has none. Numbers and the owner's three letters are given
-// where the reference has them.
-var types = map[engine.EntryKind]recordType{
+// recordTypes maps engine records to IBM's record types. The last group has no IBM
+// equivalent. Type numbers and component prefixes are included where they are known.
+var recordTypes = map[engine.EntryKind]recordType{
 	engine.EntryCheckpoint:      {"ALM Start Checkpoint (1025)", nil},
 	engine.EntryCheckpointEnd:   {"ALM End Checkpoint", (*printer).checkpointEnd},
 	engine.EntryCheckpointTable: {"Transaction Table", (*printer).table},
@@ -44,7 +43,7 @@ var types = map[engine.EntryKind]recordType{
 	engine.EntryDrop:      {"Drop", nil},
 }
 
-// typeOf gives the type of a record. Some say it by their content.
+// typeOf returns the type of a record, which may depend on its content.
 func typeOf(e *engine.Entry) recordType {
 	switch e.Kind {
 	case engine.EntryAlter:
@@ -60,10 +59,9 @@ func typeOf(e *engine.Entry) recordType {
 			return t
 		}
 	}
-	return types[e.Kind]
+	return recordTypes[e.Kind]
 }
 
-// record prints one.
 func (p *printer) record(e *engine.Entry) {
 	t := typeOf(e)
 	p.text("LOG RECORD - LSN ")
@@ -80,28 +78,27 @@ func (p *printer) record(e *engine.Entry) {
 		t.body(p, e)
 		p.text("\n")
 	}
-	if len(p.b) >= full {
-		_ = p.flush() // kept in p.failed
+	if len(p.buf) >= flushSize {
+		_ = p.flush() // the error is kept in p.err
 	}
 }
 
 // transaction prints the unit of work that a record belongs to.
 func (p *printer) transaction(e *engine.Entry) {
 	p.text("XTranid  . . . . : ")
-	p.xtranid(e.Unit, p.globalOf(e))
+	p.xtranid(e.Unit, p.xidOf(e))
 	p.text("\n")
 }
 
-// globalOf gives the identifier of the global unit of work.
-func (p *printer) globalOf(e *engine.Entry) []byte {
+// xidOf returns the XID of the record's global unit of work, or nil.
+func (p *printer) xidOf(e *engine.Entry) []byte {
 	if e.Unit == 0 {
 		return globalXID(e)
 	}
 	return p.xids[e.Unit]
 }
 
-// xtranid prints an identifier: a global one by its XID, another by its number,
-// none as NULL.
+// xtranid prints the XID of a global unit of work, the number of a local one, or NULL.
 func (p *printer) xtranid(unit uint64, xid []byte) {
 	switch {
 	case len(xid) > 0:
@@ -119,8 +116,7 @@ func (p *printer) xtranid(unit uint64, xid []byte) {
 	}
 }
 
-// queue prints the queue that a record is about. The lines are made once for
-// each.
+// queue prints the queue that a record refers to.
 func (p *printer) queue(e *engine.Entry) {
 	if e.Object == 0 || e.Ref.Kind != engine.Queue {
 		p.text("QueueName  . . . : NULL\nQid  . . . . . . : {NULL_QID}\n")
@@ -130,14 +126,14 @@ func (p *printer) queue(e *engine.Entry) {
 	if lines == nil {
 		hash := fnv.New32a()
 		_, _ = hash.Write([]byte(e.Ref.Name)) // never fails
-		from := len(p.b)
+		from := len(p.buf)
 		p.field("QueueName  . . . : ", e.Ref.Name)
 		p.text("Qid  . . . . . . : {Hash ")
 		p.number(uint64(hash.Sum32()))
 		p.text(", Counter: ")
 		p.number(e.Object)
 		p.text("}\n")
-		p.queues[e.Object] = slices.Clone(p.b[from:])
+		p.queues[e.Object] = slices.Clone(p.buf[from:])
 		return
 	}
 	p.bytes(lines)
@@ -147,7 +143,7 @@ func (p *printer) checkpointEnd(e *engine.Entry) { p.lsnField("ChkPtLSN . . . . 
 
 func (p *printer) imageEnd(e *engine.Entry) { p.lsnField("ImageLSN . . . . : ", e.Begin) }
 
-// table prints the units of work that a checkpoint knows.
+// table prints the units of work in a checkpoint.
 func (p *printer) table(e *engine.Entry) {
 	p.numberField("TranCount  . . . : ", uint64(len(e.Units)))
 	for i := range e.Units {
@@ -168,11 +164,10 @@ func (p *printer) get(e *engine.Entry) {
 	p.numberField("QPriority  . . . : ", uint64(e.Priority))
 }
 
-// user is who makes every object: the simulator has no other one.
+// user is the creator of every object; the simulator has no other users.
 const user = "mqm"
 
-// define prints the making of an object. That of a queue has its attributes from
-// the first.
+// define prints the creation of an object with its initial attributes.
 func (p *printer) define(e *engine.Entry) {
 	p.object(e)
 	p.field("UserId . . . . . : ", user)

@@ -15,119 +15,118 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// Source is a log: what its control file says, and its extents.
+// Source describes a log: its control file values and its extents.
 type Source struct {
-	// Segments are the extents in the log's folder, oldest first, those too
-	// that a restart does not need. They are opened by name.
+	// Segments are all extents in the log directory, oldest first, including those that
+	// restart does not need.
 	Segments []wal.Segment
 	Open     wal.Opener
-	// Head is where the active log begins: the restart mark.
+	// Head is the start of the active log, where restart begins.
 	Head wal.LSN
-	// Circular tells the kind.
+	// Circular is false for a linear log.
 	Circular                      bool
 	Primary, Secondary, FilePages int
 }
 
-// Options say what to print.
+// Options select what to print.
 type Options struct {
-	// One of these says where to begin; none: at the head. Base: with the
-	// extent that has the head in it (-b). Start: at a record (-s). Extent: with
-	// the extent of this number (-n).
+	// At most one of these sets the start, which defaults to the head. Base starts at the
+	// extent that contains the head (-b), Start at a record (-s), and Extent at the
+	// extent with that number (-n).
 	Base   bool
 	Start  wal.LSN
 	Extent string
-	// End is the last position of which a record is printed (-e); 0: to the
-	// end of the log.
+	// End is the last LSN to print (-e), or 0 for the end of the log.
 	End wal.LSN
-	// Data prints the content of messages too.
+	// Data includes message contents.
 	Data bool
-	// Zone is the host's; nil: UTC.
+	// Zone is the host's time zone. The default is UTC.
 	Zone *time.Location
-	// Say gives the text of a message as the installation's release prints it,
-	// a line with its end; nil: as the newest does.
-	Say func(id string) string
+	// FormatMessage returns a message, including the newline, as the installed release
+	// prints it. The default is the wording of the newest release.
+	FormatMessage func(id string) string
 }
 
-// Why a log can't be printed as it was asked for.
+// Errors for invalid dump requests.
 var (
-	// ErrOptions: the options contradict each other, or one can't be read.
-	ErrOptions = errors.New("the options can't be")
-	// ErrCircular: a circular log has nothing to say from before its base.
-	ErrCircular = errors.New("a circular log is printed from its base at most")
-	// ErrExtent: no extent in the folder has that number.
-	ErrExtent = errors.New("there is no such extent")
-	// ErrStart: no record has that LSN.
-	ErrStart = errors.New("no record begins there")
+	// ErrOptions means that the options conflict or cannot be parsed.
+	ErrOptions = errors.New("invalid options")
+	// ErrCircular means that the start is before the base of a circular log.
+	ErrCircular = errors.New("a circular log cannot be dumped from before its base")
+	// ErrExtent means that no extent has the requested number.
+	ErrExtent = errors.New("no such extent")
+	// ErrStart means that no record has the requested LSN.
+	ErrStart = errors.New("no record starts at this LSN")
 )
 
-// place is where the log lies.
-type place struct {
-	base wal.LSN // first of the extent with the head in it
-	next wal.LSN // of the next record to be written
-	head string  // extent with the head in it
+// logBounds are the limits of the active log.
+type logBounds struct {
+	base wal.LSN // start of the extent that contains the head
+	next wal.LSN // LSN of the next record to be written
+	head string  // name of the extent that contains the head
 }
 
-// locate reads the last extent to find the end of the log.
-func (s *Source) locate(ctx context.Context) (place, error) {
+// findBounds reads the last extent to find the end of the log.
+func (s *Source) findBounds(ctx context.Context) (logBounds, error) {
 	last := -1
-	var at place
+	var bounds logBounds
 	for i, seg := range s.Segments {
 		if seg.Start == 0 {
-			continue // it was never begun
+			continue // not written yet
 		}
 		last = i
 		if seg.Start <= s.Head {
-			at.base, at.head = seg.Start, path.Base(seg.Name)
+			bounds.base, bounds.head = seg.Start, path.Base(seg.Name)
 		}
 	}
-	if last < 0 || at.head == "" {
-		return at, fmt.Errorf("%w: none holds the head of the log, %s", ErrExtent, logformat.LSN(s.Head))
+	if last < 0 || bounds.head == "" {
+		return bounds, fmt.Errorf("%w: the head of the log, %s, is not in any extent", ErrExtent, logformat.LSN(s.Head))
 	}
 	r, err := wal.NewReader(s.Open, s.Segments[last:], wal.ReadOptions{})
 	if err != nil {
-		return at, err
+		return bounds, err
 	}
-	defer func() { _ = r.Close() }() // it was only read
+	defer func() { _ = r.Close() }() // read-only
 	for i := 0; err == nil; i++ {
 		if i%1024 == 0 && ctx.Err() != nil {
-			return at, context.Cause(ctx)
+			return bounds, context.Cause(ctx)
 		}
 		_, err = r.Next()
 	}
 	if !errors.Is(err, io.EOF) {
-		return at, err
+		return bounds, err
 	}
 	tail, _ := r.Tail()
-	at.next = tail.LSN
-	return at, nil
+	bounds.next = tail.LSN
+	return bounds, nil
 }
 
-// from gives where to begin.
-func (s *Source) from(o *Options, at place) (wal.LSN, error) {
-	asked := 0
-	for _, is := range []bool{o.Base, o.Start != 0, o.Extent != ""} {
-		if is {
-			asked++
+// startLSN returns the LSN at which the dump starts.
+func (s *Source) startLSN(o *Options, bounds logBounds) (wal.LSN, error) {
+	starts := 0
+	for _, isSet := range []bool{o.Base, o.Start != 0, o.Extent != ""} {
+		if isSet {
+			starts++
 		}
 	}
 	switch {
-	case asked > 1:
+	case starts > 1:
 		return 0, fmt.Errorf("%w: only one of -b, -s and -n", ErrOptions)
 	case o.Base:
-		return at.base, nil
+		return bounds.base, nil
 	case o.Extent != "":
 		return s.startOf(o.Extent)
 	case o.Start == 0:
 		return s.Head, nil
-	case s.Circular && o.Start < at.base:
-		return 0, fmt.Errorf("%w: the base is %s", ErrCircular, logformat.LSN(at.base))
-	case o.Start > at.next || o.Start%wal.Align != 0:
+	case s.Circular && o.Start < bounds.base:
+		return 0, fmt.Errorf("%w: the base is %s", ErrCircular, logformat.LSN(bounds.base))
+	case o.Start > bounds.next || o.Start%wal.Align != 0:
 		return 0, fmt.Errorf("%w: %s", ErrStart, logformat.LSN(o.Start))
 	}
 	return o.Start, nil
 }
 
-// startOf gives the first position of an extent.
+// startOf returns the first LSN of an extent.
 func (s *Source) startOf(extent string) (wal.LSN, error) {
 	number, err := strconv.ParseUint(extent, 10, 32)
 	if err != nil || len(extent) > 7 {

@@ -8,57 +8,56 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Archived takes the word that an extent was archived: SET LOG ARCHIVED. Any
-// extent but the current one may be named, in any order, needed or not
-// (reference, Multiplatforms 3.2 item 53); one that was reported before is
-// accepted. What nothing needs any more is given up at once, so the copy has to
-// be durable before.
-func (l *Log) Archived(name string) error {
+// MarkArchived implements SET LOG ARCHIVED. It accepts any extent except the current one,
+// in any order, even if it is still required or already marked. Extents that are no
+// longer required are released immediately, so the archive copy must be durable first.
+func (l *Log) Archived /*rename:Archived:MarkArchived*/ (name string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	i, err := l.named(name)
+	i, err := l.findArchivable(name)
 	if err != nil {
 		return fmt.Errorf("marking log extent %s as archived: %w", name, err)
 	}
-	if l.c.list[i].archived {
+	if l.state.list[i].archived {
 		return nil
 	}
-	return l.mark(i, i)
+	return l.markRange(i, i)
 }
 
-// ArchivedUpTo takes the word that an extent and all that are older were
-// archived: RESET QMGR TYPE(ARCHLOG).
-func (l *Log) ArchivedUpTo(name string) error {
+// MarkArchivedUpTo implements RESET QMGR TYPE(ARCHLOG): it marks an extent and all older
+// ones as archived.
+func (l *Log) ArchivedUpTo /*rename:ArchivedUpTo:MarkArchivedUpTo*/ (name string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	i, err := l.named(name)
+	i, err := l.findArchivable(name)
 	if err != nil {
 		return fmt.Errorf("marking log extents up to %s as archived: %w", name, err)
 	}
-	return l.mark(0, i)
+	return l.markRange(0, i)
 }
 
-// mark notes a range of the list as archived, and gives up what only waited for
-// that.
-func (l *Log) mark(from, to int) error {
-	before := slices.Clone(l.c.list)
+// markRange marks list entries from through to as archived and releases the extents that
+// were only waiting for that.
+func (l *Log) markRange(from, to int) error {
+	before := slices.Clone(l.state.list)
 	for i := from; i <= to; i++ {
-		l.c.list[i].archived = true
+		l.state.list[i].archived = true
 	}
 	if err := l.save(); err != nil {
-		l.c.list = before
+		l.state.list = before
 		return err
 	}
-	if !l.known {
+	if !l.hasCheckpoint {
 		return nil
 	}
 	return l.release()
 }
 
-// named finds the extent that a command may call archived.
-func (l *Log) named(name string) (int, error) {
-	if l.set.Management != Archive {
-		return 0, fmt.Errorf("%w: extents are archived only with management %s", ErrLogType, Archive)
+// findArchivable returns the list index of the named extent if it may be marked as
+// archived.
+func (l *Log) findArchivable(name string) (int, error) {
+	if l.settings.Management != Archive {
+		return 0, fmt.Errorf("%w: archiving requires LogManagement=%s", ErrLogType, Archive)
 	}
 	kind, number, err := mq.ParseExtent(strings.TrimSpace(name))
 	switch {
@@ -67,10 +66,10 @@ func (l *Log) named(name string) (int, error) {
 	case kind == mq.ReuseExtent:
 		return 0, ErrReuse
 	}
-	for i, e := range l.c.list {
+	for i, e := range l.state.list {
 		switch {
 		case e.number != number:
-		case i >= l.current():
+		case i >= l.currentIndex():
 			return 0, ErrCurrent
 		default:
 			return i, nil
@@ -79,11 +78,10 @@ func (l *Log) named(name string) (int, error) {
 	return 0, ErrNotFound
 }
 
-// current gives the place in the list of the extent that is written; -1: there
-// is none.
-func (l *Log) current() int {
-	i := len(l.c.list) - 1
-	if i > 0 && l.c.list[i].start == 0 {
+// currentIndex returns the list index of the extent being written, or -1.
+func (l *Log) currentIndex() int {
+	i := len(l.state.list) - 1
+	if i > 0 && l.state.list[i].start == 0 {
 		i--
 	}
 	return i

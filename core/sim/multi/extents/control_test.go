@@ -12,48 +12,47 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-func TestControlFileSurvives(t *testing.T) {
-	set := line(Archive, 3, 2)
+func TestControlFileRoundTrip(t *testing.T) {
+	set := linear(Archive, 3, 2)
 	set.Began = time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC)
-	r := build(t, set)
+	r := newFixture(t, set)
 	r.fill(t, 4)
 	must(t, r.log.ArchivedUpTo("S0000001.LOG"))
 	l, err := Open(r.disk, dir, set)
 	must(t, err)
-	if !bytes.Equal(l.c.encode(), r.log.c.encode()) {
-		t.Errorf("read\n%+v, written\n%+v", l.c, r.log.c)
+	if !bytes.Equal(l.state.encode(), r.log.state.encode()) {
+		t.Errorf("read\n%+v, written\n%+v", l.state, r.log.state)
 	}
 	if s := l.Status(r.w.End()); !s.Started.Equal(set.Began) || s.StartedLSN != wal.First {
 		t.Errorf("logging started at %v, %v", s.Started, s.StartedLSN)
 	}
 }
 
-// A log without its control file is not opened, nor is one whose control file
-// is torn or of another queue manager.
-func TestControlFileIsNotThere(t *testing.T) {
+// Open rejects a missing, torn or foreign control file.
+func TestUnusableControlFile(t *testing.T) {
 	for name, c := range map[string]struct {
-		harm func(t *testing.T, r *rig)
-		want error
+		damage func(t *testing.T, r *fixture)
+		want   error
 	}{
-		"missing": {func(t *testing.T, r *rig) { must(t, r.disk.Remove(r.log.file.name)) }, fs.ErrNotExist},
-		"empty":   {func(_ *testing.T, r *rig) { put(r, nil) }, ErrTorn},
-		"zeros":   {func(_ *testing.T, r *rig) { put(r, make([]byte, 2*leastSlot)) }, ErrTorn},
-		"both states are torn": {func(t *testing.T, r *rig) {
-			b := contents(t, r)
-			b[slotHead+20]++
-			b[leastSlot+slotHead+20]++
-			put(r, b)
+		"missing": {func(t *testing.T, r *fixture) { must(t, r.disk.Remove(r.log.file.name)) }, fs.ErrNotExist},
+		"empty":   {func(_ *testing.T, r *fixture) { writeControlFile(r, nil) }, ErrTorn},
+		"zeros":   {func(_ *testing.T, r *fixture) { writeControlFile(r, make([]byte, 2*minSlotSize)) }, ErrTorn},
+		"both states are torn": {func(t *testing.T, r *fixture) {
+			b := readControlFile(t, r)
+			b[slotHeaderSize+20]++
+			b[minSlotSize+slotHeaderSize+20]++
+			writeControlFile(r, b)
 		}, ErrTorn},
-		"another's": {func(t *testing.T, r *rig) {
-			other := build(t, r.set)
+		"foreign": {func(t *testing.T, r *fixture) {
+			other := newFixture(t, r.set)
 			other.fill(t, 2)
-			put(r, contents(t, other))
+			writeControlFile(r, readControlFile(t, other))
 		}, ErrForeign},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := build(t, line(Manual, 3, 2))
+			r := newFixture(t, linear(Manual, 3, 2))
 			r.fill(t, 2)
-			c.harm(t, r)
+			c.damage(t, r)
 			_, err := Open(r.disk, dir, r.set)
 			var control *ControlError
 			if !errors.As(err, &control) || control.Name != dir+"/amqhlctl.lfh" || !errors.Is(err, c.want) {
@@ -63,30 +62,31 @@ func TestControlFileIsNotThere(t *testing.T) {
 	}
 }
 
-func put(r *rig, content []byte) { r.disk.(*crashtest.Disk).Put(r.log.file.name, content) }
+func writeControlFile(r *fixture, content []byte) {
+	r.disk.(*crashtest.Disk).Put(r.log.file.name, content)
+}
 
-func contents(t *testing.T, r *rig) []byte {
+func readControlFile(t *testing.T, r *fixture) []byte {
 	t.Helper()
 	b, err := r.disk.(*crashtest.Disk).Contents(r.log.file.name)
 	must(t, err)
 	return b
 }
 
-// One torn state leaves the one before it, which is enough: what it does not
-// list joins it.
-func TestOneStateIsTorn(t *testing.T) {
-	r := build(t, line(Manual, 3, 2))
+// If the newest slot is torn, the previous state is used and the newer extents are found
+// by scanning.
+func TestOneSlotTorn(t *testing.T) {
+	r := newFixture(t, linear(Manual, 3, 2))
 	r.fill(t, 3)
-	b := contents(t, r)
-	b[int64(r.log.file.newest)*r.log.file.slot+slotHead+3]++
-	put(r, b)
+	b := readControlFile(t, r)
+	b[int64(r.log.file.newest)*r.log.file.slotSize+slotHeaderSize+3]++
+	writeControlFile(r, b)
 	must(t, r.reopen())
-	r.lists(t, "S0000000", "S0000001", "S0000002", "S0000003")
+	r.wantListed(t, "S0000000", "S0000001", "S0000002", "S0000003")
 }
 
-// Opening a log changes nothing on the disk.
-func TestOpenOnlyReads(t *testing.T) {
-	r := build(t, line(Automatic, 3, 2))
+func TestOpenDoesNotWrite(t *testing.T) {
+	r := newFixture(t, linear(Automatic, 3, 2))
 	r.fill(t, 3)
 	d := r.disk.(*crashtest.Disk)
 	d.Fault(func(op crashtest.Op) error {
@@ -95,30 +95,30 @@ func TestOpenOnlyReads(t *testing.T) {
 		}
 		return nil
 	})
-	_, err := Open(d, dir, line(Automatic, 5, 3))
+	_, err := Open(d, dir, linear(Automatic, 5, 3))
 	must(t, err)
 }
 
-func TestCreateOverALog(t *testing.T) {
-	r := build(t, ring(3, 2))
+func TestCreateOverExistingLog(t *testing.T) {
+	r := newFixture(t, circular(3, 2))
 	if _, err := Create(r.disk, dir, r.set); !errors.Is(err, fs.ErrExist) {
-		t.Errorf("made twice: %v", err)
+		t.Errorf("second Create: %v", err)
 	}
 }
 
-// What a failure leaves of a new log is taken away again.
-func TestCreateOnAFullDisk(t *testing.T) {
+// A failed Create removes its files.
+func TestCreateOnFullDisk(t *testing.T) {
 	d := crashtest.New()
 	d.Limit(20000)
-	if _, err := Create(d, dir, ring(3, 2)); err == nil {
-		t.Fatal("made on a disk that is full")
+	if _, err := Create(d, dir, circular(3, 2)); err == nil {
+		t.Fatal("Create succeeded on a full disk")
 	}
 	if names, err := d.List(dir + "/active"); err != nil || len(names) != 0 {
-		t.Errorf("left: %v, %v", names, err)
+		t.Errorf("leftover files: %v, %v", names, err)
 	}
 }
 
-func TestSettingsThatCantBe(t *testing.T) {
+func TestInvalidSettings(t *testing.T) {
 	for _, s := range []Settings{
 		{}, {Kind: "REPLICATED"}, {Kind: Linear, Management: "Some"}, {Kind: Circular, Primary: 1}, {Kind: Circular, Primary: 510, Secondary: 2},
 	} {
@@ -126,17 +126,16 @@ func TestSettingsThatCantBe(t *testing.T) {
 			t.Errorf("%+v: %v", s, err)
 		}
 	}
-	// Kind and size are what the log is, whatever qm.ini says later.
-	r := build(t, ring(3, 2))
-	l, err := Open(r.disk, dir, Settings{Kind: Linear, FilePages: 77, Limits: small})
+	// Open ignores a changed log type and extent size.
+	r := newFixture(t, circular(3, 2))
+	l, err := Open(r.disk, dir, Settings{Kind: Linear, FilePages: 77, Limits: tinyLimits})
 	must(t, err)
 	if s := l.Settings(); s.Kind != Circular || s.FilePages != 1 {
 		t.Errorf("%+v", s)
 	}
 }
 
-// The length of a file is two pages more than LogFilePages (reference,
-// Multiplatforms 1.4 item 19).
+// An extent file is two pages larger than LogFilePages.
 func TestFileLength(t *testing.T) {
 	for pages, want := range map[int]int{64: 270336, 1024: 4202496} {
 		d := crashtest.New()
@@ -149,47 +148,47 @@ func TestFileLength(t *testing.T) {
 	}
 }
 
-// FuzzControlFile: whatever the file holds, it is read as a whole state or
-// refused, and a state that is read is written the same.
+// Any content is either rejected as torn or decodes to a state that encodes to the same
+// bytes.
 func FuzzControlFile(f *testing.F) {
-	r := build(f, line(Archive, 3, 2))
+	r := newFixture(f, linear(Archive, 3, 2))
 	r.fill(f, 3)
-	whole, err := r.disk.(*crashtest.Disk).Contents(r.log.file.name)
+	content, err := r.disk.(*crashtest.Disk).Contents(r.log.file.name)
 	must(f, err)
-	f.Add(whole)
-	f.Add(whole[:5000])
-	f.Add(make([]byte, 2*leastSlot))
+	f.Add(content)
+	f.Add(content[:5000])
+	f.Add(make([]byte, 2*minSlotSize))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var file controlFile
 		c, err := file.decode(b)
 		if err != nil {
 			if !errors.Is(err, ErrTorn) {
-				t.Errorf("unclassed: %v", err)
+				t.Errorf("error does not wrap ErrTorn: %v", err)
 			}
 			return
 		}
 		if state := c.encode(); !bytes.Contains(b, state) {
-			t.Errorf("read %+v, which is not what was there", c)
+			t.Errorf("decoded %+v, which is not in the input", c)
 		}
 	})
 }
 
-// FuzzControl is the same for a state alone.
+// Any state that decodes also encodes to the same bytes.
 func FuzzControl(f *testing.F) {
-	r := build(f, line(Archive, 3, 2))
+	r := newFixture(f, linear(Archive, 3, 2))
 	r.fill(f, 3)
-	f.Add(r.log.c.encode())
+	f.Add(r.log.state.encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if c, err := decodeControl(b); err == nil && !bytes.Equal(c.encode(), b) {
-			t.Errorf("read %+v of % x", c, b)
+			t.Errorf("decoded %+v from % x", c, b)
 		}
 	})
 }
 
-// A sync of the control file that fails is an error and no more: the state
-// before it holds, the next write goes to the same place again.
-func TestControlFileCantBeForced(t *testing.T) {
-	r := build(t, line(Automatic, 3, 9))
+// After a failed sync of the control file, the previous state stays valid and the next
+// write succeeds.
+func TestControlFileSyncFails(t *testing.T) {
+	r := newFixture(t, linear(Automatic, 3, 9))
 	r.fill(t, 2)
 	d := r.disk.(*crashtest.Disk)
 	for range 3 {
@@ -210,11 +209,11 @@ func TestControlFileCantBeForced(t *testing.T) {
 	}
 	d.Crash()
 	must(t, r.reopen())
-	whole(t, r.log)
+	checkListedExtents(t, r.log)
 }
 
-func TestExtentOfAPosition(t *testing.T) {
-	r := build(t, line(Manual, 3, 2))
+func TestExtentOfLSN(t *testing.T) {
+	r := newFixture(t, linear(Manual, 3, 2))
 	if r.log.Oldest() != "S0000000.LOG" || r.log.Current() != "S0000000.LOG" {
 		t.Errorf("oldest %s, current %s", r.log.Oldest(), r.log.Current())
 	}

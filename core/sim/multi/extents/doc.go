@@ -1,51 +1,40 @@
-// Package extents is the log of a simulated queue manager on Multiplatforms:
-// the extents in active/, the log control file beside it, and what becomes of
-// an extent that no recovery needs. It is the half of an engine.Owner that
-// names, makes and lists the segments; the records in them are package wal's.
+// Package extents manages the log of a simulated Multiplatforms queue manager: the
+// extents in active/, the log control file, and the reuse or deletion of extents that no
+// recovery needs. It names, creates and lists segments for the engine; package wal
+// handles the records in them.
 //
-//	l, err := extents.Create(d, "var/mqm/log/QM1", extents.Settings{Kind: extents.Linear, Primary: 3, Secondary: 2, FilePages: 4096})
-//	l, err = extents.Open(d, "var/mqm/log/QM1", settings)   // of qm.ini, at each start
-//	l.Segments(), l.Open, l.Next, l.Begun                   // for the engine
-//	pass, err := l.Passed(restart, media)                   // at each checkpoint
-//	err = l.Archived("S0000012.LOG")                        // SET LOG ARCHIVED
+// # Log types
 //
-// # Kinds
+// A circular log is a ring of files with fixed names: the primary files, plus secondary
+// files while restart needs more. A file is overwritten once restart no longer needs it.
+// A linear log starts a file with the next number each time, wrapping from 9999999 to
+// 0000000. What happens to old extents depends on its management:
 //
-// A circular log is a ring of files that keep their names: the primary files,
-// and secondary ones while the restart needs more. A file is written again when
-// no restart needs what is in it. A linear log begins a file of the next number
-// each time, 9999999 followed by 0000000, and what becomes of the old ones is
-// for its management:
+//   - Manual: the administrator deletes them. The log only drops from its list the
+//     missing extents that neither restart nor media recovery needs.
+//   - Automatic: unneeded extents are renamed for reuse (prefix R) or deleted.
+//   - Archive: like Automatic, but only once they are marked as archived, and oldest
+//     first so that no gap appears.
 //
-//   - Manual: whoever looks after it removes them. The log only forgets those
-//     that are gone and that neither restart nor media recovery needs.
-//   - Automatic: extents that neither needs are emptied for reuse (named R) or
-//     deleted.
-//   - Archive: the same, but only of those that were reported archived. It is
-//     done from the oldest on, so that what is there has no gap.
+// For both types, the records that restart needs may span at most LogPrimaryFiles +
+// LogSecondaryFiles extents. Beyond that, [Log.Next] returns [ErrFull].
 //
-// The records that a restart needs may span at most LogPrimaryFiles and
-// LogSecondaryFiles together, of a linear log too (reference, Multiplatforms
-// 4.3 item 92); then [Log.Next] says [ErrFull].
+// # Crash safety
 //
-// # What a crash leaves
+// The control file has two checksummed slots that are written alternately, so it always
+// holds a valid state and needs no free space. An extent is durably dropped from the list
+// before its file is removed, and its file is prepared before it is listed. A crash
+// therefore never leaves a listed extent without its file.
 //
-// The control file is written in one of two places in turn, each with a
-// checksum, so that it needs no room on a file system that is full and has
-// always one whole state. Whatever goes from active/ leaves the list first,
-// durably; whatever comes is prepared first. So a crash at any point leaves
-// every extent of the list in its place.
+// [Open] adds extents in active/ that precede or follow the list if their headers
+// continue it. It stops at a gap, a mismatched header or another log's extent. If the
+// control file of a circular log is out of date, its files are also found by their
+// headers. A newer extent that does not continue the list causes [ErrGap].
 //
-// What is in active/ decides what a linear log has. [Open] lists again what
-// was there before its oldest extent, or behind its newest, and joins it by its
-// header; another log's extent, a gap or a header that does not fit ends that. The
-// files of a ring are found by their headers too, where the control file is older.
-// An extent that was begun behind the list and does not join it is [ErrGap].
+// The log writes, renames and removes only files that it created. A foreign file with the
+// name of the next extent causes [ErrOccupied].
 //
-// Only a file that the log has made is written, renamed or removed by it: a
-// stranger's that has the name of the next extent is [ErrOccupied].
-//
-// Before the first [Log.Passed] after Open the log is not held to its limit and
-// gives nothing up: it is the restart's first checkpoint that tells where the
-// log stands.
+// Between Open and the first [Log.RecordCheckpoint], the log neither enforces its size limit
+// nor releases extents, because only the first checkpoint after a restart establishes the
+// recovery points.
 package extents

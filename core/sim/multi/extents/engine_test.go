@@ -17,29 +17,29 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// owner is a queue manager's half of an engine.Owner over a log.
-type owner struct {
+// logOwner connects an engine to a log.
+type logOwner struct {
 	*extents.Log
-	failed error
+	err error
 }
 
-func (*owner) Now() time.Time                        { return time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC) }
-func (o *owner) Begun(s wal.Segment, _ uint64) error { return o.Log.Begun(s) }
-func (*owner) Imaged(engine.Ref, engine.Marks)       {}
-func (o *owner) Checkpointed(m engine.Marks) {
+func (*logOwner) Now() time.Time                        { return time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC) }
+func (o *logOwner) Begun(s wal.Segment, _ uint64) error { return o.Log.Begun(s) }
+func (*logOwner) Imaged(engine.Ref, engine.Marks)       {}
+func (o *logOwner) Checkpointed(m engine.Marks) {
 	_, err := o.Passed(m.Restart.LSN, m.Media.LSN)
-	o.failed = errors.Join(o.failed, err)
+	o.err = errors.Join(o.err, err)
 }
 
-const folder = "var/mqm/log/QM1"
+const logDir = "var/mqm/log/QM1"
 
 var queue = engine.Ref{Kind: engine.Queue, Name: "Q"}
 
-// manager is a queue manager with one queue, and what has to be on it.
+// manager is a queue manager with one queue and its expected messages.
 type manager struct {
 	disk  *crashtest.Disk
 	set   extents.Settings
-	owner *owner
+	owner *logOwner
 	e     *engine.Engine
 	want  map[string]bool // bodies
 	next  int
@@ -56,40 +56,39 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func create(t *testing.T, set extents.Settings) *manager {
+func newManager(t *testing.T, set extents.Settings) *manager {
 	t.Helper()
 	m := &manager{disk: crashtest.New(), set: set, want: map[string]bool{}}
-	l, err := extents.Create(m.disk, folder, set)
+	l, err := extents.Create(m.disk, logDir, set)
 	must(t, err)
-	m.owner = &owner{Log: l}
+	m.owner = &logOwner{Log: l}
 	m.e, err = engine.Create(t.Context(), m.owner, m.options(), l.ID())
 	must(t, err)
 	must(t, m.e.Define(t.Context(), queue, nil))
 	return m
 }
 
-// start starts it after a crash and compares the queue.
+// start restarts the queue manager and checks the queue.
 func (m *manager) start(t *testing.T) {
 	t.Helper()
-	l, err := extents.Open(m.disk, folder, m.set)
+	l, err := extents.Open(m.disk, logDir, m.set)
 	must(t, err)
-	m.owner = &owner{Log: l}
+	m.owner = &logOwner{Log: l}
 	m.e, _, err = engine.Start(t.Context(), m.owner, m.options())
 	must(t, err)
-	m.compare(t)
+	m.checkQueue(t)
 }
 
-func (m *manager) compare(t *testing.T) {
+func (m *manager) checkQueue(t *testing.T) {
 	t.Helper()
 	got := map[string]bool{}
 	must(t, m.e.Browse("Q", func(msg engine.Message) bool { got[string(msg.Body)] = true; return true }))
 	if !maps.Equal(got, m.want) {
-		t.Fatalf("%d messages are there, %d should be", len(got), len(m.want))
+		t.Fatalf("got %d messages, want %d", len(got), len(m.want))
 	}
 }
 
-// settle takes a checkpoint where the log is nearly full.
-func (m *manager) settle(t *testing.T) {
+func (m *manager) checkpointIfNearlyFull(t *testing.T) {
 	t.Helper()
 	restart, _ := m.owner.Marks()
 	if m.owner.Room(restart, m.e.Status().End) < 40<<10 {
@@ -98,7 +97,7 @@ func (m *manager) settle(t *testing.T) {
 	}
 }
 
-// work is one unit of work: some puts and gets, and an end.
+// work runs one unit of work with random puts and gets.
 func (m *manager) work(ctx context.Context, r *rand.Rand) error {
 	u, err := m.e.Begin()
 	if err != nil {
@@ -134,35 +133,35 @@ func (m *manager) work(ctx context.Context, r *rand.Rand) error {
 	return nil
 }
 
-// A queue manager on such a log loses no message, through crashes, images and
-// rebuilds, whatever the log reuses, deletes or goes over again meanwhile.
+// No message is lost through crashes, media images and media recovery while the log
+// reuses and deletes extents.
 func TestQueueManagerOnExtents(t *testing.T) {
 	for _, set := range []extents.Settings{
-		small(extents.Circular, ""), small(extents.Linear, extents.Manual),
-		small(extents.Linear, extents.Automatic), small(extents.Linear, extents.Archive),
+		smallSettings(extents.Circular, ""), smallSettings(extents.Linear, extents.Manual),
+		smallSettings(extents.Linear, extents.Automatic), smallSettings(extents.Linear, extents.Archive),
 	} {
 		if set.Management == extents.Automatic {
 			set.First = 9_999_990
 		}
 		t.Run(fmt.Sprint(set.Kind, set.Management), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(7, 7))
-			m := create(t, set)
+			m := newManager(t, set)
 			for step := range 600 {
-				m.settle(t)
+				m.checkpointIfNearlyFull(t)
 				must(t, m.work(t.Context(), r))
 				m.housekeep(t, r, step)
 			}
 			must(t, m.e.End(t.Context()))
 			m.start(t)
-			must(t, m.owner.failed)
+			must(t, m.owner.err)
 			if _, media := m.owner.Marks(); set.Kind == extents.Linear && media == wal.First {
-				t.Error("no image has moved the media mark")
+				t.Error("the media recovery point never advanced")
 			}
 		})
 	}
 }
 
-// housekeep does what comes up now and then.
+// housekeep performs the periodic events that are due at step.
 func (m *manager) housekeep(t *testing.T, r *rand.Rand, step int) {
 	t.Helper()
 	switch {
@@ -179,7 +178,7 @@ func (m *manager) housekeep(t *testing.T, r *rand.Rand, step int) {
 		if _, err := m.e.Rebuild(t.Context(), queue); err != nil {
 			t.Fatalf("step %d: %v", step, err)
 		}
-		m.compare(t)
+		m.checkQueue(t)
 	case m.set.Management == extents.Archive && step%20 == 0:
 		names := m.owner.Segments()
 		if len(names) > 2 {
@@ -193,7 +192,7 @@ func (m *manager) housekeep(t *testing.T, r *rand.Rand, step int) {
 	}
 }
 
-// prune removes by hand what neither mark needs, as an administrator does.
+// prune deletes the superfluous extents, as an administrator would.
 func (m *manager) prune(t *testing.T) {
 	t.Helper()
 	s := m.owner.Status(m.e.Status().End)
@@ -202,7 +201,7 @@ func (m *manager) prune(t *testing.T) {
 		if slices.Contains([]string{s.Restart, s.Media, s.Current}, name) {
 			return
 		}
-		if err := m.disk.Remove(segment.Name); !errors.Is(err, fs.ErrNotExist) { // until the next checkpoint the log lists it
+		if err := m.disk.Remove(segment.Name); !errors.Is(err, fs.ErrNotExist) { // deleted extents stay listed until the next checkpoint
 			must(t, err)
 		}
 	}

@@ -7,63 +7,60 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// What the log answers when it can't do what was asked.
+// Errors returned by a Log.
 var (
-	// ErrFull: the records that a restart needs fill all primary and secondary
+	// ErrFull means that the records needed for restart fill all primary and secondary
 	// files (AMQ7463, AMQ6709).
 	ErrFull = errors.New("the log is full")
-	// ErrLogType: the log is not of the type or the management that the command
-	// is for (MQRCCF_LOG_TYPE_ERROR).
-	ErrLogType = errors.New("the log is not of this type")
-	// ErrCurrent: the extent is the one that is written
-	// (MQRCCF_CURRENT_LOG_EXTENT).
+	// ErrLogType means that the command does not apply to this log type or management
+	// (MQRCCF_LOG_TYPE_ERROR).
+	ErrLogType = errors.New("wrong log type for this operation")
+	// ErrCurrent means that the extent is being written (MQRCCF_CURRENT_LOG_EXTENT).
 	ErrCurrent = errors.New("the extent is the current one")
-	// ErrNotFound: the log has no such extent (MQRCCF_LOG_EXTENT_NOT_FOUND).
+	// ErrNotFound means that the extent is not in the log (MQRCCF_LOG_EXTENT_NOT_FOUND).
 	ErrNotFound = errors.New("the log has no such extent")
-	// ErrReuse: the name is that of an extent that waits to be used again
-	// (MQRCCF_LOG_EXTENT_ERROR).
-	ErrReuse = errors.New("the extent is one for reuse")
-	// ErrName: the name is not that of an extent (MQRCCF_LOG_EXTENT_ERROR).
-	ErrName = errors.New("not the name of an extent")
-	// ErrNotReduced: fewer extents were removed than were asked for
+	// ErrReuse means that the extent is waiting to be reused (MQRCCF_LOG_EXTENT_ERROR).
+	ErrReuse = errors.New("the extent is waiting for reuse")
+	// ErrName means that the extent name is malformed (MQRCCF_LOG_EXTENT_ERROR).
+	ErrName = errors.New("invalid extent name")
+	// ErrNotReduced means that fewer extents were removed than requested
 	// (MQRCCF_LOG_NOT_REDUCED).
-	ErrNotReduced = errors.New("the log was not reduced as asked")
-	// ErrSettings: qm.ini asks for a log that there can't be.
-	ErrSettings = errors.New("the settings of the log are not valid")
-	// ErrTorn: the control file is there and holds no whole state.
-	ErrTorn = errors.New("it is not a whole log control file")
-	// ErrOccupied: a file that is not the log's has the name of the next extent.
-	// The log goes on when it is away.
+	ErrNotReduced = errors.New("the log was not reduced as requested")
+	// ErrSettings means that the log settings in qm.ini are invalid.
+	ErrSettings = errors.New("invalid log settings")
+	// ErrTorn means that the control file exists but holds no valid state.
+	ErrTorn = errors.New("file is corrupt")
+	// ErrOccupied means that a foreign file has the name of the next extent. Logging
+	// continues once the file is removed.
 	ErrOccupied = wal.ErrOccupied
-	// ErrGap: the control file is older than the log, and an extent between what
-	// it lists and what was begun since is missing.
+	// ErrGap means that the control file is older than the log, and an extent between its
+	// list and the newer extents is missing.
 	ErrGap = errors.New("an extent of the log is missing")
-	// ErrForeign: control file and extents are of different logs.
-	ErrForeign = errors.New("it belongs to another log")
+	// ErrForeign means that the control file and the extents belong to different logs.
+	ErrForeign = errors.New("file belongs to another log")
 )
 
-// ControlError keeps a log from being opened: its control file is missing (the
-// cause is fs.ErrNotExist), torn, of another log, or older than the log with an
-// extent missing between ([ErrGap]). A queue manager does not
-// start with it (AMQ7017).
+// ControlError means that a log cannot be opened because of its control file. Err is or
+// wraps fs.ErrNotExist, [ErrTorn], [ErrForeign] or [ErrGap]. The queue manager then fails
+// to start with AMQ7017.
 type ControlError struct {
-	Name string // of the control file on the disk
+	Name string // name of the control file on the disk
 	Err  error
 }
 
 func (e *ControlError) Error() string { return fmt.Sprintf("log control file %s: %v", e.Name, e.Err) }
 
-// TakenError keeps the log from going on: what has the name of the next extent is
-// somebody else's. It wraps [ErrOccupied].
-type TakenError struct {
-	Name string // of the file on the disk
+// OccupiedError means that the log cannot continue because a foreign file has the name of
+// the next extent. It wraps [ErrOccupied].
+type TakenError /*rename:TakenError:OccupiedError*/ struct {
+	Name string // name of the file on the disk
 	Err  error
 }
 
 func (e *TakenError) Error() string { return e.Err.Error() }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (e *TakenError) Unwrap() error { return e.Err }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (e *ControlError) Unwrap() error { return e.Err }

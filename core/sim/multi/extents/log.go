@@ -15,128 +15,125 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Log is the log of one queue manager. Its methods may be called from any
-// number of goroutines.
+// Log is the log of one queue manager. It is safe for concurrent use.
 type Log struct {
 	disk fsys.FS
 	dir  string
 	file *controlFile
 
-	mu    sync.Mutex
-	set   Settings
-	c     control
-	known bool // there was a checkpoint since Open: where the log stands is certain
-	pass  Pass // since the last checkpoint
-	begun int  // extents begun since the last checkpoint
-	files files
-	// demand is how many extents the restart needed before each of the last
-	// checkpoints, newest first.
+	mu            sync.Mutex
+	settings      Settings
+	state         controlState
+	hasCheckpoint bool // a checkpoint since Open has established the recovery points
+	stats         Pass // since the last checkpoint
+	started       int  // extents started since the last checkpoint
+	counts        fileCounts
+	// demand is the number of extents that restart needed before each recent checkpoint,
+	// newest first.
 	demand []int
 }
 
-// Pass is what was done with files between two checkpoints (AMQ7490).
-type Pass struct{ Created, Reused, Deleted int }
+// FileStats counts the file operations between two checkpoints (AMQ7490).
+type Pass /*rename:Pass:FileStats*/ struct{ Created, Reused, Deleted int }
 
-// Create makes the log of a new queue manager below a folder: the control file
-// and all primary files. A log that is there already is an error that wraps
-// fs.ErrExist.
+// Create creates a log in dir, with its control file and all primary files. If a log
+// exists there, the error wraps fs.ErrExist.
 func Create(d fsys.FS, dir string, s Settings) (*Log, error) {
-	set, err := s.normal()
+	set, err := s.normalize()
 	if err != nil {
 		return nil, err
 	}
-	l := &Log{disk: d, dir: dir, set: set, file: &controlFile{disk: d, name: path.Join(dir, ControlName)}}
-	l.c = control{kind: set.Kind, pages: set.FilePages, first: mq.WrapExtentNumber(set.First), began: set.Began}
-	if _, err := rand.Read(l.c.id[:]); err != nil {
-		return nil, fmt.Errorf("making a log in %s: %w", dir, err)
+	l := &Log{disk: d, dir: dir, settings: set, file: &controlFile{disk: d, name: path.Join(dir, ControlName)}}
+	l.state = controlState{kind: set.Kind, pages: set.FilePages, first: mq.WrapExtentNumber(set.First), created: set.Began}
+	if _, err := rand.Read(l.state.id[:]); err != nil {
+		return nil, fmt.Errorf("creating a log in %s: %w", dir, err)
 	}
 	if _, _, err := openControl(d, dir); !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("making a log in %s: %w", dir, errors.Join(fs.ErrExist, err))
+		return nil, fmt.Errorf("creating a log in %s: %w", dir, errors.Join(fs.ErrExist, err))
 	}
 	if err := d.MkdirAll(l.path("")); err != nil {
-		return nil, fmt.Errorf("making a log in %s: %w", dir, err)
+		return nil, fmt.Errorf("creating a log in %s: %w", dir, err)
 	}
 	if err := l.allocate(); err != nil {
-		return nil, fmt.Errorf("making a log in %s: %w", dir, err)
+		return nil, fmt.Errorf("creating a log in %s: %w", dir, err)
 	}
 	if err := l.save(); err != nil {
-		return nil, fmt.Errorf("making a log in %s: %w", dir, err)
+		return nil, fmt.Errorf("creating a log in %s: %w", dir, err)
 	}
 	return l, nil
 }
 
-// allocate makes the primary files (chapter 7.1.1). What a failure leaves of
-// them is taken away again.
+// allocate creates the primary files. On failure it removes those it created.
 func (l *Log) allocate() error {
-	var made []string
-	for i := range l.set.Primary {
-		name := mq.ExtentName(l.c.first + i)
-		if i > 0 && l.set.Kind == Linear && l.set.Management != Manual {
+	var created []string
+	for i := range l.settings.Primary {
+		name := mq.ExtentName(l.state.first + i)
+		if i > 0 && l.settings.Kind == Linear && l.settings.Management != Manual {
 			name = reuseName(name)
 		}
-		err := l.vacant(name, false)
+		err := l.checkUsable(name, false)
 		if err == nil || errors.Is(err, fs.ErrNotExist) {
-			made = append(made, name)
+			created = append(created, name)
 			err = l.prepare(name, false)
 		}
 		if err != nil {
-			for _, name := range made {
-				if head, looked := l.head(name); looked == nil && head.Start == 0 {
+			for _, name := range created {
+				if head, headErr := l.readHeader(name); headErr == nil && head.Start == 0 {
 					err = errors.Join(err, l.remove(name))
 				}
 			}
 			return err
 		}
 	}
-	l.pass.Created = len(made)
+	l.stats.Created = len(created)
 	return nil
 }
 
-// Open opens the log of a queue manager that was made before. It writes
-// nothing. The error is a *[ControlError] where the control file can't be used.
+// Open opens an existing log without writing to it. If the control file is unusable, the
+// error is a *[ControlError].
 func Open(d fsys.FS, dir string, s Settings) (*Log, error) {
 	file, c, err := openControl(d, dir)
 	if err != nil {
 		return nil, err
 	}
-	s.Kind, s.FilePages, s.First, s.Began = c.kind, c.pages, c.first, c.began
-	set, err := s.normal()
+	s.Kind, s.FilePages, s.First, s.Began = c.kind, c.pages, c.first, c.created
+	set, err := s.normalize()
 	if err != nil {
 		return nil, err
 	}
-	l := &Log{disk: d, dir: dir, file: file, set: set, c: *c}
-	if err := l.identify(); err != nil {
+	l := &Log{disk: d, dir: dir, file: file, settings: set, state: *c}
+	if err := l.checkLogID(); err != nil {
 		return nil, &ControlError{Name: file.name, Err: err}
 	}
-	// Without its folder it is the restart that misses an extent.
-	if err := l.relist(); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	// A missing active directory is reported by restart, as a missing extent.
+	if err := l.rescan(); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	return l, nil
 }
 
-// ID gives the log's own: it is drawn when the log is created.
-func (l *Log) ID() wal.ID { return l.c.id }
+// ID returns the random ID assigned when the log was created.
+func (l *Log) ID() wal.ID { return l.state.id }
 
-// Settings gives what the log is: kind and size as it was created, counts and
-// management as they are now.
-func (l *Log) Settings() Settings { return l.set }
+// Settings returns the type and extent size that the log was created with, and its
+// current file counts and management.
+func (l *Log) Settings() Settings { return l.settings }
 
-// Folder gives where on the disk the extents are: LOGPATH.
-func (l *Log) Folder() string { return path.Join(l.dir, ActiveName) }
+// ActiveDir returns the directory of the extents on the disk (LOGPATH).
+func (l *Log) ActiveDir() string { return path.Join(l.dir, ActiveName) }
 
-// path gives where on the disk an extent is.
+// path returns the name of an extent on the disk.
 func (l *Log) path(name string) string { return path.Join(l.dir, ActiveName, name) }
 
 // save writes the control file.
-func (l *Log) save() error { return l.file.write(l.c.encode()) }
+func (l *Log) save() error { return l.file.write(l.state.encode()) }
 
-// Segments lists the log, oldest first. The names are those on the disk.
+// Segments returns the extents, oldest first, with their names on the disk.
 func (l *Log) Segments() []wal.Segment {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	list := make([]wal.Segment, 0, len(l.c.list))
-	for _, e := range l.c.list {
+	list := make([]wal.Segment, 0, len(l.state.list))
+	for _, e := range l.state.list {
 		list = append(list, wal.Segment{Name: l.path(e.name()), Start: e.start})
 	}
 	return list
@@ -145,81 +142,78 @@ func (l *Log) Segments() []wal.Segment {
 // Open opens an extent by its name on the disk.
 func (l *Log) Open(name string) (wal.Source, error) { return l.disk.Open(name) }
 
-// Next names the extent that follows, prepared and durably listed. An error
-// that wraps [ErrFull] says that the restart needs all that there may be; one
-// that wraps syscall.ENOSPC, that the file system has no room for another
-// (AMQ6708). Neither has changed what the log holds.
+// Next prepares the next extent, lists it durably and returns it. The error wraps
+// [ErrFull] if restart needs all allowed extents, or syscall.ENOSPC if the file system is
+// full (AMQ6708). In both cases the log's records are unchanged.
 func (l *Log) Next(ctx context.Context) (wal.Layout, error) {
 	if err := ctx.Err(); err != nil {
 		return wal.Layout{}, context.Cause(ctx)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if n := len(l.c.list); n > 0 && l.c.list[n-1].start == 0 {
-		return l.layout(l.c.list[n-1].name(), false), nil
+	if n := len(l.state.list); n > 0 && l.state.list[n-1].start == 0 {
+		return l.layout(l.state.list[n-1].name(), false), nil
 	}
-	number, err := l.ready()
+	number, err := l.prepareNext()
 	if err != nil {
-		return wal.Layout{}, fmt.Errorf("beginning the next log extent: %w", err)
+		return wal.Layout{}, fmt.Errorf("starting the next log extent: %w", err)
 	}
-	l.c.list = append(l.c.list, entry{number: number})
+	l.state.list = append(l.state.list, entry{number: number})
 	if err := l.save(); err != nil {
-		l.c.list = l.c.list[:len(l.c.list)-1]
-		return wal.Layout{}, fmt.Errorf("beginning the next log extent: %w", err)
+		l.state.list = l.state.list[:len(l.state.list)-1]
+		return wal.Layout{}, fmt.Errorf("starting the next log extent: %w", err)
 	}
 	return l.layout(mq.ExtentName(number), false), nil
 }
 
-// ready chooses the next extent and prepares its file.
-func (l *Log) ready() (int, error) {
-	l.files.counted = false
-	if l.known && l.used(l.c.restart) >= l.set.most() {
-		return 0, fmt.Errorf("%w: the restart needs %d extents, and %d primary and %d secondary ones are allowed",
-			ErrFull, l.used(l.c.restart), l.set.Primary, l.set.Secondary)
+// prepareNext chooses the next extent and prepares its file.
+func (l *Log) prepareNext() (int, error) {
+	l.counts.valid = false
+	if l.hasCheckpoint && l.extentsFrom(l.state.restart) >= l.settings.maxActive() {
+		return 0, fmt.Errorf("%w: restart needs %d extents, but the limit is %d primary and %d secondary",
+			ErrFull, l.extentsFrom(l.state.restart), l.settings.Primary, l.settings.Secondary)
 	}
-	if l.set.Kind == Circular {
-		return l.readyInRing()
+	if l.settings.Kind == Circular {
+		return l.prepareNextCircular()
 	}
-	return l.readyInLine()
+	return l.prepareNextLinear()
 }
 
-// Begun writes down where the last extent of the list begins.
-func (l *Log) Begun(s wal.Segment) error {
+// RecordStart saves the first LSN of the last extent in the list.
+func (l *Log) Begun /*rename:Begun:RecordStart*/ (s wal.Segment) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	n := len(l.c.list)
-	if n == 0 || l.path(l.c.list[n-1].name()) != s.Name {
-		return fmt.Errorf("listing log extent %s as begun: it is not the last of the list", s.Name)
+	n := len(l.state.list)
+	if n == 0 || l.path(l.state.list[n-1].name()) != s.Name {
+		return fmt.Errorf("recording the start of log extent %s: not the last listed extent", s.Name)
 	}
-	l.c.list[n-1].start = s.Start
-	l.begun++
-	l.files.counted = false
+	l.state.list[n-1].start = s.Start
+	l.started++
+	l.counts.valid = false
 	return l.save()
 }
 
-// layout is an extent as a segment.
 func (l *Log) layout(name string, reuse bool) wal.Layout {
-	return wal.Layout{Name: l.path(name), Size: l.set.room(), Reuse: reuse}
+	return wal.Layout{Name: l.path(name), Size: l.settings.extentCapacity(), Reuse: reuse}
 }
 
-// prepare makes a file ready to become an extent.
+// prepare allocates or clears the file of an extent.
 func (l *Log) prepare(name string, reuse bool) error {
 	return wal.Prepare(l.disk, l.layout(name, reuse))
 }
 
-// vacant asserts that a file which is there may become an extent, or an extent
-// again: active/ is a folder that others write in too. What is not the log's own
-// is [ErrOccupied].
-func (l *Log) vacant(name string, reuse bool) error {
-	err := wal.Vacant(l.openOwn, l.layout(name, reuse), l.c.id)
+// checkUsable checks that an existing file may be used as an extent. Other programs can
+// write to active/ too; their files cause [ErrOccupied].
+func (l *Log) checkUsable(name string, reuse bool) error {
+	err := wal.Vacant(l.openNoFollow, l.layout(name, reuse), l.state.id)
 	if errors.Is(err, ErrOccupied) {
 		return &TakenError{Name: l.path(name), Err: err}
 	}
 	return err
 }
 
-// openOwn opens a file as it would be to be written, which no link is.
-func (l *Log) openOwn(name string) (wal.Source, error) {
+// openNoFollow opens a file for writing if possible, which rejects links.
+func (l *Log) openNoFollow(name string) (wal.Source, error) {
 	f, err := l.disk.OpenWrite(name)
 	if errors.Is(err, fsys.ErrReadOnly) {
 		return l.disk.Open(name)
@@ -227,10 +221,10 @@ func (l *Log) openOwn(name string) (wal.Source, error) {
 	return f, err
 }
 
-// head reads what a file in active/ says of itself.
-func (l *Log) head(name string) (wal.Head, error) { return wal.ReadHead(l.Open, l.path(name)) }
+// readHeader reads the header of a file in active/.
+func (l *Log) readHeader(name string) (wal.Head, error) { return wal.ReadHead(l.Open, l.path(name)) }
 
-// remove takes a file away; one that is gone already is.
+// remove deletes a file. A missing file is not an error.
 func (l *Log) remove(name string) error {
 	if err := l.disk.Remove(l.path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -238,25 +232,24 @@ func (l *Log) remove(name string) error {
 	return nil
 }
 
-// holding gives the place in the list of the extent that holds a position: the
-// last one that begins at or before it, else the first.
-func (l *Log) holding(at wal.LSN) int {
-	i := len(l.c.list) - 1
-	for i > 0 && (l.c.list[i].start == 0 || l.c.list[i].start > at) {
+// indexOf returns the list index of the last extent that starts at or before an LSN, or
+// 0.
+func (l *Log) indexOf(at wal.LSN) int {
+	i := len(l.state.list) - 1
+	for i > 0 && (l.state.list[i].start == 0 || l.state.list[i].start > at) {
 		i--
 	}
 	return max(0, i)
 }
 
-// used is how many extents hold what a restart from a position needs.
-func (l *Log) used(restart wal.LSN) int { return len(l.c.list) - l.holding(restart) }
+// extentsFrom returns the number of extents from an LSN to the end of the log.
+func (l *Log) extentsFrom(restart wal.LSN) int { return len(l.state.list) - l.indexOf(restart) }
 
-// numbers gives the extents in active/ by what their first letter says, in the
-// order of their names.
-func (l *Log) numbers(kind mq.ExtentKind) ([]int, error) {
-	names, err := l.disk.List(l.Folder())
+// listNumbers returns the sorted numbers of the S or R files in active/.
+func (l *Log) listNumbers(kind mq.ExtentKind) ([]int, error) {
+	names, err := l.disk.List(l.ActiveDir())
 	if err != nil {
-		return nil, fmt.Errorf("listing %s: %w", l.Folder(), err)
+		return nil, fmt.Errorf("listing %s: %w", l.ActiveDir(), err)
 	}
 	var found []int
 	for _, name := range names {
@@ -268,17 +261,17 @@ func (l *Log) numbers(kind mq.ExtentKind) ([]int, error) {
 	return found, nil
 }
 
-// waiting gives the numbers of the extents that wait to be used again. A log that
-// somebody else looks after has none, whatever the names of files say.
-func (l *Log) waiting() ([]int, error) {
-	if l.set.Management == Manual || l.set.Kind == Circular {
+// listReusable returns the numbers of the extents waiting for reuse. Circular and
+// manually managed logs have none, even if R files exist.
+func (l *Log) listReusable() ([]int, error) {
+	if l.settings.Management == Manual || l.settings.Kind == Circular {
 		return nil, nil
 	}
-	there, err := l.numbers(mq.ReuseExtent)
-	return slices.DeleteFunc(there, func(n int) bool {
-		return l.vacant(reuseName(mq.ExtentName(n)), true) != nil
+	existing, err := l.listNumbers(mq.ReuseExtent)
+	return slices.DeleteFunc(existing, func(n int) bool {
+		return l.checkUsable(reuseName(mq.ExtentName(n)), true) != nil
 	}), err
 }
 
-// reuseName gives the name under which an extent waits to be used again.
+// reuseName returns the name of an extent while it waits for reuse.
 func reuseName(name string) string { return string(mq.ReuseExtent) + name[1:] }

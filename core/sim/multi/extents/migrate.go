@@ -13,35 +13,36 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// partName is beside a log in another folder from before its first file until
-// others have been told of it. It has the log's own ID: what lies there with it
-// is of an attempt that was interrupted.
-const partName = "migmqlog.part"
+// markerName is a file that exists in the target directory for the duration of a
+// migration. It contains the log ID and identifies the leftovers of an interrupted
+// attempt.
+const markerName = "migmqlog.part"
 
-// Migrate writes the log of a queue manager that has ended anew in another
-// folder, as one of another kind or management: the same records at the same
-// positions. A linear log keeps what it has of them, a circular one what a
-// restart needs: [ErrFull] says that this is more than it may have. The control
-// file is written last, so that a log which is not whole can't be opened; then
-// told tells others where it is. The old log stays as it is. A folder in which
-// something lies that no attempt of this log has left is an error that wraps
-// fs.ErrExist (reference, Multiplatforms 3.4 item 70).
-func Migrate(d fsys.FS, from, to string, now, then Settings, told func() error) error {
-	part := path.Join(to, partName)
-	l, err := migrate(d, from, to, now, then, func(l *Log) error {
-		if err := l.unclaimed(); err != nil {
+// Migrate copies the log of a stopped queue manager to another directory with a new type
+// or management, keeping the records and their LSNs. A linear log keeps all records. A
+// circular log keeps those that restart needs, or fails with [ErrFull] if they do not
+// fit.
+//
+// The control file is written last, so that an incomplete log cannot be opened. Then
+// commit is called to update the configuration. The old log is unchanged. If the
+// directory holds files other than leftovers of an earlier attempt, the error wraps
+// fs.ErrExist.
+func Migrate(d fsys.FS, from, to string, current, target Settings, commit func() error) error {
+	marker := path.Join(to, markerName)
+	l, err := migrate(d, from, to, current, target, func(l *Log) error {
+		if err := l.checkTargetEmpty(); err != nil {
 			return err
 		}
 		if err := d.MkdirAll(to); err != nil {
 			return err
 		}
-		return fsys.Replace(d, part, l.c.id[:])
+		return fsys.Replace(d, marker, l.state.id[:])
 	})
 	if err == nil {
-		err = told()
+		err = commit()
 	}
 	if err == nil {
-		err = errors.Join(d.Remove(part), d.SyncDir(l.dir))
+		err = errors.Join(d.Remove(marker), d.SyncDir(l.dir))
 	}
 	if err != nil {
 		return fmt.Errorf("migrating the log in %s to %s: %w", from, to, err)
@@ -49,93 +50,94 @@ func Migrate(d fsys.FS, from, to string, now, then Settings, told func() error) 
 	return nil
 }
 
-// unclaimed asserts that what lies in the folder of a new log is of an attempt
-// before, or nothing.
-func (l *Log) unclaimed() error {
-	id, err := fsys.ReadAll(l.disk, path.Join(l.dir, partName))
+// checkTargetEmpty checks that the new log's directory is empty or holds only leftovers
+// of an earlier attempt.
+func (l *Log) checkTargetEmpty() error {
+	id, err := fsys.ReadAll(l.disk, path.Join(l.dir, markerName))
 	switch {
-	case err == nil && bytes.Equal(id, l.c.id[:]):
+	case err == nil && bytes.Equal(id, l.state.id[:]):
 		return nil
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
-	for _, folder := range []string{l.dir, l.Folder()} {
-		names, err := l.disk.List(folder)
+	for _, dir := range []string{l.dir, l.ActiveDir()} {
+		names, err := l.disk.List(dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		if i := slices.IndexFunc(names, func(n string) bool { return n != ActiveName && n != partName+fsys.NewSuffix }); i >= 0 {
-			return fmt.Errorf("%w: %s", fs.ErrExist, path.Join(folder, names[i]))
+		if i := slices.IndexFunc(names, func(n string) bool { return n != ActiveName && n != markerName+fsys.NewSuffix }); i >= 0 {
+			return fmt.Errorf("%w: %s", fs.ErrExist, path.Join(dir, names[i]))
 		}
 	}
 	return nil
 }
 
-func migrate(d fsys.FS, from, to string, now, then Settings, claim func(*Log) error) (*Log, error) {
-	old, err := Open(d, from, now)
+func migrate(d fsys.FS, from, to string, current, target Settings, claim func(*Log) error) (*Log, error) {
+	old, err := Open(d, from, current)
 	if err != nil {
 		return nil, err
 	}
-	l, list, err := old.migrated(to, then)
+	l, list, err := old.planMigration(to, target)
 	if err != nil {
 		return nil, err
 	}
 	if err := claim(l); err != nil {
 		return nil, err
 	}
-	if err := l.vacate(); err != nil {
+	if err := l.clearTarget(); err != nil {
 		return nil, err
 	}
 	for i, e := range list {
-		if err := copyExtent(d, old.path(e.name()), l.path(l.c.list[i].name())); err != nil {
+		if err := copyExtent(d, old.path(e.name()), l.path(l.state.list[i].name())); err != nil {
 			return nil, err
 		}
 	}
-	if l.set.Kind == Circular {
-		if err := l.fillRing(); err != nil {
+	if l.settings.Kind == Circular {
+		if err := l.createMissingPrimaries(); err != nil {
 			return nil, err
 		}
 	}
-	if err := d.SyncDir(l.Folder()); err != nil {
+	if err := d.SyncDir(l.ActiveDir()); err != nil {
 		return nil, err
 	}
 	return l, l.save()
 }
 
-// migrated gives the log that there is going to be, and which extents it is
-// made of. One of the same kind keeps its numbers.
-func (l *Log) migrated(to string, then Settings) (*Log, []entry, error) {
-	list := l.c.list
+// planMigration returns the new log and the old extents to copy into it. Extent numbers
+// are kept if the log type stays the same.
+func (l *Log) planMigration(to string, target Settings) (*Log, []entry, error) {
+	list := l.state.list
 	if n := len(list); n > 0 && list[n-1].start == 0 {
-		list = list[:n-1] // it was never begun
+		list = list[:n-1] // not written yet
 	}
-	then.FilePages, then.First, then.Began = l.c.pages, l.c.first, l.c.began
-	set, err := then.normal()
+	target.FilePages, target.First, target.Began = l.state.pages, l.state.first, l.state.created
+	set, err := target.normalize()
 	if err != nil {
 		return nil, nil, err
 	}
 	if set.Kind == Circular && len(list) > 0 {
-		list = list[min(l.holding(l.c.restart), len(list)-1):]
+		list = list[min(l.indexOf(l.state.restart), len(list)-1):]
 	}
-	if set.Kind == Circular && len(list) > set.most() {
-		return nil, nil, fmt.Errorf("%w: the restart needs %d extents, and %d primary and %d secondary ones are allowed", ErrFull, len(list), set.Primary, set.Secondary)
+	if set.Kind == Circular && len(list) > set.maxActive() {
+		return nil, nil, fmt.Errorf("%w: restart needs %d extents, but the limit is %d primary and %d secondary", ErrFull, len(list), set.Primary, set.Secondary)
 	}
-	n := &Log{disk: l.disk, dir: to, set: set, c: l.c, file: &controlFile{disk: l.disk, name: path.Join(to, ControlName)}}
-	n.c.kind, n.c.first, n.c.list, n.c.leaving = set.Kind, set.First, nil, nil
+	n := &Log{disk: l.disk, dir: to, settings: set, state: l.state, file: &controlFile{disk: l.disk, name: path.Join(to, ControlName)}}
+	n.state.kind, n.state.first, n.state.list, n.state.released = set.Kind, set.First, nil, nil
 	for i, e := range list {
-		if set.Kind != l.c.kind {
+		if set.Kind != l.state.kind {
 			e = entry{number: mq.WrapExtentNumber(set.First + i), start: e.start}
 		}
-		n.c.list = append(n.c.list, e)
+		n.state.list = append(n.state.list, e)
 	}
-	if set.Kind != l.c.kind && len(list) > 0 {
-		n.c.media = list[0].start // no image is older
+	if set.Kind != l.state.kind && len(list) > 0 {
+		n.state.media = list[0].start // no media image is older
 	}
 	return n, list, nil
 }
 
-// vacate makes the folder of a new log, without what an attempt before has left.
-func (l *Log) vacate() error {
+// clearTarget creates the new log's directory and removes leftovers of an earlier
+// attempt.
+func (l *Log) clearTarget() error {
 	switch err := l.disk.Remove(l.file.name); {
 	case err == nil:
 		if err := l.disk.SyncDir(l.dir); err != nil {
@@ -144,10 +146,10 @@ func (l *Log) vacate() error {
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
-	if err := l.disk.MkdirAll(l.Folder()); err != nil {
+	if err := l.disk.MkdirAll(l.ActiveDir()); err != nil {
 		return err
 	}
-	names, err := l.disk.List(l.Folder())
+	names, err := l.disk.List(l.ActiveDir())
 	for _, name := range names {
 		if err == nil {
 			err = l.remove(name)
@@ -162,7 +164,7 @@ func copyExtent(d fsys.FS, from, to string) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = source.Close() }() // it was only read
+	defer func() { _ = source.Close() }() // read-only
 	size, err := source.Size()
 	if err != nil {
 		return err
@@ -171,14 +173,14 @@ func copyExtent(d fsys.FS, from, to string) error {
 	if err != nil {
 		return err
 	}
-	piece := make([]byte, min(size, 1<<20))
-	for at := int64(0); at < size && err == nil; at += int64(len(piece)) {
-		piece = piece[:min(int64(len(piece)), size-at)]
-		if _, err = source.ReadAt(piece, at); errors.Is(err, io.EOF) {
+	buf := make([]byte, min(size, 1<<20))
+	for at := int64(0); at < size && err == nil; at += int64(len(buf)) {
+		buf = buf[:min(int64(len(buf)), size-at)]
+		if _, err = source.ReadAt(buf, at); errors.Is(err, io.EOF) {
 			err = nil
 		}
 		if err == nil {
-			_, err = target.WriteAt(piece, at)
+			_, err = target.WriteAt(buf, at)
 		}
 	}
 	if err == nil {

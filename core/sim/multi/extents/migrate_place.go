@@ -10,31 +10,31 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// What a migration in place has beside the log: the new one until its files
-// have moved, and in it the control file of the old one, once that has ended.
+// An in-place migration builds the new log in the stagingName directory and moves the old
+// control file there as retiredName.
 const (
 	stagingName = "migmqlog"
 	retiredName = "amqhlctl.old"
 )
 
-// MigrateInPlace does that where the log is: the new one is made beside the old,
-// which is then retired, and its files move. Between these two, between may tell
-// others of the new kind: from there on, until all is done, there is no log that
-// can be opened, and the same call goes on.
-func MigrateInPlace(d fsys.FS, dir string, now, then Settings, between func() error) error {
+// MigrateInPlace is like [Migrate] but keeps the log's directory. It builds the new log
+// in a staging directory, retires the old log, calls commit to update the configuration,
+// and moves the new files in. From retirement until completion the log cannot be opened;
+// after an interruption, repeat the call.
+func MigrateInPlace(d fsys.FS, dir string, current, target Settings, commit func() error) error {
 	staging := path.Join(dir, stagingName)
-	if err := d.Remove(path.Join(dir, partName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := d.Remove(path.Join(dir, markerName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("migrating the log in %s: %w", dir, err)
 	}
 	_, _, err := openControl(d, dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		err = interrupted(d, dir, staging, then.Kind)
+		err = checkInterrupted(d, dir, staging, target.Kind)
 	case err == nil:
-		err = retire(d, dir, staging, now, then)
+		err = retire(d, dir, staging, current, target)
 	}
 	if err == nil {
-		err = between()
+		err = commit()
 	}
 	if err == nil {
 		err = moveIn(d, staging, dir)
@@ -45,9 +45,9 @@ func MigrateInPlace(d fsys.FS, dir string, now, then Settings, between func() er
 	return nil
 }
 
-// interrupted asserts that the control file is missing since a migration to this
-// kind was interrupted, and not for another reason.
-func interrupted(d fsys.FS, dir, staging string, kind Kind) error {
+// checkInterrupted checks that the control file is missing because a migration to this
+// log type was interrupted.
+func checkInterrupted(d fsys.FS, dir, staging string, kind Kind) error {
 	_, retired, err := readControl(d, path.Join(staging, retiredName))
 	if err != nil {
 		return &ControlError{Name: path.Join(dir, ControlName), Err: fs.ErrNotExist}
@@ -59,17 +59,16 @@ func interrupted(d fsys.FS, dir, staging string, kind Kind) error {
 	case c.id != retired.id:
 		return &ControlError{Name: path.Join(dir, ControlName), Err: fs.ErrNotExist}
 	case c.kind != kind:
-		return fmt.Errorf("%w: a migration to %s was interrupted, and goes on first", ErrSettings, c.kind)
+		return fmt.Errorf("%w: finish the interrupted migration to %s first", ErrSettings, c.kind)
 	}
 	return nil
 }
 
-// retire makes the new log beside the old one, and takes the old one's control
-// file away from it.
-func retire(d fsys.FS, dir, staging string, now, then Settings) error {
+// retire builds the new log in staging and moves the old control file there.
+func retire(d fsys.FS, dir, staging string, current, target Settings) error {
 	control, retired := path.Join(dir, ControlName), path.Join(staging, retiredName)
-	// One that was left here would make a control file that somebody has lost
-	// look like an interrupted migration.
+	// A stale retired file would make a lost control file look like an interrupted
+	// migration.
 	switch err := d.Remove(retired); {
 	case err == nil:
 		if err := d.SyncDir(staging); err != nil {
@@ -78,8 +77,8 @@ func retire(d fsys.FS, dir, staging string, now, then Settings) error {
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
-	mine := func(*Log) error { return nil } // the folder has a name of its own
-	if _, err := migrate(d, dir, staging, now, then, mine); err != nil {
+	noClaim := func(*Log) error { return nil } // only migrations use the staging directory
+	if _, err := migrate(d, dir, staging, current, target, noClaim); err != nil {
 		return err
 	}
 	if err := d.Rename(control, retired); err != nil {
@@ -88,8 +87,8 @@ func retire(d fsys.FS, dir, staging string, now, then Settings) error {
 	return errors.Join(d.SyncDir(staging), d.SyncDir(dir))
 }
 
-// moveIn moves a whole log into the place of one that is retired. It may be
-// interrupted anywhere and begun again: the control file goes last.
+// moveIn replaces the retired log with the staged one. It can be repeated after an
+// interruption, because the control file moves last.
 func moveIn(d fsys.FS, staging, dir string) error {
 	_, c, err := openControl(d, staging)
 	if err != nil {
@@ -100,15 +99,15 @@ func moveIn(d fsys.FS, staging, dir string) error {
 		keep[e.name()] = true
 	}
 	l := Log{disk: d, dir: dir}
-	there, err := d.List(l.Folder())
+	existing, err := d.List(l.ActiveDir())
 	if err != nil {
 		return err
 	}
-	come, err := d.List(path.Join(staging, ActiveName))
+	staged, err := d.List(path.Join(staging, ActiveName))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	for _, name := range there {
+	for _, name := range existing {
 		if _, _, err := mq.ParseExtent(name); err != nil || keep[name] {
 			continue
 		}
@@ -116,12 +115,12 @@ func moveIn(d fsys.FS, staging, dir string) error {
 			return err
 		}
 	}
-	for _, name := range come {
+	for _, name := range staged {
 		if err := d.Rename(path.Join(staging, ActiveName, name), l.path(name)); err != nil {
 			return err
 		}
 	}
-	if err := d.SyncDir(l.Folder()); err != nil {
+	if err := d.SyncDir(l.ActiveDir()); err != nil {
 		return err
 	}
 	if err := d.Rename(path.Join(staging, ControlName), path.Join(dir, ControlName)); err != nil {
@@ -130,7 +129,7 @@ func moveIn(d fsys.FS, staging, dir string) error {
 	if err := d.SyncDir(dir); err != nil {
 		return err
 	}
-	// What is left is of no use to anyone, and does not hold up the log.
+	// Leftovers are harmless, so errors are ignored.
 	for _, name := range []string{retiredName, ActiveName, ""} {
 		_ = d.Remove(path.Join(staging, name))
 	}

@@ -7,137 +7,134 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// Status is what DISPLAY QMSTATUS LOG shows of the log (reference,
-// Multiplatforms 3.1). An empty name is shown as a blank; so are the sizes that
-// a kind or a management has no use for.
+// Status holds the values of DISPLAY QMSTATUS LOG. Empty names, and sizes that do not
+// apply to the log type or management, are displayed as blanks.
 type Status struct {
 	Kind       Kind       // LOGTYPE
-	Management Management // empty: circular
-	Path       string     // LOGPATH on the disk, with active
+	Management Management // empty for a circular log
+	Path       string     // LOGPATH on the disk, including active
 	Primary    int        // LOGPRIM
 	Secondary  int        // LOGSEC
-	FilePages  int        // LOGEXTSZ is shown in KiB: four times this
+	FilePages  int        // LOGEXTSZ, in 4 KiB pages
 
-	Current  string // CURRLOG; empty: circular
-	Restart  string // RECLOG; empty: circular
-	Media    string // MEDIALOG; empty: circular
-	Archived string // ARCHLOG: the oldest that waits for word; empty: none does, or management is not Archive
+	Current  string // CURRLOG; empty for a circular log
+	Restart  string // RECLOG; empty for a circular log
+	Media    string // MEDIALOG; empty for a circular log
+	Archived string // ARCHLOG: the oldest extent waiting to be archived, if any
 
-	// In MB, rounded up to whole ones.
-	ArchiveSize int64 // ARCHSZ: needed by no recovery, and not archived
+	// Sizes in MB, rounded up.
+	ArchiveSize int64 // ARCHSZ: superfluous but not archived
 	MediaSize   int64 // MEDIASZ
 	RestartSize int64 // RECSZ
 	ReuseSize   int64 // REUSESZ
 
 	InUse    int // LOGINUSE: percent of the primary space that a restart needs
-	Utilised int // LOGUTIL: the same, of the workload of the last checkpoints
+	Utilised int // LOGUTIL: the same, over recent checkpoints
 
 	Started    time.Time // when the log was created
-	StartedLSN wal.LSN   // of its first record
+	StartedLSN wal.LSN   // LSN of the first record
 
-	SystemSize, SystemUsed int64 // LOGFSSZ, LOGFSUSE: of the file system in bytes; 0: it has no limit
+	SystemSize, SystemUsed int64 // LOGFSSZ and LOGFSUSE in bytes; 0 if the file system is unlimited
 }
 
-// space is what a disk that is a file system of limited size says of it.
-type space interface {
+// spaceReporter is a disk of limited size.
+type spaceReporter interface {
 	Space(name string) (size, used int64, limited bool)
 }
 
-// Status gives the state of the log. End is the position of the next record.
+// Status returns the status of the log, given the LSN of the next record.
 func (l *Log) Status(end wal.LSN) Status {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := Status{
-		Kind: l.set.Kind, Management: l.set.Management, Path: l.Folder(),
-		Primary: l.set.Primary, Secondary: l.set.Secondary, FilePages: l.set.FilePages,
-		Started: l.c.began, StartedLSN: wal.First,
+		Kind: l.settings.Kind, Management: l.settings.Management, Path: l.ActiveDir(),
+		Primary: l.settings.Primary, Secondary: l.settings.Secondary, FilePages: l.settings.FilePages,
+		Started: l.state.created, StartedLSN: wal.First,
 	}
 	s.SystemSize, s.SystemUsed, _ = l.space()
-	if len(l.c.list) == 0 {
+	if len(l.state.list) == 0 {
 		return s
 	}
-	primary := int64(l.set.Primary) * l.set.room()
-	s.InUse = int(100 * int64(end-min(end, l.c.restart)) / primary)
-	s.Utilised = max(s.InUse, 100*slices.Max(append([]int{l.used(l.c.restart)}, l.demand...))/l.set.Primary)
-	s.RestartSize = l.megabytes(l.used(l.c.restart))
-	if l.set.Kind == Linear {
-		l.lineStatus(&s)
+	primary := int64(l.settings.Primary) * l.settings.extentCapacity()
+	s.InUse = int(100 * int64(end-min(end, l.state.restart)) / primary)
+	s.Utilised = max(s.InUse, 100*slices.Max(append([]int{l.extentsFrom(l.state.restart)}, l.demand...))/l.settings.Primary)
+	s.RestartSize = l.megabytes(l.extentsFrom(l.state.restart))
+	if l.settings.Kind == Linear {
+		l.addLinearStatus(&s)
 	}
 	return s
 }
 
-// lineStatus adds what only a linear log has.
-func (l *Log) lineStatus(s *Status) {
-	s.Current = l.c.list[l.current()].name()
-	s.Restart = l.c.list[l.holding(l.c.restart)].name()
-	s.Media = l.c.list[l.holding(l.c.media)].name()
-	s.MediaSize = l.megabytes(l.used(l.c.media))
-	if waiting, err := l.waiting(); err == nil {
+func (l *Log) addLinearStatus(s *Status) {
+	s.Current = l.state.list[l.currentIndex()].name()
+	s.Restart = l.state.list[l.indexOf(l.state.restart)].name()
+	s.Media = l.state.list[l.indexOf(l.state.media)].name()
+	s.MediaSize = l.megabytes(l.extentsFrom(l.state.media))
+	if waiting, err := l.listReusable(); err == nil {
 		s.ReuseSize = l.megabytes(len(waiting))
 	}
-	if l.set.Management != Archive {
+	if l.settings.Management != Archive {
 		return
 	}
-	isLate := func(e entry) bool { return !e.archived }
-	if i := slices.IndexFunc(l.c.list[:l.current()], isLate); i >= 0 {
-		s.Archived = l.c.list[i].name()
+	isUnarchived := func(e entry) bool { return !e.archived }
+	if i := slices.IndexFunc(l.state.list[:l.currentIndex()], isUnarchived); i >= 0 {
+		s.Archived = l.state.list[i].name()
 	}
-	late := 0
-	for _, e := range l.c.list[:l.superfluous()] {
-		if isLate(e) {
-			late++
+	unarchived := 0
+	for _, e := range l.state.list[:l.superfluous()] {
+		if isUnarchived(e) {
+			unarchived++
 		}
 	}
-	s.ArchiveSize = l.megabytes(late)
+	s.ArchiveSize = l.megabytes(unarchived)
 }
 
-// megabytes gives the size of so many extents.
+// megabytes returns the size of a number of extents, rounded up.
 func (l *Log) megabytes(extents int) int64 {
-	return (int64(extents)*l.set.room() + 1<<20 - 1) >> 20
+	return (int64(extents)*l.settings.extentCapacity() + 1<<20 - 1) >> 20
 }
 
 func (l *Log) space() (size, used int64, limited bool) {
-	if s, ok := l.disk.(space); ok {
-		return s.Space(l.Folder())
+	if s, ok := l.disk.(spaceReporter); ok {
+		return s.Space(l.ActiveDir())
 	}
 	return 0, 0, false
 }
 
-// Extent gives the name of the extent that holds a position; false: the log
-// does not reach back to it.
+// Extent returns the name of the extent that contains an LSN, or false if the log starts
+// after it.
 func (l *Log) Extent(at wal.LSN) (string, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.c.list) == 0 || l.c.list[0].start > at {
+	if len(l.state.list) == 0 || l.state.list[0].start > at {
 		return "", false
 	}
-	return l.c.list[l.holding(at)].name(), true
+	return l.state.list[l.indexOf(at)].name(), true
 }
 
-// Current gives the name of the extent that is written; empty: there is none
-// yet.
+// Current returns the name of the extent being written, or "".
 func (l *Log) Current() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if i := l.current(); i >= 0 {
-		return l.c.list[i].name()
+	if i := l.currentIndex(); i >= 0 {
+		return l.state.list[i].name()
 	}
 	return ""
 }
 
-// Oldest gives the name of the oldest extent of the list; empty: there is none.
+// Oldest returns the name of the oldest listed extent, or "".
 func (l *Log) Oldest() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.c.list) == 0 {
+	if len(l.state.list) == 0 {
 		return ""
 	}
-	return l.c.list[0].name()
+	return l.state.list[0].name()
 }
 
-// Marks gives what the last checkpoint told.
-func (l *Log) Marks() (restart, media wal.LSN) {
+// RecoveryPoints returns the restart and media recovery LSNs of the last checkpoint.
+func (l *Log) Marks /*rename:Marks:RecoveryPoints*/ () (restart, media wal.LSN) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.c.restart, l.c.media
+	return l.state.restart, l.state.media
 }

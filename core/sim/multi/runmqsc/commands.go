@@ -9,57 +9,57 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
-// set is SET LOG ARCHIVED(name), since 9.0.2 (reference, Multiplatforms 3.2
-// item 53). Which message says yes is not known: it is that of ALTER QMGR, as for
-// RESET QMGR. Who asks for authorities is told that there are none.
-func (p *performer) set(command mqsc.Command) (string, error) {
+// set implements SET LOG ARCHIVED(name), available from 9.0.2. The real success message
+// is unknown, so it uses that of ALTER QMGR, as reset does. SET AUTHREC and SET CHLAUTH
+// are rejected.
+func (p *executor) set(command mqsc.Command) (string, error) {
 	if kind := command.Object(); kind == "AUTHREC" || kind == "CHLAUTH" {
-		return "", p.unsimulated("keeps no authorities")
+		return "", p.unsupported("does not support authority records")
 	}
 	if command.Object() != "LOG" || command.Params[0].Values != nil || !p.level.AtLeast(9, 0, 2) {
 		return "", &syntaxError{0}
 	}
-	if err := only(command, "ARCHIVED"); err != nil {
+	if err := checkKeywords(command, "ARCHIVED"); err != nil {
 		return "", err
 	}
-	name, at, given := one(command, "ARCHIVED")
+	name, at, given := paramValue(command, "ARCHIVED")
 	if !given || name == "" {
 		return "", &syntaxError{max(at, 0)}
 	}
 	if err := p.m.SetArchived(name); err != nil {
 		return "", err
 	}
-	return p.says("AMQ8005", amqerr.Inserts{}), nil
+	return p.message("AMQ8005", amqerr.Inserts{}), nil
 }
 
-// unsimulated refuses what the simulator can't do, rather than say that it did.
-func (p *performer) unsimulated(what string) error {
-	return &refusal{p.says("AMQ8404", amqerr.Inserts{}) + "   The simulated queue manager " + what + ".\n"}
+// unsupported returns the error for a feature that is not simulated.
+func (p *executor) unsupported(reason string) error {
+	return &commandError{p.message("AMQ8404", amqerr.Inserts{}) + "   The simulated queue manager " + reason + ".\n"}
 }
 
-// reset is RESET QMGR (reference, Multiplatforms 3.2 items 54 to 57).
-func (p *performer) reset(command mqsc.Command) (string, error) {
+// reset implements RESET QMGR.
+func (p *executor) reset(command mqsc.Command) (string, error) {
 	if command.Object() != "QMGR" || command.Params[0].Values != nil {
 		return "", &syntaxError{0}
 	}
-	kind, at, given := one(command, "TYPE")
+	kind, at, given := paramValue(command, "TYPE")
 	if !given {
 		return "", &syntaxError{0}
 	}
 	var err error
 	switch {
 	case kind == "ADVANCELOG":
-		if err = only(command, "TYPE"); err == nil {
+		if err = checkKeywords(command, "TYPE"); err == nil {
 			err = p.m.AdvanceLog(p.ctx)
 		}
 	case kind == "STATISTICS":
-		// It ends an interval and writes what was counted in it as messages.
-		if err = only(command, "TYPE"); err == nil {
-			err = p.unsimulated("writes no statistics")
+		// A real queue manager ends the statistics interval and writes its messages.
+		if err = checkKeywords(command, "TYPE"); err == nil {
+			err = p.unsupported("does not collect statistics")
 		}
 	case kind == "PUBSUB":
-		if err = only(command, "TYPE", "CHILD", "PARENT"); err == nil {
-			err = p.unsimulated("is in no hierarchy of publish/subscribe")
+		if err = checkKeywords(command, "TYPE", "CHILD", "PARENT"); err == nil {
+			err = p.unsupported("does not support publish/subscribe hierarchies")
 		}
 	case kind == "ARCHLOG" && p.level.AtLeast(9, 0, 2):
 		err = p.archiveLog(command)
@@ -71,61 +71,61 @@ func (p *performer) reset(command mqsc.Command) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return p.says("AMQ8005", amqerr.Inserts{}), nil
+	return p.message("AMQ8005", amqerr.Inserts{}), nil
 }
 
-func (p *performer) archiveLog(command mqsc.Command) error {
-	if err := only(command, "TYPE", "ARCHIVED"); err != nil {
+func (p *executor) archiveLog(command mqsc.Command) error {
+	if err := checkKeywords(command, "TYPE", "ARCHIVED"); err != nil {
 		return err
 	}
-	name, at, given := one(command, "ARCHIVED")
+	name, at, given := paramValue(command, "ARCHIVED")
 	if !given || name == "" {
 		return &syntaxError{max(at, 1)}
 	}
 	return p.m.ArchiveUpTo(name)
 }
 
-func (p *performer) reduceLog(command mqsc.Command) error {
-	if err := only(command, "TYPE", "REDUCE"); err != nil {
+func (p *executor) reduceLog(command mqsc.Command) error {
+	if err := checkKeywords(command, "TYPE", "REDUCE"); err != nil {
 		return err
 	}
-	word, at, given := one(command, "REDUCE")
-	how := extents.ReduceAuto
+	word, at, given := paramValue(command, "REDUCE")
+	amount := extents.ReduceAuto
 	switch {
 	case !given || word == "AUTO":
 	case word == "ONE":
-		how = extents.ReduceOne
+		amount = extents.ReduceOne
 	case word == "MAX":
-		how = extents.ReduceMax
+		amount = extents.ReduceMax
 	default:
 		n, err := strconv.Atoi(word)
 		if err != nil || n < 1 || n > 999999999 {
 			return &syntaxError{at}
 		}
-		how = extents.Reduction(n)
+		amount = extents.Reduction(n)
 	}
-	_, err := p.m.ReduceLog(p.ctx, how)
+	_, err := p.m.ReduceLog(p.ctx, amount)
 	return err
 }
 
-func (p *performer) ping(command mqsc.Command) (string, error) {
+func (p *executor) ping(command mqsc.Command) (string, error) {
 	if command.Object() != "QMGR" || command.Params[0].Values != nil || len(command.Params) > 1 {
 		return "", &syntaxError{min(1, len(command.Params)-1)}
 	}
-	return p.says("AMQ8415", amqerr.Inserts{}), nil
+	return p.message("AMQ8415", amqerr.Inserts{}), nil
 }
 
-// refresh is REFRESH SECURITY, which has nothing to read anew.
-func (p *performer) refresh(command mqsc.Command) (string, error) {
+// refresh implements REFRESH SECURITY, which only checks its syntax.
+func (p *executor) refresh(command mqsc.Command) (string, error) {
 	if command.Object() != "SECURITY" {
 		return "", &syntaxError{0}
 	}
-	if err := only(command, "TYPE"); err != nil {
+	if err := checkKeywords(command, "TYPE"); err != nil {
 		return "", err
 	}
 	kinds := []string{"AUTHSERV", "SSL", "CONNAUTH", "CLASSES"}
-	if kind, at, given := one(command, "TYPE"); given && !slices.Contains(kinds, kind) {
+	if kind, at, given := paramValue(command, "TYPE"); given && !slices.Contains(kinds, kind) {
 		return "", &syntaxError{at}
 	}
-	return p.says("AMQ8560", amqerr.Inserts{}), nil
+	return p.message("AMQ8560", amqerr.Inserts{}), nil
 }

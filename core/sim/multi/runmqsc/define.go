@@ -13,80 +13,79 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
-// definition is a DEFINE or ALTER as it was read.
+// definition is a parsed DEFINE or ALTER command.
 type definition struct {
-	class   *objects.Class
-	name    string
-	like    string
-	replace bool
-	given   map[string]string
-	typeAt  int // where CHLTYPE or AUTHTYPE stands; 0: nowhere
+	class      *objects.Class
+	name       string
+	like       string
+	replace    bool
+	attributes map[string]string
+	typeIndex  int // parameter index of CHLTYPE or AUTHTYPE, or 0
 }
 
-// define is DEFINE: what is not given is as in the object named by LIKE, else as
-// in the default object of the kind.
-func (p *performer) define(command mqsc.Command) (string, error) {
-	d, err := p.definition(command, true)
+// define implements DEFINE. Omitted attributes come from the LIKE object, or else from
+// the default object.
+func (p *executor) define(command mqsc.Command) (string, error) {
+	d, err := p.parseDefinition(command, true)
 	if err != nil {
 		return "", err
 	}
-	attributes, err := p.model(d)
+	attributes, err := p.baseAttributes(d)
 	if err != nil {
 		return "", err
 	}
-	maps.Copy(attributes, d.given)
+	maps.Copy(attributes, d.attributes)
 	now := p.m.Now()
 	for _, name := range []string{"ALT", "CR"} {
 		if _, has := d.class.Attribute(p.level, name+"DATE"); has {
-			attributes[name+"DATE"], attributes[name+"TIME"] = now.Format(dateForm), now.Format(timeForm)
+			attributes[name+"DATE"], attributes[name+"TIME"] = now.Format(dateLayout), now.Format(timeLayout)
 		}
 	}
 	ref := engine.Ref{Kind: d.class.Kind, Name: d.name}
-	if err := p.put(d, ref, d.class.Differences(attributes)); err != nil {
+	if err := p.createOrReplace(d, ref, d.class.Differences(attributes)); err != nil {
 		return "", err
 	}
-	return p.says(d.class.Created, amqerr.Inserts{}), nil
+	return p.message(d.class.Created, amqerr.Inserts{}), nil
 }
 
-// put defines the object, or replaces one of its name and kind.
-func (p *performer) put(d definition, ref engine.Ref, attributes map[string]string) error {
+func (p *executor) createOrReplace(d definition, ref engine.Ref, attributes map[string]string) error {
 	for _, kind := range objects.FamilyOf(ref.Kind) {
-		there, err := p.m.Object(engine.Ref{Kind: kind, Name: ref.Name})
+		existing, err := p.m.Object(engine.Ref{Kind: kind, Name: ref.Name})
 		switch {
 		case errors.Is(err, engine.ErrNoObject):
 			continue
 		case err != nil:
 			return err
 		case kind != ref.Kind || !d.replace:
-			return fmt.Errorf("%s: %w", there.Ref, engine.ErrExists)
-		case p.damaged(there):
-			return fmt.Errorf("%s: %w", there.Ref, engine.ErrDamaged)
-		case there.Attributes[d.class.Selector] != attributes[d.class.Selector]:
-			return &refusal{p.says("AMQ8151", amqerr.Inserts{})}
+			return fmt.Errorf("%s: %w", existing.Ref, engine.ErrExists)
+		case p.isDamaged(existing):
+			return fmt.Errorf("%s: %w", existing.Ref, engine.ErrDamaged)
+		case existing.Attributes[d.class.Selector] != attributes[d.class.Selector]:
+			return &commandError{p.message("AMQ8151", amqerr.Inserts{})}
 		}
 		return p.m.AlterObject(p.ctx, ref, attributes)
 	}
 	return p.m.DefineObject(p.ctx, ref, attributes)
 }
 
-// model gives the attributes that a new object starts from.
-func (p *performer) model(d definition) (map[string]string, error) {
+// baseAttributes returns the attributes that a new object inherits.
+func (p *executor) baseAttributes(d definition) (map[string]string, error) {
 	name := d.like
 	if name == "" {
-		name = d.class.Default[d.given[d.class.Selector]]
+		name = d.class.Default[d.attributes[d.class.Selector]]
 	}
 	o, err := p.m.Object(engine.Ref{Kind: d.class.Kind, Name: name})
 	switch {
 	case errors.Is(err, engine.ErrNoObject) && d.like == "":
-		return map[string]string{}, nil // the default object was deleted: what is usual
+		return map[string]string{}, nil // the default object was deleted; use the built-in defaults
 	case errors.Is(err, engine.ErrNoObject):
-		return nil, &refusal{p.says("AMQ8147", amqerr.Inserts{C1: name})}
+		return nil, &commandError{p.message("AMQ8147", amqerr.Inserts{C1: name})}
 	case err != nil:
 		return nil, err
-	case p.damaged(o):
-		return nil, &refusal{p.says("AMQ8149", amqerr.Inserts{}) + damagedLine(d.class.Heading, name)}
-	case d.class.Selector != "" && o.Attributes[d.class.Selector] != d.given[d.class.Selector]:
-		return nil, &refusal{p.says("AMQ8151", amqerr.Inserts{})}
+	case p.isDamaged(o):
+		return nil, &commandError{p.message("AMQ8149", amqerr.Inserts{}) + damagedLine(d.class.Heading, name)}
+	case d.class.Selector != "" && o.Attributes[d.class.Selector] != d.attributes[d.class.Selector]:
+		return nil, &commandError{p.message("AMQ8151", amqerr.Inserts{})}
 	}
 	attributes := maps.Clone(o.Attributes)
 	if attributes == nil {
@@ -95,12 +94,12 @@ func (p *performer) model(d definition) (map[string]string, error) {
 	return attributes, nil
 }
 
-// alter is ALTER: what is given replaces what there was.
-func (p *performer) alter(command mqsc.Command) (string, error) {
+// alter implements ALTER.
+func (p *executor) alter(command mqsc.Command) (string, error) {
 	if command.Object() == "QMGR" {
 		return p.alterManager(command)
 	}
-	d, err := p.definition(command, false)
+	d, err := p.parseDefinition(command, false)
 	if err != nil {
 		return "", err
 	}
@@ -108,26 +107,26 @@ func (p *performer) alter(command mqsc.Command) (string, error) {
 	switch {
 	case err != nil:
 		return "", err
-	case p.damaged(o):
+	case p.isDamaged(o):
 		return "", fmt.Errorf("%s: %w", o.Ref, engine.ErrDamaged)
-	case d.class.Selector != "" && d.given[d.class.Selector] != o.Attributes[d.class.Selector]:
-		return "", &refusal{p.says("AMQ8151", amqerr.Inserts{})}
+	case d.class.Selector != "" && d.attributes[d.class.Selector] != o.Attributes[d.class.Selector]:
+		return "", &commandError{p.message("AMQ8151", amqerr.Inserts{})}
 	}
 	attributes := maps.Clone(o.Attributes)
 	if attributes == nil {
 		attributes = map[string]string{}
 	}
-	maps.Copy(attributes, d.given)
+	maps.Copy(attributes, d.attributes)
 	now := p.m.Now()
-	attributes["ALTDATE"], attributes["ALTTIME"] = now.Format(dateForm), now.Format(timeForm)
+	attributes["ALTDATE"], attributes["ALTTIME"] = now.Format(dateLayout), now.Format(timeLayout)
 	if err := p.m.AlterObject(p.ctx, o.Ref, d.class.Differences(attributes)); err != nil {
 		return "", err
 	}
-	return p.says(d.class.Changed, amqerr.Inserts{}), nil
+	return p.message(d.class.Changed, amqerr.Inserts{}), nil
 }
 
-// alterManager is ALTER QMGR.
-func (p *performer) alterManager(command mqsc.Command) (string, error) {
+// alterManager implements ALTER QMGR.
+func (p *executor) alterManager(command mqsc.Command) (string, error) {
 	class := objects.Of(objects.QueueManager)
 	if command.Params[0].Values != nil {
 		return "", &syntaxError{0}
@@ -137,7 +136,7 @@ func (p *performer) alterManager(command mqsc.Command) (string, error) {
 		if param.Keyword == "FORCE" && param.Values == nil {
 			continue
 		}
-		if !p.take(class, given, param, false) {
+		if !p.parseAttribute(class, given, param, false) {
 			return "", &syntaxError{i + 1}
 		}
 	}
@@ -146,42 +145,42 @@ func (p *performer) alterManager(command mqsc.Command) (string, error) {
 	case attributes == nil:
 		return "", fmt.Errorf("queue manager %s: %w", p.m.Name(), engine.ErrDamaged)
 	case given["LOGGEREV"] == "ENABLED" && p.m.Status().Log.Kind == extents.Circular:
-		// Reference, Multiplatforms 3.3 item 60: refused on a circular log.
-		return "", &refusal{p.says("AMQ8518", amqerr.Inserts{})}
+		// Logger events require a linear log.
+		return "", &commandError{p.message("AMQ8518", amqerr.Inserts{})}
 	}
 	maps.Copy(attributes, given)
 	now := p.m.Now()
-	attributes["ALTDATE"], attributes["ALTTIME"] = now.Format(dateForm), now.Format(timeForm)
+	attributes["ALTDATE"], attributes["ALTTIME"] = now.Format(dateLayout), now.Format(timeLayout)
 	if err := p.m.AlterManager(p.ctx, class.Differences(attributes)); err != nil {
 		return "", err
 	}
-	return p.says(class.Changed, amqerr.Inserts{}), nil
+	return p.message(class.Changed, amqerr.Inserts{}), nil
 }
 
-// definition reads DEFINE or ALTER of an object.
-func (p *performer) definition(command mqsc.Command, define bool) (definition, error) {
-	class, ok := classNamed(command.Object())
+// parseDefinition parses a DEFINE or ALTER command for an object.
+func (p *executor) parseDefinition(command mqsc.Command, isDefine bool) (definition, error) {
+	class, ok := classByKeyword(command.Object())
 	if !ok {
 		return definition{}, &syntaxError{0}
 	}
-	d := definition{class: class, name: command.Name(), given: map[string]string{}}
+	d := definition{class: class, name: command.Name(), attributes: map[string]string{}}
 	if d.class.Kind == objects.Channel {
-		if kind, at, given := one(command, "CHLTYPE"); given && kind == "CLNTCONN" {
-			d.class, d.typeAt = objects.Of(objects.ClientChannel), at
+		if kind, at, given := paramValue(command, "CHLTYPE"); given && kind == "CLNTCONN" {
+			d.class, d.typeIndex = objects.Of(objects.ClientChannel), at
 		}
 	}
 	if len(command.Params[0].Values) != 1 || !validName(d.name, d.class.Longest) {
 		return d, &syntaxError{0}
 	}
-	if at := d.takeType(command); at >= 0 {
+	if at := d.parseType(command); at >= 0 {
 		return d, &syntaxError{at}
 	}
 	for i, param := range command.Params[1:] {
 		switch {
-		case i+1 == d.typeAt:
-		case define && d.takeOption(param):
-		case !define && param.Values == nil && (param.Keyword == "FORCE" || param.Keyword == "NOFORCE"):
-		case p.take(d.class, d.given, param, define):
+		case i+1 == d.typeIndex:
+		case isDefine && d.parseOption(param):
+		case !isDefine && param.Values == nil && (param.Keyword == "FORCE" || param.Keyword == "NOFORCE"):
+		case p.parseAttribute(d.class, d.attributes, param, isDefine):
 		default:
 			return d, &syntaxError{i + 1}
 		}
@@ -189,25 +188,26 @@ func (p *performer) definition(command mqsc.Command, define bool) (definition, e
 	return d, nil
 }
 
-// takeType takes CHLTYPE or AUTHTYPE, which a command has to have; else it
-// gives where the command is wrong, -1: it is not.
-func (d *definition) takeType(command mqsc.Command) int {
+// parseType parses the mandatory CHLTYPE or AUTHTYPE. It returns the parameter index of a
+// syntax error, or -1.
+func (d *definition) parseType(command mqsc.Command) int {
 	if d.class.Selector == "" {
 		return -1
 	}
-	kind, at, given := one(command, d.class.Selector)
+	kind, at, given := paramValue(command, d.class.Selector)
 	if !given {
 		return len(command.Params) - 1
 	}
 	if _, known := d.class.Default[kind]; !known {
 		return at
 	}
-	d.given[d.class.Selector], d.typeAt = kind, at
+	d.attributes[d.class.Selector], d.typeIndex = kind, at
 	return -1
 }
 
-// takeOption takes what a DEFINE has besides attributes.
-func (d *definition) takeOption(param mqsc.Param) bool {
+// parseOption parses LIKE, REPLACE or NOREPLACE and reports whether param was one of
+// them.
+func (d *definition) parseOption(param mqsc.Param) bool {
 	switch {
 	case param.Keyword == "LIKE" && len(param.Values) == 1 && param.Values[0] != "":
 		d.like = param.Values[0]
@@ -220,10 +220,11 @@ func (d *definition) takeOption(param mqsc.Param) bool {
 	return true
 }
 
-// take takes one attribute that may be set; false: there is none such.
-func (p *performer) take(class *objects.Class, given map[string]string, param mqsc.Param, define bool) bool {
+// parseAttribute adds param to given and reports whether it is a valid, settable
+// attribute.
+func (p *executor) parseAttribute(class *objects.Class, given map[string]string, param mqsc.Param, isDefine bool) bool {
 	a, ok := class.Attribute(p.level, param.Keyword)
-	if !ok || a.Fixed || a.Made && !define || !class.Has(p.level, a, given) {
+	if !ok || a.Fixed || a.Made && !isDefine || !class.Has(p.level, a, given) {
 		return false
 	}
 	if a.Form == objects.Flag {
@@ -241,14 +242,14 @@ func (p *performer) take(class *objects.Class, given map[string]string, param mq
 	return true
 }
 
-// validName tells whether an object may have a name ("Rules for naming IBM MQ
+// validName reports whether name is a valid object name ("Rules for naming IBM MQ
 // objects").
-func validName(name string, longest int) bool {
+func validName(name string, maxLen int) bool {
 	for _, c := range name {
 		letter := c|0x20 >= 'a' && c|0x20 <= 'z'
 		if !letter && !slices.Contains([]rune("0123456789./_%"), c) {
 			return false
 		}
 	}
-	return name != "" && len(name) <= longest
+	return name != "" && len(name) <= maxLen
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
-// Commands one after the other on one queue manager, with their answers.
+// The steps run in order on one queue manager.
 func TestDefine(t *testing.T) {
-	f := newFake("9.4")
+	f := newFakeManager("9.4")
 	for _, step := range []struct {
 		command, ids string
 	}{
@@ -55,21 +55,21 @@ func TestDefine(t *testing.T) {
 	got := run(t, f, "DISPLAY QLOCAL(B)")
 	for name, want := range map[string]string{"DESCR": "x", "MAXDEPTH": "20", "PUT": "ENABLED", "CRDATE": "2026-05-28", "CRTIME": "02.00.03"} {
 		if got.get(0, name) != want {
-			t.Errorf("%s(%s), not %s", name, got.get(0, name), want)
+			t.Errorf("%s(%s), want %s", name, got.get(0, name), want)
 		}
 	}
 	if !strings.Contains(got.text, "NOSHARE") {
-		t.Error("LIKE left NOSHARE out")
+		t.Error("LIKE did not copy NOSHARE")
 	}
 	if o, _ := f.Object(engine.Ref{Kind: engine.Queue, Name: "B"}); len(o.Attributes) != 7 {
-		t.Errorf("more is kept than differs: %v", o.Attributes) // DESCR, MAXDEPTH, SHARE, and four times
+		t.Errorf("default values were stored: %v", o.Attributes) // want DESCR, MAXDEPTH, SHARE and four dates and times
 	}
 }
 
-// A new object is as the default object of its kind is, and REPLACE makes one
-// anew: what is not given is as in the default object.
+// New objects inherit from the default object, and REPLACE resets omitted attributes to
+// it.
 func TestDefaults(t *testing.T) {
-	f := newFake("9.4")
+	f := newFakeManager("9.4")
 	run(t, f, "ALTER QLOCAL(SYSTEM.DEFAULT.LOCAL.QUEUE) DEFPSIST(YES)", "DEFINE QLOCAL(A) MAXDEPTH(3)")
 	if got := run(t, f, "DISPLAY QLOCAL(A)"); got.get(0, "DEFPSIST") != "YES" || got.get(0, "MAXDEPTH") != "3" {
 		t.Error(got.text)
@@ -79,13 +79,13 @@ func TestDefaults(t *testing.T) {
 		t.Error(got.text)
 	}
 	run(t, f, "DELETE QLOCAL(SYSTEM.DEFAULT.LOCAL.QUEUE)")
-	if got := run(t, f, "DEFINE QLOCAL(B)", "DISPLAY QLOCAL(B) DEFPSIST"); got.get(0, "DEFPSIST") != "NO" || got.code != AllDone {
+	if got := run(t, f, "DEFINE QLOCAL(B)", "DISPLAY QLOCAL(B) DEFPSIST"); got.get(0, "DEFPSIST") != "NO" || got.code != ExitOK {
 		t.Error(got.text)
 	}
 }
 
 func TestDeleteAndClear(t *testing.T) {
-	f := newFake("9.4")
+	f := newFakeManager("9.4")
 	queue := func(name string, depth, uncommitted int) {
 		f.objects = append(f.objects, engine.Object{Ref: engine.Ref{Kind: engine.Queue, Name: name}, Depth: depth, Uncommitted: uncommitted})
 	}
@@ -98,23 +98,22 @@ func TestDeleteAndClear(t *testing.T) {
 		{"DELETE QL(DEEP) PURGE", "AMQ8007I"}, {"DELETE QLOCAL(DEEP)", "AMQ8147E"},
 	} {
 		got := run(t, f, step.command)
-		if good := strings.HasSuffix(step.ids, "I"); got.ids() != step.ids || good != (got.code == AllDone) {
+		if good := strings.HasSuffix(step.ids, "I"); got.ids() != step.ids || good != (got.code == ExitOK) {
 			t.Errorf("%s: %s, exit code %d", step.command, got.ids(), got.code)
 		}
 	}
 }
 
-// ALTER QMGR: images, dead-letter queue, logger events, which a circular log
-// has none of (reference, Multiplatforms 1.3 and 3.3 item 60).
+// ALTER QMGR sets attributes, but rejects logger events on a circular log.
 func TestAlterManager(t *testing.T) {
-	f := newFake("9.4")
+	f := newFakeManager("9.4")
 	got := run(t, f, "ALTER QMGR IMGSCHED(AUTO) IMGINTVL(OFF) IMGLOGLN(100) IMGRCOVO(NO) IMGRCOVQ(NO) DEADQ(SYSTEM.DEAD.LETTER.QUEUE) LOGGEREV(ENABLED) FORCE", "DISPLAY QMGR")
 	for name, want := range map[string]string{
 		"IMGSCHED": "AUTO", "IMGINTVL": "OFF", "IMGLOGLN": "100", "IMGRCOVO": "NO", "IMGRCOVQ": "NO", "DEADQ": "SYSTEM.DEAD.LETTER.QUEUE", "LOGGEREV": "ENABLED",
 		"QMID": "QM1_2026-05-01_08.00.00", "ALTDATE": "2026-05-28", "CRDATE": "2026-05-01",
 	} {
 		if got.get(0, name) != want {
-			t.Errorf("%s(%s), not %s", name, got.get(0, name), want)
+			t.Errorf("%s(%s), want %s", name, got.get(0, name), want)
 		}
 	}
 	f.status.Log.Kind = extents.Circular
@@ -126,11 +125,10 @@ func TestAlterManager(t *testing.T) {
 	}
 }
 
-// SET LOG and RESET QMGR: what they ask for, and the reasons of a refusal
-// (reference, Multiplatforms 3.2).
+// SET LOG and RESET QMGR call the right method and map its errors to messages.
 func TestLogCommands(t *testing.T) {
-	f := newFake("9.4")
-	for command, did := range map[string]string{
+	f := newFakeManager("9.4")
+	for command, wantCall := range map[string]string{
 		"SET LOG ARCHIVED(S0000100.LOG)":                  "archived S0000100.LOG",
 		"RESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000100.LOG)": "up to S0000100.LOG",
 		"RESET QMGR TYPE(ADVANCELOG)":                     "advance",
@@ -140,9 +138,9 @@ func TestLogCommands(t *testing.T) {
 		"RESET QMGR TYPE(REDUCELOG) REDUCE(MAX)":          "reduce -2",
 		"RESET QMGR TYPE(REDUCELOG) REDUCE(7)":            "reduce 7",
 	} {
-		f.did = nil
-		if got := run(t, f, command); got.code != AllDone || !slices.Equal(f.did, []string{did}) || len(got.answer.Messages) != 1 {
-			t.Errorf("%s: %q\n%s", command, f.did, got.text)
+		f.calls = nil
+		if got := run(t, f, command); got.code != ExitOK || !slices.Equal(f.calls, []string{wantCall}) || len(got.response.Messages) != 1 {
+			t.Errorf("%s: %q\n%s", command, f.calls, got.text)
 		}
 	}
 	for err, id := range map[error]string{
@@ -150,7 +148,7 @@ func TestLogCommands(t *testing.T) {
 		errors.New("no such thing"): "AMQ8404E", &qmgr.Error{Reason: qmgr.ResourceProblem, Err: extents.ErrFull}: "AMQ8101S",
 	} {
 		f.err = err
-		if got := run(t, f, "SET LOG ARCHIVED(S0000100.LOG)"); got.ids() != id || got.code != SomeFailed {
+		if got := run(t, f, "SET LOG ARCHIVED(S0000100.LOG)"); got.ids() != id || got.code != ExitSomeFailed {
 			t.Errorf("%v: %s", err, got.text)
 		}
 	}
@@ -158,47 +156,46 @@ func TestLogCommands(t *testing.T) {
 	if got := run(t, f, "RESET QMGR TYPE(ADVANCELOG)"); !strings.Contains(got.text, "IBM MQ error (836) has occurred.") { // 2102
 		t.Error(got.text)
 	}
-	// What can't be done is not said to be: nothing counts what an interval of
-	// statistics would end with.
+	// Unsupported commands fail instead of pretending to succeed.
 	f.err = nil
 	for _, command := range []string{
 		"RESET QMGR TYPE(STATISTICS)", "RESET QMGR TYPE(PUBSUB) CHILD(QM2)", "RESET QMGR TYPE(PUBSUB) PARENT(QM2)", "SET AUTHREC PROFILE(Q) OBJTYPE(QUEUE)",
 	} {
-		f.did = nil
-		if got := run(t, f, command); got.ids() != "AMQ8404E" || got.code != SomeFailed || !strings.Contains(got.text, "The simulated queue manager ") || len(f.did) > 0 {
-			t.Errorf("%s: %q\n%s", command, f.did, got.text)
+		f.calls = nil
+		if got := run(t, f, command); got.ids() != "AMQ8404E" || got.code != ExitSomeFailed || !strings.Contains(got.text, "The simulated queue manager ") || len(f.calls) > 0 {
+			t.Errorf("%s: %q\n%s", command, f.calls, got.text)
 		}
 	}
 	for _, command := range []string{"RESET QMGR TYPE(STATISTICS) CHILD(A)", "RESET QMGR TYPE(PUBSUB) ARCHIVED(A)", "RESET QMGR TYPE(NONSENSE)"} {
-		if got := run(t, f, command); !got.answer.SyntaxError() {
+		if got := run(t, f, command); !got.response.SyntaxError() {
 			t.Errorf("%s:\n%s", command, got.text)
 		}
 	}
-	old := newFake("9.0.0")
+	old := newFakeManager("9.0.0")
 	for _, command := range []string{"SET LOG ARCHIVED(S0000100.LOG)", "RESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000100.LOG)", "RESET QMGR TYPE(REDUCELOG)"} {
-		if got := run(t, old, command); !got.answer.SyntaxError() || len(old.did) > 0 {
-			t.Errorf("9.0.0 takes %s", command)
+		if got := run(t, old, command); !got.response.SyntaxError() || len(old.calls) > 0 {
+			t.Errorf("9.0.0 accepted %s", command)
 		}
 	}
 }
 
-// What dmpmqcfg wrote can be loaded, but for authorities, and is shown as it
-// was dumped.
-func TestDump(t *testing.T) {
+// A dmpmqcfg script loads, except for authority records, and its values are displayed
+// unchanged.
+func TestLoadDmpmqcfgScript(t *testing.T) {
 	body, err := os.ReadFile("../../../format/mqsc/testdata/dmpmqcfg.mqsc")
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := newFake("9.4.2")
+	f := newFakeManager("9.4.2")
 	got := run(t, f, string(body))
-	var refused []string
-	for _, m := range got.answer.Messages {
+	var failed []string
+	for _, m := range got.response.Messages {
 		if !strings.HasSuffix(m.ID, "I") || m.Is("AMQ8405") {
-			refused = append(refused, m.ID)
+			failed = append(failed, m.ID)
 		}
 	}
-	if !slices.Equal(refused, []string{"AMQ8404E", "AMQ8404E"}) { // SET CHLAUTH, SET AUTHREC
-		t.Errorf("%v\n%s", refused, got.text)
+	if !slices.Equal(failed, []string{"AMQ8404E", "AMQ8404E"}) { // SET CHLAUTH, SET AUTHREC
+		t.Errorf("%v\n%s", failed, got.text)
 	}
 	for _, test := range []struct{ command, name, want string }{
 		{"DIS QMGR", "DESCR", "Orders (EU) - don't purge; ask first"}, {"DIS QMGR", "IMGSCHED", "AUTO"},

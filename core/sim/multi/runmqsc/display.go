@@ -9,9 +9,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
-// display shows what a DISPLAY asks for. There is no DISPLAY LOG: that is of
-// z/OS.
-func (p *performer) display(command mqsc.Command) (string, error) {
+// display implements DISPLAY. DISPLAY LOG exists only on z/OS.
+func (p *executor) display(command mqsc.Command) (string, error) {
 	switch object := command.Object(); object {
 	case "QMSTATUS":
 		return p.displayStatus(command)
@@ -22,14 +21,14 @@ func (p *performer) display(command mqsc.Command) (string, error) {
 	case "QSTATUS", "QS":
 		return p.displayQueueStatus(command)
 	case "CHSTATUS", "CHS":
-		// No channel runs on a simulated queue manager.
-		return "", &refusal{p.says("AMQ8420", amqerr.Inserts{})}
+		// Simulated channels never run.
+		return "", &commandError{p.message("AMQ8420", amqerr.Inserts{})}
 	case "QUEUE", "Q":
 		return p.displayObjects(command, classesOf(objects.FamilyOf(objects.Queue)...))
 	case "CHANNEL", "CHL":
 		return p.displayObjects(command, classesOf(objects.Channel, objects.ClientChannel))
 	default:
-		class, ok := classNamed(object)
+		class, ok := classByKeyword(object)
 		if !ok {
 			return "", &syntaxError{0}
 		}
@@ -37,36 +36,36 @@ func (p *performer) display(command mqsc.Command) (string, error) {
 	}
 }
 
-// attribute is one of those that DISPLAY QMSTATUS, CONN and QSTATUS show of a T.
+// attribute describes an attribute of a T in DISPLAY QMSTATUS, CONN or QSTATUS.
 type attribute[T any] struct {
 	name  string
 	since mqversion.Level
 	value func(T) string
 }
 
-// always is an attribute that every level has.
+// always returns an attribute that exists in every release.
 func always[T any](name string, value func(T) string) attribute[T] {
 	return attribute[T]{name: name, value: value}
 }
 
-// since is one that there is from a level on.
+// since returns an attribute that exists from the given release on.
 func since[T any](version, release, modification int, name string, value func(T) string) attribute[T] {
 	return attribute[T]{name, mqversion.Level{Version: version, Release: release, Modification: modification}, value}
 }
 
-// at drops the attributes that a level does not have.
-func at[T any](l mqversion.Level, all []attribute[T]) []attribute[T] {
-	var kept []attribute[T]
+// availableAt returns the attributes that exist in release l.
+func availableAt[T any](l mqversion.Level, all []attribute[T]) []attribute[T] {
+	var saved []attribute[T]
 	for _, a := range all {
 		if l.AtLeast(a.since.Version, a.since.Release, a.since.Modification) {
-			kept = append(kept, a)
+			saved = append(saved, a)
 		}
 	}
-	return kept
+	return saved
 }
 
-// knows tells whether one of the attributes has a name.
-func knows[T any](all []attribute[T]) func(string) bool {
+// hasAttribute returns a function that reports whether a name is in all.
+func hasAttribute[T any](all []attribute[T]) func(string) bool {
 	return func(name string) bool {
 		for _, a := range all {
 			if a.name == name {
@@ -77,20 +76,21 @@ func knows[T any](all []attribute[T]) func(string) bool {
 	}
 }
 
-// cells gives all attributes of one T.
-func cells[T any](all []attribute[T], of T) []cell {
+// cells returns the attribute values of item.
+func cells[T any](all []attribute[T], item T) []cell {
 	shown := make([]cell, len(all))
 	for i, a := range all {
-		shown[i] = cell{name: a.name, value: a.value(of)}
+		shown[i] = cell{name: a.name, value: a.value(item)}
 	}
 	return shown
 }
 
-// show prints the cells that a query asks for, and those that are always shown.
-func (q query) show(all []cell, identity ...string) string {
+// format lays out the requested cells and those named in identity, which are always
+// shown.
+func (q query) format(all []cell, identity ...string) string {
 	var shown []cell
 	for _, c := range all {
-		keep := q.shows(c.name)
+		keep := q.selects(c.name)
 		for _, name := range identity {
 			keep = keep || c.name == name
 		}
@@ -98,19 +98,19 @@ func (q query) show(all []cell, identity ...string) string {
 			shown = append(shown, c)
 		}
 	}
-	return layout(shown)
+	return formatColumns(shown)
 }
 
-// constant is an attribute's value that is the same for all.
+// constant returns a value function that ignores its argument.
 func constant[T any](value string) func(T) string { return func(T) string { return value } }
 
-// each shows those of a T that fit, each under its headline; nothing when none
-// does.
-func each[T any](p *performer, q query, id string, all []attribute[T], of []T, fits func(T) bool, identity ...string) string {
+// formatMatching formats each matching item below the message id. It returns "" if none
+// matches.
+func formatMatching[T any](p *executor, q query, id string, all []attribute[T], items []T, matches func(T) bool, identity ...string) string {
 	var b strings.Builder
-	for _, o := range of {
-		if shown := cells(all, o); fits(o) && q.passes(shown) {
-			b.WriteString(p.says(id, amqerr.Inserts{}) + q.show(shown, identity...))
+	for _, o := range items {
+		if shown := cells(all, o); matches(o) && q.matchesWhere(shown) {
+			b.WriteString(p.message(id, amqerr.Inserts{}) + q.format(shown, identity...))
 		}
 	}
 	return b.String()

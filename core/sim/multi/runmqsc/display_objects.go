@@ -21,15 +21,14 @@ func classesOf(kinds ...engine.Kind) []*objects.Class {
 	return all
 }
 
-// typeKeywords are the attributes behind the name of an object that say which
-// type it is, with what a DISPLAY may select by.
+// typeKeywords lists, for each object heading, the keywords that show or select the
+// object's type.
 var typeKeywords = map[string][]string{
 	"QUEUE": {"TYPE", "QTYPE"}, "CHANNEL": {"CHLTYPE", "TYPE"}, "AUTHINFO": {"AUTHTYPE"}, "TOPIC": {"TYPE"},
 }
 
-// displayObjects shows objects of some classes: DISPLAY QUEUE, QLOCAL, CHANNEL,
-// and so on.
-func (p *performer) displayObjects(command mqsc.Command, classes []*objects.Class) (string, error) {
+// displayObjects implements DISPLAY QUEUE, QLOCAL, CHANNEL and so on.
+func (p *executor) displayObjects(command mqsc.Command, classes []*objects.Class) (string, error) {
 	heading := classes[0].Heading
 	known := func(name string) bool {
 		return name == heading || slices.ContainsFunc(classes, func(c *objects.Class) bool {
@@ -37,39 +36,39 @@ func (p *performer) displayObjects(command mqsc.Command, classes []*objects.Clas
 			return ok && a.Name == name
 		})
 	}
-	q, err := shape{named: true, knows: known, options: typeKeywords[heading]}.query(command)
+	q, err := displaySyntax{takesName: true, isAttribute: known, options: typeKeywords[heading]}.parse(command)
 	if err != nil {
 		return "", err
 	}
-	if at, ok := p.typesFit(command, heading); !ok {
+	if at, ok := p.checkTypes(command, heading); !ok {
 		return "", &syntaxError{at}
 	}
 	var b, damaged strings.Builder
-	for _, o := range p.chosen(q, classes) {
-		if p.damaged(o) {
-			damaged.WriteString(p.says("AMQ8149", amqerr.Inserts{}) + damagedLine(heading, o.Ref.Name))
+	for _, o := range p.matchingObjects(q, classes) {
+		if p.isDamaged(o) {
+			damaged.WriteString(p.message("AMQ8149", amqerr.Inserts{}) + damagedLine(heading, o.Ref.Name))
 			continue
 		}
 		class := objects.Of(o.Ref.Kind)
 		all := p.cells(class, o)
-		if q.passes(all) && q.ofType(all) {
-			b.WriteString(p.says(class.Shown, amqerr.Inserts{}) + q.show(all, append([]string{heading}, typeKeywords[heading]...)...))
+		if q.matchesWhere(all) && q.matchesType(all) {
+			b.WriteString(p.message(class.Shown, amqerr.Inserts{}) + q.format(all, append([]string{heading}, typeKeywords[heading]...)...))
 		}
 	}
 	switch {
 	case damaged.Len() > 0:
-		return b.String(), &refusal{damaged.String()}
+		return b.String(), &commandError{damaged.String()}
 	case b.Len() == 0:
-		return "", &refusal{p.says("AMQ8147", amqerr.Inserts{C1: q.name})}
+		return "", &commandError{p.message("AMQ8147", amqerr.Inserts{C1: q.name})}
 	}
 	return b.String(), nil
 }
 
-// typesFit tells whether the values of TYPE, CHLTYPE and so on are ones that
-// there are, else where one is that is not.
-func (p *performer) typesFit(command mqsc.Command, heading string) (at int, ok bool) {
+// checkTypes reports whether the values of TYPE, CHLTYPE and so on are valid. If not, it
+// returns the index of the invalid parameter.
+func (p *executor) checkTypes(command mqsc.Command, heading string) (at int, ok bool) {
 	for _, keyword := range typeKeywords[heading] {
-		value, at, given := one(command, keyword)
+		value, at, given := paramValue(command, keyword)
 		if given && command.Params[at].Values != nil && !slices.Contains(typeValues(heading), value) {
 			return at, false
 		}
@@ -89,8 +88,8 @@ func typeValues(heading string) []string {
 	return []string{"ALL", "LOCAL", "CLUSTER"}
 }
 
-// ofType tells whether an object is of the type that is asked for.
-func (q query) ofType(all []cell) bool {
+// matchesType reports whether an object has the requested type.
+func (q query) matchesType(all []cell) bool {
 	for _, value := range q.options {
 		if value != "ALL" && value != all[1].value {
 			return false
@@ -99,8 +98,8 @@ func (q query) ofType(all []cell) bool {
 	return true
 }
 
-// chosen gives the objects that a name stands for, by name.
-func (p *performer) chosen(q query, classes []*objects.Class) []engine.Object {
+// matchingObjects returns the objects that match the query's name, sorted by name.
+func (p *executor) matchingObjects(q query, classes []*objects.Class) []engine.Object {
 	var found []engine.Object
 	for _, o := range p.m.Objects() {
 		if slices.ContainsFunc(classes, func(c *objects.Class) bool { return c.Kind == o.Ref.Kind }) && objects.Fits(q.name, o.Ref.Name) {
@@ -113,16 +112,16 @@ func (p *performer) chosen(q query, classes []*objects.Class) []engine.Object {
 	return found
 }
 
-// damaged tells whether an object is damaged. To show it its file is read, so
-// that a DISPLAY QUEUE finds damage, as it is told to (SEED 7.5.1). A queue
-// manager that is only looked at reads none.
-func (p *performer) damaged(o engine.Object) bool {
+// isDamaged reports whether an object is damaged. It reads the object's file, because
+// DISPLAY QUEUE is IBM's documented way to detect damage. A queue manager that is open
+// only for inspection reads no files.
+func (p *executor) isDamaged(o engine.Object) bool {
 	return o.Damaged || errors.Is(p.m.Verify(p.ctx, o.Ref), engine.ErrDamaged)
 }
 
-// cells gives an object's attributes as they are shown: name, type where there
-// are types, and the others in the order of the class.
-func (p *performer) cells(class *objects.Class, o engine.Object) []cell {
+// cells returns an object's attributes in display order: name, type if any, then the rest
+// in class order.
+func (p *executor) cells(class *objects.Class, o engine.Object) []cell {
 	all := []cell{{name: class.Heading, value: o.Ref.Name}}
 	switch {
 	case class.Heading == "QUEUE":
@@ -135,7 +134,7 @@ func (p *performer) cells(class *objects.Class, o engine.Object) []cell {
 		all = append(all, cell{name: "TYPE", value: "LOCAL"})
 	}
 	for _, a := range class.Showing(p.level, o.Attributes) {
-		value, computed := p.computed(a.Name, o)
+		value, computed := p.computedValue(a.Name, o)
 		if !computed {
 			value = class.Value(a, o.Attributes)
 		}
@@ -144,9 +143,9 @@ func (p *performer) cells(class *objects.Class, o engine.Object) []cell {
 	return all
 }
 
-// computed gives the values that no attribute holds. The objects of crtmqm are
-// as old as the queue manager.
-func (p *performer) computed(name string, o engine.Object) (string, bool) {
+// computedValue returns the value of an attribute that is not stored. SYSTEM objects get
+// the creation time of the queue manager.
+func (p *executor) computedValue(name string, o engine.Object) (string, bool) {
 	switch name {
 	case "CURDEPTH":
 		return strconv.Itoa(o.Current), true
@@ -157,40 +156,40 @@ func (p *performer) computed(name string, o engine.Object) (string, bool) {
 		return strconv.Itoa(strings.Count(o.Attributes["NAMES"], ",") + 1), true
 	case "ALTDATE", "ALTTIME", "CRDATE", "CRTIME":
 		if o.Attributes[name] == "" && strings.HasPrefix(o.Ref.Name, "SYSTEM.") {
-			return p.ownAttributes()["CR"+strings.TrimPrefix(strings.TrimPrefix(name, "ALT"), "CR")], true
+			return p.managerAttributes()["CR"+strings.TrimPrefix(strings.TrimPrefix(name, "ALT"), "CR")], true
 		}
 	}
 	return "", false
 }
 
-// displayManager is DISPLAY QMGR.
-func (p *performer) displayManager(command mqsc.Command) (string, error) {
+// displayManager implements DISPLAY QMGR.
+func (p *executor) displayManager(command mqsc.Command) (string, error) {
 	class := objects.Of(objects.QueueManager)
 	known := func(name string) bool {
 		a, ok := class.Attribute(p.level, name)
 		return ok && a.Name == name || name == class.Heading
 	}
-	q, err := shape{knows: known, plain: true}.query(command)
+	q, err := displaySyntax{isAttribute: known, noWhere: true}.parse(command)
 	if err != nil {
 		return "", err
 	}
-	attributes := p.ownAttributes()
+	attributes := p.managerAttributes()
 	if attributes == nil {
-		return "", &refusal{p.says("AMQ8149", amqerr.Inserts{}) + damagedLine("QMGR", p.m.Name())}
+		return "", &commandError{p.message("AMQ8149", amqerr.Inserts{}) + damagedLine("QMGR", p.m.Name())}
 	}
 	all := []cell{{name: class.Heading, value: p.m.Name()}}
 	for _, a := range class.Showing(p.level, attributes) {
 		value := class.Value(a, attributes)
 		if value == "" {
-			value = p.ofManager(a.Name)
+			value = p.managerDefault(a.Name)
 		}
 		all = append(all, cell{name: a.Name, value: value, bare: a.Form == objects.Flag})
 	}
-	return p.says(class.Shown, amqerr.Inserts{}) + q.show(all, class.Heading), nil
+	return p.message(class.Shown, amqerr.Inserts{}) + q.format(all, class.Heading), nil
 }
 
-// ofManager gives what a queue manager has where nothing was set.
-func (p *performer) ofManager(name string) string {
+// managerDefault returns the value of an unset queue manager attribute.
+func (p *executor) managerDefault(name string) string {
 	switch name {
 	case "CMDLEVEL":
 		return strconv.Itoa(p.level.Command())
@@ -201,7 +200,7 @@ func (p *performer) ofManager(name string) string {
 	case "SSLKEYR":
 		return p.m.Status().DataPath + "/ssl/key"
 	case "ALTDATE", "ALTTIME":
-		return p.ownAttributes()["CR"+strings.TrimPrefix(name, "ALT")]
+		return p.managerAttributes()["CR"+strings.TrimPrefix(name, "ALT")]
 	}
 	return ""
 }

@@ -14,10 +14,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
-// DISPLAY QMSTATUS ALL of 9.4, in its order and its two columns. The order is
-// that of a queue manager of 9.4.2.
+// The attribute order is that of a real 9.4.2 queue manager.
 func TestStatusAll(t *testing.T) {
-	got := run(t, newFake("9.4.2.0"), "DISPLAY QMSTATUS ALL").body()
+	got := run(t, newFakeManager("9.4.2.0"), "DISPLAY QMSTATUS ALL").body()
 	want := `AMQ8705I: Display Queue Manager Status Details.
    QMNAME(QM1)                             TYPE(QMGR)
    STATUS(RUNNING)                         ARCHLOG( )
@@ -49,7 +48,7 @@ func TestStatusAll(t *testing.T) {
 	}
 }
 
-// The keywords by release (reference, Multiplatforms 3.1 items 45 to 48).
+// Each keyword is accepted only from the release that introduced it.
 func TestStatusByRelease(t *testing.T) {
 	since := map[string][]string{
 		"7.5":   {"CURRLOG", "RECLOG", "MEDIALOG", "LOGPATH", "STARTDA", "STARTTI", "CONNS", "CMDSERV", "CHINIT", "INSTNAME", "INSTPATH", "INSTDESC", "STANDBY"},
@@ -59,12 +58,12 @@ func TestStatusByRelease(t *testing.T) {
 	}
 	levels := []string{"7.5", "8.0", "9.0.2", "9.1", "9.3.2", "9.4"}
 	for i, release := range levels {
-		f := newFake(release)
+		f := newFakeManager(release)
 		for from, keywords := range since {
 			for _, keyword := range keywords {
 				got := run(t, f, "DISPLAY QMSTATUS "+keyword)
 				has := slices.Index(levels, from) <= i
-				if has != (len(got.answer.Objects) == 1 && got.get(0, keyword) != "not shown") || has == got.answer.SyntaxError() {
+				if has != (len(got.response.Objects) == 1 && got.get(0, keyword) != "not shown") || has == got.response.SyntaxError() {
 					t.Errorf("%s: %s\n%s", release, keyword, got.text)
 				}
 			}
@@ -73,9 +72,9 @@ func TestStatusByRelease(t *testing.T) {
 }
 
 func TestStatusLog(t *testing.T) {
-	got := run(t, newFake("9.1"), "DISPLAY QMSTATUS LOG")
+	got := run(t, newFakeManager("9.1"), "DISPLAY QMSTATUS LOG")
 	var shown []string
-	for _, a := range got.answer.Objects[0].Attributes {
+	for _, a := range got.response.Objects[0].Attributes {
 		shown = append(shown, a.Name)
 	}
 	want := strings.Fields("QMNAME STATUS ARCHLOG ARCHSZ CURRLOG LOGINUSE LOGPATH LOGUTIL MEDIALOG MEDIASZ RECLOG RECSZ REUSESZ")
@@ -84,10 +83,9 @@ func TestStatusLog(t *testing.T) {
 	}
 }
 
-// What there is none of is blank, and not left out (reference, Multiplatforms
-// 3.1 item 50).
+// Values that do not apply are blank, not omitted.
 func TestStatusBlanks(t *testing.T) {
-	f := newFake("9.4")
+	f := newFakeManager("9.4")
 	f.status.CurrLog, f.status.RecLog, f.status.MediaLog = "", "", ""
 	f.status.Log.Kind, f.status.Log.Management = extents.Circular, ""
 	got := run(t, f, "DISPLAY QMSTATUS ALL")
@@ -99,7 +97,7 @@ func TestStatusBlanks(t *testing.T) {
 	if got.get(0, "LOGTYPE") != "CIRCULAR" {
 		t.Error(got.text)
 	}
-	f = newFake("9.4")
+	f = newFakeManager("9.4")
 	f.status.Log.Management, f.status.Log.Archived, f.status.Log.ArchiveSize = extents.Archive, "S0000100.LOG", 64
 	f.status.Log.SystemSize, f.status.Log.SystemUsed = 1000<<20, 250<<20
 	got = run(t, f, "DISPLAY QMSTATUS ARCHLOG ARCHSZ LOGFSSZ LOGFSUSE")
@@ -108,50 +106,50 @@ func TestStatusBlanks(t *testing.T) {
 	}
 }
 
-// Who holds the restart point (reference, Multiplatforms 3.1 item 52).
+// DISPLAY CONN shows the unit of work that holds back the restart point.
 func TestConnections(t *testing.T) {
-	f := newFake("9.4")
+	f := newFakeManager("9.4")
 	f.connections = []qmgr.Connection{{
 		ID: "6147BA6800DD0740", Application: "pay (batch) run", User: "app", PID: 3079, TID: 15, Unit: 7, UnitState: "ACTIVE", URType: "QMGR",
 		QMURID: "0.7", Since: now.Add(-time.Hour), UOWLog: "S0000112.LOG", UOWLogTime: now.Add(-time.Minute),
 	}, {ID: "6147BA6800DD0741", Application: "xa", UnitState: "PREPARED", URType: "XA", QMURID: "0.8", XID: []byte{0xAB, 1}}}
 	got := run(t, f, "DISPLAY CONN(*) TYPE(CONN) UOWLOG UOWLOGDA UOWLOGTI UOWSTATE APPLTAG PID")
-	if len(got.answer.Objects) != 2+len(ownConnections) || got.code != AllDone {
+	if len(got.response.Objects) != 2+len(systemConnections) || got.code != ExitOK {
 		t.Fatal(got.text)
 	}
-	unit := got.answer.Objects[len(ownConnections)]
+	unit := got.response.Objects[len(systemConnections)]
 	for name, want := range map[string]string{
 		"CONN": "6147BA6800DD0740", "EXTCONN": "414D5143514D31202020202020202020", "TYPE": "CONN", "UOWLOG": "S0000112.LOG", "UOWLOGDA": "2026-05-28",
 		"UOWLOGTI": "01.59.03", "UOWSTATE": "ACTIVE", "APPLTAG": "pay (batch) run", "PID": "3079",
 	} {
 		if value, shown := unit.Get(name); !shown || value != want {
-			t.Errorf("%s(%s), not %s", name, value, want)
+			t.Errorf("%s(%s), want %s", name, value, want)
 		}
 	}
 	if _, shown := unit.Get("QMURID"); shown {
-		t.Error("more than was asked for")
+		t.Error("QMURID is shown but was not requested")
 	}
-	if own := got.answer.Objects[0]; got.get(0, "UOWLOG") != "" || got.get(0, "UOWSTATE") != "NONE" {
-		t.Error(own)
+	if system := got.response.Objects[0]; got.get(0, "UOWLOG") != "" || got.get(0, "UOWSTATE") != "NONE" {
+		t.Error(system)
 	}
-	if got := run(t, f, "DISPLAY CONN(*) WHERE(UOWSTATE NE NONE)"); len(got.answer.Objects) != 2 {
+	if got := run(t, f, "DISPLAY CONN(*) WHERE(UOWSTATE NE NONE)"); len(got.response.Objects) != 2 {
 		t.Error(got.text)
 	}
 	if got := run(t, f, "DISPLAY CONN(6147BA6800DD0741) ALL"); got.get(0, "EXTURID") != "XA_FORMATID[00000001] XA_GTRID[AB01] XA_BQUAL[]" || got.get(0, "URTYPE") != "XA" {
 		t.Error(got.text)
 	}
-	if got := run(t, f, "DISPLAY CONN(0000)"); got.ids() != "AMQ8461I" || got.code != SomeFailed {
+	if got := run(t, f, "DISPLAY CONN(0000)"); got.ids() != "AMQ8461I" || got.code != ExitSomeFailed {
 		t.Error(got.text)
 	}
 }
 
 func TestQueueStatus(t *testing.T) {
-	f := newFake("8.0")
+	f := newFakeManager("8.0")
 	*f.define(engine.Queue, "A1", nil) = engine.Object{Ref: engine.Ref{Kind: engine.Queue, Name: "A1"}, Depth: 12, Uncommitted: 1}
 	f.define(engine.Queue, "A2", nil)
 	f.define(engine.Queue, "A3", nil).Damaged = true
 	got := run(t, f, "DISPLAY QSTATUS(A*) TYPE(QUEUE) MEDIALOG UNCOM")
-	if len(got.answer.Objects) != 2 || got.get(0, "CURDEPTH") != "12" || got.get(0, "UNCOM") != "YES" || got.get(1, "UNCOM") != "NO" || got.get(0, "MEDIALOG") != "S0000104.LOG" {
+	if len(got.response.Objects) != 2 || got.get(0, "CURDEPTH") != "12" || got.get(0, "UNCOM") != "YES" || got.get(1, "UNCOM") != "NO" || got.get(0, "MEDIALOG") != "S0000104.LOG" {
 		t.Error(got.text)
 	}
 	got = run(t, f, "DIS QSTATUS(A2)")
@@ -166,35 +164,34 @@ func TestQueueStatus(t *testing.T) {
 	if diff := cmp.Diff(want, got.body()); diff != "" {
 		t.Error(diff)
 	}
-	if got := run(t, f, "DIS QS(A3)"); got.ids() != "AMQ8149" || got.answer.Messages[0].Lines[0] != "   [2016, A3]" {
-		t.Errorf("%q", got.answer.Messages)
+	if got := run(t, f, "DIS QS(A3)"); got.ids() != "AMQ8149" || got.response.Messages[0].Lines[0] != "   [2016, A3]" {
+		t.Errorf("%q", got.response.Messages)
 	}
-	if got := run(t, f, "DIS QS(NONE)"); !got.answer.NotFound() || got.code != SomeFailed {
+	if got := run(t, f, "DIS QS(NONE)"); !got.response.NotFound() || got.code != ExitSomeFailed {
 		t.Error(got.text)
 	}
 }
 
-// A damaged object is found by the DISPLAY that reads it, and does not hide the
-// others (AMQ8149 as queue managers of 7.0 and 9.x print it).
+// DISPLAY detects a damaged object (AMQ8149) and still shows the others.
 func TestDamaged(t *testing.T) {
-	f := newFake("9.4")
+	f := newFakeManager("9.4")
 	f.define(engine.Queue, "X0", nil)
 	f.define(engine.Queue, "X1", nil)
-	f.found[engine.Ref{Kind: engine.Queue, Name: "X0"}] = true
+	f.hiddenDamage[engine.Ref{Kind: engine.Queue, Name: "X0"}] = true
 	got := run(t, f, "DISPLAY QUEUE(X*)")
-	if len(got.answer.Objects) != 1 || got.get(0, "QUEUE") != "X1" || got.code != SomeFailed {
+	if len(got.response.Objects) != 1 || got.get(0, "QUEUE") != "X1" || got.code != ExitSomeFailed {
 		t.Fatal(got.text)
 	}
-	damaged, found := got.answer.Message("AMQ8149")
+	damaged, found := got.response.Message("AMQ8149")
 	if !found || damaged.ID != "AMQ8149S" || damaged.Text != "IBM MQ object damaged." || damaged.Lines[0] != "   [2016, X0]" {
 		t.Errorf("%+v", damaged)
 	}
 	for _, command := range []string{"DISPLAY QL(X0)", "ALTER QLOCAL(X0) PUT(DISABLED)", "DEFINE QLOCAL(X0) REPLACE", "CLEAR QLOCAL(X0)", "DEFINE QLOCAL(X2) LIKE(X0)"} {
-		if got := run(t, f, command); got.ids() != "AMQ8149S" || got.code != SomeFailed {
+		if got := run(t, f, command); got.ids() != "AMQ8149S" || got.code != ExitSomeFailed {
 			t.Errorf("%s\n%s", command, got.text)
 		}
 	}
-	if got := run(t, f, "DELETE QLOCAL(X0)"); got.ids() != "AMQ8007I" { // the one thing that it may be (SEED 7.2.2.4)
+	if got := run(t, f, "DELETE QLOCAL(X0)"); got.ids() != "AMQ8007I" { // the only command that works on a damaged object
 		t.Error(got.text)
 	}
 	f.manager = nil
@@ -205,10 +202,10 @@ func TestDamaged(t *testing.T) {
 
 // DISPLAY QMGR ALL in the order of 9.4.2.
 func TestManagerAll(t *testing.T) {
-	f := newFake("9.4.2.0")
+	f := newFakeManager("9.4.2.0")
 	got := run(t, f, "DISPLAY QMGR ALL")
 	var shown []string
-	for _, a := range got.answer.Objects[0].Attributes {
+	for _, a := range got.response.Objects[0].Attributes {
 		shown = append(shown, a.Name)
 	}
 	want := strings.Fields(`QMNAME ACCTCONO ACCTINT ACCTMQI ACCTQ ACTIVREC ACTVCONO ACTVTRC ADVCAP ALTDATE ALTTIME AMQPCAP AUTHOREV CCSID CERTLABL
@@ -226,17 +223,17 @@ func TestManagerAll(t *testing.T) {
 		"CRDATE": "2026-05-01", "ALTDATE": "2026-05-01",
 	} {
 		if got.get(0, name) != value {
-			t.Errorf("%s(%s), not %s", name, got.get(0, name), value)
+			t.Errorf("%s(%s), want %s", name, got.get(0, name), value)
 		}
 	}
-	if got := run(t, newFake("8.0"), "DISPLAY QMGR IMGSCHED"); !got.answer.SyntaxError() {
+	if got := run(t, newFakeManager("8.0"), "DISPLAY QMGR IMGSCHED"); !got.response.SyntaxError() {
 		t.Error(got.text)
 	}
 }
 
-// Generic names, TYPE and WHERE.
+// DISPLAY selects objects by generic name, TYPE and WHERE.
 func TestObjects(t *testing.T) {
-	f := newFake("9.4")
+	f := newFakeManager("9.4")
 	*f.define(engine.Queue, "A.1", nil) = engine.Object{Ref: engine.Ref{Kind: engine.Queue, Name: "A.1"}, Depth: 12, Attributes: map[string]string{"DESCR": "orders (of the day)"}}
 	f.define(engine.Queue, "A.2", map[string]string{"TRIGGER": "TRIGGER"})
 	f.define(objects.AliasQueue, "A.3", map[string]string{"TARGET": "A.1"})
@@ -247,7 +244,7 @@ func TestObjects(t *testing.T) {
 	f.define(objects.ClientChannel, "C.2", map[string]string{"QMNAME": "QM1"})
 	for _, test := range []struct {
 		command string
-		names   string // of what is shown
+		names   string // objects expected in the reply
 	}{
 		{"DISPLAY QUEUE(A*)", "A.1 A.2 A.3 A.4 A.5"}, {"DIS Q(A.*) TYPE(QALIAS)", "A.3"}, {"DIS QL(A*)", "A.1 A.2"}, {"DIS QR(*)", "A.4 SYSTEM.DEFAULT.REMOTE.QUEUE"},
 		{"DIS QM(A*)", "A.5"}, {"DIS QL(A*) WHERE(CURDEPTH GT 9)", "A.1"}, {"DIS QL(A*) WHERE(CURDEPTH LE 9)", "A.2"}, {"DIS Q(A*) WHERE(PUT EQ ENABLED)", "A.1 A.2 A.3 A.4 A.5"},
@@ -260,17 +257,17 @@ func TestObjects(t *testing.T) {
 	} {
 		got := run(t, f, test.command)
 		var names []string
-		for _, o := range got.answer.Objects {
+		for _, o := range got.response.Objects {
 			names = append(names, o.Attributes[0].Value)
 		}
-		if strings.Join(names, " ") != test.names || (test.names == "") != got.answer.NotFound() || (got.code == AllDone) == (test.names == "") {
+		if strings.Join(names, " ") != test.names || (test.names == "") != got.response.NotFound() || (got.code == ExitOK) == (test.names == "") {
 			t.Errorf("%s: %v\n%s", test.command, names, got.text)
 		}
 	}
 	if got := run(t, f, "DIS CHANNEL(C.1) ALL"); got.get(0, "CONNAME") != "10.0.0.42(1414)" || got.get(0, "CHLTYPE") != "SDR" || got.get(0, "SHARECNV") != "not shown" {
 		t.Error(got.text)
 	}
-	if got := run(t, f, "DIS NAMELIST(NL)"); !slices.Equal(got.answer.Objects[0].List("NAMES"), []string{"A.1", "B"}) || got.get(0, "NAMCOUNT") != "2" {
+	if got := run(t, f, "DIS NAMELIST(NL)"); !slices.Equal(got.response.Objects[0].List("NAMES"), []string{"A.1", "B"}) || got.get(0, "NAMCOUNT") != "2" {
 		t.Error(got.text)
 	}
 	if got := run(t, f, "DIS QL(A.2)"); !strings.Contains(got.text, " TRIGGER") || strings.Contains(got.text, "NOTRIGGER") || !strings.Contains(got.text, "HARDENBO") {

@@ -1,10 +1,8 @@
-// Package runmqsc runs MQSC on a simulated queue manager and prints what runmqsc
-// prints: banner, echo, replies in two columns, and the count at the end.
+// Package runmqsc runs MQSC commands on a simulated queue manager and produces the output
+// of IBM's runmqsc: banner, echo, replies in two columns, and summary.
 //
-// [Options.Run] takes a script as people and dmpmqcfg write them. Which keywords there
-// are depends on the release: what a level does not have is AMQ8405, as on a real
-// one. Objects are displayed, defined, altered and deleted by the tables of
-// package objects; what the queue manager refuses is told with the message of
-// package amqerr. Authorities are not kept, and a command about them fails and
-// says so.
+// [Options.Run] accepts handwritten scripts and those from dmpmqcfg. A keyword that the
+// release does not have causes AMQ8405. Object attributes come from package objects, and
+// messages from package amqerr. Authority records are not simulated; commands for them
+// fail with an explanation.
 package runmqsc

@@ -13,27 +13,27 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
-// syntaxError says that a command is none of the level's: its verb (at -1), or
-// one of its parameters.
-type syntaxError struct{ at int }
+// syntaxError means that a command is invalid in this release. index is the offending
+// parameter, or -1 for the verb.
+type syntaxError struct{ index int }
 
-func (e *syntaxError) Error() string { return fmt.Sprintf("syntax error at parameter %d", e.at+1) }
+func (e *syntaxError) Error() string { return fmt.Sprintf("syntax error at parameter %d", e.index+1) }
 
-// segment gives the command up to the part that is wrong.
+// segment returns the command up to and including the error.
 func (e *syntaxError) segment(command mqsc.Command) string {
-	command.Params = command.Params[:min(e.at+1, len(command.Params))]
+	command.Params = command.Params[:min(e.index+1, len(command.Params))]
 	return command.String()
 }
 
-// refusal is what the queue manager said instead of doing something, or beside
-// the objects that it could show.
-type refusal struct{ text string }
+// commandError holds the formatted messages of a command that failed, entirely or for
+// some objects.
+type commandError struct{ text string }
 
-func (e *refusal) Error() string { return strings.TrimSpace(e.text) }
+func (e *commandError) Error() string { return strings.TrimSpace(e.text) }
 
-// answers are the messages for what a queue manager refuses. Which ids SET LOG
-// and RESET QMGR answer with is not known: see the table.
-var answers = []struct {
+// errorMessages maps queue manager errors to message IDs. The real IDs for SET LOG and
+// RESET QMGR are unknown; see the catalog in package amqerr.
+var errorMessages = []struct {
 	err error
 	id  string
 }{
@@ -51,8 +51,8 @@ var answers = []struct {
 	{extents.ErrName, "AMQ3381"},
 }
 
-// explain gives the message for an error.
-func (s *session) explain(command mqsc.Command, err error) string {
+// formatError returns the message for err.
+func (s *session) formatError(command mqsc.Command, err error) string {
 	name := command.Name()
 	if archived, ok := command.Get("ARCHIVED"); ok && len(archived) == 1 {
 		name = archived[0]
@@ -61,9 +61,9 @@ func (s *session) explain(command mqsc.Command, err error) string {
 	if errors.Is(err, engine.ErrDamaged) {
 		return amqerr.Say(s.level, "AMQ8149", inserts) + "\n" + damagedLine(command.Object(), name)
 	}
-	for _, answer := range answers {
-		if errors.Is(err, answer.err) {
-			return amqerr.Say(s.level, answer.id, inserts) + "\n"
+	for _, msg := range errorMessages {
+		if errors.Is(err, msg.err) {
+			return amqerr.Say(s.level, msg.id, inserts) + "\n"
 		}
 	}
 	reason := qmgr.Reason(err)
@@ -74,23 +74,22 @@ func (s *session) explain(command mqsc.Command, err error) string {
 	return amqerr.Say(s.level, "AMQ8101", inserts) + "\n"
 }
 
-// nameIDs are the attributes that have the names of objects (MQCA_Q_NAME and so
-// on): the line below AMQ8149 says which, and the name (reference, Multiplatforms
-// 2.1: [2016, QL.A]).
-var nameIDs = map[string]int{
+// nameSelectors are the MQCA_* selectors of object names. The line after AMQ8149 shows
+// the selector and the name, as in [2016, QL.A].
+var nameSelectors = map[string]int{
 	"QUEUE": 2016, "QMNAME": 2015, "PROCESS": 2012, "NAMELIST": 2010, "CHANNEL": 3501, "TOPIC": 2092, "AUTHINFO": 2045,
 	"LISTENER": 3554, "SERVICE": 2077, "COMMINFO": 2111, "SUB": 3152,
 }
 
-// damagedLine gives the line below AMQ8149.
+// damagedLine returns the line that follows AMQ8149.
 func damagedLine(object, name string) string {
 	heading := object
 	if c, ok := objects.ByKeyword(object); ok {
 		heading = c.Heading
 	}
-	id, ok := nameIDs[heading]
+	id, ok := nameSelectors[heading]
 	if !ok {
-		id = nameIDs["QUEUE"]
+		id = nameSelectors["QUEUE"]
 	}
 	return fmt.Sprintf("   [%d, %s]\n", id, name)
 }

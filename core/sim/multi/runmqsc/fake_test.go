@@ -19,24 +19,25 @@ import (
 
 var now = time.Date(2026, 5, 28, 2, 0, 3, 0, time.UTC)
 
-// fake is a queue manager whose state a test sets.
-type fake struct {
-	status      qmgr.Status
-	connections []qmgr.Connection
-	objects     []engine.Object
-	manager     map[string]string   // attributes; nil: damaged
-	found       map[engine.Ref]bool // damaged, and nobody has looked yet
-	err         error               // of commands about the log
-	did         []string
+// fakeManager is a Manager whose state a test sets directly.
+type fakeManager struct {
+	status       qmgr.Status
+	connections  []qmgr.Connection
+	objects      []engine.Object
+	manager      map[string]string   // attributes; nil if damaged
+	hiddenDamage map[engine.Ref]bool // damage that Verify will detect
+	err          error               // returned by log commands
+	calls        []string
 }
 
-// newFake has a linear log, and the objects of crtmqm of its release.
-func newFake(release string) *fake {
+// newFakeManager returns a queue manager with a linear log and the default objects of its
+// release.
+func newFakeManager(release string) *fakeManager {
 	l, err := mqversion.Parse(release)
 	if err != nil {
 		panic(err)
 	}
-	f := &fake{
+	f := &fakeManager{
 		status: qmgr.Status{
 			Name: "QM1", State: qmgr.Running, Release: l.String(), Started: time.Date(2026, 5, 20, 8, 0, 0, 0, time.UTC),
 			Host: "h1", Installation: "Installation1", InstallationPath: "/opt/mqm", DataPath: "/var/mqm/qmgrs/QM1",
@@ -46,8 +47,8 @@ func newFake(release string) *fake {
 				Kind: extents.Linear, Management: extents.Manual, Primary: 3, Secondary: 2, FilePages: 4096, MediaSize: 416, RestartSize: 288, InUse: 31, Utilised: 40,
 			},
 		},
-		manager: map[string]string{"QMID": "QM1_2026-05-01_08.00.00", "CRDATE": "2026-05-01", "CRTIME": "08.00.00"},
-		found:   map[engine.Ref]bool{},
+		manager:      map[string]string{"QMID": "QM1_2026-05-01_08.00.00", "CRDATE": "2026-05-01", "CRTIME": "08.00.00"},
+		hiddenDamage: map[engine.Ref]bool{},
 	}
 	for _, d := range objects.System(l) {
 		f.objects = append(f.objects, engine.Object{Ref: d.Ref, Attributes: d.Attributes})
@@ -56,13 +57,13 @@ func newFake(release string) *fake {
 	return f
 }
 
-func (f *fake) Name() string                   { return f.status.Name }
-func (f *fake) Now() time.Time                 { return now }
-func (f *fake) Status() qmgr.Status            { return f.status }
-func (f *fake) Connections() []qmgr.Connection { return f.connections }
-func (f *fake) Attributes() map[string]string  { return maps.Clone(f.manager) }
+func (f *fakeManager) Name() string                   { return f.status.Name }
+func (f *fakeManager) Now() time.Time                 { return now }
+func (f *fakeManager) Status() qmgr.Status            { return f.status }
+func (f *fakeManager) Connections() []qmgr.Connection { return f.connections }
+func (f *fakeManager) Attributes() map[string]string  { return maps.Clone(f.manager) }
 
-func (f *fake) Objects() []engine.Object {
+func (f *fakeManager) Objects() []engine.Object {
 	all := slices.Clone(f.objects)
 	for i := range all {
 		all[i].Current = all[i].Depth // no unit of work is open
@@ -70,7 +71,7 @@ func (f *fake) Objects() []engine.Object {
 	return all
 }
 
-func (f *fake) QueueStatus() []qmgr.QueueStatus {
+func (f *fakeManager) QueueStatus() []qmgr.QueueStatus {
 	var all []qmgr.QueueStatus
 	for _, o := range f.objects {
 		if o.Ref.Kind == engine.Queue {
@@ -80,40 +81,40 @@ func (f *fake) QueueStatus() []qmgr.QueueStatus {
 	return all
 }
 
-func (f *fake) at(ref engine.Ref) int {
+func (f *fakeManager) indexOf(ref engine.Ref) int {
 	return slices.IndexFunc(f.objects, func(o engine.Object) bool { return o.Ref == ref })
 }
 
-func (f *fake) Object(ref engine.Ref) (engine.Object, error) {
-	if i := f.at(ref); i >= 0 {
+func (f *fakeManager) Object(ref engine.Ref) (engine.Object, error) {
+	if i := f.indexOf(ref); i >= 0 {
 		return f.Objects()[i], nil
 	}
 	return engine.Object{}, fmt.Errorf("%s: %w", ref, engine.ErrNoObject)
 }
 
-func (f *fake) Verify(_ context.Context, ref engine.Ref) error {
-	if f.found[ref] {
-		f.objects[f.at(ref)].Damaged = true
+func (f *fakeManager) Verify(_ context.Context, ref engine.Ref) error {
+	if f.hiddenDamage[ref] {
+		f.objects[f.indexOf(ref)].Damaged = true
 		return engine.ErrDamaged
 	}
 	return nil
 }
 
-func (f *fake) DefineObject(_ context.Context, ref engine.Ref, attributes map[string]string) error {
-	if f.at(ref) >= 0 {
+func (f *fakeManager) DefineObject(_ context.Context, ref engine.Ref, attributes map[string]string) error {
+	if f.indexOf(ref) >= 0 {
 		return engine.ErrExists
 	}
 	f.objects = append(f.objects, engine.Object{Ref: ref, Attributes: attributes})
 	return nil
 }
 
-func (f *fake) AlterObject(_ context.Context, ref engine.Ref, attributes map[string]string) error {
-	f.objects[f.at(ref)].Attributes = attributes
+func (f *fakeManager) AlterObject(_ context.Context, ref engine.Ref, attributes map[string]string) error {
+	f.objects[f.indexOf(ref)].Attributes = attributes
 	return nil
 }
 
-func (f *fake) DeleteObject(_ context.Context, ref engine.Ref, purge bool) error {
-	i := f.at(ref)
+func (f *fakeManager) DeleteObject(_ context.Context, ref engine.Ref, purge bool) error {
+	i := f.indexOf(ref)
 	switch {
 	case f.objects[i].Uncommitted > 0:
 		return engine.ErrInUse
@@ -124,8 +125,8 @@ func (f *fake) DeleteObject(_ context.Context, ref engine.Ref, purge bool) error
 	return nil
 }
 
-func (f *fake) ClearQueue(_ context.Context, name string) error {
-	i := f.at(engine.Ref{Kind: engine.Queue, Name: name})
+func (f *fakeManager) ClearQueue(_ context.Context, name string) error {
+	i := f.indexOf(engine.Ref{Kind: engine.Queue, Name: name})
 	switch {
 	case i < 0:
 		return fmt.Errorf("%s: %w", name, engine.ErrNoObject)
@@ -138,68 +139,68 @@ func (f *fake) ClearQueue(_ context.Context, name string) error {
 	return nil
 }
 
-func (f *fake) AlterManager(_ context.Context, attributes map[string]string) error {
+func (f *fakeManager) AlterManager(_ context.Context, attributes map[string]string) error {
 	f.manager = attributes
 	return nil
 }
 
-func (f *fake) log(what string) error {
-	f.did = append(f.did, what)
+func (f *fakeManager) recordCall(call string) error {
+	f.calls = append(f.calls, call)
 	return f.err
 }
 
-func (f *fake) SetArchived(extent string) error  { return f.log("archived " + extent) }
-func (f *fake) ArchiveUpTo(extent string) error  { return f.log("up to " + extent) }
-func (f *fake) AdvanceLog(context.Context) error { return f.log("advance") }
-func (f *fake) ReduceLog(_ context.Context, how extents.Reduction) (int, error) {
-	return 0, f.log(fmt.Sprint("reduce ", int(how)))
+func (f *fakeManager) SetArchived(extent string) error  { return f.recordCall("archived " + extent) }
+func (f *fakeManager) ArchiveUpTo(extent string) error  { return f.recordCall("up to " + extent) }
+func (f *fakeManager) AdvanceLog(context.Context) error { return f.recordCall("advance") }
+func (f *fakeManager) ReduceLog(_ context.Context, amount extents.Reduction) (int, error) {
+	return 0, f.recordCall(fmt.Sprint("reduce ", int(amount)))
 }
 
-func (f *fake) define(kind engine.Kind, name string, attributes map[string]string) *engine.Object {
+func (f *fakeManager) define(kind engine.Kind, name string, attributes map[string]string) *engine.Object {
 	f.objects = append(f.objects, engine.Object{Ref: engine.Ref{Kind: kind, Name: name}, Attributes: attributes})
 	return &f.objects[len(f.objects)-1]
 }
 
-// ran is what came of a script.
-type ran struct {
-	text   string
-	code   int
-	answer mqsc.Response
+// runResult is the outcome of a script.
+type runResult struct {
+	text     string
+	code     int
+	response mqsc.Response
 }
 
-func run(tb testing.TB, m Manager, script ...string) ran {
+func run(tb testing.TB, m Manager, script ...string) runResult {
 	tb.Helper()
 	out, code := Options{}.Run(tb.Context(), m, "QM1", []byte(strings.Join(script, "\n")+"\n"))
-	answer, err := mqsc.ParseResponse(out)
+	response, err := mqsc.ParseResponse(out)
 	if err != nil {
 		tb.Fatalf("%v in\n%s", err, out)
 	}
-	return ran{string(out), code, answer}
+	return runResult{string(out), code, response}
 }
 
-// ids gives the ids of the messages.
-func (r ran) ids() string {
+// ids returns the message IDs, separated by spaces.
+func (r runResult) ids() string {
 	var ids []string
-	for _, m := range r.answer.Messages {
+	for _, m := range r.response.Messages {
 		ids = append(ids, m.ID)
 	}
 	return strings.Join(ids, " ")
 }
 
-// get gives an attribute of an object that was shown.
-func (r ran) get(i int, name string) string {
-	if i >= len(r.answer.Objects) {
+// get returns an attribute of the ith displayed object.
+func (r runResult) get(i int, name string) string {
+	if i >= len(r.response.Objects) {
 		return "no such object"
 	}
-	value, shown := r.answer.Objects[i].Get(name)
+	value, shown := r.response.Objects[i].Get(name)
 	if !shown {
 		return "not shown"
 	}
 	return value
 }
 
-// body is what stands between the echo of the only command and the count.
-func (r ran) body() string {
+// body returns the output between the echo of a single command and the summary.
+func (r runResult) body() string {
 	_, rest, _ := strings.Cut(r.text, " : ")
 	_, rest, _ = strings.Cut(rest, "\n")
 	body, _, _ := strings.Cut(rest, "One MQSC command read.")

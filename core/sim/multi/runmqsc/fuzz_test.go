@@ -9,9 +9,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// Whatever a script holds, nothing panics; every command that is read is
-// counted, the exit code says whether all were done, and the reply is one that
-// the reader of replies takes for whole.
+// For any script, Run does not panic, counts every command, returns a matching exit code
+// and prints a reply that parses as complete.
 func FuzzRun(f *testing.F) {
 	for _, seed := range []string{
 		"DISPLAY QMSTATUS ALL", "DIS QL(*) WHERE(CURDEPTH GT 0)", "DEFINE QLOCAL(A) DESCR('x')\nDIS QL(A) DESCR\nDELETE QLOCAL(A)", "end\nDISPLAY QMGR",
@@ -24,17 +23,17 @@ func FuzzRun(f *testing.F) {
 		f.Add(body)
 	}
 	f.Fuzz(func(t *testing.T, script []byte) {
-		m := newFake("9.4")
+		m := newFakeManager("9.4")
 		m.define(engine.Queue, "A", nil).Depth = 3
 		out, code := Options{}.Run(t.Context(), m, "QM1", script)
-		// Texts are printed without quotes: one whose brackets don't balance may
-		// look torn, as that of a real queue manager does.
+		// Text values are printed unquoted, so unbalanced parentheses can make the reply
+		// look truncated, as with a real queue manager.
 		if _, err := mqsc.ParseResponse(out); err != nil && !strings.Contains(string(script), "'") {
 			t.Errorf("%v\n%s", err, out)
 		}
 		text := string(out)
-		whole := strings.Contains(text, "No commands have a syntax error.\nAll valid MQSC commands were processed.\n")
-		if code != AllDone && code != SomeFailed || whole != (code == AllDone) {
+		allProcessed := strings.Contains(text, "No commands have a syntax error.\nAll valid MQSC commands were processed.\n")
+		if code != ExitOK && code != ExitSomeFailed || allProcessed != (code == ExitOK) {
 			t.Errorf("exit code %d\n%s", code, text)
 		}
 		commands := 0
@@ -44,7 +43,7 @@ func FuzzRun(f *testing.F) {
 			}
 			commands++
 		}
-		if want := count(commands, "No MQSC commands read.", "One MQSC command read.", "%d MQSC commands read."); !strings.Contains(text, "\n"+want) {
+		if want := countLine(commands, "No MQSC commands read.", "One MQSC command read.", "%d MQSC commands read."); !strings.Contains(text, "\n"+want) {
 			t.Errorf("%d commands\n%s", commands, text)
 		}
 	})

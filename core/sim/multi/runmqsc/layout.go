@@ -5,11 +5,11 @@ import (
 	"unicode/utf8"
 )
 
-// cell is one attribute as it is shown: NAME(value), or a bare word.
+// cell is a displayed attribute: NAME(value), or a bare keyword.
 type cell struct {
 	name, value string
-	bare        bool // the value alone
-	list        bool // its parts each in a line
+	bare        bool // print only the value
+	list        bool // print each element on its own line
 }
 
 func (c cell) text() string {
@@ -24,19 +24,18 @@ func (c cell) text() string {
 	return c.name + "(" + c.value + ")"
 }
 
-// How runmqsc sets its two columns: three blanks, up to 37 characters, three
-// blanks, and the second from column 44 on. What does not fit into a column has
-// a line to itself, and so has what it would stand beside (reference,
-// Multiplatforms 3.1 item 51, and answers of 7.1 to 9.4).
+// columnWidth is the width of a column. A line has three spaces, the first column, three
+// more spaces, and the second column from position 44. A wider cell gets its own line, as
+// does the cell it would have been paired with. This matches output of 7.1 to 9.4.
 const columnWidth = 37
 
-// layout prints attributes in two columns.
-func layout(cells []cell) string {
+// formatColumns lays out cells in two columns.
+func formatColumns(cells []cell) string {
 	var b strings.Builder
 	left := ""
 	flush := func() {
 		if left != "" {
-			b.WriteString(line(left))
+			b.WriteString(singleCellLine(left))
 			left = ""
 		}
 	}
@@ -46,7 +45,7 @@ func layout(cells []cell) string {
 		switch {
 		case wide:
 			flush()
-			b.WriteString(line(text))
+			b.WriteString(singleCellLine(text))
 		case left == "":
 			left = text
 		default:
@@ -58,8 +57,8 @@ func layout(cells []cell) string {
 	return b.String()
 }
 
-// line is an attribute that stands alone. It is filled up to its column.
-func line(text string) string { return "   " + padded(text) + "\n" }
+// singleCellLine returns a line with one padded cell.
+func singleCellLine(text string) string { return "   " + padded(text) + "\n" }
 
 func padded(text string) string {
 	return text + strings.Repeat(" ", max(0, columnWidth-utf8.RuneCountInString(text)))

@@ -9,10 +9,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
-// Manager is what runmqsc needs of a queue manager; [qmgr.Manager] has it. Its
-// errors are those of core/sim/engine, core/sim/multi/extents and qmgr, wrapped
-// or not. One that runs and is only looked at answers the questions, and every
-// change with an engine.ErrStopped.
+// Manager is the part of [qmgr.Manager] that runmqsc uses. Its errors come from the
+// packages engine, extents and qmgr, and may be wrapped. A queue manager that is open
+// only for inspection responds to queries but rejects changes with engine.ErrStopped.
 type Manager interface {
 	Name() string
 	Now() time.Time

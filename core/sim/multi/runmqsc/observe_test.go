@@ -15,42 +15,42 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
-// asker answers what a run asks, by runmqsc and the files of the station.
-type asker struct{ *station }
+// simQuerier responds to the agent's queries with runmqsc and the files of a simManager.
+type simQuerier struct{ *simManager }
 
-func (a asker) Query(_ context.Context, q mq.Query) (mq.Response, error) {
-	answer := mq.Response{At: a.at}
+func (a simQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error) {
+	response := mq.Response{At: a.now}
 	var err error
 	switch {
 	case q.Language == mq.MQSC:
 		out, code := Options{}.Run(a.Context(), a.m, "QM1", []byte(q.Text+"\nend\n"))
-		if answer.Body = out; code != AllDone {
+		if response.Body = out; code != ExitOK {
 			return mq.Response{}, &mq.QueryError{Query: q, Body: out}
 		}
-		return answer, nil
+		return response, nil
 	case q.Language == mq.CTL && strings.HasPrefix(q.Text, "dspmq "):
-		answer.Body = []byte("QMNAME(QM1)                                               STATUS(Running)\n    INSTANCE(h1) MODE(Active)\n")
-		return answer, nil
+		response.Body = []byte("QMNAME(QM1)                                               STATUS(Running)\n    INSTANCE(h1) MODE(Active)\n")
+		return response, nil
 	case q.Language == mq.File && q.Text == "/var/mqm/mqs.ini":
-		answer.Body = []byte("QueueManager:\n   Name=QM1\n   Prefix=" + a.root + "/var/mqm\n   Directory=QM1\n   InstallationName=Installation1\n")
-		return answer, nil
+		response.Body = []byte("QueueManager:\n   Name=QM1\n   Prefix=" + a.root + "/var/mqm\n   Directory=QM1\n   InstallationName=Installation1\n")
+		return response, nil
 	case q.Language == mq.File:
-		if answer.Body, err = os.ReadFile(q.Text); err == nil {
-			return answer, nil
+		if response.Body, err = os.ReadFile(q.Text); err == nil {
+			return response, nil
 		}
 	case q.Language == mq.LogDir:
-		if answer.Body, err = listing(q.Text); err == nil {
-			return answer, nil
+		if response.Body, err = listDir(q.Text); err == nil {
+			return response, nil
 		}
 	case q.Language.ServedByAgent():
-		return answer, nil
+		return response, nil
 	}
 	return mq.Response{}, &mq.NoResponseError{Query: q}
 }
 
-// listing lists a folder as the queue manager's own user has it.
-func listing(folder string) ([]byte, error) {
-	entries, err := os.ReadDir(folder)
+// listDir lists a directory as if its files belonged to mqm.
+func listDir(dir string) ([]byte, error) {
+	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -69,38 +69,37 @@ func listing(folder string) ([]byte, error) {
 	return []byte(b.String()), nil
 }
 
-// What a run makes of the answers: kind, management and points are those of the
-// queue manager, the plan is free of doubts, and what it lets go is older than
-// both points.
+// The agent reads the right log type, management and recovery points from the replies,
+// reports no findings, and deletes only extents older than both points.
 func TestReadExtents(t *testing.T) {
 	for _, release := range []string{"9.1.0.0", "9.4.2.0"} {
-		s := newStation(t, release, linear(extents.Manual))
-		s.good("DEFINE QLOCAL(A)")
+		s := newSimManager(t, release, linear(extents.Manual))
+		s.mustRun("DEFINE QLOCAL(A)")
 		s.fill("A", 4)
 		_, err := s.m.Image(t.Context(), qmgr.Selection{Type: "all", Name: "*"})
 		s.must(err)
 		s.must(s.m.Checkpoint(t.Context()))
-		facts, err := multi.ReadExtents(t.Context(), asker{s}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
+		observed, err := multi.ReadExtents(t.Context(), simQuerier{s}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
 		s.must(err)
 		status := s.m.Status()
-		if log := facts.Log; log.Type != multi.Linear || log.Management != multi.Manual || log.Current != status.CurrLog || log.Restart != status.RecLog || log.Media != status.MediaLog {
+		if log := observed.Log; log.Type != multi.Linear || log.Management != multi.Manual || log.Current != status.CurrLog || log.Restart != status.RecLog || log.Media != status.MediaLog {
 			t.Errorf("%s: %+v", release, log)
 		}
-		for _, finding := range facts.Inventory.Findings {
+		for _, finding := range observed.Inventory.Findings {
 			t.Errorf("%s: %s: %s", release, finding.Code, finding.Text)
 		}
-		manager := recovery.Decide([]recovery.Inventory{facts.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}).Managers[0]
-		goes := 0
+		manager := recovery.Decide([]recovery.Inventory{observed.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}).Managers[0]
+		deleted := 0
 		for i, segment := range manager.Inventory.Segments {
 			if manager.Verdicts[i].Kind.Deletes() {
-				goes++
+				deleted++
 				if segment.ID.Name >= min(status.RecLog, status.MediaLog) {
-					t.Errorf("%s: %s goes", release, segment.ID.Name)
+					t.Errorf("%s: required extent %s would be deleted", release, segment.ID.Name)
 				}
 			}
 		}
-		if goes < 3 {
-			t.Errorf("%s: %d extents go; current %s, restart %s, media %s", release, goes, status.CurrLog, status.RecLog, status.MediaLog)
+		if deleted < 3 {
+			t.Errorf("%s: only %d extents would be deleted; current %s, restart %s, media %s", release, deleted, status.CurrLog, status.RecLog, status.MediaLog)
 		}
 	}
 }

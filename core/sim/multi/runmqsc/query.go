@@ -7,7 +7,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
-// query is what a DISPLAY asks for.
+// query is a parsed DISPLAY command.
 type query struct {
 	name    string
 	all     bool
@@ -16,25 +16,24 @@ type query struct {
 	where   *mqsc.Filter
 }
 
-// shape says what a DISPLAY may ask for.
-type shape struct {
-	named   bool                // it takes the name of an object
-	knows   func(string) bool   // an attribute
-	groups  map[string][]string // keywords that stand for several
-	options []string            // keywords with one value
-	plain   bool                // without WHERE
+// displaySyntax describes the parameters that a DISPLAY command accepts.
+type displaySyntax struct {
+	takesName   bool
+	isAttribute func(string) bool
+	groups      map[string][]string // keywords that select several attributes
+	options     []string            // keywords with one value
+	noWhere     bool
 }
 
-// query reads a DISPLAY. Without attributes it asks for all, but of a generic
-// name for those alone that tell objects apart ("DISPLAY QUEUE": ALL is the
-// default if the name is not generic).
-func (s shape) query(command mqsc.Command) (query, error) {
+// parse parses a DISPLAY command. If no attributes are listed, it selects all of them,
+// unless the name is generic (see IBM's "DISPLAY QUEUE").
+func (s displaySyntax) parse(command mqsc.Command) (query, error) {
 	q := query{name: command.Name(), wanted: map[string]bool{}, options: map[string]string{}}
-	if values := command.Params[0].Values; s.named != (len(values) == 1 && values[0] != "") || !s.named && values != nil {
+	if values := command.Params[0].Values; s.takesName != (len(values) == 1 && values[0] != "") || !s.takesName && values != nil {
 		return q, &syntaxError{0}
 	}
 	for i, param := range command.Params[1:] {
-		if !s.take(&q, param) {
+		if !s.parseParam(&q, param) {
 			return q, &syntaxError{i + 1}
 		}
 	}
@@ -47,13 +46,13 @@ func (s shape) query(command mqsc.Command) (query, error) {
 	return q, nil
 }
 
-// take takes one parameter; false: the DISPLAY has none such.
-func (s shape) take(q *query, param mqsc.Param) bool {
+// parseParam adds param to q and reports whether it is valid.
+func (s displaySyntax) parseParam(q *query, param mqsc.Param) bool {
 	keyword := param.Keyword
 	switch group, isGroup := s.groups[keyword]; {
-	case keyword == "WHERE" && !s.plain:
+	case keyword == "WHERE" && !s.noWhere:
 		q.where = mqsc.ParseFilter(param.Values)
-		return q.where != nil && s.knows(q.where.Attribute)
+		return q.where != nil && s.isAttribute(q.where.Attribute)
 	case slices.Contains(s.options, keyword) && len(param.Values) == 1:
 		q.options[keyword] = param.Values[0]
 	case param.Values != nil:
@@ -64,7 +63,7 @@ func (s shape) take(q *query, param mqsc.Param) bool {
 		for _, name := range group {
 			q.wanted[name] = true
 		}
-	case s.knows(keyword) || slices.Contains(s.options, keyword):
+	case s.isAttribute(keyword) || slices.Contains(s.options, keyword):
 		q.wanted[keyword] = true
 	default:
 		return false
@@ -72,12 +71,10 @@ func (s shape) take(q *query, param mqsc.Param) bool {
 	return true
 }
 
-// shows tells whether an attribute is to be shown.
-func (q query) shows(name string) bool { return q.all || q.wanted[name] }
+func (q query) selects(name string) bool { return q.all || q.wanted[name] }
 
-// passes tells whether an object is shown: it has the attribute, and its value
-// fits.
-func (q query) passes(cells []cell) bool {
+// matchesWhere reports whether an object has the WHERE attribute with a matching value.
+func (q query) matchesWhere(cells []cell) bool {
 	if q.where == nil {
 		return true
 	}

@@ -7,10 +7,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
-// remove is DELETE. A queue with messages needs PURGE; a damaged object can be
-// deleted (SEED 7.2.2.4).
-func (p *performer) remove(command mqsc.Command) (string, error) {
-	class, ok := classNamed(command.Object())
+// remove implements DELETE. A non-empty queue requires PURGE. Damaged objects can be
+// deleted.
+func (p *executor) remove(command mqsc.Command) (string, error) {
+	class, ok := classByKeyword(command.Object())
 	if !ok || len(command.Params[0].Values) != 1 || command.Name() == "" {
 		return "", &syntaxError{0}
 	}
@@ -34,11 +34,11 @@ func (p *performer) remove(command mqsc.Command) (string, error) {
 	if err := p.m.DeleteObject(p.ctx, ref, purge); err != nil {
 		return "", err
 	}
-	return p.says(class.Deleted, amqerr.Inserts{}), nil
+	return p.message(class.Deleted, amqerr.Inserts{}), nil
 }
 
-// clearQueue is CLEAR QLOCAL.
-func (p *performer) clearQueue(command mqsc.Command) (string, error) {
+// clearQueue implements CLEAR QLOCAL.
+func (p *executor) clearQueue(command mqsc.Command) (string, error) {
 	if object := command.Object(); object != "QLOCAL" && object != "QL" || len(command.Params[0].Values) != 1 || command.Name() == "" {
 		return "", &syntaxError{0}
 	}
@@ -48,5 +48,5 @@ func (p *performer) clearQueue(command mqsc.Command) (string, error) {
 	if err := p.m.ClearQueue(p.ctx, command.Name()); err != nil {
 		return "", err
 	}
-	return p.says("AMQ8022", amqerr.Inserts{}), nil
+	return p.message("AMQ8022", amqerr.Inserts{}), nil
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
-// What any DEFINE sets DISPLAY ALL shows, and what the DISPLAY shows defines the
-// same object again.
+// DISPLAY ALL shows every attribute that DEFINE set, and its output defines an identical
+// object.
 func TestRoundTrip(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		classes := slices.DeleteFunc(objects.Classes(), func(c *objects.Class) bool { return c.Kind == objects.QueueManager })
@@ -24,9 +24,9 @@ func TestRoundTrip(t *testing.T) {
 		if class.Selector != "" {
 			kind = rapid.SampledFrom(slices.Sorted(maps.Keys(class.Default))).Draw(r, "type")
 		}
-		f := newFake("9.4.2")
+		f := newFakeManager("9.4.2")
 		command, want := drawDefine(r, class, kind)
-		reply := runWhole(r, f, define(class, kind, "A")+command)
+		reply := runAndParse(r, f, definePrefix(class, kind, "A")+command)
 		if len(reply.Messages) != 1 || !reply.Messages[0].Is(class.Created) {
 			r.Fatalf("%s: %v", command, reply.Messages)
 		}
@@ -34,26 +34,26 @@ func TestRoundTrip(t *testing.T) {
 		if class.Kind == objects.ClientChannel {
 			show = "DISPLAY CHANNEL"
 		}
-		shown := runWhole(r, f, show+"(A) ALL")
+		shown := runAndParse(r, f, show+"(A) ALL")
 		if len(shown.Objects) != 1 {
 			r.Fatalf("%v", shown)
 		}
-		again := ""
+		redefinition := ""
 		for _, a := range shown.Objects[0].Attributes[1:] {
 			if value, set := want[a.Name]; set && (value != a.Value && !a.Bare) {
 				r.Fatalf("%s is %q, not %q", a.Name, a.Value, value)
 			}
 			delete(want, a.Name)
-			attribute, ok := class.Attribute(usual, a.Name)
+			attribute, ok := class.Attribute(defaultLevel, a.Name)
 			if ok && !attribute.Fixed {
-				again += " " + given(attribute, a)
+				redefinition += " " + formatParam(attribute, a)
 			}
 		}
 		if len(want) > 0 {
 			r.Fatalf("not shown: %v", want)
 		}
-		if reply := runWhole(r, f, define(class, kind, "B")+again); !reply.Messages[0].Is(class.Created) {
-			r.Fatalf("%s: %v", again, reply.Messages)
+		if reply := runAndParse(r, f, definePrefix(class, kind, "B")+redefinition); !reply.Messages[0].Is(class.Created) {
+			r.Fatalf("%s: %v", redefinition, reply.Messages)
 		}
 		first, _ := f.Object(engine.Ref{Kind: class.Kind, Name: "A"})
 		second, _ := f.Object(engine.Ref{Kind: class.Kind, Name: "B"})
@@ -63,8 +63,8 @@ func TestRoundTrip(t *testing.T) {
 	})
 }
 
-// define begins a DEFINE.
-func define(class *objects.Class, kind, name string) string {
+// definePrefix returns the start of a DEFINE command.
+func definePrefix(class *objects.Class, kind, name string) string {
 	switch {
 	case class.Kind == objects.ClientChannel:
 		return "DEFINE CHANNEL(" + name + ") CHLTYPE(CLNTCONN)"
@@ -74,12 +74,12 @@ func define(class *objects.Class, kind, name string) string {
 	return "DEFINE " + class.MQSC + "(" + name + ")"
 }
 
-// drawDefine draws attributes, and gives them as a command has them and as they
-// are to be shown.
+// drawDefine draws random attributes and returns them as command text and as expected
+// display values.
 func drawDefine(r *rapid.T, class *objects.Class, kind string) (string, map[string]string) {
 	command, want := "", map[string]string{}
 	text := rapid.StringMatching(`[!-'*-~äß€ ]{0,32}(\([a-z ]{0,9}\))?`)
-	for _, a := range class.Showing(usual, map[string]string{class.Selector: kind}) {
+	for _, a := range class.Showing(defaultLevel, map[string]string{class.Selector: kind}) {
 		if a.Fixed || !rapid.Bool().Draw(r, a.Name) {
 			continue
 		}
@@ -103,8 +103,7 @@ func drawDefine(r *rapid.T, class *objects.Class, kind string) (string, map[stri
 			continue
 		default:
 			value = strings.TrimSpace(text.Draw(r, "text"))
-			// One in quotes of its own can't be told from one that was printed in
-			// quotes.
+			// A value enclosed in quotes is indistinguishable from a quoted value.
 			if len([]rune(value)) > a.Length || strings.HasPrefix(value, "'") && strings.HasSuffix(value, "'") {
 				continue
 			}
@@ -114,14 +113,14 @@ func drawDefine(r *rapid.T, class *objects.Class, kind string) (string, map[stri
 	}
 	for name := range want {
 		if name == "NAMES" {
-			delete(want, name) // its parts stand in lines of their own
+			delete(want, name) // its elements are printed on separate lines
 		}
 	}
 	return command, want
 }
 
-// given writes an attribute that was shown as a command has it.
-func given(attribute *objects.Attribute, a mqsc.Attribute) string {
+// formatParam formats a displayed attribute as a command parameter.
+func formatParam(attribute *objects.Attribute, a mqsc.Attribute) string {
 	switch {
 	case a.Bare:
 		return a.Name
@@ -131,12 +130,12 @@ func given(attribute *objects.Attribute, a mqsc.Attribute) string {
 	return a.Name + "(" + mqsc.Quote(a.Value) + ")"
 }
 
-// runWhole runs one command and reads the reply.
-func runWhole(r *rapid.T, f *fake, command string) mqsc.Response {
+// runAndParse runs one command and parses the reply.
+func runAndParse(r *rapid.T, f *fakeManager, command string) mqsc.Response {
 	out, _ := Options{}.Run(r.Context(), f, "QM1", []byte(command+"\n"))
-	answer, err := mqsc.ParseResponse(out)
+	response, err := mqsc.ParseResponse(out)
 	if err != nil {
 		r.Fatalf("%v\n%s", err, out)
 	}
-	return answer
+	return response
 }

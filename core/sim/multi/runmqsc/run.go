@@ -15,33 +15,32 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
-// The exit codes (reference, Multiplatforms 8 item 122).
+// Exit codes of runmqsc.
 const (
-	AllDone    = 0
-	SomeFailed = 10
-	NotRun     = 20
+	ExitOK         = 0
+	ExitSomeFailed = 10
+	ExitNotRun     = 20
 )
 
-// usual is the release of a runmqsc that has no queue manager to ask for it.
-var usual = mqversion.Level{Version: 9, Release: 4}
+// defaultLevel is the release assumed when there is no queue manager.
+var defaultLevel = mqversion.Level{Version: 9, Release: 4}
 
 // Options are the flags of runmqsc.
 type Options struct {
-	// NoEcho is -e: the script is not shown.
+	// NoEcho is -e: do not echo the script.
 	NoEcho bool
-	// Verify is -v: commands are checked, and not carried out.
+	// Verify is -v: check the commands without running them.
 	Verify bool
 }
 
-// Run runs the commands of a script on a queue manager and gives what runmqsc
-// prints and its exit code. Name is the queue manager's, as it was called; m is
-// nil, and no nil in an interface, when there is none of that name.
+// Run runs a script on the named queue manager and returns the output and exit code of
+// runmqsc. If there is no such queue manager, m must be a nil interface.
 func (o Options) Run(ctx context.Context, m Manager, name string, script []byte) (out []byte, code int) {
-	s := &session{Options: o, m: m, level: usual}
+	s := &session{Options: o, m: m, level: defaultLevel}
 	if m == nil {
 		s.banner(name)
-		s.say("AMQ8118", amqerr.Inserts{})
-		return []byte(s.out.String()), NotRun
+		s.printMessage("AMQ8118", amqerr.Inserts{})
+		return []byte(s.out.String()), ExitNotRun
 	}
 	status := m.Status()
 	if l, err := mqversion.Parse(status.Release); err == nil {
@@ -49,17 +48,17 @@ func (o Options) Run(ctx context.Context, m Manager, name string, script []byte)
 	}
 	s.banner(name)
 	if status.State != qmgr.Running {
-		s.say("AMQ8146", amqerr.Inserts{})
+		s.printMessage("AMQ8146", amqerr.Inserts{})
 		s.out.WriteString("\n")
-		s.trailer()
-		return []byte(s.out.String()), NotRun
+		s.printSummary()
+		return []byte(s.out.String()), ExitNotRun
 	}
 	if o.Verify {
-		s.m = checked{m}
+		s.m = verifyOnly{m}
 	}
 	s.run(ctx, script)
-	s.trailer()
-	return []byte(s.out.String()), s.code()
+	s.printSummary()
+	return []byte(s.out.String()), s.exitCode()
 }
 
 // session is one run of runmqsc.
@@ -69,14 +68,14 @@ type session struct {
 	m     Manager
 	level mqversion.Level
 	out   strings.Builder
-	lines []string // of the script
-	next  int      // the first line that was not echoed
+	lines []string
+	next  int // index of the first line not yet echoed
 
-	read, unread, failed int // commands; those with a syntax error; those that were not processed
-	broken               bool
+	read, syntaxErrors, failed int // command counts for the summary
+	disconnected               bool
 }
 
-// copyrights are the years that the banner of a release ends with.
+// copyrights are the final copyright years in the banner, by release.
 var copyrights = []struct {
 	since mqversion.Level
 	year  int
@@ -96,72 +95,69 @@ func (s *session) banner(name string) {
 	fmt.Fprintf(&s.out, "5724-H72 (C) Copyright IBM Corp. 1994, %d.%s\nStarting MQSC for queue manager %s.\n\n\n", year, rights, name)
 }
 
-// say prints a message.
-func (s *session) say(id string, inserts amqerr.Inserts) {
+func (s *session) printMessage(id string, inserts amqerr.Inserts) {
 	s.out.WriteString(amqerr.Say(s.level, id, inserts) + "\n")
 }
 
-// run goes through the commands. What ends the script ends it, and what stands
-// behind that is not read.
+// run runs the commands up to the end of the script or an END command.
 func (s *session) run(ctx context.Context, script []byte) {
 	s.lines = strings.Split(strings.ToValidUTF8(string(script), "?"), "\n")
 	for statement, err := range mqsc.Script(script) {
-		var place *mqsc.Error
-		if errors.As(err, &place) && place.Text == mqsc.CommandAfterEnd {
+		var parseErr *mqsc.Error
+		if errors.As(err, &parseErr) && parseErr.Text == mqsc.CommandAfterEnd {
 			break
 		}
 		s.read++
 		s.echo(statement)
 		if err != nil {
-			s.syntax(s.segment(statement, place))
+			s.reportSyntaxError(s.segment(statement, parseErr))
 			continue
 		}
-		if s.perform(ctx, statement.Command); s.broken {
+		if s.execute(ctx, statement.Command); s.disconnected {
 			return
 		}
 	}
 	s.echoRest()
 }
 
-// echo prints the lines up to the end of a command: its own behind its number,
-// others behind a colon.
-func (s *session) echo(at mqsc.Statement) {
-	for ; s.next < at.Line-1 && s.next < len(s.lines); s.next++ {
-		s.line("       : ", s.lines[s.next])
+// echo prints the script up to the end of a command. Its first line gets the command
+// number, and other lines only a colon.
+func (s *session) echo(stmt mqsc.Statement) {
+	for ; s.next < stmt.Line-1 && s.next < len(s.lines); s.next++ {
+		s.printLine("       : ", s.lines[s.next])
 	}
-	for i := max(at.Line-1, 0); i < at.Last && i < len(s.lines); i++ {
+	for i := max(stmt.Line-1, 0); i < stmt.Last && i < len(s.lines); i++ {
 		head, text := "       : ", s.lines[i]
-		if i == at.Line-1 {
+		if i == stmt.Line-1 {
 			head = fmt.Sprintf("%6d : ", s.read)
-			if i < s.next { // another command began in the line
-				text = from(text, at.Column)
+			if i < s.next { // an earlier command started on this line
+				text = fromColumn(text, stmt.Column)
 			}
 		}
-		s.line(head, text)
+		s.printLine(head, text)
 	}
-	s.next = max(s.next, at.Last)
+	s.next = max(s.next, stmt.Last)
 }
 
-// echoRest prints what stands behind the last command: comments, and the word
-// that ends the script, which has the next number and is not counted.
+// echoRest prints the lines after the last command: comments and END, which is numbered
+// but not counted.
 func (s *session) echoRest() {
 	for ; s.next < len(s.lines); s.next++ {
 		text := strings.TrimSpace(s.lines[s.next])
 		word := strings.TrimRight(strings.ToUpper(text), "; ")
 		switch {
 		case slices.Contains([]string{"END", "EXIT", "QUIT"}, word):
-			s.line(fmt.Sprintf("%6d : ", s.read+1), text)
+			s.printLine(fmt.Sprintf("%6d : ", s.read+1), text)
 			return
 		case text != "" || s.next < len(s.lines)-1:
-			s.line("       : ", s.lines[s.next])
+			s.printLine("       : ", s.lines[s.next])
 		}
 	}
 }
 
-// line prints a line of the script. A mark of the byte order and what is no
-// character of a text are left out.
-func (s *session) line(head, text string) {
-	if s.NoEcho && head != "" {
+// printLine prints a script line without byte order marks and control characters.
+func (s *session) printLine(prefix, text string) {
+	if s.NoEcho && prefix != "" {
 		return
 	}
 	text = strings.Map(func(c rune) rune {
@@ -170,58 +166,58 @@ func (s *session) line(head, text string) {
 		}
 		return c
 	}, text)
-	s.out.WriteString(strings.TrimRight(head+text, " ") + "\n")
+	s.out.WriteString(strings.TrimRight(prefix+text, " ") + "\n")
 }
 
-// from gives a text from a column on.
-func from(text string, column int) string {
+// fromColumn returns text from a 1-based column on.
+func fromColumn(text string, column int) string {
 	characters := []rune(text)
 	return string(characters[min(max(column-1, 0), len(characters)):])
 }
 
-// segment gives a command up to where it can't be read. One that is wrong as a
-// whole, such as with a keyword twice, is shown to its end.
-func (s *session) segment(at mqsc.Statement, place *mqsc.Error) string {
-	if place == nil {
+// segment returns a command up to its syntax error. If the error applies to the whole
+// command, such as a duplicate keyword, it returns all of it.
+func (s *session) segment(stmt mqsc.Statement, parseErr *mqsc.Error) string {
+	if parseErr == nil {
 		return ""
 	}
-	whole := place.Line == at.Line && place.Column == at.Column
-	last := place.Line
-	if whole {
-		last = at.Last
+	isWholeCommand := parseErr.Line == stmt.Line && parseErr.Column == stmt.Column
+	last := parseErr.Line
+	if isWholeCommand {
+		last = stmt.Last
 	}
 	var lines []string
-	for i := max(at.Line, 1); i <= last && i <= len(s.lines); i++ {
+	for i := max(stmt.Line, 1); i <= last && i <= len(s.lines); i++ {
 		text := s.lines[i-1]
-		if i == last && !whole {
+		if i == last && !isWholeCommand {
 			characters := []rune(text)
-			text = string(characters[:min(max(place.Column, 0), len(characters))])
+			text = string(characters[:min(max(parseErr.Column, 0), len(characters))])
 		}
-		if i == at.Line {
-			text = from(text, at.Column)
+		if i == stmt.Line {
+			text = fromColumn(text, stmt.Column)
 		}
 		lines = append(lines, strings.TrimRight(text, "\r"))
 	}
 	return strings.Join(lines, "\n")
 }
 
-// syntax says that a command can't be read, and shows it up to there.
-func (s *session) syntax(segment string) {
-	s.unread++
-	s.say("AMQ8405", amqerr.Inserts{})
+// reportSyntaxError prints AMQ8405 and the command segment.
+func (s *session) reportSyntaxError(segment string) {
+	s.syntaxErrors++
+	s.printMessage("AMQ8405", amqerr.Inserts{})
 	for text := range strings.SplitSeq(segment, "\n") {
-		s.line("", text)
+		s.printLine("", text)
 	}
 	s.out.WriteString("\n")
 }
 
-// perform carries a command out and prints the reply.
-func (s *session) perform(ctx context.Context, command mqsc.Command) {
-	reply, err := (&performer{ctx: ctx, m: s.m, level: s.level}).do(command)
-	var unread *syntaxError
-	var refused *refusal
-	if errors.As(err, &unread) {
-		s.syntax(unread.segment(command))
+// execute runs a command and prints the reply.
+func (s *session) execute(ctx context.Context, command mqsc.Command) {
+	reply, err := (&executor{ctx: ctx, m: s.m, level: s.level}).execute(command)
+	var syntaxErr *syntaxError
+	var cmdErr *commandError
+	if errors.As(err, &syntaxErr) {
+		s.reportSyntaxError(syntaxErr.segment(command))
 		return
 	}
 	if s.Verify {
@@ -230,36 +226,34 @@ func (s *session) perform(ctx context.Context, command mqsc.Command) {
 	s.out.WriteString(reply)
 	switch {
 	case err == nil:
-	case errors.As(err, &refused):
+	case errors.As(err, &cmdErr):
 		s.failed++
-		s.out.WriteString(refused.text)
+		s.out.WriteString(cmdErr.text)
 	default:
 		s.failed++
-		s.broken = errors.Is(err, engine.ErrStopped)
-		s.out.WriteString(s.explain(command, err))
+		s.disconnected = errors.Is(err, engine.ErrStopped)
+		s.out.WriteString(s.formatError(command, err))
 	}
 }
 
-// code gives the exit code.
-func (s *session) code() int {
+func (s *session) exitCode() int {
 	switch {
-	case s.broken:
-		return NotRun
-	case s.unread > 0 || s.failed > 0:
-		return SomeFailed
+	case s.disconnected:
+		return ExitNotRun
+	case s.syntaxErrors > 0 || s.failed > 0:
+		return ExitSomeFailed
 	}
-	return AllDone
+	return ExitOK
 }
 
-// trailer prints the count.
-func (s *session) trailer() {
-	s.out.WriteString(count(s.read, "No MQSC commands read.", "One MQSC command read.", "%d MQSC commands read."))
-	s.out.WriteString(count(s.unread, "No commands have a syntax error.", "One command has a syntax error.", "%d commands have a syntax error."))
-	s.out.WriteString(count(s.failed, "All valid MQSC commands were processed.",
+func (s *session) printSummary() {
+	s.out.WriteString(countLine(s.read, "No MQSC commands read.", "One MQSC command read.", "%d MQSC commands read."))
+	s.out.WriteString(countLine(s.syntaxErrors, "No commands have a syntax error.", "One command has a syntax error.", "%d commands have a syntax error."))
+	s.out.WriteString(countLine(s.failed, "All valid MQSC commands were processed.",
 		"One valid MQSC command could not be processed.", "%d valid MQSC commands could not be processed."))
 }
 
-func count(n int, none, one, more string) string {
+func countLine(n int, none, one, more string) string {
 	switch n {
 	case 0:
 		return none + "\n"

@@ -10,10 +10,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
-// A session as runmqsc 9.x prints it: numbers for commands, colons for comments
-// and continued lines, END with a number and not counted.
-func TestTranscript(t *testing.T) {
-	f := newFake("9.4.0.0")
+// A session matches runmqsc 9.x: commands are numbered, comments and continuation lines
+// get a colon, and END is numbered but not counted.
+func TestSessionOutput(t *testing.T) {
+	f := newFakeManager("9.4.0.0")
 	out, code := Options{}.Run(t.Context(), f, "QM1", []byte(strings.Join([]string{
 		"* the queues of the day", "DEFINE QLOCAL(A) +", "   DESCR('it''s ours') +", "* no more", "   MAXDEPTH(10)", "",
 		"DIS QL(A) MAXDEPTH; dis ql(B) descr", "DEFINE QLOCAL(B) COLOUR(RED)", "DISPLAY QMSTATUS CURRLOG", "end", "DISPLAY QMGR",
@@ -55,15 +55,14 @@ One valid MQSC command could not be processed.
 	if diff := cmp.Diff(want, strings.Join(got, "\n")+"\n"); diff != "" {
 		t.Error(diff)
 	}
-	if code != SomeFailed {
+	if code != ExitSomeFailed {
 		t.Error(code)
 	}
 }
 
-// The second column begins at column 44 (reference, Multiplatforms 3.1 item
-// 51), and what is too wide stands alone.
+// The second column starts at position 44, and a wide cell gets its own line.
 func TestColumns(t *testing.T) {
-	f := newFake("9.4")
+	f := newFakeManager("9.4")
 	f.define(engine.Queue, "A.VERY.LONG.NAME.OF.A.QUEUE.THAT.TAKES.A.LINE", nil)
 	got := run(t, f, "DISPLAY QLOCAL(A.VERY*) CURDEPTH DESCR PUT").body()
 	want := "AMQ8409I: Display Queue details.\n   QUEUE(A.VERY.LONG.NAME.OF.A.QUEUE.THAT.TAKES.A.LINE)\n   TYPE(QLOCAL)                            CURDEPTH(0)\n   DESCR( )                                PUT(ENABLED)"
@@ -72,21 +71,20 @@ func TestColumns(t *testing.T) {
 	}
 }
 
-// The counts at the end, and the exit codes.
-func TestCounts(t *testing.T) {
+func TestSummaryAndExitCode(t *testing.T) {
 	for _, test := range []struct {
 		script []string
 		want   string
 		code   int
 	}{
-		{nil, "No MQSC commands read.\nNo commands have a syntax error.\nAll valid MQSC commands were processed.\n", AllDone},
-		{[]string{"* nothing", "", "end"}, "No MQSC commands read.\nNo commands have a syntax error.\nAll valid MQSC commands were processed.\n", AllDone},
-		{[]string{"PING QMGR"}, "One MQSC command read.\nNo commands have a syntax error.\nAll valid MQSC commands were processed.\n", AllDone},
-		{[]string{"PING QMGR", "PING QMGR"}, "2 MQSC commands read.\nNo commands have a syntax error.\nAll valid MQSC commands were processed.\n", AllDone},
-		{[]string{"PING", "PONG"}, "2 MQSC commands read.\n2 commands have a syntax error.\nAll valid MQSC commands were processed.\n", SomeFailed},
-		{[]string{"DIS QL(A)", "DIS QL(B)"}, "2 MQSC commands read.\nNo commands have a syntax error.\n2 valid MQSC commands could not be processed.\n", SomeFailed},
+		{nil, "No MQSC commands read.\nNo commands have a syntax error.\nAll valid MQSC commands were processed.\n", ExitOK},
+		{[]string{"* nothing", "", "end"}, "No MQSC commands read.\nNo commands have a syntax error.\nAll valid MQSC commands were processed.\n", ExitOK},
+		{[]string{"PING QMGR"}, "One MQSC command read.\nNo commands have a syntax error.\nAll valid MQSC commands were processed.\n", ExitOK},
+		{[]string{"PING QMGR", "PING QMGR"}, "2 MQSC commands read.\nNo commands have a syntax error.\nAll valid MQSC commands were processed.\n", ExitOK},
+		{[]string{"PING", "PONG"}, "2 MQSC commands read.\n2 commands have a syntax error.\nAll valid MQSC commands were processed.\n", ExitSomeFailed},
+		{[]string{"DIS QL(A)", "DIS QL(B)"}, "2 MQSC commands read.\nNo commands have a syntax error.\n2 valid MQSC commands could not be processed.\n", ExitSomeFailed},
 	} {
-		got := run(t, newFake("9.4"), test.script...)
+		got := run(t, newFakeManager("9.4"), test.script...)
 		if !strings.HasSuffix(got.text, "\n"+test.want) || got.code != test.code {
 			t.Errorf("%q: exit code %d\n%s", test.script, got.code, got.text)
 		}
@@ -94,38 +92,37 @@ func TestCounts(t *testing.T) {
 }
 
 func TestNotAvailable(t *testing.T) {
-	f := newFake("9.4")
+	f := newFakeManager("9.4")
 	f.status.State = qmgr.EndedNormally
 	got := run(t, f, "DISPLAY QMSTATUS ALL")
-	if got.ids() != "AMQ8146E" || got.code != NotRun || len(got.answer.Objects) > 0 || !strings.Contains(got.text, "Starting MQSC for queue manager QM1.\n") {
+	if got.ids() != "AMQ8146E" || got.code != ExitNotRun || len(got.response.Objects) > 0 || !strings.Contains(got.text, "Starting MQSC for queue manager QM1.\n") {
 		t.Error(got.text)
 	}
-	if got := run(t, nil, "DISPLAY QMSTATUS ALL"); got.ids() != "AMQ8118E" || got.code != NotRun {
+	if got := run(t, nil, "DISPLAY QMSTATUS ALL"); got.ids() != "AMQ8118E" || got.code != ExitNotRun {
 		t.Error(got.text)
 	}
 }
 
-// A queue manager that ends under a script breaks it off.
-func TestBroken(t *testing.T) {
-	f := newFake("9.4")
+// If the queue manager stops, the rest of the script is not run.
+func TestConnectionBroken(t *testing.T) {
+	f := newFakeManager("9.4")
 	f.err = qmgr.ErrNotRunning
 	got := run(t, f, "RESET QMGR TYPE(ADVANCELOG)", "PING QMGR")
-	if got.ids() != "AMQ8145E" || got.code != NotRun || !strings.Contains(got.text, "One MQSC command read.") {
+	if got.ids() != "AMQ8145E" || got.code != ExitNotRun || !strings.Contains(got.text, "One MQSC command read.") {
 		t.Error(got.text)
 	}
 }
 
-// Without the echo the answers are the same; with -v nothing happens but that a
-// command that can't be read is told.
+// -v only reports syntax errors, and -e only suppresses the echo.
 func TestOptions(t *testing.T) {
-	f := newFake("9.4")
+	f := newFakeManager("9.4")
 	script := []byte("* x\nDEFINE QLOCAL(A)\nDEFINE QLOCAL(A) COLOUR(RED)\nRESET QMGR TYPE(ADVANCELOG)\nDISPLAY QLOCAL(A)\nend\n")
 	out, code := Options{Verify: true}.Run(t.Context(), f, "QM1", script)
 	text := string(out)
-	if _, err := f.Object(engine.Ref{Kind: engine.Queue, Name: "A"}); err == nil || len(f.did) > 0 {
-		t.Error("-v did something")
+	if _, err := f.Object(engine.Ref{Kind: engine.Queue, Name: "A"}); err == nil || len(f.calls) > 0 {
+		t.Error("-v changed the queue manager")
 	}
-	if code != SomeFailed || !strings.Contains(text, "AMQ8405I") || strings.Contains(text, "AMQ8006I") || strings.Contains(text, "AMQ8147E") || !strings.Contains(text, "One command has a syntax error.") {
+	if code != ExitSomeFailed || !strings.Contains(text, "AMQ8405I") || strings.Contains(text, "AMQ8006I") || strings.Contains(text, "AMQ8147E") || !strings.Contains(text, "One command has a syntax error.") {
 		t.Errorf("%d\n%s", code, text)
 	}
 	out, _ = Options{NoEcho: true}.Run(t.Context(), f, "QM1", script)
@@ -135,9 +132,8 @@ func TestOptions(t *testing.T) {
 	}
 }
 
-// Messages and banner of earlier releases.
-func TestReleases(t *testing.T) {
-	got := run(t, newFake("7.5.0.9"), "DEFINE QLOCAL(A)", "DISPLAY QLOCAL(A) IMGRCOVQ").text
+func TestOlderReleaseOutput(t *testing.T) {
+	got := run(t, newFakeManager("7.5.0.9"), "DEFINE QLOCAL(A)", "DISPLAY QLOCAL(A) IMGRCOVQ").text
 	for _, part := range []string{
 		"1994, 2011.  ALL RIGHTS RESERVED.\n", "AMQ8006: WebSphere MQ queue created.\n", "AMQ8405: Syntax error", "DISPLAY QLOCAL(A) IMGRCOVQ\n\n",
 	} {
@@ -147,9 +143,9 @@ func TestReleases(t *testing.T) {
 	}
 }
 
-// What can't be read, and what AMQ8405 shows of it: the command up to there.
+// AMQ8405 shows an invalid command up to the error.
 func TestSyntax(t *testing.T) {
-	f := newFake("9.4")
+	f := newFakeManager("9.4")
 	f.define(engine.Queue, "A", nil)
 	for _, test := range []struct{ command, segment string }{
 		{"DISPLAY LOG", "DISPLAY LOG"},
@@ -204,7 +200,7 @@ func TestSyntax(t *testing.T) {
 	} {
 		got := run(t, f, test.command)
 		segment := strings.TrimSuffix(strings.TrimPrefix(got.body(), "AMQ8405I: Syntax error detected at or near end of command segment below:-\n"), "\n")
-		if got.ids() != "AMQ8405I" || got.code != SomeFailed || segment != test.segment {
+		if got.ids() != "AMQ8405I" || got.code != ExitSomeFailed || segment != test.segment {
 			t.Errorf("%s: %q\n%s", test.command, segment, got.text)
 		}
 	}

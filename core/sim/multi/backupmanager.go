@@ -1,0 +1,104 @@
+package multi
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
+	"github.com/mqhk/mqhk/core/sim/multi/extents"
+	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
+	"github.com/mqhk/mqhk/internal/fsys"
+)
+
+// backupFile marks a backup queue manager. It is in the data directory, so a fresh copy
+// of the primary's data does not have it.
+const backupFile = "sim-backup"
+
+// Contents of backupFile.
+const (
+	stateBackup    = "backup"
+	stateActivated = "activated"
+)
+
+// backupState returns the content of backupFile, or "" for an ordinary queue manager.
+func (h *Host) backupState(m *qmgr.Manager) (string, error) {
+	content, err := fsys.ReadAll(h.disk, path.Join(m.DataDir(), backupFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	return strings.TrimSpace(string(content)), err
+}
+
+func (h *Host) setBackupState(m *qmgr.Manager, state string) error {
+	return h.replaceFile(path.Join(m.DataDir(), backupFile), []byte(state+"\n"))
+}
+
+// runBackup implements strmqm -r and strmqm -a. With -r it reads the copied log and marks
+// the queue manager as a backup, which cannot start. With -a it activates the backup,
+// which can then start but no longer be updated.
+//
+// Unlike a real backup queue manager, it does not apply the log to its data until it
+// starts, so all copied extents must be kept. The state after takeover is the same.
+func (c *invocation) runBackup(m *qmgr.Manager) int {
+	state, err := c.backupState(m)
+	switch {
+	case err != nil:
+		return c.reportError(err)
+	case m.State() == qmgr.Running:
+		return c.fail(exitRunning, "AMQ7005", amqerr.Inserts{})
+	case c.flags.has("a"):
+		return c.activate(m, state)
+	case state == stateActivated:
+		fmt.Fprintf(&c.err, "Queue manager '%s' has been activated and can no longer be updated.\n", m.Name())
+		return exitUnexpected
+	}
+	set := m.LogSettings()
+	if set.Kind != extents.Linear || set.Management == extents.Automatic {
+		fmt.Fprintln(&c.err, "A backup queue manager requires a linear log without automatic log management.")
+		return exitUnexpected
+	}
+	records, err := c.countLogRecords(m, set)
+	if err != nil {
+		defer fmt.Fprintf(&c.err, "   %v\n", err)
+		return c.fail(exitLogNotAvailable, "AMQ7017", amqerr.Inserts{})
+	}
+	if err := c.setBackupState(m, stateBackup); err != nil {
+		return c.reportError(err)
+	}
+	c.printMessage("AMQ7229", amqerr.Inserts{A1: records, C1: m.Name()})
+	c.printMessage("AMQ7230", amqerr.Inserts{C1: m.Name()})
+	return exitOK
+}
+
+// activate implements strmqm -a.
+func (c *invocation) activate(m *qmgr.Manager, state string) int {
+	if state != stateBackup {
+		fmt.Fprintf(&c.err, "Queue manager '%s' is not a backup queue manager.\n", m.Name())
+		return exitUnexpected
+	}
+	if err := c.setBackupState(m, stateActivated); err != nil {
+		return c.reportError(err)
+	}
+	c.printLine("Queue manager '%s' activated.", m.Name())
+	return exitOK
+}
+
+// countLogRecords reads the log from the restart point to its end, as a restart would.
+func (c *invocation) countLogRecords(m *qmgr.Manager, set extents.Settings) (records int64, err error) {
+	log, err := extents.Open(fsys.ReadOnly(c.disk), m.LogDir(), set)
+	if err != nil {
+		return 0, err
+	}
+	restart, _ := log.Marks()
+	for _, err := range engine.Entries(c.ctx, log.Open, log.Segments(), restart, 0) {
+		if err != nil {
+			return records, err
+		}
+		records++
+	}
+	return records, nil
+}

@@ -1,0 +1,56 @@
+package multi
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/sim/multi/extents"
+)
+
+// A backup queue manager that receives the primary's complete extents takes over with all
+// messages in them.
+func TestBackupQueueManager(t *testing.T) {
+	primary, backup := newRunningHost(t, extents.Linear), newRunningHost(t, extents.Linear)
+	primary.mustRun("endmqm", "-w", "QM1")
+	backup.mustRun("endmqm", "-w", "QM1")
+	backup.mustFail(exitUnexpected, "not a backup", "strmqm", "-a", "QM1")
+	copyTo := func(dir string) {
+		restoreTree(t, filepath.Join(primary.root, dir), filepath.Join(backup.root, dir))
+	}
+	copyTo("var/mqm/qmgrs/QM1")
+	copyTo("var/mqm/log/QM1")
+	backup.edit("var/mqm/qmgrs/QM1/qm.ini", primary.root, backup.root)
+	backup.mustRun("strmqm", "-r", "QM1")
+	backup.mustFail(exitUnexpected, "activated", "strmqm", "QM1")
+
+	primary.mustRun("strmqm", "QM1")
+	want := []string{"kept"}
+	for round := range 3 {
+		more := numberedMessages(round*40, round*40+40)
+		primary.put("Q", more...)
+		want = append(want, more...)
+		primary.mqsc("RESET QMGR TYPE(ADVANCELOG)")
+		current := attributeValue(primary.mqsc("DISPLAY QMSTATUS CURRLOG"), "CURRLOG")
+		for _, name := range primary.extents() {
+			if name < current { // includes extents that were incomplete when first copied
+				copyTree(t, primary.extentPath(name), backup.extentPath(name))
+			}
+		}
+		if out := backup.mustRun("strmqm", "-r", "QM1"); !strings.Contains(out, "log records accessed on queue manager 'QM1' during the log replay phase.") {
+			t.Error(out)
+		}
+	}
+	primary.put("Q", "lost with the machine")
+	backup.mustRun("strmqm", "-a", "QM1")
+	backup.mustFail(exitUnexpected, "can no longer be updated", "strmqm", "-r", "QM1")
+	backup.mustRun("strmqm", "QM1")
+	backup.wantMessages("Q", want...)
+	backup.mustRun("endmqm", "-w", "QM1")
+	backup.mustRun("strmqm", "QM1")
+
+	circular := newRunningHost(t, extents.Circular)
+	circular.mustFail(exitRunning, "AMQ7005", "strmqm", "-r", "QM1")
+	circular.mustRun("endmqm", "-w", "QM1")
+	circular.mustFail(exitUnexpected, "linear", "strmqm", "-r", "QM1")
+}

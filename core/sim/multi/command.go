@@ -1,0 +1,222 @@
+package multi
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
+	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
+	"github.com/mqhk/mqhk/internal/fsys"
+)
+
+// Result is the output and exit code of a control command.
+type Result struct {
+	Out, Err []byte // standard output and standard error
+	Code     int
+}
+
+// Exit codes of the control commands. Those of crtmqm, strmqm, endmqm and dltmqm are
+// unverified.
+const (
+	exitOK                 = 0
+	exitRunning            = 5
+	exitExists             = 8
+	exitNoManager          = 16
+	exitLogNotAvailable    = 23
+	exitNotRecoverable     = 28
+	exitUnresolved         = 32 // transactions stay in doubt
+	exitDirNotRemoved      = 33
+	exitBadArguments       = 36
+	exitBadParameter       = 39
+	exitNotAvailable       = 40
+	exitStopping           = 49
+	exitNoMediaImage       = 66
+	exitNoMediaRecovery    = 68
+	exitNoStorage          = 69
+	exitUnexpected         = 71
+	exitNameError          = 72
+	exitUnknownTransaction = 85
+	exitBadLogLocation     = 100
+	exitBadDefault         = 111
+	exitBadLogSize         = 115
+	exitNotAuthorised      = 119
+	exitCommandNotFound    = 127 // as in a shell
+	exitNothingProcessed   = 128
+	exitResourceProblem    = 131
+	exitObjectDamaged      = 132
+	exitTemporaryObject    = 135
+	exitObjectInUse        = 136
+)
+
+// invocation is one run of a control command.
+type invocation struct {
+	*Host
+	command
+	ctx      context.Context
+	flags    flags
+	operands []string
+	stdin    []byte
+	out      bytes.Buffer
+	err      bytes.Buffer
+	info     bytes.Buffer // informational output for standard error, which -z does not suppress
+}
+
+// command describes the syntax and implementation of a control command.
+type command struct {
+	usage string
+	// supported lists the implemented flags. A trailing = means that the flag takes a
+	// value.
+	supported []string
+	// usageCode is the exit code for invalid arguments.
+	usageCode int
+	run       func(*invocation) int
+	// ignored lists flags that are accepted but have no effect, because clients,
+	// authorities and services are not simulated. docs/simulator.md lists them.
+	ignored []string
+	// unsupported lists flags of the real command that are rejected as not simulated.
+	unsupported []string
+}
+
+func (c *command) flagNames() []string { return slices.Concat(c.supported, c.ignored, c.unsupported) }
+
+// firstUnsupported returns the first unsupported flag in given, or "".
+func (c *command) firstUnsupported(given flags) string {
+	for _, name := range c.unsupported {
+		if name = strings.TrimSuffix(name, "="); given.has(name) {
+			return name
+		}
+	}
+	return ""
+}
+
+// commands returns all control commands by name.
+func commands() map[string]command {
+	all := map[string]command{}
+	for _, group := range []map[string]command{lifecycleCommands, displayCommands, transactionCommands, mediaCommands, mqscCommands, migrateCommands} {
+		maps.Copy(all, group)
+	}
+	return all
+}
+
+// Run runs a control command. argv holds its name, optionally with a directory, and its
+// arguments after shell expansion.
+func (h *Host) Run(ctx context.Context, argv []string, stdin []byte) Result {
+	if len(argv) == 0 {
+		return Result{Err: []byte("no command\n"), Code: exitCommandNotFound}
+	}
+	name := path.Base(strings.ReplaceAll(argv[0], `\`, "/"))
+	cmd, ok := commands()[name]
+	if !ok {
+		return Result{Err: fmt.Appendf(nil, "%s: command not found\n", name), Code: exitCommandNotFound}
+	}
+	c := &invocation{Host: h, command: cmd, ctx: ctx, stdin: stdin}
+	var code int
+	given, operands, err := parseArguments(argv[1:], cmd.flagNames())
+	c.flags, c.operands = given, operands
+	switch unsupported := cmd.firstUnsupported(given); {
+	case err != nil:
+		code = c.usageError("%v", err)
+	case unsupported != "":
+		code = c.usageError("-%s is not simulated", unsupported)
+	default:
+		code = cmd.run(c)
+	}
+	if c.flags.has("z") { // -z suppresses error messages
+		c.err.Reset()
+	}
+	return Result{Out: c.out.Bytes(), Err: append(c.err.Bytes(), c.info.Bytes()...), Code: code}
+}
+
+// usageError prints a message and the usage text, and returns the exit code.
+func (c *invocation) usageError(format string, args ...any) int {
+	fmt.Fprintf(&c.err, format+"\nUsage: %s\n", append(args, c.usage)...)
+	return c.usageCode
+}
+
+// fail prints an AMQ message to standard error and returns code.
+func (c *invocation) fail(code int, id string, inserts amqerr.Inserts) int {
+	fmt.Fprintln(&c.err, amqerr.Say(c.level, id, inserts))
+	return code
+}
+
+// printMessage prints an AMQ message without its ID, as control commands do on success.
+func (c *invocation) printMessage(id string, inserts amqerr.Inserts) {
+	fmt.Fprintln(&c.out, amqerr.FormatWithoutID(c.level, id, inserts))
+}
+
+func (c *invocation) printLine(format string, args ...any) { fmt.Fprintf(&c.out, format+"\n", args...) }
+
+func (c *invocation) product() string { return c.level.Product() }
+
+// reportError prints an error that has no command-specific message and returns the exit
+// code.
+func (c *invocation) reportError(err error) int {
+	if code, known := c.reportCommonError(err); known {
+		return code
+	}
+	var mqErr *qmgr.Error
+	if errors.As(err, &mqErr) && amqerr.Known(mqErr.ID) {
+		fmt.Fprintln(&c.err, amqerr.Say(c.level, mqErr.ID, mqErr.Inserts))
+		return exitUnexpected
+	}
+	fmt.Fprintln(&c.err, amqerr.Say(c.level, "AMQ6119", amqerr.Inserts{C1: err.Error()}))
+	return exitUnexpected
+}
+
+// reportCommonError reports err if all commands treat it alike.
+func (c *invocation) reportCommonError(err error) (code int, known bool) {
+	switch {
+	case errors.Is(err, qmgr.ErrNotRunning):
+		return c.fail(exitNotAvailable, "AMQ8146", amqerr.Inserts{}), true
+	case errors.Is(err, qmgr.ErrRunning):
+		return c.fail(exitRunning, "AMQ7005", amqerr.Inserts{}), true
+	case errors.Is(err, qmgr.ErrAccess):
+		fmt.Fprintln(&c.err, err) // names the file
+		return c.fail(exitNotAuthorised, "AMQ7077", amqerr.Inserts{}), true
+	case errors.Is(err, fsys.ErrReadOnly):
+		fmt.Fprintln(&c.err, err)
+		return c.fail(exitNotAuthorised, "AMQ7077", amqerr.Inserts{}), true
+	case isFull(err):
+		return c.fail(exitNoStorage, "AMQ7083", amqerr.Inserts{}), true
+	}
+	return 0, false
+}
+
+// queueManager returns the named queue manager, or the default one if name is empty. If
+// it does not exist, queueManager prints message id and returns nil and code.
+func (c *invocation) queueManager(name, id string, code int) (*qmgr.Manager, int) {
+	if name == "" {
+		ini, err := c.readIni()
+		if err != nil {
+			fmt.Fprintln(&c.err, err)
+			return nil, exitUnexpected
+		}
+		if name = ini.defaultManager(); name == "" {
+			return nil, c.fail(exitNameError, "AMQ7069", amqerr.Inserts{})
+		}
+	}
+	if m := c.Manager(name); m != nil {
+		return m, exitOK
+	}
+	if l := c.findUnreadable(name); l != nil {
+		return nil, c.reportUnreadable(l)
+	}
+	return nil, c.fail(code, id, amqerr.Inserts{C1: name})
+}
+
+// optionalOperand returns the operand, if any. It returns false if there are several.
+func (c *invocation) optionalOperand() (string, bool) {
+	switch len(c.operands) {
+	case 0:
+		return "", true
+	case 1:
+		return c.operands[0], true
+	}
+	return "", false
+}

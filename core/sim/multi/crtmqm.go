@@ -1,0 +1,185 @@
+package multi
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"strconv"
+
+	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
+	"github.com/mqhk/mqhk/core/sim/multi/extents"
+	"github.com/mqhk/mqhk/core/sim/multi/objects"
+	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
+	"github.com/mqhk/mqhk/internal/fsys"
+)
+
+// parentDirs are the directories in which a queue manager's data and log directories are
+// created. Empty values select the defaults of the installation and mqs.ini.
+type parentDirs struct{ data, log string }
+
+// chooseDirs fills in the directories that spec leaves empty. Both get the same base
+// name, which no other queue manager uses ("IBM MQ file names").
+func (h *Host) chooseDirs(spec *qmgr.Spec, parents parentDirs, ini machineIni) error {
+	if parents.data == "" {
+		parents.data = dataDir + "/qmgrs"
+	}
+	if parents.log == "" {
+		var err error
+		if parents.log, err = h.logDefaultPath(ini); err != nil {
+			return err
+		}
+	}
+	directory, err := qmgr.DirectoryFor(spec.Name, func(name string) bool {
+		return h.isDir(path.Join(parents.data, name)) || h.isDir(path.Join(parents.log, name))
+	})
+	if err != nil {
+		return err
+	}
+	if spec.DataDir == "" {
+		spec.DataDir = path.Join(parents.data, directory)
+	}
+	if spec.LogDir == "" {
+		spec.LogDir = path.Join(parents.log, directory)
+	}
+	for _, dir := range []string{spec.DataDir, spec.LogDir} {
+		if h.isDir(dir) { // never take over an existing directory
+			return fmt.Errorf("%w: %s", qmgr.ErrExists, h.absPath(dir))
+		}
+	}
+	return nil
+}
+
+// isDir reports whether a directory exists, even if it is empty.
+func (h *Host) isDir(name string) bool {
+	if names, err := h.disk.List(name); err != nil || len(names) > 0 {
+		return err == nil
+	}
+	f, err := h.disk.Open(name) // an in-memory disk lists any name as an empty directory
+	if err != nil {
+		return errors.Is(err, fsys.ErrNotRegular)
+	}
+	_ = f.Close() // read-only
+	return true
+}
+
+// logFlags maps crtmqm flags to log types. The meaning of -lla and -lln is unverified.
+var logFlags = map[string]extents.Settings{
+	"lc":  {Kind: extents.Circular},
+	"ll":  {Kind: extents.Linear, Management: extents.Manual},
+	"lla": {Kind: extents.Linear, Management: extents.Automatic},
+	"lln": {Kind: extents.Linear, Management: extents.Archive},
+}
+
+// crtmqm creates a queue manager.
+func crtmqm(c *invocation) int {
+	name, ok := c.optionalOperand()
+	if !ok || name == "" {
+		return c.usageError("crtmqm requires a queue manager name")
+	}
+	if oa := c.flags.value("oa"); c.flags.has("oa") && oa != "group" && oa != "user" {
+		return c.usageError("invalid -oa %s: use group or user", oa)
+	}
+	attributes, err := c.managerAttributes()
+	if err != nil {
+		return c.usageError("%v", err)
+	}
+	spec := qmgr.Spec{Name: name, DeadQ: c.flags.value("u"), Attributes: attributes}
+	kinds := c.flags.present("lc", "ll", "lla", "lln")
+	if len(kinds) > 1 {
+		return c.usageError("specify only one of -lc, -ll, -lla and -lln")
+	}
+	for _, kind := range kinds {
+		if len(kind) == 3 && !c.level.AtLeast(9, 0, 2) {
+			return c.usageError("unknown flag -%s", kind)
+		}
+		spec.Log = logFlags[kind]
+	}
+	for flag, to := range map[string]*int{"lf": &spec.Log.FilePages, "lp": &spec.Log.Primary, "ls": &spec.Log.Secondary} {
+		if !c.flags.has(flag) {
+			continue
+		}
+		n, err := strconv.Atoi(c.flags.value(flag))
+		if err != nil || n <= 0 {
+			return c.usageError("invalid -%s %s: must be a positive number", flag, c.flags.value(flag))
+		}
+		*to = n
+	}
+	parents, err := c.parseParentDirs()
+	if err != nil {
+		fmt.Fprintln(&c.err, err)
+		return exitBadLogLocation
+	}
+	return c.createAndReport(spec, parents)
+}
+
+// managerFlags maps crtmqm flags to the queue manager attributes they set.
+var managerFlags = map[string]string{"c": "DESCR", "d": "DEFXMITQ", "h": "MAXHANDS", "t": "TRIGINT", "x": "MAXUMSGS"}
+
+// managerAttributes validates and returns the attributes set by flags.
+func (c *invocation) managerAttributes() (map[string]string, error) {
+	all := map[string]string{}
+	for flag, name := range managerFlags {
+		a, known := objects.Of(objects.QueueManager).Attribute(c.level, name)
+		if !c.flags.has(flag) || !known {
+			continue
+		}
+		value, err := a.Check([]string{c.flags.value(flag)})
+		if err != nil {
+			return nil, fmt.Errorf("-%s: %w", flag, err)
+		}
+		all[name] = value
+	}
+	return all, nil
+}
+
+// parseParentDirs parses -md and -ld.
+func (c *invocation) parseParentDirs() (dirs parentDirs, err error) {
+	for flag, to := range map[string]*string{"md": &dirs.data, "ld": &dirs.log} {
+		if err == nil && c.flags.has(flag) {
+			*to, err = c.diskName(c.flags.value(flag))
+		}
+	}
+	return dirs, err
+}
+
+func (c *invocation) createAndReport(spec qmgr.Spec, parents parentDirs) int {
+	m, err := c.create(c.ctx, spec, parents)
+	switch {
+	case errors.Is(err, qmgr.ErrName):
+		return c.fail(exitNameError, "AMQ7048", amqerr.Inserts{C1: spec.Name})
+	case errors.Is(err, qmgr.ErrExists), errors.Is(err, ErrNameInUse):
+		return c.fail(exitExists, "AMQ8110", amqerr.Inserts{C1: spec.Name})
+	case errors.Is(err, extents.ErrSettings):
+		fmt.Fprintln(&c.err, err)
+		return exitBadLogSize
+	case err != nil:
+		return c.reportError(err)
+	}
+	c.printMessage("AMQ8001", amqerr.Inserts{C1: m.Name()})
+	c.printLine("Directory '%s' created.", m.DataPath())
+	c.printLine("The queue manager is associated with installation '%s'.", installation)
+	c.printLine("Creating or replacing default objects for queue manager '%s'.", m.Name())
+	c.printLine("Default objects statistics : %d created. 0 replaced. 0 failed.", len(objects.System(c.level)))
+	c.printLine("Completing setup.")
+	c.printLine("Setup completed.")
+	if !c.flags.has("q") {
+		return exitOK
+	}
+	if err := c.setDefault(m.Name()); err != nil {
+		fmt.Fprintln(&c.err, err)
+		return exitBadDefault
+	}
+	return exitOK
+}
+
+// setDefault makes the named queue manager the default one in mqs.ini.
+func (h *Host) setDefault(name string) error {
+	ini, err := h.readIni()
+	if err != nil {
+		return err
+	}
+	if ini, err = ini.removeStanza("DefaultQueueManager", ini.defaultManager()); err != nil {
+		return err
+	}
+	return h.replaceFile(mqsIni, ini.appendStanza(fmt.Sprintf("DefaultQueueManager:\n   Name=%s\n", name)))
+}

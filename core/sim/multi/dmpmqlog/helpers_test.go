@@ -1,0 +1,176 @@
+package dmpmqlog
+
+import (
+	"bytes"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/multi/extents"
+	"github.com/mqhk/mqhk/core/wal"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
+)
+
+// costs are IBM's documented log overheads per operation, in bytes.
+var costs = engine.Costs{
+	Put: 750, Get: 260, Commit: 750, Backout: 1000, BackoutEach: 12, Define: 1500, Delete: 300, Alter: 1024,
+	Image: 800, Checkpoint: 750, CheckpointUnit: 200, Part: 300, ImagePart: 300,
+}
+
+// logOwner connects an engine to a Multiplatforms log.
+type logOwner struct {
+	*extents.Log
+	t testing.TB
+}
+
+func (*logOwner) Now() time.Time                        { return time.Date(2026, 5, 28, 2, 15, 30, 250e6, time.UTC) }
+func (o *logOwner) Begun(s wal.Segment, _ uint64) error { return o.Log.Begun(s) }
+func (*logOwner) Imaged(engine.Ref, engine.Marks)       {}
+
+func (o *logOwner) Checkpointed(m engine.Marks) {
+	if _, err := o.Passed(m.Restart.LSN, m.Media.LSN); err != nil {
+		o.t.Error(err)
+	}
+}
+
+// fixture is an engine with a log.
+type fixture struct {
+	t     testing.TB
+	disk  *crashtest.Disk
+	owner *logOwner
+	e     *engine.Engine
+}
+
+const logDir = "var/mqm/log/QM1"
+
+func newFixture(tb testing.TB, kind extents.Kind) *fixture {
+	tb.Helper()
+	r := &fixture{t: tb, disk: crashtest.New()}
+	l, err := extents.Create(r.disk, logDir, extents.Settings{Kind: kind, Primary: 4, Secondary: 3, FilePages: 64})
+	r.must(err)
+	r.owner = &logOwner{l, tb}
+	opts := engine.Options{Disk: r.disk, Folder: "qm", Costs: &costs, Part: 15_700, ImagePart: 60_000, Detail: true}
+	r.e, err = engine.Create(tb.Context(), r.owner, opts, l.ID())
+	r.must(err)
+	r.must(r.e.Define(tb.Context(), engine.Ref{Kind: engine.Queue, Name: "QL.A"}, map[string]string{"DESCR": "a queue", "GET": "ENABLED"}))
+	return r
+}
+
+func (r *fixture) must(err error) {
+	r.t.Helper()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+// end ends the queue manager and returns its log.
+func (r *fixture) end() Source {
+	r.t.Helper()
+	r.must(r.e.End(r.t.Context()))
+	return r.source()
+}
+
+func (r *fixture) source() Source {
+	restart, _ := r.owner.Marks()
+	s := r.owner.Settings()
+	return Source{
+		Segments: r.owner.Segments(), Open: r.owner.Open, Head: restart, Circular: s.Kind == extents.Circular,
+		Primary: s.Primary, Secondary: s.Secondary, FilePages: s.FilePages,
+	}
+}
+
+// put puts a message outside a unit of work.
+func (r *fixture) put(bytes int) {
+	r.t.Helper()
+	_, err := r.e.Put(r.t.Context(), "QL.A", engine.Message{Persistent: true, Priority: 4, Body: make([]byte, bytes)})
+	r.must(err)
+}
+
+// mustDump returns the output of a successful dump.
+func mustDump(tb testing.TB, log Source, o Options) string {
+	tb.Helper()
+	text, err := dump(tb, log, o)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	if !strings.HasPrefix(text, msgStarting) || !strings.HasSuffix(text, msgFinished) {
+		tb.Fatalf("start or finish message missing: %.60q", text)
+	}
+	return text
+}
+
+func dump(tb testing.TB, log Source, o Options) (string, error) {
+	tb.Helper()
+	var b bytes.Buffer
+	err := Dump(tb.Context(), &b, log, o)
+	return b.String(), err
+}
+
+// dumpedRecord is a record parsed from a dump.
+type dumpedRecord struct {
+	lsn    wal.LSN
+	bytes  int64
+	kind   string
+	fields map[string][]string
+	text   string
+}
+
+func (p dumpedRecord) field(t *testing.T, name string) string {
+	t.Helper()
+	if len(p.fields[name]) != 1 {
+		t.Errorf("%s at %s: %s is %q", p.kind, p.lsn, name, p.fields[name])
+		return ""
+	}
+	return p.fields[name][0]
+}
+
+var (
+	fieldLine = regexp.MustCompile(`(?m)^(\w+)(?: \.| )*: ?(.*)$`)
+	sizeText  = regexp.MustCompile(`lrecsize (\d+)`)
+)
+
+func fields(text string) map[string][]string {
+	all := map[string][]string{}
+	for _, m := range fieldLine.FindAllStringSubmatch(text, -1) {
+		all[m[1]] = append(all[m[1]], m[2])
+	}
+	return all
+}
+
+func parseDump(t *testing.T, text string) (header map[string][]string, records []dumpedRecord) {
+	t.Helper()
+	parts := strings.Split(text, "LOG RECORD - LSN ")
+	for _, part := range parts[1:] {
+		first, _, _ := strings.Cut(part, "\n")
+		p := dumpedRecord{lsn: lsnOf(t, first), fields: fields(part), text: part}
+		size, err := strconv.ParseInt(sizeText.FindStringSubmatch(part)[1], 10, 64)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.bytes = size
+		p.kind = p.field(t, "LogRecdType")
+		records = append(records, p)
+	}
+	return fields(parts[0]), records
+}
+
+func lsnOf(t *testing.T, text string) wal.LSN {
+	t.Helper()
+	var a, b, c, d uint64
+	if _, err := fmt.Sscanf(text, "<%d:%d:%d:%d>", &a, &b, &c, &d); err != nil {
+		t.Fatalf("%q: %v", text, err)
+	}
+	return wal.LSN(a<<48 | b<<32 | c<<16 | d)
+}
+
+func headerLSN(t *testing.T, header map[string][]string, name string) wal.LSN {
+	t.Helper()
+	if len(header[name]) != 1 {
+		t.Fatalf("%s: %q", name, header[name])
+	}
+	return lsnOf(t, header[name][0])
+}

@@ -1,0 +1,61 @@
+package dmpmqlog
+
+import (
+	"context"
+	"slices"
+
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/wal"
+)
+
+// collectXIDs makes a first pass over the records to find the XIDs of global units of
+// work. Every record of such a unit is printed with its XTranid, but an external
+// coordinator's XID is only logged at prepare. Read errors are left for the second pass
+// to report.
+func (p *printer) collectXIDs(ctx context.Context, log *Source, from wal.LSN) {
+	begun := map[uint64]bool{} // units that began before from
+	for e, err := range engine.Entries(ctx, log.Open, log.Segments, from, 0) {
+		if err != nil {
+			break
+		}
+		for i := range e.Units {
+			if u := &e.Units[i]; len(u.XID) > 0 {
+				p.rememberXID(u.ID, u.XID)
+			}
+		}
+		switch {
+		case e.Unit == 0:
+		case len(e.XID) > 0:
+			p.rememberXID(e.Unit, e.XID)
+		case e.Prev != 0 && e.Prev < from && !begun[e.Unit]:
+			begun[e.Unit] = true
+			p.findEarlierXID(ctx, log, &e)
+		}
+	}
+}
+
+func (p *printer) rememberXID(unit uint64, xid []byte) {
+	if p.xids[unit] == nil {
+		p.xids[unit] = slices.Clone(xid)
+	}
+}
+
+// findEarlierXID follows a unit of work's records backward until one has its XID. If an
+// extent is missing, the XID stays unknown.
+func (p *printer) findEarlierXID(ctx context.Context, log *Source, e *engine.Entry) {
+	for at := e.Prev; at != 0; {
+		before := wal.LSN(0)
+		for e, err := range engine.Entries(ctx, log.Open, log.Segments, at, 0) {
+			if err != nil {
+				return
+			}
+			if len(e.XID) > 0 {
+				p.rememberXID(e.Unit, e.XID)
+				return
+			}
+			before = e.Prev
+			break
+		}
+		at = before
+	}
+}

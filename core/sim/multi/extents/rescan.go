@@ -1,0 +1,147 @@
+package extents
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/wal"
+)
+
+// checkLogID checks that the newest extent belongs to the same log as the control file. A
+// missing or unreadable extent is left for restart to report.
+func (l *Log) checkLogID() error {
+	for i := len(l.state.list) - 1; i >= 0; i-- {
+		e := l.state.list[i]
+		if e.start == 0 {
+			continue
+		}
+		if head, err := l.readHeader(e.name()); err == nil && head.Start != 0 && head.ID != l.state.id {
+			return fmt.Errorf("%w: extent %s has log ID %s, the control file has %s", ErrForeign, e.name(), head.ID, l.state.id)
+		}
+		return nil
+	}
+	return nil
+}
+
+// rescan extends the list with extents in active/ whose headers continue it: older ones
+// that were restored, and newer ones if the control file is out of date.
+func (l *Log) rescan() error {
+	if l.state.kind == Circular {
+		return l.rescanRing()
+	}
+	if err := l.rescanOlder(); err != nil {
+		return err
+	}
+	if err := l.rescanNewer(); err != nil {
+		return err
+	}
+	return l.checkNoNewerExtents()
+}
+
+// checkNoNewerExtents checks that no started extent lies beyond the list. Its records
+// were acknowledged, so starting without it would silently lose messages.
+func (l *Log) checkNoNewerExtents() error {
+	next := l.state.first
+	if n := len(l.state.list); n > 0 {
+		next = l.state.list[n-1].number
+		if last, err := l.headerOrZero(next); err != nil {
+			return err
+		} else if last.Start != 0 {
+			next = mq.WrapExtentNumber(next + 1)
+		}
+	}
+	existing, err := l.listNumbers(mq.LogExtent)
+	if err != nil {
+		return err
+	}
+	for _, number := range existing {
+		if mq.ExtentDistance(next, number) < 0 {
+			continue
+		}
+		head, err := l.headerOrZero(number)
+		if err != nil {
+			return err
+		}
+		if head.Start == 0 || head.ID != l.state.id {
+			continue
+		}
+		if number == next {
+			return l.gapError("newer extent %s does not continue its predecessor", mq.ExtentName(number))
+		}
+		return l.gapError("newer extent %s exists, but %s is missing", mq.ExtentName(number), mq.ExtentName(next))
+	}
+	return nil
+}
+
+// gapError returns the error for an out-of-date control file from which the log cannot be
+// followed.
+func (l *Log) gapError(format string, args ...any) error {
+	return &ControlError{Name: l.file.name, Err: fmt.Errorf("%w: the file is older than the log: "+format, append([]any{ErrGap}, args...)...)}
+}
+
+func (l *Log) rescanOlder() error {
+	if len(l.state.list) == 0 {
+		return nil
+	}
+	next, err := l.headerOrZero(l.state.list[0].number)
+	var older []entry
+	for err == nil && next.Start != 0 && next.ID == l.state.id {
+		number := mq.WrapExtentNumber(l.state.list[0].number - 1 - len(older))
+		head, headErr := l.headerOrZero(number)
+		if headErr != nil || !next.Follows(head) {
+			err = headErr
+			break
+		}
+		older = append(older, entry{number: number, start: head.Start, archived: l.wasArchived(number, head.Start)})
+		next = head
+	}
+	slices.Reverse(older)
+	l.state.list = append(older, l.state.list...)
+	return err
+}
+
+func (l *Log) rescanNewer() error {
+	for {
+		n := len(l.state.list)
+		if n == 0 {
+			return nil
+		}
+		last, err := l.headerOrZero(l.state.list[n-1].number)
+		if err != nil || last.Start == 0 || last.ID != l.state.id {
+			return err
+		}
+		number := mq.WrapExtentNumber(l.state.list[n-1].number + 1)
+		head, err := l.headerOrZero(number)
+		if err != nil || !head.Follows(last) {
+			return err
+		}
+		if l.state.list[n-1].start == 0 {
+			l.state.list[n-1].start = last.Start
+		}
+		l.state.list = append(l.state.list, entry{number: number, start: head.Start})
+	}
+}
+
+// headerOrZero returns the header of an extent, or a zero header if the extent is missing
+// or invalid.
+func (l *Log) headerOrZero(number int) (wal.Head, error) {
+	head, err := l.readHeader(mq.ExtentName(number))
+	var damage *wal.Damage
+	if errors.As(err, &damage) {
+		return wal.Head{}, nil
+	}
+	return head, err
+}
+
+// wasArchived reports whether an extent released by the last checkpoint had been
+// archived.
+func (l *Log) wasArchived(number int, start wal.LSN) bool {
+	for _, e := range l.state.released {
+		if e.number == number && e.start == start {
+			return e.archived
+		}
+	}
+	return false
+}

@@ -1,0 +1,192 @@
+package extents_test
+
+import (
+	"errors"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
+	"path"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/multi/extents"
+)
+
+const dataDir = "var/mqm/qmgrs/QM1"
+
+// snapshot returns the files in dir and in its active subdirectory.
+func (m *manager) snapshot(t *testing.T, dir string) map[string][]byte {
+	t.Helper()
+	files := map[string][]byte{}
+	for _, dir := range []string{dir, dir + "/active"} {
+		names, err := m.disk.List(dir)
+		must(t, err)
+		for _, name := range names {
+			content, err := m.disk.Contents(path.Join(dir, name))
+			must(t, err)
+			files[path.Join(dir, name)] = content
+		}
+	}
+	return files
+}
+
+// restore replaces the files in dir with a snapshot.
+func (m *manager) restore(t *testing.T, dir string, files map[string][]byte) {
+	t.Helper()
+	for name := range m.snapshot(t, dir) {
+		must(t, m.disk.Remove(name))
+	}
+	for name, content := range files {
+		m.disk.Put(name, content)
+	}
+}
+
+func smallSettings(kind extents.Kind, management extents.Management) extents.Settings {
+	s := extents.Settings{Kind: kind, Management: management, Primary: 3, Secondary: 3, FilePages: 8}
+	s.Limits.MinPrimary, s.Limits.MaxPrimary, s.Limits.MaxSecondary, s.Limits.MaxSum, s.Limits.MaxPages = 2, 9, 9, 18, 64
+	return s
+}
+
+// workAndEnd runs a workload and ends the queue manager.
+func (m *manager) workAndEnd(t *testing.T, r *rand.Rand) {
+	t.Helper()
+	for range 60 {
+		m.checkpointIfNearlyFull(t)
+		must(t, m.work(t.Context(), r))
+	}
+	must(t, m.e.End(t.Context()))
+}
+
+// tryStart starts the queue manager and returns any error.
+func (m *manager) tryStart(t *testing.T) error {
+	t.Helper()
+	l, err := extents.Open(m.disk, logDir, m.set)
+	if err != nil {
+		return err
+	}
+	m.owner = &logOwner{Log: l}
+	m.e, _, err = engine.Start(t.Context(), m.owner, m.options())
+	return err
+}
+
+// Old data rolls forward over the current linear log if no extent is missing. Current
+// data with an old log is rejected.
+func TestDataAndLogOfDifferentAges(t *testing.T) {
+	r := rand.New(rand.NewPCG(3, 3))
+	m := newManager(t, smallSettings(extents.Linear, extents.Manual))
+	m.workAndEnd(t, r)
+	data, logs, before := m.snapshot(t, dataDir), m.snapshot(t, logDir), maps.Clone(m.want)
+	m.start(t)
+	m.workAndEnd(t, r)
+	newData, newLogs := m.snapshot(t, dataDir), m.snapshot(t, logDir)
+
+	m.restore(t, dataDir, data)
+	m.start(t) // recovers all current messages
+	must(t, m.e.End(t.Context()))
+
+	m.restore(t, logDir, logs)
+	m.restore(t, dataDir, newData)
+	var logErr *engine.LogError
+	if err := m.tryStart(t); !errors.As(err, &logErr) {
+		t.Errorf("current data with an old log: %v", err)
+	}
+
+	m.restore(t, dataDir, data)
+	m.want = before
+	m.start(t) // old data and old log
+	must(t, m.e.End(t.Context()))
+
+	// A missing extent prevents the start.
+	m.restore(t, dataDir, data)
+	m.restore(t, logDir, newLogs)
+	segment := m.owner.Segments()[len(m.owner.Segments())-1].Name
+	must(t, m.disk.Remove(segment))
+	if err := m.tryStart(t); !errors.As(err, &logErr) || !errors.Is(err, fs.ErrNotExist) && logErr.Segment != segment {
+		t.Errorf("without %s: %v", segment, err)
+	}
+}
+
+// Restored extents are listed again, so that old data can roll forward over them.
+func TestRollForwardOverRestoredExtents(t *testing.T) {
+	r := rand.New(rand.NewPCG(5, 5))
+	m := newManager(t, smallSettings(extents.Linear, extents.Manual))
+	m.workAndEnd(t, r)
+	data := m.snapshot(t, dataDir)
+	for range 3 {
+		m.start(t)
+		must(t, m.e.Image(t.Context(), queue))
+		m.workAndEnd(t, r)
+	}
+	archive := m.snapshot(t, logDir)
+	m.start(t)
+	must(t, m.e.Image(t.Context(), queue))
+	_, err := m.e.Checkpoint(t.Context())
+	must(t, err)
+	m.prune(t)
+	must(t, m.e.End(t.Context()))
+	restored := 0
+	current := m.snapshot(t, logDir)
+	m.restore(t, dataDir, data)
+	if err := m.tryStart(t); err == nil {
+		t.Fatal("started with old data although required extents are missing")
+	}
+	for name, content := range archive {
+		if _, exists := current[name]; !exists {
+			m.disk.Put(name, content)
+			restored++
+		}
+	}
+	if restored == 0 {
+		t.Fatal("nothing was pruned")
+	}
+	m.start(t)
+}
+
+// Another queue manager's control file, extents or whole log are rejected.
+func TestForeignLog(t *testing.T) {
+	for _, kind := range []extents.Kind{extents.Circular, extents.Linear} {
+		r := rand.New(rand.NewPCG(9, 9))
+		m, other := newManager(t, smallSettings(kind, "")), newManager(t, smallSettings(kind, ""))
+		m.workAndEnd(t, r)
+		other.workAndEnd(t, r)
+		own, foreign := m.snapshot(t, logDir), other.snapshot(t, logDir)
+		control := path.Join(logDir, extents.ControlName)
+
+		mixed := maps.Clone(own)
+		mixed[control] = foreign[control]
+		m.restore(t, logDir, mixed)
+		if err := m.tryStart(t); !errors.Is(err, extents.ErrForeign) {
+			t.Errorf("%s: foreign control file: %v", kind, err)
+		}
+		mixed = maps.Clone(foreign)
+		mixed[control] = own[control]
+		m.restore(t, logDir, mixed)
+		if err := m.tryStart(t); err == nil {
+			t.Errorf("%s: started with foreign extents", kind)
+		}
+		m.restore(t, logDir, foreign)
+		if err := m.tryStart(t); !errors.As(err, new(*engine.LogError)) {
+			t.Errorf("%s: foreign log: %v", kind, err)
+		}
+		m.restore(t, logDir, own)
+		m.start(t)
+	}
+}
+
+// After a change from Manual to Automatic, the log releases the existing extents.
+func TestManagementChanges(t *testing.T) {
+	r := rand.New(rand.NewPCG(4, 4))
+	m := newManager(t, smallSettings(extents.Linear, extents.Manual))
+	m.workAndEnd(t, r)
+	m.start(t)
+	must(t, m.e.Image(t.Context(), queue))
+	before := len(m.owner.Segments())
+	must(t, m.e.End(t.Context()))
+	m.set.Management = extents.Automatic
+	m.start(t)
+	if after := len(m.owner.Segments()); after >= before {
+		t.Errorf("still %d extents, want fewer", after)
+	}
+	m.workAndEnd(t, r)
+	m.start(t)
+}

@@ -1,0 +1,139 @@
+package multi
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
+	"github.com/mqhk/mqhk/core/sim/multi/extents"
+	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
+	"github.com/mqhk/mqhk/internal/fsys"
+)
+
+var migrateCommands = map[string]command{
+	"migmqlog": {
+		usage:     "migmqlog -m QMgrName [-ld LogPath] [-lc | -ll | -lla | -lln]",
+		supported: []string{"m=", "ld=", "lc", "ll", "lla", "lln"}, usageCode: exitBadArguments, run: migmqlog, unsupported: []string{"lr="},
+	},
+}
+
+// migmqlog changes the log type or log management of a stopped queue manager, in place or
+// in a new directory, and updates qm.ini. An interrupted migration must be run again;
+// until then the queue manager may not start. Migrating to a new directory leaves the old
+// log unchanged.
+func migmqlog(c *invocation) int {
+	kinds := c.flags.present("lc", "ll", "lla", "lln")
+	if len(c.operands) > 0 || !c.flags.has("m") || len(kinds) > 1 || len(kinds) == 0 && !c.flags.has("ld") {
+		return c.usageError("migmqlog requires -m, and -ld or one of -lc, -ll, -lla and -lln")
+	}
+	m, code := c.queueManager(c.flags.value("m"), "AMQ8118", exitNoManager)
+	switch {
+	case m == nil:
+		return code
+	case m.State() == qmgr.Running:
+		return c.fail(exitRunning, "AMQ7005", amqerr.Inserts{})
+	}
+	current := m.LogSettings()
+	target := current
+	for _, kind := range kinds {
+		if len(kind) == 3 && !c.level.AtLeast(9, 0, 2) {
+			return c.usageError("unknown flag -%s", kind)
+		}
+		target.Kind, target.Management = logFlags[kind].Kind, logFlags[kind].Management
+	}
+	to, err := c.migrationDir(m)
+	if err != nil {
+		fmt.Fprintln(&c.err, err)
+		return exitBadLogLocation
+	}
+	ini := path.Join(m.DataDir(), "qm.ini")
+	content, err := fsys.ReadAll(c.disk, ini)
+	if err == nil {
+		iniSettings := target
+		if !c.level.AtLeast(9, 0, 2) {
+			iniSettings.Management = "" // older releases have no LogManagement attribute
+		}
+		content, err = updateLogStanza(content, iniSettings, c.absPath(to)+"/")
+	}
+	if err != nil {
+		return c.reportError(err)
+	}
+	updateIni := func() error { return c.replaceFile(ini, content) }
+	if to == m.LogDir() {
+		err = extents.MigrateInPlace(c.disk, to, current, target, updateIni)
+	} else {
+		err = extents.Migrate(c.disk, m.LogDir(), to, current, target, updateIni)
+	}
+	return c.finishMigration(m, err)
+}
+
+// migrationDir returns the directory of the new log. With -ld, it has the same base name
+// as the data directory.
+func (c *invocation) migrationDir(m *qmgr.Manager) (string, error) {
+	if !c.flags.has("ld") {
+		return m.LogDir(), nil
+	}
+	dir, err := c.diskName(c.flags.value("ld"))
+	if err != nil {
+		return "", err
+	}
+	return path.Join(dir, path.Base(m.DataDir())), nil
+}
+
+// finishMigration reports the result of a migration and reopens the queue manager.
+func (c *invocation) finishMigration(m *qmgr.Manager, err error) int {
+	var control *extents.ControlError
+	switch {
+	case errors.As(err, &control), errors.Is(err, extents.ErrForeign):
+		fmt.Fprintln(&c.err, err)
+		return c.fail(exitLogNotAvailable, "AMQ7017", amqerr.Inserts{})
+	case errors.Is(err, fs.ErrNotExist): // an extent
+		fmt.Fprintln(&c.err, err)
+		return c.fail(exitLogNotAvailable, "AMQ7017", amqerr.Inserts{})
+	case errors.Is(err, extents.ErrFull), errors.Is(err, extents.ErrSettings):
+		fmt.Fprintln(&c.err, err)
+		return exitBadLogSize
+	case errors.Is(err, fs.ErrExist):
+		fmt.Fprintln(&c.err, err)
+		return exitBadLogLocation
+	case err != nil:
+		return c.reportError(err)
+	}
+	if err := c.Reopen(m.Name()); err != nil {
+		return c.reportError(err)
+	}
+	c.printLine("The log of queue manager '%s' was migrated.", m.Name())
+	return exitOK
+}
+
+// updateLogStanza returns qm.ini with new log settings and everything else unchanged.
+func updateLogStanza(content []byte, log extents.Settings, logPath string) ([]byte, error) {
+	lines := strings.SplitAfter(string(content), "\n")
+	stanza, ok := mqini.Parse(content).Get("Log")
+	if !ok {
+		return nil, errors.New("qm.ini has no Log stanza")
+	}
+	want := []struct{ name, value string }{
+		{"LogType", string(log.Kind)}, {"LogPath", logPath}, {"LogManagement", string(log.Management)},
+	}
+	for _, w := range want {
+		i := slices.IndexFunc(stanza.Attributes, func(a mqini.Attribute) bool { return strings.EqualFold(a.Name, w.name) })
+		line := "   " + w.name + "=" + w.value + "\n"
+		if w.value == "" {
+			line = ""
+		}
+		switch {
+		case i >= 0:
+			lines[stanza.Attributes[i].Line-1] = line
+		case line != "": // insert after the first attribute
+			at := stanza.Attributes[0].Line - 1
+			lines[at] = strings.TrimSuffix(lines[at], "\n") + "\n" + line
+		}
+	}
+	return []byte(strings.Join(lines, "")), nil
+}

@@ -1,0 +1,118 @@
+package multi
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/sim/multi/extents"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+)
+
+// pruneScenario is a queue manager with a linear log whose administrator deletes extents
+// as soon as QMSTATUS allows, and whose queue files get damaged at random.
+type pruneScenario struct {
+	*testHost
+	rng  *rand.Rand
+	want map[string][]string
+	next int
+	// removed counts deleted extents.
+	removed int
+}
+
+// Extents older than both RECLOG and MEDIALOG are never needed: deleting them during any
+// mix of work, images, crashes and damage loses no committed message.
+func TestManualPruningLosesNothing(t *testing.T) {
+	removed := 0
+	for seed := range testrun.Pick[uint64](2, 20) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			p := &pruneScenario{testHost: newRunningHost(t, extents.Linear), rng: rand.New(rand.NewPCG(seed, 42)), want: map[string][]string{"Q": {"kept"}, "R": {}}}
+			p.mqsc("DEFINE QLOCAL(R) MAXDEPTH(100000)")
+			for range 30 {
+				p.step()
+			}
+			p.recoverQueues()
+			removed += p.removed
+		})
+	}
+	if removed < 5 {
+		t.Errorf("only %d extents were deleted; the test is too weak", removed)
+	}
+}
+
+// step performs a random event and then prunes.
+func (p *pruneScenario) step() {
+	p.Helper()
+	switch p.rng.IntN(8) {
+	case 0, 1, 2:
+		queue := []string{"Q", "R"}[p.rng.IntN(2)]
+		more := numberedMessages(p.next, p.next+1+p.rng.IntN(30))
+		p.next += len(more)
+		p.put(queue, more...)
+		p.want[queue] = append(p.want[queue], more...)
+	case 3:
+		// The image of a deep queue may not fit in this small log.
+		if r := p.run("", "rcdmqimg", "-m", "QM1", "-t", "all", "*"); r.Code != exitOK && r.Code != exitResourceProblem {
+			p.Fatalf("rcdmqimg: %d\n%s", r.Code, r.Err)
+		}
+	case 4:
+		p.checkpoint()
+	case 5:
+		p.mustRun("endmqm", "-i", "QM1")
+		p.damageQueues()
+		p.mustRun("strmqm", "QM1")
+		p.recoverQueues()
+	case 6:
+		p.begin("Q", "uncommitted", false)
+		p.crash()
+		p.damageQueues()
+		p.mustRun("strmqm", "QM1")
+		p.recoverQueues()
+	case 7:
+		p.damageQueues()
+		p.recoverQueues()
+	}
+	p.prune()
+}
+
+// prune deletes the extents older than both RECLOG and MEDIALOG.
+func (p *pruneScenario) prune() {
+	p.Helper()
+	restart, media := p.oldestRequired()
+	for _, name := range p.extents() {
+		if name < restart && name < media {
+			p.must(os.Remove(p.extentPath(name)))
+			p.removed++
+		}
+	}
+}
+
+// damageQueues corrupts or deletes queue files at random.
+func (p *pruneScenario) damageQueues() {
+	p.Helper()
+	for _, name := range []string{"queues/Q/q", "queues/R/q"} {
+		if _, err := os.Stat(p.dataPath(name)); err != nil {
+			continue // not created yet, or already deleted
+		}
+		switch p.rng.IntN(3) {
+		case 0:
+			p.must(os.Remove(p.dataPath(name)))
+		case 1:
+			p.corrupt(p.dataPath(name))
+		}
+	}
+}
+
+// recoverQueues re-creates damaged queues and checks their messages.
+func (p *pruneScenario) recoverQueues() {
+	p.Helper()
+	p.run("DISPLAY QLOCAL(*) CURDEPTH\n", "runmqsc", "QM1") // finds the damage
+	if r := p.run("", "rcrmqobj", "-m", "QM1", "-t", "all", "*"); !slices.Contains([]int{exitOK, exitNothingProcessed}, r.Code) {
+		p.Fatalf("rcrmqobj: %d\n%s%s", r.Code, r.Out, r.Err)
+	}
+	for queue, want := range p.want {
+		p.wantMessages(queue, want...)
+	}
+}

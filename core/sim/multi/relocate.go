@@ -1,0 +1,125 @@
+package multi
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/internal/fsys"
+)
+
+var errOutsideRoot = errors.New("path is outside the directory of the simulated host")
+
+// relocate rewrites paths under the host's previous directories to the current one. An
+// unreadable qm.ini is skipped and its queue manager is listed by [Host.Unreadable]. If
+// the file is restored later it still has old paths, so the host remembers all previous
+// directories.
+func (h *Host) relocate() error {
+	files := map[string][]byte{}
+	if err := h.rebaseFile(mqsIni, files); err != nil {
+		return err
+	}
+	before := h.disk
+	h.disk = h.withQuota(overlayFS{h.opts.Disk, files})
+	dirs, err := h.managerDirs()
+	if err != nil {
+		return err
+	}
+	for _, p := range dirs {
+		_ = h.rebaseFile(path.Join(p.dir, "qm.ini"), files) // opening the queue manager reports the error
+	}
+	h.disk = before
+	if err := h.saveRelocated(files); !errors.Is(err, fsys.ErrReadOnly) {
+		return err
+	}
+	// On a read-only disk, serve the updated files from memory.
+	h.disk = h.withQuota(overlayFS{h.opts.Disk, files})
+	return nil
+}
+
+// rebaseFile adds the updated content of a file to files, if it needs to change.
+func (h *Host) rebaseFile(name string, files map[string][]byte) error {
+	content, err := fsys.ReadAll(h.disk, name)
+	if err != nil {
+		return fmt.Errorf("reading %s: %w", h.absPath(name), err)
+	}
+	updated := content
+	for _, root := range h.previousRoots() {
+		updated = rebase(updated, root, h.opts.Root)
+	}
+	if !bytes.Equal(updated, content) {
+		files[name] = updated
+	}
+	return nil
+}
+
+// previousRoots returns the host's previous directories, newest first.
+func (h *Host) previousRoots() []string {
+	var all []string
+	for _, root := range append([]string{h.state.Root}, h.state.Earlier...) {
+		if root != h.opts.Root && !slices.Contains(all, root) {
+			all = append(all, root)
+		}
+	}
+	return all
+}
+
+// saveRelocated writes the files and then the new root, so that relocation is repeated
+// after a crash.
+func (h *Host) saveRelocated(files map[string][]byte) error {
+	for name, content := range files {
+		if err := h.replaceFile(name, content); err != nil {
+			return fmt.Errorf("writing %s: %w", h.absPath(name), err)
+		}
+	}
+	if h.state.Root == h.opts.Root {
+		return nil
+	}
+	h.state.Earlier, h.state.Root = h.previousRoots(), h.opts.Root
+	return h.saveState()
+}
+
+// rebase rewrites the values in a configuration file that are paths under from to paths
+// under to. Paths already under to are kept.
+func rebase(content []byte, from, to string) []byte {
+	lines := strings.SplitAfter(string(content), "\n")
+	for i, line := range lines {
+		name, value, ok := strings.Cut(line, "=")
+		rel, inside := strings.CutPrefix(strings.TrimLeft(value, " "), from+"/")
+		if !ok || !inside || strings.HasPrefix(value, to+"/") && len(to) > len(from) {
+			continue
+		}
+		lines[i] = name + "=" + to + "/" + rel
+	}
+	return []byte(strings.Join(lines, ""))
+}
+
+// overlayFS replaces the content of some files for readers.
+type overlayFS struct {
+	fsys.FS
+	files map[string][]byte
+}
+
+// Open opens a file for reading.
+func (o overlayFS) Open(name string) (fsys.File, error) {
+	f, err := o.FS.Open(name)
+	content, ok := o.files[path.Clean(name)]
+	if err != nil || !ok {
+		return f, err
+	}
+	return overlayFile{f, content}, nil
+}
+
+type overlayFile struct {
+	fsys.File
+	content []byte
+}
+
+func (f overlayFile) ReadAt(b []byte, off int64) (int, error) {
+	return strings.NewReader(string(f.content)).ReadAt(b, off)
+}
+
+func (f overlayFile) Size() (int64, error) { return int64(len(f.content)), nil }

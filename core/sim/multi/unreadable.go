@@ -1,0 +1,88 @@
+package multi
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+
+	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
+	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
+)
+
+// unreadableManager is a queue manager in mqs.ini whose files cannot be read, for example
+// because its directory is missing.
+type unreadableManager struct {
+	managerDir
+	err error
+}
+
+func (h *Host) findUnreadable(name string) *unreadableManager {
+	for i := range h.unreadable {
+		if h.unreadable[i].name == name {
+			return &h.unreadable[i]
+		}
+	}
+	return nil
+}
+
+// Unreadable returns the queue managers in mqs.ini whose files cannot be read, with the
+// errors. After restoring the files, call [Host.Reopen].
+func (h *Host) Lost /*rename:Lost:Unreadable*/ () map[string]error {
+	all := map[string]error{}
+	for _, l := range h.unreadable {
+		all[l.name] = l.err
+	}
+	return all
+}
+
+// Reopen rereads a stopped queue manager, for example after its files were restored.
+func (h *Host) Reopen(name string) error {
+	for i, m := range h.managers {
+		if m.Name() != name {
+			continue
+		}
+		if m.Engine() != nil {
+			return fmt.Errorf("reopening queue manager %s: %w", name, qmgr.ErrRunning)
+		}
+		reopened, err := qmgr.Open(h.site(), name, m.DataDir())
+		if err == nil {
+			h.managers[i] = reopened
+		}
+		return err
+	}
+	if l := h.findUnreadable(name); l != nil {
+		reopened, err := qmgr.Open(h.site(), name, l.dir)
+		if err != nil {
+			return err
+		}
+		h.managers = append(h.managers, reopened)
+		h.unreadable = slices.DeleteFunc(h.unreadable, func(other unreadableManager) bool { return other.name == name })
+		return nil
+	}
+	return fmt.Errorf("%w: %s", errNoManager, name)
+}
+
+var errNoManager = errors.New("no such queue manager on this host")
+
+func (c *invocation) reportUnreadable(l *unreadableManager) int {
+	code := c.fail(exitUnexpected, "AMQ7018", amqerr.Inserts{C1: c.absPath(l.dir)})
+	fmt.Fprintf(&c.err, "   %v\n", l.err)
+	return code
+}
+
+// deleteUnreadable deletes the stanza and remaining data of an unreadable queue manager.
+// Its log is left behind, because its location is unknown.
+func (c *invocation) deleteUnreadable(l *unreadableManager) int {
+	err := c.removeFromIni(l.name)
+	if err == nil {
+		err = c.removeTree(l.dir)
+	}
+	if err != nil {
+		return c.reportError(err)
+	}
+	fmt.Fprintf(&c.err, "The log location of queue manager '%s' is unknown; check %s.\n", l.name, c.absPath(path.Join(dataDir, "log")))
+	c.printMessage("AMQ8002", amqerr.Inserts{C1: l.name})
+	c.unreadable = slices.DeleteFunc(c.unreadable, func(other unreadableManager) bool { return other.name == l.name })
+	return exitOK
+}
