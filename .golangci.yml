@@ -103,7 +103,7 @@ linters:
             - {pkg: modernc.org/sqlite, desc: only for agent/ledger}
             - {pkg: github.com/ncruces/go-sqlite3, desc: only for agent/ledger}
         test-only:
-          files: ["!$test", "!${config-path}/internal/testutil/**"]
+          files: ["!$test", "!${config-path}/internal/testutil/**", "!**/fixture/**"]
           deny:
             - {pkg: github.com/mqhk/mqhk/internal/testutil, desc: only for tests}
             - {pkg: pgregory.net/rapid, desc: only for tests}

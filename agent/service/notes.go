@@ -159,7 +159,9 @@ func (n *noteSource) Notes(ctx context.Context, queueManager string) ([]platform
 }
 
 // Warn implements [platform.NoteSource].
-func (n *noteSource) Warn(message string, args ...any) { n.service.Log.Warn(message, args...) }
+func (n *noteSource) Warn(message string, args ...any) {
+	n.service.Log.Warn(message, args...) //nolint:sloglint // the drivers pass constants
+}
 
 // Notes returns the notes on the matching targets and their members.
 func (s *Service) Notes(ctx context.Context, source Source, patterns []string, includeEnded bool) ([]Note, error) {

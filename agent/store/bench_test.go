@@ -161,7 +161,7 @@ func zstdOnly(out string, files []string) error {
 }
 
 func sh(script, out string, files []string) error {
-	text, err := exec.Command("sh", append([]string{"-c", script, "sh", out}, files...)...).CombinedOutput() // nolint:gosec // fixed test script
+	text, err := exec.Command("sh", append([]string{"-c", script, "sh", out}, files...)...).CombinedOutput() // fixed test script
 	if err != nil {
 		return fmt.Errorf("%w: %s", err, text)
 	}

@@ -79,7 +79,7 @@ func TestPermissions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Chmod(repo.path, 0o750); err != nil { // nolint:gosec // deliberately insecure
+	if err := os.Chmod(repo.path, 0o750); err != nil { // deliberately insecure
 		t.Fatal(err)
 	}
 	_, err = repo.Put(t.Context(), receiver("AMQA000008"), testMetadata(), strings.NewReader("x"))

@@ -30,7 +30,7 @@ func (t Transport) OpenHost(ctx context.Context, mode connect.Mode) (connect.Hos
 	}
 	site, err := s.estate.Site(t.target)
 	if err != nil {
-		return connect.Host{}, errors.Join(err, s.Close())
+		return connect.Host{}, errors.Join(err, s.Close()) //nolint:contextcheck // Close must release the estate after cancellation too
 	}
 	return connect.Host{
 		Exec:     executor{s, site, run},

@@ -146,11 +146,11 @@ func errorContains(err error, parts ...string) bool {
 	return err != nil && !slices.ContainsFunc(parts, func(w string) bool { return !strings.Contains(err.Error(), w) })
 }
 
-func openSession(t testing.TB, settings local.Settings) *session {
-	t.Helper()
-	m, err := Dial(local.New(settings)).(dialer).open(t.Context(), connect.Apply)
+func openSession(tb testing.TB, settings local.Settings) *session {
+	tb.Helper()
+	m, err := Dial(local.New(settings)).(dialer).open(tb.Context(), connect.Apply)
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	return m
 }

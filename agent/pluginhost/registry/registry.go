@@ -79,14 +79,14 @@ func (r *Registry) Source(name string) (pluginhost.Source, error) {
 
 // lockedSource returns the lock entry and source of a third-party plugin.
 func (r *Registry) lockedSource(name string) (policies.LockedPlugin, pluginhost.Source, error) {
-	refuse := func(state State, format string, args ...any) (policies.LockedPlugin, pluginhost.Source, error) {
-		return policies.LockedPlugin{}, pluginhost.Source{}, &RefusedError{Plugin: name, State: state, Reason: fmt.Sprintf(format, args...)}
+	refuse := func(state State, reason string) (policies.LockedPlugin, pluginhost.Source, error) {
+		return policies.LockedPlugin{}, pluginhost.Source{}, &RefusedError{Plugin: name, State: state, Reason: reason}
 	}
 	if r.isBuiltin(name) {
-		return refuse(Shadows, "%s", reasonShadows)
+		return refuse(Shadows, reasonShadows)
 	}
 	if problem := plugins.CheckName(name); problem != "" {
-		return refuse(Broken, "%s", problem)
+		return refuse(Broken, problem)
 	}
 	lock, err := r.readLock()
 	if err != nil {
@@ -97,11 +97,11 @@ func (r *Registry) lockedSource(name string) (policies.LockedPlugin, pluginhost.
 		return policies.LockedPlugin{}, pluginhost.Source{}, refused
 	}
 	if r.Settings.Directory == "" {
-		return refuse(Missing, "%s", reasonNoDirectory)
+		return refuse(Missing, reasonNoDirectory)
 	}
 	path := filepath.Join(r.Settings.Directory, FileName(name))
 	if state, reason := checkFile(path); state != "" {
-		return refuse(state, "%s", reason)
+		return refuse(state, reason)
 	}
 	return entry, pluginhost.Source{Name: name, Path: path, SHA256: entry.SHA256[Platform()]}, nil
 }

@@ -26,11 +26,11 @@ type Op struct {
 	Bytes  int   // of a read or write
 }
 
-// ErrSkipSync, returned by a fault function, makes a file or directory sync report
+// ErrSkipSync is returned by a fault function to make a file or directory sync report
 // success without doing anything.
 var ErrNotDone = /*rename:ErrNotDone:ErrSkipSync*/ errors.New("skip this sync")
 
-// ErrPower, returned by a fault function, fails an operation because of a power failure.
+// ErrPower is returned by a fault function to simulate a power failure.
 // Unlike other sync errors it does not discard unsynced data, so the following crash may
 // preserve some of it.
 var ErrPower = errors.New("power failure")
@@ -49,7 +49,7 @@ func FailAfter(operations int, err error) func(Op) error {
 	}
 }
 
-// ShortWrite, returned by a fault function, makes a write stop after Bytes bytes and fail
+// ShortWrite is returned by a fault function to make a write stop after Bytes bytes and fail
 // with Err.
 type ShortWrite struct {
 	Bytes int
