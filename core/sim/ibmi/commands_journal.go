@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
 // Unqualified object names resolve to defaultLib, a new job's default library. System
@@ -181,7 +182,7 @@ func (c *call) associate(journal os400.ID) error {
 	if err != nil {
 		return err
 	}
-	c.complete("SIM0016", os400.Counted(n, "receiver"), journal)
+	c.complete("SIM0016", humanize.Count(n, "receiver"), journal)
 	return nil
 }
 
@@ -233,7 +234,7 @@ func deleteReceivers(ctx context.Context, c *call) error {
 		var escaped *os400.Error
 		if errors.As(err, &escaped) {
 			c.sendDiagnostic(escaped)
-			return escape("CPF2117", pattern, os400.Counted(i, "object"), len(names)-i)
+			return escape("CPF2117", pattern, humanize.Count(i, "object"), len(names)-i)
 		}
 		if err != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
 // managerCommands create, start and end queue managers.
@@ -193,7 +194,7 @@ func unitsOfWork(n int) string {
 	if n == 1 {
 		return "1 unit of work"
 	}
-	return os400.Counted(n, "unit") + " of work"
+	return humanize.Count(n, "unit") + " of work"
 }
 
 // mediaTypes are the values of OBJTYPE.
@@ -239,7 +240,7 @@ func recordImages(ctx context.Context, c *call) error {
 	if damaged != nil {
 		return c.reportDamaged(n, damaged.Objects)
 	}
-	c.complete("SIM0006", os400.Counted(n, "object"))
+	c.complete("SIM0006", humanize.Count(n, "object"))
 	return nil
 }
 
@@ -251,7 +252,7 @@ func (c *call) reportDamaged(recorded int, damaged []engine.Ref) error {
 	for _, ref := range damaged {
 		c.send(Diagnostic, "AMQ8149", ref.Name)
 	}
-	return escape("SIM0011", os400.ID{}, os400.Counted(recorded, "object"), len(damaged))
+	return escape("SIM0011", os400.ID{}, humanize.Count(recorded, "object"), len(damaged))
 }
 
 // recreateObjects implements RCRMQMOBJ. Undamaged objects are skipped.
@@ -264,7 +265,7 @@ func recreateObjects(ctx context.Context, c *call) error {
 	if err != nil {
 		return mqEscape(err, manager.Name(), c.args.text("OBJ"))
 	}
-	c.complete("SIM0007", os400.Counted(n, "object"))
+	c.complete("SIM0007", humanize.Count(n, "object"))
 	return nil
 }
 

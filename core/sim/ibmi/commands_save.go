@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
 // maxObjectNames is the number of names that SAVOBJ and RSTOBJ accept.
@@ -85,7 +86,7 @@ func saveObjects(_ context.Context, c *call) error {
 		Free: c.args.has("STG", "*FREE"), Clear: !c.args.has("CLEAR", "*NONE"), NoHistory: c.args.has("UPDHST", "*NO"),
 	})
 	if err == nil && len(denied) > 0 {
-		err = escape("CPF3771", os400.ID{}, os400.Counted(n, "object"), library, len(denied), strings.Join(denied, ", "))
+		err = escape("CPF3771", os400.ID{}, humanize.Count(n, "object"), library, len(denied), strings.Join(denied, ", "))
 	}
 	return c.completeWithCount("CPC3722", n, err)
 }
@@ -108,7 +109,7 @@ func restoreObjects(_ context.Context, c *call) error {
 // the escape message has its own count.
 func (c *call) completeWithCount(id string, n int, err error) error {
 	if err == nil {
-		c.complete(id, os400.Counted(n, "object"))
+		c.complete(id, humanize.Count(n, "object"))
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
 // systemCommands create libraries, show files and restart the system.
@@ -115,7 +116,7 @@ func (c *call) crash(ctx context.Context, manager *qmgr.Manager) error {
 		return err
 	}
 	if lost > 0 {
-		c.send(Info, "SIM0017", manager.Name(), os400.Counted(lost, "message"))
+		c.send(Info, "SIM0017", manager.Name(), humanize.Count(lost, "message"))
 	}
 	return nil
 }

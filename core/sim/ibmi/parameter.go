@@ -7,6 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
 // paramKind is the type of a parameter's values.
@@ -72,7 +73,7 @@ func (p parameter) accepts(v cl.Value) bool {
 // describeCount describes how many values the parameter takes.
 func (p parameter) describeCount() string {
 	if p.maxValues > 1 {
-		return "1 to " + os400.Counted(p.maxValues, "value")
+		return "1 to " + humanize.Count(p.maxValues, "value")
 	}
 	return "1 value"
 }
@@ -171,7 +172,7 @@ func (c *command) parseArgs(given cl.Command) (arguments, []paramError) {
 func (c *command) findParameter(position int, given cl.Param) (*parameter, *paramError) {
 	if given.Keyword == "" {
 		if position >= c.positional {
-			return nil, &paramError{id: "CPD0031", args: []any{c.name, os400.Counted(c.positional, "positional parameter")}}
+			return nil, &paramError{id: "CPD0031", args: []any{c.name, humanize.Count(c.positional, "positional parameter")}}
 		}
 		return &c.params[position], nil
 	}

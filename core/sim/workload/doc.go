@@ -1,35 +1,29 @@
-// Package workload is what applications do on a simulated queue manager, from
-// a seed: they put and get messages in units of work, faster by day than by
-// night, in bursts at times; some units of work stay open for hours, some are
-// in doubt; some queues are always deep. It knows no platform and works
-// through [QueueManager].
+// Package workload generates reproducible application activity on a simulated queue
+// manager. Applications put and get messages in units of work, at rates that vary by hour
+// and in bursts. Some units of work stay open for hours or become in doubt, and some
+// queues are always deep. The package is independent of the platform and works through
+// [QueueManager].
 //
-//	p, err := workload.Named("office")
+//	p, err := workload.BundledProfile("office")
 //	s := workload.New(p, 42, estate.Now())
 //	report, err := s.Run(ctx, qm, until, setClock)
 //
-// [Profile] says what a site looks like, [State] how far its applications are:
-// it is JSON, so that the next command goes on where this one ended. The same
-// profile, seed and start give the same puts, gets and commits at the same
-// times, whether the time passes in one step or in many, as long as the queue
-// manager answers the same.
+// A [Profile] describes a site. A [State] tracks progress and is saved as JSON between
+// commands. The same profile, seed and start time produce the same operations at the same
+// times, in one run or many, provided that the queue manager responds the same way.
 //
-// # How
+// # Model
 //
-// Work begins at random moments, each independent of the others: a Poisson
-// process whose rate follows the wall clock of the queue manager. Such a
-// process forgets: when the rate changes, at the next minute or with a burst,
-// what was drawn and has not happened is drawn again, and nothing is falsified.
-// So at most one moment of each kind of work is known ahead, and a state is
-// small.
+// Each kind of work arrives as a Poisson process whose rate follows the queue manager's
+// local time. The process is memoryless, so pending arrivals can be redrawn without bias
+// whenever the rate changes: every minute, and at the start and end of a burst. The state
+// therefore needs only one future arrival per kind.
 //
-// Every unit of work that puts arranges for one that gets as many messages
-// later. Nothing else is remembered about messages, so what an operator does
-// to a queue harms nothing: a get that finds no message is counted.
+// Each unit of work that puts messages schedules one that gets the same number.
+// Individual messages are not tracked, so an operator may change a queue freely; a get
+// from an empty queue is only counted.
 //
-// What is due in the same minute is done together: the commits go to the log
-// one after the other and are forced at its end, as applications that commit at
-// the same time share one write. A minute of the estate passes in milliseconds,
-// so that is what applications which kept up with it would do. A step never
-// divides a second; at its end everything is forced.
+// The commits of one simulated minute share a single log force, like a group commit,
+// because that minute takes only milliseconds of real time. A run ends on a whole second,
+// with everything forced.
 package workload

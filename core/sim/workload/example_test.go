@@ -13,29 +13,28 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// platform is the smallest that a queue manager can have: a clock, and numbered
-// segments of one size.
+// platform is a minimal engine platform: a clock and numbered log segments of one size.
 type platform struct {
-	disk *crashtest.Disk
-	now  time.Time
-	list []wal.Segment
+	disk     *crashtest.Disk
+	now      time.Time
+	segments []wal.Segment
 }
 
 func (p *platform) Now() time.Time { return p.now }
 
-func (p *platform) Segments() []wal.Segment { return p.list }
+func (p *platform) Segments() []wal.Segment { return p.segments }
 
 func (p *platform) Open(name string) (wal.Source, error) { return p.disk.Open(name) }
 
 func (p *platform) Next(context.Context) (wal.Layout, error) {
-	if n := len(p.list); n == 0 || p.list[n-1].Start != 0 {
-		p.list = append(p.list, wal.Segment{Name: fmt.Sprintf("log/S%07d.LOG", n)})
+	if n := len(p.segments); n == 0 || p.segments[n-1].Start != 0 {
+		p.segments = append(p.segments, wal.Segment{Name: fmt.Sprintf("log/S%07d.LOG", n)})
 	}
-	return wal.Layout{Name: p.list[len(p.list)-1].Name, Size: 256 << 10}, nil
+	return wal.Layout{Name: p.segments[len(p.segments)-1].Name, Size: 256 << 10}, nil
 }
 
 func (p *platform) Begun(s wal.Segment, _ uint64) error {
-	p.list[len(p.list)-1] = s
+	p.segments[len(p.segments)-1] = s
 	return nil
 }
 
@@ -48,7 +47,7 @@ func (p *platform) setClock(now time.Time) error {
 	return nil
 }
 
-// manager lets applications work on an engine.
+// manager adapts an engine to workload.QueueManager.
 type manager struct {
 	engine   *engine.Engine
 	platform *platform
@@ -104,8 +103,8 @@ func (u unit) CommitLater(ctx context.Context) error {
 	return err
 }
 
-// Two days on a real queue manager. It crashes in between: what was committed
-// is there, units of work that were open are missed.
+// This example runs two days of work on an engine that crashes partway. Committed work
+// survives, and open units of work are reported as lost.
 func Example() {
 	ctx := context.Background()
 	check := func(err error) {
@@ -121,31 +120,31 @@ func Example() {
 
 	profile, err := workload.Named("quiet")
 	check(err)
-	profile.Long = workload.Long{PerDay: 40, Lasts: workload.Span(5 * time.Hour)}
+	profile.Long = workload.Long{PerDay: 40, MeanDuration: workload.Span(5 * time.Hour)}
 	s := workload.New(profile, 42, monday)
 	first, err := s.Run(ctx, manager{e, p}, monday.Add(15*time.Hour), p.setClock)
 	check(err)
 	open := len(e.Units())
-	kept, err := json.Marshal(s) // for the next command
+	saved, err := json.Marshal(s) // for the next command
 	check(err)
 
 	p.disk.Crash()
-	_ = e.Crash() // its files are gone with the disk
+	_ = e.Crash() // the disk has already crashed
 	e, _, err = engine.Start(ctx, p, opts)
 	check(err)
 
-	check(json.Unmarshal(kept, s))
+	check(json.Unmarshal(saved, s))
 	second, err := s.Run(ctx, manager{e, p}, monday.AddDate(0, 0, 2), p.setClock)
 	check(err)
 	fmt.Println("persistent messages:", first.Persistent > 100, second.Persistent > 100)
 	fmt.Println("failures:", len(first.Failures)+len(second.Failures))
-	fmt.Println("open units of work were missed:", open > 0 && second.LongLost == open)
-	fmt.Println("segments:", len(p.list) > 2)
+	fmt.Println("open units of work were lost:", open > 0 && second.LongLost == open)
+	fmt.Println("segments:", len(p.segments) > 2)
 	check(e.End(ctx))
 
 	// Output:
 	// persistent messages: true true
 	// failures: 0
-	// open units of work were missed: true
+	// open units of work were lost: true
 	// segments: true
 }

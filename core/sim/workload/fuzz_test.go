@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// A profile that is read is valid and is the same when it was written.
+// A profile that parses survives a round trip through JSON.
 func FuzzParse(f *testing.F) {
 	for _, name := range Profiles() {
 		content, err := bundled.ReadFile("profiles/" + name + ".json")
@@ -28,23 +28,23 @@ func FuzzParse(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		again, err := Parse(written)
+		reparsed, err := Parse(written)
 		if err != nil {
 			t.Fatalf("%v\n%s", err, written)
 		}
-		if diff := cmp.Diff(p, again); diff != "" {
+		if diff := cmp.Diff(p, reparsed); diff != "" {
 			t.Error(diff)
 		}
 	})
 }
 
-// A state that is read can be run and written, whatever is in it.
+// Any state that decodes can be run and encoded again.
 func FuzzState(f *testing.F) {
 	for _, name := range Profiles() {
-		s := New(named(f, name), 1, monday)
-		s.at.Begun = true
-		run(f, s, newManager(f, time.UTC), monday.Add(26*time.Hour))
-		s.at.Due = s.at.Due[:min(5, len(s.at.Due))]
+		s := New(mustProfile(f, name), 1, monday)
+		s.saved.Initialized = true
+		run(f, s, newFakeManager(f, time.UTC), monday.Add(26*time.Hour))
+		s.saved.Due = s.saved.Due[:min(5, len(s.saved.Due))]
 		content, err := json.Marshal(s)
 		if err != nil {
 			f.Fatal(err)
@@ -57,14 +57,14 @@ func FuzzState(f *testing.F) {
 		if err := json.Unmarshal(content, &s); err != nil {
 			var syntax *json.SyntaxError
 			if !errors.Is(err, ErrState) && !errors.As(err, &syntax) {
-				t.Errorf("%v is of no known kind", err)
+				t.Errorf("unexpected error type: %v", err)
 			}
 			return
 		}
-		if p := s.Profile(); p.Messages.Persistent+p.Messages.NonPersistent > 1e6 || p.Bursts.PerDay+p.Long.PerDay > 1e4 || !s.at.Begun {
-			return // it would take its time
+		if p := s.Profile(); p.Messages.Persistent+p.Messages.NonPersistent > 1e6 || p.Bursts.PerDay+p.Long.PerDay > 1e4 || !s.saved.Initialized {
+			return // too slow
 		}
-		m := newManager(t, time.UTC)
+		m := newFakeManager(t, time.UTC)
 		if _, err := s.Run(t.Context(), m, s.Until().Add(10*time.Second), m.setClock); err != nil {
 			t.Fatal(err)
 		}

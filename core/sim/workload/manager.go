@@ -7,42 +7,38 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// QueueManager is what applications see of a simulated queue manager. Its
-// errors are those of core/sim/engine, wrapped or not: [engine.ErrNoMessage]
-// says that a queue is empty, [engine.ErrStopped] ends a run, all others fail
-// one operation.
+// QueueManager is the application interface of a simulated queue manager. It returns the
+// errors of package engine, possibly wrapped: [engine.ErrNoMessage] means that a queue is
+// empty, [engine.ErrStopped] ends the run, and any other error fails only one operation.
 type QueueManager interface {
-	// Now gives the time; its location is the zone whose wall clock the rates
-	// follow.
+	// Now returns the current time. Rates follow the wall clock in its location.
 	Now() time.Time
-	// Define makes a local queue; it is no error when it is there already.
-	// Where a queue is to be kept deep ([Queue.Keep]) its MAXDEPTH has to
-	// allow it.
+	// Define creates a local queue unless it exists. Its MAXDEPTH must allow for
+	// [Queue.MinDepth].
 	Define(ctx context.Context, queue string) error
-	// Depth is the number of messages on a queue whose put is committed.
+	// Depth returns the number of committed messages on a queue.
 	Depth(queue string) (int, error)
-	// Put puts a message outside a unit of work. The body is the caller's
-	// again when Put returns.
+	// Put puts a message outside a unit of work. It must not retain the body.
 	Put(ctx context.Context, queue string, m engine.Message) error
-	// Get takes the first message of a queue outside a unit of work.
+	// Get removes the first message from a queue, outside a unit of work.
 	Get(ctx context.Context, queue string) (engine.Message, error)
-	// Begin begins a unit of work of an application.
+	// Begin starts a unit of work for an application.
 	Begin(application string) (Unit, error)
-	// Unit gives a unit of work that has not ended by its number, also one
-	// that was begun when the simulator's process was another. Where it has
-	// ended, by a restart for instance, the error wraps [engine.ErrEnded].
+	// Unit returns an open unit of work, which an earlier simulator process may have
+	// begun. If it has ended, for example in a restart, the error wraps
+	// [engine.ErrEnded].
 	Unit(number uint64) (Unit, error)
-	// Force makes durable what [Unit.CommitLater] left.
+	// Force makes the commits of [Unit.CommitLater] durable.
 	Force(ctx context.Context) error
 }
 
-// Unit is a unit of work that has not ended.
+// Unit is an open unit of work.
 type Unit interface {
-	// Number is unique as long as the queue manager exists.
+	// Number returns an identifier that is unique for the life of the queue manager.
 	Number() uint64
-	// Put puts a message. The body is the caller's again when Put returns.
+	// Put puts a message. It must not retain the body.
 	Put(ctx context.Context, queue string, m engine.Message) error
-	// Get takes the first message of a queue that is available.
+	// Get removes the first available message from a queue.
 	Get(ctx context.Context, queue string) (engine.Message, error)
 	// Commit makes the changes final and durable.
 	Commit(ctx context.Context) error
@@ -51,12 +47,11 @@ type Unit interface {
 	CommitLater(ctx context.Context) error
 	// Backout undoes the changes.
 	Backout(ctx context.Context) error
-	// Prepare leaves the unit of work in doubt, under the number that its
-	// transaction manager has for it.
+	// Prepare puts the unit of work in doubt under the transaction manager's XID.
 	Prepare(ctx context.Context, xid []byte) error
 }
 
-// The names of the applications, short enough for a job name on IBM i.
+// Application names, short enough to be IBM i job names.
 const (
 	appPut  = "APPPUT"
 	appGet  = "APPGET"

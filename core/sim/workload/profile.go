@@ -1,40 +1,53 @@
 package workload
 
-// Profile says what the applications of a site do. It is plain data; see
-// [Parse] for how it is written and [Profile.Validate] for the ranges.
+import (
+	"bytes"
+	"embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"math/rand/v2"
+	"strings"
+	"time"
+)
+
+// Profile describes the applications of a site. See [Parse] for the file format and
+// [Profile.Validate] for the allowed ranges.
 type Profile struct {
-	// Name by which it is known: letters, digits and hyphens.
+	// Name consists of letters, digits and hyphens.
 	Name string `json:"name"`
-	// Description is a sentence for people.
+	// Description is a one-sentence summary.
 	Description string `json:"description"`
-	// Messages are the numbers of a working day.
+	// Messages is the volume on a working day.
 	Messages Messages `json:"messages"`
-	// Hours are 24 weights, for the hour from 0:00 to that from 23:00 by the
-	// wall clock. Only their proportions count. Where an hour comes twice or
-	// not at all (daylight saving), its messages do too.
+	// Hours holds 24 relative weights, one for each hour of local time from 0:00. An hour
+	// that daylight saving repeats or skips has its messages repeated or skipped too.
 	Hours []float64 `json:"hours"`
-	// Weekend is the factor for everything on Saturday and Sunday, 0 to 10.
+	// Weekend scales all rates on Saturday and Sunday, by 0 to 10.
 	Weekend float64 `json:"weekend"`
-	// Sizes of message bodies, in bytes.
-	Sizes Spread `json:"sizes"`
-	// Unit is how many persistent messages one unit of work puts.
-	Unit Spread `json:"unit"`
-	// Alone is the share of persistent puts, 0 to 1, that are done one by one
-	// outside a unit of work: each costs a force of the log, and so does its
-	// get. (Messages that are not persistent are always put outside one.)
-	Alone float64 `json:"alone"`
-	// Backouts is the share of units of work that are backed out, 0 to 1.
+	// Sizes is the distribution of body sizes in bytes.
+	Sizes Distribution `json:"sizes"`
+	// UnitSize is the distribution of persistent messages per unit of work.
+	Unit/*rename:Unit:UnitSize*/ Distribution `json:"unit"`
+	// NoSyncpoint is the fraction of persistent puts done outside a unit of work. Each
+	// forces the log, as does its get. Nonpersistent messages are always put outside a
+	// unit of work.
+	NoSyncpoint float64 `json:"alone"`
+	// Backouts is the fraction of units of work that are backed out.
 	Backouts float64 `json:"backouts"`
-	// Queues that are worked with, at least one.
+	// Queues lists the queues used. There must be at least one.
 	Queues []Queue `json:"queues"`
-	// Long are units of work that stay open.
+	// Long configures long-running units of work.
 	Long Long `json:"long"`
-	// Bursts are times when much more comes.
+	// Bursts configures periods of heavy traffic.
 	Bursts Bursts `json:"bursts"`
 }
 
-// Messages are numbers of messages a day. They are what comes on average on a
-// working day of 24 hours, without bursts.
+// Messages holds the average number of messages on a 24-hour working day, excluding
+// bursts.
 type Messages struct {
 	Persistent    float64 `json:"persistent"`
 	NonPersistent float64 `json:"non_persistent"`
@@ -42,41 +55,296 @@ type Messages struct {
 
 // Queue is a local queue of a profile.
 type Queue struct {
-	// Name in MQ's rules: 1 to 48 letters, digits, and . / _ %.
+	// Name is an MQ object name: 1 to 48 letters, digits, and . / _ %.
 	Name string `json:"name"`
-	// Share of the units of work that use it, relative to the other queues.
+	// Share is the queue's relative share of the units of work.
 	Share float64 `json:"share"`
-	// Stays is the mean time that a message stays before somebody gets it.
-	Stays Span `json:"stays"`
-	// Keep is a depth that is never gone below: an archive queue, or one whose
-	// reader can't follow. It is filled at the beginning, with persistent
-	// messages. Zero: everything is got.
-	Keep int `json:"keep,omitempty"`
+	// MeanWait is the mean time that a message spends on the queue.
+	Stays/*rename:Stays:MeanWait*/ Span `json:"stays"`
+	// MinDepth is a depth below which applications do not get messages, as with an
+	// archive queue or a slow consumer. The queue is filled to this depth with persistent
+	// messages at the start.
+	Keep/*rename:Keep:MinDepth*/ int `json:"keep,omitempty"`
 }
 
-// Long are units of work that hold the restart point back. They begin at the
-// hours when other work does, and put as many messages as others when they
-// begin and once more when they end.
-type Long struct {
+// LongUnits configures long-running units of work, which hold back the restart point.
+// They follow the same hourly weights as other work, and put a normal batch of messages
+// when they begin and another when they end.
+type Long /*rename:Long:LongUnits*/ struct {
 	// PerDay is how many begin on a working day, on average.
 	PerDay float64 `json:"per_day"`
-	// Lasts is the mean time for which one stays open; each takes between half
-	// of it and one and a half.
-	Lasts Span `json:"lasts"`
-	// InDoubt is the share of them, 0 to 1, that is prepared then and waits
-	// for its coordinator.
+	// MeanDuration is the mean time that one stays open. Durations vary uniformly by up
+	// to 50%.
+	MeanDuration Span `json:"lasts"`
+	// InDoubt is the fraction that is then prepared and waits for its coordinator.
 	InDoubt float64 `json:"in_doubt"`
-	// Prepared is the mean time for which these are in doubt, spread as Lasts.
+	// Prepared is the mean time spent in doubt. It varies like MeanDuration.
 	Prepared Span `json:"prepared"`
 }
 
-// Bursts begin at the hours when other work does; one at a time.
+// Bursts configures periods of heavy traffic. They follow the same hourly weights as
+// other work and never overlap.
 type Bursts struct {
 	// PerDay is how many begin on a working day, on average.
 	PerDay float64 `json:"per_day"`
-	// Times is by how much messages come faster meanwhile, 1 to 1000.
-	Times float64 `json:"times"`
-	// Lasts is the mean time that one lasts; each takes between half of it and
-	// one and a half.
-	Lasts Span `json:"lasts"`
+	// Factor multiplies the message rate during a burst, by 1 to 1000.
+	Factor float64 `json:"times"`
+	// MeanDuration is the mean length of a burst. Lengths vary uniformly by up to 50%.
+	MeanDuration Span `json:"lasts"`
+}
+
+// ErrNoProfile is returned for a name that is not a bundled profile.
+var ErrNoProfile = errors.New("unknown workload profile")
+
+// bundled holds the built-in profiles, in the same format as custom ones.
+//
+//go:embed profiles/*.json
+var bundled embed.FS
+
+// Profiles returns the sorted names of the bundled profiles.
+func Profiles() []string {
+	entries, err := fs.ReadDir(bundled, "profiles")
+	if err != nil {
+		panic(err) // the directory is embedded
+	}
+	names := make([]string, 0, len(entries))
+	for _, e := range entries {
+		names = append(names, strings.TrimSuffix(e.Name(), ".json"))
+	}
+	return names
+}
+
+// BundledProfile returns a bundled profile. If there is none of that name, the error
+// wraps [ErrNoProfile].
+func Named /*rename:Named:BundledProfile*/ (name string) (Profile, error) {
+	content, err := bundled.ReadFile("profiles/" + name + ".json")
+	if err != nil {
+		return Profile{}, fmt.Errorf("%w %q; choose one of %s", ErrNoProfile, name, strings.Join(Profiles(), ", "))
+	}
+	return Parse(content)
+}
+
+// Parse parses and validates a JSON profile. Unknown fields are an error.
+func Parse(content []byte) (Profile, error) {
+	var p Profile
+	d := json.NewDecoder(bytes.NewReader(content))
+	d.DisallowUnknownFields()
+	err := d.Decode(&p)
+	if err == nil && !errors.Is(d.Decode(&struct{}{}), io.EOF) {
+		err = errors.New("unexpected data after the profile")
+	}
+	if err == nil {
+		err = p.Validate()
+	}
+	if err != nil {
+		return Profile{}, fmt.Errorf("reading a workload profile: %w", err)
+	}
+	return p, nil
+}
+
+// Duration is a time.Duration that is written in JSON as a string such as "1h30m".
+type Span /*rename:Span:Duration*/ time.Duration
+
+// MarshalText implements encoding.TextMarshaler.
+func (d Span) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
+
+// UnmarshalText accepts the syntax of [time.ParseDuration].
+func (s *Span) UnmarshalText(text []byte) error {
+	parsed, err := time.ParseDuration(string(text))
+	if err != nil {
+		return fmt.Errorf("invalid duration %q: use a value such as 90s or 1h30m", text)
+	}
+	*s = Span(parsed)
+	return nil
+}
+
+// jitter draws a duration uniformly from 0.5 to 1.5 times d.
+func (d Span) jitter(rng *rand.Rand) time.Duration {
+	return time.Duration((0.5 + rng.Float64()) * float64(d))
+}
+
+// exponential draws an exponentially distributed duration with mean d.
+func (d Span) exponential(rng *rand.Rand) time.Duration {
+	return time.Duration(rng.ExpFloat64() * float64(d))
+}
+
+// Distribution is a roughly log-normal distribution of integers, as is typical of message
+// sizes. Typical is the median. Values are clamped to Min and Max, each of which occurs
+// about once in a thousand draws.
+type Distribution struct {
+	Min     int `json:"min"`
+	Typical int `json:"typical"`
+	Max     int `json:"max"`
+}
+
+// sigmas is the distance of Min and Max from Typical, in standard deviations of the
+// logarithm.
+const sigmas = 3
+
+// at returns the value z standard deviations from Typical.
+func (s Distribution) at(z float64) int {
+	end := s.Max
+	if z < 0 {
+		end = s.Min
+	}
+	if end == s.Typical {
+		return end
+	}
+	ratio := math.Log(float64(end) / float64(s.Typical))
+	n := int(math.Round(float64(s.Typical) * math.Exp(ratio*math.Abs(z)/sigmas)))
+	return min(max(n, s.Min), s.Max)
+}
+
+func (s Distribution) draw(rng *rand.Rand) int {
+	if s.Min == s.Max {
+		return s.Min
+	}
+	return s.at(rng.NormFloat64())
+}
+
+// mean approximates the mean to within a few tenths of a percent. It is used to convert
+// message rates to unit-of-work rates.
+func (s Distribution) mean() float64 {
+	const points = 2000
+	sum := 0
+	for i := range points {
+		p := (float64(i) + 0.5) / points
+		sum += s.at(math.Sqrt2 * math.Erfinv(2*p-1))
+	}
+	return float64(sum) / points
+}
+
+// Upper limits for profile values.
+const (
+	maxPerDay          = 100_000_000
+	maxWeight          = 1e9
+	maxBody            = 4 << 20 // MAXMSGL of a new queue and queue manager
+	maxUnit            = 3000    // a get may cover three such units, and MAXUMSGS is 10000
+	maxMinDepth        = 1_000_000
+	maxDuration        = Span(366 * 24 * time.Hour)
+	maxQueues          = 1000
+	maxQueueNameLength = 48 // MQ_OBJECT_NAME_LENGTH
+)
+
+// Validate returns all problems with the profile, one per line, each prefixed with the
+// JSON name of the field.
+func (p Profile) Validate() error {
+	var c validator
+	if p.Name == "" || strings.Trim(p.Name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-") != "" {
+		c.add("name", "%q must consist of letters, digits and hyphens", p.Name)
+	}
+	c.number("messages.persistent", p.Messages.Persistent, 0, maxPerDay)
+	c.number("messages.non_persistent", p.Messages.NonPersistent, 0, maxPerDay)
+	c.hours(p.Hours)
+	c.number("weekend", p.Weekend, 0, 10)
+	c.distribution("sizes", p.Sizes, len(Marker), maxBody)
+	c.distribution("unit", p.Unit, 1, maxUnit)
+	c.number("alone", p.NoSyncpoint, 0, 1)
+	c.number("backouts", p.Backouts, 0, 1)
+	c.queues(p.Queues)
+	c.number("long.per_day", p.Long.PerDay, 0, maxPerDay)
+	c.duration("long.lasts", p.Long.MeanDuration, p.Long.PerDay > 0)
+	c.number("long.in_doubt", p.Long.InDoubt, 0, 1)
+	c.duration("long.prepared", p.Long.Prepared, p.Long.PerDay > 0 && p.Long.InDoubt > 0)
+	c.number("bursts.per_day", p.Bursts.PerDay, 0, maxPerDay)
+	if p.Bursts.PerDay > 0 || p.Bursts.Factor != 0 {
+		c.number("bursts.times", p.Bursts.Factor, 1, 1000)
+	}
+	c.duration("bursts.lasts", p.Bursts.MeanDuration, p.Bursts.PerDay > 0)
+	return errors.Join(c...)
+}
+
+type validator []error
+
+func (c *validator) add(field, format string, values ...any) {
+	*c = append(*c, fmt.Errorf(field+": "+format, values...))
+}
+
+// number checks that n is in range, which NaN never is.
+func (c *validator) number(field string, n, low, high float64) bool {
+	if n >= low && n <= high {
+		return true
+	}
+	c.add(field, "%v is out of range %v to %v", n, low, high)
+	return false
+}
+
+// duration checks that d is in range, and nonzero if it is required.
+func (c *validator) duration(field string, d Span, required bool) {
+	switch {
+	case d < 0 || d > maxDuration:
+		c.add(field, "%v is out of range 0s to %v", time.Duration(d), time.Duration(maxDuration))
+	case required && d == 0:
+		c.add(field, "is missing")
+	}
+}
+
+func (c *validator) distribution(field string, s Distribution, low, high int) {
+	if s.Min < low || s.Max > high {
+		c.add(field, "%d to %d is not within %d to %d", s.Min, s.Max, low, high)
+	}
+	if s.Typical < s.Min || s.Typical > s.Max {
+		c.add(field+".typical", "%d is not between min %d and max %d", s.Typical, s.Min, s.Max)
+	}
+}
+
+// weights checks that at least one weight is positive.
+func (c *validator) weights(field string, sum float64) {
+	if sum == 0 {
+		c.add(field, "at least one weight must be positive")
+	}
+}
+
+func (c *validator) hours(weights []float64) {
+	if len(weights) != 24 {
+		c.add("hours", "got %d weights, want 24", len(weights))
+		return
+	}
+	sum := 0.0
+	for i, w := range weights {
+		if !c.number(fmt.Sprintf("hours[%d]", i), w, 0, maxWeight) {
+			w = math.Inf(1)
+		}
+		sum += w
+	}
+	c.weights("hours", sum)
+}
+
+func (c *validator) queues(all []Queue) {
+	if len(all) == 0 || len(all) > maxQueues {
+		c.add("queues", "got %d queues, want 1 to %d", len(all), maxQueues)
+		return
+	}
+	sum := 0.0
+	seen := make(map[string]int, len(all))
+	for i, q := range all {
+		field := fmt.Sprintf("queues[%d]", i)
+		if first, ok := seen[q.Name]; ok {
+			c.add(field+".name", "%q is already used by queues[%d]", q.Name, first)
+		}
+		seen[q.Name] = i
+		c.queue(field, q)
+		sum += q.Share
+	}
+	c.weights("queues", sum)
+}
+
+func (c *validator) queue(field string, q Queue) {
+	if !isValidQueueName(q.Name) {
+		c.add(field+".name", "invalid queue name %q: use 1 to %d letters, digits, and . / _ %%", q.Name, maxQueueNameLength)
+	}
+	c.number(field+".share", q.Share, 0, maxWeight)
+	c.duration(field+".stays", q.Stays, false)
+	c.number(field+".keep", float64(q.Keep), 0, maxMinDepth)
+}
+
+// isValidQueueName follows the IBM topic "Rules for naming IBM MQ objects".
+func isValidQueueName(name string) bool {
+	for _, b := range []byte(name) {
+		letter := b >= 'A' && b <= 'Z' || b >= 'a' && b <= 'z'
+		if !letter && !strings.ContainsRune("0123456789./_%", rune(b)) {
+			return false
+		}
+	}
+	return name != "" && len(name) <= maxQueueNameLength
 }

@@ -6,32 +6,30 @@ import (
 	"time"
 )
 
-// The streams: the kinds of work that begin at random.
+// The arrival streams, one for each kind of work that starts at random times.
 const (
-	putPersistent = iota
-	putOther
-	beginLong
-	beginBurst
-	streams
+	streamPersistent = iota
+	streamNonPersistent
+	streamLongUnit
+	streamBurst
+	numStreams
 )
 
-// mix is a profile made ready for drawing.
-type mix struct {
+// rateModel holds the rates and weights precomputed from a profile.
+type rateModel struct {
 	profile *Profile
-	// perDay is how often each stream comes on a working day.
-	perDay [streams]float64
-	// hours are the parts of a working day that fall into one microsecond of
-	// each hour.
+	// perDay is the number of arrivals in each stream on a working day.
+	perDay [numStreams]float64
+	// hours holds, for each hour, the fraction of a day's work per microsecond.
 	hours [24]float64
-	// shares are those of the queues, each with all before it; the last is 1
-	// but for rounding.
+	// shares holds the cumulative queue shares, normalized to end at 1.
 	shares []float64
 }
 
-func newMix(p *Profile) *mix {
-	m := &mix{profile: p}
-	perUnit := p.Alone + (1-p.Alone)*p.Unit.mean()
-	m.perDay = [streams]float64{p.Messages.Persistent / perUnit, p.Messages.NonPersistent, p.Long.PerDay, p.Bursts.PerDay}
+func newRateModel(p *Profile) *rateModel {
+	m := &rateModel{profile: p}
+	messagesPerArrival := p.NoSyncpoint + (1-p.NoSyncpoint)*p.Unit.mean()
+	m.perDay = [numStreams]float64{p.Messages.Persistent / messagesPerArrival, p.Messages.NonPersistent, p.Long.PerDay, p.Bursts.PerDay}
 	sum := 0.0
 	for _, w := range p.Hours {
 		sum += w
@@ -50,8 +48,8 @@ func newMix(p *Profile) *mix {
 	return m
 }
 
-// queue draws one by the shares.
-func (m *mix) queue(rng *rand.Rand) int {
+// pickQueue returns the index of a random queue, weighted by share.
+func (m *rateModel) pickQueue(rng *rand.Rand) int {
 	x := rng.Float64()
 	last := 0
 	for i, upTo := range m.shares {
@@ -66,54 +64,53 @@ func (m *mix) queue(rng *rand.Rand) int {
 	return last
 }
 
-// now gives how much of a working day one microsecond is worth, by the wall
-// clock.
-func (m *mix) now(wall time.Time) float64 {
-	part := m.hours[wall.Hour()]
+// weightAt returns the fraction of a day's work per microsecond at a local time.
+func (m *rateModel) weightAt(wall time.Time) float64 {
+	weight := m.hours[wall.Hour()]
 	if day := wall.Weekday(); day == time.Saturday || day == time.Sunday {
-		part *= m.profile.Weekend
+		weight *= m.profile.Weekend
 	}
-	return part
+	return weight
 }
 
-// rate gives how often a stream comes in a microsecond.
-func (m *mix) rate(stream int, wall time.Time, burst bool) float64 {
-	r := m.perDay[stream] * m.now(wall)
+// rate returns the arrivals per microsecond in a stream.
+func (m *rateModel) rate(stream int, wall time.Time, burst bool) float64 {
+	r := m.perDay[stream] * m.weightAt(wall)
 	switch {
-	case burst && (stream == putPersistent || stream == putOther):
-		r *= m.profile.Bursts.Times
-	case burst && stream == beginBurst:
+	case burst && (stream == streamPersistent || stream == streamNonPersistent):
+		r *= m.profile.Bursts.Factor
+	case burst && stream == streamBurst:
 		r = 0
 	}
 	return r
 }
 
-// draw gives the next moment of a process of a rate, behind another moment; 0:
-// none before the border.
-func draw(rng *rand.Rand, rate float64, from, border moment) moment {
+// nextArrival draws the first Poisson arrival after from. It returns 0 if there is none
+// before limit.
+func nextArrival(rng *rand.Rand, rate float64, from, limit timestamp) timestamp {
 	if rate == 0 {
 		return 0
 	}
 	gap := rng.ExpFloat64() / rate
-	if gap >= float64(border-from) {
+	if gap >= float64(limit-from) {
 		return 0
 	}
-	return from + moment(math.Round(gap))
+	return from + timestamp(math.Round(gap))
 }
 
-// drawStream draws the next moment of a stream.
-func (r *runner) drawStream(stream int, from moment) {
-	p := r.p
+// drawStream draws the next arrival of a stream.
+func (r *runner) drawStream(stream int, from timestamp) {
+	p := r.state
 	p.Streams[stream] = 0
-	if from < p.Border {
-		p.Streams[stream] = draw(r.rng, r.mix.rate(stream, from.in(r.zone), p.BurstEnd != 0), from, p.Border)
+	if from < p.NextRedraw {
+		p.Streams[stream] = nextArrival(r.rng, r.rates.rate(stream, from.in(r.zone), p.BurstEnd != 0), from, p.NextRedraw)
 	}
 }
 
-// drawAll draws all streams anew. A Poisson process has no memory, so what was
-// drawn and has not come may be forgotten wherever a rate changes.
-func (r *runner) drawAll(from moment) {
-	for i := range streams {
+// drawAll redraws all streams after a rate change. This is unbiased because a Poisson
+// process is memoryless.
+func (r *runner) drawAll(from timestamp) {
+	for i := range numStreams {
 		r.drawStream(i, from)
 	}
 }

@@ -2,58 +2,57 @@ package workload
 
 import "slices"
 
-// Report says what a run did. Puts and gets that were backed out later are
-// counted too, those that failed are not.
+// Report summarizes a run. Puts and gets count even if they were later backed out, but
+// not if they failed.
 type Report struct {
-	// Units of work that were committed.
+	// Units counts the committed units of work.
 	Units Units `json:"units"`
-	// Outside counts persistent puts, and gets, outside a unit of work.
+	// Outside counts persistent puts and gets outside a unit of work.
 	Outside int `json:"outside"`
 	Puts    int `json:"puts"`
 	Gets    int `json:"gets"`
-	// Persistent is how many of the puts were.
+	// Persistent counts the puts of persistent messages.
 	Persistent int `json:"persistent"`
-	// Bytes of the bodies that were put.
+	// Bytes is the total size of the bodies put.
 	Bytes int64 `json:"bytes"`
-	// Backouts are units of work that were backed out, for whatever reason.
+	// Backouts counts the units of work backed out for any reason.
 	Backouts int `json:"backouts"`
 	// Empty counts gets that found no message.
 	Empty  int `json:"empty"`
 	Bursts int `json:"bursts"`
-	// Long units of work that were begun, prepared, ended, and that were not
-	// there any more when they should have gone on: a restart backs out those
-	// that are open.
+	// These count the long units of work that were begun, prepared, ended and lost. One
+	// is lost if it no longer exists at its next step, usually because a restart backed
+	// it out.
 	LongBegun    int `json:"long_begun"`
 	LongPrepared int `json:"long_prepared"`
 	LongEnded    int `json:"long_ended"`
 	LongLost     int `json:"long_lost"`
-	// Failures in the order in which they came up first.
+	// Failures is in order of first occurrence.
 	Failures []Failure `json:"failures,omitempty"`
 }
 
-// Units are numbers of committed units of work, by what they were for.
+// Units counts committed units of work by purpose.
 type Units struct {
 	Put int `json:"put"`
 	Get int `json:"get"`
-	// Load filled a queue that is kept deep.
+	// Load counts those that filled a queue to its minimum depth.
 	Load int `json:"load"`
 	Long int `json:"long"`
 }
 
-// Failure is an operation that failed, once or more.
+// Failure counts the failures of one operation on one queue.
 type Failure struct {
-	// Operation: define, depth, begin, put, get, commit, backout, prepare,
-	// unit or force.
+	// Operation is define, depth, begin, put, get, commit, backout, prepare, unit or
+	// force.
 	Operation string `json:"operation"`
-	// Queue it was about, or that its unit of work was about; empty: none.
+	// Queue is the queue used by the operation or its unit of work, if any.
 	Queue string `json:"queue,omitempty"`
 	Count int    `json:"count"`
 	// First is the text of the first error.
 	First string `json:"first"`
 }
 
-// fail counts failures of an operation on a queue.
-func (r *Report) fail(f Failure) {
+func (r *Report) addFailure(f Failure) {
 	i := slices.IndexFunc(r.Failures, func(known Failure) bool {
 		return known.Operation == f.Operation && known.Queue == f.Queue
 	})
@@ -64,7 +63,7 @@ func (r *Report) fail(f Failure) {
 	r.Failures[i].Count += f.Count
 }
 
-// Add adds what a later run did.
+// Add adds the counts of a later run to r.
 func (r *Report) Add(later Report) {
 	r.Units.Put += later.Units.Put
 	r.Units.Get += later.Units.Get
@@ -83,6 +82,6 @@ func (r *Report) Add(later Report) {
 	r.LongEnded += later.LongEnded
 	r.LongLost += later.LongLost
 	for _, f := range later.Failures {
-		r.fail(f)
+		r.addFailure(f)
 	}
 }

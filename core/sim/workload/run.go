@@ -10,74 +10,72 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// runner is one run of a state.
+// runner holds the variables of one call to State.Run.
 type runner struct {
-	p        *progress
+	state    *savedState
 	qm       QueueManager
 	setClock func(time.Time) error
 	rng      *rand.Rand
 	zone     *time.Location
-	mix      *mix
-	body     *bodies
+	rates    *rateModel
+	bodies   *bodyGenerator
 	report   Report
-	now      moment
-	// unforced: the log has commits that nobody has forced.
+	now      timestamp
+	// unforced is set while the log has commits that are not yet forced.
 	unforced bool
 }
 
-// Run does what the applications do up to a time, in its order. A last second
-// that has not passed whole is left to the next run, so that a step never
-// divides what is done together.
+// Run performs the workload up to the given time. A final partial second is left to the
+// next run, so that a run never splits work that is done together.
 //
-// SetClock moves the estate's clock to the moment of each event before it; it
-// may do what the platform has due by then. It gets times that never go back.
-// Where nothing happens the clock is not moved, so at the end it stands at the
-// last event: the rest of the step is the caller's.
+// Run calls setClock before each event, with times that never decrease; setClock may also
+// run any platform work that is due. Afterward the clock is at the last event, and the
+// caller must advance it to until.
 //
-// Operations that fail are counted in the report and end nothing. An error is
-// one that wraps [engine.ErrStopped], that of setClock, that of the context, or
-// what is wrong with the profile; the report tells then what was done before,
-// and the state is good to go on with once the cause is gone.
+// Failed operations are counted in the report and do not end the run. Run returns an
+// error only for an invalid profile, an error from setClock or ctx, or
+// [engine.ErrStopped]. The report then covers the work done so far, and the state can be
+// run again.
 func (s *State) Run(ctx context.Context, qm QueueManager, until time.Time, setClock func(time.Time) error) (Report, error) {
 	if err := s.prepare(); err != nil {
-		return Report{}, fmt.Errorf("running workload %q: %w", s.at.Profile.Name, err)
+		return Report{}, fmt.Errorf("running workload %q: %w", s.saved.Profile.Name, err)
 	}
 	r := &runner{
-		p: &s.at, qm: qm, setClock: setClock, rng: rand.New(&s.at.Random.PCG),
-		zone: qm.Now().Location(), mix: s.ready, body: &s.body, now: momentOf(s.at.Until),
+		state: &s.saved, qm: qm, setClock: setClock, rng: rand.New(&s.saved.Random.PCG),
+		zone: qm.Now().Location(), rates: s.rates, bodies: &s.bodies, now: timestampOf(s.saved.Until),
 	}
-	limit := momentOf(until) / second * second
-	err := r.begin(ctx, limit)
+	limit := timestampOf(until) / second * second
+	err := r.initialize(ctx, limit)
 	if err == nil {
-		err = r.events(ctx, limit)
+		err = r.runEvents(ctx, limit)
 	}
 	if err != nil {
 		err = errors.Join(err, r.stop(ctx, err))
-		return r.report, fmt.Errorf("running workload %q at %s: %w", s.at.Profile.Name, r.now.in(r.zone).Format(time.RFC3339), err)
+		return r.report, fmt.Errorf("running workload %q at %s: %w", s.saved.Profile.Name, r.now.in(r.zone).Format(time.RFC3339), err)
 	}
-	if end := limit.in(r.zone); end.After(s.at.Until) {
-		s.at.Until = end
+	if end := limit.in(r.zone); end.After(s.saved.Until) {
+		s.saved.Until = end
 	}
 	return r.report, nil
 }
 
-// prepare looks at the profile, once.
+// prepare validates the profile and computes the rates on first use.
 func (s *State) prepare() error {
-	if s.ready != nil {
+	if s.rates != nil {
 		return nil
 	}
-	if err := s.at.Profile.Validate(); err != nil {
+	if err := s.saved.Profile.Validate(); err != nil {
 		return err
 	}
-	s.ready = newMix(&s.at.Profile)
+	s.rates = newRateModel(&s.saved.Profile)
 	return nil
 }
 
-// stop leaves the state good to go on with after an error, and nothing
-// unforced if the queue manager still runs.
+// stop leaves the state resumable after an error, and forces the log if the queue manager
+// is still running.
 func (r *runner) stop(ctx context.Context, cause error) error {
-	if now := r.now.in(r.zone); now.After(r.p.Until) {
-		r.p.Until = now
+	if now := r.now.in(r.zone); now.After(r.state.Until) {
+		r.state.Until = now
 	}
 	if errors.Is(cause, engine.ErrStopped) {
 		return nil
@@ -85,12 +83,12 @@ func (r *runner) stop(ctx context.Context, cause error) error {
 	return r.force(context.WithoutCancel(ctx))
 }
 
-// events does everything before a moment.
-func (r *runner) events(ctx context.Context, limit moment) error {
+// runEvents processes all events before limit.
+func (r *runner) runEvents(ctx context.Context, limit timestamp) error {
 	for {
-		at, what := r.p.next()
-		together := at/minute == r.now/minute
-		if at >= limit || !together {
+		at, kind := r.state.nextEvent()
+		sameMinute := at/minute == r.now/minute
+		if at >= limit || !sameMinute {
 			if err := r.force(ctx); err != nil {
 				return err
 			}
@@ -101,71 +99,72 @@ func (r *runner) events(ctx context.Context, limit moment) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if what > atBurstEnd {
+		if kind > eventBurstEnd {
 			if err := r.setClock(at.in(r.zone)); err != nil {
 				return fmt.Errorf("setting the clock to %s: %w", at.in(r.zone).Format(time.RFC3339), err)
 			}
 		}
 		r.now = at
-		if err := r.event(ctx, what); err != nil {
+		if err := r.handleEvent(ctx, kind); err != nil {
 			return err
 		}
 	}
 }
 
-// event does one. The state goes on first: an event that fails has been.
-func (r *runner) event(ctx context.Context, what kind) error {
-	switch what {
-	case atBorder:
-		r.p.Border = (r.now/minute + 1) * minute
+// handleEvent processes one event. It advances the state first, so a failed event is not
+// repeated.
+func (r *runner) handleEvent(ctx context.Context, kind eventKind) error {
+	switch kind {
+	case eventRedraw:
+		r.state.NextRedraw = (r.now/minute + 1) * minute
 		r.drawAll(r.now)
-	case atBurstEnd:
-		r.p.BurstEnd = 0
+	case eventBurstEnd:
+		r.state.BurstEnd = 0
 		r.drawAll(r.now)
-	case atDue:
-		return r.get(ctx, r.p.Due.pop())
-	case atLong:
-		return r.goOn(ctx)
+	case eventGet:
+		return r.get(ctx, r.state.Due.pop())
+	case eventLongUnit:
+		return r.advanceLong(ctx)
 	default:
-		return r.stream(ctx, int(what-atStream))
+		return r.handleArrival(ctx, int(kind-eventArrival))
 	}
 	return nil
 }
 
-// stream does the work that begins at random.
-func (r *runner) stream(ctx context.Context, stream int) error {
+// handleArrival starts the work for an arrival in a stream.
+func (r *runner) handleArrival(ctx context.Context, stream int) error {
 	r.drawStream(stream, r.now)
 	switch stream {
-	case putPersistent:
-		return r.put(ctx)
-	case putOther:
-		return r.putOther(ctx)
-	case beginLong:
+	case streamPersistent:
+		return r.putPersistent(ctx)
+	case streamNonPersistent:
+		return r.putNonPersistent(ctx)
+	case streamLongUnit:
 		return r.beginLong(ctx)
 	}
 	r.report.Bursts++
-	r.p.BurstEnd = r.now.after(r.p.Profile.Bursts.Lasts.around(r.rng))
+	r.state.BurstEnd = r.now.add(r.state.Profile.Bursts.MeanDuration.jitter(r.rng))
 	r.drawAll(r.now)
 	return nil
 }
 
-// force makes the commits of a minute durable.
+// force makes pending commits durable.
 func (r *runner) force(ctx context.Context) error {
 	if !r.unforced {
 		return nil
 	}
 	r.unforced = false
 	if err := r.qm.Force(ctx); err != nil {
-		return r.failed(ctx, "force", "", err)
+		return r.recordFailure(ctx, "force", "", err)
 	}
 	return nil
 }
 
-// failed counts an operation that did. What it gives ends the run.
-func (r *runner) failed(ctx context.Context, operation, queue string, err error) error {
+// recordFailure counts a failed operation. It returns an error only if the run must end.
+func (r *runner) recordFailure(ctx context.Context, operation, queue string, err error) error {
 	if errors.Is(err, engine.ErrStopped) || ctx.Err() != nil {
 		return fmt.Errorf("%s on queue %q: %w", operation, queue, err)
 	}
-	r.report.fail(Failure{Operation: operation, Queue: queue, Count: 1, First: err.Error()})
+	r.report.addFailure(Failure{Operation: operation, Queue: queue, Count: 1, First: err.Error()})
 	return nil
 }

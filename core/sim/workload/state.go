@@ -1,145 +1,299 @@
 package workload
 
 import (
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
 )
 
-// State is how far the applications of one queue manager are. It is kept as
-// JSON between two commands; a process that dies loses what came after the
-// state that was kept, and the applications then do that again, with other
-// units of work. Make it with [New]. It is not safe for concurrent use.
+// State is the progress of the workload on one queue manager. It is saved as JSON between
+// commands. If the process dies, the work since the last save is repeated in new units of
+// work. Create a State with [New]. It is not safe for concurrent use.
 type State struct {
-	at progress
-	// ready is what the profile means for drawing, once it was looked at.
-	ready *mix
-	body  bodies
+	saved savedState
+	// rates is computed from the profile by the first run.
+	rates  *rateModel
+	bodies bodyGenerator
 }
 
-// progress is a state as it is kept.
-type progress struct {
+// savedState is the persistent part of a State.
+type savedState struct {
 	Seed    uint64  `json:"seed"`
 	Profile Profile `json:"profile"`
-	// From is when the applications began, Until where the last run ended.
+	// From is the start of the workload, and Until the end of the last run.
 	From  time.Time `json:"from"`
 	Until time.Time `json:"until"`
-	// Random is the state of the random numbers.
-	Random source `json:"random"`
-	// Begun: the queues are defined, those that are kept deep were filled.
-	Begun bool `json:"begun"`
-	// Border is when the streams are drawn next: the next minute.
-	Border moment `json:"border"`
-	// Streams holds the next moment of each kind of work; 0: none before the
-	// border.
-	Streams [streams]moment `json:"streams"`
-	// BurstEnd is when the burst that is on ends; 0: none is.
-	BurstEnd moment `json:"burst_end"`
-	// Messages counts those that were made, for their numbers.
+	// Random is the random number generator.
+	Random randomSource `json:"random"`
+	// Initialized is set once the queues are defined and filled.
+	Initialized bool `json:"begun"`
+	// NextRedraw is when the streams are next redrawn, normally the next minute.
+	NextRedraw timestamp `json:"border"`
+	// Streams holds the next arrival in each stream, or 0 if there is none before
+	// NextRedraw.
+	Streams [numStreams]timestamp `json:"streams"`
+	// BurstEnd is the end of the current burst, or 0 if there is none.
+	BurstEnd timestamp `json:"burst_end"`
+	// Messages is the number of the last message generated.
 	Messages uint64 `json:"messages"`
-	// Order counts what was put in Due and Long: of two things at the same
-	// moment the one that was planned first is first.
+	// Order is a counter that orders simultaneous entries in Due and Long, first
+	// scheduled first.
 	Order uint64 `json:"order"`
-	// Due are the gets to come.
-	Due agenda `json:"due"`
-	// Behind is by how many gets the readers of each queue have stayed behind,
-	// since some failed or were backed out.
-	Behind []int `json:"behind"`
-	// Long are the long units of work, the one that goes on first in front.
+	// Due holds the scheduled gets.
+	Due getHeap `json:"due"`
+	// Backlog counts, for each queue, the gets still owed after failures and backouts.
+	Backlog []int `json:"behind"`
+	// Long holds the long units of work, sorted by their next step.
 	Long []longUnit `json:"long"`
 }
 
-// moment is a time as the number of microseconds since 1970 UTC.
-type moment int64
+// timestamp is a time in microseconds since the Unix epoch.
+type timestamp int64
 
 const (
-	second = moment(time.Second / time.Microsecond)
+	second = timestamp(time.Second / time.Microsecond)
 	minute = 60 * second
 )
 
-func momentOf(t time.Time) moment { return moment(t.UnixMicro()) }
+func timestampOf(t time.Time) timestamp { return timestamp(t.UnixMicro()) }
 
-func (m moment) in(zone *time.Location) time.Time { return time.UnixMicro(int64(m)).In(zone) }
+func (ts timestamp) in(zone *time.Location) time.Time { return time.UnixMicro(int64(ts)).In(zone) }
 
-func (m moment) after(d time.Duration) moment { return m + moment(d/time.Microsecond) }
+func (ts timestamp) add(d time.Duration) timestamp { return ts + timestamp(d/time.Microsecond) }
 
-// New gives applications that begin at a time. The profile must be valid; its
-// mistakes show again when the state is run.
+// New returns a workload that starts at from. An invalid profile is reported by
+// [State.Run].
 func New(p Profile, seed uint64, from time.Time) *State {
 	p.Hours, p.Queues = slices.Clone(p.Hours), slices.Clone(p.Queues)
-	s := &State{at: progress{
-		Seed: seed, Profile: p, From: from, Until: from, Border: momentOf(from),
-		Behind: make([]int, len(p.Queues)),
+	s := &State{saved: savedState{
+		Seed: seed, Profile: p, From: from, Until: from, NextRedraw: timestampOf(from),
+		Backlog: make([]int, len(p.Queues)),
 	}}
-	// The second half of the seed is a constant, so that one number names a
-	// workload.
-	s.at.Random.PCG = *rand.NewPCG(seed, 0x6d71686b)
+	// The second seed word is constant, so that one number identifies a workload.
+	s.saved.Random.PCG = *rand.NewPCG(seed, 0x6d71686b)
 	return s
 }
 
-// Profile gives the profile that was given to [New].
+// Profile returns a copy of the profile passed to [New].
 func (s *State) Profile() Profile {
-	p := s.at.Profile
+	p := s.saved.Profile
 	p.Hours, p.Queues = slices.Clone(p.Hours), slices.Clone(p.Queues)
 	return p
 }
 
-// Until gives the time up to which the applications have worked.
-func (s *State) Until() time.Time { return s.at.Until }
+// Until returns the time up to which the workload has run.
+func (s *State) Until() time.Time { return s.saved.Until }
 
-// Next gives a time before which nothing happens: who has several queue
-// managers runs the one whose next time is the earliest, up to the end of that
-// second. It is in UTC and moves with every run that reaches behind it.
+// Next returns the time of the next event, in UTC. To interleave several queue managers,
+// run the one with the earliest next event to the end of that second.
 func (s *State) Next() time.Time {
-	at, _ := s.at.next()
+	at, _ := s.saved.nextEvent()
 	return at.in(time.UTC)
 }
 
-// Pause lets the applications rest until a time, as they do while their queue
-// manager is down: nothing is put, and what was to be got or ended meanwhile is
-// due then. A time that has been reached changes nothing.
+// Pause skips ahead to until, as if the queue manager were down. Nothing is put in the
+// meantime, and gets and long units of work that became due are processed at until. A
+// time in the past has no effect.
 func (s *State) Pause(until time.Time) {
-	p := &s.at
+	p := &s.saved
 	if !until.After(p.Until) {
 		return
 	}
-	p.Until, p.Border, p.Streams = until, momentOf(until), [streams]moment{}
+	p.Until, p.NextRedraw, p.Streams = until, timestampOf(until), [numStreams]timestamp{}
 }
 
-// kind is what happens next. At the same moment the first in this list does.
-type kind int
+// eventKind is the type of an event. Simultaneous events occur in this order.
+type eventKind int
 
 const (
-	atBorder kind = iota
-	atBurstEnd
-	atDue
-	atLong
-	atStream // and the number of the stream
+	eventRedraw eventKind = iota
+	eventBurstEnd
+	eventGet
+	eventLongUnit
+	eventArrival // plus the stream number
 )
 
-// next gives what happens next and when. What is late is due at once.
-func (p *progress) next() (moment, kind) {
-	at, what := p.Border, atBorder
-	sooner := func(m moment, k kind) {
+// nextEvent returns the time and kind of the next event. Overdue events are due at once.
+func (p *savedState) nextEvent() (timestamp, eventKind) {
+	at, kind := p.NextRedraw, eventRedraw
+	consider := func(m timestamp, k eventKind) {
 		if m != 0 && m < at {
-			at, what = m, k
+			at, kind = m, k
 		}
 	}
-	sooner(p.BurstEnd, atBurstEnd)
+	consider(p.BurstEnd, eventBurstEnd)
 	if len(p.Due) > 0 {
-		sooner(p.Due[0].At, atDue)
+		consider(p.Due[0].At, eventGet)
 	}
 	if len(p.Long) > 0 {
-		sooner(p.Long[0].At, atLong)
+		consider(p.Long[0].At, eventLongUnit)
 	}
 	for i, m := range p.Streams {
-		sooner(m, atStream+kind(i))
+		consider(m, eventArrival+eventKind(i))
 	}
-	return max(at, momentOf(p.Until)), what
+	return max(at, timestampOf(p.Until)), kind
 }
 
-// order gives the next number of what is planned.
-func (p *progress) order() uint64 {
+func (p *savedState) nextOrder() uint64 {
 	p.Order++
 	return p.Order
+}
+
+// ErrState is returned for an invalid saved state.
+var ErrState = errors.New("malformed workload state")
+
+// randomSource is a random number generator that is saved as base64.
+type randomSource struct{ rand.PCG }
+
+// MarshalText implements encoding.TextMarshaler.
+func (s *randomSource) MarshalText() ([]byte, error) {
+	b, err := s.MarshalBinary()
+	if err != nil {
+		return nil, fmt.Errorf("encoding the random number generator: %w", err)
+	}
+	return base64.StdEncoding.AppendEncode(nil, b), nil
+}
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (s *randomSource) UnmarshalText(text []byte) error {
+	b, err := base64.StdEncoding.DecodeString(string(text))
+	if err == nil {
+		err = s.UnmarshalBinary(b)
+	}
+	if err != nil {
+		return fmt.Errorf("decoding the random number generator: %w", err)
+	}
+	return nil
+}
+
+// MarshalJSON implements json.Marshaler.
+func (s *State) MarshalJSON() ([]byte, error) { return json.Marshal(&s.saved) }
+
+// UnmarshalJSON decodes and validates a state. Errors wrap [ErrState].
+func (s *State) UnmarshalJSON(content []byte) error {
+	var p savedState
+	err := json.Unmarshal(content, &p)
+	if err == nil {
+		err = p.check()
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrState, err)
+	}
+	slices.SortFunc(p.Due, scheduledGet.compare) // a sorted slice is a valid heap
+	slices.SortFunc(p.Long, longUnit.compare)
+	*s = State{saved: p}
+	return nil
+}
+
+// check validates the invariants that Run relies on.
+func (p *savedState) check() error {
+	if err := p.Profile.Validate(); err != nil {
+		return fmt.Errorf("profile: %w", err)
+	}
+	until := timestampOf(p.Until)
+	if p.From.Year() < 1970 || p.Until.Year() > 9999 || p.Until.Before(p.From) {
+		return fmt.Errorf("invalid time range from %s until %s", p.From, p.Until)
+	}
+	if p.NextRedraw < until || p.NextRedraw > until+minute {
+		return fmt.Errorf("border: %d is not within a minute of %d", p.NextRedraw, until)
+	}
+	for _, m := range append(p.Streams[:], p.BurstEnd) {
+		if m < 0 {
+			return fmt.Errorf("timestamp %d is before 1970", m)
+		}
+	}
+	return p.checkScheduled()
+}
+
+// checkScheduled validates the scheduled gets and long units of work.
+func (p *savedState) checkScheduled() error {
+	if len(p.Backlog) != len(p.Profile.Queues) {
+		return fmt.Errorf("behind: %d numbers for %d queues", len(p.Backlog), len(p.Profile.Queues))
+	}
+	for i, n := range p.Backlog {
+		if n < 0 {
+			return fmt.Errorf("behind[%d]: %d is negative", i, n)
+		}
+	}
+	for i, d := range p.Due {
+		if d.At < 0 || d.Queue < 0 || d.Queue >= len(p.Backlog) || d.Count < 1 || d.Count > 2*maxUnit {
+			return fmt.Errorf("due[%d]: at %d, queue %d, count %d", i, d.At, d.Queue, d.Count)
+		}
+	}
+	for i, l := range p.Long {
+		known := l.Phase == longOpen || l.Phase == longPrepared || l.Phase == longStuck
+		if l.At < 0 || l.Queue < 0 || l.Queue >= len(p.Backlog) || l.Count < 0 || l.Count > 2*maxUnit || !known {
+			return fmt.Errorf("long[%d]: at %d, queue %d, count %d, phase %q", i, l.At, l.Queue, l.Count, l.Phase)
+		}
+		if l.InDoubt < 0 || l.InDoubt > 2*maxDuration {
+			return fmt.Errorf("long[%d].in_doubt: out of range", i)
+		}
+	}
+	return nil
+}
+
+// scheduledGet is a future get of the messages that one unit of work put.
+type scheduledGet struct {
+	At    timestamp `json:"at"`
+	Order uint64    `json:"order"`
+	Queue int       `json:"queue"` // index into Profile.Queues
+	Count int       `json:"count"`
+	// NoSyncpoint is set for a get outside a unit of work.
+	NoSyncpoint bool `json:"alone,omitempty"`
+}
+
+func (d scheduledGet) compare(other scheduledGet) int {
+	return cmp.Or(cmp.Compare(d.At, other.At), cmp.Compare(d.Order, other.Order))
+}
+
+// getHeap is a min-heap ordered by time. It does not use container/heap, which allocates
+// for each element.
+type getHeap []scheduledGet
+
+func (a *getHeap) push(d scheduledGet) {
+	*a = append(*a, d)
+	h := *a
+	i := len(h) - 1
+	for i > 0 {
+		parent := (i - 1) / 2
+		if h[parent].compare(d) <= 0 {
+			break
+		}
+		h[i] = h[parent]
+		i = parent
+	}
+	h[i] = d
+}
+
+// pop removes and returns the earliest get. The heap must not be empty.
+func (a *getHeap) pop() scheduledGet {
+	h := *a
+	first, last := h[0], h[len(h)-1]
+	h = h[:len(h)-1]
+	*a = h
+	if len(h) == 0 {
+		return first
+	}
+	i := 0
+	for {
+		child := 2*i + 1
+		if child >= len(h) {
+			break
+		}
+		if child+1 < len(h) && h[child+1].compare(h[child]) < 0 {
+			child++
+		}
+		if last.compare(h[child]) <= 0 {
+			break
+		}
+		h[i] = h[child]
+		i = child
+	}
+	h[i] = last
+	return first
 }

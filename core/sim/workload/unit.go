@@ -1,52 +1,53 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// unit begins a unit of work and ends it, by commit if the work says so and
-// the profile's share of backouts does not hit it. What failed is counted.
-// While one can't even be backed out nobody begins another.
-func (r *runner) unit(ctx context.Context, app string, q int, work func(Unit) (bool, error)) (committed bool, err error) {
-	if r.stuck() {
+// runUnit runs work in a new unit of work. It commits if work succeeds, except for the
+// profile's fraction of backouts. No unit of work is begun while another is waiting for
+// its backout to be retried.
+func (r *runner) runUnit(ctx context.Context, app string, q int, work func(Unit) (bool, error)) (committed bool, err error) {
+	if r.hasStuckUnit() {
 		return false, nil
 	}
-	back := r.rng.Float64() < r.p.Profile.Backouts
+	backOut := r.rng.Float64() < r.state.Profile.Backouts
 	u, err := r.qm.Begin(app)
 	if err != nil {
-		return false, r.failed(ctx, "begin", r.p.Profile.Queues[q].Name, err)
+		return false, r.recordFailure(ctx, "begin", r.state.Profile.Queues[q].Name, err)
 	}
-	done, err := work(u)
+	ok, err := work(u)
 	if err != nil {
 		return false, r.abandon(ctx, u, q, err)
 	}
-	return r.end(ctx, u, q, done && !back)
+	return r.endUnit(ctx, u, q, ok && !backOut)
 }
 
-// end commits a unit of work or backs it out. A commit that fails is backed
-// out too.
-func (r *runner) end(ctx context.Context, u Unit, q int, commit bool) (committed bool, err error) {
+// endUnit commits or backs out u. If the commit fails, it backs out.
+func (r *runner) endUnit(ctx context.Context, u Unit, q int, commit bool) (committed bool, err error) {
 	if commit {
 		err := u.CommitLater(ctx)
 		if err == nil {
 			r.unforced = true
 			return true, nil
 		}
-		if err := r.failed(ctx, "commit", r.p.Profile.Queues[q].Name, err); err != nil {
+		if err := r.recordFailure(ctx, "commit", r.state.Profile.Queues[q].Name, err); err != nil {
 			return false, r.abandon(ctx, u, q, err)
 		}
 	}
 	return false, r.backOut(ctx, u, q)
 }
 
-// abandon backs out what an error has interrupted that ends the run: the end
-// of the context leaves a queue manager that runs, and nobody else knows of
-// the unit of work.
+// abandon backs out a unit of work interrupted by an error that ends the run. After a
+// context cancellation the queue manager is still running, and the unit of work would
+// otherwise stay open forever.
 func (r *runner) abandon(ctx context.Context, u Unit, q int, cause error) error {
 	if errors.Is(cause, engine.ErrStopped) {
 		return cause
@@ -54,17 +55,16 @@ func (r *runner) abandon(ctx context.Context, u Unit, q int, cause error) error 
 	return errors.Join(cause, r.backOut(context.WithoutCancel(ctx), u, q))
 }
 
-// stuck tells whether some unit of work waits to be backed out.
-func (r *runner) stuck() bool {
-	return slices.ContainsFunc(r.p.Long, func(l longUnit) bool { return l.Phase == longStuck })
+// hasStuckUnit reports whether a unit of work is waiting for its backout to be retried.
+func (r *runner) hasStuckUnit() bool {
+	return slices.ContainsFunc(r.state.Long, func(l longUnit) bool { return l.Phase == longStuck })
 }
 
-// retry is after how long an end that failed is tried again.
-const retry = time.Minute
+// retryDelay is the wait before a failed step of a unit of work is retried.
+const retryDelay = time.Minute
 
-// backOut backs a unit of work out. If even that fails, for want of room for
-// its record perhaps, it is tried again later: left alone it would hold the
-// restart point back for ever.
+// backOut backs out u. If that fails, for example because the log is full, it schedules a
+// retry: an open unit of work would hold back the restart point forever.
 func (r *runner) backOut(ctx context.Context, u Unit, q int) error {
 	err := u.Backout(ctx)
 	if err == nil {
@@ -74,62 +74,201 @@ func (r *runner) backOut(ctx context.Context, u Unit, q int) error {
 	if errors.Is(err, engine.ErrEnded) {
 		return nil
 	}
-	r.await(longUnit{Number: u.Number(), Queue: q, Phase: longStuck, At: r.now.after(retry)})
-	return r.failed(ctx, "backout", r.p.Profile.Queues[q].Name, err)
+	r.scheduleLong(longUnit{Number: u.Number(), Queue: q, Phase: longStuck, At: r.now.add(retryDelay)})
+	return r.recordFailure(ctx, "backout", r.state.Profile.Queues[q].Name, err)
 }
 
-// begin defines the queues and fills those that are kept deep, once.
-func (r *runner) begin(ctx context.Context, limit moment) error {
-	if r.p.Begun || r.now >= limit {
+// initialize defines the queues and fills them to their minimum depth, on the first run
+// only.
+func (r *runner) initialize(ctx context.Context, limit timestamp) error {
+	if r.state.Initialized || r.now >= limit {
 		return nil
 	}
 	if err := r.setClock(r.now.in(r.zone)); err != nil {
 		return err
 	}
-	for _, q := range r.p.Profile.Queues {
+	for _, q := range r.state.Profile.Queues {
 		if err := r.qm.Define(ctx, q.Name); err != nil {
-			if err := r.failed(ctx, "define", q.Name, err); err != nil {
+			if err := r.recordFailure(ctx, "define", q.Name, err); err != nil {
 				return err
 			}
 		}
 	}
-	for i := range r.p.Profile.Queues {
-		if err := r.load(ctx, i); err != nil {
+	for i := range r.state.Profile.Queues {
+		if err := r.fillQueue(ctx, i); err != nil {
 			return err
 		}
 	}
-	r.p.Begun = true
+	r.state.Initialized = true
 	return r.force(ctx)
 }
 
-// loadUnit is the number of messages in a unit of work that fills a queue.
-const loadUnit = 500
+// fillBatchSize is the number of messages per unit of work when filling a queue.
+const fillBatchSize = 500
 
-// load fills a queue up to the depth that it keeps, until that fails.
-func (r *runner) load(ctx context.Context, q int) error {
-	queue := &r.p.Profile.Queues[q]
+// fillQueue fills a queue to its minimum depth, stopping at the first failure.
+func (r *runner) fillQueue(ctx context.Context, q int) error {
+	queue := &r.state.Profile.Queues[q]
 	if queue.Keep == 0 {
 		return nil
 	}
 	depth, err := r.qm.Depth(queue.Name)
 	if err != nil {
-		return r.failed(ctx, "depth", queue.Name, err)
+		return r.recordFailure(ctx, "depth", queue.Name, err)
 	}
 	for depth < queue.Keep {
-		n := min(loadUnit, queue.Keep-depth)
+		n := min(fillBatchSize, queue.Keep-depth)
 		u, err := r.qm.Begin(appLoad)
 		if err != nil {
-			return r.failed(ctx, "begin", queue.Name, err)
+			return r.recordFailure(ctx, "begin", queue.Name, err)
 		}
-		done, err := r.putAll(ctx, u, q, n)
+		ok, err := r.putAll(ctx, u, q, n)
 		if err != nil {
 			return r.abandon(ctx, u, q, err)
 		}
-		if committed, err := r.end(ctx, u, q, done); err != nil || !committed {
+		if committed, err := r.endUnit(ctx, u, q, ok); err != nil || !committed {
 			return err
 		}
 		r.report.Units.Load++
 		depth += n
 	}
+	return nil
+}
+
+// longUnit is a long-running unit of work.
+type longUnit struct {
+	Number uint64 `json:"number"`
+	Order  uint64 `json:"order"`
+	// At is the time of its next step: prepare, commit or backout.
+	At    timestamp `json:"at"`
+	Queue int       `json:"queue"`
+	Count int       `json:"count"` // messages put so far
+	Phase phase     `json:"phase"`
+	// InDoubt is how long it stays prepared, or 0 to commit without preparing.
+	InDoubt Span `json:"in_doubt,omitempty"`
+}
+
+type phase string
+
+const (
+	longOpen     phase = "open"
+	longPrepared phase = "prepared"
+	// longStuck marks a unit of work, long or not, whose backout failed.
+	longStuck phase = "stuck"
+)
+
+func (l longUnit) compare(other longUnit) int {
+	return cmp.Or(cmp.Compare(l.At, other.At), cmp.Compare(l.Order, other.Order))
+}
+
+// scheduleLong inserts l into the sorted list of long units of work.
+func (r *runner) scheduleLong(l longUnit) {
+	l.Order = r.state.nextOrder()
+	i, _ := slices.BinarySearchFunc(r.state.Long, l, longUnit.compare)
+	r.state.Long = slices.Insert(r.state.Long, i, l)
+}
+
+// streamLongUnit begins a long unit of work and puts its first messages. They are forced with
+// the current batch, so that its number is not reused after a crash.
+func (r *runner) beginLong(ctx context.Context) error {
+	if r.hasStuckUnit() {
+		return nil
+	}
+	p := &r.state.Profile
+	q := r.rates.pickQueue(r.rng)
+	n := p.Unit.draw(r.rng)
+	l := longUnit{Queue: q, Count: n, Phase: longOpen, At: r.now.add(p.Long.MeanDuration.jitter(r.rng))}
+	if r.rng.Float64() < p.Long.InDoubt {
+		l.InDoubt = Span(p.Long.Prepared.jitter(r.rng))
+	}
+	u, err := r.qm.Begin(appLong)
+	if err != nil {
+		return r.recordFailure(ctx, "begin", p.Queues[q].Name, err)
+	}
+	ok, err := r.putAll(ctx, u, q, n)
+	if err != nil {
+		return r.abandon(ctx, u, q, err)
+	}
+	if !ok {
+		return r.backOut(ctx, u, q)
+	}
+	l.Number = u.Number()
+	r.report.LongBegun++
+	r.unforced = true
+	r.scheduleLong(l)
+	return nil
+}
+
+// advanceLong performs the next step of the earliest long unit of work.
+func (r *runner) advanceLong(ctx context.Context) error {
+	l := r.state.Long[0]
+	r.state.Long = slices.Delete(r.state.Long, 0, 1)
+	u, err := r.qm.Unit(l.Number)
+	switch {
+	case errors.Is(err, engine.ErrEnded):
+		if l.Phase != longStuck {
+			r.report.LongLost++
+		}
+		return nil
+	case err != nil:
+		return r.retryLong(ctx, l, "unit", err)
+	}
+	switch l.Phase {
+	case longStuck:
+		return r.backOut(ctx, u, l.Queue)
+	case longPrepared:
+		return r.endLong(ctx, u, l)
+	default:
+		return r.finishLong(ctx, u, l)
+	}
+}
+
+// retryLong records a failed step and schedules a retry.
+func (r *runner) retryLong(ctx context.Context, l longUnit, operation string, err error) error {
+	l.At = r.now.add(retryDelay)
+	r.scheduleLong(l)
+	return r.recordFailure(ctx, operation, r.state.Profile.Queues[l.Queue].Name, err)
+}
+
+// finishLong puts the last messages and then prepares or ends the unit of work. If a put
+// fails, it backs out.
+func (r *runner) finishLong(ctx context.Context, u Unit, l longUnit) error {
+	n := r.state.Profile.Unit.draw(r.rng)
+	ok, err := r.putAll(ctx, u, l.Queue, n)
+	if err != nil {
+		r.scheduleLong(l)
+		return err
+	}
+	if !ok {
+		r.report.LongEnded++
+		return r.backOut(ctx, u, l.Queue)
+	}
+	l.Count = min(l.Count+n, 2*maxUnit)
+	if l.InDoubt == 0 {
+		return r.endLong(ctx, u, l)
+	}
+	xid := fmt.Appendf(nil, "mqhk-sim-xid-%d", l.Number)
+	if err := u.Prepare(ctx, xid); err != nil {
+		return r.retryLong(ctx, l, "prepare", err)
+	}
+	r.report.LongPrepared++
+	l.Phase, l.At = longPrepared, r.now.add(time.Duration(l.InDoubt))
+	r.scheduleLong(l)
+	return nil
+}
+
+// endLong commits the unit of work, or backs it out at the profile's backout rate.
+func (r *runner) endLong(ctx context.Context, u Unit, l longUnit) error {
+	if r.rng.Float64() < r.state.Profile.Backouts {
+		r.report.LongEnded++
+		return r.backOut(ctx, u, l.Queue)
+	}
+	if err := u.CommitLater(ctx); err != nil {
+		return r.retryLong(ctx, l, "commit", err)
+	}
+	r.unforced = true
+	r.report.LongEnded++
+	r.report.Units.Long++
+	r.scheduleGet(l.Queue, l.Count, false)
 	return nil
 }

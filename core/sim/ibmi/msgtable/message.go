@@ -1,10 +1,10 @@
-// Package msgtable is the one table of the messages that a simulated IBM i sends:
-// those of the operating system, of IBM MQ and of the simulator itself.
+// Package msgtable defines every message that a simulated IBM i sends: those of the
+// operating system, IBM MQ and the simulator itself.
 //
-// Ids and what a message is about are documented where a row says so. Next to
-// no source gives exact texts, severities and the order of substitution data,
-// so all that stands here and nowhere else: whoever finds out more mends a row.
-// Ids SIMnnnn stand where no id of a product is known.
+// Each entry cites the source for its ID and meaning. Exact texts, severities and the
+// order of substitution data are rarely documented, so they are defined only here, where
+// they are easy to correct. IDs of the form SIMnnnn are used where no product ID is
+// known.
 package msgtable
 
 import (
@@ -14,45 +14,44 @@ import (
 	"strings"
 )
 
-// Message is a row of the table.
+// Message is a message definition.
 type Message struct {
 	ID       string
 	Severity int
-	// Text of the first level; &1, &2 and so on stand for the variables.
+	// Text is the first-level text. &1, &2 and so on are substitution variables.
 	Text string
-	// Old is the text of an older form of the product, and OldData what it
-	// carries; empty: it is the same.
+	// Old and OldData are the text and substitution data in older releases. Old is empty
+	// if they are the same.
 	Old     string
 	OldData []Variable
-	Help    string // second level
+	Help    string // second-level text
 	// Reply is the default reply of an inquiry.
 	Reply string
-	// Variables by their number in the text, where something asks for them by
-	// name.
+	// Variables names the substitution variables in order, for messages used with Format.
 	Variables []Variable
-	// Verified: a source ties this id to this meaning.
+	// Verified is set if a source confirms that the ID has this meaning.
 	Verified bool
 	Source   string
 }
 
-// Variable is a substitution variable and its width in characters in the
-// substitution data; 0: it is not in there.
+// Variable is a substitution variable. Width is its length in characters in the
+// substitution data, or 0 if it appears only in the text.
 type Variable struct {
 	Name  string
 	Width int
 }
 
-// Of gives the row of an id. Ids are constants of the program; one that is not
-// in the table is a mistake in it.
-func Of(id string) Message {
+// Lookup returns the definition of a message. IDs are constants in the program, so it
+// panics if id is unknown.
+func Of /*rename:Of:Lookup*/ (id string) Message {
 	i, ok := slices.BinarySearchFunc(Table, id, func(m Message, id string) int { return strings.Compare(m.ID, id) })
 	if !ok {
-		panic("no such message in the table: " + id)
+		panic("msgtable: unknown message ID " + id)
 	}
 	return Table[i]
 }
 
-// Fill puts values in the text, in the order of their numbers.
+// Fill returns the text with &1, &2 and so on replaced by values.
 func (m Message) Fill(values ...any) string { return fill(m.Text, values) }
 
 func fill(text string, values []any) string {
@@ -63,9 +62,9 @@ func fill(text string, values []any) string {
 	return strings.NewReplacer(pairs...).Replace(text)
 }
 
-// Say gives text and substitution data with the values of the variables by
-// their names, in the older form if that is asked for and there is one.
-func (m Message) Say(named map[string]string, old bool) (text, data string) {
+// Format returns the text and substitution data for the named variable values. If old is
+// set, it uses the format of older releases where there is one.
+func (m Message) Say /*rename:Say:Format*/ (named map[string]string, old bool) (text, data string) {
 	text, variables := m.Text, m.Variables
 	if old && m.Old != "" {
 		text, variables = m.Old, m.OldData

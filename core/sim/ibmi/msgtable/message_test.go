@@ -9,30 +9,28 @@ import (
 )
 
 var (
-	form     = regexp.MustCompile(`^(AMQ\d{4}|CP[ACDFI][0-9A-F]{4}|SIM\d{4})$`)
-	variable = regexp.MustCompile(`&(\d+)`)
+	idPattern       = regexp.MustCompile(`^(AMQ\d{4}|CP[ACDFI][0-9A-F]{4}|SIM\d{4})$`)
+	variablePattern = regexp.MustCompile(`&(\d+)`)
 )
 
-// Each id stands once, in order, and says where it is from; a row with named
-// variables uses no others.
 func TestTable(t *testing.T) {
 	if !slices.IsSortedFunc(Table, func(a, b Message) int { return strings.Compare(a.ID, b.ID) }) {
 		t.Error("the table is not sorted by id")
 	}
 	for i, m := range Table {
 		if i > 0 && Table[i-1].ID == m.ID {
-			t.Errorf("%s stands twice", m.ID)
+			t.Errorf("%s is defined twice", m.ID)
 		}
-		if !form.MatchString(m.ID) || m.Text == "" || m.Source == "" {
+		if !idPattern.MatchString(m.ID) || m.Text == "" || m.Source == "" {
 			t.Errorf("%+v", m)
 		}
 		if m.Verified && (strings.Contains(m.Source, "memory") || strings.HasPrefix(m.ID, "SIM")) {
-			t.Errorf("%s: verified, by %q", m.ID, m.Source)
+			t.Errorf("%s is marked verified, but its source is %q", m.ID, m.Source)
 		}
 		if strings.HasPrefix(m.ID, "CPA") != (m.Reply != "") {
-			t.Errorf("%s: an inquiry has a default reply, nothing else has: %q", m.ID, m.Reply)
+			t.Errorf("%s has default reply %q; want one for inquiries only", m.ID, m.Reply)
 		}
-		for _, found := range variable.FindAllStringSubmatch(m.Text+m.Old, -1) {
+		for _, found := range variablePattern.FindAllStringSubmatch(m.Text+m.Old, -1) {
 			if n := 0; len(m.Variables) > 0 {
 				if _, err := fmt.Sscan(found[1], &n); err != nil || n < 1 || n > len(m.Variables) {
 					t.Errorf("%s has no variable %s", m.ID, found[0])

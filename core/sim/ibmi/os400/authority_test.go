@@ -13,10 +13,10 @@ import (
 
 func TestParseAuthority(t *testing.T) {
 	for _, test := range []struct {
-		words string
-		want  Authority
-		text  string // empty: as it was written
-		wrong string
+		words   string
+		want    Authority
+		text    string // expected String result, if it differs from words
+		wantErr string
 	}{
 		{words: "*USE", want: ObjOpr | Read | Execute},
 		{words: "*CHANGE", want: AutChange},
@@ -24,13 +24,13 @@ func TestParseAuthority(t *testing.T) {
 		{words: "*EXCLUDE", want: 0},
 		{words: "*READ *OBJOPR", want: ObjOpr | Read, text: "*OBJOPR *READ"},
 		{words: "*OBJOPR *READ *EXECUTE", want: AutUse, text: "*USE"},
-		{words: "*EXCLUDE *READ", wrong: "alone"},
-		{words: "*WRITE", wrong: "not known"},
+		{words: "*EXCLUDE *READ", wantErr: "alone"},
+		{words: "*WRITE", wantErr: "unknown authority"},
 	} {
 		got, err := ParseAuthority(strings.Fields(test.words)...)
-		if test.wrong != "" {
-			if err == nil || !strings.Contains(err.Error(), test.wrong) {
-				t.Errorf("%s: error %v, want one that says %q", test.words, err, test.wrong)
+		if test.wantErr != "" {
+			if err == nil || !strings.Contains(err.Error(), test.wantErr) {
+				t.Errorf("%s: error %v, want one containing %q", test.words, err, test.wantErr)
 			}
 			continue
 		}
@@ -44,8 +44,8 @@ func TestParseAuthority(t *testing.T) {
 	}
 }
 
-// An access list says of each user what was put there last, whatever was put
-// before, and is the same text however it came about.
+// The last update for a user wins, and the encoding does not depend on the order of
+// updates.
 func TestAccessList(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := map[string]Authority{}
@@ -63,23 +63,22 @@ func TestAccessList(t *testing.T) {
 		if err := list.check(); err != nil {
 			t.Fatal(err)
 		}
-		var again accessList
+		var rebuilt accessList
 		for _, user := range []string{"MQHK", public, "B", "A"} {
-			a, there := list.of(user)
-			if wanted, ok := want[user]; there != ok || a != wanted {
-				t.Fatalf("%s: %s, %t; want %s, %t in %q", user, a, there, wanted, ok, list)
+			a, exists := list.lookup(user)
+			if wanted, ok := want[user]; exists != ok || a != wanted {
+				t.Fatalf("%s: %s, %t; want %s, %t in %q", user, a, exists, wanted, ok, list)
 			}
-			if there {
-				again = again.with(user, a)
+			if exists {
+				rebuilt = rebuilt.with(user, a)
 			}
 		}
-		if again != list {
-			t.Fatalf("%q and %q say the same", list, again)
+		if rebuilt != list {
+			t.Fatalf("equivalent lists differ: %q and %q", list, rebuilt)
 		}
 	})
 }
 
-// FuzzAccessList reads what a person may have edited.
 func FuzzAccessList(f *testing.F) {
 	for _, seed := range []string{"", "MQHK=*USE", "*PUBLIC=*EXCLUDE;MQHK=*OBJOPR *READ", "=;", "A=", "a=*USE", "A=*EXCLUDE *READ"} {
 		f.Add(seed)
@@ -90,17 +89,15 @@ func FuzzAccessList(f *testing.F) {
 			return
 		}
 		list.each(func(user, _ string) {
-			a, _ := list.of(user)
-			if got, ok := list.with(user, a).of(user); !ok || got != a {
+			a, _ := list.lookup(user)
+			if got, ok := list.with(user, a).lookup(user); !ok || got != a {
 				t.Errorf("%q: %s has %s, then %s", text, user, a, got)
 			}
 		})
 	})
 }
 
-// What was granted is there when the system is opened again, on receivers and
-// on everything else; a system on which nothing was granted has no file of it.
-func TestGrantsAreKept(t *testing.T) {
+func TestGrantsPersist(t *testing.T) {
 	d := crashtest.New()
 	opts := Options{Disk: d, Now: func() time.Time { return time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC) }}
 	s, err := Create(opts, Settings{Name: "PAY1"})
@@ -112,8 +109,8 @@ func TestGrantsAreKept(t *testing.T) {
 	if err := s.CreateReceiver(receiver.ID, 64); err != nil {
 		t.Fatal(err)
 	}
-	if names, err := d.List("."); err != nil || strings.Contains(strings.Join(names, " "), securityName) {
-		t.Errorf("files %s, error %v: nothing was granted yet", names, err)
+	if names, err := d.List("."); err != nil || strings.Contains(strings.Join(names, " "), securityFileName) {
+		t.Errorf("files %s, error %v; want no security file before the first grant", names, err)
 	}
 	steps := []error{
 		s.CreateProfile(Profile{Name: "MQHK", Group: "QMQMADM", Special: []string{"*SAVSYS", "*JOBCTL", "*SAVSYS"}}),
@@ -135,7 +132,7 @@ func TestGrantsAreKept(t *testing.T) {
 	}{
 		{"MQHK", receiver, ObjOpr | Read},
 		{"MQHK", library, AutChange &^ Add},
-		{"OTHER", library, AutExclude}, // *PUBLIC was excluded, whatever was shipped
+		{"OTHER", library, AutExclude}, // *EXCLUDE overrides the default
 		{"QMQM", library, AutAll},
 	} {
 		if got := s.Access(test.user, test.object, map[string]Authority{public: AutUse}); got != test.want {
@@ -143,12 +140,11 @@ func TestGrantsAreKept(t *testing.T) {
 		}
 	}
 	if !s.Special("MQHK", "*SAVSYS") || s.Special("MQHK", "*ALLOBJ") || !s.InGroup("MQHK", "QMQMADM") {
-		t.Error("the profile is another one")
+		t.Error("profile has the wrong special authorities or group")
 	}
 }
 
-// A file that makes no sense is refused when the system is opened.
-func TestSecurityThatMakesNoSense(t *testing.T) {
+func TestOpenRejectsInvalidSecurityFile(t *testing.T) {
 	for _, content := range []string{
 		`{"Format":2}`, `{"Format":1,"Profiles":{"A":{"Name":"B"}}}`, `{"Format":1,"Profiles":{"A":{"Name":"A","Special":["*GOD"]}}}`,
 		`{"Format":1,"Granted":{"QSYS/X *LIB":"A=*GOD"}}`, `[]`, `{`,
@@ -158,10 +154,10 @@ func TestSecurityThatMakesNoSense(t *testing.T) {
 		if _, err := Create(opts, Settings{Name: "PAY1"}); err != nil {
 			t.Fatal(err)
 		}
-		if err := fsys.Replace(d, securityName, []byte(content)); err != nil {
+		if err := fsys.Replace(d, securityFileName, []byte(content)); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Open(opts); err == nil || !strings.Contains(err.Error(), securityName) {
+		if _, err := Open(opts); err == nil || !strings.Contains(err.Error(), securityFileName) {
 			t.Errorf("%s: error %v", content, err)
 		}
 	}

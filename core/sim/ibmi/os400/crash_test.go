@@ -12,15 +12,15 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// life is a history of which every step may be the last.
-type life struct {
-	*bench
-	entries int // acknowledged
-	gone    int // of them, those that a deletion took or may have taken
-	saved   bool
+// crashScenario is a sequence of operations that a disk fault can interrupt at any point.
+type crashScenario struct {
+	*fixture
+	entries  int // entries acknowledged
+	deleted  int // entries that were or may have been deleted
+	withSave bool
 }
 
-func (l *life) put() error {
+func (l *crashScenario) put() error {
 	err := l.w.put("entry")
 	if err == nil {
 		l.entries++
@@ -28,7 +28,7 @@ func (l *life) put() error {
 	return err
 }
 
-func (l *life) generate() error {
+func (l *crashScenario) fillAndSwitch() error {
 	err := l.put()
 	if err == nil {
 		err = l.put()
@@ -40,52 +40,52 @@ func (l *life) generate() error {
 	return err
 }
 
-func (l *life) save() error {
+func (l *crashScenario) save() error {
 	_, err := l.sys.SaveReceivers(library, []string{"AMQA*"}, savf, SaveOptions{Clear: true, Free: false})
 	return err
 }
 
-func (l *life) free() error {
+func (l *crashScenario) free() error {
 	_, err := l.sys.SaveReceivers(library, []string{"AMQA000001"}, ID{"QGPL", "FREED"}, SaveOptions{Free: true})
 	return err
 }
 
-func (l *life) unfree() error {
+func (l *crashScenario) restoreFreed() error {
 	_, err := l.sys.RestoreReceivers([]string{"AMQA000001"}, library, ID{"QGPL", "FREED"}, library)
 	return err
 }
 
-func (l *life) deleteOldest() error {
-	l.gone += 2
+func (l *crashScenario) deleteOldest() error {
+	l.deleted += 2
 	return l.delete("AMQA000000", DeleteOptions{IgnoreInquiry: true})
 }
 
-func (l *life) putBack() error {
+func (l *crashScenario) restoreOldest() error {
 	err := l.restore("AMQA000000")
 	if err == nil {
-		l.gone -= 2
+		l.deleted -= 2
 	}
 	return err
 }
 
-func (l *life) waitForReply() error {
+func (l *crashScenario) deleteWithInquiry() error {
 	var w *Waiting
 	err := l.sys.DeleteReceiver(context.Background(), Job{Name: "J"}, rcv("AMQA000000"), DeleteOptions{})
 	if !errors.As(err, &w) {
 		return err
 	}
-	l.gone += 2
+	l.deleted += 2
 	return l.sys.Reply(context.Background(), w.Key, "I")
 }
 
-// live takes the steps up to the first that fails.
-func (l *life) live() error {
+// run performs the steps until one fails.
+func (l *crashScenario) run() error {
 	steps := []func() error{
-		l.generate, l.generate, l.waitForReply, l.generate, l.put,
+		l.fillAndSwitch, l.fillAndSwitch, l.deleteWithInquiry, l.fillAndSwitch, l.put,
 	}
-	if l.saved {
+	if l.withSave {
 		steps = []func() error{
-			l.generate, l.generate, l.save, l.deleteOldest, l.putBack, l.free, l.put, l.unfree, l.generate, l.put,
+			l.fillAndSwitch, l.fillAndSwitch, l.save, l.deleteOldest, l.restoreOldest, l.free, l.put, l.restoreFreed, l.fillAndSwitch, l.put,
 		}
 	}
 	for _, step := range steps {
@@ -96,12 +96,12 @@ func (l *life) live() error {
 	return nil
 }
 
-var errPower = errors.New("no power")
+var errPower = errors.New("power failure")
 
-// newLife prepares a history that ends at its n-th operation of the disk.
-func newLife(t *testing.T, saved bool, n int) *life {
+// newCrashScenario returns a scenario in which the disk fails after n operations.
+func newCrashScenario(t *testing.T, withSave bool, n int) *crashScenario {
 	t.Helper()
-	l := &life{bench: newBench(t, JournalSpec{}, Settings{}), saved: saved}
+	l := &crashScenario{fixture: newFixture(t, JournalSpec{}, Settings{}), withSave: withSave}
 	l.must(l.sys.CreateSaveFile(savf))
 	l.must(l.sys.CreateSaveFile(ID{"QGPL", "FREED"}))
 	l.start()
@@ -114,25 +114,24 @@ func newLife(t *testing.T, saved bool, n int) *life {
 	return l
 }
 
-// A crash between any two operations of the disk leaves a system that opens,
-// with one attached receiver, and with every acknowledged entry that nobody
-// deleted.
+// After a crash between any two disk operations, the system opens, has one attached
+// receiver, and has every acknowledged entry that was not deleted.
 func TestCrashAnywhere(t *testing.T) {
-	ways := map[string]func(*life, int){
-		"killed":    func(l *life, _ int) { l.disk.Kill() },
-		"crashed":   func(l *life, _ int) { l.disk.Crash() },
-		"scattered": func(l *life, n int) { l.disk.CrashScattered(rand.New(rand.NewPCG(1, uint64(n)))) },
+	crashModes := map[string]func(*crashScenario, int){
+		"killed":    func(l *crashScenario, _ int) { l.disk.Kill() },
+		"crashed":   func(l *crashScenario, _ int) { l.disk.Crash() },
+		"scattered": func(l *crashScenario, n int) { l.disk.CrashScattered(rand.New(rand.NewPCG(1, uint64(n)))) },
 	}
 	stride := testrun.Pick(3, 1)
-	for name, crash := range ways {
-		for _, saved := range []bool{false, true} {
-			t.Run(fmt.Sprint(name, saved), func(t *testing.T) {
+	for name, crash := range crashModes {
+		for _, withSave := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, withSave), func(t *testing.T) {
 				for n := 0; ; n += stride {
-					l := newLife(t, saved, n)
-					err := l.live()
+					l := newCrashScenario(t, withSave, n)
+					err := l.run()
 					l.disk.Fault(nil)
 					crash(l, n)
-					l.survive(n)
+					l.checkRecovery(n)
 					if err == nil {
 						return
 					}
@@ -142,8 +141,9 @@ func TestCrashAnywhere(t *testing.T) {
 	}
 }
 
-// survive opens the system after a crash and goes on.
-func (l *life) survive(n int) {
+// checkRecovery reopens the system after a crash at operation n and checks that it still
+// works.
+func (l *crashScenario) checkRecovery(n int) {
 	l.t.Helper()
 	_ = l.w.w.Abandon()
 	l.w = nil
@@ -152,7 +152,6 @@ func (l *life) survive(n int) {
 		l.t.Fatalf("crash at %d: %v", n, err)
 	}
 	l.sys = sys
-	lost := 0
 	for _, r := range sys.Receivers(jrn) {
 		if r.Status == Freed {
 			if _, err := sys.RestoreReceivers([]string{r.Name}, library, ID{"QGPL", "FREED"}, library); err != nil {
@@ -162,15 +161,15 @@ func (l *life) survive(n int) {
 	}
 	l.w = &writer{sys: sys}
 	if err := l.w.open(); err != nil {
-		l.t.Fatalf("crash at %d: %v in %s", n, err, l.names())
+		l.t.Fatalf("crash at %d: %v in %s", n, err, l.directory())
 	}
 	read, err := l.w.read()
-	if err != nil || read < l.entries-l.gone-lost {
-		l.t.Fatalf("crash at %d: %d entries of %d without %d, %v, in %s", n, read, l.entries, l.gone, err, l.names())
+	if err != nil || read < l.entries-l.deleted {
+		l.t.Fatalf("crash at %d: read %d of %d entries (%d deleted), error %v, directory %s", n, read, l.entries, l.deleted, err, l.directory())
 	}
 	for range 2 {
-		if err := l.generate(); err != nil {
-			l.t.Fatalf("crash at %d: going on: %v, in %s", n, err, l.names())
+		if err := l.fillAndSwitch(); err != nil {
+			l.t.Fatalf("crash at %d: writing after recovery: %v, directory %s", n, err, l.directory())
 		}
 	}
 	if err := sys.state().check(); err != nil {
@@ -178,14 +177,14 @@ func (l *life) survive(n int) {
 	}
 }
 
-// A crash in Create leaves nothing, or a system.
+// After a crash in Create, either Open or a second Create succeeds.
 func TestCrashInCreate(t *testing.T) {
 	for n := 0; ; n++ {
 		d := crashtest.New()
 		opts := Options{Disk: d, Now: time.Now}
-		left := n
+		remaining := n
 		d.Fault(func(crashtest.Op) error {
-			if left--; left < 0 {
+			if remaining--; remaining < 0 {
 				return errPower
 			}
 			return nil
@@ -193,7 +192,7 @@ func TestCrashInCreate(t *testing.T) {
 		_, err := Create(opts, Settings{Name: "SYS1"})
 		d.Fault(nil)
 		d.CrashScattered(rand.New(rand.NewPCG(2, uint64(n))))
-		if _, opened := Open(opts); opened != nil {
+		if _, openErr := Open(opts); openErr != nil {
 			if _, err := Create(opts, Settings{Name: "SYS1"}); err != nil {
 				t.Fatalf("crash at %d: %v", n, err)
 			}
@@ -204,29 +203,28 @@ func TestCrashInCreate(t *testing.T) {
 	}
 }
 
-// A disk that refuses one operation and works again harms nothing.
-func TestOneFailure(t *testing.T) {
+func TestTransientDiskFailure(t *testing.T) {
 	for n := 0; ; n++ {
-		l := newLife(t, false, 0)
-		left, failed := n, false
+		l := newCrashScenario(t, false, 0)
+		remaining, failed := n, false
 		l.disk.Fault(func(op crashtest.Op) error {
-			if left--; left == -1 && (op.Kind == crashtest.Create || op.Kind == crashtest.Rename || op.Kind == crashtest.Remove) {
+			if remaining--; remaining == -1 && (op.Kind == crashtest.Create || op.Kind == crashtest.Rename || op.Kind == crashtest.Remove) {
 				failed = true
 				return errPower
 			}
 			return nil
 		})
-		err := l.live()
+		err := l.run()
 		l.disk.Fault(nil)
-		if err == nil && !failed && left > 0 {
+		if err == nil && !failed && remaining > 0 {
 			return
 		}
 		if l.w.w.Err() == nil {
-			if err := l.generate(); err != nil {
-				t.Fatalf("failure at %d (%v): %v", n, err, l.names())
+			if err := l.fillAndSwitch(); err != nil {
+				t.Fatalf("failure at %d (%v): %v", n, err, l.directory())
 			}
 		}
 		l.disk.Crash()
-		l.survive(n)
+		l.checkRecovery(n)
 	}
 }

@@ -5,25 +5,25 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 )
 
-// DeleteReceiver is DLTJRNRCV. What keeps a receiver, in this order
-// (reference, IBM i 3.3, 1.8, 1.9):
+// DeleteReceiver implements DLTJRNRCV. It checks these conditions in order:
 //
-//	CPF2105  it is not there
+//	CPF2105  the receiver does not exist
 //	CPF9803  another job holds a lock on it
 //	CPF7022  it is attached
-//	CPF7021  it is not the first of its chain, and not damaged
-//	CPF705E  an active remote journal has not received all of it; in automatic
-//	         deletion an inactive one neither
-//	CPA705E  so, and the remote journal is inactive: an inquiry
-//	CPF7023  an exit program says no
-//	CPA7025  it was never saved since it was detached: an inquiry
+//	CPF7021  it is neither first in its chain nor damaged
+//	CPF705E  an active remote journal has not received all of it (for
+//	         automatic deletion, also an inactive one)
+//	CPA705E  inquiry: an inactive remote journal has not received all of it
+//	CPF7023  an exit program vetoes the deletion
+//	CPA7025  inquiry: it has not been saved since it was detached
 //
-// An inquiry is answered as the job has it (INQMSGRPY). If it is sent to
-// QSYS/QSYSOPR, the error is a *[Waiting], the job is in MSGW and holds a lock
-// on the receiver until [System.Reply] or [System.EndJob]. CPF7024: the reply
-// was C.
+// Inquiries are answered according to the job's INQMSGRPY; the reply C results in
+// CPF7024. If an inquiry is sent to QSYS/QSYSOPR, the error is a *[WaitError], and the
+// job stays in MSGW, holding a lock on the receiver, until [System.Reply] or
+// [System.EndJob].
 func (s *System) DeleteReceiver(ctx context.Context, job Job, id ID, o DeleteOptions) error {
 	if err := s.DeleteReceiverLater(ctx, job, id, o); err != nil {
 		return err
@@ -31,17 +31,16 @@ func (s *System) DeleteReceiver(ctx context.Context, job Job, id ID, o DeleteOpt
 	return s.Force()
 }
 
-// DeleteReceiverLater is DeleteReceiver without waiting for the disk: the
-// receiver is gone for everybody on the system, and its file goes, once
-// [System.Force] has returned nil or anything else was changed. A crash before
-// that may bring it back whole. Of thousands that are deleted one after the
-// other only the last has to wait.
+// DeleteReceiverLater is like DeleteReceiver but does not sync, so that many deletions
+// can share one sync. The receiver disappears at once. The deletion becomes durable, and
+// the file is removed, with the next [System.Force] or any other change. A crash before
+// that may bring the receiver back intact.
 func (s *System) DeleteReceiverLater(ctx context.Context, job Job, id ID, o DeleteOptions) error {
 	return s.resumeDelete(ctx, job, id, o, nil)
 }
 
-// resumeDelete is DeleteReceiverLater for a job of which some inquiries were
-// answered with I.
+// resumeDelete is like DeleteReceiverLater but skips the inquiries already answered with
+// I.
 func (s *System) resumeDelete(ctx context.Context, job Job, id ID, o DeleteOptions, answered []string) error {
 	if err := s.deleteReceiver(ctx, job, id, o, answered); err != nil {
 		return fmt.Errorf("deleting receiver %s: %w", id, err)
@@ -50,89 +49,90 @@ func (s *System) resumeDelete(ctx context.Context, job Job, id ID, o DeleteOptio
 }
 
 func (s *System) deleteReceiver(ctx context.Context, job Job, id ID, o DeleteOptions, answered []string) error {
-	r, err := s.deletable(s.written(), job, id, o)
+	r, err := s.checkDeletable(s.queryWriters(), job, id, o)
 	if err != nil {
 		return err
 	}
-	q := question{job, id, o, answered}
-	if err := s.ask(q, "CPA705E", r.inactive); err != nil {
+	req := deleteRequest{job, id, o, answered}
+	if err := s.inquire(req, "CPA705E", r.inactiveRemoteBehind); err != nil {
 		return err
 	}
-	if err := s.permitted(ctx, id, o); err != nil {
+	if err := s.runExitPrograms(ctx, id, o); err != nil {
 		return err
 	}
-	if err := s.ask(q, "CPA7025", r.unsaved); err != nil {
+	if err := s.inquire(req, "CPA7025", r.unsaved); err != nil {
 		return err
 	}
-	return s.delete(job, id, o)
+	return s.commitDelete(job, id, o)
 }
 
-// doomed is what there is to ask about a receiver before it goes.
-type doomed struct {
-	inactive bool // an inactive remote journal has not received all of it
-	unsaved  bool
+// deleteWarnings lists the conditions that cause an inquiry before a deletion.
+type deleteWarnings struct {
+	inactiveRemoteBehind bool
+	unsaved              bool
 }
 
-// deletable says what keeps a receiver without a question.
-func (s *System) deletable(now live, job Job, id ID, o DeleteOptions) (doomed, error) {
+// checkDeletable returns an error if the receiver cannot be deleted whatever the reply to
+// an inquiry.
+func (s *System) checkDeletable(live liveCounts, job Job, id ID, o DeleteOptions) (deleteWarnings, error) {
 	st := s.state()
 	r, ok := st.receivers.find(id)
 	if !ok {
-		return doomed{}, Escape("CPF2105", id, "JRNRCV")
+		return deleteWarnings{}, Escape("CPF2105", id, "JRNRCV")
 	}
-	if err := st.allocate(id, job.Name); err != nil {
-		return doomed{}, err
+	if err := st.checkAllocate(id, job.Name); err != nil {
+		return deleteWarnings{}, err
 	}
 	j := st.journals[r.Journal]
-	if r.Status == Attached || st.promised(id) {
-		return doomed{}, Escape("CPF7022", id)
+	if r.Status == Attached || st.isPending(id) {
+		return deleteWarnings{}, Escape("CPF7022", id)
 	}
-	if !st.first(&j, &r) && !r.Damaged {
-		return doomed{}, Escape("CPF7021", id)
+	if !st.isFirstInChain(&j, &r) && !r.Damaged {
+		return deleteWarnings{}, Escape("CPF7021", id)
 	}
-	d := doomed{unsaved: r.Status == Online || r.Status == Partial}
-	end := r.Before + s.entries(&r, now)
+	warnings := deleteWarnings{unsaved: r.Status == Online || r.Status == Partial}
+	end := r.Before + s.entryCount(&r, live)
 	for _, remote := range j.Remotes {
 		switch {
 		case o.IgnoreTargets || !remote.lacks(end):
-		case remote.Active, job.Name == deleter: // whom nobody can answer
-			return d, Escape("CPF705E", id)
+		case remote.Active, job.Name == autoDeleteJob: // automatic deletion cannot wait for a reply
+			return warnings, Escape("CPF705E", id)
 		default:
-			d.inactive = true
+			warnings.inactiveRemoteBehind = true
 		}
 	}
-	return d, nil
+	return warnings, nil
 }
 
-// first tells whether a receiver is the first of its chain. One that is in no
-// directory is not in the middle of any.
-func (st *state) first(j *journal, r *receiver) bool {
+// isFirstInChain reports whether r has no linked predecessor. That includes a receiver
+// that is in no directory.
+func (st *state) isFirstInChain(j *journal, r *receiver) bool {
 	at := slices.Index(j.Directory, r.ID)
 	if at <= 0 {
 		return true
 	}
-	before := st.receivers.of(j.Directory[at-1])
-	return !joined(&before, r)
+	before := st.receivers.get(j.Directory[at-1])
+	return !isLinked(&before, r)
 }
 
-// delete makes a receiver go. What was checked without the lock may have
-// changed and is checked again, but for the exit programs and what was asked.
-func (s *System) delete(job Job, id ID, o DeleteOptions) error {
-	now := s.written()
+// commitDelete deletes the receiver. It repeats under the lock the checks made without
+// it, except for exit programs and inquiries.
+func (s *System) commitDelete(job Job, id ID, o DeleteOptions) error {
+	live := s.queryWriters()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, err := s.deletable(now, job, id, o); err != nil {
+	if _, err := s.checkDeletable(live, job, id, o); err != nil {
 		return err
 	}
 	return s.updateLater(func(st *state) error {
-		r := st.receivers.of(id)
+		r := st.receivers.get(id)
 		st.unlink(&r)
-		st.forget(id)
+		st.discard(id)
 		return nil
 	})
 }
 
-// unlink takes the links of the neighbours of a receiver away.
+// unlink clears the links that point to r from its neighbors.
 func (st *state) unlink(r *receiver) {
 	if before, ok := st.receivers.find(r.Previous); ok && before.Next == r.ID {
 		before.Next = ID{}
@@ -144,9 +144,9 @@ func (st *state) unlink(r *receiver) {
 	}
 }
 
-// permitted asks the exit programs. They are called without any lock, and may
-// ask the system.
-func (s *System) permitted(ctx context.Context, id ID, o DeleteOptions) error {
+// runExitPrograms returns CPF7023 if an exit program vetoes the deletion. The programs
+// run with no lock held, so they may query the system.
+func (s *System) runExitPrograms(ctx context.Context, id ID, o DeleteOptions) error {
 	if o.IgnoreExits {
 		return nil
 	}
@@ -158,24 +158,133 @@ func (s *System) permitted(ctx context.Context, id ID, o DeleteOptions) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		yes, err := s.call(name, r)
+		allowed, err := s.callExitProgram(name, r)
 		switch {
 		case err != nil:
 			return Escape("CPF7023", id, fmt.Errorf("%s: %w", name, err))
-		case !yes:
+		case !allowed:
 			return Escape("CPF7023", id, name)
 		}
 	}
 	return nil
 }
 
-// errNoProgram: an exit program that is registered is not there.
-var errNoProgram = errors.New("the program is not on the system")
+var errNoProgram = errors.New("program not found")
 
-func (s *System) call(name string, r Receiver) (bool, error) {
+func (s *System) callExitProgram(name string, r Receiver) (bool, error) {
 	program := s.opts.Exits[name]
 	if program == nil {
 		return false, errNoProgram
 	}
 	return program(s, r)
+}
+
+// AddExit registers a program from [Options.Exits], given as LIBRARY/NAME, for the exit
+// point QIBM_QJO_DLT_JRNRCV. Registering it twice is not an error. It fails with CPF9801
+// if the program does not exist.
+func (s *System) AddExit(program string) error {
+	if s.opts.Exits[program] == nil {
+		return fmt.Errorf("adding exit program %s: %w", program, programNotFound(program))
+	}
+	err := s.change(func(st *state) error {
+		if !slices.Contains(st.Exits, program) {
+			st.Exits = append(st.Exits, program)
+			slices.Sort(st.Exits)
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("adding exit program %s: %w", program, err)
+	}
+	return nil
+}
+
+// RemoveExit unregisters an exit program. It fails with CPF9801 if the program is not
+// registered.
+func (s *System) RemoveExit(program string) error {
+	err := s.change(func(st *state) error {
+		if !slices.Contains(st.Exits, program) {
+			return programNotFound(program)
+		}
+		st.Exits = without(st.Exits, program)
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("removing exit program %s: %w", program, err)
+	}
+	return nil
+}
+
+// Exits returns the registered exit programs, sorted by name.
+func (s *System) Exits() []string { return slices.Clone(s.state().Exits) }
+
+func programNotFound(program string) *Error { return notFound(parseID(program), "PGM") }
+
+// deleteDelay is DLTRCVDLY: the delay before automatic deletion, after a detach or a
+// failed attempt (the value is unverified).
+const deleteDelay = 10 * time.Minute
+
+// autoDeleteJob is the system job that deletes receivers automatically.
+const autoDeleteJob = "000000/QSYS/QJOURNALDLT"
+
+// Tick runs the system's background work: active remote journals catch up, and journals
+// with DLTRCV(*YES) delete their detached receivers. The system does not consider what
+// the writer needs for recovery.
+func (s *System) Tick(ctx context.Context) error {
+	for _, j := range sortedValues(s.state().journals) {
+		if err := s.replicate(j); err != nil {
+			return fmt.Errorf("sending journal %s to its remotes: %w", j.ID, err)
+		}
+		if err := s.autoDelete(ctx, j.ID); err != nil {
+			return fmt.Errorf("deleting receivers of journal %s automatically: %w", j.ID, err)
+		}
+	}
+	return nil
+}
+
+// autoDelete deletes the receivers that are due, oldest first, and stops at the first
+// that is refused. Unsaved receivers are deleted without an inquiry. A remote journal
+// that is behind blocks the deletion, whether it is active or not.
+func (s *System) autoDelete(ctx context.Context, id ID) error {
+	job := Job{Name: autoDeleteJob, User: "QSYS"}
+	for n := 0; ; n++ {
+		j := s.state().journals[id]
+		r := s.state().receivers.get(oldestReceiver(j.Directory))
+		now := s.Now()
+		if !j.DeleteReceivers || j.UserManaged || r.Status == Attached || r.ID == (ID{}) ||
+			now.Before(r.Detach.Add(deleteDelay)) || now.Before(j.Retry) {
+			if n == 0 {
+				return nil
+			}
+			return s.Force()
+		}
+		err := s.deleteReceiver(ctx, job, r.ID, DeleteOptions{IgnoreInquiry: true}, nil)
+		if err != nil {
+			return s.deferAutoDelete(id, r.ID, err)
+		}
+	}
+}
+
+func oldestReceiver(directory []ID) ID {
+	if len(directory) == 0 {
+		return ID{}
+	}
+	return directory[0]
+}
+
+// deferAutoDelete schedules a retry of a failed automatic deletion and notifies the
+// journal's message queue. It returns cause too unless that is an escape message.
+func (s *System) deferAutoDelete(id, receiver ID, cause error) error {
+	err := s.change(func(st *state) error {
+		j := st.journals[id]
+		j.Retry = s.Now().Add(deleteDelay)
+		st.journals[id] = j
+		return nil
+	})
+	to := s.state().journals[id].MessageQueue
+	var refusal *Error
+	if errors.As(cause, &refusal) {
+		return errors.Join(err, s.notify(to, "CPI70E6", receiver, refusal.Error()))
+	}
+	return errors.Join(cause, err, s.notify(to, "CPI70E1", receiver, cause.Error()))
 }

@@ -1,48 +1,49 @@
 package os400
 
 import (
+	"cmp"
+	"fmt"
+	"math"
 	"slices"
 
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// The receiver directory of a journal lists its receivers from the oldest to
-// the newest. Order is by position in the log; names and sequence numbers
-// begin anew and say nothing (reference, IBM i 1.4, 1.8; case 5).
+// The receiver directory of a journal lists its receivers from oldest to newest, by log
+// position. Names wrap around and sequence numbers are reset, so neither can be used for
+// ordering.
 
-// joined tells whether b follows a in one chain.
-func joined(a, b *receiver) bool {
+// isLinked reports whether b directly follows a in the same chain.
+func isLinked(a, b *receiver) bool {
 	return a.Next == b.ID && b.Previous == a.ID && a.Associated && b.Associated
 }
 
-// renumber gives the receivers of a directory their numbers: place by place
-// within a chain, and a higher chain behind each break. Numbers change no more
-// than that.
+// renumber makes receiver numbers consecutive within each chain and increases the chain
+// number after each break. It changes as few numbers as possible.
 func (st *state) renumber(j *journal) {
 	for at := range j.Directory {
-		st.number(j, at)
+		st.assignNumber(j, at)
 	}
 }
 
-// renumberFrom is renumber for a directory that was changed at one place. A
-// number depends on the one before it alone: where one is as it was, all
-// behind it are.
+// renumberFrom renumbers a directory that changed only at index at. A number depends only
+// on its predecessor, so it stops at the first unchanged one.
 func (st *state) renumberFrom(j *journal, at int) {
-	for at < len(j.Directory) && st.number(j, at) {
+	for at < len(j.Directory) && st.assignNumber(j, at) {
 		at++
 	}
 }
 
-// number gives the receiver at a place of a directory its number, and tells
-// whether it had another one.
-func (st *state) number(j *journal, at int) bool {
-	r := st.receivers.of(j.Directory[at])
+// assignNumber numbers the receiver at directory index at and reports whether its number
+// changed.
+func (st *state) assignNumber(j *journal, at int) bool {
+	r := st.receivers.get(j.Directory[at])
 	old := r.Number
 	if at == 0 {
 		if old == (Number{}) {
 			r.Number = Number{0, 1}
 		}
-	} else if before := st.receivers.of(j.Directory[at-1]); joined(&before, &r) {
+	} else if before := st.receivers.get(j.Directory[at-1]); isLinked(&before, &r) {
 		r.Number = Number{before.Number.Chain, before.Number.Place + 1}
 	} else if r.Number.Chain <= before.Number.Chain {
 		r.Number = Number{before.Number.Chain + 1, 1}
@@ -54,22 +55,22 @@ func (st *state) number(j *journal, at int) bool {
 	return true
 }
 
-// insert puts a receiver in a directory.
+// insert adds r to the directory of j.
 func (st *state) insert(j *journal, r receiver) {
-	j.Directory = slices.Insert(slices.Clone(j.Directory), st.slot(j.Directory, &r), r.ID)
+	j.Directory = slices.Insert(slices.Clone(j.Directory), st.insertionIndex(j.Directory, &r), r.ID)
 	st.receivers.put(r)
 }
 
-// take takes a receiver out of the directory of its journal; what was on both
-// sides of it is two chains from then on.
-func (st *state) take(id ID) {
-	j, ok := st.journals[st.receivers.of(id).Journal]
+// removeFromDirectory removes a receiver from its journal's directory. Removing one from
+// the middle splits the chain.
+func (st *state) removeFromDirectory(id ID) {
+	j, ok := st.journals[st.receivers.get(id).Journal]
 	at := slices.Index(j.Directory, id)
 	if !ok || at < 0 {
 		return
 	}
 	if at == 0 {
-		j.Directory = j.Directory[1:] // as with every deletion in order; no list is written to
+		j.Directory = j.Directory[1:] // the common case needs no copy
 	} else {
 		j.Directory = slices.Delete(slices.Clone(j.Directory), at, at+1)
 	}
@@ -77,40 +78,261 @@ func (st *state) take(id ID) {
 	st.journals[j.ID] = j
 }
 
-// forget makes a receiver be no more. Its file goes when the state is durable.
-func (st *state) forget(id ID) {
-	st.take(id)
-	st.receivers.drop(id)
+// discard removes a receiver from the state. Its file is deleted once the state is
+// durable.
+func (st *state) discard(id ID) {
+	st.removeFromDirectory(id)
+	st.receivers.remove(id)
 	delete(st.locks, id)
-	st.Reclaim = append(st.Reclaim, fileOf(id, "JRNRCV"))
+	st.Reclaim = append(st.Reclaim, objectFile(id, "JRNRCV"))
 }
 
-// begun gives the last receiver of a directory that has a part of the log.
-func (st *state) begun(j *journal) (receiver, bool) {
+// lastStarted returns the newest associated receiver that has a start position.
+func (st *state) lastStarted(j *journal) (receiver, bool) {
 	for _, id := range slices.Backward(j.Directory) {
-		if r := st.receivers.of(id); r.Start != 0 && r.Associated {
+		if r := st.receivers.get(id); r.Start != 0 && r.Associated {
 			return r, true
 		}
 	}
 	return receiver{}, false
 }
 
-// holds tells whether a receiver has the entry at a position, and has it here.
-func (r *receiver) holds(at wal.LSN) bool {
+// contains reports whether the entry at the given position can be read from r.
+func (r *receiver) contains(at wal.LSN) bool {
 	return r.Associated && r.Status != Freed && r.Start != 0 && r.Start <= at && (r.End == 0 || at < r.End)
 }
 
-// Holding gives the receiver on the system that has a journal's entry at a
-// position; false: none has. One that was not associated, or has no storage,
-// holds nothing. Of the attached one Last is that of the last change: writers
-// may call it with locks of their own.
-func (s *System) Holding(id ID, at wal.LSN) (Receiver, bool) {
+// ReceiverAt returns the receiver that contains the journal entry at the given position.
+// Unassociated and freed receivers are ignored. It does not query the writer, so a writer
+// may call it while holding its own locks; as a result, Last is not up to date for the
+// attached receiver.
+func (s *System) Holding /*rename:Holding:ReceiverAt*/ (id ID, at wal.LSN) (Receiver, bool) {
 	st := s.state()
 	j := st.journals[id]
 	for _, id := range slices.Backward(j.Directory) {
-		if r := st.receivers.of(id); r.holds(at) {
-			return s.view(st, r, nil), true
+		if r := st.receivers.get(id); r.contains(at) {
+			return s.receiverView(st, r, nil), true
 		}
 	}
 	return Receiver{}, false
+}
+
+func comparePositions(a, b wal.LSN) int { return cmp.Compare(a, b) }
+
+// compareAge orders two receivers of one journal, oldest first. It compares log
+// positions; an empty receiver starts and ends where its successor starts. Ties, and
+// receivers that were never started, are ordered by attach time and then by directory
+// number.
+func compareAge(a, b *receiver) int {
+	if a.Start != 0 && b.Start != 0 {
+		if c := comparePositions(a.Start, b.Start); c != 0 {
+			return c
+		}
+		endA, knownA := a.end()
+		endB, knownB := b.end()
+		if c := comparePositions(endA, endB); c != 0 && knownA && knownB {
+			return c
+		}
+	}
+	return cmp.Or(a.Attach.Compare(b.Attach), a.Number.compare(b.Number))
+}
+
+// end returns the end position of r and whether it is known. It is unknown for a partial
+// receiver and for a detached one whose successor has not been started.
+func (r *receiver) end() (wal.LSN, bool) {
+	if r.Status == Attached {
+		return math.MaxUint64, true
+	}
+	return r.End, r.End != 0
+}
+
+func (n Number) compare(m Number) int {
+	return cmp.Or(cmp.Compare(n.Chain, m.Chain), cmp.Compare(n.Place, m.Place))
+}
+
+// isSuccessor reports whether b was attached when a was detached. Names are reused, so
+// the times and any known positions must match too.
+func isSuccessor(a, b *receiver) bool {
+	return a.Next == b.ID && b.Attach.Equal(a.Detach) &&
+		(a.Start == 0 || a.End == 0 || b.Start == 0 || a.End == b.Start)
+}
+
+// insertionIndex returns the directory index for r: next to a receiver it is linked to,
+// or else by age. It is never between two linked receivers or after the attached one.
+func (st *state) insertionIndex(directory []ID, r *receiver) int {
+	at := st.indexByLink(directory, r)
+	if at < 0 {
+		at = st.indexByAge(directory, r)
+	}
+	for at > 0 && at < len(directory) {
+		before, after := st.receivers.get(directory[at-1]), st.receivers.get(directory[at])
+		if !isLinked(&before, &after) {
+			break
+		}
+		at--
+	}
+	return at
+}
+
+// indexByLink returns the index before r's successor or else after its predecessor, or -1
+// if neither is present.
+func (st *state) indexByLink(directory []ID, r *receiver) int {
+	afterPredecessor := -1
+	for i, id := range directory {
+		other := st.receivers.get(id)
+		if isSuccessor(r, &other) {
+			return i
+		}
+		if isSuccessor(&other, r) {
+			afterPredecessor = i + 1
+		}
+	}
+	return afterPredecessor
+}
+
+// indexByAge returns the index of the first receiver that is attached or newer than r.
+func (st *state) indexByAge(directory []ID, r *receiver) int {
+	at := slices.IndexFunc(directory, func(id ID) bool {
+		other := st.receivers.get(id)
+		return other.Status == Attached || compareAge(&other, r) > 0
+	})
+	if at < 0 {
+		return len(directory)
+	}
+	return at
+}
+
+// join associates a restored receiver with the chain if its successor is in the directory
+// and is itself associated. It reports whether the receiver was associated.
+func (st *state) join(j *journal, id ID) bool {
+	r := st.receivers.get(id)
+	if r.Associated || r.Status == Partial {
+		return false
+	}
+	if r.Next != (ID{}) {
+		if !st.joinNext(j, &r) {
+			return false
+		}
+	} else if !st.joinLast(j, &r) {
+		return false
+	}
+	r.Associated = true
+	st.joinPrevious(j, &r)
+	st.receivers.put(r)
+	return true
+}
+
+// joinLast handles the last receiver a journal had before it was restored. The log
+// continues after that receiver, in a new chain.
+func (st *state) joinLast(j *journal, r *receiver) bool {
+	if j.Restored && r.Start != 0 && r.End == 0 {
+		r.End, _ = st.nextStart(j, slices.Index(j.Directory, r.ID)+1)
+	}
+	return j.Restored
+}
+
+// joinNext links r to its successor, moving it directly before the successor if
+// necessary. A receiver saved before its successor was started has no end position, so it
+// is given the successor's start.
+func (st *state) joinNext(j *journal, r *receiver) bool {
+	at := slices.Index(j.Directory, r.Next)
+	after := st.receivers.get(r.Next)
+	if at < 0 || !after.Associated || !isSuccessor(r, &after) {
+		return false
+	}
+	if at == 0 || j.Directory[at-1] != r.ID {
+		if at > 0 {
+			if before := st.receivers.get(j.Directory[at-1]); isLinked(&before, &after) {
+				return false
+			}
+		}
+		j.Directory = without(j.Directory, r.ID)
+		at = slices.Index(j.Directory, r.Next)
+		j.Directory = slices.Insert(j.Directory, at, r.ID)
+		at++
+	}
+	if r.Start != 0 && r.End == 0 {
+		end, known := st.nextStart(j, at)
+		// The log may have been restarted at this position while r was missing.
+		if !known || end != 0 && (end > r.Start) != (r.Count > 0) {
+			return false
+		}
+		r.End = end
+	}
+	after.Previous = r.ID
+	st.receivers.put(after)
+	return true
+}
+
+// joinPrevious restores the link between r and its predecessor, which was lost when r was
+// deleted.
+func (st *state) joinPrevious(j *journal, r *receiver) {
+	at := slices.Index(j.Directory, r.ID)
+	if at <= 0 {
+		return
+	}
+	before := st.receivers.get(j.Directory[at-1])
+	if before.Next == (ID{}) {
+		before.Next = r.ID
+	}
+	if before.Associated && isSuccessor(&before, r) {
+		r.Previous = before.ID
+		st.receivers.put(before)
+	}
+}
+
+// nextStart returns the start position of the first started receiver at or after
+// directory index at, or zero if there is none. It returns false if a chain break comes
+// first.
+func (st *state) nextStart(j *journal, at int) (wal.LSN, bool) {
+	var before receiver
+	for i, id := range j.Directory[at:] {
+		r := st.receivers.get(id)
+		isRestoreBoundary := j.Restored && before.Next == (ID{})
+		if i > 0 && !isLinked(&before, &r) && !isRestoreBoundary {
+			return 0, false
+		}
+		if r.Start != 0 {
+			return r.Start, true
+		}
+		before = r
+	}
+	return 0, true
+}
+
+// Associate implements ASSOCIATE_JOURNAL_RECEIVER (WRKJRN option 9): restored receivers
+// whose successor is now in the directory join the chain. It returns their number. It
+// fails with CPF9801 if the journal does not exist.
+func (s *System) Associate(id ID) (int, error) {
+	var joined []ID
+	err := s.change(func(st *state) (err error) {
+		joined, err = st.associate(id)
+		return err
+	})
+	if err != nil {
+		return 0, fmt.Errorf("associating receivers with journal %s: %w", id, err)
+	}
+	return len(joined), nil
+}
+
+// Associable returns the receivers that [System.Associate] would associate, newest first,
+// or nil if the journal does not exist.
+func (s *System) Associable(id ID) []ID {
+	ids, _ := s.state().clone().associate(id)
+	return ids
+}
+
+func (st *state) associate(id ID) ([]ID, error) {
+	j, ok := st.journals[id]
+	if !ok || j.Remote {
+		return nil, notFound(id, "JRN")
+	}
+	var joined []ID
+	for _, member := range slices.Backward(j.Directory) {
+		if st.join(&j, member) {
+			joined = append(joined, member)
+		}
+	}
+	st.renumber(&j)
+	return joined, nil
 }

@@ -1,29 +1,28 @@
-// Package os400 is the part of an IBM i system that a journal needs: libraries
-// and their objects, journals with their receivers, message queues and their
-// inquiries, save files, user spaces, stream files, and the storage they take.
-// It knows nothing of IBM MQ: who writes a journal is a [Writer].
+// Package os400 simulates the parts of IBM i that journaling needs: libraries, journals
+// and their receivers, message queues and inquiries, save files, user spaces, stream
+// files, authorities and storage. It is independent of IBM MQ; a journal is written
+// through the [Writer] interface.
 //
-// A receiver is a file that package wal writes, as a segment of the log. What
-// the system knows about it stands in system.json and, as far as it has changed
-// since that was written, in system.changes: a line for each change, durable
-// before the change is acknowledged. A message queue is a file of lines that
-// grows; a save file is its index and the receivers in it.
+// # Files
 //
-// A receiver goes from the directory before its file goes from the disk, and
-// comes to the disk before it comes to the directory. So a crash leaves files
-// without a receiver at most: they are listed in the state, or go when a
-// receiver of their name is made.
+// A receiver is a log segment written by package wal. Its metadata is stored in a
+// snapshot, system.json, and in system.changes, which has one line for each later change.
+// A change is durable before it is acknowledged. A message queue is an append-only file
+// of lines. A save file is an index followed by the saved receivers.
 //
-// Deletions alone may wait for the disk together ([System.DeleteReceiverLater],
-// [System.Force]). A crash undoes those that were not forced, whole: their
-// files go behind the force. Changes are in the file in the order in which they
-// were made, so what is durable never lies behind what is not.
+// # Crash safety
 //
-// The next receiver is promised ([Log.Next]) before it is begun, and attached
-// when it was ([Log.Begun]): while a crash or a full disk keeps the writer from
-// it, the one before it stays attached and no rule lets it go.
+// A receiver's file is written before the receiver is added to the directory and deleted
+// after it is removed from it. At worst, a crash leaves orphaned files. They are either
+// listed in the state for removal or removed when a receiver of the same name is created.
 //
-// Names, states, messages and rules are those of the reference: IBM i,
-// sections 1, 2.3, 3.3 to 3.7. What no source confirms is in one table,
-// package msgtable.
+// Only deletions can be batched ([System.DeleteReceiverLater], [System.Force]). A crash
+// undoes unforced deletions completely, because their files are removed after the force.
+// Changes are written in order, so a durable change never follows a lost one.
+//
+// The next receiver is reserved by [Log.Next] and attached by [Log.Begun]. If a crash or
+// a full disk prevents the writer from starting it, the previous receiver stays attached
+// and cannot be deleted.
+//
+// Message texts and their sources are in package msgtable.
 package os400

@@ -1,101 +1,104 @@
 package os400
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/mqhk/mqhk/core/sim/ibmi/msgtable"
 )
 
-// Waiting is the error of a job that waits for a reply (MSGW). It holds a lock
-// on the receiver.
-type Waiting struct {
+// WaitError reports that a job is waiting for a reply (MSGW). The job holds a lock on the
+// receiver.
+type Waiting /*rename:Waiting:WaitError*/ struct {
 	Job     Job
-	Key     uint64 // of the inquiry on QSYS/QSYSOPR
+	Key     uint64 // key of the inquiry on QSYS/QSYSOPR
 	Message string // CPA7025 or CPA705E
 	Object  ID     // the receiver
 }
 
-// Error says which job waits for what.
+// Error names the job and the inquiry.
 func (w *Waiting) Error() string {
-	return fmt.Sprintf("job %s waits for a reply to %s about receiver %s", w.Job.Name, w.Message, w.Object)
+	return fmt.Sprintf("job %s is waiting for a reply to %s about receiver %s", w.Job.Name, w.Message, w.Object)
 }
 
-// question is a deletion that may have to be asked about.
-type question struct {
+// deleteRequest is a deletion in progress.
+type deleteRequest struct {
 	job      Job
 	receiver ID
 	options  DeleteOptions
 	answered []string // inquiries that were answered with I
 }
 
-// ask puts an inquiry, if it is due, was not answered and the options don't
-// suppress it.
-func (s *System) ask(q question, message string, due bool) error {
-	if !due || q.options.IgnoreInquiry || slices.Contains(q.answered, message) {
+// inquire raises an inquiry if it is needed, not suppressed by the options and not yet
+// answered.
+func (s *System) inquire(req deleteRequest, message string, needed bool) error {
+	if !needed || req.options.IgnoreInquiry || slices.Contains(req.answered, message) {
 		return nil
 	}
 	reply := ""
-	switch q.job.Inquiries {
+	switch req.job.Inquiries {
 	case ReplyDefault:
 		reply = msgtable.Of(message).Reply
 	case ReplyList:
-		reply = s.listed(message)
+		reply = s.replyFromList(message)
 	}
 	switch reply {
-	case ignore:
+	case replyIgnore:
 		return nil
-	case cancel:
-		return Escape("CPF7024", q.receiver, message)
+	case replyCancel:
+		return Escape("CPF7024", req.receiver, message)
 	}
-	return s.wait(q, message)
+	return s.waitForReply(req, message)
 }
 
-// listed gives the reply of the system reply list, empty if it has none.
-func (s *System) listed(message string) string {
+// replyFromList returns the reply from the system reply list, or "" if no entry matches.
+func (s *System) replyFromList(message string) string {
 	for _, e := range s.state().Replies {
 		if e.Message == message || e.Message == "*ANY" {
 			if e.Reply == "*DFT" {
 				return msgtable.Of(message).Reply
 			}
-			return e.Reply // *RQD is none of the replies: the job waits
+			return e.Reply // *RQD is not a valid reply, so the job waits
 		}
 	}
 	return ""
 }
 
-// wait sends the inquiry and leaves the job in MSGW, durably.
-func (s *System) wait(q question, id string) error {
+// deleteWithInquiry sends the inquiry and durably puts the job in MSGW.
+func (s *System) waitForReply(req deleteRequest, id string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, ok := s.state().receivers.find(q.receiver); !ok {
-		return Escape("CPF2105", q.receiver, "JRNRCV")
+	if _, ok := s.state().receivers.find(req.receiver); !ok {
+		return Escape("CPF2105", req.receiver, "JRNRCV")
 	}
-	if err := s.state().allocate(q.receiver, q.job.Name); err != nil {
+	if err := s.state().checkAllocate(req.receiver, req.job.Name); err != nil {
 		return err
 	}
-	m := message(id, q.receiver)
-	m.Job, m.User = q.job.Name, q.job.User
-	key, err := s.Send(operator, m)
+	m := newMessage(id, req.receiver)
+	m.Job, m.User = req.job.Name, req.job.User
+	key, err := s.Send(operatorQueue, m)
 	if err != nil {
 		return err
 	}
-	err = s.update(func(st *state) error {
-		st.lock(q.receiver, q.job.Name)
-		w := WaitingJob{Job: q.job, Key: key, Receiver: q.receiver, Options: q.options}
-		st.Jobs = append(st.Jobs, waiting{w, id, q.answered})
+	err = s.updateLocked(func(st *state) error {
+		st.lock(req.receiver, req.job.Name)
+		w := WaitingJob{Job: req.job, Key: key, Receiver: req.receiver, Options: req.options}
+		st.Jobs = append(st.Jobs, waiter{w, id, req.answered})
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	return &Waiting{Job: q.job, Key: key, Message: id, Object: q.receiver}
+	return &Waiting{Job: req.job, Key: key, Message: id, Object: req.receiver}
 }
 
-// Waiting gives the jobs in MSGW, in the order in which they began to wait.
-func (s *System) Waiting() []WaitingJob {
+// WaitingJobs returns the jobs in MSGW, longest waiting first.
+func (s *System) Waiting /*rename:Waiting:WaitingJobs*/ () []WaitingJob {
 	var all []WaitingJob
 	for _, w := range s.state().Jobs {
 		all = append(all, w.WaitingJob)
@@ -103,12 +106,11 @@ func (s *System) Waiting() []WaitingJob {
 	return all
 }
 
-// EndJob ends a job: inquiries that it waits for count as answered with C, and
-// all its locks go.
+// EndJob ends a job, releasing its locks and answering its pending inquiries with C.
 func (s *System) EndJob(name string) error {
 	ended, err := s.endJobs(func(job string) bool { return job == name })
 	for _, w := range ended {
-		err = errors.Join(err, s.answer(w.Key, cancel))
+		err = errors.Join(err, s.recordReply(w.Key, replyCancel))
 	}
 	if err != nil {
 		return fmt.Errorf("ending job %s: %w", name, err)
@@ -116,26 +118,192 @@ func (s *System) EndJob(name string) error {
 	return nil
 }
 
-// endJobs takes jobs out of MSGW and their locks away.
-func (s *System) endJobs(which func(job string) bool) (ended []waiting, err error) {
+// endJobs ends the matching jobs and returns those that were in MSGW.
+func (s *System) endJobs(match func(job string) bool) (ended []waiter, err error) {
 	err = s.change(func(st *state) error {
-		ended = st.endJobs(which)
+		ended = st.endJobs(match)
 		return nil
 	})
 	return ended, err
 }
 
-func (st *state) endJobs(which func(job string) bool) []waiting {
-	var ended []waiting
-	st.Jobs = slices.DeleteFunc(st.Jobs, func(w waiting) bool {
-		if which(w.Job.Name) {
+func (st *state) endJobs(match func(job string) bool) []waiter {
+	var ended []waiter
+	st.Jobs = slices.DeleteFunc(st.Jobs, func(w waiter) bool {
+		if match(w.Job.Name) {
 			ended = append(ended, w)
 			return true
 		}
 		return false
 	})
 	for _, id := range slices.Collect(maps.Keys(st.locks)) {
-		st.unlock(id, which)
+		st.unlock(id, match)
 	}
 	return ended
+}
+
+// The replies to CPA7025 and CPA705E.
+const (
+	replyIgnore = "I" // proceed with the deletion
+	replyCancel = "C"
+)
+
+// validReplies lists the replies that each inquiry accepts. Other inquiries accept any
+// reply.
+var validReplies = map[string][]string{
+	"CPA4067": {replyCancel, "G"},
+	"CPA7025": {replyIgnore, replyCancel},
+	"CPA705E": {replyIgnore, replyCancel},
+	"CPA7090": {replyCancel, "R"},
+}
+
+// Reply answers the inquiry with the given key on QSYS/QSYSOPR. A job waiting for it
+// resumes before Reply returns, and the job's error is returned: a *[WaitError] means
+// that it is waiting for another inquiry. The reply I applies to this inquiry only.
+//
+// An inquiry that no job is waiting for, such as CPA7090 from a program that retries by
+// itself, is only marked as answered.
+//
+// Reply fails with CPF2410 if the message does not exist, CPF2420 if it was already
+// answered, CPF2422 if the reply is invalid, and CPF2432 if the message is not an
+// inquiry.
+func (s *System) Reply(ctx context.Context, key uint64, text string) error {
+	reply := strings.ToUpper(strings.TrimSpace(text))
+	if err := s.checkReply(key, reply); err != nil {
+		return fmt.Errorf("replying to message %d: %w", key, err)
+	}
+	w, isWaiting, err := s.resume(key)
+	if err == nil {
+		err = s.recordReply(key, reply)
+	}
+	if err != nil {
+		return fmt.Errorf("replying to message %d: %w", key, err)
+	}
+	if !isWaiting || reply == replyCancel {
+		return nil
+	}
+	if err := s.resumeDelete(ctx, w.Job, w.Receiver, w.Options, appended(w.Answered, w.Message)); err != nil {
+		return fmt.Errorf("resumed job %s: %w", w.Job.Name, err)
+	}
+	return s.Force()
+}
+
+// checkReply validates a reply. A job may still be waiting for an inquiry that was
+// removed from the queue.
+func (s *System) checkReply(key uint64, reply string) error {
+	id := ""
+	if at := s.waiterIndex(key); at >= 0 {
+		id = s.state().Jobs[at].Message
+	} else {
+		all, err := s.Messages(operatorQueue)
+		if err != nil {
+			return err
+		}
+		at := slices.IndexFunc(all, func(m Message) bool { return m.Key == key })
+		switch {
+		case at < 0:
+			return Escape("CPF2410", ID{}, key, operatorQueue)
+		case all[at].Kind != Inquiry:
+			return Escape("CPF2432", ID{}, key)
+		case all[at].Answered:
+			return Escape("CPF2420", ID{}, key)
+		}
+		id = all[at].ID
+	}
+	if allowed := validReplies[id]; allowed != nil && !slices.Contains(allowed, reply) {
+		return Escape("CPF2422", ID{}, reply, id, strings.Join(allowed, ", "))
+	}
+	return nil
+}
+
+// waiterIndex returns the index of the job waiting for the inquiry, or -1.
+func (s *System) waiterIndex(key uint64) int { return s.state().waiterIndex(key) }
+
+func (st *state) waiterIndex(key uint64) int {
+	return slices.IndexFunc(st.Jobs, func(w waiter) bool { return w.Key == key })
+}
+
+// resume takes the job waiting for the inquiry, if any, out of MSGW and releases its
+// lock. If another job locks the receiver in the meantime, the resumed deletion detects
+// it.
+func (s *System) resume(key uint64) (w waiter, isWaiting bool, err error) {
+	if s.waiterIndex(key) < 0 {
+		return w, false, nil
+	}
+	err = s.change(func(st *state) error {
+		at := st.waiterIndex(key)
+		if at < 0 {
+			return Escape("CPF2420", ID{}, key) // a concurrent reply came first
+		}
+		w = st.Jobs[at]
+		st.unlock(w.Receiver, func(job string) bool { return job == w.Job.Name })
+		st.Jobs = slices.Delete(st.Jobs, at, at+1)
+		return nil
+	})
+	return w, err == nil, err
+}
+
+// recordReply marks the inquiry as answered, if it is still on the operator queue, and
+// adds the reply. It fails with CPF2420 if the inquiry was already answered.
+func (s *System) recordReply(key uint64, reply string) error {
+	wasAnswered := false
+	err := s.queues.edit(operatorQueue, func(all []Message) []Message {
+		if at := slices.IndexFunc(all, func(m Message) bool { return m.Key == key }); at >= 0 {
+			wasAnswered, all[at].Answered = all[at].Answered, true
+		}
+		return all
+	})
+	if err != nil {
+		return err
+	}
+	if wasAnswered {
+		return Escape("CPF2420", ID{}, key)
+	}
+	_, err = s.Send(operatorQueue, Message{Kind: Reply, Text: reply, Of: key, User: "QSYSOPR"})
+	return err
+}
+
+// AddReplyEntry implements ADDRPYLE, for jobs with INQMSGRPY(*SYSRPYL). e.Message may be
+// *ANY, and e.Reply may be *DFT or *RQD. e.Sequence must be 1 to 9999; if it is in use
+// the error is CPF2555.
+func (s *System) AddReplyEntry(e ReplyEntry) error {
+	err := s.change(func(st *state) error {
+		if e.Sequence < 1 || e.Sequence > 9999 {
+			return fmt.Errorf("sequence number %d is out of range 1 to 9999", e.Sequence)
+		}
+		at, exists := findReplyEntry(st.Replies, e.Sequence)
+		if exists {
+			return Escape("CPF2555", ID{}, e.Sequence)
+		}
+		st.Replies = slices.Insert(st.Replies, at, e)
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("adding reply list entry %d: %w", e.Sequence, err)
+	}
+	return nil
+}
+
+// RemoveReplyEntry implements RMVRPYLE. It fails with CPF2556 if the entry does not
+// exist.
+func (s *System) RemoveReplyEntry(sequence int) error {
+	err := s.change(func(st *state) error {
+		at, found := findReplyEntry(st.Replies, sequence)
+		if !found {
+			return Escape("CPF2556", ID{}, sequence)
+		}
+		st.Replies = slices.Delete(st.Replies, at, at+1)
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("removing reply list entry %d: %w", sequence, err)
+	}
+	return nil
+}
+
+// ReplyEntries returns the system reply list in sequence order.
+func (s *System) ReplyEntries() []ReplyEntry { return slices.Clone(s.state().Replies) }
+
+func findReplyEntry(all []ReplyEntry, sequence int) (int, bool) {
+	return slices.BinarySearchFunc(all, sequence, func(e ReplyEntry, n int) int { return cmp.Compare(e.Sequence, n) })
 }

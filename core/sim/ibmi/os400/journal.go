@@ -1,24 +1,28 @@
 package os400
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/mqhk/mqhk/core/wal"
 )
 
-// CreateJournal is CRTJRNRCV of the first receiver and CRTJRN with it. CPF7010:
-// one of the two is there already.
+// CreateJournal implements CRTJRNRCV for the first receiver followed by CRTJRN. It fails
+// with CPF7010 if either object exists.
 func (s *System) CreateJournal(spec JournalSpec) error {
 	err := s.change(func(st *state) error {
-		if err := s.place(spec.ID); err != nil {
+		if err := s.checkLocation(spec.ID); err != nil {
 			return err
 		}
 		if err := spec.checkOptions(); err != nil {
 			return err
 		}
-		if _, there := st.journals[spec.ID]; there {
+		if _, exists := st.journals[spec.ID]; exists {
 			return Escape("CPF7010", spec.ID, "JRN")
 		}
-		if err := s.makeReceiver(st, receiver{ID: spec.First, Threshold: spec.Threshold}); err != nil {
+		if err := s.addReceiver(st, receiver{ID: spec.First, Threshold: spec.Threshold}); err != nil {
 			return err
 		}
 		j := journal{JournalSpec: spec, Next: 1}
@@ -32,10 +36,10 @@ func (s *System) CreateJournal(spec JournalSpec) error {
 	return nil
 }
 
-// checkOptions says which attributes can't be together.
+// checkOptions rejects invalid attributes and combinations.
 func (spec *JournalSpec) checkOptions() error {
 	if !slices.Contains([]string{"", "MAXOPT1", "MAXOPT2", "MAXOPT3"}, spec.SizeOption) {
-		return fmt.Errorf("receiver size option %q is not known", spec.SizeOption)
+		return fmt.Errorf("unknown receiver size option %q", spec.SizeOption)
 	}
 	if spec.UserManaged && spec.DeleteReceivers {
 		return Escape("CPF70E3", spec.ID, "DLTRCV(*YES) needs MNGRCV(*SYSTEM)")
@@ -43,24 +47,24 @@ func (spec *JournalSpec) checkOptions() error {
 	return nil
 }
 
-// DeleteJournal is DLTJRN. Its receivers stay and are in no directory. SIM0101:
-// it is being written.
+// DeleteJournal implements DLTJRN. The receivers remain, outside any directory. It fails
+// with SIM0101 if the journal has a writer.
 func (s *System) DeleteJournal(id ID) error {
 	err := s.change(func(st *state) error {
 		j, ok := st.journals[id]
 		switch {
 		case !ok:
-			return missing(id, "JRN")
+			return notFound(id, "JRN")
 		case s.logs[id] != nil:
 			return Escape("SIM0101", id)
 		}
-		if err := s.settle(st, &j); err != nil {
+		if err := s.reconcile(st, &j); err != nil {
 			return err
 		}
-		s.drop(st, &j)
-		s.tally(st, &j)
+		s.cancelPending(st, &j)
+		s.countAttached(st, &j)
 		for _, member := range j.Directory {
-			r := st.receivers.of(member)
+			r := st.receivers.get(member)
 			if r.Status == Attached {
 				s.detach(&r)
 			}
@@ -75,37 +79,393 @@ func (s *System) DeleteJournal(id ID) error {
 	return nil
 }
 
-// Journal gives a journal and its attributes. CPF9801: it is not there.
+// Journal returns a journal, or CPF9801 if it does not exist.
 func (s *System) Journal(id ID) (Journal, error) {
-	now := s.written()
+	live := s.queryWriters()
 	st := s.state()
 	j, ok := st.journals[id]
 	if !ok {
-		return Journal{}, missing(id, "JRN")
+		return Journal{}, notFound(id, "JRN")
 	}
-	return s.show(st, j, now), nil
+	return s.journalView(st, j, live), nil
 }
 
-// Journals gives those in a library, of all with "", in the order of their
-// names.
+// Journals returns the journals in a library, sorted by name. An empty library selects
+// all libraries.
 func (s *System) Journals(library string) []Journal {
-	now := s.written()
+	live := s.queryWriters()
 	st := s.state()
 	var all []Journal
-	for _, j := range sorted(st.journals) {
+	for _, j := range sortedValues(st.journals) {
 		if library == "" || j.Library == library {
-			all = append(all, s.show(st, j, now))
+			all = append(all, s.journalView(st, j, live))
 		}
 	}
 	return all
 }
 
-func (s *System) show(st *state, j journal, now live) Journal {
-	shown := Journal{
+func (s *System) journalView(st *state, j journal, live liveCounts) Journal {
+	view := Journal{
 		JournalSpec: j.JournalSpec, Remote: j.Remote, Attached: j.Attached, Suspended: j.Suspended, NextSequence: j.Next,
 	}
 	if len(j.Remotes) > 0 {
-		shown.Remotes = j.show(s.total(st, &j, now))
+		view.Remotes = j.remoteViews(s.totalEntries(st, &j, live))
 	}
-	return shown
+	return view
+}
+
+// generateName is the JRNRCV value that makes the system choose the name.
+const generateName = "*GEN"
+
+// ChangeJournal implements CHGJRN. If the journal has a writer, the new receiver is
+// attached when the writer switches to it. Otherwise it is attached at once and gets its
+// start position with the first write. Attaching a receiver ends a suspension (CPI70E3).
+// CPF7020 is not sent, because it is not the system that detaches the old receiver.
+//
+// It fails with CPF7010 if the generated name exists, CPF701A if the receiver was
+// attached before, and CPF7018 for SEQOPT(*RESET) without a new receiver.
+func (s *System) ChangeJournal(ctx context.Context, id ID, c Change) error {
+	if err := s.changeJournal(ctx, id, c); err != nil {
+		return fmt.Errorf("changing journal %s: %w", id, err)
+	}
+	return nil
+}
+
+func (s *System) changeJournal(ctx context.Context, id ID, c Change) error {
+	j, ok := s.state().journals[id]
+	switch {
+	case !ok || j.Remote:
+		return notFound(id, "JRN")
+	case c.Reset && c.Receiver == "":
+		return Escape("CPF7018", id, "it needs a new receiver")
+	}
+	if err := s.changeAttributes(id, c); err != nil || c.Receiver == "" {
+		return err
+	}
+	s.mu.Lock()
+	l := s.logs[id]
+	if l == nil {
+		defer s.mu.Unlock()
+		if _, err := s.switchIdle(id, c); err != nil {
+			return err
+		}
+		return s.warnAboutSequence(id)
+	}
+	s.mu.Unlock()
+	return l.switchReceiver(ctx, c)
+}
+
+// changeAttributes applies the changes that need no new receiver.
+func (s *System) changeAttributes(id ID, c Change) error {
+	if c.UserManaged == nil && c.DeleteReceivers == nil && c.MessageQueue == nil {
+		return nil
+	}
+	return s.change(func(st *state) error {
+		j := st.journals[id]
+		before := j.DeleteReceivers
+		setIfNotNil(&j.UserManaged, c.UserManaged)
+		setIfNotNil(&j.DeleteReceivers, c.DeleteReceivers)
+		setIfNotNil(&j.MessageQueue, c.MessageQueue)
+		if err := j.checkOptions(); err != nil {
+			return err
+		}
+		// Observed on real systems: DLTRCV(*YES) is refused while the journal has
+		// detached receivers.
+		if j.DeleteReceivers && !before && len(j.Directory) > 1 {
+			return Escape("CPF70E3", id, "the directory has receivers beside the attached one")
+		}
+		st.journals[id] = j
+		return nil
+	})
+}
+
+func setIfNotNil[T any](to *T, value *T) {
+	if value != nil {
+		*to = *value
+	}
+}
+
+// resolveReceiver returns the receiver that c asks to attach.
+func (s *System) resolveReceiver(j *journal, c Change) (attachRequest, error) {
+	if c.Receiver == generateName {
+		id := s.NextName(j.Attached)
+		if _, exists := s.state().receivers.find(id); exists && j.Pending.ID != id {
+			return attachRequest{}, Escape("CPF7010", id, "JRNRCV")
+		}
+		return attachRequest{id, c.Reset}, nil
+	}
+	id := ID{c.Library, c.Receiver}
+	if c.Library == "" {
+		id.Library = j.Library
+	}
+	if r, ok := s.state().receivers.find(id); !ok {
+		return attachRequest{}, notFound(id, "JRNRCV")
+	} else if r.Status != Empty {
+		return attachRequest{}, Escape("CPF701A", id, "it was attached before")
+	}
+	return attachRequest{id, c.Reset}, nil
+}
+
+// switchIdle attaches a new receiver to a journal that has no writer and returns the
+// previously attached one.
+func (s *System) switchIdle(id ID, c Change) (before ID, err error) {
+	err = s.updateLocked(func(st *state) error {
+		j := st.journals[id]
+		if err := s.reconcile(st, &j); err != nil {
+			return err
+		}
+		before = j.Attached
+		req, err := s.resolveReceiver(&j, c)
+		if err != nil {
+			return err
+		}
+		return s.attachIdle(st, &j, req)
+	})
+	return before, err
+}
+
+func (s *System) attachIdle(st *state, j *journal, req attachRequest) error {
+	if j.Pending.ID == req.id {
+		j.Pending = pendingReceiver{} // keep it: it is the receiver being attached
+	}
+	s.cancelPending(st, j)
+	if _, err := s.ensureEmptyReceiver(st, j, req.id); err != nil {
+		return err
+	}
+	s.countAttached(st, j)
+	s.attach(st, j, req.id, req.reset)
+	st.journals[j.ID] = *j
+	return nil
+}
+
+// switchReceiver makes the writer switch to the receiver that c asks for. The writer may
+// first switch to a receiver that was already pending, so it is asked up to twice. It may
+// also reach the threshold and start the requested receiver before being asked.
+func (l *Log) switchReceiver(ctx context.Context, c Change) error {
+	select {
+	case <-l.switchToken:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	defer func() { l.switchToken <- struct{}{} }()
+	req, err := l.requestReceiver(c)
+	if err != nil {
+		return err
+	}
+	for range 2 {
+		if err == nil && !l.isStarted(req.id) {
+			err = l.writer.Change(ctx)
+		}
+	}
+	l.sys.mu.Lock()
+	defer l.sys.mu.Unlock()
+	l.request = nil
+	if err == nil && !l.isStarted(req.id) {
+		err = errors.New("the writer did not switch to it")
+	}
+	if err != nil {
+		return fmt.Errorf("attaching receiver %s: %w", req.id, err)
+	}
+	return nil
+}
+
+func (l *Log) isStarted(id ID) bool { return l.sys.state().receivers.get(id).Start != 0 }
+
+// requestReceiver records the receiver that Next must return.
+func (l *Log) requestReceiver(c Change) (attachRequest, error) {
+	l.sys.mu.Lock()
+	defer l.sys.mu.Unlock()
+	if err := l.savePendingStart(); err != nil {
+		return attachRequest{}, err
+	}
+	j := l.sys.state().journals[l.journal]
+	req, err := l.sys.resolveReceiver(&j, c)
+	if err != nil {
+		return req, err
+	}
+	l.request = &req
+	return req, nil
+}
+
+// attach attaches an empty receiver to j and detaches the previous one. Times have a
+// resolution of one second; no entry in the old receiver is later than the attach time of
+// the new one.
+func (s *System) attach(st *state, j *journal, id ID, reset bool) {
+	r := st.receivers.get(id)
+	r.Journal, r.Status, r.Associated, r.Attach = j.ID, Attached, true, s.nowTruncated()
+	r.Sequence, r.Reset = j.Next, reset
+	if reset {
+		r.Sequence = 1
+	}
+	if old, ok := st.receivers.find(j.Attached); ok && j.Attached != (ID{}) {
+		s.detach(&old)
+		old.Detach, old.Next, r.Previous = r.Attach, id, old.ID
+		r.Before = old.Before + old.Count
+		if !reset {
+			r.Sequence = old.Sequence + old.Count
+		}
+		st.receivers.put(old)
+	}
+	st.receivers.put(r)
+	j.Attached, j.Next, j.Suspended, j.Pending, j.Warned = id, r.Sequence, false, pendingReceiver{}, ID{}
+	j.Directory = append(j.Directory, id)
+	st.renumberFrom(j, len(j.Directory)-1)
+}
+
+// detach marks r as detached and records its final size.
+func (s *System) detach(r *receiver) {
+	r.Status, r.Detach = Online, s.nowTruncated()
+	r.Size = s.asp.FileSize(s.FileOf(r.ID))
+}
+
+// recordStart records the start position of the attached receiver. That is also the end
+// of the previous started receiver, unless its end is already known: a receiver between
+// the two may have been deleted.
+func (s *System) recordStart(st *state, j *journal, start wal.LSN, count uint64, counted bool) {
+	old, ok := st.lastStarted(j)
+	r := st.receivers.get(j.Attached)
+	r.Start, r.Count, r.Counted = start, 0, false
+	if ok && old.End == 0 {
+		old.End = start
+		if !counted {
+			count, counted = s.countOrEstimate(&old)
+		}
+		old.Count, old.Counted = count, counted
+		r.Before = old.Before + old.Count
+		if !r.Reset && r.Previous != (ID{}) {
+			r.Sequence = old.Sequence + old.Count
+		}
+		st.receivers.put(old)
+	}
+	j.Next = r.Sequence
+	st.receivers.put(r)
+}
+
+// IPL restarts the system. It fails with SIM0101 if any journal has a writer. All jobs
+// end and release their locks. Every journal with MNGRCV(*SYSTEM) gets a new receiver and
+// its sequence number is reset to 1; with MAXOPT3 only if a reset is advised. If the
+// generated name exists, system management of the journal ends (CPI70E3).
+func (s *System) IPL(ctx context.Context) error {
+	if err := s.ipl(ctx); err != nil {
+		return fmt.Errorf("IPL of system %s: %w", s.Settings().Name, err)
+	}
+	return nil
+}
+
+func (s *System) ipl(ctx context.Context) error {
+	ended, err := s.endAllJobs()
+	if err != nil {
+		return err
+	}
+	for _, w := range ended {
+		err = errors.Join(err, s.recordReply(w.Key, replyCancel))
+	}
+	for _, j := range sortedValues(s.state().journals) {
+		err = errors.Join(err, ctx.Err(), s.switchAtIPL(j))
+	}
+	return err
+}
+
+func (s *System) endAllJobs() (ended []waiter, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for id := range s.logs {
+		return nil, Escape("SIM0101", id)
+	}
+	err = s.updateLocked(func(st *state) error {
+		ended = st.endJobs(func(string) bool { return true })
+		return nil
+	})
+	return ended, err
+}
+
+func (s *System) switchAtIPL(j journal) error {
+	if j.Remote || j.UserManaged || j.Suspended {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	reset := j.SizeOption != "MAXOPT3" || j.Next > j.resetThreshold()
+	before, err := s.switchIdle(j.ID, Change{Receiver: generateName, Reset: reset})
+	var e *Error
+	if errors.As(err, &e) && e.ID == "CPF7010" {
+		return s.suspend(j.ID, e.Object)
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(s.notifyDetached(j.ID, before), s.warnAboutSequence(j.ID))
+}
+
+// CheckSequence returns CPA7090 with reason 4 if the next entry would exceed the
+// journal's maximum sequence number.
+func (l *Log) Full /*rename:Full:CheckSequence*/ () error {
+	n := l.writer.Entries()
+	st := l.sys.state()
+	j := st.journals[l.journal]
+	r := st.receivers.get(j.Attached)
+	limit := Journal{JournalSpec: j.JournalSpec}.MaxSequence()
+	if r.Sequence <= limit && n <= limit-r.Sequence {
+		return nil
+	}
+	return NotJournaled(l.journal, r.ID, SequenceExhausted, nil)
+}
+
+// resetThreshold returns the sequence number above which the system advises a reset when
+// it attaches a receiver.
+func (spec *JournalSpec) resetThreshold() uint64 {
+	switch spec.SizeOption {
+	case "MAXOPT1", "MAXOPT2":
+		return 9_500_000_000
+	case "MAXOPT3":
+		return 18_446_600_000_000_000_000
+	default:
+		return 2_000_000_000
+	}
+}
+
+// sequenceWarningMargin is the distance from the maximum sequence number at which the
+// system warns. The value is a guess; no source documents it.
+const sequenceWarningMargin = 10_000_000
+
+// warnAboutSequence is called after a receiver change. It sends CPF7019 if the sequence
+// number should be reset and CPI70E7 if it is near the maximum. The two limits are
+// independent.
+func (s *System) warnAboutSequence(id ID) error {
+	j := s.state().journals[id]
+	next := fmt.Sprintf("the next entry is number %d", j.Next)
+	var err error
+	if j.Next > j.resetThreshold() {
+		err = s.notify(j.MessageQueue, "CPF7019", id, next)
+	}
+	limit := Journal{JournalSpec: j.JournalSpec}.MaxSequence()
+	if j.Next > limit-sequenceWarningMargin {
+		err = errors.Join(err, s.notify(j.MessageQueue, "CPI70E7", id, next))
+	}
+	return err
+}
+
+// SetSequence injects a fault: it sets the sequence number of the next entry. It fails
+// with CPF7018 unless next exceeds the number of entries in the attached receiver.
+func (s *System) SetSequence(id ID, next uint64) error {
+	live := s.queryWriters()
+	err := s.change(func(st *state) error {
+		j, ok := st.journals[id]
+		if !ok || j.Remote {
+			return notFound(id, "JRN")
+		}
+		r := st.receivers.get(j.Attached)
+		n := s.entryCount(&r, live)
+		if next <= n {
+			return Escape("CPF7018", id, fmt.Sprintf("the attached receiver has %d entries", n))
+		}
+		r.Sequence, r.Reset, j.Next = next-n, true, next-n
+		st.receivers.put(r)
+		st.journals[id] = j
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("setting the sequence number of journal %s: %w", id, err)
+	}
+	return nil
 }

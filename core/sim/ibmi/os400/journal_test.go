@@ -6,8 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/wal"
 	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/wal"
 )
 
 func TestNextName(t *testing.T) {
@@ -23,10 +24,10 @@ func TestNextName(t *testing.T) {
 		{"RCV9999", "RCV0000", "RCV0000"},
 		{"RECEIVERS", "RECEIV0001", "RECEIV0001"},
 	} {
-		if got := following(c.name, 5); got != c.five {
+		if got := incrementName(c.name, 5); got != c.five {
 			t.Errorf("after %s: %s, want %s", c.name, got, c.five)
 		}
-		if got := following(c.name, 6); got != c.six {
+		if got := incrementName(c.name, 6); got != c.six {
 			t.Errorf("after %s with six digits: %s, want %s", c.name, got, c.six)
 		}
 	}
@@ -37,10 +38,10 @@ func TestNextName(t *testing.T) {
 	}
 }
 
-func TestNamesStayNames(t *testing.T) {
+func TestGeneratedNamesAreValid(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		name := rapid.StringMatching(`[A-Z]{1,4}[A-Z0-9]{0,6}`).Draw(t, "name")
-		for _, next := range []string{following(name, 5), following(name, 6), restoredName(name)} {
+		for _, next := range []string{incrementName(name, 5), incrementName(name, 6), restoredName(name)} {
 			if checkName(next) != nil || next == name {
 				t.Fatalf("after %s comes %q", name, next)
 			}
@@ -48,9 +49,7 @@ func TestNamesStayNames(t *testing.T) {
 	})
 }
 
-// Names wrap; the directory keeps the order in which receivers were attached
-// (case 5).
-func TestOrderIsOfTheDirectory(t *testing.T) {
+func TestDirectoryOrderSurvivesNameWrap(t *testing.T) {
 	for _, c := range []struct {
 		first string
 		six   bool
@@ -59,11 +58,11 @@ func TestOrderIsOfTheDirectory(t *testing.T) {
 		{"AMQA099998", false, "099998O 099999O 000000O 000001A"},
 		{"AMQA999998", true, "999998O 999999O 000000O 000001A"},
 	} {
-		b := newBench(t, JournalSpec{First: rcv(c.first)}, Settings{SixDigits: c.six})
+		b := newFixture(t, JournalSpec{First: rcv(c.first)}, Settings{SixDigits: c.six})
 		b.fill(3)
-		b.want(c.want)
+		b.wantDirectory(c.want)
 		b.reopen()
-		b.want(c.want)
+		b.wantDirectory(c.want)
 		for i, r := range b.sys.Receivers(jrn) {
 			if r.Number != (Number{0, i + 1}) {
 				t.Errorf("%s has number %v", r.Name, r.Number)
@@ -73,7 +72,7 @@ func TestOrderIsOfTheDirectory(t *testing.T) {
 }
 
 func TestAttachAndDetach(t *testing.T) {
-	b := newBench(t, JournalSpec{}, Settings{})
+	b := newFixture(t, JournalSpec{}, Settings{})
 	b.fill(3)
 	all := b.sys.Receivers(jrn)
 	for i, r := range all {
@@ -94,21 +93,21 @@ func TestAttachAndDetach(t *testing.T) {
 	}
 	for _, r := range all {
 		if got, ok := b.sys.Holding(jrn, r.Start); !ok || got.ID != r.ID {
-			t.Errorf("%s holds what %s does", got.ID, r.ID)
+			t.Errorf("found %s for the first entry of %s", got.ID, r.ID)
 		}
 		if got, ok := b.sys.Holding(jrn, r.End-wal.Align); r.End != 0 && (!ok || got.ID != r.ID) {
-			t.Errorf("%s holds the last of %s", got.ID, r.ID)
+			t.Errorf("found %s for the last entry of %s", got.ID, r.ID)
 		}
 	}
 	if _, ok := b.sys.Holding(jrn, 1); ok {
-		t.Error("something holds what was before the first entry")
+		t.Error("found a receiver for a position before the first entry")
 	}
 }
 
-// A receiver is attached when it is begun, not when it is named: entries go to
-// the one before it until then.
-func TestAttachTimeIsThatOfTheBegin(t *testing.T) {
-	b := newBench(t, JournalSpec{}, Settings{})
+// A receiver is attached when it is started, not when it is reserved. Until then entries
+// go to the previous one.
+func TestAttachTimeIsStartTime(t *testing.T) {
+	b := newFixture(t, JournalSpec{}, Settings{})
 	w := b.start()
 	b.must(w.put("one"))
 	layout, err := w.log.Next(t.Context())
@@ -120,16 +119,16 @@ func TestAttachTimeIsThatOfTheBegin(t *testing.T) {
 	w.before.Store(int64(w.w.Counts().Records))
 	seg, _ := w.w.Current()
 	b.must(w.log.Begun(seg, w.w.Counts().Records))
-	old, now := b.receiver("AMQA000000"), b.receiver("AMQA000001")
-	if now.Attach.Before(begin) || !old.Detach.Equal(now.Attach) || old.Entries() != 2 {
-		t.Errorf("begun at %v: %+v\nis followed by %+v", begin, old, now)
+	old, current := b.receiver("AMQA000000"), b.receiver("AMQA000001")
+	if current.Attach.Before(begin) || !old.Detach.Equal(current.Attach) || old.Entries() != 2 {
+		t.Errorf("begun at %v: %+v\nis followed by %+v", begin, old, current)
 	}
 }
 
-// Without a word from the writer the entries are counted when they are asked
-// for, and when the next receiver is begun.
-func TestCountsSurviveACrash(t *testing.T) {
-	b := newBench(t, JournalSpec{}, Settings{})
+// If the writer did not report its count, the entries are counted on demand and when the
+// next receiver is started.
+func TestEntryCountsSurviveCrash(t *testing.T) {
+	b := newFixture(t, JournalSpec{}, Settings{})
 	b.fill(1)
 	b.disk.Crash()
 	_ = b.w.w.Abandon()
@@ -140,7 +139,7 @@ func TestCountsSurviveACrash(t *testing.T) {
 	}
 	w := b.start()
 	b.must(w.put("more"))
-	b.change()
+	b.switchReceiver()
 	if r := b.receiver("AMQA000001"); r.First != 3 || r.Last != 4 {
 		t.Errorf("%+v", r)
 	}
@@ -156,11 +155,11 @@ func TestCountsSurviveACrash(t *testing.T) {
 func TestNameClash(t *testing.T) {
 	for name, queue := range map[string]ID{"to the operator": {}, "to the journal's queue": {library, "QMQMMSG"}} {
 		t.Run(name, func(t *testing.T) {
-			b := newBench(t, JournalSpec{MessageQueue: queue}, Settings{})
-			told := operator
+			b := newFixture(t, JournalSpec{MessageQueue: queue}, Settings{})
+			notified := operatorQueue
 			if queue != (ID{}) {
 				b.must(b.sys.CreateQueue(queue))
-				told = queue
+				notified = queue
 			}
 			w := b.start()
 			b.must(b.sys.CreateReceiver(b.sys.NextName(rcv("AMQA000000")), 64))
@@ -173,74 +172,72 @@ func TestNameClash(t *testing.T) {
 			}
 			j, err := b.sys.Journal(jrn)
 			b.must(err)
-			if !j.Suspended || b.sent(told, "CPI70E3") != 1 || !w.log.Due() {
-				t.Errorf("%+v, %d messages", j, b.sent(told, "CPI70E3"))
+			if !j.Suspended || b.countMessages(notified, "CPI70E3") != 1 || !w.log.ThresholdReached() {
+				t.Errorf("%+v, %d messages", j, b.countMessages(notified, "CPI70E3"))
 			}
-			b.want("000000A")
-			b.refused(b.sys.ChangeJournal(t.Context(), jrn, Change{Receiver: "*GEN"}), "CPF7010")
+			b.wantDirectory("000000A")
+			b.wantEscape(b.sys.ChangeJournal(t.Context(), jrn, Change{Receiver: "*GEN"}), "CPF7010")
 			b.must(b.sys.CreateReceiver(rcv("AMQA000100"), 64))
 			b.must(b.sys.ChangeJournal(t.Context(), jrn, Change{Receiver: "AMQA000100", Library: library}))
-			b.want("000000O 000100A")
+			b.wantDirectory("000000O 000100A")
 			if j, _ := b.sys.Journal(jrn); j.Suspended {
-				t.Error("it is still suspended")
+				t.Error("journal is still suspended")
 			}
-			b.change()
-			b.want("000000O 000100O 000101A")
-			b.refused(b.sys.ChangeJournal(t.Context(), jrn, Change{Receiver: "AMQA000100"}), "CPF701A")
-			b.refused(b.sys.ChangeJournal(t.Context(), jrn, Change{Receiver: "NONE"}), "CPF9801")
+			b.switchReceiver()
+			b.wantDirectory("000000O 000100O 000101A")
+			b.wantEscape(b.sys.ChangeJournal(t.Context(), jrn, Change{Receiver: "AMQA000100"}), "CPF701A")
+			b.wantEscape(b.sys.ChangeJournal(t.Context(), jrn, Change{Receiver: "NONE"}), "CPF9801")
 		})
 	}
 }
 
-// CPF7020 tells of the receivers that the system itself has detached: by the
-// threshold or at an IPL, not by a person (reference, IBM i 1.3).
-func TestWhoDetaches(t *testing.T) {
-	b := newBench(t, JournalSpec{}, Settings{})
+// CPF7020 is sent when the system detaches a receiver, at the threshold or an IPL, but
+// not when a user does.
+func TestDetachNotification(t *testing.T) {
+	b := newFixture(t, JournalSpec{}, Settings{})
 	b.fill(2)
 	b.stop()
-	b.change()
-	if n := b.sent(operator, "CPF7020"); n != 0 {
-		t.Errorf("%d times CPF7020 by hand", n)
+	b.switchReceiver()
+	if n := b.countMessages(operatorQueue, "CPF7020"); n != 0 {
+		t.Errorf("CPF7020 sent %d times after CHGJRN", n)
 	}
 	b.must(b.sys.IPL(t.Context()))
-	if n := b.sent(operator, "CPF7020"); n != 1 {
-		t.Errorf("%d times CPF7020 at the IPL", n)
+	if n := b.countMessages(operatorQueue, "CPF7020"); n != 1 {
+		t.Errorf("CPF7020 sent %d times after the IPL", n)
 	}
 	w := b.start()
 	for before := len(b.sys.Receivers(jrn)); len(b.sys.Receivers(jrn)) < before+2; {
 		b.must(w.put(string(make([]byte, 4000))))
 	}
-	if n := b.sent(operator, "CPF7020"); n != 3 {
-		t.Errorf("%d times CPF7020 by the threshold", n)
+	if n := b.countMessages(operatorQueue, "CPF7020"); n != 3 {
+		t.Errorf("CPF7020 sent %d times after reaching the threshold", n)
 	}
 }
 
 func TestUserManaged(t *testing.T) {
-	b := newBench(t, JournalSpec{UserManaged: true}, Settings{})
+	b := newFixture(t, JournalSpec{UserManaged: true}, Settings{})
 	w := b.start()
 	for range 40 {
 		b.must(w.put(string(make([]byte, 4000))))
 	}
-	b.want("000000A")
-	if n := b.sent(operator, "CPF7099"); n != 1 {
-		t.Errorf("%d times CPF7099", n)
+	b.wantDirectory("000000A")
+	if n := b.countMessages(operatorQueue, "CPF7099"); n != 1 {
+		t.Errorf("CPF7099 sent %d times", n)
 	}
-	b.change()
-	b.want("000000O 000001A")
-	if n := b.sent(operator, "CPF7020"); n != 0 {
-		t.Errorf("%d times CPF7020", n)
+	b.switchReceiver()
+	b.wantDirectory("000000O 000001A")
+	if n := b.countMessages(operatorQueue, "CPF7020"); n != 0 {
+		t.Errorf("CPF7020 sent %d times", n)
 	}
 }
 
-// A journal that nobody writes goes on in the new receiver all the same, and
-// its log is whole.
-func TestChangeAtRest(t *testing.T) {
-	b := newBench(t, JournalSpec{}, Settings{})
+func TestChangeJournalWithoutWriter(t *testing.T) {
+	b := newFixture(t, JournalSpec{}, Settings{})
 	b.fill(1)
 	b.stop()
-	b.change()
-	b.change()
-	b.want("000000O 000001O 000002O 000003A")
+	b.switchReceiver()
+	b.switchReceiver()
+	b.wantDirectory("000000O 000001O 000002O 000003A")
 	b.reopen()
 	w := b.start()
 	b.must(w.put("on"))
@@ -256,24 +253,24 @@ func TestChangeAtRest(t *testing.T) {
 }
 
 func TestSequenceNumbers(t *testing.T) {
-	b := newBench(t, JournalSpec{}, Settings{})
+	b := newFixture(t, JournalSpec{}, Settings{})
 	b.fill(2)
 	b.must(b.sys.ChangeJournal(t.Context(), jrn, Change{Receiver: "*GEN", Reset: true}))
 	b.must(b.w.put("first"))
 	if r := b.receiver("AMQA000003"); r.First != 1 || r.Last != 1 {
 		t.Errorf("%+v", r)
 	}
-	b.refused(b.sys.ChangeJournal(t.Context(), jrn, Change{Reset: true}), "CPF7018")
-	b.refused(b.sys.SetSequence(jrn, 1), "CPF7018")
+	b.wantEscape(b.sys.ChangeJournal(t.Context(), jrn, Change{Reset: true}), "CPF7018")
+	b.wantEscape(b.sys.SetSequence(jrn, 1), "CPF7018")
 	b.must(b.sys.SetSequence(jrn, 2_147_483_135))
 	b.must(b.w.log.Full())
 	b.must(b.w.put("a"))
 	b.must(b.w.log.Full())
 	b.must(b.w.put("the last"))
-	b.refused(b.w.log.Full(), "CPA7090")
-	b.change()
-	b.refused(b.w.log.Full(), "CPA7090")
-	if b.sent(operator, "CPI70E7") != 1 {
+	b.wantEscape(b.w.log.Full(), "CPA7090")
+	b.switchReceiver()
+	b.wantEscape(b.w.log.Full(), "CPA7090")
+	if b.countMessages(operatorQueue, "CPI70E7") != 1 {
 		t.Error("no warning")
 	}
 	b.must(b.sys.ChangeJournal(t.Context(), jrn, Change{Receiver: "*GEN", Reset: true}))
@@ -281,21 +278,21 @@ func TestSequenceNumbers(t *testing.T) {
 }
 
 func TestIPL(t *testing.T) {
-	b := newBench(t, JournalSpec{}, Settings{})
+	b := newFixture(t, JournalSpec{}, Settings{})
 	other := ID{library, "OTHER"}
 	b.must(b.sys.CreateJournal(JournalSpec{ID: other, First: rcv("USER000000"), Threshold: 64, UserManaged: true}))
 	b.must(b.sys.CreateJournal(JournalSpec{ID: ID{library, "BIG"}, First: rcv("BIG0000000"), Threshold: 64, SizeOption: "MAXOPT3"}))
 	b.fill(1)
-	b.refused(b.sys.IPL(t.Context()), "SIM0101")
+	b.wantEscape(b.sys.IPL(t.Context()), "SIM0101")
 	b.must(b.sys.Lock(rcv("AMQA000000"), "A/B/C"))
 	b.stop()
 	b.must(b.sys.IPL(t.Context()))
-	b.want("000000O 000001O 000002A")
+	b.wantDirectory("000000O 000001O 000002A")
 	if r := b.receiver("AMQA000000"); len(r.LockedBy) != 0 {
 		t.Errorf("%+v", r)
 	}
 	if len(b.sys.Receivers(other)) != 1 || len(b.sys.Receivers(ID{library, "BIG"})) != 2 {
-		t.Error("the other journals")
+		t.Error("wrong number of receivers in the other journals")
 	}
 	w := b.start()
 	b.must(w.put("first"))
@@ -305,43 +302,43 @@ func TestIPL(t *testing.T) {
 	b.stop()
 	b.must(b.sys.CreateReceiver(rcv("AMQA000003"), 64))
 	b.must(b.sys.IPL(t.Context()))
-	b.want("000000O 000001O 000002A")
-	if j, _ := b.sys.Journal(jrn); !j.Suspended || b.sent(operator, "CPI70E3") != 1 {
+	b.wantDirectory("000000O 000001O 000002A")
+	if j, _ := b.sys.Journal(jrn); !j.Suspended || b.countMessages(operatorQueue, "CPI70E3") != 1 {
 		t.Errorf("%+v", j)
 	}
 }
 
 func TestJournalAttributes(t *testing.T) {
-	b := newBench(t, JournalSpec{}, Settings{})
+	b := newFixture(t, JournalSpec{}, Settings{})
 	yes, no := true, false
-	set := func(c Change) error { return b.sys.ChangeJournal(context.Background(), jrn, c) }
-	b.must(set(Change{UserManaged: &yes}))
-	b.refused(set(Change{DeleteReceivers: &yes}), "CPF70E3")
-	b.must(set(Change{UserManaged: &no, DeleteReceivers: &yes, MessageQueue: &ID{library, "Q"}}))
+	settings := func(c Change) error { return b.sys.ChangeJournal(context.Background(), jrn, c) }
+	b.must(settings(Change{UserManaged: &yes}))
+	b.wantEscape(settings(Change{DeleteReceivers: &yes}), "CPF70E3")
+	b.must(settings(Change{UserManaged: &no, DeleteReceivers: &yes, MessageQueue: &ID{library, "Q"}}))
 	j, err := b.sys.Journal(jrn)
 	b.must(err)
 	if !j.DeleteReceivers || j.UserManaged || j.MessageQueue != (ID{library, "Q"}) {
 		t.Errorf("%+v", j)
 	}
-	b.must(set(Change{DeleteReceivers: &no}))
+	b.must(settings(Change{DeleteReceivers: &no}))
 	b.fill(1)
-	b.refused(set(Change{DeleteReceivers: &yes}), "CPF70E3")
+	b.wantEscape(settings(Change{DeleteReceivers: &yes}), "CPF70E3")
 	_, err = b.sys.OpenJournal(jrn, b.w)
-	b.refused(err, "SIM0101")
-	b.refused(b.sys.DeleteJournal(jrn), "SIM0101")
+	b.wantEscape(err, "SIM0101")
+	b.wantEscape(b.sys.DeleteJournal(jrn), "SIM0101")
 	if got := b.sys.Journals(library); len(got) != 1 || len(b.sys.Journals("QGPL")) != 0 {
 		t.Errorf("%v", got)
 	}
 }
 
 func TestAutomaticDeletion(t *testing.T) {
-	b := newBench(t, JournalSpec{DeleteReceivers: true}, Settings{})
-	say := map[string]bool{}
+	b := newFixture(t, JournalSpec{DeleteReceivers: true}, Settings{})
+	allowed := map[string]bool{}
 	b.opts.Exits["QGPL/VETO"] = func(s *System, r Receiver) (bool, error) {
 		if _, err := s.Journal(r.Journal); err != nil {
 			return false, err
 		}
-		return say[r.Name], nil
+		return allowed[r.Name], nil
 	}
 	b.fill(2)
 	tick := func(after time.Duration) {
@@ -349,20 +346,65 @@ func TestAutomaticDeletion(t *testing.T) {
 		b.must(b.sys.Tick(t.Context()))
 	}
 	tick(7 * time.Minute)
-	b.want("000000O 000001O 000002A")
+	b.wantDirectory("000000O 000001O 000002A")
 	b.must(b.sys.AddExit("QGPL/VETO"))
-	b.refused(b.sys.AddExit("QGPL/NONE"), "CPF9801")
+	b.wantEscape(b.sys.AddExit("QGPL/NONE"), "CPF9801")
 	tick(5 * time.Minute)
-	b.want("000000O 000001O 000002A")
-	say["AMQA000000"] = true
+	b.wantDirectory("000000O 000001O 000002A")
+	allowed["AMQA000000"] = true
 	tick(9 * time.Minute)
-	b.want("000000O 000001O 000002A")
-	if n := b.sent(operator, "CPI70E6"); n != 1 {
-		t.Errorf("%d times CPI70E6", n)
+	b.wantDirectory("000000O 000001O 000002A")
+	if n := b.countMessages(operatorQueue, "CPI70E6"); n != 1 {
+		t.Errorf("CPI70E6 sent %d times", n)
 	}
 	tick(2 * time.Minute)
-	b.want("000001O 000002A")
+	b.wantDirectory("000001O 000002A")
 	b.must(b.sys.RemoveExit("QGPL/VETO"))
 	tick(11 * time.Minute)
-	b.want("000002A") // unsaved, and nobody was asked
+	b.wantDirectory("000002A") // deleted unsaved, without an inquiry
+}
+
+// CPF7019 and CPI70E7 have separate limits, which apply to the first sequence number of a
+// new receiver.
+func TestSequenceAdvice(t *testing.T) {
+	for _, c := range []struct {
+		option                   string
+		first                    uint64
+		wantAdvice, wantWarnings int
+	}{
+		{"", 2_000_000_000, 0, 0},
+		{"", 2_000_000_001, 1, 0},
+		{"", 2_147_483_136 - sequenceWarningMargin, 1, 0},
+		{"", 2_147_483_136 - sequenceWarningMargin + 1, 1, 1},
+		{"MAXOPT1", 9_500_000_000, 0, 0},
+		{"MAXOPT2", 9_500_000_001, 1, 0},
+		{"MAXOPT2", 9_999_999_999, 1, 1},
+		{"MAXOPT3", 18_446_600_000_000_000_000, 0, 0},
+		{"MAXOPT3", 18_446_600_000_000_000_001, 1, 0},
+		{"MAXOPT3", 18_446_744_073_709_551_600, 1, 1},
+	} {
+		for _, down := range []bool{false, true} {
+			b := newFixture(t, JournalSpec{SizeOption: c.option}, Settings{})
+			b.start()
+			b.must(b.w.put("one"))
+			b.must(b.sys.SetSequence(jrn, c.first))
+			if down {
+				b.stop()
+			}
+			b.switchReceiver()
+			if down {
+				b.start()
+			}
+			b.must(b.w.put("next"))
+			if got := b.receiver("AMQA000001").First; got != c.first {
+				t.Errorf("first %d, want %d", got, c.first)
+			}
+			if n := b.countMessages(operatorQueue, "CPF7019"); n != c.wantAdvice {
+				t.Errorf("%s %d: CPF7019 sent %d times, want %d", c.option, c.first, n, c.wantAdvice)
+			}
+			if n := b.countMessages(operatorQueue, "CPI70E7"); n != c.wantWarnings {
+				t.Errorf("%s %d: CPI70E7 sent %d times, want %d", c.option, c.first, n, c.wantWarnings)
+			}
+		}
+	}
 }

@@ -1,11 +1,16 @@
 package os400
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"path"
 	"slices"
+
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// CreateLibrary is CRTLIB. CPF2111: it is there.
+// CreateLibrary implements CRTLIB. It fails with CPF2111 if the library exists.
 func (s *System) CreateLibrary(name string) error {
 	if err := checkName(name); err != nil {
 		return fmt.Errorf("creating a library: %w", err)
@@ -15,10 +20,10 @@ func (s *System) CreateLibrary(name string) error {
 	if s.HasLibrary(name) {
 		return Escape("CPF2111", ID{Name: name})
 	}
-	if err := s.makeFolder(name); err != nil {
+	if err := s.makeLibraryDir(name); err != nil {
 		return fmt.Errorf("creating library %s: %w", name, err)
 	}
-	err := s.update(func(st *state) error {
+	err := s.updateLocked(func(st *state) error {
 		st.Libraries = append(st.Libraries, name)
 		slices.Sort(st.Libraries)
 		return nil
@@ -29,21 +34,21 @@ func (s *System) CreateLibrary(name string) error {
 	return nil
 }
 
-func (s *System) makeFolder(library string) error {
-	return s.Disk().MkdirAll(folder(library))
+func (s *System) makeLibraryDir(library string) error {
+	return s.Disk().MkdirAll(libraryDir(library))
 }
 
-// Libraries gives the names of the libraries, in order.
+// Libraries returns the sorted library names.
 func (s *System) Libraries() []string { return slices.Clone(s.state().Libraries) }
 
-// HasLibrary tells whether a library is there.
+// HasLibrary reports whether a library exists.
 func (s *System) HasLibrary(name string) bool {
 	_, found := slices.BinarySearch(s.state().Libraries, name)
 	return found
 }
 
-// place checks where an object is to be.
-func (s *System) place(id ID) error {
+// checkLocation checks that id is valid and that its library exists.
+func (s *System) checkLocation(id ID) error {
 	if err := id.check(); err != nil {
 		return err
 	}
@@ -51,4 +56,60 @@ func (s *System) place(id ID) error {
 		return Escape("CPF9810", ID{Name: id.Library})
 	}
 	return nil
+}
+
+// PutSpace durably creates or replaces a user space, stored as
+// QSYS.LIB/LIBRARY.LIB/NAME.USRSPC.
+func (s *System) PutSpace(id ID, content []byte) error {
+	if err := s.checkLocation(id); err != nil {
+		return fmt.Errorf("writing user space %s: %w", id, err)
+	}
+	return s.replaceFile(objectFile(id, "USRSPC"), content)
+}
+
+// Space returns the content of a user space, or CPF9801 if it does not exist.
+func (s *System) Space(id ID) ([]byte, error) {
+	if id.check() != nil {
+		return nil, notFound(id, "USRSPC")
+	}
+	content, err := fsys.ReadAll(s.opts.Disk, objectFile(id, "USRSPC"))
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, notFound(id, "USRSPC")
+	case err != nil:
+		return nil, fmt.Errorf("reading user space %s: %w", id, err)
+	}
+	return content, nil
+}
+
+// Path converts an absolute IFS path such as /QIBM/UserData/mqm/mqs.ini to a name on
+// [System.Disk].
+func Path(name string) string { return path.Join("/", name)[1:] }
+
+// WriteFile atomically and durably writes a stream file, creating missing directories.
+// Only the growth in size needs free space in the ASP.
+func (s *System) WriteFile(name string, content []byte) error {
+	diskPath := Path(name)
+	if err := s.Disk().MkdirAll(path.Dir(diskPath)); err != nil {
+		return fmt.Errorf("writing %s: %w", name, err)
+	}
+	return s.replaceFile(diskPath, content)
+}
+
+// ReadFile returns the content of a stream file. If the file is missing, the error wraps
+// fs.ErrNotExist.
+func (s *System) ReadFile(name string) ([]byte, error) {
+	content, err := fsys.ReadAll(s.opts.Disk, Path(name))
+	if err != nil {
+		return nil, fmt.Errorf("reading %s: %w", name, err)
+	}
+	return content, nil
+}
+
+// replaceFile creates or replaces a file, subject to the ASP limit.
+func (s *System) replaceFile(name string, content []byte) error {
+	if err := s.asp.CheckFree(name, int64(len(content))-s.asp.FileSize(name)); err != nil {
+		return fmt.Errorf("replacing %s: %w", name, err)
+	}
+	return fsys.Replace(s.privilegedDisk(), name, content)
 }

@@ -1,90 +1,90 @@
 package os400
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// ErrSuspended is what [Log.Next] answers, wrapped, when no receiver can be
-// attached now: the journal goes on in the one that it has.
-var ErrSuspended = errors.New("no new receiver is attached now")
+// ErrSuspended is wrapped by the error of [Log.Next] when no receiver can be attached.
+// The writer continues in the current receiver.
+var ErrSuspended = errors.New("receiver changes are suspended")
 
-// errClosed is the answer of a log that was closed.
-var errClosed = errors.New("the journal is not open here")
+var errClosed = errors.New("journal is closed")
 
-// Log is a journal as its writer sees it: a log whose segments are receivers.
-// The name of a segment is that of the receiver's file on [System.Disk].
+// Log is the writer's view of a journal: a log whose segments are receivers. A segment is
+// named after the receiver's file on [System.Disk].
 type Log struct {
-	sys     *System
-	journal ID
-	writer  Writer
-	turn    chan struct{} // holds one token while nobody changes receivers
+	sys         *System
+	journal     ID
+	writer      Writer
+	switchToken chan struct{} // semaphore that serializes receiver changes
 
-	// Under the lock of the system.
-	order   *order // what ChangeJournal wants next
-	late    *late  // what was begun and could not be written down
-	count   uint64 // entries of the receiver that is written, when records was base
-	counted bool   // count is right
-	base    uint64 // records of the writer at that time
+	// The remaining fields are guarded by sys.mu.
+	request *attachRequest // receiver requested by ChangeJournal
+	unsaved *receiverStart // reported to Begun but not yet saved
+	count   uint64         // entries in the current receiver when the writer's record count was base
+	counted bool           // count is exact
+	base    uint64         // see count
 	closed  bool
 }
 
-// order is a receiver that a person wants to be attached.
-type order struct {
+// attachRequest identifies a receiver to attach.
+type attachRequest struct {
 	id    ID
 	reset bool
 }
 
-// late is a receiver that was begun.
-type late struct {
+// receiverStart holds the arguments of a call to Log.Begun.
+type receiverStart struct {
 	segment wal.Segment
 	records uint64
 }
 
-// OpenJournal makes w the one who writes a journal, until [Log.Close] or the
-// end of the process. CPF9801: there is no such local journal. SIM0101: it has
-// a writer.
+// OpenJournal makes w the writer of a journal until [Log.Close] or the end of the
+// process. It fails with CPF9801 if there is no such local journal and SIM0101 if the
+// journal already has a writer.
 func (s *System) OpenJournal(id ID, w Writer) (*Log, error) {
-	l := &Log{sys: s, journal: id, writer: w, turn: make(chan struct{}, 1)}
-	l.turn <- struct{}{}
+	l := &Log{sys: s, journal: id, writer: w, switchToken: make(chan struct{}, 1)}
+	l.switchToken <- struct{}{}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	j, ok := s.state().journals[id]
 	switch {
 	case !ok || j.Remote:
-		return nil, missing(id, "JRN")
+		return nil, notFound(id, "JRN")
 	case s.logs[id] != nil:
 		return nil, Escape("SIM0101", id)
 	}
-	if r, ok := s.state().begun(&j); ok {
+	if r, ok := s.state().lastStarted(&j); ok {
 		l.count, l.counted = r.Count, r.Counted
 	}
-	if err := s.uncount(id); err != nil {
+	if err := s.invalidateCount(id); err != nil {
 		return nil, fmt.Errorf("opening journal %s: %w", id, err)
 	}
 	s.logs[id] = l
 	return l, nil
 }
 
-// uncount notes that the entries of the receiver that is written are not
-// counted any more: if the writer ends without a word they have to be read.
-func (s *System) uncount(id ID) error {
+// invalidateCount marks the entry count of the current receiver as inexact, so that the
+// receiver is scanned if the writer ends without calling Close.
+func (s *System) invalidateCount(id ID) error {
 	j := s.state().journals[id]
-	r, ok := s.state().begun(&j)
+	r, ok := s.state().lastStarted(&j)
 	if !ok || !r.Counted || r.End != 0 {
 		return nil
 	}
-	return s.update(func(st *state) error {
+	return s.updateLocked(func(st *state) error {
 		r.Counted = false
 		st.receivers.put(r)
 		return nil
 	})
 }
 
-// Close says that the writer has ended, and how many entries the attached
-// receiver has.
+// Close releases the journal and records the number of entries in the attached receiver.
 func (l *Log) Close(entries uint64) error {
 	s := l.sys
 	s.mu.Lock()
@@ -92,11 +92,11 @@ func (l *Log) Close(entries uint64) error {
 	if l.closed {
 		return nil
 	}
-	err := l.catchUp()
+	err := l.savePendingStart()
 	l.closed = true
 	delete(s.logs, l.journal)
 	if err == nil {
-		err = s.recount(l.journal, entries)
+		err = s.saveCount(l.journal, entries)
 	}
 	if err != nil {
 		return fmt.Errorf("closing journal %s: %w", l.journal, err)
@@ -104,44 +104,42 @@ func (l *Log) Close(entries uint64) error {
 	return nil
 }
 
-// recount writes down how many entries the attached receiver has.
-func (s *System) recount(id ID, entries uint64) error {
+func (s *System) saveCount(id ID, entries uint64) error {
 	j := s.state().journals[id]
 	r, ok := s.state().receivers.find(j.Attached)
 	if !ok || r.Start == 0 {
 		return nil
 	}
-	return s.update(func(st *state) error {
+	return s.updateLocked(func(st *state) error {
 		r.Count, r.Counted = entries, true
 		st.receivers.put(r)
 		return nil
 	})
 }
 
-// Segments lists the associated receivers that were begun, oldest first, and
-// last the one that is or will be written: its start is zero until it was
-// begun. One that was lost or deleted is not among them.
+// Segments returns the associated, started receivers, oldest first, ending with the one
+// that is or will be written. The start of that one is zero until it is started. Lost and
+// deleted receivers are omitted.
 func (l *Log) Segments() []wal.Segment {
 	st := l.sys.state()
 	j := st.journals[l.journal]
 	var chain []wal.Segment
 	for _, id := range j.Directory {
-		if r := st.receivers.of(id); r.Associated && (r.Start != 0 || id == j.Attached) {
+		if r := st.receivers.get(id); r.Associated && (r.Start != 0 || id == j.Attached) {
 			chain = append(chain, wal.Segment{Name: l.sys.FileOf(id), Start: r.Start})
 		}
 	}
 	if p := j.Pending.ID; p != (ID{}) {
 		if n := len(chain); n > 0 && chain[n-1].Start == 0 {
-			chain = chain[:n-1] // it was never begun, and now never will be
+			chain = chain[:n-1] // never started, and now superseded
 		}
 		chain = append(chain, wal.Segment{Name: l.sys.FileOf(p)})
 	}
 	return chain
 }
 
-// Open opens a receiver by the name of its file. One that is not on the
-// system, or that has no storage, is an error that wraps fs.ErrNotExist.
-// CPF8136: it is damaged.
+// Open opens a receiver by file name. The error wraps fs.ErrNotExist if the receiver is
+// missing or freed, and is CPF8136 if it is damaged.
 func (l *Log) Open(name string) (wal.Source, error) {
 	if p := l.sys.state().journals[l.journal].Pending.ID; name == l.sys.FileOf(p) {
 		return l.sys.opts.Disk.Open(name)
@@ -149,19 +147,305 @@ func (l *Log) Open(name string) (wal.Source, error) {
 	return l.sys.openReceiver(name)
 }
 
-// Threshold gives that of the attached receiver in bytes.
+// Threshold returns the threshold of the attached receiver in bytes.
 func (l *Log) Threshold() int64 {
 	return l.attached().Threshold * 1024
 }
 
-// Due tells whether the attached receiver has reached its threshold, by the
-// storage that it takes.
-func (l *Log) Due() bool {
+// ThresholdReached reports whether the size of the attached receiver exceeds its
+// threshold.
+func (l *Log) ThresholdReached() bool {
 	s := l.sys
-	return s.asp.FileSize(s.FileOf(l.attached().ID)) > l.Threshold()+receiverHead
+	return s.asp.FileSize(s.FileOf(l.attached().ID)) > l.Threshold()+receiverHeaderSize
 }
 
 func (l *Log) attached() receiver {
 	st := l.sys.state()
-	return st.receivers.of(st.journals[l.journal].Attached)
+	return st.receivers.get(st.journals[l.journal].Attached)
+}
+
+// Next durably reserves the next receiver: the one requested by [System.ChangeJournal],
+// or else one with a generated name. A reserved receiver that was never started is
+// returned again.
+//
+// The error wraps [ErrSuspended] if the journal must stay in its current receiver, either
+// because the generated name exists (CPI70E3, sent once) or because receivers are
+// user-managed (CPF7099, sent once per receiver).
+func (l *Log) Next(ctx context.Context) (wal.Layout, error) {
+	if err := ctx.Err(); err != nil {
+		return wal.Layout{}, err
+	}
+	l.sys.mu.Lock()
+	defer l.sys.mu.Unlock()
+	id, err := l.next()
+	if err != nil {
+		return wal.Layout{}, fmt.Errorf("attaching a receiver to journal %s: %w", l.journal, err)
+	}
+	return l.layout(id), nil
+}
+
+func (l *Log) next() (ID, error) {
+	if l.closed {
+		return ID{}, errClosed
+	}
+	if err := l.savePendingStart(); err != nil {
+		return ID{}, err
+	}
+	st := l.sys.state()
+	j := st.journals[l.journal]
+	if l.request != nil && st.receivers.get(l.request.id).Start != 0 {
+		l.request = nil // already started because the threshold was reached
+	}
+	if p := j.Pending.ID; p != (ID{}) && (l.request == nil || l.request.id == p) {
+		return p, nil
+	}
+	if st.receivers.get(j.Attached).Start == 0 && l.request == nil {
+		return j.Attached, nil
+	}
+	if l.request == nil {
+		return l.generate(&j)
+	}
+	return l.request.id, l.setPending(*l.request, true)
+}
+
+// generate reserves a receiver with a generated name.
+func (l *Log) generate(j *journal) (ID, error) {
+	s := l.sys
+	switch {
+	case j.UserManaged:
+		return ID{}, l.warnThreshold(j)
+	case j.Suspended:
+		return ID{}, ErrSuspended
+	}
+	id := s.NextName(j.Attached)
+	if _, exists := s.state().receivers.find(id); exists {
+		if err := s.suspend(j.ID, id); err != nil {
+			return ID{}, err
+		}
+		return ID{}, ErrSuspended
+	}
+	return id, l.setPending(attachRequest{id: id}, false)
+}
+
+// setPending records the next receiver, creating it if necessary.
+func (l *Log) setPending(req attachRequest, isManual bool) error {
+	return l.sys.updateLocked(func(st *state) error {
+		j := st.journals[l.journal]
+		l.sys.cancelPending(st, &j)
+		created, err := l.sys.ensureEmptyReceiver(st, &j, req.id)
+		if err != nil {
+			return err
+		}
+		j.Pending = pendingReceiver{ID: req.id, Made: created, Reset: req.reset, Ordered: isManual}
+		st.journals[l.journal] = j
+		return nil
+	})
+}
+
+// cancelPending clears the pending receiver and deletes it if it was created for that
+// purpose.
+func (s *System) cancelPending(st *state, j *journal) {
+	if p := j.Pending; p.Made {
+		st.discard(p.ID)
+	}
+	j.Pending = pendingReceiver{}
+}
+
+// ensureEmptyReceiver creates the receiver or checks that the existing one can be
+// attached.
+func (s *System) ensureEmptyReceiver(st *state, j *journal, id ID) (created bool, err error) {
+	r, exists := st.receivers.find(id)
+	switch {
+	case !exists:
+		return true, s.addReceiver(st, receiver{
+			ID: id, Threshold: st.receivers.get(j.Attached).Threshold, Granted: st.receivers.get(j.Attached).Granted,
+		})
+	case r.Status != Empty:
+		return false, Escape("CPF701A", id, "it was attached before")
+	case st.isPending(id):
+		return false, Escape("CPF701A", id, "it is another journal's")
+	}
+	return false, s.removeFile(s.FileOf(id))
+}
+
+// isPending reports whether id is reserved as the next receiver of any journal.
+func (st *state) isPending(id ID) bool {
+	for _, j := range st.journals {
+		if j.Pending.ID == id {
+			return true
+		}
+	}
+	return false
+}
+
+// Begun records that the writer has started the receiver returned by [Log.Next]. records
+// is the number of records the writer had written before that, since it opened the
+// journal. The receiver becomes the attached one. Unless the change was requested with
+// CHGJRN, CPF7020 is sent to the journal's message queue.
+//
+// If the change cannot be saved, the writer may continue: Next retries before it returns
+// another receiver.
+func (l *Log) Begun(seg wal.Segment, records uint64) error {
+	l.sys.mu.Lock()
+	defer l.sys.mu.Unlock()
+	if l.closed {
+		return errClosed
+	}
+	err := l.savePendingStart()
+	if err == nil {
+		l.unsaved = &receiverStart{seg, records}
+		err = l.savePendingStart()
+	}
+	if err != nil {
+		return fmt.Errorf("attaching receiver %s to journal %s: %w", seg.Name, l.journal, err)
+	}
+	return nil
+}
+
+// savePendingStart saves the receiver start reported to Begun, if it is still unsaved.
+func (l *Log) savePendingStart() error {
+	if l.unsaved == nil {
+		return nil
+	}
+	s, seg := l.sys, l.unsaved.segment
+	j := s.state().journals[l.journal]
+	before := j.Attached
+	switched := j.Pending.ID != (ID{}) && s.FileOf(j.Pending.ID) == seg.Name
+	isManual := j.Pending.Ordered || l.request != nil && l.request.id == j.Pending.ID
+	switch a := s.state().receivers.get(before); {
+	case switched:
+	case s.FileOf(before) != seg.Name:
+		return fmt.Errorf("not the next receiver: %w", fs.ErrInvalid)
+	case a.Start == seg.Start:
+		l.unsaved = nil // already recorded
+		return nil
+	case a.Start != 0:
+		return fmt.Errorf("receiver starts at %s, not at %s: %w", a.Start, seg.Start, fs.ErrInvalid)
+	}
+	// count belongs to the previous started receiver: the one this writer wrote or, if
+	// the new one was attached with no writer active, the one counted at that time.
+	count := l.count + l.unsaved.records - l.base
+	err := s.updateLocked(func(st *state) error {
+		if switched {
+			s.attach(st, &j, j.Pending.ID, j.Pending.Reset)
+		}
+		s.recordStart(st, &j, seg.Start, count, l.counted)
+		st.journals[l.journal] = j
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	l.count, l.counted, l.base, l.unsaved = 0, true, l.unsaved.records, nil
+	if !switched {
+		return nil
+	}
+	if isManual {
+		return s.warnAboutSequence(l.journal)
+	}
+	return errors.Join(s.notifyDetached(l.journal, before), s.warnAboutSequence(l.journal))
+}
+
+// notifyDetached sends CPF7020, which reports that the system rather than a user detached
+// a receiver.
+func (s *System) notifyDetached(id, receiver ID) error {
+	j := s.state().journals[id]
+	if j.UserManaged {
+		return nil
+	}
+	return s.notify(j.MessageQueue, "CPF7020", receiver)
+}
+
+// Sizes of a receiver file, in bytes. The file can grow beyond the threshold.
+const (
+	receiverHeaderSize  = 8 << 10
+	initialReceiverSize = 64 << 10
+	maxGrowth           = 1 << 20
+)
+
+// layout returns the file layout of a receiver. The file grows in steps of about an
+// eighth of the threshold, rounded to a power of two.
+func (l *Log) layout(id ID) wal.Layout {
+	grow := int64(initialReceiverSize)
+	for grow < maxGrowth && grow*16 <= l.sys.state().receivers.get(id).Threshold*1024 {
+		grow *= 2
+	}
+	return wal.Layout{Name: l.sys.FileOf(id), Size: initialReceiverSize, Grow: grow}
+}
+
+// warnThreshold sends CPF7099, once per receiver, and returns ErrSuspended.
+func (l *Log) warnThreshold(j *journal) error {
+	if j.Warned == j.Attached {
+		return ErrSuspended
+	}
+	err := l.sys.updateLocked(func(st *state) error {
+		stored := st.journals[l.journal]
+		stored.Warned = stored.Attached
+		st.journals[l.journal] = stored
+		return nil
+	})
+	if err == nil {
+		err = l.sys.notify(j.MessageQueue, "CPF7099", j.Attached)
+	}
+	return errors.Join(err, ErrSuspended)
+}
+
+// suspend ends system management of a journal's receivers because the generated name
+// exists.
+func (s *System) suspend(id, conflict ID) error {
+	err := s.updateLocked(func(st *state) error {
+		j := st.journals[id]
+		j.Suspended = true
+		st.journals[id] = j
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return s.notify(s.state().journals[id].MessageQueue, "CPI70E3", id, conflict.Name, conflict.Library)
+}
+
+// reconcile records receiver starts that a writer did not report before it ended: the
+// attached receiver may have been started, and a pending receiver that was started
+// becomes the attached one. The journal must have no writer.
+func (s *System) reconcile(st *state, j *journal) error {
+	if st.receivers.get(j.Attached).Start == 0 {
+		if err := s.reconcileStart(st, j, j.Attached, func() {}); err != nil {
+			return err
+		}
+	}
+	p := j.Pending
+	if p.ID == (ID{}) {
+		return nil
+	}
+	return s.reconcileStart(st, j, p.ID, func() { s.attach(st, j, p.ID, p.Reset) })
+}
+
+// reconcileStart calls attach and records the start position if the receiver's file was
+// started.
+func (s *System) reconcileStart(st *state, j *journal, id ID, attach func()) error {
+	seg, err := s.inspect(s.FileOf(id))
+	if err != nil || seg.Start == 0 {
+		return err
+	}
+	old, _ := st.lastStarted(j)
+	attach()
+	s.recordStart(st, j, seg.Start, old.Count, old.Counted)
+	return nil
+}
+
+// inspect returns the start position of a receiver file, or zero if it was never started.
+// It syncs the file first, so that the result survives a crash.
+func (s *System) inspect(name string) (wal.Segment, error) {
+	f, err := s.opts.Disk.OpenWrite(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return wal.Segment{Name: name}, nil
+	}
+	if err != nil {
+		return wal.Segment{}, err
+	}
+	if err := errors.Join(f.Sync(), f.Close()); err != nil {
+		return wal.Segment{}, err
+	}
+	return wal.Inspect(wal.From(s.opts.Disk), name)
 }

@@ -1,17 +1,22 @@
 package os400
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"path"
 	"slices"
 	"strings"
+	"sync"
+
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// CreateQueue is CRTMSGQ. CPF2112: it is there.
+// CreateQueue implements CRTMSGQ. It fails with CPF2112 if the queue exists.
 func (s *System) CreateQueue(id ID) error {
-	if err := s.place(id); err != nil {
+	if err := s.checkLocation(id); err != nil {
 		return fmt.Errorf("creating message queue %s: %w", id, err)
 	}
 	err := s.queues.create(id)
@@ -24,30 +29,30 @@ func (s *System) CreateQueue(id ID) error {
 	return nil
 }
 
-// Queues gives the message queues of a library, of all with "", in the order
-// of their names.
+// Queues returns the message queues in a library, sorted by name. An empty library
+// selects all libraries.
 func (s *System) Queues(library string) []ID {
 	var all []ID
-	for _, in := range s.state().Libraries {
-		if library != "" && in != library {
+	for _, lib := range s.state().Libraries {
+		if library != "" && lib != library {
 			continue
 		}
-		names, err := s.opts.Disk.List(folder(in))
+		names, err := s.opts.Disk.List(libraryDir(lib))
 		if err != nil {
-			continue // the library has no folder: it is empty
+			continue // no directory, so the library is empty
 		}
 		for _, name := range names {
 			if path.Ext(name) == ".MSGQ" {
-				all = append(all, ID{in, strings.TrimSuffix(name, ".MSGQ")})
+				all = append(all, ID{lib, strings.TrimSuffix(name, ".MSGQ")})
 			}
 		}
 	}
 	return all
 }
 
-// Send puts a message on a queue, durably, and gives its key. It is sent now,
-// whatever the message says. A queue keeps its newest 5000. CPF9801: there is
-// no such queue.
+// Send durably adds a message to a queue and returns its key. It sets m.Sent to the
+// current time. A queue retains its newest 5000 messages. Send fails with CPF9801 if the
+// queue does not exist.
 func (s *System) Send(id ID, m Message) (uint64, error) {
 	m.Sent = s.Now()
 	if m.Kind == "" {
@@ -60,31 +65,31 @@ func (s *System) Send(id ID, m Message) (uint64, error) {
 	return key, nil
 }
 
-// tell sends a message of the table, to the operator where the queue is not
-// there.
-func (s *System) tell(to ID, id string, object ID, args ...any) error {
+// notify sends a message from the message table, falling back to QSYSOPR if the queue
+// does not exist.
+func (s *System) notify(to ID, id string, object ID, args ...any) error {
 	if to == (ID{}) {
-		to = operator
+		to = operatorQueue
 	}
-	m := message(id, object, args...)
+	m := newMessage(id, object, args...)
 	_, err := s.Send(to, m)
 	var e *Error
-	if errors.As(err, &e) && to != operator {
-		_, err = s.Send(operator, m)
+	if errors.As(err, &e) && to != operatorQueue {
+		_, err = s.Send(operatorQueue, m)
 	}
 	return err
 }
 
-// Messages gives what is on a queue, oldest first. CPF9801: there is no such
-// queue.
+// Messages returns the messages on a queue, oldest first. It fails with CPF9801 if the
+// queue does not exist.
 func (s *System) Messages(id ID) ([]Message, error) {
 	s.queues.mu.Lock()
 	defer s.queues.mu.Unlock()
-	have, err := s.queues.load(id)
+	mq, err := s.queues.load(id)
 	if err != nil {
 		return nil, err
 	}
-	all := slices.Clone(have.messages[max(0, len(have.messages)-queueKeeps):])
+	all := slices.Clone(mq.messages[max(0, len(mq.messages)-queueCapacity):])
 	zone := s.Now().Location()
 	for i := range all {
 		all[i].Sent = all[i].Sent.In(zone)
@@ -92,19 +97,225 @@ func (s *System) Messages(id ID) ([]Message, error) {
 	return all, nil
 }
 
-// ClearQueue is CLRMSGQ: all messages go but inquiries that a job waits for.
+// ClearQueue implements CLRMSGQ. Inquiries that a job is waiting for are retained.
 func (s *System) ClearQueue(id ID) error {
-	held := map[uint64]bool{}
-	if id == operator {
+	awaited := map[uint64]bool{}
+	if id == operatorQueue {
 		for _, w := range s.state().Jobs {
-			held[w.Key] = true
+			awaited[w.Key] = true
 		}
 	}
 	err := s.queues.edit(id, func(all []Message) []Message {
-		return slices.DeleteFunc(all, func(m Message) bool { return !held[m.Key] })
+		return slices.DeleteFunc(all, func(m Message) bool { return !awaited[m.Key] })
 	})
 	if err != nil {
 		return fmt.Errorf("clearing message queue %s: %w", id, err)
 	}
 	return nil
+}
+
+// operatorQueue receives the inquiries of batch jobs.
+var operatorQueue = ID{"QSYS", "QSYSOPR"}
+
+const (
+	queueCapacity = 5000 // messages retained; older ones are dropped (*WRAP)
+	queueSlack    = 500  // extra messages allowed in the file before it is rewritten
+)
+
+// queueStore reads, writes and caches the message queue files.
+type queueStore struct {
+	disk fsys.FS
+
+	mu         sync.Mutex
+	cache      map[ID]*queue
+	lastKey    uint64 // highest key assigned on the system
+	hasLastKey bool
+}
+
+// queue is the cached content of a message queue file.
+type queue struct {
+	contents
+	size int64 // file size in bytes
+}
+
+func newQueueStore(d fsys.FS) *queueStore {
+	return &queueStore{disk: d, cache: map[ID]*queue{}}
+}
+
+func queueFile(id ID) string { return objectFile(id, "MSGQ") }
+
+func (q *queueStore) create(id ID) error {
+	f, err := q.disk.Create(queueFile(id))
+	if err != nil {
+		return err
+	}
+	if err := f.Close(); err != nil {
+		return err
+	}
+	return q.disk.SyncDir(libraryDir(id.Library))
+}
+
+// load returns a queue, reading its file on first use. The caller must hold q.mu.
+func (q *queueStore) load(id ID) (*queue, error) {
+	if cached := q.cache[id]; cached != nil {
+		return cached, nil
+	}
+	if id.check() != nil {
+		return nil, notFound(id, "MSGQ")
+	}
+	b, err := fsys.ReadAll(q.disk, queueFile(id))
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, notFound(id, "MSGQ")
+	case err != nil:
+		return nil, fmt.Errorf("reading message queue %s: %w", id, err)
+	}
+	loaded := &queue{contents: decodeQueue(b), size: int64(len(b))}
+	q.cache[id] = loaded
+	return loaded, nil
+}
+
+// nextKey assigns a message key. The first call reads all queues to find the highest key.
+func (q *queueStore) nextKey(listQueues func() []ID) (uint64, error) {
+	if !q.hasLastKey {
+		for _, id := range listQueues() {
+			cached, err := q.load(id)
+			if err != nil {
+				return 0, err
+			}
+			q.lastKey = max(q.lastKey, cached.last)
+		}
+		q.hasLastKey = true
+	}
+	q.lastKey++
+	return q.lastKey, nil
+}
+
+// send durably adds a message.
+func (q *queueStore) send(id ID, m Message, listQueues func() []ID) (uint64, error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	cached, err := q.load(id)
+	if err != nil {
+		return 0, err
+	}
+	if m.Key, err = q.nextKey(listQueues); err != nil {
+		return 0, err
+	}
+	if cached.intact && len(cached.messages) < queueCapacity+queueSlack {
+		return m.Key, q.append(id, cached, m)
+	}
+	retained := append(slices.Clone(dropOldest(cached.messages)), m)
+	return m.Key, q.rewrite(id, retained, m.Key)
+}
+
+// dropOldest trims a queue so that one more message fits.
+func dropOldest(all []Message) []Message { return all[max(0, len(all)-queueCapacity+1):] }
+
+func (q *queueStore) append(id ID, cached *queue, m Message) error {
+	text, err := encodeQueueRecord(queueRecord{Message: m})
+	if err != nil {
+		return err
+	}
+	f, err := q.disk.OpenWrite(queueFile(id))
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteAt(text, cached.size)
+	if err == nil {
+		err = f.Sync()
+	}
+	if err := errors.Join(err, f.Close()); err != nil {
+		delete(q.cache, id) // the file content is now unknown
+		return err
+	}
+	cached.size += int64(len(text))
+	cached.messages, cached.last = append(cached.messages, m), max(cached.last, m.Key)
+	return nil
+}
+
+// rewrite replaces the queue file. last is the highest key the queue has ever had.
+func (q *queueStore) rewrite(id ID, messages []Message, last uint64) error {
+	var b bytes.Buffer
+	if len(messages) == 0 || messages[len(messages)-1].Key < last {
+		text, err := encodeQueueRecord(queueRecord{Message: Message{Key: last}, Cleared: true})
+		if err != nil {
+			return err
+		}
+		b.Write(text)
+	}
+	for _, m := range messages {
+		text, err := encodeQueueRecord(queueRecord{Message: m})
+		if err != nil {
+			return err
+		}
+		b.Write(text)
+	}
+	delete(q.cache, id)
+	if err := fsys.Replace(q.disk, queueFile(id), b.Bytes()); err != nil {
+		return err
+	}
+	q.cache[id] = &queue{contents: contents{messages: messages, last: last, intact: true}, size: int64(b.Len())}
+	return nil
+}
+
+// edit replaces the messages on a queue with the result of fn.
+func (q *queueStore) edit(id ID, fn func([]Message) []Message) error {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	cached, err := q.load(id)
+	if err != nil {
+		return err
+	}
+	return q.rewrite(id, fn(slices.Clone(cached.messages)), cached.last)
+}
+
+// A message queue file consists of checksummed JSON lines. Each is a message or a marker
+// that preserves the highest key after a clear, so that keys are never reused. Lines that
+// are incomplete or fail the checksum were torn by a crash and are ignored.
+
+// queueRecord is one line of a message queue file.
+type queueRecord struct {
+	Message
+	Cleared bool `json:",omitzero"` // marker: Key is the highest key assigned
+}
+
+func encodeQueueRecord(l queueRecord) ([]byte, error) {
+	text, err := json.Marshal(l)
+	if err != nil {
+		return nil, fmt.Errorf("writing message %s: %w", l.ID, err)
+	}
+	line, _ := addChecksum(0, text)
+	return line, nil
+}
+
+// contents is a decoded message queue file.
+type contents struct {
+	messages []Message // oldest first
+	last     uint64    // highest key
+	intact   bool      // the file has no torn lines
+}
+
+func decodeQueue(b []byte) contents {
+	c := contents{intact: true}
+	for len(b) > 0 {
+		text, rest, ended := bytes.Cut(b, []byte("\n"))
+		l, ok := decodeQueueRecord(text)
+		b = rest
+		if !ok || !ended {
+			c.intact = false
+			continue
+		}
+		c.last = max(c.last, l.Key)
+		if !l.Cleared {
+			c.messages = append(c.messages, l.Message)
+		}
+	}
+	return c
+}
+
+func decodeQueueRecord(data []byte) (queueRecord, bool) {
+	var l queueRecord
+	text, _, ok := verifyChecksum(0, data)
+	return l, ok && json.Unmarshal(text, &l) == nil
 }

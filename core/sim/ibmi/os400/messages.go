@@ -2,30 +2,28 @@ package os400
 
 import (
 	"fmt"
-	"strconv"
 
 	"github.com/mqhk/mqhk/core/sim/ibmi/msgtable"
 )
 
-// Error is an escape message: a command that was refused.
+// Error is an escape message, with which the system rejects a command.
 type Error struct {
-	ID     string // CPF7022
+	ID     string // for example CPF7022
 	Text   string
-	Object ID    // that it was about; zero: none
-	Err    error // cause, nil if the message says all
+	Object ID    // the object concerned, if any
+	Err    error // underlying cause, if any
 }
 
-// Error gives "CPF7022: text": what a person is shown. The cause, which is the
-// simulator's and not the system's, is for errors.Is and errors.As.
+// Error returns the message as a user sees it: "CPF7022: text". The cause is internal to
+// the simulator and is available only through Unwrap.
 func (e *Error) Error() string { return e.ID + ": " + e.Text }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
 
-// Escape makes an escape message of the table. The first two substitution
-// variables are the object's name and library, args the ones behind them. An
-// object without a library leaves the second to args. An argument that is an
-// error is the cause as well.
+// Escape builds an escape message from the message table. The substitution variables are
+// the object's name and library, each if not empty, followed by args. An argument that is
+// an error also becomes the cause.
 func Escape(id string, object ID, args ...any) *Error {
 	e := &Error{ID: id, Object: object}
 	for i, arg := range args {
@@ -48,8 +46,8 @@ func variables(object ID, args []any) []any {
 	return append(all, args...)
 }
 
-// message makes a message for a queue of a row of the table.
-func message(id string, object ID, args ...any) Message {
+// newMessage builds a queue message from the message table.
+func newMessage(id string, object ID, args ...any) Message {
 	t := msgtable.Of(id)
 	kind := Informational
 	if t.Reply != "" {
@@ -61,13 +59,32 @@ func message(id string, object ID, args ...any) Message {
 	}
 }
 
-// missing is the escape for an object that is not there.
-func missing(id ID, kind string) *Error { return Escape("CPF9801", id, kind) }
+func notFound(id ID, kind string) *Error { return Escape("CPF9801", id, kind) }
 
-// Counted gives a number of things as a message says it: 1 object, 2 objects.
-func Counted(n int, thing string) string {
-	if n == 1 {
-		return "1 " + thing
+// Reason is the reason code of CPA7090.
+type Reason int
+
+// The reason codes that the simulator uses.
+const (
+	NoStorage         Reason = 1
+	SequenceExhausted Reason = 4
+)
+
+func (r Reason) description() string {
+	switch r {
+	case NoStorage:
+		return "there is no storage left"
+	case SequenceExhausted:
+		return "the sequence number is at its maximum"
 	}
-	return strconv.Itoa(n) + " " + thing + "s"
+	return "unknown"
+}
+
+// NotJournaled builds CPA7090, which reports that an entry could not be written to the
+// attached receiver. Variables 1 to 3 are the journal, its library and the reason; 8 and
+// 9 are the receiver. cause may be nil.
+func NotJournaled(journal, receiver ID, reason Reason, cause error) *Error {
+	e := Escape("CPA7090", journal, int(reason), "", "", "", "", receiver.Name, receiver.Library, reason.description())
+	e.Err = cause
+	return e
 }

@@ -8,13 +8,13 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/sim/ibmi/msgtable"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// An inquiry takes its default reply.
-func TestDefaultReplies(t *testing.T) {
-	for id, allowed := range replies {
+func TestDefaultRepliesAreValid(t *testing.T) {
+	for id, allowed := range validReplies {
 		if reply := msgtable.Of(id).Reply; !slices.Contains(allowed, reply) {
-			t.Errorf("%s does not take its default reply %q", id, reply)
+			t.Errorf("%s does not accept its default reply %q", id, reply)
 		}
 	}
 }
@@ -26,13 +26,13 @@ func TestEscape(t *testing.T) {
 	}{
 		{Escape("CPF7022", rcv("AMQA000001")), "CPF7022: Receiver AMQA000001 in QMTEST not deleted: it is attached to a journal."},
 		{Escape("CPF9810", ID{Name: "LIB"}), "CPF9810: Library LIB not found."},
-		{Escape("CPF3773", ID{}, Counted(1, "object"), 1, "LIB", "A"), "CPF3773: 1 object restored. 1 not restored to LIB, they are there: A."},
+		{Escape("CPF3773", ID{}, humanize.Count(1, "object"), 1, "LIB", "A"), "CPF3773: 1 object restored. 1 not restored to LIB, they are there: A."},
 		{
 			NotJournaled(jrn, ID{"L", "R"}, NoStorage, errors.New("the disk's own words")),
 			"CPA7090: Entry not journaled to journal AMQAJRN in QMTEST, receiver R in L. Reason code 1: there is no storage left. (C R)",
 		},
 		{
-			NotJournaled(jrn, ID{"L", "R"}, SequenceUsedUp, nil),
+			NotJournaled(jrn, ID{"L", "R"}, SequenceExhausted, nil),
 			"CPA7090: Entry not journaled to journal AMQAJRN in QMTEST, receiver R in L. Reason code 4: the sequence number is at its maximum. (C R)",
 		},
 	} {

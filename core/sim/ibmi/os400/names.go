@@ -11,31 +11,29 @@ const (
 	pathRoot      = "QSYS.LIB/"
 )
 
-// CheckSystemName says what is wrong with the name of a system: 1 to 8
-// letters and digits, the first a letter.
+// CheckSystemName validates a system name: 1 to 8 upper-case letters and digits, starting
+// with a letter.
 func CheckSystemName(name string) error {
 	if len(name) > maxSystemName || checkName(name) != nil || strings.ContainsAny(name, "._") {
-		return fmt.Errorf("system name %q: it must be 1 to 8 upper-case letters and digits", name)
+		return fmt.Errorf("system name %q must be 1 to 8 upper-case letters and digits", name)
 	}
 	return nil
 }
 
-// checkName says what is wrong with the name of an object or library. A dot
-// may be in one: QMSATURN.Q (reference, IBM i 1.1).
+// checkName validates an object or library name. Dots are allowed, as in QMSATURN.Q.
 func checkName(name string) error {
 	if len(name) < 1 || len(name) > maxName {
-		return fmt.Errorf("name %q: it must have 1 to 10 characters", name)
+		return fmt.Errorf("name %q must have 1 to 10 characters", name)
 	}
 	for i, c := range []byte(name) {
 		letter := c >= 'A' && c <= 'Z' || strings.IndexByte("$#@", c) >= 0
 		if !letter && (i == 0 || (c < '0' || c > '9') && c != '_' && c != '.') {
-			return fmt.Errorf("name %q: it can't have %q there", name, c)
+			return fmt.Errorf("name %q: character %q is not allowed at this position", name, c)
 		}
 	}
 	return nil
 }
 
-// check says what is wrong with the name of an object and its library.
 func (id ID) check() error {
 	if err := checkName(id.Library); err != nil {
 		return fmt.Errorf("library of %s: %w", id, err)
@@ -43,23 +41,23 @@ func (id ID) check() error {
 	return checkName(id.Name)
 }
 
-// NextName gives the name that the system generates for the receiver that
-// follows one, in the same library. Which digits count, and what follows all
-// nines, depends on [Settings.SixDigits] (reference, IBM i 1.1; case 5).
+// NextName returns the name that the system generates for the successor of a receiver, in
+// the same library. [Settings.SixDigits] determines how many digits count and so where
+// the name wraps.
 func (s *System) NextName(id ID) ID {
-	counting := 5
+	width := 5
 	if s.state().Settings.SixDigits {
-		counting = 6
+		width = 6
 	}
-	return ID{id.Library, following(id.Name, counting)}
+	return ID{id.Library, incrementName(id.Name, width)}
 }
 
-// following adds one to the last digits of a name, at most so many of them. A
-// name without digits gets four: the first rule of the system counts the last
-// four characters (reference, IBM i 1.1 [S34]).
-func following(name string, counting int) string {
+// incrementName increments the number in the last width digits of name, wrapping to zero.
+// A name without trailing digits gets 0001, because the system's basic rule counts in the
+// last four characters.
+func incrementName(name string, width int) string {
 	first := len(name)
-	for first > 0 && len(name)-first < counting && name[first-1] >= '0' && name[first-1] <= '9' {
+	for first > 0 && len(name)-first < width && name[first-1] >= '0' && name[first-1] <= '9' {
 		first--
 	}
 	if first == len(name) {
@@ -76,16 +74,16 @@ func following(name string, counting int) string {
 	return name[:first] + string(digits)
 }
 
-// restoredName raises the restore digit of a receiver's name, the one before
-// the last five (of a shorter number the first): AMQA000044 is followed by
-// AMQA100044 when the journal was restored (reference, IBM i 1.1 and 7.1).
+// restoredName increments the restore digit of a receiver name: the sixth digit from the
+// end, or the first digit of a shorter number. After a journal restore, AMQA000044 is
+// followed by AMQA100044.
 func restoredName(name string) string {
 	digits := 0
 	for digits < min(6, len(name)) && name[len(name)-1-digits] >= '0' && name[len(name)-1-digits] <= '9' {
 		digits++
 	}
 	if digits == 0 {
-		return following(name, 4)
+		return incrementName(name, 4)
 	}
 	at := len(name) - digits
 	digit := name[at] + 1
@@ -95,34 +93,34 @@ func restoredName(name string) string {
 	return name[:at] + string(digit) + name[at+1:]
 }
 
-// folder gives the folder of a library on the disk.
-func folder(library string) string { return pathRoot + library + ".LIB" }
+func libraryDir(library string) string { return pathRoot + library + ".LIB" }
 
-// fileOf gives the name of an object's file on the disk.
-func fileOf(id ID, kind string) string { return folder(id.Library) + "/" + id.Name + "." + kind }
+func objectFile(id ID, kind string) string {
+	return libraryDir(id.Library) + "/" + id.Name + "." + kind
+}
 
-// FileOf gives the name of a receiver's file on [System.Disk], be there one or
-// not: QSYS.LIB/QMTEST.LIB/AMQA000000.JRNRCV.
-func (s *System) FileOf(id ID) string { return fileOf(id, "JRNRCV") }
+// FileOf returns the file name of a receiver on [System.Disk], whether or not it exists,
+// for example QSYS.LIB/QMTEST.LIB/AMQA000000.JRNRCV.
+func (s *System) FileOf(id ID) string { return objectFile(id, "JRNRCV") }
 
-// Generic tells whether a pattern means a name: *ALL, the beginning of names
-// with an asterisk behind it (AMQA*), or one name. An asterisk alone is none.
-func Generic(pattern, name string) bool {
+// MatchGeneric reports whether name matches pattern, which is *ALL, a generic name such
+// as AMQA*, or an exact name. A lone asterisk is not a generic name.
+func Generic /*rename:Generic:MatchGeneric*/ (pattern, name string) bool {
 	if prefix, generic := strings.CutSuffix(pattern, "*"); generic && prefix != "" {
 		return strings.HasPrefix(name, prefix)
 	}
 	return pattern == name || pattern == "*ALL"
 }
 
-// receiverOf gives the receiver that a file on the disk belongs to.
-func receiverOf(name string) (ID, bool) {
-	rest, below := strings.CutPrefix(name, pathRoot)
+// parseReceiverFile is the inverse of System.FileOf.
+func parseReceiverFile(name string) (ID, bool) {
+	rest, hasRoot := strings.CutPrefix(name, pathRoot)
 	library, object, found := strings.Cut(rest, ".LIB/")
-	object, kind := strings.CutSuffix(object, ".JRNRCV")
-	return ID{library, object}, below && found && kind
+	object, isReceiver := strings.CutSuffix(object, ".JRNRCV")
+	return ID{library, object}, hasRoot && found && isReceiver
 }
 
-// parseID reads LIBRARY/NAME.
+// parseID parses LIBRARY/NAME.
 func parseID(text string) ID {
 	library, name, _ := strings.Cut(text, "/")
 	return ID{library, name}

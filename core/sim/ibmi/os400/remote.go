@@ -5,20 +5,20 @@ import (
 	"slices"
 )
 
-// behind tells whether a remote journal lacks entries of a receiver that ends
-// with the journal's entry of that number.
-func behind(j *journal, end uint64) bool {
+// anyRemoteLacks reports whether any remote journal of j has received fewer than end
+// entries.
+func anyRemoteLacks(j *journal, end uint64) bool {
 	return slices.ContainsFunc(j.Remotes, func(r remote) bool { return r.lacks(end) })
 }
 
 func (r *remote) lacks(end uint64) bool { return !r.Following && r.Has < end }
 
-// AddRemote makes a local journal be sent to a remote one, beginning with the
-// next entry. If the remote's library is one of this system, the remote
-// journal is known here too. CPF2112: it is there already.
+// AddRemote starts replicating a local journal to a remote journal, from the next entry.
+// If the remote's library exists on this system, the remote journal is listed here too.
+// It fails with CPF2112 if the remote journal exists.
 func (s *System) AddRemote(id ID, r Remote) error {
 	err := s.editRemotes(id, func(st *state, j *journal, total uint64) error {
-		if _, there := st.journals[r.ID]; there || j.remote(r.ID) >= 0 {
+		if _, exists := st.journals[r.ID]; exists || j.remoteIndex(r.ID) >= 0 {
 			return Escape("CPF2112", r.ID, "JRN")
 		}
 		if err := r.check(); err != nil {
@@ -38,14 +38,13 @@ func (s *System) AddRemote(id ID, r Remote) error {
 	return nil
 }
 
-// SetRemote says how a remote journal does: whether it is active, and how many
-// of the newest entries it has not received. An active one that lacks none
-// receives each new one.
+// SetRemote sets whether a remote journal is active and by how many entries it is behind.
+// An active remote that is not behind receives each new entry.
 func (s *System) SetRemote(id ID, name ID, active bool, behind uint64) error {
 	err := s.editRemotes(id, func(_ *state, j *journal, total uint64) error {
-		at := j.remote(name)
+		at := j.remoteIndex(name)
 		if at < 0 {
-			return missing(name, "JRN")
+			return notFound(name, "JRN")
 		}
 		j.Remotes = slices.Clone(j.Remotes)
 		j.Remotes[at].set(active, behind, total)
@@ -57,12 +56,12 @@ func (s *System) SetRemote(id ID, name ID, active bool, behind uint64) error {
 	return nil
 }
 
-// RemoveRemote ends the sending to a remote journal.
+// RemoveRemote stops replication to a remote journal.
 func (s *System) RemoveRemote(id, name ID) error {
 	err := s.editRemotes(id, func(st *state, j *journal, _ uint64) error {
-		at := j.remote(name)
+		at := j.remoteIndex(name)
 		if at < 0 {
-			return missing(name, "JRN")
+			return notFound(name, "JRN")
 		}
 		j.Remotes = slices.Delete(slices.Clone(j.Remotes), at, at+1)
 		if st.journals[name].Remote {
@@ -76,16 +75,16 @@ func (s *System) RemoveRemote(id, name ID) error {
 	return nil
 }
 
-// editRemotes changes the remotes of a local journal. The change is told how
-// many entries the journal had so far.
-func (s *System) editRemotes(id ID, do func(st *state, j *journal, total uint64) error) error {
-	now := s.written()
+// editRemotes updates the remotes of a local journal. fn receives the total number of
+// entries the journal has had.
+func (s *System) editRemotes(id ID, fn func(st *state, j *journal, total uint64) error) error {
+	live := s.queryWriters()
 	return s.change(func(st *state) error {
 		j, ok := st.journals[id]
 		if !ok || j.Remote {
-			return missing(id, "JRN")
+			return notFound(id, "JRN")
 		}
-		if err := do(st, &j, s.total(st, &j, now)); err != nil {
+		if err := fn(st, &j, s.totalEntries(st, &j, live)); err != nil {
 			return err
 		}
 		st.journals[id] = j
@@ -93,7 +92,7 @@ func (s *System) editRemotes(id ID, do func(st *state, j *journal, total uint64)
 	})
 }
 
-func (j *journal) remote(name ID) int {
+func (j *journal) remoteIndex(name ID) int {
 	return slices.IndexFunc(j.Remotes, func(r remote) bool { return r.ID == name })
 }
 
@@ -102,8 +101,7 @@ func (r *remote) set(active bool, behind, total uint64) {
 	r.Has = total - min(behind, total)
 }
 
-// show gives the remotes as they are seen.
-func (j *journal) show(total uint64) []Remote {
+func (j *journal) remoteViews(total uint64) []Remote {
 	var all []Remote
 	for _, r := range j.Remotes {
 		r.Behind = 0
@@ -115,16 +113,16 @@ func (j *journal) show(total uint64) []Remote {
 	return all
 }
 
-// catchUp lets the active remotes receive what they lack.
-func (s *System) catchUp(j journal) error {
-	late := func(r remote) bool { return r.Active && !r.Following }
-	if !slices.ContainsFunc(j.Remotes, late) {
+// replicate brings the active remote journals of j up to date.
+func (s *System) replicate(j journal) error {
+	isLagging := func(r remote) bool { return r.Active && !r.Following }
+	if !slices.ContainsFunc(j.Remotes, isLagging) {
 		return nil
 	}
 	return s.editRemotes(j.ID, func(_ *state, j *journal, total uint64) error {
 		j.Remotes = slices.Clone(j.Remotes)
 		for i := range j.Remotes {
-			if late(j.Remotes[i]) {
+			if isLagging(j.Remotes[i]) {
 				j.Remotes[i].set(true, 0, total)
 			}
 		}

@@ -4,27 +4,31 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// RestoreReceivers is RSTOBJ OBJTYPE(*JRNRCV): [System.RestoreObjects] of
-// receivers alone.
+// RestoreReceivers is [System.RestoreObjects] with OBJTYPE(*JRNRCV).
 func (s *System) RestoreReceivers(names []string, fromLibrary string, file ID, toLibrary string) (int, error) {
 	return s.RestoreObjects(names, ObjectTypes{Receivers: true}, fromLibrary, file, toLibrary)
 }
 
-// RestoreObjects is RSTOBJ from a save file, journals first, then receivers,
-// the newest first: names, or generic ones. It gives how many were restored.
+// RestoreObjects implements RSTOBJ from a save file and returns the number of objects
+// restored. Names may be generic. Journals are restored first, then receivers, newest
+// first.
 //
-// A journal that was deleted or lost begins a new chain with a new receiver,
-// whose restore digit is higher than that of the last one (AMQA000044, then
-// AMQA100044); its receivers that are on the system are in its directory
-// again. A receiver of which the next is in the directory joins the chain
-// there; any other is in a chain of its own until [System.Associate]. A FREED
-// one has its storage again and is SAVED, or PARTIAL if it was attached when it
-// was saved; a complete copy takes the place of a PARTIAL one. CPF707F: it
-// can't be restored to another library. CPF3770: nothing was there to restore. CPF3773: some are on
-// the system, those or others of their names; others were restored.
+// A restored journal starts a new chain with a new receiver whose restore digit is
+// incremented (AMQA000044, then AMQA100044). Its receivers that are still on the system
+// return to its directory.
+//
+// A restored receiver joins the chain if its successor is in the directory; otherwise it
+// forms its own chain until [System.Associate]. A FREED receiver becomes SAVED, or
+// PARTIAL if it was saved while attached. A complete copy replaces a PARTIAL receiver.
+//
+// It fails with CPF707F if toLibrary is a different library, CPF3770 if no object
+// matches, and CPF3773 if some objects were skipped because their names exist.
 func (s *System) RestoreObjects(names []string, types ObjectTypes, fromLibrary string, file ID, toLibrary string) (int, error) {
 	n, err := s.restoreObjects(names, types, fromLibrary, file, toLibrary)
 	if err != nil {
@@ -50,101 +54,98 @@ func (s *System) restoreObjects(names []string, types ObjectTypes, from string, 
 	case !s.HasLibrary(from):
 		return 0, Escape("CPF9810", ID{Name: from})
 	}
-	var there []string
+	var skipped []string
 	for _, i := range found {
 		o := f.Objects[i]
-		switch err := s.restoreObject(&o, f.section(i), f.index); {
-		case errors.Is(err, errThere):
-			there = append(there, o.name())
+		switch err := s.restoreObject(&o, f.section(i), f.saveIndex); {
+		case errors.Is(err, errObjectExists):
+			skipped = append(skipped, o.name())
 		case err != nil:
 			return n, fmt.Errorf("%s: %w", o.name(), err)
 		default:
 			n++
 		}
 	}
-	if len(there) > 0 {
-		return n, Escape("CPF3773", ID{}, Counted(n, "object"), len(there), from, listed(there))
+	if len(skipped) > 0 {
+		return n, Escape("CPF3773", ID{}, humanize.Count(n, "object"), len(skipped), from, summarizeNames(skipped))
 	}
 	return n, nil
 }
 
-// listed gives names for a message, the first ones of many.
-func listed(names []string) string {
-	const most = 5
-	if rest := len(names) - most; rest > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), rest)
+// summarizeNames formats the first few names for a message.
+func summarizeNames(names []string) string {
+	const maxNames = 5
+	if rest := len(names) - maxNames; rest > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), rest)
 	}
 	return strings.Join(names, ", ")
 }
 
-func (s *System) restoreObject(o *saved, from *io.SectionReader, x index) error {
+func (s *System) restoreObject(o *saveEntry, from *io.SectionReader, index saveIndex) error {
 	if o.Journal != nil {
 		return s.restoreJournal(o)
 	}
-	return s.restore(*o.Receiver, from, x)
+	return s.restoreReceiver(*o.Receiver, from, index)
 }
 
-// errThere: an object of the name is on the system.
-var errThere = errors.New("it is on the system")
+var errObjectExists = errors.New("object already exists")
 
-// restore brings one receiver back. A complete copy gives a FREED one its data
-// again, and takes the place of a PARTIAL one. A partial copy is better than
-// nothing, so than FREED alone.
-func (s *System) restore(r receiver, from *io.SectionReader, x index) error {
+// restoreReceiver restores one receiver. A complete copy replaces a FREED or PARTIAL
+// receiver; a partial copy replaces only a FREED one.
+func (s *System) restoreReceiver(r receiver, from *io.SectionReader, index saveIndex) error {
 	if err := r.check(); err != nil {
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	have, there := s.state().receivers.find(r.ID)
-	came := r.restored(x, from.Size())
-	if there {
-		came.Granted = have.Granted
+	existing, exists := s.state().receivers.find(r.ID)
+	restored := r.restored(index, from.Size())
+	if exists {
+		restored.Granted = existing.Granted
 	}
-	if there && (!have.sameAs(&r) || have.Status != Freed && (have.Status != Partial || came.Status == Partial)) {
-		return errThere
+	if exists && (!existing.sameAs(&r) || existing.Status != Freed && (existing.Status != Partial || restored.Status == Partial)) {
+		return errObjectExists
 	}
 	if err := s.force(); err != nil {
 		return err
 	}
-	if err := s.bring(r.ID, from); err != nil {
+	if err := s.writeReceiverFile(r.ID, from); err != nil {
 		return err
 	}
-	return s.update(func(st *state) error {
-		if have.Status == Freed && came.Status == Saved {
-			have.Status, have.Size = Saved, came.Size
-			st.receivers.put(have)
+	return s.updateLocked(func(st *state) error {
+		if existing.Status == Freed && restored.Status == Saved {
+			existing.Status, existing.Size = Saved, restored.Size
+			st.receivers.put(existing)
 			return nil
 		}
-		if there {
-			st.unlink(&have)
-			st.take(r.ID)
+		if exists {
+			st.unlink(&existing)
+			st.removeFromDirectory(r.ID)
 		}
-		st.receive(came)
+		st.addRestored(restored)
 		return nil
 	})
 }
 
-// sameAs tells whether a saved receiver is this one at another time: names
-// come again. What was saved before the next one was begun has no end.
+// sameAs reports whether saved is a copy of r and not another receiver that reused the
+// name. A copy made before the successor was started has no end position.
 func (r *receiver) sameAs(saved *receiver) bool {
 	return r.Journal == saved.Journal && r.Start == saved.Start && r.Attach.Equal(saved.Attach) &&
 		(r.End == saved.End || r.End == 0 || saved.End == 0)
 }
 
-// bring writes a receiver's file, durably. What is there of that name belongs
-// to no receiver.
-func (s *System) bring(id ID, from io.Reader) error {
+// writeReceiverFile durably writes the file of a receiver, replacing any existing one.
+func (s *System) writeReceiverFile(id ID, from io.Reader) error {
 	if err := s.writeNew(s.FileOf(id), from); err != nil {
 		return err
 	}
-	return s.opts.Disk.SyncDir(folder(id.Library))
+	return s.opts.Disk.SyncDir(libraryDir(id.Library))
 }
 
-// restored gives a receiver as it comes out of a save file. What was granted on
-// it is not in there: who is not its owner has to be granted it anew.
-func (r receiver) restored(x index, size int64) receiver {
-	r.Save, r.Size, r.Previous, r.Associated, r.Granted = x.Time, size, ID{}, false, ""
+// restored returns r as it is after a restore. Private authorities are not saved and must
+// be granted again.
+func (r receiver) restored(index saveIndex, size int64) receiver {
+	r.Save, r.Size, r.Previous, r.Associated, r.Granted = index.Time, size, ID{}, false, ""
 	if r.Status == Attached || r.Status == Partial {
 		r.Status, r.Counted = Partial, false
 	} else {
@@ -153,11 +154,11 @@ func (r receiver) restored(x index, size int64) receiver {
 	return r
 }
 
-// receive puts a restored receiver in the directory of its journal, if that is
-// here and may have been its journal.
-func (st *state) receive(r receiver) {
+// addRestored adds a restored receiver to st, and to its journal's directory if the
+// journal exists and the receiver can belong to it.
+func (st *state) addRestored(r receiver) {
 	j, ok := st.journals[r.Journal]
-	attached := st.receivers.of(j.Attached)
+	attached := st.receivers.get(j.Attached)
 	if !ok || j.Remote || !r.mayPrecede(&attached) {
 		r.Number = Number{}
 		st.receivers.put(r)
@@ -169,9 +170,78 @@ func (st *state) receive(r receiver) {
 	st.journals[j.ID] = j
 }
 
-// mayPrecede tells whether a receiver can be older than the attached one of
-// its journal. One without entries begins where its follower does.
+// mayPrecede reports whether r can be older than the attached receiver. An empty receiver
+// starts where its successor starts.
 func (r *receiver) mayPrecede(attached *receiver) bool {
 	return attached.Start == 0 || r.Start < attached.Start ||
 		r.Start == attached.Start && r.End <= attached.Start && !r.Attach.After(attached.Attach)
+}
+
+// restoreJournal restores a journal that does not exist on the system.
+func (s *System) restoreJournal(o *saveEntry) error {
+	return s.change(func(st *state) error {
+		j := *o.Journal
+		if err := s.checkLocation(j.ID); err != nil {
+			return err
+		}
+		if _, exists := st.journals[j.ID]; exists {
+			return errObjectExists
+		}
+		return s.recreateJournal(st, j, o.Last)
+	})
+}
+
+// recreateJournal adds a saved journal to st and attaches a new receiver in the chain
+// after last.
+func (s *System) recreateJournal(st *state, j journal, last Number) error {
+	id := st.nameAfterRestore(j.Attached)
+	if err := s.addReceiver(st, receiver{ID: id, Threshold: j.Threshold}); err != nil {
+		return err
+	}
+	j.Attached, j.Directory, j.Restored = ID{}, st.orphans(j.ID), true
+	r := st.receivers.get(id)
+	r.Number = Number{last.Chain + 1, 1}
+	if old, ok := st.lastStarted(&j); ok {
+		r.Before, j.Next = old.Before+old.Count, old.Sequence+old.Count
+	}
+	st.receivers.put(r)
+	s.attach(st, &j, id, false)
+	st.journals[j.ID] = j
+	return nil
+}
+
+// nameAfterRestore returns the name of the first receiver attached after a journal
+// restore.
+func (st *state) nameAfterRestore(id ID) ID {
+	for range 10 {
+		id.Name = restoredName(id.Name)
+		if _, exists := st.receivers.find(id); !exists {
+			break
+		}
+	}
+	return id
+}
+
+// orphans returns the existing receivers of a deleted journal, oldest first.
+func (st *state) orphans(journal ID) []ID {
+	var started, unstarted []receiver
+	for r := range st.receivers.all() {
+		switch {
+		case r.Journal != journal:
+		case r.Start != 0:
+			started = append(started, r)
+		default:
+			unstarted = append(unstarted, r)
+		}
+	}
+	slices.SortStableFunc(started, func(a, b receiver) int { return compareAge(&a, &b) })
+	slices.SortStableFunc(unstarted, func(a, b receiver) int { return compareAge(&a, &b) })
+	var ids []ID
+	for _, r := range started {
+		ids = append(ids, r.ID)
+	}
+	for _, r := range unstarted {
+		ids = slices.Insert(ids, st.insertionIndex(ids, &r), r.ID)
+	}
+	return ids
 }

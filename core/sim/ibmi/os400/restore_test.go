@@ -12,8 +12,8 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// reAll restores all that is in the save file; what is there stays.
-func (b *bench) reAll() {
+// restoreAll restores every receiver in the save file, skipping those that exist.
+func (b *fixture) restoreAll() {
 	b.t.Helper()
 	var e *Error
 	if err := b.restore("AMQA*"); err != nil && (!errors.As(err, &e) || e.ID != "CPF3773") {
@@ -21,9 +21,8 @@ func (b *bench) reAll() {
 	}
 }
 
-// oneChain says what is not one sound chain, in the order in which its
-// receivers were attached.
-func (b *bench) oneChain() error {
+// checkSingleChain checks that the directory is one valid chain in attach order.
+func (b *fixture) checkSingleChain() error {
 	all := b.sys.Receivers(jrn)
 	for i, r := range all {
 		if !r.Associated || r.Number.Chain != all[0].Number.Chain {
@@ -33,10 +32,10 @@ func (b *bench) oneChain() error {
 			return fmt.Errorf("%s does not follow %s: %s", r.Name, all[i-1].Name, b.listing(all))
 		}
 	}
-	return b.sound()
+	return b.checkInvariants()
 }
 
-func (b *bench) listing(all []Receiver) (out string) {
+func (b *fixture) listing(all []Receiver) (out string) {
 	for _, r := range all {
 		out += fmt.Sprintf("\n%s %v %s %d..%d, %s to %s, then %s", r.Name, r.Number, r.Status, r.Start, r.End,
 			r.Attach.Format(time.TimeOnly), r.Detach.Format(time.TimeOnly), r.Next.Name)
@@ -44,28 +43,28 @@ func (b *bench) listing(all []Receiver) (out string) {
 	return out
 }
 
-// A receiver without entries begins where the next one does: restoring it
-// damages no chain.
+// An empty receiver starts where its successor starts. Restoring it must not break the
+// chain.
 func TestRestoreWithoutEntries(t *testing.T) {
-	for _, gone := range [][]string{
+	for _, lost := range [][]string{
 		{"AMQA000000"}, {"AMQA000001"}, {"AMQA000002"}, {"AMQA000003"}, {"AMQA000001", "AMQA000003"},
 		{"AMQA000000", "AMQA000001", "AMQA000002", "AMQA000003"},
 	} {
-		t.Run(fmt.Sprint(gone), func(t *testing.T) {
-			b := newBench(t, JournalSpec{}, Settings{})
+		t.Run(fmt.Sprint(lost), func(t *testing.T) {
+			b := newFixture(t, JournalSpec{}, Settings{})
 			b.fill(1)
 			for range 3 {
-				b.change() // the last one is attached and has no entries either
+				b.switchReceiver() // the last one is attached and has no entries either
 			}
 			b.must(b.sys.CreateSaveFile(savf))
 			_, err := b.sys.SaveReceivers(library, []string{"AMQA*"}, savf, SaveOptions{})
 			b.must(err)
-			for _, name := range gone {
+			for _, name := range lost {
 				b.must(b.sys.Remove(rcv(name)))
 			}
-			b.reAll()
-			b.want("000000S 000001S 000002S 000003S 000004A")
-			b.must(b.oneChain())
+			b.restoreAll()
+			b.wantDirectory("000000S 000001S 000002S 000003S 000004A")
+			b.must(b.checkSingleChain())
 			b.must(b.w.put("on"))
 			if n, err := b.w.read(); n != 4 || err != nil {
 				t.Errorf("%d entries, %v", n, err)
@@ -74,12 +73,12 @@ func TestRestoreWithoutEntries(t *testing.T) {
 	}
 }
 
-// Saved between an IPL and STRMQM a receiver does not know yet where it ends.
-func TestSavedBeforeTheStart(t *testing.T) {
+// A receiver saved between an IPL and STRMQM has no end position yet.
+func TestRestoreReceiverSavedBeforeRestart(t *testing.T) {
 	for _, ipls := range []int{1, 2, 4} {
-		for _, gone := range []string{"AMQA000001", "AMQA000000"} {
-			t.Run(fmt.Sprint(ipls, gone), func(t *testing.T) {
-				b := newBench(t, JournalSpec{}, Settings{})
+		for _, lost := range []string{"AMQA000001", "AMQA000000"} {
+			t.Run(fmt.Sprint(ipls, lost), func(t *testing.T) {
+				b := newFixture(t, JournalSpec{}, Settings{})
 				b.fill(1)
 				b.stop()
 				for range ipls {
@@ -92,9 +91,9 @@ func TestSavedBeforeTheStart(t *testing.T) {
 				}
 				b.start()
 				b.must(b.w.put("on"))
-				b.must(b.sys.Remove(rcv(gone)))
-				b.reAll()
-				b.must(b.oneChain())
+				b.must(b.sys.Remove(rcv(lost)))
+				b.restoreAll()
+				b.must(b.checkSingleChain())
 				if n, err := b.w.read(); n != 4 || err != nil {
 					t.Errorf("%d entries, %v", n, err)
 				}
@@ -106,10 +105,10 @@ func TestSavedBeforeTheStart(t *testing.T) {
 	}
 }
 
-// Where one went while nobody wrote, the log was begun again at its position.
-// It is no part of that log when it comes back, and harms none of it.
-func TestGoneBeforeTheStart(t *testing.T) {
-	b := newBench(t, JournalSpec{}, Settings{})
+// If a receiver is lost while there is no writer, the log restarts at its position. When
+// restored, the receiver must not join or damage the new log.
+func TestRestoreReceiverLostBeforeRestart(t *testing.T) {
+	b := newFixture(t, JournalSpec{}, Settings{})
 	b.fill(2)
 	b.stop()
 	b.must(b.sys.IPL(t.Context()))
@@ -121,23 +120,23 @@ func TestGoneBeforeTheStart(t *testing.T) {
 	b.start()
 	b.must(b.w.put("on"))
 	if got := b.receiver("AMQA000001").End; got != end {
-		t.Errorf("it ended at %s, and now at %s", end, got)
+		t.Errorf("end position changed from %s to %s", end, got)
 	}
-	b.reAll()
+	b.restoreAll()
 	if n, err := b.sys.Associate(jrn); n != 0 || err != nil {
 		t.Errorf("%d associated, %v", n, err)
 	}
-	b.must(b.sound())
+	b.must(b.checkInvariants())
 	if n, err := b.w.read(); n != 5 || err != nil {
 		t.Errorf("%d entries, %v", n, err)
 	}
 	b.reopen()
 }
 
-// A second IPL detaches a receiver that was never begun. It is saved, freed
-// and restored like any other.
-func TestNeverBegun(t *testing.T) {
-	b := newBench(t, JournalSpec{}, Settings{})
+// A second IPL detaches a receiver that was never started. It can be saved, freed and
+// restored like any other.
+func TestRestoreUnstartedReceiver(t *testing.T) {
+	b := newFixture(t, JournalSpec{}, Settings{})
 	b.fill(1)
 	b.stop()
 	b.must(b.sys.IPL(t.Context()))
@@ -145,10 +144,10 @@ func TestNeverBegun(t *testing.T) {
 	b.must(b.sys.CreateSaveFile(savf))
 	_, err := b.sys.SaveReceivers(library, []string{"AMQA*"}, savf, SaveOptions{Free: true})
 	b.must(err)
-	b.want("000000F 000001F 000002F 000003A")
-	b.reAll()
-	b.want("000000S 000001S 000002S 000003A")
-	b.must(b.oneChain())
+	b.wantDirectory("000000F 000001F 000002F 000003A")
+	b.restoreAll()
+	b.wantDirectory("000000S 000001S 000002S 000003A")
+	b.must(b.checkSingleChain())
 	b.reopen()
 	b.start()
 	b.must(b.w.put("on"))
@@ -156,80 +155,79 @@ func TestNeverBegun(t *testing.T) {
 		t.Errorf("%d entries, %v", n, err)
 	}
 	for _, name := range []string{"AMQA000000", "AMQA000001", "AMQA000002"} {
-		b.must(b.delete(name, DeleteOptions{})) // saved: nobody is asked
+		b.must(b.delete(name, DeleteOptions{})) // saved, so no inquiry
 	}
-	b.reAll()
-	b.must(b.oneChain())
+	b.restoreAll()
+	b.must(b.checkSingleChain())
 }
 
-// What a copy is worth is decided by what it holds, not by its name.
+// Whether a copy replaces a receiver depends on its content, not its name.
 func TestCopiesOfOneReceiver(t *testing.T) {
-	older, whole := ID{"QGPL", "OLDER"}, ID{"QGPL", "WHOLE"}
-	prepare := func(t *testing.T) *bench {
-		b := newBench(t, JournalSpec{}, Settings{})
+	older, complete := ID{"QGPL", "OLDER"}, ID{"QGPL", "WHOLE"}
+	prepare := func(t *testing.T) *fixture {
+		b := newFixture(t, JournalSpec{}, Settings{})
 		b.must(b.sys.CreateSaveFile(older))
-		b.must(b.sys.CreateSaveFile(whole))
+		b.must(b.sys.CreateSaveFile(complete))
 		b.fill(1)
 		_, err := b.sys.SaveReceivers(library, []string{"AMQA000001"}, older, SaveOptions{}) // it is attached
 		b.must(err)
 		b.must(b.w.put("not in the older save"))
-		b.change()
+		b.switchReceiver()
 		b.must(b.w.put("newest"))
-		_, err = b.sys.SaveReceivers(library, []string{"AMQA000001"}, whole, SaveOptions{Free: true})
+		_, err = b.sys.SaveReceivers(library, []string{"AMQA000001"}, complete, SaveOptions{Free: true})
 		b.must(err)
-		b.want("000000O 000001F 000002A")
+		b.wantDirectory("000000O 000001F 000002A")
 		return b
 	}
-	bring := func(b *bench, file ID) error {
+	restoreFrom := func(b *fixture, file ID) error {
 		_, err := b.sys.RestoreReceivers([]string{"AMQA000001"}, library, file, library)
 		return err
 	}
-	t.Run("the older one is partial", func(t *testing.T) {
+	t.Run("complete copy replaces partial copy", func(t *testing.T) {
 		b := prepare(t)
-		b.must(bring(b, older))
-		b.want("000000O 000001P 000002A")
+		b.must(restoreFrom(b, older))
+		b.wantDirectory("000000O 000001P 000002A")
 		if r := b.receiver("AMQA000001"); r.Associated || r.Entries() != 1 {
 			t.Errorf("%+v", r)
 		}
-		b.refused(bring(b, older), "CPF3773")
-		b.must(bring(b, whole))
-		b.want("000000O 000001S 000002A")
-		b.must(b.oneChain())
+		b.wantEscape(restoreFrom(b, older), "CPF3773")
+		b.must(restoreFrom(b, complete))
+		b.wantDirectory("000000O 000001S 000002A")
+		b.must(b.checkSingleChain())
 		if n, err := b.w.read(); n != 5 || err != nil {
 			t.Errorf("%d entries, %v", n, err)
 		}
 	})
-	t.Run("it replaces nothing better", func(t *testing.T) {
+	t.Run("partial copy does not replace complete copy", func(t *testing.T) {
 		b := prepare(t)
-		b.must(bring(b, whole))
-		b.refused(bring(b, older), "CPF3773")
-		b.want("000000O 000001S 000002A")
-		b.must(b.oneChain())
+		b.must(restoreFrom(b, complete))
+		b.wantEscape(restoreFrom(b, older), "CPF3773")
+		b.wantDirectory("000000O 000001S 000002A")
+		b.must(b.checkSingleChain())
 	})
-	t.Run("another one of the name", func(t *testing.T) {
+	t.Run("different receiver with the same name", func(t *testing.T) {
 		b := prepare(t)
 		err := b.sys.change(func(st *state) error {
-			r := st.receivers.of(rcv("AMQA000001"))
+			r := st.receivers.get(rcv("AMQA000001"))
 			r.Attach = r.Attach.Add(-time.Second)
 			st.receivers.put(r)
 			return nil
 		})
 		b.must(err)
-		b.refused(bring(b, whole), "CPF3773")
-		b.want("000000O 000001F 000002A")
+		b.wantEscape(restoreFrom(b, complete), "CPF3773")
+		b.wantDirectory("000000O 000001F 000002A")
 	})
 }
 
-// history is a journal's life so far, with receivers that have entries, have
-// none, or were never begun.
-func (b *bench) history(rt *rapid.T) {
+// writeRandomHistory creates a random mix of filled, empty and unstarted receivers.
+func (b *fixture) writeRandomHistory(rt *rapid.T) {
 	b.start()
 	for range rapid.IntRange(1, 12).Draw(rt, "steps") {
 		switch rapid.IntRange(0, 4).Draw(rt, "step") {
 		case 0, 1:
 			b.must(b.w.put("entry"))
 		case 2, 3:
-			b.change()
+			b.switchReceiver()
 		case 4:
 			b.stop()
 			for range rapid.IntRange(0, 3).Draw(rt, "IPLs") {
@@ -246,17 +244,17 @@ func (b *bench) history(rt *rapid.T) {
 	}
 }
 
-// Saved in full, gone, and all restored in one command means one chain again,
-// whenever that was done and whatever was gone.
-func TestSavedGoneRestored(t *testing.T) {
+// Restoring a complete save in one command yields a single chain, whenever the save was
+// made and whichever receivers were lost.
+func TestRestoreRebuildsChain(t *testing.T) {
 	testrun.Checks(t, 20, 300)
 	rapid.Check(t, func(rt *rapid.T) {
-		b := newBench(t, JournalSpec{}, Settings{})
+		b := newFixture(t, JournalSpec{}, Settings{})
 		b.must(b.sys.CreateSaveFile(savf))
-		b.history(rt)
+		b.writeRandomHistory(rt)
 		entries, err := b.w.read()
 		b.must(err)
-		// The save may be one of a system whose queue manager is down.
+		// The queue manager may be down during the save.
 		if rapid.Bool().Draw(rt, "down") {
 			b.stop()
 			for range rapid.IntRange(0, 3).Draw(rt, "IPLs") {
@@ -266,7 +264,7 @@ func TestSavedGoneRestored(t *testing.T) {
 		before := b.sys.Receivers(jrn)
 		_, err = b.sys.SaveReceivers(library, []string{"AMQA*"}, savf, SaveOptions{Free: rapid.Bool().Draw(rt, "free")})
 		b.must(err)
-		startFirst := b.w == nil && rapid.Bool().Draw(rt, "start first") && !slices.ContainsFunc(b.sys.Receivers(jrn), freed)
+		startFirst := b.w == nil && rapid.Bool().Draw(rt, "start first") && !slices.ContainsFunc(b.sys.Receivers(jrn), isFreed)
 		if startFirst {
 			b.start()
 		}
@@ -275,14 +273,14 @@ func TestSavedGoneRestored(t *testing.T) {
 				b.must(b.sys.Remove(r.ID))
 			}
 		}
-		b.reAll()
-		if err := b.oneChain(); err != nil {
+		b.restoreAll()
+		if err := b.checkSingleChain(); err != nil {
 			rt.Fatal(err)
 		}
 		if b.w == nil {
 			b.start()
 		}
-		if err := b.oneChain(); err != nil {
+		if err := b.checkSingleChain(); err != nil {
 			rt.Fatal("started: ", err)
 		}
 		if n, err := b.w.read(); n != entries || err != nil {
@@ -290,10 +288,10 @@ func TestSavedGoneRestored(t *testing.T) {
 		}
 		for i, r := range b.sys.Receivers(jrn)[:len(before)] {
 			if r.ID != before[i].ID {
-				rt.Fatalf("%s stands where %s was", r.Name, before[i].Name)
+				rt.Fatalf("got receiver %s, want %s", r.Name, before[i].Name)
 			}
 		}
 	})
 }
 
-func freed(r Receiver) bool { return r.Status == Freed }
+func isFreed(r Receiver) bool { return r.Status == Freed }

@@ -8,24 +8,23 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/core/wal"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// SaveReceivers is SAVOBJ OBJTYPE(*JRNRCV): [System.SaveObjects] of receivers
-// alone.
+// SaveReceivers is [System.SaveObjects] with OBJTYPE(*JRNRCV).
 func (s *System) SaveReceivers(library string, names []string, file ID, o SaveOptions) (int, error) {
 	return s.SaveObjects(library, names, ObjectTypes{Receivers: true}, file, o)
 }
 
-// SaveObjects is SAVOBJ to a save file: names, or generic ones with an asterisk
-// at the end. It gives how many were saved. Of a journal that is the
-// attributes, without its receivers.
+// SaveObjects implements SAVOBJ to a save file and returns the number of objects saved.
+// Names may be generic. Saving a journal saves its attributes, not its receivers.
 //
-// A receiver that is detached is SAVED then; with STG(*FREE) it is FREED, and
-// its storage goes. The attached one stays ATTACHED: what is saved of it is
-// PARTIAL when it is restored. CPA4067: the save file holds data and Clear was
-// not said. CPF3770: nothing was there to save. CPF3771: some were not saved,
-// because they are damaged or have no storage, or not freed, because a job
-// holds a lock; the others were.
+// A detached receiver becomes SAVED, or FREED with STG(*FREE). The attached receiver
+// stays ATTACHED, and its copy is PARTIAL when restored.
+//
+// It fails with CPA4067 if the save file has data and o.Clear is not set, and CPF3770 if
+// no object matches. CPF3771 reports partial success: some receivers were not saved
+// because they are damaged or freed, or were not freed because they are locked.
 func (s *System) SaveObjects(library string, names []string, types ObjectTypes, file ID, o SaveOptions) (int, error) {
 	n, err := s.saveObjects(library, names, types, file, o)
 	if err != nil {
@@ -35,32 +34,32 @@ func (s *System) SaveObjects(library string, names []string, types ObjectTypes, 
 }
 
 func (s *System) saveObjects(library string, names []string, types ObjectTypes, file ID, o SaveOptions) (int, error) {
-	if err := s.vacant(file, o.Clear); err != nil {
+	if err := s.checkSaveTarget(file, o.Clear); err != nil {
 		return 0, err
 	}
-	c := &copier{sys: s, index: index{Library: library, Time: s.second()}}
+	c := &saver{sys: s, index: saveIndex{Library: library, Time: s.nowTruncated()}}
 	defer c.close()
-	c.gather(s.state(), names, types)
+	c.collect(s.state(), names, types)
 	if len(c.index.Objects) == 0 {
 		return 0, Escape("CPF3770", ID{Name: library})
 	}
 	if err := c.write(file); err != nil {
 		return 0, err
 	}
-	if err := s.change(func(st *state) error { c.mark(st, o); return nil }); err != nil {
+	if err := s.change(func(st *state) error { c.markSaved(st, o); return nil }); err != nil {
 		return 0, err
 	}
-	if len(c.left) > 0 {
+	if len(c.skipped) > 0 {
 		n := len(c.index.Objects)
-		return n, Escape("CPF3771", ID{}, Counted(n, "object"), library, len(c.left), listed(c.left))
+		return n, Escape("CPF3771", ID{}, humanize.Count(n, "object"), library, len(c.skipped), summarizeNames(c.skipped))
 	}
 	return len(c.index.Objects), nil
 }
 
-// vacant says why nothing can be saved to a save file.
-func (s *System) vacant(file ID, overwrite bool) error {
+// checkSaveTarget checks that the save file exists and may be written.
+func (s *System) checkSaveTarget(file ID, overwrite bool) error {
 	f, err := s.openSaveFile(file)
-	if errors.Is(err, errNoIndex) && overwrite {
+	if errors.Is(err, errBadSaveFile) && overwrite {
 		return nil
 	}
 	if err != nil {
@@ -75,26 +74,26 @@ func (s *System) vacant(file ID, overwrite bool) error {
 	return nil
 }
 
-// copier is a save under way. Receivers are open from its beginning, so that
-// a deletion meanwhile takes nothing from it.
-type copier struct {
+// saver is a save in progress. It opens all receivers first, so that a concurrent
+// deletion does not affect it.
+type saver struct {
 	sys     *System
-	index   index
+	index   saveIndex
 	sources []wal.Source
-	left    []string // what was not saved or not freed
+	skipped []string // receivers that were not saved or not freed
 }
 
-// gather opens what is to be saved. A receiver that was never attached has
-// nothing to save, a remote journal is another system's.
-func (c *copier) gather(st *state, names []string, types ObjectTypes) {
+// collect selects and opens the objects to save. It ignores remote journals and receivers
+// that were never attached.
+func (c *saver) collect(st *state, names []string, types ObjectTypes) {
 	wanted := func(id ID) bool {
 		return id.Library == c.index.Library && slices.ContainsFunc(names, func(p string) bool { return Generic(p, id.Name) })
 	}
-	for _, j := range sorted(st.journals) {
+	for _, j := range sortedValues(st.journals) {
 		if types.Journals && !j.Remote && wanted(j.ID) {
-			last := st.receivers.of(j.Attached).Number
-			j.Remotes, j.Directory, j.Pending = nil, nil, pending{}
-			c.index.Objects = append(c.index.Objects, saved{Journal: &j, Last: last})
+			last := st.receivers.get(j.Attached).Number
+			j.Remotes, j.Directory, j.Pending = nil, nil, pendingReceiver{}
+			c.index.Objects = append(c.index.Objects, saveEntry{Journal: &j, Last: last})
 		}
 	}
 	for r := range st.receivers.all() {
@@ -104,40 +103,39 @@ func (c *copier) gather(st *state, names []string, types ObjectTypes) {
 	}
 }
 
-// add opens a receiver to be saved.
-func (c *copier) add(r receiver) {
+func (c *saver) add(r receiver) {
 	src, err := c.sys.openReceiver(c.sys.FileOf(r.ID))
 	if errors.Is(err, fs.ErrNotExist) && r.Start == 0 && r.Status != Freed {
-		src, err = noBytes{}, nil // a second IPL detached it before it was begun
+		src, err = emptySource{}, nil // detached by a second IPL before it was started
 	}
 	var size int64
 	if err == nil {
 		size, err = src.Size()
 	}
 	if err != nil {
-		c.left = append(c.left, r.Name)
+		c.skipped = append(c.skipped, r.Name)
 		return
 	}
 	c.sources = append(c.sources, src)
-	c.index.Objects = append(c.index.Objects, saved{Receiver: &r, Size: size})
+	c.index.Objects = append(c.index.Objects, saveEntry{Receiver: &r, Size: size})
 }
 
-// noBytes is a receiver that was never begun: it has no file.
-type noBytes struct{}
+// emptySource is the content of a receiver that was never started and so has no file.
+type emptySource struct{}
 
-func (noBytes) ReadAt([]byte, int64) (int, error) { return 0, io.EOF }
-func (noBytes) Size() (int64, error)              { return 0, nil }
-func (noBytes) Close() error                      { return nil }
+func (emptySource) ReadAt([]byte, int64) (int, error) { return 0, io.EOF }
+func (emptySource) Size() (int64, error)              { return 0, nil }
+func (emptySource) Close() error                      { return nil }
 
-func (c *copier) close() {
+func (c *saver) close() {
 	for _, src := range c.sources {
-		_ = src.Close() // it was only read
+		_ = src.Close() // read-only
 	}
 }
 
-// write replaces a save file as a whole, durably.
-func (c *copier) write(file ID) error {
-	s, name := c.sys, fileOf(file, "SAVF")
+// write atomically and durably replaces the save file.
+func (c *saver) write(file ID) error {
+	s, name := c.sys, objectFile(file, "SAVF")
 	if err := s.removeFile(name + ".new"); err != nil {
 		return err
 	}
@@ -151,7 +149,7 @@ func (c *copier) write(file ID) error {
 	}
 	_, err = f.WriteAt(head, 0)
 	at := int64(len(head))
-	journals := len(c.index.Objects) - len(c.sources) // they come first, and have no bytes
+	journals := len(c.index.Objects) - len(c.sources) // journals come first and have no data
 	for i := 0; i < len(c.sources) && err == nil; i++ {
 		size := c.index.Objects[journals+i].Size
 		err = copyTo(f, at, io.NewSectionReader(c.sources[i], 0, size))
@@ -163,26 +161,26 @@ func (c *copier) write(file ID) error {
 	if err = errors.Join(err, f.Close()); err != nil {
 		return errors.Join(err, s.removeFile(name+".new"))
 	}
-	if err := s.reserve().Rename(name+".new", name); err != nil {
+	if err := s.privilegedDisk().Rename(name+".new", name); err != nil {
 		return err
 	}
-	return s.opts.Disk.SyncDir(folder(file.Library))
+	return s.opts.Disk.SyncDir(libraryDir(file.Library))
 }
 
-// mark notes what was saved.
-func (c *copier) mark(st *state, o SaveOptions) {
+// markSaved updates the status and save time of the saved receivers.
+func (c *saver) markSaved(st *state, o SaveOptions) {
 	for _, object := range c.index.Objects {
 		if object.Receiver == nil {
 			continue
 		}
 		r, ok := st.receivers.find(object.Receiver.ID)
 		if !ok || r.Start != object.Receiver.Start || !r.Attach.Equal(object.Receiver.Attach) {
-			continue // it went meanwhile
+			continue // deleted in the meantime
 		}
 		detached := object.Receiver.Status == Online || object.Receiver.Status == Saved
 		free := o.Free && detached && len(st.locks[r.ID]) == 0
 		if o.Free && detached && !free {
-			c.left = append(c.left, r.Name)
+			c.skipped = append(c.skipped, r.Name)
 		}
 		if o.NoHistory && !free {
 			continue

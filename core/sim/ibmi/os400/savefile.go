@@ -16,28 +16,26 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// A save file is QSYS.LIB/LIBRARY.LIB/NAME.SAVF. An empty one has no bytes.
-// Else it begins with the length of its index and the CRC-32C of it, in eight
-// hexadecimal digits each with a blank between and a new line behind them.
-// Then come the index, in JSON, and the receivers, byte for byte, one after
-// the other.
+// A save file is stored as QSYS.LIB/LIBRARY.LIB/NAME.SAVF. An empty save file has zero
+// length. Otherwise it consists of a header line with the length and CRC-32C of the index
+// ("%08x %08x\n"), the index as JSON, and the receiver files concatenated.
 
-// index is what is in a save file.
-type index struct {
+// saveIndex is the table of contents of a save file.
+type saveIndex struct {
 	Library string
 	Time    time.Time
-	Objects []saved
+	Objects []saveEntry
 }
 
-// saved is an object in a save file: a receiver or a journal.
-type saved struct {
+// saveEntry describes a receiver or journal in a save file.
+type saveEntry struct {
 	Receiver *receiver `json:",omitempty"`
 	Journal  *journal  `json:",omitempty"`
-	Last     Number    `json:",omitzero"` // of the journal's attached receiver
-	Size     int64     `json:",omitzero"` // of the bytes that follow
+	Last     Number    `json:",omitzero"` // number of the journal's attached receiver
+	Size     int64     `json:",omitzero"` // bytes of data
 }
 
-func (o *saved) name() string {
+func (o *saveEntry) name() string {
 	if o.Journal != nil {
 		return o.Journal.Name
 	}
@@ -45,68 +43,67 @@ func (o *saved) name() string {
 }
 
 const (
-	indexHead = 18       // bytes before the index
-	maxIndex  = 64 << 20 // bytes: no save has so many objects
+	saveHeaderSize = 18
+	maxIndexSize   = 64 << 20 // far more than any real save needs
 )
 
-func (x *index) encode() ([]byte, error) {
-	text, err := json.Marshal(x)
+func (index *saveIndex) encode() ([]byte, error) {
+	text, err := json.Marshal(index)
 	if err != nil {
 		return nil, err
 	}
 	return append(fmt.Appendf(nil, "%08x %08x\n", len(text), crc32.Checksum(text, castagnoli)), text...), nil
 }
 
-// errNoIndex: a file is no save file, or was damaged.
-var errNoIndex = errors.New("it is not what a save has written")
+var errBadSaveFile = errors.New("not a save file, or damaged")
 
-// readIndex reads the index of a save file of so many bytes. The offset is
-// where the objects begin; an index without objects is that of an empty one.
-func readIndex(f io.ReaderAt, size int64) (index, int64, error) {
-	var x index
+// readIndex returns the index of a save file and the offset of the first object. An empty
+// file has an empty index.
+func readIndex(f io.ReaderAt, size int64) (saveIndex, int64, error) {
+	var index saveIndex
 	if size == 0 {
-		return x, 0, nil
+		return index, 0, nil
 	}
-	head := make([]byte, indexHead)
+	head := make([]byte, saveHeaderSize)
 	if _, err := f.ReadAt(head, 0); err != nil && !errors.Is(err, io.EOF) {
-		return x, 0, err
+		return index, 0, err
 	}
 	var length int64
 	var sum uint32
-	if _, err := fmt.Sscanf(string(head), "%08x %08x\n", &length, &sum); err != nil || length < 2 || length > min(maxIndex, size) {
-		return x, 0, errNoIndex
+	if _, err := fmt.Sscanf(string(head), "%08x %08x\n", &length, &sum); err != nil || length < 2 || length > min(maxIndexSize, size) {
+		return index, 0, errBadSaveFile
 	}
 	text := make([]byte, length)
-	if _, err := f.ReadAt(text, indexHead); err != nil && !errors.Is(err, io.EOF) {
-		return x, 0, err
+	if _, err := f.ReadAt(text, saveHeaderSize); err != nil && !errors.Is(err, io.EOF) {
+		return index, 0, err
 	}
-	if crc32.Checksum(text, castagnoli) != sum || json.Unmarshal(text, &x) != nil {
-		return index{}, 0, errNoIndex
+	if crc32.Checksum(text, castagnoli) != sum || json.Unmarshal(text, &index) != nil {
+		return saveIndex{}, 0, errBadSaveFile
 	}
-	end := indexHead + length
-	for _, o := range x.Objects {
+	end := saveHeaderSize + length
+	for _, o := range index.Objects {
 		if o.Size < 0 || o.Size > size || (o.Receiver == nil) == (o.Journal == nil) {
-			return index{}, 0, errNoIndex
+			return saveIndex{}, 0, errBadSaveFile
 		}
 		end += o.Size
 	}
 	if end != size {
-		return index{}, 0, errNoIndex
+		return saveIndex{}, 0, errBadSaveFile
 	}
-	return x, indexHead + length, nil
+	return index, saveHeaderSize + length, nil
 }
 
-// CreateSaveFile is CRTSAVF. CPF7010: there is one already.
+// CreateSaveFile implements CRTSAVF. It fails with CPF7010 if the file exists.
 func (s *System) CreateSaveFile(id ID) error {
-	if err := s.place(id); err != nil {
+	if err := s.checkLocation(id); err != nil {
 		return fmt.Errorf("creating save file %s: %w", id, err)
 	}
-	f, err := s.Disk().Create(fileOf(id, "SAVF"))
+	f, err := s.Disk().Create(objectFile(id, "SAVF"))
 	if errors.Is(err, fs.ErrExist) {
 		err = Escape("CPF7010", id, "FILE")
 	}
 	if err == nil {
-		err = errors.Join(f.Close(), s.opts.Disk.SyncDir(folder(id.Library)))
+		err = errors.Join(f.Close(), s.opts.Disk.SyncDir(libraryDir(id.Library)))
 	}
 	if err != nil {
 		return fmt.Errorf("creating save file %s: %w", id, err)
@@ -114,14 +111,14 @@ func (s *System) CreateSaveFile(id ID) error {
 	return nil
 }
 
-// DeleteSaveFile is DLTF. CPF2105: it is not there.
+// DeleteSaveFile implements DLTF. It fails with CPF2105 if the file does not exist.
 func (s *System) DeleteSaveFile(id ID) error {
-	err := s.reserve().Remove(fileOf(id, "SAVF"))
+	err := s.privilegedDisk().Remove(objectFile(id, "SAVF"))
 	if errors.Is(err, fs.ErrNotExist) {
 		err = Escape("CPF2105", id, "FILE")
 	}
 	if err == nil {
-		err = s.opts.Disk.SyncDir(folder(id.Library))
+		err = s.opts.Disk.SyncDir(libraryDir(id.Library))
 	}
 	if err != nil {
 		return fmt.Errorf("deleting save file %s: %w", id, err)
@@ -129,29 +126,28 @@ func (s *System) DeleteSaveFile(id ID) error {
 	return nil
 }
 
-// SaveFile tells what is in a save file. CPF9801: it is not there. CPF3782: it
-// is none, or was damaged.
+// SaveFile describes a save file. It fails with CPF9801 if the file does not exist and
+// CPF3782 if it is damaged or not a save file.
 func (s *System) SaveFile(id ID) (SaveFile, error) {
 	f, err := s.openSaveFile(id)
 	if err != nil {
 		return SaveFile{}, fmt.Errorf("reading save file %s: %w", id, err)
 	}
-	shown := SaveFile{ID: id, Library: f.Library, Time: f.Time.In(s.Now().Location()), Size: f.size}
+	view := SaveFile{ID: id, Library: f.Library, Time: f.Time.In(s.Now().Location()), Size: f.size}
 	for _, o := range f.Objects {
 		object := SavedObject{Name: o.name(), Type: "*JRN", Size: o.Size}
 		if o.Receiver != nil {
-			r := s.view(s.state(), *o.Receiver, nil)
+			r := s.receiverView(s.state(), *o.Receiver, nil)
 			object.Type, object.Receiver = "*JRNRCV", &r
 		}
-		shown.Objects = append(shown.Objects, object)
+		view.Objects = append(view.Objects, object)
 	}
-	return shown, f.Close()
+	return view, f.Close()
 }
 
-// SaveFiles gives those in a library that can be read, in the order of their
-// names.
+// SaveFiles returns the readable save files in a library, sorted by name.
 func (s *System) SaveFiles(library string) []SaveFile {
-	names, err := s.opts.Disk.List(folder(library))
+	names, err := s.opts.Disk.List(libraryDir(library))
 	if err != nil {
 		return nil // there is no such library
 	}
@@ -167,54 +163,54 @@ func (s *System) SaveFiles(library string) []SaveFile {
 	return all
 }
 
-// openFile is a save file that is read.
-type openFile struct {
-	index
+// saveFileReader is a save file opened for reading.
+type saveFileReader struct {
+	saveIndex
 	wal.Source
-	at   int64 // of the first object
-	size int64
+	dataOffset int64 // offset of the first object
+	size       int64
 }
 
-func (s *System) openSaveFile(id ID) (*openFile, error) {
+func (s *System) openSaveFile(id ID) (*saveFileReader, error) {
 	if id.check() != nil {
-		return nil, missing(id, "FILE")
+		return nil, notFound(id, "FILE")
 	}
-	f, err := s.opts.Disk.Open(fileOf(id, "SAVF"))
+	f, err := s.opts.Disk.Open(objectFile(id, "SAVF"))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, missing(id, "FILE")
+		return nil, notFound(id, "FILE")
 	}
 	if err != nil {
 		return nil, err
 	}
 	size, err := f.Size()
-	open := &openFile{Source: f, size: size}
+	reader := &saveFileReader{Source: f, size: size}
 	if err == nil {
-		open.index, open.at, err = readIndex(f, size)
+		reader.saveIndex, reader.dataOffset, err = readIndex(f, size)
 	}
-	if errors.Is(err, errNoIndex) {
-		notOne := Escape("CPF3782", id)
-		notOne.Err = err
-		err = notOne
+	if errors.Is(err, errBadSaveFile) {
+		escape := Escape("CPF3782", id)
+		escape.Err = err
+		err = escape
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return open, nil
+	return reader, nil
 }
 
-// section gives the bytes of an object.
-func (f *openFile) section(i int) *io.SectionReader {
-	at := f.at
+// section returns the data of object i.
+func (f *saveFileReader) section(i int) *io.SectionReader {
+	at := f.dataOffset
 	for _, o := range f.Objects[:i] {
 		at += o.Size
 	}
 	return io.NewSectionReader(f, at, f.Objects[i].Size)
 }
 
-// find gives the places of the objects that names mean: journals first, so that
-// the receivers behind them find theirs, then these, the newest first: only so
-// does each find the one that follows it (reference, IBM i 5).
-func (f *openFile) find(names []string, types ObjectTypes) []int {
+// find returns the indexes of the matching objects in restore order: journals first, so
+// that receivers can join their directories, then receivers from newest to oldest, so
+// that each finds its successor.
+func (f *saveFileReader) find(names []string, types ObjectTypes) []int {
 	var journals, receivers []int
 	for i, o := range f.Objects {
 		switch wanted := slices.ContainsFunc(names, func(p string) bool { return Generic(p, o.name()) }); {
@@ -224,25 +220,91 @@ func (f *openFile) find(names []string, types ObjectTypes) []int {
 			receivers = append(receivers, i)
 		}
 	}
-	slices.SortStableFunc(receivers, func(a, b int) int { return -savedOrder(f.Objects[a].Receiver, f.Objects[b].Receiver) })
+	slices.SortStableFunc(receivers, func(a, b int) int { return -compareSaved(f.Objects[a].Receiver, f.Objects[b].Receiver) })
 	return append(journals, receivers...)
 }
 
-// savedOrder compares two receivers of one save by age. All were saved at one
-// time, when the directory had them in this order; those that were in none are
-// the oldest.
-func savedOrder(a, b *receiver) int {
+// compareSaved orders two receivers of one save file by their directory numbers at the
+// time of the save. Receivers that were in no directory come first.
+func compareSaved(a, b *receiver) int {
 	if a.Number == (Number{}) && b.Number == (Number{}) {
-		return byAge(a, b)
+		return compareAge(a, b)
 	}
 	return a.Number.compare(b.Number)
 }
 
-// copyTo writes what a reader has at an offset of a file.
-func copyTo(f fsys.File, off int64, from io.Reader) error {
-	_, err := io.CopyBuffer(io.NewOffsetWriter(f, off), onlyReader{from}, make([]byte, 1<<20))
+// copyTo copies src to f at offset off.
+func copyTo(f fsys.File, off int64, src io.Reader) error {
+	_, err := io.CopyBuffer(io.NewOffsetWriter(f, off), onlyReader{src}, make([]byte, 1<<20))
 	return err
 }
 
-// onlyReader hides what else a reader can do, so that the buffer is used.
+// onlyReader hides WriteTo, so that io.CopyBuffer uses the buffer.
 type onlyReader struct{ io.Reader }
+
+// FetchSaveFile returns the raw content and length of a save file, like a binary FTP get.
+// Later changes to the file do not affect the reader. It fails with CPF9801 if the file
+// does not exist and CPF3782 if it is damaged or not a save file.
+func (s *System) FetchSaveFile(id ID) (io.ReadCloser, int64, error) {
+	f, err := s.openSaveFile(id)
+	if err != nil {
+		return nil, 0, fmt.Errorf("fetching save file %s: %w", id, err)
+	}
+	return readCloser{io.NewSectionReader(f, 0, f.size), f}, f.size, nil
+}
+
+type readCloser struct {
+	io.Reader
+	io.Closer
+}
+
+// SendSaveFile atomically and durably replaces the content of a save file, like a binary
+// FTP put. The content is not validated until it is read. It fails with CPF9801 if the
+// file has not been created with CRTSAVF.
+func (s *System) SendSaveFile(id ID, content io.Reader) error {
+	if err := s.sendSaveFile(id, content); err != nil {
+		return fmt.Errorf("sending save file %s: %w", id, err)
+	}
+	return nil
+}
+
+func (s *System) sendSaveFile(id ID, content io.Reader) error {
+	f, err := s.openSaveFile(id)
+	switch {
+	case err == nil:
+		err = f.Close()
+	case errors.Is(err, errBadSaveFile):
+		err = nil // the old content does not matter
+	}
+	if err != nil {
+		return err
+	}
+	name := objectFile(id, "SAVF")
+	if err := s.writeNew(name+".new", content); err != nil {
+		return err
+	}
+	if err := s.privilegedDisk().Rename(name+".new", name); err != nil {
+		return err
+	}
+	return s.opts.Disk.SyncDir(libraryDir(id.Library))
+}
+
+// writeNew writes and syncs a file, replacing one left by a crash. On failure it removes
+// the file.
+func (s *System) writeNew(name string, content io.Reader) error {
+	if err := s.removeFile(name); err != nil {
+		return err
+	}
+	f, err := s.Disk().Create(name)
+	if err != nil {
+		return err
+	}
+	err = copyTo(f, 0, content)
+	if err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err != nil {
+		return errors.Join(err, s.removeFile(name))
+	}
+	return nil
+}

@@ -11,67 +11,64 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// securityName is the file that holds who is who and may do what. It is there
-// once the first profile was made or the first authority granted. What is
-// granted on receivers stands with them in system.json, because a generated
-// receiver takes it over from the one before it.
-const securityName = "security.json"
+// securityFileName is the file of user profiles and private authorities. It is created on
+// first use. Authorities to receivers are stored in system.json instead, because a
+// generated receiver inherits them from its predecessor.
+const securityFileName = "security.json"
 
 const securityFormat = 1
 
 // Profile is a user profile.
 type Profile struct {
 	Name string
-	// Group is its group profile; empty: none. A group has none itself.
+	// Group is the group profile, if any. Groups cannot be nested.
 	Group string `json:",omitempty"`
-	// Special authorities: words of [SpecialWords], in order.
+	// Special lists the special authorities, sorted. See [SpecialWords].
 	Special []string `json:",omitempty"`
 }
 
-// SpecialWords gives the special authorities that something here asks for.
+// SpecialWords returns the special authorities that the simulator checks.
 func SpecialWords() []string {
 	return []string{"*ALLOBJ", "*JOBCTL", "*SAVSYS", "*SECADM"}
 }
 
-// The profiles that a system has from the beginning. QMQM stands for the
-// administrator of the simulator too, who may do everything; a real one owns
-// what belongs to MQ and has no special authority.
+// The built-in profiles. In the simulator QMQM is also the all-powerful administrator; on
+// a real system it owns the MQ objects and has no special authority.
 const (
 	administrator = "QMQM"
 	mqGroup       = "QMQMADM"
 )
 
-// Object names an object that somebody may be granted authority on. Type is
-// that of OBJTYPE without its asterisk: LIB, JRN, JRNRCV, MSGQ, USRSPC, FILE,
-// CMD, USRPRF. Libraries, profiles and commands are in QSYS.
+// Object identifies an object for authority checks. Type is the OBJTYPE without the
+// asterisk: LIB, JRN, JRNRCV, MSGQ, USRSPC, FILE, CMD or USRPRF. Libraries, profiles and
+// commands are in QSYS.
 type Object struct {
 	ID
 	Type string
 }
 
-// String gives LIBRARY/NAME *TYPE.
+// String returns "LIBRARY/NAME *TYPE".
 func (o Object) String() string { return o.ID.String() + " *" + o.Type }
 
-// security is what security.json holds. One that was published is never
-// changed.
+// security is the content of security.json. It is immutable once published.
 type security struct {
 	Format   int
-	Profiles map[string]Profile    // those that were made
-	Granted  map[string]accessList // by Object.String, but receivers
+	Profiles map[string]Profile    // excludes the built-in profiles
+	Granted  map[string]accessList // keyed by Object.String; excludes receivers
 }
 
 func (sec *security) clone() *security {
 	return &security{securityFormat, maps.Clone(sec.Profiles), maps.Clone(sec.Granted)}
 }
 
-// check says what makes no sense in a file that somebody has edited.
+// check validates the file, which may have been edited by hand.
 func (sec *security) check() error {
 	if sec.Format != securityFormat {
-		return fmt.Errorf("it has format %d; this program reads %d", sec.Format, securityFormat)
+		return fmt.Errorf("unsupported format %d, want %d", sec.Format, securityFormat)
 	}
 	for name, p := range sec.Profiles {
 		if p.Name != name {
-			return fmt.Errorf("profile %s is said to be %s", name, p.Name)
+			return fmt.Errorf("profile %s has the mismatched name %s", name, p.Name)
 		}
 		if err := p.check(); err != nil {
 			return err
@@ -85,29 +82,26 @@ func (sec *security) check() error {
 	return nil
 }
 
-// check says what is wrong with a profile.
 func (p Profile) check() error {
 	if err := checkName(p.Name); err != nil {
 		return fmt.Errorf("user profile: %w", err)
 	}
 	for _, word := range p.Special {
 		if !slices.Contains(SpecialWords(), word) {
-			return fmt.Errorf("profile %s: special authority %q is not known", p.Name, word)
+			return fmt.Errorf("profile %s: unknown special authority %q", p.Name, word)
 		}
 	}
 	return nil
 }
 
-// noSecurity is that of a system on which nothing was granted yet.
-func noSecurity() *security {
+func emptySecurity() *security {
 	return &security{Format: securityFormat, Profiles: map[string]Profile{}, Granted: map[string]accessList{}}
 }
 
-// openSecurity reads security.json. A system without one has the profiles of
-// the beginning alone.
-func openSecurity(d fsys.FS) (*security, error) {
-	sec := noSecurity()
-	content, err := fsys.ReadAll(d, securityName)
+// readSecurity reads security.json. A missing file is treated as empty.
+func readSecurity(d fsys.FS) (*security, error) {
+	sec := emptySecurity()
+	content, err := fsys.ReadAll(d, securityFileName)
 	if errors.Is(err, fs.ErrNotExist) {
 		return sec, nil
 	}
@@ -118,26 +112,103 @@ func openSecurity(d fsys.FS) (*security, error) {
 		err = sec.check()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("reading %s: %w", securityName, err)
+		return nil, fmt.Errorf("reading %s: %w", securityFileName, err)
 	}
 	return sec, nil
 }
 
-// secure replaces what is known of profiles and grants, durably.
-func (s *System) secure(do func(*security) error) error {
+// updateSecurity applies fn to a copy of the profiles and authorities and durably saves
+// it.
+func (s *System) updateSecurity(fn func(*security) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	next := s.security.Load().clone()
-	if err := do(next); err != nil {
+	if err := fn(next); err != nil {
 		return err
 	}
 	content, err := json.MarshalIndent(next, "", " ")
 	if err != nil {
 		return err
 	}
-	if err := fsys.Replace(s.reserve(), securityName, append(content, '\n')); err != nil {
+	if err := fsys.Replace(s.privilegedDisk(), securityFileName, append(content, '\n')); err != nil {
 		return err
 	}
 	s.security.Store(next)
 	return nil
 }
+
+// Profile returns a user profile, or CPF2204 if it does not exist.
+func (s *System) Profile(name string) (Profile, error) {
+	switch name {
+	case administrator:
+		return Profile{Name: administrator, Group: mqGroup, Special: SpecialWords()}, nil
+	case mqGroup:
+		return Profile{Name: mqGroup}, nil
+	}
+	if p, ok := s.security.Load().Profiles[name]; ok {
+		return p, nil
+	}
+	return Profile{}, Escape("CPF2204", ID{Name: name})
+}
+
+// CreateProfile implements CRTUSRPRF. It fails with CPF2214 if the profile exists, and
+// CPF2259 if its group does not exist or is itself a member of a group.
+func (s *System) CreateProfile(p Profile) error {
+	_, err := s.Profile(p.Name)
+	if err == nil {
+		return Escape("CPF2214", ID{Name: p.Name})
+	}
+	return s.putProfile(p)
+}
+
+// ChangeProfile implements CHGUSRPRF by replacing the profile with p. It fails with
+// CPF2204 if the profile does not exist or is built in, and with CPF2259 like
+// [System.CreateProfile].
+func (s *System) ChangeProfile(p Profile) error {
+	if _, ok := s.security.Load().Profiles[p.Name]; !ok {
+		return Escape("CPF2204", ID{Name: p.Name})
+	}
+	return s.putProfile(p)
+}
+
+func (s *System) putProfile(p Profile) error {
+	if err := p.check(); err != nil {
+		return err
+	}
+	if p.Group != "" {
+		if group, err := s.Profile(p.Group); err != nil || group.Group != "" || p.Group == p.Name {
+			return Escape("CPF2259", ID{Name: p.Group})
+		}
+	}
+	p.Special = slices.Clone(p.Special)
+	slices.Sort(p.Special)
+	p.Special = slices.Compact(p.Special)
+	err := s.updateSecurity(func(sec *security) error {
+		sec.Profiles[p.Name] = p
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("writing user profile %s: %w", p.Name, err)
+	}
+	return nil
+}
+
+// principals returns the user and its group, if it has one.
+func (s *System) principals(user string) []string {
+	names := []string{user}
+	if p, err := s.Profile(user); err == nil && p.Group != "" {
+		names = append(names, p.Group)
+	}
+	return names
+}
+
+// HasSpecial reports whether a user or its group has a special authority.
+func (s *System) Special /*rename:Special:HasSpecial*/ (user, word string) bool {
+	return slices.ContainsFunc(s.principals(user), func(name string) bool {
+		p, err := s.Profile(name)
+		return err == nil && slices.Contains(p.Special, word)
+	})
+}
+
+// InGroup reports whether user is the group or one of its members.
+func (s *System) InGroup(user, group string) bool { return slices.Contains(s.principals(user), group) }

@@ -1,71 +1,75 @@
 package os400
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// state is what the system knows. One that was published is never changed:
-// [System.update] makes the next one of a copy.
+// state is the metadata of a system. It is immutable once published;
+// [System.updateLocked] modifies a clone. The names of exported fields, here and in
+// nested types, are keys in system.json.
 type state struct {
 	Settings  Settings
 	Libraries []string // sorted
 	Exits     []string // sorted
 	Replies   []ReplyEntry
-	Jobs      []waiting
-	// Reclaim are files that no object has any more.
+	Jobs      []waiter
+	// Reclaim lists the files of deleted or freed receivers that are still to be removed.
 	Reclaim []string
 
 	journals  map[ID]journal
-	receivers catalogue
-	locks     map[ID][]string // by receiver: the jobs that hold one
+	receivers receiverMap
+	locks     map[ID][]string // lock-holding jobs by receiver
 }
 
-// journal is what is kept of one.
+// journal is the stored form of a journal.
 type journal struct {
 	JournalSpec
 	Remote    bool     `json:",omitzero"`
 	Attached  ID       `json:",omitzero"`
 	Suspended bool     `json:",omitzero"`
-	Next      uint64   `json:",omitzero"` // sequence number at the last change
+	Next      uint64   `json:",omitzero"` // sequence number at the last receiver change
 	Remotes   []remote `json:",omitempty"`
-	// Directory lists its receivers, oldest first, the attached one last.
+	// Directory lists the receivers from oldest to attached.
 	Directory []ID
-	// Pending is a receiver that the writer was told to go on in. It is in
-	// the directory when it was begun, not before: until then the one before
-	// it is written.
-	Pending pending `json:",omitzero"`
-	// Restored: RSTOBJ made it, from a save of one with the same log.
+	// Pending is the receiver reserved for the writer. It enters the directory only once
+	// it is started.
+	Pending pendingReceiver `json:",omitzero"`
+	// Restored is set if RSTOBJ created the journal, which then continues the saved
+	// journal's log.
 	Restored bool `json:",omitzero"`
-	// Warned is the receiver whose threshold a person was told of.
+	// Warned is the receiver for which CPF7099 was sent.
 	Warned ID `json:",omitzero"`
-	// Retry is when automatic deletion is tried again.
+	// Retry is the time of the next attempt at automatic deletion.
 	Retry time.Time `json:",omitzero"`
 }
 
-// pending is the receiver that comes next.
-type pending struct {
+// pendingReceiver is a receiver reserved by Log.Next.
+type pendingReceiver struct {
 	ID      ID
-	Made    bool // for this: it goes if another one is to come
+	Made    bool // created for this reservation; deleted if it is canceled
 	Reset   bool // SEQOPT(*RESET)
-	Ordered bool // by a person
+	Ordered bool // requested with CHGJRN
 }
 
-// remote is what is kept of a remote journal. Entries are counted from the
-// first that the local journal ever had.
+// remote is the stored form of a remote journal. Entries are counted from the first entry
+// of the local journal.
 type remote struct {
 	Remote
-	Has       uint64 // entries that it has received
-	Following bool   // it has them all, and receives each new one
+	Has       uint64 // entries received
+	Following bool   // up to date and receiving each new entry
 }
 
-// receiver is what is kept of one. Two can be compared: what did not change is
-// not encoded anew.
+// receiver is the stored form of a journal receiver. It must stay comparable, so that
+// unchanged receivers can be left out of a delta.
 type receiver struct {
 	ID
 	Journal    ID        `json:",omitzero"`
@@ -81,37 +85,37 @@ type receiver struct {
 	Associated bool      `json:",omitzero"`
 	Start      wal.LSN   `json:",omitzero"`
 	End        wal.LSN   `json:",omitzero"`
-	Size       int64     `json:",omitzero"` // zero: ask the disk
-	// Granted is who may do what with it.
+	Size       int64     `json:",omitzero"` // if zero, use the file size
+	// Granted holds the private authorities.
 	Granted accessList `json:",omitzero"`
 
-	Sequence uint64 `json:",omitzero"` // number of its first entry
-	Reset    bool   `json:",omitzero"` // Sequence began anew
-	Before   uint64 `json:",omitzero"` // entries of the journal before it
-	Count    uint64 `json:",omitzero"` // its entries
-	Counted  bool   `json:",omitzero"` // Count is right
+	Sequence uint64 `json:",omitzero"` // sequence number of the first entry
+	Reset    bool   `json:",omitzero"` // the sequence number was reset
+	Before   uint64 `json:",omitzero"` // entries in all earlier receivers
+	Count    uint64 `json:",omitzero"` // entries in this receiver
+	Counted  bool   `json:",omitzero"` // Count is exact
 }
 
-// waiting is a job in MSGW and the message that it waits for.
-type waiting struct {
+// waiter is the stored form of a job in MSGW.
+type waiter struct {
 	WaitingJob
 	Message  string
-	Answered []string `json:",omitempty"` // inquiries that were answered with I before
+	Answered []string `json:",omitempty"` // earlier inquiries answered with I
 }
 
-// clone copies as much as a change may touch. Slices within journals and
-// receivers, and Reclaim, are replaced by who changes them, or grow: what is
-// behind the end of a list is in no state that anybody reads.
+// clone returns a copy of st that can be modified. Reclaim and the slices inside journals
+// and locks are shared, so callers must replace or append to them. Appending is safe
+// because no published state sees beyond its own length.
 func (st *state) clone() *state {
 	next := *st
 	next.Libraries, next.Exits = slices.Clone(st.Libraries), slices.Clone(st.Exits)
 	next.Replies, next.Jobs = slices.Clone(st.Replies), slices.Clone(st.Jobs)
-	next.journals, next.receivers = maps.Clone(st.journals), st.receivers.copy()
+	next.journals, next.receivers = maps.Clone(st.journals), st.receivers.clone()
 	next.locks = maps.Clone(st.locks)
 	return &next
 }
 
-// check says what makes no sense in a state.
+// check validates the invariants of the state.
 func (st *state) check() error {
 	if err := CheckSystemName(st.Settings.Name); err != nil {
 		return err
@@ -128,13 +132,13 @@ func (st *state) check() error {
 	}
 	for id := range st.locks {
 		if !st.receivers.has(id) {
-			return fmt.Errorf("receiver %s is locked and not there", id)
+			return fmt.Errorf("lock on unknown receiver %s", id)
 		}
 	}
 	for _, name := range st.Reclaim {
-		id, ok := receiverOf(name)
-		if r, there := st.receivers.find(id); !ok || id.check() != nil || there && r.Status != Freed {
-			return fmt.Errorf("file %s can't be without a receiver", name)
+		id, ok := parseReceiverFile(name)
+		if r, exists := st.receivers.find(id); !ok || id.check() != nil || exists && r.Status != Freed {
+			return fmt.Errorf("file %s cannot be reclaimed: it is in use or not a receiver", name)
 		}
 	}
 	for id, j := range st.journals {
@@ -145,8 +149,8 @@ func (st *state) check() error {
 	return nil
 }
 
-// checkDirectory holds a journal to its rules: exactly one receiver is
-// attached, it is the last of the directory, and positions go up.
+// checkDirectory checks that exactly one receiver is attached, that it is last, and that
+// start positions do not decrease.
 func (st *state) checkDirectory(j *journal) error {
 	if j.Remote {
 		return nil
@@ -157,11 +161,11 @@ func (st *state) checkDirectory(j *journal) error {
 		last := i == len(j.Directory)-1
 		switch {
 		case !ok || r.Journal != j.ID:
-			return fmt.Errorf("receiver %s is not its own", id)
+			return fmt.Errorf("receiver %s is missing or belongs to another journal", id)
 		case (r.Status == Attached) != last, last && id != j.Attached:
-			return fmt.Errorf("receiver %s can't be %s there", id, r.Status)
+			return fmt.Errorf("receiver %s has status %s, which is invalid at its position", id, r.Status)
 		case r.Associated && r.Start != 0 && r.Start < at:
-			return fmt.Errorf("receiver %s begins at %s, behind one that begins at %s", id, r.Start, at)
+			return fmt.Errorf("receiver %s starts at %s but follows one that starts at %s", id, r.Start, at)
 		}
 		if r.Associated {
 			at = max(at, r.Start)
@@ -170,8 +174,96 @@ func (st *state) checkDirectory(j *journal) error {
 	if len(j.Directory) == 0 {
 		return errors.New("no receiver is attached")
 	}
-	if p := j.Pending.ID; p != (ID{}) && st.receivers.of(p).Status != Empty {
-		return fmt.Errorf("receiver %s can't come next", p)
+	if p := j.Pending.ID; p != (ID{}) && st.receivers.get(p).Status != Empty {
+		return fmt.Errorf("pending receiver %s is not empty", p)
 	}
 	return nil
+}
+
+// stateFile is the layout of system.json.
+type stateFile struct {
+	stateHead
+	Receivers []receiver
+}
+
+type stateHead struct {
+	Format int
+	state
+	Journals []journal
+	Locks    []lock
+}
+
+// lock lists the jobs that hold a lock on a receiver.
+type lock struct {
+	ID
+	Jobs []string
+}
+
+// stateFormat is the version of system.json. Version 2 introduced system.changes.
+const stateFormat = 2
+
+func compareIDs(a, b ID) int {
+	if a.Library != b.Library {
+		return strings.Compare(a.Library, b.Library)
+	}
+	return strings.Compare(a.Name, b.Name)
+}
+
+// sortedValues returns the values of a map in ID order.
+func sortedValues[V any](all map[ID]V) []V {
+	values := make([]V, 0, len(all))
+	for _, id := range slices.SortedFunc(maps.Keys(all), compareIDs) {
+		values = append(values, all[id])
+	}
+	return values
+}
+
+// encode returns the content of system.json, with one receiver per line.
+func (st *state) encode() ([]byte, error) {
+	head := stateHead{Format: stateFormat, state: *st, Journals: sortedValues(st.journals)}
+	for _, id := range slices.SortedFunc(maps.Keys(st.locks), compareIDs) {
+		head.Locks = append(head.Locks, lock{id, st.locks[id]})
+	}
+	content, err := json.Marshal(head)
+	if err != nil {
+		return nil, err
+	}
+	b := bytes.NewBuffer(bytes.TrimSuffix(content, []byte("}")))
+	b.WriteString(`,"Receivers":[`)
+	separator := "\n"
+	for r := range st.receivers.all() {
+		encoded, err := json.Marshal(r)
+		if err != nil {
+			return nil, err
+		}
+		b.WriteString(separator)
+		b.Write(encoded)
+		separator = ",\n"
+	}
+	b.WriteString("\n]}\n")
+	return b.Bytes(), nil
+}
+
+// decodeState parses system.json. Use [state.check] to validate the result.
+func decodeState(content []byte) (*state, error) {
+	var f stateFile
+	if err := json.Unmarshal(content, &f); err != nil {
+		return nil, err
+	}
+	if f.Format != stateFormat {
+		return nil, fmt.Errorf("unsupported format %d, want %d", f.Format, stateFormat)
+	}
+	st := f.state
+	st.journals, st.locks = map[ID]journal{}, map[ID][]string{}
+	for _, j := range f.Journals {
+		st.journals[j.ID] = j
+	}
+	var duplicate ID
+	if st.receivers, duplicate = newReceiverMap(f.Receivers); duplicate != (ID{}) || len(st.journals) != len(f.Journals) {
+		return nil, errors.New("duplicate journal or receiver name")
+	}
+	for _, l := range f.Locks {
+		st.locks[l.ID] = l.Jobs
+	}
+	return &st, nil
 }

@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// large is a state with so many receivers.
-func large(n int) *state {
+func stateWithReceivers(n int) *state {
 	st := &state{
 		Settings: Settings{Name: "SYS1"}, Libraries: []string{"QGPL", "QMTEST", "QSYS"},
 		journals: map[ID]journal{}, locks: map[ID][]string{},
@@ -31,53 +30,52 @@ func large(n int) *state {
 	return st
 }
 
-func TestStateIsReadBack(t *testing.T) {
-	b := savedBench(t, 3, SaveOptions{Free: true})
+func TestStateRoundTrip(t *testing.T) {
+	b := newSavedFixture(t, 3, SaveOptions{Free: true})
 	b.must(b.sys.AddRemote(jrn, Remote{ID: ID{library, "AMQBJRN"}, Active: true}))
 	b.must(b.sys.AddReplyEntry(ReplyEntry{1, "CPA7025", "C"}))
 	b.must(b.sys.Lock(rcv("AMQA000001"), "A/B/C"))
 	content, err := b.sys.state().encode()
 	b.must(err)
-	st, err := decode(content)
+	st, err := decodeState(content)
 	b.must(err)
-	again, err := st.encode()
+	reencoded, err := st.encode()
 	b.must(err)
-	if !bytes.Equal(content, again) {
-		t.Errorf("read back as\n%s\nwritten as\n%s", again, content)
+	if !bytes.Equal(content, reencoded) {
+		t.Errorf("read back as\n%s\nwritten as\n%s", reencoded, content)
 	}
 }
 
-// What breaks a rule is refused, not carried on with.
-func TestBadState(t *testing.T) {
-	good, err := large(3).encode()
+func TestInvalidStateIsRejected(t *testing.T) {
+	good, err := stateWithReceivers(3).encode()
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ name, old, new string }{
-		{"cut", `"Receivers":[`, ``},
-		{"a lock on nothing", `"Locks":null`, `"Locks":[{"Library":"A","Name":"B"}]`},
+		{"truncated", `"Receivers":[`, ``},
+		{"lock on an unknown receiver", `"Locks":null`, `"Locks":[{"Library":"A","Name":"B"}]`},
 		{"format", `"Format":2`, `"Format":9`},
 		{"two attached", `"Status":"SAVED"`, `"Status":"ATTACHED"`},
 		{"none attached", `"Status":"ATTACHED"`, `"Status":"ONLINE"`},
-		{"a name that leads out", `"Name":"AMQA000000","Journal"`, `"Name":"../X","Journal"`},
-		{"a receiver twice", `"Name":"AMQA000000","Journal"`, `"Name":"AMQA000001","Journal"`},
-		{"a file that is not free", `"Reclaim":null`, `"Reclaim":["QSYS.LIB/QMTEST.LIB/AMQA000001.JRNRCV"]`},
-		{"a file that is no receiver", `"Reclaim":null`, `"Reclaim":["system.json"]`},
+		{"path traversal in a name", `"Name":"AMQA000000","Journal"`, `"Name":"../X","Journal"`},
+		{"duplicate receiver", `"Name":"AMQA000000","Journal"`, `"Name":"AMQA000001","Journal"`},
+		{"reclaimed file is in use", `"Reclaim":null`, `"Reclaim":["QSYS.LIB/QMTEST.LIB/AMQA000001.JRNRCV"]`},
+		{"reclaimed file is not a receiver", `"Reclaim":null`, `"Reclaim":["system.json"]`},
 		{"empty directory", `"Directory":[`, `"Directory":null,"X":[`},
 	} {
 		bad := strings.Replace(string(good), c.old, c.new, 1)
-		st, err := decode([]byte(bad))
+		st, err := decodeState([]byte(bad))
 		if err == nil {
 			err = st.check()
 		}
 		if err == nil || bad == string(good) {
-			t.Errorf("%s: taken", c.name)
+			t.Errorf("%s: accepted", c.name)
 		}
 	}
 }
 
 func FuzzState(f *testing.F) {
-	good, err := large(3).encode()
+	good, err := stateWithReceivers(3).encode()
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -85,22 +83,22 @@ func FuzzState(f *testing.F) {
 	f.Add([]byte(`{"Format":2,"Settings":{"Name":"SYS1"},"Journals":[{"Library":"A","Name":"B","Remote":true}]}`))
 	f.Add([]byte(`{}`))
 	f.Fuzz(func(t *testing.T, content []byte) {
-		st, err := decode(content)
+		st, err := decodeState(content)
 		if err != nil || st.check() != nil {
 			return
 		}
-		again, err := st.encode()
+		reencoded, err := st.encode()
 		if err != nil {
-			t.Skip("a time that JSON has no form for")
+			t.Skip("time cannot be encoded as JSON")
 		}
-		if _, err := decode(again); err != nil {
-			t.Fatalf("not taken back: %v\n%s", err, again)
+		if _, err := decodeState(reencoded); err != nil {
+			t.Fatalf("decoding the encoded state: %v\n%s", err, reencoded)
 		}
 	})
 }
 
 func FuzzSaveFile(f *testing.F) {
-	x := index{Library: library, Objects: []saved{{Receiver: &receiver{ID: rcv("AMQA000000")}, Size: 3}}}
+	x := saveIndex{Library: library, Objects: []saveEntry{{Receiver: &receiver{ID: rcv("AMQA000000")}, Size: 3}}}
 	head, err := x.encode()
 	if err != nil {
 		f.Fatal(err)
@@ -113,9 +111,9 @@ func FuzzSaveFile(f *testing.F) {
 		if err != nil {
 			return
 		}
-		open := &openFile{index: x, at: at, size: int64(len(b))}
-		for _, i := range open.find([]string{"*ALL"}, ObjectTypes{Receivers: true, Journals: true}) {
-			if s := open.section(i); s.Size() > int64(len(b)) {
+		reader := &saveFileReader{saveIndex: x, dataOffset: at, size: int64(len(b))}
+		for _, i := range reader.find([]string{"*ALL"}, ObjectTypes{Receivers: true, Journals: true}) {
+			if s := reader.section(i); s.Size() > int64(len(b)) {
 				t.Fatalf("object %d has %d bytes of %d", i, s.Size(), len(b))
 			}
 		}
@@ -123,7 +121,7 @@ func FuzzSaveFile(f *testing.F) {
 }
 
 func BenchmarkState(b *testing.B) {
-	st := large(2000)
+	st := stateWithReceivers(2000)
 	for b.Loop() {
 		content, err := st.encode()
 		if err != nil {
@@ -134,12 +132,12 @@ func BenchmarkState(b *testing.B) {
 }
 
 func BenchmarkDecode(b *testing.B) {
-	content, err := large(2000).encode()
+	content, err := stateWithReceivers(2000).encode()
 	if err != nil {
 		b.Fatal(err)
 	}
 	for b.Loop() {
-		if _, err := decode(content); err != nil {
+		if _, err := decodeState(content); err != nil {
 			b.Fatal(err)
 		}
 	}

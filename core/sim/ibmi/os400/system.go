@@ -14,76 +14,76 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// System is an IBM i system. Its methods may be called from any goroutine.
+// System is a simulated IBM i system. It is safe for concurrent use.
 //
-// Those that only look take no lock that a change holds. Writers and exit
-// programs are called without any lock of the system.
+// Readers use an immutable snapshot of the state. Writers and exit programs are called
+// with no system lock held.
 type System struct {
 	opts   Options
 	asp    *quota.Disk // the system ASP: all files below the root
-	queues *queues
+	queues *queueStore
 
 	current  atomic.Pointer[state]
 	security atomic.Pointer[security]
 
-	mu   sync.Mutex // held by one change at a time
-	kept *stateDisk
-	logs map[ID]*Log
+	mu    sync.Mutex // serializes changes
+	store *stateStore
+	logs  map[ID]*Log
 }
 
-// Create makes a system: libraries QSYS and QGPL, message queue QSYS/QSYSOPR.
-// A disk that has one already is an error that wraps fs.ErrExist.
-func Create(opts Options, set Settings) (*System, error) {
-	s, err := create(opts, set)
+// Create creates a system with the libraries QSYS and QGPL and the message queue
+// QSYS/QSYSOPR. If the disk already has a system, the error wraps fs.ErrExist.
+func Create(opts Options, settings Settings) (*System, error) {
+	s, err := create(opts, settings)
 	if err != nil {
-		return nil, fmt.Errorf("making system %s: %w", set.Name, err)
+		return nil, fmt.Errorf("creating system %s: %w", settings.Name, err)
 	}
 	return s, nil
 }
 
-func create(opts Options, set Settings) (*System, error) {
-	if err := CheckSystemName(set.Name); err != nil {
+func create(opts Options, settings Settings) (*System, error) {
+	if err := CheckSystemName(settings.Name); err != nil {
 		return nil, err
 	}
-	if set.Capacity < 0 {
-		return nil, fmt.Errorf("an ASP can't have %d bytes", set.Capacity)
+	if settings.Capacity < 0 {
+		return nil, fmt.Errorf("invalid ASP capacity %d", settings.Capacity)
 	}
-	if _, err := fsys.ReadAll(opts.Disk, stateName); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := fsys.ReadAll(opts.Disk, snapshotFileName); !errors.Is(err, fs.ErrNotExist) {
 		if err == nil {
-			err = fmt.Errorf("there is one already: %w", fs.ErrExist)
+			err = fmt.Errorf("the disk already has a system: %w", fs.ErrExist)
 		}
 		return nil, err
 	}
-	st := &state{Settings: set, Libraries: []string{"QGPL", "QSYS"}, journals: map[ID]journal{}, locks: map[ID][]string{}}
+	st := &state{Settings: settings, Libraries: []string{"QGPL", "QSYS"}, journals: map[ID]journal{}, locks: map[ID][]string{}}
 	s := newSystem(opts, st)
 	for _, library := range st.Libraries {
-		if err := s.makeFolder(library); err != nil {
+		if err := s.makeLibraryDir(library); err != nil {
 			return nil, err
 		}
 	}
-	if err := s.queues.create(operator); err != nil && !errors.Is(err, fs.ErrExist) {
-		return nil, err // it exists when an earlier Create did not get to its end
+	if err := s.queues.create(operatorQueue); err != nil && !errors.Is(err, fs.ErrExist) {
+		return nil, err // ErrExist is left by an interrupted Create
 	}
 	var err error
-	if s.kept, err = createState(s.reserve(), st); err != nil {
+	if s.store, err = createState(s.privilegedDisk(), st); err != nil {
 		return nil, err
 	}
 	return s, s.Force()
 }
 
-// Open opens a system and only reads. A disk without one is an error that
-// wraps fs.ErrNotExist.
+// Open opens a system without writing to the disk. If there is none, the error wraps
+// fs.ErrNotExist.
 func Open(opts Options) (*System, error) {
-	st, kept, err := readState(opts.Disk)
+	st, store, err := readState(opts.Disk)
 	if err != nil {
 		return nil, fmt.Errorf("opening a system: %w", err)
 	}
-	sec, err := openSecurity(opts.Disk)
+	sec, err := readSecurity(opts.Disk)
 	if err != nil {
 		return nil, fmt.Errorf("opening a system: %w", err)
 	}
 	s := newSystem(opts, st)
-	s.kept, kept.disk = kept, s.reserve()
+	s.store, store.disk = store, s.privilegedDisk()
 	s.security.Store(sec)
 	return s, nil
 }
@@ -93,37 +93,37 @@ func newSystem(opts Options, st *state) *System {
 		opts.Disk = fsys.NoSync(opts.Disk)
 	}
 	s := &System{opts: opts, asp: quota.New(opts.Disk, ".", st.Settings.Capacity), logs: map[ID]*Log{}}
-	s.queues = newQueues(s.reserve())
+	s.queues = newQueueStore(s.privilegedDisk())
 	s.current.Store(st)
-	s.security.Store(noSecurity())
+	s.security.Store(emptySecurity())
 	for _, library := range st.Libraries {
-		s.asp.TrackDir(folder(library))
+		s.asp.TrackDir(libraryDir(library))
 	}
 	return s
 }
 
 func (s *System) state() *state { return s.current.Load() }
 
-// reserve returns the disk for the system's own files (state, message queues).
-// Its writes are never refused: a full ASP must not prevent the system from
-// notifying the operator, or the operator from freeing space.
-func (s *System) reserve() fsys.FS { return s.asp.Privileged() }
+// privilegedDisk returns the disk for the system's own files (state, message queues). Its
+// writes are never refused: a full ASP must not prevent the system from notifying the
+// operator, or the operator from freeing space.
+func (s *System) privilegedDisk() fsys.FS { return s.asp.Privileged() }
 
-// Disk gives the disk with the limit of the ASP: a write that needs more than
-// is free is an error that wraps syscall.ENOSPC, and writes nothing.
+// Disk returns the disk, subject to the ASP limit. A write that does not fit writes
+// nothing and returns an error wrapping syscall.ENOSPC.
 func (s *System) Disk() fsys.FS { return s.asp }
 
-// Settings gives what the system was made with. The capacity is that of now.
+// Settings returns the settings of the system, with the current capacity.
 func (s *System) Settings() Settings { return s.state().Settings }
 
-// Now gives the system's time, in its zone. It may go back.
+// Now returns the system time in the system's zone. It can go backward.
 func (s *System) Now() time.Time { return s.opts.Now() }
 
-// second gives the time as the directory keeps it.
-func (s *System) second() time.Time { return s.Now().Truncate(time.Second) }
+// nowTruncated returns the time at the resolution of the receiver directory.
+func (s *System) nowTruncated() time.Time { return s.Now().Truncate(time.Second) }
 
-// Storage gives the size of the system ASP, and what its files take. Without
-// a limit Total and Free are zero.
+// Storage returns the size and usage of the system ASP. Total and Free are zero if there
+// is no limit.
 func (s *System) Storage() Storage {
 	total, used := s.asp.Size(), s.asp.Used()
 	return Storage{Total: total, Used: used, Free: max(0, total-used)}
@@ -133,11 +133,11 @@ func (s *System) Storage() Storage {
 // simulator needs. The saved limit is not changed, so it survives a crash.
 func (s *System) Unlimited(fn func() error) error { return s.asp.WithoutLimit(fn) }
 
-// SetCapacity gives the ASP another size in bytes, smaller than what is used
-// too; zero takes the limit away. A full ASP is made with it.
+// SetCapacity sets the ASP size in bytes; zero removes the limit. A size below the
+// current usage simulates a full ASP.
 func (s *System) SetCapacity(bytes int64) error {
 	if bytes < 0 {
-		return fmt.Errorf("an ASP can't have %d bytes", bytes)
+		return fmt.Errorf("invalid ASP capacity %d", bytes)
 	}
 	err := s.change(func(st *state) error {
 		st.Settings.Capacity = bytes
@@ -150,37 +150,37 @@ func (s *System) SetCapacity(bytes int64) error {
 	return nil
 }
 
-// change is update for who does not have the lock.
-func (s *System) change(do func(*state) error) error {
+// update calls updateLocked with s.mu held.
+func (s *System) change(fn func(*state) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.update(do)
+	return s.updateLocked(fn)
 }
 
-// update replaces the state, durably. An error of do, or of the disk, leaves
-// it as it was. The caller holds the lock.
-func (s *System) update(do func(*state) error) error {
+// updateLocked applies fn to a clone of the state, saves it durably and publishes it. If
+// fn or the write fails, the state is unchanged. The caller must hold s.mu.
+func (s *System) updateLocked(fn func(*state) error) error {
 	if err := s.force(); err != nil {
 		return err
 	}
 	before := s.state()
-	next, err := s.next(do)
+	next, err := s.stageNext(fn)
 	if err != nil {
 		return err
 	}
-	if err := s.kept.write(); err != nil {
-		s.kept.retract(before)
+	if err := s.store.flush(); err != nil {
+		s.store.rollback(before)
 		return err
 	}
 	s.current.Store(next)
 	return s.reclaim()
 }
 
-// updateLater is update without the disk: the change is durable, and files
-// that nobody has any more go, with the next force or the next update. A crash
-// before that undoes it, and what was changed after it too.
-func (s *System) updateLater(do func(*state) error) error {
-	next, err := s.next(do)
+// updateLater is like updateLocked but does not write. The change becomes durable, and
+// unused files are removed, with the next force or update. A crash before that undoes it
+// and all later changes.
+func (s *System) updateLater(fn func(*state) error) error {
+	next, err := s.stageNext(fn)
 	if err != nil {
 		return err
 	}
@@ -188,52 +188,51 @@ func (s *System) updateLater(do func(*state) error) error {
 	return nil
 }
 
-// next gives the state that follows, and tells it to the disk.
-func (s *System) next(do func(*state) error) (*state, error) {
+// stageNext applies fn to a clone of the state and stages the result in the store.
+func (s *System) stageNext(fn func(*state) error) (*state, error) {
 	next := s.state().clone()
-	if err := do(next); err != nil {
+	if err := fn(next); err != nil {
 		return nil, err
 	}
-	return next, s.kept.tell(next)
+	return next, s.store.stage(next)
 }
 
-// Force makes durable what was changed without waiting for the disk
-// ([System.DeleteReceiverLater]), and gives the storage free that it takes no
-// more. After an error it may be tried again.
+// Force makes the deletions of [System.DeleteReceiverLater] durable and frees their
+// storage. It can be retried after an error.
 func (s *System) Force() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.force(); err != nil {
-		return fmt.Errorf("making the changes of system %s durable: %w", s.Settings().Name, err)
+		return fmt.Errorf("saving the state of system %s: %w", s.Settings().Name, err)
 	}
 	return nil
 }
 
-// force is Force for who has the lock. Files go only when it is durable that
-// they may: a crash brings no receiver back without its entries.
+// force is Force for callers that hold s.mu. Files are removed only after the state is
+// durable, so that a crash cannot bring back a receiver without its entries.
 func (s *System) force() error {
-	if err := s.kept.write(); err != nil {
+	if err := s.store.flush(); err != nil {
 		return err
 	}
 	return s.reclaim()
 }
 
-// reclaim removes files that no object has any more, durably. The list on the
-// disk is shorter with the next change: until then they may be removed again.
+// reclaim durably removes the files listed in state.Reclaim. The stored list is cleared
+// with the next change; removing the files again until then is harmless.
 func (s *System) reclaim() error {
 	st := s.state()
 	if len(st.Reclaim) == 0 {
 		return nil
 	}
-	folders := map[string]bool{}
+	dirs := map[string]bool{}
 	for _, name := range st.Reclaim {
-		if err := s.reserve().Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := s.privilegedDisk().Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("freeing the storage of %s: %w", name, err)
 		}
-		folders[path.Dir(name)] = true
+		dirs[path.Dir(name)] = true
 	}
-	for folder := range folders {
-		if err := s.opts.Disk.SyncDir(folder); err != nil {
+	for dir := range dirs {
+		if err := s.opts.Disk.SyncDir(dir); err != nil {
 			return fmt.Errorf("freeing storage: %w", err)
 		}
 	}
@@ -243,10 +242,10 @@ func (s *System) reclaim() error {
 	return nil
 }
 
-// appended gives a longer copy of a list.
+// appended is like append but never modifies list.
 func appended[T any](list []T, more ...T) []T { return append(slices.Clone(list), more...) }
 
-// without gives a copy of a list that lacks a value.
+// without returns a copy of list with value removed.
 func without[T comparable](list []T, value T) []T {
 	return slices.DeleteFunc(slices.Clone(list), func(v T) bool { return v == value })
 }

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -18,16 +19,16 @@ import (
 )
 
 var (
-	library = "QMTEST"
-	jrn     = ID{library, "AMQAJRN"}
-	savf    = ID{"QGPL", "SAVED"}
-	batch   = Job{Name: "123456/MQHK/CLEANER", User: "MQHK", Inquiries: ReplyRequired}
+	library  = "QMTEST"
+	jrn      = ID{library, "AMQAJRN"}
+	savf     = ID{"QGPL", "SAVED"}
+	batchJob = Job{Name: "123456/MQHK/CLEANER", User: "MQHK", Inquiries: ReplyRequired}
 )
 
 func rcv(name string) ID { return ID{library, name} }
 
-// bench is a system under test with its disk and its clock.
-type bench struct {
+// fixture is a system under test with its disk and clock.
+type fixture struct {
 	t    *testing.T
 	disk *crashtest.Disk
 	now  time.Time
@@ -36,15 +37,15 @@ type bench struct {
 	w    *writer
 }
 
-func newBench(t *testing.T, spec JournalSpec, set Settings) *bench {
+func newFixture(t *testing.T, spec JournalSpec, settings Settings) *fixture {
 	t.Helper()
-	b := &bench{t: t, disk: crashtest.New(), now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
+	b := &fixture{t: t, disk: crashtest.New(), now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
 	b.opts = Options{Disk: b.disk, Now: func() time.Time {
 		b.now = b.now.Add(7 * time.Millisecond)
 		return b.now
 	}, Exits: map[string]ExitProgram{}}
-	set.Name = "SYS1"
-	sys, err := Create(b.opts, set)
+	settings.Name = "SYS1"
+	sys, err := Create(b.opts, settings)
 	b.must(err)
 	b.sys = sys
 	b.must(sys.CreateLibrary(library))
@@ -61,15 +62,15 @@ func newBench(t *testing.T, spec JournalSpec, set Settings) *bench {
 	return b
 }
 
-func (b *bench) must(err error) {
+func (b *fixture) must(err error) {
 	b.t.Helper()
 	if err != nil {
 		b.t.Fatal(err)
 	}
 }
 
-// refused wants an escape message.
-func (b *bench) refused(err error, id string) {
+// wantEscape checks that err is the escape message id.
+func (b *fixture) wantEscape(err error, id string) {
 	b.t.Helper()
 	var e *Error
 	if !errors.As(err, &e) || e.ID != id {
@@ -77,8 +78,8 @@ func (b *bench) refused(err error, id string) {
 	}
 }
 
-// reopen begins with what is on the disk.
-func (b *bench) reopen() {
+// reopen stops the writer and reloads the system from disk.
+func (b *fixture) reopen() {
 	b.t.Helper()
 	b.stop()
 	sys, err := Open(b.opts)
@@ -86,7 +87,7 @@ func (b *bench) reopen() {
 	b.sys = sys
 }
 
-func (b *bench) stop() {
+func (b *fixture) stop() {
 	b.t.Helper()
 	if b.w != nil {
 		b.must(b.w.close())
@@ -94,8 +95,8 @@ func (b *bench) stop() {
 	}
 }
 
-// start begins to write the journal.
-func (b *bench) start() *writer {
+// start opens a writer on the journal.
+func (b *fixture) start() *writer {
 	b.t.Helper()
 	w := &writer{sys: b.sys}
 	b.must(w.open())
@@ -103,14 +104,15 @@ func (b *bench) start() *writer {
 	return w
 }
 
-// change is CHGJRN JRNRCV(*GEN).
-func (b *bench) change() {
+// switchReceiver runs CHGJRN JRNRCV(*GEN).
+func (b *fixture) switchReceiver() {
 	b.t.Helper()
 	b.must(b.sys.ChangeJournal(b.t.Context(), jrn, Change{Receiver: "*GEN"}))
 }
 
-// fill makes n detached receivers with entries.
-func (b *bench) fill(n int) {
+// fill creates n detached receivers with two entries each and writes one entry to the
+// attached receiver.
+func (b *fixture) fill(n int) {
 	b.t.Helper()
 	if b.w == nil {
 		b.start()
@@ -119,13 +121,14 @@ func (b *bench) fill(n int) {
 		b.must(b.w.put("one"))
 		b.must(b.w.put("two"))
 		b.now = b.now.Add(time.Minute)
-		b.change()
+		b.switchReceiver()
 	}
 	b.must(b.w.put("newest"))
 }
 
-// names gives the directory: names and the first letter of what each is.
-func (b *bench) names() string {
+// directory summarizes each receiver as its number and the first letter of its status:
+// "000000O 000001A".
+func (b *fixture) directory() string {
 	var all []string
 	for _, r := range b.sys.Receivers(jrn) {
 		all = append(all, strings.TrimPrefix(r.Name, "AMQA")+string(r.Status[:1]))
@@ -133,29 +136,29 @@ func (b *bench) names() string {
 	return strings.Join(all, " ")
 }
 
-func (b *bench) want(directory string) {
+func (b *fixture) wantDirectory(want string) {
 	b.t.Helper()
-	if got := b.names(); got != directory {
-		b.t.Fatalf("directory %s, want %s", got, directory)
+	if got := b.directory(); got != want {
+		b.t.Fatalf("directory %s, want %s", got, want)
 	}
 	if err := b.sys.state().check(); err != nil {
 		b.t.Fatal(err)
 	}
 }
 
-func (b *bench) receiver(name string) Receiver {
+func (b *fixture) receiver(name string) Receiver {
 	b.t.Helper()
 	r, err := b.sys.Receiver(rcv(name))
 	b.must(err)
 	return r
 }
 
-func (b *bench) delete(name string, o DeleteOptions) error {
-	return b.sys.DeleteReceiver(b.t.Context(), batch, rcv(name), o)
+func (b *fixture) delete(name string, o DeleteOptions) error {
+	return b.sys.DeleteReceiver(b.t.Context(), batchJob, rcv(name), o)
 }
 
-// sent counts the messages of an id on a queue.
-func (b *bench) sent(queue ID, id string) int {
+// countMessages returns the number of messages with the given ID on a queue.
+func (b *fixture) countMessages(queue ID, id string) int {
 	b.t.Helper()
 	all, err := b.sys.Messages(queue)
 	b.must(err)
@@ -168,13 +171,13 @@ func (b *bench) sent(queue ID, id string) int {
 	return n
 }
 
-// writer is a queue manager without queues: a log over a journal.
+// writer is a minimal Writer, in place of a queue manager.
 type writer struct {
-	sys     *System
-	log     *Log
-	w       *wal.Writer
-	unbegun bool
-	before  atomic.Int64 // records of w when the attached receiver was begun, negative for those of earlier writers
+	sys         *System
+	log         *Log
+	w           *wal.Writer
+	needsRotate bool
+	before      atomic.Int64 // record count of w at the start of the attached receiver; negative if earlier writers added entries
 }
 
 func (w *writer) Entries() uint64 {
@@ -234,7 +237,7 @@ func (w *writer) resume(chain []wal.Segment) error {
 		return err
 	}
 	tail, _ := r.Tail()
-	w.unbegun = tail.Unbegun != ""
+	w.needsRotate = tail.Unbegun != ""
 	if w.w, err = wal.Resume(w.sys.Disk(), tail, wal.Options{}); err != nil {
 		return err
 	}
@@ -244,7 +247,7 @@ func (w *writer) resume(chain []wal.Segment) error {
 			return err
 		}
 	}
-	id, _ := receiverOf(seg.Name)
+	id, _ := parseReceiverFile(seg.Name)
 	entries, err := w.sys.CountEntries(id)
 	w.before.Store(-int64(entries))
 	return err
@@ -258,16 +261,16 @@ func (w *writer) rotate(ctx context.Context) error {
 	if err := w.w.Rotate(ctx, layout); err != nil {
 		return err
 	}
-	w.unbegun = false
+	w.needsRotate = false
 	w.before.Store(int64(w.w.Counts().Records))
 	seg, _ := w.w.Current()
 	return w.log.Begun(seg, w.w.Counts().Records)
 }
 
-// put writes an entry, durably, behind the threshold in the next receiver.
+// put durably writes an entry, switching receivers first if the threshold is reached.
 func (w *writer) put(text string) error {
 	_, used := w.w.Current()
-	if w.unbegun || used >= w.log.Threshold() {
+	if w.needsRotate || used >= w.log.Threshold() {
 		if err := w.rotate(context.Background()); err != nil && !errors.Is(err, ErrSuspended) {
 			return err
 		}
@@ -281,7 +284,7 @@ func (w *writer) close() error {
 	return errors.Join(w.w.Close(), w.log.Close(n))
 }
 
-// read gives the number of entries that can be read from the oldest on.
+// read returns the number of entries readable from the oldest receiver on.
 func (w *writer) read() (int, error) {
 	r, err := wal.NewReader(w.log.Open, w.log.Segments(), wal.ReadOptions{Until: w.w.Durable()})
 	if err != nil {
@@ -297,13 +300,13 @@ func (w *writer) read() (int, error) {
 }
 
 func TestCreateAndOpen(t *testing.T) {
-	b := newBench(t, JournalSpec{}, Settings{Capacity: 0})
+	b := newFixture(t, JournalSpec{}, Settings{Capacity: 0})
 	if _, err := Create(b.opts, Settings{Name: "SYS1"}); err == nil {
-		t.Error("a system was made twice")
+		t.Error("second Create succeeded")
 	}
-	b.refused(b.sys.CreateLibrary(library), "CPF2111")
-	b.refused(b.sys.CreateJournal(JournalSpec{ID: jrn, First: rcv("X"), Threshold: 1}), "CPF7010")
-	b.refused(b.sys.CreateReceiver(ID{"NOLIB", "A"}, 1), "CPF9810")
+	b.wantEscape(b.sys.CreateLibrary(library), "CPF2111")
+	b.wantEscape(b.sys.CreateJournal(JournalSpec{ID: jrn, First: rcv("X"), Threshold: 1}), "CPF7010")
+	b.wantEscape(b.sys.CreateReceiver(ID{"NOLIB", "A"}, 1), "CPF9810")
 	b.fill(3)
 	id := ID{library, "AMQJRNINF"}
 	b.must(b.sys.PutSpace(id, []byte("AMQA000000")))
@@ -321,26 +324,26 @@ func TestCreateAndOpen(t *testing.T) {
 		t.Errorf("stream file %q, %v", got, err)
 	}
 	_, err = b.sys.Space(ID{library, "NONE"})
-	b.refused(err, "CPF9801")
+	b.wantEscape(err, "CPF9801")
 }
 
 func TestNamesAreChecked(t *testing.T) {
 	for _, name := range []string{"", "sys1", "1SYS", "TOOLONGNAME", "A.B", "A/B", "../X"} {
 		if CheckSystemName(name) == nil {
-			t.Errorf("system name %q was taken", name)
+			t.Errorf("system name %q was accepted", name)
 		}
 	}
-	b := newBench(t, JournalSpec{}, Settings{})
+	b := newFixture(t, JournalSpec{}, Settings{})
 	for _, name := range []string{"", "..", "a", "A/B", "ELEVENCHARS"} {
 		if b.sys.CreateLibrary(name) == nil {
-			t.Errorf("library name %q was taken", name)
+			t.Errorf("library name %q was accepted", name)
 		}
 	}
 	b.must(b.sys.CreateLibrary("QMSATURN.Q"))
 }
 
 func TestReadOnly(t *testing.T) {
-	b := newBench(t, JournalSpec{}, Settings{})
+	b := newFixture(t, JournalSpec{}, Settings{})
 	b.fill(2)
 	b.stop()
 	opts := b.opts
@@ -348,12 +351,87 @@ func TestReadOnly(t *testing.T) {
 	sys, err := Open(opts)
 	b.must(err)
 	if len(sys.Receivers(jrn)) != 3 {
-		t.Error("the directory can't be seen")
+		t.Error("wrong number of receivers")
 	}
 	if err := sys.CreateLibrary("NEW"); !errors.Is(err, fsys.ErrReadOnly) {
 		t.Errorf("got %v", err)
 	}
-	if _, err := sys.Send(operator, Message{}); !errors.Is(err, fsys.ErrReadOnly) {
+	if _, err := sys.Send(operatorQueue, Message{}); !errors.Is(err, fsys.ErrReadOnly) {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestFullASP(t *testing.T) {
+	b := newFixture(t, JournalSpec{}, Settings{})
+	b.fill(1)
+	before := b.sys.Storage()
+	if before.Total != 0 || before.Used < 2*73728 {
+		t.Errorf("%+v", before)
+	}
+	b.must(b.sys.SetCapacity(before.Used + 30_000))
+	b.must(b.w.put("there is room in the receiver"))
+	if err := b.w.put(string(make([]byte, 100_000))); !errors.Is(err, syscall.ENOSPC) {
+		t.Fatalf("got %v", err)
+	}
+	err := b.sys.ChangeJournal(t.Context(), jrn, Change{Receiver: "*GEN"})
+	if !errors.Is(err, syscall.ENOSPC) {
+		t.Fatalf("got %v", err)
+	}
+	b.wantDirectory("000000O 000001A")
+	b.must(b.w.put("it goes on"))
+	if err := b.sys.WriteFile("/tmp/file", make([]byte, 40_000)); !errors.Is(err, syscall.ENOSPC) {
+		t.Errorf("got %v", err)
+	}
+	if _, err := b.sys.ReadFile("/tmp/file"); err == nil {
+		t.Error("the failed write created the file")
+	}
+	b.must(b.sys.CreateSaveFile(savf))
+	if _, err := b.sys.SaveReceivers(library, []string{"*ALL"}, savf, SaveOptions{}); !errors.Is(err, syscall.ENOSPC) {
+		t.Errorf("got %v", err)
+	}
+	if _, err := b.sys.Send(operatorQueue, Message{ID: "CPF0907"}); err != nil {
+		t.Error(err) // system files are exempt from the limit
+	}
+	b.must(b.delete("AMQA000000", ignoreInquiry))
+	b.switchReceiver() // succeeds now that space is free
+	b.wantDirectory("000001O 000002A")
+	after := b.sys.Storage()
+	if after.Free < 0 || after.Free+after.Used < after.Total {
+		t.Errorf("%+v", after)
+	}
+	b.reopen()
+	b.wantDirectory("000001O 000002A")
+	if b.sys.Settings().Capacity != after.Total || b.sys.Storage().Total != after.Total {
+		t.Error("capacity was lost on reopening")
+	}
+	b.must(b.sys.SetCapacity(0))
+	b.start()
+	b.must(b.w.put(string(make([]byte, 100_000))))
+}
+
+func TestTrackedUsageMatchesDisk(t *testing.T) {
+	b := newFixture(t, JournalSpec{}, Settings{Capacity: 10 << 20})
+	b.fill(3)
+	b.must(b.sys.WriteFile("/a/b", make([]byte, 1000)))
+	b.must(b.sys.WriteFile("/a/b", make([]byte, 500)))
+	b.must(b.delete("AMQA000000", ignoreInquiry))
+	d := b.sys.Disk()
+	f, err := d.Create("a/c")
+	b.must(err)
+	_, err = f.WriteAt(make([]byte, 300), 100)
+	b.must(err)
+	b.must(f.Truncate(200))
+	b.must(f.Truncate(250))
+	b.must(f.Close())
+	b.must(fsys.Replace(d, "a/d", make([]byte, 77)))
+	b.must(d.Rename("a/d", "a/c"))
+	b.must(d.Remove("a/c"))
+	if err := d.Remove("a/none"); err == nil {
+		t.Error("removing a missing file succeeded")
+	}
+	free, _ := b.sys.asp.CachedFree(".")
+	tracked := b.sys.asp.Size() - free
+	if counted := b.sys.Storage().Used; counted != tracked {
+		t.Errorf("tracked %d bytes, disk has %d", tracked, counted)
 	}
 }

@@ -8,47 +8,46 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// ID names an object in a library.
+// ID identifies an object in a library.
 type ID struct{ Library, Name string }
 
-// String gives LIBRARY/NAME.
+// String returns "LIBRARY/NAME".
 func (id ID) String() string { return id.Library + "/" + id.Name }
 
-// Options are what a system runs with.
+// Options configures a [System].
 type Options struct {
-	// Disk holds the files of the system, from its root. One that refuses
-	// writes makes a system that can only be looked at.
+	// Disk holds the files of the system. A read-only disk results in a read-only system.
 	Disk fsys.FS
-	// Now gives the system's time in its time zone. It may go back.
+	// Now returns the system time in the system's zone. It can go backward.
 	Now func() time.Time
-	// NoSync leaves syncs out, for rehearsals.
+	// NoSync disables syncing, for rehearsals.
 	NoSync bool
 	// Exits are the programs that may be registered for the exit point
 	// QIBM_QJO_DLT_JRNRCV, by LIBRARY/NAME.
 	Exits map[string]ExitProgram
 }
 
-// ExitProgram says whether a receiver may be deleted (format DRCV0100). An
-// error is a no.
+// ExitProgram reports whether a receiver may be deleted (format DRCV0100). An error
+// counts as a veto.
 type ExitProgram func(s *System, r Receiver) (bool, error)
 
-// Settings are what a new system is made with.
+// Settings holds the stored properties of a system.
 type Settings struct {
-	// Name of the system, 1 to 8 characters.
+	// Name is the system name, 1 to 8 characters.
 	Name string
-	// SixDigits: generated receiver names count six digits, so that AMQA999999
-	// is followed by AMQA000000 and AMQA099999 by AMQA100000 (V6). Otherwise
-	// they count five and the digit before them, the restore digit, stays:
-	// AMQA099999 is followed by AMQA000000 (9.x).
+	// SixDigits makes generated receiver names count in six digits, as in MQ V6:
+	// AMQA099999 is followed by AMQA100000, and AMQA999999 by AMQA000000. Otherwise they
+	// count in five digits and the restore digit is unchanged, as in 9.x: AMQA099999 is
+	// followed by AMQA000000.
 	SixDigits bool
-	// Capacity of the system ASP in bytes; 0: without a limit.
+	// Capacity is the size of the system ASP in bytes, or 0 for no limit.
 	Capacity int64
 }
 
-// Status is the state of a receiver, in the words of the SQL services.
+// Status is the status of a receiver, as the SQL services report it.
 type Status string
 
-// The states (reference, IBM i 1.5).
+// The receiver statuses.
 const (
 	Attached Status = "ATTACHED"
 	Online   Status = "ONLINE"  // detached, not saved since
@@ -58,42 +57,43 @@ const (
 	Empty    Status = "EMPTY"   // never attached
 )
 
-// Number is a place in the receiver directory: cc and nnn of the five digits.
+// Number is a five-digit receiver directory number: a two-digit chain and a three-digit
+// position.
 type Number struct{ Chain, Place int }
 
-// Receiver is a journal receiver as the directory knows it. Times have a
-// resolution of one second, in the system's zone; zero: none.
+// Receiver describes a journal receiver. Times are in the system's zone, have a
+// resolution of one second, and are zero if the event has not happened.
 type Receiver struct {
 	ID
 	Journal   ID
-	Number    Number // zero for one that is in no journal's directory
+	Number    Number // zero if the receiver is in no directory
 	Status    Status
 	Damaged   bool  // CPF8136
 	Threshold int64 // KB
 	Attach    time.Time
 	Detach    time.Time
 	Save      time.Time
-	// First and Last sequence number; of the attached one Last is that of the
-	// newest entry. Zero: it has no entries.
+	// First and Last are the sequence numbers of the oldest and newest entry, or zero if
+	// there are no entries.
 	First, Last uint64
-	Previous    ID // zero: none
+	Previous    ID // zero if there is none
 	Next        ID
-	// Associated: it joins the chain, so that its entries can be read. A
-	// restored one whose neighbour is missing does not (reference 5, Restore).
+	// Associated is set if the receiver is part of a chain, so that its entries can be
+	// read. A restored receiver whose successor is missing is not.
 	Associated bool
-	// Start and End are its part of the log: the position of its first entry
-	// and that behind its last. A Start of zero: nothing was written to it
-	// yet; an End of zero: it is being written.
+	// Start is the log position of the first entry, or zero if the receiver has not been
+	// started. End is the position after the last entry, or zero while the receiver is
+	// being written.
 	Start, End wal.LSN
 	// LockedBy names the jobs that hold a lock on it.
 	LockedBy []string
-	// Behind: a remote journal has not received all of it yet.
+	// Behind is set if a remote journal has not yet received all entries.
 	Behind bool
-	// Size in bytes on the system.
+	// Size is the storage used, in bytes.
 	Size int64
 }
 
-// Entries gives the number of entries.
+// Entries returns the number of entries.
 func (r Receiver) Entries() uint64 {
 	if r.First == 0 {
 		return 0
@@ -101,40 +101,40 @@ func (r Receiver) Entries() uint64 {
 	return r.Last - r.First + 1
 }
 
-// JournalSpec is CRTJRN.
+// JournalSpec holds the parameters of CRTJRN.
 type JournalSpec struct {
 	ID
-	// First receiver, which is created and attached: AMQA000000.
+	// First is the receiver to create and attach, such as AMQA000000.
 	First ID
-	// Threshold of its receivers in KB: 1 to 1000000000.
+	// Threshold is the receiver threshold in KB, from 1 to 1000000000.
 	Threshold int64
-	// UserManaged: MNGRCV(*USER), the system attaches no receivers.
+	// UserManaged is MNGRCV(*USER): the system does not attach receivers.
 	UserManaged bool
-	// DeleteReceivers: DLTRCV(*YES).
+	// DeleteReceivers is DLTRCV(*YES).
 	DeleteReceivers bool
-	// SizeOption is RCVSIZOPT without its asterisk: MAXOPT1 to MAXOPT3, or
-	// empty. It bounds the sequence numbers (reference 1.4).
+	// SizeOption is RCVSIZOPT without the asterisk: MAXOPT1 to MAXOPT3, or empty. It
+	// determines the maximum sequence number.
 	SizeOption string
-	// MessageQueue for the journal's messages; zero: QSYS/QSYSOPR.
+	// MessageQueue receives the journal's messages. The default is QSYS/QSYSOPR.
 	MessageQueue ID
 }
 
-// Journal is a journal and its attributes.
+// Journal describes a journal.
 type Journal struct {
 	JournalSpec
-	Remote bool // a remote journal: it is not written here
-	// Attached receiver.
+	Remote bool // a remote journal, which cannot be written locally
+	// Attached is the attached receiver.
 	Attached ID
-	// Suspended: system management of receivers ended with CPI70E3; the
-	// attached one grows until a person attaches another.
+	// Suspended is set after system management ended with CPI70E3. The attached receiver
+	// grows until a user attaches another.
 	Suspended bool
-	// NextSequence is the number of the next entry at the last change of
-	// receivers.
+	// NextSequence is the sequence number of the next entry as of the last receiver
+	// change.
 	NextSequence uint64
 	Remotes      []Remote
 }
 
-// MaxSequence gives the highest sequence number that the journal can have.
+// MaxSequence returns the highest sequence number that the journal allows.
 func (j Journal) MaxSequence() uint64 {
 	switch j.SizeOption {
 	case "MAXOPT1", "MAXOPT2":
@@ -146,19 +146,19 @@ func (j Journal) MaxSequence() uint64 {
 	}
 }
 
-// Remote is a remote journal that a local one is sent to.
+// Remote describes a remote journal to which a local journal is replicated.
 type Remote struct {
 	ID
-	Database string // relational database, the remote system
+	Database string // relational database name of the remote system
 	Active   bool
-	Sync     bool   // delivery
-	Behind   uint64 // entries that it has not received yet
+	Sync     bool   // synchronous delivery
+	Behind   uint64 // entries not yet received
 }
 
-// Change is CHGJRN. Fields that are nil or empty change nothing.
+// Change holds the parameters of CHGJRN. Nil and empty fields are left unchanged.
 type Change struct {
-	// Receiver to attach: "*GEN", or the name of an empty receiver in the
-	// library of Library.
+	// Receiver is the receiver to attach: "*GEN", or the name of an empty receiver in
+	// Library.
 	Receiver string
 	Library  string
 	Reset    bool // SEQOPT(*RESET)
@@ -168,20 +168,19 @@ type Change struct {
 	MessageQueue    *ID
 }
 
-// Writer is who writes a journal now. Its methods are called without locks of
-// the system.
+// Writer is the program that writes a journal. Its methods are called with no system lock
+// held.
 type Writer interface {
-	// Change goes on in the next receiver, which it asks [Log.Next] for.
+	// Change switches to the receiver returned by [Log.Next].
 	Change(ctx context.Context) error
-	// Entries gives the number of entries that were written in the attached
-	// receiver.
+	// Entries returns the number of entries in the attached receiver.
 	Entries() uint64
 }
 
 // MessageKind is the type of a message on a queue.
 type MessageKind string
 
-// The kinds, in the words of MESSAGE_QUEUE_INFO.
+// The message types, as MESSAGE_QUEUE_INFO reports them.
 const (
 	Informational MessageKind = "INFORMATIONAL"
 	Inquiry       MessageKind = "INQUIRY"
@@ -190,35 +189,35 @@ const (
 
 // Message is a message on a queue.
 type Message struct {
-	Key      uint64 // unique on the system; given by Send
+	Key      uint64 // unique on the system; assigned by Send
 	ID       string // AMQ7460, CPI70E3
 	Kind     MessageKind
 	Severity int
 	Sent     time.Time
 	Text     string
-	Help     string // second level
+	Help     string // second-level text
 	Tokens   string // substitution data
 	Job      string // 123456/QMQM/AMQALMPX
 	User     string
 	Program  string
-	Of       uint64 // of a reply: the key of its inquiry
-	Answered bool   // an inquiry that was replied to
+	Of       uint64 // for a reply, the key of the inquiry
+	Answered bool   // for an inquiry, whether it was answered
 }
 
-// Job is who gives a command.
+// Job is the job that runs a command.
 type Job struct {
 	Name string // NUMBER/USER/NAME
 	User string
-	// Inquiries says what becomes of one: CHGJOB INQMSGRPY.
+	// Inquiries determines how inquiries are answered (CHGJOB INQMSGRPY).
 	Inquiries InquiryReply
 }
 
 // InquiryReply is the value of INQMSGRPY.
 type InquiryReply string
 
-// The values. The zero value is that of *RQD.
+// The INQMSGRPY values. The zero value means *RQD.
 const (
-	ReplyRequired InquiryReply = "*RQD"     // the job waits for a person (MSGW)
+	ReplyRequired InquiryReply = "*RQD"     // wait for an operator (MSGW)
 	ReplyDefault  InquiryReply = "*DFT"     // the default reply of the message
 	ReplyList     InquiryReply = "*SYSRPYL" // the system reply list (ADDRPYLE)
 )
@@ -226,22 +225,22 @@ const (
 // DeleteOptions is DLTOPT of DLTJRNRCV.
 type DeleteOptions struct{ IgnoreInquiry, IgnoreTargets, IgnoreExits bool }
 
-// SaveOptions is what SAVOBJ does beside saving.
+// SaveOptions holds optional parameters of SAVOBJ.
 type SaveOptions struct {
 	Free  bool // STG(*FREE)
-	Clear bool // CLEAR(*ALL): what is in the save file is overwritten
-	// NoHistory is UPDHST(*NO): no save date, the status stays. What is freed
-	// has it all the same.
+	Clear bool // CLEAR(*ALL): overwrite the save file
+	// NoHistory is UPDHST(*NO): the save time and status are not updated, except for
+	// receivers that are freed.
 	NoHistory bool
 }
 
 // ObjectTypes is OBJTYPE of SAVOBJ and RSTOBJ; *ALL is both.
 type ObjectTypes struct{ Receivers, Journals bool }
 
-// SaveFile is a save file and what is in it.
+// SaveFile describes a save file and its contents.
 type SaveFile struct {
 	ID
-	Library string // that was saved from; empty: the file is empty
+	Library string // source library; empty if the file is empty
 	Time    time.Time
 	Objects []SavedObject
 	Size    int64
@@ -251,16 +250,16 @@ type SaveFile struct {
 type SavedObject struct {
 	Name string
 	Type string // *JRNRCV or *JRN
-	// Receiver as it was, nil for a journal.
+	// Receiver is the receiver at the time of the save, or nil for a journal.
 	Receiver *Receiver
 	Size     int64
 }
 
-// WaitingJob is a job in MSGW: it waits for a reply and holds its lock.
+// WaitingJob is a job in MSGW. It holds a lock on the receiver.
 type WaitingJob struct {
 	Job      Job
-	Key      uint64 // of the inquiry on QSYS/QSYSOPR
-	Receiver ID     // that is to be deleted
+	Key      uint64 // key of the inquiry on QSYS/QSYSOPR
+	Receiver ID     // receiver being deleted
 	Options  DeleteOptions
 }
 
@@ -271,5 +270,6 @@ type ReplyEntry struct {
 	Reply    string
 }
 
-// Storage is the system ASP.
-type Storage struct{ Total, Used, Free int64 } // bytes; Total 0: without a limit
+// Storage is the size and usage of the system ASP in bytes. Total is 0 if there is no
+// limit.
+type Storage struct{ Total, Used, Free int64 }

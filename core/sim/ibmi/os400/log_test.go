@@ -8,9 +8,9 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// lostBegin ends a writer between the first entry of the next receiver and
-// the word about it.
-func lostBegin(b *bench) {
+// crashBeforeBegun kills the writer after it has written to the next receiver but before
+// it calls Log.Begun.
+func crashBeforeBegun(b *fixture) {
 	b.t.Helper()
 	w := b.w
 	layout, err := w.log.Next(b.t.Context())
@@ -25,27 +25,27 @@ func lostBegin(b *bench) {
 	b.must(err)
 }
 
-// Whoever comes first after such an end finds the receiver in use: no entry is
-// lost, and the receiver is not attached a second time.
-func TestLostBegin(t *testing.T) {
+// Whichever operation comes first detects the started receiver: no entry is lost and the
+// receiver is not attached twice.
+func TestUnreportedStartOfPendingReceiver(t *testing.T) {
 	for name, c := range map[string]struct {
-		do   func(*bench)
+		do   func(*fixture)
 		want string
 	}{
-		"a start":   {func(*bench) {}, "000000O 000001O 000002A"},
-		"a change":  {(*bench).change, "000000O 000001O 000002O 000003A"},
-		"an IPL":    {func(b *bench) { b.must(b.sys.IPL(b.t.Context())) }, "000000O 000001O 000002O 000003A"},
-		"a name":    {attachByName, "000000O 000001O 000002O 000009A"},
-		"a restore": {deleteAndRestore, "000000O 000001O 000002O 100002A"},
+		"start":          {func(*fixture) {}, "000000O 000001O 000002A"},
+		"change journal": {(*fixture).switchReceiver, "000000O 000001O 000002O 000003A"},
+		"IPL":            {func(b *fixture) { b.must(b.sys.IPL(b.t.Context())) }, "000000O 000001O 000002O 000003A"},
+		"attach by name": {attachByName, "000000O 000001O 000002O 000009A"},
+		"restore":        {deleteAndRestore, "000000O 000001O 000002O 100002A"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := newBench(t, JournalSpec{}, Settings{})
+			b := newFixture(t, JournalSpec{}, Settings{})
 			b.fill(1)
-			lostBegin(b)
+			crashBeforeBegun(b)
 			c.do(b)
 			b.start()
 			b.must(b.w.put("on"))
-			b.want(c.want)
+			b.wantDirectory(c.want)
 			if n, err := b.w.read(); n != 5 || err != nil {
 				t.Errorf("%d entries, %v", n, err)
 			}
@@ -56,9 +56,8 @@ func TestLostBegin(t *testing.T) {
 	}
 }
 
-// The attached receiver may have been begun too without a word.
-func TestLostBeginOfTheAttached(t *testing.T) {
-	b := newBench(t, JournalSpec{}, Settings{})
+func TestUnreportedStartOfAttachedReceiver(t *testing.T) {
+	b := newFixture(t, JournalSpec{}, Settings{})
 	b.fill(1)
 	b.stop()
 	b.must(b.sys.IPL(t.Context()))
@@ -82,10 +81,10 @@ func TestLostBeginOfTheAttached(t *testing.T) {
 	b.disk.Kill()
 	b.sys, err = Open(b.opts)
 	b.must(err)
-	b.change()
+	b.switchReceiver()
 	b.start()
 	b.must(b.w.put("on"))
-	b.want("000000O 000001O 000002O 000003A")
+	b.wantDirectory("000000O 000001O 000002O 000003A")
 	if n, err := b.w.read(); n != 5 || err != nil {
 		t.Errorf("%d entries, %v", n, err)
 	}
@@ -94,46 +93,47 @@ func TestLostBeginOfTheAttached(t *testing.T) {
 	}
 }
 
-func attachByName(b *bench) {
+func attachByName(b *fixture) {
 	b.must(b.sys.CreateReceiver(rcv("AMQA000009"), 64))
 	b.must(b.sys.ChangeJournal(b.t.Context(), jrn, Change{Receiver: "AMQA000009"}))
 }
 
-func deleteAndRestore(b *bench) {
+func deleteAndRestore(b *fixture) {
 	b.must(b.sys.CreateSaveFile(savf))
 	b.must(b.sys.DeleteJournal(jrn))
-	b.refused(b.saveJournal(savf), "CPF3770")
+	b.wantEscape(b.saveJournal(savf), "CPF3770")
 	b.must(b.sys.CreateJournal(JournalSpec{ID: jrn, First: rcv("OTHER00000"), Threshold: 64}))
 	b.must(b.saveJournal(savf))
 	b.must(b.sys.DeleteJournal(jrn))
-	b.must(b.sys.DeleteReceiver(b.t.Context(), batch, rcv("OTHER00000"), unasked))
-	// The save knows another last receiver; what is on the system counts.
+	b.must(b.sys.DeleteReceiver(b.t.Context(), batchJob, rcv("OTHER00000"), ignoreInquiry))
+	// The saved journal names a different last receiver; the receivers on the system take
+	// precedence.
 	b.must(b.sys.CreateReceiver(rcv("OTHER10000"), 64))
 	b.must(b.restoreJournal(savf))
 	b.must(b.sys.CreateReceiver(rcv("AMQA100002"), 64))
 	b.must(b.sys.ChangeJournal(b.t.Context(), jrn, Change{Receiver: "AMQA100002"}))
-	b.must(b.delete("OTHER20000", unasked))
+	b.must(b.delete("OTHER20000", ignoreInquiry))
 }
 
-// A receiver that a full ASP keeps from being begun is not attached, and the
-// one before it can't go.
-func TestPromisedReceiver(t *testing.T) {
-	b := newBench(t, JournalSpec{}, Settings{})
+// A receiver that cannot be started because the ASP is full is not attached, and neither
+// it nor its predecessor can be deleted.
+func TestPendingReceiverOnFullASP(t *testing.T) {
+	b := newFixture(t, JournalSpec{}, Settings{})
 	b.fill(1)
 	b.must(b.sys.SetCapacity(b.sys.Storage().Used))
 	if err := b.sys.ChangeJournal(t.Context(), jrn, Change{Receiver: "*GEN"}); !errors.Is(err, syscall.ENOSPC) {
 		t.Fatalf("got %v", err)
 	}
-	b.want("000000O 000001A")
-	b.refused(b.delete("AMQA000001", unasked), "CPF7022")
-	b.refused(b.delete("AMQA000002", unasked), "CPF7022")
-	b.refused(b.sys.Remove(rcv("AMQA000002")), "CPF7022")
+	b.wantDirectory("000000O 000001A")
+	b.wantEscape(b.delete("AMQA000001", ignoreInquiry), "CPF7022")
+	b.wantEscape(b.delete("AMQA000002", ignoreInquiry), "CPF7022")
+	b.wantEscape(b.sys.Remove(rcv("AMQA000002")), "CPF7022")
 	b.must(b.sys.SetCapacity(0))
 	b.must(b.sys.CreateReceiver(rcv("AMQA000009"), 64))
 	b.must(b.sys.ChangeJournal(t.Context(), jrn, Change{Receiver: "AMQA000009"}))
-	b.want("000000O 000001O 000009A")
+	b.wantDirectory("000000O 000001O 000009A")
 	if _, err := b.sys.Receiver(rcv("AMQA000002")); err == nil {
-		t.Error("what was promised first is still there")
+		t.Error("superseded pending receiver still exists")
 	}
 	b.must(b.sys.CreateReceiver(rcv("AMQA000002"), 64)) // its file is gone too
 	b.must(b.sys.ChangeJournal(t.Context(), jrn, Change{Receiver: "AMQA000002"}))

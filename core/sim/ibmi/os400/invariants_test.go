@@ -16,8 +16,8 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// sound says which rule of the directory is broken.
-func (b *bench) sound() error {
+// checkInvariants validates the receiver directory.
+func (b *fixture) checkInvariants() error {
 	st := b.sys.state()
 	if err := st.check(); err != nil {
 		return err
@@ -36,37 +36,37 @@ func (b *bench) sound() error {
 			return fmt.Errorf("%v was attached before %v", r.ID, p.ID)
 		}
 		linked := p.Next == r.ID && r.Previous == p.ID && p.Associated && r.Associated
-		switch one := p.Number.Chain == r.Number.Chain; {
-		case one && !linked, one && r.Number.Place != p.Number.Place+1, r.Number.Chain < p.Number.Chain:
+		switch sameChain := p.Number.Chain == r.Number.Chain; {
+		case sameChain && !linked, sameChain && r.Number.Place != p.Number.Place+1, r.Number.Chain < p.Number.Chain:
 			return fmt.Errorf("%v %v is followed by %v %v", p.ID, p.Number, r.ID, r.Number)
-		case linked && (!one || p.End != r.Start && r.Start != 0 && p.End != 0):
+		case linked && (!sameChain || p.End != r.Start && r.Start != 0 && p.End != 0):
 			return fmt.Errorf("%v %v..%v %v is linked to %v %v %v", p.ID, p.Start, p.End, p.Number, r.ID, r.Start, r.Number)
 		}
 	}
 	if j, err := b.sys.Journal(jrn); err != nil || attached != 1 || all[len(all)-1].ID != j.Attached {
-		return fmt.Errorf("%d are attached, %v is, %w", attached, j.Attached, err)
+		return fmt.Errorf("%d receivers are attached, the journal names %v, error %w", attached, j.Attached, err)
 	}
-	return b.held(all)
+	return b.checkReceiverAt(all)
 }
 
-// held compares what Holding says with the directory.
-func (b *bench) held(all []Receiver) error {
+// checkReceiverAt compares System.ReceiverAt with the directory.
+func (b *fixture) checkReceiverAt(all []Receiver) error {
 	for _, r := range all {
 		got, ok := b.sys.Holding(jrn, r.Start)
 		want := r.Associated && r.Status != Freed && r.Start != 0 && r.Start != r.End
 		if want && (!ok || got.ID != r.ID) {
-			return fmt.Errorf("%v is not what holds its own first entry: %v", r.ID, got.ID)
+			return fmt.Errorf("first entry of %v was found in %v", r.ID, got.ID)
 		}
 	}
 	return nil
 }
 
-// Whatever people do, in whatever order, no rule of the directory is broken,
-// and a closed and opened system is the same.
-func TestAnyHistory(t *testing.T) {
+// Any sequence of operations preserves the directory invariants, and reopening the system
+// yields the same receivers.
+func TestRandomOperations(t *testing.T) {
 	testrun.Checks(t, 10, 300)
 	rapid.Check(t, func(rt *rapid.T) {
-		b := newBench(t, JournalSpec{First: rcv("AMQA099997")}, Settings{SixDigits: rapid.Bool().Draw(rt, "six")})
+		b := newFixture(t, JournalSpec{First: rcv("AMQA099997")}, Settings{SixDigits: rapid.Bool().Draw(rt, "six")})
 		must := func(err error) {
 			if err != nil {
 				rt.Fatal(err)
@@ -74,13 +74,13 @@ func TestAnyHistory(t *testing.T) {
 		}
 		must(b.sys.CreateSaveFile(savf))
 		b.start()
-		refusal := func(err error) {
+		allowEscape := func(err error) {
 			var e *Error
 			if err != nil && !errors.As(err, &e) {
 				rt.Fatal(err)
 			}
 		}
-		anyone := func() ID {
+		anyReceiver := func() ID {
 			all := b.sys.ReceiversIn(library)
 			return all[rapid.IntRange(0, len(all)-1).Draw(rt, "receiver")].ID
 		}
@@ -90,17 +90,19 @@ func TestAnyHistory(t *testing.T) {
 				reset := rapid.Bool().Draw(rt, "reset")
 				must(b.sys.ChangeJournal(context.Background(), jrn, Change{Receiver: "*GEN", Reset: reset}))
 			},
-			"delete": func(*rapid.T) { refusal(b.sys.DeleteReceiver(context.Background(), batch, anyone(), unasked)) },
-			"remove": func(*rapid.T) { refusal(b.sys.Remove(anyone())) },
+			"delete": func(*rapid.T) {
+				allowEscape(b.sys.DeleteReceiver(context.Background(), batchJob, anyReceiver(), ignoreInquiry))
+			},
+			"remove": func(*rapid.T) { allowEscape(b.sys.Remove(anyReceiver())) },
 			"damage": func(rt *rapid.T) {
-				if r, err := b.sys.Receiver(anyone()); err == nil && r.Status != Attached {
-					refusal(b.sys.MarkDamaged(r.ID))
+				if r, err := b.sys.Receiver(anyReceiver()); err == nil && r.Status != Attached {
+					allowEscape(b.sys.MarkDamaged(r.ID))
 				}
 			},
 			"save": func(rt *rapid.T) {
 				free := rapid.Bool().Draw(rt, "free")
 				_, err := b.sys.SaveReceivers(library, []string{"AMQA*"}, savf, SaveOptions{Free: free, Clear: true})
-				refusal(err)
+				allowEscape(err)
 			},
 			"restore": func(rt *rapid.T) {
 				names := []string{"AMQA*"}
@@ -108,7 +110,7 @@ func TestAnyHistory(t *testing.T) {
 					names[0] = rapid.SampledFrom(f.Objects).Draw(rt, "object").Name
 				}
 				_, err := b.sys.RestoreReceivers(names, library, savf, library)
-				refusal(err)
+				allowEscape(err)
 			},
 			"restart": func(rt *rapid.T) {
 				must(b.w.close())
@@ -127,10 +129,10 @@ func TestAnyHistory(t *testing.T) {
 				must(err)
 			},
 			"": func(rt *rapid.T) {
-				must(b.sound())
-				again, err := Open(b.opts)
+				must(b.checkInvariants())
+				reopened, err := Open(b.opts)
 				must(err)
-				if diff := cmp.Diff(b.sys.ReceiversIn(library), again.ReceiversIn(library)); diff != "" {
+				if diff := cmp.Diff(b.sys.ReceiversIn(library), reopened.ReceiversIn(library)); diff != "" {
 					rt.Fatal(diff)
 				}
 			},
@@ -138,19 +140,19 @@ func TestAnyHistory(t *testing.T) {
 	})
 }
 
-// A queue manager writes, others look, save, delete and send meanwhile.
-func TestAtTheSameTime(t *testing.T) {
+// A writer runs concurrently with queries, saves, deletions and messages.
+func TestConcurrentUse(t *testing.T) {
 	sys, err := Create(Options{Disk: fsys.At(t.TempDir()), Now: time.Now, NoSync: true}, Settings{Name: "SYS1", Capacity: 1 << 30})
-	b := &bench{t: t, sys: sys}
+	b := &fixture{t: t, sys: sys}
 	b.must(err)
 	b.must(sys.CreateLibrary(library))
 	b.must(sys.CreateJournal(JournalSpec{ID: jrn, First: rcv("AMQA000000"), Threshold: 64}))
 	b.must(sys.CreateSaveFile(savf))
 	b.start()
-	var all sync.WaitGroup
+	var wg sync.WaitGroup
 	stop := make(chan struct{})
-	also := func(do func() error) {
-		all.Go(func() {
+	loopInBackground := func(fn func() error) {
+		wg.Go(func() {
 			for n := 0; ; n++ {
 				select {
 				case <-stop:
@@ -158,25 +160,25 @@ func TestAtTheSameTime(t *testing.T) {
 				default:
 				}
 				var e *Error
-				if err := do(); err != nil && !errors.As(err, &e) {
+				if err := fn(); err != nil && !errors.As(err, &e) {
 					t.Error(err)
 					return
 				}
 			}
 		})
 	}
-	also(func() error {
+	loopInBackground(func() error {
 		if all := sys.Receivers(jrn); len(all) > 3 {
-			return sys.DeleteReceiver(context.Background(), batch, all[0].ID, unasked)
+			return sys.DeleteReceiver(context.Background(), batchJob, all[0].ID, ignoreInquiry)
 		}
 		return sys.Tick(context.Background())
 	})
-	also(func() error {
+	loopInBackground(func() error {
 		_, err := sys.SaveReceivers(library, []string{"*ALL"}, savf, SaveOptions{Clear: true})
 		return err
 	})
-	also(func() error {
-		_, err := sys.Send(operator, Message{ID: "X"})
+	loopInBackground(func() error {
+		_, err := sys.Send(operatorQueue, Message{ID: "X"})
 		_, held := sys.Holding(jrn, 16)
 		_, _ = sys.Storage(), held
 		return err
@@ -185,10 +187,10 @@ func TestAtTheSameTime(t *testing.T) {
 		b.must(b.w.put(string(make([]byte, 4000))))
 	}
 	close(stop)
-	all.Wait()
-	b.must(b.sound())
+	wg.Wait()
+	b.must(b.checkInvariants())
 	b.stop()
-	if again, err := Open(Options{Disk: sys.opts.Disk, Now: time.Now}); err != nil || len(again.Receivers(jrn)) == 0 {
+	if reopened, err := Open(Options{Disk: sys.opts.Disk, Now: time.Now}); err != nil || len(reopened.Receivers(jrn)) == 0 {
 		t.Errorf("%v", err)
 	}
 }

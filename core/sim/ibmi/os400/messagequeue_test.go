@@ -9,21 +9,21 @@ import (
 
 var qmqmmsg = ID{library, "QMQMMSG"}
 
-func queueBench(t *testing.T) *bench {
+func newQueueFixture(t *testing.T) *fixture {
 	t.Helper()
-	b := newBench(t, JournalSpec{}, Settings{})
+	b := newFixture(t, JournalSpec{}, Settings{})
 	b.must(b.sys.CreateQueue(qmqmmsg))
 	return b
 }
 
-func (b *bench) send(text string) uint64 {
+func (b *fixture) send(text string) uint64 {
 	b.t.Helper()
 	key, err := b.sys.Send(qmqmmsg, Message{ID: "AMQ7460", Text: text})
 	b.must(err)
 	return key
 }
 
-func (b *bench) wantTexts(want ...string) {
+func (b *fixture) wantTexts(want ...string) {
 	b.t.Helper()
 	all, err := b.sys.Messages(qmqmmsg)
 	b.must(err)
@@ -37,12 +37,12 @@ func (b *bench) wantTexts(want ...string) {
 }
 
 func TestQueue(t *testing.T) {
-	b := queueBench(t)
-	b.refused(b.sys.CreateQueue(qmqmmsg), "CPF2112")
+	b := newQueueFixture(t)
+	b.wantEscape(b.sys.CreateQueue(qmqmmsg), "CPF2112")
 	_, err := b.sys.Messages(ID{library, "NONE"})
-	b.refused(err, "CPF9801")
+	b.wantEscape(err, "CPF9801")
 	_, err = b.sys.Send(ID{library, "NONE"}, Message{})
-	b.refused(err, "CPF9801")
+	b.wantEscape(err, "CPF9801")
 	first := b.send("one")
 	second := b.send("two")
 	b.wantTexts("one", "two")
@@ -61,29 +61,28 @@ func TestQueue(t *testing.T) {
 	}
 }
 
-func TestQueueKeepsTheNewest(t *testing.T) {
-	b := queueBench(t)
-	for i := range queueKeeps + queueSlack + 3 {
+func TestQueueDropsOldestMessages(t *testing.T) {
+	b := newQueueFixture(t)
+	for i := range queueCapacity + queueSlack + 3 {
 		b.send(fmt.Sprint(i))
 	}
 	all, err := b.sys.Messages(qmqmmsg)
 	b.must(err)
-	if len(all) != queueKeeps || all[0].Text != fmt.Sprint(queueSlack+3) {
+	if len(all) != queueCapacity || all[0].Text != fmt.Sprint(queueSlack+3) {
 		t.Errorf("%d messages from %s", len(all), all[0].Text)
 	}
 	b.reopen()
-	again, err := b.sys.Messages(qmqmmsg)
+	reloaded, err := b.sys.Messages(qmqmmsg)
 	b.must(err)
-	if len(again) != len(all) || again[0].Key != all[0].Key {
-		t.Errorf("%d messages from %s", len(again), again[0].Text)
+	if len(reloaded) != len(all) || reloaded[0].Key != all[0].Key {
+		t.Errorf("%d messages from %s", len(reloaded), reloaded[0].Text)
 	}
 }
 
-// A message that Send acknowledged is there after a crash that tears the next
-// one anywhere.
+// An acknowledged message survives a crash that tears the next one at any offset.
 func TestTornMessage(t *testing.T) {
 	for keep := int64(0); ; keep += 7 {
-		b := queueBench(t)
+		b := newQueueFixture(t)
 		b.send("one")
 		b.disk.Fault(func(op crashtest.Op) error {
 			if op.Kind == crashtest.Sync {
@@ -110,7 +109,7 @@ func TestTornMessage(t *testing.T) {
 
 func FuzzQueueFile(f *testing.F) {
 	for _, text := range []string{"one", "two \xff", ""} {
-		l, err := encodeLine(line{Message: Message{Key: 7, Text: text}})
+		l, err := encodeQueueRecord(queueRecord{Message: Message{Key: 7, Text: text}})
 		if err != nil {
 			f.Fatal(err)
 		}
@@ -119,20 +118,20 @@ func FuzzQueueFile(f *testing.F) {
 	f.Add([]byte("00000000 {}\n\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		c := decodeQueue(b)
-		var whole []byte
+		var encoded []byte
 		for _, m := range c.messages {
 			if m.Key > c.last {
-				t.Fatalf("key %d is behind the last, %d", m.Key, c.last)
+				t.Fatalf("key %d exceeds the last key %d", m.Key, c.last)
 			}
-			l, err := encodeLine(line{Message: m})
+			l, err := encodeQueueRecord(queueRecord{Message: m})
 			if err != nil {
 				t.Fatal(err)
 			}
-			whole = append(whole, l...)
+			encoded = append(encoded, l...)
 		}
-		again := decodeQueue(whole)
-		if !again.whole || len(again.messages) != len(c.messages) {
-			t.Fatalf("%d messages of %d came back", len(again.messages), len(c.messages))
+		decoded := decodeQueue(encoded)
+		if !decoded.intact || len(decoded.messages) != len(c.messages) {
+			t.Fatalf("decoded %d of %d messages", len(decoded.messages), len(c.messages))
 		}
 	})
 }

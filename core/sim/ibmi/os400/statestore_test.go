@@ -21,24 +21,24 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// A deletion that nobody has forced is undone by a crash, whole, or not at
-// all; one that was forced never is. What goes, goes oldest first.
+// A crash either undoes an unforced deletion completely or not at all, and never undoes a
+// forced one. Deletions take effect oldest first.
 func TestCrashAmongDeletions(t *testing.T) {
-	ways := map[string]func(*crashtest.Disk, int){
+	crashModes := map[string]func(*crashtest.Disk, int){
 		"killed":    func(d *crashtest.Disk, _ int) { d.Kill() },
 		"crashed":   func(d *crashtest.Disk, _ int) { d.Crash() },
 		"torn":      func(d *crashtest.Disk, n int) { d.CrashAfter(int64(n*37) % (d.Unsynced() + 1)) },
 		"scattered": func(d *crashtest.Disk, n int) { d.CrashScattered(rand.New(rand.NewPCG(3, uint64(n)))) },
 	}
-	for name, crash := range ways {
+	for name, crash := range crashModes {
 		t.Run(name, func(t *testing.T) {
 			for n, ended := 0, false; !ended; n++ {
-				b := newBench(t, JournalSpec{}, Settings{})
+				b := newFixture(t, JournalSpec{}, Settings{})
 				b.fill(8)
 				b.stop()
-				left := n
+				remaining := n
 				b.disk.Fault(func(op crashtest.Op) error {
-					if left--; left < 0 {
+					if remaining--; remaining < 0 {
 						return crashtest.ErrPower
 					}
 					return nil
@@ -47,17 +47,17 @@ func TestCrashAmongDeletions(t *testing.T) {
 				ended = err == nil
 				b.disk.Fault(nil)
 				crash(b.disk, n)
-				b.afterCrash(fmt.Sprintf("crash at %d", n), forced)
+				b.checkAfterCrash(fmt.Sprintf("crash at %d", n), forced)
 			}
 		})
 	}
 }
 
-// deleteInBatches deletes the oldest receivers and gives how many of them were
+// deleteInBatches deletes the n oldest receivers and returns how many deletions were
 // durable before the first error.
-func deleteInBatches(b *bench, n, batchSize int) (forced int, err error) {
+func deleteInBatches(b *fixture, n, batchSize int) (forced int, err error) {
 	for i := range n {
-		if err := b.sys.DeleteReceiverLater(b.t.Context(), batch, rcv(fmt.Sprintf("AMQA%06d", i)), unasked); err != nil {
+		if err := b.sys.DeleteReceiverLater(b.t.Context(), batchJob, rcv(fmt.Sprintf("AMQA%06d", i)), ignoreInquiry); err != nil {
 			return forced, err
 		}
 		if (i+1)%batchSize == 0 || i == n-1 {
@@ -70,9 +70,9 @@ func deleteInBatches(b *bench, n, batchSize int) (forced int, err error) {
 	return forced, nil
 }
 
-// afterCrash opens the system and wants so many of its oldest receivers to be
-// gone, or more, and the files of those that are there to be there.
-func (b *bench) afterCrash(when string, forced int) {
+// checkAfterCrash reopens the system and checks that at least the forced deletions
+// persisted and that the remaining receivers have their files.
+func (b *fixture) checkAfterCrash(when string, forced int) {
 	b.t.Helper()
 	sys, err := Open(b.opts)
 	if err != nil {
@@ -80,44 +80,43 @@ func (b *bench) afterCrash(when string, forced int) {
 	}
 	b.sys = sys
 	all := sys.Receivers(jrn)
-	if gone := 9 - len(all); gone < forced || all[0].Name != fmt.Sprintf("AMQA%06d", gone) {
-		b.t.Fatalf("%s: %d were gone for good, %s is left", when, forced, b.names())
+	if lost := 9 - len(all); lost < forced || all[0].Name != fmt.Sprintf("AMQA%06d", lost) {
+		b.t.Fatalf("%s: %d deletions were forced, but the directory is %s", when, forced, b.directory())
 	}
 	for _, r := range all {
 		if b.sys.asp.FileSize(b.sys.FileOf(r.ID)) == 0 {
-			b.t.Fatalf("%s: the file of %s is gone and it is listed", when, r.ID)
+			b.t.Fatalf("%s: %s is listed but has no file", when, r.ID)
 		}
 	}
 	b.start()
 	if _, err := b.w.read(); err != nil {
 		b.t.Fatalf("%s: %v", when, err)
 	}
-	b.change() // the first change after it also frees what was left
-	listed, err := b.disk.List(folder(library))
+	b.switchReceiver() // the first change also removes leftover files
+	listed, err := b.disk.List(libraryDir(library))
 	b.must(err)
 	files := slices.DeleteFunc(listed, func(n string) bool { return !strings.HasSuffix(n, ".JRNRCV") })
 	if len(files) != len(b.sys.Receivers(jrn)) {
-		b.t.Fatalf("%s: %s, and files %v", when, b.names(), files)
+		b.t.Fatalf("%s: %s, and files %v", when, b.directory(), files)
 	}
 }
 
-// The files grow by what was changed, and not without end.
-func TestChangesAreWrittenAnewNowAndThen(t *testing.T) {
-	b := newBench(t, JournalSpec{}, Settings{})
+func TestChangeLogIsCompacted(t *testing.T) {
+	b := newFixture(t, JournalSpec{}, Settings{})
 	b.fill(2)
 	size := func(name string) int64 { return b.sys.asp.FileSize(name) }
-	most := int64(0)
+	peak := int64(0)
 	for i := range 2000 {
-		before := size(changesName)
+		before := size(changesFileName)
 		b.must(b.sys.Lock(rcv("AMQA000000"), fmt.Sprint("JOB", i%7)))
 		b.must(b.sys.Unlock(rcv("AMQA000000"), fmt.Sprint("JOB", i%7)))
-		if now := size(changesName); now > before && now-before > 400 {
-			t.Fatalf("a lock and its end took %d bytes", now-before)
+		if after := size(changesFileName); after > before && after-before > 400 {
+			t.Fatalf("lock and unlock used %d bytes", after-before)
 		}
-		most = max(most, size(changesName))
+		peak = max(peak, size(changesFileName))
 	}
-	if most > changesMost || most < changesMost/2 {
-		t.Errorf("there were %d bytes of changes", most)
+	if peak > maxChangesSize || peak < maxChangesSize/2 {
+		t.Errorf("change log peaked at %d bytes", peak)
 	}
 	want := b.sys.state()
 	b.reopen()
@@ -126,31 +125,30 @@ func TestChangesAreWrittenAnewNowAndThen(t *testing.T) {
 	}
 }
 
-// A line of another time, or behind one that is torn, is no change.
-func TestWhatIsNoChange(t *testing.T) {
-	b := newBench(t, JournalSpec{}, Settings{})
-	older := b.content(changesName)
+func TestReplayStopsAtInvalidLine(t *testing.T) {
+	b := newFixture(t, JournalSpec{}, Settings{})
+	older := b.readFile(changesFileName)
 	b.must(b.sys.CreateReceiver(rcv("X1"), 64))
 	b.must(b.sys.CreateReceiver(rcv("X2"), 64))
-	whole := b.content(changesName)
-	lines := bytes.SplitAfter(whole[len(older):], []byte("\n"))
+	complete := b.readFile(changesFileName)
+	lines := bytes.SplitAfter(complete[len(older):], []byte("\n"))
 	if len(lines) != 3 {
-		t.Fatalf("%d changes in %s", len(lines)-1, whole)
+		t.Fatalf("%d changes in %s", len(lines)-1, complete)
 	}
 	for _, c := range []struct {
 		name    string
 		content []byte
 		want    string
 	}{
-		{"whole", whole, "X1 X2"},
-		{"the last is torn", whole[:len(whole)-1], "X1"},
+		{"complete", complete, "X1 X2"},
+		{"the last is torn", complete[:len(complete)-1], "X1"},
 		{"all are torn", append(slices.Clone(older), bytes.Repeat([]byte{0}, 300)...), ""},
 		{"one is missing", append(slices.Clone(older), lines[1]...), ""},
-		{"one is damaged", bytes.Replace(whole, []byte("X1"), []byte("X3"), 1), ""},
-		{"garbage behind", append(slices.Clone(whole), "00000000 {}\n"...), "X1 X2"},
+		{"one is damaged", bytes.Replace(complete, []byte("X1"), []byte("X3"), 1), ""},
+		{"trailing garbage", append(slices.Clone(complete), "00000000 {}\n"...), "X1 X2"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			b.disk.Put(changesName, c.content)
+			b.disk.Put(changesFileName, c.content)
 			sys, err := Open(b.opts)
 			if err != nil {
 				t.Fatal(err)
@@ -166,29 +164,29 @@ func TestWhatIsNoChange(t *testing.T) {
 			}
 		})
 	}
-	if err := b.disk.Remove(changesName); err != nil {
+	if err := b.disk.Remove(changesFileName); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(b.opts); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), changesName) {
-		t.Errorf("without its changes it opens: %v", err)
+	if _, err := Open(b.opts); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), changesFileName) {
+		t.Errorf("opening without the change log: got %v, want fs.ErrNotExist", err)
 	}
 }
 
-func (b *bench) content(name string) []byte {
+func (b *fixture) readFile(name string) []byte {
 	b.t.Helper()
 	content, err := fsys.ReadAll(b.disk, name)
 	b.must(err)
 	return content
 }
 
-// A write that fails leaves nothing that a later crash could bring to light.
-func TestFailedWriteIsTakenBack(t *testing.T) {
+// A failed write leaves nothing that a later crash could bring back.
+func TestFailedWriteIsRolledBack(t *testing.T) {
 	for _, kind := range []crashtest.Kind{crashtest.Write, crashtest.Sync, crashtest.Open} {
 		t.Run(string(kind), func(t *testing.T) {
-			b := newBench(t, JournalSpec{}, Settings{})
+			b := newFixture(t, JournalSpec{}, Settings{})
 			b.must(b.sys.CreateReceiver(rcv("X1"), 64))
 			b.disk.Fault(func(op crashtest.Op) error {
-				if op.Kind == kind && op.Name == changesName {
+				if op.Kind == kind && op.Name == changesFileName {
 					return errPower
 				}
 				return nil
@@ -202,7 +200,7 @@ func TestFailedWriteIsTakenBack(t *testing.T) {
 			sys, err := Open(b.opts)
 			b.must(err)
 			if _, err := sys.Receiver(rcv("X2")); err == nil {
-				t.Error("what failed is there")
+				t.Error("receiver exists although creating it failed")
 			}
 			if _, err := sys.Receiver(rcv("X3")); err != nil {
 				t.Error(err)
@@ -211,21 +209,21 @@ func TestFailedWriteIsTakenBack(t *testing.T) {
 	}
 }
 
-// Whatever becomes of a state, its difference makes the old one the new one.
-func TestDifferenceIsWhatChanged(t *testing.T) {
+// Applying the delta between two states to the first yields the second.
+func TestDeltaRoundTrip(t *testing.T) {
 	testrun.Checks(t, 25, 300)
 	rapid.Check(t, func(rt *rapid.T) {
-		old := large(rapid.IntRange(1, 600).Draw(rt, "receivers"))
+		old := stateWithReceivers(rapid.IntRange(1, 600).Draw(rt, "receivers"))
 		content, err := old.encode()
 		if err != nil {
 			rt.Fatal(err)
 		}
-		now := old.clone()
+		current := old.clone()
 		for range rapid.IntRange(1, 20).Draw(rt, "edits") {
-			edit(rt, now)
+			randomEdit(rt, current)
 		}
-		c := difference(old, now)
-		copied, err := decode(content)
+		c := diffStates(old, current)
+		copied, err := decodeState(content)
 		if err != nil {
 			rt.Fatal(err)
 		}
@@ -233,38 +231,38 @@ func TestDifferenceIsWhatChanged(t *testing.T) {
 			rt.Fatal(err)
 		}
 		got, err := copied.encode()
-		want, err2 := now.encode()
+		want, err2 := current.encode()
 		if err := errors.Join(err, err2); err != nil {
 			rt.Fatal(err)
 		}
 		if !bytes.Equal(got, want) {
-			rt.Fatalf("difference %+v gives\n%s\nand not\n%s", c, got, want)
+			rt.Fatalf("delta %+v results in\n%s\nwant\n%s", c, got, want)
 		}
-		if again, _ := old.encode(); !bytes.Equal(again, content) {
-			rt.Fatal("the old state is another one")
+		if reencoded, _ := old.encode(); !bytes.Equal(reencoded, content) {
+			rt.Fatal("editing the clone modified the original")
 		}
 	})
 }
 
-// edit changes a state as a command may.
-func edit(rt *rapid.T, st *state) {
+// randomEdit changes st as a command might.
+func randomEdit(rt *rapid.T, st *state) {
 	j := st.journals[jrn]
-	someOf := func() ID { return rapid.SampledFrom(slices.Collect(st.receivers.all())).Draw(rt, "receiver").ID }
+	anyReceiver := func() ID { return rapid.SampledFrom(slices.Collect(st.receivers.all())).Draw(rt, "receiver").ID }
 	switch rapid.IntRange(0, 7).Draw(rt, "edit") {
 	case 0:
 		if len(j.Directory) > 1 {
-			st.forget(j.Directory[0])
+			st.discard(j.Directory[0])
 		}
 	case 1:
-		if id := someOf(); st.receivers.of(id).Status != Attached {
-			st.forget(id)
+		if id := anyReceiver(); st.receivers.get(id).Status != Attached {
+			st.discard(id)
 		}
 	case 2:
 		st.receivers.put(receiver{ID: rcv(fmt.Sprintf("B%03d", rapid.IntRange(0, 999).Draw(rt, "name"))), Status: Empty, Threshold: 1})
 	case 3:
-		st.lock(someOf(), fmt.Sprint("JOB", rapid.IntRange(0, 2).Draw(rt, "job")))
+		st.lock(anyReceiver(), fmt.Sprint("JOB", rapid.IntRange(0, 2).Draw(rt, "job")))
 	case 4:
-		st.unlock(someOf(), func(string) bool { return true })
+		st.unlock(anyReceiver(), func(string) bool { return true })
 	case 5:
 		j.Suspended = !j.Suspended
 		st.journals[jrn] = j
@@ -272,7 +270,7 @@ func edit(rt *rapid.T, st *state) {
 		st.Replies = appended(st.Replies, ReplyEntry{len(st.Replies), "CPA7025", "I"})
 	case 7:
 		id := ID{library, "OTHER"}
-		if _, there := st.journals[id]; there {
+		if _, exists := st.journals[id]; exists {
 			delete(st.journals, id)
 		} else {
 			st.journals[id] = journal{JournalSpec: JournalSpec{ID: id}, Remote: true}
@@ -280,27 +278,25 @@ func edit(rt *rapid.T, st *state) {
 	}
 }
 
-// A field that is added to the state is written with every change of it: it
-// is exported, or it is one of these.
-func TestEveryFieldIsInAChange(t *testing.T) {
+// An unexported state field is persisted only if stateDelta handles it explicitly.
+func TestDeltaCoversAllStateFields(t *testing.T) {
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[state]()) {
 		if !field.IsExported() && !slices.Contains([]string{"journals", "receivers", "locks"}, field.Name) {
-			t.Errorf("nothing writes down field %s of a state", field.Name)
+			t.Errorf("state field %s is not persisted", field.Name)
 		}
 	}
 }
 
-// A catalogue is a map that is in order.
-func TestCatalogueIsASortedMap(t *testing.T) {
+func TestReceiverMap(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		var c catalogue
+		var c receiverMap
 		want := map[ID]receiver{}
 		for range rapid.IntRange(0, 1500).Draw(rt, "steps") {
 			id := ID{rapid.SampledFrom([]string{"A", "B"}).Draw(rt, "library"), fmt.Sprint(rapid.IntRange(0, 800).Draw(rt, "name"))}
-			before := c.copy()
+			before := c.clone()
 			n := before.count()
 			if rapid.IntRange(0, 2).Draw(rt, "drop") == 0 {
-				c.drop(id)
+				c.remove(id)
 				delete(want, id)
 			} else {
 				r := receiver{ID: id, Threshold: rapid.Int64().Draw(rt, "threshold")}
@@ -308,15 +304,15 @@ func TestCatalogueIsASortedMap(t *testing.T) {
 				want[id] = r
 			}
 			if before.count() != n {
-				rt.Fatal("a copy has changed")
+				rt.Fatal("clone was modified")
 			}
 		}
-		if got := slices.Collect(c.all()); !slices.Equal(got, sorted(want)) {
-			rt.Fatalf("%d receivers, want %d, or another order", len(got), len(want))
+		if got := slices.Collect(c.all()); !slices.Equal(got, sortedValues(want)) {
+			rt.Fatalf("got %d receivers, want %d, or the order differs", len(got), len(want))
 		}
-		bulk, twice := catalogueOf(slices.Collect(maps.Values(want)))
-		if twice != (ID{}) || !slices.Equal(slices.Collect(bulk.all()), sorted(want)) || bulk.count() != len(want) {
-			rt.Fatal("made at once it is another one")
+		bulk, duplicate := newReceiverMap(slices.Collect(maps.Values(want)))
+		if duplicate != (ID{}) || !slices.Equal(slices.Collect(bulk.all()), sortedValues(want)) || bulk.count() != len(want) {
+			rt.Fatal("bulk-loaded map differs")
 		}
 		for id, r := range want {
 			if got, ok := c.find(id); !ok || got != r || !bulk.has(id) {
@@ -327,7 +323,7 @@ func TestCatalogueIsASortedMap(t *testing.T) {
 }
 
 func FuzzChanges(f *testing.F) {
-	st := large(3)
+	st := stateWithReceivers(3)
 	head, err := st.encode()
 	if err != nil {
 		f.Fatal(err)
@@ -341,10 +337,10 @@ func FuzzChanges(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		if bytes.IndexByte(text, '\n') >= 0 {
-			t.Skip("no line")
+			t.Skip("more than one line")
 		}
-		line, _ := seal(7, text)
-		st, err := decode(head)
+		line, _ := addChecksum(7, text)
+		st, err := decodeState(head)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -353,7 +349,7 @@ func FuzzChanges(f *testing.F) {
 			return
 		}
 		if size != int64(len(line)) {
-			t.Fatalf("%d bytes of %d are good", size, len(line))
+			t.Fatalf("%d of %d bytes were replayed", size, len(line))
 		}
 		if _, err := st.encode(); err != nil && !strings.Contains(err.Error(), "Time") {
 			t.Fatal(err)
@@ -361,7 +357,7 @@ func FuzzChanges(f *testing.F) {
 	})
 }
 
-// One of ten thousand receivers goes, as far as memory.
+// BenchmarkDeleteLater measures the in-memory cost of deleting one of 10,000 receivers.
 func BenchmarkDeleteLater(b *testing.B) {
 	const n = 10_000
 	d := crashtest.New()
@@ -369,18 +365,18 @@ func BenchmarkDeleteLater(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	for left := 0; b.Loop(); left-- {
-		if left <= 1 {
+	for remaining := 0; b.Loop(); remaining-- {
+		if remaining <= 1 {
 			b.StopTimer()
-			st := large(n)
+			st := stateWithReceivers(n)
 			sys.current.Store(st)
-			sys.kept.told, sys.kept.late, left = st, nil, n
+			sys.store.staged, sys.store.buffer, remaining = st, nil, n
 			b.StartTimer()
 		}
-		if left%256 == 0 {
-			sys.kept.late = nil // as if it was forced
+		if remaining%256 == 0 {
+			sys.store.buffer = nil // simulate a force
 		}
-		if err := sys.DeleteReceiverLater(b.Context(), batch, first(sys.state().journals[jrn].Directory), unasked); err != nil {
+		if err := sys.DeleteReceiverLater(b.Context(), batchJob, oldestReceiver(sys.state().journals[jrn].Directory), ignoreInquiry); err != nil {
 			b.Fatal(err)
 		}
 	}

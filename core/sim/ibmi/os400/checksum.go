@@ -1,0 +1,33 @@
+package os400
+
+import (
+	"bytes"
+	"fmt"
+	"hash/crc32"
+	"strconv"
+)
+
+// A crash can tear an append-only file, so each line consists of the CRC-32C of its text
+// in eight hexadecimal digits, a space, and the text. Where the order of lines matters,
+// each checksum continues from the previous one.
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// addChecksum returns text as a checksummed line, including the newline. prev is the
+// checksum to continue from, or zero.
+func addChecksum(prev uint32, text []byte) (line []byte, sum uint32) {
+	sum = crc32.Update(prev, castagnoli, text)
+	return fmt.Appendf(make([]byte, 0, len(text)+10), "%08x %s\n", sum, text), sum
+}
+
+// verifyChecksum returns the text of a line given without its newline, and whether the
+// checksum matches.
+func verifyChecksum(prev uint32, line []byte) (text []byte, sum uint32, ok bool) {
+	digits, text, ok := bytes.Cut(line, []byte(" "))
+	if !ok || len(digits) != 8 {
+		return nil, 0, false
+	}
+	want, err := strconv.ParseUint(string(digits), 16, 32)
+	sum = crc32.Update(prev, castagnoli, text)
+	return text, sum, err == nil && want == uint64(sum)
+}

@@ -1,0 +1,192 @@
+package os400
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+)
+
+// stateDelta is the difference between two states, stored as one line of system.changes.
+// Empty fields are unchanged.
+type stateDelta struct {
+	Rest            *state          `json:",omitempty"` // all state fields not listed below
+	Reclaim         *splice[string] `json:",omitempty"`
+	Journals        []journalDelta  `json:",omitempty"`
+	DeletedJournals []ID            `json:"NoMore,omitempty"`
+	// Receivers lists the receivers that were created or changed.
+	Receivers        []receiver `json:",omitempty"`
+	DeletedReceivers []ID       `json:"Gone,omitempty"`
+	Locks            []lock     `json:",omitempty"` // an entry without jobs releases the lock
+}
+
+// journalDelta describes a journal that was created or changed.
+type journalDelta struct {
+	ID
+	Attributes *journal    `json:",omitempty"` // everything except the directory
+	Directory  *splice[ID] `json:",omitempty"`
+}
+
+// diffStates returns the delta from old to current, which must have been cloned from old.
+func diffStates(old, current *state) stateDelta {
+	var c stateDelta
+	if rest := current.rest(); !reflect.DeepEqual(old.rest(), rest) {
+		c.Rest = rest
+	}
+	c.Reclaim = diffSlices(old.Reclaim, current.Reclaim)
+	for _, j := range sortedValues(current.journals) {
+		before, exists := old.journals[j.ID]
+		if changed := diffJournals(before, j, !exists); changed != nil {
+			c.Journals = append(c.Journals, *changed)
+		}
+	}
+	for _, j := range sortedValues(old.journals) {
+		if _, exists := current.journals[j.ID]; !exists {
+			c.DeletedJournals = append(c.DeletedJournals, j.ID)
+		}
+	}
+	c.diffReceivers(old, current)
+	c.diffLocks(old, current)
+	return c
+}
+
+// rest returns a copy of st without the fields that stateDelta tracks individually.
+func (st *state) rest() *state {
+	rest := *st
+	rest.Reclaim, rest.journals, rest.receivers, rest.locks = nil, nil, receiverMap{}, nil
+	return &rest
+}
+
+func diffJournals(old, current journal, isNew bool) *journalDelta {
+	c := journalDelta{ID: current.ID, Directory: diffSlices(old.Directory, current.Directory)}
+	old.Directory, current.Directory = nil, nil
+	if isNew || !reflect.DeepEqual(old, current) {
+		c.Attributes = &current
+	}
+	if c.Attributes == nil && c.Directory == nil {
+		return nil
+	}
+	return &c
+}
+
+// diffReceivers compares only the receivers touched since the clone.
+func (c *stateDelta) diffReceivers(old, current *state) {
+	touched := slices.Clone(current.receivers.touched)
+	slices.SortFunc(touched, compareIDs)
+	for _, id := range slices.Compact(touched) {
+		before, had := old.receivers.find(id)
+		r, has := current.receivers.find(id)
+		switch {
+		case has && (!had || r != before):
+			c.Receivers = append(c.Receivers, r)
+		case had && !has:
+			c.DeletedReceivers = append(c.DeletedReceivers, id)
+		}
+	}
+}
+
+func (c *stateDelta) diffLocks(old, current *state) {
+	for id, jobs := range current.locks {
+		if !slices.Equal(old.locks[id], jobs) {
+			c.Locks = append(c.Locks, lock{id, jobs})
+		}
+	}
+	for id := range old.locks {
+		if _, held := current.locks[id]; !held {
+			c.Locks = append(c.Locks, lock{ID: id})
+		}
+	}
+	slices.SortFunc(c.Locks, func(a, b lock) int { return compareIDs(a.ID, b.ID) })
+}
+
+func (c *stateDelta) isEmpty() bool {
+	return c.Rest == nil && c.Reclaim == nil && len(c.Journals)+len(c.DeletedJournals)+len(c.Receivers)+len(c.DeletedReceivers)+len(c.Locks) == 0
+}
+
+// apply applies the delta to st, which must not be shared.
+func (c *stateDelta) apply(st *state) (err error) {
+	if c.Rest != nil {
+		rest := *c.Rest
+		rest.Reclaim, rest.journals, rest.receivers, rest.locks = st.Reclaim, st.journals, st.receivers, st.locks
+		*st = rest
+	}
+	if st.Reclaim, err = c.Reclaim.apply(st.Reclaim); err != nil {
+		return fmt.Errorf("list of files to reclaim: %w", err)
+	}
+	for _, changed := range c.Journals {
+		j := st.journals[changed.ID]
+		directory := j.Directory
+		if changed.Attributes != nil {
+			j = *changed.Attributes
+			j.ID = changed.ID
+		}
+		if j.Directory, err = changed.Directory.apply(directory); err != nil {
+			return fmt.Errorf("directory of journal %s: %w", changed.ID, err)
+		}
+		st.journals[changed.ID] = j
+	}
+	for _, id := range c.DeletedJournals {
+		delete(st.journals, id)
+	}
+	for _, r := range c.Receivers {
+		st.receivers.put(r)
+	}
+	for _, id := range c.DeletedReceivers {
+		st.receivers.remove(id)
+	}
+	for _, l := range c.Locks {
+		delete(st.locks, l.ID)
+		if len(l.Jobs) > 0 {
+			st.locks[l.ID] = l.Jobs
+		}
+	}
+	return nil
+}
+
+func decodeDelta(text []byte) (c stateDelta, err error) {
+	err = json.Unmarshal(text, &c)
+	return c, err
+}
+
+// splice is an edit to a slice: at index At, Removed elements are replaced by Inserted.
+type splice[T comparable] struct {
+	At       int `json:",omitzero"`
+	Removed  int `json:"Gone,omitzero"`
+	Inserted []T `json:"Came,omitempty"`
+}
+
+// diffSlices returns the splice that turns old into current, or nil if they are equal.
+// Usually the oldest of thousands of receivers was removed or a new one appended. The
+// slices then share memory, and no elements need to be compared.
+func diffSlices[T comparable](old, current []T) *splice[T] {
+	shorter, prefix, suffix := min(len(old), len(current)), 0, 0
+	if shorter > 0 && &old[0] == &current[0] {
+		prefix = shorter
+	} else if shorter > 0 && &old[len(old)-1] == &current[len(current)-1] {
+		suffix = shorter
+	}
+	for prefix < shorter-suffix && old[prefix] == current[prefix] {
+		prefix++
+	}
+	for suffix < shorter-prefix && old[len(old)-1-suffix] == current[len(current)-1-suffix] {
+		suffix++
+	}
+	if prefix == len(old) && prefix == len(current) || suffix == len(old) && suffix == len(current) {
+		return nil
+	}
+	return &splice[T]{At: prefix, Removed: len(old) - prefix - suffix, Inserted: current[prefix : len(current)-suffix]}
+}
+
+// apply returns the edited list. It may modify list.
+func (s *splice[T]) apply(list []T) ([]T, error) {
+	switch {
+	case s == nil:
+		return list, nil
+	case s.At < 0 || s.Removed < 0 || s.At > len(list) || s.Removed > len(list)-s.At:
+		return nil, fmt.Errorf("cannot remove %d elements at index %d from a list of %d", s.Removed, s.At, len(list))
+	case s.At == 0 && len(s.Inserted) == 0:
+		return list[s.Removed:], nil
+	default:
+		return slices.Replace(list, s.At, s.At+s.Removed, s.Inserted...), nil
+	}
+}

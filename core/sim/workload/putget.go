@@ -1,0 +1,194 @@
+package workload
+
+import (
+	"bytes"
+	"context"
+	"errors"
+
+	"github.com/mqhk/mqhk/core/sim/engine"
+)
+
+// streamPersistent puts persistent messages and schedules their gets.
+func (r *runner) putPersistent(ctx context.Context) error {
+	q := r.rates.pickQueue(r.rng)
+	if r.rng.Float64() < r.state.Profile.NoSyncpoint {
+		ok, err := r.putOutside(ctx, q, true)
+		if ok {
+			r.scheduleGet(q, 1, true)
+		}
+		return err
+	}
+	n := r.state.Profile.Unit.draw(r.rng)
+	committed, err := r.runUnit(ctx, appPut, q, func(u Unit) (bool, error) { return r.putAll(ctx, u, q, n) })
+	if committed {
+		r.report.Units.Put++
+		r.scheduleGet(q, n, false)
+	}
+	return err
+}
+
+// putNonPersistent puts one nonpersistent message and schedules its get.
+func (r *runner) putNonPersistent(ctx context.Context) error {
+	q := r.rates.pickQueue(r.rng)
+	ok, err := r.putOutside(ctx, q, false)
+	if ok {
+		// Get in a unit of work, because the first message on the queue may be persistent
+		// by then.
+		r.scheduleGet(q, 1, false)
+	}
+	return err
+}
+
+// putOutside puts one message outside a unit of work.
+func (r *runner) putOutside(ctx context.Context, q int, persistent bool) (bool, error) {
+	m := r.newMessage(persistent)
+	name := r.state.Profile.Queues[q].Name
+	if err := r.qm.Put(ctx, name, m); err != nil {
+		return false, r.recordFailure(ctx, "put", name, err)
+	}
+	r.countPut(&m)
+	if persistent {
+		r.report.Outside++
+	}
+	return true, nil
+}
+
+// putAll puts n persistent messages in u and reports whether all puts succeeded.
+func (r *runner) putAll(ctx context.Context, u Unit, q, n int) (bool, error) {
+	name := r.state.Profile.Queues[q].Name
+	for range n {
+		m := r.newMessage(true)
+		if err := u.Put(ctx, name, m); err != nil {
+			return false, r.recordFailure(ctx, "put", name, err)
+		}
+		r.countPut(&m)
+	}
+	return true, nil
+}
+
+// newMessage returns a message whose body is valid until the next call.
+func (r *runner) newMessage(persistent bool) engine.Message {
+	r.state.Messages++
+	return engine.Message{Persistent: persistent, Body: r.bodies.generate(r.state.Messages, r.state.Profile.Sizes.draw(r.rng))}
+}
+
+func (r *runner) countPut(m *engine.Message) {
+	r.report.Puts++
+	r.report.Bytes += int64(len(m.Body))
+	if m.Persistent {
+		r.report.Persistent++
+	}
+}
+
+// scheduleGet schedules a get of count messages after a random wait.
+func (r *runner) scheduleGet(q, count int, noSyncpoint bool) {
+	at := r.now.add(r.state.Profile.Queues[q].Stays.exponential(r.rng))
+	r.state.Due.push(scheduledGet{At: at, Order: r.state.nextOrder(), Queue: q, Count: count, NoSyncpoint: noSyncpoint})
+}
+
+// get performs a scheduled get and works off part of the queue's backlog.
+func (r *runner) get(ctx context.Context, d scheduledGet) error {
+	n := d.Count + min(r.state.Backlog[d.Queue], r.state.Profile.Unit.Max)
+	n, err := r.limitGets(ctx, d.Queue, n)
+	switch {
+	case err != nil:
+		return err
+	case n == 0:
+		return nil
+	case d.NoSyncpoint:
+		return r.getOutside(ctx, d.Queue)
+	}
+	got, empty := 0, false
+	committed, err := r.runUnit(ctx, appGet, d.Queue, func(u Unit) (ok bool, err error) {
+		got, empty, err = r.getAll(ctx, u, d.Queue, n)
+		return err == nil && (empty || got == n), err
+	})
+	backlog := &r.state.Backlog[d.Queue]
+	switch {
+	case committed && empty:
+		*backlog = 0
+	case committed:
+		*backlog = max(0, *backlog-max(0, n-d.Count))
+	default:
+		*backlog += d.Count
+	}
+	if committed && got > 0 {
+		r.report.Units.Get++
+	}
+	return err
+}
+
+// limitGets reduces n so that the queue stays at or above its minimum depth.
+func (r *runner) limitGets(ctx context.Context, q, n int) (int, error) {
+	queue := &r.state.Profile.Queues[q]
+	if queue.Keep == 0 {
+		return n, nil
+	}
+	depth, err := r.qm.Depth(queue.Name)
+	if err != nil {
+		return 0, r.recordFailure(ctx, "depth", queue.Name, err)
+	}
+	return min(n, max(0, depth-queue.Keep)), nil
+}
+
+// getOutside gets one message outside a unit of work.
+func (r *runner) getOutside(ctx context.Context, q int) error {
+	name := r.state.Profile.Queues[q].Name
+	_, err := r.qm.Get(ctx, name)
+	switch {
+	case errors.Is(err, engine.ErrNoMessage):
+		r.report.Empty++
+		return nil
+	case err != nil:
+		r.state.Backlog[q]++
+		return r.recordFailure(ctx, "get", name, err)
+	}
+	r.report.Gets++
+	r.report.Outside++
+	return nil
+}
+
+// getAll gets up to n messages in u. If got < n and empty is false, a get failed.
+func (r *runner) getAll(ctx context.Context, u Unit, q, n int) (got int, empty bool, err error) {
+	name := r.state.Profile.Queues[q].Name
+	for got < n {
+		_, err := u.Get(ctx, name)
+		if errors.Is(err, engine.ErrNoMessage) {
+			r.report.Empty++
+			return got, true, nil
+		}
+		if err != nil {
+			return got, false, r.recordFailure(ctx, "get", name, err)
+		}
+		got++
+		r.report.Gets++
+	}
+	return got, false, nil
+}
+
+// Marker starts every message body and is repeated in long ones, so that a search can
+// find message data wherever it ends up.
+const Marker = "mqhk-sim-message "
+
+const (
+	filler       = Marker + "is what an application had to say, and nobody else's business. "
+	numberDigits = 12
+)
+
+// bodyGenerator generates message bodies: the marker, the message number, and filler
+// text. It reuses one buffer and rewrites only the number.
+type bodyGenerator struct{ text []byte }
+
+// generate returns a body that is valid until the next call.
+func (b *bodyGenerator) generate(number uint64, size int) []byte {
+	if size > len(b.text) {
+		b.text = bytes.Repeat([]byte(filler), max(size, 4<<10)/len(filler)+1)
+	}
+	head := b.text[len(Marker) : len(Marker)+numberDigits+1]
+	for i := numberDigits - 1; i >= 0; i-- {
+		head[i] = byte('0' + number%10)
+		number /= 10
+	}
+	head[numberDigits] = ' '
+	return b.text[:size:size]
+}
