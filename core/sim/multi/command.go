@@ -220,3 +220,68 @@ func (c *invocation) optionalOperand() (string, bool) {
 	}
 	return "", false
 }
+
+// flags maps each flag on a command line to its values. A flag that takes no value has an
+// empty string.
+type flags map[string][]string
+
+func (f flags) has(name string) bool { return len(f[name]) > 0 }
+
+// value returns the last value of a flag, or "" if the flag is absent.
+func (f flags) value(name string) string {
+	if all := f[name]; len(all) > 0 {
+		return all[len(all)-1]
+	}
+	return ""
+}
+
+// present returns the names that are on the command line.
+func (f flags) present(names ...string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(n string) bool { return !f.has(n) })
+}
+
+// parseArguments splits args into flags and operands, which may be mixed. Flag names can
+// have several letters and cannot be combined: -ll is one flag. A value is either
+// attached to its flag or is the next argument.
+func parseArguments(args, known []string) (flags, []string, error) {
+	given := flags{}
+	var operands []string
+	for i := 0; i < len(args); i++ {
+		arg := args[i]
+		if len(arg) < 2 || arg[0] != '-' {
+			operands = append(operands, arg)
+			continue
+		}
+		name, attached, err := matchFlag(arg[1:], known)
+		switch {
+		case err != nil:
+			return nil, nil, err
+		case attached != "" || slices.Contains(known, name):
+			given[name] = append(given[name], attached)
+		case i+1 == len(args):
+			return nil, nil, fmt.Errorf("-%s requires a value", name)
+		default:
+			i++
+			given[name] = append(given[name], args[i])
+		}
+	}
+	return given, operands, nil
+}
+
+// matchFlag returns the longest known flag that word starts with, and the value attached
+// to it.
+func matchFlag(word string, known []string) (name, attached string, err error) {
+	if slices.Contains(known, word) || slices.Contains(known, word+"=") {
+		return word, "", nil
+	}
+	for _, k := range known {
+		stem, takes := strings.CutSuffix(k, "=")
+		if takes && strings.HasPrefix(word, stem) && len(stem) > len(name) {
+			name, attached = stem, word[len(stem):]
+		}
+	}
+	if name == "" {
+		return "", "", fmt.Errorf("unknown flag -%s", word)
+	}
+	return name, attached, nil
+}

@@ -419,7 +419,7 @@ func TestDumpLog(t *testing.T) {
 		if again := m.mustRun("dmpmqlog", "-b", "-f", dir, "-m", "QM1"); again != base {
 			t.Error("dump with -f differs")
 		}
-		m.mustFail(exitBadArguments, "no LSN", "dmpmqlog", "-s", "1:2", "-m", "QM1")
+		m.mustFail(exitBadArguments, "invalid LSN", "dmpmqlog", "-s", "1:2", "-m", "QM1")
 		m.mustFail(exitBadArguments, "one of", "dmpmqlog", "-b", "-n", "0", "-m", "QM1")
 		if kind == extents.Circular {
 			m.mustFail(exitBadArguments, "circular", "dmpmqlog", "-n", "0", "-m", "QM1")

@@ -39,7 +39,7 @@ func FuzzArguments(f *testing.F) {
 			}
 		}
 		if n > len(args) {
-			t.Errorf("%q gives %v and %q", args, given, operands)
+			t.Errorf("%q parsed as %v and %q", args, given, operands)
 		}
 	})
 }

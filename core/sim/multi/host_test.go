@@ -115,7 +115,7 @@ func TestMovedHost(t *testing.T) {
 // An unreadable qm.ini does not block the other queue managers of a moved host. When it
 // is restored two moves later, with its old paths, its queue manager works again.
 func TestMovedHostWithUnreadableManager(t *testing.T) {
-	for what, damage := range map[string]func(name string) error{
+	for label, damage := range map[string]func(name string) error{
 		"gone":  os.Remove,
 		"empty": func(name string) error { return os.Truncate(name, 0) },
 		"torn":  func(name string) error { return os.Truncate(name, 20) },
@@ -132,14 +132,14 @@ func TestMovedHostWithUnreadableManager(t *testing.T) {
 			h, err := Open(m.options())
 			m.must(err)
 			if len(h.Managers()) != 1 || h.Manager("QM1") == nil || h.Lost()["QM2"] == nil {
-				t.Errorf("%s: managers %v, unreadable %v", what, h.Managers(), h.Lost())
+				t.Errorf("%s: managers %v, unreadable %v", label, h.Managers(), h.Lost())
 			}
 		}
 		m.must(os.WriteFile(ini(), []byte(content), 0o600))
 		h, err := Open(m.options())
 		m.must(err)
 		if reopened := h.Manager("QM2"); reopened == nil || reopened.LogPath() != m.root+"/var/mqm/log/QM2/active/" {
-			t.Errorf("%s: still unreadable after restore: %v", what, h.Lost())
+			t.Errorf("%s: still unreadable after restore: %v", label, h.Lost())
 		}
 		m.mustRun("strmqm", "QM2")
 		m.wantMessages("Q", "kept")

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
+	"time"
 
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/logformat"
 	"github.com/mqhk/mqhk/core/wal"
@@ -78,4 +81,83 @@ func classifyReadError(err error, from wal.LSN, first bool) error {
 		return fmt.Errorf("%w: %s: %w", ErrStart, logformat.LSN(from), err)
 	}
 	return fmt.Errorf("reading the log: %w", err)
+}
+
+// header prints the log file header.
+func (p *printer) header(log *Source, bounds logBounds) {
+	p.text("LOG FILE HEADER\n***************\n\n")
+	p.numberField("logactive  . . . : ", uint64(log.Primary))
+	p.numberField("loginactive  . . : ", uint64(log.Secondary))
+	p.numberField("logsize  . . . . : ", uint64(log.FilePages))
+	p.lsnField("baselsn  . . . . : ", bounds.base)
+	p.lsnField("nextlsn  . . . . : ", bounds.next)
+	p.lsnField("headlsn  . . . . : ", log.Head)
+	p.lsnField("tailsn . . . . . : ", bounds.next-1)
+	if log.Circular {
+		p.field("hflag1 . . . . . : ", "0\n  -> CIRCULAR")
+	} else {
+		p.field("hflag1 . . . . . : ", "1\n  -> LOG RETAIN")
+	}
+	_, number, err := mq.ParseExtent(bounds.head)
+	if err == nil {
+		p.numberField("HeadExtentID . . : ", uint64(number))
+	}
+	p.text("\n")
+}
+
+// printer buffers the output. After a write error it discards further text.
+type printer struct {
+	opts *Options
+	w    io.Writer
+	buf  []byte
+	err  error
+
+	queues map[uint64][]byte // cached QueueName and Qid lines, by object number
+	xids   map[uint64][]byte // XIDs of global units of work, by unit number
+}
+
+// flushSize is the buffer size that triggers a write.
+const flushSize = 64 << 10
+
+func newPrinter(w io.Writer, o *Options) *printer {
+	if o.Zone == nil {
+		o.Zone = time.UTC
+	}
+	return &printer{
+		opts: o, w: w, buf: make([]byte, 0, flushSize+4096),
+		queues: map[uint64][]byte{}, xids: map[uint64][]byte{},
+	}
+}
+
+func (p *printer) flush() error {
+	if p.err == nil {
+		_, p.err = p.w.Write(p.buf)
+	}
+	p.buf = p.buf[:0]
+	return p.err
+}
+
+func (p *printer) text(text string) { p.buf = append(p.buf, text...) }
+
+func (p *printer) bytes(text []byte) { p.buf = append(p.buf, text...) }
+
+func (p *printer) number(n uint64) { p.buf = strconv.AppendUint(p.buf, n, 10) }
+
+func (p *printer) lsn(l wal.LSN) { p.buf = logformat.AppendLSN(p.buf, l) }
+
+// field prints one line. The label includes its dots and colon.
+func (p *printer) field(label, value string) {
+	p.buf = append(append(append(p.buf, label...), value...), '\n')
+}
+
+func (p *printer) numberField(label string, n uint64) {
+	p.text(label)
+	p.number(n)
+	p.buf = append(p.buf, '\n')
+}
+
+func (p *printer) lsnField(label string, l wal.LSN) {
+	p.text(label)
+	p.lsn(l)
+	p.buf = append(p.buf, '\n')
 }

@@ -309,14 +309,14 @@ func TestDumpErrors(t *testing.T) {
 
 func TestFormatMessageOption(t *testing.T) {
 	log := newFixtureWithAllRecords(t).end()
-	opts := Options{FormatMessage: func(id string) string { return id + " in its words\n" }}
+	opts := Options{FormatMessage: func(id string) string { return id + " custom text\n" }}
 	text, err := dump(t, log, opts)
-	if err != nil || !strings.HasPrefix(text, "AMQ7701 in its words\n") || !strings.HasSuffix(text, "\nAMQ7702 in its words\n") {
+	if err != nil || !strings.HasPrefix(text, "AMQ7701 custom text\n") || !strings.HasSuffix(text, "\nAMQ7702 custom text\n") {
 		t.Errorf("%.60q, %v", text, err)
 	}
 	opts.Extent = "none"
 	text, err = dump(t, log, opts)
-	if err == nil || !strings.HasSuffix(text, "AMQ7716 in its words\n") {
+	if err == nil || !strings.HasSuffix(text, "AMQ7716 custom text\n") {
 		t.Errorf("%.60q, %v", text, err)
 	}
 }

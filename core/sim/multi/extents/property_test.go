@@ -85,7 +85,7 @@ func (m *stateMachine) randomCheckpoint(t *rapid.T) error {
 func (m *stateMachine) archive(t *rapid.T) error {
 	name := rapid.SampledFrom(m.listed()).Draw(t, "archived")
 	var err error
-	if rapid.Bool().Draw(t, "all before") {
+	if rapid.Bool().Draw(t, "include older") {
 		err = m.log.ArchivedUpTo(name)
 	} else {
 		err = m.log.Archived(name)
@@ -97,7 +97,7 @@ func (m *stateMachine) archive(t *rapid.T) error {
 }
 
 func (m *stateMachine) reduce(t *rapid.T) error {
-	amount := rapid.SampledFrom([]Reduction{ReduceAuto, ReduceOne, ReduceMax, 2}).Draw(t, "how much")
+	amount := rapid.SampledFrom([]Reduction{ReduceAuto, ReduceOne, ReduceMax, 2}).Draw(t, "amount")
 	if _, err := m.log.Reduce(amount); err != nil && !errors.Is(err, ErrNotReduced) && !errors.Is(err, ErrLogType) {
 		return err
 	}

@@ -1,7 +1,9 @@
 package runmqsc
 
 import (
+	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
@@ -114,4 +116,138 @@ func formatMatching[T any](p *executor, q query, id string, all []attribute[T], 
 		}
 	}
 	return b.String()
+}
+
+// query is a parsed DISPLAY command.
+type query struct {
+	name    string
+	all     bool
+	wanted  map[string]bool
+	options map[string]string // TYPE(QLOCAL)
+	where   *mqsc.Filter
+}
+
+// displaySyntax describes the parameters that a DISPLAY command accepts.
+type displaySyntax struct {
+	takesName   bool
+	isAttribute func(string) bool
+	groups      map[string][]string // keywords that select several attributes
+	options     []string            // keywords with one value
+	noWhere     bool
+}
+
+// parse parses a DISPLAY command. If no attributes are listed, it selects all of them,
+// unless the name is generic (see IBM's "DISPLAY QUEUE").
+func (s displaySyntax) parse(command mqsc.Command) (query, error) {
+	q := query{name: command.Name(), wanted: map[string]bool{}, options: map[string]string{}}
+	if values := command.Params[0].Values; s.takesName != (len(values) == 1 && values[0] != "") || !s.takesName && values != nil {
+		return q, &syntaxError{0}
+	}
+	for i, param := range command.Params[1:] {
+		if !s.parseParam(&q, param) {
+			return q, &syntaxError{i + 1}
+		}
+	}
+	if len(q.wanted) == 0 && !strings.HasSuffix(q.name, "*") {
+		q.all = true
+	}
+	if q.where != nil {
+		q.wanted[q.where.Attribute] = true
+	}
+	return q, nil
+}
+
+// parseParam adds param to q and reports whether it is valid.
+func (s displaySyntax) parseParam(q *query, param mqsc.Param) bool {
+	keyword := param.Keyword
+	switch group, isGroup := s.groups[keyword]; {
+	case keyword == "WHERE" && !s.noWhere:
+		q.where = mqsc.ParseFilter(param.Values)
+		return q.where != nil && s.isAttribute(q.where.Attribute)
+	case slices.Contains(s.options, keyword) && len(param.Values) == 1:
+		q.options[keyword] = param.Values[0]
+	case param.Values != nil:
+		return false
+	case keyword == "ALL":
+		q.all = true
+	case isGroup:
+		for _, name := range group {
+			q.wanted[name] = true
+		}
+	case s.isAttribute(keyword) || slices.Contains(s.options, keyword):
+		q.wanted[keyword] = true
+	default:
+		return false
+	}
+	return true
+}
+
+func (q query) selects(name string) bool { return q.all || q.wanted[name] }
+
+// matchesWhere reports whether an object has the WHERE attribute with a matching value.
+func (q query) matchesWhere(cells []cell) bool {
+	if q.where == nil {
+		return true
+	}
+	i := slices.IndexFunc(cells, func(c cell) bool { return c.name == q.where.Attribute })
+	return i >= 0 && q.where.Match(cells[i].value)
+}
+
+// cell is a displayed attribute: NAME(value), or a bare keyword.
+type cell struct {
+	name, value string
+	bare        bool // print only the value
+	list        bool // print each element on its own line
+}
+
+func (c cell) text() string {
+	switch {
+	case c.bare:
+		return c.value
+	case c.value == "":
+		return c.name + "( )"
+	case c.list:
+		return c.name + "(" + strings.ReplaceAll(c.value, ",", "\n        ,") + ")"
+	}
+	return c.name + "(" + c.value + ")"
+}
+
+// columnWidth is the width of a column. A line has three spaces, the first column, three
+// more spaces, and the second column from position 44. A wider cell gets its own line, as
+// does the cell it would have been paired with. This matches output of 7.1 to 9.4.
+const columnWidth = 37
+
+// formatColumns lays out cells in two columns.
+func formatColumns(cells []cell) string {
+	var b strings.Builder
+	left := ""
+	flush := func() {
+		if left != "" {
+			b.WriteString(singleCellLine(left))
+			left = ""
+		}
+	}
+	for _, c := range cells {
+		text := c.text()
+		wide := c.list && strings.Contains(text, "\n") || utf8.RuneCountInString(text) > columnWidth
+		switch {
+		case wide:
+			flush()
+			b.WriteString(singleCellLine(text))
+		case left == "":
+			left = text
+		default:
+			b.WriteString("   " + padded(left) + "   " + text + "\n")
+			left = ""
+		}
+	}
+	flush()
+	return b.String()
+}
+
+// singleCellLine returns a line with one padded cell.
+func singleCellLine(text string) string { return "   " + padded(text) + "\n" }
+
+func padded(text string) string {
+	return text + strings.Repeat(" ", max(0, columnWidth-utf8.RuneCountInString(text)))
 }

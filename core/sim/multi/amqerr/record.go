@@ -1,10 +1,14 @@
 package amqerr
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
+	"slices"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 )
@@ -145,3 +149,68 @@ type jsonRecord struct {
 	InstallationDir  string      `json:"ibm_installationDir,omitempty"`
 	Message          string      `json:"message"`
 }
+
+// formatJSON returns the one-line record for the JSON log. There, IDs have a severity
+// letter in every release.
+func (s Settings) formatJSON(m Message, sequence time.Time) []byte {
+	t := Of(m.ID)
+	id := t.ID + string(rune(t.Severity))
+	arith := m.arith()
+	for i, value := range arith {
+		if value == "" {
+			arith[i] = "0"
+		}
+	}
+	var b bytes.Buffer
+	encoder := json.NewEncoder(&b)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(jsonRecord{
+		ID: id, Arith1: json.Number(arith[0]), Arith2: json.Number(arith[1]),
+		Comment1: m.C1, Comment2: m.C2, Comment3: m.C3,
+		DateTime: utcTimestamp(m), ServerName: s.QueueManager, Type: "mq_log", Host: s.Host, LogLevel: logLevels[t.Severity],
+		Module: fmt.Sprintf("%s:%d", m.origin.module(), m.origin.line), Sequence: fmt.Sprintf("%d_%09d", sequence.Unix(), sequence.Nanosecond()),
+		QMID: s.QMID, ProcessID: fmt.Sprint(m.Process), ThreadID: fmt.Sprint(threadID), Version: s.Release.String(),
+		ProcessName: m.origin.program, UserName: s.User, InstallationName: s.Installation, InstallationDir: s.InstallationPath,
+		Message: id + ": " + expand(t.Text, s.Release, m.Inserts),
+	})
+	if err != nil { // cannot happen with strings and numbers
+		panic(fmt.Sprintf("message %s: %v", m.ID, err))
+	}
+	return b.Bytes()
+}
+
+// origin is the queue manager process that writes a message.
+type origin struct {
+	program string
+	process int // offset from the first process ID
+	line    int // source line number
+}
+
+// threadID is the thread of every message.
+const threadID = 1
+
+// origins assigns messages to the execution controller, the agent process and, by
+// default, the logger. The assignment is unverified.
+var origins = []struct {
+	origin
+
+	ids []string
+}{
+	{origin{program: "amqzxma0"}, []string{"AMQ6184", "AMQ6767", "AMQ7017", "AMQ7229", "AMQ7230", "AMQ7231", "AMQ7232", "AMQ7233", "AMQ7374", "AMQ8003", "AMQ8004"}},
+	{origin{program: "amqzlaa0", process: 9}, []string{"AMQ6709", "AMQ7081", "AMQ7086", "AMQ7472"}},
+	{origin{program: "amqzmuc0", process: 4}, nil},
+}
+
+// originOf returns the origin of a message. The line number is fictitious but stable.
+func originOf(id string) origin {
+	from := origins[len(origins)-1].origin
+	for _, o := range origins {
+		if slices.Contains(o.ids, id) {
+			from = o.origin
+		}
+	}
+	from.line = 100 + int(crc32.ChecksumIEEE([]byte(id))%2000)
+	return from
+}
+
+func (o origin) module() string { return o.program + ".c" }
