@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
@@ -11,58 +12,58 @@ import (
 )
 
 const (
-	// stepLength is how far the estate goes before it writes down where it is.
+	// stepLength is the simulated time between two saves of the estate's state.
 	stepLength = time.Hour
-	// tickLength is how often systems and queue managers do what is due.
+	// tickLength is the interval at which systems run their background work.
 	tickLength = time.Minute
-	// commandTakes is how much time a command given by hand takes.
-	commandTakes = 2 * time.Second
+	// commandDuration is the simulated time that an operator command takes.
+	commandDuration = 2 * time.Second
 )
 
-// Worked is what the applications of one queue manager did.
-type Worked struct {
+// WorkloadResult summarizes the work of one queue manager's applications.
+type Worked /*rename:Worked:WorkloadResult*/ struct {
 	QueueManager string
 	Report       workload.Report
-	// Stopped says why they rested, the last time that they did; empty: they
-	// did not.
+	// Stopped is the most recent reason why the workload was paused, or empty if it never
+	// was.
 	Stopped string
 }
 
-// Advance lets time pass. Applications work, checkpoints and whatever the
-// systems do by themselves happen when they are due. Passed is told after each
-// step how far the estate's time is; nil: nobody is told.
-func (e *Estate) Advance(ctx context.Context, by time.Duration, passed func(time.Time)) ([]Worked, error) {
+// Advance moves simulated time forward, running workloads, checkpoints and other
+// background work as they become due. If progress is not nil, it is called with the
+// estate's time after each step.
+func (e *Estate) Advance(ctx context.Context, by time.Duration, progress func(time.Time)) ([]Worked, error) {
 	if by < 0 {
-		return nil, fmt.Errorf("time does not go back by %s; putting a clock back is a fault", -by)
+		return nil, fmt.Errorf("cannot move time back by %s; use the clock-back fault to set a system's clock back", -by)
 	}
 	if err := checkTime(e.state.Now.Add(by)); err != nil {
 		return nil, err
 	}
-	done := &works{}
+	results := &workloadResults{}
 	for end := e.state.Now.Add(by); e.state.Now.Before(end); {
 		next := e.state.Now.Add(stepLength)
 		if next.After(end) {
 			next = end
 		}
-		if err := e.step(ctx, next, done); err != nil {
-			return done.all, err
+		if err := e.step(ctx, next, results); err != nil {
+			return results.all, err
 		}
-		if passed != nil {
-			passed(e.Now())
+		if progress != nil {
+			progress(e.Now())
 		}
 	}
-	return done.all, nil
+	return results.all, nil
 }
 
-// step goes to a moment. That it is under way is written down first: a process
-// that dies meanwhile must not leave a clock behind what the systems wrote.
-func (e *Estate) step(ctx context.Context, to time.Time, done *works) error {
-	e.state.Until, e.ahead = to, false
+// step advances all systems to the given time. It saves the end of the step first, so
+// that after a crash the clock is not earlier than anything the systems wrote.
+func (e *Estate) step(ctx context.Context, to time.Time, results *workloadResults) error {
+	e.state.Until, e.untilIsAhead = to, false
 	if err := e.saveState(); err != nil {
 		return err
 	}
 	for _, s := range e.systems {
-		if err := e.live(ctx, s, to, done); err != nil {
+		if err := e.advanceSystem(ctx, s, to, results); err != nil {
 			return fmt.Errorf("system %s at %s: %w", s.name, s.clock.Now().Format(time.DateTime), err)
 		}
 	}
@@ -73,62 +74,61 @@ func (e *Estate) step(ctx context.Context, to time.Time, done *works) error {
 	return e.saveState()
 }
 
-// live lets one system live until a moment.
-func (e *Estate) live(ctx context.Context, s *system, to time.Time, done *works) error {
+// advanceSystem runs one system and its workloads until the given time.
+func (e *Estate) advanceSystem(ctx context.Context, s *system, to time.Time, results *workloadResults) error {
 	var working []string
 	for _, m := range s.managers() {
 		if e.workloads[m.Name()] != nil {
 			working = append(working, m.Name())
 		}
 	}
-	e.restLost(s, to, done)
-	ticker := &ticker{system: s, last: s.clock.estate()}
-	stretch := to.Sub(s.clock.estate())
+	e.pauseUnreadable(s, to, results)
+	ticker := &ticker{system: s, last: s.clock.estateTime()}
+	interval := to.Sub(s.clock.estateTime())
 	if len(working) != 1 {
-		stretch = tickLength // nobody's applications get ahead of another's
+		interval = tickLength // keep several workloads in step with each other
 	}
-	for at := s.clock.estate(); at.Before(to); {
-		if at = at.Add(stretch); at.After(to) {
+	for at := s.clock.estateTime(); at.Before(to); {
+		if at = at.Add(interval); at.After(to) {
 			at = to
 		}
 		for _, name := range working {
-			if err := e.work(ctx, s, name, at, ticker, done.of(name)); err != nil {
+			if err := e.runWorkload(ctx, s, name, at, ticker, results.get(name)); err != nil {
 				return err
 			}
 		}
-		if err := ticker.to(ctx, at); err != nil {
+		if err := ticker.advanceTo(ctx, at); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// work lets the applications of a queue manager work. While it does not run
-// they rest.
-func (e *Estate) work(ctx context.Context, s *system, name string, until time.Time, t *ticker, done *Worked) error {
+// runWorkload runs a queue manager's workload, or pauses it if the queue manager is not
+// running.
+func (e *Estate) runWorkload(ctx context.Context, s *system, name string, until time.Time, t *ticker, result *Worked) error {
 	_, m, err := e.find(name)
 	if err != nil {
 		return err
 	}
 	if state, running := m.state(); !running {
 		e.workloads[name].Pause(until)
-		done.Stopped = fmt.Sprintf("%s is %s", name, state)
+		result.Stopped = fmt.Sprintf("%s is %s", name, state)
 		return nil
 	}
-	report, err := e.workloads[name].Run(ctx, m.work(s.clock.Now), until, func(at time.Time) error { return t.to(ctx, at) })
-	done.Report.Add(report)
+	report, err := e.workloads[name].Run(ctx, m.connect(s.clock.Now), until, func(at time.Time) error { return t.advanceTo(ctx, at) })
+	result.Report.Add(report)
 	if errors.Is(err, engine.ErrStopped) {
 		e.workloads[name].Pause(until)
-		done.Stopped = err.Error()
+		result.Stopped = err.Error()
 		return nil
 	}
 	return err
 }
 
-// pass lets a little time pass in which nobody's applications work: that of a
-// command given by hand.
-func (e *Estate) pass(ctx context.Context) error {
-	e.state.Until, e.ahead = e.state.Now.Add(commandTakes), false
+// finishCommand advances time by the duration of one command, without running workloads.
+func (e *Estate) finishCommand(ctx context.Context) error {
+	e.state.Until, e.untilIsAhead = e.state.Now.Add(commandDuration), false
 	if err := e.saveState(); err != nil {
 		return err
 	}
@@ -138,12 +138,12 @@ func (e *Estate) pass(ctx context.Context) error {
 	return e.saveState()
 }
 
-// passLater is pass for one of many commands. It writes down a whole step as
-// begun and then nothing until that is over, or the estate is closed: if the
-// process dies in it, the clock stands where it would have ended.
-func (e *Estate) passLater(ctx context.Context, by time.Duration) error {
+// finishDeferredCommand is like finishCommand but avoids saving the state for every
+// command. It records a whole step as started and saves again only when that step is over
+// or the estate is closed. After a crash, the clock is at the end of the step.
+func (e *Estate) finishDeferredCommand(ctx context.Context, by time.Duration) error {
 	to := e.state.Now.Add(by)
-	if !e.ahead || to.After(e.state.Until) {
+	if !e.untilIsAhead || to.After(e.state.Until) {
 		e.state.Until = to.Add(stepLength)
 		if checkTime(e.state.Until) != nil {
 			e.state.Until = to
@@ -152,19 +152,19 @@ func (e *Estate) passLater(ctx context.Context, by time.Duration) error {
 			return err
 		}
 	}
-	e.ahead = false // a system may be behind to if it does not get there
+	e.untilIsAhead = false // if tick fails, the systems may be at different times
 	if err := e.tick(ctx, to); err != nil {
 		return err
 	}
-	e.ahead = true
+	e.untilIsAhead = true
 	return nil
 }
 
-// tick brings all systems to a moment and has them do what is due then.
+// tick sets all systems to the given time and runs the work that is due.
 func (e *Estate) tick(ctx context.Context, to time.Time) error {
 	for _, s := range e.systems {
-		t := &ticker{system: s, last: s.clock.estate()}
-		if err := t.now(ctx, to); err != nil {
+		t := &ticker{system: s, last: s.clock.estateTime()}
+		if err := t.tickAt(ctx, to); err != nil {
 			return err
 		}
 	}
@@ -172,16 +172,16 @@ func (e *Estate) tick(ctx context.Context, to time.Time) error {
 	return nil
 }
 
-// ticker moves the clock of a system and has it do what is due.
+// ticker advances a system's clock and runs its background work.
 type ticker struct {
 	system *system
-	last   time.Time // when that was done last
+	last   time.Time // time of the last tick
 }
 
-// to goes to a moment, minute by minute.
-func (t *ticker) to(ctx context.Context, at time.Time) error {
+// advanceTo moves the clock to the given time, with a tick every minute.
+func (t *ticker) advanceTo(ctx context.Context, at time.Time) error {
 	for next := t.last.Add(tickLength); !next.After(at); next = t.last.Add(tickLength) {
-		if err := t.now(ctx, next); err != nil {
+		if err := t.tickAt(ctx, next); err != nil {
 			return err
 		}
 	}
@@ -189,17 +189,16 @@ func (t *ticker) to(ctx context.Context, at time.Time) error {
 	return nil
 }
 
-func (t *ticker) now(ctx context.Context, at time.Time) error {
+func (t *ticker) tickAt(ctx context.Context, at time.Time) error {
 	t.system.clock.set(at)
 	t.last = at
 	return t.system.tick(ctx)
 }
 
-// works collects what applications did, by queue manager in the order of
-// their first work.
-type works struct{ all []Worked }
+// workloadResults collects one result per queue manager, in order of first use.
+type workloadResults struct{ all []Worked }
 
-func (w *works) of(name string) *Worked {
+func (w *workloadResults) get(name string) *Worked {
 	for i := range w.all {
 		if w.all[i].QueueManager == name {
 			return &w.all[i]
@@ -207,4 +206,47 @@ func (w *works) of(name string) *Worked {
 	}
 	w.all = append(w.all, Worked{QueueManager: name})
 	return &w.all[len(w.all)-1]
+}
+
+// clock is the clock of one system. It advances only when it is set.
+type clock struct {
+	mu     sync.Mutex
+	now    time.Time // the estate's time
+	offset time.Duration
+	zone   *time.Location
+}
+
+// Now returns the system's local time, including its offset.
+func (c *clock) Now() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.now.Add(c.offset).In(c.zone)
+}
+
+// set moves the time forward. Earlier times are ignored; only [clock.shift] can set a
+// clock back.
+func (c *clock) set(now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now.After(c.now) {
+		c.now = now
+	}
+}
+
+// estateTime returns the estate's time, without the system's offset.
+func (c *clock) estateTime() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.now
+}
+
+// shift sets the clock forward or back, as an operator would, and returns the new offset.
+func (c *clock) shift(by time.Duration) (time.Duration, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err := checkTime(c.now.Add(c.offset).Add(by)); err != nil {
+		return c.offset, err
+	}
+	c.offset += by
+	return c.offset, nil
 }

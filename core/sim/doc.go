@@ -1,21 +1,19 @@
-// Package sim is the simulated estate: systems with their queue managers in
-// one folder, a clock of its own, applications that work from a seed, and
-// faults.
+// Package sim implements the simulated estate: a directory of systems and their queue
+// managers, with a simulated clock, seeded workloads and fault injection.
 //
-// The folder holds
+// The directory contains:
 //
-//	estate.json     zone, clock, systems
-//	workloads.json  how far the applications of each queue manager are
-//	lock            held by whoever has the estate open
-//	systems/NAME    the disk of a system: receivers, queue files, everything
+//	estate.json     time zone, clock and list of systems
+//	workloads.json  progress of each queue manager's workload
+//	lock            locked while the estate is open
+//	systems/NAME    the disk of one system: receivers, queue files and so on
 //
-// An estate is open for one command or one run: [Open] takes it alone and lets
-// the queue managers that ran go on, [Estate.Close] stops them as they are.
-// Time passes only while it is open, and only as far as it is told. [Look]
-// opens it beside others for questions: on a disk that refuses to be written.
+// An estate is opened for one command or one run. [Open] locks it exclusively and resumes
+// the queue managers that were running; [Estate.Close] suspends them. Time advances only
+// on request, while the estate is open. [OpenReadOnly] takes a shared lock and uses a
+// read-only file system.
 //
-// A process that dies with an estate open is a power failure of its systems:
-// queue managers that ran have crashed, and the clock stands where the step
-// that was under way would have ended. What [Estate.CLLater] has deleted and
-// nobody has forced is there again.
+// If a process dies with an estate open, its systems suffer a power failure: running
+// queue managers have crashed, the clock is at the end of the interrupted step, and
+// deletions by [Estate.CLDeferred] that were not forced are undone.
 package sim

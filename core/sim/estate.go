@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -18,88 +19,88 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// ErrNoEstate says that a folder holds no estate.
+// ErrNoEstate is returned for a directory that does not contain an estate.
 var ErrNoEstate = errors.New("there is no estate")
 
-// ErrNoManager says that the estate has no queue manager of a name.
+// ErrNoManager is returned for a queue manager name that is not in the estate.
 var ErrNoManager = errors.New("the estate has no such queue manager")
 
-// Estate is an estate that is open, to be changed ([Open]) or only to be
-// looked at ([Look]). It is for one goroutine, but for [Estate.Query].
+// Estate is an estate opened by [Open] or [OpenReadOnly]. Except for [Estate.Query] and
+// [Estate.QueryAs], its methods are not safe for concurrent use.
 type Estate struct {
 	dir       string
 	lock      *flock.Flock
 	disk      fsys.FS
-	looked    bool // it is only looked at: disk refuses to be written
+	readOnly  bool
 	zone      *time.Location
 	state     state
 	systems   []*system
 	workloads map[string]*workload.State // by queue manager
 	problems  []error
-	// ahead: state.Until is later than what any system has written, to spare a
-	// write for each of many commands.
-	ahead bool
+	// untilIsAhead is set while state.Until is later than anything a system has written.
+	// See finishDeferredCommand.
+	untilIsAhead bool
 }
 
-// Settings are what an estate is made with.
+// Settings configure a new estate.
 type Settings struct {
-	// Zone in which its systems' clocks are, Area/City.
+	// Zone is the time zone of all systems, as Area/City.
 	Zone string
-	// Start is where its clock begins.
+	// Start is the initial simulated time.
 	Start time.Time
-	// NoSync leaves every sync out, for rehearsals: a power failure of the
-	// real machine may then lose or damage the estate.
+	// NoSync skips all syncs, for speed. A power failure of the real machine may then
+	// lose or damage the estate.
 	NoSync bool
 }
 
-// Create makes an estate without systems in a folder that is empty or not
-// there yet, and opens it.
-func Create(ctx context.Context, dir string, set Settings) (*Estate, error) {
-	zone, err := checkZone(set.Zone)
+// Create creates an estate without systems and opens it. The directory must be empty or
+// not exist.
+func Create(ctx context.Context, dir string, settings Settings) (*Estate, error) {
+	zone, err := loadZone(settings.Zone)
 	if err == nil {
-		err = checkTime(set.Start)
+		err = checkTime(settings.Start)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("making an estate: %w", err)
+		return nil, fmt.Errorf("creating an estate: %w", err)
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("making an estate: %w", err)
+		return nil, fmt.Errorf("creating an estate: %w", err)
 	}
-	lock, err := take(ctx, dir, false)
+	lock, err := lockDir(ctx, dir, false)
 	if err != nil {
 		return nil, err
 	}
 	e := &Estate{dir: dir, lock: lock, disk: fsys.At(dir), zone: zone, workloads: map[string]*workload.State{}}
-	e.state = state{Format: format, Zone: set.Zone, Now: set.Start.UTC(), Until: set.Start.UTC(), NoSync: set.NoSync}
-	if err := e.fresh(); err != nil {
+	e.state = state{Format: stateFormat, Zone: settings.Zone, Now: settings.Start.UTC(), Until: settings.Start.UTC(), NoSync: settings.NoSync}
+	if err := e.initDir(); err != nil {
 		return nil, errors.Join(err, lock.Unlock())
 	}
 	return e, nil
 }
 
-// fresh writes the first state, if the folder holds nothing but what a process
-// that died has left of it.
-func (e *Estate) fresh() error {
+// initDir writes the initial state. The directory may contain only the leftovers of an
+// interrupted [Create].
+func (e *Estate) initDir() error {
 	names, err := e.disk.List(".")
 	if err != nil {
-		return fmt.Errorf("making an estate: %w", err)
+		return fmt.Errorf("creating an estate: %w", err)
 	}
 	if others := slices.DeleteFunc(names, func(n string) bool { return n == lockFile || n == stateFile+".new" }); len(others) > 0 {
-		return fmt.Errorf("making an estate: folder %s holds %s: %w", e.dir, others[0], fs.ErrExist)
+		return fmt.Errorf("creating an estate: directory %s contains %s: %w", e.dir, others[0], fs.ErrExist)
 	}
 	return e.saveState()
 }
 
-// Open opens an estate to work on it. Queue managers that ran when it was
-// closed go on; those that ran when a process died with it have crashed, and so
-// have those that can't go on ([Estate.Problems]). It
-// waits some seconds for another who has it open, then gives [ErrLocked].
+// Open opens an estate for changes and resumes the queue managers that were running when
+// it was closed. A queue manager counts as crashed if a process died while it was running
+// or if it cannot be resumed (see [Estate.Problems]). If the estate is in use, Open waits
+// up to 30 seconds and then returns [ErrLocked].
 func Open(ctx context.Context, dir string) (*Estate, error) {
 	e, err := open(ctx, dir, false)
 	if err != nil {
 		return nil, err
 	}
-	for _, l := range e.lost() {
+	for _, l := range e.unreadableManagers() {
 		e.problems = append(e.problems, l.err())
 	}
 	for _, s := range e.systems {
@@ -112,8 +113,8 @@ func Open(ctx context.Context, dir string) (*Estate, error) {
 	return e, nil
 }
 
-// resume goes on with a queue manager that ran. One that can't go on, since
-// somebody has been at its files, has crashed: the others are not held up.
+// resume resumes a suspended queue manager. If its files were damaged, it is marked as
+// crashed, so that the rest of the estate stays usable.
 func (e *Estate) resume(ctx context.Context, m manager) error {
 	if !m.Suspended() {
 		return nil
@@ -125,36 +126,38 @@ func (e *Estate) resume(ctx context.Context, m manager) error {
 	if ctx.Err() != nil {
 		return err
 	}
-	lost := errors.As(err, new(*engine.LogError)) || errors.As(err, new(*engine.FileError)) || errors.Is(err, engine.ErrNotSuspended)
-	if !lost { // a disk without room, too many open files: another time it may go on
-		e.problems = append(e.problems, fmt.Errorf("it does not go on now: %w", err))
+	isDamaged := errors.As(err, new(*engine.LogError)) || errors.As(err, new(*engine.FileError)) || errors.Is(err, engine.ErrNotSuspended)
+	if !isDamaged { // a full disk or too many open files; a later attempt may succeed
+		e.problems = append(e.problems, fmt.Errorf("queue manager could not be resumed this time: %w", err))
 		return nil
 	}
-	e.problems = append(e.problems, fmt.Errorf("it can't go on and has crashed: %w", err))
+	e.problems = append(e.problems, fmt.Errorf("queue manager could not be resumed and is marked as crashed: %w", err))
 	if m.Suspended() {
 		return m.Crash(ctx)
 	}
 	return nil
 }
 
-// Problems tells which queue managers could not go on, or not be read, when the
-// estate was opened.
+// Problems returns an error for each queue manager that could not be read or resumed when
+// the estate was opened.
 func (e *Estate) Problems() []error { return e.problems }
 
-// Look opens an estate for questions alone; any number may do so at once.
-// Nothing can be written through it.
-func Look(ctx context.Context, dir string) (*Estate, error) { return open(ctx, dir, true) }
+// OpenReadOnly opens an estate for queries only; all writes fail. Any number of readers
+// may have the estate open at once.
+func Look /*rename:Look:OpenReadOnly*/ (ctx context.Context, dir string) (*Estate, error) {
+	return open(ctx, dir, true)
+}
 
-func open(ctx context.Context, dir string, look bool) (*Estate, error) {
+func open(ctx context.Context, dir string, readOnly bool) (*Estate, error) {
 	if _, err := os.Stat(path.Join(dir, stateFile)); err != nil {
 		return nil, fmt.Errorf("%w in %s: %w", ErrNoEstate, dir, err)
 	}
-	lock, err := take(ctx, dir, look)
+	lock, err := lockDir(ctx, dir, readOnly)
 	if err != nil {
 		return nil, err
 	}
-	e := &Estate{dir: dir, lock: lock, disk: fsys.At(dir), looked: look}
-	if look {
+	e := &Estate{dir: dir, lock: lock, disk: fsys.At(dir), readOnly: readOnly}
+	if readOnly {
 		e.disk = fsys.ReadOnly(e.disk)
 	}
 	if err := e.load(); err != nil {
@@ -175,50 +178,49 @@ func (e *Estate) load() error {
 		return err
 	}
 	for _, w := range e.workloads {
-		w.Pause(e.state.Now) // a step that was cut off is not done again
+		w.Pause(e.state.Now) // do not repeat an interrupted step
 	}
-	for _, found := range e.state.Systems {
-		s, err := e.openSystem(found)
+	for _, saved := range e.state.Systems {
+		s, err := e.openSystem(saved)
 		if err != nil {
-			return fmt.Errorf("system %s: %w", found.Name, err)
+			return fmt.Errorf("system %s: %w", saved.Name, err)
 		}
 		e.systems = append(e.systems, s)
 	}
 	return nil
 }
 
-// clockOf makes the clock of a system.
-func (e *Estate) clockOf(s systemState) *clock {
+func (e *Estate) newClock(s systemState) *clock {
 	return &clock{now: e.state.Now, offset: s.Offset, zone: e.zone}
 }
 
-// elsewhere tells whether another system than this one has a queue manager of
-// a name: names are those of the estate. Of its own the system is not asked,
-// which is about to make one.
-func (e *Estate) elsewhere(name string) func(string) bool {
+// usedElsewhere returns a function that reports whether a queue manager name is used on a
+// system other than the named one. Names are unique across the estate. The named system
+// is skipped because it is the caller.
+func (e *Estate) usedElsewhere(name string) func(string) bool {
 	return func(manager string) bool {
 		return slices.ContainsFunc(e.systems, func(s *system) bool {
 			if s.name == name {
 				return false
 			}
-			return s.manager(manager) != nil || s.lost()[manager] != nil
+			return s.manager(manager) != nil || s.unreadable()[manager] != nil
 		})
 	}
 }
 
-// Close stops the queue managers as they are, so that the next [Open] goes on
-// with them, and lets others have the estate.
+// Close suspends the running queue managers, so that the next [Open] resumes them, and
+// unlocks the estate.
 func (e *Estate) Close(ctx context.Context) error {
 	ctx = context.WithoutCancel(ctx)
 	var err error
-	if !e.looking() {
+	if !e.lock.RLocked() {
 		err = e.Force()
 		for _, s := range e.systems {
-			if failed := s.suspend(ctx); failed != nil {
-				err = errors.Join(err, fmt.Errorf("stopping system %s: %w", s.name, failed))
+			if suspendErr := s.suspend(ctx); suspendErr != nil {
+				err = errors.Join(err, fmt.Errorf("stopping system %s: %w", s.name, suspendErr))
 			}
 		}
-		if e.ahead {
+		if e.untilIsAhead {
 			e.state.Until = e.state.Now
 		}
 		err = errors.Join(err, e.saveWorkloads(), e.saveState())
@@ -226,44 +228,41 @@ func (e *Estate) Close(ctx context.Context) error {
 	return errors.Join(err, e.lock.Unlock())
 }
 
-// Abandon lets others have the estate as the death of the process would: queue
-// managers that run have crashed.
+// Abandon unlocks the estate as the death of the process would: running queue managers
+// crash.
 func (e *Estate) Abandon() {
 	for _, s := range e.systems {
 		if z, ok := s.platform.(*zosSystem); ok {
 			z.group.Abandon()
 		}
 		for _, m := range s.managers() {
-			if running := m.Engine(); running != nil {
-				_ = running.Crash() // nobody is there to be told
+			if eng := m.Engine(); eng != nil {
+				_ = eng.Crash() // a crash reports no errors
 			}
 		}
 	}
-	_ = e.lock.Unlock() // the end of the process releases it too
+	_ = e.lock.Unlock() // the lock is also released when the process exits
 }
 
-// looking tells whether the estate was opened by [Look].
-func (e *Estate) looking() bool { return e.lock.RLocked() }
-
-// Now gives the estate's time in its zone.
+// Now returns the simulated time in the estate's time zone.
 func (e *Estate) Now() time.Time { return e.state.Now.In(e.zone) }
 
-// find gives a queue manager and its system.
+// find returns the named queue manager and its system.
 func (e *Estate) find(name string) (*system, manager, error) {
 	for _, s := range e.systems {
 		if m := s.manager(name); m != nil {
 			return s, m, nil
 		}
 	}
-	if l, ok := e.lostOf(name); ok {
+	if l, ok := e.findUnreadable(name); ok {
 		return nil, nil, l.err()
 	}
 	return nil, nil, fmt.Errorf("%w: %q", ErrNoManager, name)
 }
 
-// Engine gives what runs under a queue manager of any platform; nil: it does not
-// run, or the estate has none of the name. It is for who compares messages: what
-// goes past the queue manager takes no checkpoint.
+// Engine returns the engine of a queue manager, or nil if the queue manager is unknown or
+// not running. Use it to compare messages: operations that bypass the queue manager do
+// not trigger checkpoints.
 func (e *Estate) Engine(name string) *engine.Engine {
 	if _, m, err := e.find(name); err == nil {
 		return m.Engine()
@@ -271,18 +270,139 @@ func (e *Estate) Engine(name string) *engine.Engine {
 	return nil
 }
 
-// Query answers a question to one of the queue managers. It is safe for
-// concurrent use.
+// Query sends a query to one of the queue managers. It is safe for concurrent use.
 func (e *Estate) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	return e.AskAs(ctx, "", q)
 }
 
-// AskAs answers a question of a user; empty: of one who may do everything. What
-// the user may not see is left out, or fails. It is safe for concurrent use.
-func (e *Estate) AskAs(ctx context.Context, user string, q mq.Query) (mq.Response, error) {
+// QueryAs is like [Estate.Query] but runs with a user's authority; an empty user has full
+// authority. Data the user may not see is omitted or causes an error. It is safe for
+// concurrent use.
+func (e *Estate) AskAs /*rename:AskAs:QueryAs*/ (ctx context.Context, user string, q mq.Query) (mq.Response, error) {
 	s, _, err := e.find(q.QueueManager)
 	if err != nil {
 		return mq.Response{}, &mq.NoResponseError{Query: q}
 	}
-	return s.ask(ctx, user, q)
+	return s.query(ctx, user, q)
+}
+
+// Add creates a queue manager and starts it. If creation fails on a new system, that
+// system is removed again.
+func (e *Estate) Add(ctx context.Context, spec Spec) error {
+	name := spec.managerName()
+	if err := e.checkUnused(name); err != nil {
+		return fmt.Errorf("adding queue manager %s: %w", name, err)
+	}
+	s := e.systemByName(spec.systemName())
+	isNew := s == nil
+	if isNew {
+		var err error
+		if s, err = e.newSystem(spec); err != nil {
+			return fmt.Errorf("adding queue manager %s: %w", name, err)
+		}
+	} else if other := e.platformOf(s); other != spec.platform() {
+		return fmt.Errorf("adding queue manager %s: %w: system %s has platform %s", name, ErrUsage, s.name, other)
+	}
+	start, err := spec.create(ctx, s, e.state.NoSync)
+	if err != nil {
+		if isNew {
+			err = errors.Join(err, os.RemoveAll(e.systemDir(s.name)))
+		}
+		return fmt.Errorf("adding queue manager %s: %w", name, err)
+	}
+	if isNew {
+		e.systems = append(e.systems, s)
+		e.state.Systems = append(e.state.Systems, systemState{Name: s.name, Platform: spec.platform()})
+		if err := e.saveState(); err != nil {
+			return fmt.Errorf("adding queue manager %s: %w", name, err)
+		}
+	}
+	if err := start(ctx); err != nil {
+		return fmt.Errorf("starting queue manager %s: %w", name, err)
+	}
+	return e.finishCommand(ctx)
+}
+
+// checkUnused returns an error that wraps fs.ErrExist if a queue manager or group
+// has the name.
+func (e *Estate) checkUnused(name string) error {
+	if _, _, err := e.find(name); !errors.Is(err, ErrNoManager) {
+		return fmt.Errorf("%w: the name %s is already used in the estate", fs.ErrExist, name)
+	}
+	return nil
+}
+
+// newSystem creates a system that is not yet recorded in the estate. It first removes any
+// files left by an interrupted earlier attempt.
+func (e *Estate) newSystem(spec Spec) (*system, error) {
+	name := spec.systemName()
+	for n := 1; name == "" || spec.systemName() == "" && e.systemByName(name) != nil; n++ {
+		name = fmt.Sprintf("SYS%d", n)
+	}
+	if err := checkSystemName(name); err != nil {
+		return nil, err
+	}
+	if err := os.RemoveAll(e.systemDir(name)); err != nil {
+		return nil, err
+	}
+	return spec.createSystem(e, name)
+}
+
+// systemDir returns the directory of a system. The name must have been validated.
+func (e *Estate) systemDir(name string) string {
+	return filepath.Join(e.dir, systemsDir, name)
+}
+
+func (e *Estate) systemByName(name string) *system {
+	for _, s := range e.systems {
+		if s.name == name {
+			return s
+		}
+	}
+	return nil
+}
+
+// ErrLocked is returned when another command has the estate open.
+var ErrLocked = errors.New("the estate is in use by another command")
+
+const (
+	lockTimeout       = 30 * time.Second
+	lockRetryInterval = 50 * time.Millisecond
+)
+
+// lockDir locks an estate's directory: shared for readers, exclusive otherwise. The
+// operating system releases the lock when the process ends.
+func lockDir(ctx context.Context, dir string, readOnly bool) (*flock.Flock, error) {
+	lock := flock.New(filepath.Join(dir, lockFile))
+	try := lock.TryLockContext
+	if readOnly {
+		try = lock.TryRLockContext
+	}
+	waitCtx, cancel := context.WithTimeout(ctx, lockTimeout)
+	defer cancel()
+	_, err := try(waitCtx, lockRetryInterval)
+	switch {
+	case err == nil:
+		return lock, nil
+	case ctx.Err() != nil:
+		return nil, fmt.Errorf("locking the estate in %s: %w", dir, ctx.Err())
+	case waitCtx.Err() != nil:
+		return nil, fmt.Errorf("locking the estate in %s: %w", dir, ErrLocked)
+	default:
+		return nil, fmt.Errorf("locking the estate in %s: %w", dir, err)
+	}
+}
+
+// InUse reports whether another command has the estate in dir open, so that [Open] would
+// wait. It returns false if the lock cannot be checked.
+func InUse(dir string) bool {
+	if _, err := os.Stat(filepath.Join(dir, lockFile)); err != nil {
+		return false
+	}
+	lock := flock.New(filepath.Join(dir, lockFile))
+	acquired, err := lock.TryLock()
+	if acquired {
+		_ = lock.Unlock() // closing the file releases the lock even on error
+	}
+	return err == nil && !acquired
 }

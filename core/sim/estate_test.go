@@ -19,8 +19,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// made gives an estate in Berlin, in March, with ORDERS on it, closed.
-func made(t *testing.T, spec qmgr.Spec, start string) string {
+// newIBMiEstate creates a closed estate in the Berlin time zone with one queue manager,
+// ORDERS by default, and returns its directory.
+func newIBMiEstate(t *testing.T, spec qmgr.Spec, start string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "estate")
 	zone, err := time.LoadLocation("Europe/Berlin")
@@ -50,20 +51,20 @@ func made(t *testing.T, spec qmgr.Spec, start string) string {
 	return dir
 }
 
-// on opens an estate, does something with it and closes it.
-func on(t *testing.T, dir string, do func(*sim.Estate)) {
+// withEstate opens an estate, calls fn and closes the estate.
+func withEstate(t *testing.T, dir string, fn func(*sim.Estate)) {
 	t.Helper()
 	e, err := sim.Open(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	do(e)
+	fn(e)
 	if err := e.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func office(t *testing.T) workload.Profile {
+func officeProfile(t *testing.T) workload.Profile {
 	t.Helper()
 	p, err := workload.Named("office")
 	if err != nil {
@@ -74,17 +75,17 @@ func office(t *testing.T) workload.Profile {
 
 func advance(t *testing.T, e *sim.Estate, by time.Duration) []sim.Worked {
 	t.Helper()
-	worked, err := e.Advance(t.Context(), by, nil)
+	results, err := e.Advance(t.Context(), by, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return worked
+	return results
 }
 
-// What one command does in a day, twenty-four commands do in hours: nothing
-// shows that the simulator's process was another each time.
-func TestTimePassesInOneStepOrInMany(t *testing.T) {
-	questions := []mq.Query{
+// Closing and reopening the estate every hour must give the same result as advancing a
+// whole day at once.
+func TestAdvanceIsIndependentOfStepCount(t *testing.T) {
+	queries := []mq.Query{
 		{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_RECEIVER_INFO"},
 		{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_INFO"},
 		{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.MESSAGE_QUEUE_INFO"},
@@ -93,42 +94,41 @@ func TestTimePassesInOneStepOrInMany(t *testing.T) {
 		{Language: mq.MQSC, QueueManager: "ORDERS", Text: "DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH"},
 		{Language: mq.MQSC, QueueManager: "ORDERS", Text: "DISPLAY CONN(*) ALL"},
 	}
-	var ends [2]map[string]string
+	var outputs [2]map[string]string
 	for i, steps := range []int{1, 24} {
-		dir := made(t, qmgr.Spec{}, "2026-03-10 06:00:00")
-		on(t, dir, func(e *sim.Estate) {
-			if err := e.SetWorkload("ORDERS", office(t), 11); err != nil {
+		dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
+		withEstate(t, dir, func(e *sim.Estate) {
+			if err := e.SetWorkload("ORDERS", officeProfile(t), 11); err != nil {
 				t.Fatal(err)
 			}
 		})
 		for range steps {
-			on(t, dir, func(e *sim.Estate) { advance(t, e, 24*time.Hour/time.Duration(steps)) })
+			withEstate(t, dir, func(e *sim.Estate) { advance(t, e, 24*time.Hour/time.Duration(steps)) })
 		}
-		ends[i] = map[string]string{}
+		outputs[i] = map[string]string{}
 		e, err := sim.Look(t.Context(), dir)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, q := range questions {
-			answer, err := e.Query(t.Context(), q)
+		for _, q := range queries {
+			resp, err := e.Query(t.Context(), q)
 			if err != nil {
 				t.Fatal(err)
 			}
-			ends[i][q.String()] = string(answer.Body)
+			outputs[i][q.String()] = string(resp.Body)
 		}
 		if err := e.Close(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if diff := cmp.Diff(ends[0], ends[1]); diff != "" {
+	if diff := cmp.Diff(outputs[0], outputs[1]); diff != "" {
 		t.Errorf("one step (-) and many (+) differ:\n%s", diff)
 	}
 }
 
-// One who looks can't change anything, and others may look too; one who works
-// has the estate alone.
-func TestWhoLooksChangesNothing(t *testing.T) {
-	dir := made(t, qmgr.Spec{}, "2026-03-10 06:00:00")
+// Readers share the estate, exclude writers and cannot change anything.
+func TestOpenReadOnly(t *testing.T) {
+	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
 	first, err := sim.Look(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
@@ -137,23 +137,23 @@ func TestWhoLooksChangesNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	soon, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	shortCtx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	if _, err := sim.Open(soon, dir); err == nil {
-		t.Error("it was opened to be changed while others looked")
+	if _, err := sim.Open(shortCtx, dir); err == nil {
+		t.Error("Open succeeded while readers had the estate open")
 	}
 	if !sim.InUse(dir) {
-		t.Error("it is said not to be in use while others look")
+		t.Error("InUse = false while readers have the estate open")
 	}
 	if err := second.Close(t.Context()); err != nil {
 		t.Error(err)
 	}
-	_, faulted := first.Fault(t.Context(), "ORDERS", "damage-receiver", "AMQA000000")
-	_, passed := first.Advance(t.Context(), time.Hour, nil)
-	_, commanded := first.CL(t.Context(), "ORDERS", first.Job(), "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
-	for what, err := range map[string]error{"fault": faulted, "time": passed, "command": commanded, "workload": first.SetWorkload("ORDERS", office(t), 1)} {
+	_, faultErr := first.Fault(t.Context(), "ORDERS", "damage-receiver", "AMQA000000")
+	_, advanceErr := first.Advance(t.Context(), time.Hour, nil)
+	_, commandErr := first.CL(t.Context(), "ORDERS", first.Job(), "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
+	for name, err := range map[string]error{"fault": faultErr, "time": advanceErr, "command": commandErr, "workload": first.SetWorkload("ORDERS", officeProfile(t), 1)} {
 		if !errors.Is(err, fsys.ErrReadOnly) {
-			t.Errorf("%s: %v", what, err)
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 	if err := first.Close(t.Context()); err != nil {
@@ -161,11 +161,11 @@ func TestWhoLooksChangesNothing(t *testing.T) {
 	}
 }
 
-// Summer time begins and ends in the estate as in its zone: the night of 25
-// October has an hour twice, and attach times in it go back.
-func TestSummerTimeEnds(t *testing.T) {
-	dir := made(t, qmgr.Spec{}, "2026-10-25 01:29:50")
-	on(t, dir, func(e *sim.Estate) {
+// When daylight saving time ends on 25 October, an hour repeats and attach times go
+// backwards.
+func TestDaylightSavingTimeEnds(t *testing.T) {
+	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-10-25 01:29:50")
+	withEstate(t, dir, func(e *sim.Estate) {
 		advance(t, e, 8*time.Second)
 		for range 3 {
 			advance(t, e, 50*time.Minute)
@@ -173,13 +173,13 @@ func TestSummerTimeEnds(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		b := &bed{t, e}
-		b.shows(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000001'", "2026-10-25-02.20.00.000000")
-		b.shows(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000002'", "2026-10-25-02.10.02.000000")
-		b.shows(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000003'", "2026-10-25-03.00.04.000000")
+		b := &ibmiFixture{t, e}
+		b.expectResponse(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000001'", "2026-10-25-02.20.00.000000")
+		b.expectResponse(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000002'", "2026-10-25-02.10.02.000000")
+		b.expectResponse(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000003'", "2026-10-25-03.00.04.000000")
 	})
-	dir = made(t, qmgr.Spec{}, "2026-10-25 01:30:00")
-	on(t, dir, func(e *sim.Estate) {
+	dir = newIBMiEstate(t, qmgr.Spec{}, "2026-10-25 01:30:00")
+	withEstate(t, dir, func(e *sim.Estate) {
 		advance(t, e, time.Hour)
 		if got := e.Now().Format("15:04 MST"); got != "02:30 CEST" {
 			t.Errorf("after an hour it is %s", got)
@@ -191,35 +191,35 @@ func TestSummerTimeEnds(t *testing.T) {
 	})
 }
 
-// A process that dies leaves an estate whose clock is not behind what was
-// written, and a queue manager that has crashed and starts again.
-func TestAProcessThatDiesIsAPowerFailure(t *testing.T) {
-	dir := made(t, qmgr.Spec{}, "2026-03-10 06:00:00")
-	on(t, dir, func(e *sim.Estate) {
-		if err := e.SetWorkload("ORDERS", office(t), 3); err != nil {
+// After the process dies, the clock is not earlier than any written data, and the queue
+// manager has crashed and can be restarted.
+func TestPowerFailureOnIBMi(t *testing.T) {
+	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
+	withEstate(t, dir, func(e *sim.Estate) {
+		if err := e.SetWorkload("ORDERS", officeProfile(t), 3); err != nil {
 			t.Fatal(err)
 		}
 		advance(t, e, 3*time.Hour)
 	})
-	died, err := sim.Open(t.Context(), dir)
+	interrupted, err := sim.Open(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := died.Advance(&countdown{t.Context(), 1500}, 10*time.Hour, nil); !errors.Is(err, context.Canceled) {
-		t.Fatalf("it went on to the end: %v", err)
+	if _, err := interrupted.Advance(&countdownContext{t.Context(), 1500}, 10*time.Hour, nil); !errors.Is(err, context.Canceled) {
+		t.Fatalf("Advance was not interrupted: %v", err)
 	}
-	died.Abandon()
-	var kept struct{ Now, Until time.Time }
+	interrupted.Abandon()
+	var saved struct{ Now, Until time.Time }
 	content, err := fsys.ReadAll(fsys.At(dir), "estate.json")
 	if err == nil {
-		err = json.Unmarshal(content, &kept)
+		err = json.Unmarshal(content, &saved)
 	}
-	if err != nil || !kept.Until.After(kept.Now) {
-		t.Fatalf("it did not die within a step: %s, %v", content, err)
+	if err != nil || !saved.Until.After(saved.Now) {
+		t.Fatalf("not interrupted within a step: %s, %v", content, err)
 	}
-	on(t, dir, func(e *sim.Estate) {
-		if !e.Now().Equal(kept.Until) { // what was written may be as late as that
-			t.Errorf("the clock shows %s, the step was to end at %s", e.Now(), kept.Until)
+	withEstate(t, dir, func(e *sim.Estate) {
+		if !e.Now().Equal(saved.Until) { // data may have been written up to that time
+			t.Errorf("clock = %s, want the end of the step, %s", e.Now(), saved.Until)
 		}
 		if got := e.Status().Managers[0].State; got != string(qmgr.Crashed) {
 			t.Errorf("state %s", got)
@@ -227,14 +227,14 @@ func TestAProcessThatDiesIsAPowerFailure(t *testing.T) {
 		if _, err := e.CL(t.Context(), "ORDERS", e.Job(), "STRMQM MQMNAME(ORDERS)"); err != nil {
 			t.Fatal(err)
 		}
-		worked := advance(t, e, 5*time.Hour)
-		if len(worked) != 1 || worked[0].Stopped != "" || worked[0].Report.Puts == 0 {
-			t.Errorf("%+v", worked)
+		results := advance(t, e, 5*time.Hour)
+		if len(results) != 1 || results[0].Stopped != "" || results[0].Report.Puts == 0 {
+			t.Errorf("%+v", results)
 		}
 	})
 }
 
-func TestFolderThatIsNoEstate(t *testing.T) {
+func TestDirectoryWithoutValidEstate(t *testing.T) {
 	dir := t.TempDir()
 	if _, err := sim.Open(t.Context(), dir); !errors.Is(err, sim.ErrNoEstate) {
 		t.Error(err)
@@ -244,21 +244,20 @@ func TestFolderThatIsNoEstate(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := sim.Create(t.Context(), dir, sim.Settings{Zone: "UTC", Start: time.Unix(0, 0)}); err == nil {
-		t.Error("an estate was made among other files")
+		t.Error("Create succeeded in a non-empty directory")
 	}
 	if err := fsys.Replace(d, "estate.json", []byte("{")); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := sim.Open(t.Context(), dir); err == nil {
-		t.Error("a broken estate.json was taken")
+		t.Error("Open accepted a corrupt estate.json")
 	}
 }
 
-// A queue manager whose files somebody has been at does not hold up the
-// others of the estate: it has crashed.
-func TestOneThatCannotGoOnHasCrashed(t *testing.T) {
-	dir := made(t, qmgr.Spec{}, "2026-03-10 06:00:00")
-	on(t, dir, func(e *sim.Estate) {
+// A queue manager with damaged files is marked as crashed; the others keep running.
+func TestFailedResumeCrashesOneManager(t *testing.T) {
+	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
+	withEstate(t, dir, func(e *sim.Estate) {
 		if err := e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "PAY"}}); err != nil {
 			t.Fatal(err)
 		}
@@ -267,7 +266,7 @@ func TestOneThatCannotGoOnHasCrashed(t *testing.T) {
 	if err := fsys.Replace(fsys.At(dir), objects+"/suspended", []byte("broken")); err != nil {
 		t.Fatal(err)
 	}
-	on(t, dir, func(e *sim.Estate) {
+	withEstate(t, dir, func(e *sim.Estate) {
 		if len(e.Problems()) != 1 || !strings.Contains(e.Problems()[0].Error(), "ORDERS") {
 			t.Error(e.Problems())
 		}
@@ -281,13 +280,12 @@ func TestOneThatCannotGoOnHasCrashed(t *testing.T) {
 	})
 }
 
-// A queue manager that can't be made leaves nothing behind.
-func TestWhatCannotBeMadeIsNotKept(t *testing.T) {
-	dir := made(t, qmgr.Spec{}, "2026-03-10 06:00:00")
-	on(t, dir, func(e *sim.Estate) {
+func TestFailedAddLeavesNothingBehind(t *testing.T) {
+	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
+	withEstate(t, dir, func(e *sim.Estate) {
 		for _, spec := range []qmgr.Spec{{Name: "ORDERS"}, {Name: "not a name"}, {Name: "PAY", Threshold: 1}, {Name: "PAY", FirstReceiver: "AMQB000000"}} {
 			if err := e.Add(t.Context(), sim.IBMi{Spec: spec}); err == nil {
-				t.Errorf("%+v was made", spec)
+				t.Errorf("Add(%+v) succeeded", spec)
 			}
 		}
 		names, err := fsys.At(dir).List("systems")
@@ -300,9 +298,8 @@ func TestWhatCannotBeMadeIsNotKept(t *testing.T) {
 	})
 }
 
-// An estate that somebody has edited says what is wrong and harms nobody.
-func TestEditedEstate(t *testing.T) {
-	dir := made(t, qmgr.Spec{}, "2026-03-10 06:00:00")
+func TestOpenRejectsInvalidState(t *testing.T) {
+	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
 	d := fsys.At(dir)
 	good, err := fsys.ReadAll(d, "estate.json")
 	if err != nil {
@@ -310,14 +307,14 @@ func TestEditedEstate(t *testing.T) {
 	}
 	edits := map[string][2]string{
 		"no zone": {`"Europe/Berlin"`, `""`}, "the machine's zone": {`"Europe/Berlin"`, `"Local"`}, "platform": {`"ibmi"`, `"zos"`},
-		"a name that leads out": {`"SYS1"`, `"../x"`}, "jobs": {`"jobs": 0`, `"jobs": -7`}, "a year": {`"now": "2026`, `"now": "2326`},
+		"path traversal": {`"SYS1"`, `"../x"`}, "jobs": {`"jobs": 0`, `"jobs": -7`}, "a year": {`"now": "2026`, `"now": "2326`},
 	}
-	for what, edit := range edits {
+	for name, edit := range edits {
 		if err := fsys.Replace(d, "estate.json", []byte(strings.Replace(string(good), edit[0], edit[1], 1))); err != nil {
 			t.Fatal(err)
 		}
 		if e, err := sim.Look(t.Context(), dir); err == nil {
-			t.Errorf("%s: it was opened", what)
+			t.Errorf("%s: the estate was opened", name)
 			_ = e.Close(t.Context())
 		}
 	}
@@ -329,36 +326,36 @@ func TestEditedEstate(t *testing.T) {
 			t.Fatal(err)
 		}
 		if e, err := sim.Look(t.Context(), dir); err == nil {
-			t.Errorf("workloads %s: it was opened", content)
+			t.Errorf("workloads %s: the estate was opened", content)
 			_ = e.Close(t.Context())
 		}
 	}
 }
 
-// A name is that of one queue manager in the whole estate, also for CRTMQM.
-func TestNamesAreThoseOfTheEstate(t *testing.T) {
-	dir := made(t, qmgr.Spec{}, "2026-03-10 06:00:00")
-	on(t, dir, func(e *sim.Estate) {
+// Queue manager names are unique across all systems, including for CRTMQM.
+func TestManagerNamesAreUnique(t *testing.T) {
+	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
+	withEstate(t, dir, func(e *sim.Estate) {
 		if err := e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "PAY"}}); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := e.CL(t.Context(), "PAY", e.Job(), "CRTMQM MQMNAME(ORDERS)"); err == nil {
-			t.Error("a second ORDERS was made")
+			t.Error("a second ORDERS was created")
 		}
 		if err := e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "STOCK"}, System: "SYS1"}); err != nil {
 			t.Error(err)
 		}
 		if _, err := e.CL(t.Context(), "PAY", e.Job(), "CRTMQM MQMNAME(STOCK)"); err == nil {
-			t.Error("a second STOCK was made")
+			t.Error("a second STOCK was created")
 		}
 	})
 }
 
-// A process that is killed at any moment leaves the ASP its limit: none is
-// lifted on the disk, not even for what the simulator writes for itself.
-func TestLimitOfTheASPStays(t *testing.T) {
-	dir := made(t, qmgr.Spec{}, "2026-03-10 06:00:00")
-	on(t, dir, func(e *sim.Estate) {
+// The ASP limit must never be lifted on disk, even temporarily for the simulator's own
+// files, because the process can be killed at any time.
+func TestASPLimitSurvivesCrash(t *testing.T) {
+	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
+	withEstate(t, dir, func(e *sim.Estate) {
 		if _, err := e.Fault(t.Context(), "ORDERS", "asp", "4096"); err != nil {
 			t.Fatal(err)
 		}
@@ -378,6 +375,3 @@ func TestLimitOfTheASPStays(t *testing.T) {
 		t.Errorf("%s, then %s, %v", a, b, err)
 	}
 }
-
-// ordersSpec is a queue manager of IBM i with all defaults.
-var ordersSpec qmgr.Spec

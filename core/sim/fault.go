@@ -14,39 +14,41 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// FaultKind is something that goes wrong on purpose.
+// FaultKind describes a fault that can be injected.
 type FaultKind struct {
 	Name string
-	// Args are the names of its arguments; one in brackets may be left out.
+	// Args names the arguments. Those in brackets are optional.
 	Args []string
 	Doc  string
 
-	do doing
+	inject faultFunc
 }
 
-// Usage gives the fault as it is called.
+// Usage returns the fault's name followed by its arguments.
 func (k FaultKind) Usage() string { return strings.TrimSpace(k.Name + " " + strings.Join(k.Args, " ")) }
 
-// doing carries out a fault, and says what was done.
-type doing func(context.Context, *victim, []string) (string, error)
+// faultFunc injects a fault and returns a description of its effect.
+type faultFunc func(context.Context, *faultTarget, []string) (string, error)
 
-// victim is what a fault happens to.
-type victim struct {
+// faultTarget is the queue manager into which a fault is injected.
+type faultTarget struct {
 	estate  *Estate
 	system  *system
 	manager manager
 }
 
-// Faults lists what can go wrong on a platform by a command of its own. The
-// others come about as they do in life: on IBM i (reference, 4.5) ten asterisks
-// when a receiver that is needed was lost, PARTIAL by SAVOBJ and RSTOBJ, a
-// hanging inquiry by DLTJRNRCV, a wrap by the name of the first receiver, summer
-// time by time; on Multiplatforms by rm, cp and mv in the folder of the system.
-func Faults(platform mq.Platform) []FaultKind { return kinds()[platform].faults }
+// Faults lists the faults that can be injected on a platform.
+//
+// Other failures are produced as on a real system. On IBM i, a recovery point shows ten
+// asterisks after its receiver is lost, SAVOBJ and RSTOBJ produce a PARTIAL receiver,
+// DLTJRNRCV can leave an unanswered inquiry, the name of the first receiver determines
+// when names wrap, and daylight saving time follows from advancing the clock. On
+// Multiplatforms, use rm, cp and mv in the system's directory.
+func Faults(platform mq.Platform) []FaultKind { return platformDrivers()[platform].faults }
 
-// Fault has something go wrong on the system of a queue manager, and says what
-// was done.
-func (e *Estate) Fault(ctx context.Context, queueManager, name string, args ...string) (string, error) {
+// InjectFault injects the named fault on the system of a queue manager and returns a
+// description of its effect.
+func (e *Estate) Fault /*rename:Fault:InjectFault*/ (ctx context.Context, queueManager, name string, args ...string) (string, error) {
 	s, m, err := e.find(queueManager)
 	if err != nil {
 		return "", err
@@ -57,54 +59,54 @@ func (e *Estate) Fault(ctx context.Context, queueManager, name string, args ...s
 		if k.Name != name {
 			continue
 		}
-		least := 0
+		required := 0
 		for _, a := range k.Args {
 			if !strings.HasPrefix(a, "[") {
-				least++
+				required++
 			}
 		}
-		if len(args) < least || len(args) > len(k.Args) {
-			return "", fmt.Errorf("%w: fault %s: write %s", ErrUsage, name, k.Usage())
+		if len(args) < required || len(args) > len(k.Args) {
+			return "", fmt.Errorf("%w: fault %s: usage: %s", ErrUsage, name, k.Usage())
 		}
-		done, err := k.do(ctx, &victim{e, s, m}, args)
+		result, err := k.inject(ctx, &faultTarget{e, s, m}, args)
 		if err != nil {
 			return "", fmt.Errorf("fault %s: %w", k.Usage(), err)
 		}
-		return done, e.pass(ctx)
+		return result, e.finishCommand(ctx)
 	}
-	return "", fmt.Errorf("%w: fault %q is none of %s", ErrUsage, name, strings.Join(names, ", "))
+	return "", fmt.Errorf("%w: unknown fault %q; choose one of %s", ErrUsage, name, strings.Join(names, ", "))
 }
 
-// ErrUsage says that a fault was not asked for in the way it can be.
-var ErrUsage = errors.New("not understood")
+// ErrUsage is returned for an invalid request, such as a fault with wrong arguments.
+var ErrUsage = errors.New("invalid request")
 
-// number reads a count that is not negative.
-func number(what, text string) (uint64, error) {
+// parseCount parses the named argument as a non-negative integer.
+func parseCount(argName, text string) (uint64, error) {
 	n, err := strconv.ParseUint(text, 10, 63)
 	if err != nil {
-		return 0, fmt.Errorf("%w: %s %q is no number from 0 on", ErrUsage, what, text)
+		return 0, fmt.Errorf("%w: %s %q is not a non-negative integer", ErrUsage, argName, text)
 	}
 	return n, nil
 }
 
-func clockBack(_ context.Context, v *victim, args []string) (string, error) {
-	return stepClock(v, args[0], true)
+func clockBack(_ context.Context, v *faultTarget, args []string) (string, error) {
+	return shiftClock(v, args[0], true)
 }
 
-func clockForward(_ context.Context, v *victim, args []string) (string, error) {
-	return stepClock(v, args[0], false)
+func clockForward(_ context.Context, v *faultTarget, args []string) (string, error) {
+	return shiftClock(v, args[0], false)
 }
 
-func stepClock(v *victim, text string, back bool) (string, error) {
+func shiftClock(v *faultTarget, text string, back bool) (string, error) {
 	by, err := time.ParseDuration(text)
 	if err != nil || by <= 0 {
-		return "", fmt.Errorf("%w: DURATION %q: write it as 1h30m", ErrUsage, text)
+		return "", fmt.Errorf("%w: DURATION %q is not a positive duration such as 1h30m", ErrUsage, text)
 	}
 	if back {
 		by = -by
 	}
 	before := v.system.clock.Now()
-	offset, err := v.system.clock.step(by)
+	offset, err := v.system.clock.shift(by)
 	if err != nil {
 		return "", err
 	}
@@ -113,25 +115,25 @@ func stepClock(v *victim, text string, back bool) (string, error) {
 			v.estate.state.Systems[i].Offset = offset
 		}
 	}
-	return fmt.Sprintf("the clock of %s shows %s, before it was %s", v.system.name,
+	return fmt.Sprintf("the clock of %s now shows %s (was %s)", v.system.name,
 		v.system.clock.Now().Format(time.DateTime), before.Format(time.DateTime)), nil
 }
 
-func crash(ctx context.Context, v *victim, _ []string) (string, error) {
-	lost := v.manager.memoryOnly()
-	return fmt.Sprintf("%s has crashed; %d messages that are not persistent are gone", v.manager.Name(), lost), v.manager.Crash(ctx)
+func crash(ctx context.Context, v *faultTarget, _ []string) (string, error) {
+	lost := v.manager.countNonPersistent()
+	return fmt.Sprintf("%s has crashed; %d non-persistent messages are lost", v.manager.Name(), lost), v.manager.Crash(ctx)
 }
 
-// application is who leaves units of work open by hand.
-const application = "APPHAND"
+// faultApplication is the application name of units of work started by faults.
+const faultApplication = "APPHAND"
 
-func openUnit(ctx context.Context, v *victim, args []string) (string, error) {
+func openUnit(ctx context.Context, v *faultTarget, args []string) (string, error) {
 	prepared := len(args) > 1
 	if prepared && args[1] != "prepared" {
-		return "", fmt.Errorf("%w: %q is not the word prepared", ErrUsage, args[1])
+		return "", fmt.Errorf("%w: expected \"prepared\", got %q", ErrUsage, args[1])
 	}
-	work := v.manager.work(v.system.clock.Now)
-	u, err := work.Begin(application)
+	qm := v.manager.connect(v.system.clock.Now)
+	u, err := qm.Begin(faultApplication)
 	if err != nil {
 		return "", err
 	}
@@ -143,15 +145,15 @@ func openUnit(ctx context.Context, v *victim, args []string) (string, error) {
 	if err != nil {
 		return "", errors.Join(err, u.Backout(ctx))
 	}
-	return fmt.Sprintf("unit of work %d on %s is %s", u.Number(), args[0], state), work.Force(ctx)
+	return fmt.Sprintf("unit of work %d on %s is %s", u.Number(), args[0], state), qm.Force(ctx)
 }
 
-func endUnit(ctx context.Context, v *victim, args []string) (string, error) {
-	n, err := number("NUMBER", args[0])
+func endUnit(ctx context.Context, v *faultTarget, args []string) (string, error) {
+	n, err := parseCount("NUMBER", args[0])
 	if err != nil {
 		return "", err
 	}
-	u, err := v.manager.work(v.system.clock.Now).Unit(n)
+	u, err := v.manager.connect(v.system.clock.Now).Unit(n)
 	if err != nil {
 		return "", err
 	}
@@ -165,17 +167,17 @@ func endUnit(ctx context.Context, v *victim, args []string) (string, error) {
 	}
 }
 
-// flipByte changes one byte of a file.
+// flipByte inverts one bit of the byte at offset.
 func flipByte(d fsys.FS, name string, offset uint64) error {
 	f, err := d.OpenWrite(name)
 	if err != nil {
 		return err
 	}
-	one := make([]byte, 1)
-	_, err = f.ReadAt(one, int64(offset))
+	buf := make([]byte, 1)
+	_, err = f.ReadAt(buf, int64(offset))
 	if err == nil {
-		one[0] ^= 0x01
-		_, err = f.WriteAt(one, int64(offset))
+		buf[0] ^= 0x01
+		_, err = f.WriteAt(buf, int64(offset))
 	}
 	if err == nil {
 		err = f.Sync()

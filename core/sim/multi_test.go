@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,16 +16,18 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
+	ibmiqmgr "github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// linear is a log of small extents, of which a day writes many.
-var linear = extents.Settings{Kind: extents.Linear, Primary: 10, Secondary: 10, FilePages: 64}
+// linearLog has small extents, so that a simulated day fills many of them.
+var linearLog = extents.Settings{Kind: extents.Linear, Primary: 10, Secondary: 10, FilePages: 64}
 
-// madeMulti gives an estate in Berlin, in March, with QM1 on it, closed.
-func madeMulti(tb testing.TB, log extents.Settings) string {
+// newMultiEstate creates a closed estate in the Berlin time zone with the queue manager
+// QM1, and returns its directory.
+func newMultiEstate(tb testing.TB, log extents.Settings) string {
 	tb.Helper()
 	dir := filepath.Join(tb.TempDir(), "estate")
 	zone, err := time.LoadLocation("Europe/Berlin")
@@ -44,49 +47,48 @@ func madeMulti(tb testing.TB, log extents.Settings) string {
 	return dir
 }
 
-// machine is an estate with QM1 that a test works on.
-type machine struct {
+// multiFixture wraps an estate with the queue manager QM1.
+type multiFixture struct {
 	*testing.T
 	e *sim.Estate
 }
 
-// run carries out a control command and gives what it printed, with the exit
-// code behind it where that is not 0.
-func (m machine) run(argv ...string) string {
+// run runs a control command and returns its output, followed by the exit code if that is
+// not 0.
+func (m multiFixture) run(argv ...string) string {
 	m.Helper()
-	return m.with("", argv...)
+	return m.runWithInput("", argv...)
 }
 
-func (m machine) with(stdin string, argv ...string) string {
+func (m multiFixture) runWithInput(stdin string, argv ...string) string {
 	m.Helper()
-	ended, err := m.e.Control(m.Context(), "QM1", argv, []byte(stdin))
+	result, err := m.e.Control(m.Context(), "QM1", argv, []byte(stdin))
 	if err != nil {
 		m.Fatalf("%q: %v", argv, err)
 	}
-	text := string(ended.Out) + string(ended.Err)
-	if ended.Code != 0 {
-		text += fmt.Sprintf("exit code %d", ended.Code)
+	text := string(result.Out) + string(result.Err)
+	if result.Code != 0 {
+		text += fmt.Sprintf("exit code %d", result.Code)
 	}
 	return text
 }
 
-// well carries out a control command that has to succeed.
-func (m machine) well(argv ...string) {
+func (m multiFixture) mustRun(argv ...string) {
 	m.Helper()
 	if out := m.run(argv...); strings.Contains(out, "exit code") {
 		m.Fatalf("%q: %s", argv, out)
 	}
 }
 
-// fails carries out a control command that has to say so with a message.
-func (m machine) fails(message string, argv ...string) {
+// expectFailure checks that a control command fails and prints message.
+func (m multiFixture) expectFailure(message string, argv ...string) {
 	m.Helper()
 	if out := m.run(argv...); !strings.Contains(out, "exit code") || !strings.Contains(out, message) {
 		m.Errorf("%q: %q is not in %s", argv, message, out)
 	}
 }
 
-func (m machine) fault(name string, args ...string) {
+func (m multiFixture) injectFault(name string, args ...string) {
 	m.Helper()
 	if _, err := m.e.Fault(m.Context(), "QM1", name, args...); err != nil {
 		m.Fatalf("%s %q: %v", name, args, err)
@@ -94,12 +96,12 @@ func (m machine) fault(name string, args ...string) {
 }
 
 // put puts a persistent message on the queue A.
-func (m machine) put(bytes int) error {
+func (m multiFixture) put(bytes int) error {
 	_, err := m.e.Multi("QM1").Put(m.Context(), "A", engine.Message{Persistent: true, Body: make([]byte, bytes)})
 	return err
 }
 
-func (m machine) depth() int {
+func (m multiFixture) depth() int {
 	m.Helper()
 	n, err := m.e.Multi("QM1").Depth("A")
 	if err != nil {
@@ -108,58 +110,57 @@ func (m machine) depth() int {
 	return n
 }
 
-// What one command does in a morning, six commands do in hours, on
-// Multiplatforms too; a command that shows something takes no time.
-func TestTimePassesOnMultiplatforms(t *testing.T) {
-	questions := []string{"DISPLAY QMSTATUS ALL", "DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH", "DISPLAY CONN(*) ALL", "DISPLAY QLOCAL(*) CURDEPTH"}
-	var ends [2]map[string]string
+// Closing and reopening the estate every hour must give the same result as advancing six
+// hours at once. Display commands take no time.
+func TestMultiAdvanceIsIndependentOfStepCount(t *testing.T) {
+	queries := []string{"DISPLAY QMSTATUS ALL", "DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH", "DISPLAY CONN(*) ALL", "DISPLAY QLOCAL(*) CURDEPTH"}
+	var outputs [2]map[string]string
 	for i, steps := range []int{1, 6} {
-		dir := madeMulti(t, linear)
-		on(t, dir, func(e *sim.Estate) {
-			if err := e.SetWorkload("QM1", office(t), 11); err != nil {
+		dir := newMultiEstate(t, linearLog)
+		withEstate(t, dir, func(e *sim.Estate) {
+			if err := e.SetWorkload("QM1", officeProfile(t), 11); err != nil {
 				t.Fatal(err)
 			}
 		})
 		for range steps {
-			on(t, dir, func(e *sim.Estate) { advance(t, e, 6*time.Hour/time.Duration(steps)) })
+			withEstate(t, dir, func(e *sim.Estate) { advance(t, e, 6*time.Hour/time.Duration(steps)) })
 		}
-		ends[i] = map[string]string{}
+		outputs[i] = map[string]string{}
 		e, err := sim.Look(t.Context(), dir)
 		if err != nil {
 			t.Fatal(err)
 		}
-		site, err := e.Site("QM1")
+		host, err := e.Site("QM1")
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, q := range questions {
-			ended, err := site.Run(t.Context(), []string{"runmqsc", "QM1"}, []byte(q+"\n"))
-			if err != nil || ended.Code != 0 {
-				t.Errorf("%s: %d, %s, %v", q, ended.Code, ended.Err, err)
+		for _, q := range queries {
+			result, err := host.Run(t.Context(), []string{"runmqsc", "QM1"}, []byte(q+"\n"))
+			if err != nil || result.Code != 0 {
+				t.Errorf("%s: %d, %s, %v", q, result.Code, result.Err, err)
 			}
-			ends[i][q] = strings.ReplaceAll(string(ended.Out), dir, "ESTATE")
+			outputs[i][q] = strings.ReplaceAll(string(result.Out), dir, "ESTATE")
 		}
 		if got := e.Now().Format(time.DateTime); got != "2026-03-10 12:00:02" {
-			t.Errorf("it is %s", got)
+			t.Errorf("clock = %s", got)
 		}
 		if err := e.Close(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if diff := cmp.Diff(ends[0], ends[1]); diff != "" {
+	if diff := cmp.Diff(outputs[0], outputs[1]); diff != "" {
 		t.Errorf("one step (-) and many (+) differ:\n%s", diff)
 	}
 }
 
-// One who looks can't change anything on Multiplatforms either.
-func TestWhoLooksAtMultiplatformsChangesNothing(t *testing.T) {
-	dir := madeMulti(t, linear)
-	before := tree(t, dir)
+func TestOpenReadOnlyOnMultiplatforms(t *testing.T) {
+	dir := newMultiEstate(t, linearLog)
+	before := snapshotFiles(t, dir)
 	e, err := sim.Look(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	site, err := e.Site("QM1")
+	host, err := e.Site("QM1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -167,16 +168,16 @@ func TestWhoLooksAtMultiplatformsChangesNothing(t *testing.T) {
 		"": {"rcdmqimg", "-m", "QM1", "-t", "all", "*"}, "ended": {"endmqm", "-i", "QM1"}, "DEFINE QLOCAL(A)\n": {"runmqsc", "QM1"},
 	}
 	for stdin, argv := range changes {
-		if _, err := site.Display(t.Context(), argv, []byte(stdin)); !errors.Is(err, sim.ErrUsage) {
-			t.Errorf("%q was taken for a display: %v", argv, err)
+		if _, err := host.Display(t.Context(), argv, []byte(stdin)); !errors.Is(err, sim.ErrUsage) {
+			t.Errorf("Display accepted %q: %v", argv, err)
 		}
-		if ended, err := site.Control(t.Context(), argv, []byte(stdin)); err == nil && ended.Code == 0 {
-			t.Errorf("%q: %s", argv, ended.Out)
+		if result, err := host.Control(t.Context(), argv, []byte(stdin)); err == nil && result.Code == 0 {
+			t.Errorf("%q: %s", argv, result.Out)
 		}
 	}
 	for _, argv := range [][]string{{"dspmq"}, {"dspmq", "-m", "QM1", "-o", "status", "-x"}, {"dspmqinf", "QM1"}, {"dspmqver"}} {
-		if ended, err := site.Display(t.Context(), argv, nil); err != nil || ended.Code != 0 || len(ended.Out) == 0 {
-			t.Errorf("%q: %d, %s, %v", argv, ended.Code, ended.Err, err)
+		if result, err := host.Display(t.Context(), argv, nil); err != nil || result.Code != 0 || len(result.Out) == 0 {
+			t.Errorf("%q: %d, %s, %v", argv, result.Code, result.Err, err)
 		}
 	}
 	if _, err := e.Fault(t.Context(), "QM1", "lose-extent", "S0000000.LOG"); !errors.Is(err, fsys.ErrReadOnly) {
@@ -185,13 +186,14 @@ func TestWhoLooksAtMultiplatformsChangesNothing(t *testing.T) {
 	if err := e.Close(t.Context()); err != nil {
 		t.Error(err)
 	}
-	if diff := cmp.Diff(before, tree(t, dir)); diff != "" {
+	if diff := cmp.Diff(before, snapshotFiles(t, dir)); diff != "" {
 		t.Errorf("changed:\n%s", diff)
 	}
 }
 
-// tree gives content and time of every file of an estate but its lock.
-func tree(t *testing.T, dir string) map[string]string {
+// snapshotFiles returns the modification time and content of every file in an estate
+// except the lock.
+func snapshotFiles(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
 	err := filepath.WalkDir(dir, func(name string, entry os.DirEntry, err error) error {
@@ -212,49 +214,47 @@ func tree(t *testing.T, dir string) map[string]string {
 	return all
 }
 
-// A process that dies with an estate open is a power failure on Multiplatforms
-// too.
 func TestPowerFailureOnMultiplatforms(t *testing.T) {
-	dir := madeMulti(t, linear)
-	on(t, dir, func(e *sim.Estate) {
-		if err := e.SetWorkload("QM1", office(t), 3); err != nil {
+	dir := newMultiEstate(t, linearLog)
+	withEstate(t, dir, func(e *sim.Estate) {
+		if err := e.SetWorkload("QM1", officeProfile(t), 3); err != nil {
 			t.Fatal(err)
 		}
 		advance(t, e, 3*time.Hour)
 	})
-	died, err := sim.Open(t.Context(), dir)
+	interrupted, err := sim.Open(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := died.Advance(&countdown{t.Context(), 1500}, 10*time.Hour, nil); !errors.Is(err, context.Canceled) {
-		t.Fatalf("it went on to the end: %v", err)
+	if _, err := interrupted.Advance(&countdownContext{t.Context(), 1500}, 10*time.Hour, nil); !errors.Is(err, context.Canceled) {
+		t.Fatalf("Advance was not interrupted: %v", err)
 	}
-	died.Abandon()
-	on(t, dir, func(e *sim.Estate) {
-		m := machine{t, e}
+	interrupted.Abandon()
+	withEstate(t, dir, func(e *sim.Estate) {
+		m := multiFixture{t, e}
 		if out := m.run("dspmq", "-m", "QM1"); !strings.Contains(out, "STATUS(Ended unexpectedly)") {
 			t.Error(out)
 		}
-		m.well("strmqm", "QM1")
-		if worked := advance(t, e, 5*time.Hour); len(worked) != 1 || worked[0].Stopped != "" || worked[0].Report.Puts == 0 {
-			t.Errorf("%+v", worked)
+		m.mustRun("strmqm", "QM1")
+		if results := advance(t, e, 5*time.Hour); len(results) != 1 || results[0].Stopped != "" || results[0].Report.Puts == 0 {
+			t.Errorf("%+v", results)
 		}
 	})
 }
 
-// Both platforms live in one estate, each queue manager on a system of its own,
-// and a name is there once.
+// An estate can mix platforms, but a system has only one, and queue manager names are
+// unique across all of them.
 func TestTwoPlatformsInOneEstate(t *testing.T) {
-	dir := made(t, ordersSpec, "2026-03-10 06:00:00")
-	on(t, dir, func(e *sim.Estate) {
-		for _, spec := range []sim.Multi{{Spec: qmgr.Spec{Name: "QM1", Log: linear}}, {Spec: qmgr.Spec{Name: "QM2", Log: linear}, System: "SYS2"}} {
+	dir := newIBMiEstate(t, ibmiqmgr.Spec{}, "2026-03-10 06:00:00")
+	withEstate(t, dir, func(e *sim.Estate) {
+		for _, spec := range []sim.Multi{{Spec: qmgr.Spec{Name: "QM1", Log: linearLog}}, {Spec: qmgr.Spec{Name: "QM2", Log: linearLog}, System: "SYS2"}} {
 			if err := e.Add(t.Context(), spec); err != nil {
 				t.Fatal(err)
 			}
 		}
-		for _, spec := range []sim.Multi{{Spec: qmgr.Spec{Name: "ORDERS", Log: linear}}, {Spec: qmgr.Spec{Name: "QM3", Log: linear}, System: "SYS1"}, {Spec: qmgr.Spec{Name: "not a name", Log: linear}}} {
+		for _, spec := range []sim.Multi{{Spec: qmgr.Spec{Name: "ORDERS", Log: linearLog}}, {Spec: qmgr.Spec{Name: "QM3", Log: linearLog}, System: "SYS1"}, {Spec: qmgr.Spec{Name: "not a name", Log: linearLog}}} {
 			if err := e.Add(t.Context(), spec); err == nil {
-				t.Errorf("%s on %q was made", spec.Name, spec.System)
+				t.Errorf("%s was created on %q", spec.Name, spec.System)
 			}
 		}
 		if _, err := e.CL(t.Context(), "QM1", e.Job(), "DSPMQM"); !errors.Is(err, sim.ErrUsage) {
@@ -264,10 +264,10 @@ func TestTwoPlatformsInOneEstate(t *testing.T) {
 			t.Errorf("a control command: %v", err)
 		}
 		if _, err := e.Fault(t.Context(), "QM1", "ipl"); !errors.Is(err, sim.ErrUsage) || !strings.Contains(err.Error(), "lose-extent") {
-			t.Errorf("a fault of IBM i: %v", err)
+			t.Errorf("an IBM i fault: %v", err)
 		}
 	})
-	on(t, dir, func(e *sim.Estate) {
+	withEstate(t, dir, func(e *sim.Estate) {
 		want := []mq.Target{
 			{Name: "ORDERS", Platform: mq.IBMi, Library: "QMORDERS", Zone: "Europe/Berlin"},
 			{Name: "QM1", Platform: mq.Multiplatforms, Zone: "Europe/Berlin"},
@@ -276,38 +276,163 @@ func TestTwoPlatformsInOneEstate(t *testing.T) {
 		if diff := cmp.Diff(want, e.Targets()); diff != "" {
 			t.Error(diff)
 		}
-		var on []string
+		var placements []string
 		for _, m := range e.Status().Managers {
-			on = append(on, m.Name+" on "+m.System)
+			placements = append(placements, m.Name+" on "+m.System)
 		}
-		if diff := cmp.Diff([]string{"ORDERS on SYS1", "QM1 on SYS2", "QM2 on SYS2"}, on); diff != "" {
+		if diff := cmp.Diff([]string{"ORDERS on SYS1", "QM1 on SYS2", "QM2 on SYS2"}, placements); diff != "" {
 			t.Error(diff)
 		}
 		advance(t, e, time.Hour)
 	})
 }
 
-// An estate can be moved: its files name each other by where they are now.
-func TestMovedEstateOfMultiplatforms(t *testing.T) {
-	dir := madeMulti(t, linear)
+// After an estate is moved, the paths in its files refer to the new location.
+func TestMoveMultiEstate(t *testing.T) {
+	dir := newMultiEstate(t, linearLog)
 	moved := filepath.Join(t.TempDir(), "elsewhere")
 	if err := os.Rename(dir, moved); err != nil {
 		t.Fatal(err)
 	}
-	on(t, moved, func(e *sim.Estate) {
-		m := machine{t, e}
-		if out := m.with("DISPLAY QMSTATUS LOG\n", "runmqsc", "QM1"); !strings.Contains(out, moved) || strings.Contains(out, dir) {
+	withEstate(t, moved, func(e *sim.Estate) {
+		m := multiFixture{t, e}
+		if out := m.runWithInput("DISPLAY QMSTATUS LOG\n", "runmqsc", "QM1"); !strings.Contains(out, moved) || strings.Contains(out, dir) {
 			t.Error(out)
 		}
-		site, err := e.Site("QM1")
+		host, err := e.Site("QM1")
 		if err != nil {
 			t.Fatal(err)
 		}
-		content, err := os.ReadFile(filepath.Join(site.DataRoot(), "mqs.ini"))
+		content, err := os.ReadFile(filepath.Join(host.DataRoot(), "mqs.ini"))
 		if err != nil || !strings.Contains(string(content), moved) || strings.Contains(string(content), dir) {
 			t.Errorf("%s, %v", content, err)
 		}
-		m.well("endmqm", "-i", "QM1")
-		m.well("strmqm", "QM1")
+		m.mustRun("endmqm", "-i", "QM1")
+		m.mustRun("strmqm", "QM1")
 	})
+}
+
+// newTwoHostEstate creates an estate with QM1 and QM2 on one system and QM3 on another.
+func newTwoHostEstate(t *testing.T) string {
+	t.Helper()
+	dir := newMultiEstate(t, linearLog)
+	withEstate(t, dir, func(e *sim.Estate) {
+		for name, system := range map[string]string{"QM2": "SYS1", "QM3": "SYS2"} {
+			if err := e.Add(t.Context(), sim.Multi{Spec: qmgr.Spec{Name: name, Log: linearLog}, System: system}); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+	return dir
+}
+
+// A queue manager with unreadable files still appears in the status, the targets and the
+// problems, and operations on it report the reason. The others keep running.
+func TestUnreadableManagerStaysListed(t *testing.T) {
+	dir := newTwoHostEstate(t)
+	withEstate(t, dir, func(e *sim.Estate) {
+		if err := e.SetWorkload("QM2", officeProfile(t), 1); err != nil {
+			t.Fatal(err)
+		}
+	})
+	ini := filepath.Join(dir, "systems/SYS1/var/mqm/qmgrs/QM2/qm.ini")
+	content, err := os.ReadFile(ini)
+	if err == nil {
+		err = os.Truncate(ini, 0)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	e, err := sim.Open(t.Context(), dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = e.Close(context.WithoutCancel(t.Context())) }()
+	st := e.Status().Managers
+	i := slices.IndexFunc(st, func(m sim.ManagerStatus) bool { return m.Name == "QM2" })
+	if len(st) != 3 || i < 0 || st[i].State != "not readable" || !strings.Contains(st[i].Problem, "qm.ini") || st[i].System != "SYS1" || st[i].Work != nil {
+		t.Errorf("%+v", st)
+	}
+	if targets := e.Targets(); len(targets) != 3 || targets[2].String() != "multiplatforms/QM2" || targets[2].Zone != "Europe/Berlin" {
+		t.Errorf("%v", targets)
+	}
+	if problems := e.Problems(); len(problems) != 1 || !errors.Is(problems[0], sim.ErrUnreadable) || !strings.Contains(problems[0].Error(), "QM2") {
+		t.Errorf("%v", problems)
+	}
+	if err := e.Add(t.Context(), sim.Multi{Spec: qmgr.Spec{Name: "QM2", Log: linearLog}}); err == nil {
+		t.Error("a second QM2 was created")
+	}
+	if _, err := e.Fault(t.Context(), "QM2", "crash"); !errors.Is(err, sim.ErrUnreadable) {
+		t.Errorf("%v", err)
+	}
+	results := advance(t, e, time.Hour)
+	if len(results) != 1 || !strings.Contains(results[0].Stopped, "QM2") {
+		t.Errorf("%+v", results)
+	}
+	if result, err := e.Control(t.Context(), "QM2", []string{"strmqm", "QM2"}, nil); err != nil || result.Code == 0 {
+		t.Errorf("%+v, %v", result, err)
+	}
+	if err := os.WriteFile(ini, content, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := e.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	withEstate(t, dir, func(e *sim.Estate) {
+		if m := e.Multi("QM2"); m == nil || len(e.Problems()) != 0 {
+			t.Errorf("QM2 is still unavailable after restoring qm.ini: %v", e.Problems())
+		}
+	})
+}
+
+// The queue manager in a control command selects the system. If the command names none,
+// or an unknown one, the choice is ambiguous.
+func TestHostForCommand(t *testing.T) {
+	dir := newTwoHostEstate(t)
+	e, err := sim.Look(t.Context(), dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = e.Close(context.WithoutCancel(t.Context())) }()
+	for command, want := range map[string]string{
+		"rcdmqimg -m QM1 -t all *": "SYS1", "rcrmqobj -m QM3 -t qlocal QM1": "SYS2", "strmqm QM3": "SYS2", "endmqm -i QM2": "SYS1",
+		"runmqsc -e QM3": "SYS2", "dspmq -m QM3 -o status": "SYS2", "dspmqinf QM3": "SYS2", "dmpmqlog -b -mQM3": "SYS2", "bin/strmqm QM3": "SYS2",
+		"dspmq": "", "strmqm": "", "crtmqm QM3": "", "endmqm -w": "", "dspmqfls -t all QM3": "", "rcdmqimg -m": "", "strmqm QM9": "",
+	} {
+		host, err := e.SiteOf(strings.Fields(command))
+		switch {
+		case want == "" && !errors.Is(err, sim.ErrUsage):
+			t.Errorf("%s: %v", command, err)
+		case want != "" && (err != nil || host.Name() != want):
+			t.Errorf("%s: %v", command, err)
+		}
+	}
+}
+
+func TestIsDisplayCommand(t *testing.T) {
+	cases := []struct {
+		argv  []string
+		stdin string
+		want  bool
+	}{
+		{[]string{"dspmq", "-m", "QM1", "-o", "status"}, "", true},
+		{[]string{"/opt/mqm/bin/dspmqver"}, "", true},
+		{[]string{"dmpmqlog", "-m", "QM1", "-b"}, "", true},
+		{[]string{"runmqsc", "QM1"}, "DISPLAY QMSTATUS ALL\nend\n", true},
+		{[]string{"runmqsc", "QM1"}, "", true},
+		{[]string{"runmqsc", "QM1"}, "DIS QL(*) +\n  CURDEPTH\n* a note\nDIS CONN(*) ALL\n", true},
+		{[]string{"runmqsc", "QM1"}, "DIS QL(*)\nDEFINE QLOCAL(A)\n", false},
+		{[]string{"runmqsc", "QM1"}, "SET LOG ARCHIVED(S0000001.LOG)\n", false},
+		{[]string{"runmqsc", "QM1"}, "DIS QL('unclosed\n", false},
+		{[]string{"rcdmqimg", "-m", "QM1", "-t", "all", "*"}, "", false},
+		{[]string{"rcrmqobj", "-m", "QM1", "-t", "queue", "A"}, "", false},
+		{[]string{"strmqm", "QM1"}, "", false},
+		{[]string{"dspmqwhat"}, "", false},
+		{nil, "", false},
+	}
+	for _, c := range cases {
+		if got := sim.Shows(c.argv, []byte(c.stdin)); got != c.want {
+			t.Errorf("%q with %q: %v", c.argv, c.stdin, got)
+		}
+	}
 }

@@ -19,99 +19,92 @@ type system struct {
 	platform
 }
 
-// platform is what the estate needs of a system, of whatever platform it is.
+// platform is the platform-specific part of a system.
 type platform interface {
-	// managers gives the queue managers in the order in which they were made.
+	// managers returns the queue managers in order of creation.
 	managers() []manager
-	// lost gives the queue managers that the system has and whose files can't be
-	// read, with the reason.
-	lost() map[string]error
-	// tick does what is due at the present time.
+	// unreadable returns the read error of each queue manager whose files cannot be read.
+	unreadable() map[string]error
+	// tick runs the background work that is due.
 	tick(context.Context) error
-	// suspend takes the queue managers that run out of memory, as they are.
+	// suspend saves and unloads the running queue managers.
 	suspend(context.Context) error
-	// force makes durable what was left to it.
+	// force makes deferred changes durable.
 	force() error
-	// ask answers a question of a user; empty: of who may do everything.
-	ask(ctx context.Context, user string, q mq.Query) (mq.Response, error)
+	// query runs a query with a user's authority; an empty user has full authority.
+	query(ctx context.Context, user string, q mq.Query) (mq.Response, error)
 }
 
-// manager is a queue manager as the estate needs it.
+// manager is a queue manager of any platform.
 type manager interface {
 	Name() string
-	// Suspended tells whether it ran when the estate was closed, and waits for
-	// Resume.
+	// Suspended reports whether the queue manager was running when the estate was closed
+	// and has not been resumed yet.
 	Suspended() bool
 	Resume(context.Context) error
 	Crash(context.Context) error
-	// Engine gives what runs under it; nil: it is not in memory.
+	// Engine returns the engine, or nil if it is not loaded.
 	Engine() *engine.Engine
-	// memoryOnly counts the messages that a crash takes.
-	memoryOnly() int
-	// state gives the word of the platform, and whether the queue manager runs
-	// as one sees it: also one that is suspended.
-	state() (word string, running bool)
+	// countNonPersistent returns the number of messages that a crash would lose.
+	countNonPersistent() int
+	// state returns the platform's name for the current state, and whether the queue
+	// manager is running. A suspended one counts as running.
+	state() (name string, running bool)
 	target() mq.Target
-	// work shows it to applications, by the clock of its system.
-	work(now func() time.Time) workload.QueueManager
-	// show adds what its status has beside that of every platform.
-	show(*ManagerStatus)
+	// connect returns the interface that applications use. now is the system's clock.
+	connect(now func() time.Time) workload.QueueManager
+	// fillStatus sets the platform-specific fields of the status.
+	fillStatus(*ManagerStatus)
 }
 
-// kind is what the estate knows of a platform.
-type kind struct {
-	// open gives a system that is there, and writes nothing.
-	open func(e *Estate, found systemState) (*system, error)
-	// faults are what can go wrong on it.
+// platformDriver describes how to simulate a platform.
+type platformDriver struct {
+	// open opens an existing system without writing anything.
+	open   func(e *Estate, saved systemState) (*system, error)
 	faults []FaultKind
 }
 
-// kinds gives the platforms that can be simulated.
-func kinds() map[mq.Platform]kind {
-	return map[mq.Platform]kind{
+func platformDrivers() map[mq.Platform]platformDriver {
+	return map[mq.Platform]platformDriver{
 		mq.IBMi:           {openIBMi, ibmiFaults()},
 		mq.Multiplatforms: {openMulti, multiFaults()},
 		mq.ZOS:            {openZOS, zosFaults()},
 	}
 }
 
-// Platforms gives the platforms that can be simulated.
-func Platforms() []mq.Platform { return slices.Sorted(maps.Keys(kinds())) }
+// Platforms returns the platforms that can be simulated.
+func Platforms() []mq.Platform { return slices.Sorted(maps.Keys(platformDrivers())) }
 
-// Spec is a queue manager as it is added to an estate: [IBMi], [Multi] or [ZOS].
+// Spec describes a queue manager to add to an estate: [IBMi], [Multi] or [ZOS].
 type Spec interface {
-	// manager gives the queue manager's name.
-	manager() string
-	// on gives the name of the system that it is to be on; empty: a new one.
-	on() string
+	managerName() string
+	// systemName returns the system to use, or "" for a new one.
+	systemName() string
 	platform() mq.Platform
-	// makeSystem makes a system of a name, whose folder is empty.
-	makeSystem(e *Estate, name string) (*system, error)
-	// create makes the queue manager on a system of its platform, and gives what
-	// starts it.
+	// createSystem creates the named system in an empty directory.
+	createSystem(e *Estate, name string) (*system, error)
+	// create creates the queue manager on s and returns a function that starts it.
 	create(ctx context.Context, s *system, noSync bool) (start func(context.Context) error, err error)
 }
 
-// openSystem gives a system that is there.
-func (e *Estate) openSystem(found systemState) (*system, error) {
-	k, known := kinds()[found.Platform]
-	if !known {
-		return nil, fmt.Errorf("platform %q can't be simulated", found.Platform)
+func (e *Estate) openSystem(saved systemState) (*system, error) {
+	driver, ok := platformDrivers()[saved.Platform]
+	if !ok {
+		return nil, fmt.Errorf("platform %q cannot be simulated", saved.Platform)
 	}
-	return k.open(e, found)
+	return driver.open(e, saved)
 }
 
-// platformOf gives the platform of a system.
 func (e *Estate) platformOf(s *system) mq.Platform {
-	for _, known := range e.state.Systems {
-		if known.Name == s.name {
-			return known.Platform
+	for _, saved := range e.state.Systems {
+		if saved.Name == s.name {
+			return saved.Platform
 		}
 	}
 	return ""
 }
 
-// manager gives a queue manager of a system by its name; nil: there is none.
+// manager returns the named queue manager, or nil.
 func (s *system) manager(name string) manager {
 	for _, m := range s.managers() {
 		if m.Name() == name {

@@ -15,28 +15,28 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// The files of an estate's folder.
+// Names in an estate's directory, and the format of its state file.
 const (
 	stateFile     = "estate.json"
 	workloadsFile = "workloads.json"
 	lockFile      = "lock"
-	systemsFolder = "systems"
-	format        = "mqhk.estate/v1"
+	systemsDir    = "systems"
+	stateFormat   = "mqhk.estate/v1"
 )
 
-// state is estate.json.
+// state is the content of estate.json.
 type state struct {
 	Format string `json:"format"`
-	// Zone in which the systems' clocks are, Area/City.
+	// Zone is the time zone of all systems, as Area/City.
 	Zone string `json:"zone"`
 	// Now is the estate's time.
 	Now time.Time `json:"now"`
-	// Until is where the step ends that is under way: what the systems have
-	// written may be as late as this.
+	// Until is the end of the step in progress. The systems may have written data with
+	// times up to it.
 	Until time.Time `json:"until"`
-	// NoSync: nothing is forced to disk, for rehearsals.
+	// NoSync disables all syncs.
 	NoSync bool `json:"no_sync,omitempty"`
-	// Jobs counts those that were started by hand.
+	// Jobs counts the jobs started with [Estate.NewJobAs].
 	Jobs    int           `json:"jobs"`
 	Systems []systemState `json:"systems"`
 }
@@ -44,7 +44,7 @@ type state struct {
 type systemState struct {
 	Name     string      `json:"name"`
 	Platform mq.Platform `json:"platform"`
-	// Offset is how far somebody has put the system's clock forward, or back.
+	// Offset is how far the system's clock has been set forward or back.
 	Offset time.Duration `json:"offset_ns,omitempty"`
 }
 
@@ -57,10 +57,10 @@ func loadState(d fsys.FS) (state, error) {
 	if err := json.Unmarshal(content, &s); err != nil {
 		return s, fmt.Errorf("%s: %w", stateFile, err)
 	}
-	if s.Format != format {
-		return s, fmt.Errorf("%s: its format is %q, this is for %q", stateFile, s.Format, format)
+	if s.Format != stateFormat {
+		return s, fmt.Errorf("%s: unsupported format %q; expected %q", stateFile, s.Format, stateFormat)
 	}
-	if err := s.check(); err != nil {
+	if err := s.validate(); err != nil {
 		return s, fmt.Errorf("%s: %w", stateFile, err)
 	}
 	if s.Until.After(s.Now) {
@@ -69,49 +69,48 @@ func loadState(d fsys.FS) (state, error) {
 	return s, nil
 }
 
-// The times that an estate's clock can have: those of its log are nanoseconds
-// in 64 bits, and those of the systems have four digits for the year.
+// The range of simulated time. Logs store times as 64-bit nanoseconds, and the systems
+// use four-digit years.
 var (
 	earliest = time.Date(1970, 1, 1, 0, 0, 0, 0, time.UTC)
 	latest   = time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC)
 )
 
-// checkTime says why a clock can't show a time.
 func checkTime(t time.Time) error {
 	if t.Before(earliest) || !t.Before(latest) {
-		return fmt.Errorf("%w: a clock shows %s to %s, not %s", ErrUsage, earliest.Format(time.DateOnly), latest.Format(time.DateOnly), t.Format(time.DateTime))
+		return fmt.Errorf("%w: the time must be between %s and %s, not %s", ErrUsage, earliest.Format(time.DateOnly), latest.Format(time.DateOnly), t.Format(time.DateTime))
 	}
 	return nil
 }
 
-// checkZone reads the name of a time zone, which is Area/City or UTC.
-func checkZone(name string) (*time.Location, error) {
+// loadZone loads a time zone given as Area/City or UTC.
+func loadZone(name string) (*time.Location, error) {
 	zone, err := time.LoadLocation(name)
 	if err != nil || name == "" || name == "Local" {
-		return nil, fmt.Errorf("%w: time zone %q is not known", ErrUsage, name)
+		return nil, fmt.Errorf("%w: unknown time zone %q", ErrUsage, name)
 	}
 	return zone, nil
 }
 
-// checkSystemName says what is wrong with the name of a system, which is that
-// of a folder too: those of IBM i are the shortest.
+// checkSystemName validates a system name, which is also a directory name. IBM i's rules
+// apply to all platforms because they are the strictest.
 func checkSystemName(name string) error { return os400.CheckSystemName(name) }
 
-// check says what is wrong with a state that somebody has edited.
-func (s *state) check() error {
-	if _, err := checkZone(s.Zone); err != nil {
+// validate checks a state that may have been edited by hand.
+func (s *state) validate() error {
+	if _, err := loadZone(s.Zone); err != nil {
 		return err
 	}
 	if s.Jobs < 0 {
-		return fmt.Errorf("%d jobs", s.Jobs)
+		return fmt.Errorf("negative job count %d", s.Jobs)
 	}
 	seen := map[string]bool{}
 	for _, system := range s.Systems {
 		if err := checkSystemName(system.Name); err != nil {
 			return err
 		}
-		if _, known := kinds()[system.Platform]; !known || seen[system.Name] {
-			return fmt.Errorf("system %s: platform %q, or a second one of its name", system.Name, system.Platform)
+		if _, ok := platformDrivers()[system.Platform]; !ok || seen[system.Name] {
+			return fmt.Errorf("system %s: duplicate name or unknown platform %q", system.Name, system.Platform)
 		}
 		seen[system.Name] = true
 		if err := checkTime(s.Now.Add(system.Offset)); err != nil {
@@ -121,8 +120,8 @@ func (s *state) check() error {
 	return errors.Join(checkTime(s.Now), checkTime(s.Until))
 }
 
-// replace writes a file of the estate as a whole.
-func (e *Estate) replace(name string, value any) error {
+// writeJSON atomically replaces a file of the estate.
+func (e *Estate) writeJSON(name string, value any) error {
 	content, err := json.MarshalIndent(value, "", "  ")
 	if err != nil {
 		return fmt.Errorf("writing %s: %w", name, err)
@@ -133,10 +132,10 @@ func (e *Estate) replace(name string, value any) error {
 	return fsys.Replace(e.disk, name, append(content, '\n'))
 }
 
-func (e *Estate) saveState() error { return e.replace(stateFile, &e.state) }
+func (e *Estate) saveState() error { return e.writeJSON(stateFile, &e.state) }
 
-// loadWorkloads reads how far applications are, by queue manager. An estate
-// without any has no file.
+// loadWorkloads reads the state of each queue manager's workload. A missing file means
+// that there are none.
 func loadWorkloads(d fsys.FS) (map[string]*workload.State, error) {
 	all := map[string]*workload.State{}
 	content, err := fsys.ReadAll(d, workloadsFile)
@@ -150,9 +149,9 @@ func loadWorkloads(d fsys.FS) (map[string]*workload.State, error) {
 		return nil, fmt.Errorf("%s: %w", workloadsFile, err)
 	}
 	if all == nil || slices.Contains(slices.Collect(maps.Values(all)), nil) {
-		return nil, fmt.Errorf("%s: null stands where applications should", workloadsFile)
+		return nil, fmt.Errorf("%s: unexpected null instead of a workload", workloadsFile)
 	}
 	return all, nil
 }
 
-func (e *Estate) saveWorkloads() error { return e.replace(workloadsFile, e.workloads) }
+func (e *Estate) saveWorkloads() error { return e.writeJSON(workloadsFile, e.workloads) }

@@ -7,61 +7,61 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos"
 )
 
-// Status is an estate as it is shown.
+// Status describes an estate for display.
 type Status struct {
-	Folder   string          `json:"folder"`
-	Time     time.Time       `json:"time"`
-	Zone     string          `json:"zone"`
-	NoSync   bool            `json:"no_sync"`
-	Managers []ManagerStatus `json:"queue_managers"`
+	Folder/*rename:Folder:Dir*/ string                 `json:"folder"`
+	Time                               time.Time       `json:"time"`
+	Zone                               string          `json:"zone"`
+	NoSync                             bool            `json:"no_sync"`
+	Managers                           []ManagerStatus `json:"queue_managers"`
 }
 
-// ManagerStatus is a queue manager with its log.
+// ManagerStatus describes a queue manager and its log.
 type ManagerStatus struct {
 	Name     string      `json:"name"`
 	Platform mq.Platform `json:"platform"`
 	System   string      `json:"system"`
-	Clock    time.Time   `json:"clock"` // of the system, with what somebody did to it
+	Clock    time.Time   `json:"clock"` // the system's clock, including its offset
 	State    string      `json:"state"`
-	// Problem says why its files can't be read; empty: they can.
+	// Problem is the reason why the queue manager's files cannot be read, if any.
 	Problem string `json:"problem,omitempty"`
 	*JournalStatus
-	// Log is that of Multiplatforms.
+	// Log is set on Multiplatforms.
 	Log *LogStatus `json:"log,omitempty"`
 	// ZOS describes a queue-sharing group or a z/OS queue manager.
 	ZOS *zos.Status `json:"zos,omitempty"`
-	// Bytes that the log takes.
+	// Bytes is the size of the log.
 	Bytes int64 `json:"bytes"`
-	// Free bytes of the ASP, or of the file system; nil: it has no limit.
+	// Free is the free bytes in the ASP or file system, or nil if unlimited.
 	Free *int64 `json:"free,omitempty"`
 
-	// Work is nil while it does not run: nobody can tell then.
+	// Work is nil unless the queue manager is running.
 	Work *Work `json:"work,omitempty"`
-	// Waiting are jobs that wait for a reply.
+	// Waiting lists the jobs that wait for a reply.
 	Waiting []string `json:"waiting,omitempty"`
-	// Workload names the profile of its applications; empty: none work.
+	// Workload is the name of the workload profile, if any.
 	Workload string `json:"workload,omitempty"`
 }
 
-// JournalStatus is the journal of an IBM i queue manager.
+// JournalStatus describes the journal of an IBM i queue manager.
 type JournalStatus struct {
 	Journal string `json:"journal"`
-	// Attached receiver, and how many the journal has.
+	// Attached names the attached receiver; Receivers counts all receivers.
 	Attached  string `json:"attached"`
 	Receivers int    `json:"receivers"`
-	// Unsaved counts those that are detached and were not saved since.
+	// Unsaved counts the receivers that have not been saved since they were detached.
 	Unsaved int `json:"unsaved"`
-	// Startup and Media are the recovery points as they were published last.
+	// Startup and Media are the most recently published recovery points.
 	Startup Point `json:"startup"`
 	Media   Point `json:"media"`
 }
 
-// LogStatus is the log of a queue manager on Multiplatforms. Blank names are
-// those of a circular log, and of points that were not told yet.
+// LogStatus describes the log of a Multiplatforms queue manager. Extent names are empty
+// for a circular log and for recovery points that have not been published yet.
 type LogStatus struct {
-	Path       string `json:"path"`       // of the extents
+	Path       string `json:"path"`       // directory of the extents
 	Type       string `json:"type"`       // CIRCULAR or LINEAR
-	Management string `json:"management"` // of a linear one: Manual, Automatic or Archive
+	Management string `json:"management"` // for a linear log: Manual, Automatic or Archive
 	Current    string `json:"current"`
 	Extents    int    `json:"extents"` // S files
 	Reusable   int    `json:"reusable"`
@@ -69,13 +69,13 @@ type LogStatus struct {
 	Media      string `json:"media"`
 }
 
-// Work is what queues and applications of a queue manager have.
-type Work struct {
+// WorkStatus counts the queues, messages and units of work of a queue manager.
+type Work /*rename:Work:WorkStatus*/ struct {
 	Queues      int `json:"queues"`
 	Messages    int `json:"messages"`
 	Damaged     int `json:"damaged"`
 	UnitsOfWork int `json:"units_of_work"`
-	// Oldest unit of work; zero: none is in the journal.
+	// Oldest is the start of the oldest logged unit of work, or zero if there is none.
 	Oldest time.Time `json:"oldest_unit_of_work,omitzero"`
 }
 
@@ -95,25 +95,25 @@ func (w *Work) addUnit(started time.Time) {
 	}
 }
 
-// Point is a published recovery point. A receiver of ten asterisks is not on
-// the system.
-type Point struct {
+// RecoveryPoint is a published recovery point. Receiver is ten asterisks if the receiver
+// is no longer on the system.
+type Point /*rename:Point:RecoveryPoint*/ struct {
 	Receiver string    `json:"receiver"`
 	Time     time.Time `json:"time,omitzero"`
 }
 
-// Status shows the estate.
+// Status returns the status of the estate and its queue managers.
 func (e *Estate) Status() Status {
 	st := Status{Folder: e.dir, Time: e.Now(), Zone: e.state.Zone, NoSync: e.state.NoSync}
 	for _, s := range e.systems {
 		for _, m := range s.managers() {
 			if isTarget(m) {
-				st.Managers = append(st.Managers, e.show(s, m))
+				st.Managers = append(st.Managers, e.managerStatus(s, m))
 			}
 		}
 	}
-	for _, l := range e.lost() {
-		st.Managers = append(st.Managers, e.showLost(l))
+	for _, l := range e.unreadableManagers() {
+		st.Managers = append(st.Managers, e.unreadableStatus(l))
 	}
 	return st
 }
@@ -121,18 +121,18 @@ func (e *Estate) Status() Status {
 // isTarget reports whether m is a target itself rather than a member of one.
 func isTarget(m manager) bool { return m.target().Name == m.Name() }
 
-func (e *Estate) show(s *system, m manager) ManagerStatus {
+func (e *Estate) managerStatus(s *system, m manager) ManagerStatus {
 	st := ManagerStatus{Name: m.Name(), Platform: m.target().Platform, System: s.name, Clock: s.clock.Now()}
 	st.State, _ = m.state()
-	m.show(&st)
+	m.fillStatus(&st)
 	if w := e.workloads[m.Name()]; w != nil {
 		st.Workload = w.Profile().Name
 	}
 	return st
 }
 
-// Targets gives the queue managers as targets of a plan: also those whose files
-// can't be read, behind the others.
+// Targets returns the queue managers as plan targets. Those whose files cannot be read
+// come last.
 func (e *Estate) Targets() []mq.Target {
 	var all []mq.Target
 	for _, s := range e.systems {
@@ -142,8 +142,8 @@ func (e *Estate) Targets() []mq.Target {
 			}
 		}
 	}
-	for _, l := range e.lost() {
-		all = append(all, e.lostTarget(l))
+	for _, l := range e.unreadableManagers() {
+		all = append(all, e.unreadableTarget(l))
 	}
 	for i := range all {
 		all[i].Zone = e.state.Zone

@@ -25,11 +25,11 @@ type ZOS struct {
 
 var _ Spec = ZOS{}
 
-func (z ZOS) manager() string       { return z.Name }
-func (z ZOS) on() string            { return z.System }
+func (z ZOS) managerName() string   { return z.Name }
+func (z ZOS) systemName() string    { return z.System }
 func (z ZOS) platform() mq.Platform { return mq.ZOS }
 
-func (z ZOS) makeSystem(e *Estate, name string) (*system, error) {
+func (z ZOS) createSystem(e *Estate, name string) (*system, error) {
 	for _, member := range z.Members {
 		if err := e.checkUnused(member); err != nil {
 			return nil, err
@@ -43,30 +43,30 @@ func (z ZOS) makeSystem(e *Estate, name string) (*system, error) {
 }
 
 func (z ZOS) create(_ context.Context, s *system, _ bool) (start func(context.Context) error, err error) {
-	on, ok := s.platform.(*zosSystem)
-	if !ok || on.group != nil {
+	sys, ok := s.platform.(*zosSystem)
+	if !ok || sys.group != nil {
 		return nil, fmt.Errorf("%w: system %s is in use; a z/OS group or queue manager needs its own", ErrUsage, s.name)
 	}
-	on.group, err = zos.Create(on.opts, z.Spec)
+	sys.group, err = zos.Create(sys.opts, z.Spec)
 	return func(context.Context) error { return nil }, err
 }
 
 func (e *Estate) zosOptions(s systemState) (zos.Options, *clock) {
-	c := e.clockOf(s)
-	d := fsys.Under(e.disk, systemsFolder+"/"+s.Name)
+	c := e.newClock(s)
+	d := fsys.Under(e.disk, systemsDir+"/"+s.Name)
 	if e.state.NoSync {
 		d = fsys.NoSync(d)
 	}
 	return zos.Options{Disk: d, Now: c.Now}, c
 }
 
-func openZOS(e *Estate, found systemState) (*system, error) {
-	opts, c := e.zosOptions(found)
+func openZOS(e *Estate, saved systemState) (*system, error) {
+	opts, c := e.zosOptions(saved)
 	group, err := zos.Open(opts)
 	if err != nil {
 		return nil, err
 	}
-	return &system{name: found.Name, clock: c, platform: &zosSystem{opts, group}}, nil
+	return &system{name: saved.Name, clock: c, platform: &zosSystem{opts, group}}, nil
 }
 
 // zosSystem is a sysplex with one group or stand-alone queue manager.
@@ -85,12 +85,12 @@ func (s *zosSystem) managers() []manager {
 	return all
 }
 
-func (s *zosSystem) lost() map[string]error        { return nil }
+func (s *zosSystem) unreadable() map[string]error  { return nil }
 func (s *zosSystem) tick(context.Context) error    { return s.group.Tick() }
 func (s *zosSystem) suspend(context.Context) error { return s.group.Suspend() }
 func (s *zosSystem) force() error                  { return nil }
 
-func (s *zosSystem) ask(ctx context.Context, _ string, q mq.Query) (mq.Response, error) {
+func (s *zosSystem) query(ctx context.Context, _ string, q mq.Query) (mq.Response, error) {
 	return s.group.Query(ctx, q)
 }
 
@@ -107,9 +107,9 @@ func (m zosManager) Crash(context.Context) error  { return m.group.Crash(m.name)
 func (m zosManager) Engine() *engine.Engine       { return nil }
 func (m zosManager) target() mq.Target            { return m.group.Target() }
 
-func (m zosManager) work(func() time.Time) workload.QueueManager { return m.group.Connect(m.name) }
+func (m zosManager) connect(func() time.Time) workload.QueueManager { return m.group.Connect(m.name) }
 
-func (m zosManager) memoryOnly() int {
+func (m zosManager) countNonPersistent() int {
 	n := 0
 	for _, member := range m.group.Status().Members {
 		if m.name == member.Name || m.name == m.group.Spec.Name {
@@ -126,7 +126,7 @@ func (m zosManager) state() (string, bool) {
 	return "not active", false
 }
 
-func (m zosManager) show(st *ManagerStatus) {
+func (m zosManager) fillStatus(st *ManagerStatus) {
 	status := m.group.Status()
 	st.ZOS = &status
 }
@@ -149,11 +149,11 @@ func (e *Estate) Submit(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if group == nil {
 		return mq.Response{}, fmt.Errorf("%w on z/OS: %q", ErrNoManager, q.QueueManager)
 	}
-	answer, err := group.Submit(q)
+	resp, err := group.Submit(q)
 	if err != nil {
-		return answer, err
+		return resp, err
 	}
-	return answer, e.pass(ctx)
+	return resp, e.finishCommand(ctx)
 }
 
 // Exit codes of [Estate.Console], as those of runmqsc.
@@ -170,30 +170,30 @@ func (e *Estate) Console(ctx context.Context, name string, script []byte) (Ended
 	if group == nil {
 		return Ended{}, fmt.Errorf("%w on z/OS: %q", ErrNoManager, name)
 	}
-	var ended Ended
+	var out Ended
 	for statement, err := range mqsc.Script(script) {
 		if err != nil {
-			ended.Out = fmt.Appendf(ended.Out, "CSQ9004E +%s Command is not specified correctly: %v\n", name, err)
-			ended.Code = exitCommandFailed
+			out.Out = fmt.Appendf(out.Out, "CSQ9004E +%s Command is not specified correctly: %v\n", name, err)
+			out.Code = exitCommandFailed
 			continue
 		}
 		text := statement.String()
 		result, err := group.Console(name, text)
 		if errors.Is(err, engine.ErrStopped) {
-			ended.Err = fmt.Appendf(nil, "CSQY004I +%s QUEUE MANAGER IS NOT ACTIVE; issue START QMGR on a member first\n", name)
-			ended.Code = exitNotActive
-			return ended, nil
+			out.Err = fmt.Appendf(nil, "CSQY004I +%s QUEUE MANAGER IS NOT ACTIVE; issue START QMGR on a member first\n", name)
+			out.Code = exitNotActive
+			return out, nil
 		}
 		if err == nil && !Shows([]string{"runmqsc"}, []byte(text)) {
-			err = e.pass(ctx)
+			err = e.finishCommand(ctx)
 		}
 		if err != nil {
-			return ended, err
+			return out, err
 		}
-		ended.Out = append(ended.Out, strings.Join(result.Lines, "\n")+"\n"...)
+		out.Out = append(out.Out, strings.Join(result.Lines, "\n")+"\n"...)
 		if !result.OK {
-			ended.Code = exitCommandFailed
+			out.Code = exitCommandFailed
 		}
 	}
-	return ended, nil
+	return out, nil
 }

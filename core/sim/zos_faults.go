@@ -42,8 +42,8 @@ func zosFaults() []FaultKind {
 
 // onZOS returns a fault that acts on its argument or, without one, on the named
 // member or group.
-func onZOS(result string, inject func(g *zos.Group, name string) error) doing {
-	return func(_ context.Context, v *victim, args []string) (string, error) {
+func onZOS(result string, inject func(g *zos.Group, name string) error) faultFunc {
+	return func(_ context.Context, v *faultTarget, args []string) (string, error) {
 		name := v.manager.Name()
 		group := v.estate.Group(name)
 		if len(args) > 0 {
@@ -57,10 +57,10 @@ func onZOS(result string, inject func(g *zos.Group, name string) error) doing {
 	}
 }
 
-func spike(ctx context.Context, v *victim, args []string) (string, error) {
+func spike(ctx context.Context, v *faultTarget, args []string) (string, error) {
 	const maxKB = 100 << 10
-	count, countErr := number("COUNT", args[1])
-	kb, err := number("KB", args[2])
+	count, countErr := parseCount("COUNT", args[1])
+	kb, err := parseCount("KB", args[2])
 	if err := errors.Join(countErr, err); err != nil {
 		return "", err
 	}
@@ -69,7 +69,7 @@ func spike(ctx context.Context, v *victim, args []string) (string, error) {
 	}
 	msg := engine.Message{Persistent: true, Body: make([]byte, kb<<10)}
 	copy(msg.Body, workload.Marker)
-	qm := v.manager.work(v.system.clock.Now)
+	qm := v.manager.connect(v.system.clock.Now)
 	n, err := repeat(ctx, qm, count, zos.ErrMediumFull, func(u workload.Unit) error { return u.Put(ctx, args[0], msg) })
 	result := fmt.Sprintf("Put %d of %d messages to %s", n, count, args[0])
 	if n < count {
@@ -78,8 +78,8 @@ func spike(ctx context.Context, v *victim, args []string) (string, error) {
 	return result, err
 }
 
-func drain(ctx context.Context, v *victim, args []string) (string, error) {
-	n, err := repeat(ctx, v.manager.work(v.system.clock.Now), ^uint64(0), engine.ErrNoMessage, func(u workload.Unit) error {
+func drain(ctx context.Context, v *faultTarget, args []string) (string, error) {
+	n, err := repeat(ctx, v.manager.connect(v.system.clock.Now), ^uint64(0), engine.ErrNoMessage, func(u workload.Unit) error {
 		_, err := u.Get(ctx, args[0])
 		return err
 	})
@@ -89,7 +89,7 @@ func drain(ctx context.Context, v *victim, args []string) (string, error) {
 // repeat runs op in one unit of work, limit times or until it fails with stop,
 // and commits. It returns the number of successes.
 func repeat(ctx context.Context, qm workload.QueueManager, limit uint64, stop error, op func(workload.Unit) error) (uint64, error) {
-	u, err := qm.Begin(application)
+	u, err := qm.Begin(faultApplication)
 	if err != nil {
 		return 0, err
 	}

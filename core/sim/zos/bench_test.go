@@ -15,7 +15,7 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-func (r *rig) logBytes(members ...string) (n int64) {
+func (r *fixture) logBytes(members ...string) (n int64) {
 	for _, m := range r.Status().Members {
 		if len(members) == 0 || slices.Contains(members, m.Name) {
 			n += int64(m.LogBytes)
@@ -25,13 +25,13 @@ func (r *rig) logBytes(members ...string) (n int64) {
 }
 
 // recover fails structures, recovers them in one command and returns the log bytes read.
-func (r *rig) recover(names ...string) int64 {
+func (r *fixture) recover(names ...string) int64 {
 	r.t.Helper()
 	for _, name := range names {
 		r.check(r.FailStructure(name))
 	}
 	before := r.Status().RecoveryBytes
-	r.ok("QM01", "RECOVER CFSTRUCT("+strings.Join(names, ",")+")")
+	r.mustRun("QM01", "RECOVER CFSTRUCT("+strings.Join(names, ",")+")")
 	return r.Status().RecoveryBytes - before
 }
 
@@ -60,7 +60,7 @@ func exchange(tb testing.TB, u exchanger, queue string, put func(engine.Message)
 }
 
 // fill writes at least total bytes to the members' logs.
-func (r *rig) fill(total int64, queues ...string) {
+func (r *fixture) fill(total int64, queues ...string) {
 	r.t.Helper()
 	for i, end := 0, r.logBytes()+total; r.logBytes() < end; i++ {
 		u, err := r.Connect(r.Spec.Name).Begin("BENCH")
@@ -70,17 +70,17 @@ func (r *rig) fill(total int64, queues ...string) {
 	}
 }
 
-// eightStructures returns the log read by one RECOVER of eight structures and by
+// recoverEightStructures returns the log read by one RECOVER of eight structures and by
 // eight commands, each divided by the log written since the backups began.
-func eightStructures(tb testing.TB, logSize, traffic int64) (together, separately float64) {
+func recoverEightStructures(tb testing.TB, logSize, traffic int64) (together, separately float64) {
 	spec := smallSpec()
 	spec.LogSize = logSize
-	r := newRig(tb, spec)
+	r := newFixture(tb, spec)
 	var names []string
 	for i := range 8 {
 		names = append(names, fmt.Sprint("S", i))
-		r.ok("QM01", "DEFINE CFSTRUCT("+names[i]+") RECOVER(YES)")
-		r.ok("QM01", "DEFINE QLOCAL("+names[i]+") QSGDISP(SHARED) CFSTRUCT("+names[i]+")")
+		r.mustRun("QM01", "DEFINE CFSTRUCT("+names[i]+") RECOVER(YES)")
+		r.mustRun("QM01", "DEFINE QLOCAL("+names[i]+") QSGDISP(SHARED) CFSTRUCT("+names[i]+")")
 	}
 	r.fill(traffic/5, names...)
 	before := r.logBytes()
@@ -95,14 +95,14 @@ func eightStructures(tb testing.TB, logSize, traffic int64) (together, separatel
 }
 
 func TestOneRecoverReadsTheLogOnce(t *testing.T) {
-	if together, separately := eightStructures(t, 64<<10, 8<<20); together < 1 || together > 1.05 || separately < 8 {
+	if together, separately := recoverEightStructures(t, 64<<10, 8<<20); together < 1 || together > 1.05 || separately < 8 {
 		t.Errorf("one command read %.3f times the required log, eight commands %.3f times", together, separately)
 	}
 }
 
 func BenchmarkRecoverEightStructures(b *testing.B) {
 	for b.Loop() {
-		together, separately := eightStructures(b, 2<<20, 128<<20)
+		together, separately := recoverEightStructures(b, 2<<20, 128<<20)
 		b.ReportMetric(together, "one-command/required")
 		b.ReportMetric(separately, "eight-commands/required")
 	}
@@ -138,7 +138,7 @@ func BenchmarkMergeAgainstRestart(b *testing.B) {
 	const total, segment = 128 << 20, 16 << 20
 	spec := smallSpec()
 	spec.LogSize = segment
-	r := newRig(b, spec)
+	r := newFixture(b, spec)
 	r.fill(total, "Q")
 
 	owner := &segmentList{disk: fsys.NoSync(fsys.At(b.TempDir())), size: segment}
@@ -198,7 +198,7 @@ func BenchmarkDedicatedBackupMember(b *testing.B) {
 				if member == "QMBK" {
 					spec.BackupMember = member
 				}
-				r := newRig(b, spec)
+				r := newFixture(b, spec)
 				r.put("QSG1", 200, 100_000)
 				profile, err := workload.Named("office")
 				r.check(err)
@@ -206,7 +206,7 @@ func BenchmarkDedicatedBackupMember(b *testing.B) {
 				setClock := func(t time.Time) error { r.clock = t; return r.Tick() }
 				for range 8 {
 					r.advance(1)
-					r.ok(member, "BACKUP CFSTRUCT(APP1)")
+					r.mustRun(member, "BACKUP CFSTRUCT(APP1)")
 					end := r.clock.Add(59 * time.Minute)
 					office.Pause(r.clock)
 					_, err := office.Run(b.Context(), r.Connect("QSG1"), end, setClock)

@@ -21,7 +21,7 @@ var (
 )
 
 func archiveLogCommand(c *call) error {
-	if c.unnamed(); c.err != nil {
+	if c.requireNoName(); c.err != nil {
 		return c.err
 	}
 	if c.log.onLastLog() {
@@ -30,12 +30,12 @@ func archiveLogCommand(c *call) error {
 	if err := c.log.truncate(); err != nil {
 		return err
 	}
-	c.say("CSQJ311I", "CSQJC005 LOG ARCHIVE (OFFLOAD) TASK INITIATED")
+	c.addReply("CSQJ311I", "CSQJC005 LOG ARCHIVE (OFFLOAD) TASK INITIATED")
 	return c.checkpoint()
 }
 
 func startQueueManager(c *call) error {
-	if c.unnamed(); c.err != nil {
+	if c.requireNoName(); c.err != nil {
 		return c.err
 	}
 	if c.active() {
@@ -51,7 +51,7 @@ func startQueueManager(c *call) error {
 
 func stopQueueManager(c *call) error {
 	c.choice("MODE", "", "QUIESCE", "FORCE") // no time passes, so both back out open work
-	if c.unnamed(); c.err != nil {
+	if c.requireNoName(); c.err != nil {
 		return c.err
 	}
 	return c.stop()
@@ -238,7 +238,7 @@ func backupStructures(c *call) error {
 		} else if err != nil {
 			return err
 		}
-		c.say("CSQE105I", "CSQELRBK BACKUP task initiated for structure %s", s.Name)
+		c.addReply("CSQE105I", "CSQELRBK BACKUP task initiated for structure %s", s.Name)
 	}
 	return nil
 }
@@ -262,7 +262,7 @@ func recoverStructures(c *call) error {
 			c.fail(structureInUse("CSQERCFS", s))
 		case !slices.Contains(selected, s):
 			selected = append(selected, s)
-			c.say("CSQE104I", "CSQERCFS RECOVER task initiated for structure %s", name)
+			c.addReply("CSQE104I", "CSQERCFS RECOVER task initiated for structure %s", name)
 		}
 	}
 	if c.err != nil {

@@ -12,10 +12,10 @@ import (
 )
 
 func TestProductionParsersReadEveryResponse(t *testing.T) {
-	r := newRig(t, smallSpec())
+	r := newFixture(t, smallSpec())
 	r.put("QM01", 5, 100<<10)
 	r.backUp()
-	r.ok("QM02", "ARCHIVE LOG")
+	r.mustRun("QM02", "ARCHIVE LOG")
 	g := r.observe()
 	if len(g.Open) > 0 || len(g.Unanswered) > 0 || len(g.Failures()) > 0 {
 		t.Fatalf("findings %v, missing %v, failures %v", g.Open, g.Unanswered, g.Failures())
@@ -35,12 +35,12 @@ func TestProductionParsersReadEveryResponse(t *testing.T) {
 }
 
 func TestCFLevels(t *testing.T) {
-	r := newRig(t, smallSpec())
+	r := newFixture(t, smallSpec())
 	put := func(persistent bool, size int) error {
 		return r.Connect("QM01").Put(t.Context(), "X", engine.Message{Persistent: persistent, Body: make([]byte, size)})
 	}
-	r.ok("QM01", "DEFINE CFSTRUCT(APP2) CFLEVEL(2)")
-	r.ok("QM01", "DEF QL(X) QSGDISP(SHARED) CFSTRUCT(APP2)")
+	r.mustRun("QM01", "DEFINE CFSTRUCT(APP2) CFLEVEL(2)")
+	r.mustRun("QM01", "DEF QL(X) QSGDISP(SHARED) CFSTRUCT(APP2)")
 	if err := put(true, 1); !errors.Is(err, ErrNotPersistent) {
 		t.Error(err)
 	}
@@ -48,24 +48,24 @@ func TestCFLevels(t *testing.T) {
 	if r.Active("QSG1") {
 		t.Error("members survived the failure of a CFLEVEL(2) structure")
 	}
-	r.ok("QM01", "START QMGR")
-	r.ok("QM01", "ALTER CFSTRUCT(APP2) CFLEVEL(3) RECOVER(YES)")
+	r.mustRun("QM01", "START QMGR")
+	r.mustRun("QM01", "ALTER CFSTRUCT(APP2) CFLEVEL(3) RECOVER(YES)")
 	if err := put(true, 63<<10+1); !errors.Is(err, ErrMessageTooBig) {
 		t.Error(err)
 	}
-	r.ok("QM01", "ALTER CFSTRUCT(APP2) CFLEVEL(4)")
+	r.mustRun("QM01", "ALTER CFSTRUCT(APP2) CFLEVEL(4)")
 	r.check(put(true, 63<<10+1))
 
-	r.ok("QM01", "ALTER CFSTRUCT(APP2) CFLEVEL(5)")
-	r.ok("QM01", "DISPLAY CFSTRUCT(APP2) ALL", "OFFLOAD(DB2)", "OFFLD1SZ(64K)")
-	r.ok("QM01", "ALTER CFSTRUCT(APP2) DSGROUP('MQ.*.APP2') DSBLOCK(32K)")
-	r.ok("QM01", "ALTER CFSTRUCT(APP2) OFFLOAD(SMDS)")
+	r.mustRun("QM01", "ALTER CFSTRUCT(APP2) CFLEVEL(5)")
+	r.mustRun("QM01", "DISPLAY CFSTRUCT(APP2) ALL", "OFFLOAD(DB2)", "OFFLD1SZ(64K)")
+	r.mustRun("QM01", "ALTER CFSTRUCT(APP2) DSGROUP('MQ.*.APP2') DSBLOCK(32K)")
+	r.mustRun("QM01", "ALTER CFSTRUCT(APP2) OFFLOAD(SMDS)")
 	r.check(put(true, 63<<10+1))
-	r.ok("QM01", "DISPLAY CFSTATUS(APP2)", "OFFLDUSE(BOTH)")
-	r.ok("QM01", "DISPLAY QUEUE(X) CURDEPTH", "CURDEPTH(2)")
+	r.mustRun("QM01", "DISPLAY CFSTATUS(APP2)", "OFFLDUSE(BOTH)")
+	r.mustRun("QM01", "DISPLAY QUEUE(X) CURDEPTH", "CURDEPTH(2)")
 
-	r.ok("QM01", "DEFINE CFSTRUCT(APP3) CFLEVEL(5) DSGROUP('MQ.*.APP3')")
-	r.ok("QM01", "DISPLAY CFSTRUCT(APP3) ALL", "OFFLOAD(SMDS)", "OFFLD1SZ(32K)", "DSBLOCK(256K)", "DSBUFS(100)", "RECOVER(NO)")
+	r.mustRun("QM01", "DEFINE CFSTRUCT(APP3) CFLEVEL(5) DSGROUP('MQ.*.APP3')")
+	r.mustRun("QM01", "DISPLAY CFSTRUCT(APP3) ALL", "OFFLOAD(SMDS)", "OFFLD1SZ(32K)", "DSBLOCK(256K)", "DSBUFS(100)", "RECOVER(NO)")
 }
 
 // badCommands are rejected with the given message. They also seed FuzzConsole.
@@ -111,10 +111,10 @@ var badCommands = map[string]string{
 }
 
 func TestBadCommandsChangeNothing(t *testing.T) {
-	r := newRig(t, smallSpec())
+	r := newFixture(t, smallSpec())
 	r.put("QM01", 1, 10)
-	r.ok("QM01", "DEFINE CFSTRUCT(NOREC)")
-	r.ok("QM02", "STOP QMGR")
+	r.mustRun("QM01", "DEFINE CFSTRUCT(NOREC)")
+	r.mustRun("QM02", "STOP QMGR")
 	r.check(r.FailStructure("CSQSYSAPPL"))
 	state := func() string {
 		content, err := json.Marshal([]any{r.state, r.snapshot(), r.Status()})
@@ -123,7 +123,7 @@ func TestBadCommandsChangeNothing(t *testing.T) {
 	}
 	before := state()
 	for command, message := range badCommands {
-		r.fails("QM01", command, message, "CSQ9023E")
+		r.expectFailure("QM01", command, message, "CSQ9023E")
 		if state() != before {
 			t.Fatalf("%s changed the group", command)
 		}
@@ -134,7 +134,7 @@ func FuzzConsole(f *testing.F) {
 	for command := range badCommands {
 		f.Add(command)
 	}
-	r := newRig(f, smallSpec())
+	r := newFixture(f, smallSpec())
 	f.Fuzz(func(t *testing.T, command string) {
 		result, err := r.Console("QM01", command)
 		if errors.Is(err, engine.ErrStopped) {
@@ -147,8 +147,8 @@ func FuzzConsole(f *testing.F) {
 }
 
 func TestQueriesCannotChangeTheGroup(t *testing.T) {
-	r := newRig(t, smallSpec())
-	r.ok("QM01", "ARCHIVE LOG")
+	r := newFixture(t, smallSpec())
+	r.mustRun("QM01", "ARCHIVE LOG")
 	archive := r.file("MQ.QM01.ARC1.*.A0000001")
 	for language, text := range map[mq.Language]string{
 		mq.MQSC: "RESET CFSTRUCT(APP1) ACTION(FAIL)", mq.IDCAMS: "DELETE " + archive[strings.Index(archive, "MQ.QM01"):],
@@ -164,13 +164,13 @@ func TestQueriesCannotChangeTheGroup(t *testing.T) {
 func TestDeleteAndMigrate(t *testing.T) {
 	spec := smallSpec()
 	spec.Retention = 1
-	r := newRig(t, spec)
+	r := newFixture(t, spec)
 	r.put("QM01", 100, 4000)
 	submit := func(language mq.Language, text string, want string) {
 		t.Helper()
-		answer, err := r.Submit(mq.Query{Language: language, QueueManager: "QM01", Text: text})
+		resp, err := r.Submit(mq.Query{Language: language, QueueManager: "QM01", Text: text})
 		r.check(err)
-		r.contains(string(answer.Body), want)
+		r.wantContains(string(resp.Body), want)
 	}
 	const copy1, copy2 = "'MQ.QM01.ARC1.D2026005.T0600000.A0000001'", "'MQ.QM01.ARC2.D2026005.T0600000.A0000001'"
 	submit(mq.IDCAMS, "DELETE "+copy1+" NONVSAM NOPURGE", "RETURN CODE IS 84") // not expired
@@ -184,6 +184,6 @@ func TestDeleteAndMigrate(t *testing.T) {
 		t.Error(err)
 	}
 	r.check(r.FailStructure("APP1"))
-	r.ok("QM01", "RECOVER CFSTRUCT(APP1)") // recalls the migrated copy
+	r.mustRun("QM01", "RECOVER CFSTRUCT(APP1)") // recalls the migrated copy
 	r.wantDepth(100)
 }

@@ -130,7 +130,7 @@ func (d *smds) expand() error {
 		return g.save()
 	}
 	d.refs = append(d.refs, make([]int32, int(d.Tracks*trackSize/d.structure.DSBlock)-len(d.refs))...)
-	// The catalog comes first: recovery must find room for every committed message.
+	// Save the catalog first: recovery needs space for every committed message.
 	if err := errors.Join(g.save(), d.open()); err != nil {
 		return err
 	}

@@ -2,9 +2,9 @@ package zos
 
 import "fmt"
 
-// eachMember changes the named member, or all members if name is the group.
-func (g *Group) eachMember(name string, fn func(*member) error) error {
-	return g.change(func() error {
+// updateMembers calls fn for the named member, or for all members if name is the group.
+func (g *Group) updateMembers(name string, fn func(*member) error) error {
+	return g.update(func() error {
 		if g.member(name) == nil && name != g.Spec.Name {
 			return fmt.Errorf("%w: %s has no member %s", ErrInvalid, g.Spec.Name, name)
 		}
@@ -22,7 +22,7 @@ func (g *Group) eachMember(name string, fn func(*member) error) error {
 
 // Crash ends a member, or all members, abnormally. The coupling facility survives.
 func (g *Group) Crash(name string) error {
-	return g.eachMember(name, func(m *member) error {
+	return g.updateMembers(name, func(m *member) error {
 		if m.active() {
 			m.crash()
 		}
@@ -35,7 +35,7 @@ func (g *Group) SetDB2(name string, available bool) error {
 	if !g.Spec.IsGroup() {
 		return fmt.Errorf("%w: %s is not in a queue-sharing group and does not use Db2", ErrInvalid, name)
 	}
-	return g.eachMember(name, func(m *member) error {
+	return g.updateMembers(name, func(m *member) error {
 		if m.DB2Down = !available; available {
 			m.issue("CSQ5001I", "CSQ5CONN Connected to DB2 DB2P")
 		} else {
@@ -48,7 +48,7 @@ func (g *Group) SetDB2(name string, available bool) error {
 // SetOffload stops or resumes log offload on a member or on all members. Without
 // offload the active logs fill up.
 func (g *Group) SetOffload(name string, running bool) error {
-	return g.eachMember(name, func(m *member) error {
+	return g.updateMembers(name, func(m *member) error {
 		if m.OffloadStopped = !running; !m.active() {
 			return nil
 		}
@@ -59,14 +59,14 @@ func (g *Group) SetOffload(name string, running bool) error {
 // HangBackups keeps the backups of a member, or of all members, from finishing
 // until the member is restarted.
 func (g *Group) HangBackups(name string) error {
-	return g.eachMember(name, func(m *member) error {
+	return g.updateMembers(name, func(m *member) error {
 		m.BackupsHang = true
 		return nil
 	})
 }
 
-func (g *Group) changeStructure(name string, fn func(*structure) error) error {
-	return g.change(func() error {
+func (g *Group) updateStructure(name string, fn func(*structure) error) error {
+	return g.update(func() error {
 		if g.Structures[name] == nil {
 			return fmt.Errorf("%w: %s has no structure %s; DISPLAY CFSTRUCT(*) lists them", ErrInvalid, g.Spec.Name, name)
 		}
@@ -74,9 +74,9 @@ func (g *Group) changeStructure(name string, fn func(*structure) error) error {
 	})
 }
 
-// FailStructure loses the content of a structure, as a coupling facility failure does.
+// FailStructure discards the content of a structure, as a coupling facility failure does.
 func (g *Group) FailStructure(name string) error {
-	return g.changeStructure(name, func(s *structure) error {
+	return g.updateStructure(name, func(s *structure) error {
 		if s.failed() {
 			return fmt.Errorf("%w: structure %s has already failed", ErrInvalid, name)
 		}
@@ -84,8 +84,8 @@ func (g *Group) FailStructure(name string) error {
 	})
 }
 
-func (g *Group) eachDataSet(structureName string, fn func(*smds)) error {
-	return g.changeStructure(structureName, func(s *structure) error {
+func (g *Group) updateDataSets(structureName string, fn func(*smds)) error {
+	return g.updateStructure(structureName, func(s *structure) error {
 		if len(s.DataSets) == 0 {
 			return fmt.Errorf("%w: structure %s has no shared message data sets", ErrInvalid, s.Name)
 		}
@@ -98,13 +98,13 @@ func (g *Group) eachDataSet(structureName string, fn func(*smds)) error {
 
 // FillVolumes makes the next expansion of each data set of a structure fail.
 func (g *Group) FillVolumes(structureName string) error {
-	return g.eachDataSet(structureName, func(d *smds) { d.VolumesFull = true })
+	return g.updateDataSets(structureName, func(d *smds) { d.VolumesFull = true })
 }
 
-// AddVolume undoes [Group.FillVolumes] and gives each data set of a structure
-// another candidate volume, up to 59.
+// AddVolume undoes [Group.FillVolumes] and adds a candidate volume to each data set of a
+// structure, up to 59.
 func (g *Group) AddVolume(structureName string) error {
-	return g.eachDataSet(structureName, func(d *smds) {
+	return g.updateDataSets(structureName, func(d *smds) {
 		if d.VolumesFull = false; len(d.Extents) < maxVolumes {
 			d.Extents = append(d.Extents, 0)
 		}

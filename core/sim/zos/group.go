@@ -101,8 +101,8 @@ func Create(opts Options, spec Spec) (*Group, error) {
 	return g, g.save()
 }
 
-// Open reads a group without writing anything. It answers queries at once;
-// changes need [Group.Resume].
+// Open reads a group without writing anything. Queries work at once; changes require
+// [Group.Resume].
 func Open(opts Options) (*Group, error) {
 	g := &Group{disk: opts.Disk, now: opts.Now}
 	err := readGob(g.disk, memoryFile, &g.state)
@@ -275,8 +275,8 @@ func (g *Group) Tick() error {
 	return err
 }
 
-// change runs fn on a resumed group and then saves the configuration.
-func (g *Group) change(fn func() error) error {
+// update runs fn on a resumed group and then saves the configuration.
+func (g *Group) update(fn func() error) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if !g.resumed {

@@ -14,8 +14,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// rig is a group in a temporary directory, with queue Q on APP1.
-type rig struct {
+// fixture is a group in a temporary directory, with queue Q on APP1.
+type fixture struct {
 	*Group
 	t     testing.TB
 	dir   string
@@ -29,9 +29,9 @@ func smallSpec() Spec {
 	}
 }
 
-func newRig(tb testing.TB, spec Spec) *rig {
+func newFixture(tb testing.TB, spec Spec) *fixture {
 	tb.Helper()
-	r := &rig{t: tb, dir: tb.TempDir(), clock: time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC)}
+	r := &fixture{t: tb, dir: tb.TempDir(), clock: time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC)}
 	var err error
 	r.Group, err = Create(r.options(), spec)
 	r.check(err)
@@ -40,19 +40,20 @@ func newRig(tb testing.TB, spec Spec) *rig {
 	return r
 }
 
-func (r *rig) options() Options {
+func (r *fixture) options() Options {
 	return Options{Disk: fsys.NoSync(fsys.At(r.dir)), Now: func() time.Time { return r.clock }}
 }
 
-func (r *rig) check(err error) {
+func (r *fixture) check(err error) {
 	r.t.Helper()
 	if err != nil {
 		r.t.Fatal(err)
 	}
 }
 
-// between runs fn between two commands of the simulator.
-func (r *rig) between(fn func()) {
+// reopenAfter suspends the group, calls fn and resumes the group, as between two
+// simulator commands.
+func (r *fixture) reopenAfter(fn func()) {
 	r.t.Helper()
 	r.check(r.Suspend())
 	fn()
@@ -62,7 +63,7 @@ func (r *rig) between(fn func()) {
 	r.check(r.Resume())
 }
 
-func (r *rig) advance(minutes int) {
+func (r *fixture) advance(minutes int) {
 	r.t.Helper()
 	for range minutes {
 		r.clock = r.clock.Add(time.Minute)
@@ -70,7 +71,7 @@ func (r *rig) advance(minutes int) {
 	}
 }
 
-func (r *rig) command(ok bool, name, text string, want ...string) {
+func (r *fixture) command(ok bool, name, text string, want ...string) {
 	r.t.Helper()
 	result, err := r.Console(name, text)
 	r.check(err)
@@ -78,20 +79,20 @@ func (r *rig) command(ok bool, name, text string, want ...string) {
 	if result.OK != ok {
 		r.t.Fatalf("%s: OK is %v:\n%s", text, result.OK, got)
 	}
-	r.contains(got, want...)
+	r.wantContains(got, want...)
 }
 
-func (r *rig) ok(name, text string, want ...string) {
+func (r *fixture) mustRun(name, text string, want ...string) {
 	r.t.Helper()
 	r.command(true, name, text, want...)
 }
 
-func (r *rig) fails(name, text string, want ...string) {
+func (r *fixture) expectFailure(name, text string, want ...string) {
 	r.t.Helper()
 	r.command(false, name, text, want...)
 }
 
-func (r *rig) contains(got string, want ...string) {
+func (r *fixture) wantContains(got string, want ...string) {
 	r.t.Helper()
 	for _, w := range want {
 		if !strings.Contains(got, w) {
@@ -100,18 +101,18 @@ func (r *rig) contains(got string, want ...string) {
 	}
 }
 
-func (r *rig) syslogHas(member string, want ...string) {
+func (r *fixture) wantSyslog(member string, want ...string) {
 	r.t.Helper()
-	answer, err := r.Query(r.t.Context(), mq.Query{Language: mq.Syslog, QueueManager: member})
+	resp, err := r.Query(r.t.Context(), mq.Query{Language: mq.Syslog, QueueManager: member})
 	r.check(err)
-	r.contains(string(answer.Body), want...)
+	r.wantContains(string(resp.Body), want...)
 }
 
-func (r *rig) tryPut(member, queue string, size int) error {
+func (r *fixture) tryPut(member, queue string, size int) error {
 	return r.Connect(member).Put(r.t.Context(), queue, engine.Message{Persistent: true, Body: bytes.Repeat([]byte{'m'}, size)})
 }
 
-func (r *rig) put(member string, count, size int) {
+func (r *fixture) put(member string, count, size int) {
 	r.t.Helper()
 	for range count {
 		r.check(r.tryPut(member, "Q", size))
@@ -119,7 +120,7 @@ func (r *rig) put(member string, count, size int) {
 }
 
 // wantDepth reads every message on Q and checks their number.
-func (r *rig) wantDepth(want int) {
+func (r *fixture) wantDepth(want int) {
 	r.t.Helper()
 	messages, err := r.Connect(r.Spec.Name).Browse("Q")
 	if r.check(err); len(messages) != want {
@@ -127,15 +128,15 @@ func (r *rig) wantDepth(want int) {
 	}
 }
 
-func (r *rig) backUp() {
+func (r *fixture) backUp() {
 	r.t.Helper()
 	r.advance(1)
-	r.ok("QMBK", "BACKUP CFSTRUCT(*)")
+	r.mustRun("QMBK", "BACKUP CFSTRUCT(*)")
 	r.advance(1)
 }
 
 // file returns the only file on DASD that matches a pattern.
-func (r *rig) file(pattern string) string {
+func (r *fixture) file(pattern string) string {
 	r.t.Helper()
 	found, err := filepath.Glob(filepath.Join(r.dir, dasdDir, pattern))
 	if r.check(err); len(found) != 1 {
@@ -145,7 +146,7 @@ func (r *rig) file(pattern string) string {
 }
 
 // saveCopy returns a function that restores the present content of a data set.
-func (r *rig) saveCopy(pattern string) (restore func()) {
+func (r *fixture) saveCopy(pattern string) (restore func()) {
 	r.t.Helper()
 	name := r.file(pattern)
 	content, err := os.ReadFile(name)
@@ -154,14 +155,14 @@ func (r *rig) saveCopy(pattern string) (restore func()) {
 }
 
 // observe reads the group through the production parsers.
-func (r *rig) observe() facts.Group {
+func (r *fixture) observe() facts.Group {
 	r.t.Helper()
 	g, err := facts.Read(r.t.Context(), r.Group, r.Target(), facts.Everything&^(facts.Allocations|facts.Notes|facts.Holds|facts.History))
 	r.check(err)
 	return g
 }
 
-func (r *rig) smds(owner string) facts.DataSet {
+func (r *fixture) smds(owner string) facts.DataSet {
 	r.t.Helper()
 	g := r.observe()
 	d, found := g.DataSet(DefaultStructure, owner)

@@ -187,7 +187,7 @@ func (l *memberLog) append(r *record) error {
 	if l.writer == nil {
 		return wal.ErrClosed
 	}
-	if err := l.makeRoom(fragmentSize); err != nil {
+	if err := l.ensureSpace(fragmentSize); err != nil {
 		return err
 	}
 	r.lrsn, r.rba = l.group.nextLRSN(), l.EndRBA
@@ -198,7 +198,7 @@ func (l *memberLog) append(r *record) error {
 		if n == len(rest) {
 			flags |= lastFragment
 		}
-		if err := l.makeRoom(n); err != nil {
+		if err := l.ensureSpace(n); err != nil {
 			return err
 		}
 		l.fragment = append(append(l.fragment[:0], flags), rest[:n]...)
@@ -213,7 +213,7 @@ func (l *memberLog) append(r *record) error {
 	return nil
 }
 
-func (l *memberLog) makeRoom(n int) error {
+func (l *memberLog) ensureSpace(n int) error {
 	if l.used()+int64(n)+fragmentSlack <= l.group.Spec.LogSize {
 		return nil
 	}

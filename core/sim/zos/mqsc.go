@@ -151,8 +151,8 @@ func (m *member) execute(cmd mqsc.Command) (output.Reply, error) {
 	spec, known := commands[cmd.Verb+" "+cmd.Object()]
 	switch {
 	case !known:
-		why := reject("CSQ9001E", "'%s' is invalid: the simulator does not support this command", strings.TrimSpace(cmd.Verb+" "+cmd.Object()))
-		return m.rejectionReply(cmd, parserCsect, why), nil
+		rejected := reject("CSQ9001E", "'%s' is invalid: the simulator does not support this command", strings.TrimSpace(cmd.Verb+" "+cmd.Object()))
+		return m.rejectionReply(cmd, parserCsect, rejected), nil
 	case spec.groupOnly && !m.group.Spec.IsGroup():
 		return m.rejectionReply(cmd, spec.csect, errNotInGroup), nil
 	}
@@ -210,7 +210,7 @@ func (c *call) fail(r *rejection) {
 	}
 }
 
-func (c *call) say(id, format string, args ...any) {
+func (c *call) addReply(id, format string, args ...any) {
 	c.lines = append(c.lines, id+" "+c.prefix()+" "+fmt.Sprintf(format, args...))
 }
 
@@ -240,8 +240,8 @@ func (c *call) required(keyword string) string {
 	return c.value(keyword)
 }
 
-// unnamed checks that the command's object has no value, as in ARCHIVE LOG.
-func (c *call) unnamed() {
+// requireNoName checks that the command's object has no value, as in ARCHIVE LOG.
+func (c *call) requireNoName() {
 	if c.cmd.Params[0].Values != nil {
 		c.fail(reject("CSQ9011E", "Parameter(s) not allowed for '%s'", c.cmd.Object()))
 	}

@@ -29,7 +29,7 @@ func (g *Group) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 		return mq.Response{}, err
 	}
 	if q.Language != mq.MQSC {
-		return g.answer(g.utility(q))
+		return g.newResponse(g.queryUtility(q))
 	}
 	if cmd, err := classify.ParseMQSC(q.Text); err != nil || cmd.Verb != "DISPLAY" {
 		return mq.Response{}, &mq.RefusedError{Query: q, Reason: "it is not a DISPLAY command"}
@@ -38,10 +38,10 @@ func (g *Group) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if errors.Is(err, engine.ErrStopped) {
 		err = &mq.NoResponseError{Query: q}
 	}
-	return g.answer(result.Lines, err)
+	return g.newResponse(result.Lines, err)
 }
 
-func (g *Group) utility(q mq.Query) ([]string, error) {
+func (g *Group) queryUtility(q mq.Query) ([]string, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	m, text := g.member(q.QueueManager), normalize(q.Text)
@@ -89,7 +89,7 @@ func (g *Group) backupTable(q mq.Query) ([]string, error) {
 func (g *Group) Submit(q mq.Query) (mq.Response, error) {
 	if q.Language == mq.MQSC {
 		result, err := g.mqsc(q.QueueManager, q.Text, false)
-		return g.answer(result.Lines, err)
+		return g.newResponse(result.Lines, err)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -97,14 +97,14 @@ func (g *Group) Submit(q mq.Query) (mq.Response, error) {
 	case !g.resumed:
 		return mq.Response{}, ErrSuspended
 	case q.Language == mq.IDCAMS:
-		return g.answer(g.deleteDataSet(normalize(q.Text)))
+		return g.newResponse(g.deleteDataSet(normalize(q.Text)))
 	case q.Language == mq.TSO:
-		return g.answer(g.migrateDataSet(normalize(q.Text)))
+		return g.newResponse(g.migrateDataSet(normalize(q.Text)))
 	}
 	return mq.Response{}, &mq.NoResponseError{Query: q}
 }
 
-func (g *Group) answer(lines []string, err error) (mq.Response, error) {
+func (g *Group) newResponse(lines []string, err error) (mq.Response, error) {
 	if err != nil {
 		return mq.Response{}, err
 	}

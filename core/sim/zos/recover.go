@@ -12,8 +12,8 @@ import (
 // autoRecoveryDelay is the time from a failure to automatic recovery (RECAUTO).
 const autoRecoveryDelay = 30 * time.Second
 
-// replay rebuilds messages from images and log records. Its steps are idempotent,
-// so an image may come before or after the outcomes that it already reflects.
+// replay recovers messages from images and log records. Its steps are idempotent, so an
+// image may come before or after the outcomes that it already reflects.
 type replay struct {
 	from     map[string]uint64 // by structure, "" for private queues: the first LRSN not in the image
 	messages map[uint64]recovered

@@ -10,7 +10,7 @@ import (
 )
 
 func TestCommitIsInvisibleUntilForced(t *testing.T) {
-	r, ctx := newRig(t, smallSpec()), t.Context()
+	r, ctx := newFixture(t, smallSpec()), t.Context()
 	commitLater := func() {
 		u, err := r.Connect("QM01").Begin("TEST")
 		r.check(errors.Join(err, u.Put(ctx, "Q", engine.Message{Persistent: true}), u.CommitLater(ctx)))
@@ -21,14 +21,14 @@ func TestCommitIsInvisibleUntilForced(t *testing.T) {
 	commitLater()
 	r.check(r.Crash("QM01"))
 	r.wantDepth(0)
-	r.ok("QM01", "START QMGR")
+	r.mustRun("QM01", "START QMGR")
 	commitLater()
 	r.check(r.Connect("QM01").Force(ctx))
 	r.wantDepth(1)
 }
 
 func TestPeerRecovery(t *testing.T) {
-	r, ctx := newRig(t, smallSpec()), t.Context()
+	r, ctx := newFixture(t, smallSpec()), t.Context()
 	r.put("QM02", 2, 10)
 	var prepared uint64
 	for _, prepare := range []bool{false, true} {
@@ -47,21 +47,21 @@ func TestPeerRecovery(t *testing.T) {
 	if r.check(err); !errors.Is(u.Backout(ctx), ErrMemberInactive) {
 		t.Fatal("a unit in doubt was resolved without its member")
 	}
-	r.ok("QM01", "START QMGR", "CSQR002I")
+	r.mustRun("QM01", "START QMGR", "CSQR002I")
 	r.check(u.Backout(ctx))
 	r.wantDepth(2)
 }
 
 func TestBackupIsAsynchronous(t *testing.T) {
-	r := newRig(t, smallSpec())
+	r := newFixture(t, smallSpec())
 	r.put("QM01", 3, 100<<10) // offloaded
 	r.advance(1)
 	r.put("QM01", 1, 100<<10) // within EXCLINT
-	r.ok("QM01", "BACKUP CFSTRUCT(APP1) CMDSCOPE(QMBK)", "CSQE105I +QMBK")
-	r.ok("QM02", "DISPLAY CFSTATUS(APP1) TYPE(BACKUP)", "STATUS(INBACKUP)", "QMNAME( )")
-	r.fails("QM02", "BACKUP CFSTRUCT(APP1)", "CSQE101I")
+	r.mustRun("QM01", "BACKUP CFSTRUCT(APP1) CMDSCOPE(QMBK)", "CSQE105I +QMBK")
+	r.mustRun("QM02", "DISPLAY CFSTATUS(APP1) TYPE(BACKUP)", "STATUS(INBACKUP)", "QMNAME( )")
+	r.expectFailure("QM02", "BACKUP CFSTRUCT(APP1)", "CSQE101I")
 	r.advance(1)
-	r.syslogHas("QMBK", "CSQE120I", "CSQE121I")
+	r.wantSyslog("QMBK", "CSQE120I", "CSQE121I")
 
 	g := r.observe()
 	s, _ := g.Structure("APP1")
@@ -71,100 +71,100 @@ func TestBackupIsAsynchronous(t *testing.T) {
 	if len(g.Repository) != 1 || g.Repository[0].End != s.Backup.End {
 		t.Errorf("STRBACKUP has %+v", g.Repository)
 	}
-	r.ok("QM01", "RESET CFSTRUCT(APP1) ACTION(FAIL)", "CSQE035E")
+	r.mustRun("QM01", "RESET CFSTRUCT(APP1) ACTION(FAIL)", "CSQE035E")
 	if err := r.tryPut("QM01", "Q", 1); !errors.Is(err, ErrStructureFailed) {
 		t.Errorf("put to a failed structure: %v", err)
 	}
-	r.ok("QM02", "RECOVER CFSTRUCT(APP1)", "CSQE131I")
+	r.mustRun("QM02", "RECOVER CFSTRUCT(APP1)", "CSQE131I")
 	r.wantDepth(4)
 }
 
 func TestUnsuccessfulBackupKeepsThePreviousOne(t *testing.T) {
 	for name, c := range map[string]struct {
-		fault           func(*rig)
+		fault           func(*fixture)
 		status, message string
 	}{
-		"Db2":      {func(r *rig) { r.check(r.SetDB2("QMBK", false)) }, "ACTIVE", "reason=00C50006"},
-		"SMDSCONN": {func(r *rig) { r.ok("QMBK", "STOP SMDSCONN(QM01) CFSTRUCT(APP1)") }, "ACTIVE", "reason=00C50D00"},
-		"crash":    {func(r *rig) { r.check(r.Crash("QMBK")) }, "ACTIVE", "CSQV086E"},
-		"hang":     {func(r *rig) { r.check(r.HangBackups("QMBK")) }, "INBACKUP", "CSQE120I"},
-		"log full": {func(r *rig) { r.check(r.SetOffload("QMBK", false)) }, "INBACKUP", "CSQJ111A"},
+		"Db2":      {func(r *fixture) { r.check(r.SetDB2("QMBK", false)) }, "ACTIVE", "reason=00C50006"},
+		"SMDSCONN": {func(r *fixture) { r.mustRun("QMBK", "STOP SMDSCONN(QM01) CFSTRUCT(APP1)") }, "ACTIVE", "reason=00C50D00"},
+		"crash":    {func(r *fixture) { r.check(r.Crash("QMBK")) }, "ACTIVE", "CSQV086E"},
+		"hang":     {func(r *fixture) { r.check(r.HangBackups("QMBK")) }, "INBACKUP", "CSQE120I"},
+		"log full": {func(r *fixture) { r.check(r.SetOffload("QMBK", false)) }, "INBACKUP", "CSQJ111A"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(t, smallSpec())
+			r := newFixture(t, smallSpec())
 			r.put("QM01", 3, 100<<10)
 			r.backUp()
 			before := r.observe().Structures[0].Backup
-			r.ok("QMBK", "BACKUP CFSTRUCT(APP1)")
+			r.mustRun("QMBK", "BACKUP CFSTRUCT(APP1)")
 			c.fault(r)
 			r.advance(60)
 			if after := r.observe().Structures[0].Backup; !after.Same(before) || string(after.Status) != c.status {
 				t.Errorf("before: %+v\nafter: %+v", before, after)
 			}
-			r.syslogHas("QMBK", c.message)
+			r.wantSyslog("QMBK", c.message)
 			r.check(r.FailStructure("APP1"))
-			r.ok("QM02", "RECOVER CFSTRUCT(APP1)")
+			r.mustRun("QM02", "RECOVER CFSTRUCT(APP1)")
 			r.wantDepth(3)
 		})
 	}
 }
 
 func TestRecoverReadsArchiveLogs(t *testing.T) {
-	r := newRig(t, smallSpec())
+	r := newFixture(t, smallSpec())
 	r.backUp()
 	r.put("QM02", 100, 4000)
 	r.check(r.FailStructure("APP1"))
 	const first, second = "MQ.QM02.ARC1.*.A0000002", "MQ.QM02.ARC2.*.A0000002"
 	restore := r.saveCopy(second)
 	r.check(errors.Join(os.Remove(r.file(first)), os.Remove(r.file(second))))
-	r.fails("QMBK", "RECOVER CFSTRUCT(APP1)", "CSQJ077E", "A0000002 not found", "CSQE158E")
-	r.ok("QM01", "DISPLAY CFSTATUS(APP1)", "STATUS(FAILED)")
+	r.expectFailure("QMBK", "RECOVER CFSTRUCT(APP1)", "CSQJ077E", "A0000002 not found", "CSQE158E")
+	r.mustRun("QM01", "DISPLAY CFSTATUS(APP1)", "STATUS(FAILED)")
 
 	restore()
 	damaged, err := os.OpenFile(r.file("MQ.QM02.ARC1.*.A0000003"), os.O_WRONLY, 0)
 	r.check(err)
 	_, err = damaged.WriteAt([]byte("damage"), 30000)
 	r.check(errors.Join(err, damaged.Close(), r.Crash("QM02")))
-	r.ok("QMBK", "RECOVER CFSTRUCT(APP1)") // one good copy is enough, and the member may be down
+	r.mustRun("QMBK", "RECOVER CFSTRUCT(APP1)") // one good copy is enough, and the member may be down
 	r.wantDepth(100)
 }
 
 func TestRecoverFailsBeyondMAXARCH(t *testing.T) {
 	spec := smallSpec()
 	spec.MaxArchives = 10
-	r := newRig(t, spec)
+	r := newFixture(t, spec)
 	r.put("QM01", 1, 10)
 	r.backUp()
 	for range 11 {
-		r.ok("QM02", "ARCHIVE LOG")
+		r.mustRun("QM02", "ARCHIVE LOG")
 	}
 	r.file("MQ.QM02.ARC1.*.A0000001") // it exists, but the BSDS no longer lists it
 	r.check(r.FailStructure("APP1"))
-	r.fails("QMBK", "RECOVER CFSTRUCT(APP1)", "QMGR QM02", "older than every log data set")
+	r.expectFailure("QMBK", "RECOVER CFSTRUCT(APP1)", "QMGR QM02", "older than every log data set")
 
-	r.ok("QMBK", "RECOVER CFSTRUCT(APP1) TYPE(PURGE)")
+	r.mustRun("QMBK", "RECOVER CFSTRUCT(APP1) TYPE(PURGE)")
 	r.put("QM01", 2, 10)
-	r.ok("QMBK", "BACKUP CFSTRUCT(APP1) EXCLINT(600)") // must not reach back before the purge
+	r.mustRun("QMBK", "BACKUP CFSTRUCT(APP1) EXCLINT(600)") // must not reach back before the purge
 	r.advance(1)
 	r.check(r.FailStructure("APP1"))
-	r.ok("QMBK", "RECOVER CFSTRUCT(APP1)")
+	r.mustRun("QMBK", "RECOVER CFSTRUCT(APP1)")
 	r.wantDepth(2)
 }
 
 func TestAutomaticRecovery(t *testing.T) {
-	r := newRig(t, smallSpec())
+	r := newFixture(t, smallSpec())
 	r.put("QM01", 2, 10)
 	r.check(r.FailStructure("APP1"))
 	r.advance(5)
-	r.ok("QM01", "DISPLAY CFSTATUS(APP1)", "STATUS(FAILED)")
-	r.ok("QM01", "ALTER CFSTRUCT(APP1) RECAUTO(YES)")
+	r.mustRun("QM01", "DISPLAY CFSTATUS(APP1)", "STATUS(FAILED)")
+	r.mustRun("QM01", "ALTER CFSTRUCT(APP1) RECAUTO(YES)")
 	r.advance(1)
-	r.syslogHas("QM01", "CSQE153I", "CSQE131I")
+	r.wantSyslog("QM01", "CSQE153I", "CSQE131I")
 	r.wantDepth(2)
 }
 
 func TestLogFull(t *testing.T) {
-	r := newRig(t, smallSpec())
+	r := newFixture(t, smallSpec())
 	r.check(r.SetOffload("QM01", false))
 	n := 0
 	for ; r.tryPut("QM01", "Q", 2000) == nil; n++ {
@@ -172,55 +172,55 @@ func TestLogFull(t *testing.T) {
 	if err := r.tryPut("QM01", "Q", 2000); !errors.Is(err, ErrLogFull) {
 		t.Fatal(err)
 	}
-	r.syslogHas("QM01", "CSQJ110E +QM01 LAST COPY1 ACTIVE LOG DATA SET IS 50 PERCENT FULL", "CSQJ111A")
-	r.ok("QM01", "DISPLAY LOG", "Full logs to offload - 6 of 6")
-	r.fails("QM01", "ARCHIVE LOG", "CSQJ319I")
+	r.wantSyslog("QM01", "CSQJ110E +QM01 LAST COPY1 ACTIVE LOG DATA SET IS 50 PERCENT FULL", "CSQJ111A")
+	r.mustRun("QM01", "DISPLAY LOG", "Full logs to offload - 6 of 6")
+	r.expectFailure("QM01", "ARCHIVE LOG", "CSQJ319I")
 	r.check(r.SetOffload("QM01", true))
 	r.put("QM01", 1, 2000)
 	r.check(r.FailStructure("APP1"))
-	r.ok("QM01", "RECOVER CFSTRUCT(APP1)")
+	r.mustRun("QM01", "RECOVER CFSTRUCT(APP1)")
 	r.wantDepth(n + 1)
 }
 
 func TestStandAloneRestartsFromPageSetBackup(t *testing.T) {
-	r := newRig(t, Spec{Name: "CSQ1", LogSize: 64 << 10, ActiveLogs: 2})
-	r.fails("CSQ1", "BACKUP CFSTRUCT(*)", "CSQN136E")
+	r := newFixture(t, Spec{Name: "CSQ1", LogSize: 64 << 10, ActiveLogs: 2})
+	r.expectFailure("CSQ1", "BACKUP CFSTRUCT(*)", "CSQN136E")
 	restorePageSet := r.saveCopy("MQ.CSQ1.PSID00")
 	r.put("CSQ1", 100, 4000)
-	r.ok("CSQ1", "STOP QMGR")
+	r.mustRun("CSQ1", "STOP QMGR")
 	restoreArchive := r.saveCopy("MQ.CSQ1.ARC1.*.A0000001")
 	r.check(errors.Join(os.Remove(r.file("MQ.CSQ1.ARC1.*.A0000001")), os.Remove(r.file("MQ.CSQ1.ARC2.*.A0000001"))))
-	r.ok("CSQ1", "START QMGR") // the current page set does not need it
+	r.mustRun("CSQ1", "START QMGR") // the current page set does not need it
 	r.check(r.Crash("CSQ1"))
 	restorePageSet()
-	r.fails("CSQ1", "START QMGR", "CSQJ077E", "A0000001 not found")
+	r.expectFailure("CSQ1", "START QMGR", "CSQJ077E", "A0000001 not found")
 	restoreArchive()
-	r.ok("CSQ1", "START QMGR")
+	r.mustRun("CSQ1", "START QMGR")
 	r.wantDepth(100)
 }
 
 func TestLostBSDSAndActiveLogCopies(t *testing.T) {
-	r := newRig(t, smallSpec())
+	r := newFixture(t, smallSpec())
 	r.put("QM01", 3, 10)
-	r.between(func() {
+	r.reopenAfter(func() {
 		r.check(errors.Join(os.Remove(r.file("MQ.QM01.BSDS01")), os.Remove(r.file("MQ.QM01.LOGCOPY1.DS01"))))
 	})
 	r.put("QM01", 1, 10)
 	restore := r.saveCopy("MQ.QM01.BSDS02")
-	r.between(func() { r.check(os.Remove(r.file("MQ.QM01.BSDS02"))) })
+	r.reopenAfter(func() { r.check(os.Remove(r.file("MQ.QM01.BSDS02"))) })
 	if m := r.observe().Members[0]; m.Status != facts.MemberFailed || m.BSDS != nil {
 		t.Errorf("without a BSDS: %+v", m)
 	}
-	r.fails("QM01", "START QMGR", "CSQJ077E")
+	r.expectFailure("QM01", "START QMGR", "CSQJ077E")
 	r.check(r.FailStructure("APP1"))
-	r.fails("QM02", "RECOVER CFSTRUCT(APP1)", "MQ.QM01.BSDS02")
+	r.expectFailure("QM02", "RECOVER CFSTRUCT(APP1)", "MQ.QM01.BSDS02")
 	restore()
-	r.ok("QM02", "RECOVER CFSTRUCT(APP1)")
+	r.mustRun("QM02", "RECOVER CFSTRUCT(APP1)")
 	r.wantDepth(4)
 }
 
 func TestLRSNIncreasesAfterPowerFailure(t *testing.T) {
-	r := newRig(t, smallSpec())
+	r := newFixture(t, smallSpec())
 	r.put("QM02", 50, 10) // the clock stands still, so the LRSN runs ahead of it
 	last := r.LRSN
 	r.Abandon()
@@ -233,7 +233,7 @@ func TestLRSNIncreasesAfterPowerFailure(t *testing.T) {
 }
 
 func TestRestartUsesTheLongerLogCopy(t *testing.T) {
-	r := newRig(t, smallSpec())
+	r := newFixture(t, smallSpec())
 	loseTail := r.saveCopy("MQ.QM01.LOGCOPY1.DS01")
 	r.put("QM01", 3, 10)
 	r.Abandon()
@@ -241,7 +241,7 @@ func TestRestartUsesTheLongerLogCopy(t *testing.T) {
 	var err error
 	r.Group, err = Open(r.options())
 	r.check(errors.Join(err, r.Resume()))
-	r.ok("QM01", "START QMGR")
-	r.ok("QM01", "RECOVER CFSTRUCT(APP1)")
+	r.mustRun("QM01", "START QMGR")
+	r.mustRun("QM01", "RECOVER CFSTRUCT(APP1)")
 	r.wantDepth(3)
 }

@@ -23,8 +23,8 @@ type smds struct {
 	Owner string
 	Allocation
 
-	DSBufs   int    // 0: that of the structure
-	DSExpand string // YES or NO; empty: that of the structure
+	DSBufs   int    // 0: use the structure's value
+	DSExpand string // YES or NO; empty: use the structure's value
 	Disabled bool   // ACCESS(DISABLED)
 
 	FailedAt time.Time       `json:"-"`
@@ -47,7 +47,7 @@ type smds struct {
 	dirty      bool
 }
 
-// cursor is the unused rest of the block that a queue wrote last.
+// cursor is the start of the free space in the block that a queue wrote last.
 type cursor struct{ Block, Offset int }
 
 // location is the place of a message body in an SMDS.
@@ -144,8 +144,8 @@ func (d *smds) report(id, format string, args ...any) {
 	m.issue(id, format, args...)
 }
 
-// checkRoom returns why the owner cannot write length bytes for a queue.
-func (d *smds) checkRoom(q *queue, length int) error {
+// checkSpace returns an error if the owner cannot write length bytes for a queue.
+func (d *smds) checkSpace(q *queue, length int) error {
 	if !d.availableTo(d.owner()) {
 		return ErrSMDSUnavailable
 	}

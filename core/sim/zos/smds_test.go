@@ -12,7 +12,7 @@ import (
 const oneBlock = 64 << 10
 
 func TestExpansionTakesTime(t *testing.T) {
-	r := newRig(t, smallSpec())
+	r := newFixture(t, smallSpec())
 	r.put("QM01", 19, oneBlock)
 	r.advance(5)
 	if d := r.smds("QM01"); d.Usage.Part.Value != 86 || d.Catalog.Extents.Value != 1 {
@@ -25,13 +25,13 @@ func TestExpansionTakesTime(t *testing.T) {
 	r.put("QM02", 1, oneBlock) // its own data set
 	r.advance(1)
 	r.put("QM01", 1, oneBlock)
-	r.syslogHas("QM01", "CSQE213I", "CSQE239I", "CSQE217I", "48 pages added, total pages 432")
+	r.wantSyslog("QM01", "CSQE213I", "CSQE239I", "CSQE217I", "48 pages added, total pages 432")
 
 	for range 24 {
 		_, err := r.Connect("QM02").Get(t.Context(), "Q")
 		r.check(err)
 	}
-	r.between(func() {})
+	r.reopenAfter(func() {})
 	info, err := os.Stat(r.file("MQ.QM01.APP1.SMDS"))
 	r.check(err)
 	if d := r.smds("QM01"); d.Usage.Used.Value != 0 || d.Catalog.Extents.Value != 2 || d.Catalog.Allocated.Value != 36*trackSize || info.Size() != 36*trackSize {
@@ -40,17 +40,17 @@ func TestExpansionTakesTime(t *testing.T) {
 }
 
 func TestFailedExpansionTurnsDSEXPANDOff(t *testing.T) {
-	r := newRig(t, smallSpec())
+	r := newFixture(t, smallSpec())
 	r.check(r.FillVolumes("APP1"))
 	r.put("QM01", 20, oneBlock)
 	r.advance(3)
-	r.syslogHas("QM01", "CSQE218E")
+	r.wantSyslog("QM01", "CSQE218E")
 	r.check(r.AddVolume("APP1"))
 	r.advance(3)
 	if d := r.smds("QM01"); d.DSExpand != facts.No || d.Connections[0].Expansion != "FAILED" || d.Catalog.Extents.Value != 1 {
 		t.Fatalf("%+v", d)
 	}
-	r.ok("QM02", "ALTER SMDS(QM01) CFSTRUCT(APP1) DSEXPAND(YES)")
+	r.mustRun("QM02", "ALTER SMDS(QM01) CFSTRUCT(APP1) DSEXPAND(YES)")
 	r.advance(3)
 	if d := r.smds("QM01"); d.Connections[0].Expansion != "NORMAL" || d.Catalog.Extents.Value != 2 {
 		t.Errorf("%+v", d)
@@ -84,7 +84,7 @@ func TestExtentLimits(t *testing.T) {
 func TestOffloadRules(t *testing.T) {
 	spec := smallSpec()
 	spec.StructureSize, spec.SMDS.Primary = 2<<20, 4<<20
-	r := newRig(t, spec)
+	r := newFixture(t, spec)
 	s := r.Structures["APP1"]
 	for _, c := range []struct{ percent, stays, offloaded int }{
 		{0, 63 << 10, 63<<10 + 1}, {70, 32 << 10, 32<<10 + 1}, {80, 4 << 10, 4<<10 + 1}, {90, 100, 200},
@@ -109,13 +109,13 @@ func TestOffloadRules(t *testing.T) {
 }
 
 func TestBufferShortage(t *testing.T) {
-	r := newRig(t, smallSpec())
-	r.ok("QM01", "ALTER SMDS(QM01) CFSTRUCT(APP1) DSBUFS(3)")
+	r := newFixture(t, smallSpec())
+	r.mustRun("QM01", "ALTER SMDS(QM01) CFSTRUCT(APP1) DSBUFS(3)")
 	r.put("QM01", 1, 5*oneBlock)
 	if b := r.smds("QM01").Buffers; b.LowestFree.Value != -2 || b.WaitRate.Value != 40 {
 		t.Errorf("with 3 buffers: %+v", b)
 	}
-	r.ok("QM01", "ALTER SMDS(QM01) CFSTRUCT(APP1) DSBUFS(5)")
+	r.mustRun("QM01", "ALTER SMDS(QM01) CFSTRUCT(APP1) DSBUFS(5)")
 	r.put("QM01", 1, 5*oneBlock)
 	if b := r.smds("QM01").Buffers; b.LowestFree.Value != 0 || b.WaitRate.Value != 0 {
 		t.Errorf("with 5 buffers: %+v", b)
@@ -123,34 +123,34 @@ func TestBufferShortage(t *testing.T) {
 }
 
 func TestRestoredSMDSIsDetected(t *testing.T) {
-	r := newRig(t, smallSpec())
+	r := newFixture(t, smallSpec())
 	r.put("QM01", 1, oneBlock)
 	var restore func()
-	r.between(func() { restore = r.saveCopy("MQ.QM01.APP1.SMDS") })
+	r.reopenAfter(func() { restore = r.saveCopy("MQ.QM01.APP1.SMDS") })
 	r.put("QM01", 1, oneBlock)
 	r.check(r.Connect("QM01").Put(t.Context(), "Q", engine.Message{}))
-	r.between(restore)
-	r.ok("QM02", "DISPLAY CFSTATUS(APP1) TYPE(SMDS) SMDS(QM01)", "STATUS(FAILED)", "ACCESS(SUSPENDED)")
-	r.ok("QM02", "RESET SMDS(QM01) CFSTRUCT(APP1) STATUS(RECOVERED)", "CSQE232E")
+	r.reopenAfter(restore)
+	r.mustRun("QM02", "DISPLAY CFSTATUS(APP1) TYPE(SMDS) SMDS(QM01)", "STATUS(FAILED)", "ACCESS(SUSPENDED)")
+	r.mustRun("QM02", "RESET SMDS(QM01) CFSTRUCT(APP1) STATUS(RECOVERED)", "CSQE232E")
 	if _, err := r.Connect("QM02").Get(t.Context(), "Q"); !errors.Is(err, ErrSMDSUnavailable) {
 		t.Errorf("get from a failed SMDS: %v", err)
 	}
-	r.ok("QM02", "RECOVER CFSTRUCT(APP1)", "CSQE111I")
+	r.mustRun("QM02", "RECOVER CFSTRUCT(APP1)", "CSQE111I")
 	r.wantDepth(2) // the nonpersistent message is lost
 }
 
 func TestSMDSAccess(t *testing.T) {
-	r := newRig(t, smallSpec())
+	r := newFixture(t, smallSpec())
 	for _, commands := range [][2]string{
 		{"RESET SMDS(QM01) CFSTRUCT(APP1) ACCESS(DISABLED)", "RESET SMDS(QM01) CFSTRUCT(APP1) ACCESS(ENABLED)"},
 		{"STOP SMDSCONN(*) CFSTRUCT(APP1)", "START SMDSCONN(*) CFSTRUCT(APP1) CMDSCOPE(*)"},
 	} {
-		r.ok("QM01", commands[0])
+		r.mustRun("QM01", commands[0])
 		if err := r.tryPut("QM01", "Q", oneBlock); !errors.Is(err, ErrSMDSUnavailable) || !r.smds("QM01").Connections[0].IsUnusable() {
 			t.Errorf("after %s: %v", commands[0], err)
 		}
 		r.put("QM01", 1, 100) // does not need the data set
-		r.ok("QM01", commands[1])
+		r.mustRun("QM01", commands[1])
 		r.put("QM01", 1, oneBlock)
 	}
 	r.wantDepth(4)

@@ -6,7 +6,7 @@ import (
 	facts "github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// Status is a summary of a group for people and tests.
+// Status summarizes the state of a group.
 type Status struct {
 	Members    []MemberStatus    `json:"members"`
 	Structures []StructureStatus `json:"structures,omitempty"`

@@ -80,8 +80,8 @@ type structure struct {
 	Queues   map[string]*queue
 	DataSets []*smds // one per member, from the first OFFLOAD(SMDS) on
 
-	// Since is the LRSN at which the structure last held no persistent message
-	// for certain: its definition, or a purge. Recovery ignores older records.
+	// Since is the last LRSN at which the structure was known to hold no persistent
+	// messages: its definition or a purge. Recovery ignores older records.
 	Since    uint64
 	Backup   *backup   // the row in CSQ.ADMIN_B_STRBACKUP
 	FailedAt time.Time // zero unless failed
@@ -161,7 +161,7 @@ func (s *structure) account(msg *message, delta int) {
 	}
 }
 
-// place decides where a new message is stored and checks that there is room.
+// place decides where a new message is stored and checks that there is enough space.
 func (s *structure) place(m *member, q *queue, msg *message) error {
 	large := msg.Length > maxCFMessageSize
 	switch {
@@ -202,15 +202,15 @@ func (s *structure) chooseOffload(m *member, q *queue, msg *message) error {
 		msg.Offload = offloadDB2
 		return nil
 	}
-	if err := s.dataSet(m.Name).checkRoom(q, msg.Length); err != nil {
+	if err := s.dataSet(m.Name).checkSpace(q, msg.Length); err != nil {
 		return err
 	}
 	msg.Offload, msg.Owner = offloadSMDS, m.Name
 	return nil
 }
 
-// fail loses the content of the structure. In-flight units of work that used it
-// are backed out; in-doubt ones get their messages back during recovery.
+// fail discards the content of the structure. In-flight units of work that used it are
+// backed out; in-doubt ones get their messages back during recovery.
 func (s *structure) fail() error {
 	g := s.group
 	if err := g.forceAll(); err != nil {

@@ -22,7 +22,7 @@ import (
 
 const formatted = zos.Everything &^ (zos.Allocations | zos.Notes | zos.Holds | zos.History)
 
-// example returns the facts of examples/qsg1.mqt.
+// example returns the group recorded in examples/qsg1.mqt.
 func example(t *testing.T) (zos.Group, mq.Target) {
 	t.Helper()
 	file, err := os.Open("../../../../examples/qsg1.mqt")
@@ -52,7 +52,7 @@ func parse(t *testing.T, text string) mqsc.Command {
 	return cmd
 }
 
-// printer answers queries by formatting facts.
+// printer responds to queries by formatting a group's observed state.
 type printer struct {
 	t       *testing.T
 	group   *zos.Group
@@ -103,7 +103,7 @@ func (p printer) display(cmd mqsc.Command) []string {
 	return output.Routed(p.group.Members[0].Prefix, cmd, scope[0], replies, p.console)
 }
 
-func TestParsersReadBackTheSameFacts(t *testing.T) {
+func TestOutputRoundTrip(t *testing.T) {
 	want, target := example(t)
 	backup, _ := want.Member(target.Backup)
 	backup.HasApplications = true

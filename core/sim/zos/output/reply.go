@@ -1,9 +1,6 @@
-// Package output formats the text that the z/OS simulator prints: replies to
-// DISPLAY commands, command server framing, LISTCAT, the backup table and SYSLOG.
-//
-// The input is the fact types of core/observe/zos, so reading the output with
-// [zos.Read] returns the same facts. docs/evidence.md says which layouts were
-// compared with real output.
+// The input uses the types of core/observe/zos, so reading the output with [zos.Read]
+// returns the same data. docs/evidence.md says which layouts were compared with real
+// output.
 package output
 
 import (

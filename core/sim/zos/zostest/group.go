@@ -1,8 +1,10 @@
-// Package zostest provides the facts of simulated queue-sharing groups for tests.
+// Package zostest provides simulated queue-sharing groups for tests.
 //
-// [Group] runs the simulator and reads it with [zos.Read]. A test can edit the
-// facts into a state that the simulator cannot reach, and format them with
-// [Transcript].
+// [Group] runs the simulator and reads its state with [zos.Read]. A test can edit the
+// result into a state that the simulator cannot reach, and format it with [Transcript].
+//
+// [History] generates random histories of a group and checks recovery against a model.
+// The model knows only the results of the applications' puts, gets and commits.
 package zostest
 
 import (
@@ -42,10 +44,10 @@ var cache = struct {
 	groups map[Size]zos.Group
 }{groups: map[Size]zos.Group{}}
 
-// Group returns the facts of the healthy group QSG1, which the caller may modify.
-// Every member has archived one log per hour, with ARCRETN(14). Every structure
-// offloads to SMDS and was backed up a few minutes ago, in name order, to the
-// current active log of QMBK.
+// Group returns the observed state of the healthy group QSG1, which the caller may
+// modify. Every member has archived one log per hour, with ARCRETN(14). Every structure
+// offloads to SMDS and was backed up a few minutes ago, in name order, to the current
+// active log of QMBK.
 //
 // Each size is simulated once per process. Group panics if the simulator fails.
 func Group(size Size) zos.Group {

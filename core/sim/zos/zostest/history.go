@@ -1,6 +1,3 @@
-// Package zostest generates random histories of a simulated queue-sharing group
-// and checks recovery against a model. The model knows only what applications
-// see: the results of their puts, gets and commits.
 package zostest
 
 import (
@@ -167,7 +164,7 @@ func (h *History) step() {
 	}
 }
 
-// Advance lets time pass and runs what is due.
+// Advance moves the clock forward and runs the background work that is due.
 func (h *History) Advance(d time.Duration) {
 	h.t.Helper()
 	h.Now = h.Now.Add(d)

@@ -30,8 +30,8 @@ const (
 // Layouts returns all layouts.
 func Layouts() []Layout { return []Layout{CommandServer, Console, HardCopy, ByMember} }
 
-// Transcript formats facts as a transcript from which [zos.Read] reads them back.
-// It omits DISPLAY CONN and D XCF.
+// Transcript formats a group as a transcript that [zos.Read] can read back. It omits
+// DISPLAY CONN and D XCF.
 func Transcript(g zos.Group, layout Layout) []byte {
 	w := writer{group: &g, layout: layout}
 	fmt.Fprintf(&w.out, ">>> CLOCK %s\n>>> QSG %s zos\n", g.Observed.Format(time.RFC3339), g.Name)
@@ -67,19 +67,19 @@ func (w *writer) displays() {
 	if len(w.active) == 0 {
 		return
 	}
-	w.askOne("DISPLAY GROUP")
-	w.askOne("DISPLAY CFSTRUCT(*) ALL")
+	w.displayOnce("DISPLAY GROUP")
+	w.displayOnce("DISPLAY CFSTRUCT(*) ALL")
 	for _, kind := range []string{"SUMMARY", "BACKUP", "CONNECT", "SMDS"} {
-		w.askOne("DISPLAY CFSTATUS(*) TYPE(" + kind + ")")
+		w.displayOnce("DISPLAY CFSTATUS(*) TYPE(" + kind + ")")
 	}
 	for _, s := range w.group.Structures {
 		if s.Offloads() {
-			w.askOne("DISPLAY SMDS(*) CFSTRUCT(" + s.Name + ") ALL")
-			w.askAll("DISPLAY SMDSCONN(*) CFSTRUCT(" + s.Name + ")")
+			w.displayOnce("DISPLAY SMDS(*) CFSTRUCT(" + s.Name + ") ALL")
+			w.displayOnAll("DISPLAY SMDSCONN(*) CFSTRUCT(" + s.Name + ")")
 		}
 	}
 	for _, object := range []string{"USAGE TYPE(SMDS)", "USAGE TYPE(DATASET)", "LOG", "ARCHIVE", "SYSTEM"} {
-		w.askAll("DISPLAY " + object)
+		w.displayOnAll("DISPLAY " + object)
 	}
 }
 
@@ -96,8 +96,8 @@ func (w *writer) replies(command string, members []*zos.Member) (mqsc.Command, [
 	return cmd, replies
 }
 
-// askOne writes the reply to a command that any member answers for the group.
-func (w *writer) askOne(command string) {
+// displayOnce writes one member's reply to a command that covers the whole group.
+func (w *writer) displayOnce(command string) {
 	_, replies := w.replies(command, w.active[:1])
 	name := w.group.Name
 	if w.layout == ByMember {
@@ -106,8 +106,8 @@ func (w *writer) askOne(command string) {
 	w.block("MQSC", name, command, w.decorate(output.Direct(replies[0], w.layout != CommandServer)))
 }
 
-// askAll writes the replies of all active members.
-func (w *writer) askAll(command string) {
+// displayOnAll writes the replies of all active members.
+func (w *writer) displayOnAll(command string) {
 	cmd, replies := w.replies(command, w.active)
 	if w.layout != ByMember {
 		w.block("MQSC", w.group.Name, command+" CMDSCOPE(*)", w.decorate(output.Routed(replies[0].Prefix, cmd, "*", replies, w.layout != CommandServer)))

@@ -9,11 +9,11 @@ import (
 	"testing"
 )
 
-// A copy has empty folders and permissions too, and is never mixed with what
-// was there (SEED 7.4).
-func TestCopyOfATree(t *testing.T) {
+// A copy preserves empty directories and permissions, and is never mixed with existing
+// files.
+func TestCopyAndReplaceTree(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("permissions are those of Unix")
+		t.Skip("requires Unix permissions")
 	}
 	dir := t.TempDir()
 	from, to := filepath.Join(dir, "QM1"), filepath.Join(dir, "backup", "data")
@@ -44,16 +44,16 @@ func TestCopyOfATree(t *testing.T) {
 		}
 	}
 	if info, err := os.Stat(filepath.Join(from, "empty")); err != nil || info.Mode().Perm() != 0o500 {
-		t.Errorf("the empty folder: %v, %v", info, err)
+		t.Errorf("empty directory: %v, %v", info, err)
 	}
 	if _, err := os.Stat(filepath.Join(from, "queues", "late")); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("what came after the copy: %v", err)
+		t.Errorf("file created after the copy: %v", err)
 	}
 	if err := replaceTree(filepath.Join(dir, "nowhere"), from); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("no copy: %v", err)
+		t.Errorf("missing source: %v", err)
 	}
 	if _, err := os.Stat(filepath.Join(from, "qm.ini")); err != nil {
-		t.Errorf("after that: %v", err)
+		t.Errorf("destination after a failed replace: %v", err)
 	}
 	must(os.Symlink("qm.ini", filepath.Join(from, "link")))
 	if err := copyTree(from, filepath.Join(dir, "second")); err == nil {

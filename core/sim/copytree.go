@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 )
 
-// copyTree copies a folder with all that is in it to one that is not there yet,
-// empty folders and permissions too: without them a backup of a queue manager is
-// none (SEED 7.4.1). What is neither a file nor a folder is an error.
+// copyTree copies a directory tree to a path that must not exist. It preserves empty
+// directories and permissions, which a queue manager backup requires. Anything other than
+// a regular file or directory is an error.
 func copyTree(from, to string) error {
 	if _, err := os.Lstat(to); !errors.Is(err, fs.ErrNotExist) {
 		if err == nil {
@@ -19,12 +19,12 @@ func copyTree(from, to string) error {
 		}
 		return err
 	}
-	var folders []func() error // that get their permissions once they are filled
+	var chmods []func() error // run after the directories are filled
 	err := filepath.WalkDir(from, func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
-		below, err := filepath.Rel(from, name)
+		rel, err := filepath.Rel(from, name)
 		if err != nil {
 			return err
 		}
@@ -32,18 +32,18 @@ func copyTree(from, to string) error {
 		if err != nil {
 			return err
 		}
-		target := filepath.Join(to, below)
+		target := filepath.Join(to, rel)
 		switch {
 		case info.IsDir():
-			folders = append(folders, func() error { return os.Chmod(target, info.Mode().Perm()) })
+			chmods = append(chmods, func() error { return os.Chmod(target, info.Mode().Perm()) })
 			return os.MkdirAll(target, 0o700)
 		case info.Mode().IsRegular():
 			return copyFile(name, target, info.Mode().Perm())
 		}
-		return fmt.Errorf("%s is neither a file nor a folder", name)
+		return fmt.Errorf("%s is not a regular file or directory", name)
 	})
-	for i := len(folders) - 1; i >= 0 && err == nil; i-- {
-		err = folders[i]()
+	for i := len(chmods) - 1; i >= 0 && err == nil; i-- {
+		err = chmods[i]()
 	}
 	return err
 }
@@ -65,13 +65,13 @@ func copyFile(from, to string, mode fs.FileMode) (err error) {
 	return errors.Join(err, out.Close())
 }
 
-// replaceTree puts a copy of a folder in the place of another, which is emptied
-// first: what is there beside the copy would be of another time (SEED 7.4.2).
+// replaceTree replaces the directory to with a copy of from. It removes the old content
+// first, so that files from different points in time are not mixed.
 func replaceTree(from, to string) error {
 	if info, err := os.Stat(from); err != nil {
 		return err
 	} else if !info.IsDir() {
-		return fmt.Errorf("%s is no folder", from)
+		return fmt.Errorf("%s is not a directory", from)
 	}
 	if err := os.RemoveAll(to); err != nil {
 		return err

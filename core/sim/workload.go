@@ -10,21 +10,20 @@ import (
 	"github.com/mqhk/mqhk/core/sim/workload"
 )
 
-// SetWorkload has applications of a profile work on a queue manager from now
-// on, whenever time passes. The same profile and seed do the same again.
+// SetWorkload starts a workload on a queue manager. It runs whenever time advances. The
+// same profile and seed always produce the same work.
 func (e *Estate) SetWorkload(queueManager string, p workload.Profile, seed uint64) error {
 	if _, _, err := e.find(queueManager); err != nil {
 		return err
 	}
 	if err := p.Validate(); err != nil {
-		return fmt.Errorf("a workload for %s: %w", queueManager, err)
+		return fmt.Errorf("workload for %s: %w", queueManager, err)
 	}
 	e.workloads[queueManager] = workload.New(p, seed, e.state.Now)
 	return e.saveWorkloads()
 }
 
-// StopWorkload sends the applications of a queue manager home. What they left
-// open stays open.
+// StopWorkload removes a queue manager's workload. Its open units of work stay open.
 func (e *Estate) StopWorkload(queueManager string) error {
 	if _, _, err := e.find(queueManager); err != nil {
 		return err
@@ -33,8 +32,9 @@ func (e *Estate) StopWorkload(queueManager string) error {
 	return e.saveWorkloads()
 }
 
-// worked is what the queue managers of every platform do for applications.
-type worked[U unitOfWork] interface {
+// messagingAPI is the application interface that IBM i and Multiplatforms queue managers
+// share.
+type messagingAPI[U unitOfWork] interface {
 	Engine() *engine.Engine
 	Put(ctx context.Context, queue string, m engine.Message) (uint64, error)
 	Get(ctx context.Context, queue string) (engine.Message, error)
@@ -43,7 +43,7 @@ type worked[U unitOfWork] interface {
 	Force(ctx context.Context) error
 }
 
-// unitOfWork is one of theirs.
+// unitOfWork is the unit of work returned by a [messagingAPI].
 type unitOfWork interface {
 	Number() uint64
 	Put(ctx context.Context, queue string, m engine.Message) (uint64, error)
@@ -54,57 +54,57 @@ type unitOfWork interface {
 	Prepare(ctx context.Context, xid []byte) error
 }
 
-// applications shows a queue manager to a workload.
-type applications[U unitOfWork] struct {
-	worked[U]
+// workloadAdapter adapts a [messagingAPI] to [workload.QueueManager].
+type workloadAdapter[U unitOfWork] struct {
+	messagingAPI[U]
 	now func() time.Time
-	// define makes a local queue with the defaults of the platform.
+	// define creates a local queue with the platform's defaults.
 	define func(ctx context.Context, queue string) error
 }
 
-func (a applications[U]) Now() time.Time { return a.now() }
+func (a workloadAdapter[U]) Now() time.Time { return a.now() }
 
-func (a applications[U]) Define(ctx context.Context, queue string) error {
+func (a workloadAdapter[U]) Define(ctx context.Context, queue string) error {
 	if _, err := a.Depth(queue); err == nil || errors.Is(err, engine.ErrDamaged) {
 		return nil
 	}
 	return a.define(ctx, queue)
 }
 
-func (a applications[U]) Depth(queue string) (int, error) {
-	running := a.Engine()
-	if running == nil {
+func (a workloadAdapter[U]) Depth(queue string) (int, error) {
+	eng := a.Engine()
+	if eng == nil {
 		return 0, engine.ErrStopped
 	}
-	o, err := running.Object(engine.Ref{Kind: engine.Queue, Name: queue})
+	o, err := eng.Object(engine.Ref{Kind: engine.Queue, Name: queue})
 	return o.Depth, err
 }
 
-func (a applications[U]) Put(ctx context.Context, queue string, m engine.Message) error {
-	_, err := a.worked.Put(ctx, queue, m)
+func (a workloadAdapter[U]) Put(ctx context.Context, queue string, m engine.Message) error {
+	_, err := a.messagingAPI.Put(ctx, queue, m)
 	return err
 }
 
-func (a applications[U]) Begin(application string) (workload.Unit, error) {
-	u, err := a.worked.Begin(application)
+func (a workloadAdapter[U]) Begin(application string) (workload.Unit, error) {
+	u, err := a.messagingAPI.Begin(application)
 	if err != nil {
 		return nil, err
 	}
-	return work{u}, nil
+	return unitAdapter{u}, nil
 }
 
-func (a applications[U]) Unit(number uint64) (workload.Unit, error) {
-	u, err := a.worked.Unit(number)
+func (a workloadAdapter[U]) Unit(number uint64) (workload.Unit, error) {
+	u, err := a.messagingAPI.Unit(number)
 	if err != nil {
 		return nil, err
 	}
-	return work{u}, nil
+	return unitAdapter{u}, nil
 }
 
-// work is a unit of work as a workload has it.
-type work struct{ unitOfWork }
+// unitAdapter adapts a [unitOfWork] to [workload.Unit].
+type unitAdapter struct{ unitOfWork }
 
-func (w work) Put(ctx context.Context, queue string, m engine.Message) error {
+func (w unitAdapter) Put(ctx context.Context, queue string, m engine.Message) error {
 	_, err := w.unitOfWork.Put(ctx, queue, m)
 	return err
 }

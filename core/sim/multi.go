@@ -18,90 +18,91 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Multi is a queue manager of Multiplatforms as it is added to an estate.
+// Multi describes a Multiplatforms queue manager to add to an estate.
 type Multi struct {
 	qmgr.Spec
-	// System that it is to be on: one that the estate has, or a new one of
-	// this name. Empty: a new one with a name of its own.
+	// System names an existing or new system. If empty, a new system with a generated
+	// name is created.
 	System string
-	// Settings of a new system; its name is System, its zone that of the estate.
+	// Settings configure a new system. Their name and time zone are replaced by the
+	// system's name and the estate's time zone.
 	Settings multi.Settings
 }
 
 var _ Spec = Multi{}
 
-func (m Multi) manager() string       { return m.Name }
-func (m Multi) on() string            { return m.System }
+func (m Multi) managerName() string   { return m.Name }
+func (m Multi) systemName() string    { return m.System }
 func (m Multi) platform() mq.Platform { return mq.Multiplatforms }
 
-func (m Multi) makeSystem(e *Estate, name string) (*system, error) {
+func (m Multi) createSystem(e *Estate, name string) (*system, error) {
 	opts, c := e.multiOptions(systemState{Name: name})
-	set := m.Settings
-	set.Name, set.Zone = strings.ToLower(name), e.state.Zone
-	host, err := multi.Create(opts, set)
+	settings := m.Settings
+	settings.Name, settings.Zone = strings.ToLower(name), e.state.Zone
+	host, err := multi.Create(opts, settings)
 	if err != nil {
 		return nil, err
 	}
-	return e.multiSystem(name, c, host, opts.Disk), nil
+	return e.newMultiSystem(name, c, host, opts.Disk), nil
 }
 
 func (m Multi) create(ctx context.Context, s *system, _ bool) (func(context.Context) error, error) {
-	on, ok := s.platform.(multiSystem)
+	sys, ok := s.platform.(multiSystem)
 	if !ok {
-		return nil, fmt.Errorf("%w: system %s is not of Multiplatforms", ErrUsage, s.name)
+		return nil, fmt.Errorf("%w: system %s is not a Multiplatforms system", ErrUsage, s.name)
 	}
-	made, err := on.Create(ctx, m.Spec)
+	created, err := sys.Create(ctx, m.Spec)
 	if err != nil {
 		return nil, err
 	}
-	return func(ctx context.Context) error { _, err := made.Start(ctx); return err }, nil
+	return func(ctx context.Context) error { _, err := created.Start(ctx); return err }, nil
 }
 
-// multiSystem is a machine with an installation of IBM MQ.
+// newMultiSystem implements [platform] for a host with IBM MQ for Multiplatforms.
 type multiSystem struct {
 	*multi.Host
 	disk fsys.FS
 }
 
-var _ machine = multiSystem{}
+var _ commandRunner = multiSystem{}
 
 func (h multiSystem) run(ctx context.Context, argv []string, stdin []byte) Ended {
 	result := h.Run(ctx, argv, stdin)
 	return Ended{result.Out, result.Err, result.Code}
 }
 
-func (h multiSystem) dataRoot() string                       { return h.DataRoot() }
-func (h multiSystem) room() (size, free int64, limited bool) { return h.Room() }
+func (h multiSystem) dataRoot() string                            { return h.DataRoot() }
+func (h multiSystem) diskSpace() (size, free int64, limited bool) { return h.Room() }
 
-// multiOptions gives what a machine runs with. Its files name each other by
-// their real paths.
+// multiOptions returns the options and clock of a system. The root is absolute because
+// MQ's configuration files contain real paths.
 func (e *Estate) multiOptions(s systemState) (multi.Options, *clock) {
-	c := e.clockOf(s)
-	root := e.folderOf(s.Name)
+	c := e.newClock(s)
+	root := e.systemDir(s.Name)
 	if absolute, err := filepath.Abs(root); err == nil {
 		root = absolute
 	}
 	d := fsys.AtWith(root, multi.Modes)
-	if e.looked {
+	if e.readOnly {
 		d = fsys.ReadOnly(d)
 	}
-	if e.state.NoSync { // not everything below can be told
+	if e.state.NoSync { // not every lower layer has a NoSync option
 		d = fsys.NoSync(d)
 	}
 	return multi.Options{Disk: d, Root: filepath.ToSlash(root), Now: c.Now, NoSync: e.state.NoSync}, c
 }
 
-func openMulti(e *Estate, found systemState) (*system, error) {
-	opts, c := e.multiOptions(found)
+func openMulti(e *Estate, saved systemState) (*system, error) {
+	opts, c := e.multiOptions(saved)
 	host, err := multi.Open(opts)
 	if err != nil {
 		return nil, err
 	}
-	return e.multiSystem(found.Name, c, host, opts.Disk), nil
+	return e.newMultiSystem(saved.Name, c, host, opts.Disk), nil
 }
 
-func (e *Estate) multiSystem(name string, c *clock, host *multi.Host, d fsys.FS) *system {
-	host.Taken = e.elsewhere(name)
+func (e *Estate) newMultiSystem(name string, c *clock, host *multi.Host, d fsys.FS) *system {
+	host.Taken = e.usedElsewhere(name)
 	return &system{name: name, clock: c, platform: multiSystem{host, d}}
 }
 
@@ -113,19 +114,19 @@ func (h multiSystem) managers() []manager {
 	return all
 }
 
-func (h multiSystem) lost() map[string]error { return h.Lost() }
+func (h multiSystem) unreadable() map[string]error { return h.Lost() }
 
 func (h multiSystem) tick(ctx context.Context) error    { return h.Tick(ctx) }
 func (h multiSystem) suspend(ctx context.Context) error { return h.Suspend(ctx) }
 func (h multiSystem) force() error                      { return nil }
 
-// ask answers nothing: who asks a queue manager of Multiplatforms runs commands
-// ([Site.Display]) and reads files.
-func (h multiSystem) ask(_ context.Context, _ string, q mq.Query) (mq.Response, error) {
+// query never responds: Multiplatforms is observed by running commands ([Host.Display])
+// and reading files.
+func (h multiSystem) query(_ context.Context, _ string, q mq.Query) (mq.Response, error) {
 	return mq.Response{}, &mq.NoResponseError{Query: q}
 }
 
-// multiManager is a queue manager of Multiplatforms with its system.
+// multiManager implements [manager] for Multiplatforms.
 type multiManager struct {
 	*qmgr.Manager
 	host multiSystem
@@ -133,12 +134,10 @@ type multiManager struct {
 
 func (m multiManager) Crash(context.Context) error { return m.Manager.Crash() }
 
-// memoryOnly counts the messages that are not persistent, as far as their
-// queues can be read.
-func (m multiManager) memoryOnly() int {
+func (m multiManager) countNonPersistent() int {
 	n := 0
 	for _, q := range m.QueueStatus() {
-		_ = m.Browse(q.Name, func(msg engine.Message) bool { // a damaged queue has none
+		_ = m.Browse(q.Name, func(msg engine.Message) bool { // skip damaged queues
 			if !msg.Persistent {
 				n++
 			}
@@ -157,30 +156,29 @@ func (m multiManager) target() mq.Target {
 	return mq.Target{Name: m.Name(), Platform: mq.Multiplatforms}
 }
 
-func (m multiManager) work(now func() time.Time) workload.QueueManager {
-	return applications[*qmgr.Unit]{m.Manager, now, m.Define}
+func (m multiManager) connect(now func() time.Time) workload.QueueManager {
+	return workloadAdapter[*qmgr.Unit]{m.Manager, now, m.Define}
 }
 
-func (m multiManager) show(st *ManagerStatus) {
+func (m multiManager) fillStatus(st *ManagerStatus) {
 	status := m.Status()
-	set := m.LogSettings()
+	settings := m.LogSettings()
 	l := &LogStatus{
-		Path: m.LogPath(), Type: string(set.Kind), Management: string(set.Management),
+		Path: m.LogPath(), Type: string(settings.Kind), Management: string(settings.Management),
 		Current: status.CurrLog, Restart: status.RecLog, Media: status.MediaLog,
 	}
 	st.Log = l
-	l.Extents, l.Reusable, st.Bytes = m.host.extents(m.LogDir())
+	l.Extents, l.Reusable, st.Bytes = m.host.countExtents(m.LogDir())
 	if _, free, limited := m.host.Room(); limited {
 		st.Free = &free
 	}
 	if _, running := m.state(); running {
-		st.Work = m.showWork()
+		st.Work = m.workStatus()
 	}
 }
 
-// showWork shows queues and units of work. The queues of the queue manager
-// itself do not count.
-func (m multiManager) showWork() *Work {
+// workStatus counts queues and units of work, excluding SYSTEM.* queues.
+func (m multiManager) workStatus() *Work {
 	w := &Work{}
 	for _, q := range m.QueueStatus() {
 		if strings.HasPrefix(q.Name, "SYSTEM.") {
@@ -194,12 +192,12 @@ func (m multiManager) showWork() *Work {
 	return w
 }
 
-// extents counts the extents in the folder of a log, and their bytes.
-func (h multiSystem) extents(logDir string) (used, reusable int, bytes int64) {
-	folder := path.Join(logDir, extents.ActiveName)
-	names, err := h.disk.List(folder)
+// countExtents returns the number and total size of the extents in a log directory.
+func (h multiSystem) countExtents(logDir string) (used, reusable int, bytes int64) {
+	dir := path.Join(logDir, extents.ActiveName)
+	names, err := h.disk.List(dir)
 	if err != nil {
-		return 0, 0, 0 // a log that is gone has none
+		return 0, 0, 0 // the log directory is missing
 	}
 	for _, name := range names {
 		kind, _, err := mq.ParseExtent(name)
@@ -211,15 +209,14 @@ func (h multiSystem) extents(logDir string) (used, reusable int, bytes int64) {
 		} else {
 			used++
 		}
-		if size, err := sizeOf(h.disk, path.Join(folder, name)); err == nil {
+		if size, err := fileSize(h.disk, path.Join(dir, name)); err == nil {
 			bytes += size
 		}
 	}
 	return used, reusable, bytes
 }
 
-// sizeOf gives the length of a file.
-func sizeOf(d fsys.FS, name string) (int64, error) {
+func fileSize(d fsys.FS, name string) (int64, error) {
 	f, err := d.Open(name)
 	if err != nil {
 		return 0, err
@@ -228,9 +225,8 @@ func sizeOf(d fsys.FS, name string) (int64, error) {
 	return size, errors.Join(err, f.Close())
 }
 
-// Multi gives a queue manager of Multiplatforms by its name; nil: the estate has
-// none of it.
-func (e *Estate) Multi(name string) *qmgr.Manager {
+// MultiManager returns the named Multiplatforms queue manager, or nil.
+func (e *Estate) Multi /*rename:Multi:MultiManager*/ (name string) *qmgr.Manager {
 	if _, m, err := e.find(name); err == nil {
 		if m, ok := m.(multiManager); ok {
 			return m.Manager

@@ -19,15 +19,14 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// Nights of housekeeping as a person would do it with what mqhk knows: what the
-// conservative rule lets go is deleted by DLTJRNRCV, whatever applications did,
-// then everything fails at once. The queue manager starts, every queue is
-// damaged and rebuilt, and no committed persistent message is missing. It is
-// what the first sentence of this project promises.
-func TestWhatTheRuleLetsGoIsNeverNeeded(t *testing.T) {
+// This tests the project's first rule: never delete what a recovery needs. Each night,
+// after a random day of work, the receivers that the conservative strategy allows are
+// deleted. Then the queue manager crashes and restarts, and every queue is damaged and
+// recovered. No committed persistent message may be missing.
+func TestHousekeepingPreservesRecovery(t *testing.T) {
 	nights := testrun.Pick(3, 30)
 	testrun.Checks(t, 2, 100)
-	freed := 0
+	deleted := 0
 	rapid.Check(t, func(rt *rapid.T) {
 		profile := rapid.SampledFrom(workload.Profiles()).Draw(rt, "profile")
 		p, err := workload.Named(profile)
@@ -40,41 +39,41 @@ func TestWhatTheRuleLetsGoIsNeverNeeded(t *testing.T) {
 		}
 		start := rapid.SampledFrom([]string{"2026-03-27 06:00:00", "2026-10-23 06:00:00", "2026-06-01 21:00:00"}).Draw(rt, "start")
 		first := rapid.SampledFrom([]string{"", "AMQA099995"}).Draw(rt, "first receiver")
-		dir := made(t, qmgr.Spec{Threshold: 256, FirstReceiver: first}, start)
+		dir := newIBMiEstate(t, qmgr.Spec{Threshold: 256, FirstReceiver: first}, start)
 		e, err := sim.Open(t.Context(), dir)
 		if err != nil {
 			rt.Fatal(err)
 		}
-		n := &night{rt: rt, t: t, estate: e}
+		n := &nightlyRun{rt: rt, t: t, estate: e}
 		n.must(e.SetWorkload("ORDERS", p, rapid.Uint64().Draw(rt, "seed")))
 		for range nights {
-			n.live()
-			freed += n.housekeeping()
-			n.disaster()
+			n.simulateDay()
+			deleted += n.deleteEligible()
+			n.crashAndRecover()
 		}
 		n.must(e.Close(t.Context()))
 	})
-	if freed == 0 {
-		t.Error("nothing was ever deleted: this shows nothing")
+	if deleted == 0 {
+		t.Error("no receiver was deleted, so the test proves nothing")
 	}
 }
 
-// night is one of them.
-type night struct {
+// nightlyRun is the state of one generated test case.
+type nightlyRun struct {
 	rt     *rapid.T
 	t      *testing.T
 	estate *sim.Estate
 }
 
-func (n *night) must(err error) {
+func (n *nightlyRun) must(err error) {
 	n.rt.Helper()
 	if err != nil {
 		n.rt.Fatal(err)
 	}
 }
 
-// cl gives commands as an operator does.
-func (n *night) cl(commands ...string) {
+// cl runs CL commands in one job.
+func (n *nightlyRun) cl(commands ...string) {
 	n.rt.Helper()
 	job := n.estate.Job()
 	for _, text := range commands {
@@ -84,8 +83,8 @@ func (n *night) cl(commands ...string) {
 	}
 }
 
-// live lets a day pass, with what may happen on one.
-func (n *night) live() {
+// simulateDay advances time, with random operator actions and crashes in between.
+func (n *nightlyRun) simulateDay() {
 	const images = "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"
 	const change = "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"
 	for range rapid.IntRange(1, 4).Draw(n.rt, "stretches") {
@@ -111,35 +110,36 @@ func (n *night) live() {
 	}
 }
 
-func (n *night) crash() {
+func (n *nightlyRun) crash() {
 	_, err := n.estate.Fault(n.t.Context(), "ORDERS", "crash")
 	n.must(err)
 }
 
-// housekeeping deletes what the conservative rule lets go, oldest first, and
-// tells how much that was.
-func (n *night) housekeeping() int {
-	facts, err := ibmi.ReadJournal(n.t.Context(), asks{n.estate}, n.estate.Targets()[0])
+// deleteEligible deletes the receivers that the conservative strategy allows, oldest
+// first, and returns their number.
+func (n *nightlyRun) deleteEligible() int {
+	journal, err := ibmi.ReadJournal(n.t.Context(), estateQuerier{n.estate}, n.estate.Targets()[0])
 	n.must(err)
-	d := recovery.Decide([]recovery.Inventory{facts.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved})
-	gone := 0
+	d := recovery.Decide([]recovery.Inventory{journal.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved})
+	deleted := 0
 	for i, v := range d.Managers[0].Verdicts {
 		if v.Kind != recovery.Delete {
 			continue
 		}
 		id := d.Managers[0].Inventory.Segments[i].ID
 		n.cl(fmt.Sprintf("DLTJRNRCV JRNRCV(%s/%s) DLTOPT(*IGNINQMSG)", id.Library, id.Name))
-		gone++
+		deleted++
 	}
-	return gone
+	return deleted
 }
 
-// disaster is a crash after which nothing but the receivers can be relied on.
-func (n *night) disaster() {
-	before := n.contents()
+// crashAndRecover checks that restart and media recovery restore all persistent messages
+// from the receivers.
+func (n *nightlyRun) crashAndRecover() {
+	before := n.persistentMessages()
 	n.crash()
 	n.cl("STRMQM MQMNAME(ORDERS)")
-	if diff := cmp.Diff(before, n.contents()); diff != "" {
+	if diff := cmp.Diff(before, n.persistentMessages()); diff != "" {
 		n.rt.Fatalf("before (-) and after the restart (+):\n%s", diff)
 	}
 	for queue := range before {
@@ -148,14 +148,14 @@ func (n *night) disaster() {
 		}
 	}
 	n.cl("RCRMQMOBJ OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)")
-	if diff := cmp.Diff(before, n.contents()); diff != "" {
-		n.rt.Fatalf("before (-) and rebuilt (+):\n%s", diff)
+	if diff := cmp.Diff(before, n.persistentMessages()); diff != "" {
+		n.rt.Fatalf("before (-) and after media recovery (+):\n%s", diff)
 	}
 }
 
-// contents gives the persistent messages of each queue, after what is open was
-// backed out as a restart would do it.
-func (n *night) contents() map[string][]string {
+// persistentMessages backs out open units of work, as a restart would, and returns the
+// persistent messages of each queue.
+func (n *nightlyRun) persistentMessages() map[string][]string {
 	m := n.estate.Manager("ORDERS")
 	all := map[string][]string{}
 	for _, unit := range m.Engine().Units() {
@@ -177,10 +177,11 @@ func (n *night) contents() map[string][]string {
 	return all
 }
 
-// asks answers as a connection does: of what the host knows there is nothing.
-type asks struct{ *sim.Estate }
+// estateQuerier queries an estate, and returns empty responses to queries that the agent
+// would serve.
+type estateQuerier struct{ *sim.Estate }
 
-func (a asks) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+func (a estateQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language.ServedByAgent() {
 		return mq.Response{At: a.Now()}, nil
 	}

@@ -1,0 +1,289 @@
+package sim
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"path"
+	"time"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/sim/ibmi"
+	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
+	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/workload"
+	"github.com/mqhk/mqhk/internal/fsys"
+)
+
+// IBMi describes an IBM i queue manager to add to an estate.
+type IBMi struct {
+	qmgr.Spec
+	// System names an existing or new system. If empty, a new system with a generated
+	// name is created.
+	System string
+	// Settings configure a new system. Their name is replaced by the system's.
+	Settings os400.Settings
+}
+
+var _ Spec = IBMi{}
+
+func (i IBMi) managerName() string   { return i.Name }
+func (i IBMi) systemName() string    { return i.System }
+func (i IBMi) platform() mq.Platform { return mq.IBMi }
+
+func (i IBMi) createSystem(e *Estate, name string) (*system, error) {
+	opts, c := e.ibmiOptions(systemState{Name: name})
+	settings := i.Settings
+	settings.Name = name
+	sys, err := os400.Create(opts, settings)
+	if err != nil {
+		return nil, err
+	}
+	return e.newIBMiSystem(name, c, sys)
+}
+
+func (i IBMi) create(ctx context.Context, s *system, noSync bool) (func(context.Context) error, error) {
+	sys, ok := s.platform.(*ibmiSystem)
+	if !ok {
+		return nil, fmt.Errorf("%w: system %s is not an IBM i system", ErrUsage, s.name)
+	}
+	spec := i.Spec
+	spec.NoSync = noSync
+	spec.Default = spec.Default || len(sys.machine.Managers()) == 0
+	m, err := sys.machine.Create(ctx, spec)
+	if err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context) error { _, err := m.Start(ctx); return err }, nil
+}
+
+// newIBMiSystem implements [platform] for IBM i.
+type ibmiSystem struct {
+	os      *os400.System
+	machine *ibmi.Machine
+}
+
+func (e *Estate) ibmiOptions(s systemState) (os400.Options, *clock) {
+	c := e.newClock(s)
+	return os400.Options{
+		Disk: fsys.Under(e.disk, path.Join(systemsDir, s.Name)), Now: c.Now,
+		NoSync: e.state.NoSync, Exits: ibmi.ExitPrograms(),
+	}, c
+}
+
+func openIBMi(e *Estate, saved systemState) (*system, error) {
+	opts, c := e.ibmiOptions(saved)
+	sys, err := os400.Open(opts)
+	if err != nil {
+		return nil, err
+	}
+	return e.newIBMiSystem(saved.Name, c, sys)
+}
+
+func (e *Estate) newIBMiSystem(name string, c *clock, sys *os400.System) (*system, error) {
+	machine, err := ibmi.Open(sys)
+	if err != nil {
+		return nil, err
+	}
+	machine.Taken = e.usedElsewhere(name)
+	return &system{name: name, clock: c, platform: &ibmiSystem{sys, machine}}, nil
+}
+
+// findIBMi returns the IBM i system of a queue manager.
+func (e *Estate) findIBMi(queueManager string) (*ibmiSystem, error) {
+	s, _, err := e.find(queueManager)
+	if err != nil {
+		return nil, err
+	}
+	sys, ok := s.platform.(*ibmiSystem)
+	if !ok {
+		return nil, fmt.Errorf("%w: %s is not on IBM i; only IBM i has CL commands and save files", ErrUsage, queueManager)
+	}
+	return sys, nil
+}
+
+// IBMiManager returns the named IBM i queue manager, or nil.
+func (e *Estate) Manager /*rename:Manager:IBMiManager*/ (name string) *qmgr.Manager {
+	if sys, err := e.findIBMi(name); err == nil {
+		m, _ := sys.machine.Manager(name) // findIBMi has just found it
+		return m
+	}
+	return nil
+}
+
+func (i *ibmiSystem) managers() []manager {
+	var all []manager
+	for _, m := range i.machine.Managers() {
+		all = append(all, ibmiManager{m, i})
+	}
+	return all
+}
+
+// unreadable returns nil: an IBM i system with an unreadable queue manager fails to open,
+// with an error that names it.
+func (i *ibmiSystem) unreadable() map[string]error { return nil }
+
+func (i *ibmiSystem) tick(ctx context.Context) error    { return i.machine.Tick(ctx) }
+func (i *ibmiSystem) suspend(ctx context.Context) error { return i.machine.Suspend(ctx) }
+func (i *ibmiSystem) force() error                      { return i.os.Force() }
+
+func (i *ibmiSystem) query(ctx context.Context, user string, q mq.Query) (mq.Response, error) {
+	return i.machine.AskAs(ctx, cmp.Or(user, defaultUser), q)
+}
+
+// ibmiManager implements [manager] for IBM i.
+type ibmiManager struct {
+	*qmgr.Manager
+	system *ibmiSystem
+}
+
+func (m ibmiManager) countNonPersistent() int { return m.MemoryOnly() }
+
+func (m ibmiManager) state() (string, bool) {
+	state := m.Status().State
+	return state, state == string(qmgr.Running)
+}
+
+func (m ibmiManager) target() mq.Target {
+	return mq.Target{Name: m.Name(), Platform: mq.IBMi, Library: m.Library()}
+}
+
+func (m ibmiManager) connect(now func() time.Time) workload.QueueManager {
+	define := func(ctx context.Context, queue string) error { return m.DefineQueue(ctx, queue, nil) }
+	return workloadAdapter[*qmgr.Unit]{m.Manager, now, define}
+}
+
+func (m ibmiManager) fillStatus(st *ManagerStatus) {
+	points, sys := m.Points(), m.system.os
+	j := &JournalStatus{
+		Journal: m.Journal().String(),
+		Startup: Point{points.Startup.Receiver, points.Startup.Time}, Media: Point{points.Media.Receiver, points.Media.Time},
+	}
+	st.JournalStatus = j
+	for _, r := range sys.Receivers(m.Journal()) {
+		j.Receivers++
+		st.Bytes += r.Size
+		switch r.Status {
+		case os400.Attached:
+			j.Attached = r.Name
+		case os400.Online:
+			j.Unsaved++
+		}
+	}
+	if storage := sys.Storage(); storage.Total > 0 {
+		st.Free = &storage.Free
+	}
+	if _, running := m.state(); running {
+		st.Work = ibmiWorkStatus(m.Manager)
+	}
+	for _, w := range sys.Waiting() {
+		st.Waiting = append(st.Waiting, fmt.Sprintf("%s: message %d about %s", w.Job.Name, w.Key, w.Receiver))
+	}
+}
+
+func ibmiWorkStatus(m *qmgr.Manager) *Work {
+	w := &Work{}
+	for _, q := range m.Queues() {
+		w.addQueue(q.Depth, q.Damaged)
+	}
+	for _, t := range m.Transactions() {
+		w.addUnit(t.Started)
+	}
+	return w
+}
+
+// defaultUser is the user profile for commands and queries that name none.
+const defaultUser = "QMQM"
+
+// NewJob starts a batch job for the user QMQM. Settings made with CHGJOB apply to later
+// commands in the same job.
+func (e *Estate) Job /*rename:Job:NewJob*/ () *os400.Job { return e.JobOf("") }
+
+// NewJobAs starts a batch job for a user profile, or for QMQM if user is empty. If the
+// profile does not exist, every command fails with CPF2204.
+func (e *Estate) JobOf /*rename:JobOf:NewJobAs*/ (user string) *os400.Job {
+	e.state.Jobs++
+	user = cmp.Or(user, defaultUser)
+	return &os400.Job{Name: fmt.Sprintf("%06d/%s/MQHKSIM", e.state.Jobs%1_000_000, user), User: user}
+}
+
+// CL runs a CL command in a job on the queue manager's system. It takes two seconds of
+// simulated time. An escape message is returned as an *os400.Error, and an inquiry that
+// awaits a reply as an *os400.Waiting.
+func (e *Estate) CL(ctx context.Context, queueManager string, job *os400.Job, text string) (ibmi.Result, error) {
+	s, err := e.findIBMi(queueManager)
+	if err != nil {
+		return ibmi.Result{}, err
+	}
+	result, err := s.machine.Run(ctx, job, text)
+	if tickErr := e.finishCommand(ctx); tickErr != nil && err == nil {
+		err = tickErr
+	}
+	return result, err
+}
+
+// CLDeferred is like [Estate.CL] but does not wait for the disk, which suits thousands of
+// DLTJRNRCV commands. A deletion becomes durable, and its storage is freed, when
+// [Estate.Force] returns nil or a later command or time step succeeds. Call Force before
+// reporting a deletion: until then, a crash restores the receivers intact.
+func (e *Estate) CLLater /*rename:CLLater:CLDeferred*/ (ctx context.Context, queueManager string, job *os400.Job, text string) (ibmi.Result, error) {
+	s, err := e.findIBMi(queueManager)
+	if err != nil {
+		return ibmi.Result{}, err
+	}
+	result, err := s.machine.RunLater(ctx, job, text)
+	if tickErr := e.finishDeferredCommand(ctx, commandDuration); tickErr != nil && err == nil {
+		err = tickErr
+	}
+	return result, err
+}
+
+// Force makes the changes of [Estate.CLDeferred] durable. After an error it is unknown
+// which of them are durable; Force may be retried.
+func (e *Estate) Force() error {
+	for _, s := range e.systems {
+		if err := s.force(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ReadSaveFile opens a save file on the system of a queue manager and returns its raw
+// content and size. The estate may be used while the content is read. Errors from the
+// simulated system are *os400.Error.
+func (e *Estate) Fetch /*rename:Fetch:ReadSaveFile*/ (queueManager, library, name string) (io.ReadCloser, int64, error) {
+	s, err := e.findIBMi(queueManager)
+	if err != nil {
+		return nil, 0, err
+	}
+	return s.os.FetchSaveFile(os400.ID{Library: library, Name: name})
+}
+
+// WriteSaveFile replaces the content of an existing save file (see CRTSAVF) on the system
+// of a queue manager. Invalid content is rejected only when it is restored. It takes two
+// seconds of simulated time. Errors from the simulated system are *os400.Error.
+func (e *Estate) Send /*rename:Send:WriteSaveFile*/ (ctx context.Context, queueManager, library, name string, content io.Reader) error {
+	s, err := e.findIBMi(queueManager)
+	if err != nil {
+		return err
+	}
+	if err := s.os.SendSaveFile(os400.ID{Library: library, Name: name}, contextReader{ctx, content}); err != nil {
+		return err
+	}
+	return e.finishCommand(ctx)
+}
+
+// contextReader is a reader that fails once its context is canceled.
+type contextReader struct {
+	ctx context.Context
+	src io.Reader
+}
+
+func (p contextReader) Read(b []byte) (int, error) {
+	if err := p.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return p.src.Read(b)
+}

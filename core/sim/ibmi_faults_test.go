@@ -1,0 +1,269 @@
+package sim_test
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
+	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+)
+
+// ibmiFaultCase holds a fault's arguments and a check of its effect.
+type ibmiFaultCase struct {
+	args  []string
+	check func(*ibmiFixture)
+}
+
+// countdownContext is canceled after a number of calls to Err.
+type countdownContext struct {
+	context.Context
+
+	remaining int
+}
+
+func (c *countdownContext) Err() error {
+	if c.remaining--; c.remaining < 0 {
+		return context.Canceled
+	}
+	return nil
+}
+
+// ibmiFixture wraps an estate with the queue manager ORDERS. After prepareFault,
+// AMQA000000 is detached, AMQA000001 is attached and the queue APP.ORDERS exists.
+type ibmiFixture struct {
+	*testing.T
+	e *sim.Estate
+}
+
+// expectCL runs a CL command. It must fail with the message id, or succeed if id is
+// empty.
+func (b *ibmiFixture) expectCL(id, text string) {
+	b.Helper()
+	_, err := b.e.CL(b.Context(), "ORDERS", b.e.Job(), text)
+	var escape *os400.Error
+	var inquiry *os400.Waiting
+	switch {
+	case id == "" && err != nil:
+		b.Errorf("%s: %v", text, err)
+	case id != "" && errors.As(err, &inquiry) && inquiry.Message == id:
+	case id != "" && (!errors.As(err, &escape) || escape.ID != id):
+		b.Errorf("%s: %v, want %s", text, err, id)
+	}
+}
+
+// expectResponse checks that the response to a query contains text.
+func (b *ibmiFixture) expectResponse(language mq.Language, query, text string) {
+	b.Helper()
+	resp, err := b.e.Query(b.Context(), mq.Query{Language: language, QueueManager: "ORDERS", Text: query})
+	if err != nil || !strings.Contains(string(resp.Body), text) {
+		b.Errorf("%s: %v: %q is not in %s", query, err, text, resp.Body)
+	}
+}
+
+const (
+	deleteFirstReceiver = "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000) DLTOPT(*IGNINQMSG)"
+	changeReceiver      = "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"
+	startManager        = "STRMQM MQMNAME(ORDERS)"
+	endManager          = "ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)"
+)
+
+// put puts a persistent message of the given size.
+func (b *ibmiFixture) put(bytes int) error {
+	_, err := b.e.Manager("ORDERS").Put(b.Context(), "APP.ORDERS", engine.Message{Persistent: true, Body: make([]byte, bytes)})
+	return err
+}
+
+// Every IBM i fault has an externally visible effect.
+func TestIBMiFaults(t *testing.T) {
+	cases := map[string][]ibmiFaultCase{
+		"crash": {{nil, func(b *ibmiFixture) {
+			if got := b.e.Status().Managers[0]; got.State != string(qmgr.Crashed) || got.Work != nil {
+				b.Errorf("%+v", got)
+			}
+			b.expectCL("", startManager)
+		}}},
+		"ipl": {{nil, func(b *ibmiFixture) {
+			if got := b.e.Status().Managers[0]; got.State != string(qmgr.Crashed) || got.Attached != "AMQA000002" {
+				b.Errorf("%+v", got)
+			}
+			b.expectCL("", startManager)
+			b.expectResponse(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000002'", ",1,")
+		}}},
+		"damage": {{[]string{"APP.ORDERS"}, func(b *ibmiFixture) {
+			if got := b.e.Status().Managers[0].Work.Damaged; got != 1 {
+				b.Errorf("%d damaged", got)
+			}
+			if err := b.put(1); !errors.Is(err, engine.ErrDamaged) {
+				b.Error(err)
+			}
+			b.expectResponse(mq.SQL, "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QMORDERS'", "AMQ7472")
+		}}},
+		"lose-receiver": {{[]string{"AMQA000000"}, func(b *ibmiFixture) {
+			if _, err := b.e.Fault(b.Context(), "ORDERS", "damage", "APP.ORDERS"); err != nil {
+				b.Error(err)
+			}
+			b.expectCL("AMQ7432", "RCRMQMOBJ OBJ(APP.ORDERS) OBJTYPE(*LCLQ) MQMNAME(ORDERS)")
+			if _, err := b.e.Fault(b.Context(), "ORDERS", "crash"); err != nil {
+				b.Error(err)
+			}
+			b.expectCL("AMQ7432", startManager)
+		}}},
+		"flip-byte": {{[]string{"AMQA000000", "8200"}, func(b *ibmiFixture) {
+			for at := 9000; at < 40000; at += 100 { // restart reads at least one of these bytes
+				if _, err := b.e.Fault(b.Context(), "ORDERS", "flip-byte", "AMQA000000", strconv.Itoa(at)); err != nil {
+					b.Error(err)
+				}
+			}
+			if _, err := b.e.Fault(b.Context(), "ORDERS", "crash"); err != nil {
+				b.Error(err)
+			}
+			b.expectCL("AMQ7432", startManager)
+		}}},
+		"damage-receiver": {{[]string{"amqa000000"}, func(b *ibmiFixture) {
+			b.expectCL("", changeReceiver)
+			b.expectCL("CPF7021", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000001) DLTOPT(*IGNINQMSG)") // not the oldest in the chain
+			if _, err := b.e.Fault(b.Context(), "ORDERS", "damage-receiver", "AMQA000001"); err != nil {
+				b.Error(err)
+			}
+			b.expectCL("", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000001) DLTOPT(*IGNINQMSG)") // allowed once it is damaged
+		}}},
+		"lock": {
+			{[]string{"AMQA000000"}, func(b *ibmiFixture) { b.expectCL("CPF9803", deleteFirstReceiver) }},
+			{[]string{"QMORDERS/AMQA000000", "000001/ME/SAVE"}, func(b *ibmiFixture) { b.expectCL("CPF9803", deleteFirstReceiver) }},
+		},
+		"unlock": {{[]string{"AMQA000000"}, func(b *ibmiFixture) { b.expectCL("", deleteFirstReceiver) }}},
+		"remote": {
+			{[]string{"active", "100"}, func(b *ibmiFixture) { b.expectCL("", deleteFirstReceiver) }}, // it catches up at once
+			{[]string{"inactive", "100"}, func(b *ibmiFixture) {
+				b.expectResponse(mq.SQL, "QSYS2.REMOTE_JOURNAL_INFO", "INACTIVE")
+				b.expectCL("CPA705E", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000)")
+			}},
+		},
+		"exit-veto": {
+			{[]string{"on"}, func(b *ibmiFixture) { b.expectCL("CPF7023", deleteFirstReceiver) }},
+		},
+		"name-clash": {{nil, func(b *ibmiFixture) {
+			b.expectCL("CPF7010", changeReceiver)
+			for range 3 {
+				if err := b.put(300 << 10); err != nil {
+					b.Error(err)
+				}
+			}
+			if got := b.e.Status().Managers[0].Attached; got != "AMQA000001" {
+				b.Errorf("attached receiver = %s", got)
+			}
+			b.expectResponse(mq.SQL, "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QSYS'", "CPI70E3")
+		}}},
+		"sequence": {{[]string{"2147483136"}, func(b *ibmiFixture) {
+			_ = b.put(1) // the last number may still be free
+			var escape *os400.Error
+			if err := b.put(1); !errors.As(err, &escape) || escape.ID != "CPA7090" {
+				b.Error(err)
+			}
+		}}},
+		"asp": {
+			{[]string{"128"}, func(b *ibmiFixture) {
+				var escape *os400.Error
+				if err := b.put(1 << 20); !errors.As(err, &escape) || escape.ID != "CPA7090" {
+					b.Error(err)
+				}
+				if _, err := b.e.Fault(b.Context(), "ORDERS", "asp", "none"); err != nil {
+					b.Error(err)
+				}
+				if err := b.put(1 << 20); err != nil {
+					b.Error(err)
+				}
+			}},
+		},
+		"clock-back": {{[]string{"1h"}, func(b *ibmiFixture) {
+			if st := b.e.Status(); st.Managers[0].Clock.Sub(st.Time) != -time.Hour {
+				b.Errorf("%s and %s", st.Managers[0].Clock, st.Time)
+			}
+		}}},
+		"clock-forward": {{[]string{"90m"}, func(b *ibmiFixture) {
+			if st := b.e.Status(); st.Managers[0].Clock.Sub(st.Time) != 90*time.Minute {
+				b.Errorf("%s and %s", st.Managers[0].Clock, st.Time)
+			}
+		}}},
+		"open-unit": {
+			{[]string{"APP.ORDERS"}, func(b *ibmiFixture) { b.expectResponse(mq.MQSC, "DISPLAY CONN(*) ALL", "AMQA000001") }},
+			{[]string{"APP.ORDERS", "prepared"}, func(b *ibmiFixture) {
+				b.expectCL("", endManager)
+				b.expectCL("", startManager)
+				if got := b.e.Status().Managers[0].Work.UnitsOfWork; got != 1 {
+					b.Errorf("%d in doubt", got)
+				}
+			}},
+		},
+		"end-unit": {{[]string{"1", "commit"}, func(b *ibmiFixture) {
+			if got := b.e.Status().Managers[0].Work; got.UnitsOfWork != 0 || got.Messages != 1 {
+				b.Errorf("%+v", got)
+			}
+		}}},
+	}
+	for _, k := range sim.Faults(mq.IBMi) {
+		if len(cases[k.Name]) == 0 {
+			t.Errorf("fault %s has no test", k.Name)
+		}
+		for _, c := range cases[k.Name] {
+			t.Run(k.Name, func(t *testing.T) {
+				dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
+				withEstate(t, dir, func(e *sim.Estate) {
+					prepareFault(t, e, k.Name)
+					result, err := e.Fault(t.Context(), "ORDERS", k.Name, c.args...)
+					if err != nil || result == "" {
+						t.Errorf("%v: %q, %v", c.args, result, err)
+					}
+					if _, err := e.Fault(t.Context(), "ORDERS", k.Name, "a", "b", "c"); !errors.Is(err, sim.ErrUsage) {
+						t.Errorf("three arguments: %v", err)
+					}
+				})
+				withEstate(t, dir, func(e *sim.Estate) { c.check(&ibmiFixture{t, e}) }) // the effect survives reopening
+			})
+		}
+	}
+}
+
+func TestUnknownFaultOrManager(t *testing.T) {
+	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
+	withEstate(t, dir, func(e *sim.Estate) {
+		if _, err := e.Fault(t.Context(), "ORDERS", "meteor"); !errors.Is(err, sim.ErrUsage) || !strings.Contains(err.Error(), "crash") {
+			t.Error(err)
+		}
+		if _, err := e.Fault(t.Context(), "PAYMENTS", "crash"); !errors.Is(err, sim.ErrNoManager) {
+			t.Error(err)
+		}
+	})
+}
+
+// prepareFault sets up the state that the named fault needs.
+func prepareFault(t *testing.T, e *sim.Estate, name string) {
+	t.Helper()
+	commands := []string{"CRTMQMQ QNAME(APP.ORDERS) QTYPE(*LCL) MQMNAME(ORDERS)", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"}
+	switch name {
+	case "remote":
+		commands = append(commands, "ADDMQMJRN MQMNAME(ORDERS) JRN(*DFT) RMTJRNRDB(OTHER) RMTJRNSTS(*ACTIVE)")
+	case "end-unit":
+		defer func() {
+			if _, err := e.Fault(t.Context(), "ORDERS", "open-unit", "APP.ORDERS"); err != nil {
+				t.Fatal(err)
+			}
+		}()
+	case "unlock":
+		if _, err := e.Fault(t.Context(), "ORDERS", "lock", "AMQA000000"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, text := range commands {
+		if _, err := e.CL(t.Context(), "ORDERS", e.Job(), text); err != nil {
+			t.Fatal(text, err)
+		}
+	}
+}

@@ -1,0 +1,327 @@
+package sim_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
+	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	"github.com/mqhk/mqhk/internal/fsys"
+)
+
+func TestCLParametersTakeEffect(t *testing.T) {
+	wantMediaPoint := func(want string) func(*ibmiFixture) {
+		return func(b *ibmiFixture) {
+			b.expectCL("", startManager)
+			if got := b.e.Status().Managers[0].Media.Receiver; got != want {
+				b.Errorf("the media point is in %s, want %s", got, want)
+			}
+		}
+	}
+	wantMessages := func(want int) func(*ibmiFixture) {
+		return func(b *ibmiFixture) {
+			if got := b.e.Status().Managers[0].Work; got.Messages != want || got.UnitsOfWork != 0 {
+				b.Errorf("%+v, want %d messages", got, want)
+			}
+		}
+	}
+	const openUnit, exitVeto = "open-unit", "exit-veto"
+	for name, c := range map[string]struct {
+		fault   []string
+		command string
+		check   func(*ibmiFixture)
+	}{
+		"ENDMQM records images":      {nil, endManager + " ENDCCTJOB(*YES)", wantMediaPoint("AMQA000001")},
+		"ENDMQM with RCDMQMIMG(*NO)": {nil, endManager + " ENDCCTJOB(*YES) RCDMQMIMG(*NO)", wantMediaPoint("AMQA000000")},
+		"ENDMQM without ENDCCTJOB":   {nil, endManager, wantMediaPoint("AMQA000000")},
+		"commit":                     {[]string{openUnit, "APP.ORDERS", "prepared"}, "RSVMQMTRN TRANNUM('0,1') MQMNAME(ORDERS) RESOLVE(*COMMIT)", wantMessages(2)},
+		"backout":                    {[]string{openUnit, "APP.ORDERS", "prepared"}, "RSVMQMTRN TRANNUM('0,1') MQMNAME(ORDERS) RESOLVE(*BACKOUT)", wantMessages(1)},
+		"ignore exit programs": {[]string{exitVeto, "on"}, "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000) DLTOPT(*IGNINQMSG *IGNEXITPGM)", func(b *ibmiFixture) {
+			if got := b.e.Status().Managers[0].Receivers; got != 1 {
+				b.Errorf("%d receivers", got)
+			}
+		}},
+		"reset sequence numbers": {nil, changeReceiver + " SEQOPT(*RESET)", func(b *ibmiFixture) {
+			if err := b.put(10); err != nil {
+				b.Error(err)
+			}
+			b.expectResponse(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000002'", ",1,1,")
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
+			withEstate(t, dir, func(e *sim.Estate) {
+				prepareFault(t, e, "")
+				b := &ibmiFixture{t, e}
+				if err := b.put(5); err != nil {
+					t.Fatal(err)
+				}
+				if c.fault != nil {
+					if _, err := e.Fault(t.Context(), "ORDERS", c.fault[0], c.fault[1:]...); err != nil {
+						t.Fatal(err)
+					}
+				}
+				b.expectCL("", c.command)
+				c.check(b)
+			})
+		})
+	}
+}
+
+// While journaling is stopped, the workload must not accumulate open units of work, and
+// it must continue once journaling resumes.
+func TestWorkloadWhileJournalingIsStopped(t *testing.T) {
+	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 08:00:00")
+	withEstate(t, dir, func(e *sim.Estate) {
+		if err := e.SetWorkload("ORDERS", officeProfile(t), 4); err != nil {
+			t.Fatal(err)
+		}
+		advance(t, e, time.Hour)
+		if _, err := e.Fault(t.Context(), "ORDERS", "sequence", "2147483136"); err != nil {
+			t.Fatal(err)
+		}
+		advance(t, e, 12*time.Hour)
+		if open := len(e.Manager("ORDERS").Engine().Units()); open > 10 {
+			t.Errorf("%d units of work are open while journaling has stopped", open)
+		}
+		b := &ibmiFixture{t, e}
+		b.expectCL("", changeReceiver+" SEQOPT(*RESET)")
+		results := advance(t, e, 2*time.Hour)
+		if results[0].Report.Puts == 0 {
+			t.Errorf("%+v", results[0].Report)
+		}
+		if err := b.e.StopWorkload("ORDERS"); err != nil {
+			t.Error(err)
+		}
+		if err := e.Manager("ORDERS").Browse("APP.ORDERS", func(engine.Message) bool { return false }); err == nil {
+			t.Error("browsing an undefined queue succeeded")
+		}
+	})
+}
+
+func TestReadAndWriteSaveFile(t *testing.T) {
+	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
+	var content []byte
+	withEstate(t, dir, func(e *sim.Estate) {
+		job := e.Job()
+		for _, text := range []string{
+			"CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", "CRTSAVF FILE(QGPL/S)", "CRTSAVF FILE(QGPL/T)",
+			"SAVOBJ OBJ(AMQA000000) LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(QGPL/S)",
+		} {
+			if _, err := e.CL(t.Context(), "ORDERS", job, text); err != nil {
+				t.Fatal(err)
+			}
+		}
+		src, size, err := e.Fetch("ORDERS", "QGPL", "S")
+		if err != nil {
+			t.Fatal(err)
+		}
+		content, err = io.ReadAll(src)
+		if err := errors.Join(err, src.Close()); err != nil || int64(len(content)) != size {
+			t.Fatalf("%d bytes of %d, %v", len(content), size, err)
+		}
+		before := e.Now()
+		if err := e.Send(t.Context(), "ORDERS", "QGPL", "T", bytes.NewReader(content)); err != nil || !e.Now().After(before) {
+			t.Errorf("%v, at %s", err, e.Now())
+		}
+		canceledCtx, cancel := context.WithCancel(t.Context())
+		cancel()
+		if err := e.Send(canceledCtx, "ORDERS", "QGPL", "T", bytes.NewReader(content)); !errors.Is(err, context.Canceled) {
+			t.Error(err)
+		}
+		for _, name := range []string{"NONE", ""} {
+			if _, _, err := e.Fetch("ORDERS", "QGPL", name); !errors.As(err, new(*os400.Error)) {
+				t.Error(err)
+			}
+		}
+		if _, _, err := e.Fetch("NOBODY", "QGPL", "S"); !errors.Is(err, sim.ErrNoManager) {
+			t.Error(err)
+		}
+	})
+	readOnly, err := sim.Look(t.Context(), dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := readOnly.Send(t.Context(), "ORDERS", "QGPL", "T", bytes.NewReader(content)); !errors.Is(err, fsys.ErrReadOnly) {
+		t.Errorf("write to a read-only estate: %v", err)
+	}
+	if err := readOnly.Close(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
+// A user profile's authority applies to commands and queries and survives reopening the
+// estate. The default user is QMQM.
+func TestUserAuthority(t *testing.T) {
+	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
+	list := mq.Query{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_RECEIVER_INFO"}
+	countVisible := func(e *sim.Estate, user string) int {
+		t.Helper()
+		resp, err := e.AskAs(t.Context(), user, list)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return strings.Count(string(resp.Body), "AMQA00")
+	}
+	runAs := func(e *sim.Estate, user, text string) error {
+		_, err := e.CL(t.Context(), "ORDERS", e.JobOf(user), text)
+		return err
+	}
+	withEstate(t, dir, func(e *sim.Estate) {
+		var escape *os400.Error
+		if err := runAs(e, "MQHK", "CHKOBJ OBJ(QGPL) OBJTYPE(*LIB)"); !errors.As(err, &escape) || escape.ID != "CPF2204" {
+			t.Errorf("unknown user: %v", err)
+		}
+		for _, text := range []string{
+			"CRTUSRPRF USRPRF(MQHK)", "GRTOBJAUT OBJ(QMORDERS) OBJTYPE(*LIB) USER(MQHK) AUT(*EXECUTE)",
+			"GRTOBJAUT OBJ(QMORDERS/AMQAJRN) OBJTYPE(*JRN) USER(MQHK) AUT(*OBJOPR)",
+		} {
+			if err := runAs(e, "", text); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := countVisible(e, "MQHK"); got != 0 {
+			t.Errorf("MQHK sees %d receiver names, want 0", got)
+		}
+		if err := runAs(e, "", "GRTOBJAUT OBJ(QMORDERS/AMQA*) OBJTYPE(*JRNRCV) USER(MQHK) AUT(*OBJOPR *READ)"); err != nil {
+			t.Fatal(err)
+		}
+	})
+	withEstate(t, dir, func(e *sim.Estate) {
+		if got, want := countVisible(e, "MQHK"), countVisible(e, ""); got != want || got == 0 {
+			t.Errorf("MQHK sees %d receiver names, want %d", got, want)
+		}
+		if err := runAs(e, "MQHK", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000)"); !strings.Contains(errText(err), "CPF2189") {
+			t.Errorf("error %v", err)
+		}
+	})
+}
+
+func errText(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
+}
+
+// deleteDeferred deletes a receiver without forcing the deletion.
+func deleteDeferred(t *testing.T, e *sim.Estate, job *os400.Job, receiver int) {
+	t.Helper()
+	_, err := e.CLLater(t.Context(), "ORDERS", job, fmt.Sprintf("DLTJRNRCV JRNRCV(QMORDERS/AMQA%06d) DLTOPT(*IGNINQMSG)", receiver))
+	must(t, err)
+}
+
+func oldestReceiver(t *testing.T, e *sim.Estate) string {
+	t.Helper()
+	resp, err := e.Query(t.Context(), mq.Query{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_RECEIVER_INFO"})
+	must(t, err)
+	rows, err := csv.NewReader(bytes.NewReader(resp.Body)).ReadAll()
+	must(t, err)
+	return rows[1][slices.Index(rows[0], "JOURNAL_RECEIVER_NAME")]
+}
+
+// After the process dies, forced deletions persist and the others are undone. Any durable
+// command also forces earlier deletions. The clock never goes back.
+func TestDeferredDeletesAfterCrash(t *testing.T) {
+	for _, c := range []struct {
+		name string
+		then func(*sim.Estate) error // after four deletions, of which two were forced
+		want string                  // the oldest receiver after the crash
+	}{
+		{"nothing", func(*sim.Estate) error { return nil }, "AMQA000002"},
+		{"force", (*sim.Estate).Force, "AMQA000004"},
+		{"another command", func(e *sim.Estate) error {
+			_, err := e.CL(t.Context(), "ORDERS", e.Job(), "CRTJRNRCV JRNRCV(QMORDERS/OTHER)")
+			return err
+		}, "AMQA000004"},
+		{"a rejected command", func(e *sim.Estate) error {
+			_, err := e.CL(t.Context(), "ORDERS", e.Job(), "DLTJRNRCV JRNRCV(QMORDERS/NONE)")
+			if !errors.As(err, new(*os400.Error)) {
+				return fmt.Errorf("not refused: %w", err)
+			}
+			return nil
+		}, "AMQA000004"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			dir := t.TempDir()
+			createBacklog(t, dir, 6)
+			e, err := sim.Open(t.Context(), dir)
+			must(t, err)
+			job := e.Job()
+			for n := range 4 {
+				if n == 2 {
+					must(t, e.Force())
+				}
+				deleteDeferred(t, e, job, n)
+			}
+			if got := oldestReceiver(t, e); got != "AMQA000004" {
+				t.Fatalf("oldest receiver = %s", got)
+			}
+			must(t, c.then(e))
+			beforeCrash := e.Now()
+			e.Abandon()
+			reopened, err := sim.Open(t.Context(), dir)
+			must(t, err)
+			if got := oldestReceiver(t, reopened); got != c.want {
+				t.Errorf("oldest receiver after the crash = %s", got)
+			}
+			if reopened.Now().Before(beforeCrash) {
+				t.Errorf("the clock went back from %s to %s", beforeCrash, reopened.Now())
+			}
+			must(t, reopened.Close(t.Context()))
+		})
+	}
+}
+
+// Close forces deferred deletions and does not advance the clock.
+func TestCloseForces(t *testing.T) {
+	dir := t.TempDir()
+	createBacklog(t, dir, 3)
+	var closed time.Time
+	withEstate(t, dir, func(e *sim.Estate) {
+		begin := e.Now()
+		job := e.Job()
+		deleteDeferred(t, e, job, 0)
+		deleteDeferred(t, e, job, 1)
+		if closed = e.Now(); closed.Sub(begin) != 4*time.Second {
+			t.Errorf("two commands took %s", closed.Sub(begin))
+		}
+	})
+	withEstate(t, dir, func(e *sim.Estate) {
+		if got := oldestReceiver(t, e); got != "AMQA000002" || !e.Now().Equal(closed) {
+			t.Errorf("oldest receiver = %s at %s; the estate was closed at %s", got, e.Now(), closed)
+		}
+	})
+}
+
+func TestForceFreesDeletedStorage(t *testing.T) {
+	dir := t.TempDir()
+	createBacklog(t, dir, 2)
+	exists := func() bool {
+		_, err := os.Stat(filepath.Join(dir, "systems/SYS1/QSYS.LIB/QMORDERS.LIB/AMQA000000.JRNRCV"))
+		return err == nil
+	}
+	withEstate(t, dir, func(e *sim.Estate) {
+		deleteDeferred(t, e, e.Job(), 0)
+		if !exists() {
+			t.Error("the receiver's file was removed before Force")
+		}
+		must(t, e.Force())
+		if exists() {
+			t.Error("the receiver's file still exists after Force")
+		}
+	})
+}

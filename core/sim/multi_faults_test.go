@@ -1,0 +1,244 @@
+package sim_test
+
+import (
+	"errors"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/core/sim/engine"
+)
+
+// multiFaultCase holds a fault's arguments and a check of its effect.
+type multiFaultCase struct {
+	args  []string
+	check func(multiFixture)
+}
+
+// Every Multiplatforms fault has an externally visible effect.
+func TestMultiFaults(t *testing.T) {
+	recoverQueue := []string{"rcrmqobj", "-m", "QM1", "-t", "qlocal", "A"}
+	cases := map[string][]multiFaultCase{
+		"crash": {{nil, func(m multiFixture) {
+			if got := m.e.Status().Managers[0]; got.State != "Ended unexpectedly" || got.Work != nil {
+				m.Errorf("%+v", got)
+			}
+			m.mustRun("strmqm", "QM1")
+			if m.depth() != 1 {
+				m.Errorf("%d messages", m.depth())
+			}
+		}}},
+		"damage": {
+			{[]string{"A"}, func(m multiFixture) {
+				if got := m.e.Status().Managers[0].Work.Damaged; got != 1 {
+					m.Errorf("%d damaged", got)
+				}
+				if err := m.put(1); !errors.Is(err, engine.ErrDamaged) {
+					m.Error(err)
+				}
+				m.mustRun(recoverQueue...)
+				if m.depth() != 1 {
+					m.Errorf("%d messages", m.depth())
+				}
+			}},
+			// If the queue manager object is damaged, the queue manager ends
+			// pre-emptively and recovers the object at restart.
+			{[]string{"*qmgr"}, func(m multiFixture) {
+				if got := m.e.Status().Managers[0].State; got != "Ended preemptively" {
+					m.Errorf("state = %s", got)
+				}
+				m.mustRun("strmqm", "QM1")
+			}},
+		},
+		// A deleted object file is detected on first use after a restart.
+		"lose-file": {{[]string{"var/mqm/qmgrs/QM1/queues/A/q"}, func(m multiFixture) {
+			m.mustRun("endmqm", "-i", "QM1")
+			m.mustRun("strmqm", "QM1")
+			m.run(recoverQueue...)
+			if m.depth() != 1 {
+				m.Errorf("%d messages", m.depth())
+			}
+		}}},
+		// Without a required extent, media recovery and restart both fail.
+		"lose-extent": {{[]string{"S0000000.LOG"}, func(m multiFixture) {
+			m.injectFault("damage", "A")
+			m.expectFailure("AMQ6767", recoverQueue...)
+			m.injectFault("crash")
+			m.expectFailure("AMQ7017", "strmqm", "QM1")
+		}}},
+		"flip-byte": {{[]string{"S0000000.LOG", "9000"}, func(m multiFixture) {
+			for at := 120_000; at < 260_000; at += 1000 { // some of these bytes are read by media recovery
+				m.injectFault("flip-byte", "S0000000.LOG", strconv.Itoa(at))
+			}
+			m.injectFault("damage", "A")
+			if out := m.run(recoverQueue...); !strings.Contains(out, "exit code") {
+				m.Error(out)
+			}
+		}}},
+		"file-system": {{[]string{"64"}, func(m multiFixture) {
+			var putErr error
+			for n := 0; n < 40 && putErr == nil; n++ {
+				putErr = m.put(100 << 10)
+			}
+			if putErr == nil {
+				m.Error("the file system never fills")
+			}
+			if got := m.e.Status().Managers[0].Free; got == nil || *got > 64<<10 {
+				m.Error("free space is missing or above the limit")
+			}
+			if _, err := m.e.Fault(m.Context(), "QM1", "file-system", "none"); err != nil {
+				m.Error(err)
+			}
+			if got := m.e.Status().Managers[0].Free; got != nil {
+				m.Errorf("%d bytes are free", *got)
+			}
+		}}},
+		"backup":  {{nil, nil}}, // see TestBackupAndRestore
+		"restore": {{nil, nil}},
+		"clock-back": {{[]string{"1h"}, func(m multiFixture) {
+			if st := m.e.Status(); st.Managers[0].Clock.Sub(st.Time) != -time.Hour {
+				m.Errorf("%s and %s", st.Managers[0].Clock, st.Time)
+			}
+		}}},
+		"clock-forward": {{[]string{"90m"}, func(m multiFixture) {
+			if st := m.e.Status(); st.Managers[0].Clock.Sub(st.Time) != 90*time.Minute {
+				m.Errorf("%s and %s", st.Managers[0].Clock, st.Time)
+			}
+		}}},
+		"open-unit": {
+			{[]string{"A"}, func(m multiFixture) {
+				if out := m.runWithInput("DISPLAY CONN(*) UOWLOG APPLTAG\n", "runmqsc", "QM1"); !strings.Contains(out, "UOWLOG(S0000000.LOG)") || !strings.Contains(out, "APPLTAG(APPHAND)") {
+					m.Error(out)
+				}
+			}},
+			{[]string{"A", "prepared"}, func(m multiFixture) {
+				m.mustRun("endmqm", "-i", "QM1")
+				m.mustRun("strmqm", "QM1")
+				if got := m.e.Status().Managers[0].Work.UnitsOfWork; got != 1 {
+					m.Errorf("%d in doubt", got)
+				}
+			}},
+		},
+		"end-unit": {{[]string{"1", "commit"}, func(m multiFixture) {
+			if got := m.e.Status().Managers[0].Work; got.UnitsOfWork != 0 || got.Messages != 2 {
+				m.Errorf("%+v", got)
+			}
+		}}},
+	}
+	for _, k := range sim.Faults(mq.Multiplatforms) {
+		if len(cases[k.Name]) == 0 {
+			t.Errorf("fault %s has no test", k.Name)
+		}
+		for _, c := range cases[k.Name] {
+			if c.check == nil {
+				continue
+			}
+			t.Run(k.Name, func(t *testing.T) {
+				dir := newMultiEstate(t, linearLog)
+				withEstate(t, dir, func(e *sim.Estate) {
+					m := multiFixture{t, e}
+					m.runWithInput("DEFINE QLOCAL(A) MAXMSGL(4194304)\n", "runmqsc", "QM1")
+					if err := m.put(10); err != nil {
+						t.Fatal(err)
+					}
+					m.prepareFault(k.Name, c.args)
+					if result, err := e.Fault(t.Context(), "QM1", k.Name, c.args...); err != nil || result == "" {
+						t.Errorf("%v: %q, %v", c.args, result, err)
+					}
+					if _, err := e.Fault(t.Context(), "QM1", k.Name, "a", "b", "c"); !errors.Is(err, sim.ErrUsage) {
+						t.Errorf("three arguments: %v", err)
+					}
+				})
+				withEstate(t, dir, func(e *sim.Estate) { c.check(multiFixture{t, e}) }) // the effect survives reopening
+			})
+		}
+	}
+}
+
+// prepareFault sets up the state that the named fault needs.
+func (m multiFixture) prepareFault(name string, args []string) {
+	m.Helper()
+	switch name {
+	case "lose-file": // the queue has a file only after it has been hardened
+		m.mustRun("rcdmqimg", "-m", "QM1", "-t", "qlocal", "A")
+	case "lose-extent", "flip-byte": // move on so that the extent is no longer being written
+		m.runWithInput("RESET QMGR TYPE(ADVANCELOG)\n", "runmqsc", "QM1")
+	case "end-unit": // replace the first argument with the new unit's number
+		result, err := m.e.Fault(m.Context(), "QM1", "open-unit", "A")
+		if err != nil {
+			m.Fatal(err)
+		}
+		args[0] = strings.Fields(strings.TrimPrefix(result, "unit of work "))[0]
+	}
+}
+
+// File faults reject paths outside the system's directory and invalid arguments.
+func TestMultiFaultsRejectInvalidArguments(t *testing.T) {
+	dir := newMultiEstate(t, linearLog)
+	withEstate(t, dir, func(e *sim.Estate) {
+		for _, c := range [][]string{
+			{"lose-file", "/etc/passwd"}, {"lose-file", filepath.Join(dir, "estate.json")}, {"lose-extent", "qm.ini"},
+			{"flip-byte", filepath.Join(dir, "estate.json"), "1"}, {"flip-byte", "S0000000.LOG", "-1"}, {"file-system", "much"},
+		} {
+			if _, err := e.Fault(t.Context(), "QM1", c[0], c[1:]...); !errors.Is(err, sim.ErrUsage) {
+				t.Errorf("%q: %v", c, err)
+			}
+		}
+		if _, err := e.Fault(t.Context(), "QM1", "lose-file", "../../../estate.json"); err == nil {
+			t.Error("a file outside the system's directory was deleted")
+		}
+		multiFixture{t, e}.mustRun("dspmq")
+	})
+}
+
+// Restoring data and log returns the queue manager to the time of the backup. Old data
+// with the current log is rolled forward. An old log with newer data is rejected.
+func TestBackupAndRestore(t *testing.T) {
+	dir := newMultiEstate(t, linearLog)
+	backup := filepath.Join(t.TempDir(), "backup")
+	withEstate(t, dir, func(e *sim.Estate) {
+		m := multiFixture{t, e}
+		m.runWithInput("DEFINE QLOCAL(A) MAXMSGL(4194304)\n", "runmqsc", "QM1")
+		put := func(n int) {
+			t.Helper()
+			for range n {
+				if err := m.put(50_000); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		checkDepthAfterStart := func(want int) {
+			t.Helper()
+			m.mustRun("strmqm", "QM1")
+			if got := m.depth(); got != want {
+				t.Errorf("got %d messages, want %d", got, want)
+			}
+			m.mustRun("endmqm", "-i", "QM1")
+		}
+		put(3)
+		if _, err := e.Fault(t.Context(), "QM1", "backup", backup); err == nil {
+			t.Error("backup of a running queue manager succeeded")
+		}
+		m.mustRun("endmqm", "-i", "QM1")
+		m.injectFault("backup", backup)
+		if _, err := e.Fault(t.Context(), "QM1", "backup", backup); err == nil {
+			t.Error("backup overwrote an existing one")
+		}
+		m.mustRun("strmqm", "QM1")
+		put(20) // over several extents
+		m.mustRun("endmqm", "-i", "QM1")
+		m.injectFault("restore", backup, "data")
+		checkDepthAfterStart(23)
+		m.injectFault("restore", backup, "log")
+		if out := m.run("strmqm", "QM1"); !strings.Contains(out, "exit code") {
+			t.Errorf("started with data newer than the log: %s", out)
+		}
+		m.injectFault("restore", backup)
+		checkDepthAfterStart(3)
+	})
+	withEstate(t, dir, func(e *sim.Estate) { multiFixture{t, e}.mustRun("strmqm", "QM1") })
+}

@@ -1,0 +1,77 @@
+package sim
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// ErrUnreadable is returned for a queue manager whose files cannot be read. Such a queue
+// manager stays listed, so that an operator can restore it and a plan does not silently
+// skip it.
+var ErrUnreadable = errors.New("its files cannot be read")
+
+// stateUnreadable is the state shown for such a queue manager.
+const stateUnreadable = "not readable"
+
+// unreadableManager is a queue manager whose files cannot be read.
+type unreadableManager struct {
+	name   string
+	system *system
+	cause  error
+}
+
+func (e *Estate) unreadableManagers() []unreadableManager {
+	var all []unreadableManager
+	for _, s := range e.systems {
+		reasons := s.unreadable()
+		for _, name := range slices.Sorted(maps.Keys(reasons)) {
+			all = append(all, unreadableManager{name, s, reasons[name]})
+		}
+	}
+	return all
+}
+
+func (e *Estate) findUnreadable(name string) (unreadableManager, bool) {
+	for _, l := range e.unreadableManagers() {
+		if l.name == name {
+			return l, true
+		}
+	}
+	return unreadableManager{}, false
+}
+
+func (l unreadableManager) err() error {
+	return fmt.Errorf("queue manager %s on system %s: %w: %w", l.name, l.system.name, ErrUnreadable, l.cause)
+}
+
+func (e *Estate) unreadableStatus(l unreadableManager) ManagerStatus {
+	st := ManagerStatus{
+		Name: l.name, Platform: e.platformOf(l.system), System: l.system.name, Clock: l.system.clock.Now(),
+		State: stateUnreadable, Problem: l.cause.Error(),
+	}
+	if w := e.workloads[l.name]; w != nil {
+		st.Workload = w.Profile().Name
+	}
+	return st
+}
+
+// unreadableTarget returns the target for an unreadable queue manager. Each query to it
+// fails, and the plan reports that.
+func (e *Estate) unreadableTarget(l unreadableManager) mq.Target {
+	return mq.Target{Name: l.name, Platform: e.platformOf(l.system)}
+}
+
+// pauseUnreadable pauses the workloads of a system's unreadable queue managers.
+func (e *Estate) pauseUnreadable(s *system, until time.Time, results *workloadResults) {
+	for name, cause := range s.unreadable() {
+		if w := e.workloads[name]; w != nil {
+			w.Pause(until)
+			results.get(name).Stopped = unreadableManager{name, s, cause}.err().Error()
+		}
+	}
+}
