@@ -12,7 +12,7 @@ func TestDeleteReceiverRules(t *testing.T) {
 	remote := ID{"RMTLIB", "AMQBJRN"}
 	for _, c := range []struct {
 		name    string
-		prepare func(b *fixture)
+		prepare func(fx *fixture)
 		delete  string
 		options DeleteOptions
 		want    string // message ID, or empty if the deletion succeeds
@@ -20,41 +20,41 @@ func TestDeleteReceiverRules(t *testing.T) {
 		{"missing", func(*fixture) {}, "NONE", ignoreInquiry, "CPF2105"},
 		{"attached", func(*fixture) {}, "AMQA000003", ignoreInquiry, "CPF7022"},
 		{"middle of the chain", func(*fixture) {}, "AMQA000001", ignoreInquiry, "CPF7021"},
-		{"middle, damaged", func(b *fixture) { b.must(b.sys.MarkDamaged(rcv("AMQA000001"))) }, "AMQA000001", ignoreInquiry, ""},
+		{"middle, damaged", func(fx *fixture) { fx.must(fx.sys.MarkDamaged(rcv("AMQA000001"))) }, "AMQA000001", ignoreInquiry, ""},
 		{"oldest", func(*fixture) {}, "AMQA000000", ignoreInquiry, ""},
-		{"locked", func(b *fixture) { b.must(b.sys.Lock(rcv("AMQA000000"), "000001/CDC/READER")) }, "AMQA000000", ignoreInquiry, "CPF9803"},
-		{"unlocked", func(b *fixture) {
-			b.must(b.sys.Lock(rcv("AMQA000000"), "000001/CDC/READER"))
-			b.must(b.sys.Unlock(rcv("AMQA000000"), "000001/CDC/READER"))
+		{"locked", func(fx *fixture) { fx.must(fx.sys.Lock(rcv("AMQA000000"), "000001/CDC/READER")) }, "AMQA000000", ignoreInquiry, "CPF9803"},
+		{"unlocked", func(fx *fixture) {
+			fx.must(fx.sys.Lock(rcv("AMQA000000"), "000001/CDC/READER"))
+			fx.must(fx.sys.Unlock(rcv("AMQA000000"), "000001/CDC/READER"))
 		}, "AMQA000000", ignoreInquiry, ""},
-		{"remote active and behind", func(b *fixture) { b.must(b.sys.SetRemote(jrn, remote, true, 6)) }, "AMQA000000", ignoreInquiry, "CPF705E"},
-		{"remote active, behind only on later receivers", func(b *fixture) { b.must(b.sys.SetRemote(jrn, remote, true, 5)) }, "AMQA000000", ignoreInquiry, ""},
-		{"remote behind, ignored", func(b *fixture) { b.must(b.sys.SetRemote(jrn, remote, true, 6)) }, "AMQA000000",
+		{"remote active and behind", func(fx *fixture) { fx.must(fx.sys.SetRemote(jrn, remote, true, 6)) }, "AMQA000000", ignoreInquiry, "CPF705E"},
+		{"remote active, behind only on later receivers", func(fx *fixture) { fx.must(fx.sys.SetRemote(jrn, remote, true, 5)) }, "AMQA000000", ignoreInquiry, ""},
+		{"remote behind, ignored", func(fx *fixture) { fx.must(fx.sys.SetRemote(jrn, remote, true, 6)) }, "AMQA000000",
 			DeleteOptions{IgnoreInquiry: true, IgnoreTargets: true}, ""},
-		{"remote inactive, inquiry ignored", func(b *fixture) { b.must(b.sys.SetRemote(jrn, remote, false, 6)) }, "AMQA000000", ignoreInquiry, ""},
-		{"exit program", func(b *fixture) { b.must(b.sys.AddExit("QGPL/VETO")) }, "AMQA000000", ignoreInquiry, "CPF7023"},
-		{"exit program ignored", func(b *fixture) { b.must(b.sys.AddExit("QGPL/VETO")) }, "AMQA000000",
+		{"remote inactive, inquiry ignored", func(fx *fixture) { fx.must(fx.sys.SetRemote(jrn, remote, false, 6)) }, "AMQA000000", ignoreInquiry, ""},
+		{"exit program", func(fx *fixture) { fx.must(fx.sys.AddExit("QGPL/VETO")) }, "AMQA000000", ignoreInquiry, "CPF7023"},
+		{"exit program ignored", func(fx *fixture) { fx.must(fx.sys.AddExit("QGPL/VETO")) }, "AMQA000000",
 			DeleteOptions{IgnoreInquiry: true, IgnoreExits: true}, ""},
-		{"exit program fails", func(b *fixture) { b.must(b.sys.AddExit("QGPL/FAILS")) }, "AMQA000000", ignoreInquiry, "CPF7023"},
+		{"exit program fails", func(fx *fixture) { fx.must(fx.sys.AddExit("QGPL/FAILS")) }, "AMQA000000", ignoreInquiry, "CPF7023"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			b := newFixture(t, JournalSpec{}, Settings{})
-			b.opts.Exits["QGPL/VETO"] = func(*System, Receiver) (bool, error) { return false, nil }
-			b.opts.Exits["QGPL/FAILS"] = func(*System, Receiver) (bool, error) { return true, errors.New("decimal data error") }
-			b.must(b.sys.AddRemote(jrn, Remote{ID: remote, Active: true}))
-			b.fill(3)
-			c.prepare(b)
-			err := b.delete(c.delete, c.options)
+			fx := newFixture(t, JournalSpec{}, Settings{})
+			fx.opts.Exits["QGPL/VETO"] = func(*System, Receiver) (bool, error) { return false, nil }
+			fx.opts.Exits["QGPL/FAILS"] = func(*System, Receiver) (bool, error) { return true, errors.New("decimal data error") }
+			fx.must(fx.sys.AddRemote(jrn, Remote{ID: remote, Active: true}))
+			fx.fill(3)
+			c.prepare(fx)
+			err := fx.delete(c.delete, c.options)
 			if c.want != "" {
-				b.wantEscape(err, c.want)
-				b.wantDirectory("000000O 000001O 000002O 000003A")
+				fx.wantEscape(err, c.want)
+				fx.wantDirectory("000000O 000001O 000002O 000003A")
 				return
 			}
-			b.must(err)
-			if _, err := b.sys.Receiver(rcv(c.delete)); err == nil {
+			fx.must(err)
+			if _, err := fx.sys.Receiver(rcv(c.delete)); err == nil {
 				t.Error("receiver still exists")
 			}
-			if _, err := b.disk.Open(b.sys.FileOf(rcv(c.delete))); err == nil {
+			if _, err := fx.disk.Open(fx.sys.FileOf(rcv(c.delete))); err == nil {
 				t.Error("receiver file still exists")
 			}
 		})
@@ -63,11 +63,11 @@ func TestDeleteReceiverRules(t *testing.T) {
 
 // Deleting the oldest receiver shortens a chain; deleting a damaged one splits it.
 func TestChains(t *testing.T) {
-	b := newFixture(t, JournalSpec{}, Settings{})
-	b.fill(5)
-	b.must(b.delete("AMQA000000", ignoreInquiry))
+	fx := newFixture(t, JournalSpec{}, Settings{})
+	fx.fill(5)
+	fx.must(fx.delete("AMQA000000", ignoreInquiry))
 	numbers := func() (all []Number) {
-		for _, r := range b.sys.Receivers(jrn) {
+		for _, r := range fx.sys.Receivers(jrn) {
 			all = append(all, r.Number)
 		}
 		return all
@@ -75,22 +75,22 @@ func TestChains(t *testing.T) {
 	if got := numbers(); got[0] != (Number{0, 2}) || got[4] != (Number{0, 6}) {
 		t.Errorf("%v", got)
 	}
-	b.must(b.sys.MarkDamaged(rcv("AMQA000003")))
-	b.must(b.delete("AMQA000003", ignoreInquiry))
-	b.wantDirectory("000001O 000002O 000004O 000005A")
+	fx.must(fx.sys.MarkDamaged(rcv("AMQA000003")))
+	fx.must(fx.delete("AMQA000003", ignoreInquiry))
+	fx.wantDirectory("000001O 000002O 000004O 000005A")
 	if got := numbers(); got[1] != (Number{0, 3}) || got[2] != (Number{1, 1}) || got[3] != (Number{1, 2}) {
 		t.Errorf("%v", got)
 	}
-	if r := b.receiver("AMQA000004"); r.Previous != (ID{}) {
+	if r := fx.receiver("AMQA000004"); r.Previous != (ID{}) {
 		t.Errorf("%+v", r)
 	}
-	if _, err := b.w.read(); err == nil {
+	if _, err := fx.w.read(); err == nil {
 		t.Error("reading across the chain break succeeded")
 	}
-	b.must(b.delete("AMQA000004", ignoreInquiry)) // the first of its chain
-	b.wantEscape(b.delete("AMQA000002", ignoreInquiry), "CPF7021")
-	b.reopen()
-	b.wantDirectory("000001O 000002O 000005A")
+	fx.must(fx.delete("AMQA000004", ignoreInquiry)) // the first of its chain
+	fx.wantEscape(fx.delete("AMQA000002", ignoreInquiry), "CPF7021")
+	fx.reopen()
+	fx.wantDirectory("000001O 000002O 000005A")
 }
 
 func TestJobInquiryReplySetting(t *testing.T) {
@@ -109,14 +109,14 @@ func TestJobInquiryReplySetting(t *testing.T) {
 		{"zero", "", nil, "wait"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			b := newFixture(t, JournalSpec{}, Settings{})
-			b.fill(2)
+			fx := newFixture(t, JournalSpec{}, Settings{})
+			fx.fill(2)
 			for _, e := range c.list {
-				b.must(b.sys.AddReplyEntry(e))
+				fx.must(fx.sys.AddReplyEntry(e))
 			}
 			job := batchJob
 			job.Inquiries = c.replies
-			err := b.sys.DeleteReceiver(t.Context(), job, rcv("AMQA000000"), DeleteOptions{})
+			err := fx.sys.DeleteReceiver(t.Context(), job, rcv("AMQA000000"), DeleteOptions{})
 			var w *Waiting
 			switch {
 			case c.want == "wait":
@@ -124,10 +124,10 @@ func TestJobInquiryReplySetting(t *testing.T) {
 					t.Fatalf("got %v", err)
 				}
 			case c.want != "":
-				b.wantEscape(err, c.want)
+				fx.wantEscape(err, c.want)
 			default:
-				b.must(err)
-				b.wantDirectory("000001O 000002A")
+				fx.must(err)
+				fx.wantDirectory("000001O 000002A")
 			}
 		})
 	}
@@ -135,11 +135,11 @@ func TestJobInquiryReplySetting(t *testing.T) {
 
 // deleteUntilInquiry starts deleting the oldest receiver and returns the key of the
 // expected inquiry.
-func deleteUntilInquiry(b *fixture, message string) uint64 {
-	b.t.Helper()
+func deleteUntilInquiry(fx *fixture, message string) uint64 {
+	fx.t.Helper()
 	var w *Waiting
-	if err := b.delete("AMQA000000", DeleteOptions{}); !errors.As(err, &w) || w.Message != message {
-		b.t.Fatalf("got %v, want a wait for %s", err, message)
+	if err := fx.delete("AMQA000000", DeleteOptions{}); !errors.As(err, &w) || w.Message != message {
+		fx.t.Fatalf("got %v, want a wait for %s", err, message)
 	}
 	return w.Key
 }
@@ -147,41 +147,41 @@ func deleteUntilInquiry(b *fixture, message string) uint64 {
 func TestWaitingJob(t *testing.T) {
 	for _, reply := range []string{"I", " c ", "end"} {
 		t.Run(reply, func(t *testing.T) {
-			b := newFixture(t, JournalSpec{}, Settings{})
-			b.fill(2)
-			key := deleteUntilInquiry(b, "CPA7025")
-			b.reopen()
-			if all := b.sys.Waiting(); len(all) != 1 || all[0].Key != key || all[0].Job != batchJob || all[0].Receiver != rcv("AMQA000000") {
+			fx := newFixture(t, JournalSpec{}, Settings{})
+			fx.fill(2)
+			key := deleteUntilInquiry(fx, "CPA7025")
+			fx.reopen()
+			if all := fx.sys.Waiting(); len(all) != 1 || all[0].Key != key || all[0].Job != batchJob || all[0].Receiver != rcv("AMQA000000") {
 				t.Fatalf("%+v", all)
 			}
-			if r := b.receiver("AMQA000000"); len(r.LockedBy) != 1 || r.LockedBy[0] != batchJob.Name {
+			if r := fx.receiver("AMQA000000"); len(r.LockedBy) != 1 || r.LockedBy[0] != batchJob.Name {
 				t.Errorf("%+v", r)
 			}
-			err := b.sys.DeleteReceiver(t.Context(), Job{Name: "OTHER"}, rcv("AMQA000000"), ignoreInquiry)
-			b.wantEscape(err, "CPF9803")
-			b.wantEscape(b.sys.Reply(t.Context(), key, "X"), "CPF2422")
-			b.wantEscape(b.sys.Reply(t.Context(), key+100, "I"), "CPF2410")
-			b.must(b.sys.ClearQueue(operatorQueue)) // the inquiry stays
+			err := fx.sys.DeleteReceiver(t.Context(), Job{Name: "OTHER"}, rcv("AMQA000000"), ignoreInquiry)
+			fx.wantEscape(err, "CPF9803")
+			fx.wantEscape(fx.sys.Reply(t.Context(), key, "X"), "CPF2422")
+			fx.wantEscape(fx.sys.Reply(t.Context(), key+100, "I"), "CPF2410")
+			fx.must(fx.sys.ClearQueue(operatorQueue)) // the inquiry stays
 			if reply == "end" {
-				b.must(b.sys.EndJob(batchJob.Name))
+				fx.must(fx.sys.EndJob(batchJob.Name))
 			} else {
-				b.must(b.sys.Reply(t.Context(), key, reply))
+				fx.must(fx.sys.Reply(t.Context(), key, reply))
 			}
-			if len(b.sys.Waiting()) != 0 {
+			if len(fx.sys.Waiting()) != 0 {
 				t.Error("job is still waiting")
 			}
-			b.wantEscape(b.sys.Reply(t.Context(), key, "I"), "CPF2420")
-			all, err := b.sys.Messages(operatorQueue)
-			b.must(err)
+			fx.wantEscape(fx.sys.Reply(t.Context(), key, "I"), "CPF2420")
+			all, err := fx.sys.Messages(operatorQueue)
+			fx.must(err)
 			if last := all[len(all)-1]; !all[0].Answered || all[0].Key != key || last.Kind != Reply || last.Of != key {
 				t.Errorf("%+v", all)
 			}
 			if reply == "I" {
-				b.wantDirectory("000001O 000002A")
+				fx.wantDirectory("000001O 000002A")
 				return
 			}
-			b.wantDirectory("000000O 000001O 000002A")
-			if r := b.receiver("AMQA000000"); len(r.LockedBy) != 0 {
+			fx.wantDirectory("000000O 000001O 000002A")
+			if r := fx.receiver("AMQA000000"); len(r.LockedBy) != 0 {
 				t.Errorf("%+v", r)
 			}
 		})
@@ -190,81 +190,81 @@ func TestWaitingJob(t *testing.T) {
 
 // CPA705E and CPA7025 are raised one after the other.
 func TestInactiveRemote(t *testing.T) {
-	b := newFixture(t, JournalSpec{}, Settings{})
+	fx := newFixture(t, JournalSpec{}, Settings{})
 	remote := Remote{ID: ID{library, "AMQBJRN"}, Database: "BACKUP", Active: true}
-	b.must(b.sys.AddRemote(jrn, remote))
-	if j, err := b.sys.Journal(remote.ID); err != nil || !j.Remote {
+	fx.must(fx.sys.AddRemote(jrn, remote))
+	if j, err := fx.sys.Journal(remote.ID); err != nil || !j.Remote {
 		t.Errorf("%+v, %v", j, err)
 	}
-	b.fill(2)
-	if r := b.receiver("AMQA000002"); r.Behind {
+	fx.fill(2)
+	if r := fx.receiver("AMQA000002"); r.Behind {
 		t.Errorf("active remote is behind: %+v", r)
 	}
-	b.must(b.sys.SetRemote(jrn, remote.ID, false, 4))
-	b.must(b.w.put("one more"))
-	if j, _ := b.sys.Journal(jrn); j.Remotes[0].Behind != 5 {
+	fx.must(fx.sys.SetRemote(jrn, remote.ID, false, 4))
+	fx.must(fx.w.put("one more"))
+	if j, _ := fx.sys.Journal(jrn); j.Remotes[0].Behind != 5 {
 		t.Errorf("%+v", j.Remotes)
 	}
-	if !b.receiver("AMQA000000").Behind {
+	if !fx.receiver("AMQA000000").Behind {
 		t.Error("oldest receiver is reported as fully replicated")
 	}
-	key := deleteUntilInquiry(b, "CPA705E")
+	key := deleteUntilInquiry(fx, "CPA705E")
 	var w *Waiting
-	if err := b.sys.Reply(t.Context(), key, "I"); !errors.As(err, &w) || w.Message != "CPA7025" {
+	if err := fx.sys.Reply(t.Context(), key, "I"); !errors.As(err, &w) || w.Message != "CPA7025" {
 		t.Fatalf("got %v", err)
 	}
-	b.must(b.sys.Reply(t.Context(), w.Key, "I"))
-	b.wantDirectory("000001O 000002A")
-	b.must(b.sys.SetRemote(jrn, remote.ID, true, 4))
-	b.wantEscape(b.delete("AMQA000001", ignoreInquiry), "CPF705E")
-	b.must(b.sys.Tick(t.Context()))
-	if j, _ := b.sys.Journal(jrn); j.Remotes[0].Behind != 0 {
+	fx.must(fx.sys.Reply(t.Context(), w.Key, "I"))
+	fx.wantDirectory("000001O 000002A")
+	fx.must(fx.sys.SetRemote(jrn, remote.ID, true, 4))
+	fx.wantEscape(fx.delete("AMQA000001", ignoreInquiry), "CPF705E")
+	fx.must(fx.sys.Tick(t.Context()))
+	if j, _ := fx.sys.Journal(jrn); j.Remotes[0].Behind != 0 {
 		t.Errorf("%+v", j.Remotes)
 	}
-	b.must(b.delete("AMQA000001", ignoreInquiry))
-	b.must(b.sys.RemoveRemote(jrn, remote.ID))
-	if _, err := b.sys.Journal(remote.ID); err == nil {
+	fx.must(fx.delete("AMQA000001", ignoreInquiry))
+	fx.must(fx.sys.RemoveRemote(jrn, remote.ID))
+	if _, err := fx.sys.Journal(remote.ID); err == nil {
 		t.Error("remote journal still exists")
 	}
 }
 
 func TestRemove(t *testing.T) {
-	b := newFixture(t, JournalSpec{}, Settings{})
-	b.fill(3)
-	b.must(b.sys.Remove(rcv("AMQA000001")))
-	b.wantDirectory("000000O 000002O 000003A")
-	b.wantEscape(b.sys.Remove(rcv("AMQA000003")), "CPF7022")
-	b.wantEscape(b.sys.Remove(rcv("AMQA000001")), "CPF9801")
-	if _, ok := b.sys.Holding(jrn, b.receiver("AMQA000000").End); ok {
+	fx := newFixture(t, JournalSpec{}, Settings{})
+	fx.fill(3)
+	fx.must(fx.sys.Remove(rcv("AMQA000001")))
+	fx.wantDirectory("000000O 000002O 000003A")
+	fx.wantEscape(fx.sys.Remove(rcv("AMQA000003")), "CPF7022")
+	fx.wantEscape(fx.sys.Remove(rcv("AMQA000001")), "CPF9801")
+	if _, ok := fx.sys.Holding(jrn, fx.receiver("AMQA000000").End); ok {
 		t.Error("found a receiver for a removed position")
 	}
 }
 
 // A remote journal that is behind blocks automatic deletion, whether it is active or not.
 func TestAutomaticDeletionAndRemotes(t *testing.T) {
-	b := newFixture(t, JournalSpec{DeleteReceivers: true}, Settings{})
+	fx := newFixture(t, JournalSpec{DeleteReceivers: true}, Settings{})
 	remote := Remote{ID: ID{library, "AMQBJRN"}, Database: "BACKUP", Active: true}
-	b.must(b.sys.AddRemote(jrn, remote))
-	b.fill(2)
+	fx.must(fx.sys.AddRemote(jrn, remote))
+	fx.fill(2)
 	tick := func() {
-		b.now = b.now.Add(11 * time.Minute)
-		b.must(b.sys.Tick(t.Context()))
+		fx.now = fx.now.Add(11 * time.Minute)
+		fx.must(fx.sys.Tick(t.Context()))
 	}
-	b.must(b.sys.SetRemote(jrn, remote.ID, false, 3)) // all but the last three entries
+	fx.must(fx.sys.SetRemote(jrn, remote.ID, false, 3)) // all but the last three entries
 	tick()
-	b.wantDirectory("000001O 000002A") // the remote has all of 000000 but lacks one entry of 000001
-	if n := b.countMessages(operatorQueue, "CPI70E6"); n != 1 {
+	fx.wantDirectory("000001O 000002A") // the remote has all of 000000 but lacks one entry of 000001
+	if n := fx.countMessages(operatorQueue, "CPI70E6"); n != 1 {
 		t.Errorf("CPI70E6 sent %d times", n)
 	}
 	tick()
-	b.wantDirectory("000001O 000002A")
-	if n := b.countMessages(operatorQueue, "CPI70E6"); n != 2 {
+	fx.wantDirectory("000001O 000002A")
+	if n := fx.countMessages(operatorQueue, "CPI70E6"); n != 2 {
 		t.Errorf("CPI70E6 sent %d times", n)
 	}
-	b.must(b.sys.SetRemote(jrn, remote.ID, true, 3))
+	fx.must(fx.sys.SetRemote(jrn, remote.ID, true, 3))
 	tick() // the remote catches up
-	b.wantDirectory("000002A")
-	if len(b.sys.Waiting()) != 0 {
+	fx.wantDirectory("000002A")
+	if len(fx.sys.Waiting()) != 0 {
 		t.Error("a job is waiting")
 	}
 }

@@ -17,12 +17,12 @@ import (
 )
 
 // checkInvariants validates the receiver directory.
-func (b *fixture) checkInvariants() error {
-	st := b.sys.state()
+func (fx *fixture) checkInvariants() error {
+	st := fx.sys.state()
 	if err := st.check(); err != nil {
 		return err
 	}
-	all := b.sys.Receivers(jrn)
+	all := fx.sys.Receivers(jrn)
 	attached := 0
 	for i, r := range all {
 		if r.Status == Attached {
@@ -43,16 +43,16 @@ func (b *fixture) checkInvariants() error {
 			return fmt.Errorf("%v %v..%v %v is linked to %v %v %v", p.ID, p.Start, p.End, p.Number, r.ID, r.Start, r.Number)
 		}
 	}
-	if j, err := b.sys.Journal(jrn); err != nil || attached != 1 || all[len(all)-1].ID != j.Attached {
+	if j, err := fx.sys.Journal(jrn); err != nil || attached != 1 || all[len(all)-1].ID != j.Attached {
 		return fmt.Errorf("%d receivers are attached, the journal names %v, error %w", attached, j.Attached, err)
 	}
-	return b.checkReceiverAt(all)
+	return fx.checkReceiverAt(all)
 }
 
 // checkReceiverAt compares System.ReceiverAt with the directory.
-func (b *fixture) checkReceiverAt(all []Receiver) error {
+func (fx *fixture) checkReceiverAt(all []Receiver) error {
 	for _, r := range all {
-		got, ok := b.sys.Holding(jrn, r.Start)
+		got, ok := fx.sys.Holding(jrn, r.Start)
 		want := r.Associated && r.Status != Freed && r.Start != 0 && r.Start != r.End
 		if want && (!ok || got.ID != r.ID) {
 			return fmt.Errorf("first entry of %v was found in %v", r.ID, got.ID)
@@ -66,14 +66,14 @@ func (b *fixture) checkReceiverAt(all []Receiver) error {
 func TestRandomOperations(t *testing.T) {
 	testrun.Checks(t, 10, 300)
 	rapid.Check(t, func(rt *rapid.T) {
-		b := newFixture(t, JournalSpec{First: rcv("AMQA099997")}, Settings{SixDigits: rapid.Bool().Draw(rt, "six")})
+		fx := newFixture(t, JournalSpec{First: rcv("AMQA099997")}, Settings{SixDigits: rapid.Bool().Draw(rt, "six")})
 		must := func(err error) {
 			if err != nil {
 				rt.Fatal(err)
 			}
 		}
-		must(b.sys.CreateSaveFile(savf))
-		b.start()
+		must(fx.sys.CreateSaveFile(savf))
+		fx.start()
 		allowEscape := func(err error) {
 			var e *Error
 			if err != nil && !errors.As(err, &e) {
@@ -81,58 +81,58 @@ func TestRandomOperations(t *testing.T) {
 			}
 		}
 		anyReceiver := func() ID {
-			all := b.sys.ReceiversIn(library)
+			all := fx.sys.ReceiversIn(library)
 			return all[rapid.IntRange(0, len(all)-1).Draw(rt, "receiver")].ID
 		}
 		rt.Repeat(map[string]func(*rapid.T){
-			"put": func(*rapid.T) { must(b.w.put("entry")) },
+			"put": func(*rapid.T) { must(fx.w.put("entry")) },
 			"change": func(rt *rapid.T) {
 				reset := rapid.Bool().Draw(rt, "reset")
-				must(b.sys.ChangeJournal(context.Background(), jrn, Change{Receiver: "*GEN", Reset: reset}))
+				must(fx.sys.ChangeJournal(context.Background(), jrn, Change{Receiver: "*GEN", Reset: reset}))
 			},
 			"delete": func(*rapid.T) {
-				allowEscape(b.sys.DeleteReceiver(context.Background(), batchJob, anyReceiver(), ignoreInquiry))
+				allowEscape(fx.sys.DeleteReceiver(context.Background(), batchJob, anyReceiver(), ignoreInquiry))
 			},
-			"remove": func(*rapid.T) { allowEscape(b.sys.Remove(anyReceiver())) },
+			"remove": func(*rapid.T) { allowEscape(fx.sys.Remove(anyReceiver())) },
 			"damage": func(rt *rapid.T) {
-				if r, err := b.sys.Receiver(anyReceiver()); err == nil && r.Status != Attached {
-					allowEscape(b.sys.MarkDamaged(r.ID))
+				if r, err := fx.sys.Receiver(anyReceiver()); err == nil && r.Status != Attached {
+					allowEscape(fx.sys.MarkDamaged(r.ID))
 				}
 			},
 			"save": func(rt *rapid.T) {
 				free := rapid.Bool().Draw(rt, "free")
-				_, err := b.sys.SaveReceivers(library, []string{"AMQA*"}, savf, SaveOptions{Free: free, Clear: true})
+				_, err := fx.sys.SaveReceivers(library, []string{"AMQA*"}, savf, SaveOptions{Free: free, Clear: true})
 				allowEscape(err)
 			},
 			"restore": func(rt *rapid.T) {
 				names := []string{"AMQA*"}
-				if f, err := b.sys.SaveFile(savf); err == nil && len(f.Objects) > 0 {
+				if f, err := fx.sys.SaveFile(savf); err == nil && len(f.Objects) > 0 {
 					names[0] = rapid.SampledFrom(f.Objects).Draw(rt, "object").Name
 				}
-				_, err := b.sys.RestoreReceivers(names, library, savf, library)
+				_, err := fx.sys.RestoreReceivers(names, library, savf, library)
 				allowEscape(err)
 			},
 			"restart": func(rt *rapid.T) {
-				must(b.w.close())
+				must(fx.w.close())
 				for range rapid.IntRange(0, 2).Draw(rt, "IPLs") {
-					must(b.sys.IPL(context.Background()))
+					must(fx.sys.IPL(context.Background()))
 				}
 				var err error
-				b.sys, err = Open(b.opts)
+				fx.sys, err = Open(fx.opts)
 				must(err)
-				b.w = &writer{sys: b.sys}
-				must(b.w.open())
-				must(b.w.put("first"))
+				fx.w = &writer{sys: fx.sys}
+				must(fx.w.open())
+				must(fx.w.put("first"))
 			},
 			"associate": func(*rapid.T) {
-				_, err := b.sys.Associate(jrn)
+				_, err := fx.sys.Associate(jrn)
 				must(err)
 			},
 			"": func(rt *rapid.T) {
-				must(b.checkInvariants())
-				reopened, err := Open(b.opts)
+				must(fx.checkInvariants())
+				reopened, err := Open(fx.opts)
 				must(err)
-				if diff := cmp.Diff(b.sys.ReceiversIn(library), reopened.ReceiversIn(library)); diff != "" {
+				if diff := cmp.Diff(fx.sys.ReceiversIn(library), reopened.ReceiversIn(library)); diff != "" {
 					rt.Fatal(diff)
 				}
 			},
@@ -143,12 +143,12 @@ func TestRandomOperations(t *testing.T) {
 // A writer runs concurrently with queries, saves, deletions and messages.
 func TestConcurrentUse(t *testing.T) {
 	sys, err := Create(Options{Disk: fsys.At(t.TempDir()), Now: time.Now, NoSync: true}, Settings{Name: "SYS1", Capacity: 1 << 30})
-	b := &fixture{t: t, sys: sys}
-	b.must(err)
-	b.must(sys.CreateLibrary(library))
-	b.must(sys.CreateJournal(JournalSpec{ID: jrn, First: rcv("AMQA000000"), Threshold: 64}))
-	b.must(sys.CreateSaveFile(savf))
-	b.start()
+	fx := &fixture{t: t, sys: sys}
+	fx.must(err)
+	fx.must(sys.CreateLibrary(library))
+	fx.must(sys.CreateJournal(JournalSpec{ID: jrn, First: rcv("AMQA000000"), Threshold: 64}))
+	fx.must(sys.CreateSaveFile(savf))
+	fx.start()
 	var wg sync.WaitGroup
 	stop := make(chan struct{})
 	loopInBackground := func(fn func() error) {
@@ -184,12 +184,12 @@ func TestConcurrentUse(t *testing.T) {
 		return err
 	})
 	for range 200 {
-		b.must(b.w.put(string(make([]byte, 4000))))
+		fx.must(fx.w.put(string(make([]byte, 4000))))
 	}
 	close(stop)
 	wg.Wait()
-	b.must(b.checkInvariants())
-	b.stop()
+	fx.must(fx.checkInvariants())
+	fx.stop()
 	if reopened, err := Open(Options{Disk: sys.opts.Disk, Now: time.Now}); err != nil || len(reopened.Receivers(jrn)) == 0 {
 		t.Errorf("%v", err)
 	}

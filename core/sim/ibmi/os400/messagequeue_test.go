@@ -11,69 +11,69 @@ var qmqmmsg = ID{library, "QMQMMSG"}
 
 func newQueueFixture(t *testing.T) *fixture {
 	t.Helper()
-	b := newFixture(t, JournalSpec{}, Settings{})
-	b.must(b.sys.CreateQueue(qmqmmsg))
-	return b
+	fx := newFixture(t, JournalSpec{}, Settings{})
+	fx.must(fx.sys.CreateQueue(qmqmmsg))
+	return fx
 }
 
-func (b *fixture) send(text string) uint64 {
-	b.t.Helper()
-	key, err := b.sys.Send(qmqmmsg, Message{ID: "AMQ7460", Text: text})
-	b.must(err)
+func (fx *fixture) send(text string) uint64 {
+	fx.t.Helper()
+	key, err := fx.sys.Send(qmqmmsg, Message{ID: "AMQ7460", Text: text})
+	fx.must(err)
 	return key
 }
 
-func (b *fixture) wantTexts(want ...string) {
-	b.t.Helper()
-	all, err := b.sys.Messages(qmqmmsg)
-	b.must(err)
+func (fx *fixture) wantTexts(want ...string) {
+	fx.t.Helper()
+	all, err := fx.sys.Messages(qmqmmsg)
+	fx.must(err)
 	var got []string
 	for _, m := range all {
 		got = append(got, m.Text)
 	}
 	if fmt.Sprint(got) != fmt.Sprint(want) {
-		b.t.Fatalf("messages %q, want %q", got, want)
+		fx.t.Fatalf("messages %q, want %q", got, want)
 	}
 }
 
 func TestQueue(t *testing.T) {
-	b := newQueueFixture(t)
-	b.wantEscape(b.sys.CreateQueue(qmqmmsg), "CPF2112")
-	_, err := b.sys.Messages(ID{library, "NONE"})
-	b.wantEscape(err, "CPF9801")
-	_, err = b.sys.Send(ID{library, "NONE"}, Message{})
-	b.wantEscape(err, "CPF9801")
-	first := b.send("one")
-	second := b.send("two")
-	b.wantTexts("one", "two")
-	b.reopen()
-	b.wantTexts("one", "two")
-	b.must(b.sys.ClearQueue(qmqmmsg))
-	b.wantTexts()
-	b.reopen()
-	third := b.send("three")
+	fx := newQueueFixture(t)
+	fx.wantEscape(fx.sys.CreateQueue(qmqmmsg), "CPF2112")
+	_, err := fx.sys.Messages(ID{library, "NONE"})
+	fx.wantEscape(err, "CPF9801")
+	_, err = fx.sys.Send(ID{library, "NONE"}, Message{})
+	fx.wantEscape(err, "CPF9801")
+	first := fx.send("one")
+	second := fx.send("two")
+	fx.wantTexts("one", "two")
+	fx.reopen()
+	fx.wantTexts("one", "two")
+	fx.must(fx.sys.ClearQueue(qmqmmsg))
+	fx.wantTexts()
+	fx.reopen()
+	third := fx.send("three")
 	if first >= second || second >= third {
 		t.Errorf("keys %d %d %d", first, second, third)
 	}
-	b.wantTexts("three")
-	if got := b.sys.Queues(""); fmt.Sprint(got) != "[QMTEST/QMQMMSG QSYS/QSYSOPR]" {
+	fx.wantTexts("three")
+	if got := fx.sys.Queues(""); fmt.Sprint(got) != "[QMTEST/QMQMMSG QSYS/QSYSOPR]" {
 		t.Errorf("%v", got)
 	}
 }
 
 func TestQueueDropsOldestMessages(t *testing.T) {
-	b := newQueueFixture(t)
+	fx := newQueueFixture(t)
 	for i := range queueCapacity + queueSlack + 3 {
-		b.send(fmt.Sprint(i))
+		fx.send(fmt.Sprint(i))
 	}
-	all, err := b.sys.Messages(qmqmmsg)
-	b.must(err)
+	all, err := fx.sys.Messages(qmqmmsg)
+	fx.must(err)
 	if len(all) != queueCapacity || all[0].Text != fmt.Sprint(queueSlack+3) {
 		t.Errorf("%d messages from %s", len(all), all[0].Text)
 	}
-	b.reopen()
-	reloaded, err := b.sys.Messages(qmqmmsg)
-	b.must(err)
+	fx.reopen()
+	reloaded, err := fx.sys.Messages(qmqmmsg)
+	fx.must(err)
 	if len(reloaded) != len(all) || reloaded[0].Key != all[0].Key {
 		t.Errorf("%d messages from %s", len(reloaded), reloaded[0].Text)
 	}
@@ -82,28 +82,28 @@ func TestQueueDropsOldestMessages(t *testing.T) {
 // An acknowledged message survives a crash that tears the next one at any offset.
 func TestTornMessage(t *testing.T) {
 	for keep := int64(0); ; keep += 7 {
-		b := newQueueFixture(t)
-		b.send("one")
-		b.disk.Fault(func(op crashtest.Op) error {
+		fx := newQueueFixture(t)
+		fx.send("one")
+		fx.disk.Fault(func(op crashtest.Op) error {
 			if op.Kind == crashtest.Sync {
 				return crashtest.ErrNotDone
 			}
 			return nil
 		})
-		b.send("two")
-		b.disk.Fault(nil)
-		length := b.disk.Unsynced()
-		b.disk.CrashAfter(keep)
-		b.reopen()
+		fx.send("two")
+		fx.disk.Fault(nil)
+		length := fx.disk.Unsynced()
+		fx.disk.CrashAfter(keep)
+		fx.reopen()
 		if keep >= length {
-			b.wantTexts("one", "two")
+			fx.wantTexts("one", "two")
 			return
 		}
-		b.wantTexts("one")
-		b.send("three")
-		b.wantTexts("one", "three")
-		b.reopen()
-		b.wantTexts("one", "three")
+		fx.wantTexts("one")
+		fx.send("three")
+		fx.wantTexts("one", "three")
+		fx.reopen()
+		fx.wantTexts("one", "three")
 	}
 }
 

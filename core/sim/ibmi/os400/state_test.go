@@ -31,16 +31,16 @@ func stateWithReceivers(n int) *state {
 }
 
 func TestStateRoundTrip(t *testing.T) {
-	b := newSavedFixture(t, 3, SaveOptions{Free: true})
-	b.must(b.sys.AddRemote(jrn, Remote{ID: ID{library, "AMQBJRN"}, Active: true}))
-	b.must(b.sys.AddReplyEntry(ReplyEntry{1, "CPA7025", "C"}))
-	b.must(b.sys.Lock(rcv("AMQA000001"), "A/B/C"))
-	content, err := b.sys.state().encode()
-	b.must(err)
+	fx := newSavedFixture(t, 3, SaveOptions{Free: true})
+	fx.must(fx.sys.AddRemote(jrn, Remote{ID: ID{library, "AMQBJRN"}, Active: true}))
+	fx.must(fx.sys.AddReplyEntry(ReplyEntry{1, "CPA7025", "C"}))
+	fx.must(fx.sys.Lock(rcv("AMQA000001"), "A/B/C"))
+	content, err := fx.sys.state().encode()
+	fx.must(err)
 	st, err := decodeState(content)
-	b.must(err)
+	fx.must(err)
 	reencoded, err := st.encode()
-	b.must(err)
+	fx.must(err)
 	if !bytes.Equal(content, reencoded) {
 		t.Errorf("read back as\n%s\nwritten as\n%s", reencoded, content)
 	}

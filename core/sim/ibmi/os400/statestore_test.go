@@ -33,21 +33,21 @@ func TestCrashAmongDeletions(t *testing.T) {
 	for name, crash := range crashModes {
 		t.Run(name, func(t *testing.T) {
 			for n, ended := 0, false; !ended; n++ {
-				b := newFixture(t, JournalSpec{}, Settings{})
-				b.fill(8)
-				b.stop()
+				fx := newFixture(t, JournalSpec{}, Settings{})
+				fx.fill(8)
+				fx.stop()
 				remaining := n
-				b.disk.Fault(func(op crashtest.Op) error {
+				fx.disk.Fault(func(op crashtest.Op) error {
 					if remaining--; remaining < 0 {
 						return crashtest.ErrPower
 					}
 					return nil
 				})
-				forced, err := deleteInBatches(b, 8, 3)
+				forced, err := deleteInBatches(fx, 8, 3)
 				ended = err == nil
-				b.disk.Fault(nil)
-				crash(b.disk, n)
-				b.checkAfterCrash(fmt.Sprintf("crash at %d", n), forced)
+				fx.disk.Fault(nil)
+				crash(fx.disk, n)
+				fx.checkAfterCrash(fmt.Sprintf("crash at %d", n), forced)
 			}
 		})
 	}
@@ -55,13 +55,13 @@ func TestCrashAmongDeletions(t *testing.T) {
 
 // deleteInBatches deletes the n oldest receivers and returns how many deletions were
 // durable before the first error.
-func deleteInBatches(b *fixture, n, batchSize int) (forced int, err error) {
+func deleteInBatches(fx *fixture, n, batchSize int) (forced int, err error) {
 	for i := range n {
-		if err := b.sys.DeleteReceiverLater(b.t.Context(), batchJob, rcv(fmt.Sprintf("AMQA%06d", i)), ignoreInquiry); err != nil {
+		if err := fx.sys.DeleteReceiverLater(fx.t.Context(), batchJob, rcv(fmt.Sprintf("AMQA%06d", i)), ignoreInquiry); err != nil {
 			return forced, err
 		}
 		if (i+1)%batchSize == 0 || i == n-1 {
-			if err := b.sys.Force(); err != nil {
+			if err := fx.sys.Force(); err != nil {
 				return forced, err
 			}
 			forced = i + 1
@@ -72,44 +72,44 @@ func deleteInBatches(b *fixture, n, batchSize int) (forced int, err error) {
 
 // checkAfterCrash reopens the system and checks that at least the forced deletions
 // persisted and that the remaining receivers have their files.
-func (b *fixture) checkAfterCrash(when string, forced int) {
-	b.t.Helper()
-	sys, err := Open(b.opts)
+func (fx *fixture) checkAfterCrash(when string, forced int) {
+	fx.t.Helper()
+	sys, err := Open(fx.opts)
 	if err != nil {
-		b.t.Fatalf("%s: %v", when, err)
+		fx.t.Fatalf("%s: %v", when, err)
 	}
-	b.sys = sys
+	fx.sys = sys
 	all := sys.Receivers(jrn)
 	if lost := 9 - len(all); lost < forced || all[0].Name != fmt.Sprintf("AMQA%06d", lost) {
-		b.t.Fatalf("%s: %d deletions were forced, but the directory is %s", when, forced, b.directory())
+		fx.t.Fatalf("%s: %d deletions were forced, but the directory is %s", when, forced, fx.directory())
 	}
 	for _, r := range all {
-		if b.sys.asp.FileSize(b.sys.FileOf(r.ID)) == 0 {
-			b.t.Fatalf("%s: %s is listed but has no file", when, r.ID)
+		if fx.sys.asp.FileSize(fx.sys.FileOf(r.ID)) == 0 {
+			fx.t.Fatalf("%s: %s is listed but has no file", when, r.ID)
 		}
 	}
-	b.start()
-	if _, err := b.w.read(); err != nil {
-		b.t.Fatalf("%s: %v", when, err)
+	fx.start()
+	if _, err := fx.w.read(); err != nil {
+		fx.t.Fatalf("%s: %v", when, err)
 	}
-	b.switchReceiver() // the first change also removes leftover files
-	listed, err := b.disk.List(libraryDir(library))
-	b.must(err)
+	fx.switchReceiver() // the first change also removes leftover files
+	listed, err := fx.disk.List(libraryDir(library))
+	fx.must(err)
 	files := slices.DeleteFunc(listed, func(n string) bool { return !strings.HasSuffix(n, ".JRNRCV") })
-	if len(files) != len(b.sys.Receivers(jrn)) {
-		b.t.Fatalf("%s: %s, and files %v", when, b.directory(), files)
+	if len(files) != len(fx.sys.Receivers(jrn)) {
+		fx.t.Fatalf("%s: %s, and files %v", when, fx.directory(), files)
 	}
 }
 
 func TestChangeLogIsCompacted(t *testing.T) {
-	b := newFixture(t, JournalSpec{}, Settings{})
-	b.fill(2)
-	size := func(name string) int64 { return b.sys.asp.FileSize(name) }
+	fx := newFixture(t, JournalSpec{}, Settings{})
+	fx.fill(2)
+	size := func(name string) int64 { return fx.sys.asp.FileSize(name) }
 	peak := int64(0)
 	for i := range 2000 {
 		before := size(changesFileName)
-		b.must(b.sys.Lock(rcv("AMQA000000"), fmt.Sprint("JOB", i%7)))
-		b.must(b.sys.Unlock(rcv("AMQA000000"), fmt.Sprint("JOB", i%7)))
+		fx.must(fx.sys.Lock(rcv("AMQA000000"), fmt.Sprint("JOB", i%7)))
+		fx.must(fx.sys.Unlock(rcv("AMQA000000"), fmt.Sprint("JOB", i%7)))
 		if after := size(changesFileName); after > before && after-before > 400 {
 			t.Fatalf("lock and unlock used %d bytes", after-before)
 		}
@@ -118,19 +118,19 @@ func TestChangeLogIsCompacted(t *testing.T) {
 	if peak > maxChangesSize || peak < maxChangesSize/2 {
 		t.Errorf("change log peaked at %d bytes", peak)
 	}
-	want := b.sys.state()
-	b.reopen()
-	if diff := cmp.Diff(slices.Collect(want.receivers.all()), slices.Collect(b.sys.state().receivers.all()), cmp.AllowUnexported(receiver{})); diff != "" && !strings.Contains(diff, "Counted") {
+	want := fx.sys.state()
+	fx.reopen()
+	if diff := cmp.Diff(slices.Collect(want.receivers.all()), slices.Collect(fx.sys.state().receivers.all()), cmp.AllowUnexported(receiver{})); diff != "" && !strings.Contains(diff, "Counted") {
 		t.Error(diff)
 	}
 }
 
 func TestReplayStopsAtInvalidLine(t *testing.T) {
-	b := newFixture(t, JournalSpec{}, Settings{})
-	older := b.readFile(changesFileName)
-	b.must(b.sys.CreateReceiver(rcv("X1"), 64))
-	b.must(b.sys.CreateReceiver(rcv("X2"), 64))
-	complete := b.readFile(changesFileName)
+	fx := newFixture(t, JournalSpec{}, Settings{})
+	older := fx.readFile(changesFileName)
+	fx.must(fx.sys.CreateReceiver(rcv("X1"), 64))
+	fx.must(fx.sys.CreateReceiver(rcv("X2"), 64))
+	complete := fx.readFile(changesFileName)
 	lines := bytes.SplitAfter(complete[len(older):], []byte("\n"))
 	if len(lines) != 3 {
 		t.Fatalf("%d changes in %s", len(lines)-1, complete)
@@ -148,8 +148,8 @@ func TestReplayStopsAtInvalidLine(t *testing.T) {
 		{"trailing garbage", append(slices.Clone(complete), "00000000 {}\n"...), "X1 X2"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			b.disk.Put(changesFileName, c.content)
-			sys, err := Open(b.opts)
+			fx.disk.Put(changesFileName, c.content)
+			sys, err := Open(fx.opts)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -164,18 +164,18 @@ func TestReplayStopsAtInvalidLine(t *testing.T) {
 			}
 		})
 	}
-	if err := b.disk.Remove(changesFileName); err != nil {
+	if err := fx.disk.Remove(changesFileName); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(b.opts); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), changesFileName) {
+	if _, err := Open(fx.opts); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), changesFileName) {
 		t.Errorf("opening without the change log: got %v, want fs.ErrNotExist", err)
 	}
 }
 
-func (b *fixture) readFile(name string) []byte {
-	b.t.Helper()
-	content, err := fsys.ReadAll(b.disk, name)
-	b.must(err)
+func (fx *fixture) readFile(name string) []byte {
+	fx.t.Helper()
+	content, err := fsys.ReadAll(fx.disk, name)
+	fx.must(err)
 	return content
 }
 
@@ -183,22 +183,22 @@ func (b *fixture) readFile(name string) []byte {
 func TestFailedWriteIsRolledBack(t *testing.T) {
 	for _, kind := range []crashtest.Kind{crashtest.Write, crashtest.Sync, crashtest.Open} {
 		t.Run(string(kind), func(t *testing.T) {
-			b := newFixture(t, JournalSpec{}, Settings{})
-			b.must(b.sys.CreateReceiver(rcv("X1"), 64))
-			b.disk.Fault(func(op crashtest.Op) error {
+			fx := newFixture(t, JournalSpec{}, Settings{})
+			fx.must(fx.sys.CreateReceiver(rcv("X1"), 64))
+			fx.disk.Fault(func(op crashtest.Op) error {
 				if op.Kind == kind && op.Name == changesFileName {
 					return errPower
 				}
 				return nil
 			})
-			if err := b.sys.CreateReceiver(rcv("X2"), 64); !errors.Is(err, errPower) {
+			if err := fx.sys.CreateReceiver(rcv("X2"), 64); !errors.Is(err, errPower) {
 				t.Fatalf("got %v", err)
 			}
-			b.disk.Fault(nil)
-			b.must(b.sys.CreateReceiver(rcv("X3"), 64))
-			b.disk.Crash()
-			sys, err := Open(b.opts)
-			b.must(err)
+			fx.disk.Fault(nil)
+			fx.must(fx.sys.CreateReceiver(rcv("X3"), 64))
+			fx.disk.Crash()
+			sys, err := Open(fx.opts)
+			fx.must(err)
 			if _, err := sys.Receiver(rcv("X2")); err == nil {
 				t.Error("receiver exists although creating it failed")
 			}

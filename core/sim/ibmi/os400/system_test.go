@@ -39,16 +39,16 @@ type fixture struct {
 
 func newFixture(t *testing.T, spec JournalSpec, settings Settings) *fixture {
 	t.Helper()
-	b := &fixture{t: t, disk: crashtest.New(), now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
-	b.opts = Options{Disk: b.disk, Now: func() time.Time {
-		b.now = b.now.Add(7 * time.Millisecond)
-		return b.now
+	fx := &fixture{t: t, disk: crashtest.New(), now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
+	fx.opts = Options{Disk: fx.disk, Now: func() time.Time {
+		fx.now = fx.now.Add(7 * time.Millisecond)
+		return fx.now
 	}, Exits: map[string]ExitProgram{}}
 	settings.Name = "SYS1"
-	sys, err := Create(b.opts, settings)
-	b.must(err)
-	b.sys = sys
-	b.must(sys.CreateLibrary(library))
+	sys, err := Create(fx.opts, settings)
+	fx.must(err)
+	fx.sys = sys
+	fx.must(sys.CreateLibrary(library))
 	if spec.ID == (ID{}) {
 		spec.ID = jrn
 	}
@@ -58,110 +58,110 @@ func newFixture(t *testing.T, spec JournalSpec, settings Settings) *fixture {
 	if spec.Threshold == 0 {
 		spec.Threshold = 64
 	}
-	b.must(sys.CreateJournal(spec))
-	return b
+	fx.must(sys.CreateJournal(spec))
+	return fx
 }
 
-func (b *fixture) must(err error) {
-	b.t.Helper()
+func (fx *fixture) must(err error) {
+	fx.t.Helper()
 	if err != nil {
-		b.t.Fatal(err)
+		fx.t.Fatal(err)
 	}
 }
 
 // wantEscape checks that err is the escape message id.
-func (b *fixture) wantEscape(err error, id string) {
-	b.t.Helper()
+func (fx *fixture) wantEscape(err error, id string) {
+	fx.t.Helper()
 	var e *Error
 	if !errors.As(err, &e) || e.ID != id {
-		b.t.Fatalf("got %v, want %s", err, id)
+		fx.t.Fatalf("got %v, want %s", err, id)
 	}
 }
 
 // reopen stops the writer and reloads the system from disk.
-func (b *fixture) reopen() {
-	b.t.Helper()
-	b.stop()
-	sys, err := Open(b.opts)
-	b.must(err)
-	b.sys = sys
+func (fx *fixture) reopen() {
+	fx.t.Helper()
+	fx.stop()
+	sys, err := Open(fx.opts)
+	fx.must(err)
+	fx.sys = sys
 }
 
-func (b *fixture) stop() {
-	b.t.Helper()
-	if b.w != nil {
-		b.must(b.w.close())
-		b.w = nil
+func (fx *fixture) stop() {
+	fx.t.Helper()
+	if fx.w != nil {
+		fx.must(fx.w.close())
+		fx.w = nil
 	}
 }
 
 // start opens a writer on the journal.
-func (b *fixture) start() *writer {
-	b.t.Helper()
-	w := &writer{sys: b.sys}
-	b.must(w.open())
-	b.w = w
+func (fx *fixture) start() *writer {
+	fx.t.Helper()
+	w := &writer{sys: fx.sys}
+	fx.must(w.open())
+	fx.w = w
 	return w
 }
 
 // switchReceiver runs CHGJRN JRNRCV(*GEN).
-func (b *fixture) switchReceiver() {
-	b.t.Helper()
-	b.must(b.sys.ChangeJournal(b.t.Context(), jrn, Change{Receiver: "*GEN"}))
+func (fx *fixture) switchReceiver() {
+	fx.t.Helper()
+	fx.must(fx.sys.ChangeJournal(fx.t.Context(), jrn, Change{Receiver: "*GEN"}))
 }
 
 // fill creates n detached receivers with two entries each and writes one entry to the
 // attached receiver.
-func (b *fixture) fill(n int) {
-	b.t.Helper()
-	if b.w == nil {
-		b.start()
+func (fx *fixture) fill(n int) {
+	fx.t.Helper()
+	if fx.w == nil {
+		fx.start()
 	}
 	for range n {
-		b.must(b.w.put("one"))
-		b.must(b.w.put("two"))
-		b.now = b.now.Add(time.Minute)
-		b.switchReceiver()
+		fx.must(fx.w.put("one"))
+		fx.must(fx.w.put("two"))
+		fx.now = fx.now.Add(time.Minute)
+		fx.switchReceiver()
 	}
-	b.must(b.w.put("newest"))
+	fx.must(fx.w.put("newest"))
 }
 
 // directory summarizes each receiver as its number and the first letter of its status:
 // "000000O 000001A".
-func (b *fixture) directory() string {
+func (fx *fixture) directory() string {
 	var all []string
-	for _, r := range b.sys.Receivers(jrn) {
+	for _, r := range fx.sys.Receivers(jrn) {
 		all = append(all, strings.TrimPrefix(r.Name, "AMQA")+string(r.Status[:1]))
 	}
 	return strings.Join(all, " ")
 }
 
-func (b *fixture) wantDirectory(want string) {
-	b.t.Helper()
-	if got := b.directory(); got != want {
-		b.t.Fatalf("directory %s, want %s", got, want)
+func (fx *fixture) wantDirectory(want string) {
+	fx.t.Helper()
+	if got := fx.directory(); got != want {
+		fx.t.Fatalf("directory %s, want %s", got, want)
 	}
-	if err := b.sys.state().check(); err != nil {
-		b.t.Fatal(err)
+	if err := fx.sys.state().check(); err != nil {
+		fx.t.Fatal(err)
 	}
 }
 
-func (b *fixture) receiver(name string) Receiver {
-	b.t.Helper()
-	r, err := b.sys.Receiver(rcv(name))
-	b.must(err)
+func (fx *fixture) receiver(name string) Receiver {
+	fx.t.Helper()
+	r, err := fx.sys.Receiver(rcv(name))
+	fx.must(err)
 	return r
 }
 
-func (b *fixture) delete(name string, o DeleteOptions) error {
-	return b.sys.DeleteReceiver(b.t.Context(), batchJob, rcv(name), o)
+func (fx *fixture) delete(name string, o DeleteOptions) error {
+	return fx.sys.DeleteReceiver(fx.t.Context(), batchJob, rcv(name), o)
 }
 
 // countMessages returns the number of messages with the given ID on a queue.
-func (b *fixture) countMessages(queue ID, id string) int {
-	b.t.Helper()
-	all, err := b.sys.Messages(queue)
-	b.must(err)
+func (fx *fixture) countMessages(queue ID, id string) int {
+	fx.t.Helper()
+	all, err := fx.sys.Messages(queue)
+	fx.must(err)
 	n := 0
 	for _, m := range all {
 		if m.ID == id {
@@ -300,31 +300,31 @@ func (w *writer) read() (int, error) {
 }
 
 func TestCreateAndOpen(t *testing.T) {
-	b := newFixture(t, JournalSpec{}, Settings{Capacity: 0})
-	if _, err := Create(b.opts, Settings{Name: "SYS1"}); err == nil {
+	fx := newFixture(t, JournalSpec{}, Settings{Capacity: 0})
+	if _, err := Create(fx.opts, Settings{Name: "SYS1"}); err == nil {
 		t.Error("second Create succeeded")
 	}
-	b.wantEscape(b.sys.CreateLibrary(library), "CPF2111")
-	b.wantEscape(b.sys.CreateJournal(JournalSpec{ID: jrn, First: rcv("X"), Threshold: 1}), "CPF7010")
-	b.wantEscape(b.sys.CreateReceiver(ID{"NOLIB", "A"}, 1), "CPF9810")
-	b.fill(3)
+	fx.wantEscape(fx.sys.CreateLibrary(library), "CPF2111")
+	fx.wantEscape(fx.sys.CreateJournal(JournalSpec{ID: jrn, First: rcv("X"), Threshold: 1}), "CPF7010")
+	fx.wantEscape(fx.sys.CreateReceiver(ID{"NOLIB", "A"}, 1), "CPF9810")
+	fx.fill(3)
 	id := ID{library, "AMQJRNINF"}
-	b.must(b.sys.PutSpace(id, []byte("AMQA000000")))
-	b.must(b.sys.WriteFile("/QIBM/UserData/mqm/mqs.ini", []byte("x")))
-	before := b.sys.Receivers(jrn)
-	b.reopen()
-	if diff := cmp.Diff(before, b.sys.Receivers(jrn)); diff != "" {
+	fx.must(fx.sys.PutSpace(id, []byte("AMQA000000")))
+	fx.must(fx.sys.WriteFile("/QIBM/UserData/mqm/mqs.ini", []byte("x")))
+	before := fx.sys.Receivers(jrn)
+	fx.reopen()
+	if diff := cmp.Diff(before, fx.sys.Receivers(jrn)); diff != "" {
 		t.Error(diff)
 	}
-	got, err := b.sys.Space(id)
+	got, err := fx.sys.Space(id)
 	if err != nil || string(got) != "AMQA000000" {
 		t.Errorf("user space %q, %v", got, err)
 	}
-	if got, err := b.sys.ReadFile("/QIBM/UserData/mqm/mqs.ini"); err != nil || string(got) != "x" {
+	if got, err := fx.sys.ReadFile("/QIBM/UserData/mqm/mqs.ini"); err != nil || string(got) != "x" {
 		t.Errorf("stream file %q, %v", got, err)
 	}
-	_, err = b.sys.Space(ID{library, "NONE"})
-	b.wantEscape(err, "CPF9801")
+	_, err = fx.sys.Space(ID{library, "NONE"})
+	fx.wantEscape(err, "CPF9801")
 }
 
 func TestNamesAreChecked(t *testing.T) {
@@ -333,23 +333,23 @@ func TestNamesAreChecked(t *testing.T) {
 			t.Errorf("system name %q was accepted", name)
 		}
 	}
-	b := newFixture(t, JournalSpec{}, Settings{})
+	fx := newFixture(t, JournalSpec{}, Settings{})
 	for _, name := range []string{"", "..", "a", "A/B", "ELEVENCHARS"} {
-		if b.sys.CreateLibrary(name) == nil {
+		if fx.sys.CreateLibrary(name) == nil {
 			t.Errorf("library name %q was accepted", name)
 		}
 	}
-	b.must(b.sys.CreateLibrary("QMSATURN.Q"))
+	fx.must(fx.sys.CreateLibrary("QMSATURN.Q"))
 }
 
 func TestReadOnly(t *testing.T) {
-	b := newFixture(t, JournalSpec{}, Settings{})
-	b.fill(2)
-	b.stop()
-	opts := b.opts
-	opts.Disk = fsys.ReadOnly(b.disk)
+	fx := newFixture(t, JournalSpec{}, Settings{})
+	fx.fill(2)
+	fx.stop()
+	opts := fx.opts
+	opts.Disk = fsys.ReadOnly(fx.disk)
 	sys, err := Open(opts)
-	b.must(err)
+	fx.must(err)
 	if len(sys.Receivers(jrn)) != 3 {
 		t.Error("wrong number of receivers")
 	}
@@ -362,76 +362,76 @@ func TestReadOnly(t *testing.T) {
 }
 
 func TestFullASP(t *testing.T) {
-	b := newFixture(t, JournalSpec{}, Settings{})
-	b.fill(1)
-	before := b.sys.Storage()
+	fx := newFixture(t, JournalSpec{}, Settings{})
+	fx.fill(1)
+	before := fx.sys.Storage()
 	if before.Total != 0 || before.Used < 2*73728 {
 		t.Errorf("%+v", before)
 	}
-	b.must(b.sys.SetCapacity(before.Used + 30_000))
-	b.must(b.w.put("there is room in the receiver"))
-	if err := b.w.put(string(make([]byte, 100_000))); !errors.Is(err, syscall.ENOSPC) {
+	fx.must(fx.sys.SetCapacity(before.Used + 30_000))
+	fx.must(fx.w.put("there is room in the receiver"))
+	if err := fx.w.put(string(make([]byte, 100_000))); !errors.Is(err, syscall.ENOSPC) {
 		t.Fatalf("got %v", err)
 	}
-	err := b.sys.ChangeJournal(t.Context(), jrn, Change{Receiver: "*GEN"})
+	err := fx.sys.ChangeJournal(t.Context(), jrn, Change{Receiver: "*GEN"})
 	if !errors.Is(err, syscall.ENOSPC) {
 		t.Fatalf("got %v", err)
 	}
-	b.wantDirectory("000000O 000001A")
-	b.must(b.w.put("it goes on"))
-	if err := b.sys.WriteFile("/tmp/file", make([]byte, 40_000)); !errors.Is(err, syscall.ENOSPC) {
+	fx.wantDirectory("000000O 000001A")
+	fx.must(fx.w.put("it goes on"))
+	if err := fx.sys.WriteFile("/tmp/file", make([]byte, 40_000)); !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("got %v", err)
 	}
-	if _, err := b.sys.ReadFile("/tmp/file"); err == nil {
+	if _, err := fx.sys.ReadFile("/tmp/file"); err == nil {
 		t.Error("the failed write created the file")
 	}
-	b.must(b.sys.CreateSaveFile(savf))
-	if _, err := b.sys.SaveReceivers(library, []string{"*ALL"}, savf, SaveOptions{}); !errors.Is(err, syscall.ENOSPC) {
+	fx.must(fx.sys.CreateSaveFile(savf))
+	if _, err := fx.sys.SaveReceivers(library, []string{"*ALL"}, savf, SaveOptions{}); !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("got %v", err)
 	}
-	if _, err := b.sys.Send(operatorQueue, Message{ID: "CPF0907"}); err != nil {
+	if _, err := fx.sys.Send(operatorQueue, Message{ID: "CPF0907"}); err != nil {
 		t.Error(err) // system files are exempt from the limit
 	}
-	b.must(b.delete("AMQA000000", ignoreInquiry))
-	b.switchReceiver() // succeeds now that space is free
-	b.wantDirectory("000001O 000002A")
-	after := b.sys.Storage()
+	fx.must(fx.delete("AMQA000000", ignoreInquiry))
+	fx.switchReceiver() // succeeds now that space is free
+	fx.wantDirectory("000001O 000002A")
+	after := fx.sys.Storage()
 	if after.Free < 0 || after.Free+after.Used < after.Total {
 		t.Errorf("%+v", after)
 	}
-	b.reopen()
-	b.wantDirectory("000001O 000002A")
-	if b.sys.Settings().Capacity != after.Total || b.sys.Storage().Total != after.Total {
+	fx.reopen()
+	fx.wantDirectory("000001O 000002A")
+	if fx.sys.Settings().Capacity != after.Total || fx.sys.Storage().Total != after.Total {
 		t.Error("capacity was lost on reopening")
 	}
-	b.must(b.sys.SetCapacity(0))
-	b.start()
-	b.must(b.w.put(string(make([]byte, 100_000))))
+	fx.must(fx.sys.SetCapacity(0))
+	fx.start()
+	fx.must(fx.w.put(string(make([]byte, 100_000))))
 }
 
 func TestTrackedUsageMatchesDisk(t *testing.T) {
-	b := newFixture(t, JournalSpec{}, Settings{Capacity: 10 << 20})
-	b.fill(3)
-	b.must(b.sys.WriteFile("/a/b", make([]byte, 1000)))
-	b.must(b.sys.WriteFile("/a/b", make([]byte, 500)))
-	b.must(b.delete("AMQA000000", ignoreInquiry))
-	d := b.sys.Disk()
+	fx := newFixture(t, JournalSpec{}, Settings{Capacity: 10 << 20})
+	fx.fill(3)
+	fx.must(fx.sys.WriteFile("/a/b", make([]byte, 1000)))
+	fx.must(fx.sys.WriteFile("/a/b", make([]byte, 500)))
+	fx.must(fx.delete("AMQA000000", ignoreInquiry))
+	d := fx.sys.Disk()
 	f, err := d.Create("a/c")
-	b.must(err)
+	fx.must(err)
 	_, err = f.WriteAt(make([]byte, 300), 100)
-	b.must(err)
-	b.must(f.Truncate(200))
-	b.must(f.Truncate(250))
-	b.must(f.Close())
-	b.must(fsys.Replace(d, "a/d", make([]byte, 77)))
-	b.must(d.Rename("a/d", "a/c"))
-	b.must(d.Remove("a/c"))
+	fx.must(err)
+	fx.must(f.Truncate(200))
+	fx.must(f.Truncate(250))
+	fx.must(f.Close())
+	fx.must(fsys.Replace(d, "a/d", make([]byte, 77)))
+	fx.must(d.Rename("a/d", "a/c"))
+	fx.must(d.Remove("a/c"))
 	if err := d.Remove("a/none"); err == nil {
 		t.Error("removing a missing file succeeded")
 	}
-	free, _ := b.sys.asp.CachedFree(".")
-	tracked := b.sys.asp.Size() - free
-	if counted := b.sys.Storage().Used; counted != tracked {
+	free, _ := fx.sys.asp.CachedFree(".")
+	tracked := fx.sys.asp.Size() - free
+	if counted := fx.sys.Storage().Used; counted != tracked {
 		t.Errorf("tracked %d bytes, disk has %d", tracked, counted)
 	}
 }
