@@ -1,3 +1,6 @@
+// Package output formats the text that the z/OS simulator prints: replies to
+// DISPLAY commands, command server framing, LISTCAT, the backup table and SYSLOG.
+//
 // The input uses the types of core/observe/zos, so reading the output with [zos.Read]
 // returns the same data. docs/evidence.md says which layouts were compared with real
 // output.
