@@ -12,9 +12,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// The figures are ratios of two things measured in turn, so that a disk that is
-// busy now and idle later does not decide them. Each is the median of so many
-// pairs.
+// pairs is the number of samples per benchmark. Each sample is the ratio of two
+// alternating measurements, so that varying disk load cancels out; the median is
+// reported.
 const pairs = 21
 
 func median(values []float64) float64 {
@@ -22,7 +22,7 @@ func median(values []float64) float64 {
 	return values[len(values)/2]
 }
 
-func realLog(b *testing.B, size int64) (fsys.FS, *Writer) {
+func newDiskLog(b *testing.B, size int64) (fsys.FS, *Writer) {
 	b.Helper()
 	d := fsys.At(b.TempDir())
 	must(b, d.MkdirAll("log"))
@@ -32,16 +32,15 @@ func realLog(b *testing.B, size int64) (fsys.FS, *Writer) {
 	return d, w
 }
 
-// BenchmarkCommitAgainstPlainWrites: one committer, against a loop that writes
-// as many bytes to a file that was filled with zeros ahead and syncs them. The
-// two take turns with every write: a sync takes as long as the disk is busy
-// with others.
+// BenchmarkCommitAgainstPlainWrites compares one committer with plain writes and syncs to
+// a preallocated file. They alternate on every write because sync time depends on other
+// disk activity.
 func BenchmarkCommitAgainstPlainWrites(b *testing.B) {
 	const n, payload = 200, 300
-	size := recordBytes(firstAt, payload)
+	size := recordBytes(recordsOffset, payload)
 	var ratios []float64
 	for b.Loop() {
-		d, w := realLog(b, 2*pairs*n*size)
+		d, w := newDiskLog(b, 2*pairs*n*size)
 		plain, err := prepare(d, layout(1, 2*pairs*n*size, 0))
 		must(b, err)
 		record := make([]byte, size)
@@ -50,56 +49,56 @@ func BenchmarkCommitAgainstPlainWrites(b *testing.B) {
 			must(b, err)
 		}
 		write := func(i int) {
-			_, err := plain.WriteAt(record, firstAt+int64(i)*size)
+			_, err := plain.WriteAt(record, recordsOffset+int64(i)*size)
 			must(b, err)
 			must(b, plain.Sync())
 		}
 		for pair := range pairs {
-			var ours, theirs time.Duration
+			var logTime, plainTime time.Duration
 			for i := range n / 2 {
 				i = pair*n + 2*i
-				ours += timed(commit, i)
-				theirs += timed(write, i)
-				theirs += timed(write, i+1)
-				ours += timed(commit, i+1)
+				logTime += timed(commit, i)
+				plainTime += timed(write, i)
+				plainTime += timed(write, i+1)
+				logTime += timed(commit, i+1)
 			}
-			ratios = append(ratios, float64(theirs)/float64(ours))
+			ratios = append(ratios, float64(plainTime)/float64(logTime))
 		}
 		must(b, plain.Close())
 	}
 	b.ReportMetric(median(ratios), "of-plain-speed")
 }
 
-func timed(what func(int), i int) time.Duration {
-	began := time.Now()
-	what(i)
-	return time.Since(began)
+func timed(f func(int), i int) time.Duration {
+	start := time.Now()
+	f(i)
+	return time.Since(start)
 }
 
-// BenchmarkCommitters64AgainstOne: commits in a second, and how many one sync
-// served.
+// BenchmarkCommitters64AgainstOne measures the speedup from group commit and the commits
+// per sync.
 func BenchmarkCommitters64AgainstOne(b *testing.B) {
-	var ratios, served []float64
+	var ratios, perSync []float64
 	for b.Loop() {
-		_, w := realLog(b, 256<<20)
+		_, w := newDiskLog(b, 256<<20)
 		for range pairs {
-			one := committers(b, w, 1, 100)
+			one := commitRate(b, w, 1, 100)
 			before := w.Counts()
-			many := committers(b, w, 64, 50)
+			many := commitRate(b, w, 64, 50)
 			after := w.Counts()
 			ratios = append(ratios, many/one)
-			served = append(served, float64(after.Records-before.Records)/float64(after.Syncs-before.Syncs))
+			perSync = append(perSync, float64(after.Records-before.Records)/float64(after.Syncs-before.Syncs))
 		}
 	}
 	b.ReportMetric(median(ratios), "times-one")
-	b.ReportMetric(median(served), "commits/sync")
+	b.ReportMetric(median(perSync), "commits/sync")
 }
 
-// committers gives the commits in a second.
-func committers(b *testing.B, w *Writer, n, each int) float64 {
+// commitRate returns the commits per second of n goroutines.
+func commitRate(b *testing.B, w *Writer, n, each int) float64 {
 	b.Helper()
 	payload := make([]byte, 300)
-	began := time.Now()
+	start := time.Now()
 	var group sync.WaitGroup
 	for range n {
 		group.Go(func() {
@@ -112,15 +111,14 @@ func committers(b *testing.B, w *Writer, n, each int) float64 {
 		})
 	}
 	group.Wait()
-	return float64(n*each) / time.Since(began).Seconds()
+	return float64(n*each) / time.Since(start).Seconds()
 }
 
-// BenchmarkScan reads a log of 300-byte records, each checked, in turn with
-// the most that the system gives: the same file, read in the same pieces and
-// not looked at. The speed is that of the payloads.
+// BenchmarkScan compares scanning 300-byte records with reading the same file without
+// checking it. The speed counts payload bytes.
 func BenchmarkScan(b *testing.B) {
 	const payload, size = 300, 128 << 20
-	d, w := realLog(b, size)
+	d, w := newDiskLog(b, size)
 	record := make([]byte, payload)
 	for i := range record {
 		record[i] = byte(i * 7)
@@ -131,27 +129,27 @@ func BenchmarkScan(b *testing.B) {
 	}
 	count--
 	must(b, w.Close())
-	chain := []Segment{{layout(0, 0, 0).Name, First}}
-	f, err := d.Open(chain[0].Name)
+	segments := []Segment{{layout(0, 0, 0).Name, First}}
+	f, err := d.Open(segments[0].Name)
 	must(b, err)
 	defer f.Close()
 	var speeds, ratios []float64
 	for b.Loop() {
 		for range pairs {
-			ours := timed(func(int) { scan(b, d, chain, count) }, 0)
-			theirs := timed(func(int) { readWindows(b, f, size) }, 0)
-			speeds = append(speeds, float64(count*payload)/ours.Seconds()/1e9)
-			ratios = append(ratios, float64(theirs)/float64(ours))
+			scanTime := timed(func(int) { scan(b, d, segments, count) }, 0)
+			readTime := timed(func(int) { readWindows(b, f, size) }, 0)
+			speeds = append(speeds, float64(count*payload)/scanTime.Seconds()/1e9)
+			ratios = append(ratios, float64(readTime)/float64(scanTime))
 		}
 	}
 	b.ReportMetric(median(speeds), "GB/s")
-	b.ReportMetric(slices.Max(speeds), "GB/s-best") // on a machine that others use too
+	b.ReportMetric(slices.Max(speeds), "GB/s-best") // useful on a shared machine
 	b.ReportMetric(median(ratios), "of-read-speed")
 }
 
-func scan(b *testing.B, d fsys.FS, chain []Segment, want int) {
+func scan(b *testing.B, d fsys.FS, segments []Segment, want int) {
 	b.Helper()
-	r, err := NewReader(From(d), chain, ReadOptions{})
+	r, err := NewReader(From(d), segments, ReadOptions{})
 	must(b, err)
 	for got := 0; ; got++ {
 		_, err := r.Next()
@@ -167,8 +165,8 @@ func scan(b *testing.B, d fsys.FS, chain []Segment, want int) {
 
 func readWindows(b *testing.B, f fsys.File, size int64) {
 	b.Helper()
-	buf := make([]byte, window)
-	for off := int64(firstAt); off < size; off += window {
+	buf := make([]byte, windowSize)
+	for off := int64(recordsOffset); off < size; off += windowSize {
 		_, err := f.ReadAt(buf, off)
 		must(b, err)
 	}

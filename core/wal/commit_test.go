@@ -28,16 +28,16 @@ func (f slowFile) Sync() error {
 	return f.File.Sync()
 }
 
-// One sync serves all who came while the one before it was under way.
+// Concurrent commits share syncs.
 func TestGroupCommit(t *testing.T) {
 	const committers, each = 64, 50
 	synctest.Test(t, func(t *testing.T) {
 		d := crashtest.New()
 		w, err := Create(slowDisk{d}, layout(0, 8<<20, 0), testID, 0, Options{})
 		must(t, err)
-		began := time.Now()
+		start := time.Now()
 		commitAll(t, w, committers, each)
-		took := time.Since(began)
+		took := time.Since(start)
 		c := w.Counts()
 		if c.Records != committers*each {
 			t.Errorf("%d records", c.Records)
@@ -50,7 +50,8 @@ func TestGroupCommit(t *testing.T) {
 	})
 }
 
-// commitAll commits with many at once and looks that each was told the truth.
+// commitAll commits concurrently and checks that each record is durable when Commit
+// returns.
 func commitAll(tb testing.TB, w *Writer, committers, each int) {
 	tb.Helper()
 	var group sync.WaitGroup
@@ -71,15 +72,15 @@ func commitAll(tb testing.TB, w *Writer, committers, each int) {
 	group.Wait()
 }
 
-// Committers, appenders and rotations at once; every record is there, each
-// committer's in its order. With -race it is the test of the locks.
+// With concurrent commits and rotations, all records survive in each committer's order.
+// With -race this also tests the locking.
 func TestConcurrentWriters(t *testing.T) {
 	const committers, each = 8, 120
 	d := crashtest.New()
 	w, err := Create(d, layout(0, 4096, 4096), testID, 0, Options{Buffer: 2000})
 	must(t, err)
 	s, _ := w.Current()
-	chain := []Segment{s}
+	segments := []Segment{s}
 	stop := make(chan struct{})
 	var others sync.WaitGroup
 	others.Go(func() {
@@ -94,7 +95,7 @@ func TestConcurrentWriters(t *testing.T) {
 				return
 			}
 			s, _ := w.Current()
-			chain = append(chain, s)
+			segments = append(segments, s)
 		}
 	})
 	commitAll(t, w, committers, each)
@@ -102,29 +103,28 @@ func TestConcurrentWriters(t *testing.T) {
 	others.Wait()
 	must(t, w.Close())
 	d.Crash()
-	got, _, err := read(d, chain, ReadOptions{})
+	got, _, err := readLog(d, segments, ReadOptions{})
 	must(t, err)
 	next := map[uint32]uint32{}
 	for _, e := range got {
-		who := binary.LittleEndian.Uint32(e.payload)
-		if seq := binary.LittleEndian.Uint32(e.payload[4:]); seq != next[who] {
-			t.Fatalf("committer %d: record %d, want %d", who, seq, next[who])
+		committer := binary.LittleEndian.Uint32(e.payload)
+		if seq := binary.LittleEndian.Uint32(e.payload[4:]); seq != next[committer] {
+			t.Fatalf("committer %d: record %d, want %d", committer, seq, next[committer])
 		}
-		next[who]++
+		next[committer]++
 	}
 	if len(got) != committers*each {
-		t.Errorf("%d records in %d segments, want %d", len(got), len(chain), committers*each)
+		t.Errorf("%d records in %d segments, want %d", len(got), len(segments), committers*each)
 	}
 }
 
-// When the sync fails, all who wait for it are told, and those who came too
-// late for it.
-func TestAllWaitersLearnOfAFailure(t *testing.T) {
+// A failed sync fails all waiting commits, including those waiting for the next sync.
+func TestSyncFailureReachesAllWaiters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := crashtest.New()
 		w, err := Create(slowDisk{d}, layout(0, 1<<20, 0), testID, 0, Options{})
 		must(t, err)
-		d.Fault(failing(crashtest.Sync, "", 0, fmt.Errorf("broken")))
+		d.Fault(failNth(crashtest.Sync, "", 0, fmt.Errorf("broken")))
 		errs := make(chan error)
 		for range 20 {
 			go func() {

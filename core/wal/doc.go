@@ -1,56 +1,54 @@
-// Package wal is an append-only log of records on a disk, in segments that its
-// owner names, makes, lists and throws away. A record that was acknowledged is
-// there after every crash; a record that was not is there whole or not at all.
-// It is under every simulated queue manager and knows nothing of any.
+// Package wal implements an append-only write-ahead log. The caller names,
+// lists and deletes its segment files. An acknowledged record survives any
+// crash; an unacknowledged record survives completely or not at all. All
+// simulated queue managers use this package, but it knows nothing about MQ.
 //
 // # Writing
 //
-//	w, err := wal.Create(disk.At(folder), wal.Layout{Name: "S0000000.LOG", Size: 16 << 20}, id, 0, wal.Options{})
+//	w, err := wal.Create(fsys.At(dir), wal.Layout{Name: "S0000000.LOG", Size: 16 << 20}, id, 0, wal.Options{})
 //	at, err := w.Commit(ctx, payload)   // Append and Force: durable on return
 //	at, err = w.Append(payload)         // does not wait
 //	err = w.Force(ctx, at)              // that record and all before it
 //
-// Many goroutines commit at once: one sync serves all who came while the one
-// before it was under way. [Writer.Append] says [ErrFull] when a segment has no
-// room; the owner makes the next one, in this order, so that a crash at any
-// point leaves a list that holds every segment with a record in it:
+// Concurrent commits are grouped: one sync covers all records appended during
+// the previous one. [Writer.Append] returns [ErrFull] when the segment is full.
+// The caller then adds a segment in this order, so that after a crash its list
+// includes every segment that has records:
 //
-//  1. [Prepare] its file. This takes long and can be done ahead.
-//  2. Put its name in the list, durably, without a start.
-//  3. [Writer.Rotate] to it.
-//  4. Put its start in the list ([Writer.Current]). This may be late or lost.
+//  1. [Prepare] the file. This is slow and can be done in advance.
+//  2. Durably add its name to the list, without a start position.
+//  3. Call [Writer.Rotate].
+//  4. Add its start position ([Writer.Current]). This step may be late or lost.
 //
-// A write or a sync that fails ends the writer ([ErrFailed]): nothing is
-// acknowledged any more. A disk that is full when a segment is prepared or
-// extended is not such a failure.
+// After a failed write or sync the writer acknowledges nothing more and returns
+// [ErrFailed]. A full disk while preparing or extending a segment does not stop
+// the writer.
 //
 // # Reading and restart
 //
 //	r, err := wal.NewReader(open, segments, wal.ReadOptions{ID: id, Durable: checkpoint})
 //	err = r.Seek(checkpoint)
-//	for { rec, err := r.Next() ... }    // io.EOF at the end, *Damage before it
+//	for { rec, err := r.Next() ... }    // io.EOF at the end, or a *DamageError
 //	tail, _ := r.Tail()
 //	w, err := wal.Resume(d, tail, wal.Options{})
 //
-// The owner opens the segments, by name, so it sees which ones a restart needed;
-// none before the position that is sought is opened. [Open] is the short form
-// for who does not want the records. To read behind a writer that is at work,
-// set [ReadOptions.Until] to its [Writer.Durable].
+// Segments are opened through the caller's [Opener], so the caller sees which
+// ones a restart needs. Segments before the seek position are not opened. To
+// read a log that is being written, set [ReadOptions.Until] to [Writer.Durable].
 //
-// # The file
+// # File format
 //
-// All numbers are little-endian. A segment file has its header in the first
-// sector of its first page, a note in the first sector of its second page, and
-// records from byte 8192 on. A sector is 512 bytes, a page 4096. Behind the last
-// record every byte is zero, up to the end of the file; bytes that a file does
-// not have count as zeros.
+// All numbers are little-endian. A sector is 512 bytes, a page 4096. A segment
+// file has its header in the first sector of its first page, a note in the first
+// sector of its second page, and records from byte 8192 on. All bytes after the
+// last record are zero; bytes past the end of the file count as zeros.
 //
 //	header   0  8  "mqhk wal"
 //	         8  4  version, 1
 //	        12  4  CRC-32C of the sector with these four bytes as zeros
 //	        16 16  ID of the log
 //	        32  8  LSN of the segment's first record
-//	        40  8  bytes for records that were filled with zeros ahead
+//	        40  8  bytes for records that were preallocated with zeros
 //	        48  8  bytes by which the file grows; 0: it does not
 //	        56  8  number of the segment in the log, from 0
 //	        64  4  checksum of the header of the segment before it; 0 in the first
@@ -60,7 +58,7 @@
 //	         8  4  kind: 1 prepared, 2 a torn tail is being erased
 //	        12  4  CRC-32C, as in the header
 //	        16  8  prepared: length of the file; torn: LSN of the torn record
-//	        24  8  torn: offset behind the last byte to be erased
+//	        24  8  torn: offset after the last byte to be erased
 //	        32  4  torn: checksum of the segment's header
 //	       511  1  A5
 //
@@ -73,62 +71,58 @@
 //	        16  n  payload
 //	      16+n     displaced bytes, then A5 at least once, to a multiple of 16
 //
-// A record lies in one segment. The last byte of every sector within it is A5:
-// the payload byte that belongs there is displaced, they follow the payload in
-// their order (in that part too the last byte of a sector is left out, and is
-// A5). Both checksums of a record start from a value made of the log's ID and
-// the record's LSN: a record of another log, of another place, or of an earlier
-// life of the same file is not valid.
+// A record never spans segments. The last byte of every sector within a record
+// is the marker A5. The payload bytes displaced by markers follow the payload,
+// in order; there too the last byte of a sector is skipped and is A5. Both
+// checksums of a record are seeded with the log's ID and the record's LSN, so a
+// record from another log, another position or an earlier use of the same file
+// is invalid.
 //
-// The LSN of the first record behind a segment's last is the start of the next
-// segment: LSNs count the bytes of records and nothing else.
+// LSNs count only record bytes: the LSN after a segment's last record is the
+// start of the next segment.
 //
 // # Torn or damaged
 //
-// The log ends where no valid record follows. That is its end, perhaps torn by a
-// crash, or it is damage: something durable was there and is not any more. The
-// two must not be mixed up in either direction. Erasing damage as a torn tail
-// loses acknowledged records; taking a torn tail for damage keeps a queue manager
-// down after a mere loss of power.
+// Reading stops where no valid record follows. This is either the end of the
+// log, possibly torn by a crash, or damage: the loss of durable data. Erasing
+// damage as a torn tail would lose acknowledged records, and reporting a torn
+// tail as damage would keep a queue manager down after a mere power failure.
 //
-// What a crash can do: since the last sync that was acknowledged, the file has
-// only been written behind what was there, over zeros. The disk keeps sectors in
-// any order, and of each a beginning, the rest as it was. So after a crash every
-// sector holds a beginning of what was meant for it, then zeros. The A5 at the
-// end of each sector and of each record make visible how much is there: a sector
-// of the record that has a byte other than zero at or behind the record's last
-// byte in it was written as far as the record goes.
+// The crash model is as follows. Since the last acknowledged sync, the writer
+// has only appended over zeros. The disk may persist sectors in any order, and
+// any prefix of each. After a crash, every sector therefore holds a prefix of
+// its intended content followed by zeros. The markers at the end of each sector
+// and record show how much was written: the record's part of a sector is
+// complete if there is a non-zero byte at or after the last byte of that part.
 //
-// The place is damage if any of these holds, in this order:
+// The position is damaged if any of these holds, checked in this order:
 //
-//   - a later segment was begun: all before it is durable
-//     ([Writer.Rotate] sees to that);
-//   - the owner knows better: [ReadOptions.Durable] lies behind it, or
-//     [Reader.Seek] asked for this very record;
-//   - behind it in the segment stands the header of a record that was written
-//     when the log was durable beyond it;
-//   - every sector of the record was written, as far as the record goes; of a
-//     record without a valid header the sector that its header is in.
+//   - A later segment was started. [Writer.Rotate] first forces all earlier
+//     records.
+//   - [ReadOptions.Durable] is past the position, or [Reader.Seek] asked for
+//     this record.
+//   - The segment has a later record header that was written when the log was
+//     durable past the position.
+//   - The record's part of every sector is complete. If the record header is
+//     invalid, only the sector containing it is checked.
 //
-// Otherwise it is the end, and torn if any byte behind it is not zero. Erasing
-// takes a note, since half erased the tail would look as no crash can make it:
-// the note says until it is done that the log ends here.
+// Otherwise the position is the end of the log, and the tail is torn if any
+// later byte is non-zero. A half-erased tail would not match the crash model, so
+// a note records the end of the log until erasing is complete.
 //
-// What follows: a flipped bit, or any change that leaves the A5 bytes other than
-// zero, is damage in every acknowledged record, without a sync more than one for
-// a force. A file filled ahead that is too short is damage. Zeros in the place of
-// records are damage if anything stands behind them that was written when they
-// were durable: a segment, or in theirs the header of a record of a later force.
+// As a result, a flipped bit, or any change that leaves the markers non-zero, is
+// detected in every acknowledged record, at the cost of only one sync per force.
+// A preallocated file that is too short is damaged. Records overwritten with
+// zeros are detected if they are followed by something written after they were
+// durable: another segment, or a record header from a later force.
 //
-// What can't be seen in the file are zeros, or the end of a growing file, in the
-// last segment with nothing later behind them. A log that is cut there looks like
-// one that ended there, however many forces have acknowledged what is gone: not
-// the last one alone, but all behind the position that the owner knows
-// ([ReadOptions.Durable]) or the start of the segment. And in the last force a
-// hole up to the end of a sector is what a crash leaves of a force that nobody
-// was told of.
+// Zeros, or the truncation of a growing file, cannot be detected in the last
+// segment if nothing later follows. The log appears to end there, however many
+// acknowledged forces are lost, back to [ReadOptions.Durable] or the start of
+// the segment. Likewise, zeros up to the end of a sector within the last force
+// look like a crash during an unacknowledged force.
 //
-// After a sync that failed, and a process that was killed, the system may show
-// what it never wrote. So [Resume] writes once more whatever is not known to have
-// been durable, before it lets anyone rely on it.
+// After a failed sync or a killed process, the page cache may show data that is
+// not on disk. [Resume] therefore rewrites everything that is not known to be
+// durable before it returns.
 package wal

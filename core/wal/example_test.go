@@ -10,11 +10,11 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// A log of two segments, a crash, and a restart from a checkpoint in the second
-// one.
+// This example writes two segments, crashes, and restarts from a checkpoint in the
+// second.
 func Example() {
 	ctx := context.Background()
-	d := crashtest.New() // disk.At(folder) for a real one
+	d := crashtest.New() // use fsys.At(dir) for a real disk
 	id := wal.ID{1, 2, 3}
 	check := func(err error) {
 		if err != nil {
@@ -37,7 +37,7 @@ func Example() {
 	check(err)
 	_, err = w.Commit(ctx, []byte("put 2"))
 	check(err)
-	_, err = w.Append([]byte("put 3, which nobody waited for"))
+	_, err = w.Append([]byte("put 3, never forced"))
 	check(err)
 	d.Crash()
 

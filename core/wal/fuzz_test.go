@@ -9,55 +9,53 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// Whatever a segment holds, reading it ends, gives positions that go up, and
-// ends in an end or in damage within the file. An end can be gone on from, and
-// what was read is still there then.
+// For any segment content, reading terminates with increasing LSNs and reports an end or
+// damage within the file. Resuming at the end preserves the records.
 //
-// Header, note and a first record of any length are made, since their checksums
-// would keep chance away from all that lies behind them; FuzzHeader has any
-// bytes for a header. So the inputs are short, which the fuzzer needs.
+// The header, note and first record are generated, because random input would never pass
+// their checksums; this also keeps the inputs short. FuzzHeader covers arbitrary headers.
 func FuzzReader(f *testing.F) {
-	for _, lead := range []uint16{0, 400, 1000} {
-		// Two records more, the second across a sector for some.
+	for _, firstLen := range []uint16{0, 400, 1000} {
+		// Add two records; for some lengths the second spans sectors.
 		h := header{ID: testID, Start: First}
-		b := foreign(&h, lead, 0, nil)
+		b := buildSegment(&h, firstLen, 0, nil)
 		have := len(b)
 		for _, payload := range []string{"DEFINE", "QLOCAL(ORDERS) DEFPSIST(YES)"} {
 			off := int64(len(b))
 			at := h.lsn(off)
-			b = append(b, sealed(off, []byte(payload), 32, testID.seeds().at(at))...)
+			b = append(b, sealedRecord(off, []byte(payload), 32, testID.seed().at(at))...)
 		}
 		records := b[have:]
-		f.Add(uint64(First), uint16(2048), uint16(0), lead, uint16(0), records)
-		f.Add(uint64(First), uint16(512), uint16(512), lead, uint16(700), records[:40])
+		f.Add(uint64(First), uint16(2048), uint16(0), firstLen, uint16(0), records)
+		f.Add(uint64(First), uint16(512), uint16(512), firstLen, uint16(700), records[:40])
 		records = bytes.Clone(records)
 		records[20] ^= 4
-		f.Add(uint64(First), uint16(0), uint16(512), lead, uint16(0), records)
+		f.Add(uint64(First), uint16(0), uint16(512), firstLen, uint16(0), records)
 	}
-	f.Fuzz(func(t *testing.T, start uint64, size, grow, lead, erased uint16, records []byte) {
+	f.Fuzz(func(t *testing.T, start uint64, size, grow, firstLen, erased uint16, records []byte) {
 		h := header{ID: testID, Start: LSN(start), Size: int64(size), Grow: int64(grow)}
-		readForeign(t, foreign(&h, lead, erased, records))
+		checkArbitrarySegment(t, buildSegment(&h, firstLen, erased, records))
 	})
 }
 
-// foreign makes a segment of a header, a note if anything is erased, one good
-// record, and any bytes.
-func foreign(h *header, lead, erased uint16, records []byte) []byte {
-	b := make([]byte, firstAt)
+// buildSegment returns a segment with a header, a note if erased > 0, one valid record
+// and arbitrary further bytes.
+func buildSegment(h *header, firstLen, erased uint16, records []byte) []byte {
+	b := make([]byte, recordsOffset)
 	copy(b, h.encode())
-	b = append(b, sealed(firstAt, make([]byte, lead), 0, h.ID.seeds().at(h.Start))...)
+	b = append(b, sealedRecord(recordsOffset, make([]byte, firstLen), 0, h.ID.seed().at(h.Start))...)
 	if erased > 0 {
-		n := note{Kind: noteTorn, Value: uint64(h.lsn(int64(len(b)))), End: firstAt + uint64(erased), Owner: h.Sum}
-		copy(b[noteAt:], n.encode())
+		n := note{Kind: noteTorn, Value: uint64(h.lsn(int64(len(b)))), End: recordsOffset + uint64(erased), HeaderSum: h.Sum}
+		copy(b[noteOffset:], n.encode())
 	}
 	return append(b, records...)
 }
 
-func readForeign(t *testing.T, contents []byte) {
+func checkArbitrarySegment(t *testing.T, contents []byte) {
 	d := crashtest.New()
 	d.Put("S", contents)
-	chain := []Segment{{Name: "S"}}
-	r, err := NewReader(From(d), chain, ReadOptions{})
+	segments := []Segment{{Name: "S"}}
+	r, err := NewReader(From(d), segments, ReadOptions{})
 	must(t, err)
 	var last LSN
 	count := 0
@@ -84,21 +82,21 @@ func readForeign(t *testing.T, contents []byte) {
 		break
 	}
 	tail, _ := r.Tail()
-	if tail.Dropped < 0 || tail.Offset > max(firstAt, int64(len(contents))) {
+	if tail.Dropped < 0 || tail.Offset > max(recordsOffset, int64(len(contents))) {
 		t.Fatalf("tail outside the file: %+v", tail)
 	}
 	w, err := Resume(d, tail, Options{})
 	must(t, err)
 	must(t, w.Close())
-	if got, again, err := read(d, chain, ReadOptions{}); err != nil || len(got) != count || again.Torn {
-		t.Fatalf("%d records after going on, %d before; %+v, %v", len(got), count, again, err)
+	if got, again, err := readLog(d, segments, ReadOptions{}); err != nil || len(got) != count || again.Torn {
+		t.Fatalf("%d records after Resume, %d before; %+v, %v", len(got), count, again, err)
 	}
-	goOn(t, d, chain, count)
+	checkAppend(t, d, segments, count)
 }
 
-// goOn adds a record to a log that has some.
-func goOn(t *testing.T, d *crashtest.Disk, chain []Segment, count int) {
-	w, _, err := Open(d, chain, ReadOptions{}, Options{})
+// checkAppend checks that a log with count records accepts another.
+func checkAppend(t *testing.T, d *crashtest.Disk, segments []Segment, count int) {
+	w, _, err := openLog(d, segments, ReadOptions{}, Options{})
 	must(t, err)
 	_, err = w.Commit(t.Context(), []byte("one more"))
 	if err == nil {
@@ -107,13 +105,12 @@ func goOn(t *testing.T, d *crashtest.Disk, chain []Segment, count int) {
 		t.Fatal(err)
 	}
 	must(t, w.Close())
-	if got, _, err := read(d, chain, ReadOptions{}); err != nil || len(got) != count {
+	if got, _, err := readLog(d, segments, ReadOptions{}); err != nil || len(got) != count {
 		t.Fatalf("%d records after one more, want %d; %v", len(got), count, err)
 	}
 }
 
-// Sizes that only another program's header can have are refused before
-// anything is made of them.
+// Out-of-range header values are rejected before they are used.
 func TestHugeHeaders(t *testing.T) {
 	for _, h := range []header{
 		{ID: testID, Start: First, Size: 1 << 62},
@@ -127,7 +124,7 @@ func TestHugeHeaders(t *testing.T) {
 	} {
 		d := crashtest.New()
 		d.Put("S", h.encode())
-		_, _, err := read(d, []Segment{{Name: "S"}}, ReadOptions{})
+		_, _, err := readLog(d, []Segment{{Name: "S"}}, ReadOptions{})
 		if damage := new(Damage); !errors.As(err, &damage) || damage.Segment != "S" {
 			t.Errorf("%+v: %v", h, err)
 		}
@@ -141,16 +138,16 @@ func FuzzHeader(f *testing.F) {
 	h := header{ID: testID, Start: First, Size: 4096, Grow: 512, Sequence: 7, Link: 9}
 	f.Add(h.encode())
 	f.Add(note{Kind: notePrepared, Value: 12288}.encode())
-	f.Add(make([]byte, sector))
+	f.Add(make([]byte, sectorSize))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if len(b) != sector {
-			t.Skip("no sector")
+		if len(b) != sectorSize {
+			t.Skip("not one sector")
 		}
 		if h, err := decodeHeader(b); err == nil {
 			sum := h.Sum
 			h.encode()
 			if h.Sum != sum {
-				t.Error("a header with bytes that nobody reads")
+				t.Error("the header does not round-trip")
 			}
 		}
 	})

@@ -9,12 +9,11 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// A segment file begins with two pages: its header is in the first sector of
-// the first, its note in the first sector of the second. Records follow. No
-// write of a record touches a page that the log can't do without.
+// The header and the note each have their own page, so that writing records never touches
+// them.
 const (
-	noteAt  = 4096
-	firstAt = 8192 // the offset of the first record
+	noteOffset    = 4096
+	recordsOffset = 8192 // the offset of the first record
 )
 
 const (
@@ -22,24 +21,24 @@ const (
 	version     = 1
 )
 
-// header is what a segment says of itself.
+// header is a segment header; see doc.go for the format.
 type header struct {
 	ID       ID
 	Start    LSN    // of its first record
-	Size     int64  // bytes for records that were filled with zeros ahead
-	Grow     int64  // bytes by which it grows when they are full; 0: it does not
+	Size     int64  // preallocated bytes for records
+	Grow     int64  // growth increment in bytes; 0 for a fixed size
 	Sequence uint64 // 0 is the log's first segment
-	Link     uint32 // checksum of the header before it
-	Sum      uint32 // of this one
+	Link     uint32 // checksum of the previous segment's header
+	Sum      uint32 // checksum of this header
 }
 
-// The states of a header sector that holds no header.
+// Errors for a header sector that was not completely written.
 var (
 	errBlank = errors.New("the header was never written")
-	errTorn  = errors.New("the header was never written whole")
+	errTorn  = errors.New("the header is incomplete")
 )
 
-// shortError: a file ends before the bytes that were filled with zeros ahead.
+// shortError reports a file that is shorter than its preallocated size.
 type shortError struct{ size, want int64 }
 
 func (e *shortError) Error() string {
@@ -47,85 +46,177 @@ func (e *shortError) Error() string {
 }
 
 func (h *header) encode() []byte {
-	b := make([]byte, sector)
+	b := make([]byte, sectorSize)
 	copy(b, headerMagic)
-	little.PutUint32(b[8:], version)
+	byteOrder.PutUint32(b[8:], version)
 	copy(b[16:], h.ID[:])
-	little.PutUint64(b[32:], uint64(h.Start))
-	little.PutUint64(b[40:], uint64(h.Size))
-	little.PutUint64(b[48:], uint64(h.Grow))
-	little.PutUint64(b[56:], h.Sequence)
-	little.PutUint32(b[64:], h.Link)
-	b[sector-1] = mark
+	byteOrder.PutUint64(b[32:], uint64(h.Start))
+	byteOrder.PutUint64(b[40:], uint64(h.Size))
+	byteOrder.PutUint64(b[48:], uint64(h.Grow))
+	byteOrder.PutUint64(b[56:], h.Sequence)
+	byteOrder.PutUint32(b[64:], h.Link)
+	b[sectorSize-1] = marker
 	h.Sum = crc32.Checksum(b, castagnoli)
-	little.PutUint32(b[12:], h.Sum)
+	byteOrder.PutUint32(b[12:], h.Sum)
 	return b
 }
 
-// decodeHeader reads a header sector. Its last byte is never zero, so a sector
-// that ends in zero was not written whole: errBlank or errTorn. Any other error
-// is damage.
+// decodeHeader decodes a header sector. A complete header ends in a marker, so a final
+// zero byte yields errBlank or errTorn. Any other error means damage.
 func decodeHeader(b []byte) (header, error) {
 	switch {
-	case bytes.Equal(b, zeros[:sector]):
+	case bytes.Equal(b, zeros[:sectorSize]):
 		return header{}, errBlank
-	case b[sector-1] == 0:
+	case b[sectorSize-1] == 0:
 		return header{}, errTorn
 	case string(b[:8]) != headerMagic:
-		return header{}, errors.New("this is no segment of a log")
+		return header{}, errors.New("not a log segment")
 	}
-	bare := bytes.Clone(b)
-	clear(bare[12:16])
-	sum := little.Uint32(b[12:])
-	if crc32.Checksum(bare, castagnoli) != sum {
+	withoutSum := bytes.Clone(b)
+	clear(withoutSum[12:16])
+	sum := byteOrder.Uint32(b[12:])
+	if crc32.Checksum(withoutSum, castagnoli) != sum {
 		return header{}, errors.New("the checksum of the header is wrong")
 	}
-	if v := little.Uint32(b[8:]); v != version {
+	if v := byteOrder.Uint32(b[8:]); v != version {
 		return header{}, fmt.Errorf("the segment has format %d; this program reads %d", v, version)
 	}
 	h := header{
-		ID: ID(b[16:32]), Start: LSN(little.Uint64(b[32:])),
-		Size: int64(little.Uint64(b[40:])), Grow: int64(little.Uint64(b[48:])),
-		Sequence: little.Uint64(b[56:]), Link: little.Uint32(b[64:]), Sum: sum,
+		ID: ID(b[16:32]), Start: LSN(byteOrder.Uint64(b[32:])),
+		Size: int64(byteOrder.Uint64(b[40:])), Grow: int64(byteOrder.Uint64(b[48:])),
+		Sequence: byteOrder.Uint64(b[56:]), Link: byteOrder.Uint32(b[64:]), Sum: sum,
 	}
-	const most = 1 << 60 // no sum of positions and lengths overflows
-	if h.Start == 0 || h.Start%Align != 0 || h.Start > most || uint64(h.Size) > most || uint64(h.Grow) > MaxGrow {
-		return header{}, errors.New("the header makes no sense")
+	const limit = 1 << 60 // sums of positions and lengths cannot overflow
+	if h.Start == 0 || h.Start%Align != 0 || h.Start > limit || uint64(h.Size) > limit || uint64(h.Grow) > MaxGrow {
+		return header{}, errors.New("the header has invalid values")
 	}
 	return h, nil
 }
 
-// readHeader reads the header of an open segment file, and its length. Bytes
-// that the file does not have count as zeros.
+// readHeader returns the header and size of a segment file. Bytes past the end of the
+// file count as zeros.
 func readHeader(f Source) (header, int64, error) {
 	size, err := f.Size()
 	if err != nil {
-		return header{}, 0, fmt.Errorf("asking for its length: %w", err)
+		return header{}, 0, fmt.Errorf("getting file size: %w", err)
 	}
-	b := make([]byte, sector)
+	b := make([]byte, sectorSize)
 	if err := readPadded(f, b, 0); err != nil {
 		return header{}, size, fmt.Errorf("reading its header: %w", err)
 	}
 	h, err := decodeHeader(b)
-	if err == nil && size-firstAt < h.Size {
-		err = &shortError{size, h.Size + firstAt}
+	if err == nil && size-recordsOffset < h.Size {
+		err = &shortError{size, h.Size + recordsOffset}
 	}
 	return h, size, err
 }
 
-// offset gives where in the file a position lies.
-func (h *header) offset(l LSN) int64 { return firstAt + int64(l-h.Start) }
+// offset converts an LSN to a file offset.
+func (h *header) offset(l LSN) int64 { return recordsOffset + int64(l-h.Start) }
 
-// lsn gives the position of an offset of the file.
-func (h *header) lsn(off int64) LSN { return h.Start + LSN(off-firstAt) }
+// lsn converts a file offset to an LSN.
+func (h *header) lsn(off int64) LSN { return h.Start + LSN(off-recordsOffset) }
 
-// writeHeader makes a prepared file a segment of the log, durably.
+// writeHeader durably turns a prepared file into a segment.
 func writeHeader(f fsys.File, h *header) error {
 	if _, err := f.WriteAt(h.encode(), 0); err != nil {
 		return fmt.Errorf("writing its header: %w", err)
 	}
 	if err := f.Sync(); err != nil {
 		return fmt.Errorf("forcing its header to disk: %w", err)
+	}
+	return nil
+}
+
+// SegmentInfo is the content of a segment header. It identifies the segment's log and its
+// place in it.
+type Head /*rename:Head:SegmentInfo*/ struct {
+	Name     string
+	ID       ID
+	Start    LSN    // of its first record; 0 if the file never became a segment
+	Sequence uint64 // 0 is the log's first segment
+
+	link, sum uint32
+}
+
+// Follows reports whether h is the direct successor of prev in the same log.
+func (h Head) Follows(prev Head) bool {
+	return h.Start != 0 && prev.Start != 0 && h.ID == prev.ID &&
+		h.Sequence == prev.Sequence+1 && h.link == prev.sum && h.Start >= prev.Start
+}
+
+// ReadSegmentInfo reads only the header of a segment, for example to identify a file that
+// is not in the caller's list. Errors are of type *[DamageError].
+func ReadHead /*rename:ReadHead:ReadSegmentInfo*/ (open Opener, name string) (Head, error) {
+	src, err := open(name)
+	if err != nil {
+		return Head{}, newOpenError(name, 0, err)
+	}
+	defer src.Close()
+	h, _, err := readHeader(src)
+	switch {
+	case errors.Is(err, errBlank), errors.Is(err, errTorn):
+		return Head{Name: name}, nil
+	case err != nil:
+		return Head{}, newOpenError(name, 0, err)
+	}
+	return Head{Name: name, ID: h.ID, Start: h.Start, Sequence: h.Sequence, link: h.Link, sum: h.Sum}, nil
+}
+
+// A note, stored in a segment's second page, records the state of an operation that a
+// crash could interrupt.
+type note struct {
+	Kind      uint32
+	Value     uint64 // prepared: the file's length; torn: the LSN of the torn record
+	End       uint64 // torn: the offset after the last byte being erased
+	HeaderSum uint32 // torn: checksum of the segment's header
+}
+
+const (
+	noteMagic = "mqhknote"
+
+	// notePrepared means that the record area is all zeros.
+	notePrepared = 1
+	// noteTorn means that the data from the LSN on is torn and being erased.
+	noteTorn = 2
+)
+
+func (n note) encode() []byte {
+	b := make([]byte, sectorSize)
+	copy(b, noteMagic)
+	byteOrder.PutUint32(b[8:], n.Kind)
+	byteOrder.PutUint64(b[16:], n.Value)
+	byteOrder.PutUint64(b[24:], n.End)
+	byteOrder.PutUint32(b[32:], n.HeaderSum)
+	b[sectorSize-1] = marker
+	byteOrder.PutUint32(b[12:], crc32.Checksum(b, castagnoli))
+	return b
+}
+
+// readNote returns a file's note, or the zero note if it is incomplete. That is safe
+// because nothing relies on a note until it is durable.
+func readNote(f Source) (note, error) {
+	b := make([]byte, sectorSize)
+	if err := readPadded(f, b, noteOffset); err != nil {
+		return note{}, err
+	}
+	n := note{
+		Kind: byteOrder.Uint32(b[8:]), Value: byteOrder.Uint64(b[16:]),
+		End: byteOrder.Uint64(b[24:]), HeaderSum: byteOrder.Uint32(b[32:]),
+	}
+	if !bytes.Equal(b, n.encode()) {
+		return note{}, nil
+	}
+	return n, nil
+}
+
+// writeNote writes a note and syncs the file.
+func writeNote(f fsys.File, n note) error {
+	if _, err := f.WriteAt(n.encode(), noteOffset); err != nil {
+		return fmt.Errorf("writing its note: %w", err)
+	}
+	if err := f.Sync(); err != nil {
+		return fmt.Errorf("forcing its note to disk: %w", err)
 	}
 	return nil
 }

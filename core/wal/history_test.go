@@ -13,18 +13,18 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// history is a log, and what its owner knows of it.
+// history is a log under test and its expected content.
 type history struct {
-	disk  *crashtest.Disk
-	w     *Writer
-	opts  Options
-	chain []Segment
-	made  int // segments named so far
-	all   []entry
-	acked int // so many of all were acknowledged
+	disk         *crashtest.Disk
+	w            *Writer
+	opts         Options
+	segments     []Segment
+	segmentCount int
+	all          []entry
+	acked        int // number of acknowledged records in all
 }
 
-func begun(t *rapid.T) *history {
+func newHistory(t *rapid.T) *history {
 	h := &history{disk: crashtest.New()}
 	h.opts.Buffer = rapid.SampledFrom([]int{1, 700, 5000, 1 << 20}).Draw(t, "buffer")
 	l := h.layout(t)
@@ -35,16 +35,16 @@ func begun(t *rapid.T) *history {
 	}
 	h.w = w
 	s, _ := w.Current()
-	h.chain = []Segment{s}
+	h.segments = []Segment{s}
 	return h
 }
 
 func (h *history) layout(t *rapid.T) Layout {
-	l := layout(h.made, 512*rapid.Int64Range(0, 12).Draw(t, "size"), 512*rapid.Int64Range(0, 3).Draw(t, "grow"))
+	l := layout(h.segmentCount, 512*rapid.Int64Range(0, 12).Draw(t, "size"), 512*rapid.Int64Range(0, 3).Draw(t, "grow"))
 	if l.Size+l.Grow == 0 {
 		l.Size = 4096
 	}
-	h.made++
+	h.segmentCount++
 	return l
 }
 
@@ -76,7 +76,7 @@ func (h *history) force(t *rapid.T) {
 	h.acked = max(h.acked, i+1)
 }
 
-// rotate names the next segment first, as an owner must, and then begins it.
+// rotate starts a new segment, sometimes preparing it first.
 func (h *history) rotate(t *rapid.T) {
 	l := h.layout(t)
 	if rapid.Bool().Draw(t, "prepared ahead") {
@@ -89,10 +89,10 @@ func (h *history) rotate(t *rapid.T) {
 	}
 	h.acked = len(h.all)
 	s, _ := h.w.Current()
-	h.chain = append(h.chain, s)
+	h.segments = append(h.segments, s)
 }
 
-// crash loses what was not synced, or some of it, or only the process.
+// crash loses all, some or none of the unsynced data.
 func (h *history) crash(t *rapid.T) {
 	switch rapid.SampledFrom([]string{"forget", "torn", "torn", "scattered", "scattered", "killed"}).Draw(t, "crash") {
 	case "forget":
@@ -106,18 +106,18 @@ func (h *history) crash(t *rapid.T) {
 	}
 }
 
-// reopen reads everything and goes on; a crash in the middle of that is
-// followed by another try.
+// reopen checks the records and resumes writing, retrying if Resume is interrupted by a
+// crash.
 func (h *history) reopen(t *rapid.T) {
-	got, tail, err := read(h.disk, h.chain, ReadOptions{ID: testID, Durable: h.durable()})
+	got, tail, err := readLog(h.disk, h.segments, ReadOptions{ID: testID, Durable: h.durable()})
 	if err != nil {
 		t.Fatalf("after a crash: %v", err)
 	}
-	if len(got) < h.acked || len(got) > len(h.all) || !same(got, h.all[:len(got)]) {
+	if len(got) < h.acked || len(got) > len(h.all) || !equalEntries(got, h.all[:len(got)]) {
 		t.Fatalf("%d records are there; %d of %d were acknowledged", len(got), h.acked, len(h.all))
 	}
 	if again := rapid.IntRange(0, 6).Draw(t, "operations until a crash"); again > 0 {
-		h.disk.Fault(after(again, errors.New("power failed")))
+		h.disk.Fault(failAfter(again, errors.New("power failed")))
 		w, err := Resume(h.disk, tail, h.opts)
 		h.disk.Fault(nil)
 		if err != nil {
@@ -131,11 +131,11 @@ func (h *history) reopen(t *rapid.T) {
 	}
 	h.all, h.acked = h.all[:len(got)], len(got)
 	if h.w.End() != tail.LSN || h.w.Durable() != tail.LSN {
-		t.Fatalf("goes on at %s, durable up to %s; the tail was at %s", h.w.End(), h.w.Durable(), tail.LSN)
+		t.Fatalf("resumed at %s, durable up to %s; the tail was at %s", h.w.End(), h.w.Durable(), tail.LSN)
 	}
 }
 
-// durable is what the owner was told.
+// durable returns a position within the last acknowledged record, or 0.
 func (h *history) durable() LSN {
 	if h.acked == 0 {
 		return 0
@@ -143,8 +143,8 @@ func (h *history) durable() LSN {
 	return h.all[h.acked-1].at + Align
 }
 
-// after lets so many operations through and fails all that follow.
-func after(n int, err error) func(crashtest.Op) error {
+// failAfter fails all modifying operations after the first n.
+func failAfter(n int, err error) func(crashtest.Op) error {
 	return func(op crashtest.Op) error {
 		if op.Kind == crashtest.Read || op.Kind == crashtest.Open {
 			return nil
@@ -159,12 +159,12 @@ func after(n int, err error) func(crashtest.Op) error {
 	}
 }
 
-// Every acknowledged record survives every crash; nothing else leaves a trace
-// but whole records, in order; and the log goes on.
-func TestHistoriesSurvive(t *testing.T) {
+// Acknowledged records survive every crash, others survive completely and in order or not
+// at all, and the log stays writable.
+func TestRandomHistories(t *testing.T) {
 	testrun.Checks(t, 40, 300)
 	rapid.Check(t, func(t *rapid.T) {
-		h := begun(t)
+		h := newHistory(t)
 		t.Repeat(map[string]func(*rapid.T){
 			"append": h.append,
 			"more":   h.append,
@@ -186,26 +186,25 @@ func TestHistoriesSurvive(t *testing.T) {
 	})
 }
 
-// The same with a disk that fails at some point: whoever was told that a
-// record is durable was told the truth.
-func TestFailuresAcknowledgeNothing(t *testing.T) {
+// Acknowledged records also survive a disk that starts failing at a random point.
+func TestRandomHistoriesWithIOErrors(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		h := begun(t)
+		h := newHistory(t)
 		for range rapid.IntRange(0, 8).Draw(t, "before") {
 			h.append(t)
 		}
 		h.force(t)
-		h.disk.Fault(after(rapid.IntRange(0, 12).Draw(t, "operations until it fails"), syscall.EIO))
+		h.disk.Fault(failAfter(rapid.IntRange(0, 12).Draw(t, "operations until it fails"), syscall.EIO))
 		for range 12 {
 			payload := payloads(2000).Draw(t, "payload")
 			at, err := h.w.Append(payload)
 			if errors.Is(err, ErrFull) {
 				l := h.layout(t)
-				h.chain = append(h.chain, Segment{Name: l.Name}) // named, and not known to be begun
+				h.segments = append(h.segments, Segment{Name: l.Name}) // listed, but not known to be started
 				if h.w.Rotate(t.Context(), l) == nil {
 					h.acked = len(h.all)
 					s, _ := h.w.Current()
-					h.chain[len(h.chain)-1] = s
+					h.segments[len(h.segments)-1] = s
 					continue
 				}
 				break

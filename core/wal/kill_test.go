@@ -16,61 +16,60 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// In a process that has this variable the test binary is the writer that is
-// killed.
+// killVariable makes the test binary run as the writer process of TestKilledWriter.
 const killVariable = "MQHK_WAL_KILL_TEST"
 
 func TestMain(m *testing.M) {
 	if root := os.Getenv(killVariable); root != "" {
-		err := commitForEver(fsys.At(root))
+		err := commitForever(fsys.At(root))
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 	os.Exit(m.Run())
 }
 
-// listed gives the segments of a folder that were begun, oldest first.
-func listed(d fsys.FS) ([]Segment, error) {
+// listSegments returns the started segments in the log directory, oldest first.
+func listSegments(d fsys.FS) ([]Segment, error) {
 	names, err := d.List("log")
-	var chain []Segment
+	var segments []Segment
 	for _, name := range names {
 		s, err := Inspect(From(d), path.Join("log", name))
 		if err != nil {
 			return nil, err
 		}
 		if s.Start != 0 {
-			chain = append(chain, s)
+			segments = append(segments, s)
 		}
 	}
-	return chain, err
+	return segments, err
 }
 
-// commitForEver goes on with a log, and says each number once it is durable.
-func commitForEver(d fsys.FS) error {
+// commitForever appends numbered records and prints each number once it is durable.
+func commitForever(d fsys.FS) error {
 	if err := d.MkdirAll("log"); err != nil {
 		return err
 	}
-	chain, err := listed(d)
+	segments, err := listSegments(d)
 	if err != nil {
 		return err
 	}
 	var w *Writer
 	number := 0
-	if len(chain) == 0 {
+	if len(segments) == 0 {
 		w, err = Create(d, layout(0, 16<<10, 0), testID, 0, Options{})
 	} else {
 		var got []entry
 		var tail Tail
-		if got, tail, err = read(d, chain, ReadOptions{ID: testID}); err == nil {
+		if got, tail, err = readLog(d, segments, ReadOptions{ID: testID}); err == nil {
 			number = len(got)
 			w, err = Resume(d, tail, Options{})
 		}
 	}
-	for made := len(chain); err == nil; {
+	for segmentCount := len(segments); err == nil; {
 		_, err = w.Commit(context.Background(), fmt.Appendf(nil, "%0300d", number))
 		if errors.Is(err, ErrFull) {
-			made++
-			err = w.Rotate(context.Background(), layout(made+10, 16<<10, 0))
+			segmentCount++
+			err = w.Rotate(context.Background(), layout(segmentCount+10, 16<<10, 0))
 			continue
 		}
 		fmt.Println(number)
@@ -79,24 +78,23 @@ func commitForEver(d fsys.FS) error {
 	return err
 }
 
-// A writer that is killed at any moment loses nothing that it said was
-// durable, and the next one goes on.
+// A killed writer loses no acknowledged record, and the next one can resume.
 func TestKilledWriter(t *testing.T) {
 	root := t.TempDir()
 	rounds := 6
 	if testing.Short() {
 		rounds = 2
 	}
-	said := -1
+	lastAcked := -1
 	for round := range rounds {
-		said = max(said, runAndKill(t, root, 20+37*round))
+		lastAcked = max(lastAcked, runAndKill(t, root, 20+37*round))
 		d := fsys.At(root)
-		chain, err := listed(d)
+		segments, err := listSegments(d)
 		must(t, err)
-		got, _, err := read(d, chain, ReadOptions{ID: testID})
+		got, _, err := readLog(d, segments, ReadOptions{ID: testID})
 		must(t, err)
-		if len(got) <= said {
-			t.Fatalf("%d records, but record %d was said to be durable", len(got), said)
+		if len(got) <= lastAcked {
+			t.Fatalf("%d records, but record %d was acknowledged", len(got), lastAcked)
 		}
 		for i, e := range got {
 			if want := fmt.Sprintf("%0300d", i); string(e.payload) != want {
@@ -106,34 +104,34 @@ func TestKilledWriter(t *testing.T) {
 	}
 }
 
-// runAndKill gives the last number that the writer said.
+// runAndKill returns the last record number that the writer printed.
 func runAndKill(t *testing.T, root string, lines int) int {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
 	cmd.Env = append(os.Environ(), killVariable+"="+root)
 	out, err := cmd.StdoutPipe()
 	must(t, err)
-	var complaint strings.Builder
-	cmd.Stderr = &complaint
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
 	must(t, cmd.Start())
-	said := -1
-	read := bufio.NewReader(out)
+	lastAcked := -1
+	stdout := bufio.NewReader(out)
 	for n := 0; ; n++ {
-		line, err := read.ReadString('\n')
+		line, err := stdout.ReadString('\n')
 		if err != nil {
 			if !errors.Is(err, io.EOF) {
 				t.Fatal(err)
 			}
 			break
 		}
-		said, err = strconv.Atoi(strings.TrimSpace(line))
+		lastAcked, err = strconv.Atoi(strings.TrimSpace(line))
 		must(t, err)
 		if n == lines {
 			must(t, cmd.Process.Kill())
 		}
 	}
-	if err := cmd.Wait(); err == nil || complaint.Len() > 0 {
-		t.Fatalf("the writer ended by itself: %v %s", err, complaint.String())
+	if err := cmd.Wait(); err == nil || stderr.Len() > 0 {
+		t.Fatalf("the writer ended by itself: %v %s", err, stderr.String())
 	}
-	return said
+	return lastAcked
 }

@@ -14,12 +14,11 @@ import (
 
 var testID = ID{'t', 'e', 's', 't'}
 
-// layout gives the n-th segment of a test's log.
+// layout returns the layout of the n-th segment of a test log.
 func layout(n int, size, grow int64) Layout {
 	return Layout{Name: fmt.Sprintf("log/S%07d", n), Size: size, Grow: grow}
 }
 
-// must stops a test at an error.
 func must(tb testing.TB, err error) {
 	tb.Helper()
 	if err != nil {
@@ -32,16 +31,16 @@ type entry struct {
 	payload []byte
 }
 
-// read reads a log to its end or to damage.
-func read(d fsys.FS, chain []Segment, how ReadOptions) ([]entry, Tail, error) {
-	r, err := NewReader(From(d), chain, how)
+// readLog reads a log up to its end or the first damage.
+func readLog(d fsys.FS, segments []Segment, opts ReadOptions) ([]entry, Tail, error) {
+	r, err := NewReader(From(d), segments, opts)
 	if err != nil {
 		return nil, Tail{}, err
 	}
-	return readOn(r)
+	return readRemaining(r)
 }
 
-func readOn(r *Reader) ([]entry, Tail, error) {
+func readRemaining(r *Reader) ([]entry, Tail, error) {
 	var all []entry
 	for {
 		rec, err := r.Next()
@@ -56,8 +55,8 @@ func readOn(r *Reader) ([]entry, Tail, error) {
 	}
 }
 
-// write makes a log of segments, each with so many records, all durable.
-func write(tb testing.TB, d fsys.FS, l Layout, perSegment ...int) (chain []Segment, all []entry) {
+// writeLog writes a durable log with the given number of records in each segment.
+func writeLog(tb testing.TB, d fsys.FS, l Layout, perSegment ...int) (segments []Segment, all []entry) {
 	tb.Helper()
 	w, err := Create(d, l, testID, 0, Options{})
 	must(tb, err)
@@ -68,7 +67,7 @@ func write(tb testing.TB, d fsys.FS, l Layout, perSegment ...int) (chain []Segme
 			must(tb, w.Rotate(context.Background(), next))
 		}
 		s, _ := w.Current()
-		chain = append(chain, s)
+		segments = append(segments, s)
 		for range n {
 			payload := fmt.Appendf(nil, "record %d: %s", len(all), bytes.Repeat([]byte{byte(len(all))}, 40*len(all)%700))
 			at, err := w.Commit(context.Background(), payload)
@@ -77,10 +76,10 @@ func write(tb testing.TB, d fsys.FS, l Layout, perSegment ...int) (chain []Segme
 		}
 	}
 	must(tb, w.Close())
-	return chain, all
+	return segments, all
 }
 
-func same(a, b []entry) bool {
+func equalEntries(a, b []entry) bool {
 	if len(a) != len(b) {
 		return false
 	}
@@ -95,13 +94,13 @@ func same(a, b []entry) bool {
 func TestLogReadsBack(t *testing.T) {
 	for _, grow := range []int64{0, 512} {
 		d := crashtest.New()
-		chain, want := write(t, d, layout(0, 16<<10, grow), 10, 0, 25)
-		got, tail, err := read(d, chain, ReadOptions{ID: testID})
+		segments, want := writeLog(t, d, layout(0, 16<<10, grow), 10, 0, 25)
+		got, tail, err := readLog(d, segments, ReadOptions{ID: testID})
 		must(t, err)
-		if !same(got, want) {
+		if !equalEntries(got, want) {
 			t.Errorf("grow %d: %d records, want %d", grow, len(got), len(want))
 		}
-		if tail.Torn || tail.Segment != chain[2].Name {
+		if tail.Torn || tail.Segment != segments[2].Name {
 			t.Errorf("grow %d: %+v", grow, tail)
 		}
 	}
@@ -109,7 +108,7 @@ func TestLogReadsBack(t *testing.T) {
 
 func TestSeek(t *testing.T) {
 	d := crashtest.New()
-	chain, all := write(t, d, layout(0, 16<<10, 0), 10, 10, 10)
+	segments, all := writeLog(t, d, layout(0, 16<<10, 0), 10, 10, 10)
 	var opened []string
 	open := func(name string) (Source, error) {
 		opened = append(opened, name)
@@ -117,31 +116,30 @@ func TestSeek(t *testing.T) {
 	}
 	for _, i := range []int{15, 0, 29, 10} {
 		opened = nil
-		r, err := NewReader(open, chain, ReadOptions{})
+		r, err := NewReader(open, segments, ReadOptions{})
 		must(t, err)
 		must(t, r.Seek(all[i].at))
-		got, _, err := readOn(r)
+		got, _, err := readRemaining(r)
 		must(t, err)
-		if !same(got, all[i:]) {
+		if !equalEntries(got, all[i:]) {
 			t.Errorf("from record %d: %d records, want %d", i, len(got), len(all)-i)
 		}
-		if len(opened) != 3-i/10 || opened[0] != chain[i/10].Name {
+		if len(opened) != 3-i/10 || opened[0] != segments[i/10].Name {
 			t.Errorf("from record %d: opened %q", i, opened)
 		}
 	}
 }
 
-// The owner lists a segment before it is begun, and does not know whether it
-// was.
+// The last listed segment may lack a start position, whether or not it was started.
 func TestLastSegmentOfUnknownStart(t *testing.T) {
 	d := crashtest.New()
-	chain, all := write(t, d, layout(0, 16<<10, 0), 10, 10)
-	chain[1].Start = 0
-	r, err := NewReader(From(d), chain, ReadOptions{})
+	segments, all := writeLog(t, d, layout(0, 16<<10, 0), 10, 10)
+	segments[1].Start = 0
+	r, err := NewReader(From(d), segments, ReadOptions{})
 	must(t, err)
 	for _, i := range []int{5, 15} {
 		must(t, r.Seek(all[i].at))
-		if got, _, err := readOn(r); err != nil || !same(got, all[i:]) {
+		if got, _, err := readRemaining(r); err != nil || !equalEntries(got, all[i:]) {
 			t.Errorf("from record %d: %d records, %v", i, len(got), err)
 		}
 	}
@@ -155,8 +153,8 @@ func TestLastSegmentOfUnknownStart(t *testing.T) {
 		{"torn", func() { d.Put(name, []byte(headerMagic)) }},
 	} {
 		c.make()
-		got, tail, err := read(d, append(chain[:1:1], Segment{Name: name}), ReadOptions{})
-		if err != nil || !same(got, all[:10]) || tail.Unbegun != name {
+		got, tail, err := readLog(d, append(segments[:1:1], Segment{Name: name}), ReadOptions{})
+		if err != nil || !equalEntries(got, all[:10]) || tail.Unbegun != name {
 			t.Errorf("%s: %d records, %+v, %v", c.state, len(got), tail, err)
 		}
 	}
@@ -173,12 +171,32 @@ func TestReadUntil(t *testing.T) {
 	}
 	_, err = w.Append([]byte("two"))
 	must(t, err)
-	got, tail, err := read(d, []Segment{{layout(0, 0, 0).Name, 0x1230}}, ReadOptions{Until: w.Durable()})
+	got, tail, err := readLog(d, []Segment{{layout(0, 0, 0).Name, 0x1230}}, ReadOptions{Until: w.Durable()})
 	if err != nil || len(got) != 1 || tail.Segment != "" {
 		t.Errorf("%d records, %+v, %v", len(got), tail, err)
 	}
-	_, _, err = read(d, []Segment{{layout(0, 0, 0).Name, 0x1230}}, ReadOptions{Until: w.End()})
+	_, _, err = readLog(d, []Segment{{layout(0, 0, 0).Name, 0x1230}}, ReadOptions{Until: w.End()})
 	if damage := new(Damage); !errors.As(err, &damage) {
-		t.Errorf("reading what is not written yet: %v", err)
+		t.Errorf("reading past the written records: %v", err)
 	}
+}
+
+// openLog reads a log to its end and resumes writing it.
+func openLog(d fsys.FS, segments []Segment, readOpts ReadOptions, opts Options) (*Writer, Tail, error) {
+	r, err := NewReader(From(d), segments, readOpts)
+	if err != nil {
+		return nil, Tail{}, err
+	}
+	for err == nil {
+		_, err = r.Next()
+	}
+	if !errors.Is(err, io.EOF) {
+		return nil, Tail{}, err
+	}
+	tail, ended := r.Tail()
+	if !ended {
+		return nil, Tail{}, fmt.Errorf("opening log: reading stopped at %s, before the end", readOpts.Until)
+	}
+	w, err := Resume(d, tail, opts)
+	return w, tail, err
 }

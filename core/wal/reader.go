@@ -4,99 +4,98 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Segment is a piece of the log as its owner lists it.
+// Segment is an entry in the caller's list of log files.
 type Segment struct {
 	Name string
-	// Start is the position of its first record. In the last of a list it may
-	// be zero: the owner does not know yet whether the segment was begun.
+	// Start is the LSN of the first record. It may be zero in the last entry, if the
+	// caller does not know whether the segment was started.
 	Start LSN
 }
 
 // Record is one record of the log.
 type Record struct {
 	LSN     LSN
-	Next    LSN    // where the record after it begins
-	Payload []byte // valid until the next call of the reader
+	Next    LSN    // LSN of the next record
+	Payload []byte // valid until the next call on the Reader
 }
 
-// ReadOptions are what a log is read with.
+// ReadOptions configure a [Reader].
 type ReadOptions struct {
-	// ID of the log. The zero ID takes that of the first segment opened.
+	// ID is the expected log ID. If zero, the ID of the first segment opened is used.
 	ID ID
-	// Durable is a position up to which the owner knows the log was forced to
-	// disk, from a checkpoint or from whatever else it acknowledged: a log
-	// that ends before it is damaged, however well it looks.
+	// Durable is a position up to which the log is known to have been forced, for example
+	// from a checkpoint. A log that ends earlier is damaged.
 	Durable LSN
-	// Until ends the reading at a position: for one who reads behind a
-	// [Writer], its [Writer.Durable]. Everything before it counts as durable.
-	// Zero: the reader finds the end.
+	// Until, if non-zero, stops reading at a position. Everything before it must be
+	// durable. To read a log that is being written, use [Writer.Durable].
 	Until LSN
 }
 
-// Reader reads records in order. It is for one goroutine.
+// Reader reads records in order. It is not safe for concurrent use.
 type Reader struct {
-	open  Opener
-	chain []Segment
-	opts  ReadOptions
+	open     Opener
+	segments []Segment
+	opts     ReadOptions
 
-	i       int      // the current segment in chain
-	scan    *scanner // nil: none is open
-	start   LSN      // where reading begins; 0: at the beginning
-	from    LSN      // Seek's position: it is known to be there
-	durable LSN      // highest that a record said
-	unbegun string   // last segment of chain, found never begun
-	id      ID       // of the log
-	prev    *header  // of the segment before the current one, if it was read
-	pool    buffers  // handed from segment to segment
-	tail    Tail
-	err     error
+	current   int      // index into segments
+	scan      *scanner // nil if no segment is open
+	start     LSN      // where reading starts; 0 for the beginning
+	seekLSN   LSN      // a record must exist here
+	durable   LSN      // highest position known to be durable
+	unstarted string   // the last listed segment, if it was never started
+	id        ID       // of the log
+	prev      *header  // of the previous segment, if it was read
+	pool      bufferPool
+	tail      Tail
+	err       error
 }
 
-// NewReader reads the segments of chain, oldest first, from the first on. It
-// opens none before it needs it.
-func NewReader(open Opener, chain []Segment, opts ReadOptions) (*Reader, error) {
-	if len(chain) == 0 {
+// NewReader returns a reader for the segments, which are listed oldest first. Segments
+// are opened on demand.
+func NewReader(open Opener, segments []Segment, opts ReadOptions) (*Reader, error) {
+	if len(segments) == 0 {
 		return nil, errors.New("reading a log: no segment is listed")
 	}
-	for i, s := range chain {
+	for i, s := range segments {
 		switch {
-		case s.Start == 0 && i < len(chain)-1:
-			return nil, fmt.Errorf("reading a log: where segment %s begins is not known", s.Name)
-		case s.Start%Align != 0, i > 0 && s.Start != 0 && s.Start < chain[i-1].Start:
-			return nil, fmt.Errorf("reading a log: segment %s can't begin at %s", s.Name, s.Start)
+		case s.Start == 0 && i < len(segments)-1:
+			return nil, fmt.Errorf("reading a log: start of segment %s is unknown", s.Name)
+		case s.Start%Align != 0, i > 0 && s.Start != 0 && s.Start < segments[i-1].Start:
+			return nil, fmt.Errorf("reading a log: segment %s has invalid start %s", s.Name, s.Start)
 		}
 	}
-	return &Reader{open: open, chain: chain, opts: opts, id: opts.ID, durable: opts.Durable, pool: newBuffers()}, nil
+	return &Reader{open: open, segments: segments, opts: opts, id: opts.ID, durable: opts.Durable, pool: newBufferPool()}, nil
 }
 
-// Seek makes the record at a position the next one. It must be there: the
-// owner had the position from this log. If no record is there the next call
-// of Next gives [Damage], even at what looks like a torn tail; only at
-// [ReadOptions.Durable] itself the log may end. No segment that lies before
-// the position is opened.
+// Seek positions the reader at a record, which must exist. Otherwise Next returns a
+// *[DamageError], even if the position looks like a torn tail; the only exception is a
+// log that ends exactly at [ReadOptions.Durable]. Earlier segments are not opened.
 func (r *Reader) Seek(at LSN) error {
-	if at%Align != 0 || at < r.chain[0].Start {
-		return &Damage{Segment: r.chain[0].Name, Offset: firstAt, LSN: at,
-			Why: "no record of the listed segments has this position"}
+	if at%Align != 0 || at < r.segments[0].Start {
+		return &Damage{Segment: r.segments[0].Name, Offset: recordsOffset, LSN: at,
+			Reason: "no record of the listed segments has this position"}
 	}
-	_ = r.leave()
-	r.err, r.tail, r.prev, r.unbegun = nil, Tail{}, nil, ""
-	r.start, r.from = at, at
-	r.i = 0
-	for r.i+1 < len(r.chain) && r.chain[r.i+1].Start != 0 && r.chain[r.i+1].Start <= at {
-		r.i++
+	_ = r.closeSegment()
+	r.err, r.tail, r.prev, r.unstarted = nil, Tail{}, nil, ""
+	r.start, r.seekLSN = at, at
+	r.current = 0
+	for r.current+1 < len(r.segments) && r.segments[r.current+1].Start != 0 && r.segments[r.current+1].Start <= at {
+		r.current++
 	}
 	return nil
 }
 
-// Next gives the next record. At the end of the log, torn or not, it gives
-// io.EOF, and [Reader.Tail] tells about it. A [Damage] is final.
+// Next returns the next record. At the end of the log, torn or not, it returns io.EOF;
+// see [Reader.Tail]. After a *[DamageError] it keeps returning that error.
 func (r *Reader) Next() (Record, error) {
 	for r.err == nil {
 		if r.scan == nil {
-			r.err = r.enter()
+			r.err = r.openFirstSegment()
 			continue
 		}
 		at := r.scan.lsn()
@@ -106,34 +105,208 @@ func (r *Reader) Next() (Record, error) {
 		}
 		payload, durable, ok, err := r.scan.next()
 		if !ok {
-			r.err = r.turn(at, err)
+			r.err = r.advance(at, err)
 			continue
 		}
 		r.durable = max(r.durable, durable)
 		return Record{LSN: at, Next: r.scan.lsn(), Payload: payload}, nil
 	}
-	_ = r.leave() // it was only read
+	_ = r.closeSegment() // read-only
 	return Record{}, r.err
 }
 
-// Tail tells how the log ends; the second result is false before Next has
-// given io.EOF for it, and for a reader that stopped at Until.
+// Tail returns the end of the log. The second result is false until Next has returned
+// io.EOF, and if reading stopped at [ReadOptions.Until].
 func (r *Reader) Tail() (Tail, bool) { return r.tail, r.tail.Segment != "" }
 
-// Close closes the segment that is open. A reader whose Next gave an error has
-// none open.
+// Close closes the open segment. It is not needed after Next has returned an error.
 func (r *Reader) Close() error {
 	if r.err == nil {
 		r.err = ErrClosed
 	}
-	return r.leave()
+	return r.closeSegment()
 }
 
-func (r *Reader) leave() error {
+func (r *Reader) closeSegment() error {
 	if r.scan == nil {
 		return nil
 	}
 	scan := r.scan
 	r.scan = nil
 	return scan.close()
+}
+
+// Inspect reads a segment's start position from its header. The start is zero if the file
+// never became a segment. Use it to rebuild a segment list from a directory.
+func Inspect(open Opener, name string) (Segment, error) {
+	h, err := ReadHead(open, name)
+	if err != nil {
+		return Segment{}, fmt.Errorf("inspecting log segment %s: %w", name, err)
+	}
+	return Segment{Name: name, Start: h.Start}, nil
+}
+
+func (r *Reader) openFirstSegment() error {
+	if r.startsInLastSegment() {
+		r.current++
+	}
+	s := r.segments[r.current]
+	src, h, size, err := r.openSegment(r.current)
+	if err != nil {
+		return newOpenError(s.Name, s.Start, err)
+	}
+	if r.id == (ID{}) {
+		r.id = h.ID
+	}
+	at := r.start
+	if at == 0 {
+		at = h.Start
+	}
+	r.startScan(src, h, size, at)
+	return r.checkSegment(r.current, &h, at)
+}
+
+// startsInLastSegment reports whether reading starts in a last segment whose start
+// position is missing from the list.
+func (r *Reader) startsInLastSegment() bool {
+	last := len(r.segments) - 1
+	if r.start == 0 || r.current != last-1 || r.segments[last].Start != 0 {
+		return false
+	}
+	s, err := Inspect(r.open, r.segments[last].Name)
+	return err == nil && s.Start != 0 && s.Start <= r.start
+}
+
+// advance is called when the current segment has no valid record at a position. It opens
+// the next segment, or returns io.EOF at the end of the log, or a *DamageError. readErr
+// is the I/O error, if any.
+func (r *Reader) advance(at LSN, readErr error) error {
+	damage := Damage{Segment: r.segments[r.current].Name, Offset: r.scan.offset(), LSN: at}
+	if readErr != nil {
+		damage.Reason, damage.Err = "it can't be read", readErr
+		return &damage
+	}
+	if r.current == len(r.segments)-1 {
+		return r.classifyEnd(damage)
+	}
+	next := r.segments[r.current+1]
+	if next.Start > at {
+		damage.Reason = fmt.Sprintf("no valid record, and the next segment, %s, begins at %s", next.Name, next.Start)
+		return &damage
+	}
+	src, h, size, err := r.openSegment(r.current + 1)
+	if next.Start == 0 && neverStarted(err) {
+		r.unstarted = next.Name
+		return r.classifyEnd(damage)
+	}
+	if err != nil {
+		return newOpenError(next.Name, at, err)
+	}
+	prev := r.scan.head
+	if err := r.closeSegment(); err != nil {
+		return newOpenError(damage.Segment, at, err)
+	}
+	r.prev = &prev
+	r.startScan(src, h, size, at)
+	if h.Start > at && h.ID == r.id {
+		damage.Reason = fmt.Sprintf("no valid record, and the next segment, %s, begins at %s", next.Name, h.Start)
+		return &damage
+	}
+	r.current++
+	return r.checkSegment(r.current, &h, at)
+}
+
+// neverStarted reports whether err means that the segment's header was never completely
+// written.
+func neverStarted(err error) bool {
+	return errors.Is(err, errBlank) || errors.Is(err, errTorn) || errors.Is(err, fs.ErrNotExist)
+}
+
+// openSegment opens the i-th segment and returns its header and file size.
+func (r *Reader) openSegment(i int) (Source, header, int64, error) {
+	src, err := r.open(r.segments[i].Name)
+	if err != nil {
+		return nil, header{}, 0, err
+	}
+	h, size, err := readHeader(src)
+	if err != nil {
+		return nil, header{}, 0, errors.Join(err, src.Close())
+	}
+	return src, h, size, nil
+}
+
+// startScan starts reading an open segment. All earlier records are durable, because a
+// segment is started only after they were forced.
+func (r *Reader) startScan(src Source, h header, size int64, at LSN) {
+	r.durable = max(r.durable, h.Start)
+	r.scan = newScanner(src, h, size, h.offset(at), r.pool)
+}
+
+// checkSegment verifies that the header fits the i-th place in the log, and limits the
+// scanner to the start of the next segment.
+func (r *Reader) checkSegment(i int, h *header, at LSN) error {
+	listed := r.segments[i].Start
+	damage := Damage{Segment: r.segments[i].Name, LSN: at}
+	switch {
+	case h.ID != r.id:
+		damage.Reason = fmt.Sprintf("it belongs to log %s, not to %s", h.ID, r.id)
+	case listed != 0 && h.Start != listed:
+		damage.Reason = fmt.Sprintf("it begins at %s; the list says %s", h.Start, listed)
+	case r.prev != nil && (h.Sequence != r.prev.Sequence+1 || h.Link != r.prev.Sum):
+		damage.Reason = "it does not follow the segment before it"
+	case at < h.Start:
+		damage.Reason = fmt.Sprintf("it begins at %s", h.Start)
+	case r.prev != nil && at > h.Start:
+		damage.Reason = fmt.Sprintf("it begins at %s, within the segment before it", h.Start)
+	default:
+		if i+1 < len(r.segments) && r.segments[i+1].Start != 0 {
+			r.scan.limit = min(r.scan.limit, h.offset(r.segments[i+1].Start))
+		}
+		return nil
+	}
+	return &damage
+}
+
+// newOpenError returns the DamageError for a segment that cannot be opened or has no
+// valid header.
+func newOpenError(name string, at LSN, err error) error {
+	d := &Damage{Segment: name, LSN: at, Reason: "it can't be read", Err: err}
+	var short *shortError
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		d.Reason = "it is missing"
+	case errors.As(err, &short):
+		d.Reason, d.Offset = "it is too short", short.size
+	}
+	return d
+}
+
+// Source is a readable segment, such as a file or an archived copy.
+type Source interface {
+	io.ReaderAt
+	io.Closer
+	// Size returns the length in bytes.
+	Size() (int64, error)
+}
+
+// Opener opens a segment by name. The error wraps fs.ErrNotExist if the segment is
+// missing.
+type Opener func(name string) (Source, error)
+
+// FileOpener returns an Opener for the files in d.
+func From /*rename:From:FileOpener*/ (d fsys.FS) Opener {
+	return func(name string) (Source, error) { return d.Open(name) }
+}
+
+// zeros is read-only.
+var zeros = make([]byte, 1<<20)
+
+// readPadded fills b from an offset, with zeros past the end of the file.
+func readPadded(f io.ReaderAt, b []byte, off int64) error {
+	n, err := f.ReadAt(b, off)
+	clear(b[n:])
+	if errors.Is(err, io.EOF) || n == len(b) {
+		return nil
+	}
+	return err
 }

@@ -13,30 +13,30 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// Records of every length against the windows that a file is read in: within
-// one, across two, longer than what fits in front of one, longer than two.
+// The record lengths cover all cases relative to the read window: within one, spanning
+// two, longer than the headroom, and longer than two windows.
 func TestRecordsAcrossWindows(t *testing.T) {
 	defer goleak.VerifyNone(t)
-	d, w := created(t, 0, 1<<20, Options{})
+	d, w := newLog(t, 0, 1<<20, Options{})
 	var want []entry
-	for i, n := range []int{window - 3*headBytes, 100, front, 2 * front, 5, window - 40, 3 * window, 0, 17, front + 1, window} {
+	for i, n := range []int{windowSize - 3*recordHeaderSize, 100, headroom, 2 * headroom, 5, windowSize - 40, 3 * windowSize, 0, 17, headroom + 1, windowSize} {
 		payload := bytes.Repeat([]byte{byte(i), 0, 255}, n/3+1)[:n]
 		at, err := w.Append(payload)
 		must(t, err)
 		want = append(want, entry{at, payload})
 	}
 	must(t, w.Close())
-	chain := []Segment{{layout(0, 0, 0).Name, First}}
-	got, _, err := read(d, chain, ReadOptions{})
+	segments := []Segment{{layout(0, 0, 0).Name, First}}
+	got, _, err := readLog(d, segments, ReadOptions{})
 	must(t, err)
-	if !same(got, want) {
+	if !equalEntries(got, want) {
 		t.Errorf("%d records are not the %d written", len(got), len(want))
 	}
-	for i := range want { // and from each on
-		r, err := NewReader(From(d), chain, ReadOptions{})
+	for i := range want { // also seek to each record
+		r, err := NewReader(From(d), segments, ReadOptions{})
 		must(t, err)
 		must(t, r.Seek(want[i].at))
-		if got, _, err := readOn(r); err != nil || !same(got, want[i:]) {
+		if got, _, err := readRemaining(r); err != nil || !equalEntries(got, want[i:]) {
 			t.Errorf("from record %d: %d records, %v", i, len(got), err)
 		}
 	}
@@ -44,7 +44,7 @@ func TestRecordsAcrossWindows(t *testing.T) {
 
 func TestReaderClosesInTheMiddle(t *testing.T) {
 	defer goleak.VerifyNone(t)
-	d, w := created(t, 4<<20, 0, Options{})
+	d, w := newLog(t, 4<<20, 0, Options{})
 	for range 10000 {
 		_, err := w.Append(make([]byte, 300))
 		must(t, err)
@@ -66,41 +66,41 @@ func TestReaderClosesInTheMiddle(t *testing.T) {
 	must(t, r.Close())
 }
 
-// A disk that can't be read is damage, and is not taken for the log's end.
+// A read error must not be mistaken for the end of the log.
 func TestReadErrorIsDamage(t *testing.T) {
 	d := crashtest.New()
-	chain := threeSegments(t, d, 1<<20)
+	segments := threeSegments(t, d, 1<<20)
 	for n := range 9 {
-		d.Fault(failing(crashtest.Read, "", n, syscall.EIO))
-		_, _, err := read(d, chain, ReadOptions{})
+		d.Fault(failNth(crashtest.Read, "", n, syscall.EIO))
+		_, _, err := readLog(d, segments, ReadOptions{})
 		damage := new(Damage)
 		if err != nil && (!errors.As(err, &damage) || !errors.Is(err, syscall.EIO)) {
 			t.Errorf("the read after %d fails: %v", n, err)
 		}
 		if err == nil && n < 8 {
-			t.Errorf("the read after %d failed and nobody noticed", n)
+			t.Errorf("the failure of the read after %d was not reported", n)
 		}
 	}
 }
 
-func TestReaderRefusesAWrongList(t *testing.T) {
+func TestReaderRejectsInvalidList(t *testing.T) {
 	d := crashtest.New()
-	for _, chain := range [][]Segment{
+	for _, segments := range [][]Segment{
 		nil,
 		{{"a", 0}, {"b", 64}},
 		{{"a", 64}, {"b", 32}},
 		{{"a", 17}},
 	} {
-		if _, err := NewReader(From(d), chain, ReadOptions{}); err == nil {
-			t.Errorf("%v: no error", chain)
+		if _, err := NewReader(From(d), segments, ReadOptions{}); err == nil {
+			t.Errorf("%v: no error", segments)
 		}
 	}
 }
 
 func TestInspect(t *testing.T) {
 	d := crashtest.New()
-	chain := threeSegments(t, d, 8192)
-	for _, want := range chain {
+	segments := threeSegments(t, d, 8192)
+	for _, want := range segments {
 		if s, err := Inspect(From(d), want.Name); err != nil || s != want {
 			t.Errorf("%+v, %v; want %+v", s, err, want)
 		}
@@ -111,15 +111,15 @@ func TestInspect(t *testing.T) {
 	}
 	d.Put("foreign", bytes.Repeat([]byte("x"), 9000))
 	if _, err := Inspect(From(d), "foreign"); err == nil {
-		t.Error("a file that is no segment has a beginning")
+		t.Error("Inspect accepted a file that is not a segment")
 	}
 	if _, err := Inspect(From(d), "missing"); err == nil {
-		t.Error("a file that is not there has a beginning")
+		t.Error("Inspect accepted a missing file")
 	}
 }
 
 func TestScanAllocatesNothing(t *testing.T) {
-	d, w := created(t, 8<<20, 0, Options{})
+	d, w := newLog(t, 8<<20, 0, Options{})
 	for range 20000 {
 		_, err := w.Append(make([]byte, 300))
 		must(t, err)
@@ -137,13 +137,12 @@ func TestScanAllocatesNothing(t *testing.T) {
 	}
 }
 
-// A log is opened again and again, and each time something is added.
-func TestOpenGoesOn(t *testing.T) {
-	d, w := created(t, 8192, 0, Options{})
+func TestResumeRepeatedly(t *testing.T) {
+	d, w := newLog(t, 8192, 0, Options{})
 	must(t, w.Close())
-	chain := []Segment{{layout(0, 0, 0).Name, First}}
+	segments := []Segment{{layout(0, 0, 0).Name, First}}
 	for i := range 20 {
-		w, tail, err := Open(d, chain, ReadOptions{ID: testID}, Options{})
+		w, tail, err := openLog(d, segments, ReadOptions{ID: testID}, Options{})
 		must(t, err)
 		if tail.Torn {
 			t.Fatalf("time %d: %+v", i, tail)
@@ -152,17 +151,17 @@ func TestOpenGoesOn(t *testing.T) {
 		must(t, err)
 		d.Crash()
 	}
-	got, _, err := read(d, chain, ReadOptions{})
+	got, _, err := readLog(d, segments, ReadOptions{})
 	if err != nil || len(got) != 20 || got[19].payload[0] != 19 {
 		t.Errorf("%d records, %v", len(got), err)
 	}
-	if _, _, err := Open(d, chain, ReadOptions{Until: got[3].at}, Options{}); err == nil || errors.Is(err, io.EOF) {
+	if _, _, err := openLog(d, segments, ReadOptions{Until: got[3].at}, Options{}); err == nil || errors.Is(err, io.EOF) {
 		t.Errorf("opening a log that was not read to its end: %v", err)
 	}
-	if _, _, err := Open(d, chain, ReadOptions{ID: ID{1}}, Options{}); err == nil {
-		t.Error("opening another log")
+	if _, _, err := openLog(d, segments, ReadOptions{ID: ID{1}}, Options{}); err == nil {
+		t.Error("opened a log with the wrong ID")
 	}
-	if _, err := Resume(d, Tail{Segment: chain[0].Name}, Options{}); err == nil {
-		t.Error("going on at a tail that nobody found")
+	if _, err := Resume(d, Tail{Segment: segments[0].Name}, Options{}); err == nil {
+		t.Error("Resume accepted a tail that did not come from a Reader")
 	}
 }

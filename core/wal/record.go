@@ -2,61 +2,60 @@ package wal
 
 import (
 	"encoding/binary"
+	"fmt"
 	"hash/crc32"
 )
 
 const (
-	// Align is what every LSN is a multiple of, in bytes. A record's header
-	// is as long, so it never lies across two sectors.
+	// Align is the alignment of LSNs in bytes. It equals the size of a record header, so
+	// a header never spans sectors.
 	Align = 16
 	// MaxPayload is the longest payload of a record, in bytes.
 	MaxPayload = 1 << 30
 
-	headBytes  = 16
-	sectorBits = 9
-	sector     = 1 << sectorBits // what a disk writes whole or, torn, up to some byte
-	mark       = 0xA5            // the last byte of every record and of every sector in one
+	recordHeaderSize = 16
+	sectorBits       = 9
+	sectorSize       = 1 << sectorBits // a torn write leaves a prefix of a sector
+	marker           = 0xA5            // the last byte of every record and of every sector within one
 )
 
-// A record in the file; doc.go has the table and the reasons.
+// Offsets in a record header; see doc.go for the format.
 const (
-	atSum     = 0  // CRC-32C of all that follows
-	atLength  = 4  // of the payload
-	atBack    = 8  // how far before it the log was durable when it was written
-	atHeadSum = 12 // three bytes, of length and back
-	atMark    = 15
+	sumOffset       = 0  // CRC-32C of all that follows
+	lengthOffset    = 4  // of the payload
+	lagOffset       = 8  // distance back to the durable position when the record was written
+	headerSumOffset = 12 // three bytes, covering length and lag
+	markerOffset    = 15
 )
 
-var little = binary.LittleEndian
+var byteOrder = binary.LittleEndian
 
-// ends counts the last bytes of sectors in the half-open range of offsets.
-func ends(from, to int64) int64 { return to>>sectorBits - from>>sectorBits }
+// sectorEnds counts the last bytes of sectors in the range [from, to).
+func sectorEnds(from, to int64) int64 { return to>>sectorBits - from>>sectorBits }
 
-// recordBytes gives the bytes that a record with n bytes of payload takes at
-// an offset of a file: header, payload, the bytes that marks displaced, and
-// at least one mark, up to a multiple of Align.
+// recordBytes returns the size of a record with n payload bytes at a file offset: header,
+// payload, displaced bytes and at least one marker, rounded up to Align.
 func recordBytes(off int64, n int) int64 {
-	end := off + headBytes + int64(n)
-	if saved := ends(off+headBytes, end); saved != 0 {
-		end += savedBytes(end, saved)
+	end := off + recordHeaderSize + int64(n)
+	if saved := sectorEnds(off+recordHeaderSize, end); saved != 0 {
+		end += displacedSize(end, saved)
 	}
 	return (end+Align)&^(Align-1) - off
 }
 
-// savedBytes gives the length of the displaced bytes that begin at an offset.
-// They leave out the ends of sectors: 511 of them fit in one.
-func savedBytes(at, saved int64) int64 {
-	last := at%sector + saved - 1
-	return last/(sector-1)*sector + last%(sector-1) + 1 - at%sector
+// displacedSize returns the space needed to store displaced bytes at an offset. Each
+// sector holds 511 of them, because its last byte is a marker.
+func displacedSize(at, saved int64) int64 {
+	last := at%sectorSize + saved - 1
+	return last/(sectorSize-1)*sectorSize + last%(sectorSize-1) + 1 - at%sectorSize
 }
 
-// fillTo gives the length of payload with which a record at an offset takes so
-// many bytes, rounded up; at most 0 if no payload is that short.
-func fillTo(off int64, bytes int) int {
+// paddedPayloadLen returns the longest payload with which a record at an offset fits in
+// the given size, rounded up to Align, or 0 if none fits.
+func paddedPayloadLen(off int64, bytes int) int {
 	want := (int64(bytes) + Align - 1) &^ (Align - 1)
-	// Each sector's end within it displaces a byte; the displaced bytes lie
-	// across ends too, which displace nothing.
-	n := int(want - headBytes - 1 - 2*(ends(off, off+want)+1))
+	// Start from a low estimate: each sector end costs at most two bytes.
+	n := int(want - recordHeaderSize - 1 - 2*(sectorEnds(off, off+want)+1))
 	if n < 0 {
 		n = 0
 	}
@@ -69,48 +68,47 @@ func fillTo(off int64, bytes int) int {
 	return n
 }
 
-// lay puts length and payload, with zeros behind it up to n bytes, in a record's
-// bytes; seal does the rest.
-func lay(rec, payload []byte, n int) {
-	little.PutUint32(rec[atLength:], uint32(n))
-	clear(rec[headBytes+copy(rec[headBytes:], payload) : headBytes+n])
+// putPayload stores the length n and the payload, zero-padded to n bytes, in rec. seal
+// completes the record.
+func putPayload(rec, payload []byte, n int) {
+	byteOrder.PutUint32(rec[lengthOffset:], uint32(n))
+	clear(rec[recordHeaderSize+copy(rec[recordHeaderSize:], payload) : recordHeaderSize+n])
 }
 
-// laidLength reads back the payload length of a record made by lay.
-func laidLength(rec []byte) int { return int(little.Uint32(rec[atLength:])) }
+func payloadLen(rec []byte) int { return int(byteOrder.Uint32(rec[lengthOffset:])) }
 
-// seal finishes a record at an offset of its file: it marks the sectors,
-// notes how far the log was durable, and sums.
-func seal(rec []byte, off int64, back, seed uint32) {
-	end := headBytes + laidLength(rec)
+// seal completes a record at a file offset by adding the markers, the lag and the
+// checksums.
+func seal(rec []byte, off int64, lag, seed uint32) {
+	end := recordHeaderSize + payloadLen(rec)
 	for i := end; i < len(rec); i++ {
-		rec[i] = mark
+		rec[i] = marker
 	}
-	displaced(off, end, func(at, saved int) {
+	forEachDisplaced(off, end, func(at, saved int) {
 		rec[saved] = rec[at]
-		rec[at] = mark
+		rec[at] = marker
 	})
-	little.PutUint32(rec[atBack:], back)
-	little.PutUint32(rec[atHeadSum:], headSum(rec, seed)|mark<<24)
-	little.PutUint32(rec[atSum:], crc32.Update(seed, castagnoli, rec[atLength:]))
+	byteOrder.PutUint32(rec[lagOffset:], lag)
+	byteOrder.PutUint32(rec[headerSumOffset:], headerSum(rec, seed)|marker<<24)
+	byteOrder.PutUint32(rec[sumOffset:], crc32.Update(seed, castagnoli, rec[lengthOffset:]))
 }
 
-// unseal puts the bytes that marks displaced back in their places.
+// unseal restores the payload bytes that markers displaced.
 func unseal(rec []byte, off int64, n int) {
-	end := headBytes + n
-	if ends(off, off+int64(end)) == 0 {
+	end := recordHeaderSize + n
+	if sectorEnds(off, off+int64(end)) == 0 {
 		return
 	}
-	displaced(off, end, func(at, saved int) { rec[at] = rec[saved] })
+	forEachDisplaced(off, end, func(at, saved int) { rec[at] = rec[saved] })
 }
 
-// displaced calls for each payload byte at the end of a sector, with its index
-// in the record and the index of the place that it is saved in.
-func displaced(off int64, end int, swap func(at, saved int)) {
+// forEachDisplaced calls swap for each payload byte at the end of a sector, with its
+// index in the record and the index where it is saved.
+func forEachDisplaced(off int64, end int, swap func(at, saved int)) {
 	saved := end
-	first := int(sector-1-(off+headBytes)%sector) + headBytes
-	for at := first; at < end; at += sector {
-		if (off+int64(saved))%sector == sector-1 {
+	first := int(sectorSize-1-(off+recordHeaderSize)%sectorSize) + recordHeaderSize
+	for at := first; at < end; at += sectorSize {
+		if (off+int64(saved))%sectorSize == sectorSize-1 {
 			saved++
 		}
 		swap(at, saved)
@@ -118,34 +116,64 @@ func displaced(off int64, end int, swap func(at, saved int)) {
 	}
 }
 
-// headSum is the low 24 bits of the checksum over length and back.
-func headSum(head []byte, seed uint32) uint32 {
-	return crc32.Update(seed, castagnoli, head[atLength:atHeadSum]) & 0xFFFFFF
+// headerSum returns the low 24 bits of the checksum of length and lag.
+func headerSum(head []byte, seed uint32) uint32 {
+	return crc32.Update(seed, castagnoli, head[lengthOffset:headerSumOffset]) & 0xFFFFFF
 }
 
-// headValid tells a record's header by its own checksum: whatever became of
-// the rest, its length and back are as they were written.
-func headValid(head []byte, seed uint32) bool {
-	return little.Uint32(head[atHeadSum:]) == headSum(head, seed)|mark<<24
+// headerValid reports whether a record header is intact, regardless of the rest of the
+// record.
+func headerValid(head []byte, seed uint32) bool {
+	return byteOrder.Uint32(head[headerSumOffset:]) == headerSum(head, seed)|marker<<24
 }
 
-// sumValid checks a whole record.
+// sumValid reports whether the whole record is intact.
 func sumValid(rec []byte, seed uint32) bool {
-	return little.Uint32(rec[atSum:]) == crc32.Update(seed, castagnoli, rec[atLength:])
+	return byteOrder.Uint32(rec[sumOffset:]) == crc32.Update(seed, castagnoli, rec[lengthOffset:])
 }
 
-// noBack stands for a distance that four bytes don't hold: nothing is known.
-const noBack = 1<<32 - 1
+// unknownLag is stored when the lag does not fit in four bytes.
+const unknownLag = 1<<32 - 1
 
-// backTo gives the distance from a record to what was durable before it.
-func backTo(at, durable LSN) uint32 { return uint32(min(at-durable, noBack)) }
+// durableLag returns the distance from a record back to the durable position.
+func durableLag(at, durable LSN) uint32 { return uint32(min(at-durable, unknownLag)) }
 
-// durableBefore gives how far the log was durable when the record at a
-// position was written; zero: it does not say.
+// durableBefore returns the position up to which the log was durable when the record was
+// written, or zero if unknown.
 func durableBefore(head []byte, at LSN) LSN {
-	back := LSN(little.Uint32(head[atBack:]))
-	if back == noBack || back > at {
+	lag := LSN(byteOrder.Uint32(head[lagOffset:]))
+	if lag == unknownLag || lag > at {
 		return 0
 	}
-	return at - back
+	return at - lag
 }
+
+// LSN is a log sequence number: a byte position counted across all segments. The LSN of a
+// record is that of its first byte and a multiple of [Align]. Zero means no position.
+type LSN uint64
+
+// First is the default LSN of a log's first record.
+const First LSN = Align
+
+// String returns 16 hexadecimal digits.
+func (l LSN) String() string { return fmt.Sprintf("%016X", uint64(l)) }
+
+// ID identifies a log. It must be random: logs with the same ID could accept each other's
+// segments.
+type ID [16]byte
+
+// String returns 32 hexadecimal digits.
+func (id ID) String() string { return fmt.Sprintf("%X", id[:]) }
+
+// castagnoli is used for all checksums because CPUs compute it in hardware.
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// checksumSeed derives the initial checksum values of a log's records.
+type checksumSeed uint32
+
+func (id ID) seed() checksumSeed { return checksumSeed(crc32.Checksum(id[:], castagnoli)) }
+
+// at returns the initial checksum value for a record at l. The values for positions less
+// than 32 GiB apart differ, and a CRC is one-to-one in its initial value, so a record in
+// the wrong position or log can be valid only by chance.
+func (s checksumSeed) at(l LSN) uint32 { return uint32(s) ^ uint32(l/Align) ^ uint32(l>>36) }

@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// payloads draws what is hard on the format as often as what is common: runs
-// of zeros, of marks, and what looks like a record.
+// payloads generates random payloads and difficult ones, such as runs of zeros or
+// markers.
 func payloads(longest int) *rapid.Generator[[]byte] {
 	return rapid.Custom(func(t *rapid.T) []byte {
 		n := rapid.IntRange(0, longest).Draw(t, "length")
@@ -20,7 +22,7 @@ func payloads(longest int) *rapid.Generator[[]byte] {
 		case 0: // zeros
 		case 1:
 			for i := range b {
-				b[i] = mark
+				b[i] = marker
 			}
 		case 2:
 			if n > 0 {
@@ -37,63 +39,61 @@ func payloads(longest int) *rapid.Generator[[]byte] {
 	})
 }
 
-func sealed(off int64, payload []byte, back, seed uint32) []byte {
+func sealedRecord(off int64, payload []byte, lag, seed uint32) []byte {
 	rec := make([]byte, recordBytes(off, len(payload)))
-	lay(rec, payload, len(payload))
-	seal(rec, off, back, seed)
+	putPayload(rec, payload, len(payload))
+	seal(rec, off, lag, seed)
 	return rec
 }
 
-func TestRecordKeepsItsPayload(t *testing.T) {
+func TestRecordRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		off := firstAt + Align*rapid.Int64Range(0, 200).Draw(t, "place")
+		off := recordsOffset + Align*rapid.Int64Range(0, 200).Draw(t, "place")
 		payload := payloads(600000).Draw(t, "payload")
-		back := rapid.Uint32().Draw(t, "back")
+		lag := rapid.Uint32().Draw(t, "back")
 		seed := rapid.Uint32().Draw(t, "seed")
-		rec := sealed(off, payload, back, seed)
+		rec := sealedRecord(off, payload, lag, seed)
 
-		if len(rec)%Align != 0 || rec[len(rec)-1] != mark {
+		if len(rec)%Align != 0 || rec[len(rec)-1] != marker {
 			t.Fatalf("%d bytes, the last %#x", len(rec), rec[len(rec)-1])
 		}
 		for i := range rec {
-			if (off+int64(i))%sector == sector-1 && rec[i] != mark {
+			if (off+int64(i))%sectorSize == sectorSize-1 && rec[i] != marker {
 				t.Fatalf("byte %d ends a sector and is %#x", i, rec[i])
 			}
 		}
-		if !headValid(rec, seed) || !sumValid(rec, seed) {
+		if !headerValid(rec, seed) || !sumValid(rec, seed) {
 			t.Fatal("its checksums are wrong")
 		}
-		if headValid(rec, seed^1) || sumValid(rec, seed^1) {
-			t.Fatal("it is valid at another place")
+		if headerValid(rec, seed^1) || sumValid(rec, seed^1) {
+			t.Fatal("the record is valid with a different seed")
 		}
 		unseal(rec, off, len(payload))
-		if !bytes.Equal(rec[headBytes:headBytes+len(payload)], payload) {
+		if !bytes.Equal(rec[recordHeaderSize:recordHeaderSize+len(payload)], payload) {
 			t.Fatal("the payload changed")
 		}
 	})
 }
 
-// A flipped bit anywhere in a record must show.
-func TestRecordShowsEveryFlippedBit(t *testing.T) {
-	rec := sealed(firstAt+496, bytes.Repeat([]byte{0}, 700), 32, 7)
+func TestChecksumDetectsEveryFlippedBit(t *testing.T) {
+	rec := sealedRecord(recordsOffset+496, bytes.Repeat([]byte{0}, 700), 32, 7)
 	for bit := range 8 * len(rec) {
 		rec[bit/8] ^= 1 << (bit % 8)
 		if sumValid(rec, 7) {
-			t.Errorf("bit %d of byte %d can flip unseen", bit%8, bit/8)
+			t.Errorf("flipping bit %d of byte %d was not detected", bit%8, bit/8)
 		}
 		rec[bit/8] ^= 1 << (bit % 8)
 	}
 }
 
-// Whatever was in the buffer before must not matter.
 func TestSealOverwritesTheBuffer(t *testing.T) {
 	payload := bytes.Repeat([]byte("ORDERS"), 250)
-	want := sealed(firstAt+32, payload, 16, 3)
+	want := sealedRecord(recordsOffset+32, payload, 16, 3)
 	rec := bytes.Repeat([]byte{0x77}, len(want))
-	lay(rec, payload, len(payload))
-	seal(rec, firstAt+32, 16, 3)
+	putPayload(rec, payload, len(payload))
+	seal(rec, recordsOffset+32, 16, 3)
 	if !bytes.Equal(rec, want) {
-		t.Error("old bytes shine through")
+		t.Error("the record contains stale buffer bytes")
 	}
 }
 
@@ -103,14 +103,14 @@ func TestRecordBytes(t *testing.T) {
 		n    int
 		want int64
 	}{
-		{firstAt, 0, 32},          // header and one mark
-		{firstAt, 15, 32},         // 16+15+1
-		{firstAt, 16, 48},         // the mark needs a place of its own
-		{firstAt, 300, 320},       // within a sector
-		{firstAt, 495, 512},       // ends with the sector, whose mark is its own
-		{firstAt, 496, 528},       // one byte displaced
-		{firstAt + 496, 1, 32},    // the header ends the sector
-		{firstAt + 320, 300, 320}, // across two sectors
+		{recordsOffset, 0, 32},          // header and one marker
+		{recordsOffset, 15, 32},         // 16+15+1
+		{recordsOffset, 16, 48},         // the marker needs another 16 bytes
+		{recordsOffset, 300, 320},       // within a sector
+		{recordsOffset, 495, 512},       // the record and the sector share their marker
+		{recordsOffset, 496, 528},       // one byte displaced
+		{recordsOffset + 496, 1, 32},    // the header ends the sector
+		{recordsOffset + 320, 300, 320}, // across two sectors
 	}
 	for _, c := range cases {
 		if got := recordBytes(c.off, c.n); got != c.want {
@@ -119,16 +119,16 @@ func TestRecordBytes(t *testing.T) {
 	}
 }
 
-func TestBack(t *testing.T) {
-	head := make([]byte, headBytes)
+func TestDurableLag(t *testing.T) {
+	head := make([]byte, recordHeaderSize)
 	cases := []struct{ at, durable, want LSN }{
 		{0x1000, 0x1000, 0x1000},
 		{0x1000, 0x10, 0x10},
 		{1 << 40, 16, 0}, // too far for four bytes
-		{1 << 40, 1<<40 - noBack + 15, 1<<40 - noBack + 15},
+		{1 << 40, 1<<40 - unknownLag + 15, 1<<40 - unknownLag + 15},
 	}
 	for _, c := range cases {
-		little.PutUint32(head[atBack:], backTo(c.at, c.durable))
+		byteOrder.PutUint32(head[lagOffset:], durableLag(c.at, c.durable))
 		if got := durableBefore(head, c.at); got != c.want {
 			t.Errorf("at %s, durable to %s: %s", c.at, c.durable, got)
 		}
@@ -136,12 +136,58 @@ func TestBack(t *testing.T) {
 }
 
 func TestSeedsDiffer(t *testing.T) {
-	s := ID{1}.seeds()
+	s := ID{1}.seed()
 	rapid.Check(t, func(t *rapid.T) {
 		at := LSN(rapid.Uint64Range(0, 1<<60).Draw(t, "at")) * Align
 		far := LSN(rapid.Uint64Range(1, 1<<31-1).Draw(t, "distance")) * Align
 		if s.at(at) == s.at(at+far) {
-			t.Fatalf("%s and %s have the same", at, at+far)
+			t.Fatalf("%s and %s have the same seed", at, at+far)
 		}
 	})
+}
+
+// A padded record has exactly the requested size at every offset.
+func TestPaddedPayloadLen(t *testing.T) {
+	for off := int64(recordsOffset); off < recordsOffset+3*sectorSize; off += Align {
+		for _, want := range []int64{32, 48, 272, 512, 752, 1024, 1504, 5 * sectorSize, 16 << 10, 260_000} {
+			if got := recordBytes(off, paddedPayloadLen(off, int(want))); got != (want+Align-1)&^(Align-1) {
+				t.Fatalf("at %d: a record takes %d bytes, want %d", off, got, want)
+			}
+		}
+	}
+	if n := paddedPayloadLen(recordsOffset, 0); n != 0 {
+		t.Errorf("size 0 is padded to %d bytes", n)
+	}
+}
+
+func TestAppendPadded(t *testing.T) {
+	d := crashtest.New()
+	w, err := Create(d, Layout{Name: "S0", Size: 64 << 10}, testID, 0, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	last := w.End()
+	for _, c := range []struct{ payload, bytes, want int }{{10, 750, 752}, {10, 0, 32}, {900, 260, 928}, {0, 4096, 4096}, {240, 300, 304}} {
+		at, err := w.AppendFilled(bytes.Repeat([]byte{7}, c.payload), c.bytes)
+		if err != nil || at != last {
+			t.Fatalf("%+v: at %s, %v", c, at, err)
+		}
+		if took := int(w.End() - at); took != c.want {
+			t.Errorf("%+v: %d bytes", c, took)
+		}
+		last = w.End()
+	}
+	if err := w.Close(); err != nil {
+		t.Fatal(err)
+	}
+	r, err := NewReader(From(d), []Segment{{Name: "S0", Start: First}}, ReadOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, n := range []int{10, 10, 900, 0, 240} {
+		rec, err := r.Next()
+		if err != nil || len(rec.Payload) < n || !bytes.Equal(bytes.TrimRight(rec.Payload, "\x00"), bytes.Repeat([]byte{7}, n)) {
+			t.Fatalf("%d bytes of payload: %x, %v", n, rec.Payload, err)
+		}
+	}
 }

@@ -2,67 +2,67 @@ package wal
 
 import (
 	"errors"
+	"fmt"
 	"io"
 )
 
-// scanner reads the records of one segment, in order. It hands out slices of
-// its buffer.
+// scanner reads the records of one segment in order. The payloads it returns alias its
+// buffer.
 type scanner struct {
 	src   Source
 	head  header
-	seeds seeds
-	limit int64 // offset behind the last byte that may belong to a record
+	seed  checksumSeed
+	limit int64 // offset after the last byte that can belong to a record
 
-	pool  buffers
-	ahead *ahead // nil until a second window was needed
-	held  []byte // the buffer that buf lies in
+	pool     bufferPool
+	prefetch *prefetcher // nil until a second window is needed
+	backing  []byte      // the buffer that buf is a slice of
 
 	buf  []byte
 	base int64 // offset of buf[0] in the file
-	lo   int   // next record in buf
-	eof  bool  // nothing follows buf
+	pos  int   // index of the next record in buf
+	eof  bool
 }
 
-// newScanner begins at an offset of an open segment.
-func newScanner(src Source, h header, size, off int64, pool buffers) *scanner {
-	s := &scanner{src: src, head: h, seeds: h.ID.seeds(), limit: size, pool: pool, base: off}
+func newScanner(src Source, h header, size, off int64, pool bufferPool) *scanner {
+	s := &scanner{src: src, head: h, seed: h.ID.seed(), limit: size, pool: pool, base: off}
 	if h.Grow == 0 {
-		s.limit = firstAt + h.Size
+		s.limit = recordsOffset + h.Size
 	}
 	return s
 }
 
-// close closes the segment. What was handed out is valid no more.
+// close closes the segment and invalidates all returned payloads.
 func (s *scanner) close() error {
-	if s.ahead != nil {
-		s.ahead.end()
+	if s.prefetch != nil {
+		s.prefetch.close()
 	}
-	s.pool.put(s.held)
-	s.buf, s.held = nil, nil
+	s.pool.put(s.backing)
+	s.buf, s.backing = nil, nil
 	return s.src.Close()
 }
 
-// at gives the offset of the next record.
-func (s *scanner) at() int64 { return s.base + int64(s.lo) }
+// offset returns the file offset of the next record.
+func (s *scanner) offset() int64 { return s.base + int64(s.pos) }
 
-// lsn gives the position of the next record.
-func (s *scanner) lsn() LSN { return s.head.lsn(s.at()) }
+// lsn returns the LSN of the next record.
+func (s *scanner) lsn() LSN { return s.head.lsn(s.offset()) }
 
-// next gives the payload of the next record, and how far the log was durable
-// when it was written. Ok is false, and the scanner stays where it is, when
-// there is no valid record. The error is one of the disk.
+// next returns the next payload and the position up to which the log was durable when it
+// was written. If there is no valid record, ok is false and the scanner does not advance.
+// err reports only I/O errors.
 func (s *scanner) next() (payload []byte, durable LSN, ok bool, err error) {
-	if len(s.buf)-s.lo < headBytes {
-		if enough, err := s.fill(headBytes); !enough {
+	if len(s.buf)-s.pos < recordHeaderSize {
+		if enough, err := s.fill(recordHeaderSize); !enough {
 			return nil, 0, false, err
 		}
 	}
-	off := s.at()
+	off := s.offset()
 	at := s.head.lsn(off)
-	seed := s.seeds.at(at)
-	rec := s.buf[s.lo:]
-	n := laidLength(rec)
-	if rec[atMark] != mark || n > MaxPayload {
+	seed := s.seed.at(at)
+	rec := s.buf[s.pos:]
+	n := payloadLen(rec)
+	if rec[markerOffset] != marker || n > MaxPayload {
 		return nil, 0, false, nil
 	}
 	size := recordBytes(off, n)
@@ -70,28 +70,27 @@ func (s *scanner) next() (payload []byte, durable LSN, ok bool, err error) {
 		return nil, 0, false, nil
 	}
 	if int64(len(rec)) < size {
-		// Only a header that is what was written may ask for memory.
-		if !headValid(rec, seed) {
+		// Do not allocate based on an unverified length.
+		if !headerValid(rec, seed) {
 			return nil, 0, false, nil
 		}
 		if enough, err := s.fill(int(size)); !enough {
 			return nil, 0, false, err
 		}
-		rec = s.buf[s.lo:]
+		rec = s.buf[s.pos:]
 	}
 	rec = rec[:size]
 	if !sumValid(rec, seed) {
 		return nil, 0, false, nil
 	}
 	unseal(rec, off, n)
-	s.lo += int(size)
-	return rec[headBytes : headBytes+n], durableBefore(rec, at), true, nil
+	s.pos += int(size)
+	return rec[recordHeaderSize : recordHeaderSize+n], durableBefore(rec, at), true, nil
 }
 
-// fill reads on until n bytes are there from the next record on, and tells
-// whether they are.
+// fill reads until n unread bytes are buffered and reports whether it succeeded.
 func (s *scanner) fill(n int) (bool, error) {
-	for len(s.buf)-s.lo < n {
+	for len(s.buf)-s.pos < n {
 		if s.eof {
 			return false, nil
 		}
@@ -101,46 +100,142 @@ func (s *scanner) fill(n int) (bool, error) {
 			return false, p.err
 		}
 		s.eof = p.err != nil
-		s.join(p, n)
+		s.appendChunk(p, n)
 	}
 	return true, nil
 }
 
-// read gets the next window. Who reads one record is content with the first;
-// who reads more will read on.
-func (s *scanner) read() piece {
+// read returns the next window. Prefetching starts with the second, since some callers
+// need only one record.
+func (s *scanner) read() chunk {
 	off := s.base + int64(len(s.buf))
-	if s.held == nil {
-		return readPiece(s.src, s.pool, off)
+	if s.backing == nil {
+		return readChunk(s.src, s.pool, off)
 	}
-	if s.ahead == nil {
-		s.ahead = readAhead(s.src, s.pool, off, s.limit)
+	if s.prefetch == nil {
+		s.prefetch = newPrefetcher(s.src, s.pool, off, s.limit)
 	}
-	return s.ahead.next()
+	return s.prefetch.next()
 }
 
-// join puts a window behind what is left of the one before. What is left goes
-// in front of the window; if it is too long for that, a long record has a
-// buffer of its own, for which n bytes are wanted.
-func (s *scanner) join(p piece, n int) {
-	left := s.buf[s.lo:]
-	s.base += int64(s.lo)
-	s.lo = 0
-	if len(left) <= front && p.buf != nil {
-		copy(p.buf[front-len(left):], left)
-		s.pool.put(s.held)
-		s.held = p.buf
-		s.buf = p.buf[front-len(left) : front+p.n]
+// appendChunk adds a chunk to the unread bytes. These are copied into the chunk's
+// headroom if they fit; otherwise a buffer of at least n bytes is allocated.
+func (s *scanner) appendChunk(p chunk, n int) {
+	unread := s.buf[s.pos:]
+	s.base += int64(s.pos)
+	s.pos = 0
+	if len(unread) <= headroom && p.buf != nil {
+		copy(p.buf[headroom-len(unread):], unread)
+		s.pool.put(s.backing)
+		s.backing = p.buf
+		s.buf = p.buf[headroom-len(unread) : headroom+p.n]
 		return
 	}
-	if cap(left) < n {
-		left = append(make([]byte, 0, n+window), left...)
-		s.pool.put(s.held)
-		s.held = left
+	if cap(unread) < n {
+		unread = append(make([]byte, 0, n+windowSize), unread...)
+		s.pool.put(s.backing)
+		s.backing = unread
 	}
 	if p.buf != nil {
-		left = append(left, p.buf[front:front+p.n]...)
+		unread = append(unread, p.buf[headroom:headroom+p.n]...)
 		s.pool.put(p.buf)
 	}
-	s.buf = left
+	s.buf = unread
+}
+
+const (
+	// windowSize is the size of one read: small enough to stay in the CPU cache until it
+	// is checked, large enough to keep system calls rare.
+	windowSize = 256 << 10
+	// headroom is the space reserved before a window for the start of a record that began
+	// in the previous window.
+	headroom = 64 << 10
+)
+
+// bufferPool reuses read buffers across windows and segments.
+type bufferPool chan []byte
+
+func newBufferPool() bufferPool { return make(bufferPool, 4) }
+
+func (p bufferPool) get() []byte {
+	select {
+	case b := <-p:
+		return b
+	default:
+		return make([]byte, headroom+windowSize)
+	}
+}
+
+func (p bufferPool) put(b []byte) {
+	if len(b) != headroom+windowSize {
+		return
+	}
+	select {
+	case p <- b:
+	default:
+	}
+}
+
+// chunk is the result of one read. The data is buf[headroom:headroom+n].
+type chunk struct {
+	buf []byte
+	n   int
+	err error // io.EOF if this is the last chunk
+}
+
+// readChunk reads one window at an offset.
+func readChunk(src io.ReaderAt, pool bufferPool, off int64) chunk {
+	p := chunk{buf: pool.get()}
+	p.n, p.err = src.ReadAt(p.buf[headroom:headroom+windowSize], off)
+	switch {
+	case errors.Is(p.err, io.EOF):
+		p.err = io.EOF
+	case p.err != nil:
+		p.err = fmt.Errorf("reading at byte %d: %w", off, p.err)
+	}
+	return p
+}
+
+// prefetcher reads a segment in the background. Reading and checksumming take about
+// equally long, so they run in parallel.
+type prefetcher struct {
+	pool bufferPool
+	read chan chunk
+	stop chan struct{}
+}
+
+func newPrefetcher(src io.ReaderAt, pool bufferPool, off, limit int64) *prefetcher {
+	a := &prefetcher{pool: pool, read: make(chan chunk, 2), stop: make(chan struct{})}
+	go func() {
+		defer close(a.read)
+		for ; off < limit; off += windowSize {
+			p := readChunk(src, pool, off)
+			select {
+			case a.read <- p:
+			case <-a.stop:
+				return
+			}
+			if p.err != nil {
+				return
+			}
+		}
+	}()
+	return a
+}
+
+// next returns the next chunk. After the last one, its err is io.EOF.
+func (a *prefetcher) next() chunk {
+	p, ok := <-a.read
+	if !ok {
+		return chunk{err: io.EOF}
+	}
+	return p
+}
+
+// close stops the prefetcher and waits for its goroutine.
+func (a *prefetcher) close() {
+	close(a.stop)
+	for p := range a.read {
+		a.pool.put(p.buf)
+	}
 }

@@ -6,76 +6,75 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// segment is the one that a writer writes.
+// segment is the segment being written.
 type segment struct {
-	name string
-	file fsys.File
-	head header
-	room int64 // bytes for records that are filled with zeros
+	name     string
+	file     fsys.File
+	head     header
+	capacity int64 // allocated bytes for records
 }
 
-// begin makes a prepared file a segment. It follows the one with the header
-// before; nil: it is the log's first.
-func begin(f fsys.File, l Layout, id ID, start LSN, before *header) (*segment, error) {
-	s := &segment{name: l.Name, file: f, room: l.Size, head: header{ID: id, Start: start, Size: l.Size, Grow: l.Grow}}
-	if before != nil {
-		s.head.Sequence = before.Sequence + 1
-		s.head.Link = before.Sum
+// startSegment turns a prepared file into a segment. prev is the header of the previous
+// segment, or nil for the first.
+func startSegment(f fsys.File, l Layout, id ID, start LSN, prev *header) (*segment, error) {
+	s := &segment{name: l.Name, file: f, capacity: l.Size, head: header{ID: id, Start: start, Size: l.Size, Grow: l.Grow}}
+	if prev != nil {
+		s.head.Sequence = prev.Sequence + 1
+		s.head.Link = prev.Sum
 	}
 	if err := writeHeader(f, &s.head); err != nil {
-		return nil, fmt.Errorf("beginning segment %s: %w", l.Name, err)
+		return nil, fmt.Errorf("starting segment %s: %w", l.Name, err)
 	}
 	return s, nil
 }
 
-// place makes sure that a record with n bytes of payload fits at a position
-// and gives its length. A segment that may grow does so here, before anything
-// of the record is written: a full disk refuses the record and harms nothing.
-func (s *segment) place(at LSN, n int) (int64, error) {
+// reserve ensures that a record with n payload bytes fits at a position and returns its
+// size. The file is extended before the record is written, so a full disk only rejects
+// this record.
+func (s *segment) reserve(at LSN, n int) (int64, error) {
 	if n > MaxPayload {
 		return 0, fmt.Errorf("%w: %d bytes", ErrTooLong, n)
 	}
 	off := s.head.offset(at)
 	size := recordBytes(off, n)
-	missing := off - firstAt + size - s.room
+	missing := off - recordsOffset + size - s.capacity
 	switch {
 	case missing <= 0:
 		return size, nil
 	case s.head.Grow > 0:
 		more := (missing + s.head.Grow - 1) / s.head.Grow * s.head.Grow
-		if err := writeZeros(s.file, firstAt+s.room, firstAt+s.room+more); err != nil {
+		if err := writeZeros(s.file, recordsOffset+s.capacity, recordsOffset+s.capacity+more); err != nil {
 			return 0, fmt.Errorf("extending segment %s: %w", s.name, err)
 		}
-		s.room += more
+		s.capacity += more
 		return size, nil
-	case recordBytes(firstAt, n) > s.head.Size:
+	case recordBytes(recordsOffset, n) > s.head.Size:
 		return 0, fmt.Errorf("%w: %d bytes in a segment for %d", ErrTooLong, n, s.head.Size)
 	default:
 		return 0, fmt.Errorf("%w: %s has %d bytes left, the record needs %d", ErrFull, s.name, size-missing, size)
 	}
 }
 
-// batch is a run of laid records that go to the disk together.
+// batch is a sequence of unsealed records that are written together.
 type batch struct {
 	seg     *segment
 	at      LSN
 	records []byte
-	durable LSN // what was durable when it was taken; 0: nothing is claimed
+	durable LSN // durable position when the batch was taken; 0 if unknown
 	force   bool
 }
 
 func (b *batch) end() LSN { return b.at + LSN(len(b.records)) }
 
-// write seals the records, writes them with one call, and forces them to disk
-// if that was asked for.
+// write seals the records, writes them with one call and syncs if b.force is set.
 func (b *batch) write() error {
 	base := b.seg.head.offset(b.at)
-	seed := b.seg.head.ID.seeds()
+	seed := b.seg.head.ID.seed()
 	for done := 0; done < len(b.records); {
 		rest := b.records[done:]
 		at := b.at + LSN(done)
-		size := int(recordBytes(base+int64(done), laidLength(rest)))
-		seal(rest[:size], base+int64(done), backTo(at, b.durable), seed.at(at))
+		size := int(recordBytes(base+int64(done), payloadLen(rest)))
+		seal(rest[:size], base+int64(done), durableLag(at, b.durable), seed.at(at))
 		done += size
 	}
 	if len(b.records) > 0 {

@@ -6,79 +6,78 @@ import (
 	"io"
 )
 
-// Tail is the end of a log as a [Reader] found it.
+// Tail is the end of a log, as found by a [Reader].
 type Tail struct {
 	Segment string // in which the log ends
-	Offset  int64  // in the segment's file, in bytes: where the next record goes
+	Offset  int64  // file offset of the next record
 	LSN     LSN    // of the next record
-	// Torn: bytes follow that a crash left of records which nobody was told
-	// are durable. Dropped is how many, up to the last that is not zero, or
-	// that was not when an earlier [Resume] began to erase them.
+	// Torn means that a crash left incomplete, unacknowledged records. Dropped is their
+	// length up to the last non-zero byte, including bytes that an interrupted [Resume]
+	// has already erased.
 	Torn    bool
 	Dropped int64
-	// Unbegun is the last segment of the list when a crash kept it from being
-	// begun; it may be there as a file or not. It can be given to
-	// [Writer.Rotate] again.
-	Unbegun string
+	// Unstarted is the last listed segment if it was never started. Its file may or may
+	// not exist. It can be passed to [Writer.Rotate] again.
+	Unbegun/*rename:Unbegun:Unstarted*/ string
 
 	head    header
-	durable LSN // what is known to have been forced; at most LSN
+	durable LSN // position known to be durable; at most LSN
 }
 
-// finish decides how the log ends: whole, torn, or in damage. The place is
-// where the last segment has no valid record.
-func (r *Reader) finish(here Damage) error {
+// classifyEnd is called where the last segment has no valid record. It sets r.tail and
+// returns io.EOF for a clean or torn end, and otherwise a *DamageError.
+func (r *Reader) classifyEnd(damage Damage) error {
 	known := max(r.opts.Durable, r.opts.Until)
 	switch {
-	case here.LSN < known:
-		here.Why = fmt.Sprintf("no valid record, and the log is known to have been durable up to %s", known)
-		return &here
-	case here.LSN == r.from && here.LSN != known:
-		here.Why = "the record that was asked for is not there"
-		return &here
+	case damage.LSN < known:
+		damage.Reason = fmt.Sprintf("no valid record, and the log is known to have been durable up to %s", known)
+		return &damage
+	case damage.LSN == r.seekLSN && damage.LSN != known:
+		damage.Reason = "the requested record does not exist"
+		return &damage
 	}
-	rest, err := survey(r.scan, here.Offset)
+	rest, err := examineTail(r.scan, damage.Offset)
 	if err != nil {
-		here.Why, here.Err = "it can't be read", err
-		return &here
+		damage.Reason, damage.Err = "it can't be read", err
+		return &damage
 	}
-	if rest.why != "" {
-		here.Why = rest.why
-		return &here
+	if rest.damageReason != "" {
+		damage.Reason = rest.damageReason
+		return &damage
 	}
 	r.tail = Tail{
-		Segment: here.Segment, Offset: here.Offset, LSN: here.LSN,
-		Torn: rest.end > here.Offset, Dropped: max(0, rest.end-here.Offset), Unbegun: r.unbegun,
-		head: r.scan.head, durable: min(r.durable, here.LSN),
+		Segment: damage.Segment, Offset: damage.Offset, LSN: damage.LSN,
+		Torn: rest.end > damage.Offset, Dropped: max(0, rest.end-damage.Offset), Unbegun: r.unstarted,
+		head: r.scan.head, durable: min(r.durable, damage.LSN),
 	}
 	return io.EOF
 }
 
-// remains is what stands in a segment from the first invalid record on.
-type remains struct {
-	end int64  // offset behind the last byte that is not zero
-	why string // why it is damage; empty: it may be what a crash left
+// trailingData describes the bytes after the last valid record.
+type trailingData struct {
+	end          int64  // offset after the last non-zero byte
+	damageReason string // empty if a crash can explain the bytes
 }
 
-// survey looks at everything behind the last valid record. The rules and
-// their order are those of the package comment, "Torn or damaged".
-func survey(s *scanner, off int64) (remains, error) {
-	var found remains
+// examineTail examines everything after the last valid record, using the rules under
+// "Torn or damaged" in the package comment.
+func examineTail(s *scanner, off int64) (trailingData, error) {
+	var found trailingData
 	at := s.head.lsn(off)
 	b := s.pool.get()
 	defer s.pool.put(b)
-	for from := off; from < s.limit; from += window {
-		chunk := b[:min(window, s.limit-from)]
-		if err := readPadded(s.src, chunk, from); err != nil {
+	for from := off; from < s.limit; from += windowSize {
+		data := b[:min(windowSize, s.limit-from)]
+		if err := readPadded(s.src, data, from); err != nil {
 			return found, err
 		}
-		n := lastNonzero(chunk)
+		n := lastNonzero(data)
 		if n == 0 {
 			continue
 		}
 		found.end = from + int64(n)
-		if later, durable := s.laterForce(chunk[:n], from, at); later != 0 {
-			found.why = fmt.Sprintf("no valid record, but the record at %s was written after the log was durable up to %s", later, durable)
+		if later, durable := s.findLaterForce(data[:n], from, at); later != 0 {
+			found.damageReason = fmt.Sprintf("no valid record, but the record at %s was written after the log was durable up to %s", later, durable)
 			return found, nil
 		}
 	}
@@ -86,22 +85,22 @@ func survey(s *scanner, off int64) (remains, error) {
 	if err != nil {
 		return found, err
 	}
-	if erasing.Kind == noteTorn && erasing.Value == uint64(at) && erasing.Owner == s.head.Sum {
-		// What was seen to be erased need not be erased on the disk.
+	if erasing.Kind == noteTorn && erasing.Value == uint64(at) && erasing.HeaderSum == s.head.Sum {
+		// Bytes that read as erased may not be erased on disk yet.
 		found.end = max(found.end, min(int64(erasing.End), s.limit))
 		return found, nil
 	}
 	if found.end == 0 {
 		return found, nil
 	}
-	whole, err := s.whole(off)
-	if whole {
-		found.why = "the record was written whole and is not what was written"
+	complete, err := s.isFullyWritten(off)
+	if complete {
+		found.damageReason = "the record is complete but corrupt"
 	}
 	return found, err
 }
 
-// lastNonzero gives how many bytes there are up to the last that is not zero.
+// lastNonzero returns the length of b without its trailing zeros.
 func lastNonzero(b []byte) int {
 	for len(b) > 0 && len(b) <= len(zeros) && !bytes.Equal(b, zeros[:len(b)]) {
 		half := (len(b) + 1) / 2
@@ -116,43 +115,42 @@ func lastNonzero(b []byte) int {
 	return 0
 }
 
-// laterForce looks for the header of a record that was written when the log
-// was durable beyond a position, and gives its own position. A header is
-// enough: its checksum holds its place and its log.
-func (s *scanner) laterForce(chunk []byte, from int64, at LSN) (later, durable LSN) {
-	for i := 0; i+headBytes <= len(chunk); i += Align {
-		head := chunk[i : i+headBytes]
-		if head[atMark] != mark {
+// findLaterForce looks for a record header written when the log was durable past at, and
+// returns its LSN and that durable position. A header is sufficient evidence because its
+// checksum covers its position and log ID.
+func (s *scanner) findLaterForce(data []byte, from int64, at LSN) (later, durable LSN) {
+	for i := 0; i+recordHeaderSize <= len(data); i += Align {
+		head := data[i : i+recordHeaderSize]
+		if head[markerOffset] != marker {
 			continue
 		}
 		l := s.head.lsn(from + int64(i))
-		if d := durableBefore(head, l); d > at && headValid(head, s.seeds.at(l)) {
+		if d := durableBefore(head, l); d > at && headerValid(head, s.seed.at(l)) {
 			return l, d
 		}
 	}
 	return 0, 0
 }
 
-// whole tells whether every sector of the record at an offset was written: if
-// so no crash made it what it is. In each sector the record's last byte there,
-// a mark, or one behind it is not zero. Of a record whose header is not valid
-// the header alone is asked about.
-func (s *scanner) whole(off int64) (bool, error) {
-	head := make([]byte, headBytes)
+// isFullyWritten reports whether the record's part of every sector was written, which
+// rules out a torn write. A part was written if its final marker or a later byte in the
+// sector is non-zero. If the header is invalid, only the header is checked.
+func (s *scanner) isFullyWritten(off int64) (bool, error) {
+	head := make([]byte, recordHeaderSize)
 	if err := readPadded(s.src, head, off); err != nil {
 		return false, err
 	}
-	end := off + headBytes
-	if headValid(head, s.seeds.at(s.head.lsn(off))) {
-		end = off + recordBytes(off, int(little.Uint32(head[atLength:])))
+	end := off + recordHeaderSize
+	if headerValid(head, s.seed.at(s.head.lsn(off))) {
+		end = off + recordBytes(off, int(byteOrder.Uint32(head[lengthOffset:])))
 	}
-	b := make([]byte, sector)
-	for from := off / sector * sector; from < end; from += sector {
+	b := make([]byte, sectorSize)
+	for from := off / sectorSize * sectorSize; from < end; from += sectorSize {
 		if err := readPadded(s.src, b, from); err != nil {
 			return false, err
 		}
-		last := min(end-from, sector) - 1
-		if bytes.Equal(b[last:], zeros[:sector-last]) {
+		last := min(end-from, sectorSize) - 1
+		if bytes.Equal(b[last:], zeros[:sectorSize-last]) {
 			return false, nil
 		}
 	}

@@ -1,82 +1,82 @@
 package wal
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"sync"
 	"sync/atomic"
 
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Options are what a log is written with.
+// Options configure a [Writer].
 type Options struct {
-	// Buffer is how many bytes of records wait in memory for a force before
-	// they are written anyway. Zero: 1 MiB.
+	// Buffer is the number of record bytes buffered before they are written without a
+	// force. The default is 1 MiB.
 	Buffer int
-	// NoSync leaves every sync of records out, for rehearsals: a crash of the
-	// system, though not of the process, may lose acknowledged records or
-	// leave a log that counts as damaged.
+	// NoSync skips syncing records. A system crash, but not a process crash, may then
+	// lose acknowledged records or leave the log damaged.
 	NoSync bool
 }
 
 const defaultBuffer = 1 << 20
 
-// Writer appends to a log. There is one for each log; its methods may be
-// called from any number of goroutines.
+// Writer appends to a log. A log must have only one Writer, which is safe for concurrent
+// use.
 //
-// After a failed write or sync every method answers with an error that is
-// [ErrFailed] and wraps the cause; so do all that were waiting. After a
-// failed fsync the system may drop the data and call the file clean, so
-// trying again would acknowledge what is not there.
+// After a failed write or sync, all pending and later calls return an error that wraps
+// [ErrFailed] and the cause. A failed fsync may drop the data and mark the file clean, so
+// a retry could acknowledge lost records.
 type Writer struct {
 	disk fsys.FS
 	opts Options
 
-	// lead holds one token while nobody writes to the segment. Whoever takes
-	// it writes for all.
-	lead chan struct{}
+	// token holds one value while no goroutine is writing to the segment. The goroutine
+	// that receives it writes on behalf of all.
+	token chan struct{}
 
 	mu      sync.Mutex
 	seg     *segment
-	buf     []byte // records that no write has taken yet
-	spare   []byte // the buffer of the last write, for the next
+	buf     []byte // records not yet passed to a write
+	spare   []byte // buffer of the previous write, for reuse
 	at      LSN    // of the first record in buf
-	durable LSN    // everything before it is
+	durable LSN    // all earlier records are durable
 	err     error
 
-	// Who waits for a record waits for one of two syncs: the one under way,
-	// if it has taken the record, or the next.
-	current    chan struct{} // closed when the sync under way is done; nil: there is none
-	currentEnd LSN
-	next       chan struct{}
-	waiting    atomic.Int32 // how many are in Force
+	// Force waits for the running sync if it includes the record, and otherwise for the
+	// next one.
+	currentSync    chan struct{} // closed when the running sync completes; nil if there is none
+	currentSyncEnd LSN
+	nextSync       chan struct{}
+	waiting        atomic.Int32 // number of goroutines in Force
 
 	counts Counts
 }
 
-// Counts says what a writer has done since it began.
+// Counts are the statistics of a [Writer].
 type Counts struct {
 	Records uint64 // appended
-	Bytes   uint64 // of the log that they took
+	Bytes   uint64 // log space used by the records
 	Writes  uint64
 	Syncs   uint64
 }
 
-// Create begins a log with its first segment and its first record at start
-// (zero: [First]; else a multiple of [Align]).
+// Create creates a log and its first segment. start is the LSN of the first record: a
+// multiple of [Align], or zero for [First].
 func Create(d fsys.FS, l Layout, id ID, start LSN, opts Options) (*Writer, error) {
 	if start == 0 {
 		start = First
 	}
 	if start%Align != 0 {
-		return nil, fmt.Errorf("a log can't begin at %s, which is no multiple of %d", start, Align)
+		return nil, fmt.Errorf("log start %s is not a multiple of %d", start, Align)
 	}
 	f, err := prepare(d, l)
 	if err != nil {
 		return nil, err
 	}
-	s, err := begin(f, l, id, start, nil)
+	s, err := startSegment(f, l, id, start, nil)
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
@@ -89,31 +89,31 @@ func newWriter(d fsys.FS, s *segment, end LSN, opts Options) *Writer {
 	}
 	w := &Writer{
 		disk: d, opts: opts, seg: s, at: end, durable: end,
-		lead: make(chan struct{}, 1), next: make(chan struct{}),
+		token: make(chan struct{}, 1), nextSync: make(chan struct{}),
 	}
-	w.lead <- struct{}{}
+	w.token <- struct{}{}
 	return w
 }
 
-// Append adds a record and gives its position. It does not wait for the disk,
-// unless the buffer is full. The payload is copied.
+// Append copies a record into the log and returns its LSN. It waits for the disk only if
+// the buffer is full.
 //
-// [ErrFull], [ErrTooLong] and a disk without room (syscall.ENOSPC, when a
-// growing segment is extended) refuse this record alone.
+// The writer remains usable after [ErrFull], [ErrTooLong] and a syscall.ENOSPC from
+// extending the segment.
 func (w *Writer) Append(payload []byte) (LSN, error) { return w.AppendFilled(payload, 0) }
 
-// AppendFilled is Append with zeros behind the payload, as many as it takes to
-// make the record so many bytes of the log, rounded up to [Align]. A payload
-// that needs more takes more. A reader gets the zeros with the payload.
-func (w *Writer) AppendFilled(payload []byte, bytes int) (LSN, error) {
+// AppendPadded is like Append but pads the payload with zeros so that the record uses at
+// least the given number of bytes, rounded up to [Align]. Readers see the padding as part
+// of the payload.
+func (w *Writer) AppendFilled /*rename:AppendFilled:AppendPadded*/ (payload []byte, bytes int) (LSN, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for {
 		if w.err != nil {
 			return 0, w.err
 		}
-		n := max(len(payload), fillTo(w.seg.head.offset(w.end()), bytes))
-		size, err := w.seg.place(w.end(), n)
+		n := max(len(payload), paddedPayloadLen(w.seg.head.offset(w.end()), bytes))
+		size, err := w.seg.reserve(w.end(), n)
 		if err != nil {
 			return 0, err
 		}
@@ -124,18 +124,18 @@ func (w *Writer) AppendFilled(payload []byte, bytes int) (LSN, error) {
 	}
 }
 
-// add puts a record in the buffer, with a payload that is filled up to n bytes.
+// add buffers a record whose payload is padded to n bytes.
 func (w *Writer) add(payload []byte, n, size int) LSN {
 	at := w.end()
 	have := len(w.buf)
 	w.buf = grow(w.buf, size)
-	lay(w.buf[have:], payload, n)
+	putPayload(w.buf[have:], payload, n)
 	w.counts.Records++
 	w.counts.Bytes += uint64(size)
 	return at
 }
 
-// grow lengthens a buffer by n bytes of any content.
+// grow extends b by n bytes without clearing them.
 func grow(b []byte, n int) []byte {
 	if len(b)+n <= cap(b) {
 		return b[:len(b)+n]
@@ -145,51 +145,270 @@ func grow(b []byte, n int) []byte {
 	return larger
 }
 
-// spill writes a full buffer without forcing it. The lock is given up for it.
+// spill writes the buffer without syncing. It temporarily releases the lock.
 func (w *Writer) spill() {
 	w.mu.Unlock()
-	<-w.lead
+	<-w.token
 	w.flush(false)
-	w.lead <- struct{}{}
+	w.token <- struct{}{}
 	w.mu.Lock()
 }
 
 func (w *Writer) end() LSN { return w.at + LSN(len(w.buf)) }
 
-// End gives the position of the next record.
+// End returns the LSN of the next record.
 func (w *Writer) End() LSN {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.end()
 }
 
-// Durable gives the position up to which a crash loses nothing: no record
-// behind it was acknowledged. With [Options.NoSync] it says no more than that
-// the records before it were handed to the system.
+// Durable returns the position before which all records survive a crash. With
+// [Options.NoSync] they have only been passed to the operating system.
 func (w *Writer) Durable() LSN {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.durable
 }
 
-// Err gives the error that stopped the writer, nil while it works.
+// Err returns the error that stopped the writer, or nil.
 func (w *Writer) Err() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.err
 }
 
-// Current gives the segment that is written, and how many bytes of it records
-// have taken: what an owner with a threshold looks at.
+// Current returns the segment being written and the number of record bytes in it.
 func (w *Writer) Current() (s Segment, used int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return Segment{Name: w.seg.name, Start: w.seg.head.Start}, int64(w.end() - w.seg.head.Start)
 }
 
-// Counts gives what was done so far.
+// Counts returns the writer's statistics.
 func (w *Writer) Counts() Counts {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.counts
+}
+
+// Commit appends a record and waits until it is durable.
+func (w *Writer) Commit(ctx context.Context, payload []byte) (LSN, error) {
+	at, err := w.Append(payload)
+	if err != nil {
+		return 0, err
+	}
+	return at, w.Force(ctx, at)
+}
+
+// Force waits until the record at an LSN and all earlier records are durable. Concurrent
+// calls share a sync. If the context is canceled first, the record may or may not become
+// durable.
+func (w *Writer) Force(ctx context.Context, at LSN) error {
+	w.waiting.Add(1)
+	defer w.waiting.Add(-1)
+	for {
+		wait, token, err := w.waitChannels(at)
+		if err != nil || wait == nil {
+			return err
+		}
+		// Without contention the token is available and no other goroutine is woken.
+		select {
+		case <-wait:
+		case <-token:
+			w.forceAsLeader(at)
+		case <-ctx.Done():
+			return fmt.Errorf("forcing the log up to %s: %w", at, context.Cause(ctx))
+		}
+	}
+}
+
+// waitChannels returns the channels that Force must wait on: none if the record is
+// durable, the running sync if it includes the record, and otherwise the next sync and
+// the token that lets the caller perform it.
+func (w *Writer) waitChannels(at LSN) (wait, token <-chan struct{}, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case at < w.durable:
+		return nil, nil, nil
+	case w.err != nil:
+		return nil, nil, w.err
+	case at >= w.end():
+		return nil, nil, fmt.Errorf("forcing the log up to %s: it ends at %s", at, w.end())
+	case w.currentSync != nil && at < w.currentSyncEnd:
+		return w.currentSync, nil, nil
+	default:
+		return w.nextSync, w.token, nil
+	}
+}
+
+// forceAsLeader writes and syncs on behalf of all waiters and releases the token.
+func (w *Writer) forceAsLeader(at LSN) {
+	// Yield so that committers woken by the last sync can add their next records to this
+	// one. Without other waiters this would only add latency.
+	if w.waiting.Load() > 1 {
+		runtime.Gosched()
+	}
+	if at >= w.Durable() {
+		w.flush(true)
+	}
+	w.token <- struct{}{}
+}
+
+// flush writes the buffered records. The caller holds the token. The lock is released
+// during I/O so that others can append.
+func (w *Writer) flush(force bool) {
+	w.mu.Lock()
+	if w.err != nil {
+		w.mu.Unlock()
+		return
+	}
+	b := w.takeBatch(force)
+	w.mu.Unlock()
+	err := b.write()
+	w.mu.Lock()
+	w.finishBatch(&b, err)
+	w.mu.Unlock()
+}
+
+// takeBatch turns the buffered records into a batch.
+func (w *Writer) takeBatch(force bool) batch {
+	b := batch{seg: w.seg, at: w.at, records: w.buf, durable: w.durable, force: force && !w.opts.NoSync}
+	if w.opts.NoSync {
+		b.durable = 0
+	}
+	w.at, w.buf, w.spare = w.end(), w.spare[:0], nil
+	if force {
+		w.currentSync, w.currentSyncEnd, w.nextSync = w.nextSync, w.at, make(chan struct{})
+	}
+	if len(b.records) > 0 {
+		w.counts.Writes++
+	}
+	if b.force {
+		w.counts.Syncs++
+	}
+	return b
+}
+
+// finishBatch records the result of writing a batch and wakes its waiters.
+func (w *Writer) finishBatch(b *batch, err error) {
+	if cap(b.records) <= 2*w.opts.Buffer {
+		w.spare = b.records[:0]
+	}
+	if err != nil {
+		w.fail(err)
+	}
+	if w.currentSync != nil {
+		if err == nil {
+			w.durable = b.end()
+		}
+		close(w.currentSync)
+		w.currentSync = nil
+	}
+}
+
+// fail makes all later calls return ErrFailed.
+func (w *Writer) fail(err error) {
+	if w.err == nil {
+		w.err = fmt.Errorf("%w: %w", ErrFailed, err)
+	}
+	w.wake()
+}
+
+// wake wakes the goroutines waiting for the next sync, which will not happen.
+func (w *Writer) wake() {
+	close(w.nextSync)
+	w.nextSync = make(chan struct{})
+}
+
+// Rotate forces all records and starts the segment described by l, preparing its file if
+// [Prepare] was not called. Appends block while it switches segments.
+//
+// After an error other than [ErrFailed], the old segment is still current. The caller
+// must list the new segment before calling Rotate; see the package comment.
+func (w *Writer) Rotate(ctx context.Context, l Layout) error {
+	f, err := prepare(w.disk, l)
+	if err != nil {
+		return err
+	}
+	if err := w.lockWithToken(ctx); err != nil {
+		return errors.Join(fmt.Errorf("starting segment %s: %w", l.Name, err), f.Close())
+	}
+	defer w.unlockWithToken()
+	if w.err == nil {
+		w.drain()
+	}
+	if w.err != nil {
+		return errors.Join(w.err, f.Close())
+	}
+	next, err := startSegment(f, l, w.seg.head.ID, w.at, &w.seg.head)
+	if err != nil {
+		// The header may still reach the disk. Further records in the old segment would
+		// then have the same LSNs as the new segment.
+		w.fail(err)
+		return errors.Join(w.err, f.Close())
+	}
+	// The old segment is durable and the new one has started, so a close error does not
+	// matter.
+	_ = w.seg.file.Close()
+	w.seg = next
+	return nil
+}
+
+// Close forces all records to disk and closes the writer.
+func (w *Writer) Close() error {
+	<-w.token
+	w.mu.Lock()
+	defer w.unlockWithToken()
+	if errors.Is(w.err, ErrClosed) {
+		return nil
+	}
+	if w.err == nil {
+		w.drain()
+	}
+	writeErr := w.err
+	return errors.Join(writeErr, w.closeFile())
+}
+
+// Abandon closes the writer and discards buffered records, as a process crash would.
+func (w *Writer) Abandon() error {
+	<-w.token
+	w.mu.Lock()
+	defer w.unlockWithToken()
+	if errors.Is(w.err, ErrClosed) {
+		return nil
+	}
+	return w.closeFile()
+}
+
+// closeFile requires the token and the lock.
+func (w *Writer) closeFile() error {
+	w.err = ErrClosed
+	w.wake()
+	return w.seg.file.Close()
+}
+
+// drain writes and syncs all records. It requires the token and the lock.
+func (w *Writer) drain() {
+	if w.end() > w.durable {
+		b := w.takeBatch(true)
+		w.finishBatch(&b, b.write())
+	}
+}
+
+// lockWithToken acquires the token and the lock.
+func (w *Writer) lockWithToken(ctx context.Context) error {
+	select {
+	case <-w.token:
+		w.mu.Lock()
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func (w *Writer) unlockWithToken() {
+	w.mu.Unlock()
+	w.token <- struct{}{}
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// failing gives the error to operations of one kind on files with the name
-// (empty: all), from the n-th on, counted from 0.
-func failing(kind crashtest.Kind, name string, n int, err error) func(crashtest.Op) error {
+// failNth fails operations of one kind, starting with the n-th (counted from 0). An empty
+// name matches all files.
+func failNth(kind crashtest.Kind, name string, n int, err error) func(crashtest.Op) error {
 	return func(op crashtest.Op) error {
 		if op.Kind != kind || name != "" && op.Name != name {
 			return nil
@@ -26,7 +26,7 @@ func failing(kind crashtest.Kind, name string, n int, err error) func(crashtest.
 	}
 }
 
-func created(t *testing.T, size, grow int64, opts Options) (*crashtest.Disk, *Writer) {
+func newLog(t *testing.T, size, grow int64, opts Options) (*crashtest.Disk, *Writer) {
 	t.Helper()
 	d := crashtest.New()
 	w, err := Create(d, layout(0, size, grow), testID, 0, opts)
@@ -36,15 +36,15 @@ func created(t *testing.T, size, grow int64, opts Options) (*crashtest.Disk, *Wr
 
 func TestFailedSyncIsFinal(t *testing.T) {
 	for _, kind := range []crashtest.Kind{crashtest.Sync, crashtest.Write} {
-		d, w := created(t, 8192, 0, Options{})
+		d, w := newLog(t, 8192, 0, Options{})
 		first, err := w.Commit(t.Context(), []byte("durable"))
 		must(t, err)
-		d.Fault(failing(kind, "", 0, syscall.EIO))
+		d.Fault(failNth(kind, "", 0, syscall.EIO))
 		lost, err := w.Commit(t.Context(), []byte("not durable"))
 		if !errors.Is(err, ErrFailed) || !errors.Is(err, syscall.EIO) {
 			t.Fatalf("a %s that fails: %v", kind, err)
 		}
-		d.Fault(nil) // the disk is well again, but nobody knows what is on it
+		d.Fault(nil) // the disk works again, but its content is unknown
 		if _, err := w.Append(nil); !errors.Is(err, ErrFailed) {
 			t.Errorf("append after a failed %s: %v", kind, err)
 		}
@@ -55,7 +55,7 @@ func TestFailedSyncIsFinal(t *testing.T) {
 			t.Errorf("rotation after a failed %s: %v", kind, err)
 		}
 		if err := w.Force(t.Context(), first); err != nil {
-			t.Errorf("what was durable before is no more: %v", err)
+			t.Errorf("force of an already durable record: %v", err)
 		}
 		if !errors.Is(w.Err(), ErrFailed) || w.Durable() != lost {
 			t.Errorf("error %v, durable up to %s", w.Err(), w.Durable())
@@ -66,42 +66,42 @@ func TestFailedSyncIsFinal(t *testing.T) {
 	}
 }
 
-// After a sync that failed, Linux shows what was written and has forgotten to
-// write it. A log that is opened again must not believe its own eyes.
-func TestRecordsOfAFailedSyncAreWrittenAgain(t *testing.T) {
-	d, w := created(t, 8192, 0, Options{})
-	d.Fault(failing(crashtest.Sync, "", 0, syscall.EIO))
+// After a failed sync Linux still shows the data but will not write it, so Resume must
+// rewrite it.
+func TestResumeRewritesUnsyncedRecords(t *testing.T) {
+	d, w := newLog(t, 8192, 0, Options{})
+	d.Fault(failNth(crashtest.Sync, "", 0, syscall.EIO))
 	if _, err := w.Commit(t.Context(), []byte("seen")); !errors.Is(err, ErrFailed) {
 		t.Fatal(err)
 	}
 	d.Fault(nil)
 	d.Kill()
-	chain := []Segment{{layout(0, 0, 0).Name, First}}
-	_, tail, err := Open(d, chain, ReadOptions{}, Options{})
+	segments := []Segment{{layout(0, 0, 0).Name, First}}
+	_, tail, err := openLog(d, segments, ReadOptions{}, Options{})
 	must(t, err)
 	if tail.LSN == First {
 		t.Fatal("the record is not seen, though only the process died")
 	}
 	d.Crash()
-	if got, _, err := read(d, chain, ReadOptions{Durable: tail.LSN}); err != nil || len(got) != 1 {
+	if got, _, err := readLog(d, segments, ReadOptions{Durable: tail.LSN}); err != nil || len(got) != 1 {
 		t.Errorf("%d records, %v", len(got), err)
 	}
 }
 
-// So for the header of a segment: seen after the process died, and never on
-// the disk, it would take with it all that was committed behind it.
-func TestHeaderOfAFailedSyncIsWrittenAgain(t *testing.T) {
-	d, w := created(t, 8192, 0, Options{})
+// Resume must also rewrite an unsynced segment header; losing it would lose all later
+// commits in the segment.
+func TestResumeRewritesUnsyncedHeader(t *testing.T) {
+	d, w := newLog(t, 8192, 0, Options{})
 	next := layout(1, 8192, 0)
 	must(t, Prepare(d, next))
-	d.Fault(failing(crashtest.Sync, next.Name, 0, syscall.EIO))
+	d.Fault(failNth(crashtest.Sync, next.Name, 0, syscall.EIO))
 	if err := w.Rotate(t.Context(), next); !errors.Is(err, ErrFailed) {
 		t.Fatal(err)
 	}
 	d.Fault(nil)
 	d.Kill()
-	chain := []Segment{{layout(0, 0, 0).Name, First}, {Name: next.Name}}
-	w, tail, err := Open(d, chain, ReadOptions{}, Options{})
+	segments := []Segment{{layout(0, 0, 0).Name, First}, {Name: next.Name}}
+	w, tail, err := openLog(d, segments, ReadOptions{}, Options{})
 	must(t, err)
 	if tail.Segment != next.Name {
 		t.Fatalf("the header is not seen, though only the process died: %+v", tail)
@@ -109,13 +109,13 @@ func TestHeaderOfAFailedSyncIsWrittenAgain(t *testing.T) {
 	_, err = w.Commit(t.Context(), []byte("behind it"))
 	must(t, err)
 	d.Crash()
-	if got, _, err := read(d, chain, ReadOptions{}); err != nil || len(got) != 1 {
+	if got, _, err := readLog(d, segments, ReadOptions{}); err != nil || len(got) != 1 {
 		t.Errorf("%d records, %v", len(got), err)
 	}
 }
 
 func TestFullSegment(t *testing.T) {
-	d, w := created(t, 1024, 0, Options{})
+	d, w := newLog(t, 1024, 0, Options{})
 	if _, err := w.Append(make([]byte, 1024)); !errors.Is(err, ErrTooLong) {
 		t.Errorf("longer than a segment: %v", err)
 	}
@@ -143,17 +143,17 @@ func TestFullSegment(t *testing.T) {
 	}
 }
 
-// A disk that is full refuses the record and harms nothing.
-func TestDiskWithoutRoom(t *testing.T) {
-	d, w := created(t, 512, 512, Options{})
-	d.Limit(firstAt + 600)
+// A full disk rejects the record but leaves the writer usable.
+func TestDiskFull(t *testing.T) {
+	d, w := newLog(t, 512, 512, Options{})
+	d.Limit(recordsOffset + 600)
 	_, err := w.Append(make([]byte, 100))
 	must(t, err)
 	if _, err := w.Append(make([]byte, 800)); !errors.Is(err, syscall.ENOSPC) || errors.Is(err, ErrFailed) {
-		t.Fatalf("no room to grow: %v", err)
+		t.Fatalf("extending on a full disk: %v", err)
 	}
 	if err := w.Rotate(t.Context(), layout(1, 4096, 0)); !errors.Is(err, syscall.ENOSPC) || errors.Is(err, ErrFailed) {
-		t.Fatalf("no room for a segment: %v", err)
+		t.Fatalf("rotating on a full disk: %v", err)
 	}
 	if names, _ := d.List("log"); len(names) != 1 {
 		t.Errorf("half a segment is left: %q", names)
@@ -164,18 +164,17 @@ func TestDiskWithoutRoom(t *testing.T) {
 	must(t, w.Force(t.Context(), at))
 	must(t, w.Close())
 	d.Crash()
-	if got, _, err := read(d, []Segment{{layout(0, 0, 0).Name, First}}, ReadOptions{}); err != nil || len(got) != 2 {
+	if got, _, err := readLog(d, []Segment{{layout(0, 0, 0).Name, First}}, ReadOptions{}); err != nil || len(got) != 2 {
 		t.Errorf("%d records, %v", len(got), err)
 	}
 }
 
-// If it is not known whether the next segment was begun, nothing may follow in
-// this one.
+// If a rotation may have started the next segment, the writer must stop.
 func TestFailedRotation(t *testing.T) {
 	next := layout(1, 4096, 0)
-	t.Run("before it", func(t *testing.T) {
-		d, w := created(t, 4096, 0, Options{})
-		d.Fault(failing(crashtest.SyncDir, "", 0, syscall.EIO))
+	t.Run("directory sync fails", func(t *testing.T) {
+		d, w := newLog(t, 4096, 0, Options{})
+		d.Fault(failNth(crashtest.SyncDir, "", 0, syscall.EIO))
 		if err := w.Rotate(t.Context(), next); !errors.Is(err, syscall.EIO) || errors.Is(err, ErrFailed) {
 			t.Fatal(err)
 		}
@@ -184,10 +183,10 @@ func TestFailedRotation(t *testing.T) {
 		must(t, err)
 		must(t, w.Rotate(t.Context(), next))
 	})
-	t.Run("its header", func(t *testing.T) {
-		d, w := created(t, 4096, 0, Options{})
+	t.Run("header sync fails", func(t *testing.T) {
+		d, w := newLog(t, 4096, 0, Options{})
 		must(t, Prepare(d, next))
-		d.Fault(failing(crashtest.Sync, next.Name, 0, syscall.EIO))
+		d.Fault(failNth(crashtest.Sync, next.Name, 0, syscall.EIO))
 		if err := w.Rotate(t.Context(), next); !errors.Is(err, ErrFailed) {
 			t.Fatal(err)
 		}
@@ -195,11 +194,11 @@ func TestFailedRotation(t *testing.T) {
 			t.Errorf("append: %v", err)
 		}
 	})
-	t.Run("the records before it", func(t *testing.T) {
-		d, w := created(t, 4096, 0, Options{})
+	t.Run("record sync fails", func(t *testing.T) {
+		d, w := newLog(t, 4096, 0, Options{})
 		_, err := w.Append(nil)
 		must(t, err)
-		d.Fault(failing(crashtest.Sync, layout(0, 0, 0).Name, 0, syscall.EIO))
+		d.Fault(failNth(crashtest.Sync, layout(0, 0, 0).Name, 0, syscall.EIO))
 		if err := w.Rotate(t.Context(), next); !errors.Is(err, ErrFailed) {
 			t.Fatal(err)
 		}
@@ -207,14 +206,14 @@ func TestFailedRotation(t *testing.T) {
 			t.Errorf("the next segment was begun: %+v, %v", s, err)
 		}
 	})
-	t.Run("it is a segment already", func(t *testing.T) {
-		_, w := created(t, 4096, 0, Options{})
+	t.Run("segment exists", func(t *testing.T) {
+		_, w := newLog(t, 4096, 0, Options{})
 		if err := w.Rotate(t.Context(), layout(0, 4096, 0)); !errors.Is(err, fs.ErrExist) || errors.Is(err, ErrFailed) {
 			t.Fatal(err)
 		}
 	})
-	t.Run("it has no size", func(t *testing.T) {
-		_, w := created(t, 4096, 0, Options{})
+	t.Run("invalid layout", func(t *testing.T) {
+		_, w := newLog(t, 4096, 0, Options{})
 		for _, l := range []Layout{{}, {Name: "x"}, {Name: "x", Size: 100}, {Name: "x", Size: 512, Grow: -512}} {
 			if err := w.Rotate(t.Context(), l); err == nil || errors.Is(err, ErrFailed) {
 				t.Errorf("%+v: %v", l, err)
@@ -223,43 +222,43 @@ func TestFailedRotation(t *testing.T) {
 	})
 }
 
-// A segment that is used again brings nothing of its former life with it, even
-// when the crash comes while it is made ready; until then it is what it was.
+// A reused segment has no old records. After a crash during preparation it is either
+// intact or not a segment.
 func TestReuse(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		d := crashtest.New()
-		chain := threeSegments(t, d, 8192)
-		must(t, d.Rename(chain[0].Name, "log/again"))
+		segments := threeSegments(t, d, 8192)
+		must(t, d.Rename(segments[0].Name, "log/again"))
 		must(t, d.SyncDir("log"))
 		old, err := d.Contents("log/again")
 		must(t, err)
-		again := Layout{Name: "log/again", Size: 8192, Reuse: true}
-		d.Fault(after(r.IntN(12), syscall.EIO))
-		_ = Prepare(d, again) // as far as it gets
+		reused := Layout{Name: "log/again", Size: 8192, Reuse: true}
+		d.Fault(failAfter(r.IntN(12), syscall.EIO))
+		_ = Prepare(d, reused) // may fail at any step
 		d.Fault(nil)
 		d.CrashScattered(r)
 
-		s, err := Inspect(From(d), again.Name)
+		s, err := Inspect(From(d), reused.Name)
 		must(t, err)
-		now, err := d.Contents(again.Name)
+		now, err := d.Contents(reused.Name)
 		must(t, err)
-		if s.Start != 0 && !bytes.Equal(now[firstAt:], old[firstAt:]) {
-			t.Fatalf("seed %d: it looks like the segment that it was, and is not", seed)
+		if s.Start != 0 && !bytes.Equal(now[recordsOffset:], old[recordsOffset:]) {
+			t.Fatalf("seed %d: the old header is valid but the records changed", seed)
 		}
-		w, _, err := Open(d, chain[1:], ReadOptions{}, Options{})
+		w, _, err := openLog(d, segments[1:], ReadOptions{}, Options{})
 		must(t, err)
-		must(t, w.Rotate(t.Context(), again))
-		now, err = d.Contents(again.Name)
+		must(t, w.Rotate(t.Context(), reused))
+		now, err = d.Contents(reused.Name)
 		must(t, err)
-		if !bytes.Equal(now[firstAt:], make([]byte, 8192)) {
+		if !bytes.Equal(now[recordsOffset:], make([]byte, 8192)) {
 			t.Fatalf("seed %d: old records are still there", seed)
 		}
 	}
 }
 
 func TestClosedAndAbandoned(t *testing.T) {
-	d, w := created(t, 4096, 0, Options{})
+	d, w := newLog(t, 4096, 0, Options{})
 	_, err := w.Append([]byte("forced by close"))
 	must(t, err)
 	must(t, w.Close())
@@ -267,8 +266,8 @@ func TestClosedAndAbandoned(t *testing.T) {
 	if _, err := w.Append(nil); !errors.Is(err, ErrClosed) {
 		t.Errorf("append: %v", err)
 	}
-	chain := []Segment{{layout(0, 0, 0).Name, First}}
-	w, _, err = Open(d, chain, ReadOptions{}, Options{})
+	segments := []Segment{{layout(0, 0, 0).Name, First}}
+	w, _, err = openLog(d, segments, ReadOptions{}, Options{})
 	must(t, err)
 	at, err := w.Append([]byte("abandoned"))
 	must(t, err)
@@ -276,13 +275,13 @@ func TestClosedAndAbandoned(t *testing.T) {
 	if err := w.Force(t.Context(), at); !errors.Is(err, ErrClosed) {
 		t.Errorf("force: %v", err)
 	}
-	if got, _, err := read(d, chain, ReadOptions{}); err != nil || len(got) != 1 {
+	if got, _, err := readLog(d, segments, ReadOptions{}); err != nil || len(got) != 1 {
 		t.Errorf("%d records, %v", len(got), err)
 	}
 }
 
-func TestForceWhatIsNotThere(t *testing.T) {
-	_, w := created(t, 4096, 0, Options{})
+func TestForceErrors(t *testing.T) {
+	_, w := newLog(t, 4096, 0, Options{})
 	if err := w.Force(t.Context(), w.End()); err == nil || errors.Is(err, ErrFailed) {
 		t.Errorf("beyond the end: %v", err)
 	}
@@ -290,19 +289,19 @@ func TestForceWhatIsNotThere(t *testing.T) {
 	cancel()
 	at, err := w.Append(nil)
 	must(t, err)
-	<-w.lead // somebody writes
+	<-w.token // simulate a write in progress
 	if err := w.Force(ctx, at); !errors.Is(err, context.Canceled) {
 		t.Errorf("with a context that has ended: %v", err)
 	}
 	if err := w.Rotate(ctx, layout(1, 4096, 0)); !errors.Is(err, context.Canceled) {
 		t.Errorf("rotation: %v", err)
 	}
-	w.lead <- struct{}{}
+	w.token <- struct{}{}
 	must(t, w.Force(t.Context(), at))
 }
 
 func TestNoSyncSyncsNothing(t *testing.T) {
-	d, w := created(t, 4096, 0, Options{NoSync: true})
+	d, w := newLog(t, 4096, 0, Options{NoSync: true})
 	at, err := w.Commit(t.Context(), []byte("rehearsal"))
 	must(t, err)
 	if c := w.Counts(); c.Syncs != 0 || c.Writes != 1 || c.Records != 1 || w.Durable() <= at {
@@ -312,7 +311,7 @@ func TestNoSyncSyncsNothing(t *testing.T) {
 		t.Error("it was synced")
 	}
 	d.Crash()
-	if got, _, err := read(d, []Segment{{layout(0, 0, 0).Name, First}}, ReadOptions{}); err != nil || len(got) != 0 {
+	if got, _, err := readLog(d, []Segment{{layout(0, 0, 0).Name, First}}, ReadOptions{}); err != nil || len(got) != 0 {
 		t.Errorf("%d records, %v", len(got), err)
 	}
 }
@@ -320,9 +319,9 @@ func TestNoSyncSyncsNothing(t *testing.T) {
 func TestCreateRefuses(t *testing.T) {
 	d := crashtest.New()
 	if _, err := Create(d, layout(0, 4096, 0), testID, 17, Options{}); err == nil {
-		t.Error("a start between two positions")
+		t.Error("Create accepted an unaligned start")
 	}
-	d.Fault(failing(crashtest.Create, "", 0, syscall.EACCES))
+	d.Fault(failNth(crashtest.Create, "", 0, syscall.EACCES))
 	if _, err := Create(d, layout(0, 4096, 0), testID, 0, Options{}); !errors.Is(err, syscall.EACCES) {
 		t.Errorf("got %v", err)
 	}

@@ -8,26 +8,26 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/core/wal"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// realEstate is a queue manager on a real disk.
-func realEstate(b *testing.B, size int64) (*platform, Options, *Engine) {
+func newDiskEngine(b *testing.B, size int64) (*fakePlatform, Options, *Engine) {
 	b.Helper()
-	return realEstateWith(b, size, func(*Options) {})
+	return newDiskEngineWith(b, size, func(*Options) {})
 }
 
-func realEstateWith(b *testing.B, size int64, with func(*Options)) (*platform, Options, *Engine) {
+func newDiskEngineWith(b *testing.B, size int64, configure func(*Options)) (*fakePlatform, Options, *Engine) {
 	b.Helper()
 	d := fsys.At(b.TempDir())
 	must(b, d.MkdirAll("log"))
-	own := newPlatform(d, size)
+	platform := newFakePlatform(d, size)
 	opts := Options{Disk: d, Folder: "qm"}
-	with(&opts)
-	e, err := Create(context.Background(), own, opts, testID)
+	configure(&opts)
+	e, err := Create(context.Background(), platform, opts, testID)
 	must(b, err)
 	must(b, e.Define(context.Background(), Ref{Queue, "A"}, nil))
-	return own, opts, e
+	return platform, opts, e
 }
 
 func must(b *testing.B, err error) {
@@ -37,24 +37,24 @@ func must(b *testing.B, err error) {
 	}
 }
 
-// pairs is how often each figure is taken; the median of them is told.
-const pairs = 21
+// samples is the number of measurements whose median is reported.
+const samples = 21
 
 func median(values []float64) float64 {
 	slices.Sort(values)
 	return values[len(values)/2]
 }
 
-// BenchmarkRestart replays 1 GiB of log (64 MiB with -short): units of work of
-// 200 puts of 1000 bytes, each got again by the next one. In turn with it the
-// same segments are read and not looked at.
+// BenchmarkRestart replays 1 GiB of log (64 MiB with -short) and compares that with only
+// reading the segments. Each unit of work puts 200 messages of 1000 bytes and gets those
+// of the previous one.
 func BenchmarkRestart(b *testing.B) {
 	total := uint64(1 << 30)
 	if testing.Short() {
 		total = 64 << 20
 	}
-	own, opts, e := realEstate(b, 64<<20)
-	fill(b, e, total)
+	platform, opts, e := newDiskEngine(b, 64<<20)
+	fillLog(b, e, total)
 	replayed := float64(e.Status().End)
 	must(b, e.Crash())
 	control, err := fsys.ReadAll(opts.Disk, "qm/control")
@@ -62,41 +62,40 @@ func BenchmarkRestart(b *testing.B) {
 	s := newStore(opts)
 	var speeds, ratios []float64
 	for b.Loop() {
-		for range pairs {
-			ours := restart(b, own, opts)
-			began := time.Now()
-			for _, seg := range own.list {
+		for range samples {
+			restartTime := timeRestart(b, platform, opts)
+			start := time.Now()
+			for _, seg := range platform.segments {
 				_, err := fsys.ReadAll(opts.Disk, seg.Name)
 				must(b, err)
 			}
-			theirs := time.Since(began)
-			speeds = append(speeds, replayed/ours.Seconds()/1e6)
-			ratios = append(ratios, float64(theirs)/float64(ours))
-			// The next start begins at the old checkpoint again, which knew
-			// no file.
-			must(b, s.put(controlName, control))
-			must(b, s.remove(s.object(Ref{Queue, "A"})))
+			readTime := time.Since(start)
+			speeds = append(speeds, replayed/restartTime.Seconds()/1e6)
+			ratios = append(ratios, float64(readTime)/float64(restartTime))
+			// Restore the old checkpoint, at which the queue had no file.
+			must(b, s.writeFile(controlName, control))
+			must(b, s.remove(s.objectFileName(Ref{Queue, "A"})))
 		}
 	}
 	b.ReportMetric(median(speeds), "MB/s")
 	b.ReportMetric(median(ratios), "of-read-speed")
 }
 
-// restart tells how long a start took that reads the whole log.
-func restart(b *testing.B, own *platform, opts Options) time.Duration {
+// timeRestart returns the duration of a start that replays the whole log.
+func timeRestart(b *testing.B, platform *fakePlatform, opts Options) time.Duration {
 	b.Helper()
-	began := time.Now()
-	e, done, err := Start(context.Background(), own, opts)
-	took := time.Since(began)
+	start := time.Now()
+	e, report, err := Start(context.Background(), platform, opts)
+	took := time.Since(start)
 	must(b, err)
-	if done.From.LSN > 1000 || e.Objects()[0].Depth != 200 {
-		b.Fatalf("%+v, %+v", done, e.Objects())
+	if report.From.LSN > 1000 || e.Objects()[0].Depth != 200 {
+		b.Fatalf("%+v, %+v", report, e.Objects())
 	}
 	must(b, e.Crash())
 	return took
 }
 
-func fill(b *testing.B, e *Engine, total uint64) {
+func fillLog(b *testing.B, e *Engine, total uint64) {
 	b.Helper()
 	ctx := context.Background()
 	m := Message{Persistent: true, Body: make([]byte, 1000)}
@@ -115,32 +114,32 @@ func fill(b *testing.B, e *Engine, total uint64) {
 	}
 }
 
-// BenchmarkCommitters64AgainstOne: puts outside units of work in a second, and
-// how many one sync served.
+// BenchmarkCommitters64AgainstOne measures the speedup from group commit and the commits
+// per sync.
 func BenchmarkCommitters64AgainstOne(b *testing.B) {
-	_, _, e := realEstate(b, 64<<20)
-	var ratios, speeds, served []float64
+	_, _, e := newDiskEngine(b, 64<<20)
+	var ratios, speeds, perSync []float64
 	for b.Loop() {
-		for range pairs {
-			one := committers(b, e, 1, 100)
+		for range samples {
+			one := commitRate(b, e, 1, 100)
 			before := e.Status().Log
-			many := committers(b, e, 64, 50)
+			many := commitRate(b, e, 64, 50)
 			after := e.Status().Log
 			ratios, speeds = append(ratios, many/one), append(speeds, many)
-			served = append(served, float64(after.Records-before.Records)/float64(after.Syncs-before.Syncs))
+			perSync = append(perSync, float64(after.Records-before.Records)/float64(after.Syncs-before.Syncs))
 		}
 	}
 	b.ReportMetric(median(ratios), "times-one")
 	b.ReportMetric(median(speeds), "commits/s")
-	b.ReportMetric(median(served), "commits/sync")
+	b.ReportMetric(median(perSync), "commits/sync")
 	must(b, e.Crash())
 }
 
-// committers gives the commits in a second.
-func committers(b *testing.B, e *Engine, n, each int) float64 {
+// commitRate returns the commits per second of n goroutines.
+func commitRate(b *testing.B, e *Engine, n, each int) float64 {
 	b.Helper()
 	m := Message{Persistent: true, Body: make([]byte, 300)}
-	began := time.Now()
+	start := time.Now()
 	var group sync.WaitGroup
 	for range n {
 		group.Go(func() {
@@ -153,28 +152,27 @@ func committers(b *testing.B, e *Engine, n, each int) float64 {
 		})
 	}
 	group.Wait()
-	return float64(n*each) / time.Since(began).Seconds()
+	return float64(n*each) / time.Since(start).Seconds()
 }
 
-// BenchmarkResume goes on with a queue manager that has 20000 hardened messages
-// of 1000 bytes on a queue, and behind the restart mark, which a unit of work
-// pins, a short log and a long one: it must not make a difference.
+// BenchmarkResume resumes a queue manager with 20000 hardened messages. The amount of log
+// after the restart point should not affect the result.
 func BenchmarkResume(b *testing.B) {
 	for _, log := range []uint64{16 << 20, 256 << 20} {
 		b.Run(fmt.Sprintf("log=%dMiB", log>>20), func(b *testing.B) {
-			own, opts, e := realEstate(b, 16<<20)
-			deepen(b, e)
-			fill(b, e, e.Status().Log.Bytes+log)
+			platform, opts, e := newDiskEngine(b, 16<<20)
+			fillDeepQueue(b, e)
+			fillLog(b, e, e.Status().Log.Bytes+log)
 			var suspends, resumes []float64
 			for b.Loop() {
-				for range pairs {
-					began := time.Now()
+				for range samples {
+					start := time.Now()
 					must(b, e.Suspend(context.Background()))
 					suspended := time.Now()
 					var err error
-					e, err = Resume(context.Background(), own, opts)
+					e, err = Resume(context.Background(), platform, opts)
 					resumes = append(resumes, time.Since(suspended).Seconds()*1e3)
-					suspends = append(suspends, suspended.Sub(began).Seconds()*1e3)
+					suspends = append(suspends, suspended.Sub(start).Seconds()*1e3)
 					must(b, err)
 				}
 			}
@@ -185,8 +183,9 @@ func BenchmarkResume(b *testing.B) {
 	}
 }
 
-// deepen makes a deep queue with a file, and pins the restart mark.
-func deepen(b *testing.B, e *Engine) {
+// fillDeepQueue hardens a deep queue and pins the restart point with an open unit of
+// work.
+func fillDeepQueue(b *testing.B, e *Engine) {
 	b.Helper()
 	ctx := context.Background()
 	m := Message{Persistent: true, Body: make([]byte, 1000)}
@@ -204,4 +203,52 @@ func deepen(b *testing.B, e *Engine) {
 	must(b, u.Commit(ctx))
 	_, err = e.Checkpoint(ctx)
 	must(b, err)
+}
+
+// BenchmarkRestartMulti replays 1 GiB of log (64 MiB with -short) in the Multiplatforms
+// format, with 200 messages of 1000 bytes per unit of work.
+func BenchmarkRestartMulti(b *testing.B) {
+	total := uint64(1 << 30)
+	if testing.Short() {
+		total = 64 << 20
+	}
+	platform, opts, e := newDiskEngineWith(b, 16<<20, func(o *Options) {
+		o.Costs, o.Part, o.ImagePart, o.Detail = &multiCosts, 15_700, 260_000, true
+	})
+	fillLog(b, e, total)
+	replayed := float64(e.Status().End)
+	must(b, e.Crash())
+	s := newStore(opts)
+	control, err := fsys.ReadAll(opts.Disk, "qm/control")
+	must(b, err)
+	var speeds []float64
+	for b.Loop() {
+		for range 5 {
+			speeds = append(speeds, replayed/timeRestart(b, platform, opts).Seconds()/1e6)
+			must(b, s.writeFile(controlName, control))
+			must(b, s.remove(s.objectFileName(Ref{Queue, "A"})))
+		}
+	}
+	b.ReportMetric(median(speeds), "MB/s")
+}
+
+// BenchmarkEntries reads a log in the Multiplatforms format as a dump does.
+func BenchmarkEntries(b *testing.B) {
+	platform, opts, e := newDiskEngineWith(b, 16<<20, func(o *Options) {
+		o.Costs, o.Part, o.ImagePart, o.Detail = &multiCosts, 15_700, 260_000, true
+	})
+	fillLog(b, e, 64<<20)
+	must(b, e.Force(context.Background(), 0))
+	bytes := float64(e.Status().End)
+	must(b, e.Crash())
+	open := wal.From(opts.Disk)
+	var speeds []float64
+	for b.Loop() {
+		start := time.Now()
+		for _, err := range Entries(context.Background(), open, platform.segments, 0, 0) {
+			must(b, err)
+		}
+		speeds = append(speeds, bytes/time.Since(start).Seconds()/1e6)
+	}
+	b.ReportMetric(median(speeds), "MB/s")
 }

@@ -4,35 +4,36 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
+	"github.com/mqhk/mqhk/core/logsize"
+	"github.com/mqhk/mqhk/core/wal"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// partBytes is how long a part of a checkpoint or an image gets, so that it
-// fits in small segments too. A part with one message may be longer.
+// partBytes limits the size of one checkpoint or image record, so that it also fits in
+// small segments. A record with a single message may be longer.
 const partBytes = 8 << 10
 
-// Checkpoint hardens everything that is committed and moves the restart mark.
-// Other calls wait meanwhile. After an error the checkpoint before it still
-// holds, and it can be tried again.
+// Checkpoint hardens all committed changes and advances the restart point. It blocks
+// other calls. After an error the previous checkpoint remains valid and the call can be
+// retried.
 func (e *Engine) Checkpoint(ctx context.Context) (Marks, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if err := e.running(); err != nil {
+	if err := e.checkRunning(); err != nil {
 		return Marks{}, err
 	}
 	if err := e.checkpoint(ctx); err != nil {
 		return Marks{}, fmt.Errorf("taking a checkpoint: %w", err)
 	}
-	return e.marks(), nil
+	return e.recoveryPoints(), nil
 }
 
-// checkpoint does it with the lock held. The order is what makes a crash at
-// any point harmless: the log up to the beginning is durable before a file
-// relies on it, the files before the end that says so, the end before the
-// control file that points to it.
+// checkpoint requires e.mu. The write order makes a crash at any step safe: the log up to
+// the begin record, the object files, the end record, and last the control file.
 func (e *Engine) checkpoint(ctx context.Context) error {
-	begin, err := e.write(ctx, &record{kind: recCheckpoint, next: e.next})
+	begin, err := e.write(ctx, &record{kind: recCheckpoint, next: e.nextUnitID})
 	if err != nil {
 		return err
 	}
@@ -42,11 +43,11 @@ func (e *Engine) checkpoint(ctx context.Context) error {
 	if err := e.hardenAll(ctx, begin); err != nil {
 		return err
 	}
-	c := control{id: e.id, begin: begin, restart: begin, kept: e.kept, left: e.left}
+	c := control{id: e.id, begin: begin, restart: begin, values: e.values, deleted: e.deleted}
 	if e.opts.Costs != nil || e.opts.Recoverable != nil {
-		c.objects = e.entries()
+		c.objects = e.objectEntries()
 	}
-	for _, t := range e.tables(&c) {
+	for _, t := range e.checkpointTables(&c) {
 		if _, err := e.write(ctx, &record{kind: recCheckpointPart, table: t}); err != nil {
 			return err
 		}
@@ -62,88 +63,89 @@ func (e *Engine) checkpoint(ctx context.Context) error {
 	if err := e.store.saveControl(&c); err != nil {
 		return err
 	}
-	e.control, e.since, e.carried = c.positions(), e.log.Counts().Records, 0
-	if err := e.sweep(); err != nil {
+	e.control, e.recordsAtCheckpoint, e.recordsBeforeResume = c.positions(), e.log.Counts().Records, 0
+	if err := e.removeStaleFiles(); err != nil {
 		return err
 	}
-	e.owner.Checkpointed(e.marks())
+	e.platform.Checkpointed(e.recoveryPoints())
 	return nil
 }
 
-// hardenAll brings the files of all sound objects up to a position. An object
-// whose file is gone or changed is damaged.
+// hardenAll updates the files of all undamaged objects up to a log position. An object
+// whose file is missing or modified is marked as damaged.
 func (e *Engine) hardenAll(ctx context.Context, upTo Mark) error {
-	for _, o := range e.ordered() {
-		if o.damaged || !o.changed {
+	for _, o := range e.orderedObjects() {
+		if o.damaged || !o.dirty {
 			continue
 		}
 		err := e.store.write(o, upTo.LSN)
-		if errors.Is(err, errChanged) {
-			err = e.spoil(ctx, o)
+		if errors.Is(err, errFileChanged) {
+			err = e.logDamage(ctx, o)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return e.store.syncNames()
+	return e.store.syncDirs()
 }
 
-// sweep removes the files of objects that are there no more.
-func (e *Engine) sweep() error {
+// removeStaleFiles removes the files of deleted objects and temporary files left by a
+// crash.
+func (e *Engine) removeStaleFiles() error {
 	if e.opts.Files == nil {
-		e.left = nil
+		e.deleted = nil
 		wanted := make(map[string]bool, len(e.objects))
 		for ref := range e.objects {
-			wanted[e.store.object(ref)] = true
+			wanted[e.store.objectFileName(ref)] = true
 		}
-		return e.store.sweep(wanted)
+		return e.store.removeUnknownFiles(wanted)
 	}
-	for _, ref := range e.left {
+	for _, ref := range e.deleted {
 		if e.objects[ref] != nil {
-			continue // there is another one of the name
+			continue // the name has been redefined
 		}
-		if err := e.store.clear(ref); err != nil {
+		if err := e.store.removeObjectFiles(ref); err != nil {
 			return err
 		}
 	}
-	e.left = nil
-	if !e.untidy {
+	e.deleted = nil
+	if !e.needsCleanup {
 		return nil
 	}
 	for ref := range e.objects {
-		if err := e.store.tidy(e.store.object(ref)); err != nil {
+		if err := e.store.removeTempFiles(e.store.objectFileName(ref)); err != nil {
 			return err
 		}
 	}
-	e.untidy = false
+	e.needsCleanup = false
 	return errors.Join(e.store.remove(e.store.files.Control()+fsys.NewSuffix), e.store.remove(suspendedName+fsys.NewSuffix))
 }
 
-// entries writes down the objects.
-func (e *Engine) entries() []entry {
-	all := make([]entry, 0, len(e.objects))
-	for _, o := range e.ordered() {
-		all = append(all, entry{id: o.id, ref: o.ref, media: o.media, hardened: o.file.hardened, spared: !e.holds(o)})
+func (e *Engine) objectEntries() []objectEntry {
+	all := make([]objectEntry, 0, len(e.objects))
+	for _, o := range e.orderedObjects() {
+		all = append(all, objectEntry{id: o.id, ref: o.ref, media: o.media, hardened: o.file.hardened, noImage: !e.retainsLog(o)})
 	}
 	return all
 }
 
-// tables writes down what there is and the control file does not say, in parts,
-// and makes the restart mark as old as the oldest unit of work.
-func (e *Engine) tables(c *control) []table {
+// checkpointTables splits the open units of work, and the objects unless the control file
+// holds them, into record-sized tables. It moves c.restart back to the start of the
+// oldest unit of work.
+func (e *Engine) checkpointTables(c *control) []table {
 	var all []table
-	var now table
-	size, limit := 0, min(partBytes, e.imagePart())
+	var current table
+	size, limit := 0, min(partBytes, e.imagePartSize())
 	add := func(bytes int) {
 		if size+bytes > limit && size > 0 {
-			all, now, size = append(all, now), table{}, 0
+			all, current, size = append(all, current), table{}, 0
 		}
 		size += bytes
 	}
 	if c.objects == nil {
-		for _, o := range e.entries() {
+		for _, o := range e.objectEntries() {
 			add(len(o.ref.Name) + len(o.ref.Kind) + 40)
-			now.objects = append(now.objects, o)
+			current.objects = append(current.objects, o)
 		}
 	}
 	for _, u := range e.orderedUnits() {
@@ -151,8 +153,114 @@ func (e *Engine) tables(c *control) []table {
 			continue
 		}
 		c.restart = c.restart.older(u.first)
-		add(30 + max(len(u.xid), e.opts.Costs.unit()))
-		now.units = append(now.units, openUnit{id: u.id, first: u.first, last: u.last.LSN, prepared: u.state == unitPrepared, xid: u.xid})
+		add(30 + max(len(u.xid), e.opts.Costs.checkpointUnitSize()))
+		current.units = append(current.units, openUnit{id: u.id, first: u.first, last: u.last.LSN, prepared: u.state == unitPrepared, xid: u.xid})
 	}
-	return append(all, now)
+	return append(all, current)
+}
+
+// MinIntervalOperations is the number of operations below which elapsed time
+// does not trigger a checkpoint.
+const MinIntervalOperations = 100
+
+// CheckpointTrigger is the reason why an automatic checkpoint is due.
+type CheckpointTrigger string
+
+// Checkpoint triggers.
+const (
+	TriggerNone       CheckpointTrigger = ""
+	TriggerOperations CheckpointTrigger = "operations"
+	TriggerInterval   CheckpointTrigger = "interval"
+)
+
+// CheckpointDue returns the trigger for an automatic checkpoint, given the time
+// of the last checkpoint and the number of operations since then. A clock that
+// was set back counts as elapsed time.
+//
+// IBM i and Multiplatforms use the same thresholds but count operations
+// differently, so the queue manager calls this function, not the engine.
+func CheckpointDue(operations uint64, last, now time.Time) CheckpointTrigger {
+	switch {
+	case operations >= logsize.CheckpointOperations:
+		return TriggerOperations
+	case operations >= MinIntervalOperations && now.Sub(last).Abs() >= logsize.CheckpointTime:
+		return TriggerInterval
+	}
+	return TriggerNone
+}
+
+// table lists some of the objects and units of work of a checkpoint.
+type table struct {
+	objects []objectEntry
+	units   []openUnit
+}
+
+// objectEntry is an object in a checkpoint.
+type objectEntry struct {
+	id       uint64
+	ref      Ref
+	media    Mark
+	hardened wal.LSN // minimum hardened LSN of its file; 0 if it was damaged
+	// noImage means that no log is retained for the object. It is stored only in the
+	// control file.
+	noImage bool
+}
+
+// openUnit is a unit of work that was open or prepared at a checkpoint.
+type openUnit struct {
+	id    uint64
+	first Mark
+	// Logged only with Options.Detail.
+	last     wal.LSN
+	prepared bool
+	xid      []byte
+}
+
+func (t *table) encode(b []byte, detail bool) []byte {
+	b = appendNumbers(b, uint64(len(t.objects)))
+	for i := range t.objects {
+		b = t.objects[i].append(b)
+	}
+	b = appendNumbers(b, uint64(len(t.units)))
+	for _, u := range t.units {
+		b = appendLogPoint(appendNumbers(b, u.id), u.first)
+		if detail {
+			b = appendText(append(appendNumbers(b, uint64(u.last)), boolByte(u.prepared)), u.xid)
+		}
+	}
+	return b
+}
+
+func (e *objectEntry) append(b []byte) []byte {
+	b = appendLogPoint(appendRef(appendNumbers(b, e.id), e.ref), e.media)
+	return appendNumbers(b, uint64(e.hardened))
+}
+
+func (d *decoder) entry() objectEntry {
+	e := objectEntry{id: d.number(), ref: d.ref(), media: d.logPoint()}
+	e.hardened = wal.LSN(d.number())
+	return e
+}
+
+func (d *decoder) table(detail bool) table {
+	var t table
+	for range d.count() {
+		e := d.entry()
+		if d.err != nil {
+			return t
+		}
+		t.objects = append(t.objects, e)
+	}
+	for range d.count() {
+		u := openUnit{id: d.number(), first: d.logPoint()}
+		if detail {
+			u.last, u.prepared = wal.LSN(d.number()), d.flag()
+			u.xid = append([]byte(nil), d.bytes()...)
+		}
+		if d.err != nil {
+			return t
+		}
+		t.units = append(t.units, u)
+	}
+	return t
 }

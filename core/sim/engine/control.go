@@ -11,19 +11,19 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// control is what a restart must know before it can read the log. It is
-// written whole, when a checkpoint is complete.
+// control is the content of the control file: the state a restart needs before it can
+// read the log. It is replaced after each checkpoint.
 type control struct {
 	id      wal.ID
-	begin   Mark    // of the last complete checkpoint
-	restart Mark    // where reading begins
-	durable wal.LSN // the log was forced up to here at least
+	begin   Mark    // start of the last complete checkpoint
+	restart Mark    // where a restart starts reading
+	durable wal.LSN // the log was forced at least up to here
 
-	// objects at the checkpoint, where the log does not have them: with a fixed
-	// cost a checkpoint has no room for them there.
-	objects []entry
-	kept    map[string][]byte
-	left    []Ref // deleted since the checkpoint before: their files may be there yet
+	// objects is set if the log does not list the objects, for example because a
+	// fixed-size checkpoint record has no space for them.
+	objects []objectEntry
+	values  map[string][]byte
+	deleted []Ref // deleted since the previous checkpoint; their files may still exist
 }
 
 const (
@@ -32,70 +32,68 @@ const (
 )
 
 func (c *control) encode() []byte {
-	b := appendNumbers(c.append([]byte(controlMagic)), uint64(len(c.objects)))
+	b := appendNumbers(c.appendPositions([]byte(controlMagic)), uint64(len(c.objects)))
 	for i := range c.objects {
-		b = append(c.objects[i].append(b), flag(c.objects[i].spared))
+		b = append(c.objects[i].append(b), boolByte(c.objects[i].noImage))
 	}
-	return appendSum(appendRefs(appendKept(b, c.kept), c.left))
+	return appendSum(appendRefs(appendValues(b, c.values), c.deleted))
 }
 
-// append writes the positions.
-func (c *control) append(b []byte) []byte {
-	b = appendMark(appendMark(append(b, c.id[:]...), c.begin), c.restart)
+func (c *control) appendPositions(b []byte) []byte {
+	b = appendLogPoint(appendLogPoint(append(b, c.id[:]...), c.begin), c.restart)
 	return appendNumbers(b, uint64(c.durable))
 }
 
-// positions gives the control without what the checkpoint knew.
+// positions returns a copy of c with only the log ID and positions.
 func (c *control) positions() control {
 	return control{id: c.id, begin: c.begin, restart: c.restart, durable: c.durable}
 }
 
 func (d *decoder) control() control {
-	return control{id: d.id(), begin: d.mark(), restart: d.mark(), durable: wal.LSN(d.number())}
+	return control{id: d.id(), begin: d.logPoint(), restart: d.logPoint(), durable: wal.LSN(d.number())}
 }
 
 func decodeControl(b []byte) (control, error) {
-	d := summed(b, controlMagic)
+	d := newFileDecoder(b, controlMagic)
 	c := d.control()
 	for range d.count() {
 		e := d.entry()
-		e.spared = d.flag()
+		e.noImage = d.flag()
 		if d.err != nil {
 			break
 		}
 		c.objects = append(c.objects, e)
 	}
-	c.kept, c.left = d.keptValues(), d.refs()
+	c.values, c.deleted = d.values(), d.refs()
 	if err := d.end(); err != nil {
 		return c, err
 	}
 	if c.restart.LSN > c.begin.LSN || c.begin.LSN >= c.durable {
-		return c, fmt.Errorf("%w: its positions contradict each other", ErrFormat)
+		return c, fmt.Errorf("%w: inconsistent log positions", ErrFormat)
 	}
 	return c, nil
 }
 
-// appendKept writes values in the order of their keys, so that equal ones have
-// equal bytes.
-func appendKept(b []byte, kept map[string][]byte) []byte {
-	b = appendNumbers(b, uint64(len(kept)))
-	for _, key := range slices.Sorted(maps.Keys(kept)) {
-		b = appendText(appendText(b, key), kept[key])
+// appendValues encodes values sorted by key, so that the encoding is deterministic.
+func appendValues(b []byte, values map[string][]byte) []byte {
+	b = appendNumbers(b, uint64(len(values)))
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		b = appendText(appendText(b, key), values[key])
 	}
 	return b
 }
 
-func (d *decoder) keptValues() map[string][]byte {
-	kept := map[string][]byte{}
+func (d *decoder) values() map[string][]byte {
+	values := map[string][]byte{}
 	for range d.count() {
 		key := d.text()
-		value := d.kept()
+		value := d.ownedBytes()
 		if d.err != nil {
 			break
 		}
-		kept[key] = value
+		values[key] = value
 	}
-	return kept
+	return values
 }
 
 func appendRefs(b []byte, refs []Ref) []byte {
@@ -131,16 +129,16 @@ func (s *store) loadControl() (control, error) {
 	return c, nil
 }
 
-// saveControl makes a checkpoint the last one, durably.
+// saveControl durably replaces the control file.
 func (s *store) saveControl(c *control) error {
-	if err := s.put(s.files.Control(), c.encode()); err != nil {
+	if err := s.writeFile(s.files.Control(), c.encode()); err != nil {
 		return fmt.Errorf("writing the control file: %w", err)
 	}
-	return s.syncNames()
+	return s.syncDirs()
 }
 
-// fresh says whether the folder has no control file yet.
-func (s *store) fresh() error {
+// checkUnused returns an error if the directory already has a control file.
+func (s *store) checkUnused() error {
 	_, err := s.loadControl()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -148,5 +146,5 @@ func (s *store) fresh() error {
 	if err == nil {
 		err = fs.ErrExist
 	}
-	return fmt.Errorf("making a queue manager in folder %q: %w", s.folder, err)
+	return fmt.Errorf("creating queue manager in directory %q: %w", s.dir, err)
 }

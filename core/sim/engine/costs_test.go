@@ -7,30 +7,29 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// seedEstate is a queue manager whose log takes what the seed's table says, in
-// its pieces.
-func seedEstate(t *testing.T, size int64) *estate {
+// newMultiFixture returns a queue manager with the log costs, part sizes and file layout
+// of Multiplatforms.
+func newMultiFixture(t *testing.T, size int64) *fixture {
 	t.Helper()
-	return newEstateWith(t, size, func(o *Options) {
-		o.Costs, o.Part, o.ImagePart, o.Detail, o.Files = &seedCosts, 15_700, 260_000, true, folders{}
+	return newFixtureWith(t, size, func(o *Options) {
+		o.Costs, o.Part, o.ImagePart, o.Detail, o.Files = &multiCosts, 15_700, 260_000, true, multiLayout{}
 	})
 }
 
-// aligned rounds up as the log does.
 func aligned(bytes int) int64 { return (int64(bytes) + wal.Align - 1) &^ (wal.Align - 1) }
 
-// took gives how many bytes of the log something took.
-func (s *estate) took(do func() error) int64 {
+// logBytes returns the log space that do uses.
+func (s *fixture) logBytes(do func() error) int64 {
 	s.t.Helper()
 	before := s.e.Status().End
 	s.must(do())
 	return int64(s.e.Status().End - before)
 }
 
-// unitDone does a unit of work with so many puts of an empty message.
-func (s *estate) unitDone(puts int, end func(*Unit) error) func() error {
+// unitWithPuts returns a function that puts empty messages in a unit of work and ends it.
+func (s *fixture) unitWithPuts(puts int, end func(*Unit) error) func() error {
 	return func() error {
-		u := s.unit()
+		u := s.begin()
 		for range puts {
 			s.unitPut(u, "A", "")
 		}
@@ -38,11 +37,10 @@ func (s *estate) unitDone(puts int, end func(*Unit) error) func() error {
 	}
 }
 
-// The table of log overhead (SEED 7.1.4; reference, Multiplatforms 4.4 and item
-// 99), each record rounded up.
+// The expected sizes follow IBM's table of log overhead, with each record aligned.
 func TestCosts(t *testing.T) {
 	ctx := t.Context()
-	s := seedEstate(t, 4<<20)
+	s := newMultiFixture(t, 4<<20)
 	s.define("A", "DEEP", "OPEN")
 	a := Ref{Queue, "A"}
 	put := func(bytes int) func() error {
@@ -55,33 +53,33 @@ func TestCosts(t *testing.T) {
 	backout := func(u *Unit) error { return u.Backout(ctx) }
 	checkpoint := func() error { _, err := s.e.Checkpoint(ctx); return err }
 	for _, c := range []struct {
-		what string
+		name string
 		do   func() error
 		want int64
 	}{
-		{"put of nothing", put(0), aligned(750)},
+		{"empty put", put(0), aligned(750)},
 		{"put of 1000 bytes", put(1000), aligned(1750)},
-		{"put of a whole piece", put(15_700), aligned(750 + 15_700)},
-		{"put of three pieces", put(40_000), aligned(750+300+15_700) + aligned(300+15_700) + aligned(300+8_600)},
+		{"put of one full part", put(15_700), aligned(750 + 15_700)},
+		{"put of three parts", put(40_000), aligned(750+300+15_700) + aligned(300+15_700) + aligned(300+8_600)},
 		{"get", func() error { _, err := s.e.Get(ctx, "A"); return err }, aligned(260)},
-		{"two puts and a commit", s.unitDone(2, commit), 2*aligned(750) + aligned(750)},
-		{"two puts and a backout", s.unitDone(2, backout), 2*aligned(750) + aligned(1000+2*12)},
-		{"nothing and a commit", s.unitDone(0, commit), 0},
+		{"two puts and a commit", s.unitWithPuts(2, commit), 2*aligned(750) + aligned(750)},
+		{"two puts and a backout", s.unitWithPuts(2, backout), 2*aligned(750) + aligned(1000+2*12)},
+		{"empty commit", s.unitWithPuts(0, commit), 0},
 		{"define", func() error { return s.e.Define(ctx, Ref{Queue, "B"}, map[string]string{"DESCR": "b"}) }, aligned(1500)},
 		{"alter", func() error { return s.e.Alter(ctx, Ref{Queue, "B"}, map[string]string{"DESCR": "c"}) }, aligned(1024)},
 		{"delete", func() error { return s.e.Delete(ctx, Ref{Queue, "B"}, false) }, aligned(300)},
-		{"image of nothing", func() error { return s.e.Image(ctx, Ref{Queue, "DEEP"}) }, aligned(800)},
+		{"image of an empty queue", func() error { return s.e.Image(ctx, Ref{Queue, "DEEP"}) }, aligned(800)},
 		{"checkpoint", checkpoint, aligned(750)},
 	} {
-		if got := s.took(c.do); got != c.want {
-			t.Errorf("%s: %d bytes, want %d", c.what, got, c.want)
+		if got := s.logBytes(c.do); got != c.want {
+			t.Errorf("%s: %d bytes, want %d", c.name, got, c.want)
 		}
 	}
 	for range 3 {
-		s.unitPut(s.unit(), "OPEN", "open")
+		s.unitPut(s.begin(), "OPEN", "open")
 	}
 	// Each of the records is rounded up.
-	if got := s.took(checkpoint); got < aligned(750+3*200) || got > aligned(750+3*200)+3*wal.Align {
+	if got := s.logBytes(checkpoint); got < aligned(750+3*200) || got > aligned(750+3*200)+3*wal.Align {
 		t.Errorf("checkpoint with three units of work: %d bytes", got)
 	}
 	const each, n = 10_000, 60
@@ -89,21 +87,20 @@ func TestCosts(t *testing.T) {
 		_, err := s.e.Put(ctx, "DEEP", Message{Persistent: true, Body: make([]byte, each)})
 		s.must(err)
 	}
-	least := int64(800 + n*each + 300*3) // 600,000 bytes are three pieces
-	if got := s.took(func() error { return s.e.Image(ctx, Ref{Queue, "DEEP"}) }); got < least || got > least+n*opBytes {
-		t.Errorf("image of %d bytes: %d, want %d and a little", n*each, got, least)
+	least := int64(800 + n*each + 300*3) // 600,000 bytes are three parts
+	if got := s.logBytes(func() error { return s.e.Image(ctx, Ref{Queue, "DEEP"}) }); got < least || got > least+n*opBytes {
+		t.Errorf("image of %d bytes: %d, want slightly more than %d", n*each, got, least)
 	}
-	if done := s.restart(); len(done.BackedOut) != 3 || len(done.Damaged)+len(done.Rebuilt) != 0 {
-		t.Errorf("%+v", done)
+	if report := s.restart(); len(report.BackedOut) != 3 || len(report.Damaged)+len(report.Rebuilt) != 0 {
+		t.Errorf("%+v", report)
 	}
 	if o, err := s.e.Object(a); err != nil || o.Depth != 5 {
 		t.Errorf("%+v, %v", o, err)
 	}
 }
 
-// A record that needs more than it costs takes what it needs.
-func TestCostsAreTheLeast(t *testing.T) {
-	s := seedEstate(t, 1<<20)
+func TestRecordLargerThanItsCost(t *testing.T) {
+	s := newMultiFixture(t, 1<<20)
 	attrs := map[string]string{"DESCR": strings.Repeat("d", 4000)}
 	s.must(s.e.Define(t.Context(), Ref{Queue, "A"}, attrs))
 	s.restart()

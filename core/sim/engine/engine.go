@@ -11,86 +11,84 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// Engine is a queue manager that runs. Its methods may be called from any
-// number of goroutines; those who wait for the disk at the same time share one
-// force of the log.
+// Engine is a running queue manager. It is safe for concurrent use; concurrent commits
+// share one log force.
 //
-// What changes something that must survive returns when it is durable. If the
-// context ends first the change has happened in memory and becomes durable
-// with the next force, unless a crash comes before.
+// Methods that make persistent changes return once the change is durable. If the context
+// is canceled first, the change remains in memory and becomes durable with the next
+// force, unless a crash comes first.
 type Engine struct {
-	owner Owner
-	opts  Options
-	store store
-	id    wal.ID
+	platform Owner
+	opts     Options
+	store    store
+	id       wal.ID
 
 	mu      sync.Mutex
 	log     *wal.Writer
-	stopped error // ErrStopped with a cause; nil while it runs
+	stopped error // wraps ErrStopped; nil while running
 	objects map[Ref]*object
 	byID    map[uint64]*object
-	units   map[uint64]*Unit // that have not ended
-	// backedOut are those that the queue manager has backed out and whose
-	// application does not know it yet.
-	backedOut map[uint64]*Unit
-	kept      map[string][]byte
-	left      []Ref   // deleted objects whose files are there yet
-	untidy    bool    // a crash may have left files beside those of objects
-	next      uint64  // number of the next unit of work
-	control   control // of the last checkpoint
-	since     uint64  // records of the log at the last checkpoint
-	carried   uint64  // records behind the last checkpoint that were there before Resume
-	unbegun   bool    // the owner's list ends with a segment never begun: the next record goes there
-	last      wal.LSN // the last record
-	scratch   []byte
+	units   map[uint64]*Unit // open or prepared
+	// backedOut holds units of work that the queue manager backed out and whose
+	// application has not been notified yet.
+	backedOut           map[uint64]*Unit
+	values              map[string][]byte
+	deleted             []Ref // deleted objects whose files still exist
+	needsCleanup        bool  // a crash may have left temporary files
+	nextUnitID          uint64
+	control             control // of the last checkpoint
+	recordsAtCheckpoint uint64  // the log writer's record count at the last checkpoint
+	recordsBeforeResume uint64  // written between the last checkpoint and Resume
+	rotationPending     bool    // the last listed segment was never started; the next record goes there
+	lastLSN             wal.LSN
+	scratch             []byte
 }
 
-func newEngine(owner Owner, opts Options, id wal.ID) *Engine {
+func newEngine(platform Owner, opts Options, id wal.ID) *Engine {
 	return &Engine{
-		owner: owner, opts: opts, id: id,
+		platform: platform, opts: opts, id: id,
 		store:   newStore(opts),
-		objects: map[Ref]*object{}, byID: map[uint64]*object{}, next: 1,
-		units: map[uint64]*Unit{}, backedOut: map[uint64]*Unit{}, kept: map[string][]byte{},
+		objects: map[Ref]*object{}, byID: map[uint64]*object{}, nextUnitID: 1,
+		units: map[uint64]*Unit{}, backedOut: map[uint64]*Unit{}, values: map[string][]byte{},
 	}
 }
 
-// Create makes a queue manager without objects and leaves it running. The
-// owner's list has no segment yet; the first is the one that [Owner.Next]
-// names. Its id is drawn at random by the owner and never used again.
-func Create(ctx context.Context, owner Owner, opts Options, id wal.ID) (*Engine, error) {
-	e := newEngine(owner, opts, id)
-	if err := e.store.makeFolders(); err != nil {
-		return nil, fmt.Errorf("making a queue manager: %w", err)
+// Create creates and starts a queue manager without objects. The platform's segment list
+// must be empty. The log ID must be random and never reused.
+func Create(ctx context.Context, platform Owner, opts Options, id wal.ID) (*Engine, error) {
+	e := newEngine(platform, opts, id)
+	if err := e.store.createDirs(); err != nil {
+		return nil, fmt.Errorf("creating queue manager: %w", err)
 	}
-	if err := e.store.fresh(); err != nil {
+	if err := e.store.checkUnused(); err != nil {
 		return nil, err
 	}
-	first, err := owner.Next(ctx)
+	first, err := platform.Next(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("making a queue manager: naming its first segment: %w", err)
+		return nil, fmt.Errorf("creating queue manager: allocating first log segment: %w", err)
 	}
 	e.log, err = wal.Create(opts.Disk, first, id, 0, wal.Options{NoSync: opts.NoSync})
 	if err != nil {
-		return nil, fmt.Errorf("making a queue manager: %w", err)
+		return nil, fmt.Errorf("creating queue manager: %w", err)
 	}
-	if err := e.begin(ctx); err != nil {
-		return nil, errors.Join(fmt.Errorf("making a queue manager: %w", err), e.log.Abandon())
+	if err := e.initLog(ctx); err != nil {
+		return nil, errors.Join(fmt.Errorf("creating queue manager: %w", err), e.log.Abandon())
 	}
 	return e, nil
 }
 
-// begin tells the owner of the segment and takes the first checkpoint.
-func (e *Engine) begin(ctx context.Context) error {
+// initLog reports the first segment to the platform and takes the first checkpoint.
+func (e *Engine) initLog(ctx context.Context) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if err := e.begun(); err != nil {
+	if err := e.notifySegmentStarted(); err != nil {
 		return err
 	}
 	return e.checkpoint(ctx)
 }
 
-// running says why the engine does nothing any more. The caller has the lock.
-func (e *Engine) running() error {
+// checkRunning returns an error if the engine has stopped. It requires e.mu.
+func (e *Engine) checkRunning() error {
 	if e.stopped == nil {
 		if err := e.log.Err(); err != nil {
 			e.stopped = fmt.Errorf("%w: %w", ErrStopped, err)
@@ -99,8 +97,8 @@ func (e *Engine) running() error {
 	return e.stopped
 }
 
-// Crash ends the queue manager as the death of its processes would: what no
-// force has reached is gone, files stay as they are.
+// Crash simulates killing the queue manager's processes: buffered log records are lost
+// and files are left as they are.
 func (e *Engine) Crash() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -110,13 +108,13 @@ func (e *Engine) Crash() error {
 	return e.log.Abandon()
 }
 
-// End ends the queue manager cleanly: units of work that are open are backed
-// out, prepared ones stay in doubt, everything committed is hardened. After an
-// error it is as if it had crashed.
+// End shuts down cleanly: it backs out open units of work and hardens all committed
+// changes. Prepared units of work stay in doubt. After an error the state is the same as
+// after a crash.
 func (e *Engine) End(ctx context.Context) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if err := e.running(); err != nil {
+	if err := e.checkRunning(); err != nil {
 		return err
 	}
 	err := e.backOutAll(ctx)
@@ -130,61 +128,59 @@ func (e *Engine) End(ctx context.Context) error {
 	return e.log.Close()
 }
 
-// Status is what an owner decides on when a checkpoint is due, and shows.
+// Status describes the log and its recovery points.
 type Status struct {
 	Marks Marks
-	// Records is how many records the log has taken since the last checkpoint.
+	// Records is the number of records written since the last checkpoint.
 	Records uint64
-	// Segment that is written and the bytes of it that records have taken.
+	// Segment is the current segment and Used the number of record bytes in it.
 	Segment wal.Segment
 	Used    int64
-	// End of the log, and what of it is durable.
+	// End is the end of the log; records before Durable have been forced.
 	End, Durable wal.LSN
-	// Log says what was written since Create, Start or Resume.
+	// Log counts the writes since Create, Start or Resume.
 	Log wal.Counts
 }
 
-// Status gives the state of log and marks. It works on a stopped engine too.
+// Status returns the current status. It also works on a stopped engine.
 func (e *Engine) Status() Status {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	s := Status{Marks: e.marks(), End: e.log.End(), Durable: e.log.Durable(), Log: e.log.Counts()}
+	s := Status{Marks: e.recoveryPoints(), End: e.log.End(), Durable: e.log.Durable(), Log: e.log.Counts()}
 	s.Segment, s.Used = e.log.Current()
-	s.Records = e.carried + s.Log.Records - e.since
+	s.Records = e.recordsBeforeResume + s.Log.Records - e.recordsAtCheckpoint
 	return s
 }
 
-// Written gives how many records the log has taken since the last checkpoint,
-// and since the queue manager was started: [Status.Records] and those of
-// [Status.Log] for one who asks after each operation.
-func (e *Engine) Written() (sinceCheckpoint, sinceStart uint64) {
+// RecordCounts returns the number of records written since the last checkpoint and since
+// the start. It is cheaper than [Engine.Status].
+func (e *Engine) Written /*rename:Written:RecordCounts*/ () (sinceCheckpoint, sinceStart uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	records := e.log.Counts().Records
-	return e.carried + records - e.since, records
+	return e.recordsBeforeResume + records - e.recordsAtCheckpoint, records
 }
 
-// Position gives the end of the log: [Status.End] for one who asks after each
-// operation.
+// Position returns the end of the log. It is cheaper than [Engine.Status].
 func (e *Engine) Position() wal.LSN {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.log.End()
 }
 
-func (e *Engine) marks() Marks {
+func (e *Engine) recoveryPoints() Marks {
 	m := Marks{Checkpoint: e.control.begin, Restart: e.control.restart, Media: e.control.begin}
 	for _, o := range e.objects {
-		if e.holds(o) {
+		if e.retainsLog(o) {
 			m.Media = m.Media.older(o.media)
 		}
 	}
 	return m
 }
 
-// ordered gives the objects by the position of their definition: the order in
-// which everything that is written is written.
-func (e *Engine) ordered() []*object {
+// orderedObjects returns the objects in definition order, which makes all writes
+// deterministic.
+func (e *Engine) orderedObjects() []*object {
 	all := make([]*object, 0, len(e.objects))
 	for _, o := range e.objects {
 		all = append(all, o)
@@ -193,10 +189,10 @@ func (e *Engine) ordered() []*object {
 	return all
 }
 
-// orderedUnits gives the units of work that have not ended by their number.
-func (e *Engine) orderedUnits() []*Unit { return byNumber(e.units) }
+// orderedUnits returns the active units of work sorted by ID.
+func (e *Engine) orderedUnits() []*Unit { return sortedByID(e.units) }
 
-func byNumber(units map[uint64]*Unit) []*Unit {
+func sortedByID(units map[uint64]*Unit) []*Unit {
 	all := make([]*Unit, 0, len(units))
 	for _, u := range units {
 		all = append(all, u)

@@ -11,20 +11,20 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// EntryKind says what an [Entry] tells.
+// EntryKind is the type of an [Entry].
 type EntryKind string
 
-// The kinds of entries. Those of a unit of work have Unit, and Prev and Ref
-// where the log was written with [Options.Detail].
+// Entry kinds, with the fields they set. Entries of a unit of work also set Unit and, if
+// the log was written with [Options.Detail], Prev and Ref.
 const (
 	EntryPut             EntryKind = "put"              // Object, Sequence, Priority, Body
 	EntryPutPart         EntryKind = "put part"         // Object, Sequence, Body
 	EntryGet             EntryKind = "get"              // Object, Sequence, Priority
-	EntryBegin           EntryKind = "begin"            // of a unit of work; XID of a global one
+	EntryBegin           EntryKind = "begin"            // start of a unit of work; XID if it is global
 	EntryPrepare         EntryKind = "prepare"          // XID
 	EntryCommit          EntryKind = "commit"           //
-	EntryBackout         EntryKind = "backout"          // a unit of work is being backed out
-	EntryEnd             EntryKind = "end"              // it is backed out
+	EntryBackout         EntryKind = "backout"          // start of a backout
+	EntryEnd             EntryKind = "end"              // end of a backout
 	EntryDefine          EntryKind = "define"           // Object, Ref, Attributes
 	EntryAlter           EntryKind = "alter"            // Object, Ref (with Detail), Attributes
 	EntryDelete          EntryKind = "delete"           // Object, Ref (with Detail)
@@ -41,27 +41,27 @@ const (
 	EntryDrop            EntryKind = "drop"             // Key
 )
 
-// Entry is a record of the log as it is shown. Bytes and slices in it are valid
-// for one step of [Entries].
+// Entry is a decoded log record. Its slices are valid only during one iteration of
+// [Entries].
 type Entry struct {
 	LSN wal.LSN
-	// Prev is the record before in the same unit of work; 0: none, or the log
-	// does not say.
+	// Prev is the previous record of the same unit of work, or 0 if there is none or it
+	// was not logged.
 	Prev wal.LSN
-	// Bytes that it takes of the log: up to the next record, so that their sum
-	// is the difference of two positions, across segments too.
+	// Bytes is the distance to the next record, so the sum over a range of entries equals
+	// the difference of its LSNs, even across segments.
 	Bytes      int64
 	Kind       EntryKind
 	Time       time.Time
 	Unit       uint64 // 0: outside a unit of work
-	XID        []byte // of a global unit of work, where the record says it
-	Object     uint64 // position of its definition
+	XID        []byte // of a global unit of work, if logged in this record
+	Object     uint64 // LSN of the object's definition
 	Ref        Ref
 	Sequence   uint64
 	Priority   int
 	Body       []byte
 	Attributes map[string]string
-	Begin      wal.LSN // of an end: where the beginning is
+	Begin      wal.LSN // in an end record, the LSN of the begin record
 	Units      []EntryUnit
 	Key        string
 	Value      []byte
@@ -75,20 +75,18 @@ type EntryUnit struct {
 	Prepared    bool
 }
 
-// entryKinds are those of the records.
-var entryKinds = [lastKind]EntryKind{
+var entryKinds = [numKinds]EntryKind{
 	recPut: EntryPut, recPutLong: EntryPut, recPutPart: EntryPutPart, recGet: EntryGet,
 	recBegin: EntryBegin, recPrepare: EntryPrepare, recCommit: EntryCommit, recBackout: EntryBackout, recEndUnit: EntryEnd,
 	recDefine: EntryDefine, recAlter: EntryAlter, recDelete: EntryDelete, recClear: EntryClear, recDamage: EntryDamage,
 	recCheckpoint: EntryCheckpoint, recCheckpointPart: EntryCheckpointTable, recCheckpointEnd: EntryCheckpointEnd,
 	recImage: EntryImage, recImagePart: EntryImagePart, recImageEnd: EntryImageEnd,
-	recNote: EntryNote, recKeep: EntryKeep, recDrop: EntryDrop,
+	recNote: EntryNote, recSetValue: EntryKeep, recDeleteValue: EntryDrop,
 }
 
-// Entries reads the records from a position, which must be that of one, up to
-// another, which is not among them. A from of zero is the beginning of the
-// first segment, a to of zero the end of the log. It reads what is on the disk:
-// behind an engine that runs, up to [Status.Durable] of it at most.
+// Entries iterates over the records in [from, to). from must be the LSN of a record, or
+// zero for the start of the first segment; a zero to means the end of the log. Entries
+// reads from disk, so for a running engine to must not exceed [Status.Durable].
 func Entries(ctx context.Context, open wal.Opener, segments []wal.Segment, from, to wal.LSN) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		r, err := wal.NewReader(open, segments, wal.ReadOptions{Until: to})
@@ -99,8 +97,8 @@ func Entries(ctx context.Context, open wal.Opener, segments []wal.Segment, from,
 			yield(Entry{}, err)
 			return
 		}
-		defer func() { _ = r.Close() }() // it was only read
-		s := showing{decoder: decoder{borrow: true, skim: true, names: map[string]string{}}}
+		defer func() { _ = r.Close() }() // read-only
+		s := entryDecoder{decoder: decoder{borrow: true, skipImages: true, names: map[string]string{}}}
 		for i := 1; ; i++ {
 			rec, err := r.Next()
 			if errors.Is(err, io.EOF) {
@@ -110,7 +108,7 @@ func Entries(ctx context.Context, open wal.Opener, segments []wal.Segment, from,
 				err = context.Cause(ctx)
 			}
 			if err == nil {
-				err = s.take(&rec)
+				err = s.decode(&rec)
 			}
 			if err != nil {
 				yield(Entry{}, err)
@@ -123,14 +121,14 @@ func Entries(ctx context.Context, open wal.Opener, segments []wal.Segment, from,
 	}
 }
 
-// showing makes entries of records, in memory that it uses again.
-type showing struct {
+// entryDecoder converts records to entries, reusing its buffers.
+type entryDecoder struct {
 	decoder decoder
 	entry   Entry
 	units   []EntryUnit
 }
 
-func (s *showing) take(rec *wal.Record) error {
+func (s *entryDecoder) decode(rec *wal.Record) error {
 	s.decoder.rest, s.decoder.err = rec.Payload, nil
 	r, err := s.decoder.record()
 	if err != nil {

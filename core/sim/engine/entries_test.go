@@ -10,17 +10,17 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Reference, Multiplatforms item 108: the bytes of the records between two
-// positions sum to their difference, across segments, whatever was done.
+// The sizes of the entries between two LSNs sum to their difference, even across
+// segments.
 func TestEntryBytesSum(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		v := lived(t, rt)
+		v := drawVersionedHistory(t, rt)
 		v.must(v.e.Force(t.Context(), 0))
 		status := v.e.Status()
 		v.crash()
 		var at []wal.LSN
 		var bytes []int64
-		for entry, err := range Entries(t.Context(), wal.From(v.disk), v.own.list, 0, 0) {
+		for entry, err := range Entries(t.Context(), wal.From(v.disk), v.platform.segments, 0, 0) {
 			v.must(err)
 			at, bytes = append(at, entry.LSN), append(bytes, entry.Bytes)
 		}
@@ -38,7 +38,7 @@ func TestEntryBytesSum(t *testing.T) {
 			return
 		}
 		var part int64
-		for entry, err := range Entries(t.Context(), wal.From(v.disk), v.own.list, at[i], at[j]) {
+		for entry, err := range Entries(t.Context(), wal.From(v.disk), v.platform.segments, at[i], at[j]) {
 			v.must(err)
 			part += entry.Bytes
 		}
@@ -48,10 +48,9 @@ func TestEntryBytesSum(t *testing.T) {
 	})
 }
 
-// What a dump of a log with detail shows, record by record.
 func TestEntries(t *testing.T) {
 	ctx := t.Context()
-	s := seedEstate(t, 1<<20)
+	s := newMultiFixture(t, 1<<20)
 	from := s.e.Status().End
 	s.define("A")
 	s.must(s.e.Note(ctx, "start", []byte("2026-05-28")))
@@ -66,7 +65,7 @@ func TestEntries(t *testing.T) {
 	s.must(s.e.Keep(ctx, "xid", []byte("participants")))
 	s.must(u.Commit(ctx))
 	s.must(s.e.Drop(ctx, "xid"))
-	open := s.unit()
+	open := s.begin()
 	s.unitPut(open, "A", "b")
 	s.must(open.Backout(ctx))
 	s.must(s.e.Alter(ctx, Ref{Queue, "A"}, map[string]string{"GET": "DISABLED"}))
@@ -78,7 +77,7 @@ func TestEntries(t *testing.T) {
 	var got []string
 	var seen []Entry
 	units := ""
-	for e, err := range Entries(ctx, wal.From(s.disk), s.own.list, from, 0) {
+	for e, err := range Entries(ctx, wal.From(s.disk), s.platform.segments, from, 0) {
 		s.must(err)
 		if e.Kind == EntryCheckpointTable && len(e.Units) > 0 {
 			units = fmt.Sprint(e.Units[0].ID, string(e.Units[0].XID), e.Units[0].Prepared, e.Units[0].Last > e.Units[0].First)
@@ -129,17 +128,17 @@ func TestEntries(t *testing.T) {
 	}
 }
 
-// What shows records reads nothing else in them than a restart does.
+// The entry decoder agrees with the decoder that a restart uses.
 func FuzzEntry(f *testing.F) {
-	for _, r := range records() {
+	for _, r := range sampleRecords() {
 		f.Add(r.encode(nil))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		s := showing{decoder: decoder{borrow: true, skim: true, names: map[string]string{}}}
-		shown := s.take(&wal.Record{LSN: 48, Next: 96, Payload: b})
+		s := entryDecoder{decoder: decoder{borrow: true, skipImages: true, names: map[string]string{}}}
+		entryErr := s.decode(&wal.Record{LSN: 48, Next: 96, Payload: b})
 		r, err := decodeRecord(b)
-		if err == nil && shown != nil || err != nil && shown == nil && r.kind != recImagePart {
-			t.Fatalf("%v, and shown: %v", err, shown)
+		if err == nil && entryErr != nil || err != nil && entryErr == nil && r.kind != recImagePart {
+			t.Fatalf("decodeRecord: %v, entryDecoder: %v", err, entryErr)
 		}
 		if e := s.entry; err == nil && (e.Bytes != 48 || e.Unit != r.unit || e.Ref != r.ref || !bytes.Equal(e.Body, r.message.Body) || e.Kind == "") {
 			t.Fatalf("%+v of %+v", e, r)
@@ -147,14 +146,14 @@ func FuzzEntry(f *testing.F) {
 	})
 }
 
-// A position at which no record begins is an error, not another record.
+// Starting at an LSN that is not the start of a record is an error.
 func TestEntriesFromNoRecord(t *testing.T) {
-	s := newEstate(t, 1<<20)
+	s := newFixture(t, 1<<20)
 	s.define("A")
 	s.put("A", strings.Repeat("a", 1000))
 	end := s.e.Status().End
 	s.must(s.e.End(t.Context()))
-	for e, err := range Entries(t.Context(), wal.From(s.disk), s.own.list, end-wal.Align, 0) {
+	for e, err := range Entries(t.Context(), wal.From(s.disk), s.platform.segments, end-wal.Align, 0) {
 		if err == nil {
 			t.Errorf("%+v", e)
 		}

@@ -7,106 +7,98 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// What an operation answers when it can't do what was asked. A platform turns
-// them into its own reason codes.
+// Errors returned by engine operations. Platforms map them to reason codes.
 var (
-	// ErrNoObject: no object has this kind and name (MQRC 2085).
-	ErrNoObject = errors.New("there is no such object")
-	// ErrExists: an object of this kind and name is there already.
-	ErrExists = errors.New("the object is there already")
-	// ErrName: the name or the kind is not one that an object can have.
+	// ErrNoObject means that no object has this kind and name (MQRC 2085).
+	ErrNoObject = errors.New("object not found")
+	// ErrExists means that an object of this kind and name already exists.
+	ErrExists = errors.New("object already exists")
+	// ErrName means that the object name or kind is invalid.
 	ErrName = errors.New("not a valid object name")
-	// ErrDamaged: the object is damaged (MQRC 2101); see [Engine.Rebuild].
+	// ErrDamaged means that the object is damaged (MQRC 2101); see
+	// [Engine.RecoverObject].
 	ErrDamaged = errors.New("the object is damaged")
-	// ErrInUse: units of work have uncommitted changes on the queue
-	// (MQRC 2042), so it can't be cleared or deleted.
+	// ErrInUse means that the queue has uncommitted changes and cannot be cleared or
+	// deleted (MQRC 2042).
 	ErrInUse = errors.New("the queue has uncommitted changes")
-	// ErrNotEmpty: the queue holds messages and nobody said to purge it
-	// (MQRC 2055).
+	// ErrNotEmpty means that the queue has messages and purge was not set (MQRC 2055).
 	ErrNotEmpty = errors.New("the queue is not empty")
-	// ErrNotQueue: the object has no messages, it is no local queue.
-	ErrNotQueue = errors.New("the object is no local queue")
-	// ErrNoMessage: no message is available (MQRC 2033).
+	// ErrNotQueue means that the object is not a local queue.
+	ErrNotQueue = errors.New("the object is not a local queue")
+	// ErrNoMessage corresponds to MQRC 2033.
 	ErrNoMessage = errors.New("no message is available")
-	// ErrPutInhibited: the queue takes no puts (MQRC 2051).
+	// ErrPutInhibited corresponds to MQRC 2051.
 	ErrPutInhibited = errors.New("puts are inhibited for the queue")
-	// ErrGetInhibited: nothing is got from the queue (MQRC 2016).
+	// ErrGetInhibited corresponds to MQRC 2016.
 	ErrGetInhibited = errors.New("gets are inhibited for the queue")
-	// ErrFull: the queue holds as many messages as it takes (MQRC 2053).
+	// ErrFull means that the queue is at its maximum depth (MQRC 2053).
 	ErrFull = errors.New("the queue is full")
-	// ErrTooLong: the message is longer than the queue takes (MQRC 2030).
+	// ErrTooLong corresponds to MQRC 2030.
 	ErrTooLong = errors.New("the message is too long for the queue")
-	// ErrTooLongForManager: it is longer than the queue manager takes (MQRC
-	// 2031).
+	// ErrTooLongForManager corresponds to MQRC 2031.
 	ErrTooLongForManager = errors.New("the message is too long for the queue manager")
-	// ErrTooMany: the unit of work has as many changes as it takes (MQRC 2024).
-	ErrTooMany = errors.New("the unit of work takes no more messages")
-	// ErrPriority: no message has that priority (MQRC 2050).
+	// ErrTooMany means that the unit of work has reached its message limit (MQRC 2024).
+	ErrTooMany = errors.New("too many uncommitted messages")
+	// ErrPriority means that the priority is out of range (MQRC 2050).
 	ErrPriority = errors.New("not a valid priority")
-	// ErrEnded: the unit of work was committed or backed out, or is prepared
-	// and takes no more work.
-	ErrEnded = errors.New("the unit of work takes no more work")
-	// ErrBackedOut: the queue manager has backed out the unit of work
-	// (MQRC 2003); see [Engine.BackOut].
+	// ErrEnded means that the unit of work was committed, backed out or prepared.
+	ErrEnded = errors.New("the unit of work is no longer open")
+	// ErrBackedOut corresponds to MQRC 2003; see [Engine.BackOut].
 	ErrBackedOut = errors.New("the queue manager has backed out the unit of work")
-	// ErrNotRecoverable: the object can't be rebuilt from the log; see
+	// ErrNotRecoverable means that media recovery is disabled for the object; see
 	// [Options.Recoverable].
 	ErrNotRecoverable = errors.New("the object can't be recovered from the log")
-	// ErrStopped: the queue manager was ended, has crashed, or stopped
-	// because its log did.
+	// ErrStopped means that the queue manager ended, crashed or had a log failure.
 	ErrStopped = errors.New("the queue manager is not running")
-	// ErrNotSuspended: the queue manager was not suspended, or not wholly, or
-	// has run since, so [Resume] can't go on. [Start] can.
+	// ErrNotSuspended means that there is no complete, current suspension for [Resume].
+	// Use [Start] instead.
 	ErrNotSuspended = errors.New("the queue manager is not suspended")
-	// ErrFormat: bytes of a log record or a file are not what the engine
-	// writes.
+	// ErrFormat means that a log record or file is malformed.
 	ErrFormat = errors.New("malformed")
 )
 
-// Purpose says what a part of the log was needed for.
+// Purpose is the operation that needed the log.
 type Purpose string
 
-// The purposes.
+// Values of [Purpose].
 const (
-	ForRestart Purpose = "restart"
-	ForRebuild Purpose = "rebuild"
+	ForRestart                                               Purpose = "restart"
+	ForRebuild/*rename:ForRebuild:ForMediaRecovery*/ Purpose = "rebuild"
 )
 
-// LogError ends a restart or a rebuild for which the log is missing, short or
-// damaged, or a resume for which the segment that was written is. Nothing was
-// changed: with the log put right the same call works.
+// LogError reports that a restart, media recovery or resume failed because the log is
+// missing, truncated or damaged. Nothing was changed; the call can be retried once the
+// log is restored.
 type LogError struct {
 	Purpose Purpose
-	// Object that was to be rebuilt; the zero Ref in a restart that failed in
-	// its own replay. A restart that rebuilds an object it can't do without
-	// has purpose [ForRebuild] and names it here.
+	// Object is the object being recovered, or the zero Ref if the replay itself failed.
+	// A restart that fails to recover a required object sets it and uses
+	// [ForMediaRecovery].
 	Object Ref
-	// From is where the reading began: the restart mark, or the object's
-	// media mark. Its time is that of the record there. A resume, which reads
-	// the end of the log alone, has the purpose and the mark of a restart.
+	// From is where reading started: the restart point or the object's media recovery
+	// point. A resume reports [ForRestart] and the restart point.
 	From Mark
-	// Segment by the owner's name, and the byte in its file. Where the log
-	// does not reach back to From any more it is the segment that comes first.
+	// Segment and Offset locate the failure. If the log no longer reaches back to From,
+	// Segment is the oldest listed segment.
 	Segment string
 	Offset  int64
-	// At is the position of the record that could not be had; 0: not known.
+	// At is the LSN of the unreadable record, or 0 if unknown.
 	At  wal.LSN
-	Err error // a *wal.Damage, or what the owner answered
+	Err error // a *wal.DamageError or the platform's error
 }
 
 func (e *LogError) Error() string {
-	what := string(e.Purpose)
+	operation := string(e.Purpose)
 	if e.Object != (Ref{}) {
-		what += " of " + e.Object.String()
+		operation += " of " + e.Object.String()
 	}
-	return fmt.Sprintf("%s from log position %s: segment %s, byte %d: %v", what, e.From.LSN, e.Segment, e.Offset, e.Err)
+	return fmt.Sprintf("%s from log position %s: segment %s, byte %d: %v", operation, e.From.LSN, e.Segment, e.Offset, e.Err)
 }
 
-// Unwrap gives the cause; fs.ErrNotExist is in it when a segment is missing.
+// Unwrap returns the cause, which wraps fs.ErrNotExist if a segment is missing.
 func (e *LogError) Unwrap() error { return e.Err }
 
-// logError makes a LogError of what a log reader answered.
-func logError(purpose Purpose, object Ref, from Mark, err error) *LogError {
+func newLogError(purpose Purpose, object Ref, from Mark, err error) *LogError {
 	e := &LogError{Purpose: purpose, Object: object, From: from, Err: err}
 	var d *wal.Damage
 	if errors.As(err, &d) {
@@ -115,9 +107,8 @@ func logError(purpose Purpose, object Ref, from Mark, err error) *LogError {
 	return e
 }
 
-// FileError ends a start or a resume for want of a file of the queue manager
-// other than a log segment: it is missing (the cause is fs.ErrNotExist) or
-// damaged.
+// FileError reports that a start or resume failed because a file other than a log segment
+// is missing (fs.ErrNotExist) or damaged.
 type FileError struct {
 	Name string
 	Err  error
@@ -125,5 +116,5 @@ type FileError struct {
 
 func (e *FileError) Error() string { return fmt.Sprintf("file %s: %v", e.Name, e.Err) }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (e *FileError) Unwrap() error { return e.Err }

@@ -12,8 +12,8 @@ import (
 
 var testTime = time.Date(2026, 5, 28, 2, 0, 0, 1, time.UTC)
 
-// records has one of every kind.
-func records() []record {
+// sampleRecords returns at least one record of every kind.
+func sampleRecords() []record {
 	mark := Mark{LSN: 4096, Time: testTime}
 	message := Message{Sequence: 9, Persistent: true, Put: testTime, Body: []byte("body")}
 	urgent := message
@@ -33,7 +33,7 @@ func records() []record {
 		{kind: recDamage, object: 48},
 		{kind: recCheckpoint, next: 12},
 		{kind: recCheckpointPart, table: table{
-			objects: []entry{{id: 48, ref: ref, media: mark, hardened: 4080}},
+			objects: []objectEntry{{id: 48, ref: ref, media: mark, hardened: 4080}},
 			units:   []openUnit{{id: 3, first: mark}},
 		}},
 		{kind: recCheckpointEnd, begin: 4096},
@@ -45,11 +45,11 @@ func records() []record {
 		{kind: recBegin, unit: 3, xid: []byte("xid")},
 		{kind: recEndUnit, unit: 3},
 		{kind: recNote, key: "started", value: []byte("text")},
-		{kind: recKeep, key: "xid", value: []byte("participants")},
-		{kind: recDrop, key: "xid"},
+		{kind: recSetValue, key: "xid", value: []byte("participants")},
+		{kind: recDeleteValue, key: "xid"},
 		{kind: recGet, detail: true, prev: 4080, ref: ref, unit: 3, object: 48, message: Message{Sequence: 9, Priority: 4}},
 		{kind: recPut, object: 48, message: urgent},
-		{kind: recImagePart, object: 48, ops: []op{{message: urgent, total: 5}, {more: true, message: Message{Body: []byte("!")}}}},
+		{kind: recImagePart, object: 48, ops: []op{{message: urgent, total: 5}, {continuation: true, message: Message{Body: []byte("!")}}}},
 		{kind: recCheckpointPart, detail: true, table: table{
 			units: []openUnit{{id: 3, first: mark, last: 4080, prepared: true, xid: []byte("xid")}},
 		}},
@@ -60,11 +60,10 @@ func records() []record {
 	return all
 }
 
-// A record that is read and written again is the same, byte for byte; each
-// kind is there, so a new one can't be forgotten.
-func TestRecordsReadBack(t *testing.T) {
+// Every record kind round-trips byte for byte.
+func TestRecordRoundTrip(t *testing.T) {
 	kinds := map[recordKind]bool{}
-	for _, r := range records() {
+	for _, r := range sampleRecords() {
 		b := r.encode(nil)
 		got, err := decodeRecord(b)
 		if err != nil || !bytes.Equal(got.encode(nil), b) {
@@ -77,13 +76,13 @@ func TestRecordsReadBack(t *testing.T) {
 		}
 		kinds[r.kind] = true
 	}
-	if len(kinds) != int(lastKind)-1 {
-		t.Errorf("%d kinds, want %d", len(kinds), lastKind-1)
+	if len(kinds) != int(numKinds)-1 {
+		t.Errorf("%d kinds, want %d", len(kinds), numKinds-1)
 	}
 }
 
 func FuzzRecord(f *testing.F) {
-	for _, r := range records() {
+	for _, r := range sampleRecords() {
 		f.Add(r.encode(nil))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -94,40 +93,39 @@ func FuzzRecord(f *testing.F) {
 			}
 			return
 		}
-		again := r.encode(nil)
-		if second, err := decodeRecord(again); err != nil || !bytes.Equal(second.encode(nil), again) {
-			t.Fatalf("%x became %x, %v", b, again, err)
+		reencoded := r.encode(nil)
+		if second, err := decodeRecord(reencoded); err != nil || !bytes.Equal(second.encode(nil), reencoded) {
+			t.Fatalf("%x became %x, %v", b, reencoded, err)
 		}
 	})
 }
 
-func objectFile() []byte {
+func sampleObjectFile() []byte {
 	b := []byte(fileMagic)
 	var sum uint32
 	for _, p := range []batch{
-		{hardened: 96, id: 48, next: 3, defines: true, ref: Ref{Queue, "A"}, attrs: map[string]string{"GET": "ENABLED"},
-			coming: []Message{{Sequence: 1, Put: testTime, Body: []byte("1")}, {Sequence: 2, Put: testTime, Body: []byte("2")}}},
-		{hardened: 480, id: 48, next: 4, leaving: []uint64{1}, coming: []Message{{Sequence: 3, Put: testTime}}},
+		{hardened: 96, id: 48, next: 3, hasDefinition: true, ref: Ref{Queue, "A"}, attrs: map[string]string{"GET": "ENABLED"},
+			added: []Message{{Sequence: 1, Put: testTime, Body: []byte("1")}, {Sequence: 2, Put: testTime, Body: []byte("2")}}},
+		{hardened: 480, id: 48, next: 4, removed: []uint64{1}, added: []Message{{Sequence: 3, Put: testTime}}},
 	} {
-		frame := p.encode(make([]byte, batchHead))
-		sum = seal(frame, sum)
+		frame := p.encode(make([]byte, batchHeaderSize))
+		sum = sealBatch(frame, sum)
 		b = append(b, frame...)
 	}
 	return b
 }
 
-// A file that is cut or changed gives what was hardened before, or nothing,
-// and never anything else.
+// A truncated or corrupt file yields the previous batch's state or an error.
 func TestObjectFileTorn(t *testing.T) {
-	whole := objectFile()
-	o, err := readObject(whole)
+	intact := sampleObjectFile()
+	o, err := readObject(intact)
 	if err != nil || o.depth != 2 || o.file.hardened != 480 || o.next != 4 {
 		t.Fatalf("%+v, %v", o, err)
 	}
-	for n := range whole {
-		changed := bytes.Clone(whole)
+	for n := range intact {
+		changed := bytes.Clone(intact)
 		changed[n] ^= 1
-		for _, b := range [][]byte{whole[:n], changed} {
+		for _, b := range [][]byte{intact[:n], changed} {
 			o, err := readObject(b)
 			switch {
 			case err != nil && !errors.Is(err, ErrFormat):
@@ -140,9 +138,9 @@ func TestObjectFileTorn(t *testing.T) {
 }
 
 func FuzzObjectFile(f *testing.F) {
-	whole := objectFile()
-	f.Add(whole)
-	f.Add(whole[:len(whole)-5])
+	intact := sampleObjectFile()
+	f.Add(intact)
+	f.Add(intact[:len(intact)-5])
 	f.Add([]byte(fileMagic))
 	f.Add([]byte("damaged\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -159,9 +157,9 @@ func FuzzObjectFile(f *testing.F) {
 	})
 }
 
-// FuzzBatch reaches what is behind the checksum.
+// FuzzBatch bypasses the checksum to reach the batch decoder.
 func FuzzBatch(f *testing.F) {
-	f.Add(objectFile()[len(fileMagic)+batchHead:])
+	f.Add(sampleObjectFile()[len(fileMagic)+batchHeaderSize:])
 	f.Add((&batch{hardened: 96, id: 48, next: 1}).encode(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		p, err := decodeBatch(b)
@@ -172,7 +170,7 @@ func FuzzBatch(f *testing.F) {
 			return
 		}
 		o := newObject(0, Ref{}, nil, Mark{})
-		if err := o.harden(&p); err != nil && !errors.Is(err, ErrFormat) {
+		if err := o.applyBatch(&p); err != nil && !errors.Is(err, ErrFormat) {
 			t.Fatal(err)
 		}
 	})
@@ -182,8 +180,8 @@ func FuzzControl(f *testing.F) {
 	c := control{id: testID, begin: Mark{LSN: 96, Time: testTime}, restart: Mark{LSN: 48, Time: testTime}, durable: 480}
 	f.Add(c.encode())
 	f.Add(c.encode()[:20])
-	c.objects = []entry{{id: 48, ref: Ref{Queue, "A"}, media: Mark{LSN: 48, Time: testTime}, hardened: 96, spared: true}}
-	c.kept, c.left = map[string][]byte{"a": []byte("1"), "b": {}}, []Ref{{Queue, "B"}}
+	c.objects = []objectEntry{{id: 48, ref: Ref{Queue, "A"}, media: Mark{LSN: 48, Time: testTime}, hardened: 96, noImage: true}}
+	c.values, c.deleted = map[string][]byte{"a": []byte("1"), "b": {}}, []Ref{{Queue, "B"}}
 	f.Add(c.encode())
 	f.Add([]byte(controlMagic))
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -197,18 +195,18 @@ func FuzzControl(f *testing.F) {
 	})
 }
 
-func suspensions() []*suspension {
+func sampleSuspensions() []*suspension {
 	mark := Mark{LSN: 48, Time: testTime}
 	c := control{id: testID, begin: Mark{LSN: 96, Time: testTime}, restart: mark, durable: 480}
 	a := newObject(48, Ref{Queue, "A"}, map[string]string{"GET": "ENABLED"}, mark)
-	a.next, a.redefined, a.file = 7, true, fileState{hardened: 96, size: 100, sum: 1 << 31}
+	a.next, a.attrsDirty, a.file = 7, true, fileState{hardened: 96, size: 100, sum: 1 << 31}
 	b := newObject(96, Ref{Queue, "B"}, nil, Mark{LSN: 96, Time: testTime})
-	b.lose()
+	b.markDamaged()
 	return []*suspension{
-		{control: c, kept: map[string][]byte{"a": []byte("1")}, left: []Ref{{Queue, "B"}}, records: 1, end: 480, last: 464, segment: wal.Segment{Name: "S0", Start: 48}, next: 3},
+		{control: c, values: map[string][]byte{"a": []byte("1")}, deleted: []Ref{{Queue, "B"}}, records: 1, end: 480, last: 464, segment: wal.Segment{Name: "S0", Start: 48}, next: 3},
 		{
 			control: c, records: 70000, end: 4096, last: 4000, segment: wal.Segment{Name: "S1", Start: 4096}, next: 9,
-			objects: []keptObject{{object: a, memory: true}, {object: b}},
+			objects: []savedObject{{object: a, hasMemoryFile: true}, {object: b}},
 			units: []*Unit{
 				{id: 3, first: mark, state: unitPrepared, xid: []byte("xid"), ops: []op{
 					{unit: 3, object: 48, message: Message{Sequence: 2}},
@@ -221,10 +219,10 @@ func suspensions() []*suspension {
 	}
 }
 
-// memories fit the queue of objectFile, which has messages 2 and 3.
-func memories() []*memory {
-	return []*memory{
-		{end: 480, object: 48, leaving: []uint64{2}, hidden: []hiddenMessage{{sequence: 3, got: 3}}},
+// sampleMemoryFiles match sampleObjectFile, which has messages 2 and 3.
+func sampleMemoryFiles() []*memoryFile {
+	return []*memoryFile{
+		{end: 480, object: 48, removed: []uint64{2}, hidden: []hiddenMessage{{sequence: 3, got: 3}}},
 		{end: 4096, object: 48, messages: []memoryMessage{
 			{Message: Message{Sequence: 1, Put: testTime, Body: []byte("1")}},
 			{Message: Message{Sequence: 4, Persistent: true, Put: testTime, Body: []byte{}}, put: 3, got: 3},
@@ -233,7 +231,7 @@ func memories() []*memory {
 }
 
 func FuzzSuspension(f *testing.F) {
-	for _, s := range suspensions() {
+	for _, s := range sampleSuspensions() {
 		f.Add(s.encode()[len(suspendedMagic):])
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -245,15 +243,15 @@ func FuzzSuspension(f *testing.F) {
 			}
 			return
 		}
-		again := s.encode()
-		if second, err := decodeSuspension(again); err != nil || !slices.Equal(second.encode(), again) {
-			t.Fatalf("%x became %x, %v", file, again, err)
+		reencoded := s.encode()
+		if second, err := decodeSuspension(reencoded); err != nil || !slices.Equal(second.encode(), reencoded) {
+			t.Fatalf("%x became %x, %v", file, reencoded, err)
 		}
 	})
 }
 
 func FuzzMemory(f *testing.F) {
-	for _, m := range memories() {
+	for _, m := range sampleMemoryFiles() {
 		f.Add(m.encode()[len(memoryMagic):])
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -265,23 +263,23 @@ func FuzzMemory(f *testing.F) {
 			}
 			return
 		}
-		again := m.encode()
-		if second, err := decodeMemory(again); err != nil || !slices.Equal(second.encode(), again) {
-			t.Fatalf("%x became %x, %v", file, again, err)
+		reencoded := m.encode()
+		if second, err := decodeMemory(reencoded); err != nil || !slices.Equal(second.encode(), reencoded) {
+			t.Fatalf("%x became %x, %v", file, reencoded, err)
 		}
-		o, err := readObject(objectFile())
+		o, err := readObject(sampleObjectFile())
 		if err != nil {
 			t.Fatal(err)
 		}
 		o.next = 1 << 40
-		if err := o.recall(m, map[uint64]*Unit{3: {id: 3}}); err != nil {
+		if err := o.applyMemoryFile(m, map[uint64]*Unit{3: {id: 3}}); err != nil {
 			if !errors.Is(err, ErrFormat) {
 				t.Fatal(err)
 			}
 			return
 		}
-		if kept := o.remember(m.end); kept != nil && len(kept.messages) != len(m.messages) {
-			t.Fatalf("%d messages came back of %d", len(kept.messages), len(m.messages))
+		if diff := o.diffFromFile(m.end); diff != nil && len(diff.messages) != len(m.messages) {
+			t.Fatalf("%d messages came back of %d", len(diff.messages), len(m.messages))
 		}
 	})
 }

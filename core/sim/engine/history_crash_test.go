@@ -12,35 +12,34 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// failing does something that leaves the model as after. The power may fail
-// after any operation on the disk: then either model may hold.
-func (h *history) failing(after model, do func() error) {
+// withPowerFailure runs do, whose expected result is after. If the power fails during it,
+// either the old or the new state is acceptable.
+func (h *history) withPowerFailure(after model, do func() error) {
 	h.rt.Helper()
-	left := rapid.IntRange(-20, 12).Draw(h.rt, "operations until the power fails")
-	if left > 0 {
-		h.disk.Fault(countdown(left))
+	opsLeft := rapid.IntRange(-20, 12).Draw(h.rt, "operations until the power fails")
+	if opsLeft > 0 {
+		h.disk.Fault(failAfter(opsLeft))
 	}
 	err := do()
 	h.disk.Fault(nil)
 	switch {
 	case err == nil:
 		h.model = after
-	case left > 0:
-		h.fall(h.model, after)
+	case opsLeft > 0:
+		h.crashAndRestart(h.model, after)
 	default:
 		h.fail("%v", err)
 	}
 }
 
-// fall is a crash of any kind; may are the models that may hold after it.
-func (h *history) fall(may ...model) {
+// crashAndRestart checks that one of the models holds after a random crash.
+func (h *history) crashAndRestart(candidates ...model) {
 	h.rt.Helper()
-	h.powerFails()
-	h.up(may...)
+	h.randomCrash()
+	h.startAndCheck(candidates...)
 }
 
-// powerFails is a crash of any kind.
-func (h *history) powerFails() {
+func (h *history) randomCrash() {
 	switch rapid.SampledFrom([]string{"forget", "torn", "scattered", "killed"}).Draw(h.rt, "crash") {
 	case "forget":
 		h.disk.Crash()
@@ -51,70 +50,68 @@ func (h *history) powerFails() {
 	case "killed":
 		h.disk.Kill()
 	}
-	_ = h.e.Crash() // its files are dead
+	_ = h.e.Crash() // its files are already invalid
 }
 
-// up starts the queue manager and asserts that one of the models holds.
-func (h *history) up(may ...model) {
+// startAndCheck starts the queue manager and checks that one of the models holds.
+func (h *history) startAndCheck(candidates ...model) {
 	h.rt.Helper()
-	if last := &h.own.list[len(h.own.list)-1]; rapid.Bool().Draw(h.rt, "the start was lost") {
+	if last := &h.platform.segments[len(h.platform.segments)-1]; rapid.Bool().Draw(h.rt, "the start was lost") {
 		last.Start = 0
 	}
-	h.endSegment()
-	h.otherWriting()
-	for left := rapid.IntRange(-5, 20).Draw(h.rt, "operations of the start"); ; left = 0 {
-		if left > 0 {
-			h.disk.Fault(countdown(left))
+	h.maybeEndSegment()
+	h.drawLogFormat()
+	for opsLeft := rapid.IntRange(-5, 20).Draw(h.rt, "operations of the start"); ; opsLeft = 0 {
+		if opsLeft > 0 {
+			h.disk.Fault(failAfter(opsLeft))
 		}
-		listed := h.own.Segments()
-		done, err := h.start()
+		listed := h.platform.Segments()
+		report, err := h.start()
 		h.disk.Fault(nil)
 		if err == nil {
-			h.openedFrom(done, listed)
-			h.settled(done, may)
+			h.checkOpenedSegments(report, listed)
+			h.checkRestarted(report, candidates)
 			return
 		}
-		if left <= 0 {
+		if opsLeft <= 0 {
 			h.fail("start: %v", err)
 		}
 		h.disk.Crash()
 	}
 }
 
-// openedFrom asserts that a start has opened the segments from the restart
-// mark on and no other, unless it had to rebuild something.
-func (h *history) openedFrom(done Restarted, listed []wal.Segment) {
+// checkOpenedSegments checks that a start without media recovery opened exactly the
+// segments from the restart point on.
+func (h *history) checkOpenedSegments(report Restarted, listed []wal.Segment) {
 	h.rt.Helper()
-	if len(done.Rebuilt) > 0 {
+	if len(report.Rebuilt) > 0 {
 		return
 	}
 	var want []string
-	first := h.segment(done.From.LSN)
+	first := h.segmentAt(report.From.LSN)
 	for _, seg := range listed {
 		if seg.Name >= first {
 			want = append(want, seg.Name)
 		}
 	}
-	// Where the list does not say where the last one begins, its header is
-	// asked first.
-	got := slices.Compact(slices.Sorted(slices.Values(h.own.opened)))
-	if !slices.Equal(got, want) || len(h.own.opened) > len(want)+1 {
-		h.fail("opened %q from %s on, want %q", h.own.opened, done.From.LSN, want)
+	// If the list lacks the start of the last segment, its header is read first.
+	got := slices.Compact(slices.Sorted(slices.Values(h.platform.opened)))
+	if !slices.Equal(got, want) || len(h.platform.opened) > len(want)+1 {
+		h.fail("opened %q from %s on, want %q", h.platform.opened, report.From.LSN, want)
 	}
 }
 
-// endSegment is what a platform does to the log of a queue manager that is
-// down.
-func (h *history) endSegment() {
-	if rapid.IntRange(0, 4).Draw(h.rt, "segment ended") > 0 || h.own.list[len(h.own.list)-1].Start == 0 {
+// maybeEndSegment sometimes rotates the log of the stopped queue manager.
+func (h *history) maybeEndSegment() {
+	if rapid.IntRange(0, 4).Draw(h.rt, "segment ended") > 0 || h.platform.segments[len(h.platform.segments)-1].Start == 0 {
 		return
 	}
-	if _, err := h.own.Next(h.t.Context()); err != nil {
+	if _, err := h.platform.Next(h.t.Context()); err != nil {
 		h.fail("%v", err)
 	}
 }
 
-func (h *history) settled(done Restarted, may []model) {
+func (h *history) checkRestarted(report Restarted, candidates []model) {
 	h.rt.Helper()
 	for _, q := range modelQueues {
 		o, err := h.e.Object(Ref{Queue, q})
@@ -126,24 +123,24 @@ func (h *history) settled(done Restarted, may []model) {
 		}
 		h.damaged[q] = o.Damaged
 	}
-	var why []string
-	for _, m := range may {
+	var diffs []string
+	for _, m := range candidates {
 		m = m.clone()
 		m.stop()
 		h.units = map[uint64]*Unit{}
 		h.model = m
-		bad := h.differs()
-		if bad == "" {
-			h.takeUnits()
+		diff := h.diffModel()
+		if diff == "" {
+			h.lookUpUnits()
 			return
 		}
-		why = append(why, bad)
+		diffs = append(diffs, diff)
 	}
-	h.fail("after a start (%+v): %q", done, why)
+	h.fail("after a start (%+v): %q", report, diffs)
 }
 
-// takeUnits finds the units of work of the model in a new engine.
-func (h *history) takeUnits() {
+// lookUpUnits finds the model's units of work in a new engine.
+func (h *history) lookUpUnits() {
 	h.units = map[uint64]*Unit{}
 	for id := range h.model.units {
 		u, err := h.e.Unit(id)
@@ -154,8 +151,7 @@ func (h *history) takeUnits() {
 	}
 }
 
-// countdown makes the disk fail after n operations.
-func countdown(n int) func(crashtest.Op) error {
+func failAfter(n int) func(crashtest.Op) error {
 	return func(crashtest.Op) error {
 		if n--; n < 0 {
 			return errors.New("the power failed")
@@ -164,77 +160,75 @@ func countdown(n int) func(crashtest.Op) error {
 	}
 }
 
-// suspend stops the queue manager of a history and goes on; the power may fail
-// during both, and the log but its last segment may be away meanwhile. It is as
-// it was, or it has crashed.
+// suspend suspends and resumes, with random power failures and with older segments
+// sometimes missing. The queue manager must be unchanged or behave as after a crash.
 func (h *history) suspend() {
 	before := h.snapshot()
-	left := rapid.IntRange(-20, 12).Draw(h.rt, "operations until the power fails")
-	if left > 0 {
-		h.disk.Fault(countdown(left))
+	opsLeft := rapid.IntRange(-20, 12).Draw(h.rt, "operations until the power fails")
+	if opsLeft > 0 {
+		h.disk.Fault(failAfter(opsLeft))
 	}
 	err := h.e.Suspend(h.t.Context())
 	h.disk.Fault(nil)
-	if err != nil && left <= 0 {
+	if err != nil && opsLeft <= 0 {
 		h.fail("suspend: %v", err)
 	}
 	crashed := err != nil
 	if crashed || rapid.Bool().Draw(h.rt, "power off") {
-		h.powerFails()
+		h.randomCrash()
 	}
-	back := h.logAway()
-	h.endSegment()
-	for left := rapid.IntRange(-5, 12).Draw(h.rt, "operations of the resume"); ; left = 0 {
-		if left > 0 {
-			h.disk.Fault(countdown(left))
+	restore := h.maybeRemoveOldSegments()
+	h.maybeEndSegment()
+	for opsLeft := rapid.IntRange(-5, 12).Draw(h.rt, "operations of the resume"); ; opsLeft = 0 {
+		if opsLeft > 0 {
+			h.disk.Fault(failAfter(opsLeft))
 		}
 		err := h.resume()
 		h.disk.Fault(nil)
 		switch {
 		case err == nil:
-			back()
-			h.same(before)
+			restore()
+			h.checkUnchanged(before)
 			return
-		case left <= 0 && crashed && errors.Is(err, ErrNotSuspended):
-			back()
-			h.up(h.model)
+		case opsLeft <= 0 && crashed && errors.Is(err, ErrNotSuspended):
+			restore()
+			h.startAndCheck(h.model)
 			return
-		case left <= 0:
+		case opsLeft <= 0:
 			h.fail("resume: %v", err)
 		}
 		crashed = true
-		h.powerFails()
+		h.randomCrash()
 	}
 }
 
-// logAway removes all segments but the last, and gives a function that puts
-// them back.
-func (h *history) logAway() (back func()) {
+// maybeRemoveOldSegments sometimes removes all segments but the last. It returns a
+// function that restores them.
+func (h *history) maybeRemoveOldSegments() (restore func()) {
 	if rapid.IntRange(0, 2).Draw(h.rt, "the log is away") > 0 {
 		return func() {}
 	}
 	last, _ := h.e.log.Current()
 	var all []func()
-	for _, seg := range h.own.list {
+	for _, seg := range h.platform.segments {
 		if seg.Start < last.Start && seg.Start != 0 {
-			all = append(all, h.take(seg.Name))
+			all = append(all, h.removeFile(seg.Name))
 		}
 	}
 	return func() {
-		for _, back := range all {
-			back()
+		for _, restore := range all {
+			restore()
 		}
 	}
 }
 
-// same asserts that nothing has changed.
-func (h *history) same(before snapshot) {
+func (h *history) checkUnchanged(before snapshot) {
 	h.rt.Helper()
 	if diff := cmp.Diff(before, h.snapshot()); diff != "" {
 		h.fail("resumed: %s", diff)
 	}
-	h.takeUnits()
-	if bad := h.differs(); bad != "" {
-		h.fail("resumed: %s", bad)
+	h.lookUpUnits()
+	if diff := h.diffModel(); diff != "" {
+		h.fail("resumed: %s", diff)
 	}
 }

@@ -15,21 +15,21 @@ import (
 
 // history drives an engine and the model side by side.
 type history struct {
-	*estate
+	*fixture
 
-	rt      *rapid.T
-	model   model
-	made    int // messages
-	units   map[uint64]*Unit
-	damaged map[string]bool
+	rt           *rapid.T
+	model        model
+	messageCount int
+	units        map[uint64]*Unit
+	damaged      map[string]bool
 }
 
 var modelQueues = []string{"A", "B", "C"}
 
 func newHistory(t *testing.T, rt *rapid.T) *history {
 	h := &history{
-		estate: newHistoryEstate(t, rt), rt: rt, units: map[uint64]*Unit{}, damaged: map[string]bool{},
-		model: model{queues: map[string][]modelMessage{}, units: map[uint64]bool{}, kept: map[string]string{}},
+		fixture: drawFixture(t, rt), rt: rt, units: map[uint64]*Unit{}, damaged: map[string]bool{},
+		model: model{queues: map[string][]modelMessage{}, units: map[uint64]bool{}, values: map[string]string{}},
 	}
 	h.opts.Threshold = rapid.SampledFrom([]int64{0, 1000, 5000}).Draw(rt, "threshold")
 	h.e.opts.Threshold = h.opts.Threshold
@@ -45,10 +45,10 @@ func (h *history) fail(format string, args ...any) {
 	h.rt.Fatalf(format, args...)
 }
 
-func (h *history) queue() string { return rapid.SampledFrom(modelQueues).Draw(h.rt, "queue") }
+func (h *history) drawQueue() string { return rapid.SampledFrom(modelQueues).Draw(h.rt, "queue") }
 
-// work draws an open unit of work, sometimes none and sometimes a new one.
-func (h *history) work() (*Unit, uint64) {
+// drawUnit returns an open unit of work, a new one or none.
+func (h *history) drawUnit() (*Unit, uint64) {
 	ids := []uint64{0, 1 << 62}
 	for _, id := range slices.Sorted(maps.Keys(h.model.units)) {
 		if !h.model.units[id] {
@@ -68,10 +68,10 @@ func (h *history) work() (*Unit, uint64) {
 }
 
 func (h *history) put() {
-	name := h.queue()
-	u, id := h.work()
-	h.made++
-	body := fmt.Sprint(h.made)
+	name := h.drawQueue()
+	u, id := h.drawUnit()
+	h.messageCount++
+	body := fmt.Sprint(h.messageCount)
 	if rapid.IntRange(0, 4).Draw(h.rt, "long") == 0 {
 		body += strings.Repeat(".", rapid.IntRange(0, 6000).Draw(h.rt, "length"))
 	}
@@ -82,14 +82,15 @@ func (h *history) put() {
 	} else {
 		_, err = u.Put(h.t.Context(), name, m)
 	}
-	if h.refused(name, err) {
+	if h.checkDamaged(name, err) {
 		return
 	}
 	h.model.queues[name] = append(h.model.queues[name], modelMessage{body: body, priority: m.Priority, persistent: m.Persistent, put: id})
 }
 
-// refused tells that a damaged queue refused, as it must.
-func (h *history) refused(name string, err error) bool {
+// checkDamaged checks that err is ErrDamaged if the queue is damaged and nil otherwise,
+// and reports whether it is damaged.
+func (h *history) checkDamaged(name string, err error) bool {
 	if h.damaged[name] != errors.Is(err, ErrDamaged) || err != nil && !h.damaged[name] {
 		h.fail("%s, damaged %v: %v", name, h.damaged[name], err)
 	}
@@ -97,8 +98,8 @@ func (h *history) refused(name string, err error) bool {
 }
 
 func (h *history) get() {
-	name := h.queue()
-	u, id := h.work()
+	name := h.drawQueue()
+	u, id := h.drawUnit()
 	var m Message
 	var err error
 	if u == nil {
@@ -113,7 +114,7 @@ func (h *history) get() {
 		}
 		return
 	}
-	if h.refused(name, err) {
+	if h.checkDamaged(name, err) {
 		return
 	}
 	if string(m.Body) != want[0] {
@@ -135,13 +136,13 @@ func (h *history) endUnit() {
 	}
 	id := rapid.SampledFrom(ids).Draw(h.rt, "unit of work")
 	u := h.units[id]
-	how := rapid.SampledFrom([]string{"commit", "commit", "back out", "prepare", "back out by the queue manager"}).Draw(h.rt, "end")
-	if how != "commit" && how != "back out" && h.model.units[id] {
+	action := rapid.SampledFrom([]string{"commit", "commit", "back out", "prepare", "back out by the queue manager"}).Draw(h.rt, "end")
+	if action != "commit" && action != "back out" && h.model.units[id] {
 		return
 	}
 	after := h.model.clone()
-	h.failing(after, func() error {
-		switch how {
+	h.withPowerFailure(after, func() error {
+		switch action {
 		case "commit":
 			after.end(id, true)
 			return u.Commit(h.t.Context())
@@ -157,8 +158,8 @@ func (h *history) endUnit() {
 	})
 }
 
-// differs compares the engine with the model.
-func (h *history) differs() string {
+// diffModel describes a difference between the engine and the model, or returns "".
+func (h *history) diffModel() string {
 	for _, q := range modelQueues {
 		if h.damaged[q] {
 			continue
@@ -169,15 +170,15 @@ func (h *history) differs() string {
 			return fmt.Sprintf("on %s: %.60q, want %.60q, %v", q, got, want, err)
 		}
 	}
-	if bad := h.miscounts(); bad != "" {
-		return bad
+	if diff := h.diffNonPersistent(); diff != "" {
+		return diff
 	}
-	kept := map[string]string{}
+	values := map[string]string{}
 	for key, value := range h.e.Kept() {
-		kept[key] = string(value)
+		values[key] = string(value)
 	}
-	if !maps.Equal(kept, h.model.kept) {
-		return fmt.Sprintf("kept %q, want %q", kept, h.model.kept)
+	if !maps.Equal(values, h.model.values) {
+		return fmt.Sprintf("values %q, want %q", values, h.model.values)
 	}
 	for _, u := range h.e.Units() {
 		if prepared, ok := h.model.units[u.ID]; !ok || prepared != u.Prepared {
@@ -190,8 +191,8 @@ func (h *history) differs() string {
 	return ""
 }
 
-// miscounts compares what an end would take.
-func (h *history) miscounts() string {
+// diffNonPersistent compares the counts of non-persistent messages.
+func (h *history) diffNonPersistent() string {
 	for _, q := range modelQueues {
 		want := 0
 		for _, m := range h.model.queues[q] {
@@ -208,7 +209,7 @@ func (h *history) miscounts() string {
 }
 
 func (h *history) clear() {
-	name := h.queue()
+	name := h.drawQueue()
 	if h.damaged[name] {
 		return
 	}
@@ -223,19 +224,19 @@ func (h *history) clear() {
 }
 
 func (h *history) checkpoint() {
-	h.failing(h.model.clone(), func() error { _, err := h.e.Checkpoint(h.t.Context()); return err })
+	h.withPowerFailure(h.model.clone(), func() error { _, err := h.e.Checkpoint(h.t.Context()); return err })
 }
 
 func (h *history) image() {
-	name := h.queue()
+	name := h.drawQueue()
 	if h.damaged[name] {
 		return
 	}
-	h.failing(h.model.clone(), func() error { return h.e.Image(h.t.Context(), Ref{Queue, name}) })
+	h.withPowerFailure(h.model.clone(), func() error { return h.e.Image(h.t.Context(), Ref{Queue, name}) })
 }
 
 func (h *history) damage() {
-	name := h.queue()
+	name := h.drawQueue()
 	if h.damaged[name] {
 		return
 	}
@@ -243,15 +244,15 @@ func (h *history) damage() {
 		h.fail("damage: %v", err)
 	}
 	h.damaged[name] = true
-	h.model.forget(name)
+	h.model.dropNonPersistent(name)
 }
 
 func (h *history) rebuild() {
-	name := h.queue()
-	did := false
-	h.failing(h.model.clone(), func() (err error) {
-		did, err = h.e.Rebuild(h.t.Context(), Ref{Queue, name})
-		if did && err == nil {
+	name := h.drawQueue()
+	recovered := false
+	h.withPowerFailure(h.model.clone(), func() (err error) {
+		recovered, err = h.e.Rebuild(h.t.Context(), Ref{Queue, name})
+		if recovered && err == nil {
 			h.damaged[name] = false
 		}
 		return err
@@ -262,14 +263,13 @@ func (h *history) endCleanly() {
 	if err := h.e.End(h.t.Context()); err != nil {
 		h.fail("end: %v", err)
 	}
-	h.up(h.model)
+	h.startAndCheck(h.model)
 }
 
-// Every committed persistent message is there exactly once and in its order,
-// nothing uncommitted leaves a trace, prepared units of work stay in doubt,
-// messages that are not persistent are gone: after crashes at any point, with
-// every segment removed that the marks do not ask for.
-func TestHistories(t *testing.T) {
+// After a crash at any point, and with all unneeded segments deleted, every committed
+// persistent message exists exactly once and in order, uncommitted and non-persistent
+// messages are gone, and prepared units of work are in doubt.
+func TestRandomHistories(t *testing.T) {
 	testrun.Checks(t, 30, 300)
 	rapid.Check(t, func(rt *rapid.T) {
 		h := newHistory(t, rt)
@@ -284,18 +284,244 @@ func TestHistories(t *testing.T) {
 			"damage":     func(*rapid.T) { h.damage() },
 			"rebuild":    func(*rapid.T) { h.rebuild() },
 			"prune":      func(*rapid.T) { h.prune() },
-			"crash":      func(*rapid.T) { h.fall(h.model) },
+			"crash":      func(*rapid.T) { h.crashAndRestart(h.model) },
 			"clean end":  func(*rapid.T) { h.endCleanly() },
 			"suspend":    func(*rapid.T) { h.suspend() },
-			"put alone":  func(*rapid.T) { h.putAlone() },
-			"keep":       func(*rapid.T) { h.keep() },
+			"put alone":  func(*rapid.T) { h.putOutsideUnit() },
+			"keep":       func(*rapid.T) { h.changeValue() },
 			"break":      func(*rapid.T) { h.breakFile() },
 			"": func(rt *rapid.T) {
 				h.rt = rt
-				if bad := h.differs(); bad != "" {
-					rt.Fatal(bad)
+				if diff := h.diffModel(); diff != "" {
+					rt.Fatal(diff)
 				}
 			},
 		})
 	})
+}
+
+// multiLayout is a file layout like that of Multiplatforms.
+type multiLayout struct{}
+
+func (multiLayout) Object(r Ref) string {
+	if r.Kind == Queue {
+		return "queues/" + r.Name + "/q"
+	}
+	return string(r.Kind) + "/" + r.Name
+}
+
+func (multiLayout) Control() string { return "checkpoint.fil" }
+
+func (multiLayout) Folders() []string {
+	return []string{"queues", "channel", "queue-manager", "errors"}
+}
+
+// multiCosts follows IBM's table of log overhead for Multiplatforms.
+var multiCosts = Costs{
+	Put: 750, Get: 260, Commit: 750, Backout: 1000, BackoutEach: 12, Define: 1500, Delete: 300, Alter: 1024,
+	Image: 800, Checkpoint: 750, CheckpointUnit: 200, Part: 300, ImagePart: 300,
+}
+
+// drawFixture returns a fixture with a random log format and file layout.
+func drawFixture(t *testing.T, rt *rapid.T) *fixture {
+	parts, size := rapid.Bool().Draw(rt, "parts"), int64(16<<10)
+	if parts {
+		size = rapid.SampledFrom([]int64{6 << 10, size}).Draw(rt, "size of segments")
+	}
+	return newFixtureWith(t, size, func(o *Options) {
+		if parts {
+			o.Part = rapid.IntRange(500, 3000).Draw(rt, "part")
+			o.ImagePart = rapid.SampledFrom([]int{0, 5000}).Draw(rt, "part of an image")
+		}
+		if rapid.Bool().Draw(rt, "costs") {
+			o.Costs = &multiCosts
+		}
+		if rapid.Bool().Draw(rt, "subdirectories") {
+			o.Files = multiLayout{}
+		}
+		o.Detail = rapid.Bool().Draw(rt, "detail")
+	})
+}
+
+// drawLogFormat changes the log options for the next start.
+func (h *history) drawLogFormat() {
+	h.opts.Detail = rapid.Bool().Draw(h.rt, "detail")
+	h.opts.Costs = nil
+	if rapid.Bool().Draw(h.rt, "costs") {
+		h.opts.Costs = &multiCosts
+	}
+}
+
+// backOut has the queue manager back out u. The application may never notice.
+func (h *history) backOut(u *Unit) error {
+	if err := h.e.BackOut(h.t.Context(), u.ID()); err != nil {
+		return err
+	}
+	if rapid.Bool().Draw(h.rt, "application commits") {
+		if err := u.Commit(h.t.Context()); !errors.Is(err, ErrBackedOut) {
+			h.fail("commit after the backout: %v", err)
+		}
+	}
+	return nil
+}
+
+// putOutsideUnit puts a long message outside a unit of work. The power may fail between
+// its parts.
+func (h *history) putOutsideUnit() {
+	name := h.drawQueue()
+	if h.damaged[name] {
+		return
+	}
+	h.messageCount++
+	body := fmt.Sprint(h.messageCount) + strings.Repeat(".", rapid.IntRange(0, 8000).Draw(h.rt, "length"))
+	after := h.model.clone()
+	after.queues[name] = append(after.queues[name], modelMessage{body: body, persistent: true})
+	h.withPowerFailure(after, func() error {
+		_, err := h.e.Put(h.t.Context(), name, Message{Persistent: true, Body: []byte(body)})
+		return err
+	})
+}
+
+func (h *history) changeValue() {
+	after := h.model.clone()
+	key := rapid.SampledFrom([]string{"a", "b"}).Draw(h.rt, "key")
+	h.messageCount++
+	value := fmt.Sprint(h.messageCount)
+	drop := rapid.Bool().Draw(h.rt, "drop")
+	h.withPowerFailure(after, func() error {
+		if drop {
+			delete(after.values, key)
+			return h.e.Drop(h.t.Context(), key)
+		}
+		after.values[key] = value
+		return h.e.Keep(h.t.Context(), key, []byte(value))
+	})
+}
+
+// breakFile removes or corrupts a queue's file and calls Verify.
+func (h *history) breakFile() {
+	name := h.drawQueue()
+	o, err := h.e.Object(Ref{Queue, name})
+	if err != nil || o.Damaged || o.Hardened == 0 {
+		return
+	}
+	file := h.e.store.path(h.e.store.objectFileName(o.Ref))
+	mustDetect := true
+	if rapid.Bool().Draw(h.rt, "removed") {
+		h.must(h.disk.Remove(file))
+	} else {
+		b, err := h.disk.Contents(file)
+		h.must(err)
+		at := rapid.IntRange(0, len(b)-1).Draw(h.rt, "byte")
+		b[at] ^= 1
+		h.disk.Put(file, b)
+		// The remains of a torn batch are ignored.
+		mustDetect = int64(at) < h.e.objects[o.Ref].file.size
+	}
+	switch err := h.e.Verify(h.t.Context(), o.Ref); {
+	case errors.Is(err, ErrDamaged):
+		h.damaged[name] = true
+		h.model.dropNonPersistent(name)
+	case err != nil || mustDetect:
+		h.fail("verify: %v", err)
+	}
+}
+
+// prune removes the segments that no recovery point needs.
+func (h *history) prune() {
+	m := h.e.Status().Marks
+	from := m.Restart.older(m.Media).LSN
+	for len(h.platform.segments) > 1 && h.platform.segments[1].Start != 0 && h.platform.segments[1].Start <= from {
+		if err := h.disk.Remove(h.platform.segments[0].Name); err != nil {
+			h.fail("%v", err)
+		}
+		h.platform.segments = h.platform.segments[1:]
+	}
+}
+
+// model is the expected state of a queue manager, computed without a log or files.
+type model struct {
+	queues map[string][]modelMessage // in the order of the puts
+	units  map[uint64]bool           // active units of work; true if prepared
+	values map[string]string
+}
+
+type modelMessage struct {
+	body       string
+	priority   int
+	persistent bool
+	put, got   uint64 // ID of the active unit of work, or 0
+}
+
+func (m model) clone() model {
+	n := model{queues: map[string][]modelMessage{}, units: maps.Clone(m.units), values: maps.Clone(m.values)}
+	for name, q := range m.queues {
+		n.queues[name] = slices.Clone(q)
+	}
+	return n
+}
+
+// end commits or backs out a unit of work.
+func (m model) end(unit uint64, commit bool) {
+	for name, q := range m.queues {
+		var remaining []modelMessage
+		for _, msg := range q {
+			if msg.got == unit && commit || msg.put == unit && !commit {
+				continue
+			}
+			if msg.got == unit {
+				msg.got = 0
+			}
+			if msg.put == unit {
+				msg.put = 0
+			}
+			remaining = append(remaining, msg)
+		}
+		m.queues[name] = remaining
+	}
+	delete(m.units, unit)
+}
+
+// stop applies the effects of a shutdown or crash.
+func (m model) stop() {
+	for _, u := range slices.Sorted(maps.Keys(m.units)) {
+		if !m.units[u] {
+			m.end(u, false)
+		}
+	}
+	for name := range m.queues {
+		m.dropNonPersistent(name)
+	}
+}
+
+func (m model) dropNonPersistent(name string) {
+	m.queues[name] = slices.DeleteFunc(m.queues[name], func(msg modelMessage) bool { return !msg.persistent })
+}
+
+// inDoubt reports whether a prepared unit of work has changes on a queue.
+func (m model) inDoubt(name string) bool {
+	return slices.ContainsFunc(m.queues[name], func(msg modelMessage) bool {
+		return msg.persistent && (m.units[msg.put] || m.units[msg.got])
+	})
+}
+
+func (m model) visible(name string, unit uint64) []string {
+	var all []string
+	for p := MaxPriority; p >= 0; p-- {
+		for _, msg := range m.queues[name] {
+			if msg.priority == p && msg.got == 0 && (msg.put == 0 || msg.put == unit) {
+				all = append(all, msg.body)
+			}
+		}
+	}
+	return all
+}
+
+func (m model) String() string {
+	var b strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(m.queues)) {
+		fmt.Fprintf(&b, "%s:%v ", name, m.queues[name])
+	}
+	fmt.Fprintf(&b, "units:%v", m.units)
+	return b.String()
 }

@@ -6,52 +6,51 @@ import (
 	"fmt"
 )
 
-// Image records the media images of objects and moves their media marks. An
-// image holds what is committed and also the changes of units of work that
-// have not ended, so a rebuild needs nothing of the log that is older. Other
-// calls wait meanwhile. After an error the objects before the one it is about
-// have their new images.
+// Image records media images of objects and advances their media recovery points. An
+// image includes uncommitted changes, so media recovery needs no older log records. Image
+// blocks other calls. If it fails for one object, the preceding objects keep their new
+// images.
 func (e *Engine) Image(ctx context.Context, objects ...Ref) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if err := e.running(); err != nil {
+	if err := e.checkRunning(); err != nil {
 		return err
 	}
-	return e.images(ctx, objects, false)
+	return e.recordImages(ctx, objects, false)
 }
 
-// images does it with the lock held; ahead: of a change that makes the objects
-// recoverable.
-func (e *Engine) images(ctx context.Context, objects []Ref, ahead bool) error {
+// recordImages requires e.mu. early is set for images taken before an Alter makes the
+// objects recoverable.
+func (e *Engine) recordImages(ctx context.Context, objects []Ref, early bool) error {
 	begins := make([]Mark, 0, len(objects))
-	var failed error
+	var imageErr error
 	for _, ref := range objects {
-		begin, err := e.image(ctx, ref)
+		begin, err := e.writeImage(ctx, ref)
 		if err != nil {
-			failed = fmt.Errorf("recording an image: %w", err)
+			imageErr = fmt.Errorf("recording an image: %w", err)
 			break
 		}
 		begins = append(begins, begin)
 	}
 	if len(begins) == 0 {
-		return failed
+		return imageErr
 	}
-	if err := e.force(ctx, e.last); err != nil {
-		return errors.Join(failed, err)
+	if err := e.force(ctx, e.lastLSN); err != nil {
+		return errors.Join(imageErr, err)
 	}
 	for i, begin := range begins {
 		o := e.objects[objects[i]]
-		o.media, o.early = begin, o.early || ahead
+		o.media, o.hasEarlyImage = begin, o.hasEarlyImage || early
 	}
 	for _, ref := range objects[:len(begins)] {
-		e.owner.Imaged(ref, e.marks())
+		e.platform.Imaged(ref, e.recoveryPoints())
 	}
-	return failed
+	return imageErr
 }
 
-// image writes the records of one image and gives where they begin.
-func (e *Engine) image(ctx context.Context, ref Ref) (Mark, error) {
-	o, err := e.sound(ref)
+// writeImage logs one image and returns the position of its first record.
+func (e *Engine) writeImage(ctx context.Context, ref Ref) (Mark, error) {
+	o, err := e.lookupUndamaged(ref)
 	if err != nil {
 		return Mark{}, err
 	}
@@ -59,7 +58,7 @@ func (e *Engine) image(ctx context.Context, ref Ref) (Mark, error) {
 	if err != nil {
 		return Mark{}, err
 	}
-	for part := range e.parts(o) {
+	for part := range e.imageParts(o) {
 		if _, err := e.write(ctx, &record{kind: recImagePart, object: o.id, ops: part}); err != nil {
 			return Mark{}, err
 		}
@@ -68,8 +67,7 @@ func (e *Engine) image(ctx context.Context, ref Ref) (Mark, error) {
 	return begin, err
 }
 
-// imagePart is how long a piece of an image gets.
-func (e *Engine) imagePart() int {
+func (e *Engine) imagePartSize() int {
 	switch {
 	case e.opts.ImagePart > 0:
 		return e.opts.ImagePart
@@ -79,16 +77,15 @@ func (e *Engine) imagePart() int {
 	return partBytes
 }
 
-// opBytes is what an op takes in an image beside a body, at most.
+// opBytes is the maximum size of an op in an image, excluding the message body.
 const opBytes = 40
 
-// parts gives the persistent content of a queue in pieces: first the messages
-// whose put is committed, then the changes of units of work in their order.
-func (e *Engine) parts(o *object) func(yield func([]op) bool) {
+// imageParts groups the ops of an image into records.
+func (e *Engine) imageParts(o *object) func(yield func([]op) bool) {
 	return func(yield func([]op) bool) {
 		var part []op
-		size, limit := 0, e.imagePart()
-		for p := range e.pieces(o) {
+		size, limit := 0, e.imagePartSize()
+		for p := range e.splitImageOps(o) {
 			bytes := len(p.message.Body) + opBytes
 			if len(part) > 0 && size+bytes > limit {
 				if !yield(part) {
@@ -104,12 +101,12 @@ func (e *Engine) parts(o *object) func(yield func([]op) bool) {
 	}
 }
 
-// pieces gives the ops of an image, where messages are cut, none with a body
-// that is longer than a piece.
-func (e *Engine) pieces(o *object) func(yield func(op) bool) {
-	limit := max(1, e.imagePart()-opBytes)
+// splitImageOps yields the ops of an image, splitting long messages if [Options.PartSize]
+// is set.
+func (e *Engine) splitImageOps(o *object) func(yield func(op) bool) {
+	limit := max(1, e.imagePartSize()-opBytes)
 	return func(yield func(op) bool) {
-		for p := range e.content(o) {
+		for p := range e.imageOps(o) {
 			body := p.message.Body
 			if e.opts.Part > 0 && len(body) > limit {
 				p.total, p.message.Body = len(body), body[:limit]
@@ -119,7 +116,7 @@ func (e *Engine) pieces(o *object) func(yield func(op) bool) {
 			}
 			for rest := body[len(p.message.Body):]; len(rest) > 0; {
 				n := min(limit, len(rest))
-				if !yield(op{object: o.id, more: true, message: Message{Body: rest[:n]}}) {
+				if !yield(op{object: o.id, continuation: true, message: Message{Body: rest[:n]}}) {
 					return
 				}
 				rest = rest[n:]
@@ -128,15 +125,15 @@ func (e *Engine) pieces(o *object) func(yield func(op) bool) {
 	}
 }
 
-// content gives what an image holds.
-func (e *Engine) content(o *object) func(yield func(op) bool) {
+// imageOps yields the committed persistent messages of o, then its uncommitted changes.
+func (e *Engine) imageOps(o *object) func(yield func(op) bool) {
 	return func(yield func(op) bool) {
 		for m := range o.committed {
 			if !yield(op{object: o.id, message: m.Message}) {
 				return
 			}
 		}
-		for p := range e.uncommitted(o) {
+		for p := range e.uncommittedOps(o) {
 			if !yield(p) {
 				return
 			}
@@ -144,9 +141,9 @@ func (e *Engine) content(o *object) func(yield func(op) bool) {
 	}
 }
 
-// uncommitted gives the changes of persistent messages of a queue by units of
-// work that have not ended, with the bodies.
-func (e *Engine) uncommitted(o *object) func(yield func(op) bool) {
+// uncommittedOps yields the uncommitted changes to persistent messages of o, including
+// bodies.
+func (e *Engine) uncommittedOps(o *object) func(yield func(op) bool) {
 	return func(yield func(op) bool) {
 		for _, u := range e.orderedUnits() {
 			for _, p := range u.ops {
@@ -166,4 +163,25 @@ func (e *Engine) uncommitted(o *object) func(yield func(op) bool) {
 			}
 		}
 	}
+}
+
+// ImageBytes returns an upper bound for the size of the messages in an image of the
+// object, including per-message overhead. Platforms use it to reserve log space.
+func (e *Engine) ImageBytes(ref Ref) (int64, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if err := e.checkRunning(); err != nil {
+		return 0, err
+	}
+	o, err := e.lookupUndamaged(ref)
+	if err != nil {
+		return 0, err
+	}
+	limit := max(1, e.imagePartSize()-opBytes)
+	bytes := int64(0)
+	for p := range e.imageOps(o) {
+		n := len(p.message.Body)
+		bytes += int64(n + opBytes*(1+n/limit))
+	}
+	return bytes, nil
 }

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"strings"
@@ -8,8 +9,8 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// Kind is a kind of object, in lower-case letters and hyphens, such as
-// "queue", "channel" or "queue-manager". The engine knows one of them.
+// Kind is an object type in lower-case letters and hyphens, such as "queue", "channel" or
+// "queue-manager". Only [Queue] has a meaning to the engine.
 type Kind string
 
 // Queue is a local queue, the kind of object that holds messages.
@@ -18,19 +19,18 @@ const Queue Kind = "queue"
 // Ref names an object.
 type Ref struct {
 	Kind Kind
-	// Name in MQ's own characters: letters, digits, and . / _ %, at most 48.
+	// Name has at most 48 characters: letters, digits and . / _ %.
 	Name string
 }
 
 func (r Ref) String() string { return string(r.Kind) + " " + r.Name }
 
-// maxName is the length of the longest object name (MQ_OBJECT_NAME_LENGTH;
-// names of channels are shorter, which the platform sees to).
+// maxName is MQ_OBJECT_NAME_LENGTH. The platform enforces the shorter limit for channels.
 const maxName = 48
 
-func (r Ref) check() error {
-	kind := r.Kind != "" && len(r.Kind) <= maxName && strings.Trim(string(r.Kind), "abcdefghijklmnopqrstuvwxyz-") == ""
-	if !kind || r.Name == "" || len(r.Name) > maxName {
+func (r Ref) validate() error {
+	validKind := r.Kind != "" && len(r.Kind) <= maxName && strings.Trim(string(r.Kind), "abcdefghijklmnopqrstuvwxyz-") == ""
+	if !validKind || r.Name == "" || len(r.Name) > maxName {
 		return fmt.Errorf("%w: %q", ErrName, r.String())
 	}
 	for _, c := range []byte(r.Name) {
@@ -43,91 +43,210 @@ func (r Ref) check() error {
 
 func isLetter(c byte) bool { return c >= 'A' && c <= 'Z' || c >= 'a' && c <= 'z' }
 
-// Object is an object as it is shown.
+// Object describes an object.
 type Object struct {
 	Ref        Ref
-	Attributes map[string]string // nil in a damaged one
-	// Media is its media mark: a rebuild reads the log from there on.
+	Attributes map[string]string // nil if damaged
+	// Media is the object's media recovery point.
 	Media   Mark
 	Damaged bool
-	// Recoverable: it can be rebuilt from the log ([Options.Recoverable]).
+	// Recoverable reports whether media recovery is enabled ([Options.Recoverable]).
 	Recoverable bool
 	// Depth is the number of messages on a queue whose put is committed.
 	Depth int
-	// NonPersistent is how many of them are not persistent: any end of the
-	// queue manager but a suspension, and damage of the queue, takes them.
+	// NonPersistent is the number of those messages that are non-persistent. They are
+	// lost on shutdown, on a crash and if the queue is damaged.
 	NonPersistent int
-	// Current is the number that an inquiry gives (MQIA_CURRENT_Q_DEPTH): with
-	// what units of work have put, and without what they have got.
+	// Current is MQIA_CURRENT_Q_DEPTH, which includes uncommitted puts and excludes
+	// uncommitted gets.
 	Current int
-	// Uncommitted counts the puts and gets of units of work that have not
-	// ended.
+	// Uncommitted is the number of uncommitted puts and gets.
 	Uncommitted int
-	// Hardened is the log position up to which its file holds what was
-	// committed; 0: it has no file yet.
+	// Hardened is the LSN up to which the object's file is current, or 0 if it has no
+	// file yet.
 	Hardened wal.LSN
-	// FileBytes is how long its file is; 0: it has none yet.
+	// FileBytes is the size of the object's file, or 0 if it has none yet.
 	FileBytes int64
 }
 
-// object is an object in memory. A damaged one keeps its name, its marks and
-// its next sequence, and nothing else.
+// object is the in-memory state of an object. A damaged object loses its messages and
+// attributes but keeps its name, recovery point and next sequence.
 type object struct {
 	queue
 
-	id      uint64 // position of the record that defined it
+	id      uint64 // LSN of its define record
 	ref     Ref
 	attrs   map[string]string
 	media   Mark
 	damaged bool
-	// changed: something that its file should hold is not in it.
-	changed bool
-	// redefined: the attributes in the file are not those of the object.
-	redefined bool
-	// doubtful: nobody has acknowledged that the file is durable, a crash of
-	// the system may take parts of it back. It is written anew.
-	doubtful bool
-	file     fileState
+	// dirty means that the file lacks committed changes.
+	dirty bool
+	// attrsDirty means that the attributes in the file are out of date.
+	attrsDirty bool
+	// needsRewrite means that the file is not known to be durable, so a system crash
+	// could still lose parts of it.
+	needsRewrite bool
+	file         fileState
 
-	// was are the attributes that a damaged object had, if that is known.
-	was map[string]string
-	// rules are those of the attributes; nil: nobody has asked.
+	// lastAttrs holds the last known attributes of a damaged object.
+	lastAttrs map[string]string
+	// rules caches the result of Options.Rules.
 	rules *Rules
-	// spared: the log is not kept for it. It is not recoverable, or was not
-	// when it was damaged, and has no image of after that.
-	spared bool
-	// early: it has an image that the log is kept for, and is not recoverable
-	// yet; see [Engine.ImageAhead].
-	early bool
+	// noImage means that no log is retained for the object: it is or was unrecoverable
+	// and has not been imaged since.
+	noImage bool
+	// hasEarlyImage means that the log is retained for an image although the object is
+	// not recoverable yet; see [Engine.ImageBeforeAlter].
+	hasEarlyImage bool
 }
 
 func newObject(id uint64, ref Ref, attrs map[string]string, media Mark) *object {
-	return &object{id: id, ref: ref, attrs: attrs, media: media, changed: true, queue: queue{next: 1}}
+	return &object{id: id, ref: ref, attrs: attrs, media: media, dirty: true, queue: queue{next: 1}}
 }
 
-// doubt is for a file that was read and is newer than any complete checkpoint.
-func (o *object) doubt() { o.doubtful, o.changed = true, true }
+// markForRewrite is called for a file that is newer than the last complete checkpoint.
+func (o *object) markForRewrite() { o.needsRewrite, o.dirty = true, true }
 
-// lose forgets what was in a damaged object.
-func (o *object) lose() {
+// markDamaged discards the object's content.
+func (o *object) markDamaged() {
 	if o.attrs != nil {
-		o.was = o.attrs
+		o.lastAttrs = o.attrs
 	}
-	o.damaged, o.attrs, o.rules, o.file, o.changed, o.doubtful = true, nil, nil, fileState{}, false, false
+	o.damaged, o.attrs, o.rules, o.file, o.dirty, o.needsRewrite = true, nil, nil, fileState{}, false, false
 	o.queue = queue{next: o.next}
 }
 
-// usable says why an object can't be worked with.
-func (o *object) usable() error {
+func (o *object) checkUndamaged() error {
 	if o.damaged {
 		return fmt.Errorf("%s: %w", o.ref, ErrDamaged)
 	}
 	return nil
 }
 
-func (e *Engine) show(o *object) Object {
+func (e *Engine) describe(o *object) Object {
 	return Object{
-		Ref: o.ref, Attributes: maps.Clone(o.attrs), Media: o.media, Damaged: o.damaged, Recoverable: e.recoverable(o),
-		Depth: o.depth, Current: o.present, NonPersistent: o.volatile, Uncommitted: o.uncommitted, Hardened: o.file.hardened, FileBytes: o.file.size,
+		Ref: o.ref, Attributes: maps.Clone(o.attrs), Media: o.media, Damaged: o.damaged, Recoverable: e.isRecoverable(o),
+		Depth: o.depth, Current: o.currentDepth, NonPersistent: o.nonPersistent, Uncommitted: o.uncommitted, Hardened: o.file.hardened, FileBytes: o.file.size,
 	}
+}
+
+// Define creates an object. The engine stores the attributes without interpreting them.
+func (e *Engine) Define(ctx context.Context, ref Ref, attributes map[string]string) error {
+	if err := ref.validate(); err != nil {
+		return err
+	}
+	attrs := maps.Clone(attributes)
+	if attrs == nil {
+		attrs = map[string]string{}
+	}
+	return e.updateDurably(ctx, func() (*record, error) {
+		if e.objects[ref] != nil {
+			return nil, fmt.Errorf("defining %s: %w", ref, ErrExists)
+		}
+		return &record{kind: recDefine, ref: ref, attrs: attrs}, nil
+	}, func(at Mark) {
+		o := newObject(uint64(at.LSN), ref, attrs, at)
+		e.addObject(o)
+		o.noImage = !e.recoveryEnabled(o)
+	})
+}
+
+// Delete deletes an object, even a damaged one. A queue with messages is deleted only if
+// purge is set. It returns [ErrInUse] if the queue has uncommitted changes.
+func (e *Engine) Delete(ctx context.Context, ref Ref, purge bool) error {
+	var o *object
+	return e.updateDurably(ctx, func() (_ *record, err error) {
+		if o, err = e.lookup(ref); err != nil {
+			return nil, fmt.Errorf("deleting: %w", err)
+		}
+		if e.hasUncommittedWork(o) {
+			return nil, fmt.Errorf("deleting %s: %w", ref, ErrInUse)
+		}
+		if o.depth > 0 && !purge {
+			return nil, fmt.Errorf("deleting %s: %w", ref, ErrNotEmpty)
+		}
+		return &record{kind: recDelete, object: o.id}, nil
+	}, func(Mark) { e.removeObject(o) })
+}
+
+// Clear removes every message from a queue.
+func (e *Engine) Clear(ctx context.Context, name string) error {
+	var o *object
+	return e.updateDurably(ctx, func() (_ *record, err error) {
+		if o, err = e.lookupUndamaged(Ref{Queue, name}); err != nil {
+			return nil, fmt.Errorf("clearing: %w", err)
+		}
+		if o.uncommitted > 0 {
+			return nil, fmt.Errorf("clearing %s: %w", o.ref, ErrInUse)
+		}
+		return &record{kind: recClear, object: o.id}, nil
+	}, func(Mark) {
+		o.clear()
+		o.dirty = true
+	})
+}
+
+// Object returns a description of an object, which may be damaged.
+func (e *Engine) Object(ref Ref) (Object, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	o, err := e.lookup(ref)
+	if err != nil {
+		return Object{}, err
+	}
+	return e.describe(o), nil
+}
+
+// Objects returns all objects in definition order.
+func (e *Engine) Objects() []Object {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	var all []Object
+	for _, o := range e.orderedObjects() {
+		all = append(all, e.describe(o))
+	}
+	return all
+}
+
+func (e *Engine) addObject(o *object) {
+	e.objects[o.ref], e.byID[o.id] = o, o
+}
+
+func (e *Engine) removeObject(o *object) {
+	delete(e.objects, o.ref)
+	delete(e.byID, o.id)
+	e.deleted = append(e.deleted, o.ref)
+}
+
+func (o *object) alter(attrs map[string]string) {
+	o.attrs, o.rules, o.attrsDirty, o.dirty = attrs, nil, true, true
+}
+
+func (e *Engine) lookup(ref Ref) (*object, error) {
+	o := e.objects[ref]
+	if o == nil {
+		return nil, fmt.Errorf("%s: %w", ref, ErrNoObject)
+	}
+	return o, nil
+}
+
+func (e *Engine) lookupUndamaged(ref Ref) (*object, error) {
+	o, err := e.lookup(ref)
+	if err == nil {
+		err = o.checkUndamaged()
+	}
+	return o, err
+}
+
+// hasUncommittedWork reports whether an active unit of work has changed o. It searches
+// the units of work because a damaged object has lost its own counters.
+func (e *Engine) hasUncommittedWork(o *object) bool {
+	for _, u := range e.units {
+		for i := range u.ops {
+			if u.ops[i].object == o.id {
+				return true
+			}
+		}
+	}
+	return false
 }

@@ -1,52 +1,120 @@
 package engine
 
-import "github.com/mqhk/mqhk/internal/fsys"
+import (
+	"github.com/mqhk/mqhk/internal/fsys"
+)
 
-// Options are what a queue manager runs with. They are the platform's and the
-// same at every start; those that say how the log is written may change.
+// Options configure a queue manager. They must be the same at every start, except those
+// that control how log records are written.
 type Options struct {
-	// Disk holds the log's segments and the folder of the queue manager.
+	// Disk holds the log segments and Dir.
 	Disk fsys.FS
-	// Folder on the disk for the files of objects and the control file.
-	Folder string
-	// Files says where in the folder they are. Nil: all of them lie in it,
-	// under names of the engine's own.
+	// Dir is the directory for the object files and the control file.
+	Folder/*rename:Folder:Dir*/ string
+	// Files names the files in Dir. If nil, all are stored directly in Dir.
 	Files Files
-	// Threshold is the number of bytes of a segment behind which the log goes
-	// on in the next one. It is a trigger, not a cap. Zero: a segment is left
-	// when it is full.
+	// Threshold is the segment size in bytes that triggers a rotation. It is not a hard
+	// limit. If zero, the log rotates when a segment is full.
 	Threshold int64
-	// Costs says how much of the log an operation takes. Nil: what it needs.
+	// Costs sets the log space used by each operation. If nil, records are not padded.
 	Costs *Costs
-	// Part is the longest piece of a message, in bytes, that one record of the
-	// log holds; the rest goes on in further records, each in the next segment
-	// if need be. Zero: a message is one record, however long.
-	Part int
-	// ImagePart is how many bytes of a queue one record of its image holds.
-	// Zero: Part; if that is zero too, 8 KiB or one message.
-	ImagePart int
-	// Detail has the log say what a dump of it shows and no restart needs: the
-	// queue's name in puts and gets, the record before in the same unit of
-	// work, where one begins, and where one that was backed out ends.
+	// PartSize is the maximum number of message bytes in one log record. Longer messages
+	// are split and may span segments. If zero, messages are never split.
+	Part/*rename:Part:PartSize*/ int
+	// ImagePartSize is the maximum number of bytes in one image record. It defaults to
+	// PartSize or, if that is zero, to 8 KiB or one message.
+	ImagePart/*rename:ImagePart:ImagePartSize*/ int
+	// Detail logs data that only dumps need: queue names in puts and gets, the previous
+	// record of the unit of work, and records for the begin of a unit of work and the end
+	// of a backout.
 	Detail bool
-	// Essential tells which objects a start can't do without, such as the
-	// queue manager object: damaged, they are rebuilt by the start itself.
-	// Nil: none.
+	// Essential reports whether a start requires an object, such as the queue manager
+	// object. Start recovers essential objects that are damaged. If nil, no object is
+	// essential.
 	Essential func(Ref) bool
-	// Recoverable tells which objects can be rebuilt from the log, by their
-	// attributes and those of Manager. One that can't holds no part of the log
-	// for media recovery, and a start that finds it damaged ignores the
-	// uncommitted work on it (reference, Multiplatforms 4.2 item 83). Nil: all
-	// can. It is called with the engine locked and must not call it. An object
-	// that becomes recoverable by [Engine.Alter], of itself or of Manager, has
-	// an image before. Nothing else may change the answer.
+	// Recoverable reports whether media recovery is enabled for an object, given its
+	// attributes and those of Manager; the result must depend on nothing else. If nil,
+	// all objects are recoverable. It runs with the engine locked and must not call the
+	// engine.
+	//
+	// No log is retained for an unrecoverable object, and a start that finds one damaged
+	// discards the uncommitted work on it. [Engine.Alter] images an object before it
+	// becomes recoverable.
 	Recoverable func(ref Ref, attributes, manager map[string]string) bool
-	// Manager is the object, such as that of the queue manager, which Recoverable
-	// goes by beside the object itself. The zero Ref: none.
+	// Manager is the object, usually the queue manager object, whose attributes are
+	// passed to Recoverable. It is optional.
 	Manager Ref
-	// Rules gives what puts and gets meet by the attributes of a queue, or of
-	// Manager. Nil: nothing. It is called with the engine locked.
+	// Rules returns the limits on puts and gets for a queue or Manager. If nil, there are
+	// no limits. It runs with the engine locked.
 	Rules func(Ref, map[string]string) Rules
-	// NoSync leaves every sync out, for rehearsals (see wal.Options).
+	// NoSync skips syncs, for speed when durability does not matter; see [wal.Options].
 	NoSync bool
+}
+
+// Costs specifies how many log bytes each operation uses, including record headers, as in
+// IBM's table of log overhead. Each record is rounded up to [wal.Align]. Shorter records
+// are padded with zeros; longer ones use the space they need.
+type Costs struct {
+	Put    int // in addition to the message body
+	Get    int
+	Commit int
+	// Backout is per unit of work; BackoutEach is added for each put or get in it.
+	Backout, BackoutEach  int
+	Define, Delete, Alter int
+	Image                 int // in addition to the image content
+	// Checkpoint is per checkpoint; CheckpointUnit is added for each active unit of work.
+	Checkpoint, CheckpointUnit int
+	// Part is the overhead of each part of a split message, including the first.
+	// ImagePart is the overhead of each part of an image.
+	Part, ImagePart int
+}
+
+// smallRecord is the size of the auxiliary records that begin or end a unit of work,
+// image or checkpoint. It is subtracted from the cost of the operation's main record.
+const smallRecord = 64
+
+func (c *Costs) checkpointUnitSize() int {
+	if c == nil {
+		return 0
+	}
+	return c.CheckpointUnit
+}
+
+// recordSize returns the padded size of a record with the given payload length, or 0 for
+// no padding.
+func (c *Costs) recordSize(r *record, payload int) int {
+	if c == nil {
+		return 0
+	}
+	switch r.kind {
+	case recPut:
+		return c.Put + len(r.message.Body)
+	case recPutLong:
+		return c.Put + c.Part + len(r.message.Body)
+	case recPutPart:
+		return c.Part + len(r.message.Body)
+	case recGet:
+		return c.Get
+	case recCommit:
+		return c.Commit - r.otherBytes
+	case recBackout:
+		return c.Backout + c.BackoutEach*r.undone - r.otherBytes
+	case recDefine:
+		return c.Define
+	case recDelete:
+		return c.Delete
+	case recAlter:
+		return c.Alter
+	case recImage:
+		return c.Image - smallRecord
+	case recImagePart:
+		return c.ImagePart + payload
+	case recCheckpoint:
+		return c.Checkpoint - 2*smallRecord
+	case recCheckpointPart:
+		return smallRecord + c.CheckpointUnit*len(r.table.units)
+	case recBegin, recEndUnit, recImageEnd, recCheckpointEnd:
+		return smallRecord
+	}
+	return 0
 }

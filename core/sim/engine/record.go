@@ -9,10 +9,10 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// recordKind says what a log record tells.
+// recordKind is the type of a log record.
 type recordKind byte
 
-// The kinds; doc.go says what they are for, [record] what each holds.
+// Record kinds. The values are stored in the log. See doc.go for their purpose.
 const (
 	recPut recordKind = iota + 1
 	recGet
@@ -35,50 +35,50 @@ const (
 	recBegin
 	recEndUnit
 	recNote
-	recKeep
-	recDrop
-	lastKind
+	recSetValue
+	recDeleteValue
+	numKinds
 )
 
-// The first byte of a record is its kind and these.
+// The first byte of a record holds its kind and these flags.
 const (
 	withDetail   = 0x80
 	withPriority = 0x40
-	withZeros    = 0x20 // zeros fill it up
+	withPadding  = 0x20 // the record is padded with zeros
 	kindBits     = 0x1F
 )
 
-// ofUnit tells the kinds that a unit of work consists of.
-func (k recordKind) ofUnit() bool { return k <= recPrepare || k >= recPutLong && k <= recEndUnit }
+// isUnitRecord reports whether records of this kind can belong to a unit of work.
+func (k recordKind) isUnitRecord() bool { return k <= recPrepare || k >= recPutLong && k <= recEndUnit }
 
 // record is a log record of any kind; each uses the fields it needs.
 type record struct {
 	kind recordKind
 	time time.Time
 
-	filled bool // it takes what [Costs] say
-	// detail: prev and, unless the kind has it anyway, ref are in it; a
-	// checkpoint's part says more of units of work.
+	padded bool // padded to the size given by [Costs]
+	// detail means that prev and ref are encoded, and that a checkpoint table has extra
+	// fields for units of work.
 	detail bool
-	prev   wal.LSN // the record before in the same unit of work
+	prev   wal.LSN // previous record of the same unit of work
 
 	unit    uint64 // 0: outside a unit of work
 	object  uint64
-	message Message // of a put or the first piece of one; a get has its sequence, a further piece the body too
-	total   int     // of the first piece of a put: length of the whole body
+	message Message // complete in a put; only the sequence in a get; sequence and body in a put part
+	total   int     // full body length, in the first record of a split put
 	xid     []byte
 	ref     Ref
 	attrs   map[string]string
-	next    uint64  // of an image: the queue's next sequence; of a checkpoint: the next unit of work
-	begin   wal.LSN // of an end: where the beginning is
-	table   table   // of a checkpoint's part
-	ops     []op    // of an image's part; a unit of 0 is a committed message
+	next    uint64  // next message sequence in an image; next unit of work ID in a checkpoint
+	begin   wal.LSN // in an end record, the LSN of the begin record
+	table   table   // in a checkpoint part
+	ops     []op    // in an image part; unit 0 marks a committed message
 	key     string
 	value   []byte
 
-	// Not in the log: how many puts and gets a backout undoes, and how many
-	// bytes of what the operation costs other records take.
-	undone, spent int
+	// Not encoded: the number of puts and gets that a backout undoes, and the part of the
+	// operation's cost that its other records use.
+	undone, otherBytes int
 }
 
 func (r *record) flags() byte {
@@ -89,13 +89,13 @@ func (r *record) flags() byte {
 	if r.message.Priority != 0 {
 		b |= withPriority
 	}
-	if r.filled {
-		b |= withZeros
+	if r.padded {
+		b |= withPadding
 	}
 	return b
 }
 
-// encode writes a record behind b, without the zeros that fill it up.
+// encode appends the record to b, without padding.
 func (r *record) encode(b []byte) []byte {
 	b = appendTime(append(b, r.flags()), r.time)
 	if r.message.Priority != 0 {
@@ -104,7 +104,7 @@ func (r *record) encode(b []byte) []byte {
 	if r.detail {
 		b = appendRef(appendNumbers(b, uint64(r.prev)), r.ref)
 	}
-	if r.kind.ofUnit() {
+	if r.kind.isUnitRecord() {
 		return r.encodeUnit(appendNumbers(b, r.unit))
 	}
 	return r.encodeOther(b)
@@ -145,9 +145,9 @@ func (r *record) encodeOther(b []byte) []byte {
 		return appendNumbers(b, r.next)
 	case recImagePart:
 		return encodeOps(appendNumbers(b, r.object), r.ops)
-	case recNote, recKeep:
+	case recNote, recSetValue:
 		return appendText(appendText(b, r.key), r.value)
-	case recDrop:
+	case recDeleteValue:
 		return appendText(b, r.key)
 	}
 	return b
@@ -160,19 +160,19 @@ func appendNumbers(b []byte, numbers ...uint64) []byte {
 	return b
 }
 
-// decodeRecord reads a record. What it keeps of b it copies.
+// decodeRecord decodes a record. The result does not alias b.
 func decodeRecord(b []byte) (record, error) {
 	d := decoder{rest: b}
 	return d.record()
 }
 
-// record reads one that takes all the bytes there are.
+// record decodes the remaining input as one record.
 func (d *decoder) record() (record, error) {
 	first := d.byte()
-	r := record{kind: recordKind(first & kindBits), detail: first&withDetail != 0, filled: first&withZeros != 0}
+	r := record{kind: recordKind(first & kindBits), detail: first&withDetail != 0, padded: first&withPadding != 0}
 	r.time = d.time()
-	if r.kind == 0 || r.kind >= lastKind {
-		return r, fmt.Errorf("%w: a log record of kind %d", ErrFormat, r.kind)
+	if r.kind == 0 || r.kind >= numKinds {
+		return r, fmt.Errorf("%w: unknown log record kind %d", ErrFormat, r.kind)
 	}
 	priority := 0
 	if first&withPriority != 0 {
@@ -181,14 +181,14 @@ func (d *decoder) record() (record, error) {
 	if r.detail {
 		r.prev, r.ref = wal.LSN(d.number()), d.ref()
 	}
-	if r.kind.ofUnit() {
+	if r.kind.isUnitRecord() {
 		d.unitRecord(&r)
 	} else {
 		d.otherRecord(&r)
 	}
 	r.message.Priority = priority
-	if r.filled {
-		d.zeros()
+	if r.padded {
+		d.skipPadding()
 	}
 	if err := d.end(); err != nil {
 		return r, fmt.Errorf("log record of kind %d: %w", r.kind, err)
@@ -196,7 +196,6 @@ func (d *decoder) record() (record, error) {
 	return r, nil
 }
 
-// unitRecord reads the kinds that a unit of work consists of.
 func (d *decoder) unitRecord(r *record) {
 	r.unit = d.number()
 	switch r.kind {
@@ -206,11 +205,11 @@ func (d *decoder) unitRecord(r *record) {
 	case recPutLong:
 		r.object, r.total = d.number(), int(d.number())
 		if r.message = d.message(); d.err == nil && r.total <= len(r.message.Body) {
-			d.fail("the first piece is the whole message")
+			d.fail("first part is not shorter than the message")
 		}
 	case recPutPart:
 		r.object, r.message.Sequence = d.number(), d.number()
-		r.message.Body = d.kept()
+		r.message.Body = d.ownedBytes()
 	case recGet:
 		r.object, r.message.Sequence = d.number(), d.number()
 	case recPrepare, recBegin:
@@ -235,32 +234,114 @@ func (d *decoder) otherRecord(r *record) {
 	case recImage:
 		r.object, r.ref, r.attrs, r.next = d.number(), d.ref(), d.attributes(), d.number()
 	case recImagePart:
-		if r.object = d.number(); d.skim {
+		if r.object = d.number(); d.skipImages {
 			d.rest = nil
 			return
 		}
 		r.ops = d.ops()
-	case recNote, recKeep:
-		r.key, r.value = d.text(), d.kept()
-	case recDrop:
+	case recNote, recSetValue:
+		r.key, r.value = d.text(), d.ownedBytes()
+	case recDeleteValue:
 		r.key = d.text()
 	}
 }
 
-// zeros skips what fills a record up.
-func (d *decoder) zeros() {
+func (d *decoder) skipPadding() {
 	if d.err != nil {
 		return
 	}
 	for len(d.rest) > 0 {
-		n := min(len(d.rest), len(nothing))
-		if !bytes.Equal(d.rest[:n], nothing[:n]) {
-			d.fail("bytes other than zero fill the record up")
+		n := min(len(d.rest), len(zeroBlock))
+		if !bytes.Equal(d.rest[:n], zeroBlock[:n]) {
+			d.fail("non-zero padding")
 			return
 		}
 		d.rest = d.rest[n:]
 	}
 }
 
-// nothing is what records are filled up with. Nobody writes to it.
-var nothing = make([]byte, 4096)
+// zeroBlock is read-only.
+var zeroBlock = make([]byte, 4096)
+
+// op is a put or get in a unit of work.
+type op struct {
+	unit   uint64
+	object uint64
+	get    bool
+	// nonPersistent means that the op is not logged.
+	nonPersistent bool
+	// message is complete for a put read from the log; otherwise only its sequence is
+	// set.
+	message Message
+	// For a message split across image records, total is the full body length in the
+	// first part, and continuation marks the other parts.
+	total        int
+	continuation bool
+}
+
+// Op codes in an image record, stored in the low nibble of the op's first byte. The high
+// nibble is the priority.
+const (
+	opPut  byte = 1
+	opGet  byte = 2
+	opLong byte = 3 // first part of a split put
+	opMore byte = 4 // a following part
+)
+
+func encodeOps(b []byte, ops []op) []byte {
+	b = appendNumbers(b, uint64(len(ops)))
+	for i := range ops {
+		b = ops[i].encode(b)
+	}
+	return b
+}
+
+func (o *op) encode(b []byte) []byte {
+	priority := byte(o.message.Priority) << 4
+	switch {
+	case o.continuation:
+		return appendText(append(b, opMore), o.message.Body)
+	case o.get:
+		return appendNumbers(append(b, opGet), o.unit, o.message.Sequence)
+	case o.total > 0:
+		return appendMessage(appendNumbers(append(b, opLong|priority), o.unit, uint64(o.total)), &o.message)
+	}
+	return appendMessage(appendNumbers(append(b, opPut|priority), o.unit), &o.message)
+}
+
+// ops decodes the ops of an image record. It does not set their object.
+func (d *decoder) ops() []op {
+	var ops []op
+	for range d.count() {
+		o := d.op()
+		if d.err != nil {
+			return nil
+		}
+		ops = append(ops, o)
+	}
+	return ops
+}
+
+func (d *decoder) op() op {
+	first := d.byte()
+	code, priority := first&0x0F, int(first>>4)
+	if code == opMore && priority == 0 {
+		return op{continuation: true, message: Message{Body: d.ownedBytes()}}
+	}
+	o := op{unit: d.number(), get: code == opGet}
+	switch {
+	case code == opPut && priority <= MaxPriority:
+		o.message = d.message()
+	case code == opLong && priority <= MaxPriority:
+		o.total = int(d.number())
+		if o.message = d.message(); d.err == nil && o.total <= len(o.message.Body) {
+			d.fail("first part is not shorter than the message")
+		}
+	case code == opGet && priority == 0:
+		o.message.Sequence = d.number()
+	default:
+		d.fail("invalid op code")
+	}
+	o.message.Priority = priority
+	return o
+}

@@ -1,50 +1,57 @@
 package engine
 
-// recoverable tells whether an object can be rebuilt from the log: it is to be,
-// and its last image is one that the log was kept for ever since.
-func (e *Engine) recoverable(o *object) bool { return !o.spared && e.wanted(o) }
+import (
+	"context"
+	"fmt"
+	"maps"
+)
 
-// wanted tells whether an object is to be recoverable. Of a damaged one whose
-// attributes nothing tells, only what it was is known.
-func (e *Engine) wanted(o *object) bool {
+// isRecoverable reports whether media recovery is enabled for o and the log has been
+// retained since its last image.
+func (e *Engine) isRecoverable(o *object) bool { return !o.noImage && e.recoveryEnabled(o) }
+
+// recoveryEnabled reports whether the attributes enable media recovery for o. It returns
+// true for a damaged object whose attributes are unknown, so that o.noImage alone
+// decides.
+func (e *Engine) recoveryEnabled(o *object) bool {
 	switch {
-	case e.opts.Recoverable == nil || o.damaged && o.was == nil:
+	case e.opts.Recoverable == nil || o.damaged && o.lastAttrs == nil:
 		return true
 	case o.damaged:
-		return e.opts.Recoverable(o.ref, o.was, e.manager())
+		return e.opts.Recoverable(o.ref, o.lastAttrs, e.managerAttrs())
 	}
-	return e.opts.Recoverable(o.ref, o.attrs, e.manager())
+	return e.opts.Recoverable(o.ref, o.attrs, e.managerAttrs())
 }
 
-// manager gives the attributes of the object that [Options.Recoverable] goes by;
-// nil: there is none, or it is damaged and nothing tells them.
-func (e *Engine) manager() map[string]string {
+// managerAttrs returns the attributes of [Options.Manager], or nil if they are unknown.
+func (e *Engine) managerAttrs() map[string]string {
 	switch o := e.objects[e.opts.Manager]; {
 	case o == nil:
 		return nil
 	case o.damaged:
-		return o.was
+		return o.lastAttrs
 	default:
 		return o.attrs
 	}
 }
 
-// spare has the log be kept no longer for what is not to be recoverable.
-func (e *Engine) spare() {
+// releaseUnneededImages stops retaining the log for early images and for objects with
+// media recovery disabled.
+func (e *Engine) releaseUnneededImages() {
 	for _, o := range e.objects {
-		o.early = false
-		if !e.wanted(o) {
-			o.spared = true
+		o.hasEarlyImage = false
+		if !e.recoveryEnabled(o) {
+			o.noImage = true
 		}
 	}
 }
 
-// holds tells whether the log is kept for the last image of an object.
-func (e *Engine) holds(o *object) bool { return o.early || e.recoverable(o) }
+// retainsLog reports whether the log is retained for the last image of o.
+func (e *Engine) retainsLog(o *object) bool { return o.hasEarlyImage || e.isRecoverable(o) }
 
-// ignore forgets the uncommitted work on a damaged object that can't be rebuilt:
-// all that is left is to delete it (SEED 7.2.2.5).
-func (e *Engine) ignore(o *object) {
+// discardUncommittedWork drops the uncommitted work on a damaged, unrecoverable object,
+// which can only be deleted.
+func (e *Engine) discardUncommittedWork(o *object) {
 	for _, u := range e.units {
 		kept := u.ops[:0]
 		for _, p := range u.ops {
@@ -54,4 +61,112 @@ func (e *Engine) ignore(o *object) {
 		}
 		u.ops = kept
 	}
+}
+
+// Alter replaces the attributes of an object. If that makes objects recoverable
+// ([Options.Recoverable]), their media images are recorded first, because their earlier
+// log records may already be deleted. A damaged object cannot be imaged and stays
+// unrecoverable.
+func (e *Engine) Alter(ctx context.Context, ref Ref, attributes map[string]string) error {
+	attrs := maps.Clone(attributes)
+	if attrs == nil {
+		attrs = map[string]string{}
+	}
+	if err := e.alter(ctx, ref, attrs); err != nil {
+		return fmt.Errorf("altering: %w", err)
+	}
+	return e.Force(ctx, 0)
+}
+
+func (e *Engine) alter(ctx context.Context, ref Ref, attrs map[string]string) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if err := e.checkRunning(); err != nil {
+		return err
+	}
+	o, err := e.lookupUndamaged(ref)
+	if err != nil {
+		return err
+	}
+	newlyRecoverable := e.newlyRecoverable(o, attrs)
+	var missing []Ref
+	for _, b := range newlyRecoverable {
+		if !b.hasEarlyImage {
+			missing = append(missing, b.ref)
+		}
+	}
+	if err = e.recordImages(ctx, missing, true); err == nil {
+		_, err = e.write(ctx, &record{kind: recAlter, object: o.id, attrs: attrs})
+	}
+	if err != nil {
+		e.releaseUnneededImages()
+		return err
+	}
+	o.alter(attrs)
+	for _, b := range newlyRecoverable {
+		b.noImage, b.hasEarlyImage = false, false
+	}
+	e.releaseUnneededImages()
+	return nil
+}
+
+// NewlyRecoverable returns the objects that an Alter with these attributes would make
+// recoverable. Each of them needs a media image.
+func (e *Engine) Becoming /*rename:Becoming:NewlyRecoverable*/ (ref Ref, attributes map[string]string) []Object {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	o := e.objects[ref]
+	if o == nil || o.damaged {
+		return nil
+	}
+	var all []Object
+	for _, b := range e.newlyRecoverable(o, attributes) {
+		all = append(all, e.describe(b))
+	}
+	return all
+}
+
+// newlyRecoverable returns, in definition order, the undamaged objects that become
+// recoverable if o gets attrs.
+func (e *Engine) newlyRecoverable(o *object, attrs map[string]string) []*object {
+	if e.opts.Recoverable == nil {
+		return nil
+	}
+	affected := []*object{o}
+	manager := e.managerAttrs()
+	if o.ref == e.opts.Manager {
+		affected, manager = e.orderedObjects(), attrs
+	}
+	var all []*object
+	for _, b := range affected {
+		own := b.attrs
+		if b == o {
+			own = attrs
+		}
+		if !b.damaged && !e.isRecoverable(b) && e.opts.Recoverable(b.ref, own, manager) {
+			all = append(all, b)
+		}
+	}
+	return all
+}
+
+// ImageBeforeAlter records images of objects that a following [Engine.Alter] will make
+// recoverable. This lets the caller take checkpoints in between if the log cannot hold
+// all images at once. The log is retained for these images until the next Alter,
+// [Engine.DiscardEarlyImages] or shutdown.
+func (e *Engine) ImageAhead /*rename:ImageAhead:ImageBeforeAlter*/ (ctx context.Context, objects ...Ref) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if err := e.checkRunning(); err != nil {
+		return err
+	}
+	return e.recordImages(ctx, objects, true)
+}
+
+// DiscardEarlyImages releases the log retained by [Engine.ImageBeforeAlter] when the
+// Alter will not happen.
+func (e *Engine) Forgo /*rename:Forgo:DiscardEarlyImages*/ () {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.releaseUnneededImages()
 }

@@ -9,36 +9,35 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// replay is a restart's way through the log. Up to the end of the checkpoint it
-// starts from it only collects units of work: whatever ended before is in the
-// files. Then it loads the objects and does again what follows.
+// replay is the state of a restart reading the log. Up to the end of the checkpoint it
+// only tracks units of work, because earlier commits are in the object files. It then
+// loads the objects and redoes the later records.
 type replay struct {
 	store   *store
 	control control
 	objects map[uint64]*object
-	work    logWork
+	work    unitTracker
 	records uint64
 	decoder decoder
-	kept    map[string][]byte
-	left    []Ref // deleted since the checkpoint
+	values  map[string][]byte
+	deleted []Ref // deleted since the checkpoint
 
-	inCheckpoint bool // the one of the control file
+	inCheckpoint bool // reading the checkpoint named in the control file
 	table        table
-	loaded       bool // the checkpoint was complete, objects are there
+	loaded       bool // the checkpoint was complete and the objects are loaded
 
-	image     uint64 // the object whose image is being read; 0: none
-	imageMark Mark
+	image      uint64 // the object whose image is being read; 0: none
+	imageStart Mark
 }
 
 func newReplay(s *store, c control) *replay {
-	p := &replay{store: s, control: c, objects: map[uint64]*object{}, kept: c.kept, left: c.left}
+	p := &replay{store: s, control: c, objects: map[uint64]*object{}, values: c.values, deleted: c.deleted}
 	p.decoder.names, p.table.objects = map[string]string{}, c.objects
-	p.work = logWork{units: map[uint64]*logUnit{}, next: 1, wanted: func(uint64) bool { return true }, redo: p.redo}
+	p.work = unitTracker{units: map[uint64]*logUnit{}, next: 1, wanted: func(uint64) bool { return true }, redo: p.redo}
 	return p
 }
 
-// take reads one record.
-func (p *replay) take(at wal.LSN, payload []byte) error {
+func (p *replay) process(at wal.LSN, payload []byte) error {
 	p.decoder.rest, p.decoder.err = payload, nil
 	r, err := p.decoder.record()
 	if err != nil {
@@ -46,17 +45,17 @@ func (p *replay) take(at wal.LSN, payload []byte) error {
 	}
 	p.records++
 	m := Mark{LSN: at, Time: r.time}
-	if r.kind.ofUnit() {
-		return p.work.take(m, &r)
+	if r.kind.isUnitRecord() {
+		return p.work.process(m, &r)
 	}
 	switch r.kind {
 	case recCheckpoint, recCheckpointPart, recCheckpointEnd:
 		return p.checkpoint(at, &r)
 	case recImage:
-		p.image, p.imageMark = r.object, m
+		p.image, p.imageStart = r.object, m
 	case recImageEnd:
-		if o := p.objects[p.image]; o != nil && p.imageMark.LSN == r.begin {
-			o.media, o.spared = p.imageMark, false
+		if o := p.objects[p.image]; o != nil && p.imageStart.LSN == r.begin {
+			o.media, o.noImage = p.imageStart, false
 		}
 		p.image = 0
 	case recDefine:
@@ -65,29 +64,29 @@ func (p *replay) take(at wal.LSN, payload []byte) error {
 		}
 	case recDelete:
 		if o := p.objects[r.object]; o != nil {
-			p.left = append(p.left, o.ref)
+			p.deleted = append(p.deleted, o.ref)
 			delete(p.objects, r.object)
 		}
 	case recAlter, recClear, recDamage:
-		p.change(at, &r)
-	case recKeep, recDrop:
-		p.keep(at, &r)
+		p.applyObjectChange(at, &r)
+	case recSetValue, recDeleteValue:
+		p.applyValue(at, &r)
 	}
 	return nil
 }
 
-// keep does what the checkpoint does not know.
-func (p *replay) keep(at wal.LSN, r *record) {
+// applyValue applies a change to a stored value made after the checkpoint.
+func (p *replay) applyValue(at wal.LSN, r *record) {
 	switch {
 	case at < p.control.begin.LSN:
-	case r.kind == recKeep:
-		p.kept[r.key] = r.value
+	case r.kind == recSetValue:
+		p.values[r.key] = r.value
 	default:
-		delete(p.kept, r.key)
+		delete(p.values, r.key)
 	}
 }
 
-// checkpoint looks for the parts of the one that the control file names.
+// checkpoint collects the records of the checkpoint named in the control file.
 func (p *replay) checkpoint(at wal.LSN, r *record) error {
 	switch r.kind {
 	case recCheckpoint:
@@ -107,70 +106,70 @@ func (p *replay) checkpoint(at wal.LSN, r *record) error {
 	return nil
 }
 
-// load reads the files of the objects that the checkpoint knows.
+// load reads the files of the objects listed in the checkpoint.
 func (p *replay) load() error {
 	p.loaded = true
 	for _, e := range p.table.objects {
 		o, err := p.store.load(e.ref)
-		if err != nil && !unreadable(err) {
+		if err != nil && !isFileDamage(err) {
 			return err
 		}
-		// A damaged object that was rebuilt since has a file that is newer
-		// than the checkpoint.
-		least := e.hardened
-		if least == 0 {
-			least = p.control.begin.LSN + 1
+		// An object that was damaged at the checkpoint is valid only if it has since been
+		// recovered, which leaves a newer file.
+		minHardened := e.hardened
+		if minHardened == 0 {
+			minHardened = p.control.begin.LSN + 1
 		}
-		if err != nil || o.id != e.id || o.file.hardened < least {
+		if err != nil || o.id != e.id || o.file.hardened < minHardened {
 			o = newObject(e.id, e.ref, nil, e.media)
-			o.lose()
+			o.markDamaged()
 		} else if o.file.hardened != e.hardened {
-			o.doubt()
+			o.markForRewrite()
 		}
-		o.media, o.spared = e.media, e.spared
+		o.media, o.noImage = e.media, e.noImage
 		p.objects[o.id] = o
 	}
-	return p.agree()
+	return p.checkUnits()
 }
 
-// agree compares the units of work with those that the checkpoint knows.
-func (p *replay) agree() error {
+// checkUnits verifies that the log and the checkpoint list the same units of work.
+func (p *replay) checkUnits() error {
 	for _, u := range p.table.units {
 		if got := p.work.units[u.id]; got == nil || got.first.LSN != u.first.LSN {
 			return fmt.Errorf("%w: unit of work %d of the checkpoint does not begin at %s", ErrFormat, u.id, u.first.LSN)
 		}
 	}
 	if len(p.table.units) != len(p.work.units) {
-		return fmt.Errorf("%w: the checkpoint knows %d units of work, the log %d", ErrFormat, len(p.table.units), len(p.work.units))
+		return fmt.Errorf("%w: the checkpoint lists %d units of work, the log has %d", ErrFormat, len(p.table.units), len(p.work.units))
 	}
 	return nil
 }
 
-// define makes an object that the checkpoint did not know. It has a file if a
-// later checkpoint began or a rebuild wrote one.
+// define adds an object defined after the checkpoint. It has a file if a later checkpoint
+// or media recovery wrote one.
 func (p *replay) define(at Mark, r *record) error {
 	id := uint64(at.LSN)
 	o, err := p.store.load(r.ref)
 	switch {
-	case err != nil && !unreadable(err):
+	case err != nil && !isFileDamage(err):
 		return err
 	case err != nil || o.id != id:
-		// There is none, or that of an object which had the name before: the
-		// log has everything from here on.
+		// There is no file, or it belongs to an earlier object of this name. The log has
+		// the complete history.
 		o = newObject(id, r.ref, r.attrs, at)
 	default:
-		o.doubt()
+		o.markForRewrite()
 	}
 	o.media = at
 	p.objects[id] = o
 	return nil
 }
 
-// change does what concerns an object as a whole.
-func (p *replay) change(at wal.LSN, r *record) {
+// applyObjectChange redoes an alter, clear or damage record.
+func (p *replay) applyObjectChange(at wal.LSN, r *record) {
 	o := p.objects[r.object]
 	if o != nil && o.damaged && r.kind == recAlter {
-		o.was = r.attrs
+		o.lastAttrs = r.attrs
 	}
 	if o == nil || o.damaged || at < o.file.hardened {
 		return
@@ -180,35 +179,35 @@ func (p *replay) change(at wal.LSN, r *record) {
 		o.alter(r.attrs)
 	case recClear:
 		o.clear()
-		o.changed = true
+		o.dirty = true
 	case recDamage:
-		o.lose()
+		o.markDamaged()
 	}
 }
 
-// redo does a committed change. Where file and log contradict each other the
-// file is wrong, since the log is checked record by record.
+// redo applies a committed change. If the file and the log disagree, the object is
+// damaged: the log is trusted because every record is checksummed.
 func (p *replay) redo(at wal.LSN, change *op) error {
 	o := p.objects[change.object]
 	if o == nil {
-		return nil // it is deleted later, or nothing is loaded yet
+		return nil // deleted later, or objects are not loaded yet
 	}
 	if err := o.redo(at, change); err != nil {
-		o.lose()
+		o.markDamaged()
 	}
 	return nil
 }
 
-// readLog hands the records from a mark on to take, each valid during the
-// call. What the log says against it is a *LogError.
-func (e *Engine) readLog(ctx context.Context, what LogError, how wal.ReadOptions, take func(wal.LSN, []byte) error) (wal.Tail, error) {
-	how.ID = e.id
-	r, err := wal.NewReader(e.owner.Open, e.owner.Segments(), how)
+// readLog calls process for each record from errInfo.From on. The payload is valid only
+// during the call. Read failures are returned as a *LogError based on errInfo.
+func (e *Engine) readLog(ctx context.Context, errInfo LogError, opts wal.ReadOptions, process func(wal.LSN, []byte) error) (wal.Tail, error) {
+	opts.ID = e.id
+	r, err := wal.NewReader(e.platform.Open, e.platform.Segments(), opts)
 	if err == nil {
-		err = r.Seek(what.From.LSN)
+		err = r.Seek(errInfo.From.LSN)
 	}
 	if err != nil {
-		return wal.Tail{}, logError(what.Purpose, what.Object, what.From, err)
+		return wal.Tail{}, newLogError(errInfo.Purpose, errInfo.Object, errInfo.From, err)
 	}
 	for i := 1; ; i++ {
 		rec, err := r.Next()
@@ -217,9 +216,9 @@ func (e *Engine) readLog(ctx context.Context, what LogError, how wal.ReadOptions
 			return tail, nil
 		}
 		if err != nil {
-			return wal.Tail{}, logError(what.Purpose, what.Object, what.From, err)
+			return wal.Tail{}, newLogError(errInfo.Purpose, errInfo.Object, errInfo.From, err)
 		}
-		err = take(rec.LSN, rec.Payload)
+		err = process(rec.LSN, rec.Payload)
 		if err == nil && i%1024 == 0 {
 			err = context.Cause(ctx)
 		}

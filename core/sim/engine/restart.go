@@ -8,92 +8,90 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// Restarted tells what a start did.
-type Restarted struct {
-	From    Mark    // where it began to read the log
-	End     wal.LSN // of the log as it was found
-	Records uint64  // that were read
-	// Undone is how many of them are of units of work that had not ended: a
-	// recovery goes over these again.
+// RestartReport describes the recovery performed by [Start].
+type Restarted /*rename:Restarted:RestartReport*/ struct {
+	From    Mark    // where reading started
+	End     wal.LSN // end of the log before the start
+	Records uint64  // number of records read
+	// Undone is the number of those records that belong to unfinished units of work.
+	// Recovery processes them a second time.
 	Undone uint64
-	// Torn: a crash left a part of records that nobody was told are durable.
+	// Torn means that a crash left incomplete, unacknowledged records at the end of the
+	// log.
 	Torn bool
-	// BackedOut are the units of work that were open, InDoubt those that are
-	// prepared: find them with [Engine.Unit].
+	// BackedOut lists the units of work that were open, InDoubt those that are prepared.
+	// Use [Engine.Unit] to resolve the latter.
 	BackedOut []UnitInfo
 	InDoubt   []UnitInfo
-	// Rebuilt are the damaged objects that the start could not do without,
-	// Damaged those that are left.
+	// Rebuilt lists the damaged objects that the start recovered, Damaged the remaining
+	// ones.
 	Rebuilt []Ref
 	Damaged []Ref
-	// Unbegun is the last segment of the owner's list if it was not begun
-	// when the start found it. The first record of the start is in it: a log
-	// does not grow in a segment that its platform has ended.
-	Unbegun string
+	// Unstarted is the last listed segment if it had not been started. The start writes
+	// its first record there, because the platform has ended the previous segment.
+	Unstarted string
 }
 
-// Start starts a queue manager that was ended or has crashed: it reads the log
-// from the restart mark on, rebuilds damaged objects that it can't do without
-// (those of [Options.Essential], queues with uncommitted persistent work) from
-// their images, backs out units of work that were open, and takes a
-// checkpoint. Messages that are not persistent are gone.
+// Start starts a queue manager after a shutdown or crash. It replays the log from the
+// restart point, recovers the damaged objects it needs ([Options.Essential] objects and
+// queues with uncommitted persistent work), backs out open units of work and takes a
+// checkpoint. Non-persistent messages are lost.
 //
-// A *[LogError] or *[FileError] says what is missing. Before the log is whole
-// nothing is written, so the call can be repeated.
-func Start(ctx context.Context, owner Owner, opts Options) (*Engine, Restarted, error) {
-	e := newEngine(owner, opts, wal.ID{})
-	done, tail, err := e.recover(ctx)
+// A *[LogError] or *[FileError] identifies what is missing. Nothing is written until the
+// log has been read completely, so the call can be retried.
+func Start(ctx context.Context, platform Owner, opts Options) (*Engine, Restarted, error) {
+	e := newEngine(platform, opts, wal.ID{})
+	report, tail, err := e.recover(ctx)
 	if err == nil {
 		err = e.store.endSuspension()
 	}
 	if err != nil {
-		return nil, done, fmt.Errorf("starting the queue manager: %w", err)
+		return nil, report, fmt.Errorf("starting the queue manager: %w", err)
 	}
 	e.log, err = wal.Resume(opts.Disk, tail, wal.Options{NoSync: opts.NoSync})
 	if err != nil {
-		return nil, done, fmt.Errorf("starting the queue manager: %w", err)
+		return nil, report, fmt.Errorf("starting the queue manager: %w", err)
 	}
-	if err := e.takeUp(ctx); err != nil {
-		return nil, done, errors.Join(fmt.Errorf("starting the queue manager: %w", err), e.log.Abandon())
+	if err := e.finishStart(ctx); err != nil {
+		return nil, report, errors.Join(fmt.Errorf("starting the queue manager: %w", err), e.log.Abandon())
 	}
-	return e, done, nil
+	return e, report, nil
 }
 
-// recover brings memory to where the log ends. It only reads.
+// recover rebuilds the in-memory state from the log. It writes nothing.
 func (e *Engine) recover(ctx context.Context) (Restarted, wal.Tail, error) {
-	if err := e.store.findFolders(); err != nil {
+	if err := e.store.checkDirs(); err != nil {
 		return Restarted{}, wal.Tail{}, err
 	}
 	c, err := e.store.loadControl()
 	if err != nil {
 		return Restarted{}, wal.Tail{}, err
 	}
-	done := Restarted{From: c.restart}
+	report := Restarted{From: c.restart}
 	p, tail, err := e.replay(ctx, c)
 	if err != nil {
-		return done, tail, err
+		return report, tail, err
 	}
-	done.End, done.Torn, done.Unbegun, done.Records = tail.LSN, tail.Torn, tail.Unbegun, p.records
-	e.next, e.unbegun = max(1, p.work.next), tail.Unbegun != ""
-	e.kept, e.left, e.untidy = p.kept, p.left, true
-	left := p.work.open()
-	for _, l := range left {
-		done.Undone += l.records
+	report.End, report.Torn, report.Unstarted, report.Records = tail.LSN, tail.Torn, tail.Unbegun, p.records
+	e.nextUnitID, e.rotationPending = max(1, p.work.next), tail.Unbegun != ""
+	e.values, e.deleted, e.needsCleanup = p.values, p.deleted, true
+	active := p.work.active()
+	for _, l := range active {
+		report.Undone += l.records
 	}
-	e.adopt(left)
-	err = e.rebuildNeeded(ctx, tail.LSN, &done)
-	e.spare()
-	return done, tail, err
+	e.restoreUnits(active)
+	err = e.recoverRequiredObjects(ctx, tail.LSN, &report)
+	e.releaseUnneededImages()
+	return report, tail, err
 }
 
-// replay reads the log from the restart mark to its end, which is not before
-// that of the last checkpoint, and does again what was committed. The units of
-// work that are left are in the replay that it gives.
+// replay reads the log from the restart point to its end and redoes the committed
+// changes. The result holds the unfinished units of work.
 func (e *Engine) replay(ctx context.Context, c control) (*replay, wal.Tail, error) {
 	e.id, e.control = c.id, c.positions()
 	p := newReplay(&e.store, c)
-	what := LogError{Purpose: ForRestart, From: c.restart}
-	tail, err := e.readLog(ctx, what, wal.ReadOptions{Durable: c.durable}, p.take)
+	errInfo := LogError{Purpose: ForRestart, From: c.restart}
+	tail, err := e.readLog(ctx, errInfo, wal.ReadOptions{Durable: c.durable}, p.process)
 	if err == nil && !p.loaded {
 		err = fmt.Errorf("%w: the checkpoint at %s has no end", ErrFormat, c.begin.LSN)
 	}
@@ -101,22 +99,22 @@ func (e *Engine) replay(ctx context.Context, c control) (*replay, wal.Tail, erro
 		return nil, tail, err
 	}
 	for _, o := range p.objects {
-		e.install(o)
+		e.addObject(o)
 	}
-	for _, o := range e.ordered() {
+	for _, o := range e.orderedObjects() {
 		if o.file.hardened > tail.LSN {
 			short := &wal.Damage{Segment: tail.Segment, Offset: tail.Offset, LSN: tail.LSN,
-				Why: fmt.Sprintf("the log ends, and the file of %s was hardened up to %s", o.ref, o.file.hardened)}
-			return nil, tail, logError(ForRestart, Ref{}, c.restart, short)
+				Reason: fmt.Sprintf("the log ends, and the file of %s was hardened up to %s", o.ref, o.file.hardened)}
+			return nil, tail, newLogError(ForRestart, Ref{}, c.restart, short)
 		}
 	}
 	return p, tail, nil
 }
 
-// adopt takes over the units of work that the log has left. A queue that
-// contradicts one of them is damaged.
-func (e *Engine) adopt(left []*logUnit) {
-	for _, l := range left {
+// restoreUnits restores the unfinished units of work. A queue that is inconsistent with
+// one is marked as damaged.
+func (e *Engine) restoreUnits(active []*logUnit) {
+	for _, l := range active {
 		u := &Unit{engine: e, id: l.id, first: l.first, last: l.last, xid: l.xid}
 		if l.prepared {
 			u.state = unitPrepared
@@ -125,8 +123,8 @@ func (e *Engine) adopt(left []*logUnit) {
 		for i := range l.ops {
 			p := &l.ops[i]
 			if o := e.byID[p.object]; o != nil && !o.damaged {
-				if err := o.link(u, p); err != nil {
-					o.lose()
+				if err := o.restoreUncommitted(u, p); err != nil {
+					o.markDamaged()
 				}
 			}
 			u.ops = append(u.ops, op{unit: u.id, object: p.object, get: p.get, message: Message{Sequence: p.message.Sequence}})
@@ -134,71 +132,71 @@ func (e *Engine) adopt(left []*logUnit) {
 	}
 }
 
-// rebuildNeeded rebuilds the damaged objects that a start can't do without, and
-// lists what there was to do.
-func (e *Engine) rebuildNeeded(ctx context.Context, end wal.LSN, done *Restarted) error {
-	for _, o := range e.ordered() {
+// recoverRequiredObjects recovers the damaged objects that the start needs and completes
+// the report.
+func (e *Engine) recoverRequiredObjects(ctx context.Context, end wal.LSN, report *Restarted) error {
+	for _, o := range e.orderedObjects() {
 		if !o.damaged {
 			continue
 		}
 		essential := e.opts.Essential != nil && e.opts.Essential(o.ref)
-		lost := !e.recoverable(o)
+		unrecoverable := !e.isRecoverable(o)
 		switch {
-		case essential && lost:
-			return fmt.Errorf("%s is damaged, and a start needs it: %w", o.ref, ErrNotRecoverable)
-		case lost:
-			e.ignore(o)
+		case essential && unrecoverable:
+			return fmt.Errorf("%s is damaged and required for startup: %w", o.ref, ErrNotRecoverable)
+		case unrecoverable:
+			e.discardUncommittedWork(o)
 			fallthrough
-		case !essential && !e.worked(o):
-			done.Damaged = append(done.Damaged, o.ref)
+		case !essential && !e.hasUncommittedWork(o):
+			report.Damaged = append(report.Damaged, o.ref)
 			continue
 		}
-		if _, err := e.rebuild(ctx, o, end); err != nil {
-			return fmt.Errorf("%s is damaged, and a start needs it: %w", o.ref, err)
+		if _, err := e.recoverFromLog(ctx, o, end); err != nil {
+			return fmt.Errorf("%s is damaged and required for startup: %w", o.ref, err)
 		}
-		done.Rebuilt = append(done.Rebuilt, o.ref)
+		report.Rebuilt = append(report.Rebuilt, o.ref)
 	}
 	for _, u := range e.orderedUnits() {
 		if u.state == unitPrepared {
-			done.InDoubt = append(done.InDoubt, u.show())
+			report.InDoubt = append(report.InDoubt, u.info())
 		} else {
-			done.BackedOut = append(done.BackedOut, u.show())
+			report.BackedOut = append(report.BackedOut, u.info())
 		}
 	}
 	return nil
 }
 
-// relist tells the owner of the start of the segment that is written, if its
-// list does not have it.
-func (e *Engine) relist() error {
-	segments := e.owner.Segments()
+// repairSegmentList reports the start of the current segment if the platform's list lacks
+// it.
+func (e *Engine) repairSegmentList() error {
+	segments := e.platform.Segments()
 	current, _ := e.log.Current()
 	if last := segments[len(segments)-1]; last.Start == 0 && last.Name == current.Name {
-		return e.begun()
+		return e.notifySegmentStarted()
 	}
 	return nil
 }
 
-// takeUp goes on writing the log: in the segment that was listed and never
-// begun, if there is one.
-func (e *Engine) takeUp(ctx context.Context) error {
+// finishStart backs out open units of work, images recoverable objects that lack an
+// image, and takes a checkpoint.
+func (e *Engine) finishStart(ctx context.Context) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if err := e.relist(); err != nil {
+	if err := e.repairSegmentList(); err != nil {
 		return err
 	}
 	if err := e.backOutAll(ctx); err != nil {
 		return err
 	}
-	for _, o := range e.ordered() {
-		if !o.spared || o.damaged || !e.wanted(o) {
+	for _, o := range e.orderedObjects() {
+		if !o.noImage || o.damaged || !e.recoveryEnabled(o) {
 			continue
 		}
-		begin, err := e.image(ctx, o.ref)
+		begin, err := e.writeImage(ctx, o.ref)
 		if err != nil {
 			return err
 		}
-		o.media, o.spared = begin, false
+		o.media, o.noImage = begin, false
 	}
 	return e.checkpoint(ctx)
 }

@@ -8,24 +8,21 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/core/wal"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Resume goes on where [Engine.Suspend] left off: units of work are open with
-// their IDs, messages that are not persistent are there, marks are what they
-// were. As the processes of MQ would, it needs nothing of the log but its end:
-// it opens the segment that was written, looks at the last record there, and
-// reads no other. Segments that are gone or damaged meanwhile are noticed by
-// the [Start] or [Engine.Rebuild] that needs them. Resume backs nothing out,
-// rebuilds nothing, takes no checkpoint and writes no record. An object whose
-// file was lost or changed meanwhile is damaged.
+// Resume continues after [Engine.Suspend] with the same units of work, non-persistent
+// messages and recovery points. Like a running queue manager it needs only the end of the
+// log; lost or damaged older segments are noticed by the next [Start] or
+// [Engine.RecoverObject] that needs them. Resume performs no recovery and writes no log
+// record. An object whose file was lost or modified in the meantime is marked as damaged.
 //
-// The suspension ends, durably, before anything is written: a crash after it
-// is a crash, and [Start] is what helps then. An error that wraps
-// [ErrNotSuspended] says that there is no whole suspension to go on from; a
-// *[LogError] or *[FileError] says what is missing, and with that put right
-// the same call works.
-func Resume(ctx context.Context, owner Owner, opts Options) (*Engine, error) {
-	e := newEngine(owner, opts, wal.ID{})
+// The suspension is durably removed before anything is written, so a later crash requires
+// [Start]. The error wraps [ErrNotSuspended] if there is no complete suspension. A
+// *[LogError] or *[FileError] identifies what is missing; the call can be retried once it
+// is restored.
+func Resume(ctx context.Context, platform Owner, opts Options) (*Engine, error) {
+	e := newEngine(platform, opts, wal.ID{})
 	if err := e.resume(ctx); err != nil {
 		return nil, fmt.Errorf("resuming the queue manager: %w", err)
 	}
@@ -37,40 +34,40 @@ func (e *Engine) resume(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	tail, err := e.recall(ctx, s)
+	tail, err := e.restore(ctx, s)
 	if err != nil {
 		return err
 	}
 	if err := e.store.endSuspension(); err != nil {
 		return fmt.Errorf("ending the suspension: %w", err)
 	}
-	e.store.forget(s)
+	e.store.removeMemoryFiles(s)
 	e.log, err = wal.Resume(e.opts.Disk, tail, wal.Options{NoSync: e.opts.NoSync})
 	if err != nil {
 		return err
 	}
-	if err := e.relist(); err != nil {
+	if err := e.repairSegmentList(); err != nil {
 		return errors.Join(err, e.log.Abandon())
 	}
 	return nil
 }
 
-// recall brings memory to where it was. It only reads.
-func (e *Engine) recall(ctx context.Context, s *suspension) (wal.Tail, error) {
+// restore rebuilds the in-memory state from a suspension. It writes nothing.
+func (e *Engine) restore(ctx context.Context, s *suspension) (wal.Tail, error) {
 	c, err := e.store.loadControl()
 	if err != nil {
 		return wal.Tail{}, err
 	}
 	if c.id != s.control.id {
-		return wal.Tail{}, fmt.Errorf("%w: it was another queue manager", ErrNotSuspended)
+		return wal.Tail{}, fmt.Errorf("%w: the suspension belongs to a different queue manager", ErrNotSuspended)
 	}
 	tail, err := e.findEnd(s)
 	if err != nil {
 		return tail, err
 	}
-	e.id, e.control, e.carried = s.control.id, s.control, s.records
-	e.next, e.last, e.unbegun = s.next, s.last, tail.Unbegun != ""
-	e.kept, e.left = s.kept, s.left
+	e.id, e.control, e.recordsBeforeResume = s.control.id, s.control, s.records
+	e.nextUnitID, e.lastLSN, e.rotationPending = s.next, s.last, tail.Unbegun != ""
+	e.values, e.deleted = s.values, s.deleted
 	for _, u := range s.units {
 		u.engine = e
 		if u.state == unitBackedOut {
@@ -79,32 +76,31 @@ func (e *Engine) recall(ctx context.Context, s *suspension) (wal.Tail, error) {
 			e.units[u.id] = u
 		}
 	}
-	for _, kept := range s.objects {
+	for _, saved := range s.objects {
 		if err := context.Cause(ctx); err != nil {
 			return tail, err
 		}
-		if err := e.recallObject(kept, s.end); err != nil {
+		if err := e.restoreObject(saved, s.end); err != nil {
 			return tail, err
 		}
-		e.install(kept.object)
+		e.addObject(saved.object)
 	}
 	return tail, nil
 }
 
-// findEnd finds the end of the log and asserts that it is where it was. The
-// last record is looked at because a segment that has lost its end can't be
-// told from one that never had it.
+// findEnd checks that the log still ends where it did at suspension. It reads the last
+// record, because a truncated segment otherwise looks intact.
 func (e *Engine) findEnd(s *suspension) (wal.Tail, error) {
-	listed := e.owner.Segments()
+	listed := e.platform.Segments()
 	i := slices.IndexFunc(listed, func(seg wal.Segment) bool { return seg.Name == s.segment.Name })
 	if i < 0 {
-		gone := &wal.Damage{Segment: s.segment.Name, LSN: s.end, Why: "it is not listed", Err: fs.ErrNotExist}
-		return wal.Tail{}, logError(ForRestart, Ref{}, s.control.restart, gone)
+		missing := &wal.Damage{Segment: s.segment.Name, LSN: s.end, Reason: "it is not listed", Err: fs.ErrNotExist}
+		return wal.Tail{}, newLogError(ForRestart, Ref{}, s.control.restart, missing)
 	}
 	chain := append([]wal.Segment{s.segment}, listed[i+1:]...)
-	r, err := wal.NewReader(e.owner.Open, chain, wal.ReadOptions{ID: s.control.id, Durable: s.end})
+	r, err := wal.NewReader(e.platform.Open, chain, wal.ReadOptions{ID: s.control.id, Durable: s.end})
 	if err != nil {
-		return wal.Tail{}, logError(ForRestart, Ref{}, s.control.restart, err)
+		return wal.Tail{}, newLogError(ForRestart, Ref{}, s.control.restart, err)
 	}
 	at := s.end
 	if s.last >= s.segment.Start {
@@ -117,14 +113,107 @@ func (e *Engine) findEnd(s *suspension) (wal.Tail, error) {
 		at = rec.Next
 	}
 	if err == nil {
-		return wal.Tail{}, errors.Join(fmt.Errorf("%w: the log ended at %s then, and goes on", ErrNotSuspended, s.end), r.Close())
+		return wal.Tail{}, errors.Join(fmt.Errorf("%w: the log continues past the suspension at %s", ErrNotSuspended, s.end), r.Close())
 	}
 	tail, ended := r.Tail()
 	switch {
 	case !ended:
-		return tail, logError(ForRestart, Ref{}, s.control.restart, err)
+		return tail, newLogError(ForRestart, Ref{}, s.control.restart, err)
 	case tail.LSN != s.end || tail.Torn:
-		return tail, fmt.Errorf("%w: the log ended at %s then, and is at %s", ErrNotSuspended, s.end, tail.LSN)
+		return tail, fmt.Errorf("%w: the log ended at %s when suspended but now ends at %s", ErrNotSuspended, s.end, tail.LSN)
 	}
 	return tail, nil
+}
+
+// restoreObject reloads the messages of a suspended object, marking it as damaged if its
+// file has changed. The units of work must be restored first.
+func (e *Engine) restoreObject(saved savedObject, end wal.LSN) error {
+	o := saved.object
+	if !o.damaged && o.file.hardened != 0 {
+		err := e.store.reload(o)
+		switch {
+		case err != nil && !isFileDamage(err):
+			return err
+		case err != nil:
+			o.markDamaged()
+		}
+	}
+	if !saved.hasMemoryFile {
+		return nil
+	}
+	m, err := e.store.loadMemory(o, end)
+	if err == nil && !o.damaged {
+		err = o.applyMemoryFile(m, e.units)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrNotSuspended, &FileError{Name: e.store.path(e.store.memoryFileName(o.ref)), Err: err})
+	}
+	return nil
+}
+
+// reload reads the messages of o from its file.
+func (s *store) reload(o *object) error {
+	read, err := s.readVerified(o)
+	if err != nil {
+		return err
+	}
+	next := o.next
+	o.queue = read.queue
+	o.next = next
+	return nil
+}
+
+// readVerified reads the file of o and checks that it matches o.file. Trailing bytes are
+// ignored: a failed sync may have left a batch there, which the next one overwrites. Use
+// isFileDamage to tell a bad file from an I/O error.
+func (s *store) readVerified(o *object) (*object, error) {
+	name := s.path(s.objectFileName(o.ref))
+	content, err := fsys.ReadAll(s.disk, name)
+	if err != nil {
+		return nil, err
+	}
+	if o.file.size < 0 || o.file.size > int64(len(content)) {
+		return nil, fmt.Errorf("file %s: %w: file is truncated", name, errFileChanged)
+	}
+	read, err := readObject(content[:o.file.size])
+	if err == nil && (read.file != o.file || read.id != o.id || read.ref != o.ref) {
+		err = errFileChanged
+	}
+	if err != nil {
+		return nil, fmt.Errorf("file %s: %w", name, err)
+	}
+	return read, nil
+}
+
+// applyMemoryFile applies the differences saved by a suspension. After an error, which
+// wraps ErrFormat, o is unusable.
+func (o *object) applyMemoryFile(m *memoryFile, units map[uint64]*Unit) error {
+	for _, sequence := range m.removed {
+		msg := o.find(sequence)
+		if msg == nil {
+			return fmt.Errorf("%w: removed message %d is not in the queue file", ErrFormat, sequence)
+		}
+		o.remove(msg)
+	}
+	for _, h := range m.hidden {
+		msg, got := o.find(h.sequence), units[h.got]
+		if msg == nil || got == nil || msg.gotBy != nil {
+			return fmt.Errorf("%w: invalid get of message %d by unit of work %d", ErrFormat, h.sequence, h.got)
+		}
+		o.hide(msg, got)
+	}
+	messages := make([]*message, 0, len(m.messages))
+	for i := range m.messages {
+		saved := &m.messages[i]
+		put, got := units[saved.put], units[saved.got]
+		if put == nil && saved.put != 0 || got == nil && saved.got != 0 {
+			return fmt.Errorf("%w: message %d belongs to an unknown unit of work", ErrFormat, saved.Sequence)
+		}
+		msg := &message{Message: saved.Message, putBy: put}
+		if got != nil {
+			o.hide(msg, got)
+		}
+		messages = append(messages, msg)
+	}
+	return o.merge(messages)
 }

@@ -7,14 +7,14 @@ import (
 	"testing"
 )
 
-// saved is a copy of the files of a queue manager, as a backup of its data.
-type saved map[string][]byte
+// dataBackup is a copy of a queue manager's files, without the log.
+type dataBackup map[string][]byte
 
-func (s *estate) save() saved {
+func (s *fixture) backUp() dataBackup {
 	s.t.Helper()
 	names, err := s.disk.List("qm")
 	s.must(err)
-	all := saved{}
+	all := dataBackup{}
 	for _, name := range names {
 		b, err := s.disk.Contents("qm/" + name)
 		s.must(err)
@@ -23,8 +23,8 @@ func (s *estate) save() saved {
 	return all
 }
 
-// restore puts a backup in the place of what is there.
-func (s *estate) restore(all saved) {
+// restore replaces the queue manager's files with a backup.
+func (s *fixture) restore(all dataBackup) {
 	s.t.Helper()
 	names, err := s.disk.List("qm")
 	s.must(err)
@@ -36,28 +36,26 @@ func (s *estate) restore(all saved) {
 	}
 }
 
-// Scenario l of the reference (Multiplatforms 4.6; SEED 7.5.1): the data of an
-// older backup with the control file of its time, and the log whole since then.
-// The start rolls forward to where the queue manager was, over checkpoints,
-// images, objects made and deleted in between; and it does so from each backup.
-func TestOldDataWithTheWholeLog(t *testing.T) {
+// Given any older data backup and the complete log since then, a start rolls forward
+// across checkpoints, images, definitions and deletions.
+func TestRollForwardFromBackup(t *testing.T) {
 	ctx := t.Context()
-	for _, with := range []func(*Options){
+	for _, configure := range []func(*Options){
 		func(*Options) {},
-		func(o *Options) { o.Costs, o.Part, o.Detail = &seedCosts, 3000, true },
+		func(o *Options) { o.Costs, o.Part, o.Detail = &multiCosts, 3000, true },
 	} {
-		s := newEstateWith(t, 16<<10, with)
+		s := newFixtureWith(t, 16<<10, configure)
 		s.define("A", "OLD", "AGAIN")
 		s.put("OLD", "goes")
 		s.put("AGAIN", "before")
-		doubt := s.unit()
-		s.unitPut(doubt, "A", "in doubt")
-		s.must(doubt.Prepare(ctx, []byte("xid")))
+		prepared := s.begin()
+		s.unitPut(prepared, "A", "in doubt")
+		s.must(prepared.Prepare(ctx, []byte("xid")))
 		s.must(s.e.Keep(ctx, "first", []byte("1")))
-		var backups []saved
+		var backups []dataBackup
 		backup := func() {
 			s.must(s.e.End(ctx))
-			backups = append(backups, s.save())
+			backups = append(backups, s.backUp())
 			_, err := s.start()
 			s.must(err)
 		}
@@ -76,24 +74,24 @@ func TestOldDataWithTheWholeLog(t *testing.T) {
 		s.must(s.e.Drop(ctx, "first"))
 		s.must(s.e.Keep(ctx, "second", []byte("2")))
 		backup()
-		doubt, err = s.e.Unit(doubt.ID())
+		prepared, err = s.e.Unit(prepared.ID())
 		s.must(err)
-		s.must(doubt.Commit(ctx))
+		s.must(prepared.Commit(ctx))
 		s.define("LAST")
 		s.put("LAST", "5")
-		open := s.unit()
+		open := s.begin()
 		s.unitPut(open, "LAST", "nobody commits it")
 		s.must(s.e.End(ctx))
 		for i, b := range backups {
 			s.restore(b)
-			done, err := s.start()
-			if err != nil || len(done.Damaged)+len(done.Rebuilt)+len(done.InDoubt) != 0 {
-				t.Fatalf("backup %d: %+v, %v", i, done, err)
+			report, err := s.start()
+			if err != nil || len(report.Damaged)+len(report.Rebuilt)+len(report.InDoubt) != 0 {
+				t.Fatalf("backup %d: %+v, %v", i, report, err)
 			}
-			s.want("A", "in doubt", strings.Repeat("2", 9000))
-			s.want("AGAIN", "after")
-			s.want("NEW", strings.Repeat("3", 9000), "4")
-			s.want("LAST", "5")
+			s.wantMessages("A", "in doubt", strings.Repeat("2", 9000))
+			s.wantMessages("AGAIN", "after")
+			s.wantMessages("NEW", strings.Repeat("3", 9000), "4")
+			s.wantMessages("LAST", "5")
 			var names []string
 			for _, o := range s.e.Objects() {
 				names = append(names, o.Ref.Name)
@@ -104,21 +102,20 @@ func TestOldDataWithTheWholeLog(t *testing.T) {
 			if o, err := s.e.Object(Ref{Queue, "NEW"}); err != nil || o.Attributes["DESCR"] != "altered" {
 				t.Errorf("backup %d: %+v, %v", i, o, err)
 			}
-			if kept := s.e.Kept(); len(kept) != 1 || string(kept["second"]) != "2" {
-				t.Errorf("backup %d: kept %q", i, kept)
+			if values := s.e.Kept(); len(values) != 1 || string(values["second"]) != "2" {
+				t.Errorf("backup %d: values %q", i, values)
 			}
 			s.must(s.e.End(ctx))
 		}
 	}
 }
 
-// The second half of scenario l's condition: a segment from the oldest that the
-// backup needs is not there. No start; with it back, one.
-func TestOldDataWithoutAllTheLog(t *testing.T) {
-	s := newEstate(t, 16<<10)
+// Rolling forward fails until a missing segment is restored.
+func TestRollForwardSegmentMissing(t *testing.T) {
+	s := newFixture(t, 16<<10)
 	s.define("A")
 	s.must(s.e.End(t.Context()))
-	old := s.save()
+	old := s.backUp()
 	_, err := s.start()
 	s.must(err)
 	for range 6 {
@@ -126,12 +123,12 @@ func TestOldDataWithoutAllTheLog(t *testing.T) {
 	}
 	s.must(s.e.End(t.Context()))
 	s.restore(old)
-	back := s.take(s.own.list[1].Name)
+	restore := s.removeFile(s.platform.segments[1].Name)
 	var missing *LogError
-	if _, err := s.start(); !errors.As(err, &missing) || missing.Segment != s.own.list[1].Name {
+	if _, err := s.start(); !errors.As(err, &missing) || missing.Segment != s.platform.segments[1].Name {
 		t.Errorf("%v", err)
 	}
-	back()
+	restore()
 	_, err = s.start()
 	s.must(err)
 	if n := len(s.bodies("A")); n != 6 {
@@ -139,21 +136,20 @@ func TestOldDataWithoutAllTheLog(t *testing.T) {
 	}
 }
 
-// Scenario m: the log is older than the data. Whichever of them is, control file
-// or file of a queue, the start refuses.
+// A start fails if the control file or a queue file is newer than the log.
 func TestDataNewerThanTheLog(t *testing.T) {
 	for _, control := range []bool{true, false} {
-		s := newEstate(t, 64<<10)
+		s := newFixture(t, 64<<10)
 		s.define("A")
 		s.must(s.e.End(t.Context()))
-		old := s.save()
-		log, err := s.disk.Contents(s.own.list[0].Name)
+		old := s.backUp()
+		log, err := s.disk.Contents(s.platform.segments[0].Name)
 		s.must(err)
 		_, err = s.start()
 		s.must(err)
 		s.put("A", "1")
 		s.must(s.e.End(t.Context()))
-		s.disk.Put(s.own.list[0].Name, log)
+		s.disk.Put(s.platform.segments[0].Name, log)
 		if !control {
 			s.disk.Put("qm/control", old["qm/control"])
 		}

@@ -13,31 +13,30 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// store is the folder with the files of objects and the control file.
+// store manages the directory with the object files and the control file.
 type store struct {
 	disk   fsys.FS
-	folder string
+	dir    string
 	files  Files
 	noSync bool
-	// unsynced are folders below the folder with names that are not durable.
+	// unsynced holds the subdirectories that need a sync.
 	unsynced map[string]bool
 }
 
 func newStore(opts Options) store {
-	s := store{disk: opts.Disk, folder: opts.Folder, files: opts.Files, noSync: opts.NoSync, unsynced: map[string]bool{}}
+	s := store{disk: opts.Disk, dir: opts.Folder, files: opts.Files, noSync: opts.NoSync, unsynced: map[string]bool{}}
 	if s.files == nil {
-		s.files = ownFiles{}
+		s.files = flatLayout{}
 	}
 	return s
 }
 
-// path is a file or folder as the disk names it.
-func (s *store) path(name string) string { return path.Join(".", s.folder, name) }
+// path returns the path of name on the disk.
+func (s *store) path(name string) string { return path.Join(".", s.dir, name) }
 
-// write brings an object's file up to a log position, which is durable. It
-// appends a batch, or writes the file anew if that is shorter in the end; then
-// the new name is durable with the next syncNames. [errChanged] says that the
-// file was not what the object knows of it, and that it was left alone.
+// write updates an object's file up to an LSN, which must be durable. It appends a batch
+// or, if the file is mostly obsolete, replaces the file; a replacement is durable after
+// the next syncDirs. If it returns [errFileChanged], the file was not touched.
 func (s *store) write(o *object, upTo wal.LSN) error {
 	if err := s.probe(o); err != nil {
 		return fmt.Errorf("hardening %s: %w", o.ref, err)
@@ -47,23 +46,23 @@ func (s *store) write(o *object, upTo wal.LSN) error {
 	for m := range o.committed {
 		live += int64(len(m.Body)) + 16
 		if !m.inFile {
-			p.coming = append(p.coming, m.Message)
+			p.added = append(p.added, m.Message)
 		}
 	}
-	anew := o.file.hardened == 0 || o.doubtful || o.file.size > smallFile && o.file.size > 2*live
-	if anew {
-		p.coming = nil
+	rewrite := o.file.hardened == 0 || o.needsRewrite || o.file.size > compactThreshold && o.file.size > 2*live
+	if rewrite {
+		p.added = nil
 		for m := range o.committed {
-			p.coming = append(p.coming, m.Message)
+			p.added = append(p.added, m.Message)
 		}
 	} else {
-		p.leaving = o.leaving
+		p.removed = o.removedFromFile
 	}
-	if p.defines = anew || o.redefined; p.defines {
+	if p.hasDefinition = rewrite || o.attrsDirty; p.hasDefinition {
 		p.ref, p.attrs = o.ref, o.attrs
 	}
 	var err error
-	if anew {
+	if rewrite {
 		o.file, err = s.replace(o.ref, o.file, &p)
 	} else {
 		o.file, err = s.extend(o.ref, o.file, &p)
@@ -74,105 +73,104 @@ func (s *store) write(o *object, upTo wal.LSN) error {
 	for m := range o.committed {
 		m.inFile = true
 	}
-	o.leaving, o.changed, o.redefined, o.doubtful = nil, false, false, false
+	o.removedFromFile, o.dirty, o.attrsDirty, o.needsRewrite = nil, false, false, false
 	return nil
 }
 
-// replace writes a file of one batch in the place of the old one.
-func (s *store) replace(ref Ref, at fileState, p *batch) (fileState, error) {
-	b := p.encode(append([]byte(fileMagic), make([]byte, batchHead)...))
+// replace replaces the file with one that has a single batch.
+func (s *store) replace(ref Ref, state fileState, p *batch) (fileState, error) {
+	b := p.encode(append([]byte(fileMagic), make([]byte, batchHeaderSize)...))
 	if len(b) > batchLimit {
-		return at, errors.New("the queue is too long for a file")
+		return state, errors.New("the queue is too long for a file")
 	}
-	sum := seal(b[len(fileMagic):], 0)
-	if err := s.put(s.object(ref), b); err != nil {
-		return at, err
+	sum := sealBatch(b[len(fileMagic):], 0)
+	if err := s.writeFile(s.objectFileName(ref), b); err != nil {
+		return state, err
 	}
-	return fileState{hardened: p.hardened, size: int64(len(b)), sum: sum, last: int64(len(fileMagic))}, nil
+	return fileState{hardened: p.hardened, size: int64(len(b)), sum: sum, lastOffset: int64(len(fileMagic))}, nil
 }
 
-// extend appends a batch. What a torn one left behind the end is cut off.
-func (s *store) extend(ref Ref, at fileState, p *batch) (fileState, error) {
-	b := p.encode(make([]byte, batchHead))
+// extend appends a batch, truncating the remains of a torn one first.
+func (s *store) extend(ref Ref, state fileState, p *batch) (fileState, error) {
+	b := p.encode(make([]byte, batchHeaderSize))
 	if len(b) > batchLimit {
-		return at, errors.New("the changes of the queue are too long for a file")
+		return state, errors.New("the changes of the queue are too long for a file")
 	}
-	sum := seal(b, at.sum)
-	f, err := s.disk.OpenWrite(s.path(s.object(ref)))
+	sum := sealBatch(b, state.sum)
+	f, err := s.disk.OpenWrite(s.path(s.objectFileName(ref)))
 	if err != nil {
-		return at, err
+		return state, err
 	}
-	err = f.Truncate(at.size)
+	err = f.Truncate(state.size)
 	if err == nil {
-		_, err = f.WriteAt(b, at.size)
+		_, err = f.WriteAt(b, state.size)
 	}
 	if err == nil && !s.noSync {
 		err = f.Sync()
 	}
 	if err := errors.Join(err, f.Close()); err != nil {
-		return at, err
+		return state, err
 	}
-	return fileState{hardened: p.hardened, size: at.size + int64(len(b)), sum: sum, last: at.size}, nil
+	return fileState{hardened: p.hardened, size: state.size + int64(len(b)), sum: sum, lastOffset: state.size}, nil
 }
 
-// put writes a file whole. Its name is durable with the next syncNames.
-func (s *store) put(name string, content []byte) error {
-	if own := s.own(name); own != "" {
-		if err := s.disk.MkdirAll(s.path(own)); err != nil {
+// writeFile atomically replaces a file. The rename is durable after the next syncDirs.
+func (s *store) writeFile(name string, content []byte) error {
+	if dir := s.privateDir(name); dir != "" {
+		if err := s.disk.MkdirAll(s.path(dir)); err != nil {
 			return err
 		}
 	}
-	s.renamed(name)
+	s.markUnsynced(name)
 	if s.noSync {
 		return fsys.ReplaceNoSync(s.disk, s.path(name), content)
 	}
 	return fsys.ReplaceNoSyncDir(s.disk, s.path(name), content)
 }
 
-// renamed remembers that a name in a folder is not durable.
-func (s *store) renamed(name string) {
-	if folder := path.Dir(name); folder != "." {
-		s.unsynced[folder] = true
+// markUnsynced records that the directory containing name needs a sync.
+func (s *store) markUnsynced(name string) {
+	if dir := path.Dir(name); dir != "." {
+		s.unsynced[dir] = true
 	}
 }
 
-// syncNames makes the names in the folder and below it durable.
-func (s *store) syncNames() error {
+// syncDirs syncs the store's directory and its modified subdirectories.
+func (s *store) syncDirs() error {
 	if s.noSync {
 		return nil
 	}
-	for _, folder := range slices.Sorted(maps.Keys(s.unsynced)) {
-		// A folder that somebody has removed has no names.
-		if err := s.disk.SyncDir(s.path(folder)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	for _, dir := range slices.Sorted(maps.Keys(s.unsynced)) {
+		// A removed directory needs no sync.
+		if err := s.disk.SyncDir(s.path(dir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		delete(s.unsynced, folder)
+		delete(s.unsynced, dir)
 	}
 	return s.disk.SyncDir(s.path("."))
 }
 
-// remove takes a file away if it is there.
+// remove removes a file if it exists.
 func (s *store) remove(name string) error {
 	err := s.disk.Remove(s.path(name))
 	switch {
 	case err == nil:
-		s.renamed(name)
+		s.markUnsynced(name)
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
 	return nil
 }
 
-// sweep removes what a crash may leave in the folder of [ownFiles]: files of
-// objects that do not exist, and what a suspension wrote beside those of
-// others, which is nothing to a queue manager that runs.
-func (s *store) sweep(wanted map[string]bool) error {
+// removeUnknownFiles cleans up a [flatLayout] directory: it removes the files of
+// nonexistent objects, temporary files and memory files.
+func (s *store) removeUnknownFiles(wanted map[string]bool) error {
 	names, err := s.disk.List(s.path("."))
 	if err != nil {
-		return fmt.Errorf("looking for files that are left over: %w", err)
+		return fmt.Errorf("listing stale files: %w", err)
 	}
 	for _, name := range names {
-		if swept(name) || strings.HasSuffix(name, objectSuffix) && !wanted[name] {
+		if isTempFile(name) || strings.HasSuffix(name, objectSuffix) && !wanted[name] {
 			if err := s.remove(name); err != nil {
 				return fmt.Errorf("removing file %s: %w", name, err)
 			}
@@ -181,25 +179,101 @@ func (s *store) sweep(wanted map[string]bool) error {
 	return nil
 }
 
-func swept(name string) bool {
+func isTempFile(name string) bool {
 	return strings.HasSuffix(name, fsys.NewSuffix) || strings.HasSuffix(name, memorySuffix)
 }
 
-// clear removes the file of an object that is there no more, with its folder,
-// and what lies beside it.
-func (s *store) clear(ref Ref) error {
-	name := s.object(ref)
-	if err := errors.Join(s.tidy(name), s.remove(name)); err != nil {
+// removeObjectFiles removes the file of a deleted object, its temporary files and its
+// private directory.
+func (s *store) removeObjectFiles(ref Ref) error {
+	name := s.objectFileName(ref)
+	if err := errors.Join(s.removeTempFiles(name), s.remove(name)); err != nil {
 		return fmt.Errorf("removing the file of %s: %w", ref, err)
 	}
-	if own := s.own(name); own != "" && s.disk.Remove(s.path(own)) == nil {
-		delete(s.unsynced, own)
-		s.renamed(own)
+	if dir := s.privateDir(name); dir != "" && s.disk.Remove(s.path(dir)) == nil {
+		delete(s.unsynced, dir)
+		s.markUnsynced(dir)
 	}
 	return nil
 }
 
-// tidy removes what a crash may leave beside a file.
-func (s *store) tidy(name string) error {
+// removeTempFiles removes the files that a crash may leave next to name.
+func (s *store) removeTempFiles(name string) error {
 	return errors.Join(s.remove(name+fsys.NewSuffix), s.remove(name+memorySuffix), s.remove(name+memorySuffix+fsys.NewSuffix))
+}
+
+// FileLayout names the files of a queue manager. Names are slash-separated and relative
+// to [Options.Dir].
+type Files /*rename:Files:FileLayout*/ interface {
+	// Object returns the name of an object's file, which must be unique among existing
+	// objects. If the file has a directory of its own, the engine creates and removes it.
+	Object(ref Ref) string
+	// Control returns the name of the control file.
+	Control() string
+	// Dirs returns the directories that must exist at startup. [Create] creates them.
+	Folders /*rename:Folders:Dirs*/ () []string
+}
+
+// flatLayout is the default layout, with all files in one directory.
+type flatLayout struct{}
+
+const objectSuffix = ".obj"
+
+func (flatLayout) Control() string { return controlName }
+
+func (flatLayout) Folders() []string { return nil }
+
+// Object returns a portable file name. Lower-case letters are hex-encoded for
+// case-insensitive file systems.
+func (flatLayout) Object(r Ref) string {
+	var b strings.Builder
+	b.WriteString(string(r.Kind))
+	b.WriteByte('-')
+	for _, c := range []byte(r.Name) {
+		if c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '.' || c == '_' {
+			b.WriteByte(c)
+		} else {
+			fmt.Fprintf(&b, "%%%02x", c)
+		}
+	}
+	b.WriteString(objectSuffix)
+	return b.String()
+}
+
+func (s *store) objectFileName(ref Ref) string { return s.files.Object(ref) }
+
+func (s *store) memoryFileName(ref Ref) string { return s.files.Object(ref) + memorySuffix }
+
+func (s *store) createDirs() error {
+	for _, dir := range append([]string{"."}, s.files.Folders()...) {
+		if err := s.disk.MkdirAll(s.path(dir)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkDirs returns an error if a required directory is missing.
+func (s *store) checkDirs() error {
+	for _, dir := range s.files.Folders() {
+		if _, err := s.disk.List(s.path(dir)); err != nil {
+			return &FileError{Name: s.path(dir), Err: err}
+		}
+	}
+	return nil
+}
+
+// privateDir returns the directory of a file, or "" if the directory is shared with other
+// objects.
+func (s *store) privateDir(name string) string {
+	dir := path.Dir(name)
+	if dir == "." {
+		return ""
+	}
+	for _, shared := range s.files.Folders() {
+		if path.Clean(shared) == dir {
+			return ""
+		}
+	}
+	return dir
 }

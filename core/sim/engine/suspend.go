@@ -4,98 +4,334 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 
+	"github.com/mqhk/mqhk/core/wal"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Suspend stops the queue manager so that [Resume] goes on as if nothing had
-// been: between two commands of a simulator the processes of MQ are not there,
-// and nobody should see that. It forces the log and writes no record and takes
-// no checkpoint. All that memory has is kept, so that going on takes nothing
-// of the log but its end: messages in the files of their queues, or beside
-// those what they have not; everything else in the file "suspended", which has
-// no message bodies.
+// Suspend saves the running state and stops the engine so that [Resume] can continue in
+// another process. This hides the fact that no MQ processes run between simulator
+// commands. Suspend forces the log but writes no record and takes no checkpoint. Message
+// bodies are saved next to the queue files, everything else in the file "suspended".
 //
-// An error that wraps [ErrStopped] leaves it as after a crash; whether Resume
-// works then, Resume says. After any other error, such as a full disk
-// (syscall.ENOSPC), the queue manager goes on running.
+// After an error that wraps [ErrStopped] the engine has stopped as in a crash, and Resume
+// may or may not work. After any other error, such as syscall.ENOSPC, it keeps running.
 func (e *Engine) Suspend(ctx context.Context) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	err := e.running()
+	err := e.checkRunning()
 	if err == nil {
-		err = e.force(ctx, e.last)
+		err = e.force(ctx, e.lastLSN)
 	}
 	if err == nil {
-		err = e.saveMemory()
+		err = e.saveState()
 	}
 	if err != nil {
 		return fmt.Errorf("suspending the queue manager: %w", err)
 	}
-	// The file may be there from now on, so memory must not change any more.
+	// The suspension file may exist from here on, so the state must not change.
 	e.stopped = ErrStopped
-	if err := errors.Join(e.store.syncNames(), e.log.Close()); err != nil {
+	if err := errors.Join(e.store.syncDirs(), e.log.Close()); err != nil {
 		return fmt.Errorf("suspending the queue manager: %w: %w", ErrStopped, err)
 	}
 	return nil
 }
 
-// saveMemory writes what memory has. The files of messages are durable
-// under their names before the file that asks for them, or those of an earlier
-// suspension could be taken for them; the name of that one is not durable yet.
-// After an error it is not there and the others are gone.
-func (e *Engine) saveMemory() error {
+// saveState writes the suspension files. The memory files are made durable first, so that
+// those of an earlier suspension cannot be mistaken for them. The caller must sync the
+// directory for the file "suspended". On error the files are removed.
+func (e *Engine) saveState() error {
 	s := e.suspension()
 	err := e.saveObjects(s)
 	if err == nil {
-		err = e.store.syncNames()
+		err = e.store.syncDirs()
 	}
 	if err == nil {
-		err = e.store.put(suspendedName, s.encode())
+		err = e.store.writeFile(suspendedName, s.encode())
 	}
 	if err != nil {
-		e.store.forget(s)
+		e.store.removeMemoryFiles(s)
 	}
 	return err
 }
 
-// suspension says what memory has, without the objects.
+// suspension returns the engine's state, without the objects.
 func (e *Engine) suspension() *suspension {
 	segment, _ := e.log.Current()
 	return &suspension{
-		control: e.control, kept: e.kept, left: e.left, records: e.carried + e.log.Counts().Records - e.since,
-		end: e.log.End(), last: e.last, segment: segment,
-		next: e.next, units: append(e.orderedUnits(), byNumber(e.backedOut)...),
+		control: e.control, values: e.values, deleted: e.deleted, records: e.recordsBeforeResume + e.log.Counts().Records - e.recordsAtCheckpoint,
+		end: e.log.End(), last: e.lastLSN, segment: segment,
+		next: e.nextUnitID, units: append(e.orderedUnits(), sortedByID(e.backedOut)...),
 	}
 }
 
-// saveObjects adds the objects, and writes the files of what their own have
-// not.
+// saveObjects adds the objects to s and writes their memory files.
 func (e *Engine) saveObjects(s *suspension) error {
-	for _, o := range e.ordered() {
+	for _, o := range e.orderedObjects() {
 		if o.damaged {
-			o.spared = !e.recoverable(o) // what it was is not kept
+			o.noImage = !e.isRecoverable(o) // lastAttrs is not saved
 		}
-		m := o.remember(s.end)
-		s.objects = append(s.objects, keptObject{object: o, memory: m != nil})
+		m := o.diffFromFile(s.end)
+		s.objects = append(s.objects, savedObject{object: o, hasMemoryFile: m != nil})
 		if m == nil {
 			continue
 		}
-		if err := e.store.put(e.store.memory(o.ref), m.encode()); err != nil {
-			return fmt.Errorf("keeping the messages of %s: %w", o.ref, err)
+		if err := e.store.writeFile(e.store.memoryFileName(o.ref), m.encode()); err != nil {
+			return fmt.Errorf("saving messages of %s: %w", o.ref, err)
 		}
 	}
 	return nil
 }
 
-// forget removes what a suspension has left, as far as that goes: the next
-// checkpoint sweeps the rest.
-func (s *store) forget(left *suspension) {
-	for _, o := range left.objects {
-		if o.memory {
-			_ = s.remove(s.memory(o.ref))
-			_ = s.remove(s.memory(o.ref) + fsys.NewSuffix)
+// removeMemoryFiles removes the memory and temporary files of a suspension. It ignores
+// errors, because the next checkpoint removes stale files.
+func (s *store) removeMemoryFiles(state *suspension) {
+	for _, o := range state.objects {
+		if o.hasMemoryFile {
+			_ = s.remove(s.memoryFileName(o.ref))
+			_ = s.remove(s.memoryFileName(o.ref) + fsys.NewSuffix)
 		}
 	}
 	_ = s.remove(suspendedName + fsys.NewSuffix)
+}
+
+// suspension is the content of the file "suspended": the engine's state without the
+// messages, which are in the queue files and memory files.
+type suspension struct {
+	control control     // of the last checkpoint
+	records uint64      // written since that checkpoint
+	end     wal.LSN     // end of the log; all of it is durable
+	last    wal.LSN     // LSN of the last record
+	segment wal.Segment // the current segment
+	next    uint64      // next unit of work ID
+	values  map[string][]byte
+	deleted []Ref // deleted objects whose files may still exist
+	objects []savedObject
+	units   []*Unit // active, or backed out by the queue manager
+}
+
+// savedObject is a suspended object without its messages.
+type savedObject struct {
+	*object
+
+	hasMemoryFile bool
+}
+
+const (
+	suspendedName  = "suspended"
+	suspendedMagic = "mqhksus\x03"
+)
+
+func (s *suspension) encode() []byte {
+	b := s.control.appendPositions([]byte(suspendedMagic))
+	b = appendNumbers(b, s.records, uint64(s.end), uint64(s.last), s.next)
+	b = appendNumbers(appendText(b, s.segment.Name), uint64(s.segment.Start))
+	b = appendNumbers(appendRefs(appendValues(b, s.values), s.deleted), uint64(len(s.objects)))
+	for _, o := range s.objects {
+		b = o.append(b)
+	}
+	b = appendNumbers(b, uint64(len(s.units)))
+	for _, u := range s.units {
+		b = u.append(b)
+	}
+	return appendSum(b)
+}
+
+func (o *savedObject) append(b []byte) []byte {
+	b = appendAttributes(appendRef(appendNumbers(b, o.id), o.ref), o.attrs)
+	b = appendNumbers(appendLogPoint(b, o.media), o.next, uint64(o.file.hardened), uint64(o.file.size), uint64(o.file.sum), uint64(o.file.lastOffset))
+	return append(b, boolByte(o.noImage), boolByte(o.hasEarlyImage), boolByte(o.damaged), boolByte(o.dirty), boolByte(o.attrsDirty), boolByte(o.needsRewrite), boolByte(o.hasMemoryFile))
+}
+
+func (u *Unit) append(b []byte) []byte {
+	b = append(appendLogPoint(appendLogPoint(appendNumbers(b, u.id), u.first), u.last), byte(u.state))
+	b = appendNumbers(appendText(b, u.xid), uint64(len(u.ops)))
+	for i := range u.ops {
+		p := &u.ops[i]
+		b = appendNumbers(append(b, boolByte(p.get)|boolByte(p.nonPersistent)<<1), p.object, p.message.Sequence)
+	}
+	return b
+}
+
+func decodeSuspension(b []byte) (*suspension, error) {
+	d := newFileDecoder(b, suspendedMagic)
+	s := &suspension{control: d.control(), records: d.number(), end: wal.LSN(d.number()), last: wal.LSN(d.number()), next: d.number()}
+	s.segment = wal.Segment{Name: d.text(), Start: wal.LSN(d.number())}
+	s.values, s.deleted = d.values(), d.refs()
+	for range d.count() {
+		o := d.savedObject()
+		if d.err != nil {
+			break
+		}
+		s.objects = append(s.objects, o)
+	}
+	for range d.count() {
+		u := d.unit()
+		if d.err != nil {
+			break
+		}
+		s.units = append(s.units, u)
+	}
+	return s, d.end()
+}
+
+func (d *decoder) savedObject() savedObject {
+	o := newObject(d.number(), d.ref(), d.attributes(), d.logPoint())
+	o.next = d.number()
+	o.file = fileState{hardened: wal.LSN(d.number()), size: int64(d.number()), sum: uint32(d.number()), lastOffset: int64(d.number())}
+	o.noImage, o.hasEarlyImage = d.flag(), d.flag()
+	o.damaged, o.dirty, o.attrsDirty, o.needsRewrite = d.flag(), d.flag(), d.flag(), d.flag()
+	if o.damaged {
+		o.attrs = nil
+	}
+	return savedObject{object: o, hasMemoryFile: d.flag()}
+}
+
+// unit decodes a unit of work. The caller sets its engine.
+func (d *decoder) unit() *Unit {
+	u := &Unit{id: d.number(), first: d.logPoint(), last: d.logPoint()}
+	if u.first.LSN == 0 {
+		u.first, u.last = Mark{}, Mark{} // the zero time does not round-trip through UnixNano
+	}
+	if u.state = unitState(d.byte()); u.state > unitBackedOut {
+		d.fail("invalid unit of work state")
+	}
+	u.xid = append([]byte(nil), d.bytes()...)
+	for range d.count() {
+		flags := d.byte()
+		if flags > 3 {
+			d.fail("invalid op flags")
+		}
+		p := op{unit: u.id, get: flags&1 != 0, nonPersistent: flags&2 != 0, object: d.number()}
+		p.message.Sequence = d.number()
+		if d.err != nil {
+			break
+		}
+		u.ops = append(u.ops, p)
+	}
+	return u
+}
+
+func (s *store) loadSuspension() (*suspension, error) {
+	b, err := fsys.ReadAll(s.disk, s.path(suspendedName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, ErrNotSuspended
+	}
+	var state *suspension
+	if err == nil {
+		state, err = decodeSuspension(b)
+	}
+	switch {
+	case errors.Is(err, ErrFormat):
+		return nil, fmt.Errorf("%w: %w", ErrNotSuspended, &FileError{Name: s.path(suspendedName), Err: err})
+	case err != nil:
+		return nil, &FileError{Name: s.path(suspendedName), Err: err}
+	}
+	return state, nil
+}
+
+// endSuspension durably removes the suspension file. It syncs even if the file is absent,
+// because an earlier removal may not be durable.
+func (s *store) endSuspension() error {
+	if err := s.remove(suspendedName); err != nil {
+		return err
+	}
+	return s.syncDirs()
+}
+
+// memoryFile is written next to a queue's file by a suspension. It holds only the
+// differences between the queue and its file, so a deep queue does not make suspending
+// write more.
+type memoryFile struct {
+	end      wal.LSN // end of the log, as in the file "suspended"
+	object   uint64
+	removed  []uint64        // sequences in the queue file that are no longer on the queue
+	hidden   []hiddenMessage // messages in the queue file with an uncommitted get
+	messages []memoryMessage // messages that are not in the queue file
+}
+
+// hiddenMessage is a message sequence and the ID of the unit of work that got it.
+type hiddenMessage struct{ sequence, got uint64 }
+
+// memoryMessage is a message and the IDs of the active units of work that put and got it,
+// or 0.
+type memoryMessage struct {
+	Message
+
+	put, got uint64
+}
+
+const (
+	memoryMagic  = "mqhkmem\x03"
+	memorySuffix = ".mem"
+)
+
+// diffFromFile returns the differences between o and its file, or nil if there are none.
+func (o *object) diffFromFile(end wal.LSN) *memoryFile {
+	m := &memoryFile{end: end, object: o.id, removed: o.removedFromFile}
+	for msg := range o.all {
+		switch {
+		case !msg.inFile:
+			m.messages = append(m.messages, memoryMessage{Message: msg.Message, put: msg.putBy.idOrZero(), got: msg.gotBy.idOrZero()})
+		case msg.gotBy != nil:
+			m.hidden = append(m.hidden, hiddenMessage{msg.Sequence, msg.gotBy.id})
+		}
+	}
+	if len(m.removed)+len(m.hidden)+len(m.messages) == 0 {
+		return nil
+	}
+	return m
+}
+
+func (m *memoryFile) encode() []byte {
+	b := appendNumbers([]byte(memoryMagic), uint64(m.end), m.object, uint64(len(m.removed)))
+	b = appendNumbers(b, m.removed...)
+	b = appendNumbers(b, uint64(len(m.hidden)))
+	for _, h := range m.hidden {
+		b = appendNumbers(b, h.sequence, h.got)
+	}
+	b = appendNumbers(b, uint64(len(m.messages)))
+	for i := range m.messages {
+		msg := &m.messages[i]
+		b = appendNumbers(append(appendFileMessage(b, &msg.Message), boolByte(msg.Persistent)), msg.put, msg.got)
+	}
+	return appendSum(b)
+}
+
+func decodeMemory(b []byte) (*memoryFile, error) {
+	d := newFileDecoder(b, memoryMagic)
+	m := &memoryFile{end: wal.LSN(d.number()), object: d.number()}
+	for range d.count() {
+		m.removed = append(m.removed, d.number())
+	}
+	for range d.count() {
+		m.hidden = append(m.hidden, hiddenMessage{sequence: d.number(), got: d.number()})
+	}
+	for range d.count() {
+		msg := memoryMessage{Message: d.fileMessage()}
+		msg.Persistent, msg.put, msg.got = d.flag(), d.number(), d.number()
+		if d.err != nil {
+			break
+		}
+		m.messages = append(m.messages, msg)
+	}
+	return m, d.end()
+}
+
+// loadMemory reads the memory file of an object. end, the end of the log, identifies the
+// suspension it must belong to.
+func (s *store) loadMemory(o *object, end wal.LSN) (*memoryFile, error) {
+	b, err := fsys.ReadAll(s.disk, s.path(s.memoryFileName(o.ref)))
+	if err != nil {
+		return nil, err
+	}
+	m, err := decodeMemory(b)
+	if err != nil {
+		return nil, fmt.Errorf("messages of %s: %w", o.ref, err)
+	}
+	if m.object != o.id || m.end != end {
+		return nil, fmt.Errorf("%w: file belongs to a different suspension", ErrFormat)
+	}
+	return m, nil
 }

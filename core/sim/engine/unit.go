@@ -8,12 +8,12 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// Unit is a unit of work: puts and gets that are committed or backed out
-// together. It belongs to the engine that began or restarted it.
+// Unit is a unit of work: puts and gets that are committed or backed out together. It is
+// valid only for the engine that returned it.
 type Unit struct {
 	engine *Engine
 	id     uint64
-	first  Mark // its first record; zero: it has none, so a restart knows nothing of it
+	first  Mark // first log record; zero if nothing was logged
 	last   Mark
 	ops    []op // without bodies
 	xid    []byte
@@ -37,43 +37,41 @@ func (e *Engine) Begin() (*Unit, error) {
 func (e *Engine) beginWith(xid []byte) (*Unit, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if err := e.running(); err != nil {
+	if err := e.checkRunning(); err != nil {
 		return nil, err
 	}
-	u := &Unit{engine: e, id: e.next, xid: xid}
-	e.next++
+	u := &Unit{engine: e, id: e.nextUnitID, xid: xid}
+	e.nextUnitID++
 	e.units[u.id] = u
 	return u, nil
 }
 
-// BeginGlobal begins a unit of work that is a branch of a global one, whose
-// XID is known from the beginning.
+// BeginGlobal begins a unit of work that is a branch of the global transaction xid.
 func (e *Engine) BeginGlobal(xid []byte) (*Unit, error) { return e.beginWith(bytes.Clone(xid)) }
 
-// UnitInfo shows a unit of work that has not ended.
+// UnitInfo describes an open or prepared unit of work.
 type UnitInfo struct {
 	ID       uint64 // unique in the log
-	First    Mark   // its first record; zero: none is in the log
+	First    Mark   // first log record; zero if nothing was logged
 	Last     Mark   // its last record
 	Prepared bool
-	XID      []byte // of a global one: that Prepare or BeginGlobal was given
+	XID      []byte // as passed to Prepare or BeginGlobal
 	Changes  int    // puts and gets
 }
 
-// Units shows the units of work that have not ended, oldest first.
+// Units returns the open and prepared units of work, oldest first.
 func (e *Engine) Units() []UnitInfo {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	var all []UnitInfo
 	for _, u := range e.orderedUnits() {
-		all = append(all, u.show())
+		all = append(all, u.info())
 	}
 	return all
 }
 
-// Unit gives a unit of work that has not ended, or of which the application has
-// not heard yet that it was backed out, by its ID: how one that is in doubt
-// after a restart is resolved.
+// Unit returns a unit of work by ID, for example to resolve one that is in doubt. It also
+// finds one that the queue manager backed out, until the application ends it.
 func (e *Engine) Unit(id uint64) (*Unit, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -85,15 +83,14 @@ func (e *Engine) Unit(id uint64) (*Unit, error) {
 	return nil, fmt.Errorf("unit of work %d: %w", id, ErrEnded)
 }
 
-// ID gives the number of the unit of work.
+// ID returns the ID of the unit of work.
 func (u *Unit) ID() uint64 { return u.id }
 
-func (u *Unit) show() UnitInfo {
+func (u *Unit) info() UnitInfo {
 	return UnitInfo{ID: u.id, First: u.first, Last: u.last, Prepared: u.state == unitPrepared, XID: u.xid, Changes: len(u.ops)}
 }
 
-// in asserts that the unit of work is in one of the states.
-func (u *Unit) in(states ...unitState) error {
+func (u *Unit) checkState(states ...unitState) error {
 	for _, s := range states {
 		if u.state == s {
 			return nil
@@ -105,20 +102,20 @@ func (u *Unit) in(states ...unitState) error {
 	return fmt.Errorf("unit of work %d: %w", u.id, ErrEnded)
 }
 
-// note remembers that a record of the unit of work is in the log.
-func (u *Unit) note(at Mark) {
+// trackRecord updates the first and last log record of u.
+func (u *Unit) trackRecord(at Mark) {
 	if u.first.LSN == 0 {
 		u.first = at
 	}
 	u.last = at
 }
 
-// Prepare makes the unit of work survive every crash, in doubt until it is
-// committed or backed out. It takes no more work. Its changes to messages that
-// are not persistent do not survive.
+// Prepare makes the unit of work durable and in doubt until it is committed or backed
+// out. It accepts no further work. Changes to non-persistent messages do not survive a
+// crash.
 func (u *Unit) Prepare(ctx context.Context, xid []byte) error {
-	return u.engine.logged(ctx, func() (*record, error) {
-		if err := u.in(unitOpen); err != nil {
+	return u.engine.updateDurably(ctx, func() (*record, error) {
+		if err := u.checkState(unitOpen); err != nil {
 			return nil, fmt.Errorf("preparing: %w", err)
 		}
 		return &record{kind: recPrepare, unit: u.id, xid: xid}, nil
@@ -127,32 +124,28 @@ func (u *Unit) Prepare(ctx context.Context, xid []byte) error {
 	})
 }
 
-// Commit makes the changes final. It returns when they are durable, unless
-// none of them is about a persistent message.
+// Commit commits the unit of work and waits until its persistent changes are durable.
 func (u *Unit) Commit(ctx context.Context) error {
-	return u.engine.logged(ctx, u.committing, func(Mark) { u.finish(true) })
+	return u.engine.updateDurably(ctx, u.commitRecord, func(Mark) { u.finish(true) })
 }
 
-// committing gives the record of a commit, if the unit of work can have one.
-func (u *Unit) committing() (*record, error) {
-	if err := u.in(unitOpen, unitPrepared); err != nil {
-		u.told()
+func (u *Unit) commitRecord() (*record, error) {
+	if err := u.checkState(unitOpen, unitPrepared); err != nil {
+		u.acknowledgeBackout()
 		return nil, fmt.Errorf("committing: %w", err)
 	}
-	return u.end(recCommit), nil
+	return u.endRecord(recCommit), nil
 }
 
-// CommitLater makes the changes final in memory and in the log, and does not
-// wait for the disk. They survive a crash once [Engine.Force] has returned for
-// the position that it gives; zero: there is nothing to wait for. Until then
-// they are there whole or not at all.
-func (u *Unit) CommitLater(ctx context.Context) (wal.LSN, error) {
-	return u.engine.change(ctx, u.committing, func(Mark) { u.finish(true) })
+// CommitAsync commits without waiting for the disk. The commit is durable once
+// [Engine.Force] has returned for the returned LSN, which is zero if nothing was logged.
+// Until then it survives a crash completely or not at all.
+func (u *Unit) CommitLater /*rename:CommitLater:CommitAsync*/ (ctx context.Context) (wal.LSN, error) {
+	return u.engine.update(ctx, u.commitRecord, func(Mark) { u.finish(true) })
 }
 
-// Backout undoes the changes: what was put is gone, what was got is back in
-// its place. That need not be durable when it returns, since a restart would
-// do the same; that of a prepared unit of work is.
+// Backout removes the messages put and restores the messages got. It waits for the disk
+// only if the unit of work was prepared, because a restart backs out open ones anyway.
 func (u *Unit) Backout(ctx context.Context) error {
 	at, force, err := u.backOut(ctx)
 	if err != nil || !force {
@@ -163,72 +156,70 @@ func (u *Unit) Backout(ctx context.Context) error {
 
 func (u *Unit) backOut(ctx context.Context) (wal.LSN, bool, error) {
 	force := false
-	at, err := u.engine.change(ctx, func() (*record, error) {
-		if u.told() {
+	at, err := u.engine.update(ctx, func() (*record, error) {
+		if u.acknowledgeBackout() {
 			return nil, nil
 		}
-		if err := u.in(unitOpen, unitPrepared); err != nil {
+		if err := u.checkState(unitOpen, unitPrepared); err != nil {
 			return nil, fmt.Errorf("backing out: %w", err)
 		}
 		force = u.state == unitPrepared
-		return u.end(recBackout), nil
+		return u.endRecord(recBackout), nil
 	}, func(Mark) { u.finish(false) })
 	return at, force, err
 }
 
-// end gives the record that ends the unit of work; nil: the log knows nothing
-// of it.
-func (u *Unit) end(kind recordKind) *record {
+// endRecord returns the commit or backout record, or nil if u has logged nothing.
+func (u *Unit) endRecord(kind recordKind) *record {
 	if u.first.LSN == 0 {
 		return nil
 	}
 	r := &record{kind: kind, unit: u.id}
 	for i := range u.ops {
-		if !u.ops[i].volatile {
+		if !u.ops[i].nonPersistent {
 			r.undone++
 		}
 	}
 	return r
 }
 
-// finish does in memory what the end of a unit of work means. Damaged queues
-// have nothing to change: their log does it when they are rebuilt.
+// finish commits or backs out u in memory. It skips damaged queues, which media recovery
+// updates from the log.
 func (u *Unit) finish(commit bool) {
 	for i := range u.ops {
 		if o := u.engine.byID[u.ops[i].object]; o != nil && !o.damaged {
-			o.settle(u, &u.ops[i], commit)
+			o.resolveOp(u, &u.ops[i], commit)
 		}
 	}
 	u.state, u.ops = unitEnded, nil
 	delete(u.engine.units, u.id)
 }
 
-// settle ends one change of a queue. Both a put and a get of the same message
-// may be among those of a unit of work.
-func (o *object) settle(u *Unit, p *op, commit bool) {
+// resolveOp commits or backs out one op. A unit of work may both put and get the same
+// message.
+func (o *object) resolveOp(u *Unit, p *op, commit bool) {
 	m := o.find(p.message.Sequence)
 	if m == nil {
 		return
 	}
 	switch {
-	case p.get && m.got == u && commit, !p.get && m.put == u && !commit:
+	case p.get && m.gotBy == u && commit, !p.get && m.putBy == u && !commit:
 		o.remove(m)
-	case p.get && m.got == u:
+	case p.get && m.gotBy == u:
 		o.unhide(m)
-	case !p.get && m.put == u:
-		o.publish(m)
+	case !p.get && m.putBy == u:
+		o.commitPut(m)
 	}
-	o.changed = true
+	o.dirty = true
 }
 
-// backOutAll backs out the units of work that are open. The caller has the
-// lock.
+// backOutAll backs out all open units of work. It requires e.mu.
 func (e *Engine) backOutAll(ctx context.Context) error {
 	for _, u := range e.orderedUnits() {
 		if u.state != unitOpen {
 			continue
 		}
-		if r := u.end(recBackout); r != nil {
+		if r := u.endRecord(recBackout); r != nil {
 			if _, err := e.write(ctx, r); err != nil {
 				return fmt.Errorf("backing out unit of work %d: %w", u.id, err)
 			}
@@ -236,4 +227,68 @@ func (e *Engine) backOutAll(ctx context.Context) error {
 		u.finish(false)
 	}
 	return nil
+}
+
+// BackOut backs out an open unit of work on behalf of the queue manager, as MQ does when
+// the log is full. Further work in it, and its commit, return [ErrBackedOut]; a commit or
+// backout ends it. A prepared unit of work stays in doubt, and BackOut returns
+// [ErrEnded].
+func (e *Engine) BackOut(ctx context.Context, unit uint64) error {
+	var u *Unit
+	_, err := e.update(ctx, func() (*record, error) {
+		if u = e.units[unit]; u == nil || u.state != unitOpen {
+			return nil, fmt.Errorf("backing out unit of work %d: %w", unit, ErrEnded)
+		}
+		return u.endRecord(recBackout), nil
+	}, func(Mark) {
+		u.finish(false)
+		u.state = unitBackedOut
+		e.backedOut[unit] = u
+	})
+	return err
+}
+
+// acknowledgeBackout ends the unit of work if the queue manager has backed it out, and
+// reports whether it did.
+func (u *Unit) acknowledgeBackout() bool {
+	if u.state != unitBackedOut {
+		return false
+	}
+	u.state = unitEnded
+	delete(u.engine.backedOut, u.id)
+	return true
+}
+
+// Users counts the active units of work that have put to or got from a queue.
+type Users struct{ Putting, Getting int }
+
+// Users returns the counts by queue name, omitting unused queues.
+func (e *Engine) Users() map[string]Users {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	all := map[string]Users{}
+	for _, u := range e.units {
+		putting, getting := map[uint64]bool{}, map[uint64]bool{}
+		for i := range u.ops {
+			if p := &u.ops[i]; p.get {
+				getting[p.object] = true
+			} else {
+				putting[p.object] = true
+			}
+		}
+		for id := range putting {
+			e.addUsers(all, id, Users{Putting: 1})
+		}
+		for id := range getting {
+			e.addUsers(all, id, Users{Getting: 1})
+		}
+	}
+	return all
+}
+
+func (e *Engine) addUsers(all map[string]Users, id uint64, delta Users) {
+	if o := e.byID[id]; o != nil {
+		prev := all[o.ref.Name]
+		all[o.ref.Name] = Users{prev.Putting + delta.Putting, prev.Getting + delta.Getting}
+	}
 }

@@ -6,40 +6,73 @@ import (
 	"fmt"
 )
 
-// Verify reads the file of an object. If it is gone, or not what it should be,
-// the object is damaged from now on, and that is the error ([ErrDamaged]), as
-// it is for one that was damaged before. An object that no checkpoint has seen
-// has no file yet, and nothing can be wrong with it.
+// Verify reads and checks an object's file. If it is missing or modified, the object is
+// marked as damaged. Verify returns [ErrDamaged] for any damaged object, and nil for an
+// object that has no file yet.
 func (e *Engine) Verify(ctx context.Context, ref Ref) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if err := e.running(); err != nil {
+	if err := e.checkRunning(); err != nil {
 		return err
 	}
-	o, err := e.sound(ref)
+	o, err := e.lookupUndamaged(ref)
 	if err != nil {
 		return fmt.Errorf("verifying: %w", err)
 	}
 	if o.file.hardened == 0 {
 		return nil
 	}
-	_, bad := e.store.reread(o)
-	if bad == nil || !unreadable(bad) {
-		return bad
+	_, fileErr := e.store.readVerified(o)
+	if fileErr == nil || !isFileDamage(fileErr) {
+		return fileErr
 	}
-	err = e.spoil(ctx, o)
+	err = e.logDamage(ctx, o)
 	if err == nil {
-		err = e.force(ctx, e.last)
+		err = e.force(ctx, e.lastLSN)
 	}
-	return errors.Join(fmt.Errorf("%s: %w: %w", ref, ErrDamaged, bad), err)
+	return errors.Join(fmt.Errorf("%s: %w: %w", ref, ErrDamaged, fileErr), err)
 }
 
-// spoil makes an object damaged whose file was found so. The log says it, since
-// the next start could take what is there for the file.
-func (e *Engine) spoil(ctx context.Context, o *object) error {
+// logDamage marks o as damaged and logs it, so that the next start does not trust the
+// file.
+func (e *Engine) logDamage(ctx context.Context, o *object) error {
 	if _, err := e.write(ctx, &record{kind: recDamage, object: o.id}); err != nil {
-		return fmt.Errorf("noting that %s is damaged: %w", o.ref, err)
+		return fmt.Errorf("logging damage to %s: %w", o.ref, err)
 	}
-	o.lose()
+	o.markDamaged()
 	return nil
+}
+
+// Harden updates one object's file as the next checkpoint would, for files that are read
+// while the queue manager runs. If the file is missing or modified, the object is marked
+// as damaged and Harden returns [ErrDamaged].
+func (e *Engine) Harden(ctx context.Context, ref Ref) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if err := e.checkRunning(); err != nil {
+		return err
+	}
+	o, err := e.lookupUndamaged(ref)
+	if err != nil {
+		return fmt.Errorf("hardening: %w", err)
+	}
+	if !o.dirty {
+		return nil
+	}
+	// Force the log first: after a crash no file may be newer than the log.
+	if err := e.force(ctx, e.lastLSN); err != nil {
+		return err
+	}
+	err = e.store.write(o, e.log.Durable())
+	if errors.Is(err, errFileChanged) {
+		logErr := e.logDamage(ctx, o)
+		if logErr == nil {
+			logErr = e.force(ctx, e.lastLSN)
+		}
+		return errors.Join(fmt.Errorf("%s: %w: %w", ref, ErrDamaged, err), logErr)
+	}
+	if err != nil {
+		return err
+	}
+	return e.store.syncDirs()
 }

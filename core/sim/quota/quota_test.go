@@ -32,72 +32,72 @@ func write(d fsys.FS, name string, n int) error {
 	return errors.Join(err, f.Close())
 }
 
-// used compares what the file system says of itself.
-func used(t *testing.T, d *quota.Disk, want int64) {
+// checkUsed checks the used and free space that d reports.
+func checkUsed(t *testing.T, d *quota.Disk, want int64) {
 	t.Helper()
 	if d.Used() != want || d.Free() != max(0, d.Size()-want) {
 		t.Errorf("used %d, free %d of %d; want %d used", d.Used(), d.Free(), d.Size(), want)
 	}
 }
 
-// disks are the real file system and one in memory that lists no folders.
+// disks returns the real file system and an in-memory one that does not list directories.
 func disks(t *testing.T) map[string]fsys.FS {
 	return map[string]fsys.FS{"real": fsys.At(t.TempDir()), "memory": crashtest.New()}
 }
 
 func TestFull(t *testing.T) {
-	for name, below := range disks(t) {
+	for name, base := range disks(t) {
 		t.Run(name, func(t *testing.T) {
-			must(t, errors.Join(below.MkdirAll("var/log/old"), below.MkdirAll("var/data")))
-			must(t, write(below, "var/log/there", 100))
-			d := quota.New(below, "var/log", 1000)
-			used(t, d, 100)
+			must(t, errors.Join(base.MkdirAll("var/log/old"), base.MkdirAll("var/data")))
+			must(t, write(base, "var/log/there", 100))
+			d := quota.New(base, "var/log", 1000)
+			checkUsed(t, d, 100)
 			must(t, d.MkdirAll("var/log/QM1/active"))
 			must(t, write(d, "var/log/QM1/active/a", 600))
 			must(t, write(d, "var/data/big", 5000)) // another file system
-			used(t, d, 700)
+			checkUsed(t, d, 700)
 			err := write(d, "var/log/QM1/b", 301)
 			if !errors.Is(err, syscall.ENOSPC) {
 				t.Fatalf("beyond the limit: %v", err)
 			}
-			used(t, d, 700) // nothing was written
+			checkUsed(t, d, 700) // nothing was written
 			must(t, write(d, "var/log/QM1/b", 300))
 			must(t, write(d, "var/log/QM1/active/a", 600)) // within the file
 			if err := write(d, "var/log/c", 1); !errors.Is(err, syscall.ENOSPC) {
 				t.Errorf("full to the last byte: %v", err)
 			}
 			must(t, d.Rename("var/log/QM1/b", "var/log/QM1/active/a"))
-			used(t, d, 400)
+			checkUsed(t, d, 400)
 			must(t, d.Remove("var/log/there"))
-			used(t, d, 300)
+			checkUsed(t, d, 300)
 			must(t, write(d, "var/log/c", 700))
-			used(t, d, 1000)
+			checkUsed(t, d, 1000)
 			f, err := d.OpenWrite("var/log/c")
 			must(t, err)
 			if err := f.Truncate(701); !errors.Is(err, syscall.ENOSPC) {
-				t.Errorf("made longer: %v", err)
+				t.Errorf("extending by Truncate: %v", err)
 			}
 			must(t, errors.Join(f.Truncate(10), f.Close()))
-			used(t, d, 310)
+			checkUsed(t, d, 310)
 			d.Resize(0)
 			must(t, write(d, "var/log/c", 5000))
 			d.Resize(1000)
-			used(t, d, 5300)
+			checkUsed(t, d, 5300)
 			if err := write(d, "var/log/e", 1); !errors.Is(err, syscall.ENOSPC) {
-				t.Errorf("made smaller than what is used: %v", err)
+				t.Errorf("write after shrinking below the used size: %v", err)
 			}
 		})
 	}
 }
 
-// What a person removes is free again, though nobody has told.
-func TestRemovedByHand(t *testing.T) {
+// Files removed behind the quota's back free their space.
+func TestExternalRemovalFreesSpace(t *testing.T) {
 	root := t.TempDir()
 	d := quota.New(fsys.At(root), ".", 100)
 	must(t, errors.Join(d.MkdirAll("x"), write(d, "x/a", 100)))
 	must(t, os.Remove(filepath.Join(root, "x", "a")))
 	must(t, write(d, "x/b", 100))
-	used(t, d, 100)
+	checkUsed(t, d, 100)
 }
 
 func TestSpaceOfTwoFileSystems(t *testing.T) {
@@ -115,22 +115,22 @@ func TestSpaceOfTwoFileSystems(t *testing.T) {
 		}
 	}
 	if err := write(all, "var/log/c", 451); !errors.Is(err, syscall.ENOSPC) {
-		t.Errorf("the one below: %v", err)
+		t.Errorf("exceeding the inner quota: %v", err)
 	}
 }
 
-// What takes nothing is not counted, and never refused.
+// Excluded files are neither counted nor rejected.
 func TestExclude(t *testing.T) {
 	d := quota.New(fsys.At(t.TempDir()), "var", 100)
 	d.Exclude(func(name string) bool { return filepath.Ext(name) == ".sim" })
 	must(t, errors.Join(d.MkdirAll("var/x"), write(d, "var/x/a", 60), write(d, "var/x/b.sim", 5000)))
-	used(t, d, 60)
+	checkUsed(t, d, 60)
 	d.Resize(0)
 	d.Resize(100)
 	must(t, write(d, "var/x/c", 40))
-	used(t, d, 100)
+	checkUsed(t, d, 100)
 	must(t, errors.Join(d.Rename("var/x/b.sim", "var/x/d.sim"), write(d, "var/x/e.sim", 1), d.Remove("var/x/d.sim")))
-	used(t, d, 100)
+	checkUsed(t, d, 100)
 }
 
 func TestWritesBeyondLimit(t *testing.T) {
@@ -140,5 +140,5 @@ func TestWritesBeyondLimit(t *testing.T) {
 	if err := d.CheckFree("c", 1); !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("CheckFree after WithoutLimit returned: got %v, want ENOSPC", err)
 	}
-	used(t, d, 200)
+	checkUsed(t, d, 200)
 }

@@ -9,8 +9,7 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// A header tells the log, the place in it, and which segment it follows.
-func TestReadHead(t *testing.T) {
+func TestReadSegmentInfo(t *testing.T) {
 	d := crashtest.New()
 	layout := func(name string) wal.Layout { return wal.Layout{Name: name, Size: 4096} }
 	w, err := wal.Create(d, layout("a"), wal.ID{1}, 0, wal.Options{})
@@ -42,7 +41,7 @@ func TestReadHead(t *testing.T) {
 		t.Errorf("%+v", b)
 	}
 	if d := heads["d"]; d.Start != 0 {
-		t.Errorf("it was never begun: %+v", d)
+		t.Errorf("prepared file has a start: %+v", d)
 	}
 	for name, before := range map[string]string{"b": "a", "c": "b"} {
 		for other, h := range heads {
@@ -52,7 +51,7 @@ func TestReadHead(t *testing.T) {
 		}
 	}
 	if heads["d"].Follows(heads["c"]) || heads["a"].Follows(heads["d"]) {
-		t.Error("what was never begun follows nothing and nothing follows it")
+		t.Error("an unstarted segment has a predecessor or successor")
 	}
 	if _, err := wal.ReadHead(wal.From(d), "none"); !errors.Is(err, fs.ErrNotExist) || !errors.As(err, new(*wal.Damage)) {
 		t.Errorf("missing: %v", err)

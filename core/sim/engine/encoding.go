@@ -11,8 +11,8 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// Numbers are unsigned varints, strings and bytes have their length before
-// them, times are eight bytes of Unix nanoseconds, little-endian.
+// Numbers are unsigned varints. Strings and byte slices are length-prefixed. Times are
+// Unix nanoseconds in eight bytes, little-endian.
 
 func appendText[T string | []byte](b []byte, text T) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(text))), text...)
@@ -22,7 +22,7 @@ func appendTime(b []byte, t time.Time) []byte {
 	return binary.LittleEndian.AppendUint64(b, uint64(t.UnixNano()))
 }
 
-func appendMark(b []byte, m Mark) []byte {
+func appendLogPoint(b []byte, m Mark) []byte {
 	return appendTime(binary.AppendUvarint(b, uint64(m.LSN)), m.Time)
 }
 
@@ -30,8 +30,8 @@ func appendRef(b []byte, r Ref) []byte {
 	return appendText(appendText(b, string(r.Kind)), r.Name)
 }
 
-// appendAttributes writes them in the order of their names, so that equal
-// attributes have equal bytes.
+// appendAttributes encodes attributes sorted by name, so that the encoding is
+// deterministic.
 func appendAttributes(b []byte, attrs map[string]string) []byte {
 	b = binary.AppendUvarint(b, uint64(len(attrs)))
 	for _, name := range slices.Sorted(maps.Keys(attrs)) {
@@ -40,51 +40,52 @@ func appendAttributes(b []byte, attrs map[string]string) []byte {
 	return b
 }
 
-func flag(on bool) byte {
-	if on {
+func boolByte(v bool) byte {
+	if v {
 		return 1
 	}
 	return 0
 }
 
-// appendSum ends a file that is written whole: a CRC-32C of all before it.
+// appendSum appends the CRC-32C of b.
 func appendSum(b []byte) []byte {
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// decoder takes values from bytes. After the first that is not there it gives
-// zero values, and err says so.
+// decoder reads values from a byte slice. After the first failure it sets err and returns
+// zero values.
 type decoder struct {
 	rest []byte
 	err  error
-	// borrow: bodies and values are parts of the input, not copies. Skim: the
-	// content of images is not looked at.
-	borrow, skim bool
-	// names spares a copy of each text that was read before; nil: it does not.
+	// borrow makes bodies and values alias the input. skipImages skips the content of
+	// image records.
+	borrow, skipImages bool
+	// names, if non-nil, interns decoded strings.
 	names map[string]string
 }
 
-// summed reads a file that begins with a magic and ends with its checksum.
-func summed(b []byte, magic string) *decoder {
+// newFileDecoder checks a file's magic string and trailing checksum and returns a decoder
+// for the content between them.
+func newFileDecoder(b []byte, magic string) *decoder {
 	d := &decoder{}
-	letters := len(magic) - 1
-	if len(b) > letters && string(b[:letters]) == magic[:letters] && b[letters] != magic[letters] {
-		d.fail("another version of the simulator wrote it")
+	versionIndex := len(magic) - 1
+	if len(b) > versionIndex && string(b[:versionIndex]) == magic[:versionIndex] && b[versionIndex] != magic[versionIndex] {
+		d.fail("written by another version of the simulator")
 		return d
 	}
 	at := len(b) - 4
 	if at < len(magic) || string(b[:len(magic)]) != magic ||
 		binary.LittleEndian.Uint32(b[at:]) != crc32.Checksum(b[:at], castagnoli) {
-		d.fail("it is another file, or damaged")
+		d.fail("wrong file type or checksum")
 		return d
 	}
 	d.rest = b[len(magic):at]
 	return d
 }
 
-func (d *decoder) fail(what string) {
+func (d *decoder) fail(reason string) {
 	if d.err == nil {
-		d.err = fmt.Errorf("%w: %s", ErrFormat, what)
+		d.err = fmt.Errorf("%w: %s", ErrFormat, reason)
 	}
 	d.rest = nil
 }
@@ -92,25 +93,25 @@ func (d *decoder) fail(what string) {
 func (d *decoder) number() uint64 {
 	v, n := binary.Uvarint(d.rest)
 	if n <= 0 {
-		d.fail("a number is cut off or too large")
+		d.fail("truncated or oversized number")
 		return 0
 	}
 	d.rest = d.rest[n:]
 	return v
 }
 
-// count reads the length of a list whose elements take at least one byte, so a
-// wrong one can't ask for more memory than there are bytes.
+// count reads a list length. Each element takes at least one byte, which bounds the
+// allocation that a corrupt length can cause.
 func (d *decoder) count() int {
 	n := d.number()
 	if n > uint64(len(d.rest)) {
-		d.fail("a list is longer than the bytes that are left")
+		d.fail("list length exceeds the remaining input")
 		return 0
 	}
 	return int(n)
 }
 
-// bytes gives a part of the input, not a copy.
+// bytes returns a slice of the input.
 func (d *decoder) bytes() []byte {
 	n := d.count()
 	b := d.rest[:n:n]
@@ -118,8 +119,8 @@ func (d *decoder) bytes() []byte {
 	return b
 }
 
-// kept gives bytes that are the reader's own, unless it wants to borrow.
-func (d *decoder) kept() []byte {
+// ownedBytes is like bytes but returns a copy unless d.borrow is set.
+func (d *decoder) ownedBytes() []byte {
 	b := d.bytes()
 	if d.borrow {
 		return b
@@ -142,7 +143,7 @@ func (d *decoder) text() string {
 
 func (d *decoder) time() time.Time {
 	if len(d.rest) < 8 {
-		d.fail("a time is cut off")
+		d.fail("truncated time")
 		return time.Time{}
 	}
 	ns := binary.LittleEndian.Uint64(d.rest)
@@ -152,7 +153,7 @@ func (d *decoder) time() time.Time {
 
 func (d *decoder) byte() byte {
 	if len(d.rest) == 0 {
-		d.fail("a byte is missing")
+		d.fail("unexpected end of input")
 		return 0
 	}
 	b := d.rest[0]
@@ -160,25 +161,25 @@ func (d *decoder) byte() byte {
 	return b
 }
 
-// flag reads what flag wrote, and nothing else.
+// flag decodes a boolByte.
 func (d *decoder) flag() bool {
 	b := d.byte()
 	if b > 1 {
-		d.fail("neither yes nor no")
+		d.fail("invalid boolean")
 	}
 	return b == 1
 }
 
 func (d *decoder) id() (id wal.ID) {
 	if len(d.rest) < len(id) {
-		d.fail("an ID is cut off")
+		d.fail("truncated log ID")
 		return id
 	}
 	d.rest = d.rest[copy(id[:], d.rest):]
 	return id
 }
 
-func (d *decoder) mark() Mark {
+func (d *decoder) logPoint() Mark {
 	lsn := wal.LSN(d.number())
 	return Mark{LSN: lsn, Time: d.time()}
 }
@@ -200,10 +201,10 @@ func (d *decoder) attributes() map[string]string {
 	return attrs
 }
 
-// end asserts that everything was read.
+// end returns the first decoding error, or an error if input remains.
 func (d *decoder) end() error {
 	if d.err == nil && len(d.rest) > 0 {
-		d.fail("bytes are left over")
+		d.fail("unexpected trailing bytes")
 	}
 	return d.err
 }

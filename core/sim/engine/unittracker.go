@@ -8,55 +8,55 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// logUnit is a unit of work as the log tells it.
+// logUnit is a unit of work reconstructed from the log.
 type logUnit struct {
 	id       uint64
 	first    Mark
 	last     Mark
-	ops      []op // with the messages
+	ops      []op // including message bodies
 	prepared bool
 	xid      []byte
 	records  uint64
 }
 
-// logWork follows units of work through the log. What they change is done when
-// their commit is read, not before.
-type logWork struct {
+// unitTracker follows units of work through the log and applies their changes when it
+// reads their commit.
+type unitTracker struct {
 	units map[uint64]*logUnit
-	next  uint64 // above every number seen
-	// wanted tells about which objects changes are kept.
+	next  uint64 // greater than every unit of work ID seen
+	// wanted reports whether to track changes to an object.
 	wanted func(object uint64) bool
-	// redo does a change that was committed at a position of the log.
+	// redo applies a change committed at an LSN.
 	redo func(at wal.LSN, p *op) error
-	// part is a put of which the body goes on in the records that follow. If it
-	// does not it never happened.
-	part *longPut
+	// pendingPut is a split put whose remaining parts have not been read. An incomplete
+	// put is discarded.
+	pendingPut *longPut
 }
 
-// longPut is the first record of a put, and the body so far.
+// longPut is the first record of a split put, with the body read so far.
 type longPut struct {
 	record
 
 	at Mark
 }
 
-// take reads a record of a unit of work, or of a change outside one.
-func (w *logWork) take(at Mark, r *record) error {
-	err := w.follow(at, r)
+// process handles a record of a unit of work, or a put or get outside one.
+func (w *unitTracker) process(at Mark, r *record) error {
+	err := w.dispatch(at, r)
 	if u := w.units[r.unit]; u != nil {
 		u.records++
 	}
 	return err
 }
 
-func (w *logWork) follow(at Mark, r *record) error {
+func (w *unitTracker) dispatch(at Mark, r *record) error {
 	w.next = max(w.next, r.unit+1)
 	switch r.kind {
 	case recPut, recGet:
-		return w.change(at, r)
+		return w.putOrGet(at, r)
 	case recPutLong:
-		if w.part = nil; w.wanted(r.object) {
-			w.part = &longPut{*r, at}
+		if w.pendingPut = nil; w.wanted(r.object) {
+			w.pendingPut = &longPut{*r, at}
 		}
 		if r.unit != 0 {
 			w.unit(r.unit, at)
@@ -65,7 +65,7 @@ func (w *logWork) follow(at Mark, r *record) error {
 		if r.unit != 0 {
 			w.unit(r.unit, at)
 		}
-		return w.join(r)
+		return w.appendPart(r)
 	case recBegin:
 		w.unit(r.unit, at).xid = r.xid
 	case recPrepare:
@@ -79,8 +79,7 @@ func (w *logWork) follow(at Mark, r *record) error {
 	return nil
 }
 
-// change is a put or a get.
-func (w *logWork) change(at Mark, r *record) error {
+func (w *unitTracker) putOrGet(at Mark, r *record) error {
 	p := op{unit: r.unit, object: r.object, get: r.kind == recGet, message: r.message}
 	if r.unit == 0 {
 		return w.redo(at.LSN, &p)
@@ -92,27 +91,27 @@ func (w *logWork) change(at Mark, r *record) error {
 	return nil
 }
 
-// join adds a piece to a put, and does it when it is whole.
-func (w *logWork) join(r *record) error {
-	p := w.part
+// appendPart adds a part to the pending put and processes the put once it is complete.
+func (w *unitTracker) appendPart(r *record) error {
+	p := w.pendingPut
 	if p == nil {
-		return nil // nobody wants it
+		return nil // the object is not tracked
 	}
 	if p.unit != r.unit || p.object != r.object || p.message.Sequence != r.message.Sequence {
-		return fmt.Errorf("%w: the piece of a message follows another message", ErrFormat)
+		return fmt.Errorf("%w: message part belongs to a different message", ErrFormat)
 	}
 	p.message.Body = append(p.message.Body, r.message.Body...)
 	switch have := len(p.message.Body); {
 	case have < p.total:
 		return nil
 	case have > p.total:
-		return fmt.Errorf("%w: a message is longer than its first piece says", ErrFormat)
+		return fmt.Errorf("%w: message is longer than its declared length", ErrFormat)
 	}
-	w.part = nil
-	return w.change(p.at, &p.record)
+	w.pendingPut = nil
+	return w.putOrGet(p.at, &p.record)
 }
 
-func (w *logWork) unit(id uint64, at Mark) *logUnit {
+func (w *unitTracker) unit(id uint64, at Mark) *logUnit {
 	u := w.units[id]
 	if u == nil {
 		u = &logUnit{id: id, first: at}
@@ -122,10 +121,10 @@ func (w *logWork) unit(id uint64, at Mark) *logUnit {
 	return u
 }
 
-func (w *logWork) commit(at wal.LSN, id uint64) error {
+func (w *unitTracker) commit(at wal.LSN, id uint64) error {
 	u := w.units[id]
 	if u == nil {
-		return nil // its changes are older than what is read
+		return nil // its changes precede the range being read
 	}
 	delete(w.units, id)
 	for i := range u.ops {
@@ -136,8 +135,8 @@ func (w *logWork) commit(at wal.LSN, id uint64) error {
 	return nil
 }
 
-// open gives the units of work that have not ended, by number.
-func (w *logWork) open() []*logUnit {
+// active returns the unfinished units of work sorted by ID.
+func (w *unitTracker) active() []*logUnit {
 	all := make([]*logUnit, 0, len(w.units))
 	for _, u := range w.units {
 		all = append(all, u)
@@ -146,8 +145,8 @@ func (w *logWork) open() []*logUnit {
 	return all
 }
 
-// redo does a committed change again, unless the file of the object has it.
-// An error says that log and file contradict each other.
+// redo applies a committed change unless the object's file already includes it. An error
+// means that the log and the file are inconsistent.
 func (o *object) redo(at wal.LSN, p *op) error {
 	if o.damaged || at < o.file.hardened {
 		return nil
@@ -155,7 +154,7 @@ func (o *object) redo(at wal.LSN, p *op) error {
 	m := o.find(p.message.Sequence)
 	switch {
 	case p.get && m == nil:
-		return fmt.Errorf("%w: %s: message %d was got and is not there", ErrFormat, o.ref, p.message.Sequence)
+		return fmt.Errorf("%w: %s: get of nonexistent message %d", ErrFormat, o.ref, p.message.Sequence)
 	case p.get:
 		o.remove(m)
 	case m != nil:
@@ -163,23 +162,23 @@ func (o *object) redo(at wal.LSN, p *op) error {
 	default:
 		o.add(&message{Message: p.message})
 	}
-	o.changed = true
+	o.dirty = true
 	return nil
 }
 
-// link does a change of a unit of work that has not ended: the message is
-// hidden until it does.
-func (o *object) link(u *Unit, p *op) error {
+// restoreUncommitted applies a change of an active unit of work. The message stays hidden
+// until the unit of work ends.
+func (o *object) restoreUncommitted(u *Unit, p *op) error {
 	m := o.find(p.message.Sequence)
 	switch {
-	case p.get && (m == nil || m.got != nil):
-		return fmt.Errorf("%w: %s: message %d was got and is not there", ErrFormat, o.ref, p.message.Sequence)
+	case p.get && (m == nil || m.gotBy != nil):
+		return fmt.Errorf("%w: %s: get of nonexistent message %d", ErrFormat, o.ref, p.message.Sequence)
 	case p.get:
 		o.hide(m, u)
 	case m != nil:
 		return fmt.Errorf("%w: %s: message %d was put twice", ErrFormat, o.ref, p.message.Sequence)
 	default:
-		o.add(&message{Message: p.message, put: u})
+		o.add(&message{Message: p.message, putBy: u})
 	}
 	return nil
 }

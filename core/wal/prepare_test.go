@@ -9,33 +9,33 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// Only what a preparation makes or has begun, and on reuse a segment of the log
-// itself, is a file to write a segment in.
-func TestVacant(t *testing.T) {
+// Only fully or partly prepared files are usable and, with Reuse, segments of the same
+// log.
+func TestCheckUsable(t *testing.T) {
 	own, other := ID{1}, ID{2}
 	l := Layout{Name: "s", Size: 4096}
-	const whole = firstAt + 4096
+	const fileSize = recordsOffset + 4096
 	segment := func(id ID) []byte {
 		h := header{ID: id, Start: First, Size: l.Size}
-		return append(h.encode(), make([]byte, whole-sector)...)
+		return append(h.encode(), make([]byte, fileSize-sectorSize)...)
 	}
 	torn := segment(own)
-	torn[sector-1] = 0
+	torn[sectorSize-1] = 0
 	damaged := segment(own)
 	damaged[100] ^= 1
 	for name, c := range map[string]struct {
 		content      []byte
-		fresh, reuse bool // whether it may be taken
+		fresh, reuse bool // whether it is usable without and with Reuse
 	}{
 		"empty":                 {nil, true, true},
-		"zeros":                 {make([]byte, whole), true, true},
+		"zeros":                 {make([]byte, fileSize), true, true},
 		"fewer zeros":           {make([]byte, 5000), true, true},
-		"more zeros":            {make([]byte, whole+1), false, false},
+		"more zeros":            {make([]byte, fileSize+1), false, false},
 		"a note":                {[]byte("some note"), false, false},
 		"a short file":          {append(make([]byte, 5000), 1), false, false},
-		"noise of its length":   {slices.Repeat([]byte{7}, whole), false, false},
+		"noise of its length":   {slices.Repeat([]byte{7}, fileSize), false, false},
 		"half a header":         {torn, true, true},
-		"half a header, short":  {torn[:sector], false, false},
+		"half a header, short":  {torn[:sectorSize], false, false},
 		"own":                   {segment(own), false, true},
 		"own, a damaged header": {damaged, false, true},
 		"another log's":         {segment(other), false, false},

@@ -1,0 +1,209 @@
+package engine
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/mqhk/mqhk/core/wal"
+)
+
+// Damage simulates a disk fault: it overwrites the object's file and discards its
+// in-memory content. Units of work with changes to it continue, and their commits are
+// logged.
+func (e *Engine) Damage(ctx context.Context, ref Ref) error {
+	var o *object
+	err := e.updateDurably(ctx, func() (_ *record, err error) {
+		if o, err = e.lookupUndamaged(ref); err != nil {
+			return nil, fmt.Errorf("damaging: %w", err)
+		}
+		return &record{kind: recDamage, object: o.id}, nil
+	}, func(Mark) { o.markDamaged() })
+	if err != nil {
+		return err
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if !o.damaged || e.byID[o.id] != o {
+		return nil // recovered or deleted concurrently
+	}
+	// This write need not survive a crash: the damage is already in the log, and later
+	// checkpoints record that the object has no file.
+	if err := e.store.writeFile(e.store.objectFileName(ref), []byte("damaged\n")); err != nil {
+		return fmt.Errorf("damaging the file of %s: %w", ref, err)
+	}
+	return e.store.syncDirs()
+}
+
+// RecoverObject performs media recovery of a damaged object from its last image and the
+// subsequent log, including uncommitted changes but not non-persistent messages. It
+// returns false if the object is not damaged. If part of the log is missing, it returns a
+// *[LogError] and the object stays damaged.
+func (e *Engine) Rebuild /*rename:Rebuild:RecoverObject*/ (ctx context.Context, ref Ref) (bool, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if err := e.checkRunning(); err != nil {
+		return false, err
+	}
+	o, err := e.lookup(ref)
+	if err != nil || !o.damaged {
+		return false, err
+	}
+	if !e.isRecoverable(o) {
+		return false, fmt.Errorf("media recovery of %s: %w", ref, ErrNotRecoverable)
+	}
+	if err := e.force(ctx, e.lastLSN); err != nil {
+		return false, err
+	}
+	end := e.log.Durable()
+	n, err := e.recoverFromLog(ctx, o, end)
+	if err != nil {
+		return false, err
+	}
+	if err = e.store.write(n, end); err == nil {
+		err = e.store.syncDirs()
+	}
+	if err != nil {
+		// Without its file the object is still damaged according to the log.
+		e.addObject(o)
+		return false, fmt.Errorf("writing recovered object: %w", err)
+	}
+	return true, nil
+}
+
+// recoverFromLog replaces a damaged object in memory by reading the log up to end. It
+// writes nothing, and changes nothing on failure.
+func (e *Engine) recoverFromLog(ctx context.Context, damaged *object, end wal.LSN) (*object, error) {
+	b := &mediaReplay{id: damaged.id, media: damaged.media}
+	b.work = unitTracker{
+		units: map[uint64]*logUnit{}, wanted: func(id uint64) bool { return id == b.id },
+		redo: func(at wal.LSN, p *op) error {
+			if p.object != b.id {
+				return nil
+			}
+			return b.object.redo(at, p)
+		},
+	}
+	errInfo := LogError{Purpose: ForRebuild, Object: damaged.ref, From: damaged.media}
+	if _, err := e.readLog(ctx, errInfo, wal.ReadOptions{Until: end}, b.process); err != nil {
+		return nil, err
+	}
+	if !b.imageComplete {
+		return nil, fmt.Errorf("%w: the image of %s at %s has no end", ErrFormat, damaged.ref, damaged.media.LSN)
+	}
+	n := b.object
+	n.next = max(n.next, damaged.next)
+	for _, l := range b.work.active() {
+		for i := range l.ops {
+			u := e.units[l.id]
+			if u == nil {
+				return nil, fmt.Errorf("%w: log shows unit of work %d as active on %s, but it has ended", ErrFormat, l.id, n.ref)
+			}
+			if err := n.restoreUncommitted(u, &l.ops[i]); err != nil {
+				return nil, err
+			}
+		}
+	}
+	e.addObject(n)
+	return n, nil
+}
+
+// mediaReplay is the state of a media recovery, which reads from an object's image or
+// definition to the end of the log.
+type mediaReplay struct {
+	id            uint64
+	media         Mark
+	object        *object // nil before the first record
+	imageComplete bool
+	pendingPut    *op // split message whose remaining parts have not been read
+	work          unitTracker
+}
+
+func (b *mediaReplay) process(at wal.LSN, payload []byte) error {
+	r, err := decodeRecord(payload)
+	if err != nil {
+		return err
+	}
+	m := Mark{LSN: at, Time: r.time}
+	switch {
+	case b.object == nil:
+		return b.begin(m, &r)
+	case !b.imageComplete:
+		return b.readImageRecord(&r)
+	case r.kind.isUnitRecord():
+		return b.work.process(m, &r)
+	case r.object == b.id && r.kind == recAlter:
+		b.object.alter(r.attrs)
+	case r.object == b.id && r.kind == recClear:
+		b.object.clear()
+	}
+	return nil
+}
+
+// begin processes the record at the media recovery point.
+func (b *mediaReplay) begin(at Mark, r *record) error {
+	switch {
+	case r.kind == recDefine && uint64(at.LSN) == b.id:
+		b.imageComplete = true
+	case r.kind == recImage && r.object == b.id:
+	default:
+		return fmt.Errorf("%w: expected the object's image or definition", ErrFormat)
+	}
+	b.object = newObject(b.id, r.ref, r.attrs, b.media)
+	b.object.next = max(1, r.next)
+	return nil
+}
+
+// readImageRecord processes a record of the image. The records of an image are
+// contiguous.
+func (b *mediaReplay) readImageRecord(r *record) error {
+	switch {
+	case r.kind == recImageEnd && r.begin == b.media.LSN && b.pendingPut == nil:
+		b.imageComplete = true
+		return nil
+	case r.kind != recImagePart || r.object != b.id:
+		return fmt.Errorf("%w: the image is interrupted", ErrFormat)
+	}
+	for i := range r.ops {
+		p, err := b.reassemble(&r.ops[i])
+		if err != nil {
+			return err
+		}
+		if p == nil {
+			continue
+		}
+		p.object = b.id
+		if p.unit == 0 {
+			if err := b.object.redo(b.media.LSN, p); err != nil {
+				return err
+			}
+			continue
+		}
+		u := b.work.unit(p.unit, b.media)
+		u.ops = append(u.ops, *p)
+	}
+	return nil
+}
+
+// reassemble joins the parts of a split message. It returns nil until the message is
+// complete.
+func (b *mediaReplay) reassemble(p *op) (*op, error) {
+	switch {
+	case p.continuation != (b.pendingPut != nil):
+		return nil, fmt.Errorf("%w: incomplete message in image", ErrFormat)
+	case p.continuation:
+		b.pendingPut.message.Body = append(b.pendingPut.message.Body, p.message.Body...)
+	case p.total > 0:
+		b.pendingPut = p
+	default:
+		return p, nil
+	}
+	part := b.pendingPut
+	switch have := len(part.message.Body); {
+	case have > part.total:
+		return nil, fmt.Errorf("%w: a message of the image is too long", ErrFormat)
+	case have < part.total:
+		return nil, nil
+	}
+	b.pendingPut, part.total = nil, 0
+	return part, nil
+}

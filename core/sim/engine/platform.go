@@ -1,0 +1,73 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/mqhk/mqhk/core/wal"
+)
+
+// ErrNoNextSegment is wrapped by [Platform.NextSegment] when no new segment is currently
+// available.
+var ErrStay = /*rename:ErrStay:ErrNoNextSegment*/ errors.New("the platform has no next log segment now")
+
+// Platform is implemented by each simulated system. It names and lists the log segments
+// and publishes the recovery points. Its methods run with the engine locked and must not
+// call the engine.
+type Owner /*rename:Owner:Platform*/ interface {
+	// Now returns the queue manager's time, in any zone. It may go backwards.
+	Now() time.Time
+	// Segments lists the log segments, oldest first. The last has a zero Start if it is
+	// not known to have been started.
+	Segments() []wal.Segment
+	// Open opens a segment for reading. The error wraps fs.ErrNotExist if it is missing.
+	Open(name string) (wal.Source, error)
+	// NextSegment durably appends a new segment, without a start position, to the list
+	// and returns its layout. If the last listed segment has no start position,
+	// NextSegment returns that one again.
+	//
+	// If the error wraps [ErrNoNextSegment] and the rotation was triggered by the
+	// threshold, the engine continues in the current segment. [Engine.Rotate] and writes
+	// to a full segment return the error.
+	Next /*rename:Next:NextSegment*/ (ctx context.Context) (wal.Layout, error)
+	// SegmentStarted reports the start position of the last listed segment. records is
+	// the number of records written to earlier segments since Create, Start or Resume. A
+	// start that finds the position missing from the list calls it again with zero
+	// records. An error is returned to the caller that caused the rotation but does not
+	// undo it.
+	Begun /*rename:Begun:SegmentStarted*/ (s wal.Segment, records uint64) error
+	// CheckpointCompleted is called when a checkpoint is durable.
+	Checkpointed /*rename:Checkpointed:CheckpointCompleted*/ (m Marks)
+	// ImageRecorded is called when a media image is durable.
+	Imaged /*rename:Imaged:ImageRecorded*/ (object Ref, m Marks)
+}
+
+// LogPoint is the position and time of a log record.
+type Mark /*rename:Mark:LogPoint*/ struct {
+	LSN wal.LSN
+	// Time is the platform's time, in UTC with nanosecond precision.
+	Time time.Time
+}
+
+// older returns the point with the lower LSN.
+func (m Mark) older(other Mark) Mark {
+	if other.LSN < m.LSN {
+		return other
+	}
+	return m
+}
+
+// RecoveryPoints are the positions from which the log is still required.
+type Marks /*rename:Marks:RecoveryPoints*/ struct {
+	// Checkpoint is the start of the last complete checkpoint.
+	Checkpoint Mark
+	// Restart is where the next restart starts reading: the older of Checkpoint and the
+	// first record of the oldest unit of work that was active then. Only a checkpoint
+	// moves it, because until then committed changes are in no object file.
+	Restart Mark
+	// Media is the oldest media recovery point of any object, or Checkpoint if that is
+	// older. Media recovery reads nothing before it. An object's media recovery point is
+	// the start of its last complete image or, without one, its definition.
+	Media Mark
+}

@@ -1,0 +1,230 @@
+package engine
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+
+	"github.com/mqhk/mqhk/core/wal"
+)
+
+// Put puts a message outside a unit of work and returns its sequence. m.Sequence and
+// m.Put are ignored.
+func (e *Engine) Put(ctx context.Context, queue string, m Message) (uint64, error) {
+	sequence, at, err := e.put(ctx, nil, queue, m)
+	if err == nil && at != 0 {
+		err = e.force(ctx, at)
+	}
+	return sequence, err
+}
+
+// Get removes and returns the first available message, outside a unit of work.
+func (e *Engine) Get(ctx context.Context, queue string) (Message, error) {
+	m, at, err := e.get(ctx, nil, queue)
+	if err == nil && at != 0 {
+		err = e.force(ctx, at)
+	}
+	return m, err
+}
+
+// Put puts a message on a queue. Others see it after the commit.
+func (u *Unit) Put(ctx context.Context, queue string, m Message) (uint64, error) {
+	sequence, _, err := u.engine.put(ctx, u, queue, m)
+	return sequence, err
+}
+
+// Get returns the first available message, which may be one that u put. The message is
+// hidden until u ends.
+func (u *Unit) Get(ctx context.Context, queue string) (Message, error) {
+	m, _, err := u.engine.get(ctx, u, queue)
+	return m, err
+}
+
+// Browse calls yield for each available message in delivery order until it returns false.
+// yield runs with the engine locked and must not call it.
+func (e *Engine) Browse(queue string, yield func(Message) bool) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if err := e.checkRunning(); err != nil {
+		return err
+	}
+	o, err := e.queue(queue)
+	if err != nil {
+		return fmt.Errorf("browsing: %w", err)
+	}
+	if e.rules(o).NoGet {
+		return fmt.Errorf("browsing %s: %w", o.ref, ErrGetInhibited)
+	}
+	for m := range o.all {
+		if m.availableTo(nil) && !yield(m.Message) {
+			break
+		}
+	}
+	return nil
+}
+
+// queue returns an undamaged local queue.
+func (e *Engine) queue(name string) (*object, error) { return e.lookupUndamaged(Ref{Queue, name}) }
+
+// put implements Put; u is nil outside a unit of work.
+func (e *Engine) put(ctx context.Context, u *Unit, queue string, m Message) (uint64, wal.LSN, error) {
+	var o *object
+	m.Body = bytes.Clone(m.Body)
+	at, err := e.update(ctx, func() (_ *record, err error) {
+		if o, err = e.queueFor(u, queue); err != nil {
+			return nil, fmt.Errorf("putting: %w", err)
+		}
+		if err := e.checkPut(u, o, &m); err != nil {
+			return nil, fmt.Errorf("putting on %s: %w", o.ref, err)
+		}
+		m.Sequence, m.Put, m.AsQueue = o.next, e.now(), false
+		if !m.Persistent {
+			return nil, nil // non-persistent messages are not logged
+		}
+		return &record{kind: recPut, unit: u.idOrZero(), object: o.id, message: m}, nil
+	}, func(Mark) {
+		o.add(&message{Message: m, putBy: u})
+		o.dirty = o.dirty || m.Persistent
+		u.addOp(op{object: o.id, nonPersistent: !m.Persistent, message: Message{Sequence: m.Sequence}})
+	})
+	return m.Sequence, at, err
+}
+
+// get implements Get; u is nil outside a unit of work.
+func (e *Engine) get(ctx context.Context, u *Unit, queue string) (Message, wal.LSN, error) {
+	var o *object
+	var m *message
+	var got Message
+	at, err := e.update(ctx, func() (_ *record, err error) {
+		if o, err = e.queueFor(u, queue); err != nil {
+			return nil, fmt.Errorf("getting: %w", err)
+		}
+		if err := e.checkGet(u, o); err != nil {
+			return nil, fmt.Errorf("getting from %s: %w", o.ref, err)
+		}
+		if m = o.head(u); m == nil {
+			return nil, fmt.Errorf("getting from %s: %w", o.ref, ErrNoMessage)
+		}
+		got = m.Message
+		if !m.Persistent {
+			return nil, nil // non-persistent messages are not logged
+		}
+		return &record{kind: recGet, unit: u.idOrZero(), object: o.id, message: Message{Sequence: m.Sequence, Priority: m.Priority}}, nil
+	}, func(Mark) {
+		o.dirty = o.dirty || m.Persistent
+		if u == nil {
+			o.remove(m)
+			return
+		}
+		o.hide(m, u)
+		u.addOp(op{object: o.id, get: true, nonPersistent: !m.Persistent, message: Message{Sequence: m.Sequence}})
+	})
+	return got, at, err
+}
+
+// queueFor returns a queue after checking that u, if not nil, is open.
+func (e *Engine) queueFor(u *Unit, queue string) (*object, error) {
+	if u != nil {
+		if err := u.checkState(unitOpen); err != nil {
+			return nil, err
+		}
+	}
+	return e.queue(queue)
+}
+
+func (u *Unit) idOrZero() uint64 {
+	if u == nil {
+		return 0
+	}
+	return u.id
+}
+
+// addOp records a change. It does nothing if u is nil.
+func (u *Unit) addOp(p op) {
+	if u == nil {
+		return
+	}
+	p.unit = u.id
+	u.ops = append(u.ops, p)
+}
+
+// Rules are the limits and defaults that a queue, or [Options.Manager], applies to puts
+// and gets. They do not apply to replay or backout.
+type Rules struct {
+	// NoPut and NoGet inhibit puts and gets.
+	NoPut, NoGet bool
+	// MaxDepth limits a queue's current depth, MaxLength the body length in bytes, and
+	// MaxChanges (Manager only) the puts and gets in one unit of work. Negative values
+	// mean no limit.
+	MaxDepth, MaxLength, MaxChanges int
+	// Priority and Persistent are the queue's defaults.
+	Priority   int
+	Persistent bool
+	// FIFO delivers messages in arrival order by assigning the queue's priority to every
+	// put.
+	Arrival/*rename:Arrival:FIFO*/ bool
+}
+
+var noLimits = Rules{MaxDepth: -1, MaxLength: -1, MaxChanges: -1}
+
+// rules returns the rules of o, cached until it is altered.
+func (e *Engine) rules(o *object) *Rules {
+	switch {
+	case e.opts.Rules == nil || o == nil || o.damaged:
+		return &noLimits
+	case o.rules == nil:
+		r := e.opts.Rules(o.ref, o.attrs)
+		o.rules = &r
+	}
+	return o.rules
+}
+
+// checkPut applies the queue's defaults to m and checks that the put is allowed.
+func (e *Engine) checkPut(u *Unit, o *object, m *Message) error {
+	queue, manager := e.rules(o), e.rules(e.objects[e.opts.Manager])
+	if m.Priority < PriorityAsQueue || m.Priority > MaxPriority {
+		return fmt.Errorf("%w: %d", ErrPriority, m.Priority)
+	}
+	if m.AsQueue {
+		m.Persistent = queue.Persistent
+	}
+	if m.Priority == PriorityAsQueue || queue.Arrival {
+		m.Priority = queue.Priority
+	}
+	length := len(m.Body)
+	switch {
+	case queue.NoPut:
+		return ErrPutInhibited
+	case queue.MaxLength >= 0 && length > queue.MaxLength:
+		return fmt.Errorf("%w: %d bytes, limit %d", ErrTooLong, length, queue.MaxLength)
+	case manager.MaxLength >= 0 && length > manager.MaxLength:
+		return fmt.Errorf("%w: %d bytes, limit %d", ErrTooLongForManager, length, manager.MaxLength)
+	case queue.MaxDepth >= 0 && o.currentDepth >= queue.MaxDepth:
+		return fmt.Errorf("%w: it holds %d messages", ErrFull, o.currentDepth)
+	}
+	return manager.checkUnitLimit(u)
+}
+
+func (e *Engine) checkGet(u *Unit, o *object) error {
+	if e.rules(o).NoGet {
+		return ErrGetInhibited
+	}
+	return e.rules(e.objects[e.opts.Manager]).checkUnitLimit(u)
+}
+
+func (r *Rules) checkUnitLimit(u *Unit) error {
+	if u != nil && r.MaxChanges >= 0 && len(u.ops) >= r.MaxChanges {
+		return fmt.Errorf("unit of work %d: %w: %d", u.id, ErrTooMany, r.MaxChanges)
+	}
+	return nil
+}
+
+// IsPersistent reports whether m would be persistent on a queue.
+func (e *Engine) Persists /*rename:Persists:IsPersistent*/ (queue string, m Message) bool {
+	if !m.AsQueue {
+		return m.Persistent
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.rules(e.objects[Ref{Queue, queue}]).Persistent
+}

@@ -1,0 +1,234 @@
+package wal
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+
+	"github.com/mqhk/mqhk/internal/fsys"
+)
+
+// Layout describes a segment to be created.
+type Layout struct {
+	// Name is the name of the file.
+	Name string
+	// Size is the number of bytes preallocated with zeros for records, a multiple of 512.
+	// The file is two pages longer. With preallocation a commit is a single write that
+	// changes no file metadata.
+	Size int64
+	// Grow is the number of bytes by which a full file is extended, a multiple of 512 and
+	// at most [MaxGrow]. If zero, a full segment returns [ErrFull].
+	Grow int64
+	// Reuse allows overwriting an existing segment. Without it, the error wraps
+	// fs.ErrExist.
+	Reuse bool
+}
+
+// MaxGrow is the maximum growth increment in bytes. It limits how much an untrusted
+// header can cause one append to write.
+const MaxGrow = 1 << 30
+
+func (l Layout) validate() error {
+	switch {
+	case l.Name == "":
+		return errors.New("a segment needs a name")
+	case l.Size < 0 || l.Size%sectorSize != 0 || l.Grow < 0 || l.Grow%sectorSize != 0:
+		return fmt.Errorf("segment %s: size %d and growth %d must be multiples of %d", l.Name, l.Size, l.Grow, sectorSize)
+	case l.Grow > MaxGrow:
+		return fmt.Errorf("segment %s: a growth of %d bytes is more than %d", l.Name, l.Grow, MaxGrow)
+	case l.Size == 0 && l.Grow == 0:
+		return fmt.Errorf("segment %s has no space for records", l.Name)
+	}
+	return nil
+}
+
+// Prepare durably creates a zero-filled file that can become a segment. [Writer.Rotate]
+// does this if necessary, which delays the caller. An already prepared file is left
+// unchanged; a partly prepared one is redone. On a full disk the error wraps
+// syscall.ENOSPC and the log is unaffected.
+func Prepare(d fsys.FS, l Layout) error {
+	f, err := prepare(d, l)
+	if err != nil {
+		return err
+	}
+	return f.Close()
+}
+
+// prepare returns the prepared file, open and without a header. On failure it removes the
+// file if it created it, to free the space.
+func prepare(d fsys.FS, l Layout) (fsys.File, error) {
+	if err := l.validate(); err != nil {
+		return nil, err
+	}
+	f, err := d.Create(l.Name)
+	created := err == nil
+	if errors.Is(err, fs.ErrExist) {
+		f, err = d.OpenWrite(l.Name)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("creating segment %s: %w", l.Name, err)
+	}
+	if err := format(f, l); err != nil {
+		err = errors.Join(fmt.Errorf("preparing segment %s: %w", l.Name, err), f.Close())
+		if created {
+			err = errors.Join(err, d.Remove(l.Name))
+		}
+		return nil, err
+	}
+	if err := d.SyncDir(path.Dir(l.Name)); err != nil {
+		return nil, errors.Join(fmt.Errorf("syncing directory of segment %s: %w", l.Name, err), f.Close())
+	}
+	return f, nil
+}
+
+// format brings a file from any state to the prepared state.
+func format(f fsys.File, l Layout) error {
+	size, err := f.Size()
+	if err != nil {
+		return err
+	}
+	head := make([]byte, sectorSize)
+	if err := readPadded(f, head, 0); err != nil {
+		return fmt.Errorf("reading its header: %w", err)
+	}
+	want := recordsOffset + l.Size
+	_, err = decodeHeader(head)
+	switch {
+	case errors.Is(err, errBlank), errors.Is(err, errTorn):
+	case !l.Reuse:
+		return fmt.Errorf("it is a segment already: %w", fs.ErrExist)
+	default:
+		// The file has records. Erase the note before the header, because a note is
+		// trusted when there is no header. Erase the header before the records, so that a
+		// crash cannot leave a valid header with zeroed records.
+		if err := erase(f, noteOffset, sectorSize); err != nil {
+			return err
+		}
+		if err := erase(f, sectorSize-1, 1); err != nil { // a single byte cannot be torn
+			return err
+		}
+	}
+	n, err := readNote(f)
+	if err == nil && n.Kind == notePrepared && size == want && n.Value == uint64(want) {
+		return nil
+	}
+	return fill(f, size, want)
+}
+
+// erase durably zeroes n bytes of the header or note.
+func erase(f fsys.File, at int64, n int) error {
+	if _, err := f.WriteAt(zeros[:n], at); err != nil {
+		return fmt.Errorf("erasing segment metadata: %w", err)
+	}
+	if err := f.Sync(); err != nil {
+		return fmt.Errorf("erasing segment metadata: %w", err)
+	}
+	return nil
+}
+
+// fill resizes the file to want bytes, zeroes it and notes that it is prepared.
+func fill(f fsys.File, size, want int64) error {
+	if size > want {
+		if err := f.Truncate(want); err != nil {
+			return err
+		}
+	}
+	if err := writeZeros(f, 0, want); err != nil {
+		return err
+	}
+	if err := f.Sync(); err != nil {
+		return err
+	}
+	return writeNote(f, note{Kind: notePrepared, Value: uint64(want)})
+}
+
+// writeZeros zeroes the range [from, to).
+func writeZeros(f fsys.File, from, to int64) error {
+	for from < to {
+		n := min(to-from, int64(len(zeros)))
+		if _, err := f.WriteAt(zeros[:n], from); err != nil {
+			return fmt.Errorf("filling it with zeros from byte %d: %w", from, err)
+		}
+		from += n
+	}
+	return nil
+}
+
+// ErrOccupied means that a file must not be overwritten by this log.
+var ErrOccupied = errors.New("the file does not belong to this log")
+
+// CheckUsable checks that an existing file may become a segment of the log id: it is
+// fully or partly prepared or, if l.Reuse is set, a segment of that log. Otherwise the
+// error wraps [ErrOccupied], and also fs.ErrExist for a segment of that log. Call it if
+// other programs can write to the directory, because [Prepare] overwrites the file it
+// finds.
+func Vacant /*rename:Vacant:CheckUsable*/ (open Opener, l Layout, id ID) error {
+	if err := checkUsable(open, l, id); err != nil {
+		return fmt.Errorf("file %s: %w", l.Name, err)
+	}
+	return nil
+}
+
+func checkUsable(open Opener, l Layout, id ID) error {
+	f, err := open(l.Name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrOccupied, err)
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		return err
+	}
+	b := make([]byte, sectorSize)
+	if err := readPadded(f, b, 0); err != nil {
+		return err
+	}
+	want := recordsOffset + l.Size
+	h, err := decodeHeader(b)
+	switch {
+	case err == nil && h.ID != id:
+		return fmt.Errorf("%w: it is a segment of log %s", ErrOccupied, h.ID)
+	case err == nil && !l.Reuse:
+		return fmt.Errorf("%w: it is a segment already: %w", ErrOccupied, fs.ErrExist)
+	case err == nil, size == want && errors.Is(err, errBlank):
+		return nil
+	case size < want && errors.Is(err, errBlank):
+		return checkAllZeros(f, size)
+	case size == want && (errors.Is(err, errTorn) || l.Reuse) && hasMagicPrefix(b):
+		return nil // a torn or damaged header
+	}
+	return fmt.Errorf("%w: it has %d bytes, a prepared one has %d and no header", ErrOccupied, size, want)
+}
+
+// hasMagicPrefix reports whether b starts with the header magic, allowing zeros for
+// unwritten bytes.
+func hasMagicPrefix(b []byte) bool {
+	for i := range len(headerMagic) {
+		if b[i] != 0 && b[i] != headerMagic[i] {
+			return false
+		}
+	}
+	return true
+}
+
+// checkAllZeros checks that a file has only zeros, as after a crash during preparation.
+func checkAllZeros(f Source, size int64) error {
+	buf := make([]byte, min(size, int64(len(zeros))))
+	for at := int64(0); at < size; at += int64(len(buf)) {
+		buf = buf[:min(int64(len(buf)), size-at)]
+		if _, err := f.ReadAt(buf, at); err != nil && !errors.Is(err, io.EOF) {
+			return err
+		}
+		for _, c := range buf {
+			if c != 0 {
+				return fmt.Errorf("%w: it has %d bytes, some of them non-zero", ErrOccupied, size)
+			}
+		}
+	}
+	return nil
+}
