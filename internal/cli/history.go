@@ -259,9 +259,9 @@ func (a *app) historyAccept(ctx context.Context, reason string) error {
 	if err != nil {
 		return err
 	}
-	text := "nothing to accept: the ledger is intact"
+	text := "nothing to accept: the ledger in " + report.Printable(result.Ledger) + " is intact\n"
 	if result.Accepted {
-		text = "the current ledger is accepted"
+		text = "the current ledger is accepted\n" + formatReceipt(service.Receipt{Ledger: result.Ledger})
 	}
-	return a.PrintResult(result, func() string { return text + "\n" + formatReceipt(service.Receipt{Ledger: result.Ledger}) })
+	return a.PrintResult(result, func() string { return text })
 }

@@ -314,7 +314,7 @@ func (s *session) verifyRestart(ctx context.Context, manager string, before snap
 	if err := s.verifyAndPrint(ctx, manager, before, "the crash", "the restart"); err != nil {
 		return err
 	}
-	return s.Print(fmt.Sprintf("Units of work: %s backed out (not committed); %s still in doubt.\n",
+	return s.Print(fmt.Sprintf("Unit of work IDs: %s backed out (not committed); %s still in doubt.\n",
 		formatUnits(before.open), formatUnits(before.inDoubt)))
 }
 
