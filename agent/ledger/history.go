@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"iter"
 	"strings"
 	"time"
 
@@ -154,54 +153,4 @@ func scanTarget(rows *sql.Rows) (TargetSummary, error) {
 		return summary, fmt.Errorf("reading the totals of %s: %w", t.target, err)
 	}
 	return summary, nil
-}
-
-// SizeSample is the size of a target's log as one run observed it.
-type SizeSample struct {
-	At            time.Time // by the target's clock
-	Run           string
-	Segments      int   // number of segments on the system
-	Bytes         int64 // their total size
-	EligibleBytes int64 // size of the segments eligible for deletion
-}
-
-// SizeHistory yields one sample for each finished run that observed the target at or
-// after since, in run order. If a run had several policies, the first is used. An error
-// ends the sequence.
-func (l *Ledger) SizeHistory(ctx context.Context, target string, since time.Time) iter.Seq2[SizeSample, error] {
-	return func(yield func(SizeSample, error) bool) {
-		fail := func(err error) {
-			yield(SizeSample{}, fmt.Errorf("reading the sizes of %s: %w", target, sqlite.Classify(err)))
-		}
-		rows, err := l.db.QueryContext(ctx, `SELECT t.run, t.observed, t.totals FROM run_target t JOIN run r ON r.id = t.run
-			WHERE t.target = ? AND t.observed >= max(?, 1) AND r.ended <> 0
-			AND t.place = (SELECT min(f.place) FROM run_target f WHERE f.run = t.run AND f.target = t.target AND f.observed <> 0)
-			ORDER BY r.begun`, target, toNanos(since))
-		if err != nil {
-			fail(err)
-			return
-		}
-		defer rows.Close()
-		for rows.Next() {
-			var s SizeSample
-			var at int64
-			var totals string
-			var t record.Totals
-			err := rows.Scan(&s.Run, &at, &totals)
-			if err == nil {
-				err = json.Unmarshal([]byte(totals), &t)
-			}
-			if err != nil {
-				fail(err)
-				return
-			}
-			s.At, s.Segments, s.Bytes, s.EligibleBytes = fromNanos(at), t.Segments, t.BytesFreed+t.BytesKept, t.BytesFreed
-			if !yield(s, nil) {
-				return
-			}
-		}
-		if err := rows.Err(); err != nil {
-			fail(err)
-		}
-	}
 }

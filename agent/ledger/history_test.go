@@ -190,42 +190,6 @@ func TestHasObserved(t *testing.T) {
 	}
 }
 
-func TestSizeHistory(t *testing.T) {
-	ctx := context.Background()
-	l := ledgerWithRuns(t, 5, func(i int, r *record.Record) {
-		r.Targets[0].Totals.BytesKept = int64(1000 * i)
-		if i == 3 { // a failed task, then two policies with the same observation
-			r.Targets = append([]record.Target{{Name: "ORDERS", Error: "no"}}, r.Targets[0], r.Targets[0])
-		}
-	})
-	var got []SizeSample
-	for s, err := range l.SizeHistory(ctx, "ORDERS", firstNight.AddDate(0, 0, 2)) {
-		must(t, err)
-		got = append(got, s)
-	}
-	want := []SizeSample{
-		{firstNight.AddDate(0, 0, 2), "run-2", 3, 2100, 100},
-		{firstNight.AddDate(0, 0, 3), "run-3", 3, 3100, 100},
-		{firstNight.AddDate(0, 0, 4), "run-4", 3, 4100, 100},
-	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("series (-want +got):\n%s", diff)
-	}
-	n := 0
-	for range l.SizeHistory(ctx, "ORDERS", time.Time{}) {
-		if n++; n == 2 {
-			break
-		}
-	}
-	canceled, cancel := context.WithCancel(ctx)
-	cancel()
-	for _, err := range l.SizeHistory(canceled, "ORDERS", time.Time{}) {
-		if !errors.Is(err, context.Canceled) {
-			t.Errorf("got %v", err)
-		}
-	}
-}
-
 func FuzzDecodeRecord(f *testing.F) {
 	body, err := json.Marshal(testRecord("1", firstNight))
 	must(f, err)
