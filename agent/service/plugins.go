@@ -188,7 +188,7 @@ func (s *Service) checkThirdPartyTasks(ctx context.Context, available *registry.
 func (s *Service) pluginSchema(ctx context.Context, available *registry.Registry, name string) *schema.Schema {
 	description, _, err := s.DescribePlugin(ctx, available, name)
 	if err != nil {
-		s.Log.Warn("the settings of a plugin are not checked", "plugin", name, "err", err)
+		s.Log.Warn("cannot validate plugin settings", "plugin", name, "err", err)
 		return nil
 	}
 	return &description.Schema

@@ -97,7 +97,7 @@ func formatList(list []registry.Entry) string {
 			notes[i] = "    " + p.Reason + "\n"
 		}
 		if p.Fix != "" {
-			notes[i] += "    to allow it: " + p.Fix + "\n"
+			notes[i] += "    to trust it, run: " + p.Fix + "\n"
 		}
 	}
 	_ = w.Flush() // cannot fail
@@ -231,12 +231,12 @@ func lockError(name string, err error) error {
 	)
 	switch {
 	case errors.As(err, &conflict), errors.Is(err, registry.ErrBusy):
-		return cliutil.Failed(fmt.Errorf("not locked: %w", err))
+		return cliutil.Failed(fmt.Errorf("cannot lock: %w", err))
 	case errors.Is(err, registry.ErrNoConfiguration),
 		errors.As(err, &refused) && refused.State == registry.Missing:
-		return cliutil.Usagef("plugin %s: not locked: %w", name, err)
+		return cliutil.Usagef("plugin %s: cannot lock: %w", name, err)
 	default:
-		return service.PluginError(name, fmt.Errorf("not locked: %w", err))
+		return service.PluginError(name, fmt.Errorf("cannot lock: %w", err))
 	}
 }
 
