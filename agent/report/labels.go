@@ -8,7 +8,7 @@ var labels = map[string]string{
 	"rebuild": "media recovery",
 
 	// Verdicts on z/OS archive logs.
-	"nothing goes": "deletion blocked",
+	"nothing goes": "nothing eligible",
 	"may go":       "eligible for deletion",
 	"may be moved": "eligible for migration",
 

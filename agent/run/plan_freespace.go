@@ -250,8 +250,8 @@ func changedSettings(from, to recovery.RetentionRule) []string {
 		}
 	}
 	add(from.Strategy != to.Strategy, "strategy = %q", to.Strategy)
-	add(from.MaxDeletes != to.MaxDeletes, "no max_deletes in limits")
-	add(from.MaxPercent != to.MaxPercent, "no max_percent in limits")
+	add(from.MaxDeletes != to.MaxDeletes, "no max_deletes limit")
+	add(from.MaxPercent != to.MaxPercent, "no max_percent limit")
 	add(from.MinAge != to.MinAge, "min_age = \"0s\"")
 	add(from.KeepNewest != to.KeepNewest, "keep_newest = %d", to.KeepNewest)
 	add(from.Margin != to.Margin, "margin = %d", to.Margin)

@@ -195,7 +195,7 @@ func TestStepInstructions(t *testing.T) {
 		t.Errorf("%s, want %s", got, want)
 	}
 	weak := recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved}
-	want := `set strategy = "fast-startup", no max_deletes in limits, no max_percent in limits, min_age = "0s", keep_newest = 0, margin = 0, unsaved = "save" in task "extents" of policy site; ` +
+	want := `set strategy = "fast-startup", no max_deletes limit, no max_percent limit, min_age = "0s", keep_newest = 0, margin = 0, unsaved = "save" in task "extents" of policy site; ` +
 		"then mqhk run --policy site --target multiplatforms/QM1 --apply"
 	if got := stepInstructions(j, weak); got != want {
 		t.Errorf("%s\nwant %s", got, want)

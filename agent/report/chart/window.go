@@ -177,7 +177,7 @@ func windowNotes(ch record.Chart, used []bool, known bool) []string {
 		notes = append(notes, strings.Join(legendItems, ";  "))
 	}
 	if !known {
-		notes = append(notes, "Nothing is drawn because the times are unknown.")
+		notes = append(notes, "No chart is shown because the times are unknown.")
 	}
 	if more := len(ch.Rows) - maxWindowRows; more > 0 {
 		notes = append(notes, fmt.Sprintf("%d more rows are not drawn.", more))

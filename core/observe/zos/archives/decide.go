@@ -139,7 +139,7 @@ func (d *DataSet) restrict(verdict recovery.Verdict, op Operation, now time.Time
 	if reason == "" {
 		return verdict
 	}
-	return recovery.Verdict{Kind: recovery.Keep, Reason: reason, Why: "no recovery needs it; " + detail}
+	return recovery.Verdict{Kind: recovery.Keep, Reason: reason, Why: "not needed for recovery; " + detail}
 }
 
 // storageRestriction explains why the data set's location rules out op. The

@@ -201,15 +201,23 @@ func (p *planner) charts() []plugins.Chart {
 	return []plugins.Chart{chart}
 }
 
+// logCaption returns the text shown below the chart row of a log.
+func (p *planner) logCaption(acted tally) string {
+	switch {
+	case acted.count == 0:
+		return "nothing eligible"
+	case p.migrates():
+		return "eligible for migration: " + acted.String()
+	}
+	return "eligible for deletion: " + acted.String()
+}
+
 // logRow returns the chart row of a log. Adjacent data sets in the same state form one
 // span. With dual logging, the better copy is shown.
 func (p *planner) logRow(i int) plugins.ChartRow {
 	log := &p.facts.Logs[i]
 	acted, _ := p.tallies(i)
-	row := plugins.ChartRow{Kind: kindLog, Name: log.Member, Text: p.verdict(acted)}
-	if acted.count > 0 {
-		row.Text += ": " + acted.String()
-	}
+	row := plugins.ChartRow{Kind: kindLog, Name: log.Member, Text: p.logCaption(acted)}
 	var last recovery.Position
 	for k := range log.DataSets {
 		d, s := &log.DataSets[k], &log.Inventory.Segments[k]
