@@ -93,7 +93,7 @@ func (r NoteRequest) RejectPageSets(target mq.Target) error {
 	if r.Kind != NotePageSetBackup {
 		return nil
 	}
-	return InvalidNotef("%s of %s: only z/OS has page sets; note a backup of the data as %s", r.Kind, target, NoteDataBackup)
+	return InvalidNotef("%s note for %s: only z/OS has page sets; note a backup of the data as %s", r.Kind, target, NoteDataBackup)
 }
 
 // SingleNote validates r as a note on one queue manager and returns the note with
@@ -105,7 +105,7 @@ func (r NoteRequest) SingleNote(parser InputParser, target mq.Target) (Note, err
 	note := r.Note
 	var err error
 	if note.Segment, err = ParseOptionalSegment(parser, note.Segment); err != nil {
-		return Note{}, InvalidNotef("%s of %s: %v", r.Kind, target, err)
+		return Note{}, InvalidNotef("%s note for %s: %v", r.Kind, target, err)
 	}
 	return note, nil
 }

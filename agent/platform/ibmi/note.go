@@ -34,7 +34,7 @@ func (d Driver) ResolveNote(_ context.Context, _ platform.NoteSource, target mq.
 		return platform.NoteSet{}, err
 	}
 	if note.Kind == platform.NoteShipped && note.Segment == "" {
-		return platform.NoteSet{}, platform.InvalidNotef("%s of %s names no receiver: add --segment NAME", note.Kind, target)
+		return platform.NoteSet{}, platform.InvalidNotef("%s note for %s names no receiver: add --segment NAME", note.Kind, target)
 	}
 	return platform.NoteSet{Notes: []platform.Note{note}}, nil
 }

@@ -58,7 +58,7 @@ func (d Driver) ResolveNote(ctx context.Context, source platform.NoteSource, tar
 	case note.Segment != "":
 		return platform.NoteSet{Notes: []platform.Note{note}}, nil
 	case note.Kind != platform.NoteDataBackup || note.Position != "":
-		return platform.NoteSet{}, platform.InvalidNotef("%s of %s names no extent: add --segment S0000123.LOG", note.Kind, target)
+		return platform.NoteSet{}, platform.InvalidNotef("%s note for %s names no extent: add --segment S0000123.LOG", note.Kind, target)
 	}
 	inventory, err := source.Inventory(ctx)
 	if err != nil {

@@ -52,7 +52,7 @@ func (d Driver) standAloneNote(target mq.Target, request platform.NoteRequest) (
 		return note, err
 	}
 	if note.Position == "" && note.Kind == platform.NotePageSetBackup {
-		return note, platform.InvalidNotef("%s of %s names no RBA: omit --segment to read it from DISPLAY USAGE, or give --position", note.Kind, target)
+		return note, platform.InvalidNotef("%s note for %s names no RBA: omit --segment to read it from DISPLAY USAGE, or give --position", note.Kind, target)
 	}
 	note.Position, err = parsePosition(note.Position)
 	return note, err
@@ -73,7 +73,7 @@ func parsePosition(text string) (string, error) {
 func checkMemberRequest(target mq.Target, r platform.NoteRequest) error {
 	switch {
 	case r.Kind != platform.NotePageSetBackup && r.Kind != platform.NoteShipped:
-		return platform.InvalidNotef("%s of %s: a sharing group has no log of its own; record the note for the member that owns the segment", r.Kind, target)
+		return platform.InvalidNotef("%s note for %s: a sharing group has no log of its own; record the note for the member that owns the segment", r.Kind, target)
 	case r.Member != "" && !slices.Contains(target.Members, r.Member):
 		return platform.InvalidNotef("%q is not a member of %s; its members are %s", r.Member, target.Name, strings.Join(target.Members, ", "))
 	case r.Segment != "" && r.Member == "":
