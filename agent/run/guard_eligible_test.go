@@ -30,7 +30,7 @@ func TestEligible(t *testing.T) {
 		{"AMQA000099", []Constraint{once}, false, "it is not in the list of segments"},
 		{"LIBZ/AMQA000006", []Constraint{once}, false, "it is not in the list of segments"},
 	}
-	script, err := transcript.Open(filepath.Join("..", "..", "plugins", "journal", "testdata", "case01.mqt"))
+	script, err := transcript.Open(filepath.Join("..", "..", "plugins", "journal", "testdata", "basic.mqt"))
 	if err != nil {
 		t.Fatal(err)
 	}

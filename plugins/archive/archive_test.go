@@ -72,7 +72,7 @@ func (a recordingHost) Query(ctx context.Context, q mq.Query) (mq.Response, erro
 // The host rejects queries that are not read-only or whose language Describe does not
 // list.
 func TestLanguagesAreDescribed(t *testing.T) {
-	for _, file := range []string{"images.mqt", "case12.mqt", "case36.mqt", "case24_missing.mqt"} {
+	for _, file := range []string{"images.mqt", "media_lag.mqt", "awaiting_archive.mqt", "log_type_missing.mqt"} {
 		script := openTestdata(t, file)
 		config, err := schema.New(Plugin{}.Describe().Schema, map[string]any{"behind": int64(1), "record_images": true})
 		if err != nil {
@@ -100,7 +100,7 @@ func TestLanguagesAreDescribed(t *testing.T) {
 }
 
 func TestUnknownLogTypeReportedOnce(t *testing.T) {
-	plan := planTranscript(t, openTestdata(t, "case24_missing.mqt"), plantest.Bundled[0], nil)
+	plan := planTranscript(t, openTestdata(t, "log_type_missing.mqt"), plantest.Bundled[0], nil)
 	count := 0
 	for _, f := range append(slices.Clone(plan.Decision.Findings), plan.Findings...) {
 		if f.Code == finding.LogKindUnknown {
@@ -116,7 +116,7 @@ func TestUnknownLogTypeReportedOnce(t *testing.T) {
 func TestPlanIsCancelled(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	script := openTestdata(t, "case17.mqt")
+	script := openTestdata(t, "number_wrap.mqt")
 	request := plantest.Bundled[0]
 	request.Target = script.Targets()[0]
 	if plan, err := (Plugin{}).Plan(ctx, request, plantest.NewHost(script.Player())); err == nil {
@@ -126,8 +126,8 @@ func TestPlanIsCancelled(t *testing.T) {
 
 // The plan must not depend on whether extent numbers wrap.
 func TestSamePlanAtTheWrap(t *testing.T) {
-	before := plantest.Actions(planTranscript(t, openTestdata(t, "case17.mqt"), plantest.Bundled[1], nil))
-	text := readTestdata(t, "case17.mqt")
+	before := plantest.Actions(planTranscript(t, openTestdata(t, "number_wrap.mqt"), plantest.Bundled[1], nil))
+	text := readTestdata(t, "number_wrap.mqt")
 	var renamed []string
 	for line := range strings.Lines(text) {
 		for n := range 9 {
@@ -150,7 +150,7 @@ func TestSamePlanAtTheWrap(t *testing.T) {
 // extent 0.
 func TestSameFindingsAtTheWrap(t *testing.T) {
 	const first, last = 100, 130
-	text := readTestdata(t, "case18.mqt")
+	text := readTestdata(t, "long_unit_of_work.mqt")
 	shifted := func(by int) *transcript.Transcript {
 		var names []string
 		for n := first; n <= last; n++ {

@@ -181,7 +181,7 @@ func TestImagesUnderAutomaticLogManagement(t *testing.T) {
 
 func TestConfirm(t *testing.T) {
 	planned := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil).Actions[0]
-	for file, want := range map[string]plugins.State{"images.mqt": plugins.Pending, "images_after.mqt": plugins.Done, "case24_missing.mqt": plugins.Unknown} {
+	for file, want := range map[string]plugins.State{"images.mqt": plugins.Pending, "images_after.mqt": plugins.Done, "log_type_missing.mqt": plugins.Unknown} {
 		result, err := Plugin{}.Confirm(t.Context(), planned, plantest.NewHost(openTestdata(t, file).Player()))
 		if err != nil || result.State != want || result.Action != planned.ID {
 			t.Errorf("%s: %+v, %v", file, result, err)

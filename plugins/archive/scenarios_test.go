@@ -50,22 +50,22 @@ func TestScenarios(t *testing.T) {
 		want  [3]string
 		codes [3]string // an empty entry repeats the first
 	}{
-		{"case12.mqt", [3]string{"000-065 keep", "000-055 archive+delete, 056-065 keep", "000-056 hold, 057-065 keep"},
+		{"media_lag.mqt", [3]string{"000-065 keep", "000-055 archive+delete, 056-065 keep", "000-056 hold, 057-065 keep"},
 			[3]string{lagging + " never-imaged", "", "report-only " + lagging + " never-imaged"}},
-		{"case12_seen.mqt", [3]string{"000-065 keep"}, [3]string{lagging + " never-imaged", "", "report-only " + lagging + " never-imaged"}},
-		{"case12_young.mqt", [3]string{"000-065 keep"}, [3]string{"", "", "report-only"}},
-		{"case12_automatic.mqt", [3]string{"000-065 keep", "000-065 keep", "000-065 keep"}, [3]string{managed + " " + lagging + " never-imaged"}},
-		{"case13.mqt", [3]string{"000-004 delete, 005-009 keep", "000-006 archive+delete, 007-009 keep", "000-008 hold, 009 keep"}, [3]string{"not-checked", "not-checked", "report-only not-checked"}},
-		{"case13_replicated.mqt", [3]string{"000-009 keep", "000-009 keep", "000-009 keep"}, [3]string{managed}},
-		{"case17.mqt", [3]string{"995-997 delete, 998-003 keep", "995-000 archive+delete, 001-003 keep", "995-002 hold, 003 keep"}, [3]string{"", "", "report-only"}},
-		{"case18.mqt", [3]string{"100-111 delete, 112-130 keep", "100-111 archive+delete, 112-130 keep", "100-129 hold, 130 keep"},
+		{"media_lag_seen_earlier.mqt", [3]string{"000-065 keep"}, [3]string{lagging + " never-imaged", "", "report-only " + lagging + " never-imaged"}},
+		{"media_lag_new_log.mqt", [3]string{"000-065 keep"}, [3]string{"", "", "report-only"}},
+		{"media_lag_automatic.mqt", [3]string{"000-065 keep", "000-065 keep", "000-065 keep"}, [3]string{managed + " " + lagging + " never-imaged"}},
+		{"other_files.mqt", [3]string{"000-004 delete, 005-009 keep", "000-006 archive+delete, 007-009 keep", "000-008 hold, 009 keep"}, [3]string{"not-checked", "not-checked", "report-only not-checked"}},
+		{"native_ha.mqt", [3]string{"000-009 keep", "000-009 keep", "000-009 keep"}, [3]string{managed}},
+		{"number_wrap.mqt", [3]string{"995-997 delete, 998-003 keep", "995-000 archive+delete, 001-003 keep", "995-002 hold, 003 keep"}, [3]string{"", "", "report-only"}},
+		{"long_unit_of_work.mqt", [3]string{"100-111 delete, 112-130 keep", "100-111 archive+delete, 112-130 keep", "100-129 hold, 130 keep"},
 			[3]string{"pinned-by-unit-of-work", "", "report-only pinned-by-unit-of-work"}},
-		{"case21.mqt", [3]string{"100-103 delete, 104-130 keep", "100-127 archive+delete, 128-130 keep", "100-129 hold, 130 keep"},
+		{"file_times_out_of_order.mqt", [3]string{"100-103 delete, 104-130 keep", "100-127 archive+delete, 128-130 keep", "100-129 hold, 130 keep"},
 			[3]string{lagging, "", "report-only " + lagging}},
-		{"case24_linear.mqt", [3]string{"100-103 delete, 104-130 keep", "100-127 archive+delete, 128-130 keep", "100-129 hold, 130 keep"}, [3]string{lagging, "", "report-only " + lagging}},
-		{"case24_replicated.mqt", [3]string{"100-130 keep", "100-130 keep", "100-130 keep"}, [3]string{managed + " " + lagging}},
-		{"case24_missing.mqt", [3]string{"100-103 hold, 104-130 keep", "100-103 hold, 104-130 keep", "100-103 hold, 104-130 keep"}, [3]string{"log-kind-unknown " + lagging}},
-		{"case36.mqt", [3]string{"125-126 keep, 127-129 archive, 130 keep", "125-126 keep, 127-129 archive, 130 keep", "125-126 keep, 127-129 archive, 130 keep"},
+		{"log_type_linear.mqt", [3]string{"100-103 delete, 104-130 keep", "100-127 archive+delete, 128-130 keep", "100-129 hold, 130 keep"}, [3]string{lagging, "", "report-only " + lagging}},
+		{"log_type_replicated.mqt", [3]string{"100-130 keep", "100-130 keep", "100-130 keep"}, [3]string{managed + " " + lagging}},
+		{"log_type_missing.mqt", [3]string{"100-103 hold, 104-130 keep", "100-103 hold, 104-130 keep", "100-103 hold, 104-130 keep"}, [3]string{"log-kind-unknown " + lagging}},
+		{"awaiting_archive.mqt", [3]string{"125-126 keep, 127-129 archive, 130 keep", "125-126 keep, 127-129 archive, 130 keep", "125-126 keep, 127-129 archive, 130 keep"},
 			[3]string{managed + " store-not-configured", managed, managed}},
 	}
 	for _, test := range tests {
@@ -133,17 +133,17 @@ func TestScenarioActions(t *testing.T) {
 		request plugins.Request
 		want    string
 	}{
-		{"case17.mqt", plantest.Bundled[0], "delete-1 995; delete-2 996 after delete-1; delete-3 997 after delete-2"},
-		{"case17.mqt", saved, "archive-1 995; delete-2 995 after archive-1; archive-3 996; delete-4 996 after archive-3 delete-2; archive-5 997; delete-6 997 after archive-5 delete-4"},
-		{"case17.mqt", plantest.Bundled[2], ""},
-		{"case12_automatic.mqt", vault, ""},
-		{"case13_replicated.mqt", vault, ""},
-		{"case24_missing.mqt", vault, ""},
-		{"case24_replicated.mqt", vault, ""},
-		{"case36.mqt", plantest.Bundled[0], ""},
-		{"case36.mqt", vault, "archive-1 127; mark-archived-2 127 after archive-1; archive-3 128; mark-archived-4 128 after archive-3; archive-5 129; mark-archived-6 129 after archive-5"},
-		{"case36_copied.mqt", vault, "mark-archived-1 127; archive-2 128; mark-archived-3 128 after archive-2; archive-4 129; mark-archived-5 129 after archive-4"},
-		{"case36.mqt", plantest.Bundled[2], "archive-1 127; mark-archived-2 127 after archive-1; archive-3 128; mark-archived-4 128 after archive-3; archive-5 129; mark-archived-6 129 after archive-5"},
+		{"number_wrap.mqt", plantest.Bundled[0], "delete-1 995; delete-2 996 after delete-1; delete-3 997 after delete-2"},
+		{"number_wrap.mqt", saved, "archive-1 995; delete-2 995 after archive-1; archive-3 996; delete-4 996 after archive-3 delete-2; archive-5 997; delete-6 997 after archive-5 delete-4"},
+		{"number_wrap.mqt", plantest.Bundled[2], ""},
+		{"media_lag_automatic.mqt", vault, ""},
+		{"native_ha.mqt", vault, ""},
+		{"log_type_missing.mqt", vault, ""},
+		{"log_type_replicated.mqt", vault, ""},
+		{"awaiting_archive.mqt", plantest.Bundled[0], ""},
+		{"awaiting_archive.mqt", vault, "archive-1 127; mark-archived-2 127 after archive-1; archive-3 128; mark-archived-4 128 after archive-3; archive-5 129; mark-archived-6 129 after archive-5"},
+		{"awaiting_archive_copied.mqt", vault, "mark-archived-1 127; archive-2 128; mark-archived-3 128 after archive-2; archive-4 129; mark-archived-5 129 after archive-4"},
+		{"awaiting_archive.mqt", plantest.Bundled[2], "archive-1 127; mark-archived-2 127 after archive-1; archive-3 128; mark-archived-4 128 after archive-3; archive-5 129; mark-archived-6 129 after archive-5"},
 	}
 	for _, test := range tests {
 		t.Run(test.file+"/"+test.request.Retention.Strategy.String(), func(t *testing.T) {
@@ -159,7 +159,7 @@ func TestScenarioActions(t *testing.T) {
 func TestMinAgeIgnoresFileTime(t *testing.T) {
 	request := plantest.Bundled[0]
 	request.Retention.MinAge = 7 * day
-	plan := planTranscript(t, openTestdata(t, "case21.mqt"), request, nil)
+	plan := planTranscript(t, openTestdata(t, "file_times_out_of_order.mqt"), request, nil)
 	if got, want := plantest.Verdicts(plan), "100-101 delete, 102-103 hold, 104-130 keep"; got != want {
 		t.Errorf("\n got %s\nwant %s", got, want)
 	}
@@ -171,15 +171,15 @@ func TestScenarioMessages(t *testing.T) {
 		code finding.Code
 		want string
 	}{
-		{"case12.mqt", finding.MediaPointNotMoving, "QM1: the media recovery point is 57 extents behind the current extent (S0000000.LOG, MEDIALOG"},
-		{"case12.mqt", finding.MediaPointNotMoving, "no run has seen it move, and the queue manager was created at 2026-01-10T08:00:00+01:00 (137 days)"},
-		{"case12.mqt", finding.PinnedByQueue, "QM1: the media recovery point is held at S0000000.LOG by queue ORDERS.PARKED (depth 418)"},
-		{"case12.mqt", finding.NeverImaged, "QM1: queues with no media image since the oldest extent: ORDERS.PARKED (depth 418)"},
-		{"case12_automatic.mqt", finding.QueueManagerRemoves, "QM1: LogManagement=Automatic: the queue manager removes and reuses extents itself, regardless of the conservative strategy"},
-		{"case13_replicated.mqt", finding.QueueManagerRemoves, "the log is REPLICATED"},
-		{"case18.mqt", finding.PinnedByUnitOfWork, "QM1: the restart recovery point is held at S0000112.LOG by unit of work of connection 414D5143514D3120 (payments.batch, started 2026-05-27 21.14.03)"},
-		{"case36.mqt", finding.QueueManagerRemoves, "LogManagement=Archive: the queue manager removes and reuses extents itself once they are superfluous and marked as archived, regardless of the"},
-		{"case36.mqt", finding.StoreNotConfigured, "QM1: the queue manager is waiting for 3 of its extents to be archived, but the task has no store"},
+		{"media_lag.mqt", finding.MediaPointNotMoving, "QM1: the media recovery point is 57 extents behind the current extent (S0000000.LOG, MEDIALOG"},
+		{"media_lag.mqt", finding.MediaPointNotMoving, "no run has seen it move, and the queue manager was created at 2026-01-10T08:00:00+01:00 (137 days)"},
+		{"media_lag.mqt", finding.PinnedByQueue, "QM1: the media recovery point is held at S0000000.LOG by queue ORDERS.PARKED (depth 418)"},
+		{"media_lag.mqt", finding.NeverImaged, "QM1: queues with no media image since the oldest extent: ORDERS.PARKED (depth 418)"},
+		{"media_lag_automatic.mqt", finding.QueueManagerRemoves, "QM1: LogManagement=Automatic: the queue manager removes and reuses extents itself, regardless of the conservative strategy"},
+		{"native_ha.mqt", finding.QueueManagerRemoves, "the log is REPLICATED"},
+		{"long_unit_of_work.mqt", finding.PinnedByUnitOfWork, "QM1: the restart recovery point is held at S0000112.LOG by unit of work of connection 414D5143514D3120 (payments.batch, started 2026-05-27 21.14.03)"},
+		{"awaiting_archive.mqt", finding.QueueManagerRemoves, "LogManagement=Archive: the queue manager removes and reuses extents itself once they are superfluous and marked as archived, regardless of the"},
+		{"awaiting_archive.mqt", finding.StoreNotConfigured, "QM1: the queue manager is waiting for 3 of its extents to be archived, but the task has no store"},
 	}
 	for _, test := range tests {
 		if got := plantest.Text(planTranscript(t, openTestdata(t, test.file), plantest.Bundled[0], nil), test.code); !strings.Contains(got, test.want) {
