@@ -116,13 +116,13 @@ const (
 	ibmiPoints      = "ibmi.md#the-two-recovery-points"
 	ibmiManualCheck = "ibmi.md#checking-by-hand"
 	ibmiVerdicts    = "ibmi.md#verdicts"
-	ibmiBlocked     = "ibmi.md#what-makes-it-let-nothing-go"
+	ibmiBlocked     = "ibmi.md#when-deletion-is-blocked"
 	ibmiAuthority   = "ibmi.md#authorities-for-reading"
 	ibmiRemedies    = "ibmi.md#what-to-do-about-a-finding"
 	ibmiSaving      = "ibmi.md#saving-by-hand"
 	ibmiImages      = "ibmi.md#recording-images-the-order-of-work"
 	ibmiRestoring   = "ibmi.md#restoring"
-	applyGuard      = "apply.md#the-second-key"
+	applyGuard      = "apply.md#the-deletion-guard"
 )
 
 // Documentation sections for codes that IBM i and Multiplatforms share.

@@ -23,7 +23,7 @@ const (
 // Documentation sections for z/OS archive logs.
 const (
 	zosNeeded    = "archive-zos.md#what-counts-as-needed"
-	zosBlocked   = "archive-zos.md#when-nothing-goes"
+	zosBlocked   = "archive-zos.md#when-deletion-is-blocked"
 	zosPageSets  = "archive-zos.md#noting-page-set-backups"
 	zosStatement = "archive-zos.md#the-statements"
 	zosCatalog   = "archive-zos.md#bsds-and-catalog"

@@ -40,7 +40,7 @@ const (
 	extentDirectory   = "multiplatforms.md#whose-directory-it-is"
 	extentPoints      = "multiplatforms.md#the-two-recovery-points"
 	extentManualCheck = "multiplatforms.md#checking-by-hand"
-	extentBlocked     = "multiplatforms.md#what-makes-it-let-nothing-go"
+	extentBlocked     = "multiplatforms.md#when-deletion-is-blocked"
 	extentHealth      = "multiplatforms.md#what-it-watches"
 	extentArchive     = "multiplatforms.md#archiving"
 	extentImages      = "multiplatforms.md#recording-images"
