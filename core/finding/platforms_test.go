@@ -17,9 +17,9 @@ var findingReference = regexp.MustCompile(`\bfinding\.([A-Z]\w+)`)
 func filesByConstant(t *testing.T) map[string][]string {
 	t.Helper()
 	files := map[string][]string{}
-	for _, dir := range []string{"core/observe", "core/recovery", "plugins", "agent", "cmd"} {
+	for _, dir := range []string{"core/observe", "core/recovery", "plugins", "agent", "internal/cli"} {
 		err := filepath.WalkDir(filepath.Join("..", "..", dir), func(path string, _ fs.DirEntry, err error) error {
-			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || filepath.Base(filepath.Dir(path)) == "fixture" {
 				return err
 			}
 			text, err := os.ReadFile(path)
