@@ -24,6 +24,7 @@ func chain(letters string) []Segment {
 	return segments
 }
 
+// rangeAt returns a required range that starts in segment i of a chain.
 func rangeAt(kind RangeKind, i int) RequiredRange {
 	return RequiredRange{Kind: kind, From: Position(10*(i+1) + 5), Source: "a test"}
 }
@@ -44,13 +45,15 @@ func TestDecide(t *testing.T) {
 	fast := RetentionRule{Strategy: FastStartup}
 	aggressive := RetentionRule{Strategy: Aggressive}
 	tests := []struct {
-		name           string
+		name string
+		// see chain for the notation
 		chain          string
 		restart, media int // index of the recovery point's segment; -1 if unknown
 		rule           RetentionRule
 		change         func(*Inventory)
-		want           string
-		findings       string // space-separated codes
+		// see verdictLetters for the notation
+		want     string
+		findings string // space-separated codes
 	}{
 		{name: "conservative keeps from the older point", chain: "sssssc", restart: 4, media: 2, rule: conservative, want: "ddkkkk"},
 		{name: "conservative keeps from the older point, restart", chain: "sssssc", restart: 2, media: 4, rule: conservative, want: "ddkkkk"},
@@ -155,8 +158,8 @@ func TestDecide(t *testing.T) {
 				test.change(&inv)
 			}
 			got := Decide([]Inventory{inv}, test.rule)
-			if l := verdictLetters(got.Managers[0].Verdicts); l != test.want {
-				t.Errorf("verdicts %s, want %s\n%+v", l, test.want, got.Managers[0].Verdicts)
+			if letters := verdictLetters(got.Managers[0].Verdicts); letters != test.want {
+				t.Errorf("verdicts %s, want %s\n%+v", letters, test.want, got.Managers[0].Verdicts)
 			}
 			var codes []string
 			for _, f := range got.Findings {

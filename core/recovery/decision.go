@@ -29,8 +29,8 @@ func (k VerdictKind) String() string {
 // ParseVerdictKind is the inverse of [VerdictKind.String]. It returns Keep for an unknown
 // name.
 func ParseVerdictKind(name string) VerdictKind {
-	for i, w := range verdictNames {
-		if w == name {
+	for i, candidate := range verdictNames {
+		if candidate == name {
 			return VerdictKind(i)
 		}
 	}
@@ -93,8 +93,8 @@ func (r Readiness) String() string {
 // ParseReadiness is the inverse of [Readiness.String]. It returns ReadinessUnknown for an
 // unknown name.
 func ParseReadiness(name string) Readiness {
-	for i, w := range readinessNames {
-		if w == name {
+	for i, candidate := range readinessNames {
+		if candidate == name {
 			return Readiness(i)
 		}
 	}

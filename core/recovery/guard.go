@@ -6,8 +6,8 @@ import "fmt"
 // checks their plan against a Guard built from its own fresh observation and all rules
 // that apply to the target.
 type Guard struct {
-	rules    int
-	segments map[SegmentID]*combinedVerdict
+	ruleCount int
+	segments  map[SegmentID]*combinedVerdict
 }
 
 // combinedVerdict merges the verdicts of all rules for one segment.
@@ -33,7 +33,7 @@ func NewGuard(inventories []Inventory, rules []RetentionRule) Guard {
 // GuardFor returns a guard that allows only what all the decisions allow. They must be
 // based on the same observation.
 func GuardFor(decisions ...Decision) Guard {
-	g := Guard{rules: len(decisions), segments: make(map[SegmentID]*combinedVerdict)}
+	g := Guard{ruleCount: len(decisions), segments: make(map[SegmentID]*combinedVerdict)}
 	for _, decision := range decisions {
 		for _, manager := range decision.Managers {
 			for i, verdict := range manager.Verdicts {
@@ -102,7 +102,7 @@ func (g Guard) AllowOnceSaved(id SegmentID, fingerprint string) error {
 		return err
 	case combined.refusal != nil:
 		return combined.refusal
-	case combined.deleteVotes != g.rules:
+	case combined.deleteVotes != g.ruleCount:
 		return &Refusal{Segment: id, Why: listedTwice} // a rule voted more than once
 	}
 	return combined.checkFingerprint(id, fingerprint)
@@ -118,7 +118,7 @@ func (g Guard) AllowNotify(id SegmentID, fingerprint string) error {
 		return err
 	case combined.notifyRefusal != nil:
 		return combined.notifyRefusal
-	case combined.notifyVotes != g.rules:
+	case combined.notifyVotes != g.ruleCount:
 		return &Refusal{Segment: id, Why: "the queue manager is not waiting for it to be archived"}
 	}
 	return combined.checkFingerprint(id, fingerprint)
@@ -127,7 +127,7 @@ func (g Guard) AllowNotify(id SegmentID, fingerprint string) error {
 func (g Guard) find(id SegmentID) (*combinedVerdict, error) {
 	combined, ok := g.segments[id]
 	switch {
-	case g.rules == 0:
+	case g.ruleCount == 0:
 		return nil, &Refusal{Segment: id, Why: "no policy covers it"}
 	case !ok:
 		return nil, &Refusal{Segment: id, Why: "not in the list of segments"}

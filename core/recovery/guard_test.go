@@ -93,7 +93,7 @@ func TestGuardSeparatesQueueManagers(t *testing.T) {
 
 func TestZeroGuardAllowsNothing(t *testing.T) {
 	if (Guard{}).Allow(SegmentID{"QM", "LIB", "0"}, "f0") == nil {
-		t.Error("allowed")
+		t.Error("the zero Guard allowed a deletion")
 	}
 }
 
@@ -102,7 +102,7 @@ func TestDecideMultipleInventories(t *testing.T) {
 	second := Inventory{QueueManager: "QM2", Segments: chain("soc"), Required: []RequiredRange{rangeAt(Restart, 2), rangeAt(Media, 2)}}
 	got := Decide([]Inventory{first, second}, RetentionRule{Strategy: Conservative})
 	if len(got.Managers) != 2 || verdictLetters(got.Managers[0].Verdicts) != "dkk" || verdictLetters(got.Managers[1].Verdicts) != "dhk" {
-		t.Errorf("%+v", got.Managers)
+		t.Errorf("decisions: %+v", got.Managers)
 	}
 	if got.Managers[0].Cut != 1 || got.Managers[1].Cut != 2 {
 		t.Errorf("cuts %d and %d", got.Managers[0].Cut, got.Managers[1].Cut)
@@ -110,7 +110,7 @@ func TestDecideMultipleInventories(t *testing.T) {
 	if !slices.ContainsFunc(got.Findings, func(f finding.Finding) bool {
 		return f.Code == finding.NotSaved && strings.HasPrefix(f.Text, "QM2: LIB/1 is ")
 	}) || len(got.Findings) != 1 {
-		t.Errorf("%+v", got.Findings)
+		t.Errorf("findings: %+v", got.Findings)
 	}
 }
 
@@ -119,7 +119,7 @@ func TestGuardAllowOnceSaved(t *testing.T) {
 	g := NewGuard([]Inventory{inv}, []RetentionRule{{Strategy: FastStartup}, {Strategy: Aggressive}})
 	id := func(name string) SegmentID { return SegmentID{"QM", "LIB", name} }
 	if err := g.Allow(id("2"), "f2"); err == nil || !strings.Contains(err.Error(), "not in the store yet") {
-		t.Errorf("got %v", err)
+		t.Errorf("Allow before archiving = %v", err)
 	}
 	if err := g.AllowOnceSaved(id("2"), "f2"); err != nil {
 		t.Error(err)

@@ -52,8 +52,8 @@ func (s State) String() string {
 // ParseState is the inverse of [State.String]. It returns StateUnknown for an unknown
 // name.
 func ParseState(name string) State {
-	for i, w := range stateNames {
-		if w == name {
+	for i, candidate := range stateNames {
+		if candidate == name {
 			return State(i)
 		}
 	}
@@ -109,8 +109,8 @@ func (k RangeKind) String() string {
 // ParseRangeKind is the inverse of [RangeKind.String]. It returns RangeUnknown for an
 // unknown name.
 func ParseRangeKind(name string) RangeKind {
-	for i, w := range rangeKindNames {
-		if w == name {
+	for i, candidate := range rangeKindNames {
+		if candidate == name {
 			return RangeKind(i)
 		}
 	}
@@ -202,8 +202,8 @@ func (s Strategy) String() string {
 
 // ParseStrategy parses a strategy name from a policy.
 func ParseStrategy(name string) (Strategy, error) {
-	for i, w := range strategyNames {
-		if i > 0 && w == name {
+	for i, candidate := range strategyNames {
+		if i > 0 && candidate == name {
 			return Strategy(i), nil
 		}
 	}
@@ -233,8 +233,8 @@ func (u Unsaved) String() string {
 
 // ParseUnsaved parses the unsaved setting of a policy.
 func ParseUnsaved(name string) (Unsaved, error) {
-	for i, w := range unsavedNames {
-		if w == name {
+	for i, candidate := range unsavedNames {
+		if candidate == name {
 			return Unsaved(i), nil
 		}
 	}

@@ -16,7 +16,7 @@ func TestEnumNamesRoundTrip(t *testing.T) {
 	}
 	for k := RangeUnknown; k <= Hold; k++ {
 		if k.String() == "" || ParseRangeKind(k.String()) != k {
-			t.Errorf("need %d: %q", k, k)
+			t.Errorf("range kind %d: %q", k, k)
 		}
 	}
 	for k := Keep; k <= Lost; k++ {
@@ -44,22 +44,22 @@ func TestEnumNamesRoundTrip(t *testing.T) {
 // Unknown names and out-of-range values map to the safe default.
 func TestUnknownEnumNames(t *testing.T) {
 	if s := State(200).String(); s != "unknown" || ParseState("gesichert") != StateUnknown || State(len(stateNames)).String() != "unknown" {
-		t.Error(s)
+		t.Errorf("invalid State: got %q", s)
 	}
 	if s := RangeKind(200).String(); s != "unknown" || ParseRangeKind("x") != RangeUnknown || RangeKind(len(rangeKindNames)).String() != "unknown" {
-		t.Error(s)
+		t.Errorf("invalid RangeKind: got %q", s)
 	}
 	if s := VerdictKind(200).String(); s != "keep" || ParseVerdictKind("x") != Keep || VerdictKind(len(verdictNames)).String() != "keep" {
-		t.Error(s)
+		t.Errorf("invalid VerdictKind: got %q", s)
 	}
 	if s := Readiness(200).String(); s != "unknown" || ParseReadiness("x") != ReadinessUnknown || Readiness(len(readinessNames)).String() != "unknown" {
-		t.Error(s)
+		t.Errorf("invalid Readiness: got %q", s)
 	}
 	if s := Unsaved(200).String(); s != "hold" || Unsaved(len(unsavedNames)).String() != "hold" {
-		t.Error(s)
+		t.Errorf("invalid Unsaved: got %q", s)
 	}
 	if s := Strategy(200).String(); s != "" || Strategy(len(strategyNames)).String() != "" {
-		t.Error(s)
+		t.Errorf("invalid Strategy: got %q", s)
 	}
 	for _, word := range []string{"", "Conservative", "fast"} {
 		if parsed, err := ParseStrategy(word); err == nil || parsed != NoStrategy {
@@ -67,7 +67,7 @@ func TestUnknownEnumNames(t *testing.T) {
 		}
 	}
 	if parsed, err := ParseUnsaved(""); err == nil || parsed != HoldUnsaved {
-		t.Errorf("%v, %v", parsed, err)
+		t.Errorf("ParseUnsaved of an empty name = %v, %v", parsed, err)
 	}
 }
 
@@ -124,8 +124,8 @@ func TestMissingSegmentNamesOldestPoint(t *testing.T) {
 	restart, hold := RequiredRange{Kind: Restart, From: 35, Source: "AMQ7460"}, RequiredRange{Kind: Hold, From: 1, Source: "hold 7"}
 	lost := "LIB/1 is needed by the media recovery point 0 at 2026-05-02 00:10:00 (AMQ7462), but neither on the system nor in a store"
 	tests := []struct {
-		needs []RequiredRange
-		want  string
+		required []RequiredRange
+		want     string
 	}{
 		{[]RequiredRange{media, restart}, lost},
 		{[]RequiredRange{restart, media}, lost},
@@ -137,13 +137,13 @@ func TestMissingSegmentNamesOldestPoint(t *testing.T) {
 		{[]RequiredRange{restart}, ""},
 	}
 	for _, test := range tests {
-		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sasc"), Required: test.needs}
+		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sasc"), Required: test.required}
 		var texts []string
 		for _, f := range Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative}).Findings {
 			texts = append(texts, f.Text)
 		}
 		if got := strings.Join(texts, "\n"); !strings.Contains(got, test.want) {
-			t.Errorf("%v:\n got %s\nwant %s", test.needs, got, test.want)
+			t.Errorf("%v:\n got %s\nwant %s", test.required, got, test.want)
 		}
 	}
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sasc"), Required: []RequiredRange{restart}}
@@ -162,7 +162,7 @@ func TestMissingSegmentNamesImpact(t *testing.T) {
 	tests := []struct {
 		name     string
 		chain    string
-		needs    []RequiredRange
+		required []RequiredRange
 		strategy Strategy
 		copied   []int
 		want     string
@@ -183,7 +183,7 @@ func TestMissingSegmentNamesImpact(t *testing.T) {
 			"LIB/1 is in a store and must be restored before a recovery from the media recovery point 0 (MEDIALOG)"},
 	}
 	for _, test := range tests {
-		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain(test.chain), Required: test.needs}
+		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain(test.chain), Required: test.required}
 		withCopies(test.copied...)(&inv)
 		found := Decide([]Inventory{inv}, RetentionRule{Strategy: test.strategy, Unsaved: DeleteUnsaved}).Findings
 		if len(found) != 1 || found[0].Text != "QM: "+test.want {

@@ -50,8 +50,8 @@ func (o oracle) hasKind(kind RangeKind) bool {
 
 // isRead reports whether any recovery reads segment i.
 func (o oracle) isRead(i int) bool {
-	anything := o.Strategy == FastStartup && !o.hasKind(Media) && !o.hasKind(Published)
-	return anything || o.covered(i, func(kind RangeKind) bool { return kind != Hold })
+	mediaPointUnknown := o.Strategy == FastStartup && !o.hasKind(Media) && !o.hasKind(Published)
+	return mediaPointUnknown || o.covered(i, func(kind RangeKind) bool { return kind != Hold })
 }
 
 // isKept reports whether segment i is in a range that the strategy keeps, or is not older
@@ -98,26 +98,26 @@ func (o oracle) valid() bool {
 	}
 	critical := slices.ContainsFunc(o.Findings, func(f finding.Finding) bool { return f.Severity == finding.Critical })
 	both := o.hasKind(Published) || o.hasKind(Restart) && o.hasKind(Media)
-	bound := both && (o.Strategy == Conservative || o.Strategy == Aggressive) || o.Strategy == FastStartup && o.hasKind(Restart)
-	return current == 1 && !critical && bound
+	hasPoints := both && (o.Strategy == Conservative || o.Strategy == Aggressive) || o.Strategy == FastStartup && o.hasKind(Restart)
+	return current == 1 && !critical && hasPoints
 }
 
 // verdict returns Delete, ArchiveDelete or Keep for segment i, ignoring order and limits.
 func (o oracle) verdict(i int) VerdictKind {
 	s := o.Segments[i]
-	spare, newer := 0, 0
+	newerUnneeded, newer := 0, 0
 	for j := i + 1; j < len(o.Segments); j++ {
 		if o.present(j) {
 			newer++
 			if !o.isKept(j) {
-				spare++
+				newerUnneeded++
 			}
 		}
 	}
-	old := o.MinAge == 0 || !s.UnneededSince.IsZero() && !s.UnneededSince.Add(o.MinAge).After(o.Observed)
+	oldEnough := o.MinAge == 0 || !s.UnneededSince.IsZero() && !s.UnneededSince.Add(o.MinAge).After(o.Observed)
 	switch {
-	case !o.present(i) || o.isKept(i) || spare < o.Margin || newer < o.KeepNewest:
-	case s.State == StateUnknown || s.Pin != "" || !old:
+	case !o.present(i) || o.isKept(i) || newerUnneeded < o.Margin || newer < o.KeepNewest:
+	case s.State == StateUnknown || s.Pin != "" || !oldEnough:
 	case o.copied(i):
 		return Delete
 	case o.isRead(i):
@@ -132,8 +132,8 @@ func (o oracle) verdict(i int) VerdictKind {
 
 // awaitsNotify reports whether the queue manager waits for segment i to be archived.
 func (o oracle) awaitsNotify(i int) bool {
-	written := slices.ContainsFunc(o.Segments[i:], func(s Segment) bool { return s.State == Current })
-	return o.Remover == ByManagerOnceArchived && o.Segments[i].State == Online && written && o.valid()
+	beforeCurrent := slices.ContainsFunc(o.Segments[i:], func(s Segment) bool { return s.State == Current })
+	return o.Remover == ByManagerOnceArchived && o.Segments[i].State == Online && beforeCurrent && o.valid()
 }
 
 // notified reports whether segment i is reported as archived in this run.
@@ -149,18 +149,18 @@ func (o oracle) notified(i int) bool {
 
 // releasable reports whether the queue manager may be allowed to remove segment i.
 func (o oracle) releasable(i int) bool {
-	spare, newer := 0, 0
+	newerUnneeded, newer := 0, 0
 	for j := i + 1; j < len(o.Segments); j++ {
 		if o.present(j) {
 			newer++
 			if !o.isKept(j) {
-				spare++
+				newerUnneeded++
 			}
 		}
 	}
 	age := o.Observed.Sub(o.Segments[i].UnneededSince)
 	return !o.covered(i, func(k RangeKind) bool { return k == Hold || k == Replay }) &&
-		(o.Margin == 0 || !o.isKept(i) && spare >= o.Margin) && newer >= o.KeepNewest &&
+		(o.Margin == 0 || !o.isKept(i) && newerUnneeded >= o.Margin) && newer >= o.KeepNewest &&
 		(o.MinAge == 0 || !o.Segments[i].UnneededSince.IsZero() && age >= o.MinAge)
 }
 
@@ -168,12 +168,12 @@ func (o oracle) releasable(i int) bool {
 // the queue manager may remove it.
 func (o oracle) copiedForSite(i int) bool {
 	site := func(k RangeKind) bool { return slices.Contains([]RangeKind{DataBackup, RecoverySet, Replay, Hold}, k) }
-	written := slices.ContainsFunc(o.Segments[i+1:], func(s Segment) bool { return s.State == Current })
+	beforeCurrent := slices.ContainsFunc(o.Segments[i+1:], func(s Segment) bool { return s.State == Current })
 	complete := o.Segments[i].State == Online || o.Segments[i].State == Saved
 	// With a restart point from the error log, only older segments are known to be
 	// complete.
-	logged := slices.ContainsFunc(o.Required, func(n RequiredRange) bool { return n.Kind == Restart && n.FromErrorLog && n.From <= o.Segments[i].To })
-	return o.Remover != ByHousekeeper && complete && written && !logged && !o.copied(i) && o.covered(i, site) && o.valid()
+	maybeIncomplete := slices.ContainsFunc(o.Required, func(n RequiredRange) bool { return n.Kind == Restart && n.FromErrorLog && n.From <= o.Segments[i].To })
+	return o.Remover != ByHousekeeper && complete && beforeCurrent && !maybeIncomplete && !o.copied(i) && o.covered(i, site) && o.valid()
 }
 
 // plan returns the verdicts of all segments.
@@ -182,17 +182,17 @@ func (o oracle) plan() []VerdictKind {
 	if !o.valid() || o.Remover != ByHousekeeper || o.WeakestStrategy != NoStrategy && o.Strategy > o.WeakestStrategy {
 		return plan
 	}
-	eligible, present, stopped := 0, 0, false
+	eligible, present, olderKept := 0, 0, false
 	for i := range plan {
 		if !o.present(i) {
 			continue
 		}
 		present++
-		if kind := o.verdict(i); kind != Keep && !(o.Ordered && stopped) {
+		if kind := o.verdict(i); kind != Keep && !(o.Ordered && olderKept) {
 			plan[i] = kind
 			eligible++
 		} else {
-			stopped = true
+			olderKept = true
 		}
 	}
 	limit := eligible
@@ -244,10 +244,10 @@ func checkPlan(t *rapid.T, inv Inventory, rule RetentionRule) []VerdictKind {
 			t.Fatalf("segment %d: the guard allows it: %t, the oracle says %s", i, allowed, plan[i])
 		}
 		o := oracle{inv, rule}
-		reported, kept := o.notified(i), o.copiedForSite(i) || o.awaitsNotify(i) && !o.copied(i)
+		reported, copyOnly := o.notified(i), o.copiedForSite(i) || o.awaitsNotify(i) && !o.copied(i)
 		allowed := guard.AllowNotify(inv.Segments[i].ID, "f") == nil
-		if (verdict.Kind == Archive) != (reported || kept) || got.ShouldNotify(i) != reported || allowed != reported {
-			t.Fatalf("segment %d: %s (%s); oracle: notify %t, copy %t; guard allows notification: %t", i, verdict.Kind, verdict.Why, reported, kept, allowed)
+		if (verdict.Kind == Archive) != (reported || copyOnly) || got.ShouldNotify(i) != reported || allowed != reported {
+			t.Fatalf("segment %d: %s (%s); oracle: notify %t, copy %t; guard allows notification: %t", i, verdict.Kind, verdict.Why, reported, copyOnly, allowed)
 		}
 	}
 	checkOutlook(t, oracle{inv, rule}, plan, got.Outlook)
@@ -403,7 +403,7 @@ func drawRanges(t *rapid.T, inv *Inventory, n int) {
 // drawRule draws a rule in which each limit is set half of the time.
 func drawRule(t *rapid.T) RetentionRule {
 	sometimes := func(limit int, label string) int { return max(0, upTo(t, 2*limit, label)-limit) }
-	p := RetentionRule{
+	rule := RetentionRule{
 		Strategy:   Strategy(1 + upTo(t, 2, "strategy")),
 		Margin:     sometimes(3, "margin"),
 		KeepNewest: sometimes(6, "keep newest"),
@@ -412,9 +412,9 @@ func drawRule(t *rapid.T) RetentionRule {
 		MaxDeletes: sometimes(6, "max deletes"),
 		MaxPercent: sometimes(100, "max percent"),
 	}
-	p.TrustErrorLog = oneIn(t, 2, "trust")
+	rule.TrustErrorLog = oneIn(t, 2, "trust")
 	if oneIn(t, 20, "no strategy") {
-		p.Strategy = NoStrategy
+		rule.Strategy = NoStrategy
 	}
-	return p
+	return rule
 }

@@ -3,42 +3,45 @@ package recovery
 // outlook describes each recovery after the plan is applied. If only the published point
 // is known, both recoveries are assumed to start there.
 func (d *decider) outlook() Outlook {
-	restart, media := d.start(Restart), d.start(Media)
+	restart, media := d.recoveryStart(Restart), d.recoveryStart(Media)
 	both := min(restart, media)
 	return Outlook{
-		Restart:       d.recovery(restart),
-		Media:         d.recovery(media),
-		StartupDamage: d.recovery(both),
+		Restart:       d.recoveryFrom(restart),
+		Media:         d.recoveryFrom(media),
+		StartupDamage: d.recoveryFrom(both),
 	}
 }
 
+// unknownIndex stands for a recovery point that was not reported.
 const unknownIndex = -2
 
-// start returns the index of the first segment that a recovery of this kind reads: -1 if
-// it is older than all known segments, unknownIndex if there is no recovery point.
-func (d *decider) start(kind RangeKind) int {
-	at, published := unknownIndex, unknownIndex
-	for _, need := range d.Required {
-		switch i := d.index(need.From); {
-		case need.Kind == kind || kind == Restart && need.Kind == UnitOfWork || kind == Media && need.Kind.isZOSMedia():
-			if at == unknownIndex || i < at {
-				at = i
+// recoveryStart returns the index of the first segment that a recovery of this kind
+// reads: -1 if it is older than all known segments, unknownIndex if there is no recovery
+// point.
+func (d *decider) recoveryStart(kind RangeKind) int {
+	start, published := unknownIndex, unknownIndex
+	for _, required := range d.Required {
+		switch i := d.segmentIndex(required.From); {
+		case required.Kind == kind || kind == Restart && required.Kind == UnitOfWork || kind == Media && required.Kind.isZOSMedia():
+			if start == unknownIndex || i < start {
+				start = i
 			}
-		case need.Kind == Published && (published == unknownIndex || i < published):
+		case required.Kind == Published && (published == unknownIndex || i < published):
 			published = i
 		}
 	}
-	if at == unknownIndex {
+	if start == unknownIndex {
 		return published
 	}
-	return at
+	return start
 }
 
 // isZOSMedia reports whether the range recovers a z/OS page set or structure from its
 // backup.
 func (k RangeKind) isZOSMedia() bool { return k == PageSet || k == Structure }
 
-func (d *decider) recovery(from int) Recovery {
+// recoveryFrom describes a recovery that starts at the segment with index from.
+func (d *decider) recoveryFrom(from int) Recovery {
 	var r Recovery
 	if from == unknownIndex {
 		return r

@@ -90,11 +90,11 @@ func TestOutlookMatchesGuarantee(t *testing.T) {
 }
 
 func TestGuarantee(t *testing.T) {
-	now, first := Immediate, RestoreFirst
+	immediate, restore := Immediate, RestoreFirst
 	for strategy, want := range map[Strategy][3]Readiness{
-		Conservative: {now, now, now},
-		FastStartup:  {now, first, first},
-		Aggressive:   {first, first, first},
+		Conservative: {immediate, immediate, immediate},
+		FastStartup:  {immediate, restore, restore},
+		Aggressive:   {restore, restore, restore},
 	} {
 		o := strategy.Guarantee()
 		if got := [3]Readiness{o.Restart.Readiness, o.Media.Readiness, o.StartupDamage.Readiness}; got != want {

@@ -25,7 +25,7 @@ func (d *decider) leaveToManager() {
 	}
 	siteRuns := d.verdictRuns(d.siteCopyVerdict)
 	var siteVerdict *Verdict // set if the site needs segment i
-	complete := d.firstIncomplete()
+	firstIncomplete := d.firstIncomplete()
 	delayReason := d.notifyDelay()
 	for i := range d.Segments {
 		for len(siteRuns) > 0 && siteRuns[0].from <= i {
@@ -46,7 +46,7 @@ func (d *decider) leaveToManager() {
 			if held, ok := delayReason(i); ok {
 				*v = copyOnly(held, copied)
 			}
-		case siteVerdict != nil && !copied && i < complete:
+		case siteVerdict != nil && !copied && i < firstIncomplete:
 			*v = *siteVerdict
 		}
 	}
@@ -57,26 +57,26 @@ func (d *decider) leaveToManager() {
 // the restart point comes from the error log, only the segments before it are known to be
 // complete.
 func (d *decider) firstIncomplete() int {
-	complete := d.current
-	for _, need := range d.Required {
-		if need.Kind == Restart && need.FromErrorLog {
-			complete = min(complete, d.index(need.From))
+	index := d.current
+	for _, required := range d.Required {
+		if required.Kind == Restart && required.FromErrorLog {
+			index = min(index, d.segmentIndex(required.From))
 		}
 	}
-	return complete
+	return index
 }
 
 // siteCopyVerdict returns an Archive verdict if the site needs segment i for a reason
 // that the queue manager is unaware of.
 func (d *decider) siteCopyVerdict(i int) (Verdict, bool) {
 	covering := d.covering(i, RangeKind.isSiteDefined)
-	var needs []string
+	var sources []string
 	for kind := Restart; kind <= Hold; kind++ {
-		if need, ok := covering[kind]; ok {
-			needs = append(needs, cmp.Or(need.Source, "the "+need.describe()))
+		if required, ok := covering[kind]; ok {
+			sources = append(sources, cmp.Or(required.Source, "the "+required.describe()))
 		}
 	}
-	return Verdict{Archive, "not-kept", "needed by " + strings.Join(needs, " and ") + " and not in a store; the queue manager may remove or reuse it at any time"}, len(needs) > 0
+	return Verdict{Archive, "not-kept", "needed by " + strings.Join(sources, " and ") + " and not in a store; the queue manager may remove or reuse it at any time"}, len(sources) > 0
 }
 
 // isSiteDefined reports whether ranges of this kind are unknown to the queue manager.
@@ -117,9 +117,9 @@ func (d *decider) checkTrust() {
 	if d.rule.TrustErrorLog {
 		return
 	}
-	for _, need := range d.Required {
-		if need.FromErrorLog {
-			d.fail(finding.ErrorLogNotTrusted, "%s: the %s (%s) is known only from the error log, and the task does not set trust_error_log = true", d.QueueManager, need.describe(), need.Source)
+	for _, required := range d.Required {
+		if required.FromErrorLog {
+			d.blockAndReport(finding.ErrorLogNotTrusted, "%s: the %s (%s) is known only from the error log, and the task does not set trust_error_log = true", d.QueueManager, required.describe(), required.Source)
 			return
 		}
 	}
@@ -134,9 +134,9 @@ const notArchived = "not-archived"
 // the rule's counts and ages therefore apply to it. A data backup does not, because a
 // copy is enough.
 func (d *decider) notifyDelay() func(i int) (Verdict, bool) {
-	margin, newest := len(d.Segments), d.stepBack(len(d.Segments), d.rule.KeepNewest)
+	marginStart, newestStart := len(d.Segments), d.stepBack(len(d.Segments), d.rule.KeepNewest)
 	if d.rule.Margin > 0 {
-		margin = d.stepBack(max(d.cut, 0), d.rule.Margin)
+		marginStart = d.stepBack(max(d.cut, 0), d.rule.Margin)
 	}
 	hold, holdFrom := d.earliest(Hold)
 	replay, replayFrom := d.earliest(Replay)
@@ -146,9 +146,9 @@ func (d *decider) notifyDelay() func(i int) (Verdict, bool) {
 			return Verdict{HoldBack, string(finding.OnHold), "held: " + hold.Source}, true
 		case i >= replayFrom:
 			return Verdict{Keep, "needed-" + Replay.String(), "needed by " + cmp.Or(replay.Source, "the "+replay.describe())}, true
-		case i >= margin:
+		case i >= marginStart:
 			return Verdict{Keep, "margin", fmt.Sprintf("within the margin of %d kept beyond the needed range, or newer", d.rule.Margin)}, true
-		case i >= newest:
+		case i >= newestStart:
 			return Verdict{Keep, "keep-newest", fmt.Sprintf("one of the %d newest", d.rule.KeepNewest)}, true
 		case d.tooYoung(&d.Segments[i]):
 			return Verdict{Keep, "min-age", fmt.Sprintf("not known to have been unneeded for %s", d.rule.MinAge)}, true
@@ -162,9 +162,9 @@ func (d *decider) notifyDelay() func(i int) (Verdict, bool) {
 func (d *decider) earliest(kind RangeKind) (RequiredRange, int) {
 	var earliest RequiredRange
 	from := len(d.Segments)
-	for _, need := range d.Required {
-		if at := max(d.index(need.From), 0); need.Kind == kind && at < from {
-			earliest, from = need, at
+	for _, required := range d.Required {
+		if start := max(d.segmentIndex(required.From), 0); required.Kind == kind && start < from {
+			earliest, from = required, start
 		}
 	}
 	return earliest, from

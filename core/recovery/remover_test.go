@@ -26,7 +26,7 @@ func TestRemover(t *testing.T) {
 	held := func(inv *Inventory) {
 		inv.Required = append(inv.Required, RequiredRange{Kind: Hold, From: 1, Source: "hold 7"})
 	}
-	logged := func(inv *Inventory) { inv.Required[1].FromErrorLog = true }
+	fromErrorLog := func(inv *Inventory) { inv.Required[1].FromErrorLog = true }
 	tests := []struct {
 		name     string
 		chain    string
@@ -66,8 +66,8 @@ func TestRemover(t *testing.T) {
 		{"archive: segment needed by a backup is missing", "sasooc", ByManagerOnceArchived, conservative, backup, "hLkkkk", "receiver-lost"},
 		{"automatic: a critical finding blocks copies", "oooooc", ByManager, conservative,
 			requires(DataBackup, func(inv *Inventory) { inv.Findings = []finding.Finding{finding.New(finding.NoResponse, "x")} }), "hkkkkk", ""},
-		{"a point of the error log is not trusted", "oooooc", ByHousekeeper, conservative, logged, "hhkkkk", "error-log-not-trusted"},
-		{"a point of the error log is trusted", "oooooc", ByHousekeeper, RetentionRule{Strategy: Conservative, Unsaved: DeleteUnsaved, TrustErrorLog: true}, logged, "ddkkkk", ""},
+		{"a point of the error log is not trusted", "oooooc", ByHousekeeper, conservative, fromErrorLog, "hhkkkk", "error-log-not-trusted"},
+		{"a point of the error log is trusted", "oooooc", ByHousekeeper, RetentionRule{Strategy: Conservative, Unsaved: DeleteUnsaved, TrustErrorLog: true}, fromErrorLog, "ddkkkk", ""},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -130,8 +130,8 @@ func TestNotifyDelayed(t *testing.T) {
 		change(&p)
 		return p
 	}
-	need := func(kind RangeKind, at int) func(*Inventory) {
-		return func(inv *Inventory) { inv.Required = append(inv.Required, rangeAt(kind, at)) }
+	requires := func(kind RangeKind, index int) func(*Inventory) {
+		return func(inv *Inventory) { inv.Required = append(inv.Required, rangeAt(kind, index)) }
 	}
 	aged := func(inv *Inventory) {
 		inv.Observed = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
@@ -147,15 +147,15 @@ func TestNotifyDelayed(t *testing.T) {
 		findings string
 	}{
 		{"all unreported segments, needed or not", conservative, nil, "rrrrrk", "", ""},
-		{"a hold", conservative, need(Hold, 0), "xxxxxk", "conservative: held: ", ""},
-		{"a hold from segment 3", conservative, need(Hold, 3), "rrrxxk", "conservative: held: ", ""},
+		{"a hold", conservative, requires(Hold, 0), "xxxxxk", "conservative: held: ", ""},
+		{"a hold from segment 3", conservative, requires(Hold, 3), "rrrxxk", "conservative: held: ", ""},
 		{"a hold older than all segments", conservative, func(inv *Inventory) {
 			inv.Required = append(inv.Required, RequiredRange{Kind: Hold, From: 1, Source: "hold 7"})
 		},
 			"xxxxxk", "conservative: held: hold 7", ""},
-		{"a hold on copied segments", conservative, func(inv *Inventory) { need(Hold, 0)(inv); withCopies(0, 1, 2, 3, 4)(inv) }, "hhhhhk", "held", "on-hold"},
-		{"another queue manager replays it", conservative, need(Replay, 2), "rrxxxk", "needed by a test", ""},
-		{"a data backup needs only a copy", conservative, need(DataBackup, 0), "rrrrrk", "", ""},
+		{"a hold on copied segments", conservative, func(inv *Inventory) { requires(Hold, 0)(inv); withCopies(0, 1, 2, 3, 4)(inv) }, "hhhhhk", "held", "on-hold"},
+		{"another queue manager replays it", conservative, requires(Replay, 2), "rrxxxk", "needed by a test", ""},
+		{"a data backup needs only a copy", conservative, requires(DataBackup, 0), "rrrrrk", "", ""},
 		{"a margin", with(func(p *RetentionRule) { p.Margin = 1 }), nil, "rxxxxk", "margin of 1 kept beyond", ""},
 		{"a margin under fast-startup", RetentionRule{Strategy: FastStartup, Margin: 1}, nil, "rrrxxk", "margin of 1 kept beyond", ""},
 		{"a margin, copied", with(func(p *RetentionRule) { p.Margin = 1 }), withCopies(1, 2, 3, 4), "rkkkkk", "margin of 1 kept beyond", ""},

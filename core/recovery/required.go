@@ -14,8 +14,8 @@ import (
 // system or in a store, and a store is not enough if the strategy guarantees that
 // recovery without a restore.
 func (d *decider) checkNeeded() {
-	var unreadable, restore, archived span
-	lost := span{atLeast: true}
+	var unreadable, restore, archived segmentSummary
+	lost := segmentSummary{atLeast: true}
 	for i := max(d.firstNeeded, 0); i < len(d.Segments); i++ {
 		s := d.Segments[i]
 		if !s.holdsEntries() || s.State.Readable() {
@@ -40,30 +40,30 @@ func (d *decider) checkNeeded() {
 	anyRecovery := func(kind RangeKind) bool { return kind != Hold }
 	guaranteed := func(kind RangeKind) bool { return kind != Hold && d.rule.Strategy.keepsOnSystem(kind) }
 	if lost.count > 0 && !d.copiesUnknown {
-		needs, impact := d.describeReaders(lost.end, anyRecovery)
-		d.fail(d.codes.missing, "%s: %s needed by %s, but neither on the system nor in a store: %s", d.QueueManager, lost, needs, impact)
+		ranges, impact := d.describeImpact(lost.end, anyRecovery)
+		d.blockAndReport(d.codes.missing, "%s: %s needed by %s, but neither on the system nor in a store: %s", d.QueueManager, lost, ranges, impact)
 	}
 	if unreadable.count > 0 {
-		needs, impact := d.describeReaders(unreadable.end, anyRecovery)
-		d.fail(d.codes.unreadable, "%s: %s needed by %s, but %s on the system and not in a store: %s",
-			d.QueueManager, unreadable, needs, unreadable.state, impact)
+		ranges, impact := d.describeImpact(unreadable.end, anyRecovery)
+		d.blockAndReport(d.codes.unreadable, "%s: %s needed by %s, but %s on the system and not in a store: %s",
+			d.QueueManager, unreadable, ranges, unreadable.state, impact)
 	}
 	if restore.count > 0 {
-		needs, impact := d.describeReaders(restore.end, guaranteed)
-		d.fail(finding.RestoreRequired, "%s: %s needed by %s, but only in a store, although %s guarantees recovery without a restore: %s",
-			d.QueueManager, restore, needs, d.rule.Strategy, impact)
+		ranges, impact := d.describeImpact(restore.end, guaranteed)
+		d.blockAndReport(finding.RestoreRequired, "%s: %s needed by %s, but only in a store, although %s guarantees recovery without a restore: %s",
+			d.QueueManager, restore, ranges, d.rule.Strategy, impact)
 	}
 	if archived.count > 0 {
-		needs, _ := d.describeReaders(archived.end, anyRecovery)
+		ranges, _ := d.describeImpact(archived.end, anyRecovery)
 		d.findings = append(d.findings, finding.New(d.codes.archived,
-			"%s: %s in a store and must be restored before a recovery from %s", d.QueueManager, archived, needs))
+			"%s: %s in a store and must be restored before a recovery from %s", d.QueueManager, archived, ranges))
 	}
 }
 
-// describeReaders describes the ranges that include segment i, one per kind, and the
+// describeImpact describes the ranges that include segment i, one per kind, and the
 // recoveries that fail without it. The published point is omitted if the restart or media
 // recovery point is listed.
-func (d *decider) describeReaders(i int, wanted func(RangeKind) bool) (needs, impact string) {
+func (d *decider) describeImpact(i int, wanted func(RangeKind) bool) (ranges, impact string) {
 	covering := d.covering(i, wanted)
 	_, restart := covering[Restart]
 	_, media := covering[Media]
@@ -72,13 +72,13 @@ func (d *decider) describeReaders(i int, wanted func(RangeKind) bool) (needs, im
 	}
 	var names, impacts []string
 	for kind := RangeUnknown; kind <= Hold; kind++ {
-		need, ok := covering[kind]
+		required, ok := covering[kind]
 		if !ok {
 			continue
 		}
-		name := "the " + need.describe()
-		if need.Source != "" {
-			name += " (" + need.Source + ")"
+		name := "the " + required.describe()
+		if required.Source != "" {
+			name += " (" + required.Source + ")"
 		}
 		names = append(names, name)
 		if text := kind.impact(); !slices.Contains(impacts, text) {
@@ -109,8 +109,8 @@ func (k RangeKind) impact() string {
 	}
 }
 
-// span summarizes a set of segments for a message.
-type span struct {
+// segmentSummary summarizes a set of segments for a message.
+type segmentSummary struct {
 	count       int
 	first, last SegmentID
 	end         int // index of the last segment; set only by checkNeeded
@@ -118,7 +118,7 @@ type span struct {
 	atLeast     bool // count is a lower bound, because missing segments are not listed
 }
 
-func (s *span) add(segment Segment) {
+func (s *segmentSummary) add(segment Segment) {
 	if s.count == 0 {
 		s.first, s.state = segment.ID, segment.State
 	}
@@ -127,7 +127,7 @@ func (s *span) add(segment Segment) {
 }
 
 // String returns the subject and verb of a sentence: "QMORDERS/AMQA000004 is".
-func (s span) String() string {
+func (s segmentSummary) String() string {
 	if s.count == 1 {
 		return s.first.String() + " is"
 	}
@@ -192,8 +192,8 @@ func (d *decider) keepRuns() []verdictRun { return d.verdictRuns(d.keepVerdict, 
 // verdictRuns evaluates verdictAt at the given indexes and at the start of each required
 // range, the only places where the verdict can change.
 func (d *decider) verdictRuns(verdictAt func(i int) (Verdict, bool), starts ...int) []verdictRun {
-	for _, need := range d.Required {
-		starts = append(starts, d.index(need.From))
+	for _, required := range d.Required {
+		starts = append(starts, d.segmentIndex(required.From))
 	}
 	slices.Sort(starts)
 	var list []verdictRun
@@ -208,12 +208,12 @@ func (d *decider) verdictRuns(verdictAt func(i int) (Verdict, bool), starts ...i
 // covering returns, for each wanted kind, the oldest range that includes segment i.
 func (d *decider) covering(i int, wanted func(RangeKind) bool) map[RangeKind]RequiredRange {
 	covering := make(map[RangeKind]RequiredRange)
-	for _, need := range d.Required {
-		if !wanted(need.Kind) || d.index(need.From) > i {
+	for _, required := range d.Required {
+		if !wanted(required.Kind) || d.segmentIndex(required.From) > i {
 			continue
 		}
-		if other, ok := covering[need.Kind]; !ok || need.From < other.From {
-			covering[need.Kind] = need
+		if other, ok := covering[required.Kind]; !ok || required.From < other.From {
+			covering[required.Kind] = required
 		}
 	}
 	return covering
@@ -223,48 +223,48 @@ func (d *decider) covering(i int, wanted func(RangeKind) bool) map[RangeKind]Req
 // first.
 func (d *decider) keepVerdict(i int) (Verdict, bool) {
 	covering := d.covering(i, d.rule.Strategy.keepsOnSystem)
-	var slug string
+	var reason string
 	var points []string
 	for kind := Restart; kind <= Hold; kind++ {
-		need, ok := covering[kind]
+		required, ok := covering[kind]
 		if !ok {
 			continue
 		}
-		slug = cmp.Or(slug, "needed-"+kind.String())
-		points = append(points, d.pointLabel(need))
+		reason = cmp.Or(reason, "needed-"+kind.String())
+		points = append(points, d.pointLabel(required))
 	}
 	switch {
 	case len(points) == 0:
 		return Verdict{}, false
-	case slug == "needed-"+Hold.String():
+	case reason == "needed-"+Hold.String():
 		return Verdict{HoldBack, string(finding.OnHold), "held: " + points[0]}, true
 	}
-	return Verdict{Keep, slug, "needed by the " + strings.Join(points, " and the ")}, true
+	return Verdict{Keep, reason, "needed by the " + strings.Join(points, " and the ")}, true
 }
 
 // pointLabel briefly describes where a range starts. After a tie or conflicting readings
 // it may start in an older segment than MQ reported; then both are named.
-func (d *decider) pointLabel(n RequiredRange) string {
-	point := n.Kind.String() + " point"
-	at := d.index(n.From)
+func (d *decider) pointLabel(required RequiredRange) string {
+	point := required.Kind.String() + " point"
+	start := d.segmentIndex(required.From)
 	switch {
-	case n.Kind == Hold:
-		return n.Source
-	case n.Name == "":
+	case required.Kind == Hold:
+		return required.Source
+	case required.Name == "":
 		return point
-	case at >= 0 && d.Segments[at].ID.Name != n.Name && d.hasSegment(n.Name):
-		return fmt.Sprintf("%s in %s (its entry may be in %s)", point, n.Name, d.Segments[at].ID.Name)
+	case start >= 0 && d.Segments[start].ID.Name != required.Name && d.hasSegment(required.Name):
+		return fmt.Sprintf("%s in %s (its entry may be in %s)", point, required.Name, d.Segments[start].ID.Name)
 	}
-	return point + " in " + n.Name
+	return point + " in " + required.Name
 }
 
 func (d *decider) hasSegment(name string) bool {
 	return slices.ContainsFunc(d.Segments, func(s Segment) bool { return s.ID.Name == name })
 }
 
-// With dual archiving on z/OS (TWOARCH), both copies of a log range are adjacent segments
-// with the same From and To. A recovery can read either, so one unreadable copy is
-// harmless.
+// sameRange reports whether two segments hold the same entries. With dual archiving on
+// z/OS (TWOARCH), both copies of a log range are adjacent segments with the same From and
+// To. A recovery can read either, so one unreadable copy is harmless.
 
 func (s *Segment) sameRange(other *Segment) bool { return s.From == other.From && s.To == other.To }
 

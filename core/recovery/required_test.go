@@ -25,11 +25,11 @@ func dualChain(spec string) []Segment {
 // deletion.
 func TestDualCopies(t *testing.T) {
 	tests := []struct {
-		name  string
-		spec  string
-		need  int // index of the oldest needed range
-		want  string
-		codes finding.Code
+		name          string
+		spec          string
+		firstRequired int // index of the oldest needed range
+		want          string
+		code          finding.Code
 	}{
 		{"both needed copies are kept", "ss ss ss c", 1, "ddkkkkk", ""},
 		{"one absent, one readable", "ss sa as c", 1, "ddkkkkk", ""},
@@ -45,7 +45,7 @@ func TestDualCopies(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			inv := Inventory{QueueManager: "QMA1", Segments: dualChain(test.spec), WeakestStrategy: Conservative,
-				Required: []RequiredRange{rangeAt(Restart, len(strings.Fields(test.spec))-1), rangeAt(PageSet, test.need)}}
+				Required: []RequiredRange{rangeAt(Restart, len(strings.Fields(test.spec))-1), rangeAt(PageSet, test.firstRequired)}}
 			decision := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative})
 			manager := decision.Managers[0]
 			if got := verdictLetters(manager.Verdicts); got != test.want {
@@ -55,8 +55,8 @@ func TestDualCopies(t *testing.T) {
 			for _, f := range decision.Findings {
 				codes = append(codes, string(f.Code))
 			}
-			if got := strings.Join(codes, " "); got != string(test.codes) {
-				t.Errorf("findings %v, want %s", decision.Findings, test.codes)
+			if got := strings.Join(codes, " "); got != string(test.code) {
+				t.Errorf("findings %v, want %s", decision.Findings, test.code)
 			}
 		})
 	}
@@ -81,8 +81,8 @@ func TestDualCopiesOutlook(t *testing.T) {
 }
 
 func TestMovedBack(t *testing.T) {
-	inventory := func(names string, needs ...RequiredRange) Inventory {
-		inv := Inventory{Required: needs}
+	inventory := func(names string, required ...RequiredRange) Inventory {
+		inv := Inventory{Required: required}
 		for _, n := range names {
 			inv.Segments = append(inv.Segments, Segment{ID: SegmentID{"QM", "LIB", string(n)}})
 		}
@@ -92,7 +92,7 @@ func TestMovedBack(t *testing.T) {
 		return RequiredRange{Kind: Restart, Name: name, Source: source}
 	}
 	media := func(name string) RequiredRange { return RequiredRange{Kind: Media, Name: name, Source: "AMQ7462 2026"} }
-	at := func(name, entry string) RequiredRange {
+	mediaAt := func(name, entry string) RequiredRange {
 		return RequiredRange{Kind: Media, Name: name, Entry: entry, Source: "AMQ7462 2026"}
 	}
 	tests := []struct {
@@ -103,14 +103,14 @@ func TestMovedBack(t *testing.T) {
 		{"nothing known", inventory(""), inventory(""), false},
 		{"unchanged", inventory("123", media("2")), inventory("123", media("2")), false},
 		{"forward", inventory("123", media("1")), inventory("123", media("3")), false},
-		{"forward, and the old one is gone", inventory("123", media("1")), inventory("23", media("3")), false},
+		{"forward, and the old segment is deleted", inventory("123", media("1")), inventory("23", media("3")), false},
 		{"back", inventory("123", media("3")), inventory("123", media("2")), true},
-		{"back to one that is gone", inventory("123", media("3")), inventory("23", media("1")), true},
+		{"back to a deleted segment", inventory("123", media("3")), inventory("23", media("1")), true},
 		{"by chain order, not by name", inventory("890", media("9")), inventory("890", media("0")), false},
 		{"by chain order, back", inventory("890", media("0")), inventory("890", media("9")), true},
-		{"both gone", inventory("12", media("1")), inventory("34", media("2")), false},
-		{"the same entry, read another way", inventory("123", at("3", "12.30.00.100")), inventory("123", at("2", "12.30.00.100")), false},
-		{"an older entry", inventory("123", at("3", "12.30.00.100")), inventory("123", at("2", "12.30.00.099")), true},
+		{"both segments are deleted", inventory("12", media("1")), inventory("34", media("2")), false},
+		{"the same entry, read another way", inventory("123", mediaAt("3", "12.30.00.100")), inventory("123", mediaAt("2", "12.30.00.100")), false},
+		{"an older entry", inventory("123", mediaAt("3", "12.30.00.100")), inventory("123", mediaAt("2", "12.30.00.099")), true},
 		{"another kind", inventory("123", media("3")), inventory("123", restart("1", "AMQ7460")), false},
 		{"another source", inventory("123", restart("3", "AMQ7460 x")), inventory("123", restart("1", "RECLOG x")), false},
 		{"the same source", inventory("123", restart("3", "RECLOG x")), inventory("123", restart("1", "RECLOG y")), true},

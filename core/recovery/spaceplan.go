@@ -22,6 +22,7 @@ const (
 	CostRestart                   // restart needs a restore first
 )
 
+// costNames appear in JSON output, where "rebuild" stands for media recovery.
 var costNames = [...]string{"nothing", "strategy", "limits", "min-age", "keep-newest", "margin", "unsaved", "rebuild", "restart"}
 
 // String returns the name used in reports.
@@ -72,9 +73,9 @@ type SpacePlan struct {
 //
 // PlanSpace is advisory. Runs always apply the configured rule.
 func PlanSpace(inventories []Inventory, rule RetentionRule, goal int64) SpacePlan {
-	r := spacePlanner{inventories: inventories, goal: goal, freed: make([][]bool, len(inventories))}
+	planner := spacePlanner{inventories: inventories, goal: goal, freed: make([][]bool, len(inventories))}
 	for i, inv := range inventories {
-		r.freed[i] = make([]bool, len(inv.Segments))
+		planner.freed[i] = make([]bool, len(inv.Segments))
 	}
 	for i, relaxed := range relaxations(rule, weakestStrategy(inventories, rule)) {
 		deciders, why := decideAll(inventories, relaxed.rule)
@@ -82,15 +83,15 @@ func PlanSpace(inventories []Inventory, rule RetentionRule, goal int64) SpacePla
 			return SpacePlan{Blocked: why}
 		}
 		if why == "" {
-			r.addStep(relaxed, deciders)
+			planner.addStep(relaxed, deciders)
 		}
 	}
-	for i := range r.plan.Steps {
-		r.plan.Steps[i].Rule = tighten(inventories, r.plan.Steps[i].Rule, rule)
+	for i := range planner.plan.Steps {
+		planner.plan.Steps[i].Rule = tighten(inventories, planner.plan.Steps[i].Rule, rule)
 	}
-	r.collectRetained()
-	r.plan.Met = r.total >= goal
-	return r.plan
+	planner.collectRetained()
+	planner.plan.Met = planner.total >= goal
+	return planner.plan
 }
 
 // spacePlanner holds the working state of [PlanSpace].
@@ -108,42 +109,42 @@ type relaxedRule struct {
 	rule RetentionRule
 }
 
-// relaxations returns successively weaker rules, from p to the weakest that the platform
-// supports. If p is report-only, the sequence restarts with Conservative.
-func relaxations(p RetentionRule, weakest Strategy) []relaxedRule {
-	rules := []relaxedRule{{CostNothing, p}}
+// relaxations returns successively weaker rules, from rule to the weakest that the
+// platform supports. If rule is report-only, the sequence restarts with Conservative.
+func relaxations(rule RetentionRule, weakest Strategy) []relaxedRule {
+	rules := []relaxedRule{{CostNothing, rule}}
 	relax := func(cost Cost, applies bool, change func(*RetentionRule)) {
 		if applies {
-			change(&p)
-			rules = append(rules, relaxedRule{cost, p})
+			change(&rule)
+			rules = append(rules, relaxedRule{cost, rule})
 		}
 	}
-	relax(CostStrategy, p.Strategy > weakest, func(p *RetentionRule) { p.Strategy = Conservative })
-	relax(CostLimits, p.MaxDeletes > 0 || p.MaxPercent > 0, func(p *RetentionRule) { p.MaxDeletes, p.MaxPercent = 0, 0 })
-	relax(CostMinAge, p.MinAge > 0, func(p *RetentionRule) { p.MinAge = 0 })
-	relax(CostKeepNewest, p.KeepNewest > 0, func(p *RetentionRule) { p.KeepNewest = 0 })
-	relax(CostMargin, p.Margin > 0, func(p *RetentionRule) { p.Margin = 0 })
-	relax(CostUnsaved, p.Unsaved == HoldUnsaved, func(p *RetentionRule) { p.Unsaved = SaveUnsaved })
-	relax(CostMediaRecovery, p.Strategy < FastStartup && FastStartup <= weakest, func(p *RetentionRule) { p.Strategy = FastStartup })
-	relax(CostRestart, p.Strategy < Aggressive && Aggressive <= weakest, func(p *RetentionRule) { p.Strategy = Aggressive })
+	relax(CostStrategy, rule.Strategy > weakest, func(p *RetentionRule) { p.Strategy = Conservative })
+	relax(CostLimits, rule.MaxDeletes > 0 || rule.MaxPercent > 0, func(p *RetentionRule) { p.MaxDeletes, p.MaxPercent = 0, 0 })
+	relax(CostMinAge, rule.MinAge > 0, func(p *RetentionRule) { p.MinAge = 0 })
+	relax(CostKeepNewest, rule.KeepNewest > 0, func(p *RetentionRule) { p.KeepNewest = 0 })
+	relax(CostMargin, rule.Margin > 0, func(p *RetentionRule) { p.Margin = 0 })
+	relax(CostUnsaved, rule.Unsaved == HoldUnsaved, func(p *RetentionRule) { p.Unsaved = SaveUnsaved })
+	relax(CostMediaRecovery, rule.Strategy < FastStartup && FastStartup <= weakest, func(p *RetentionRule) { p.Strategy = FastStartup })
+	relax(CostRestart, rule.Strategy < Aggressive && Aggressive <= weakest, func(p *RetentionRule) { p.Strategy = Aggressive })
 	return rules
 }
 
 // weakestStrategy returns the weakest strategy that all inventories support. If a queue
 // manager removes segments itself, a weaker strategy would free nothing.
 func weakestStrategy(inventories []Inventory, rule RetentionRule) Strategy {
-	least := Aggressive
+	weakest := Aggressive
 	for _, inv := range inventories {
 		if inv.WeakestStrategy != NoStrategy {
-			least = min(least, inv.WeakestStrategy)
+			weakest = min(weakest, inv.WeakestStrategy)
 		}
 	}
 	for _, inv := range inventories {
 		if inv.Remover != ByHousekeeper {
-			least = min(least, rule.Strategy)
+			weakest = min(weakest, rule.Strategy)
 		}
 	}
-	return least
+	return weakest
 }
 
 // decideAll evaluates one rule and returns the reason if deletion is blocked.
@@ -200,12 +201,12 @@ func sameDeletions(a, b []*decider) bool {
 // addStep adds a step for the segments that a rule frees beyond the earlier steps.
 func (r *spacePlanner) addStep(relaxed relaxedRule, deciders []*decider) {
 	step := Step{Cost: relaxed.cost, Rule: relaxed.rule, Total: r.total}
-	for m, d := range deciders {
-		for i, s := range r.inventories[m].Segments {
-			if !d.verdicts[i].Kind.Deletes() || r.freed[m][i] {
+	for manager, d := range deciders {
+		for i, s := range r.inventories[manager].Segments {
+			if !d.verdicts[i].Kind.Deletes() || r.freed[manager][i] {
 				continue
 			}
-			r.freed[m][i] = true
+			r.freed[manager][i] = true
 			met := step.Total >= r.goal
 			step.Segments = append(step.Segments, s.ID)
 			step.Bytes += s.Bytes
@@ -233,9 +234,9 @@ func (r *spacePlanner) collectRetained() {
 		needed                bool
 	}
 	groups := make(map[key]int)
-	for m, d := range r.last {
-		for i, s := range r.inventories[m].Segments {
-			if r.freed[m][i] || s.State == Absent {
+	for manager, d := range r.last {
+		for i, s := range r.inventories[manager].Segments {
+			if r.freed[manager][i] || s.State == Absent {
 				continue
 			}
 			v := d.verdicts[i]

@@ -14,8 +14,9 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// formatSteps formats each step as "cost:segments/save" and appends "!" if the goal is
-// met.
+// formatSteps formats each step as "cost:segments/save", and appends "!" if the goal is
+// met. For example, "limits:12/0" means that relaxing the limits frees segments 1 and 2,
+// none of which must be archived first.
 func formatSteps(plan SpacePlan) string {
 	var list []string
 	for _, s := range plan.Steps {
@@ -50,52 +51,52 @@ func TestPlanSpace(t *testing.T) {
 	conservative := RetentionRule{Strategy: Conservative}
 	multiplatforms := func(inv *Inventory) { inv.WeakestStrategy = FastStartup }
 	tests := []struct {
-		name           string
-		chain          string // 100 bytes each
-		restart, media int
-		rule           RetentionRule
-		goal           int64
-		change         func(*Inventory)
-		steps, rest    string
+		name            string
+		chain           string // 100 bytes each
+		restart, media  int
+		rule            RetentionRule
+		goal            int64
+		change          func(*Inventory)
+		steps, retained string
 	}{
 		{name: "the policy alone is enough", chain: "sssssc", restart: 4, media: 2, rule: conservative, goal: 200,
-			steps: "nothing:01/0 rebuild:23/2 restart:4/1 !", rest: "current:5-5*"},
+			steps: "nothing:01/0 rebuild:23/2 restart:4/1 !", retained: "current:5-5*"},
 		{name: "restart range is kept if the platform requires it", chain: "sssssc", restart: 4, media: 2, rule: conservative, goal: 500,
-			change: multiplatforms, steps: "nothing:01/0 rebuild:23/2", rest: "needed-restart:4-4* current:5-5*"},
+			change: multiplatforms, steps: "nothing:01/0 rebuild:23/2", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "counts and ages are relaxed first", chain: "sssssssssc", restart: 8, media: 8, goal: 1, change: func(inv *Inventory) {
 			multiplatforms(inv)
 			for i := range 3 {
 				inv.Segments[i].UnneededSince = inv.Observed.Add(-2 * time.Hour)
 			}
 		}, rule: RetentionRule{Strategy: Conservative, Margin: 1, KeepNewest: 4, MinAge: time.Hour, MaxDeletes: 1},
-			steps: "nothing:0/0 limits:12/0 min-age:345/0 keep-newest:6/0 margin:7/0 !", rest: "needed-restart:8-8* current:9-9*"},
+			steps: "nothing:0/0 limits:12/0 min-age:345/0 keep-newest:6/0 margin:7/0 !", retained: "needed-restart:8-8* current:9-9*"},
 		{name: "percent limit is relaxed", chain: "sssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, MaxPercent: 10}, goal: 300,
-			change: multiplatforms, steps: "limits:0123/0 !", rest: "needed-restart:4-4* current:5-5*"},
+			change: multiplatforms, steps: "limits:0123/0 !", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "unsaved segments and those they block", chain: "sosooc", restart: 4, media: 4, rule: conservative, goal: 400,
-			change: multiplatforms, steps: "nothing:0/0 unsaved:123/2 !", rest: "needed-restart:4-4* current:5-5*"},
+			change: multiplatforms, steps: "nothing:0/0 unsaved:123/2 !", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "archived segments are not saved again", chain: "sssssc", restart: 4, media: 2, rule: conservative, goal: 400,
 			change: func(inv *Inventory) { multiplatforms(inv); withCopies(2, 3)(inv) },
-			steps:  "nothing:01/0 rebuild:23/0 !", rest: "needed-restart:4-4* current:5-5*"},
+			steps:  "nothing:01/0 rebuild:23/0 !", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "fast-startup deletes the media range at no cost", chain: "sssssc", restart: 4, media: 2, rule: RetentionRule{Strategy: FastStartup}, goal: 400,
-			change: multiplatforms, steps: "nothing:0123/2 !", rest: "needed-restart:4-4* current:5-5*"},
+			change: multiplatforms, steps: "nothing:0123/2 !", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "report-only strategy restarts from conservative", chain: "sssssc", restart: 4, media: 2, rule: RetentionRule{Strategy: Aggressive}, goal: 400,
-			change: multiplatforms, steps: "strategy:01/0 rebuild:23/2 !", rest: "needed-restart:4-4* current:5-5*"},
+			change: multiplatforms, steps: "strategy:01/0 rebuild:23/2 !", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "holds apply under every rule", chain: "sssssc", restart: 4, media: 4, rule: conservative, goal: 1,
 			change: func(inv *Inventory) {
 				multiplatforms(inv)
 				inv.Required = append(inv.Required, RequiredRange{Kind: Hold, From: 25, Source: "hold 7 case 4711"})
-			}, steps: "nothing:0/0 !", rest: "on-hold:1-3 needed-restart:4-4* current:5-5*"},
+			}, steps: "nothing:0/0 !", retained: "on-hold:1-3 needed-restart:4-4* current:5-5*"},
 		{name: "pinned segment", chain: "ssssc", restart: 3, media: 3, rule: conservative, goal: 1,
 			change: func(inv *Inventory) { multiplatforms(inv); inv.Segments[0].Pin = "a remote journal lags" },
-			steps:  "", rest: "remote-journal-behind:0-0 behind:1-2 needed-restart:3-3* current:4-4*"},
+			steps:  "", retained: "remote-journal-behind:0-0 behind:1-2 needed-restart:3-3* current:4-4*"},
 		{name: "the queue manager removes them itself", chain: "rooooc", restart: 4, media: 2, rule: conservative, goal: 1,
 			change: func(inv *Inventory) { multiplatforms(inv); inv.Remover = ByManager },
-			steps:  "", rest: "reuse:0-0 queue-manager-removes:1-1 needed-media:2-3* needed-restart:4-4* current:5-5*"},
+			steps:  "", retained: "reuse:0-0 queue-manager-removes:1-1 needed-media:2-3* needed-restart:4-4* current:5-5*"},
 		{name: "the queue manager waits for archiving", chain: "rsoooc", restart: 4, media: 3, rule: conservative, goal: 1,
 			change: func(inv *Inventory) { multiplatforms(inv); inv.Remover = ByManagerOnceArchived },
-			steps:  "", rest: "reuse:0-0 queue-manager-removes:1-1 not-archived:2-2 not-archived:3-4* current:5-5*"},
+			steps:  "", retained: "reuse:0-0 queue-manager-removes:1-1 not-archived:2-2 not-archived:3-4* current:5-5*"},
 		{name: "goal of zero", chain: "sc", restart: 1, media: 1, rule: conservative, goal: 0,
-			steps: "nothing:0/0 !", rest: "current:1-1*"},
+			steps: "nothing:0/0 !", retained: "current:1-1*"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -111,8 +112,8 @@ func TestPlanSpace(t *testing.T) {
 			if got := formatSteps(plan); got != test.steps && got != strings.TrimSpace(test.steps) {
 				t.Errorf("steps\n got %s\nwant %s", got, test.steps)
 			}
-			if got := formatRetained(plan); got != test.rest {
-				t.Errorf("rest\n got %s\nwant %s", got, test.rest)
+			if got := formatRetained(plan); got != test.retained {
+				t.Errorf("retained\n got %s\nwant %s", got, test.retained)
 			}
 		})
 	}
@@ -124,20 +125,20 @@ func TestPlanSpaceStepTotals(t *testing.T) {
 	for i := range inv.Segments {
 		inv.Segments[i].Bytes = int64(100 * (i + 1))
 	}
-	for need, enough := range map[int64][2]int{0: {0, 0}, 1: {1, 0}, 100: {1, 0}, 101: {0, 1}, 600: {0, 2}, 601: {0, 3}, 1500: {0, 4}, 1501: {0, 0}} {
-		plan := PlanSpace([]Inventory{inv}, RetentionRule{Strategy: Conservative}, need)
+	for goal, enough := range map[int64][2]int{0: {0, 0}, 1: {1, 0}, 100: {1, 0}, 101: {0, 1}, 600: {0, 2}, 601: {0, 3}, 1500: {0, 4}, 1501: {0, 0}} {
+		plan := PlanSpace([]Inventory{inv}, RetentionRule{Strategy: Conservative}, goal)
 		if len(plan.Steps) != 2 {
 			t.Fatal(formatSteps(plan))
 		}
-		one, two := plan.Steps[0], plan.Steps[1]
-		if got := [2]int{one.Enough, two.Enough}; got != enough || plan.Met != (need <= 1500) {
-			t.Errorf("of %d bytes: enough %v, met %t, want %v", need, got, plan.Met, enough)
+		first, second := plan.Steps[0], plan.Steps[1]
+		if got := [2]int{first.Enough, second.Enough}; got != enough || plan.Met != (goal <= 1500) {
+			t.Errorf("of %d bytes: enough %v, met %t, want %v", goal, got, plan.Met, enough)
 		}
-		if one.Bytes != 100 || one.Total != 100 || two.Bytes != 1400 || two.Total != 1500 || two.Save != 4 {
-			t.Errorf("%+v", plan.Steps)
+		if first.Bytes != 100 || first.Total != 100 || second.Bytes != 1400 || second.Total != 1500 || second.Save != 4 {
+			t.Errorf("step sizes: %+v", plan.Steps)
 		}
-		if one.Outlook[0].Media.Readiness != Immediate || two.Outlook[0].Media.Readiness != RestoreFirst || two.Outlook[0].Restart.Readiness != Immediate {
-			t.Errorf("%+v", plan.Steps)
+		if first.Outlook[0].Media.Readiness != Immediate || second.Outlook[0].Media.Readiness != RestoreFirst || second.Outlook[0].Restart.Readiness != Immediate {
+			t.Errorf("step outlooks: %+v", plan.Steps)
 		}
 	}
 }
@@ -150,12 +151,12 @@ func TestPlanSpaceRelaxesMinimally(t *testing.T) {
 	for _, step := range PlanSpace([]Inventory{inv}, task, 1).Steps {
 		rules = append(rules, step.Rule)
 	}
-	saved, all, media := task, task, task
-	saved.Margin = 0 // frees nothing by itself: 3 is blocked by 2, which was never saved
-	saved.Unsaved = SaveUnsaved
-	saved.MaxDeletes = 0
-	media.Unsaved, media.MaxDeletes, media.Margin, media.Strategy = SaveUnsaved, 0, 0, FastStartup
-	want := []RetentionRule{all, saved, media}
+	archiveUnsaved, unchanged, fastStartup := task, task, task
+	archiveUnsaved.Margin = 0 // frees nothing by itself: 3 is blocked by 2, which was never saved
+	archiveUnsaved.Unsaved = SaveUnsaved
+	archiveUnsaved.MaxDeletes = 0
+	fastStartup.Unsaved, fastStartup.MaxDeletes, fastStartup.Margin, fastStartup.Strategy = SaveUnsaved, 0, 0, FastStartup
+	want := []RetentionRule{unchanged, archiveUnsaved, fastStartup}
 	if !reflect.DeepEqual(rules, want) {
 		t.Errorf("%+v\nwant %+v", rules, want)
 	}
@@ -199,7 +200,7 @@ func TestPlanSpaceSkipsBlockedRule(t *testing.T) {
 // The steps are disjoint, ordered by cost, and agree with Decide under their rules. Their
 // totals are correct, and every segment is either freed or retained.
 func TestPlanSpaceProperties(t *testing.T) {
-	several := 0
+	multiStepPlans := 0
 	testrun.Checks(t, 3000, 30000)
 	rapid.Check(t, func(t *rapid.T) {
 		inv := drawInventory(t)
@@ -208,22 +209,22 @@ func TestPlanSpaceProperties(t *testing.T) {
 		for i := range inv.Segments {
 			inv.Segments[i].Bytes = int64(upTo(t, 5, "bytes"))
 		}
-		rule, need := drawRule(t), int64(upTo(t, 40, "need"))
-		plan := PlanSpace([]Inventory{inv}, rule, need)
-		if !reflect.DeepEqual(plan, PlanSpace([]Inventory{inv}, rule, need)) {
+		rule, goal := drawRule(t), int64(upTo(t, 40, "need"))
+		plan := PlanSpace([]Inventory{inv}, rule, goal)
+		if !reflect.DeepEqual(plan, PlanSpace([]Inventory{inv}, rule, goal)) {
 			t.Fatal("the result is not deterministic")
 		}
-		checkSpacePlan(t, inv, rule, need, plan)
+		checkSpacePlan(t, inv, rule, goal, plan)
 		if len(plan.Steps) > 2 {
-			several++
+			multiStepPlans++
 		}
 	})
-	if several < 5 {
-		t.Errorf("too few generated plans had three or more steps: %d", several)
+	if multiStepPlans < 5 {
+		t.Errorf("too few generated plans had three or more steps: %d", multiStepPlans)
 	}
 }
 
-func checkSpacePlan(t *rapid.T, inv Inventory, rule RetentionRule, need int64, plan SpacePlan) {
+func checkSpacePlan(t *rapid.T, inv Inventory, rule RetentionRule, goal int64, plan SpacePlan) {
 	if !(oracle{inv, rule}).valid() {
 		if plan.Blocked == "" || len(plan.Steps) > 0 {
 			t.Fatalf("invalid inventory does not block deletion: %+v", plan)
@@ -249,7 +250,7 @@ func checkSpacePlan(t *rapid.T, inv Inventory, rule RetentionRule, need int64, p
 				t.Fatalf("step %s: %s", step.Cost, id)
 			}
 			freed[id] = true
-			if total < need && total+inv.Segments[i].Bytes >= need {
+			if total < goal && total+inv.Segments[i].Bytes >= goal {
 				enough = k + 1
 			}
 			total += inv.Segments[i].Bytes
@@ -266,8 +267,8 @@ func checkSpacePlan(t *rapid.T, inv Inventory, rule RetentionRule, need int64, p
 			}
 		}
 	}
-	if plan.Met != (total >= need) {
-		t.Fatalf("met %t with %d of %d", plan.Met, total, need)
+	if plan.Met != (total >= goal) {
+		t.Fatalf("met %t with %d of %d", plan.Met, total, goal)
 	}
 	checkRetained(t, inv, rule, plan, freed)
 }
@@ -280,23 +281,23 @@ func checkRetained(t *rapid.T, inv Inventory, rule RetentionRule, plan SpacePlan
 		weakest.Strategy = Aggressive
 	}
 	valid := (oracle{inv, weakest}).valid()
-	stays, bytes := 0, int64(0)
+	retainedCount, bytes := 0, int64(0)
 	for i, v := range Decide([]Inventory{inv}, weakest).Managers[0].Verdicts {
 		s := inv.Segments[i]
 		if freed[s.ID] && !v.Kind.Deletes() && valid {
 			t.Fatalf("%s is freed, but %s keeps it: %s", s.ID, weakest.Strategy, v.Why)
 		}
 		if s.State != Absent && !freed[s.ID] {
-			stays++
+			retainedCount++
 			bytes += s.Bytes
 		}
 	}
 	for _, r := range plan.Retained {
-		stays -= r.Segments
+		retainedCount -= r.Segments
 		bytes -= r.Bytes
 	}
-	if stays != 0 || bytes != 0 {
-		t.Fatalf("%d segments (%d bytes) are unaccounted for in %+v", stays, bytes, plan)
+	if retainedCount != 0 || bytes != 0 {
+		t.Fatalf("%d segments (%d bytes) are unaccounted for in %+v", retainedCount, bytes, plan)
 	}
 }
 

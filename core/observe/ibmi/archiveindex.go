@@ -19,17 +19,17 @@ type archivedReceiver struct {
 
 // boundary is the start or end of a receiver, where a neighbour is searched for.
 type boundary struct {
-	id     recovery.SegmentID
-	at     mq.Timestamp       // attach or detach time
-	number uint64             // first or last sequence number; 0 if unknown
-	link   recovery.SegmentID // previous or next link; empty if none
+	id       recovery.SegmentID
+	stamp    mq.Timestamp       // attach or detach time
+	sequence uint64             // first or last sequence number; 0 if unknown
+	link     recovery.SegmentID // previous or next link; empty if none
 }
 
 func (k *archivedReceiver) startBoundary() boundary {
-	return boundary{id: k.key.Segment, at: k.start, number: k.key.First}
+	return boundary{id: k.key.Segment, stamp: k.start, sequence: k.key.First}
 }
 func (k *archivedReceiver) endBoundary() boundary {
-	return boundary{id: k.key.Segment, at: k.end, number: k.key.Last}
+	return boundary{id: k.key.Segment, stamp: k.end, sequence: k.key.Last}
 }
 func (r Receiver) startBoundary() boundary { return boundary{r.ID, r.Attach, r.First, r.Previous} }
 func (r Receiver) endBoundary() boundary   { return boundary{r.ID, r.Detach, r.Last, r.Next} }
@@ -39,18 +39,18 @@ type archiveIndex struct {
 	all    []*archivedReceiver // sorted by attach time
 	byName map[recovery.SegmentID][]*archivedReceiver
 	ends   boundaryIndex // by detach time and last sequence number
-	begins boundaryIndex // by attach time and first sequence number
-	// names that are listed or already on the timeline
-	taken  map[recovery.SegmentID]bool
-	cursor int // index in all of the next candidate for beforeGap
+	starts boundaryIndex // by attach time and first sequence number
+	// usedNames holds the names that are listed or already on the timeline.
+	usedNames map[recovery.SegmentID]bool
+	cursor    int // index in all of the next candidate for beforeGap
 }
 
 // newArchiveIndex indexes the copies that include accepts. A copy without a detach time
 // is skipped, because it may have been made while the receiver was attached.
 func newArchiveIndex(copies []recovery.Copy, include func(recovery.SegmentID) bool) *archiveIndex {
-	s := &archiveIndex{
-		byName: make(map[recovery.SegmentID][]*archivedReceiver), taken: make(map[recovery.SegmentID]bool),
-		ends: newBoundaryIndex(), begins: newBoundaryIndex(),
+	index := &archiveIndex{
+		byName: make(map[recovery.SegmentID][]*archivedReceiver), usedNames: make(map[recovery.SegmentID]bool),
+		ends: newBoundaryIndex(), starts: newBoundaryIndex(),
 	}
 	known := make(map[observe.CopyKey]*archivedReceiver)
 	for _, c := range copies {
@@ -58,26 +58,26 @@ func newArchiveIndex(copies []recovery.Copy, include func(recovery.SegmentID) bo
 		if key.Opened == 0 || key.Closed == 0 || !include(c.Segment) {
 			continue
 		}
-		k := known[key]
-		if k == nil {
-			k = &archivedReceiver{lifetime{start: mq.TimestampOrZero(c.Opened), end: mq.TimestampOrZero(c.Closed)}, key, c, false}
-			known[key] = k
-			s.all = append(s.all, k)
+		archived := known[key]
+		if archived == nil {
+			archived = &archivedReceiver{lifetime{start: mq.TimestampOrZero(c.Opened), end: mq.TimestampOrZero(c.Closed)}, key, c, false}
+			known[key] = archived
+			index.all = append(index.all, archived)
 		}
-		if c.Verified && !k.verified {
-			k.copy, k.verified = c, true
+		if c.Verified && !archived.verified {
+			archived.copy, archived.verified = c, true
 		}
 	}
-	slices.SortStableFunc(s.all, func(a, b *archivedReceiver) int {
+	slices.SortStableFunc(index.all, func(a, b *archivedReceiver) int {
 		return cmp.Or(cmp.Compare(a.key.Opened, b.key.Opened), cmp.Compare(a.key.First, b.key.First))
 	})
-	for _, k := range s.all {
-		s.byName[k.key.Segment] = append(s.byName[k.key.Segment], k)
-		s.ends.add(k.key.Closed, k.key.Last, k)
-		s.begins.add(k.key.Opened, k.key.First, k)
+	for _, archived := range index.all {
+		index.byName[archived.key.Segment] = append(index.byName[archived.key.Segment], archived)
+		index.ends.add(archived.key.Closed, archived.key.Last, archived)
+		index.starts.add(archived.key.Opened, archived.key.First, archived)
 	}
-	s.cursor = len(s.all) - 1
-	return s
+	index.cursor = len(index.all) - 1
+	return index
 }
 
 // boundaryIndex finds receivers by the second of a boundary and either the sequence
@@ -100,30 +100,31 @@ func newBoundaryIndex() boundaryIndex {
 	return boundaryIndex{make(map[boundaryKey][]*archivedReceiver), make(map[boundaryKey][]*archivedReceiver), make(map[int64][]*archivedReceiver)}
 }
 
-func (s boundaryIndex) add(second int64, number uint64, k *archivedReceiver) {
-	if number > 0 {
-		s.bySequence[boundaryKey{second, number}] = append(s.bySequence[boundaryKey{second, number}], k)
+func (s boundaryIndex) add(second int64, sequence uint64, archived *archivedReceiver) {
+	if sequence > 0 {
+		s.bySequence[boundaryKey{second, sequence}] = append(s.bySequence[boundaryKey{second, sequence}], archived)
 	}
 	key := boundaryKey{second, noNameNumber}
-	if name, ok := parseReceiverName(k.key.Segment.Name); ok {
+	if name, ok := parseReceiverName(archived.key.Segment.Name); ok {
 		key.number = uint64(name.number)
 	}
-	s.byNameNumber[key] = append(s.byNameNumber[key], k)
-	s.byTime[second] = append(s.byTime[second], k)
+	s.byNameNumber[key] = append(s.byNameNumber[key], archived)
+	s.byTime[second] = append(s.byTime[second], archived)
 }
 
-// near returns the receivers within one second of e that have the wanted sequence number
-// or a neighbour's name. The result may contain duplicates.
-func (s boundaryIndex) near(e boundary, wanted uint64, step int) []*archivedReceiver {
-	name, generated := parseReceiverName(e.id.Name)
+// near returns the receivers within one second of edge that have the wanted sequence
+// number or a neighbour's name. step is -1 to search for a predecessor and 1 for a
+// successor. The result may contain duplicates.
+func (s boundaryIndex) near(edge boundary, wanted uint64, step int) []*archivedReceiver {
+	name, generated := parseReceiverName(edge.id.Name)
 	number := uint64(name.number+step+numberRange) % numberRange
-	if link, ok := parseReceiverName(e.link.Name); ok {
+	if link, ok := parseReceiverName(edge.link.Name); ok {
 		number = uint64(link.number)
-	} else if e.link.Name != "" {
+	} else if edge.link.Name != "" {
 		generated = false
 	}
 	var found []*archivedReceiver
-	for second := e.at.UnixOrZero() - 1; second <= e.at.UnixOrZero()+1; second++ {
+	for second := edge.stamp.UnixOrZero() - 1; second <= edge.stamp.UnixOrZero()+1; second++ {
 		if !generated {
 			found = append(found, s.byTime[second]...)
 			continue
@@ -144,59 +145,59 @@ func (s boundaryIndex) near(e boundary, wanted uint64, step int) []*archivedRece
 // time here, so clock changes do not matter.
 func (s *archiveIndex) before(next boundary) *archivedReceiver {
 	wanted := uint64(0)
-	if next.number > 1 {
-		wanted = next.number - 1
+	if next.sequence > 1 {
+		wanted = next.sequence - 1
 	}
-	return s.best(next, s.ends.near(next, wanted, -1), -1, func(k *archivedReceiver) boundaryMatch {
-		return boundaryMatch{k.end, wanted > 0 && k.key.Last == wanted, wanted > 0 && k.key.Last > 0 && k.key.Last != wanted}
+	return s.best(next, s.ends.near(next, wanted, -1), -1, func(candidate *archivedReceiver) boundaryMatch {
+		return boundaryMatch{candidate.end, wanted > 0 && candidate.key.Last == wanted, wanted > 0 && candidate.key.Last > 0 && candidate.key.Last != wanted}
 	})
 }
 
 // after is like before, for the receiver that directly follows previous.
 func (s *archiveIndex) after(previous boundary) *archivedReceiver {
 	wanted := uint64(0)
-	if previous.number > 0 {
-		wanted = previous.number + 1
+	if previous.sequence > 0 {
+		wanted = previous.sequence + 1
 	}
-	return s.best(previous, s.begins.near(previous, wanted, 1), 1, func(k *archivedReceiver) boundaryMatch {
-		return boundaryMatch{k.start, wanted > 0 && k.key.First == wanted, wanted > 0 && k.key.First > 1 && k.key.First != wanted}
+	return s.best(previous, s.starts.near(previous, wanted, 1), 1, func(candidate *archivedReceiver) boundaryMatch {
+		return boundaryMatch{candidate.start, wanted > 0 && candidate.key.First == wanted, wanted > 0 && candidate.key.First > 1 && candidate.key.First != wanted}
 	})
 }
 
 // boundaryMatch describes how a candidate meets a boundary.
 type boundaryMatch struct {
-	at           mq.Timestamp
-	byNumber     bool
-	contradicted bool // the sequence numbers do not fit
+	stamp             mq.Timestamp
+	sequenceMatches   bool
+	sequenceConflicts bool
 }
 
 // best returns the best matching candidate, or nil on a tie. It ranks by sequence number,
 // then exact second, then name. A candidate must match the boundary's link if it has one.
 // Among generated names, a matching time alone is not enough.
-func (s *archiveIndex) best(e boundary, candidates []*archivedReceiver, step int, match func(*archivedReceiver) boundaryMatch) *archivedReceiver {
+func (s *archiveIndex) best(edge boundary, candidates []*archivedReceiver, step int, compare func(*archivedReceiver) boundaryMatch) *archivedReceiver {
 	var found *archivedReceiver
 	bestScore, tied := -1, false
-	for _, k := range candidates {
-		id, j := k.key.Segment, match(k)
-		if k == found || j.contradicted || s.taken[id] || id == e.id || e.link.Name != "" && e.link != id {
+	for _, candidate := range candidates {
+		id, match := candidate.key.Segment, compare(candidate)
+		if candidate == found || match.sequenceConflicts || s.usedNames[id] || id == edge.id || edge.link.Name != "" && edge.link != id {
 			continue
 		}
-		neighbour := isNeighbour(e.id.Name, id.Name, step)
-		if !neighbour && !j.byNumber && e.link != id && sameSeries(e.id.Name, id.Name) {
+		neighbour := isNeighbour(edge.id.Name, id.Name, step)
+		if !neighbour && !match.sequenceMatches && edge.link != id && sameSeries(edge.id.Name, id.Name) {
 			continue
 		}
 		score := 0
-		if j.byNumber {
+		if match.sequenceMatches {
 			score += 4
 		}
-		if j.at.UnixOrZero() == e.at.UnixOrZero() {
+		if match.stamp.UnixOrZero() == edge.stamp.UnixOrZero() {
 			score += 2
 		}
 		if neighbour {
 			score++
 		}
 		if score >= bestScore {
-			found, bestScore, tied = k, score, score == bestScore
+			found, bestScore, tied = candidate, score, score == bestScore
 		}
 	}
 	if tied {
@@ -209,13 +210,13 @@ func (s *archiveIndex) best(e boundary, candidates []*archivedReceiver, step int
 // in between. Its name must be unique in the index.
 func (s *archiveIndex) beforeGap(next boundary) *archivedReceiver {
 	for ; s.cursor >= 0; s.cursor-- {
-		k := s.all[s.cursor]
-		id := k.key.Segment
+		candidate := s.all[s.cursor]
+		id := candidate.key.Segment
 		switch {
-		case s.taken[id] || len(s.byName[id]) > 1:
+		case s.usedNames[id] || len(s.byName[id]) > 1:
 		case id == next.link || isNeighbour(next.id.Name, id.Name, -1):
-		case k.leavesGap(next):
-			return k
+		case candidate.leavesGap(next):
+			return candidate
 		}
 	}
 	return nil
@@ -224,14 +225,14 @@ func (s *archiveIndex) beforeGap(next boundary) *archivedReceiver {
 // leavesGap reports whether k ended before next began, with something missing in between.
 // If the times match, only the sequence numbers can show a gap.
 func (k *archivedReceiver) leavesGap(next boundary) bool {
-	if k.key.Opened > next.at.UnixOrZero() || k.key.Closed > next.at.UnixOrZero()+1 {
+	if k.key.Opened > next.stamp.UnixOrZero() || k.key.Closed > next.stamp.UnixOrZero()+1 {
 		return false
 	}
-	if next.number > 1 && k.key.Last > 0 {
-		return k.key.Last+1 < next.number
+	if next.sequence > 1 && k.key.Last > 0 {
+		return k.key.Last+1 < next.sequence
 	}
-	return !timesMatch(k.end, next.at)
+	return !timesMatch(k.end, next.stamp)
 }
 
-// take marks a name as used on the timeline.
-func (s *archiveIndex) take(id recovery.SegmentID) { s.taken[id] = true }
+// markUsed marks a name as used on the timeline.
+func (s *archiveIndex) markUsed(id recovery.SegmentID) { s.usedNames[id] = true }

@@ -97,8 +97,8 @@ func linkedFragments(receivers []Receiver) ([][]Receiver, error) {
 			continue
 		}
 		var fragment []Receiver
-		for at := head; at >= 0; at = next[at] {
-			fragment = append(fragment, receivers[at])
+		for i := head; i >= 0; i = next[i] {
+			fragment = append(fragment, receivers[i])
 		}
 		placed += len(fragment)
 		fragments = append(fragments, fragment)
@@ -200,8 +200,8 @@ func isNeighbour(name, other string, step int) bool {
 	if !okA || !okB || a.letter != b.letter || (a.number+step+numberRange)%numberRange != b.number {
 		return false
 	}
-	raised := (step*(b.digit-a.digit) + digitRange) % digitRange
-	return raised == 0 || raised == 1
+	digitStep := (step*(b.digit-a.digit) + digitRange) % digitRange
+	return digitStep == 0 || digitStep == 1
 }
 
 // sameSeries reports whether both names are generated names of the same journal.
@@ -220,8 +220,8 @@ func isAhead(name, other string) (ahead, known bool) {
 	}
 	a, _ := parseReceiverName(name)
 	b, _ := parseReceiverName(other)
-	if raised := (a.digit - b.digit + digitRange) % digitRange; raised != 0 {
-		return raised < digitRange/2, true
+	if digitStep := (a.digit - b.digit + digitRange) % digitRange; digitStep != 0 {
+		return digitStep < digitRange/2, true
 	}
 	distance := (a.number - b.number + numberRange) % numberRange
 	return distance > 0 && distance < numberRange/2, true

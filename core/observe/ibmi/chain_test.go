@@ -83,9 +83,9 @@ func TestOrderChain(t *testing.T) {
 		{"a break", "a@1>b b@2<a>c d@4<c>e e@5<d", "a b | d e"},
 		{"a break without links at it", "d@4>e e@5<d a@1>b b@2<a", "a b | d e"},
 		{"two breaks", "e@5<d c@3<b>d a@1>b", "a | c | e"},
-		{"no links, rising", "a@1 b@2 c@3", "a b c"},
-		{"one", "a@1", "a"},
-		{"none", "", ""},
+		{"no links, increasing times", "a@1 b@2 c@3", "a b c"},
+		{"one receiver", "a@1", "a"},
+		{"no receivers", "", ""},
 		{"empty receivers are outside the chain", "a@1>b x b@2<a y", "a b (x) (y)"},
 		{"empty ones need no links", "a@1 x b@2", "a b (x)"},
 		{"several libraries with the same names", "LIBB/a@3<LIBA/b LIBA/b@2<LIBA/a>LIBB/a LIBA/a@1>LIBA/b", "a b LIBB/a"},
@@ -97,7 +97,7 @@ func TestOrderChain(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			c, err := orderChain(parseReceiverSpec(test.receivers))
 			if err != nil || formatChain(c) != test.want {
-				t.Errorf("%s, %v; want %s", formatChain(c), err, test.want)
+				t.Errorf("orderChain = %s, %v; want %s", formatChain(c), err, test.want)
 			}
 		})
 	}
@@ -105,15 +105,15 @@ func TestOrderChain(t *testing.T) {
 
 func TestOrderChainInvalid(t *testing.T) {
 	tests := []struct{ name, receivers, wantErr string }{
-		{"no links, times fall", "a@1 b@3 c@2", "no links"},
+		{"no links, decreasing times", "a@1 b@3 c@2", "no links"},
 		{"no links, two in one second", "a@1 b@1", "no links"},
 		{"next and previous contradict", "a@1>b b@2<x c@3<b", "names LIBA/b as its next one, which names LIBA/x as its previous one"},
 		{"previous and next contradict", "a@1>x b@2<a", "names LIBA/a as its previous one, which names LIBA/x as its next one"},
-		{"two follow one", "a@1 b@2<a c@3<a", "name LIBA/a as their previous one"},
-		{"one follows two", "a@1>c b@2>c c@3", "two receivers link to LIBA/c as the next one"},
+		{"two receivers with the same predecessor", "a@1 b@2<a c@3<a", "name LIBA/a as their previous one"},
+		{"two receivers with the same successor", "a@1>c b@2>c c@3", "two receivers link to LIBA/c as the next one"},
 		{"cycle", "a@1>b b@2>c c@3>a", "cycle"},
 		{"cycle and chain", "a@1>b b@2 c@3>d d@4>c", "cycle"},
-		{"one that follows itself", "a@1>a b@2", "cycle"},
+		{"receiver links to itself", "a@1>a b@2", "cycle"},
 		{"fragments that overlap by attach times", "a@1>b b@5<a c@3>d d@4<c", "overlap"},
 		{"three fragments that overlap by the detach time", "a@1>b b@2-9<a d@4<c>e e@5<d g@7", "overlap"},
 		{"fragments within one second", "a@1-1>x b@1-1<y", "overlap"},
@@ -122,7 +122,7 @@ func TestOrderChainInvalid(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			c, err := orderChain(parseReceiverSpec(test.receivers))
 			if err == nil || !strings.Contains(err.Error(), test.wantErr) {
-				t.Errorf("%s, %v; want %s", formatChain(c), err, test.wantErr)
+				t.Errorf("orderChain = %s, %v; want error %q", formatChain(c), err, test.wantErr)
 			}
 		})
 	}
@@ -148,9 +148,9 @@ func TestOrderChainIgnoresRowOrder(t *testing.T) {
 			}
 			spec = append(spec, word)
 		}
-		back := rapid.IntRange(0, 1).Draw(t, "back") == 1
+		clockWentBack := rapid.IntRange(0, 1).Draw(t, "back") == 1
 		sorted := parseReceiverSpec(strings.Join(spec, " "))
-		if back && len(spec) == n { // no breaks, so links alone determine the order
+		if clockWentBack && len(spec) == n { // no breaks, so links alone determine the order
 			for i := range sorted[:n/2] {
 				sorted[i].Attach = mq.Timestamp{Time: sorted[i].Attach.Add(30 * time.Minute)}
 			}
@@ -161,7 +161,7 @@ func TestOrderChainIgnoresRowOrder(t *testing.T) {
 			t.Fatalf("%s (%v), sorted %s (%v)", formatChain(got), gotErr, formatChain(want), wantErr)
 		}
 		if wantErr == nil && len(spec) > 1 && len(want.receivers) != len(spec) {
-			t.Fatalf("%s of %v", formatChain(want), spec)
+			t.Fatalf("chain %s lacks receivers of %v", formatChain(want), spec)
 		}
 	})
 }
@@ -186,7 +186,7 @@ func TestNeighbours(t *testing.T) {
 	}
 	for _, test := range tests {
 		if got := isNeighbour(test.name, test.next, 1); got != test.want {
-			t.Errorf("%s, %s: %v", test.name, test.next, got)
+			t.Errorf("isNeighbour(%q, %q, 1) = %v", test.name, test.next, got)
 		}
 		if isNeighbour(test.next, test.name, -1) != test.want {
 			t.Errorf("%s, %s: wrong result in reverse", test.next, test.name)
@@ -212,7 +212,7 @@ func TestIsAhead(t *testing.T) {
 	}
 	for _, test := range tests {
 		if ahead, known := isAhead(test.name, test.other); ahead != test.ahead || known != test.known {
-			t.Errorf("%s, %s: %v, %v", test.name, test.other, ahead, known)
+			t.Errorf("isAhead(%q, %q) = %v, %v", test.name, test.other, ahead, known)
 		}
 	}
 }

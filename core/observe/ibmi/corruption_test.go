@@ -27,6 +27,7 @@ func testSystems() map[string]*fakeSystem {
 
 var strategies = []recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive}
 
+// plans holds the deletions of each strategy.
 type plans map[recovery.Strategy]map[recovery.SegmentID]recovery.VerdictKind
 
 func planAll(t *testing.T, s *fakeSystem) (plans, JournalState) {
@@ -255,15 +256,15 @@ func TestResponseGarbage(t *testing.T) {
 	for name, s := range testSystems() {
 		random := testrun.Rand(len(name))
 		good, _ := planAll(t, s)
-		others := slices.Sorted(maps.Keys(s.responses))
-		for _, key := range others {
+		keys := slices.Sorted(maps.Keys(s.responses))
+		for _, key := range keys {
 			for n := range 40 {
 				body := make([]byte, random.IntN(200))
 				for i := range body {
 					body[i] = byte(random.Uint32())
 				}
-				if n < len(others) {
-					body = []byte(s.responses[others[n]])
+				if n < len(keys) {
+					body = []byte(s.responses[keys[n]])
 				}
 				if key == "holds" && len(strings.TrimSpace(string(body))) == 0 {
 					continue

@@ -22,9 +22,9 @@ type fakeSystem struct {
 	userSpaceReads int               // number of times AMQJRNINF was read
 }
 
-// queryKey returns a short name for a query.
+// queryKey returns a short name for a query. "space" is the user space AMQJRNINF.
 func queryKey(q mq.Query) string {
-	for _, k := range []struct{ prefix, key string }{
+	for _, entry := range []struct{ prefix, key string }{
 		{"SQL QM1: QSYS2.JOURNAL_INFO ", "journal"},
 		{"SQL QM1: QSYS2.JOURNAL_RECEIVER_INFO ", "receivers"},
 		{"SQL QM1: QSYS2.REMOTE_JOURNAL_INFO ", "remote"},
@@ -38,8 +38,8 @@ func queryKey(q mq.Query) string {
 		{"HOLD QM1: holds", "holds"},
 		{"HISTORY QM1: segments", "history"},
 	} {
-		if strings.HasPrefix(q.String(), k.prefix) {
-			return k.key
+		if strings.HasPrefix(q.String(), entry.prefix) {
+			return entry.key
 		}
 	}
 	return q.String()
@@ -146,13 +146,13 @@ func formatTimeline(state JournalState) string {
 // formatPoints lists the kind and first segment of each required range.
 func formatPoints(state JournalState) string {
 	var list []string
-	for _, n := range state.Inventory.Required {
-		at := slices.IndexFunc(state.Inventory.Segments, func(s recovery.Segment) bool { return s.From == n.From })
+	for _, required := range state.Inventory.Required {
+		i := slices.IndexFunc(state.Inventory.Segments, func(s recovery.Segment) bool { return s.From == required.From })
 		name := "nothing"
-		if at >= 0 {
-			name = state.Inventory.Segments[at].ID.Name
+		if i >= 0 {
+			name = state.Inventory.Segments[i].ID.Name
 		}
-		list = append(list, n.Kind.String()+" "+name[max(0, len(name)-3):])
+		list = append(list, required.Kind.String()+" "+name[max(0, len(name)-3):])
 	}
 	return strings.Join(list, ", ")
 }
@@ -170,6 +170,7 @@ func deletions(state JournalState, strategy recovery.Strategy) map[recovery.Segm
 	return found
 }
 
+// formatDeletions lists the last three digits and the verdict of each deleted receiver.
 func (s *fakeSystem) formatDeletions(t *testing.T, strategy recovery.Strategy) string {
 	t.Helper()
 	var list []string

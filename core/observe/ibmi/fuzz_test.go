@@ -12,12 +12,12 @@ func FuzzParseUserSpace(f *testing.F) {
 		f.Add([]byte(body))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		m, err := parseUserSpace(body)
+		point, err := parseUserSpace(body)
 		if err != nil {
 			return
 		}
-		if m.entry.IsZero() || m.deleted && m.name != "" || m.name != "" && !isObjectName(m.name) || m.library != "" && !isObjectName(m.library) {
-			t.Errorf("%q: %+v", body, m)
+		if point.entry.IsZero() || point.deleted && point.name != "" || point.name != "" && !isObjectName(point.name) || point.library != "" && !isObjectName(point.library) {
+			t.Errorf("%q: %+v", body, point)
 		}
 	})
 }
@@ -27,13 +27,13 @@ func FuzzMessagePoint(f *testing.F) {
 	f.Add("", "entry 2026-03-06 19.40.03, receiver AMQA000043 in QMPAYROLL", "")
 	f.Add("**********LIBA      20260401080000000", "", "********** is gone")
 	f.Add("1260527140535", "AMQA000008", "AMQA000009")
-	f.Fuzz(func(t *testing.T, tokens, text, second string) {
-		m, err := message{startupMessage, localTime("12:00:00"), messageRow(tokens, text, second)}.point("LIBA")
+	f.Fuzz(func(t *testing.T, tokens, text, secondLevel string) {
+		point, err := message{startupMessage, localTime("12:00:00"), messageRow(tokens, text, secondLevel)}.point("LIBA")
 		if err != nil {
 			return
 		}
-		if m.name == "" && m.entry.IsZero() || m.deleted && m.name != "" || m.library != "" && !isObjectName(m.library) {
-			t.Errorf("%q, %q, %q: %+v", tokens, text, second, m)
+		if point.name == "" && point.entry.IsZero() || point.deleted && point.name != "" || point.library != "" && !isObjectName(point.library) {
+			t.Errorf("%q, %q, %q: %+v", tokens, text, secondLevel, point)
 		}
 	})
 }
@@ -49,20 +49,20 @@ func FuzzReadJournal(f *testing.F) {
 		}
 	}
 	f.Add(uint8(6), []byte(operatorHeader+"QSYS,QSYSOPR,CPA7090,INQUIRY,2026-05-27-18.00.00,0A,,1/QMQM/X,AMQAJRN in LIBA. Reason code 1,AMQAJRN   LIBA\nQSYS,QSYSOPR,CPA7025,,2026-05-27-18.00.00,0B,0A,,,AMQA000009LIBA\n"))
-	f.Fuzz(func(t *testing.T, which uint8, body []byte) {
+	f.Fuzz(func(t *testing.T, keyIndex uint8, body []byte) {
 		for name, s := range testSystems() {
-			state := s.with(keys[int(which)%len(keys)], string(body)).read(t)
+			state := s.with(keys[int(keyIndex)%len(keys)], string(body)).read(t)
 			worst, _ := finding.MaxSeverity(state.Inventory.Findings)
 			for _, strategy := range strategies {
 				manager := recovery.Decide([]recovery.Inventory{state.Inventory}, recovery.RetentionRule{Strategy: strategy, Unsaved: recovery.DeleteUnsaved}).Managers[0]
-				stopped := false
+				olderKept := false
 				for i, v := range manager.Verdicts {
 					segment := manager.Inventory.Segments[i]
 					if !v.Kind.Deletes() {
-						stopped = stopped || segment.State != recovery.Absent && segment.State != recovery.Empty
+						olderKept = olderKept || segment.State != recovery.Absent && segment.State != recovery.Empty
 						continue
 					}
-					if worst == finding.Critical || stopped || segment.State == recovery.Current || segment.State == recovery.StateUnknown || segment.State == recovery.Absent {
+					if worst == finding.Critical || olderKept || segment.State == recovery.Current || segment.State == recovery.StateUnknown || segment.State == recovery.Absent {
 						t.Errorf("%s, %s: %s is deleted, but is %s; findings %v", name, strategy, segment.ID, segment.State, state.Inventory.Findings)
 					}
 				}

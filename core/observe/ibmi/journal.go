@@ -167,10 +167,10 @@ func iniLibrary(body []byte, queueManager string) (string, error) {
 	var found []string
 	for line := range strings.Lines(string(body) + "\n\nend:\n") {
 		line = strings.TrimSpace(line)
-		key, value, setting := strings.Cut(line, "=")
+		key, value, isSetting := strings.Cut(line, "=")
 		switch {
 		case line == "" || line[0] == '#' || line[0] == ';':
-		case !setting && strings.HasSuffix(line, ":"):
+		case !isSetting && strings.HasSuffix(line, ":"):
 			if stanza == "QueueManager:" && name == queueManager {
 				found = append(found, library)
 			}
@@ -247,15 +247,15 @@ func (jr *journalReader) readJournalRow(row mq.Row, library string) bool {
 		}
 	}
 	count, err := mq.ReadNumber(row, "NUMBER_JOURNAL_RECEIVERS")
-	remotes, err2 := mq.ReadNumber(row, "NUMBER_REMOTE_JOURNALS")
-	if err = errors.Join(err, err2); err != nil || count > 1<<31 || remotes > 1<<31 {
+	remotes, remotesErr := mq.ReadNumber(row, "NUMBER_REMOTE_JOURNALS")
+	if err = errors.Join(err, remotesErr); err != nil || count > 1<<31 || remotes > 1<<31 {
 		jr.AddFinding(finding.ResponseInvalid, "QSYS2.JOURNAL_INFO: line %d: %d receivers, %d remote journals: %v", row.Line, count, remotes, err)
 		return false
 	}
 	id := func(libraryColumn, nameColumn string) recovery.SegmentID {
 		return recovery.SegmentID{QueueManager: jr.Target.Name, Library: row.Text(libraryColumn), Name: row.Text(nameColumn)}
 	}
-	j := Journal{
+	journal := Journal{
 		Library:         library,
 		Name:            row.Text("JOURNAL_NAME"),
 		Attached:        id("ATTACHED_JOURNAL_RECEIVER_LIBRARY", "ATTACHED_JOURNAL_RECEIVER_NAME"),
@@ -267,17 +267,17 @@ func (jr *journalReader) readJournalRow(row mq.Row, library string) bool {
 		hasDeleteOption: row.Has("DELETE_RECEIVER_OPTION"),
 	}
 	if !row.Has("NUMBER_REMOTE_JOURNALS") {
-		j.RemoteJournals = -1
+		journal.RemoteJournals = -1
 	}
-	jr.state.Journal = j
-	jr.state.Inventory.Incarnation = library + "/" + j.Name
+	jr.state.Journal = journal
+	jr.state.Inventory.Incarnation = library + "/" + journal.Name
 	return true
 }
 
 // pinForRemotes pins every receiver while a remote journal is inactive, lagging or in an
 // unknown state. The system would refuse the delete or raise inquiry CPA705E.
 func (jr *journalReader) pinForRemotes() {
-	reason := jr.remoteBehind()
+	reason := jr.remoteLagReason()
 	segments := jr.state.Inventory.Segments
 	for i := range segments {
 		switch state := segments[i].State; {
@@ -291,36 +291,36 @@ func (jr *journalReader) pinForRemotes() {
 	}
 }
 
-// remoteBehind explains why a remote journal may still need receivers, or returns "".
-func (jr *journalReader) remoteBehind() string {
-	j := jr.state.Journal
-	t, ok := jr.queryTable(fmt.Sprintf("QSYS2.REMOTE_JOURNAL_INFO SOURCE_JOURNAL_LIBRARY='%s' SOURCE_JOURNAL='%s'", j.Library, j.Name), true)
+// remoteLagReason explains why a remote journal may still need receivers, or returns "".
+func (jr *journalReader) remoteLagReason() string {
+	journal := jr.state.Journal
+	t, ok := jr.queryTable(fmt.Sprintf("QSYS2.REMOTE_JOURNAL_INFO SOURCE_JOURNAL_LIBRARY='%s' SOURCE_JOURNAL='%s'", journal.Library, journal.Name), true)
 	if !ok {
-		if j.RemoteJournals > 0 {
-			return fmt.Sprintf("%d remote journals are defined, and their state is unknown", j.RemoteJournals)
+		if journal.RemoteJournals > 0 {
+			return fmt.Sprintf("%d remote journals are defined, and their state is unknown", journal.RemoteJournals)
 		}
 		return "" // no sign of any remote journal
 	}
 	jr.remotesSeen = true
 	found := 0
 	for _, row := range t.Rows() {
-		if !row.Is("SOURCE_JOURNAL_LIBRARY", j.Library) || !row.Is("SOURCE_JOURNAL", j.Name) {
+		if !row.Is("SOURCE_JOURNAL_LIBRARY", journal.Library) || !row.Is("SOURCE_JOURNAL", journal.Name) {
 			continue
 		}
 		found++
-		if reason := rowBehind(row); reason != "" {
+		if reason := rowLagReason(row); reason != "" {
 			return reason
 		}
 	}
-	if found < j.RemoteJournals {
-		jr.AddFinding(finding.ListIncomplete, "%d remote journals are listed, but %s/%s has %d", found, j.Library, j.Name, j.RemoteJournals)
+	if found < journal.RemoteJournals {
+		jr.AddFinding(finding.ListIncomplete, "%d remote journals are listed, but %s/%s has %d", found, journal.Library, journal.Name, journal.RemoteJournals)
 	}
 	return ""
 }
 
-// rowBehind explains why one remote journal may lack entries, or returns "". Any non-zero
-// lag counts, whatever its unit.
-func rowBehind(row mq.Row) string {
+// rowLagReason explains why one remote journal may lack entries, or returns "". Any
+// non-zero lag counts, whatever its unit.
+func rowLagReason(row mq.Row) string {
 	name := "remote journal on " + row.Text("REMOTE_DATABASE_NAME")
 	switch state := specialValue(row, "REMOTE_JOURNAL_STATE"); state {
 	case "ACTIVE":
@@ -349,36 +349,36 @@ var optionalChecks = []struct{ prefix, description string }{
 // reportUnchecked lists the skipped checks in one finding. It does not affect the
 // verdicts.
 func (jr *journalReader) reportUnchecked() {
-	var list []string
-	for _, c := range optionalChecks {
-		for _, u := range jr.Failures {
-			if !strings.HasPrefix(u.Text, c.prefix) {
+	var skipped []string
+	for _, check := range optionalChecks {
+		for _, failure := range jr.Failures {
+			if !strings.HasPrefix(failure.Text, check.prefix) {
 				continue
 			}
-			if u.Reason != "" {
-				list = append(list, c.description+": "+u.Reason)
+			if failure.Reason != "" {
+				skipped = append(skipped, check.description+": "+failure.Reason)
 			} else {
-				list = append(list, c.description)
+				skipped = append(skipped, check.description)
 			}
 			break
 		}
 	}
 	if jr.statusMissing {
-		list = append(list, "whether the queue manager is running: DISPLAY QMSTATUS returned no STATUS")
+		skipped = append(skipped, "whether the queue manager is running: DISPLAY QMSTATUS returned no STATUS")
 	}
 	if !jr.state.Journal.hasDeleteOption {
-		list = append(list, "whether the system deletes receivers itself (DELETE_RECEIVER_OPTION)")
+		skipped = append(skipped, "whether the system deletes receivers itself (DELETE_RECEIVER_OPTION)")
 	}
 	if jr.state.Journal.RemoteJournals < 0 && !jr.remotesSeen {
-		list = append(list, "whether a remote journal still needs receivers (NUMBER_REMOTE_JOURNALS, REMOTE_JOURNAL_INFO)")
+		skipped = append(skipped, "whether a remote journal still needs receivers (NUMBER_REMOTE_JOURNALS, REMOTE_JOURNAL_INFO)")
 	}
 	if jr.state.Journal.Receivers == 0 {
-		list = append(list, "how many receivers the journal has (NUMBER_JOURNAL_RECEIVERS)")
+		skipped = append(skipped, "how many receivers the journal has (NUMBER_JOURNAL_RECEIVERS)")
 	}
 	if jr.Observed.IsZero() {
-		list = append(list, "whether a recovery point is in the future: the responses have no time (CLOCK)")
+		skipped = append(skipped, "whether a recovery point is in the future: the responses have no time (CLOCK)")
 	}
-	if len(list) > 0 {
-		jr.AddFinding(finding.NotChecked, "not checked: %s", strings.Join(list, "; "))
+	if len(skipped) > 0 {
+		jr.AddFinding(finding.NotChecked, "not checked: %s", strings.Join(skipped, "; "))
 	}
 }

@@ -17,10 +17,11 @@ type journalCase struct {
 	name     string
 	system   *fakeSystem
 	strategy recovery.Strategy // default: conservative
+	// as returned by formatDeletions
 	deletes  string
 	findings string // space-separated codes
-	timeline string // not compared if empty
-	points   string // likewise
+	timeline string // as returned by formatTimeline; not compared if empty
+	points   string // as returned by formatPoints; not compared if empty
 }
 
 func runCases(t *testing.T, tests []journalCase) {
@@ -52,6 +53,7 @@ func runCases(t *testing.T, tests []journalCase) {
 	}
 }
 
+// defaultDeletes is the conservative plan for an unmodified fullSystem.
 const defaultDeletes = "006 delete, 007 delete"
 
 // rowWithPrefix returns the receiver row of fullSystem that starts with prefix.
@@ -104,7 +106,7 @@ func TestSQLServiceMissing(t *testing.T) {
 	s := &fakeSystem{responses: map[string]string{"ini": fullSystem().responses["ini"]}, errors: map[string]string{"journal": "SQL0204: JOURNAL_INFO in QSYS2 type *FILE not found.\nmore"}}
 	state := s.read(t)
 	if findingCodes(state) != "sql-service-missing" || !strings.Contains(state.Inventory.Findings[0].Text, "SQL QM1: QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='LIBA': SQL0204: JOURNAL_INFO in QSYS2 type *FILE not found.") {
-		t.Errorf("%v", state.Inventory.Findings)
+		t.Errorf("findings: %v", state.Inventory.Findings)
 	}
 }
 
@@ -126,7 +128,7 @@ func TestQuerierErrors(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := ReadJournal(ctx, fullSystem(), testTarget); !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "QM1") {
-		t.Errorf("%v", err)
+		t.Errorf("error after cancellation: %v", err)
 	}
 }
 
@@ -145,12 +147,12 @@ func TestRemoteJournals(t *testing.T) {
 		{name: "state not known", system: remote("LIBA,AMQAJRN,R,,0\n")},
 		{name: "one of two is behind", system: remote("LIBA,AMQAJRN,R,*ACTIVE,0\nLIBA,AMQAJRN,S,*CTLINACT,0\n")},
 		{name: "one of two is not listed", system: fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,5,2"), findings: "list-incomplete"},
-		{name: "those of another journal", system: remote("LIBA,AMQBJRN,R,*INACTIVE,0\nLIBA,AMQAJRN,R,*ACTIVE,0\n"), deletes: defaultDeletes},
+		{name: "inactive remote journal of another journal", system: remote("LIBA,AMQBJRN,R,*INACTIVE,0\nLIBA,AMQAJRN,R,*ACTIVE,0\n"), deletes: defaultDeletes},
 		{name: "no response", system: fullSystem().without("remote")},
 		{name: "query fails", system: fullSystem().failing("remote", "SQL0204")},
-		{name: "there are none", system: none.without("remote"), deletes: defaultDeletes},
+		{name: "no remote journals", system: none.without("remote"), deletes: defaultDeletes},
 		{name: "the journal says there are none, the service shows one", system: none.with("remote", remote("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"])},
-		{name: "there are none", system: none.without("remote"), deletes: defaultDeletes},
+		{name: "no remote journals", system: none.without("remote"), deletes: defaultDeletes},
 		{name: "existence unknown: unsaved receivers are held", system: uncounted, deletes: "006 delete", findings: "recovery-point-by-time"},
 		{name: "count unknown, one is behind", system: uncounted.with("remote", remote("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"]), findings: "recovery-point-by-time"},
 	})
@@ -183,17 +185,17 @@ func TestFindJournal(t *testing.T) {
 		{"by convention", fullSystem().without("ini").edited(t, "journal", ",LIBA,*LOCAL", ",QMQM1,*LOCAL"), "", "QMQM1/AMQAJRN", ""},
 		{"by convention, mqs.ini unreadable", fullSystem().failing("ini", "CPFA09C").edited(t, "journal", ",LIBA,*LOCAL", ",QMQM1,*LOCAL"), "", "QMQM1/AMQAJRN", ""},
 		{"by convention, and no journal there", fullSystem().without("ini"), "", "", finding.JournalUnknown},
-		{"one local", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,*LOCAL\n"), "", "LIBA/AMQAJRN", ""},
+		{"one local journal", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,*LOCAL\n"), "", "LIBA/AMQAJRN", ""},
 		{"without the asterisk", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,LOCAL\n"), "", "LIBA/AMQAJRN", ""},
 		{"letter B", fullSystem().with("journal", journalHeader+"AMQBJRN,LIBA,LOCAL\n"), "", "LIBA/AMQBJRN", ""},
 		{"local beside remote", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,*REMOTE\nAMQBJRN,LIBA,*LOCAL\n"), "", "LIBA/AMQBJRN", ""},
-		{"two local", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,*LOCAL\nAMQBJRN,LIBA,*LOCAL\n"), "", "", finding.JournalUnknown},
-		{"remote alone", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,*REMOTE\n"), "", "", finding.JournalUnknown},
-		{"none", fullSystem().with("journal", journalHeader), "", "", finding.JournalUnknown},
+		{"two local journals", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,*LOCAL\nAMQBJRN,LIBA,*LOCAL\n"), "", "", finding.JournalUnknown},
+		{"only a remote journal", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,*REMOTE\n"), "", "", finding.JournalUnknown},
+		{"no journal", fullSystem().with("journal", journalHeader), "", "", finding.JournalUnknown},
 		{"no type column", fullSystem().with("journal", "JOURNAL_NAME,JOURNAL_LIBRARY\nAMQAJRN,LIBA\n"), "", "LIBA/AMQAJRN", ""},
 		{"type left empty", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,\n"), "", "", finding.JournalUnknown},
 		{"no type column, two journals", fullSystem().with("journal", "JOURNAL_NAME,JOURNAL_LIBRARY\nAMQAJRN,LIBA\nAMQBJRN,LIBA\n"), "", "", finding.JournalUnknown},
-		{"of another library", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBB,*LOCAL\n"), "", "", finding.JournalUnknown},
+		{"journal in another library", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBB,*LOCAL\n"), "", "", finding.JournalUnknown},
 		{"other journals do not count", fullSystem().with("journal", journalHeader+"QSQJRN,LIBA,*LOCAL\nAMQAJRN2,LIBA,*LOCAL\nAMQAJRN,LIBA,*LOCAL\n"), "", "LIBA/AMQAJRN", ""},
 		{"no column of libraries", fullSystem().with("journal", "JOURNAL_NAME\nAMQAJRN\n"), "", "", finding.SQLServiceMissing},
 		{"invalid count", fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,five,1"), "", "", finding.ResponseInvalid},
@@ -234,14 +236,14 @@ func TestJournalAttributes(t *testing.T) {
 	j := fullSystem().read(t).Journal
 	if j.Library != "LIBA" || j.Name != "AMQAJRN" || j.Attached.Name != "AMQA000010" || j.MessageQueue.String() != "QSYS/QSYSOPR" ||
 		j.SystemDeletes || j.SizeOption != "MAXOPT2" || j.Receivers != 5 || j.RemoteJournals != 1 {
-		t.Errorf("%+v", j)
+		t.Errorf("full system: %+v", j)
 	}
 	j = fullSystem().edited(t, "journal", "NO,MAXOPT2", "*YES,*MAXOPT3").read(t).Journal
 	if !j.SystemDeletes || j.SizeOption != "MAXOPT3" {
-		t.Errorf("%+v", j)
+		t.Errorf("with *YES and *MAXOPT3: %+v", j)
 	}
 	if j = minimalSystem().read(t).Journal; j.RemoteJournals != 0 || j.Receivers != 5 {
-		t.Errorf("%+v", j)
+		t.Errorf("minimal system: %+v", j)
 	}
 }
 
@@ -250,11 +252,11 @@ func TestZone(t *testing.T) {
 	target.Zone = "Europe/Berlin"
 	state := fullSystem().readAs(t, target)
 	if state.Inventory.Observed.Location().String() != "Europe/Berlin" || len(state.Inventory.Findings) > 0 {
-		t.Errorf("%v, %v", state.Inventory.Observed, state.Inventory.Findings)
+		t.Errorf("valid zone: observed at %v, findings %v", state.Inventory.Observed, state.Inventory.Findings)
 	}
 	target.Zone = "Europe/Atlantis"
 	if state = fullSystem().readAs(t, target); findingCodes(state) != "response-invalid" {
-		t.Errorf("%v", state.Inventory.Findings)
+		t.Errorf("invalid zone: findings %v", state.Inventory.Findings)
 	}
 }
 

@@ -19,124 +19,124 @@ const beforeAll = -1
 // prepended for points that are older than every slot.
 func (jr *journalReader) locatePoints(timeline []slot) ([]int, []slot) {
 	lifetimes := make([]lifetime, len(timeline))
-	for i, p := range timeline {
-		lifetimes[i] = p.lifetime
+	for i, s := range timeline {
+		lifetimes[i] = s.lifetime
 	}
-	at := make([]int, len(jr.points))
-	var lost []int
-	for i, m := range jr.points {
-		if at[i] = jr.locate(timeline, lifetimes, m); at[i] == beforeAll {
-			lost = append(lost, i)
+	slotIndexes := make([]int, len(jr.points))
+	var unlocated []int
+	for i, point := range jr.points {
+		if slotIndexes[i] = jr.locate(timeline, lifetimes, point); slotIndexes[i] == beforeAll {
+			unlocated = append(unlocated, i)
 		}
 	}
-	missing := jr.missingReceivers(timeline, lost)
-	for i := range at {
-		at[i] += len(missing)
+	missing := jr.missingReceivers(timeline, unlocated)
+	for i := range slotIndexes {
+		slotIndexes[i] += len(missing)
 	}
 	gaps := make([]slot, len(missing))
-	for h, r := range missing {
-		gaps[h] = jr.gapSlot(jr.missingID(r), lifetime{start: r.entry, end: r.entry})
-		for _, i := range r.points {
-			at[i] = h
+	for gapIndex, receiver := range missing {
+		gaps[gapIndex] = jr.gapSlot(jr.missingID(receiver), lifetime{start: receiver.firstEntry, end: receiver.firstEntry})
+		for _, i := range receiver.points {
+			slotIndexes[i] = gapIndex
 		}
 	}
-	return at, append(gaps, timeline...)
+	return slotIndexes, append(gaps, timeline...)
 }
 
 // locate returns the slot of one recovery point, by receiver name and by entry time. If
 // they disagree it returns the older slot.
-func (jr *journalReader) locate(timeline []slot, lifetimes []lifetime, m recoveryPoint) int {
+func (jr *journalReader) locate(timeline []slot, lifetimes []lifetime, point recoveryPoint) int {
 	switch {
 	case len(timeline) == 0:
 		return beforeAll
-	case m.deleted:
-		return jr.locateDeleted(timeline, lifetimes, m)
-	case m.name == "":
-		return jr.locateByTime(timeline, lifetimes, m)
+	case point.deleted:
+		return jr.locateDeleted(timeline, lifetimes, point)
+	case point.name == "":
+		return jr.locateByTime(timeline, lifetimes, point)
 	}
-	named := findSlot(timeline, m)
+	byName := findSlot(timeline, point)
 	switch {
-	case named < 0:
+	case byName < 0:
 		return beforeAll
-	case m.entry.IsZero():
-		return named
-	case jr.clock.mayContain(lifetimes[named], m.entry):
-		jr.reportAmbiguousTime(timeline, lifetimes, named, m)
-		return jr.breakTie(timeline, lifetimes, named, m)
+	case point.entry.IsZero():
+		return byName
+	case jr.clock.mayContain(lifetimes[byName], point.entry):
+		jr.reportAmbiguousTime(timeline, lifetimes, byName, point)
+		return jr.breakTie(timeline, lifetimes, byName, point)
 	}
-	timed := jr.clock.oldestMatch(lifetimes, m.entry)
-	jr.AddFinding(finding.RecoveryPointsDisagree, "%s names %s, but that receiver was not attached at %s; the older position is used", m.source, m.name, m.entry)
-	return min(named, timed)
+	byTime := jr.clock.oldestMatch(lifetimes, point.entry)
+	jr.AddFinding(finding.RecoveryPointsDisagree, "%s names %s, but that receiver was not attached at %s; the older position is used", point.source, point.name, point.entry)
+	return min(byName, byTime)
 }
 
 // reportAmbiguousTime reports that the clock went back, so that only the name identifies
 // the receiver.
-func (jr *journalReader) reportAmbiguousTime(timeline []slot, lifetimes []lifetime, named int, m recoveryPoint) {
-	timed := jr.clock.oldestMatch(lifetimes, m.entry)
-	if timed >= 0 && timed < named && slices.ContainsFunc(lifetimes[timed:named], lifetime.wentBack) {
+func (jr *journalReader) reportAmbiguousTime(timeline []slot, lifetimes []lifetime, byName int, point recoveryPoint) {
+	byTime := jr.clock.oldestMatch(lifetimes, point.entry)
+	if byTime >= 0 && byTime < byName && slices.ContainsFunc(lifetimes[byTime:byName], lifetime.wentBack) {
 		jr.AddFinding(finding.ClockWentBack, "%s: by its time, %s, the entry could also be in %s; the named receiver, %s, is used",
-			m.source, m.entry, timeline[timed].segment.ID, timeline[named].segment.ID)
+			point.source, point.entry, timeline[byTime].segment.ID, timeline[byName].segment.ID)
 	}
 }
 
 // breakTie returns the previous slot if the entry was written in the second in which the
 // named receiver was attached, because the times cannot show which of the two holds it.
-func (jr *journalReader) breakTie(timeline []slot, lifetimes []lifetime, at int, m recoveryPoint) int {
-	if at == 0 || !m.entry.WholeSeconds().Equal(lifetimes[at].start.WholeSeconds().Time) {
-		return at
+func (jr *journalReader) breakTie(timeline []slot, lifetimes []lifetime, index int, point recoveryPoint) int {
+	if index == 0 || !point.entry.WholeSeconds().Equal(lifetimes[index].start.WholeSeconds().Time) {
+		return index
 	}
-	jr.reportTie(m, timeline[at], timeline[at-1])
-	return at - 1
+	jr.reportTie(point, timeline[index], timeline[index-1])
+	return index - 1
 }
 
-func (jr *journalReader) reportTie(m recoveryPoint, attached, older slot) {
-	jr.AddFinding(finding.RecoveryPointTie, "%s: %s was attached in the same second as the entry, %s, so the entry may be in %s, which is used instead", m.source, attached.segment.ID, m.entry, older.segment.ID)
+func (jr *journalReader) reportTie(point recoveryPoint, attached, older slot) {
+	jr.AddFinding(finding.RecoveryPointTie, "%s: %s was attached in the same second as the entry, %s, so the entry may be in %s, which is used instead", point.source, attached.segment.ID, point.entry, older.segment.ID)
 }
 
 // locateByTime returns the oldest slot that could hold the entry.
-func (jr *journalReader) locateByTime(timeline []slot, lifetimes []lifetime, m recoveryPoint) int {
-	at, shifted := jr.oldestByTime(lifetimes, m)
-	if shifted || at < 0 {
-		return at
+func (jr *journalReader) locateByTime(timeline []slot, lifetimes []lifetime, point recoveryPoint) int {
+	index, shifted := jr.oldestByTime(lifetimes, point)
+	if shifted || index < 0 {
+		return index
 	}
-	if at == 0 && jr.followsDeleted(timeline[0]) && m.entry.WholeSeconds().Equal(lifetimes[0].start.WholeSeconds().Time) {
+	if index == 0 && jr.followsDeleted(timeline[0]) && point.entry.WholeSeconds().Equal(lifetimes[0].start.WholeSeconds().Time) {
 		jr.AddFinding(finding.RecoveryPointTie, "%s: %s was attached in the same second as the entry, %s, so the entry "+
 			"may be in %s, which is used instead and is not on the system",
-			m.source, timeline[0].segment.ID, m.entry, jr.chain.receivers[0].Previous)
+			point.source, timeline[0].segment.ID, point.entry, jr.chain.receivers[0].Previous)
 		return beforeAll
 	}
-	if next := at + 1; next < len(lifetimes) && m.entry.WholeSeconds().Equal(lifetimes[next].start.WholeSeconds().Time) {
-		jr.reportTie(m, timeline[next], timeline[at])
+	if next := index + 1; next < len(lifetimes) && point.entry.WholeSeconds().Equal(lifetimes[next].start.WholeSeconds().Time) {
+		jr.reportTie(point, timeline[next], timeline[index])
 	}
-	for i := at + 1; i < len(lifetimes); i++ {
-		if jr.clock.mayContain(lifetimes[i], m.entry) && !lifetimes[i].start.WholeSeconds().Equal(m.entry.WholeSeconds().Time) {
+	for i := index + 1; i < len(lifetimes); i++ {
+		if jr.clock.mayContain(lifetimes[i], point.entry) && !lifetimes[i].start.WholeSeconds().Equal(point.entry.WholeSeconds().Time) {
 			jr.AddFinding(finding.ClockWentBack, "%s: by its time, %s, the entry could be in %s or in %s; the older position is used",
-				m.source, m.entry, timeline[at].segment.ID, timeline[i].segment.ID)
+				point.source, point.entry, timeline[index].segment.ID, timeline[i].segment.ID)
 			break
 		}
 	}
-	return at
+	return index
 }
 
-// followsDeleted reports whether p is the oldest listed receiver and links to a
+// followsDeleted reports whether s is the oldest listed receiver and links to a
 // predecessor that is not listed.
-func (jr *journalReader) followsDeleted(p slot) bool {
-	return len(jr.chain.receivers) > 0 && jr.chain.receivers[0].ID == p.segment.ID && jr.chain.receivers[0].Previous.Name != ""
+func (jr *journalReader) followsDeleted(s slot) bool {
+	return len(jr.chain.receivers) > 0 && jr.chain.receivers[0].ID == s.segment.ID && jr.chain.receivers[0].Previous.Name != ""
 }
 
 // oldestByTime returns the oldest slot that could hold the entry, possibly beforeAll, and
 // whether allowing for a repeated hour changed the result.
-func (jr *journalReader) oldestByTime(lifetimes []lifetime, m recoveryPoint) (int, bool) {
-	at := jr.clock.oldestMatch(lifetimes, m.entry)
-	earlier, ambiguous := jr.clock.earlierReading(lifetimes, m.entry)
+func (jr *journalReader) oldestByTime(lifetimes []lifetime, point recoveryPoint) (int, bool) {
+	index := jr.clock.oldestMatch(lifetimes, point.entry)
+	earlier, ambiguous := jr.clock.earlierReading(lifetimes, point.entry)
 	if !ambiguous {
-		return at, false
+		return index, false
 	}
 	other := jr.clock.oldestMatch(lifetimes, earlier)
-	if other == at {
-		return at, false
+	if other == index {
+		return index, false
 	}
-	jr.AddFinding(finding.ClockWentBack, "%s: the time zone is unknown, so %s may be in a repeated hour; the older position is used", m.source, m.entry)
+	jr.AddFinding(finding.ClockWentBack, "%s: the time zone is unknown, so %s may be in a repeated hour; the older position is used", point.source, point.entry)
 	return other, true
 }
 
@@ -144,55 +144,55 @@ func (jr *journalReader) oldestByTime(lifetimes []lifetime, m recoveryPoint) (in
 // Normally its time falls in an archived receiver. If it falls in a listed one, either
 // that receiver has since been restored, in which case it is on hold, or the clock is
 // wrong, which blocks deletion.
-func (jr *journalReader) locateDeleted(timeline []slot, lifetimes []lifetime, m recoveryPoint) int {
-	if at := jr.locateByHistory(timeline, lifetimes, m); at >= 0 {
-		return at
+func (jr *journalReader) locateDeleted(timeline []slot, lifetimes []lifetime, point recoveryPoint) int {
+	if index := jr.locateByHistory(timeline, lifetimes, point); index >= 0 {
+		return index
 	}
-	at, _ := jr.oldestByTime(lifetimes, m)
-	if at < 0 || !timeline[at].present || jr.isHeld(timeline[at].segment.ID) {
-		return at
+	index, _ := jr.oldestByTime(lifetimes, point)
+	if index < 0 || !timeline[index].present || jr.isHeld(timeline[index].segment.ID) {
+		return index
 	}
-	for _, p := range timeline[at+1:] {
-		if !p.present && jr.clock.mayContain(p.lifetime, m.entry) {
-			jr.reportDeletedAmbiguous(m, timeline[at], p)
-			return at
+	for _, newer := range timeline[index+1:] {
+		if !newer.present && jr.clock.mayContain(newer.lifetime, point.entry) {
+			jr.reportDeletedAmbiguous(point, timeline[index], newer)
+			return index
 		}
 	}
 	jr.AddFinding(finding.RecoveryPointNotInChain, "%s reports that the receiver with the entry of %s is not on the "+
 		"system, but that time falls in %s, which is; if it was restored "+
-		"manually, make the queue manager publish its recovery points again", m.source, m.entry, timeline[at].segment.ID)
+		"manually, make the queue manager publish its recovery points again", point.source, point.entry, timeline[index].segment.ID)
 	return beforeAll
 }
 
 // locateByHistory uses the receiver name that an earlier run saw for the same entry,
 // which stays valid if the clock has been set back since. It returns -1 unless that
 // receiver is only in a store.
-func (jr *journalReader) locateByHistory(timeline []slot, lifetimes []lifetime, m recoveryPoint) int {
-	for i := len(jr.state.PastPoints) - 1; i >= 0 && !m.entry.IsZero(); i-- {
-		s := jr.state.PastPoints[i]
-		if s.Position != m.entry.String() {
+func (jr *journalReader) locateByHistory(timeline []slot, lifetimes []lifetime, point recoveryPoint) int {
+	for i := len(jr.state.PastPoints) - 1; i >= 0 && !point.entry.IsZero(); i-- {
+		past := jr.state.PastPoints[i]
+		if past.Position != point.entry.String() {
 			continue
 		}
-		at := findSlot(timeline, recoveryPoint{name: s.Segment})
-		if at < 0 || timeline[at].archived == nil || !jr.clock.mayContain(lifetimes[at], m.entry) {
+		index := findSlot(timeline, recoveryPoint{name: past.Segment})
+		if index < 0 || timeline[index].archived == nil || !jr.clock.mayContain(lifetimes[index], point.entry) {
 			continue
 		}
-		if at > 0 && m.entry.WholeSeconds().Equal(lifetimes[at].start.WholeSeconds().Time) {
-			return at - 1 // as in breakTie
+		if index > 0 && point.entry.WholeSeconds().Equal(lifetimes[index].start.WholeSeconds().Time) {
+			return index - 1 // as in breakTie
 		}
-		return at
+		return index
 	}
 	return -1
 }
 
 // reportDeletedAmbiguous reports that the entry of a deleted receiver could, by its time,
 // be in an older listed receiver, which is therefore kept.
-func (jr *journalReader) reportDeletedAmbiguous(m recoveryPoint, present, absent slot) {
-	if absent.start.WholeSeconds().Equal(m.entry.WholeSeconds().Time) {
-		jr.reportTie(m, absent, present)
+func (jr *journalReader) reportDeletedAmbiguous(point recoveryPoint, present, absent slot) {
+	if absent.start.WholeSeconds().Equal(point.entry.WholeSeconds().Time) {
+		jr.reportTie(point, absent, present)
 		return
 	}
-	jr.AddFinding(finding.ClockWentBack, "%s: by its time, %s, the entry could be in %s or in %s; the older position is used", m.source, m.entry, present.segment.ID, absent.segment.ID)
+	jr.AddFinding(finding.ClockWentBack, "%s: by its time, %s, the entry could be in %s or in %s; the older position is used", point.source, point.entry, present.segment.ID, absent.segment.ID)
 }
 
 func (jr *journalReader) isHeld(id recovery.SegmentID) bool {
@@ -201,8 +201,9 @@ func (jr *journalReader) isHeld(id recovery.SegmentID) bool {
 	})
 }
 
-// addEmpty appends the receivers that were never attached. They are never deleted.
-func (jr *journalReader) addEmpty() {
+// addEmptyReceivers appends the receivers that were never attached. They are never
+// deleted.
+func (jr *journalReader) addEmptyReceivers() {
 	inv := &jr.state.Inventory
 	for _, r := range jr.chain.empty {
 		s := r.segment()
@@ -239,20 +240,20 @@ func (jr *journalReader) isAfterAttach(h observe.HistoryRow) bool {
 // located through a store. It becomes one gap at the start of the timeline, however many
 // sources refer to it.
 type missingReceiver struct {
-	library, name string       // name is empty if no source reports it
-	entry, last   mq.Timestamp // oldest and newest reported entry time; zero if none
-	points        []int        // indexes of the recovery points in it
+	library, name         string       // name is empty if no source reports it
+	firstEntry, lastEntry mq.Timestamp // oldest and newest reported entry time; zero if none
+	points                []int        // indexes of the recovery points in it
 }
 
 // missingReceivers groups the unlocated recovery points by receiver, oldest first. It is
 // unknown how many other receivers are missing between them.
-func (jr *journalReader) missingReceivers(timeline []slot, lost []int) []missingReceiver {
+func (jr *journalReader) missingReceivers(timeline []slot, unlocated []int) []missingReceiver {
 	var named, unnamed []missingReceiver
-	for _, i := range lost {
-		if m := jr.points[i]; m.name != "" && findSlot(timeline, m) < 0 {
-			named = addNamed(named, m, i)
+	for _, i := range unlocated {
+		if point := jr.points[i]; point.name != "" && findSlot(timeline, point) < 0 {
+			named = addNamed(named, point, i)
 		} else {
-			unnamed = addUnnamed(unnamed, m, i)
+			unnamed = addUnnamed(unnamed, point, i)
 		}
 	}
 	for _, r := range named {
@@ -260,55 +261,55 @@ func (jr *journalReader) missingReceivers(timeline []slot, lost []int) []missing
 			jr.reportNotListed(r)
 		}
 	}
-	unnamed = slices.DeleteFunc(unnamed, func(u missingReceiver) bool { return jr.joinNamed(named, u) })
-	return jr.joinPublished(jr.orderMissing(named, unnamed))
+	unnamed = slices.DeleteFunc(unnamed, func(u missingReceiver) bool { return jr.mergeIntoNamed(named, u) })
+	return jr.mergeUserSpacePoint(jr.orderMissing(named, unnamed))
 }
 
 // findSlot returns the index of the slot that a recovery point names, or -1.
-func findSlot(timeline []slot, m recoveryPoint) int {
-	return slices.IndexFunc(timeline, func(p slot) bool {
-		return p.segment.ID.Name == m.name && (m.library == "" || p.segment.ID.Library == m.library)
+func findSlot(timeline []slot, point recoveryPoint) int {
+	return slices.IndexFunc(timeline, func(s slot) bool {
+		return s.segment.ID.Name == point.name && (point.library == "" || s.segment.ID.Library == point.library)
 	})
 }
 
 // addNamed adds a recovery point to the receiver that it names. A point without a
 // library, as from DISPLAY QMSTATUS, matches by name alone.
-func addNamed(named []missingReceiver, m recoveryPoint, i int) []missingReceiver {
-	at := slices.IndexFunc(named, func(r missingReceiver) bool {
-		return r.name == m.name && (r.library == "" || m.library == "" || r.library == m.library)
+func addNamed(named []missingReceiver, point recoveryPoint, pointIndex int) []missingReceiver {
+	i := slices.IndexFunc(named, func(r missingReceiver) bool {
+		return r.name == point.name && (r.library == "" || point.library == "" || r.library == point.library)
 	})
-	if at < 0 {
-		return append(named, missingReceiver{m.library, m.name, m.entry, m.entry, []int{i}})
+	if i < 0 {
+		return append(named, missingReceiver{point.library, point.name, point.entry, point.entry, []int{pointIndex}})
 	}
-	r := &named[at]
-	r.library = cmp.Or(r.library, m.library)
-	r.add(m.entry, i)
+	r := &named[i]
+	r.library = cmp.Or(r.library, point.library)
+	r.add(point.entry, pointIndex)
 	return named
 }
 
 // addUnnamed groups a recovery point without a name with others of the same entry time.
-func addUnnamed(unnamed []missingReceiver, m recoveryPoint, i int) []missingReceiver {
-	at := slices.IndexFunc(unnamed, func(r missingReceiver) bool { return r.covers(m.entry) })
-	if at < 0 {
-		return append(unnamed, missingReceiver{entry: m.entry, last: m.entry, points: []int{i}})
+func addUnnamed(unnamed []missingReceiver, point recoveryPoint, pointIndex int) []missingReceiver {
+	i := slices.IndexFunc(unnamed, func(r missingReceiver) bool { return r.covers(point.entry) })
+	if i < 0 {
+		return append(unnamed, missingReceiver{firstEntry: point.entry, lastEntry: point.entry, points: []int{pointIndex}})
 	}
-	unnamed[at].add(m.entry, i)
+	unnamed[i].add(point.entry, pointIndex)
 	return unnamed
 }
 
 // covers reports whether entry is within the receiver's known entry times, to the second.
 func (r missingReceiver) covers(entry mq.Timestamp) bool {
 	entry = entry.WholeSeconds()
-	return !r.entry.IsZero() && !entry.Before(r.entry.WholeSeconds().Time) && !entry.After(r.last.WholeSeconds().Time)
+	return !r.firstEntry.IsZero() && !entry.Before(r.firstEntry.WholeSeconds().Time) && !entry.After(r.lastEntry.WholeSeconds().Time)
 }
 
 // add records recovery points with the given entry time, which may be zero.
 func (r *missingReceiver) add(entry mq.Timestamp, points ...int) {
-	if r.entry.IsZero() || !entry.IsZero() && entry.Before(r.entry.Time) {
-		r.entry = entry
+	if r.firstEntry.IsZero() || !entry.IsZero() && entry.Before(r.firstEntry.Time) {
+		r.firstEntry = entry
 	}
-	if entry.After(r.last.Time) {
-		r.last = entry
+	if entry.After(r.lastEntry.Time) {
+		r.lastEntry = entry
 	}
 	r.points = append(r.points, points...)
 }
@@ -332,18 +333,19 @@ func (jr *journalReader) reportNotListed(r missingReceiver) {
 	jr.AddFinding(finding.ReceiverNotListed, "%s %s %s, %s", strings.Join(sources, "; "), verb, r.name, where)
 }
 
-// joinNamed merges unnamed recovery points into a receiver that another source names for
-// the same entry, or for the same kind of point without a time. MQ reports asterisks for
-// a receiver that was deleted after its name was first published.
-func (jr *journalReader) joinNamed(named []missingReceiver, u missingReceiver) bool {
-	at := slices.IndexFunc(named, func(r missingReceiver) bool { return r.covers(u.entry) })
-	if at < 0 {
-		at = slices.IndexFunc(named, func(r missingReceiver) bool { return r.entry.IsZero() && jr.sameKind(r, u) })
+// mergeIntoNamed merges unnamed recovery points into a receiver that another source names
+// for the same entry, or for the same kind of point without a time, and reports whether
+// it found one. MQ reports asterisks for a receiver that was deleted after its name was
+// first published.
+func (jr *journalReader) mergeIntoNamed(named []missingReceiver, unnamed missingReceiver) bool {
+	i := slices.IndexFunc(named, func(r missingReceiver) bool { return r.covers(unnamed.firstEntry) })
+	if i < 0 {
+		i = slices.IndexFunc(named, func(r missingReceiver) bool { return r.firstEntry.IsZero() && jr.sameKind(r, unnamed) })
 	}
-	if at < 0 {
+	if i < 0 {
 		return false
 	}
-	named[at].add(u.entry, u.points...)
+	named[i].add(unnamed.firstEntry, unnamed.points...)
 	return true
 }
 
@@ -360,36 +362,38 @@ func (jr *journalReader) sameKind(a, b missingReceiver) bool {
 func (jr *journalReader) orderMissing(named, unnamed []missingReceiver) []missingReceiver {
 	timed, untimed := unnamed, []missingReceiver(nil)
 	for _, r := range named {
-		if r.entry.IsZero() {
+		if r.firstEntry.IsZero() {
 			untimed = append(untimed, r)
 		} else {
 			timed = append(timed, r)
 		}
 	}
-	slices.SortStableFunc(timed, func(a, b missingReceiver) int { return a.entry.Compare(b.entry.Time) })
+	slices.SortStableFunc(timed, func(a, b missingReceiver) int { return a.firstEntry.Compare(b.firstEntry.Time) })
 	var order []missingReceiver
 	for _, r := range timed {
 		if last := len(order) - 1; last >= 0 && order[last].name == "" && r.name == "" {
-			order[last].add(r.entry, r.points...)
+			order[last].add(r.firstEntry, r.points...)
 		} else {
 			order = append(order, r)
 		}
 	}
 	for _, r := range untimed {
-		at := slices.IndexFunc(order, func(o missingReceiver) bool { return o.name != "" && jr.age(o.name) < jr.age(r.name) })
-		if at < 0 {
-			at = len(order)
+		i := slices.IndexFunc(order, func(o missingReceiver) bool {
+			return o.name != "" && jr.distanceBeforeChain(o.name) < jr.distanceBeforeChain(r.name)
+		})
+		if i < 0 {
+			i = len(order)
 		}
-		order = slices.Insert(order, at, r)
+		order = slices.Insert(order, i, r)
 	}
 	slices.SortStableFunc(order, func(a, b missingReceiver) int { return cmp.Compare(jr.predecessorRank(a), jr.predecessorRank(b)) })
 	return order
 }
 
-// age estimates how many receivers before the oldest listed one name comes, from its six
-// digits, which wrap around. It is a last resort, because a restore increments one of the
-// digits.
-func (jr *journalReader) age(name string) int {
+// distanceBeforeChain estimates how many receivers lie between name and the oldest listed
+// one, from the six digits of the names, which wrap around. It is a last resort, because
+// a restore increments one of the digits.
+func (jr *journalReader) distanceBeforeChain(name string) int {
 	const wrap = 1_000_000
 	oldest := 0
 	if len(jr.chain.receivers) > 0 {
@@ -399,7 +403,7 @@ func (jr *journalReader) age(name string) int {
 }
 
 func trailingNumber(name string) int {
-	number, _ := strconv.Atoi(strings.TrimPrefix(name, stem(name))) // 0 if there are no digits
+	number, _ := strconv.Atoi(strings.TrimPrefix(name, namePrefix(name))) // 0 if there are no digits
 	return number
 }
 
@@ -412,14 +416,14 @@ func (jr *journalReader) predecessorRank(r missingReceiver) int {
 	return 0
 }
 
-// joinPublished merges an unnamed AMQJRNINF point into the next missing receiver if that
-// has a name but no time. When both recovery points are known, AMQJRNINF is the older of
-// them.
-func (jr *journalReader) joinPublished(order []missingReceiver) []missingReceiver {
-	known := func(kind recovery.RangeKind) bool {
-		return slices.ContainsFunc(jr.points, func(m recoveryPoint) bool { return m.kind == kind })
+// mergeUserSpacePoint merges an unnamed AMQJRNINF point into the next missing receiver if
+// that has a name but no time. When both recovery points are known, AMQJRNINF is the
+// older of them.
+func (jr *journalReader) mergeUserSpacePoint(order []missingReceiver) []missingReceiver {
+	hasKind := func(kind recovery.RangeKind) bool {
+		return slices.ContainsFunc(jr.points, func(point recoveryPoint) bool { return point.kind == kind })
 	}
-	if len(order) < 2 || order[0].name != "" || !order[1].entry.IsZero() || !known(recovery.Restart) || !known(recovery.Media) {
+	if len(order) < 2 || order[0].name != "" || !order[1].firstEntry.IsZero() || !hasKind(recovery.Restart) || !hasKind(recovery.Media) {
 		return order
 	}
 	for _, i := range order[0].points {
@@ -427,7 +431,7 @@ func (jr *journalReader) joinPublished(order []missingReceiver) []missingReceive
 			return order
 		}
 	}
-	order[1].add(order[0].entry, order[0].points...)
+	order[1].add(order[0].firstEntry, order[0].points...)
 	return order[1:]
 }
 

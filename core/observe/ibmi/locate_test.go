@@ -14,10 +14,11 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// withPoints returns fullSystem with other recovery points. A point is the last three
-// digits of a name (*** for asterisks) and a time of day. An empty argument omits that
-// source.
-func withPoints(space, startup, media, reclog, medialog string) *fakeSystem {
+// withPoints returns fullSystem with other recovery points in AMQJRNINF, AMQ7460,
+// AMQ7462, RECLOG and MEDIALOG. The first three are written as "003 050000": the last
+// three digits of a receiver name (*** for asterisks) and a time of day. The last two
+// have only the digits. An empty argument omits that source.
+func withPoints(userSpace, startup, media, reclog, medialog string) *fakeSystem {
 	tokens := func(spec string) string {
 		name, clock, _ := strings.Cut(spec, " ")
 		if name = "AMQA000" + name; name == "AMQA000***" {
@@ -25,7 +26,7 @@ func withPoints(space, startup, media, reclog, medialog string) *fakeSystem {
 		}
 		return fmt.Sprintf("%-10s%-10s20260527%s000", name, "LIBA", clock)
 	}
-	s := fullSystem().with("space", tokens(space)).without("messages").without("history")
+	s := fullSystem().with("space", tokens(userSpace)).without("messages").without("history")
 	if startup != "" {
 		s = s.with("messages", messageHeader+"LIBA,QMQMMSG,AMQ7460,2026-05-27-17.30.00.100000,"+tokens(startup)+"\n"+
 			"LIBA,QMQMMSG,AMQ7462,2026-05-27-17.30.00.200000,"+tokens(media)+"\n")
@@ -43,27 +44,27 @@ func withPoints(space, startup, media, reclog, medialog string) *fakeSystem {
 // listed receiver is AMQA000006, which links to AMQA000005.
 func TestMissingReceivers(t *testing.T) {
 	runCases(t, []journalCase{
-		{name: "two, named by all", system: withPoints("003 050000", "005 090000", "003 050000", "005", "003"),
+		{name: "two missing receivers, named by all sources", system: withPoints("003 050000", "005 090000", "003 050000", "005", "003"),
 			findings: "receiver-not-listed receiver-not-listed", timeline: "[003] [005] 006 007 008 009 010", points: "published 003, restart 005, media 003, restart 005, media 003"},
-		{name: "times order, whatever the names", system: withPoints("004 050000", "002 090000", "004 050000", "002", "004"),
+		{name: "times take precedence over names", system: withPoints("004 050000", "002 090000", "004 050000", "002", "004"),
 			findings: "receiver-not-listed receiver-not-listed", timeline: "[004] [002] 006 007 008 009 010"},
-		{name: "both in one", system: withPoints("005 083000", "005 090000", "005 083000", "005", "005"),
+		{name: "both points in one missing receiver", system: withPoints("005 083000", "005 090000", "005 083000", "005", "005"),
 			findings: "receiver-not-listed", timeline: "[005] 006 007 008 009 010"},
-		{name: "asterisks for what QMSTATUS names", system: withPoints("*** 050000", "005 090000", "*** 050000", "005", "003"),
+		{name: "asterisks for a receiver that QMSTATUS names", system: withPoints("*** 050000", "005 090000", "*** 050000", "005", "003"),
 			findings: "receiver-not-listed receiver-not-listed", timeline: "[003] [005] 006 007 008 009 010", points: "published 003, restart 005, media 003, restart 005, media 003"},
 		{name: "asterisks and no name", system: withPoints("*** 050000", "005 090000", "*** 050000", "005", ""),
 			findings: "receiver-not-listed", timeline: "[***] [005] 006 007 008 009 010", points: "published ***, restart 005, media ***, restart 005"},
-		{name: "asterisks for both, which may be one", system: withPoints("*** 050000", "*** 090000", "*** 050000", "", ""),
+		{name: "asterisks for both points form one gap", system: withPoints("*** 050000", "*** 090000", "*** 050000", "", ""),
 			timeline: "[***] 006 007 008 009 010", points: "published ***, restart ***, media ***"},
-		{name: "asterisks since, for an entry that has a name", system: withPoints("*** 050000", "009 160000", "003 050000", "009", "003"),
+		{name: "asterisks for an entry that an older message names", system: withPoints("*** 050000", "009 160000", "003 050000", "009", "003"),
 			findings: "receiver-not-listed", timeline: "[003] 006 007 008 009 010", points: "published 003, restart 009, media 003, restart 009, media 003"},
-		{name: "names alone: by their numbers", system: withPoints("*** 050000", "", "", "004", "002"),
+		{name: "names without times are ordered by number", system: withPoints("*** 050000", "", "", "004", "002"),
 			findings: "receiver-not-listed receiver-not-listed", timeline: "[002] [004] 006 007 008 009 010", points: "published 002, restart 004, media 002"},
 		{name: "names alone: the link identifies the newest", system: withPoints("*** 050000", "", "", "005", "999"),
 			findings: "receiver-not-listed receiver-not-listed", timeline: "[999] [005] 006 007 008 009 010", points: "published 999, restart 005, media 999"},
-		{name: "names alone, one of them known", system: withPoints("*** 050000", "", "", "004", ""),
+		{name: "only RECLOG has a name", system: withPoints("*** 050000", "", "", "004", ""),
 			findings: "receiver-not-listed", timeline: "[***] [004] 006 007 008 009 010"},
-		{name: "QMSTATUS names another than the message", system: withPoints("003 050000", "009 160000", "003 050000", "009", "004"),
+		{name: "QMSTATUS and the message name different receivers", system: withPoints("003 050000", "009 160000", "003 050000", "009", "004"),
 			findings: "receiver-not-listed receiver-not-listed", timeline: "[003] [004] 006 007 008 009 010"},
 		{name: "a listed name with a time before all receivers", system: withPoints("008 010000", "009 160000", "008 010000", "009", "008"),
 			findings: "recovery-points-disagree recovery-points-disagree", timeline: "[***] 006 007 008 009 010"},
@@ -84,36 +85,36 @@ func TestMissingReceiversProperty(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		jr := &journalReader{Observer: observe.Observer{Target: testTarget, Inventory: new(recovery.Inventory)}, state: JournalState{Journal: Journal{Library: "LIBA"}}, archive: newArchiveIndex(nil, nil)}
 		jr.chain.receivers = []Receiver{{ID: recovery.SegmentID{QueueManager: "QM1", Library: "LIBA", Name: "AMQA000006"}, Previous: recovery.SegmentID{QueueManager: "QM1", Library: "LIBA", Name: "AMQA000005"}}}
-		for i := range rapid.IntRange(1, 7).Draw(t, "marks") {
-			m := recoveryPoint{kind: rapid.SampledFrom([]recovery.RangeKind{recovery.Published, recovery.Restart, recovery.Media}).Draw(t, "kind"), source: fmt.Sprint("source ", i)}
+		for i := range rapid.IntRange(1, 7).Draw(t, "points") {
+			point := recoveryPoint{kind: rapid.SampledFrom([]recovery.RangeKind{recovery.Published, recovery.Restart, recovery.Media}).Draw(t, "kind"), source: fmt.Sprint("source ", i)}
 			if number := rapid.IntRange(1, 5).Draw(t, "number"); rapid.Bool().Draw(t, "named") {
-				m.name = fmt.Sprintf("AMQA%06d", number)
-				m.library = rapid.SampledFrom([]string{"", "LIBA"}).Draw(t, "library")
+				point.name = fmt.Sprintf("AMQA%06d", number)
+				point.library = rapid.SampledFrom([]string{"", "LIBA"}).Draw(t, "library")
 				if rapid.Bool().Draw(t, "timed") { // each receiver has its own hour
-					m.entry = mq.Timestamp{Time: localTime("05:00:00").Add(time.Duration(number)*time.Hour + time.Duration(i)*time.Minute)}
+					point.entry = mq.Timestamp{Time: localTime("05:00:00").Add(time.Duration(number)*time.Hour + time.Duration(i)*time.Minute)}
 				}
 			} else {
-				m.deleted, m.entry = true, mq.Timestamp{Time: localTime("05:00:00").Add(time.Duration(rapid.IntRange(60, 400).Draw(t, "minute")) * time.Minute)}
+				point.deleted, point.entry = true, mq.Timestamp{Time: localTime("05:00:00").Add(time.Duration(rapid.IntRange(60, 400).Draw(t, "minute")) * time.Minute)}
 			}
-			jr.points = append(jr.points, m)
+			jr.points = append(jr.points, point)
 		}
 		indexes, timeline := jr.locatePoints(nil)
 		seen := map[string]bool{}
-		for _, p := range timeline {
-			if name := p.segment.ID.Name; name != deletedName && seen[name] {
+		for _, s := range timeline {
+			if name := s.segment.ID.Name; name != deletedName && seen[name] {
 				t.Fatalf("%s appears twice: %+v", name, jr.points)
 			} else {
 				seen[name] = true
 			}
 		}
-		for i, m := range jr.points {
-			if indexes[i] < 0 || indexes[i] >= len(timeline) || m.name != "" && timeline[indexes[i]].segment.ID.Name != m.name {
-				t.Fatalf("%s is in slot %d of %+v", m, indexes[i], timeline)
+		for i, point := range jr.points {
+			if indexes[i] < 0 || indexes[i] >= len(timeline) || point.name != "" && timeline[indexes[i]].segment.ID.Name != point.name {
+				t.Fatalf("%s is in slot %d of %+v", point, indexes[i], timeline)
 			}
 			for j, other := range jr.points {
-				previous := timeline[indexes[i]].segment.ID.Name == "AMQA000005" || timeline[indexes[j]].segment.ID.Name == "AMQA000005" // the link takes precedence over times
-				if !m.entry.IsZero() && m.entry.Before(other.entry.Time) && indexes[i] > indexes[j] && !previous {
-					t.Fatalf("%s is in slot %d, %s in slot %d", m, indexes[i], other, indexes[j])
+				isPredecessor := timeline[indexes[i]].segment.ID.Name == "AMQA000005" || timeline[indexes[j]].segment.ID.Name == "AMQA000005" // the link takes precedence over times
+				if !point.entry.IsZero() && point.entry.Before(other.entry.Time) && indexes[i] > indexes[j] && !isPredecessor {
+					t.Fatalf("%s is in slot %d, %s in slot %d", point, indexes[i], other, indexes[j])
 				}
 			}
 		}
@@ -128,16 +129,16 @@ func TestTieKeepsReportedName(t *testing.T) {
 	state := s.read(t)
 	if findingCodes(state) != "recovery-point-tie recovery-point-tie" || !strings.Contains(state.Inventory.Findings[0].Text, "LIBA/AMQA000008 was attached in the same second as the entry, "+
 		"2026-05-27 13:59:00, so the entry may be in LIBA/AMQA000007") {
-		t.Errorf("%v", state.Inventory.Findings)
+		t.Errorf("findings: %v", state.Inventory.Findings)
 	}
-	for _, n := range state.Inventory.Required {
-		if n.Kind != recovery.Restart && n.Name != "AMQA000008" {
-			t.Errorf("%+v", n)
+	for _, required := range state.Inventory.Required {
+		if required.Kind != recovery.Restart && required.Name != "AMQA000008" {
+			t.Errorf("required range has another name: %+v", required)
 		}
 	}
 	verdicts := recovery.Decide([]recovery.Inventory{state.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative}).Managers[0].Verdicts
 	if want := "needed by the media point in AMQA000008 (its entry may be in AMQA000007) and"; !strings.HasPrefix(verdicts[1].Why, want) {
-		t.Errorf("%v", verdicts)
+		t.Errorf("verdicts: %v", verdicts)
 	}
 }
 
@@ -147,10 +148,10 @@ func TestTieWithDeletedReceiver(t *testing.T) {
 	s := fullSystem().with("space", "          LIBA      20260527101500700\n").without("messages").without("history").with("status", "QMNAME(QM1) STATUS(RUNNING)\n").with("store", "")
 	state := s.read(t)
 	if !strings.Contains(findingCodes(state), "recovery-point-tie") {
-		t.Errorf("%v", state.Inventory.Findings)
+		t.Errorf("findings: %v", state.Inventory.Findings)
 	}
-	out := recovery.Decide([]recovery.Inventory{state.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative}).Managers[0].Outlook
-	if out.Media.Missing == 0 {
-		t.Errorf("%+v", out)
+	outlook := recovery.Decide([]recovery.Inventory{state.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative}).Managers[0].Outlook
+	if outlook.Media.Missing == 0 {
+		t.Errorf("outlook shows no missing segment: %+v", outlook)
 	}
 }

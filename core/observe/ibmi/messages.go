@@ -44,13 +44,13 @@ type message struct {
 
 // filterMessages returns the messages with the given IDs, oldest first. If a row has no
 // valid time it returns an error along with the other messages.
-func filterMessages(t *mq.Table, library, queue string, ids ...string) ([]message, error) {
-	if missing := t.Missing("MESSAGE_ID", "MESSAGE_TIMESTAMP"); len(missing) > 0 {
+func filterMessages(table *mq.Table, library, queue string, ids ...string) ([]message, error) {
+	if missing := table.Missing("MESSAGE_ID", "MESSAGE_TIMESTAMP"); len(missing) > 0 {
 		return nil, &mq.MissingColumnsError{Columns: missing}
 	}
 	var found []message
-	var invalid error
-	for _, row := range t.Rows() {
+	var firstErr error
+	for _, row := range table.Rows() {
 		id := row.Text("MESSAGE_ID")
 		if !slices.Contains(ids, id) {
 			id = strings.TrimRight(id, "ISEWT") // only if needed: the E of CPA705E is a hex digit
@@ -60,29 +60,29 @@ func filterMessages(t *mq.Table, library, queue string, ids ...string) ([]messag
 		}
 		sent, err := mq.ParseTimestamp(row.Text("MESSAGE_TIMESTAMP"))
 		if err != nil || sent.IsZero() {
-			invalid = cmp.Or(invalid, fmt.Errorf("line %d: %s has no time: %q", row.Line, id, row.Text("MESSAGE_TIMESTAMP")))
+			firstErr = cmp.Or(firstErr, fmt.Errorf("line %d: %s has no time: %q", row.Line, id, row.Text("MESSAGE_TIMESTAMP")))
 			continue
 		}
 		found = append(found, message{id, sent, row})
 	}
 	slices.SortStableFunc(found, func(a, b message) int { return a.sent.Compare(b.sent.Time) })
-	return found, invalid
+	return found, firstErr
 }
 
 // newestPair returns the recovery points of the newest AMQ7460 and AMQ7462 that were sent
 // together, followed by those of any newer unpaired message. The oldest point takes
 // effect.
-func newestPair(found []message, library string) ([]recoveryPoint, error) {
-	startup := lastMessage(found, startupMessage)
-	media := lastMessage(found, mediaMessage)
+func newestPair(messages []message, library string) ([]recoveryPoint, error) {
+	startup := lastMessage(messages, startupMessage)
+	media := lastMessage(messages, mediaMessage)
 	if startup == nil || media == nil {
 		return parsePoints(library, startup, media)
 	}
 	if startup.sent.Sub(media.sent.Time).Abs() <= pairWindow {
 		return parsePoints(library, startup, media)
 	}
-	for i := len(found) - 1; i > 0; i-- {
-		a, b := &found[i-1], &found[i]
+	for i := len(messages) - 1; i > 0; i-- {
+		a, b := &messages[i-1], &messages[i]
 		if isPair(a, b) {
 			return parsePoints(library, a, b, startup, media)
 		}
@@ -96,10 +96,10 @@ func isPair(a, b *message) bool {
 		b.sent.Sub(a.sent.Time) <= pairWindow
 }
 
-func lastMessage(found []message, id string) *message {
-	for i := len(found) - 1; i >= 0; i-- {
-		if found[i].id == id {
-			return &found[i]
+func lastMessage(messages []message, id string) *message {
+	for i := len(messages) - 1; i >= 0; i-- {
+		if messages[i].id == id {
+			return &messages[i]
 		}
 	}
 	return nil
@@ -129,19 +129,19 @@ func parsePoints(library string, list ...*message) ([]recoveryPoint, error) {
 // first. Contradictory texts are an error. Asterisks after a receiver name has been found
 // are ignored, because the help text may explain them.
 func (m message) point(library string) (recoveryPoint, error) {
-	found := recoveryPoint{kind: recovery.Restart, source: m.source(library)}
+	point := recoveryPoint{kind: recovery.Restart, source: m.source(library)}
 	if m.id == mediaMessage {
-		found.kind = recovery.Media
+		point.kind = recovery.Media
 	}
 	for _, column := range []string{"MESSAGE_TOKENS", "MESSAGE_TEXT", "MESSAGE_SECOND_LEVEL_TEXT"} {
-		if err := found.merge(m.row.Raw(column)); err != nil {
+		if err := point.merge(m.row.Raw(column)); err != nil {
 			return recoveryPoint{}, fmt.Errorf("line %d: %s: %w", m.row.Line, m.id, err)
 		}
 	}
-	if found.name == "" && found.entry.IsZero() {
+	if point.name == "" && point.entry.IsZero() {
 		return recoveryPoint{}, fmt.Errorf("line %d: %s sent %s contains neither a receiver nor a time in a known format", m.row.Line, m.id, m.sent)
 	}
-	return found, nil
+	return point, nil
 }
 
 // merge adds the receiver and time found in one text of the message.
@@ -222,15 +222,15 @@ var (
 
 // timesIn returns the distinct times in text.
 func timesIn(text string) []mq.Timestamp {
-	forms := writtenTime.FindAllString(text, -1)
+	matches := writtenTime.FindAllString(text, -1)
 	for _, run := range digits.FindAllString(text, -1) {
 		if digitTime.MatchString(run) {
-			forms = append(forms, run)
+			matches = append(matches, run)
 		}
 	}
 	var times []mq.Timestamp
-	for _, form := range forms {
-		if stamp, err := mq.ParseTimestamp(form); err == nil && !stamp.IsZero() {
+	for _, match := range matches {
+		if stamp, err := mq.ParseTimestamp(match); err == nil && !stamp.IsZero() {
 			times = append(times, stamp)
 		}
 	}

@@ -9,9 +9,9 @@ import (
 )
 
 // messageRow builds a message row from its substitution data and texts.
-func messageRow(tokens, text, second string) mq.Row {
+func messageRow(tokens, text, secondLevel string) mq.Row {
 	quote := func(cell string) string { return `"` + strings.ReplaceAll(cell, `"`, `""`) + `"` }
-	t, err := mq.ReadTable([]byte("MESSAGE_TOKENS,MESSAGE_TEXT,MESSAGE_SECOND_LEVEL_TEXT\n" + quote(tokens) + "," + quote(text) + "," + quote(second) + "\n"))
+	t, err := mq.ReadTable([]byte("MESSAGE_TOKENS,MESSAGE_TEXT,MESSAGE_SECOND_LEVEL_TEXT\n" + quote(tokens) + "," + quote(text) + "," + quote(secondLevel) + "\n"))
 	if err != nil {
 		panic(err)
 	}
@@ -22,10 +22,10 @@ func messageRow(tokens, text, second string) mq.Row {
 
 func TestMessagePoint(t *testing.T) {
 	tests := []struct {
-		name                 string
-		tokens, text, second string
-		receiver, lib, entry string
-		deleted              bool
+		name                      string
+		tokens, text, secondLevel string
+		receiver, lib, entry      string
+		deleted                   bool
 	}{
 		{name: "old form: a time alone", text: "oldest entry 2026-05-27 14:05:35", entry: "2026-05-27 14:05:35"},
 		{name: "old form, API time", tokens: "1260527140535", entry: "2026-05-27 14:05:35"},
@@ -35,26 +35,26 @@ func TestMessagePoint(t *testing.T) {
 		{name: "a library of ten characters with a dot", tokens: "AMQA000008QMSATURN.Q20260527140535123", receiver: "AMQA000008", lib: "QMSATURN.Q", entry: "2026-05-27 14:05:35.123"},
 		{name: "a receiver alone", tokens: "AMQB100044LIBA      ", receiver: "AMQB100044", lib: "LIBA"},
 		{name: "in the text alone", text: "entry 2026-03-06 19.40.03, receiver AMQA000043 in QMPAYROLL", receiver: "AMQA000043", entry: "2026-03-06 19:40:03"},
-		{name: "in the second level alone", second: "receiver AMQA000043/QMPAYROLL", receiver: "AMQA000043"},
+		{name: "in the second level alone", secondLevel: "receiver AMQA000043/QMPAYROLL", receiver: "AMQA000043"},
 		{name: "asterisks", tokens: "**********QMORDERS  20260401080000000", deleted: true, entry: "2026-04-01 08:00:00"},
-		{name: "asterisks explained below", tokens: "AMQA000008LIBA      20260401080000000", second: "If the name shows as ********** it is gone.", receiver: "AMQA000008", lib: "LIBA", entry: "2026-04-01 08:00:00"},
-		{name: "the same in several texts", tokens: "AMQA000008LIBA      20260401080000123", text: "AMQA000008 2026-04-01-08.00.00", second: "AMQA000008", receiver: "AMQA000008", lib: "LIBA", entry: "2026-04-01 08:00:00.123"},
+		{name: "asterisks explained below", tokens: "AMQA000008LIBA      20260401080000000", secondLevel: "If the name shows as ********** it is gone.", receiver: "AMQA000008", lib: "LIBA", entry: "2026-04-01 08:00:00"},
+		{name: "the same in several texts", tokens: "AMQA000008LIBA      20260401080000123", text: "AMQA000008 2026-04-01-08.00.00", secondLevel: "AMQA000008", receiver: "AMQA000008", lib: "LIBA", entry: "2026-04-01 08:00:00.123"},
 		{name: "a date in the job's form is not read", text: "entry of 03/12/26 14:05:35, receiver AMQA000008", receiver: "AMQA000008"},
 		{name: "two times in one text: neither", tokens: "AMQA000008LIBA 20260401080000000 20260401090000000", receiver: "AMQA000008", lib: "LIBA"},
 		{name: "invalid time", tokens: "AMQA000008LIBA      20260231080000000", receiver: "AMQA000008", lib: "LIBA"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			m := message{startupMessage, localTime("12:00:00"), messageRow(test.tokens, test.text, test.second)}
+			m := message{startupMessage, localTime("12:00:00"), messageRow(test.tokens, test.text, test.secondLevel)}
 			got, err := m.point("LIBA")
 			if err != nil {
 				t.Fatal(err)
 			}
 			if got.kind != recovery.Restart || got.name != test.receiver || got.library != test.lib || got.deleted != test.deleted || got.entry.String() != test.entry {
-				t.Errorf("%+v (%s)", got, got.entry)
+				t.Errorf("point = %+v, entry time %s", got, got.entry)
 			}
 			if got.source != "AMQ7460 in LIBA/QMQMMSG, sent 2026-10-25 12.00.00" {
-				t.Error(got.source)
+				t.Errorf("source = %q", got.source)
 			}
 			m.id = mediaMessage
 			if got, err = m.point("LIBA"); err != nil || got.kind != recovery.Media {
@@ -101,7 +101,7 @@ func TestFilterMessages(t *testing.T) {
 	}
 	found, err := filterMessages(table, "LIBA", "QMQMMSG", startupMessage, mediaMessage)
 	if err != nil || len(found) != 2 || found[0].id != startupMessage || found[1].id != mediaMessage {
-		t.Errorf("%+v, %v", found, err)
+		t.Errorf("filterMessages = %+v, %v", found, err)
 	}
 	for _, invalid := range []string{
 		messageHeader + "LIBA,QMQMMSG,AMQ7460,,a\n",
@@ -118,8 +118,9 @@ func TestFilterMessages(t *testing.T) {
 	}
 }
 
-// Each message is written as the last two digits of its ID, the time sent, and the
-// receiver that it names.
+// Each message is written as "60 10:00 9": the last two digits of its ID (AMQ7460 or
+// AMQ7462), the time sent, and the last digit of the receiver that it names, or 0 for
+// none.
 func TestNewestPair(t *testing.T) {
 	tests := []struct {
 		name     string
@@ -144,12 +145,12 @@ func TestNewestPair(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			body := messageHeader
 			for entry := range strings.SplitSeq(test.messages, ", ") {
-				if f := strings.Fields(entry); len(f) == 3 {
-					tokens := "AMQA00000" + f[2] + "LIBA"
-					if f[2] == "0" {
+				if fields := strings.Fields(entry); len(fields) == 3 {
+					tokens := "AMQA00000" + fields[2] + "LIBA"
+					if fields[2] == "0" {
 						tokens = ""
 					}
-					body += "LIBA,QMQMMSG,AMQ74" + f[0] + ",2026-05-27 " + f[1] + ":00," + tokens + "\n"
+					body += "LIBA,QMQMMSG,AMQ74" + fields[0] + ",2026-05-27 " + fields[1] + ":00," + tokens + "\n"
 				}
 			}
 			table, err := mq.ReadTable([]byte(body))
@@ -165,8 +166,8 @@ func TestNewestPair(t *testing.T) {
 				t.Fatal(err)
 			}
 			var got []string
-			for _, m := range points {
-				got = append(got, m.kind.String()+" "+m.name[9:])
+			for _, point := range points {
+				got = append(got, point.kind.String()+" "+point.name[9:])
 			}
 			if strings.Join(got, ", ") != test.want {
 				t.Errorf("got %v, want %s", got, test.want)

@@ -22,23 +22,23 @@ func (jr *journalReader) readOperatorMessages() {
 		}
 	}
 	queues := []recovery.SegmentID{{Library: "QSYS", Name: "QSYSOPR"}}
-	if q := jr.state.Journal.MessageQueue; q.Library != "" && q.Name != "" && q.Name != "QSYSOPR" {
-		queues = append(queues, q)
+	if queue := jr.state.Journal.MessageQueue; queue.Library != "" && queue.Name != "" && queue.Name != "QSYSOPR" {
+		queues = append(queues, queue)
 	}
 	var waiting []inquiry
-	for _, q := range queues {
-		t, ok := jr.queryTable(fmt.Sprintf("QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='%s' MESSAGE_QUEUE_NAME='%s'", q.Library, q.Name), true)
+	for _, queue := range queues {
+		t, ok := jr.queryTable(fmt.Sprintf("QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='%s' MESSAGE_QUEUE_NAME='%s'", queue.Library, queue.Name), true)
 		if !ok {
 			continue
 		}
-		found, err := filterMessages(t, q.Library, q.Name, clashMessage, stoppedMessage, writeFailedMessage, unsavedMessage, inactiveMessage,
+		messages, err := filterMessages(t, queue.Library, queue.Name, clashMessage, stoppedMessage, writeFailedMessage, unsavedMessage, inactiveMessage,
 			journalDamageMessage, receiverDamageMessage, partialDamageMessage)
 		if err != nil {
-			jr.AddFinding(finding.NotChecked, "not checked: journal failure messages on %s: %v", q, err)
+			jr.AddFinding(finding.NotChecked, "not checked: journal failure messages on %s: %v", queue, err)
 		}
-		jr.reportDamage(found, q)
-		jr.recordNameClash(found, attached, q)
-		waiting = append(waiting, openInquiries(t, found, q)...)
+		jr.reportDamage(messages, queue)
+		jr.recordNameClash(messages, attached, queue)
+		waiting = append(waiting, openInquiries(t, messages, queue)...)
 	}
 	if m := jr.state.Messages; !m.Clash.IsZero() {
 		jr.AddFinding(finding.NameClash, "CPI70E3 on %s at %s: %s", m.ClashQueue, m.Clash, m.ClashText)
@@ -50,8 +50,8 @@ func (jr *journalReader) readOperatorMessages() {
 // recordNameClash records a message that no new receiver could be attached, after which
 // the attached one grows without limit. A message older than the attached receiver is
 // obsolete.
-func (jr *journalReader) recordNameClash(found []message, attached mq.Timestamp, queue recovery.SegmentID) {
-	for _, m := range found {
+func (jr *journalReader) recordNameClash(messages []message, attached mq.Timestamp, queue recovery.SegmentID) {
+	for _, m := range messages {
 		if m.id == clashMessage && !attached.IsZero() && m.sent.After(attached.Time) && jr.mentionsJournal(m) {
 			jr.state.Messages.Clash, jr.state.Messages.ClashText, jr.state.Messages.ClashQueue = m.sent, m.row.Text("MESSAGE_TEXT"), queue.String()
 		}
@@ -73,8 +73,8 @@ func (jr *journalReader) mentionsJournal(m message) bool {
 var qualifiedJournal = regexp.MustCompile(`/AMQ[A-Z]JRN|AMQ[A-Z]JRN in (?:library )?[A-Z$#@][A-Z0-9$#@_.]`)
 
 // reportDamage reports the newest damage message that still applies.
-func (jr *journalReader) reportDamage(found []message, queue recovery.SegmentID) {
-	for _, m := range slices.Backward(found) {
+func (jr *journalReader) reportDamage(messages []message, queue recovery.SegmentID) {
+	for _, m := range slices.Backward(messages) {
 		if jr.damageApplies(m) {
 			jr.AddFinding(finding.LogDamageReported, "%s on %s, sent %s: %s", m.id, queue, m.sent, m.row.Text("MESSAGE_TEXT"))
 			return
@@ -111,17 +111,17 @@ type inquiry struct {
 // openInquiries returns the inquiries that have no reply message with their key. It also
 // returns failed journal writes that were not retried, since a reply list may cancel them
 // automatically.
-func openInquiries(t *mq.Table, found []message, queue recovery.SegmentID) []inquiry {
+func openInquiries(table *mq.Table, messages []message, queue recovery.SegmentID) []inquiry {
 	replied := make(map[string]string)
-	for _, row := range t.Rows() {
+	for _, row := range table.Rows() {
 		key := strings.ToUpper(row.Text("ASSOCIATED_MESSAGE_KEY"))
 		if key != "" && row.Is("MESSAGE_QUEUE_LIBRARY", queue.Library) && row.Is("MESSAGE_QUEUE_NAME", queue.Name) {
 			replied[key] = specialValue(row, "MESSAGE_TEXT")
 		}
 	}
-	repliesVisible := t.Has("ASSOCIATED_MESSAGE_KEY") && t.Has("MESSAGE_KEY")
+	repliesVisible := table.Has("ASSOCIATED_MESSAGE_KEY") && table.Has("MESSAGE_KEY")
 	var waiting []inquiry
-	for _, m := range found {
+	for _, m := range messages {
 		kind := specialValue(m.row, "MESSAGE_TYPE") // INQUIRY, REPLY, or SENDER: the sender's own copy
 		reply, answered := replied[strings.ToUpper(m.row.Text("MESSAGE_KEY"))]
 		switch {
@@ -140,28 +140,28 @@ func openInquiries(t *mq.Table, found []message, queue recovery.SegmentID) []inq
 func (jr *journalReader) reportJournalingStopped(waiting []inquiry) {
 	var newest inquiry
 	count := 0
-	for _, q := range waiting {
-		if q.id != stoppedMessage && q.id != writeFailedMessage || !q.mentions(jr.state.Journal.Library, jr.state.Journal.Name) || !jr.clock.mayFollow(q.sent, jr.lastWritten()) {
+	for _, inq := range waiting {
+		if inq.id != stoppedMessage && inq.id != writeFailedMessage || !inq.mentions(jr.state.Journal.Library, jr.state.Journal.Name) || !jr.clock.mayFollow(inq.sent, jr.lastWritten()) {
 			continue
 		}
-		if count++; count == 1 || q.sent.After(newest.sent.Time) {
-			newest = q
+		if count++; count == 1 || inq.sent.After(newest.sent.Time) {
+			newest = inq
 		}
 	}
 	if count == 0 {
 		return
 	}
 	jr.AddFinding(finding.JournalingStopped, "no entry could be written to %s/%s%s: %s%s",
-		jr.state.Journal.Library, jr.state.Journal.Name, newest.reason(), newest.describe(), moreSuffix(count))
+		jr.state.Journal.Library, jr.state.Journal.Name, newest.reasonText(), newest.describe(), moreSuffix(count))
 }
 
 // lastWritten returns the latest time at which the journal is known to have accepted
 // entries.
 func (jr *journalReader) lastWritten() mq.Timestamp {
 	newest := jr.published
-	for _, m := range jr.points {
-		if m.entry.After(newest.Time) {
-			newest = m.entry
+	for _, point := range jr.points {
+		if point.entry.After(newest.Time) {
+			newest = point.entry
 		}
 	}
 	return newest
@@ -172,19 +172,19 @@ func (jr *journalReader) lastWritten() mq.Timestamp {
 func (jr *journalReader) reportWaitingJobs(waiting []inquiry) {
 	newest := make(map[recovery.SegmentID]inquiry)
 	counts := make(map[recovery.SegmentID]int)
-	for _, q := range waiting {
-		id, ok := jr.inquirySubject(q)
+	for _, inq := range waiting {
+		id, ok := jr.receiverOfInquiry(inq)
 		if !ok {
 			continue
 		}
-		if counts[id]++; counts[id] == 1 || q.sent.After(newest[id].sent.Time) {
-			newest[id] = q
+		if counts[id]++; counts[id] == 1 || inq.sent.After(newest[id].sent.Time) {
+			newest[id] = inq
 		}
 	}
 	for _, r := range jr.chain.receivers {
-		if q, ok := newest[r.ID]; ok {
+		if inq, ok := newest[r.ID]; ok {
 			jr.AddFinding(finding.JobWaiting, "%s is waiting for a reply about %s, which %s; reply I to delete it or C to keep it: %s%s",
-				cmp.Or(q.job(), "a job"), r.ID, deleteInquiries[q.id], q.describe(), moreSuffix(counts[r.ID]))
+				cmp.Or(inq.job(), "a job"), r.ID, deleteInquiries[inq.id], inq.describe(), moreSuffix(counts[r.ID]))
 		}
 	}
 }
@@ -195,14 +195,14 @@ var deleteInquiries = map[string]string{
 	inactiveMessage: "an inactive remote journal may lack",
 }
 
-// inquirySubject returns the receiver that a delete inquiry is about. A receiver with the
-// same name that was attached later does not match.
-func (jr *journalReader) inquirySubject(q inquiry) (recovery.SegmentID, bool) {
-	if deleteInquiries[q.id] == "" {
+// receiverOfInquiry returns the receiver that a delete inquiry is about. A receiver with
+// the same name that was attached later does not match.
+func (jr *journalReader) receiverOfInquiry(inq inquiry) (recovery.SegmentID, bool) {
+	if deleteInquiries[inq.id] == "" {
 		return recovery.SegmentID{}, false
 	}
 	for _, r := range jr.chain.receivers {
-		if q.mentions(r.ID.Library, r.ID.Name) && jr.clock.mayFollow(q.sent, r.Attach) {
+		if inq.mentions(r.ID.Library, r.ID.Name) && jr.clock.mayFollow(inq.sent, r.Attach) {
 			return r.ID, true
 		}
 	}
@@ -269,8 +269,8 @@ var stopReasons = map[string]string{
 	"13": "there is no large space", "14": "the journal is in standby state",
 }
 
-// reason formats the reason code of a CPA7090, or returns "" if there is none.
-func (q inquiry) reason() string {
+// reasonText formats the reason code of a CPA7090, or returns "" if there is none.
+func (q inquiry) reasonText() string {
 	for _, column := range []string{"MESSAGE_TEXT", "MESSAGE_SECOND_LEVEL_TEXT"} {
 		if found := reasonPattern.FindStringSubmatch(q.row.Raw(column)); found != nil {
 			return fmt.Sprintf(" (reason %s: %s)", found[1], cmp.Or(stopReasons[found[1]], "unknown reason code"))

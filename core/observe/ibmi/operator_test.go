@@ -17,7 +17,7 @@ func TestNameClash(t *testing.T) {
 	}{
 		{"older than the attached receiver", fullSystem(), ""},
 		{"newer than the attached receiver", fullSystem().edited(t, "operator", "2026-05-20-01", "2026-05-27-18"), "QSYS/QSYSOPR 2026-05-27 18:00:00"},
-		{"of another journal", fullSystem().edited(t, "operator", "2026-05-20-01", "2026-05-27-18").edited(t, "operator", "AMQAJRN", "AMQBJRN"), ""},
+		{"message about another journal", fullSystem().edited(t, "operator", "2026-05-20-01", "2026-05-27-18").edited(t, "operator", "AMQAJRN", "AMQBJRN"), ""},
 		{"naming no journal", fullSystem().edited(t, "operator", "2026-05-20-01", "2026-05-27-18").edited(t, "operator", "journal AMQAJRN in LIBA", "no receiver"), "QSYS/QSYSOPR 2026-05-27 18:00:00"},
 		{"on the journal's own queue", fullSystem().edited(t, "journal", "AMQA000010,LIBA,QSYSOPR,QSYS", "AMQA000010,LIBA,JRNMSG,LIBA").
 			with("journal queue", queue+"LIBA,JRNMSG,CPI70E3,2026-05-27-19.00.00,AMQAJRN\n"), "LIBA/JRNMSG 2026-05-27 19:00:00"},
@@ -63,16 +63,16 @@ func TestInquiries(t *testing.T) {
 		{"answered", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", stopped) + row("", "REPLY", "18.01.00", "0B", "0a", "", "R"), "", ""},
 		{"another was answered", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", stopped) + row("", "REPLY", "18.01.00", "0B", "09", "", "R"), finding.JournalingStopped, ""},
 		{"recovery points came after it", row("CPA7090", "INQUIRY", "17.29.59", "0A", "", "", stopped), "", ""},
-		{"of another journal", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", strings.ReplaceAll(stopped, "LIBA", "LIBAB")), "", ""},
+		{"message about another journal", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", strings.ReplaceAll(stopped, "LIBA", "LIBAB")), "", ""},
 		{"the sender's copy", row("CPA7090", "SENDER", "18.00.00", "0A", "", "", stopped), "", ""},
 
 		{"a delete waits", unsavedInquiry, finding.JobWaiting, "job 1/QMQM/PRUNE is waiting for a reply about LIBA/AMQA000009, which was never saved; reply I to delete it or C to keep it: CPA7025 on QSYS/QSYSOPR, sent 2026-05-27 18:00:00"},
 		{"a delete waits for a remote journal", row("CPA705E", "INQUIRY", "18.00.00", "0A", "", "", "Receiver AMQA000009 in LIBA is attached to an inactive remote journal."), finding.JobWaiting, "a job is waiting for a reply about LIBA/AMQA000009, which an inactive remote journal may lack"},
-		{"two about one", unsavedInquiry + row("CPA7025", "INQUIRY", "18.30.00", "0B", "", "2/QMQM/PRUNE", unsaved), finding.JobWaiting, "job 2/QMQM/PRUNE is waiting for a reply about LIBA/AMQA000009"},
+		{"two inquiries about one receiver", unsavedInquiry + row("CPA7025", "INQUIRY", "18.30.00", "0B", "", "2/QMQM/PRUNE", unsaved), finding.JobWaiting, "job 2/QMQM/PRUNE is waiting for a reply about LIBA/AMQA000009"},
 		{"it was answered", unsavedInquiry + row("", "REPLY", "18.01.00", "0B", "0A", "", "C"), "", ""},
 		{"receiver already deleted", strings.ReplaceAll(unsavedInquiry, "AMQA000009", "AMQA000003"), "", ""},
 		{"earlier receiver with the same name", strings.ReplaceAll(unsavedInquiry, "18.00", "14.59"), "", ""},
-		{"of another library", strings.ReplaceAll(unsavedInquiry, "LIBA", "LIBZ"), "", ""},
+		{"receiver in another library", strings.ReplaceAll(unsavedInquiry, "LIBA", "LIBZ"), "", ""},
 		{"by its substitution data", "QSYS,QSYSOPR,CPA7025,INQUIRY,2026-05-27-18.00.00.000000,0A,,,nie gesichert,AMQA000009LIBA      \n", finding.JobWaiting, "LIBA/AMQA000009"},
 	}
 	for _, test := range tests {

@@ -20,13 +20,14 @@ import (
 // wall-clock times.
 type model struct {
 	attached []time.Time // real attach times, increasing; the last receiver is still attached
-	states   []string    // statuses; the last is ATTACHED
+	states   []string    // statuses; the last is ATTACHED, and GESICHERT stands for an unknown one
 	present  []bool      // on the system
 	stored   []bool      // a verified copy is in the store
 	restart  int         // receiver that holds the restart entry
-	media    int
-	entries  [2]time.Time // real times of the restart and media entries
-	now      time.Time
+	// receiver that holds the media recovery entry
+	media   int
+	entries [2]time.Time // real times of the restart and media entries
+	now     time.Time
 
 	local       func(time.Time) time.Time // the wall clock, as if it were UTC
 	zone        string                    // empty if not configured
@@ -58,65 +59,65 @@ var dstEnds = []struct {
 // manually. If no attach time reveals a manual step, MQ reports names, since nothing else
 // could detect it.
 func drawModel(t *rapid.T) model {
-	w := model{named: true, timed: true, linked: rapid.IntRange(0, 3).Draw(t, "linked") > 0, hasMessages: rapid.Bool().Draw(t, "messages")}
-	place := rapid.SampledFrom(dstEnds).Draw(t, "place")
-	location, err := time.LoadLocation(place.zone)
+	journal := model{named: true, timed: true, linked: rapid.IntRange(0, 3).Draw(t, "linked") > 0, hasMessages: rapid.Bool().Draw(t, "messages")}
+	dstEnd := rapid.SampledFrom(dstEnds).Draw(t, "place")
+	location, err := time.LoadLocation(dstEnd.zone)
 	if err != nil {
 		t.Fatal(err)
 	}
-	at := place.day
+	at := dstEnd.day
 	if rapid.Bool().Draw(t, "any day") {
-		at = at.AddDate(0, 0, -int(spread(rapid.Uint64().Draw(t, "day"))%365))
+		at = at.AddDate(0, 0, -int(uniform(rapid.Uint64().Draw(t, "day"))%365))
 	}
-	at = at.Add(time.Duration(spread(rapid.Uint64().Draw(t, "start"))%1800) * time.Minute)
+	at = at.Add(time.Duration(uniform(rapid.Uint64().Draw(t, "start"))%1800) * time.Minute)
 	zoned := func(r time.Time) time.Time { return mq.LocalTimestamp(r.In(location)).Time }
 	n := rapid.IntRange(1, 24).Draw(t, "receivers")
 	for range n {
-		w.attached = append(w.attached, at)
-		at = at.Add(30*time.Second + time.Duration(spread(rapid.Uint64().Draw(t, "life"))%(5*3600))*time.Second)
+		journal.attached = append(journal.attached, at)
+		at = at.Add(30*time.Second + time.Duration(uniform(rapid.Uint64().Draw(t, "life"))%(5*3600))*time.Second)
 	}
-	w.now = at
+	journal.now = at
 	manualStep := false
 	switch rapid.IntRange(0, 2).Draw(t, "clock") {
 	case 0:
-		w.local, w.zone = zoned, place.zone
-		w.named = rapid.Bool().Draw(t, "named")
+		journal.local, journal.zone = zoned, dstEnd.zone
+		journal.named = rapid.Bool().Draw(t, "named")
 	case 1:
-		w.local = zoned
-		w.named = rapid.Bool().Draw(t, "named")
+		journal.local = zoned
+		journal.named = rapid.Bool().Draw(t, "named")
 	case 2:
 		manualStep = true
-		step := w.attached[0].Add(time.Duration(rapid.IntRange(0, int(w.now.Sub(w.attached[0])/time.Second)).Draw(t, "step at")) * time.Second)
+		step := journal.attached[0].Add(time.Duration(rapid.IntRange(0, int(journal.now.Sub(journal.attached[0])/time.Second)).Draw(t, "step at")) * time.Second)
 		back := time.Duration(rapid.IntRange(1, 5*3600).Draw(t, "step")) * time.Second
-		w.local = func(r time.Time) time.Time {
+		journal.local = func(r time.Time) time.Time {
 			if r.Before(step) {
 				return r
 			}
 			return r.Add(-back)
 		}
-		w.named = !w.stepVisible() || rapid.Bool().Draw(t, "named")
+		journal.named = !journal.stepVisible() || rapid.Bool().Draw(t, "named")
 	}
-	if w.named && rapid.IntRange(0, 4).Draw(t, "untimed") == 0 {
-		w.timed = false // AMQJRNINF always has a time; the messages may not
+	if journal.named && rapid.IntRange(0, 4).Draw(t, "untimed") == 0 {
+		journal.timed = false // AMQJRNINF always has a time; the messages may not
 	}
-	w.drawStates(t, n)
-	w.drawOtherIncarnation(t, n)
-	w.entries[0] = w.drawEntry(t, "restart")
-	w.entries[1] = w.drawEntry(t, "media")
-	w.restart, w.media = w.holder(w.entries[0]), w.holder(w.entries[1])
+	journal.drawStates(t, n)
+	journal.drawOtherIncarnation(t, n)
+	journal.entries[0] = journal.drawEntry(t, "restart")
+	journal.entries[1] = journal.drawEntry(t, "media")
+	journal.restart, journal.media = journal.receiverOf(journal.entries[0]), journal.receiverOf(journal.entries[1])
 	if manualStep {
 		// A deleted receiver is reported by time alone, which a hidden clock step
 		// invalidates (docs/limits.md).
-		w.present[w.restart], w.present[w.media] = true, true
+		journal.present[journal.restart], journal.present[journal.media] = true, true
 	}
-	return w
+	return journal
 }
 
 func (w *model) drawStates(t *rapid.T, n int) {
-	deleted := max(0, rapid.IntRange(-n, n-1).Draw(t, "gone"))
-	odd := rapid.IntRange(0, 3).Draw(t, "odd states") == 0
+	deletedCount := max(0, rapid.IntRange(-n, n-1).Draw(t, "gone"))
+	unusualStates := rapid.IntRange(0, 3).Draw(t, "odd states") == 0
 	statuses := []string{"SAVED", "SAVED", "SAVED", "ONLINE"}
-	if odd {
+	if unusualStates {
 		statuses = append(statuses, "FREED", "PARTIAL", "GESICHERT")
 	}
 	for i := range n {
@@ -125,10 +126,10 @@ func (w *model) drawStates(t *rapid.T, n int) {
 			state = rapid.SampledFrom(statuses).Draw(t, "state")
 		}
 		w.states = append(w.states, state)
-		w.present = append(w.present, i >= deleted)
+		w.present = append(w.present, i >= deletedCount)
 		w.stored = append(w.stored, i < n-1 && rapid.IntRange(0, 9).Draw(t, "stored") < 7)
 	}
-	if hole := rapid.IntRange(0, 9*n).Draw(t, "hole"); hole > deleted && hole < n-1 {
+	if hole := rapid.IntRange(0, 9*n).Draw(t, "hole"); hole > deletedCount && hole < n-1 {
 		w.present[hole] = false
 	}
 }
@@ -140,8 +141,8 @@ func (w *model) drawOtherIncarnation(t *rapid.T, n int) {
 	if !rapid.Bool().Draw(t, "other incarnation") {
 		return
 	}
-	w.forkAt = rapid.IntRange(-1, n-1).Draw(t, "parted")
-	w.shift = time.Duration(2+spread(rapid.Uint64().Draw(t, "shift"))%(8*3600)) * time.Second
+	w.forkAt = rapid.IntRange(-1, n-1).Draw(t, "fork")
+	w.shift = time.Duration(2+uniform(rapid.Uint64().Draw(t, "shift"))%(8*3600)) * time.Second
 	if rapid.Bool().Draw(t, "earlier") {
 		w.shift = -w.shift
 	}
@@ -153,7 +154,7 @@ func (w *model) writeOtherManifests(b *strings.Builder) {
 	if w.shift == 0 {
 		return
 	}
-	wall := func(i int) time.Time {
+	wallTime := func(i int) time.Time {
 		at := w.now
 		if i < len(w.attached) {
 			at = w.attached[i]
@@ -165,15 +166,15 @@ func (w *model) writeOtherManifests(b *strings.Builder) {
 	}
 	for i := max(w.forkAt, 0); i < len(w.attached); i++ {
 		own, err := time.Parse("2006-01-02-15.04.05.000000", w.detachTime(i))
-		if err == nil && wall(i+1).Sub(own).Abs() <= time.Second {
+		if err == nil && wallTime(i+1).Sub(own).Abs() <= time.Second {
 			continue // indistinguishable by wall-clock time
 		}
-		fmt.Fprintf(b, "vault,QMQM1,%s,%s,%s,%s,YES\n", receiverName(i), formatTime(wall(i)), formatTime(wall(i+1)), w.numbers(i))
+		fmt.Fprintf(b, "vault,QMQM1,%s,%s,%s,%s,YES\n", receiverName(i), formatTime(wallTime(i)), formatTime(wallTime(i+1)), w.sequenceNumbers(i))
 	}
 }
 
-// numbers returns the first and last sequence number of a receiver as CSV.
-func (w *model) numbers(i int) string {
+// sequenceNumbers returns the first and last sequence number of a receiver as CSV.
+func (w *model) sequenceNumbers(i int) string {
 	if !w.numbered {
 		return ","
 	}
@@ -199,8 +200,8 @@ func (w *model) drawEntry(t *rapid.T, label string) time.Time {
 		end = w.attached[i+1]
 	}
 	span := int(end.Sub(w.attached[i]) / time.Millisecond)
-	offset := int(spread(rapid.Uint64().Draw(t, label+" offset")) % uint64(span))
-	switch spread(rapid.Uint64().Draw(t, label+" edge")) % 20 {
+	offset := int(uniform(rapid.Uint64().Draw(t, label+" offset")) % uint64(span))
+	switch uniform(rapid.Uint64().Draw(t, label+" edge")) % 20 {
 	case 0:
 		offset %= 1000
 	case 1:
@@ -209,16 +210,16 @@ func (w *model) drawEntry(t *rapid.T, label string) time.Time {
 	return w.attached[i].Add(time.Duration(offset) * time.Millisecond)
 }
 
-// spread makes rapid's draws, which favour small numbers, uniform (splitmix64).
-func spread(x uint64) uint64 {
+// uniform makes rapid's draws, which favour small numbers, uniform (splitmix64).
+func uniform(x uint64) uint64 {
 	x += 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	return x ^ x>>31
 }
 
-// holder returns the receiver that really holds an entry.
-func (w *model) holder(entry time.Time) int {
+// receiverOf returns the index of the receiver that really holds an entry.
+func (w *model) receiverOf(entry time.Time) int {
 	for i := len(w.attached) - 1; i > 0; i-- {
 		if !w.attached[i].After(entry) {
 			return i
@@ -232,7 +233,7 @@ func receiverName(i int) string { return fmt.Sprintf("AMQA%06d", (99990+i)%10000
 func formatTime(t time.Time) string { return t.Format("2006-01-02-15.04.05.000000") }
 
 func (w *model) Query(_ context.Context, q mq.Query) (mq.Response, error) {
-	response := mq.Response{At: w.at()}
+	response := mq.Response{At: w.clockTime()}
 	switch {
 	case strings.HasPrefix(q.Text, "QSYS2.JOURNAL_INFO"):
 		response.Body = w.journalInfo()
@@ -255,8 +256,8 @@ func (w *model) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 	return response, nil
 }
 
-// at returns the current time with the wall clock's offset.
-func (w *model) at() time.Time {
+// clockTime returns the current time with the wall clock's offset.
+func (w *model) clockTime() time.Time {
 	offset := w.local(w.now).Sub(w.now)
 	return w.now.In(time.FixedZone("", int(offset/time.Second)))
 }
@@ -290,7 +291,7 @@ func (w *model) receiverInfo() []byte {
 		if i+1 < len(w.attached) && w.linked {
 			next = receiverName(i + 1)
 		}
-		fmt.Fprintf(&b, "QMQM1,%s,%s,100,%s,%s,%s,%s,%s\n", receiverName(i), w.states[i], formatTime(w.local(w.attached[i]).Truncate(time.Second)), w.detachTime(i), w.numbers(i), previous, next)
+		fmt.Fprintf(&b, "QMQM1,%s,%s,100,%s,%s,%s,%s,%s\n", receiverName(i), w.states[i], formatTime(w.local(w.attached[i]).Truncate(time.Second)), w.detachTime(i), w.sequenceNumbers(i), previous, next)
 	}
 	return []byte(b.String())
 }
@@ -337,7 +338,7 @@ func (w *model) manifests() []byte {
 	w.writeOtherManifests(&b)
 	for i, stored := range w.stored {
 		if stored {
-			fmt.Fprintf(&b, "vault,QMQM1,%s,%s,%s,%s,YES\n", receiverName(i), formatTime(w.local(w.attached[i]).Truncate(time.Second)), w.detachTime(i), w.numbers(i))
+			fmt.Fprintf(&b, "vault,QMQM1,%s,%s,%s,%s,YES\n", receiverName(i), formatTime(w.local(w.attached[i]).Truncate(time.Second)), w.detachTime(i), w.sequenceNumbers(i))
 		}
 	}
 	return []byte(b.String())
@@ -365,10 +366,10 @@ func (w *model) recoverable(from, firstKept int, saved func(int) bool, restore b
 // strategy guarantees, with or without a restore, would fail.
 func (w *model) maxDeletes(rule recovery.RetentionRule) int {
 	older := min(w.restart, w.media)
-	works := func(firstKept int) bool {
+	isSafe := func(firstKept int) bool {
 		saved := func(i int) bool { return w.readable(i) && i < firstKept }
-		direct := map[recovery.Strategy]int{recovery.Conservative: older, recovery.FastStartup: w.restart, recovery.Aggressive: len(w.attached) - 1}
-		return w.recoverable(direct[rule.Strategy], firstKept, saved, false) && w.recoverable(older, firstKept, saved, true)
+		firstOnSystem := map[recovery.Strategy]int{recovery.Conservative: older, recovery.FastStartup: w.restart, recovery.Aggressive: len(w.attached) - 1}
+		return w.recoverable(firstOnSystem[rule.Strategy], firstKept, saved, false) && w.recoverable(older, firstKept, saved, true)
 	}
 	count := 0
 	for i := range w.attached {
@@ -377,7 +378,7 @@ func (w *model) maxDeletes(rule recovery.RetentionRule) int {
 		}
 		known := w.states[i] != "GESICHERT"
 		copied := w.states[i] == "SAVED" || w.states[i] == "FREED" || w.stored[i] || rule.Unsaved != recovery.HoldUnsaved || i >= older
-		if i == len(w.attached)-1 || !known || !copied || !works(i+1) {
+		if i == len(w.attached)-1 || !known || !copied || !isSafe(i+1) {
 			return count
 		}
 		count++
@@ -391,7 +392,7 @@ func (w *model) check(t *rapid.T, decision recovery.Decision, rule recovery.Rete
 	for i, s := range decision.Managers[0].Inventory.Segments {
 		byName[s.ID.Name] = decision.Managers[0].Verdicts[i]
 	}
-	older, deleted, stopped := min(w.restart, w.media), 0, false
+	older, deleted, olderKept := min(w.restart, w.media), 0, false
 	anyMissing := false
 	for i := older; i < len(w.attached); i++ {
 		anyMissing = anyMissing || !w.readable(i) && !w.stored[i]
@@ -402,13 +403,13 @@ func (w *model) check(t *rapid.T, decision recovery.Decision, rule recovery.Rete
 			continue
 		}
 		if !verdict.Kind.Deletes() {
-			stopped = true
+			olderKept = true
 			continue
 		}
 		deleted++
 		archived := verdict.Kind == recovery.ArchiveDelete && w.readable(i) || w.stored[i]
 		switch {
-		case stopped:
+		case olderKept:
 			t.Fatalf("%s is deleted, but an older receiver is kept", receiverName(i))
 		case anyMissing:
 			t.Fatalf("%s is deleted, but a needed receiver is missing", receiverName(i))
@@ -432,30 +433,30 @@ func (w *model) check(t *rapid.T, decision recovery.Decision, rule recovery.Rete
 // no code with the implementation. Use -rapid.checks=1000000 for a long run.
 func TestAgainstOracle(t *testing.T) {
 	totalDeleted, totalDeletable := 0, 0
-	history := func(t *rapid.T) {
-		w := drawModel(t)
+	property := func(t *rapid.T) {
+		journal := drawModel(t)
 		rule := recovery.RetentionRule{
 			Strategy: rapid.SampledFrom([]recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive}).Draw(t, "strategy"),
 			Unsaved:  rapid.SampledFrom([]recovery.Unsaved{recovery.HoldUnsaved, recovery.SaveUnsaved, recovery.DeleteUnsaved}).Draw(t, "unsaved"),
 		}
-		state, err := ibmi.ReadJournal(t.Context(), &w, mq.Target{Name: "QM1", Platform: mq.IBMi, Zone: w.zone})
+		state, err := ibmi.ReadJournal(t.Context(), &journal, mq.Target{Name: "QM1", Platform: mq.IBMi, Zone: journal.zone})
 		if err != nil {
 			t.Fatal(err)
 		}
 		decision := recovery.Decide([]recovery.Inventory{state.Inventory}, rule)
-		deleted, deletable := w.check(t, decision, rule), w.maxDeletes(rule)
+		deleted, deletable := journal.check(t, decision, rule), journal.maxDeletes(rule)
 		deleted = min(deleted, deletable) // after a tie, a receiver that the oracle holds may be archived and deleted
-		if !w.linked {
+		if !journal.linked {
 			return // safe, but the order may be unknown
 		}
-		if rule.Strategy != recovery.FastStartup || w.hasMessages {
+		if rule.Strategy != recovery.FastStartup || journal.hasMessages {
 			totalDeleted, totalDeletable = totalDeleted+deleted, totalDeletable+deletable
 		} else if deleted > 0 {
 			t.Fatalf("fast-startup deleted %d without a restart point", deleted)
 		}
 	}
 	testrun.Checks(t, 2000, 20000)
-	rapid.Check(t, history)
+	rapid.Check(t, property)
 	t.Logf("deleted %d of %d", totalDeleted, totalDeletable)
 	if !testing.Short() && totalDeleted*100 < totalDeletable*95 {
 		t.Errorf("deleted only %d of %d deletable receivers", totalDeleted, totalDeletable)

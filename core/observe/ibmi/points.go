@@ -32,11 +32,11 @@ func (jr *journalReader) userSpaceName() string { return jr.state.Journal.Librar
 
 // readPoints reads the recovery points from all sources, most trusted first.
 func (jr *journalReader) readPoints() {
-	if m, ok := jr.readUserSpace(); ok && jr.checkNotFuture(m) {
-		jr.firstReading = m
-		jr.points = append(jr.points, m)
-		if m.name == "" && !m.deleted {
-			jr.AddFinding(finding.RecoveryPointByTime, "%s has a time but no receiver, so the recovery point is located by time alone", m.source)
+	if point, ok := jr.readUserSpace(); ok && jr.checkNotFuture(point) {
+		jr.firstReading = point
+		jr.points = append(jr.points, point)
+		if point.name == "" && !point.deleted {
+			jr.AddFinding(finding.RecoveryPointByTime, "%s has a time but no receiver, so the recovery point is located by time alone", point.source)
 		}
 	}
 	jr.readMessages()
@@ -51,22 +51,22 @@ func (jr *journalReader) readUserSpace() (recoveryPoint, bool) {
 	if !ok {
 		return recoveryPoint{}, false
 	}
-	m, err := parseUserSpace(body)
+	point, err := parseUserSpace(body)
 	if err != nil {
 		jr.AddFinding(finding.RecoveryPointInvalid, "user space %s: %v", jr.userSpaceName(), err)
 		return recoveryPoint{}, false
 	}
-	m.source = "AMQJRNINF in " + jr.state.Journal.Library
-	return m, true
+	point.source = "AMQJRNINF in " + jr.state.Journal.Library
+	return point, true
 }
 
 // checkNotFuture rejects a recovery point in the future. It allows one hour in case the
 // clock has just gone back.
-func (jr *journalReader) checkNotFuture(m recoveryPoint) bool {
-	if jr.Now.IsZero() || m.entry.IsZero() || m.entry.Sub(jr.Now.Time) <= time.Hour {
+func (jr *journalReader) checkNotFuture(point recoveryPoint) bool {
+	if jr.Now.IsZero() || point.entry.IsZero() || point.entry.Sub(jr.Now.Time) <= time.Hour {
 		return true
 	}
-	jr.AddFinding(finding.RecoveryPointInvalid, "%s reports %s, which is in the future: the system clock shows %s", m.source, m.entry, jr.Now)
+	jr.AddFinding(finding.RecoveryPointInvalid, "%s reports %s, which is in the future: the system clock shows %s", point.source, point.entry, jr.Now)
 	return false
 }
 
@@ -76,38 +76,38 @@ func (jr *journalReader) readMessages() {
 	if !ok {
 		return
 	}
-	found, err := filterMessages(t, library, "QMQMMSG", startupMessage, mediaMessage, missingMessage, damageMessage)
+	messages, err := filterMessages(t, library, "QMQMMSG", startupMessage, mediaMessage, missingMessage, damageMessage)
 	if err != nil {
 		jr.AddFinding(finding.ResponseInvalid, "QSYS2.MESSAGE_QUEUE_INFO of %s/QMQMMSG: %v", library, err)
 		return
 	}
-	points, err := newestPair(found, library)
+	points, err := newestPair(messages, library)
 	if err != nil {
 		jr.AddFinding(finding.RecoveryPointInvalid, "%s/QMQMMSG: %v", library, err)
 	}
-	for _, m := range points {
-		if jr.checkNotFuture(m) {
-			jr.points = append(jr.points, m)
+	for _, point := range points {
+		if jr.checkNotFuture(point) {
+			jr.points = append(jr.points, point)
 		}
 	}
-	jr.readNotices(found)
+	jr.readNotices(messages)
 }
 
 // readNotices handles the other messages on QMQMMSG. A missing entry (AMQ7432) blocks
 // deletion until the queue manager publishes newer recovery points, which shows that it
 // is running again.
-func (jr *journalReader) readNotices(found []message) {
+func (jr *journalReader) readNotices(messages []message) {
 	for _, id := range []string{startupMessage, mediaMessage} {
-		if m := lastMessage(found, id); m != nil && m.sent.After(jr.published.Time) {
+		if m := lastMessage(messages, id); m != nil && m.sent.After(jr.published.Time) {
 			jr.published = m.sent
 		}
 	}
-	for _, m := range found {
+	for _, m := range messages {
 		if m.id == damageMessage && jr.clock.mayFollow(m.sent, jr.published) {
 			jr.state.Messages.Damaged = append(jr.state.Messages.Damaged, fmt.Sprintf("%s sent %s %s", m.id, m.sent, m.row.Text("MESSAGE_TEXT")))
 		}
 	}
-	if m := lastMessage(found, missingMessage); m != nil && jr.clock.mayFollow(m.sent, jr.published) {
+	if m := lastMessage(messages, missingMessage); m != nil && jr.clock.mayFollow(m.sent, jr.published) {
 		jr.AddFinding(finding.RecoveryFailed, "%s sent %s: %s", m.id, m.sent, m.row.Text("MESSAGE_TEXT"))
 	}
 }
@@ -116,9 +116,9 @@ func (jr *journalReader) readNotices(found []message) {
 // are ignored.
 func (jr *journalReader) readStatus() {
 	q := mq.Query{Language: mq.MQSC, QueueManager: jr.Target.Name, Text: "DISPLAY QMSTATUS ALL"}
-	got, err := jr.Querier.Query(jr.Context, q)
+	response, err := jr.Querier.Query(jr.Context, q)
 	var failed *mq.QueryError
-	body := got.Body // the collector's QSH step records a failure as an ordinary response
+	body := response.Body // the collector's QSH step records a failure as an ordinary response
 	if errors.As(err, &failed) {
 		body = failed.Body
 	}
@@ -129,17 +129,17 @@ func (jr *journalReader) readStatus() {
 	if jr.RecordFailure(q, err); err != nil {
 		return
 	}
-	response, err := mqsc.ParseResponse(body)
+	output, err := mqsc.ParseResponse(body)
 	if err != nil {
 		jr.AddFinding(finding.ResponseInvalid, "DISPLAY QMSTATUS: %v", err)
 		return
 	}
-	if response.SyntaxError() {
+	if output.SyntaxError() {
 		jr.statusMissing = true // this version has no DISPLAY QMSTATUS
 		return
 	}
 	shown := 0
-	for _, object := range response.Objects {
+	for _, object := range output.Objects {
 		if name, ok := object.Get("QMNAME"); ok && name != jr.Target.Name {
 			continue
 		}
@@ -174,11 +174,11 @@ func (jr *journalReader) addStatusPoint(object mqsc.Object, attribute string, ki
 func (jr *journalReader) compareSources() {
 	var older mq.Timestamp
 	kinds := make(map[recovery.RangeKind]bool)
-	for _, m := range jr.points {
-		if strings.HasPrefix(m.source, "AMQ746") && !m.entry.IsZero() {
-			kinds[m.kind] = true
-			if older.IsZero() || m.entry.Before(older.Time) {
-				older = m.entry
+	for _, point := range jr.points {
+		if strings.HasPrefix(point.source, "AMQ746") && !point.entry.IsZero() {
+			kinds[point.kind] = true
+			if older.IsZero() || point.entry.Before(older.Time) {
+				older = point.entry
 			}
 		}
 	}
@@ -240,26 +240,26 @@ func parseUserSpace(body []byte) (recoveryPoint, error) {
 	if len(text) != userSpaceLength {
 		return recoveryPoint{}, fmt.Errorf("it has %d characters instead of %d", len(text), userSpaceLength)
 	}
-	m := recoveryPoint{kind: recovery.Published}
+	point := recoveryPoint{kind: recovery.Published}
 	name, library, entry := strings.TrimSpace(text[:10]), strings.TrimSpace(text[10:20]), text[20:]
 	switch {
 	case name == deletedName:
-		m.deleted = true
+		point.deleted = true
 	case name != "" && !isObjectName(name):
 		return recoveryPoint{}, fmt.Errorf("invalid receiver name %q", name)
 	default:
-		m.name = name
+		point.name = name
 	}
 	if library != "" && !isObjectName(library) {
 		return recoveryPoint{}, fmt.Errorf("invalid library name %q", library)
 	}
-	m.library = library
+	point.library = library
 	stamp, err := mq.ParseTimestamp(entry)
 	if err != nil || stamp.IsZero() {
 		return recoveryPoint{}, fmt.Errorf("invalid entry time %q", entry)
 	}
-	m.entry = stamp
-	return m, nil
+	point.entry = stamp
+	return point, nil
 }
 
 const userSpaceLength = 37
@@ -270,6 +270,7 @@ func decodeUserSpace(body []byte) string {
 	if len(body) < userSpaceLength || !isEBCDICDigits(body[20:userSpaceLength]) {
 		return strings.TrimRight(string(body), " \r\n\x00")
 	}
+	// EBCDIC blank, LF, NL and CR, and ASCII LF and NUL
 	body = bytes.TrimRight(body, "\x40\x25\x15\x0d\x0a\x00")
 	decoded := make([]rune, len(body))
 	for i, b := range body {
@@ -294,8 +295,8 @@ func isObjectName(name string) bool {
 	}
 	for i, c := range name {
 		letter := c >= 'A' && c <= 'Z' || strings.ContainsRune("$#@", c)
-		inner := c >= '0' && c <= '9' || c == '_' || c == '.'
-		if !letter && (i == 0 || !inner) {
+		digitOrPunct := c >= '0' && c <= '9' || c == '_' || c == '.'
+		if !letter && (i == 0 || !digitOrPunct) {
 			return false
 		}
 	}
@@ -328,39 +329,39 @@ func (jr *journalReader) compareWithEarlier() {
 	}
 	for _, kind := range []recovery.RangeKind{recovery.Restart, recovery.Media} {
 		var last observe.PastPoint
-		for _, s := range jr.state.PastPoints {
-			if s.Kind == kind {
-				last = s
+		for _, past := range jr.state.PastPoints {
+			if past.Kind == kind {
+				last = past
 			}
 		}
-		seen := slices.IndexFunc(inv.Segments, func(s recovery.Segment) bool { return s.ID.Name == last.Segment })
+		index := slices.IndexFunc(inv.Segments, func(s recovery.Segment) bool { return s.ID.Name == last.Segment })
 		if last.Segment == "" {
 			continue
 		}
-		if seen < 0 {
+		if index < 0 {
 			jr.compareUnlisted(kind, last)
 			continue
 		}
-		jr.compareListed(kind, last, inv.Segments[seen].From)
+		jr.compareListed(kind, last, inv.Segments[index].From)
 	}
 }
 
 // compareListed reports a recovery point that is now before the position where an earlier
 // run saw it. DISPLAY QMSTATUS is preferred if available, because after a clock change an
 // old message can appear to be the newest.
-func (jr *journalReader) compareListed(kind recovery.RangeKind, last observe.PastPoint, seen recovery.Position) {
+func (jr *journalReader) compareListed(kind recovery.RangeKind, last observe.PastPoint, previousStart recovery.Position) {
 	inv := &jr.state.Inventory
-	fromStatus := func(n recovery.RequiredRange) bool {
-		return n.Kind == kind && strings.HasSuffix(n.Source, mq.QMStatusSuffix)
+	fromStatus := func(r recovery.RequiredRange) bool {
+		return r.Kind == kind && strings.HasSuffix(r.Source, mq.QMStatusSuffix)
 	}
 	hasStatus := slices.ContainsFunc(inv.Required, fromStatus)
-	for i, need := range inv.Required {
-		if need.Kind != kind || hasStatus && !fromStatus(need) || i < len(jr.points) && jr.points[i].name == "" && jr.sawEntry(last, need.Entry) {
+	for i, required := range inv.Required {
+		if required.Kind != kind || hasStatus && !fromStatus(required) || i < len(jr.points) && jr.points[i].name == "" && jr.sawEntry(last, required.Entry) {
 			continue
 		}
-		if max(need.From, segmentStart(inv.Segments, need.Name)) < seen {
+		if max(required.From, segmentStart(inv.Segments, required.Name)) < previousStart {
 			jr.state.Reverted = true
-			jr.AddFinding(finding.RecoveryPointWentBack, "the %s point was in %s at %s and is now in %s (%s)", kind, last.Segment, last.At.Format(time.RFC3339), need.Name, need.Source)
+			jr.AddFinding(finding.RecoveryPointWentBack, "the %s point was in %s at %s and is now in %s (%s)", kind, last.Segment, last.At.Format(time.RFC3339), required.Name, required.Source)
 			return
 		}
 	}
@@ -391,15 +392,15 @@ func (jr *journalReader) compareUnlisted(kind recovery.RangeKind, last observe.P
 // sawEntry reports whether the run that observed last saw the same kind of point at this
 // entry.
 func (jr *journalReader) sawEntry(last observe.PastPoint, entry string) bool {
-	return entry != "" && slices.ContainsFunc(jr.state.PastPoints, func(s observe.PastPoint) bool {
-		return s.Kind == last.Kind && s.At.Equal(last.At) && s.Position == entry
+	return entry != "" && slices.ContainsFunc(jr.state.PastPoints, func(past observe.PastPoint) bool {
+		return past.Kind == last.Kind && past.At.Equal(last.At) && past.Position == entry
 	})
 }
 
 // segmentStart returns the first position of the named segment, or 0 if there is none.
 func segmentStart(segments []recovery.Segment, name string) recovery.Position {
-	if at := slices.IndexFunc(segments, func(s recovery.Segment) bool { return s.ID.Name == name }); at >= 0 {
-		return segments[at].From
+	if i := slices.IndexFunc(segments, func(s recovery.Segment) bool { return s.ID.Name == name }); i >= 0 {
+		return segments[i].From
 	}
 	return 0
 }

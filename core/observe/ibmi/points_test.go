@@ -13,47 +13,47 @@ import (
 )
 
 func TestUserSpaceReadTwice(t *testing.T) {
-	again := func(space string) *fakeSystem { return fullSystem().with("space again", space) }
+	secondReading := func(space string) *fakeSystem { return fullSystem().with("space again", space) }
 	runCases(t, []journalCase{
-		{name: "the same", system: again("AMQA000008LIBA      20260527140535123"), deletes: defaultDeletes},
-		{name: "moved forward: the first decides", system: again("AMQA000009LIBA      20260527160000500"), deletes: defaultDeletes, findings: "recovery-point-moved"},
-		{name: "moved forward in the same receiver", system: again("AMQA000008LIBA      20260527140535124"), deletes: defaultDeletes, findings: "recovery-point-moved"},
-		{name: "moved back", system: again("AMQA000008LIBA      20260527140535122"), findings: "recovery-point-went-back"},
-		{name: "moved back to another receiver", system: again("AMQA000007LIBA      20260527130000000"), findings: "recovery-point-went-back"},
-		{name: "turned to asterisks", system: again("**********LIBA      20260527140535123"), findings: "recovery-point-went-back"},
-		{name: "turned to asterisks and forward", system: again("**********LIBA      20260527160000500"), findings: "recovery-point-went-back"},
-		{name: "another receiver at the same time", system: again("AMQA000009LIBA      20260527140535123"), findings: "recovery-point-went-back"},
-		{name: "another library at the same time", system: again("AMQA000008LIBB      20260527140535123"), findings: "recovery-point-went-back"},
-		{name: "unreadable the second time", system: again("AMQA000008LIBA      2026052714053512"), findings: "recovery-point-invalid"},
+		{name: "unchanged", system: secondReading("AMQA000008LIBA      20260527140535123"), deletes: defaultDeletes},
+		{name: "moved forward: the first decides", system: secondReading("AMQA000009LIBA      20260527160000500"), deletes: defaultDeletes, findings: "recovery-point-moved"},
+		{name: "moved forward in the same receiver", system: secondReading("AMQA000008LIBA      20260527140535124"), deletes: defaultDeletes, findings: "recovery-point-moved"},
+		{name: "moved back", system: secondReading("AMQA000008LIBA      20260527140535122"), findings: "recovery-point-went-back"},
+		{name: "moved back to another receiver", system: secondReading("AMQA000007LIBA      20260527130000000"), findings: "recovery-point-went-back"},
+		{name: "turned to asterisks", system: secondReading("**********LIBA      20260527140535123"), findings: "recovery-point-went-back"},
+		{name: "turned to asterisks and forward", system: secondReading("**********LIBA      20260527160000500"), findings: "recovery-point-went-back"},
+		{name: "another receiver at the same time", system: secondReading("AMQA000009LIBA      20260527140535123"), findings: "recovery-point-went-back"},
+		{name: "another library at the same time", system: secondReading("AMQA000008LIBB      20260527140535123"), findings: "recovery-point-went-back"},
+		{name: "unreadable the second time", system: secondReading("AMQA000008LIBA      2026052714053512"), findings: "recovery-point-invalid"},
 		{name: "asterisks both times", system: archivedSystem(), strategy: recovery.FastStartup, deletes: "006 delete"},
 		{name: "asterisks, and then a receiver", system: archivedSystem().with("space again", "AMQA000005LIBA      20260527090000000"), strategy: recovery.FastStartup, findings: "recovery-point-went-back"},
 	})
 }
 
 func TestLocateRecoveryPoint(t *testing.T) {
-	space := func(text string) *fakeSystem {
+	userSpace := func(text string) *fakeSystem {
 		return fullSystem().with("space", text).without("messages").without("status")
 	}
 	runCases(t, []journalCase{
-		{name: "by name and time", system: space("AMQA000008LIBA      20260527140535123"), deletes: defaultDeletes, points: "published 008"},
-		{name: "in the second of the attach: one more is kept", system: space("AMQA000008LIBA      20260527135900900"), deletes: "006 delete", findings: "recovery-point-tie", points: "published 007"},
-		{name: "in the second of the first attach: the one before it is in the store", system: space("AMQA000006LIBA      20260527101500500"), findings: "recovery-point-tie", points: "published 005"},
-		{name: "name older than the time", system: space("AMQA000007LIBA      20260527140535123"), deletes: "006 delete", findings: "recovery-points-disagree", points: "published 007"},
-		{name: "time older than the name", system: space("AMQA000009LIBA      20260527140535123"), deletes: defaultDeletes, findings: "recovery-points-disagree", points: "published 008"},
-		{name: "time older than all receivers", system: space("AMQA000009LIBA      20260520140535123"), findings: "recovery-points-disagree"},
-		{name: "a missing receiver", system: space("AMQA000003LIBA      20260527040535123"), findings: "receiver-not-listed", timeline: "[003] [004] [005] 006 007 008 009 010"},
-		{name: "the name in another library", system: space("AMQA000008LIBB      20260527140535123"), findings: "receiver-not-listed"},
-		{name: "no library", system: space("AMQA000008          20260527140535123"), deletes: defaultDeletes},
-		{name: "by time", system: space("          LIBA      20260527140535123"), deletes: defaultDeletes, findings: "recovery-point-by-time", points: "published 008"},
-		{name: "by time, a tie", system: space("          LIBA      20260527135900900"), deletes: "006 delete", findings: "recovery-point-by-time recovery-point-tie", points: "published 007"},
-		{name: "by time, older than all receivers", system: space("          LIBA      20260526140535123"), findings: "recovery-point-by-time"},
-		{name: "in the future", system: space("AMQA000010LIBA      20260528030000001"), findings: "recovery-point-invalid"},
-		{name: "an hour ahead: the clock went back", system: space("AMQA000010LIBA      20260528030000000"), deletes: "006 delete, 007 delete, 008 delete, 009 archive+delete"},
-		{name: "asterisks, and the time points to the store", system: space("**********LIBA      20260527090000000"), findings: "", points: "published 005"},
-		{name: "asterisks, and the time points to one that is there", system: space("**********LIBA      20260527140535123"), findings: "recovery-point-not-in-chain"},
-		{name: "asterisks, older than all receivers", system: space("**********LIBA      20260401080000000"), findings: ""},
+		{name: "by name and time", system: userSpace("AMQA000008LIBA      20260527140535123"), deletes: defaultDeletes, points: "published 008"},
+		{name: "in the second of the attach: one more is kept", system: userSpace("AMQA000008LIBA      20260527135900900"), deletes: "006 delete", findings: "recovery-point-tie", points: "published 007"},
+		{name: "in the second of the first attach: the predecessor is archived", system: userSpace("AMQA000006LIBA      20260527101500500"), findings: "recovery-point-tie", points: "published 005"},
+		{name: "name older than the time", system: userSpace("AMQA000007LIBA      20260527140535123"), deletes: "006 delete", findings: "recovery-points-disagree", points: "published 007"},
+		{name: "time older than the name", system: userSpace("AMQA000009LIBA      20260527140535123"), deletes: defaultDeletes, findings: "recovery-points-disagree", points: "published 008"},
+		{name: "time older than all receivers", system: userSpace("AMQA000009LIBA      20260520140535123"), findings: "recovery-points-disagree"},
+		{name: "a missing receiver", system: userSpace("AMQA000003LIBA      20260527040535123"), findings: "receiver-not-listed", timeline: "[003] [004] [005] 006 007 008 009 010"},
+		{name: "the name in another library", system: userSpace("AMQA000008LIBB      20260527140535123"), findings: "receiver-not-listed"},
+		{name: "no library", system: userSpace("AMQA000008          20260527140535123"), deletes: defaultDeletes},
+		{name: "by time", system: userSpace("          LIBA      20260527140535123"), deletes: defaultDeletes, findings: "recovery-point-by-time", points: "published 008"},
+		{name: "by time, a tie", system: userSpace("          LIBA      20260527135900900"), deletes: "006 delete", findings: "recovery-point-by-time recovery-point-tie", points: "published 007"},
+		{name: "by time, older than all receivers", system: userSpace("          LIBA      20260526140535123"), findings: "recovery-point-by-time"},
+		{name: "in the future", system: userSpace("AMQA000010LIBA      20260528030000001"), findings: "recovery-point-invalid"},
+		{name: "an hour ahead: the clock went back", system: userSpace("AMQA000010LIBA      20260528030000000"), deletes: "006 delete, 007 delete, 008 delete, 009 archive+delete"},
+		{name: "asterisks, and the time points to the store", system: userSpace("**********LIBA      20260527090000000"), findings: "", points: "published 005"},
+		{name: "asterisks, and the time points to a listed receiver", system: userSpace("**********LIBA      20260527140535123"), findings: "recovery-point-not-in-chain"},
+		{name: "asterisks, older than all receivers", system: userSpace("**********LIBA      20260401080000000"), findings: ""},
 		{name: "asterisks, restored and held since", strategy: recovery.Conservative,
-			system: space("**********LIBA      20260527110000000").with("holds", "ID,UNTIL,SEGMENT,REASON\nr1,,AMQA000006,restored\n"), findings: "", points: "published 006, hold 006"},
+			system: userSpace("**********LIBA      20260527110000000").with("holds", "ID,UNTIL,SEGMENT,REASON\nr1,,AMQA000006,restored\n"), findings: "", points: "published 006, hold 006"},
 	})
 }
 
@@ -64,10 +64,10 @@ func TestPointsFromMessages(t *testing.T) {
 		{name: "the newest pair", system: fullSystem(), strategy: fast, deletes: all},
 		{name: "RECLOG is enough", system: fullSystem().without("messages"), strategy: fast, deletes: all},
 		{name: "AMQ7460 is enough", system: fullSystem().without("status"), strategy: fast, deletes: all},
-		{name: "neither", system: fullSystem().without("status").without("messages"), strategy: fast},
-		{name: "older than AMQJRNINF", system: fullSystem().edited(t, "messages", "AMQA000008LIBA      20260527140535123", "AMQA000007LIBA      20260527123500000").without("status"),
+		{name: "no source of the restart point", system: fullSystem().without("status").without("messages"), strategy: fast},
+		{name: "message older than AMQJRNINF", system: fullSystem().edited(t, "messages", "AMQA000008LIBA      20260527140535123", "AMQA000007LIBA      20260527123500000").without("status"),
 			deletes: "006 delete", findings: "recovery-points-disagree"},
-		{name: "newer than AMQJRNINF", system: fullSystem().edited(t, "messages", "AMQA000008LIBA      20260527140535123", "AMQA000009LIBA      20260527153500000").without("status").without("history"),
+		{name: "message newer than AMQJRNINF", system: fullSystem().edited(t, "messages", "AMQA000008LIBA      20260527140535123", "AMQA000009LIBA      20260527153500000").without("status").without("history"),
 			deletes: defaultDeletes, findings: "recovery-points-disagree"},
 		{name: "two receivers in one text", system: fullSystem().edited(t, "messages", "20260527140535123", "AMQA000007"), findings: "recovery-point-invalid"},
 		{name: "a message without a time of its own", system: fullSystem().edited(t, "messages", "2026-05-27-17.30.00.200000", ""), findings: "response-invalid"},
@@ -95,13 +95,13 @@ func TestQueueManagerStatus(t *testing.T) {
 		{name: "truncated", strategy: fast, findings: "response-invalid", system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA0000")},
 		{name: "a version without the command", strategy: fast, system: status("AMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QMSTATUS\n")},
 		{name: "refused", strategy: fast, system: fullSystem().without("messages").failing("status", "AMQ8135")},
-		{name: "RECLOG is older than the rest", strategy: fast, deletes: "006 delete", system: fullSystem().without("history").edited(t, "status", "RECLOG(AMQA000009)", "RECLOG(AMQA000007)")},
+		{name: "RECLOG is older than the other sources", strategy: fast, deletes: "006 delete", system: fullSystem().without("history").edited(t, "status", "RECLOG(AMQA000009)", "RECLOG(AMQA000007)")},
 		{name: "RECLOG is older than an earlier run saw the restart point", strategy: fast, findings: "recovery-point-went-back", system: fullSystem().edited(t, "status", "RECLOG(AMQA000009)", "RECLOG(AMQA000007)")},
-		{name: "the queue manager is not there", findings: "queue-manager-not-running", system: fullSystem().failing("status", "AMQ8146E: IBM MQ queue manager not available.")},
+		{name: "the queue manager is not available", findings: "queue-manager-not-running", system: fullSystem().failing("status", "AMQ8146E: IBM MQ queue manager not available.")},
 		{name: "the media point is older than an earlier run saw it", findings: "recovery-point-went-back", system: fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000009,x\n")},
-		{name: "it moved forward", deletes: defaultDeletes, system: fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000007,x\n")},
+		{name: "the media point moved forward", deletes: defaultDeletes, system: fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000007,x\n")},
 		{name: "AMQJRNINF is older than both messages: it may be the restart point", strategy: fast, deletes: "006 delete", findings: "recovery-points-disagree", system: fullSystem().without("history").with("space", "AMQA000007LIBA      20260527130000000\n")},
-		{name: "RECLOG names one that is not there", strategy: fast, findings: "receiver-not-listed", system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000099)").without("history")},
+		{name: "RECLOG names an unlisted receiver", strategy: fast, findings: "receiver-not-listed", system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000099)").without("history")},
 	})
 }
 
@@ -120,7 +120,7 @@ func TestNotices(t *testing.T) {
 	})
 	damaged := notice("LIBA,QMQMMSG,AMQ7472E,2026-05-27-17.00.00.000000,object Q0 damaged,\nLIBA,QMQMMSG,AMQ7472E,2026-05-27-18.00.00.000000,object Q1 damaged,\n").read(t).Messages.Damaged
 	if len(damaged) != 1 || damaged[0] != "AMQ7472 sent 2026-05-27 18:00:00 object Q1 damaged" {
-		t.Errorf("%q", damaged)
+		t.Errorf("damage messages: %q", damaged)
 	}
 }
 
@@ -131,13 +131,13 @@ func TestMissingEntryInRepeatedHour(t *testing.T) {
 		"LIBA,QMQMMSG,AMQ7460,2026-05-27-02.50.00.000000,AMQA000009LIBA\nLIBA,QMQMMSG,AMQ7462,2026-05-27-02.50.00.000000,AMQA000008LIBA\n"+
 		"LIBA,QMQMMSG,AMQ7432,2026-05-27-02.10.00.000000,\n")
 	if state := s.read(t); !hasCode(state, finding.RecoveryFailed) {
-		t.Error(findingCodes(state))
+		t.Errorf("unknown zone: findings %s", findingCodes(state))
 	}
 	s.userSpaceReads = 0
 	berlin := testTarget
 	berlin.Zone = "Europe/Berlin" // no hour repeats there in May
 	if state := s.readAs(t, berlin); hasCode(state, finding.RecoveryFailed) {
-		t.Error(findingCodes(state))
+		t.Errorf("known zone: findings %s", findingCodes(state))
 	}
 }
 
@@ -177,12 +177,12 @@ func TestParseUserSpace(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			m, err := parseUserSpace([]byte(test.body))
+			point, err := parseUserSpace([]byte(test.body))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if m.kind != recovery.Published || m.name != test.receiver || m.library != test.lib || m.deleted != test.deleted || m.entry.String() != test.entry {
-				t.Errorf("%+v", m)
+			if point.kind != recovery.Published || point.name != test.receiver || point.library != test.lib || point.deleted != test.deleted || point.entry.String() != test.entry {
+				t.Errorf("%+v", point)
 			}
 		})
 	}
@@ -213,8 +213,8 @@ func TestParseUserSpaceInvalid(t *testing.T) {
 		{"EBCDIC with a foreign character", toEBCDIC("AMQA00000") + "\x81" + toEBCDIC("LIBA      20260527140535123"), "invalid receiver name"},
 	}
 	for _, test := range tests {
-		if m, err := parseUserSpace([]byte(test.body)); err == nil || !strings.Contains(err.Error(), test.wantErr) {
-			t.Errorf("%s: %+v, %v", test.name, m, err)
+		if point, err := parseUserSpace([]byte(test.body)); err == nil || !strings.Contains(err.Error(), test.wantErr) {
+			t.Errorf("%s: %+v, %v", test.name, point, err)
 		}
 	}
 }
@@ -253,24 +253,24 @@ func TestRecoveryPointString(t *testing.T) {
 // An earlier recovery point in a deleted receiver is normal. One in a receiver that is
 // not yet attached means that the log was reverted.
 func TestCompareWithEarlierRuns(t *testing.T) {
-	saw := func(at, name string) *fakeSystem {
+	withPastPoint := func(at, name string) *fakeSystem {
 		return fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+at+",media,LIBA,"+name+",2026-05-27 14:05:35.123\n")
 	}
 	const before, later = "2026-05-27T20:00:00Z", "2026-06-27T20:00:00Z"
 	runCases(t, []journalCase{
-		{name: "in a deleted receiver", system: saw(before, "AMQA000003"), deletes: defaultDeletes},
-		{name: "in a deleted receiver, clock set back since", system: saw(later, "AMQA000003"), deletes: defaultDeletes},
-		{name: "in a listed receiver, clock set back since", system: saw(later, "AMQA000007"), deletes: defaultDeletes},
-		{name: "in the one after the attached one", system: saw(before, "AMQA000011"), findings: "recovery-point-went-back"},
-		{name: "far ahead", system: saw(before, "AMQA050009"), findings: "recovery-point-went-back"},
-		{name: "as far behind", system: saw(before, "AMQA050010"), deletes: defaultDeletes},
-		{name: "before the names wrapped", system: saw(before, "AMQA099990"), deletes: defaultDeletes},
-		{name: "before all six digits wrapped", system: saw(before, "AMQA999990"), deletes: defaultDeletes},
-		{name: "after a restore that raised the digit", system: saw(before, "AMQA100003"), findings: "recovery-point-went-back"},
-		{name: "other journal letter, past", system: saw(before, "AMQC000011"), deletes: defaultDeletes},
-		{name: "other journal letter, future", system: saw(later, "AMQC000003"), findings: "recovery-point-went-back"},
+		{name: "in a deleted receiver", system: withPastPoint(before, "AMQA000003"), deletes: defaultDeletes},
+		{name: "in a deleted receiver, clock set back since", system: withPastPoint(later, "AMQA000003"), deletes: defaultDeletes},
+		{name: "in a listed receiver, clock set back since", system: withPastPoint(later, "AMQA000007"), deletes: defaultDeletes},
+		{name: "in the receiver after the attached one", system: withPastPoint(before, "AMQA000011"), findings: "recovery-point-went-back"},
+		{name: "just under half the number range ahead", system: withPastPoint(before, "AMQA050009"), findings: "recovery-point-went-back"},
+		{name: "half the number range ahead counts as behind", system: withPastPoint(before, "AMQA050010"), deletes: defaultDeletes},
+		{name: "before the names wrapped", system: withPastPoint(before, "AMQA099990"), deletes: defaultDeletes},
+		{name: "before all six digits wrapped", system: withPastPoint(before, "AMQA999990"), deletes: defaultDeletes},
+		{name: "after a restore that raised the digit", system: withPastPoint(before, "AMQA100003"), findings: "recovery-point-went-back"},
+		{name: "other journal letter, past", system: withPastPoint(before, "AMQC000011"), deletes: defaultDeletes},
+		{name: "other journal letter, future", system: withPastPoint(later, "AMQC000003"), findings: "recovery-point-went-back"},
 		{name: "other journal letter, no clock", system: func() *fakeSystem {
-			s := saw(later, "AMQC000003")
+			s := withPastPoint(later, "AMQC000003")
 			s.at = time.Time{}
 			return s
 		}(), deletes: defaultDeletes},

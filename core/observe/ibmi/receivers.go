@@ -153,13 +153,13 @@ func readLink(row mq.Row, column, queueManager, library string) recovery.Segment
 
 // listReceivers lists the receivers and puts them in chain order.
 func (jr *journalReader) listReceivers() bool {
-	j := jr.state.Journal
-	query := fmt.Sprintf("QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='%s' JOURNAL_NAME='%s'", j.Library, j.Name)
+	journal := jr.state.Journal
+	query := fmt.Sprintf("QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='%s' JOURNAL_NAME='%s'", journal.Library, journal.Name)
 	t, ok := jr.queryTable(query, false)
 	if !ok {
 		return false
 	}
-	receivers, err := readReceivers(t, jr.Target.Name, j.Library, j.Name)
+	receivers, err := readReceivers(t, jr.Target.Name, journal.Library, journal.Name)
 	if err != nil {
 		jr.AddError(mq.Query{Language: mq.SQL, QueueManager: jr.Target.Name, Text: query}, err)
 		return false
@@ -193,22 +193,22 @@ func (jr *journalReader) listReceivers() bool {
 // list without journal columns may include another journal's receivers. Receivers that
 // were never attached are not counted.
 func (jr *journalReader) checkComplete(t *mq.Table) {
-	j := jr.state.Journal
+	journal := jr.state.Journal
 	listed := len(jr.chain.receivers)
 	attached := slices.ContainsFunc(jr.chain.receivers, func(r Receiver) bool {
-		return r.ID.Name == j.Attached.Name && (j.Attached.Library == "" || r.ID.Library == j.Attached.Library)
+		return r.ID.Name == journal.Attached.Name && (journal.Attached.Library == "" || r.ID.Library == journal.Attached.Library)
 	})
 	switch {
 	case listed == 0:
-		jr.AddFinding(finding.ListIncomplete, "no receiver of %s/%s is listed", j.Library, j.Name)
-	case listed < j.Receivers:
-		jr.AddFinding(finding.ListIncomplete, "%d receivers are listed, but %s/%s has %d", listed, j.Library, j.Name, j.Receivers)
-	case j.Attached.Name != "" && !attached:
-		jr.AddFinding(finding.ListIncomplete, "%s is attached to %s/%s but not listed", j.Attached, j.Library, j.Name)
-	case j.Receivers == 0 && !jr.chain.fullyLinked():
-		jr.AddFinding(finding.ListIncomplete, "the receiver list may be incomplete: %s/%s does not report how many receivers it has, and they have no links", j.Library, j.Name)
-	case listed > j.Receivers && j.Receivers > 0 && len(t.Missing("JOURNAL_LIBRARY", "JOURNAL_NAME")) > 0:
-		jr.AddFinding(finding.ResponseInvalid, "%d receivers are listed without their journal, but %s/%s has %d", listed, j.Library, j.Name, j.Receivers)
+		jr.AddFinding(finding.ListIncomplete, "no receiver of %s/%s is listed", journal.Library, journal.Name)
+	case listed < journal.Receivers:
+		jr.AddFinding(finding.ListIncomplete, "%d receivers are listed, but %s/%s has %d", listed, journal.Library, journal.Name, journal.Receivers)
+	case journal.Attached.Name != "" && !attached:
+		jr.AddFinding(finding.ListIncomplete, "%s is attached to %s/%s but not listed", journal.Attached, journal.Library, journal.Name)
+	case journal.Receivers == 0 && !jr.chain.fullyLinked():
+		jr.AddFinding(finding.ListIncomplete, "the receiver list may be incomplete: %s/%s does not report how many receivers it has, and they have no links", journal.Library, journal.Name)
+	case listed > journal.Receivers && journal.Receivers > 0 && len(t.Missing("JOURNAL_LIBRARY", "JOURNAL_NAME")) > 0:
+		jr.AddFinding(finding.ResponseInvalid, "%d receivers are listed without their journal, but %s/%s has %d", listed, journal.Library, journal.Name, journal.Receivers)
 	}
 }
 

@@ -43,7 +43,7 @@ func TestReadReceiver(t *testing.T) {
 	r := receivers[0]
 	if r.ID != (recovery.SegmentID{QueueManager: "QM1", Library: "LIBA", Name: "AMQA000001"}) || r.Status != "SAVED" ||
 		r.Attach.String() != "2026-05-27 10:15:00" || r.Detach.String() != "2026-05-27 12:20:00" {
-		t.Errorf("%+v", r)
+		t.Errorf("name, status or times: %+v", r)
 	}
 	if r.Bytes != 100412*1024 || r.First != 1 || r.Last != 18446744073709551600 {
 		t.Errorf("SIZE is in KB: %d; sequence numbers %d to %d", r.Bytes, r.First, r.Last)
@@ -58,8 +58,8 @@ func TestReadReceiversOfOneJournal(t *testing.T) {
 		"LIBA,AMQA000001,SAVED,1260527101500,LIBA,AMQAJRN\n"+
 		"LIBA,AMQB000001,SAVED,no time,LIBA,AMQBJRN\n"+
 		"LIBA,AMQA000003,SAVED,1260527101500,LIBB,AMQAJRN\n"+
-		"LIBC,AMQA000002,SAVED,1260527101500,LIBA,AMQAJRN\n"+ // of this journal, in another library
-		"LIBA,AMQA000099,EMPTY,,,\n") // of none
+		"LIBC,AMQA000002,SAVED,1260527101500,LIBA,AMQAJRN\n"+ // a receiver of this journal in another library
+		"LIBA,AMQA000099,EMPTY,,,\n") // a receiver without a journal
 	if err != nil || len(receivers) != 2 || receivers[1].ID.Library != "LIBC" {
 		t.Errorf("%+v, %v", receivers, err)
 	}
@@ -157,7 +157,7 @@ func TestListCompleteness(t *testing.T) {
 	runCases(t, []journalCase{
 		{name: "neither count nor links", system: noCount, findings: "recovery-point-by-time list-incomplete"},
 		{name: "links, no count", system: fullSystem().edited(t, "journal", "NUMBER_JOURNAL_RECEIVERS", "OTHER"), deletes: defaultDeletes},
-		{name: "times that meet", system: timed, deletes: defaultDeletes, findings: "recovery-point-by-time"},
+		{name: "matching detach and attach times", system: timed, deletes: defaultDeletes, findings: "recovery-point-by-time"},
 		{name: "a needed receiver omitted", system: omitting("AMQA000009", "4"), findings: "recovery-point-by-time segment-order-unknown"},
 		{name: "an unneeded receiver omitted", system: omitting("AMQA000007", "4"), findings: "recovery-point-by-time segment-order-unknown"},
 		{name: "a receiver omitted but counted", system: omitting("AMQA000009", "5"), findings: "recovery-point-by-time segment-order-unknown list-incomplete"},
@@ -183,12 +183,12 @@ func TestSaveTimes(t *testing.T) {
 	}
 	savedAgain := "006 archive+delete, 007 delete"
 	runCases(t, []journalCase{
-		{name: "after", system: saved(), deletes: defaultDeletes},
-		{name: "in the second after", system: saved("2026-05-27-12.20.01.000000"), deletes: defaultDeletes},
+		{name: "saved after the detach", system: saved(), deletes: defaultDeletes},
+		{name: "saved one second after the detach", system: saved("2026-05-27-12.20.01.000000"), deletes: defaultDeletes},
 		{name: "in the second of the detach", system: saved("2026-05-27-12.20.00.900000"), deletes: savedAgain, findings: "save-doubtful"},
-		{name: "before", system: saved("2026-05-27-12.19.59.000000"), deletes: savedAgain, findings: "save-doubtful"},
-		{name: "none", system: saved(""), deletes: savedAgain, findings: "save-doubtful"},
-		{name: "unreadable", system: saved("yesterday"), deletes: savedAgain, findings: "save-doubtful"},
+		{name: "saved before the detach", system: saved("2026-05-27-12.19.59.000000"), deletes: savedAgain, findings: "save-doubtful"},
+		{name: "no save time", system: saved(""), deletes: savedAgain, findings: "save-doubtful"},
+		{name: "invalid save time", system: saved("yesterday"), deletes: savedAgain, findings: "save-doubtful"},
 		{name: "no detach time", system: saved().edited(t, "receivers", "2026-05-27-12.20.00.000000,AMQA000005", ",AMQA000005"), deletes: savedAgain, findings: "save-doubtful"},
 		{name: "freed without a save time", system: saved("").edited(t, "receivers", "SAVED,100412,1,500", "FREED,100412,1,500"), deletes: savedAgain, findings: "save-doubtful"},
 	})

@@ -26,23 +26,23 @@ func ReadSpace(ctx context.Context, querier mq.Querier, target mq.Target, asp in
 	if asp == systemPool {
 		name = "*SYSTEM"
 	}
-	view := mq.Query{Language: mq.Space, QueueManager: target.Name, Text: name}
-	response, err := querier.Query(ctx, view)
+	spaceQuery := mq.Query{Language: mq.Space, QueueManager: target.Name, Text: name}
+	response, err := querier.Query(ctx, spaceQuery)
 	if err == nil {
 		space, err := observe.ParseSpace(response.Body)
 		if err != nil {
-			return observe.PoolSpace{}, fmt.Errorf("%s: %w", view, err)
+			return observe.PoolSpace{}, fmt.Errorf("%s: %w", spaceQuery, err)
 		}
 		return space, nil
 	}
-	service := mq.Query{Language: mq.SQL, QueueManager: target.Name, Text: fmt.Sprintf("QSYS2.ASP_INFO ASP_NUMBER='%d'", asp)}
-	response, serviceErr := querier.Query(ctx, service)
-	if serviceErr != nil {
-		return observe.PoolSpace{}, fmt.Errorf("%w; %w", err, serviceErr)
+	sqlQuery := mq.Query{Language: mq.SQL, QueueManager: target.Name, Text: fmt.Sprintf("QSYS2.ASP_INFO ASP_NUMBER='%d'", asp)}
+	response, sqlErr := querier.Query(ctx, sqlQuery)
+	if sqlErr != nil {
+		return observe.PoolSpace{}, fmt.Errorf("%w; %w", err, sqlErr)
 	}
 	space, err := readPool(response.Body, asp)
 	if err != nil {
-		return observe.PoolSpace{}, fmt.Errorf("%s: %w", service, err)
+		return observe.PoolSpace{}, fmt.Errorf("%s: %w", sqlQuery, err)
 	}
 	return space, nil
 }

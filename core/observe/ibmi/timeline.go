@@ -13,11 +13,12 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// slot is one position on the timeline: a receiver on the system, a receiver that is only
-// in a store, or a gap.
+// slot is one position on the timeline, which is the history of a journal, oldest first.
+// It holds a receiver on the system, a receiver that is only in a store, or a gap.
 type slot struct {
 	lifetime
-	segment  recovery.Segment
+	segment recovery.Segment
+	// the receiver is on the system
 	present  bool
 	archived *archivedReceiver // the stored copy of an absent receiver, if any
 }
@@ -30,25 +31,25 @@ func (jr *journalReader) buildInventory() {
 	timeline := jr.fillBreaks(jr.presentSlots())
 	timeline = append(jr.olderSlots(timeline), timeline...)
 	inv := &jr.state.Inventory
-	at, timeline := jr.locatePoints(timeline)
-	inv.Copies = jr.usableCopies(timeline, oldestIndex(at))
-	drop := 0
-	for drop < len(timeline) && !timeline[drop].present && !slices.Contains(at, drop) {
-		drop++
+	pointSlots, timeline := jr.locatePoints(timeline)
+	inv.Copies = jr.usableCopies(timeline, oldestIndex(pointSlots))
+	dropped := 0
+	for dropped < len(timeline) && !timeline[dropped].present && !slices.Contains(pointSlots, dropped) {
+		dropped++
 	}
-	for i, p := range timeline[drop:] {
-		p.segment.From, p.segment.To = recovery.Position(i+1), recovery.Position(i+1)
-		inv.Segments = append(inv.Segments, p.segment)
+	for i, s := range timeline[dropped:] {
+		s.segment.From, s.segment.To = recovery.Position(i+1), recovery.Position(i+1)
+		inv.Segments = append(inv.Segments, s.segment)
 	}
-	for i, m := range jr.points {
+	for i, point := range jr.points {
 		inv.Required = append(inv.Required, recovery.RequiredRange{
-			Kind: m.kind, From: recovery.Position(at[i] - drop + 1), Entry: m.entry.String(), Source: m.source,
-			Name: cmp.Or(m.name, timeline[at[i]].segment.ID.Name), // after a tie, From may be in an older receiver
+			Kind: point.kind, From: recovery.Position(pointSlots[i] - dropped + 1), Entry: point.entry.String(), Source: point.source,
+			Name: cmp.Or(point.name, timeline[pointSlots[i]].segment.ID.Name), // after a tie, From may be in an older receiver
 		})
 	}
 	jr.compareWithEarlier()
 	jr.AddHolds()
-	jr.addEmpty()
+	jr.addEmptyReceivers()
 	jr.setUnneededSince()
 }
 
@@ -75,7 +76,11 @@ func (jr *journalReader) presentSlots() []slot {
 		if r.State == recovery.Current {
 			end, steppedBack = mq.Timestamp{}, false
 		}
-		timeline[i] = slot{lifetime{r.Attach, end, steppedBack}, r.segment(), true, nil}
+		timeline[i] = slot{
+			lifetime: lifetime{start: r.Attach, end: end, steppedBack: steppedBack},
+			segment:  r.segment(),
+			present:  true,
+		}
 	}
 	return timeline
 }
@@ -98,88 +103,89 @@ func (jr *journalReader) olderSlots(timeline []slot) []slot {
 	next := jr.chain.receivers[0].startBoundary()
 	var older []slot // newest first
 	for {
-		k := jr.archive.before(next)
-		if k == nil {
-			if k = jr.archive.beforeGap(next); k == nil {
+		archived := jr.archive.before(next)
+		if archived == nil {
+			if archived = jr.archive.beforeGap(next); archived == nil {
 				slices.Reverse(older)
 				return older
 			}
-			older = append(older, jr.gapSlot(next.link, lifetime{start: k.end, end: next.at}))
+			older = append(older, jr.gapSlot(next.link, lifetime{start: archived.end, end: next.stamp}))
 		}
-		older = append(older, jr.archivedSlot(k))
-		next = k.startBoundary()
+		older = append(older, jr.archivedSlot(archived))
+		next = archived.startBoundary()
 	}
 }
 
 // fillBreaks inserts archived receivers or gaps at the breaks in the chain.
 func (jr *journalReader) fillBreaks(timeline []slot) []slot {
 	for i := len(jr.chain.breaks) - 1; i >= 0; i-- {
-		at := jr.chain.breaks[i]
-		before, after := jr.chain.receivers[at-1], jr.chain.receivers[at]
+		breakIndex := jr.chain.breaks[i]
+		before, after := jr.chain.receivers[breakIndex-1], jr.chain.receivers[breakIndex]
 		jr.AddFinding(finding.ChainBreak, "no receiver is listed between %s and %s", before.ID, after.ID)
-		timeline = slices.Insert(timeline, at, jr.bridge(before.endBoundary(), after.startBoundary())...)
+		timeline = slices.Insert(timeline, breakIndex, jr.slotsBetween(before.endBoundary(), after.startBoundary())...)
 	}
 	return timeline
 }
 
-// bridge returns the slots between two receivers. It follows archived receivers backwards
-// from the newer one. If they do not reach the older one, it also follows them forwards
-// from there and puts a gap in the middle.
-func (jr *journalReader) bridge(from, to boundary) []slot {
+// slotsBetween returns the slots between two receivers. It follows archived receivers
+// backwards from the newer one. If they do not reach the older one, it also follows them
+// forwards from there and puts a gap in the middle.
+func (jr *journalReader) slotsBetween(from, to boundary) []slot {
 	var newer []slot // newest first
-	for k := jr.archive.before(to); k != nil && !conflicts(from, k.startBoundary()); k = jr.archive.before(to) {
-		newer = append(newer, jr.archivedSlot(k))
-		if to = k.startBoundary(); adjacent(from, to) {
+	for archived := jr.archive.before(to); archived != nil && !isNameReused(from, archived.startBoundary()); archived = jr.archive.before(to) {
+		newer = append(newer, jr.archivedSlot(archived))
+		if to = archived.startBoundary(); isAdjacent(from, to) {
 			slices.Reverse(newer)
 			return newer
 		}
 	}
 	var older []slot
-	for k := jr.archive.after(from); k != nil && !conflicts(k.endBoundary(), to); k = jr.archive.after(from) {
-		older = append(older, jr.archivedSlot(k))
-		from = k.endBoundary()
+	for archived := jr.archive.after(from); archived != nil && !isNameReused(archived.endBoundary(), to); archived = jr.archive.after(from) {
+		older = append(older, jr.archivedSlot(archived))
+		from = archived.endBoundary()
 	}
 	missing := to.link
 	if missing.Name == "" {
 		missing = from.link
 	}
 	slices.Reverse(newer)
-	return append(append(older, jr.gapSlot(missing, lifetime{start: from.at, end: to.at})), newer...)
+	return append(append(older, jr.gapSlot(missing, lifetime{start: from.stamp, end: to.stamp})), newer...)
 }
 
-// conflicts reports whether to follows from by name but not by time or sequence number,
-// which means that it is a different receiver with the same name.
-func conflicts(from, to boundary) bool {
-	named := from.link == to.id || to.link == from.id || isNeighbour(from.id.Name, to.id.Name, 1)
-	return named && !adjacent(from, to)
+// isNameReused reports whether to follows from by name but not by time or sequence
+// number, which means that it is a different receiver with the same name.
+func isNameReused(from, to boundary) bool {
+	followsByName := from.link == to.id || to.link == from.id || isNeighbour(from.id.Name, to.id.Name, 1)
+	return followsByName && !isAdjacent(from, to)
 }
 
-// adjacent reports whether nothing is missing between the end of one receiver and the
+// isAdjacent reports whether nothing is missing between the end of one receiver and the
 // start of another.
-func adjacent(from, to boundary) bool {
-	return timesMatch(from.at, to.at) && (from.link.Name == "" || from.link == to.id) &&
-		(from.number == 0 || to.number <= 1 || from.number+1 == to.number)
+func isAdjacent(from, to boundary) bool {
+	return timesMatch(from.stamp, to.stamp) && (from.link.Name == "" || from.link == to.id) &&
+		(from.sequence == 0 || to.sequence <= 1 || from.sequence+1 == to.sequence)
 }
 
-// indexArchive indexes the copies that may belong to this journal. Listed names are
-// marked as taken: a copy with such a name is either of that receiver or irrelevant.
+// indexArchive indexes the copies that may belong to this journal: those with the library
+// and name prefix of a listed receiver. Listed names are marked as used: a copy with such
+// a name is either of that receiver or irrelevant.
 func (jr *journalReader) indexArchive() {
-	type family struct{ library, stem string }
-	families := make(map[family]bool)
+	type nameSeries struct{ library, prefix string }
+	listedSeries := make(map[nameSeries]bool)
 	for _, r := range jr.chain.receivers {
-		families[family{r.ID.Library, stem(r.ID.Name)}] = true
+		listedSeries[nameSeries{r.ID.Library, namePrefix(r.ID.Name)}] = true
 	}
 	jr.archive = newArchiveIndex(jr.Copies, func(id recovery.SegmentID) bool {
-		return families[family{id.Library, stem(id.Name)}]
+		return listedSeries[nameSeries{id.Library, namePrefix(id.Name)}]
 	})
 	for id := range jr.listed {
-		jr.archive.take(id)
+		jr.archive.markUsed(id)
 	}
 }
 
-// stem returns a receiver name without its trailing number. It is the same for all
+// namePrefix returns a receiver name without its trailing number. It is the same for all
 // receivers of a journal.
-func stem(name string) string { return strings.TrimRight(name, "0123456789") }
+func namePrefix(name string) string { return strings.TrimRight(name, "0123456789") }
 
 // MatchesCopy reports whether c is a copy of this receiver. It compares both times and
 // both sequence numbers, where known. An attached receiver has no valid copy.
@@ -190,32 +196,32 @@ func (r Receiver) MatchesCopy(c recovery.Copy) bool {
 func (r Receiver) matchesKey(key observe.CopyKey) bool {
 	return r.ID == key.Segment && r.State != recovery.Current && r.Attach.UnixOrZero() == key.Opened &&
 		(r.Detach.IsZero() || r.Detach.UnixOrZero() == key.Closed) &&
-		sameNumber(key.First, r.First) && sameNumber(key.Last, r.Last)
+		sequencesMatch(key.First, r.First) && sequencesMatch(key.Last, r.Last)
 }
 
-// sameNumber compares two sequence numbers. Zero means unknown and matches anything.
-func sameNumber(a, b uint64) bool { return a == 0 || b == 0 || a == b }
+// sequencesMatch compares two sequence numbers. Zero means unknown and matches anything.
+func sequencesMatch(a, b uint64) bool { return a == 0 || b == 0 || a == b }
 
 // usableCopies returns the verified copies of the timeline's receivers, in order. For a
-// listed receiver at or after index needed, a copy counts only if it would still be
-// identified after the receiver is deleted. Otherwise relying on it could lose the
+// listed receiver at or after index firstRequired, a copy counts only if it would still
+// be identified after the receiver is deleted. Otherwise relying on it could lose the
 // receiver.
-func (jr *journalReader) usableCopies(timeline []slot, needed int) []recovery.Copy {
+func (jr *journalReader) usableCopies(timeline []slot, firstRequired int) []recovery.Copy {
 	var copies []recovery.Copy
 	var ambiguous []string
-	for i, p := range timeline {
-		k := p.archived
-		if p.present {
-			k = jr.verifiedCopy(jr.listed[p.segment.ID])
+	for i, s := range timeline {
+		archived := s.archived
+		if s.present {
+			archived = jr.verifiedCopy(jr.listed[s.segment.ID])
 		}
-		if k == nil || !k.verified {
+		if archived == nil || !archived.verified {
 			continue
 		}
-		if p.present && i >= needed && !jr.isIdentifiable(k, timeline[i+1:]) {
-			ambiguous = append(ambiguous, p.segment.ID.String())
+		if s.present && i >= firstRequired && !jr.isIdentifiable(archived, timeline[i+1:]) {
+			ambiguous = append(ambiguous, s.segment.ID.String())
 			continue
 		}
-		copies = append(copies, k.copy)
+		copies = append(copies, archived.copy)
 	}
 	if n := len(ambiguous); n > 0 {
 		text := ambiguous[0]
@@ -230,57 +236,58 @@ func (jr *journalReader) usableCopies(timeline []slot, needed int) []recovery.Co
 
 // verifiedCopy returns the verified copy of a listed receiver, or nil.
 func (jr *journalReader) verifiedCopy(r Receiver) *archivedReceiver {
-	for _, k := range jr.archive.byName[r.ID] {
-		if k.verified && r.matchesKey(k.key) {
-			return k
+	for _, archived := range jr.archive.byName[r.ID] {
+		if archived.verified && r.matchesKey(archived.key) {
+			return archived
 		}
 	}
 	return nil
 }
 
-// isIdentifiable reports whether k would be found as the predecessor of rest[0] once its
-// receiver is no longer listed. Before a gap it returns true, since the gap blocks
-// deletion anyway.
-func (jr *journalReader) isIdentifiable(k *archivedReceiver, rest []slot) bool {
-	if len(rest) == 0 {
+// isIdentifiable reports whether archived would be found as the predecessor of newer[0]
+// once its receiver is no longer listed. Before a gap it returns true, since the gap
+// blocks deletion anyway.
+func (jr *journalReader) isIdentifiable(archived *archivedReceiver, newer []slot) bool {
+	if len(newer) == 0 {
 		return false
 	}
-	next := rest[0]
-	e := boundary{id: next.segment.ID, at: next.start}
+	next := newer[0]
+	nextStart := boundary{id: next.segment.ID, stamp: next.start}
 	switch {
 	case next.present:
 		r := jr.listed[next.segment.ID]
-		e.number = r.First
+		nextStart.sequence = r.First
 	case next.archived != nil:
-		e = next.archived.startBoundary()
+		nextStart = next.archived.startBoundary()
 	default:
 		return true
 	}
-	taken := jr.archive.taken
-	jr.archive.taken = nil
-	found := jr.archive.before(e)
-	jr.archive.taken = taken
-	return found == k
+	// Search as if no receiver were listed.
+	usedNames := jr.archive.usedNames
+	jr.archive.usedNames = nil
+	found := jr.archive.before(nextStart)
+	jr.archive.usedNames = usedNames
+	return found == archived
 }
 
 // archivedSlot returns the slot of a receiver that is only in a store. Its copy may be
 // damaged.
-func (jr *journalReader) archivedSlot(k *archivedReceiver) slot {
-	jr.archive.take(k.key.Segment)
-	return slot{k.lifetime, recovery.Segment{
-		ID: k.key.Segment, State: recovery.Absent, Opened: k.start.String(),
-	}, false, k}
+func (jr *journalReader) archivedSlot(archived *archivedReceiver) slot {
+	jr.archive.markUsed(archived.key.Segment)
+	return slot{archived.lifetime, recovery.Segment{
+		ID: archived.key.Segment, State: recovery.Absent, Opened: archived.start.String(),
+	}, false, archived}
 }
 
-// gapSlot returns a slot for one or more missing receivers. It is named id unless that is
-// empty or already taken.
-func (jr *journalReader) gapSlot(id recovery.SegmentID, l lifetime) slot {
-	if id.Name == "" || jr.archive.taken[id] {
+// gapSlot returns a slot for one or more missing receivers. It is named id, or with
+// asterisks if id is empty or already used.
+func (jr *journalReader) gapSlot(id recovery.SegmentID, interval lifetime) slot {
+	if id.Name == "" || jr.archive.usedNames[id] {
 		id = recovery.SegmentID{QueueManager: jr.Target.Name, Library: jr.state.Journal.Library, Name: deletedName}
 	} else {
-		jr.archive.take(id)
+		jr.archive.markUsed(id)
 	}
-	return slot{l, recovery.Segment{ID: id, State: recovery.Absent, Opened: l.start.String()}, false, nil}
+	return slot{interval, recovery.Segment{ID: id, State: recovery.Absent, Opened: interval.start.String()}, false, nil}
 }
 
 // timesMatch reports whether a detach time and an attach time are the same instant,
@@ -289,4 +296,5 @@ func timesMatch(closed, opened mq.Timestamp) bool {
 	return opened.WholeSeconds().Sub(closed.WholeSeconds().Time).Abs() <= time.Second
 }
 
+// receiverCopies holds the rules for validating the names of stored receivers.
 var receiverCopies = observe.CopyRules{ValidName: func(id recovery.SegmentID) bool { return isObjectName(id.Library) && isObjectName(id.Name) }, Noun: "a receiver"}

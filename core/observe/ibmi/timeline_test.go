@@ -3,6 +3,7 @@ package ibmi
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -12,34 +13,36 @@ import (
 
 const manifestHeader = "STORE,QUEUE_MANAGER,LIBRARY,SEGMENT,OPENED,CLOSED,FIRST,LAST,BYTES,SHA256,VERIFIED\n"
 
-// manifestRow formats a manifest from a spec with the name, the attach and detach time of
-// day, and optionally VERIFIED.
+// manifestRow formats a manifest from a spec such as "005 08.00 10.15 NO": the last three
+// digits of the name, the attach and detach time of day ("-" for none), and optionally
+// VERIFIED.
 func manifestRow(spec string) string {
-	f := strings.Fields(spec)
-	day := func(clock string) string {
+	fields := strings.Fields(spec)
+	timestamp := func(clock string) string {
 		if clock == "-" {
 			return ""
 		}
 		return "2026-05-27-" + clock + ".00.000000"
 	}
 	numbers := "1,2"
-	switch f[0] { // match the receiver list
+	switch fields[0] { // match the receiver list
 	case "007":
 		numbers = "501,900"
 	case "008":
 		numbers = "901,1200"
 	}
 	verified := "YES"
-	if len(f) > 3 {
-		verified = f[3]
+	if len(fields) > 3 {
+		verified = fields[3]
 	}
-	return "vault,QM1,LIBA,AMQA000" + f[0] + "," + day(f[1]) + "," + day(f[2]) + "," + numbers + ",1000,6f1e," + verified + "\n"
+	return "vault,QM1,LIBA,AMQA000" + fields[0] + "," + timestamp(fields[1]) + "," + timestamp(fields[2]) + "," + numbers + ",1000,6f1e," + verified + "\n"
 }
 
+// withCopies sets the store's manifests; see manifestRow for the specs.
 func withCopies(s *fakeSystem, specs ...string) *fakeSystem {
 	body := manifestHeader
-	for _, w := range specs {
-		body += manifestRow(w)
+	for _, spec := range specs {
+		body += manifestRow(spec)
 	}
 	return s.with("store", body)
 }
@@ -63,31 +66,31 @@ func deletedMediaPoint() *fakeSystem {
 
 func TestArchivedReceivers(t *testing.T) {
 	fast := recovery.FastStartup
-	archives := "006 archive+delete, 007 archive+delete, 008 archive+delete"
+	archiveAll := "006 archive+delete, 007 archive+delete, 008 archive+delete"
 	runCases(t, []journalCase{
-		{name: "needed and archived", strategy: fast, system: withCopies(deletedMediaPoint(), "005 08.00 10.15"), deletes: archives, timeline: "[005] 006 007 008 009 010"},
-		{name: "attached and detached in one second", strategy: fast, system: withCopies(deletedMediaPoint(), "004 08.00 10.15", "005 10.15 10.15"), deletes: archives, timeline: "[004] [005] 006 007 008 009 010"},
-		{name: "asterisks since, and the entry in the second of an attach", strategy: fast, deletes: archives, timeline: "[004] [005] 006 007 008 009 010",
+		{name: "needed and archived", strategy: fast, system: withCopies(deletedMediaPoint(), "005 08.00 10.15"), deletes: archiveAll, timeline: "[005] 006 007 008 009 010"},
+		{name: "attached and detached in one second", strategy: fast, system: withCopies(deletedMediaPoint(), "004 08.00 10.15", "005 10.15 10.15"), deletes: archiveAll, timeline: "[004] [005] 006 007 008 009 010"},
+		{name: "name known from an earlier run, entry in the second of an attach", strategy: fast, deletes: archiveAll, timeline: "[004] [005] 006 007 008 009 010",
 			system: withCopies(archivedSystem().without("holds"), "004 08.00 09.00", "005 09.00 10.15").with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000005,2026-05-27 09:00:00\n")},
-		{name: "asterisks since, and another entry than an earlier run saw", strategy: fast, timeline: "[004] [005] 006 007 008 009 010", findings: "recovery-point-went-back",
+		{name: "asterisks with an older entry than an earlier run saw", strategy: fast, timeline: "[004] [005] 006 007 008 009 010", findings: "recovery-point-went-back",
 			system: withCopies(archivedSystem().without("holds"), "004 08.00 09.00", "005 09.00 10.15").with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000005,2026-05-27 09:40:00\n")},
 		{name: "needed and archived, conservative", system: withCopies(deletedMediaPoint(), "005 08.00 10.15"), timeline: "[005] 006 007 008 009 010"},
 		{name: "needed and in no store", strategy: fast, system: withCopies(deletedMediaPoint()), timeline: "[***] 006 007 008 009 010"},
 		{name: "the store is empty", strategy: fast, system: deletedMediaPoint().with("store", ""), timeline: "[***] 006 007 008 009 010"},
 		{name: "not verified", strategy: fast, system: withCopies(deletedMediaPoint(), "005 08.00 10.15 NO"), timeline: "[005] 006 007 008 009 010", findings: "copy-damaged"},
-		{name: "verified as 1", strategy: fast, system: withCopies(deletedMediaPoint(), "005 08.00 10.15 1"), deletes: archives},
+		{name: "verified as 1", strategy: fast, system: withCopies(deletedMediaPoint(), "005 08.00 10.15 1"), deletes: archiveAll},
 		{name: "no detach time, so possibly incomplete", strategy: fast, system: withCopies(deletedMediaPoint(), "005 08.00 -"), timeline: "[***] 006 007 008 009 010"},
 		{name: "a gap before the listed receivers", strategy: fast, system: withCopies(deletedMediaPoint(), "004 08.00 09.50"), timeline: "[004] [005] 006 007 008 009 010"},
-		{name: "a gap within", strategy: fast, system: withCopies(deletedMediaPoint(), "004 08.00 09.50", "005 09.55 10.15"), timeline: "[***] [005] 006 007 008 009 010"},
-		{name: "a wide gap within", strategy: fast, system: withCopies(deletedMediaPoint(), "003 08.00 09.00", "005 09.55 10.15"), timeline: "[***] [005] 006 007 008 009 010"},
-		{name: "a gap before the needed range", strategy: fast, system: withCopies(deletedMediaPoint(), "003 05.00 06.00", "005 08.00 10.15"), deletes: archives, timeline: "[005] 006 007 008 009 010"},
-		{name: "two that join", strategy: fast, system: withCopies(deletedMediaPoint(), "005 09.40 10.15", "004 08.00 09.40"), deletes: archives, timeline: "[004] [005] 006 007 008 009 010"},
-		{name: "of another queue manager", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "QM1", "QM2")), timeline: "[***] 006 007 008 009 010"},
+		{name: "a gap between two copies", strategy: fast, system: withCopies(deletedMediaPoint(), "004 08.00 09.50", "005 09.55 10.15"), timeline: "[***] [005] 006 007 008 009 010"},
+		{name: "a wide gap between two copies", strategy: fast, system: withCopies(deletedMediaPoint(), "003 08.00 09.00", "005 09.55 10.15"), timeline: "[***] [005] 006 007 008 009 010"},
+		{name: "a gap before the needed range", strategy: fast, system: withCopies(deletedMediaPoint(), "003 05.00 06.00", "005 08.00 10.15"), deletes: archiveAll, timeline: "[005] 006 007 008 009 010"},
+		{name: "two adjacent copies", strategy: fast, system: withCopies(deletedMediaPoint(), "005 09.40 10.15", "004 08.00 09.40"), deletes: archiveAll, timeline: "[004] [005] 006 007 008 009 010"},
+		{name: "copy of another queue manager", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "QM1", "QM2")), timeline: "[***] 006 007 008 009 010"},
 		{name: "no queue manager named", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "QM1", "")), findings: "response-invalid"},
-		{name: "of no store", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "vault", "")), findings: "response-invalid"},
-		{name: "of another library", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "LIBA", "LIBZ")), timeline: "[***] 006 007 008 009 010"},
-		{name: "of a name that this journal does not give", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "AMQA000005", "ZZZ")), timeline: "[***] 006 007 008 009 010"},
-		{name: "of another name than the links give", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "AMQA000005", "AMQA000003")), timeline: "[***] 006 007 008 009 010"},
+		{name: "copy without a store name", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "vault", "")), findings: "response-invalid"},
+		{name: "copy from another library", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "LIBA", "LIBZ")), timeline: "[***] 006 007 008 009 010"},
+		{name: "copy with a name from another series", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "AMQA000005", "ZZZ")), timeline: "[***] 006 007 008 009 010"},
+		{name: "copy whose name differs from the link", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "AMQA000005", "AMQA000003")), timeline: "[***] 006 007 008 009 010"},
 
 		{name: "on the system and copied", strategy: fast, system: withCopies(fullSystem(), "008 13.59 15.00"), deletes: "006 delete, 007 delete, 008 delete"},
 		{name: "same name, different attach time", strategy: fast, system: withCopies(fullSystem(), "008 03.59 15.00"), deletes: "006 delete, 007 delete, 008 archive+delete"},
@@ -99,12 +102,12 @@ func TestArchivedReceivers(t *testing.T) {
 
 		{name: "a break that the store fills", strategy: fast, system: withCopies(withoutReceivers(t, "008"), "008 13.59 15.00"), deletes: defaultDeletes, findings: "chain-break", timeline: "006 007 [008] 009 010"},
 		{name: "a break that the store fills in part", strategy: fast, system: withCopies(withoutReceivers(t, "008"), "008 13.59 14.30"), findings: "chain-break", timeline: "006 007 [008] 009 010"},
-		{name: "a break that the store fills from before what is needed", strategy: fast, system: withCopies(withoutReceivers(t, "008"), "008 14.02 15.00"), findings: "chain-break", timeline: "006 007 [008] 009 010"},
-		{name: "a break that the store fills too late", strategy: fast, system: withCopies(withoutReceivers(t, "008"), "008 14.10 15.00"), findings: "chain-break", timeline: "006 007 [008] 009 010"},
-		{name: "a break of two", strategy: fast, system: withCopies(withoutReceivers(t, "007", "008"), "008 13.59 15.00", "007 12.20 13.59"), deletes: "006 delete", findings: "chain-break", timeline: "006 [007] [008] 009 010"},
+		{name: "a break that the store fills from just before the recovery point", strategy: fast, system: withCopies(withoutReceivers(t, "008"), "008 14.02 15.00"), findings: "chain-break", timeline: "006 007 [008] 009 010"},
+		{name: "a break that the store fills from after the recovery point", strategy: fast, system: withCopies(withoutReceivers(t, "008"), "008 14.10 15.00"), findings: "chain-break", timeline: "006 007 [008] 009 010"},
+		{name: "a break of two receivers", strategy: fast, system: withCopies(withoutReceivers(t, "007", "008"), "008 13.59 15.00", "007 12.20 13.59"), deletes: "006 delete", findings: "chain-break", timeline: "006 [007] [008] 009 010"},
 		{name: "same name, but does not fill the break", strategy: fast, system: withCopies(withoutReceivers(t, "008"), "008 03.59 05.00"),
 			findings: "chain-break", timeline: "006 007 [008] 009 010"},
-		{name: "a break that another fills", strategy: fast, system: withoutReceivers(t, "008").with("store", strings.ReplaceAll(withCopies(fullSystem(), "008 13.59 15.00").responses["store"], "AMQA000008", "AMQA000003")), findings: "chain-break", timeline: "006 007 [008] 009 010"},
+		{name: "copy with matching times but another name", strategy: fast, system: withoutReceivers(t, "008").with("store", strings.ReplaceAll(withCopies(fullSystem(), "008 13.59 15.00").responses["store"], "AMQA000008", "AMQA000003")), findings: "chain-break", timeline: "006 007 [008] 009 010"},
 		{name: "no store", strategy: fast, system: withoutReceivers(t, "008").with("store", ""), findings: "chain-break", timeline: "006 007 [008] 009 010"},
 
 		{name: "wrong time", strategy: fast, system: fullSystem().edited(t, "store", "08.00.00", "28.00.00"), findings: "response-invalid response-invalid"},
@@ -138,9 +141,9 @@ func TestHolds(t *testing.T) {
 		{name: "the whole target", system: held("7,,,,case 4711\n"), points: "published 008, restart 009, media 008, restart 009, media 008, hold 006"},
 		{name: "one receiver", system: held("7,,LIBA,AMQA000007,x\n"), deletes: "006 delete"},
 		{name: "one receiver, no library", system: held("7,,,AMQA000007,x\n"), deletes: "006 delete"},
-		{name: "one in lower case, qualified", system: held("7,,,liba/amqa000007,x\n"), deletes: "006 delete", points: "published 008, restart 009, media 008, restart 009, media 008, hold 007"},
+		{name: "qualified name in lower case", system: held("7,,,liba/amqa000007,x\n"), deletes: "006 delete", points: "published 008, restart 009, media 008, restart 009, media 008, hold 007"},
 		{name: "one receiver of another library: a mistake holds everything", system: held("7,,LIBB,AMQA000007,x\n"), findings: "on-hold"},
-		{name: "one that is not there: a mistake holds everything", system: held("7,,LIBA,AMQA000003,x\n"), findings: "on-hold"},
+		{name: "unlisted receiver: a mistake holds everything", system: held("7,,LIBA,AMQA000003,x\n"), findings: "on-hold"},
 		{name: "a special value", system: held("7,,,*ALL,x\n"), findings: "on-hold"},
 		{name: "until later", system: held("7,2026-05-28T00:00:01Z,,,x\n")},
 		{name: "expires now", system: held("7,2026-05-28T00:00:00Z,,,x\n"), deletes: defaultDeletes},
@@ -165,8 +168,8 @@ func TestHistory(t *testing.T) {
 		{"the first counts, whatever the order", "2026-05-27T22:00:00Z,unneeded,LIBA,AMQA000006,\n2026-05-27T20:00:00Z,UNNEEDED,LIBA,AMQA000006,\n", "2026-05-27T20:00:00Z"},
 		{"earlier receiver with the same name", "2026-05-27T08:14:59Z,unneeded,LIBA,AMQA000006,\n", ""},
 		{"just after it was attached, by the system's clock", "2026-05-27T08:15:01Z,unneeded,LIBA,AMQA000006,\n", "2026-05-27T08:15:01Z"},
-		{"of another library", "2026-05-27T20:00:00Z,unneeded,LIBB,AMQA000006,\n", ""},
-		{"of another kind", "2026-05-27T20:00:00Z,restart,LIBA,AMQA000006,\n", ""},
+		{"row for another library", "2026-05-27T20:00:00Z,unneeded,LIBB,AMQA000006,\n", ""},
+		{"row of another kind", "2026-05-27T20:00:00Z,restart,LIBA,AMQA000006,\n", ""},
 	}
 	for _, test := range tests {
 		state := history(test.rows).read(t)
@@ -179,23 +182,23 @@ func TestHistory(t *testing.T) {
 		}
 	}
 	if state := history("yesterday,unneeded,LIBA,AMQA000006,\n").read(t); findingCodes(state) != "response-invalid" {
-		t.Error(findingCodes(state))
+		t.Errorf("invalid time: findings %s", findingCodes(state))
 	}
 	seen := history("2026-05-27T20:00:00Z,media,LIBA,AMQA000008,p\n2026-05-26T20:00:00Z,restart,LIBA,AMQA000007,q\n").read(t).PastPoints
 	if len(seen) != 2 || seen[0].Kind != recovery.Restart || seen[0].Segment != "AMQA000007" || seen[0].Position != "q" || seen[1].Kind != recovery.Media {
-		t.Errorf("%+v", seen)
+		t.Errorf("past points: %+v", seen)
 	}
 }
 
 func TestMinAge(t *testing.T) {
-	rule := recovery.RetentionRule{Strategy: recovery.Conservative, MinAge: 4 * 3600e9}
+	rule := recovery.RetentionRule{Strategy: recovery.Conservative, MinAge: 4 * time.Hour}
 	verdicts := recovery.Decide([]recovery.Inventory{fullSystem().read(t).Inventory}, rule).Managers[0].Verdicts
 	if verdicts[0].Kind != recovery.Delete || verdicts[1].Reason != "min-age" {
-		t.Errorf("%+v", verdicts[:2])
+		t.Errorf("at the minimum age: %+v", verdicts[:2])
 	}
 	rule.MinAge++
 	if verdicts = recovery.Decide([]recovery.Inventory{fullSystem().read(t).Inventory}, rule).Managers[0].Verdicts; verdicts[0].Reason != "min-age" {
-		t.Errorf("%+v", verdicts[:2])
+		t.Errorf("just below the minimum age: %+v", verdicts[:2])
 	}
 }
 
@@ -203,9 +206,9 @@ func TestMinAge(t *testing.T) {
 // detach time on 27 May, the first and last sequence number, and optionally VERIFIED.
 func withNumberedCopies(s *fakeSystem, specs ...string) *fakeSystem {
 	body := manifestHeader
-	for _, w := range specs {
-		f := append(strings.Fields(w), "YES")
-		body += "vault,QM1,LIBA,AMQA000" + f[0] + ",2026-05-27-" + f[1] + ".00.000000,2026-05-27-" + f[2] + ".00.000000," + f[3] + "," + f[4] + ",1000,6f1e," + f[5] + "\n"
+	for _, spec := range specs {
+		fields := append(strings.Fields(spec), "YES")
+		body += "vault,QM1,LIBA,AMQA000" + fields[0] + ",2026-05-27-" + fields[1] + ".00.000000,2026-05-27-" + fields[2] + ".00.000000," + fields[3] + "," + fields[4] + ",1000,6f1e," + fields[5] + "\n"
 	}
 	return s.with("store", body)
 }
@@ -271,23 +274,24 @@ func TestOlderSlots(t *testing.T) {
 		name   string
 		oldest string   // attach, detach or -, first number
 		copies []string // name, attach, detach, first and last number
-		want   string
+		// last digit of each slot's name, or *** for a gap
+		want string
 	}{
 		{"in order", "03.00 - 31", []string{"1 01.00 02.00 1 10", "2 02.00 02.30 11 20", "3 02.30 03.00 21 30"}, "1 2 3"},
 		{"a gap", "03.00 - 31", []string{"1 01.00 02.00 1 10", "3 02.30 03.00 21 30"}, "1 *** 3"},
-		{"a gap to the oldest", "03.00 - 31", []string{"1 01.00 02.00 1 10", "2 02.00 02.30 11 20"}, "1 2 ***"},
+		{"a gap before the oldest listed receiver", "03.00 - 31", []string{"1 01.00 02.00 1 10", "2 02.00 02.30 11 20"}, "1 2 ***"},
 		{"summer time ends", "02.10 - 31", []string{"1 01.00 02.30 1 10", "2 02.30 02.50 11 20", "3 02.50 02.10 21 30"}, "1 2 3"},
 		{"summer time ends, and a gap", "02.10 - 31", []string{"1 01.00 02.00 1 10", "3 02.50 02.10 21 30"}, "1 *** 3"},
 		{"several in a second", "03.00 - 31", []string{"1 01.00 03.00 1 10", "2 03.00 03.00 11 20", "3 03.00 03.00 21 30"}, "1 2 3"},
 		{"several in a second, the oldest one among them", "03.00 03.00 31", []string{"1 01.00 03.00 1 10", "2 03.00 03.00 11 20", "3 03.00 03.00 21 30", "5 03.00 03.00 41 50"}, "1 2 3"},
 		{"numbers are not known", "03.00 - 0", []string{"1 01.00 03.00 0 0", "2 03.00 03.00 0 0", "3 03.00 03.00 0 0"}, "1 2 3"},
 		{"names wrap", "03.00 - 31", []string{"1 01.00 03.00 1 10", "9 03.00 03.00 11 20", "0 03.00 03.00 21 30"}, "1 9 0"},
-		{"numbers begin again", "03.00 - 1", []string{"2 01.00 02.00 1 10", "3 02.00 03.00 11 20"}, "2 3"},
+		{"sequence numbers restart", "03.00 - 1", []string{"2 01.00 02.00 1 10", "3 02.00 03.00 11 20"}, "2 3"},
 		{"time matches, name does not", "03.00 - 1", []string{"2 02.00 03.00 11 20"}, ""},
-		{"numbers begin again within", "03.00 - 11", []string{"1 01.00 02.00 90 99", "2 02.00 03.00 1 10"}, "1 2"},
-		{"numbers of another day", "03.00 - 11", []string{"1 01.00 02.00 1 10", "2 02.00 03.00 50 60"}, ""},
+		{"sequence numbers restart between copies", "03.00 - 11", []string{"1 01.00 02.00 90 99", "2 02.00 03.00 1 10"}, "1 2"},
+		{"sequence numbers do not match", "03.00 - 11", []string{"1 01.00 02.00 1 10", "2 02.00 03.00 50 60"}, ""},
 		{"newer than the oldest", "03.00 04.00 31", []string{"5 04.00 05.00 41 50"}, ""},
-		{"none", "03.00 - 31", nil, ""},
+		{"no copies", "03.00 - 31", nil, ""},
 	}
 	stamp := func(clock string) string {
 		if clock == "-" {
@@ -297,18 +301,18 @@ func TestOlderSlots(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			f := strings.Fields(test.oldest)
-			oldest := Receiver{ID: recovery.SegmentID{Library: "LIB", Name: "AMQA000004"}, Attach: mq.TimestampOrZero(stamp(f[0])), Detach: mq.TimestampOrZero(stamp(f[1])), First: observe.KeyOf(recovery.Copy{From: f[2]}).First}
+			fields := strings.Fields(test.oldest)
+			oldest := Receiver{ID: recovery.SegmentID{Library: "LIB", Name: "AMQA000004"}, Attach: mq.TimestampOrZero(stamp(fields[0])), Detach: mq.TimestampOrZero(stamp(fields[1])), First: observe.KeyOf(recovery.Copy{From: fields[2]}).First}
 			var copies []recovery.Copy
 			for _, text := range test.copies {
-				f := strings.Fields(text)
-				copies = append(copies, recovery.Copy{Segment: recovery.SegmentID{Library: "LIB", Name: "AMQA00000" + f[0]}, Opened: stamp(f[1]), Closed: stamp(f[2]), From: f[3], To: f[4], Verified: true})
+				fields := strings.Fields(text)
+				copies = append(copies, recovery.Copy{Segment: recovery.SegmentID{Library: "LIB", Name: "AMQA00000" + fields[0]}, Opened: stamp(fields[1]), Closed: stamp(fields[2]), From: fields[3], To: fields[4], Verified: true})
 			}
 			jr := &journalReader{Observer: observe.Observer{Copies: copies, Inventory: new(recovery.Inventory)}, chain: receiverChain{receivers: []Receiver{oldest}}, listed: map[recovery.SegmentID]Receiver{oldest.ID: oldest}}
 			jr.indexArchive()
 			var got []string
-			for _, p := range jr.olderSlots([]slot{{lifetime: lifetime{start: oldest.Attach, end: oldest.Detach}, present: true}}) {
-				got = append(got, strings.TrimPrefix(strings.ReplaceAll(p.segment.ID.Name, deletedName, "***"), "AMQA00000"))
+			for _, s := range jr.olderSlots([]slot{{lifetime: lifetime{start: oldest.Attach, end: oldest.Detach}, present: true}}) {
+				got = append(got, strings.TrimPrefix(strings.ReplaceAll(s.segment.ID.Name, deletedName, "***"), "AMQA00000"))
 			}
 			if text := strings.Join(got, " "); text != test.want {
 				t.Errorf("%q, want %q", text, test.want)

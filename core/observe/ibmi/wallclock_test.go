@@ -105,7 +105,7 @@ func TestOldestMatch(t *testing.T) {
 func TestMayContain(t *testing.T) {
 	clock := wallClock{}
 	closed, open := lifetime{start: localTime("10:00:00"), end: localTime("11:00:00")}, lifetime{start: localTime("10:00:00")}
-	back := lifetime{start: localTime("02:50:00"), end: localTime("02:10:00")}
+	steppedBack := lifetime{start: localTime("02:50:00"), end: localTime("02:10:00")}
 	tests := []struct {
 		name     string
 		lifetime lifetime
@@ -119,19 +119,19 @@ func TestMayContain(t *testing.T) {
 		{"after", closed, "11:00:01", false},
 		{"open", open, "23:00:00", true},
 		{"before an open one", open, "09:00:00", false},
-		{"back: after the attach", back, "02:55:00", true},
-		{"back: before the detach of the second pass", back, "02:05:00", true},
-		{"back: an hour after the attach", back, "03:50:00", true},
-		{"back: long after the attach", back, "23:10:01", true},
-		{"back: between the detach and the attach", back, "02:30:00", false},
+		{"back: after the attach", steppedBack, "02:55:00", true},
+		{"back: before the detach of the second pass", steppedBack, "02:05:00", true},
+		{"back: an hour after the attach", steppedBack, "03:50:00", true},
+		{"back: long after the attach", steppedBack, "23:10:01", true},
+		{"back: between the detach and the attach", steppedBack, "02:30:00", false},
 	}
 	for _, test := range tests {
 		if got := clock.mayContain(test.lifetime, localTime(test.entry)); got != test.want {
 			t.Errorf("%s: %t", test.name, got)
 		}
 	}
-	if closed.wentBack() || open.wentBack() || !back.wentBack() || (lifetime{start: localTime("10:00:00"), end: localTime("10:00:00.5")}).wentBack() {
-		t.Error("wentBack")
+	if closed.wentBack() || open.wentBack() || !steppedBack.wentBack() || (lifetime{start: localTime("10:00:00"), end: localTime("10:00:00.5")}).wentBack() {
+		t.Error("wentBack must be true only if the end is in an earlier second than the start")
 	}
 }
 
@@ -158,8 +158,8 @@ func TestClockWentBackBeforeABreak(t *testing.T) {
 			jr := &journalReader{}
 			jr.chain.receivers = []Receiver{receiver("AMQA099991", "17:54:25", test.detach), receiver("AMQA099994", "18:46:17", "19:45:42"), last}
 			var lifetimes []lifetime
-			for _, p := range jr.presentSlots() {
-				lifetimes = append(lifetimes, p.lifetime)
+			for _, s := range jr.presentSlots() {
+				lifetimes = append(lifetimes, s.lifetime)
 			}
 			if got := jr.clock.oldestMatch(lifetimes, localTime(test.entry)); got != test.want {
 				t.Errorf("got slot %d, want %d: %+v", got, test.want, lifetimes)
@@ -172,7 +172,7 @@ func TestClockWentBackBeforeABreak(t *testing.T) {
 // unless the chain shows the step.
 func TestEarlierReading(t *testing.T) {
 	rising := lifetimesFrom("00:10:00", "01:10:00", "02:10:00", "03:10:00")
-	shown := lifetimesFrom("00:30:00", "01:30:00", "02:50:00", "02:10:00", "05:00:00")
+	withStep := lifetimesFrom("00:30:00", "01:30:00", "02:50:00", "02:10:00", "05:00:00")
 	tests := []struct {
 		name      string
 		clock     wallClock
@@ -186,7 +186,7 @@ func TestEarlierReading(t *testing.T) {
 		{"21:59", wallClock{}, rising, "21:59:59", false},
 		{"the hour before midnight, as in Chile", wallClock{}, rising, "23:40:00", true},
 		{"zone known", berlinClock(t), rising, "02:30:00", false},
-		{"shown by the chain", wallClock{}, shown, "02:30:00", false},
+		{"shown by the chain", wallClock{}, withStep, "02:30:00", false},
 	}
 	for _, test := range tests {
 		got, ok := test.clock.earlierReading(test.lifetimes, localTime(test.entry))
@@ -198,14 +198,14 @@ func TestEarlierReading(t *testing.T) {
 			t.Errorf("%s: %s, %t", test.name, got, ok)
 		}
 	}
-	later := shown
-	for i := range later {
-		later[i].start = mq.Timestamp{Time: later[i].start.AddDate(0, 0, -2)}
-		if !later[i].end.IsZero() {
-			later[i].end = mq.Timestamp{Time: later[i].end.AddDate(0, 0, -2)}
+	twoDaysEarlier := withStep
+	for i := range twoDaysEarlier {
+		twoDaysEarlier[i].start = mq.Timestamp{Time: twoDaysEarlier[i].start.AddDate(0, 0, -2)}
+		if !twoDaysEarlier[i].end.IsZero() {
+			twoDaysEarlier[i].end = mq.Timestamp{Time: twoDaysEarlier[i].end.AddDate(0, 0, -2)}
 		}
 	}
-	if _, ok := (wallClock{}).earlierReading(later, localTime("02:30:00")); !ok {
+	if _, ok := (wallClock{}).earlierReading(twoDaysEarlier, localTime("02:30:00")); !ok {
 		t.Error("a step two days earlier must not count")
 	}
 }

@@ -83,19 +83,19 @@ type DataSet struct {
 // z/OS logs. A weaker strategy is only reported (Inventory.WeakestStrategy).
 func Build(g *zos.Group, rules Rules) Facts {
 	b := newBuilder(g, rules)
-	b.addStructureNeeds()
+	b.addStructureRanges()
 	for _, l := range b.members {
 		if l.logMap != nil && l.member.Status.Down() && !l.member.Usage.Known {
-			l.needRestartWhileStopped(g)
+			l.requireRestartWhileStopped(g)
 			continue
 		}
-		l.addUsageNeeds()
+		l.addUsageRanges()
 	}
 	b.addNotes()
 	b.addHolds()
-	facts := Facts{Frozen: b.frozen, Logs: make([]Log, len(b.members))}
+	facts := Facts{Frozen: b.blocking, Logs: make([]Log, len(b.members))}
 	for i, l := range b.members {
-		facts.Logs[i] = l.finish(g, b.frozen)
+		facts.Logs[i] = l.result(g, b.blocking)
 	}
 	b.findStrays(facts.Logs)
 	return facts
@@ -103,48 +103,50 @@ func Build(g *zos.Group, rules Rules) Facts {
 
 // builder holds the state of one call to Build.
 type builder struct {
-	group   *zos.Group
-	rules   Rules
-	maps    *logmap.Group
-	members []*memberLog
-	byName  map[string]*memberLog
-	frozen  []finding.Finding
+	group    *zos.Group
+	rules    Rules
+	logMaps  *logmap.Group
+	members  []*memberLog
+	byName   map[string]*memberLog
+	blocking []finding.Finding
 }
 
 func newBuilder(g *zos.Group, rules Rules) *builder {
-	b := &builder{group: g, rules: rules, maps: logmap.NewGroup(g), byName: make(map[string]*memberLog, len(g.Members)), frozen: logmap.BlockingFindings(g)}
+	b := &builder{group: g, rules: rules, logMaps: logmap.NewGroup(g), byName: make(map[string]*memberLog, len(g.Members)), blocking: logmap.BlockingFindings(g)}
 	for i := range g.Members {
 		m := &g.Members[i]
 		l := &memberLog{member: m}
 		b.members = append(b.members, l)
 		b.byName[m.Name] = l
 		if m.BSDS == nil {
-			b.freeze(finding.BSDSNotRead, "the BSDS of %s was not read", m.Name)
+			b.blockAll(finding.BSDSNotRead, "the BSDS of %s was not read", m.Name)
 			continue
 		}
-		l.logMap = b.maps.Members[m.Name]
+		l.logMap = b.logMaps.Members[m.Name]
 		l.buildSegments()
 	}
 	return b
 }
 
-// freeze adds a finding that blocks deletion on all members.
-func (b *builder) freeze(code finding.Code, format string, args ...any) {
-	if f := finding.ForTarget(b.group.Name, code, format, args...); !slices.Contains(b.frozen, f) {
-		b.frozen = append(b.frozen, f)
+// blockAll adds a finding that blocks deletion on all members.
+func (b *builder) blockAll(code finding.Code, format string, args ...any) {
+	if f := finding.ForTarget(b.group.Name, code, format, args...); !slices.Contains(b.blocking, f) {
+		b.blocking = append(b.blocking, f)
 	}
 }
 
-func (l *memberLog) finish(g *zos.Group, frozen []finding.Finding) Log {
+// result returns the member's Log. blocking holds the findings that apply to the whole
+// group.
+func (l *memberLog) result(g *zos.Group, blocking []finding.Finding) Log {
 	log := Log{Member: l.member.Name, DataSets: l.dataSets, Uncatalogued: l.uncatalogued}
 	log.Inventory = recovery.Inventory{
 		QueueManager: l.member.Name, Incarnation: l.incarnation(g), Observed: g.Observed, WeakestStrategy: recovery.Conservative,
-		Segments: l.segments, Required: l.needs, Findings: slices.Concat(frozen, l.findings),
+		Segments: l.segments, Required: l.required, Findings: slices.Concat(blocking, l.findings),
 	}
 	first := len(l.segments)
-	for _, need := range l.needs {
-		if need.Kind != recovery.Hold {
-			first = min(first, l.firstStartingAt(need.From))
+	for _, required := range l.required {
+		if required.Kind != recovery.Hold {
+			first = min(first, l.firstStartingAt(required.From))
 		}
 	}
 	for i := first; i < len(l.dataSets); i++ {

@@ -18,19 +18,19 @@ func archiveEntry(g *zos.Group, member, copyNum, k int) *bsds.Log {
 
 // When the data is contradictory, the logs that either reading needs are retained.
 func TestContradictoryData(t *testing.T) {
-	two := archives.Rules{Generations: 2}
+	twoGenerations := archives.Rules{Generations: 2}
 	for _, test := range []retentionCase{
 		{name: "name reused by another member", change: func(g *zos.Group) {
 			archiveEntry(g, 0, 1, 0).DataSet = archiveEntry(g, 1, 1, 9).DataSet
 			g.Members[0].Archives.NonVSAM = append(g.Members[0].Archives.NonVSAM, g.Members[1].Archives.NonVSAM...)
 		}, kept: "QMA1 -, QMBK -", findings: string(finding.DuplicateArchiveName)},
 		{name: "both copies listed as copy 1", change: func(g *zos.Group) {
-			p := g.Members[0].BSDS
-			p.Archive[0] = slices.Insert(slices.Clone(p.Archive[0]), 1, p.Archive[1][0])
-			p.Archive[1] = p.Archive[1][1:]
+			report := g.Members[0].BSDS
+			report.Archive[0] = slices.Insert(slices.Clone(report.Archive[0]), 1, report.Archive[1][0])
+			report.Archive[1] = report.Archive[1][1:]
 		}, kept: "QMA1 -, QMBK 5", findings: string(finding.DuplicateArchiveName)},
-		{name: "fewer backups noted than kept", rules: two, kept: "QMA1 -, QMBK -", findings: string(finding.PageSetBackupNotNoted)},
-		{name: "a backup noted twice counts once", rules: two, change: func(g *zos.Group) {
+		{name: "fewer backups noted than kept", rules: twoGenerations, kept: "QMA1 -, QMBK -", findings: string(finding.PageSetBackupNotNoted)},
+		{name: "a backup noted twice counts once", rules: twoGenerations, change: func(g *zos.Group) {
 			again := []zos.Note{pageSetNote("QMA1", 3, 11), pageSetNote("QMA1", 4, 11), pageSetNote("QMBK", 5, 9)}
 			again[1].At = again[0].At.Add(time.Hour)
 			g.Notes = append(g.Notes, again...)

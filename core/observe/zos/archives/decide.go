@@ -71,13 +71,13 @@ func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation, e
 		blocking = append(blocking, critical(f.Logs[i].Inventory.Findings)...)
 	}
 	decision := recovery.Decide(f.inventories(blocking), effective)
-	for log, m := range decision.Managers {
-		for i, verdict := range m.Verdicts {
+	for logIndex, manager := range decision.Managers {
+		for i, verdict := range manager.Verdicts {
 			if verdict.Kind.Deletes() {
-				m.Verdicts[i] = f.Logs[log].DataSets[i].restrict(verdict, op, g.Now.Time)
+				manager.Verdicts[i] = f.Logs[logIndex].DataSets[i].restrict(verdict, op, g.Now.Time)
 			}
 		}
-		decision.Findings = append(checkShare(m.Inventory, m.Verdicts, rule.MaxPercent), decision.Findings...)
+		decision.Findings = append(checkMaxPercent(manager.Inventory, manager.Verdicts, rule.MaxPercent), decision.Findings...)
 	}
 	if more := critical(decision.Findings); len(more) > 0 {
 		decision.Managers = recovery.Decide(f.inventories(slices.Concat(blocking, more)), effective).Managers
@@ -86,10 +86,10 @@ func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation, e
 	return decision
 }
 
-// checkShare returns a finding if more than maxPercent of the data sets are eligible.
-// It runs after the z/OS restrictions; otherwise migrated and unexpired data sets
-// would accumulate and exceed the limit permanently.
-func checkShare(inv recovery.Inventory, verdicts []recovery.Verdict, maxPercent int) []finding.Finding {
+// checkMaxPercent returns a finding if more than maxPercent of the data sets are
+// eligible. It runs after the z/OS restrictions; otherwise migrated and unexpired data
+// sets would accumulate and exceed the limit permanently.
+func checkMaxPercent(inv recovery.Inventory, verdicts []recovery.Verdict, maxPercent int) []finding.Finding {
 	eligible, present := 0, 0
 	for i, verdict := range verdicts {
 		if inv.Segments[i].State != recovery.Absent {
@@ -134,7 +134,7 @@ func (d *DataSet) restrict(verdict recovery.Verdict, op Operation, now time.Time
 	}
 	reason, detail := d.storageRestriction(op)
 	if reason == "" && op == Delete {
-		reason, detail = retention(d.Expires, now)
+		reason, detail = expirationRestriction(d.Expires, now)
 	}
 	if reason == "" {
 		return verdict
@@ -159,9 +159,9 @@ func (d *DataSet) storageRestriction(op Operation) (reason, detail string) {
 	return "", ""
 }
 
-// retention explains why an expiration date rules out DELETE NOPURGE. The results
-// are empty if it does not. A data set can be deleted on the day it expires.
-func retention(e idcams.Expiration, now time.Time) (reason, detail string) {
+// expirationRestriction explains why an expiration date rules out DELETE NOPURGE. The
+// results are empty if it does not. A data set can be deleted on the day it expires.
+func expirationRestriction(e idcams.Expiration, now time.Time) (reason, detail string) {
 	year, month, day := now.Date()
 	switch {
 	case !e.Known:

@@ -73,7 +73,7 @@ func newMember(name string, n int) zos.Member {
 		Name: name, Status: zos.MemberActive, HasArchives: true, Searched: []string{"MQP." + name + ".ARC1", "MQP." + name + ".ARC2"},
 		Usage: zos.LogUsage{Known: true, Restart: rbaIn(n - 1), PageSets: zos.LogNeed{From: rbaIn(n - 1), Printed: true}},
 	}
-	p := &bsds.Report{DataSet: "MQP." + name + ".BSDS01", Version: 1, Group: "QSG1", Member: name, HighestWritten: rbaIn(n)}
+	report := &bsds.Report{DataSet: "MQP." + name + ".BSDS01", Version: 1, Group: "QSG1", Member: name, HighestWritten: rbaIn(n)}
 	for copyNum := range bsds.Copies {
 		for k := range n + 1 {
 			if k > n-3 {
@@ -82,21 +82,21 @@ func newMember(name string, n int) zos.Member {
 				if k == n {
 					active.Status = bsds.NotReusable
 				}
-				p.Active[copyNum] = append(p.Active[copyNum], active)
+				report.Active[copyNum] = append(report.Active[copyNum], active)
 			}
 			if k == n {
 				continue
 			}
 			log := rangeLog(k, archiveName(name, copyNum+1, k), false)
 			log.Volume, log.Catalogued = "MQA001", bsds.Yes
-			p.Archive[copyNum] = append(p.Archive[copyNum], log)
+			report.Archive[copyNum] = append(report.Archive[copyNum], log)
 			m.Archives.NonVSAM = append(m.Archives.NonVSAM, idcams.NonVSAM{
 				Name: log.DataSet, Creation: logStart, Expiration: idcams.Expiration{Known: true},
 				Volumes: []idcams.Volume{{Serial: "MQA001", Device: "3010200F"}},
 			})
 		}
 	}
-	m.BSDS = p
+	m.BSDS = report
 	return m
 }
 
@@ -136,9 +136,9 @@ func decide(facts archives.Facts) recovery.Decision {
 	return recovery.Decide(inventories, recovery.RetentionRule{Strategy: recovery.Conservative})
 }
 
-// oldestKept describes the decision for each member: the number of the oldest retained
-// data set if exactly the older ones are deleted, "-" if none is deleted, or else the
-// deleted names.
+// oldestKept describes the decision for each member, as in "QMA1 5, QMBK -". It gives the
+// number of the oldest retained data set if exactly the older ones are deleted, "-" if
+// none is deleted, "active" if only the active logs remain, or else the deleted names.
 func oldestKept(facts archives.Facts) string {
 	decision := decide(facts)
 	var parts []string
@@ -150,21 +150,21 @@ func oldestKept(facts archives.Facts) string {
 
 func oldestKeptOf(log archives.Log, m recovery.ManagerDecision) string {
 	var deleted []string
-	last, oldest := -1, -1
+	lastDeleted, oldest := -1, -1
 	for i, v := range m.Verdicts {
-		checks := log.DataSets[i]
+		dataSet := log.DataSets[i]
 		switch {
 		case v.Kind.Deletes():
-			deleted = append(deleted, checks.DataSet)
-			last = archiveNumber(checks.DataSet)
-		case oldest < 0 && checks.Copy > 0 && m.Inventory.Segments[i].State != recovery.Absent:
-			oldest = archiveNumber(checks.DataSet)
+			deleted = append(deleted, dataSet.DataSet)
+			lastDeleted = archiveNumber(dataSet.DataSet)
+		case oldest < 0 && dataSet.Copy > 0 && m.Inventory.Segments[i].State != recovery.Absent:
+			oldest = archiveNumber(dataSet.DataSet)
 		}
 	}
 	switch {
 	case len(deleted) == 0:
 		return "-"
-	case oldest > last:
+	case oldest > lastDeleted:
 		return strconv.Itoa(oldest)
 	case oldest < 0:
 		return "active"

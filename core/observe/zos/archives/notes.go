@@ -14,7 +14,8 @@ import (
 )
 
 // earlierLogs is the number of log data sets before the one with the noted RBA that a
-// page set recovery may also need (IBM topic q006070_).
+// page set recovery may also need (IBM, "How long do I need to keep archive logs", topic
+// q006070_).
 const earlierLogs = 3
 
 // maxClockDifference is how far a BSDS time, which is GMT or local, can be ahead of a
@@ -38,7 +39,7 @@ func (b *builder) addNotes() {
 			b.addShipped(l, n)
 		default:
 			l.addFinding(finding.NotePositionUnknown, "%s has a kind that does not apply to z/OS: all logs are held", n)
-			l.hold(n.String())
+			l.holdLog(n.String())
 		}
 	}
 	for _, l := range b.members {
@@ -93,12 +94,12 @@ func (l *memberLog) addPageSetBackup(n zos.Note, isFuture bool) {
 	switch index, loc := l.locate(rba); {
 	case loc == withinLog && (n.At.Add(maxClockDifference).Before(l.dataSets[index].StartTime) || !isFuture && l.logMap.Unwritten(rba)):
 		l.addFinding(finding.NotePositionUnknown, "%s: that RBA had not been written when the note was made: all logs are held", source)
-		l.hold(source)
+		l.holdLog(source)
 	case loc == withinLog:
-		l.needFromIndex(recovery.PageSet, l.oldestForPageSets(index, rba), source)
+		l.requireFromIndex(recovery.PageSet, l.oldestForPageSets(index, rba), source)
 	case loc == beforeLog:
 		l.addFinding(finding.PageSetBackupTooOld, "%s is before the oldest log in the BSDS: that backup can no longer be rolled forward", source)
-		l.needFromIndex(recovery.PageSet, 0, source)
+		l.requireFromIndex(recovery.PageSet, 0, source)
 	default:
 		l.reportUnlocated(rba, loc, source)
 	}
@@ -114,7 +115,7 @@ func (l *memberLog) addSpare(n zos.Note) {
 	}
 	index = l.oldestForPageSets(index, rba)
 	if l.logMap.FromRBA(l.rba(l.segments[index].From)).State == logmap.Readable {
-		l.needFromIndex(recovery.PageSet, index, fmt.Sprintf("spare generation, %s RBA %s", n, rba))
+		l.requireFromIndex(recovery.PageSet, index, fmt.Sprintf("spare generation, %s RBA %s", n, rba))
 	}
 }
 
@@ -135,9 +136,9 @@ func (b *builder) addShipped(l *memberLog, n zos.Note) {
 	rba := l.noteRBA(n)
 	switch index, loc := l.locate(rba); loc {
 	case withinLog:
-		l.needRecoverySet(l.oldestForPageSets(index, rba), fmt.Sprintf("%s RBA %s", n, rba))
+		l.requireRecoverySet(l.oldestForPageSets(index, rba), fmt.Sprintf("%s RBA %s", n, rba))
 	case beforeLog:
-		l.needRecoverySet(-1, fmt.Sprintf("%s RBA %s", n, rba))
+		l.requireRecoverySet(beforeAllSegments, fmt.Sprintf("%s RBA %s", n, rba))
 	default:
 		l.reportUnlocated(rba, loc, n.String())
 	}
@@ -152,16 +153,16 @@ func (b *builder) addShipped(l *memberLog, n zos.Note) {
 	for _, other := range b.members {
 		if other.logMap != nil {
 			source := fmt.Sprintf("%s LRSN %s", n, lrsn)
-			other.needFromLRSN(recovery.RecoverySet, lrsn, source)
-			other.needFromLRSN(recovery.Hold, lrsn, source)
+			other.requireFromLRSN(recovery.RecoverySet, lrsn, source)
+			other.requireFromLRSN(recovery.Hold, lrsn, source)
 		}
 	}
 }
 
-// needRecoverySet requires and holds the log for a recovery set.
-func (l *memberLog) needRecoverySet(index int, source string) {
-	l.needFromIndex(recovery.RecoverySet, index, source)
-	l.needFromIndex(recovery.Hold, index, source)
+// requireRecoverySet requires and holds the log for a recovery set.
+func (l *memberLog) requireRecoverySet(index int, source string) {
+	l.requireFromIndex(recovery.RecoverySet, index, source)
+	l.requireFromIndex(recovery.Hold, index, source)
 }
 
 // mayHaveRecoverable reports whether the group has, or may have, a recoverable structure.
@@ -181,6 +182,6 @@ func (b *builder) holdAll(n zos.Note, detail string) {
 		if i == 0 {
 			l.findings = append(l.findings, finding.ForTarget(b.group.Name, finding.NotePositionUnknown, "%s on %s %s: all logs are held", n, n.On, detail))
 		}
-		l.hold(n.String())
+		l.holdLog(n.String())
 	}
 }

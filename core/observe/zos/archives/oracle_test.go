@@ -32,15 +32,15 @@ type simulatedRecovery struct {
 // readableLogs maps each member to the first and last bytes of its readable data sets.
 type readableLogs map[string][][2]uint64
 
-func (r simulatedRecovery) succeeds(a readableLogs) bool {
-	return !slices.ContainsFunc(r.reads, func(p logRead) bool { return !a.canRead(p) })
+func (r simulatedRecovery) succeeds(logs readableLogs) bool {
+	return !slices.ContainsFunc(r.reads, func(read logRead) bool { return !logs.canRead(read) })
 }
 
 // canRead reports whether consecutive data sets cover the whole range.
-func (a readableLogs) canRead(p logRead) bool {
-	for next := p.from; next <= p.to; {
+func (a readableLogs) canRead(read logRead) bool {
+	for next := read.from; next <= read.to; {
 		end := next
-		for _, r := range a[p.member] {
+		for _, r := range a[read.member] {
 			if r[0] <= next && r[1] >= end {
 				end = r[1] + 1
 			}
@@ -54,14 +54,14 @@ func (a readableLogs) canRead(p logRead) bool {
 }
 
 func readableLogsOf(g *zos.Group) readableLogs {
-	a := readableLogs{}
+	logs := readableLogs{}
 	for i := range g.Members {
 		m := &g.Members[i]
 		for _, log := range readableDataSets(m) {
-			a[m.Name] = append(a[m.Name], [2]uint64{log.Start.Value(), log.End.Value()})
+			logs[m.Name] = append(logs[m.Name], [2]uint64{log.Start.Value(), log.End.Value()})
 		}
 	}
-	return a
+	return logs
 }
 
 func readableDataSets(m *zos.Member) []bsds.Log {
@@ -95,10 +95,10 @@ type logRange struct {
 }
 
 // rangesOf returns the distinct ranges in a BSDS, oldest first.
-func rangesOf(p *bsds.Report) []logRange {
+func rangesOf(report *bsds.Report) []logRange {
 	var all []logRange
 	for copyNum := range bsds.Copies {
-		for _, log := range slices.Concat(p.Archive[copyNum], p.Active[copyNum]) {
+		for _, log := range slices.Concat(report.Archive[copyNum], report.Active[copyNum]) {
 			all = append(all, logRange{log.Start.Value(), log.End.Value(), log})
 		}
 	}
@@ -119,14 +119,14 @@ func possibleRecoveries(t *rapid.T, sc scenario) []simulatedRecovery {
 			continue
 		}
 		end := rangesOf(m.BSDS)[len(rangesOf(m.BSDS))-1].to
-		for name, at := range map[string]bsds.RBA{"restart": m.Usage.Restart, "restart with offline page sets": m.Usage.RestartOffline, "back out": m.Usage.Unit.From} {
-			if at.Known() && !at.Zero() {
-				all = append(all, simulatedRecovery{m.Name + " " + name, []logRead{{m.Name, at.Value(), end}}})
+		for name, from := range map[string]bsds.RBA{"restart": m.Usage.Restart, "restart with offline page sets": m.Usage.RestartOffline, "back out": m.Usage.Unit.From} {
+			if from.Known() && !from.Zero() {
+				all = append(all, simulatedRecovery{m.Name + " " + name, []logRead{{m.Name, from.Value(), end}}})
 			}
 		}
 		for _, n := range keptNotes(sc, m.Name) {
-			if at, err := bsds.ParseRBA(n.Position); err == nil {
-				all = append(all, simulatedRecovery{n.String(), []logRead{{m.Name, at.Value(), end}}})
+			if from, err := bsds.ParseRBA(n.Position); err == nil {
+				all = append(all, simulatedRecovery{n.String(), []logRead{{m.Name, from.Value(), end}}})
 			}
 		}
 	}
@@ -153,25 +153,25 @@ func possibleRecoveries(t *rapid.T, sc scenario) []simulatedRecovery {
 // shippedReads returns the log that a shipped recovery set needs: its member's log from
 // the noted RBA, and every member's log from the noted LRSN.
 func shippedReads(g *zos.Group, n zos.Note) []logRead {
-	at, _ := bsds.ParseRBA(n.Position)
+	noted, _ := bsds.ParseRBA(n.Position)
 	_, hex, _ := strings.Cut(n.Text, "lrsn=")
 	since, _ := bsds.ParseLRSN(hex)
-	var parts []logRead
+	var reads []logRead
 	for i := range g.Members {
 		m := &g.Members[i]
 		if m.BSDS == nil {
 			continue
 		}
 		for _, r := range rangesOf(m.BSDS) {
-			if m.Name == n.On && r.to >= at.Value() {
-				parts = append(parts, logRead{m.Name, max(r.from, at.Value()), r.to})
+			if m.Name == n.On && r.to >= noted.Value() {
+				reads = append(reads, logRead{m.Name, max(r.from, noted.Value()), r.to})
 			}
 			if end := r.log.EndLRSN; !end.Known() || end.Value() >= since.Value() {
-				parts = append(parts, logRead{m.Name, r.from, r.to})
+				reads = append(reads, logRead{m.Name, r.from, r.to})
 			}
 		}
 	}
-	return parts
+	return reads
 }
 
 // keptNotes returns the notes of the page set backups that the site keeps.
@@ -194,7 +194,7 @@ func keptNotes(sc scenario, member string) []zos.Note {
 // structureReads returns the log that RECOVER CFSTRUCT reads: the image, and every
 // member's log from EXCLINT seconds before the backup started.
 func structureReads(t *rapid.T, g *zos.Group, owner *zos.Member, start, end bsds.RBA) []logRead {
-	parts := []logRead{{owner.Name, start.Value(), end.Value()}}
+	reads := []logRead{{owner.Name, start.Value(), end.Value()}}
 	var low, high uint64
 	for _, r := range rangesOf(owner.BSDS) {
 		if r.from <= start.Value() && start.Value() <= r.to {
@@ -202,20 +202,21 @@ func structureReads(t *rapid.T, g *zos.Group, owner *zos.Member, start, end bsds
 		}
 	}
 	if low == 0 {
-		return parts
+		return reads
 	}
+	// a 6-byte LRSN counts units of 16 microseconds
 	const second = 1_000_000 / 16
-	when := low + uint64(upTo(t, int(high-low), "image begun")) - uint64((30+upTo(t, 570, "exclint"))*second)
+	fromLRSN := low + uint64(upTo(t, int(high-low), "image begun")) - uint64((30+upTo(t, 570, "exclint"))*second)
 	for i := range g.Members {
 		if m := &g.Members[i]; m.BSDS != nil {
 			for _, r := range rangesOf(m.BSDS) {
-				if end := r.log.EndLRSN; !end.Known() || end.Value() >= when {
-					parts = append(parts, logRead{m.Name, r.from, r.to})
+				if end := r.log.EndLRSN; !end.Known() || end.Value() >= fromLRSN {
+					reads = append(reads, logRead{m.Name, r.from, r.to})
 				}
 			}
 		}
 	}
-	return parts
+	return reads
 }
 
 // deletedDataSets returns the data sets that would be deleted, by member.
@@ -251,8 +252,8 @@ func TestNoRecoveryIsLost(t *testing.T) {
 				working = append(working, r)
 				continue
 			}
-			for _, p := range r.reads {
-				broken[p.member] = broken[p.member] || !readable.canRead(p)
+			for _, read := range r.reads {
+				broken[read.member] = broken[read.member] || !readable.canRead(read)
 			}
 		}
 		deleted := deletedDataSets(facts)
@@ -308,9 +309,9 @@ func deleteCopy(g *zos.Group, deleted map[string][]archives.DataSet, copyNum int
 	for i := range after.Members {
 		m := &after.Members[i]
 		m.Archives.NonVSAM, m.Archives.Missing = slices.Clone(m.Archives.NonVSAM), slices.Clone(m.Archives.Missing)
-		for _, checks := range deleted[m.Name] {
-			if copyNum == 0 || checks.Copy == copyNum {
-				removeFromCatalog(m, checks.DataSet)
+		for _, dataSet := range deleted[m.Name] {
+			if copyNum == 0 || dataSet.Copy == copyNum {
+				removeFromCatalog(m, dataSet.DataSet)
 			}
 		}
 	}
@@ -386,14 +387,14 @@ func (b bounds) hasGap(m *zos.Member, readable map[string]bool) bool {
 
 func boundsOf(sc scenario, m *zos.Member, readable map[string]bool) bounds {
 	b := bounds{from: map[string]uint64{}, lrsn: ^uint64(0)}
-	for name, at := range map[string]bsds.RBA{"restart": m.Usage.Restart, "offline": m.Usage.RestartOffline, "unit": m.Usage.Unit.From, "page sets": m.Usage.PageSets.From} {
-		if at.Known() && !at.Zero() {
-			b.from[name] = at.Value()
+	for name, from := range map[string]bsds.RBA{"restart": m.Usage.Restart, "offline": m.Usage.RestartOffline, "unit": m.Usage.Unit.From, "page sets": m.Usage.PageSets.From} {
+		if from.Known() && !from.Zero() {
+			b.from[name] = from.Value()
 		}
 	}
 	for _, n := range retainedNotes(sc, m.Name) {
-		at, _ := bsds.ParseRBA(n.Position)
-		b.from[n.String()] = threeLogsBefore(m, at.Value(), readable)
+		noted, _ := bsds.ParseRBA(n.Position)
+		b.from[n.String()] = threeLogsBefore(m, noted.Value(), readable)
 	}
 	for i := range sc.group.Members {
 		if row := sc.group.Members[i].Usage.Structures; row.Printed {
@@ -418,8 +419,8 @@ func boundsOf(sc scenario, m *zos.Member, readable map[string]bool) bounds {
 		_, hex, _ := strings.Cut(n.Text, "lrsn=")
 		lrsn, _ := bsds.ParseLRSN(hex)
 		b.lrsn = min(b.lrsn, lrsn.Value())
-		if at, _ := bsds.ParseRBA(n.Position); n.On == m.Name {
-			b.from[n.String()] = threeLogsBefore(m, at.Value(), readable)
+		if noted, _ := bsds.ParseRBA(n.Position); n.On == m.Name {
+			b.from[n.String()] = threeLogsBefore(m, noted.Value(), readable)
 		}
 	}
 	return b
@@ -434,10 +435,10 @@ func retainedNotes(sc scenario, member string) []zos.Note {
 }
 
 // threeLogsBefore returns the start of the oldest readable range among the three before
-// the one that contains at. If there is none, it returns the start of that range.
-func threeLogsBefore(m *zos.Member, at uint64, readable map[string]bool) uint64 {
+// the one that contains rba. If there is none, it returns the start of that range.
+func threeLogsBefore(m *zos.Member, rba uint64, readable map[string]bool) uint64 {
 	all := rangesOf(m.BSDS)
-	i := slices.IndexFunc(all, func(r logRange) bool { return r.from <= at && at <= r.to })
+	i := slices.IndexFunc(all, func(r logRange) bool { return r.from <= rba && rba <= r.to })
 	for _, r := range all[max(i-3, 0):i] {
 		if slices.ContainsFunc(allLogs(m), func(log bsds.Log) bool { return log.Start.Value() == r.from && readable[log.DataSet] }) {
 			return r.from

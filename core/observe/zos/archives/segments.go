@@ -29,7 +29,7 @@ type memberLog struct {
 	ranges   []logRange          // distinct ranges of all log data sets
 	oldest   recovery.Position   // first byte of the oldest log data set
 
-	needs        []recovery.RequiredRange
+	required     []recovery.RequiredRange
 	findings     []finding.Finding
 	uncatalogued []bsds.Log
 }
@@ -65,33 +65,33 @@ func (l *memberLog) buildSegments() {
 		l.oldest = l.ranges[0].from
 	}
 	next := l.oldest // first byte after the segments so far
-	for i, p := range sorted {
-		if p.from > next {
-			l.addGaps(activeCovered, next, p.from-1)
+	for i, archive := range sorted {
+		if archive.from > next {
+			l.addGaps(activeCovered, next, archive.from-1)
 		}
-		next = max(next, nextPosition(p.to))
-		if p.state == logmap.Missing && p.log.Catalogued != bsds.No {
-			l.uncatalogued = append(l.uncatalogued, p.log)
+		next = max(next, nextPosition(archive.to))
+		if archive.state == logmap.Missing && archive.log.Catalogued != bsds.No {
+			l.uncatalogued = append(l.uncatalogued, archive.log)
 		}
-		if p.state == logmap.Readable || hasReadableCopy(sorted, i) || !covered.covers(p.from, p.to) {
-			l.addArchive(p)
+		if archive.state == logmap.Readable || hasReadableCopy(sorted, i) || !covered.covers(archive.from, archive.to) {
+			l.addArchive(archive)
 		}
 	}
 	l.addActiveLogs(actives, activeCovered, next)
 	l.pairCopies()
 	l.maxEnds = make([]recovery.Position, len(l.segments))
-	var top recovery.Position
+	var maxEnd recovery.Position
 	for i := range l.segments {
-		top = max(top, l.segments[i].To)
-		l.maxEnds[i] = top
+		maxEnd = max(maxEnd, l.segments[i].To)
+		l.maxEnds[i] = maxEnd
 	}
 }
 
 // hasReadableCopy reports whether the other copy of sorted[i] is readable.
 func hasReadableCopy(sorted []*archiveLog, i int) bool {
-	p := sorted[i]
+	archive := sorted[i]
 	for j := max(i-1, 0); j < len(sorted) && j <= i+1; j++ {
-		if q := sorted[j]; j != i && q.from == p.from && q.to == p.to && q.state == logmap.Readable {
+		if other := sorted[j]; j != i && other.from == archive.from && other.to == archive.to && other.state == logmap.Readable {
 			return true
 		}
 	}
@@ -153,7 +153,7 @@ func (l *memberLog) bytesWritten(from, to recovery.Position) int64 {
 	if end.Width() != l.width || position(end) < from {
 		return 0
 	}
-	return size(from, min(position(end), to))
+	return rangeSize(from, min(position(end), to))
 }
 
 // pairCopies sets DataSet.Other and reports duplicate ranges within a copy.
@@ -190,7 +190,7 @@ func (l *memberLog) rba(p recovery.Position) bsds.RBA {
 
 func position(rba bsds.RBA) recovery.Position { return recovery.Position(rba.Value()) }
 
-func size(from, to recovery.Position) int64 { return int64(min(to-from, 1<<62)) + 1 } //nolint:gosec // bounded
+func rangeSize(from, to recovery.Position) int64 { return int64(min(to-from, 1<<62)) + 1 } //nolint:gosec // bounded
 
 // archiveLog is an archive data set in the BSDS, with all its volumes merged.
 type archiveLog struct {
@@ -208,27 +208,27 @@ func (l *memberLog) archiveLogs() []archiveLog {
 	count := len(inventory.Archive[0]) + len(inventory.Archive[1])
 	archives := make([]archiveLog, 0, count)
 	indexByName := make(map[string]int, count)
-	for c := range bsds.Copies {
-		for i := range inventory.Archive[c] {
-			log := &inventory.Archive[c][i]
+	for copyIndex := range bsds.Copies {
+		for i := range inventory.Archive[copyIndex] {
+			log := &inventory.Archive[copyIndex][i]
 			if !l.validateRange(log) {
 				continue
 			}
 			name := strings.ToUpper(log.DataSet)
 			index, seen := indexByName[name]
 			if seen {
-				l.addVolume(&archives[index], log, c+1)
+				l.addVolume(&archives[index], log, copyIndex+1)
 				continue
 			}
 			indexByName[name] = len(archives)
-			p := archiveLog{
-				log: *log, copy: c + 1, from: position(log.Start), to: position(log.End), state: l.logMap.Archive(log), entry: l.logMap.Entry(log.DataSet),
+			archive := archiveLog{
+				log: *log, copy: copyIndex + 1, from: position(log.Start), to: position(log.End), state: l.logMap.Archive(log), entry: l.logMap.Entry(log.DataSet),
 			}
-			if logmap.Recreated(p.entry, log) {
+			if logmap.Recreated(archive.entry, log) {
 				l.addFinding(finding.NotChecked, "the catalog shows that %s was created on %s, after the log that "+
-					"the BSDS records for it: it may hold a different log", log.DataSet, p.entry.Creation.Format(time.DateOnly))
+					"the BSDS records for it: it may hold a different log", log.DataSet, archive.entry.Creation.Format(time.DateOnly))
 			}
-			archives = append(archives, p)
+			archives = append(archives, archive)
 		}
 	}
 	return archives
@@ -255,35 +255,35 @@ func (l *memberLog) validateRange(log *bsds.Log) bool {
 
 // addVolume merges another volume into an archive log. Its range must adjoin or overlap
 // the others.
-func (l *memberLog) addVolume(p *archiveLog, log *bsds.Log, copyNum int) {
+func (l *memberLog) addVolume(archive *archiveLog, log *bsds.Log, copyNum int) {
 	from, to := position(log.Start), position(log.End)
-	if p.copy != copyNum || from > nextPosition(p.to) || nextPosition(to) < p.from {
+	if archive.copy != copyNum || from > nextPosition(archive.to) || nextPosition(to) < archive.from {
 		l.addFinding(finding.ResponseInvalid, "%s appears twice in the BSDS with ranges that cannot belong to one data set", log.DataSet)
 	}
-	if from < p.from {
-		p.from, p.log.Start, p.log.StartLRSN, p.log.StartTime = from, log.Start, log.StartLRSN, log.StartTime
+	if from < archive.from {
+		archive.from, archive.log.Start, archive.log.StartLRSN, archive.log.StartTime = from, log.Start, log.StartLRSN, log.StartTime
 	}
-	if to > p.to {
-		p.to, p.log.End, p.log.EndLRSN, p.log.EndTime = to, log.End, log.EndLRSN, log.EndTime
+	if to > archive.to {
+		archive.to, archive.log.End, archive.log.EndLRSN, archive.log.EndTime = to, log.End, log.EndLRSN, log.EndTime
 	}
-	if log.Volume != "" && !strings.Contains(p.log.Volume, log.Volume) {
-		p.log.Volume = strings.TrimPrefix(p.log.Volume+","+log.Volume, ",")
+	if log.Volume != "" && !strings.Contains(archive.log.Volume, log.Volume) {
+		archive.log.Volume = strings.TrimPrefix(archive.log.Volume+","+log.Volume, ",")
 	}
 }
 
 // addArchive adds a segment for an archive data set. An archive log is itself the saved
 // copy of an active log, so it needs no further copy before deletion.
-func (l *memberLog) addArchive(p *archiveLog) {
-	s := recovery.Segment{ID: l.segmentID(p.log.DataSet), From: p.from, To: p.to, Opened: formatStartTime(&p.log), Fingerprint: p.fingerprint()}
-	set := DataSet{Log: p.log, Copy: p.copy, Other: -1, Entry: p.entry}
-	switch p.state {
+func (l *memberLog) addArchive(archive *archiveLog) {
+	s := recovery.Segment{ID: l.segmentID(archive.log.DataSet), From: archive.from, To: archive.to, Opened: formatStartTime(&archive.log), Fingerprint: archive.fingerprint()}
+	set := DataSet{Log: archive.log, Copy: archive.copy, Other: -1, Entry: archive.entry}
+	switch archive.state {
 	case logmap.Readable:
-		s.State, s.Bytes = recovery.Saved, size(p.from, p.to)
+		s.State, s.Bytes = recovery.Saved, rangeSize(archive.from, archive.to)
 	case logmap.Missing:
 		s.State = recovery.Absent
 	}
-	if p.entry != nil {
-		set.Tape, set.Migrated, set.Expires = p.entry.OnTape(), p.entry.Migrated(), p.entry.Expiration
+	if archive.entry != nil {
+		set.Tape, set.Migrated, set.Expires = archive.entry.OnTape(), archive.entry.Migrated(), archive.entry.Expiration
 	}
 	l.segments = append(l.segments, s)
 	l.dataSets = append(l.dataSets, set)
@@ -322,9 +322,9 @@ func formatStartTime(log *bsds.Log) string {
 // activeLogs returns the active logs of both copies that have been written to.
 func (l *memberLog) activeLogs() []*bsds.Log {
 	var actives []*bsds.Log
-	for c := range bsds.Copies {
-		for i := range l.logMap.Print.Active[c] {
-			log := &l.logMap.Print.Active[c][i]
+	for copyIndex := range bsds.Copies {
+		for i := range l.logMap.Print.Active[copyIndex] {
+			log := &l.logMap.Print.Active[copyIndex][i]
 			if log.Status == bsds.New || log.Start.Zero() && log.End.Zero() {
 				continue
 			}

@@ -38,7 +38,7 @@ func removeEntry(*bsds.Log) bool { return false }
 // A recovery can read either copy of a range, or an active log. A required range that
 // none of them has blocks deletion.
 func TestMissingArchives(t *testing.T) {
-	stopped := func(g *zos.Group, k int, copyNums ...int) {
+	stopActiveLog := func(g *zos.Group, k int, copyNums ...int) {
 		for _, copyNum := range copyNums {
 			for i := range g.Members[0].BSDS.Active[copyNum-1] {
 				if log := &g.Members[0].BSDS.Active[copyNum-1][i]; log.Start == rba(uint64(firstByte+k*rangeBytes)) {
@@ -53,14 +53,14 @@ func TestMissingArchives(t *testing.T) {
 		{name: "both copies of a needed range are missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 9) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
 		{name: "both copies of an unneeded range are missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 1) }, kept: "QMA1 5, QMBK 5"},
 		{name: "both copies missing, active logs have the range", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 11) }, kept: "QMA1 5, QMBK 5"},
-		{name: "both copies missing, one active log stopped", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 11); stopped(g, 11, 1) }, kept: "QMA1 5, QMBK 5"},
-		{name: "both copies missing, both active logs stopped", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 11); stopped(g, 11, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
+		{name: "both copies missing, one active log stopped", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 11); stopActiveLog(g, 11, 1) }, kept: "QMA1 5, QMBK 5"},
+		{name: "both copies missing, both active logs stopped", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 11); stopActiveLog(g, 11, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
 		{name: "a range is missing in the BSDS", change: func(g *zos.Group) { editArchive(g, 0, 9, removeEntry) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
 		{name: "an unneeded range is missing in the BSDS", change: func(g *zos.Group) { editArchive(g, 0, 1, removeEntry) }, kept: "QMA1 5, QMBK 5"},
 		{name: "a range is missing in one copy", change: func(g *zos.Group) { editArchive(g, 2, 9, removeEntry) }, kept: "QMA1 5, QMBK 5"},
 		{name: "a range is only in the active logs", change: func(g *zos.Group) { editArchive(g, 0, 11, removeEntry) }, kept: "QMA1 5, QMBK 5"},
-		{name: "a range is only in stopped active logs", change: func(g *zos.Group) { editArchive(g, 0, 11, removeEntry); stopped(g, 11, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
-		{name: "the current log is stopped", change: func(g *zos.Group) { stopped(g, 12, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "current-segment-unknown receiver-lost"},
+		{name: "a range is only in stopped active logs", change: func(g *zos.Group) { editArchive(g, 0, 11, removeEntry); stopActiveLog(g, 11, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
+		{name: "the current log is stopped", change: func(g *zos.Group) { stopActiveLog(g, 12, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "current-segment-unknown receiver-lost"},
 		{name: "no active logs", change: func(g *zos.Group) { g.Members[0].BSDS.Active = [2][]bsds.Log{} }, kept: "QMA1 -, QMBK 5", findings: "current-segment-unknown"},
 		{name: "single archiving", change: func(g *zos.Group) { g.Members[0].BSDS.Archive[1] = nil }, kept: "QMA1 5, QMBK 5"},
 		{name: "a copy written with CATALOG(NO) is kept", change: func(g *zos.Group) { setCatalogNo(g, 2) }, kept: "QMA1 deletes " + archiveNames("QMA1", 1, 0, 5) + ", QMBK 5", findings: "state-unknown"},
@@ -121,12 +121,12 @@ func setCatalogNo(g *zos.Group, copyNum int) {
 func formatSegments(log archives.Log) string {
 	var parts []string
 	for i, s := range log.Inventory.Segments {
-		checks := log.DataSets[i]
+		dataSet := log.DataSets[i]
 		text := s.State.String()
-		if checks.Copy > 0 {
-			text = fmt.Sprintf("%d.%d:%s", archiveNumber(checks.DataSet), checks.Copy, text)
+		if dataSet.Copy > 0 {
+			text = fmt.Sprintf("%d.%d:%s", archiveNumber(dataSet.DataSet), dataSet.Copy, text)
 		}
-		if checks.Needed {
+		if dataSet.Needed {
 			text += "*"
 		}
 		parts = append(parts, text)
@@ -151,8 +151,8 @@ func TestSegments(t *testing.T) {
 		t.Errorf("segments\n%s\nwant\n%s", got, want)
 	}
 	var others []int
-	for _, checks := range log.DataSets {
-		others = append(others, checks.Other)
+	for _, dataSet := range log.DataSets {
+		others = append(others, dataSet.Other)
 	}
 	if want := []int{1, 0, -1, -1, 3, 6, 5, -1}; !slices.Equal(others, want) {
 		t.Errorf("other copies %v, want %v", others, want)
@@ -200,10 +200,10 @@ func TestVolumes(t *testing.T) {
 	half.StartLRSN = lrsnAt(3*rangeTime + 500*time.Second)
 	m.BSDS.Archive[0] = slices.Insert(m.BSDS.Archive[0], 4, half)
 	facts := checkRetention(t, g, archives.Rules{}, "QMA1 5, QMBK 5", "")
-	checks := facts.Logs[0].DataSets[6]
-	if checks.DataSet != archiveName("QMA1", 1, 3) || checks.Start != rba(firstByte+3*rangeBytes) || checks.End != rba(firstByte+4*rangeBytes-1) || checks.Volume != "MQA001,MQA002" ||
-		checks.StartLRSN != lrsnAt(3*rangeTime) || checks.Other != 7 {
-		t.Errorf("data set %+v", checks)
+	dataSet := facts.Logs[0].DataSets[6]
+	if dataSet.DataSet != archiveName("QMA1", 1, 3) || dataSet.Start != rba(firstByte+3*rangeBytes) || dataSet.End != rba(firstByte+4*rangeBytes-1) || dataSet.Volume != "MQA001,MQA002" ||
+		dataSet.StartLRSN != lrsnAt(3*rangeTime) || dataSet.Other != 7 {
+		t.Errorf("data set %+v", dataSet)
 	}
 	m.BSDS.Archive[0][4].Start = rba(half.Start.Value() + 1) // a byte is missing between them
 	checkRetention(t, g, archives.Rules{}, "QMA1 -, QMBK 5", "response-invalid")
@@ -218,9 +218,9 @@ func TestCatalogEntry(t *testing.T) {
 	entry.Volumes = []idcams.Volume{{Serial: "MIGRAT", Device: "00000000"}}
 	g.Members[0].Archives.NonVSAM[1].Volumes = []idcams.Volume{{Serial: "T00001", Device: "78008080"}}
 	log := archives.Build(g, archives.Rules{}).Logs[0]
-	checks := log.DataSets[0]
-	if !checks.Migrated || !checks.Expires.Day.Equal(day) || checks.Entry == nil || checks.Copy != 1 || log.DataSets[2].Tape != idcams.Yes || log.DataSets[1].Tape != idcams.No {
-		t.Errorf("data set %+v, tape %s", checks, log.DataSets[2].Tape)
+	dataSet := log.DataSets[0]
+	if !dataSet.Migrated || !dataSet.Expires.Day.Equal(day) || dataSet.Entry == nil || dataSet.Copy != 1 || log.DataSets[2].Tape != idcams.Yes || log.DataSets[1].Tape != idcams.No {
+		t.Errorf("data set %+v, tape %s", dataSet, log.DataSets[2].Tape)
 	}
 	previous := log.Inventory.Segments[0].Fingerprint
 	changes := map[string]func(){

@@ -44,9 +44,9 @@ func activeSpans(actives []*bsds.Log) spans {
 // readableSpans returns the ranges that readable active or archive logs cover.
 func readableSpans(archives []*archiveLog, active spans) spans {
 	parts := make([]span, 0, len(archives)+len(active))
-	for _, p := range archives {
-		if p.state == logmap.Readable {
-			parts = append(parts, span{p.from, p.to})
+	for _, archive := range archives {
+		if archive.state == logmap.Readable {
+			parts = append(parts, span{archive.from, archive.to})
 		}
 	}
 	return union(append(parts, active...))
@@ -85,20 +85,20 @@ type logRange struct {
 // logRanges returns the distinct ranges of all log data sets, sorted.
 func logRanges(sorted []*archiveLog, actives []*bsds.Log) []logRange {
 	all := make([]logRange, 0, len(sorted)+len(actives))
-	for _, p := range sorted {
-		all = append(all, logRange{span{p.from, p.to}, p.state == logmap.Missing})
+	for _, archive := range sorted {
+		all = append(all, logRange{span{archive.from, archive.to}, archive.state == logmap.Missing})
 	}
 	for _, log := range actives {
 		all = append(all, logRange{span{position(log.Start), position(log.End)}, logmap.Active(log) == logmap.Missing})
 	}
 	slices.SortFunc(all, func(a, b logRange) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(a.to, b.to)) })
 	merged := all[:0]
-	for _, e := range all {
-		if n := len(merged); n > 0 && merged[n-1].span == e.span {
-			merged[n-1].isMissing = merged[n-1].isMissing && e.isMissing
+	for _, r := range all {
+		if n := len(merged); n > 0 && merged[n-1].span == r.span {
+			merged[n-1].isMissing = merged[n-1].isMissing && r.isMissing
 			continue
 		}
-		merged = append(merged, e)
+		merged = append(merged, r)
 	}
 	return merged
 }

@@ -28,8 +28,8 @@ func TestFrozen(t *testing.T) {
 		{name: "an RBA of another width", change: backup(func(b *zos.Backup) { b.Start = b.Start.Wide() })},
 		{name: "the log with the backup has no LRSN", change: func(g *zos.Group) {
 			for copyNum := range bsds.Copies {
-				p := g.Members[1].BSDS
-				for _, logs := range [][]bsds.Log{p.Archive[copyNum], p.Active[copyNum]} {
+				report := g.Members[1].BSDS
+				for _, logs := range [][]bsds.Log{report.Archive[copyNum], report.Active[copyNum]} {
 					for i := range logs {
 						if logs[i].Start == rba(firstByte+10*rangeBytes) {
 							logs[i].StartLRSN = bsds.LRSN{}
@@ -38,12 +38,12 @@ func TestFrozen(t *testing.T) {
 				}
 			}
 		}},
-		{name: "CSQSYSAPPL too", change: func(g *zos.Group) {
+		{name: "CSQSYSAPPL has failed", change: func(g *zos.Group) {
 			s := newStructure(zos.SystemStructure, "QMBK", 10)
 			s.Status = zos.Failed
 			g.Structures = append(g.Structures, s)
 		}},
-		{name: "the repository has no backup of it", change: func(g *zos.Group) {
+		{name: "the repository has no backup of the structure", change: func(g *zos.Group) {
 			g.HasRepository = true
 			g.Repository = []zos.BackupRow{{Structure: "OTHER", QueueManager: "QMBK", Start: rbaIn(9), End: rbaIn(9)}}
 		}},
@@ -61,7 +61,7 @@ func TestFrozen(t *testing.T) {
 }
 
 func TestFrozenByGroupData(t *testing.T) {
-	row := func(lrsn bsds.LRSN) zos.LRSNNeed { return zos.LRSNNeed{From: lrsn, Printed: true} }
+	usageLRSN := func(lrsn bsds.LRSN) zos.LRSNNeed { return zos.LRSNNeed{From: lrsn, Printed: true} }
 	wide, _ := bsds.NewLRSN(1<<40, bsds.Width8)
 	tests := []retentionCase{
 		{name: "a conditional restart is pending", change: func(g *zos.Group) {
@@ -69,8 +69,8 @@ func TestFrozenByGroupData(t *testing.T) {
 		}, findings: string(finding.ConditionalRestartPending)},
 		{name: "a BSDS was not read", change: func(g *zos.Group) { g.Members[0].BSDS = nil }, findings: string(finding.BSDSNotRead)},
 		{name: "an invalid response", change: func(g *zos.Group) { g.Open = append(g.Open, finding.New(finding.ResponseInvalid, "NOTE QMA1")) }, findings: string(finding.ResponseInvalid)},
-		{name: "an invalid LRSN", change: func(g *zos.Group) { g.Members[0].Usage.Structures = row(bsds.LRSN{}) }, findings: string(finding.RecoveryPointInvalid)},
-		{name: "LRSNs of two widths", change: func(g *zos.Group) { g.Members[0].Usage.Structures = row(wide) }, findings: string(finding.PositionsNotComparable)},
+		{name: "an invalid LRSN", change: func(g *zos.Group) { g.Members[0].Usage.Structures = usageLRSN(bsds.LRSN{}) }, findings: string(finding.RecoveryPointInvalid)},
+		{name: "LRSNs of two widths", change: func(g *zos.Group) { g.Members[0].Usage.Structures = usageLRSN(wide) }, findings: string(finding.PositionsNotComparable)},
 	}
 	for _, test := range tests {
 		test.kept = "QMA1 -, QMBK -"
@@ -86,7 +86,7 @@ func TestFrozenByGroupData(t *testing.T) {
 	g := defaultGroup()
 	g.Members[0].BSDS = nil
 	if facts := archives.Build(g, archives.Rules{}); len(facts.Frozen) != 1 || len(facts.Logs) != 2 || facts.Logs[0].Member != "QMA1" {
-		t.Errorf("facts %v", facts.Frozen)
+		t.Errorf("with an unread BSDS: blocking findings %v", facts.Frozen)
 	}
 }
 
@@ -107,45 +107,45 @@ func TestNotRecoverable(t *testing.T) {
 // The LRSN of the oldest backup retains every member's log. The image retains the log of
 // the member that wrote it.
 func TestStructures(t *testing.T) {
-	late := func(change func(g *zos.Group)) func(*zos.Group) {
+	withRecentPageSets := func(change func(g *zos.Group)) func(*zos.Group) {
 		return func(g *zos.Group) { recentPageSets(g); change(g) }
 	}
-	row := func(member int, lrsn bsds.LRSN) func(*zos.Group) {
-		return late(func(g *zos.Group) {
+	withUsageLRSN := func(member int, lrsn bsds.LRSN) func(*zos.Group) {
+		return withRecentPageSets(func(g *zos.Group) {
 			g.Members[member].Usage.Structures = zos.LRSNNeed{From: lrsn, Printed: true}
 		})
 	}
 	tests := []retentionCase{
 		{name: "the range of the backup, and 600 seconds before", change: recentPageSets, kept: "QMA1 9, QMBK 9"},
-		{name: "the oldest backup of all", change: late(func(g *zos.Group) { g.Structures = append(g.Structures, newStructure("APPL2", "QMA1", 4)) }), kept: "QMA1 3, QMBK 3"},
-		{name: "members missing from LOGS count too", change: late(func(g *zos.Group) {
+		{name: "the oldest backup of all", change: withRecentPageSets(func(g *zos.Group) { g.Structures = append(g.Structures, newStructure("APPL2", "QMA1", 4)) }), kept: "QMA1 3, QMBK 3"},
+		{name: "members missing from LOGS count too", change: withRecentPageSets(func(g *zos.Group) {
 			g.Members = append(g.Members, newMember("QMC1", 12)) // only got messages
 			g.Notes = append(g.Notes, pageSetNote("QMC1", 3, 12))
 		}), kept: "QMA1 9, QMBK 9, QMC1 9"},
-		{name: "an LRSN of one member keeps the logs of all", change: row(0, lrsnIn(3)), kept: "QMA1 3, QMBK 3"},
-		{name: "a newer LRSN releases nothing", change: row(0, lrsnIn(11)), kept: "QMA1 9, QMBK 9"},
-		{name: "an LRSN of zero needs nothing", change: row(0, func() bsds.LRSN { l, _ := bsds.NewLRSN(0, bsds.Width6); return l }()), kept: "QMA1 9, QMBK 9"},
-		{name: "an LRSN at which a log ends keeps it", change: row(1, lrsnAt(4*rangeTime)), kept: "QMA1 3, QMBK 3"},
-		{name: "one unit later it does not", change: row(1, lrsnAt(4*rangeTime+16*time.Microsecond)), kept: "QMA1 4, QMBK 4"},
-		{name: "RBAs of two members are independent", change: late(func(g *zos.Group) {
+		{name: "an LRSN of one member keeps the logs of all", change: withUsageLRSN(0, lrsnIn(3)), kept: "QMA1 3, QMBK 3"},
+		{name: "a newer LRSN releases nothing", change: withUsageLRSN(0, lrsnIn(11)), kept: "QMA1 9, QMBK 9"},
+		{name: "an LRSN of zero needs nothing", change: withUsageLRSN(0, func() bsds.LRSN { l, _ := bsds.NewLRSN(0, bsds.Width6); return l }()), kept: "QMA1 9, QMBK 9"},
+		{name: "an LRSN at which a log ends keeps it", change: withUsageLRSN(1, lrsnAt(4*rangeTime)), kept: "QMA1 3, QMBK 3"},
+		{name: "an LRSN just after a log ends releases it", change: withUsageLRSN(1, lrsnAt(4*rangeTime+16*time.Microsecond)), kept: "QMA1 4, QMBK 4"},
+		{name: "RBAs of two members are independent", change: withRecentPageSets(func(g *zos.Group) {
 			shiftRBAs(&g.Members[0], 7*rangeBytes) // QMA1 has logged more: its log of the same time has higher RBAs
 			g.Notes[0] = pageSetNote("QMA1", 1, 12+7)
 		}), kept: "QMA1 9, QMBK 9"},
-		{name: "an archive without an LRSN is kept with all later ones", change: late(func(g *zos.Group) {
+		{name: "an archive without an LRSN is kept with all later ones", change: withRecentPageSets(func(g *zos.Group) {
 			g.Members[0].BSDS.Archive[0][6].EndLRSN = bsds.LRSN{}
 		}), kept: "QMA1 6, QMBK 9"},
-		{name: "an archive with a zero LRSN is kept", change: late(func(g *zos.Group) {
+		{name: "an archive with a zero LRSN is kept", change: withRecentPageSets(func(g *zos.Group) {
 			g.Members[0].BSDS.Archive[1][6].EndLRSN, _ = bsds.NewLRSN(0, bsds.Width6)
 		}), kept: "QMA1 6, QMBK 9"},
-		{name: "a BSDS without any LRSN", change: late(func(g *zos.Group) { clearLRSNs(&g.Members[0]) }), kept: "QMA1 -, QMBK 9", findings: "positions-not-comparable"},
-		{name: "the BSDS begins after the LRSN", change: late(func(g *zos.Group) {
+		{name: "a BSDS without any LRSN", change: withRecentPageSets(func(g *zos.Group) { clearLRSNs(&g.Members[0]) }), kept: "QMA1 -, QMBK 9", findings: "positions-not-comparable"},
+		{name: "the BSDS begins after the LRSN", change: withRecentPageSets(func(g *zos.Group) {
 			for copyNum := range bsds.Copies {
 				g.Members[0].BSDS.Archive[copyNum] = g.Members[0].BSDS.Archive[copyNum][10:]
 			}
 		}), kept: "QMA1 -, QMBK 9", findings: "receiver-lost"},
-		{name: "a gap may contain the LRSN", change: late(func(g *zos.Group) { editArchive(g, 0, 9, removeEntry) }), kept: "QMA1 -, QMBK 9", findings: "receiver-lost"},
-		{name: "a gap before the LRSN", change: late(func(g *zos.Group) { editArchive(g, 0, 8, removeEntry) }), kept: "QMA1 9, QMBK 9"},
-		{name: "a log that begins at RBA 0 is complete", change: late(func(g *zos.Group) {
+		{name: "a gap may contain the LRSN", change: withRecentPageSets(func(g *zos.Group) { editArchive(g, 0, 9, removeEntry) }), kept: "QMA1 -, QMBK 9", findings: "receiver-lost"},
+		{name: "a gap before the LRSN", change: withRecentPageSets(func(g *zos.Group) { editArchive(g, 0, 8, removeEntry) }), kept: "QMA1 9, QMBK 9"},
+		{name: "a log that begins at RBA 0 is complete", change: withRecentPageSets(func(g *zos.Group) {
 			g.Members[0] = newMember("QMA1", 12)
 			for copyNum := range bsds.Copies {
 				g.Members[0].BSDS.Archive[copyNum] = g.Members[0].BSDS.Archive[copyNum][10:]
@@ -153,11 +153,11 @@ func TestStructures(t *testing.T) {
 			shiftRBAs(&g.Members[0], -(firstByte + 10*rangeBytes))
 			g.Notes[0].Position = g.Members[0].Usage.Restart.String()
 		}), kept: "QMA1 -, QMBK 9"},
-		{name: "the repository names an older backup", change: late(func(g *zos.Group) {
+		{name: "the repository names an older backup", change: withRecentPageSets(func(g *zos.Group) {
 			g.HasRepository = true
 			g.Repository = []zos.BackupRow{{Structure: "APPL1", QueueManager: "QMBK", Start: rbaIn(6), End: rbaIn(6)}}
 		}), kept: "QMA1 5, QMBK 5"},
-		{name: "the repository agrees", change: late(func(g *zos.Group) {
+		{name: "the repository agrees", change: withRecentPageSets(func(g *zos.Group) {
 			b := g.Structures[0].Backup
 			g.HasRepository = true
 			g.Repository = []zos.BackupRow{{Structure: "APPL1", QueueManager: "QMBK", Start: b.Start, End: b.End}, {Structure: "DROPPED", QueueManager: "QMBK", Start: rbaIn(1), End: rbaIn(1)}}
@@ -169,17 +169,17 @@ func TestStructures(t *testing.T) {
 }
 
 // A backup image is a separate requirement, in the log of only the member that wrote it.
-func TestBackupImageNeed(t *testing.T) {
+func TestBackupImageRange(t *testing.T) {
 	g := defaultGroup()
 	recentPageSets(g)
 	facts := archives.Build(g, archives.Rules{})
 	found := map[string]int{}
 	for _, log := range facts.Logs {
-		for _, need := range log.Inventory.Required {
-			if need.Source == "CFSTATUS(APPL1) TYPE(BACKUP) BKUPSRBA "+rbaIn(10).String()+" on QMBK" {
+		for _, required := range log.Inventory.Required {
+			if required.Source == "CFSTATUS(APPL1) TYPE(BACKUP) BKUPSRBA "+rbaIn(10).String()+" on QMBK" {
 				found[log.Member]++
-				if need.Name != archiveName("QMBK", 1, 10) {
-					t.Errorf("the image begins in %s", need.Name)
+				if required.Name != archiveName("QMBK", 1, 10) {
+					t.Errorf("the image begins in %s", required.Name)
 				}
 			}
 		}
@@ -213,7 +213,7 @@ func TestMembersWithDifferentLogRates(t *testing.T) {
 	checkRetention(t, g, archives.Rules{}, "QMA1 9, QMA2 564, QMBK 9", "")
 }
 
-func TestNeedSources(t *testing.T) {
+func TestRequiredRangeSources(t *testing.T) {
 	g := defaultGroup()
 	g.Members[0].Usage.Unit = zos.LogNeed{From: rbaIn(11), Printed: true}
 	want := []string{
@@ -224,8 +224,8 @@ func TestNeedSources(t *testing.T) {
 		"page-set: note 1 pageset-backup 2026-05-27T14:13:20Z RBA 000000108123",
 	}
 	var got []string
-	for _, need := range archives.Build(g, archives.Rules{}).Logs[0].Inventory.Required {
-		got = append(got, fmt.Sprintf("%s: %s", need.Kind, need.Source))
+	for _, required := range archives.Build(g, archives.Rules{}).Logs[0].Inventory.Required {
+		got = append(got, fmt.Sprintf("%s: %s", required.Kind, required.Source))
 	}
 	if fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("needs\n%q\nwant\n%q", got, want)

@@ -35,7 +35,7 @@ func recentPageSets(g *zos.Group) {
 	g.Notes = []zos.Note{pageSetNote("QMA1", 1, 12), pageSetNote("QMBK", 2, 12)}
 }
 
-func TestUsageNeeds(t *testing.T) {
+func TestUsageRanges(t *testing.T) {
 	usage := func(change func(u *zos.LogUsage)) func(*zos.Group) {
 		return func(g *zos.Group) { change(&g.Members[0].Usage) }
 	}
@@ -76,24 +76,24 @@ func TestPageSetNotes(t *testing.T) {
 	position := func(text string) func(*zos.Group) { return func(g *zos.Group) { g.Notes[0].Position = text } }
 	tests := []retentionCase{
 		{name: "every note counts", change: add(pageSetNote("QMA1", 3, 6), pageSetNote("QMBK", 4, 7)), kept: "QMA1 3, QMBK 4"},
-		{name: "the newest alone", change: add(pageSetNote("QMA1", 3, 6), pageSetNote("QMBK", 4, 7)), rules: archives.Rules{Generations: 1}, kept: "QMA1 5, QMBK 5"},
+		{name: "one generation", change: add(pageSetNote("QMA1", 3, 6), pageSetNote("QMBK", 4, 7)), rules: archives.Rules{Generations: 1}, kept: "QMA1 5, QMBK 5"},
 		{name: "the newest and a spare", change: add(pageSetNote("QMA1", 3, 6), pageSetNote("QMA1", 4, 4), pageSetNote("QMBK", 5, 9)), rules: archives.Rules{Generations: 1, Spare: true}, kept: "QMA1 3, QMBK 5"},
 		{name: "spare with unlimited generations", change: add(pageSetNote("QMA1", 3, 6)), rules: archives.Rules{Spare: true}, kept: "QMA1 3, QMBK 5"},
 		{name: "a note from the future is not a generation", change: add(func() zos.Note { n := pageSetNote("QMA1", 3, 9); n.At = logStart.Add(30 * 24 * time.Hour); return n }()),
 			rules: archives.Rules{Generations: 1}, kept: "QMA1 5, QMBK 5"},
 		{name: "fewer than three ranges before", change: add(pageSetNote("QMA1", 3, 2)), kept: "QMA1 -, QMBK 5"},
-		{name: "none", change: func(g *zos.Group) { g.Notes = g.Notes[1:] }, kept: "QMA1 -, QMBK 5", findings: "page-set-backup-not-noted"},
+		{name: "no note", change: func(g *zos.Group) { g.Notes = g.Notes[1:] }, kept: "QMA1 -, QMBK 5", findings: "page-set-backup-not-noted"},
 		{name: "no RBA", change: position(""), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
 		{name: "invalid RBA", change: position("yesterday"), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
 		{name: "an RBA of eight bytes where the BSDS has six", change: position(rbaIn(8).Wide().String()), kept: "QMA1 -, QMBK 5", findings: "positions-not-comparable"},
 		{name: "an RBA older than the BSDS", change: position("000000001000"), kept: "QMA1 -, QMBK 5", findings: "page-set-backup-too-old"},
 		{name: "an RBA newer than the BSDS", change: position("0000FF001000"), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
-		{name: "the oldest of the three is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 5) }, kept: "QMA1 6, QMBK 5"},
-		{name: "the middle of the three is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 6) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
-		{name: "of a queue manager that left the group", change: add(pageSetNote("QMX", 9, 1)), kept: "QMA1 5, QMBK 5"},
+		{name: "the oldest of the three earlier logs is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 5) }, kept: "QMA1 6, QMBK 5"},
+		{name: "the middle of the three earlier logs is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 6) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
+		{name: "note on a queue manager that left the group", change: add(pageSetNote("QMX", 9, 1)), kept: "QMA1 5, QMBK 5"},
 		{name: "a kind that does not apply to z/OS", change: add(zos.Note{On: "QMA1", ID: "9", Kind: "data-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK 5", findings: "note-position-unknown on-hold"},
 		{name: "saved needs nothing", change: add(zos.Note{On: "QMA1", ID: "9", Kind: "saved", At: logStart, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
-		{name: "of the whole group", change: add(zos.Note{On: "QSG1", ID: "9", Kind: "pageset-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold"},
+		{name: "note on the whole group", change: add(zos.Note{On: "QSG1", ID: "9", Kind: "pageset-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold"},
 	}
 	for _, test := range tests {
 		test.run(t)
@@ -130,13 +130,13 @@ func TestHolds(t *testing.T) {
 		}
 	}
 	tests := []retentionCase{
-		{name: "of the group", change: hold("QSG1", ""), kept: "QMA1 -, QMBK -", findings: "on-hold"},
-		{name: "of a member", change: hold("QMBK", ""), kept: "QMA1 5, QMBK -", findings: "on-hold"},
-		{name: "of a data set: the other copy too", change: hold("QMA1", archiveName("QMA1", 2, 3)), kept: "QMA1 3, QMBK 5", findings: "on-hold"},
-		{name: "of a data set, by the group", change: hold("QSG1", archiveName("QMA1", 1, 3)), kept: "QMA1 3, QMBK 5", findings: "on-hold"},
-		{name: "of an unknown data set", change: hold("QMA1", "MQP.QMA1.ARC1.A0009999"), kept: "QMA1 -, QMBK 5", findings: "on-hold"},
-		{name: "of an unknown data set, by the group", change: hold("QSG1", "MQP.QMA1.ARC1.A0009999"), kept: "QMA1 -, QMBK -", findings: "on-hold"},
-		{name: "of a queue manager that left the group", change: hold("QMX", ""), kept: "QMA1 5, QMBK 5"},
+		{name: "hold on the group", change: hold("QSG1", ""), kept: "QMA1 -, QMBK -", findings: "on-hold"},
+		{name: "hold on a member", change: hold("QMBK", ""), kept: "QMA1 5, QMBK -", findings: "on-hold"},
+		{name: "hold on a data set covers both copies", change: hold("QMA1", archiveName("QMA1", 2, 3)), kept: "QMA1 3, QMBK 5", findings: "on-hold"},
+		{name: "group hold on a data set", change: hold("QSG1", archiveName("QMA1", 1, 3)), kept: "QMA1 3, QMBK 5", findings: "on-hold"},
+		{name: "hold on an unknown data set", change: hold("QMA1", "MQP.QMA1.ARC1.A0009999"), kept: "QMA1 -, QMBK 5", findings: "on-hold"},
+		{name: "group hold on an unknown data set", change: hold("QSG1", "MQP.QMA1.ARC1.A0009999"), kept: "QMA1 -, QMBK -", findings: "on-hold"},
+		{name: "hold on a queue manager that left the group", change: hold("QMX", ""), kept: "QMA1 5, QMBK 5"},
 	}
 	for _, test := range tests {
 		test.run(t)
@@ -211,7 +211,7 @@ func TestStoppedMember(t *testing.T) {
 		{name: "the last checkpoint is older", change: stop(func(_ *zos.Group, m *zos.Member) { m.BSDS.Checkpoints = m.BSDS.Checkpoints[1:] }), kept: "QMA1 1, QMBK 9"},
 		{name: "no checkpoint", change: stop(func(_ *zos.Group, m *zos.Member) { m.BSDS.Checkpoints = nil }), kept: "QMA1 -, QMBK 9", findings: missing},
 		{name: "only notes given by hand", change: stop(func(g *zos.Group, _ *zos.Member) { g.Notes[2].Text = "" }), kept: "QMA1 -, QMBK 9", findings: missing},
-		{name: "running but silent", change: stop(func(_ *zos.Group, m *zos.Member) { m.Status = zos.MemberActive }), kept: "QMA1 -, QMBK 9", findings: missing},
+		{name: "running, but no DISPLAY USAGE response", change: stop(func(_ *zos.Group, m *zos.Member) { m.Status = zos.MemberActive }), kept: "QMA1 -, QMBK 9", findings: missing},
 	} {
 		test.rules = archives.Rules{Generations: 1}
 		test.run(t)
@@ -219,12 +219,12 @@ func TestStoppedMember(t *testing.T) {
 }
 
 func TestStandalone(t *testing.T) {
-	alone := func(g *zos.Group) {
+	makeStandalone := func(g *zos.Group) {
 		g.Name, g.Standalone, g.Members, g.Structures = "QMA1", true, g.Members[:1], nil
 	}
-	retentionCase{name: "needs no structure backup", change: alone, kept: "QMA1 5"}.run(t)
+	retentionCase{name: "needs no structure backup", change: makeStandalone, kept: "QMA1 5"}.run(t)
 	retentionCase{name: "is really a member of a group", change: func(g *zos.Group) {
-		alone(g)
+		makeStandalone(g)
 		g.Members[0].Usage.Structures = zos.LRSNNeed{From: lrsnIn(10), Printed: true}
 	}, kept: "QMA1 -", findings: string(finding.ArchivesFrozen)}.run(t)
 }
@@ -237,6 +237,6 @@ func TestSpareGeneration(t *testing.T) {
 	}
 	spare := archives.Rules{Spare: true}
 	retentionCase{name: "kept", change: ended, rules: spare, kept: "QMA1 2, QMBK 5"}.run(t)
-	retentionCase{name: "not wanted", change: ended, kept: "QMA1 5, QMBK 5"}.run(t)
+	retentionCase{name: "Spare is off", change: ended, kept: "QMA1 5, QMBK 5"}.run(t)
 	retentionCase{name: "already incomplete", change: func(g *zos.Group) { ended(g); uncatalogueBoth(g, "QMA1", 4) }, rules: spare, kept: "QMA1 5, QMBK 5"}.run(t)
 }

@@ -21,6 +21,9 @@ const (
 	afterLog                     // after the newest log in the BSDS
 )
 
+// beforeAllSegments is the index of a position that is older than every segment.
+const beforeAllSegments = -1
+
 // locate returns the index of the oldest segment needed to read the log from rba.
 func (l *memberLog) locate(rba bsds.RBA) (int, location) {
 	if !rba.Known() || rba.Width() != l.width || len(l.segments) == 0 {
@@ -42,24 +45,24 @@ func (l *memberLog) firstEndingAt(p recovery.Position) int {
 	return sort.Search(len(l.maxEnds), func(i int) bool { return l.maxEnds[i] >= p })
 }
 
-// needFromIndex adds a required range that starts at a segment. An index of -1 means
-// before all segments.
-func (l *memberLog) needFromIndex(kind recovery.RangeKind, index int, source string) {
-	need := recovery.RequiredRange{Kind: kind, Source: source}
+// requireFromIndex adds a required range that starts at a segment. An index of
+// beforeAllSegments means that it starts before the oldest one.
+func (l *memberLog) requireFromIndex(kind recovery.RangeKind, index int, source string) {
+	required := recovery.RequiredRange{Kind: kind, Source: source}
 	if index >= 0 && index < len(l.segments) {
-		need.From, need.Name = l.segments[index].From, l.segments[index].ID.Name
+		required.From, required.Name = l.segments[index].From, l.segments[index].ID.Name
 	}
-	l.needs = append(l.needs, need)
+	l.required = append(l.required, required)
 }
 
-// needFromRBA adds a required range that starts at an RBA. If the RBA is older than the
-// BSDS, core/recovery reports the log as lost.
-func (l *memberLog) needFromRBA(kind recovery.RangeKind, rba bsds.RBA, source string) {
+// requireFromRBA adds a required range that starts at an RBA. If the RBA is older than
+// the BSDS, core/recovery reports the log as lost.
+func (l *memberLog) requireFromRBA(kind recovery.RangeKind, rba bsds.RBA, source string) {
 	switch index, loc := l.locate(rba); loc {
 	case withinLog:
-		l.needFromIndex(kind, index, source)
+		l.requireFromIndex(kind, index, source)
 	case beforeLog:
-		l.needFromIndex(kind, -1, source)
+		l.requireFromIndex(kind, beforeAllSegments, source)
 	default:
 		l.reportUnlocated(rba, loc, source)
 	}
@@ -80,29 +83,31 @@ func (l *memberLog) reportUnlocated(rba bsds.RBA, loc location, source string) {
 	}
 }
 
-// hold holds the member's whole log.
-func (l *memberLog) hold(source string) { l.needFromIndex(recovery.Hold, -1, source) }
+// holdLog prevents deletion of the member's whole log.
+func (l *memberLog) holdLog(source string) {
+	l.requireFromIndex(recovery.Hold, beforeAllSegments, source)
+}
 
-// addUsageNeeds adds the requirements that DISPLAY USAGE TYPE(DATASET) reports.
-func (l *memberLog) addUsageNeeds() {
+// addUsageRanges adds the required ranges that DISPLAY USAGE TYPE(DATASET) reports.
+func (l *memberLog) addUsageRanges() {
 	usage := l.member.Usage
 	if l.logMap == nil {
 		return
 	}
-	l.needRestart()
+	l.requireRestart()
 	if unit := usage.Unit; unit.Printed && !unit.From.Zero() {
-		l.needFromRBA(recovery.UnitOfWork, unit.From, fmt.Sprintf("CSQI070I oldest active unit of work %s", unit.From))
+		l.requireFromRBA(recovery.UnitOfWork, unit.From, fmt.Sprintf("CSQI070I oldest active unit of work %s", unit.From))
 	}
 	// This row covers only the current page sets. A restored page set needs the log from
 	// the RBA noted with its backup; see addPageSetBackup.
 	if sets := usage.PageSets; sets.Printed && !sets.From.Zero() {
-		l.needFromRBA(recovery.PageSet, sets.From, fmt.Sprintf("CSQI070I page set recovery %s", sets.From))
+		l.requireFromRBA(recovery.PageSet, sets.From, fmt.Sprintf("CSQI070I page set recovery %s", sets.From))
 	}
 }
 
-// needRestart adds the restart point: the older of CSQI024I and, if page sets are
-// offline, CSQI025I (IBM topic csq849a).
-func (l *memberLog) needRestart() {
+// requireRestart adds the restart point: the older of CSQI024I and, if page sets are
+// offline, CSQI025I (IBM, "How long do I need to keep archive logs", topic csq849a).
+func (l *memberLog) requireRestart() {
 	usage := l.member.Usage
 	if !usage.Known || !usage.Restart.Known() || usage.Restart.Zero() {
 		l.addFinding(finding.RecoveryPointMissing, "the restart RBA is unknown: DISPLAY USAGE TYPE(DATASET) does not report it (CSQI024I, CSQI070I)")
@@ -119,15 +124,15 @@ func (l *memberLog) needRestart() {
 			rba, source = usage.RestartOffline, "CSQI025I"
 		}
 	}
-	l.needFromRBA(recovery.Restart, rba, fmt.Sprintf("%s %s", source, rba))
+	l.requireFromRBA(recovery.Restart, rba, fmt.Sprintf("%s %s", source, rba))
 }
 
-// needRestartWhileStopped adds the restart requirement of a member that cannot answer
+// requireRestartWhileStopped adds the restart requirement of a member that cannot answer
 // DISPLAY USAGE. Restart reads from the last checkpoint, and further back for units of
-// work that were in flight or in doubt and for offline page sets. The BSDS shows
-// neither. A note taken from DISPLAY USAGE bounds both: each was either included in the
-// noted RBA or started after it.
-func (l *memberLog) needRestartWhileStopped(g *zos.Group) {
+// work that were in flight or in doubt and for offline page sets. The BSDS shows neither.
+// A note taken from DISPLAY USAGE bounds both: each was either included in the noted RBA
+// or started after it.
+func (l *memberLog) requireRestartWhileStopped(g *zos.Group) {
 	m := l.member
 	var last bsds.RBA
 	for _, c := range m.BSDS.Checkpoints {
@@ -143,9 +148,9 @@ func (l *memberLog) needRestartWhileStopped(g *zos.Group) {
 	case i < 0:
 		l.addFinding(finding.RecoveryPointMissing, "it is %s and has no page set backup note taken from DISPLAY USAGE, so its oldest unit of work is unknown; start it", m.Status)
 	default:
-		l.needFromRBA(recovery.Restart, last, fmt.Sprintf("last checkpoint %s of the stopped queue manager", last))
+		l.requireFromRBA(recovery.Restart, last, fmt.Sprintf("last checkpoint %s of the stopped queue manager", last))
 		rba := l.noteRBA(notes[i])
-		l.needFromRBA(recovery.UnitOfWork, rba, fmt.Sprintf("units of work in flight or in doubt are not older than %s RBA %s", notes[i], rba))
+		l.requireFromRBA(recovery.UnitOfWork, rba, fmt.Sprintf("units of work in flight or in doubt are not older than %s RBA %s", notes[i], rba))
 	}
 }
 
@@ -153,33 +158,33 @@ func (l *memberLog) needRestartWhileStopped(g *zos.Group) {
 // a member's log from one data set on. Held data sets are never deleted, so an unknown
 // name is a mistake, and everything in the hold's scope is held.
 func (b *builder) addHolds() {
-	for _, sc := range b.group.Holds {
+	for _, hold := range b.group.Holds {
 		members := b.members
-		if l := b.byName[sc.On]; l != nil {
+		if l := b.byName[hold.On]; l != nil {
 			members = []*memberLog{l}
-		} else if sc.On != b.group.Name {
+		} else if hold.On != b.group.Name {
 			continue // not a member of this group
 		}
 		found := false
 		for _, l := range members {
-			if i := l.segmentIndex(sc.Segment); i >= 0 {
-				l.needFromIndex(recovery.Hold, i, sc.String())
+			if i := l.segmentIndex(hold.Segment); i >= 0 {
+				l.requireFromIndex(recovery.Hold, i, hold.String())
 				found = true
 			}
 		}
 		if !found {
-			b.holdMembers(members, sc)
+			b.holdMembers(members, hold)
 		}
 	}
 }
 
 // holdMembers holds the whole log of each of the members.
-func (b *builder) holdMembers(members []*memberLog, sc zos.Hold) {
+func (b *builder) holdMembers(members []*memberLog, hold zos.Hold) {
 	for i, l := range members {
-		if sc.Segment != "" && i == 0 {
-			l.findings = append(l.findings, finding.ForTarget(sc.On, finding.OnHold, "%s names %s, which is not in the inventory: all logs are held", sc, sc.Segment))
+		if hold.Segment != "" && i == 0 {
+			l.findings = append(l.findings, finding.ForTarget(hold.On, finding.OnHold, "%s names %s, which is not in the inventory: all logs are held", hold, hold.Segment))
 		}
-		l.hold(sc.String())
+		l.holdLog(hold.String())
 	}
 }
 

@@ -62,8 +62,8 @@ func drawScenario(t *rapid.T) scenario {
 }
 
 // timeWritten returns a time at which an RBA was being written.
-func timeWritten(p *bsds.Report, at bsds.RBA, now time.Time) time.Time {
-	for _, place := range p.Containing(at) {
+func timeWritten(report *bsds.Report, rba bsds.RBA, now time.Time) time.Time {
+	for _, place := range report.Containing(rba) {
 		now = place.Log.StartTime
 	}
 	return now
@@ -95,7 +95,7 @@ func withCommonLRSN(g *zos.Group) []zos.Note {
 func drawGroup(t *rapid.T) *zos.Group {
 	now := logStart.Add(48 * time.Hour)
 	g := &zos.Group{Name: "QSG1", Observed: now}
-	maxAge := [...]int{2, 2, 2, 2} // how many ranges back each kind of requirement may lie
+	maxAge := [...]int{2, 2, 2, 2} // how many ranges back each requirement may lie: restart, unit of work, structure backup, page set backup
 	maxAge[upTo(t, len(maxAge)-1, "oldest")] = 9
 	for i := range 2 + upTo(t, 2, "members") {
 		g.Members = append(g.Members, drawMember(t, fmt.Sprintf("QMA%d", i+1), now, maxAge[0], maxAge[1]))
@@ -111,8 +111,8 @@ func drawGroup(t *rapid.T) *zos.Group {
 	for i := range g.Members {
 		m := &g.Members[i]
 		for n := range 1 + upTo(t, 2, "page set copies") {
-			at := rba(drawRBA(t, m.BSDS, maxAge[3]*(n+1), "noted"))
-			g.Notes = append(g.Notes, zos.Note{On: m.Name, ID: fmt.Sprint(len(g.Notes) + 1), Kind: "pageset-backup", At: timeWritten(m.BSDS, at, now), Position: at.String()})
+			noted := rba(drawRBA(t, m.BSDS, maxAge[3]*(n+1), "noted"))
+			g.Notes = append(g.Notes, zos.Note{On: m.Name, ID: fmt.Sprint(len(g.Notes) + 1), Kind: "pageset-backup", At: timeWritten(m.BSDS, noted, now), Position: noted.String()})
 		}
 		if oneIn(t, 6, "shipped") {
 			log := m.BSDS.Archive[0][max(0, len(m.BSDS.Archive[0])-1-upTo(t, 8, "sent"))]
@@ -123,64 +123,65 @@ func drawGroup(t *rapid.T) *zos.Group {
 	return g
 }
 
-// drawMember generates a member whose newest log range is being written at now.
-func drawMember(t *rapid.T, name string, now time.Time, restart, unit int) zos.Member {
+// drawMember generates a member whose newest log range is being written at now. The ages
+// limit how many ranges back its restart point and units of work may lie.
+func drawMember(t *rapid.T, name string, now time.Time, maxRestartAge, maxUnitAge int) zos.Member {
 	count := 6 + upTo(t, 12, "ranges")
 	times := make([][2]time.Time, count) // newest first
-	at := now
+	end := now
 	for i := range times {
-		from := at.Add(-time.Duration(1+upTo(t, 7000, "seconds")) * time.Second)
-		times[i] = [2]time.Time{from, at}
-		at = from
+		from := end.Add(-time.Duration(1+upTo(t, 7000, "seconds")) * time.Second)
+		times[i] = [2]time.Time{from, end}
+		end = from
 		if oneIn(t, 4, "idle") {
-			at = from.Add(-time.Duration(upTo(t, 7000, "idle seconds")) * time.Second)
+			end = from.Add(-time.Duration(upTo(t, 7000, "idle seconds")) * time.Second)
 		}
 	}
-	ring, offloading := 2+upTo(t, 3, "ring"), upTo(t, 2, "not archived yet")
+	activeCount, unarchived := 2+upTo(t, 3, "ring"), upTo(t, 2, "not archived yet")
 	m := zos.Member{Name: name, Status: zos.MemberActive, HasArchives: true, Searched: []string{"MQP." + name + ".ARC1"}}
-	p := &bsds.Report{DataSet: "MQP." + name + ".BSDS01", Version: 1, Group: "QSG1", Member: name}
+	report := &bsds.Report{DataSet: "MQP." + name + ".BSDS01", Version: 1, Group: "QSG1", Member: name}
 	next := uint64(firstByte + upTo(t, 1<<20, "first byte"))
 	for k := range count {
-		back := count - 1 - k
+		age := count - 1 - k
 		size := uint64(1 + upTo(t, 2*rangeBytes, "size"))
-		log := bsds.Log{Start: rba(next), End: rba(next + size - 1), StartTime: times[back][0]}
-		log.StartLRSN, _ = bsds.LRSNAt(times[back][0])
-		if back > 0 {
-			log.EndLRSN, _ = bsds.LRSNAt(times[back][1])
+		log := bsds.Log{Start: rba(next), End: rba(next + size - 1), StartTime: times[age][0]}
+		log.StartLRSN, _ = bsds.LRSNAt(times[age][0])
+		if age > 0 {
+			log.EndLRSN, _ = bsds.LRSNAt(times[age][1])
 		}
 		next += size
 		for copyNum := range bsds.Copies {
-			if back < max(ring, offloading+1) {
+			if age < max(activeCount, unarchived+1) {
 				active := log
 				active.DataSet, active.Status = fmt.Sprintf("MQP.%s.LOGCOPY%d.DS%02d", name, copyNum+1, k), bsds.Reusable
-				p.Active[copyNum] = append(p.Active[copyNum], active)
+				report.Active[copyNum] = append(report.Active[copyNum], active)
 			}
-			if back > offloading {
+			if age > unarchived {
 				log.DataSet, log.Catalogued = archiveName(name, copyNum+1, k), bsds.Yes
-				p.Archive[copyNum] = append(p.Archive[copyNum], log)
+				report.Archive[copyNum] = append(report.Archive[copyNum], log)
 				m.Archives.NonVSAM = append(m.Archives.NonVSAM, idcams.NonVSAM{Name: log.DataSet, Creation: now})
 			}
 		}
 	}
-	p.HighestWritten = rba(next - 1)
-	m.BSDS = p
-	m.Usage = zos.LogUsage{Known: true, Restart: rba(drawRBA(t, p, min(restart, 3), "restart")), PageSets: zos.LogNeed{Printed: true, From: rba(drawRBA(t, p, unit, "page sets"))}}
+	report.HighestWritten = rba(next - 1)
+	m.BSDS = report
+	m.Usage = zos.LogUsage{Known: true, Restart: rba(drawRBA(t, report, min(maxRestartAge, 3), "restart")), PageSets: zos.LogNeed{Printed: true, From: rba(drawRBA(t, report, maxUnitAge, "page sets"))}}
 	if oneIn(t, 3, "offline") {
-		m.Usage.HasOffline, m.Usage.RestartOffline = true, rba(drawRBA(t, p, restart, "offline"))
+		m.Usage.HasOffline, m.Usage.RestartOffline = true, rba(drawRBA(t, report, maxRestartAge, "offline"))
 	}
 	if oneIn(t, 3, "unit") {
-		m.Usage.Unit = zos.LogNeed{Printed: true, From: rba(drawRBA(t, p, unit, "unit"))}
+		m.Usage.Unit = zos.LogNeed{Printed: true, From: rba(drawRBA(t, report, maxUnitAge, "unit"))}
 	}
 	if oneIn(t, 3, "row") {
-		all := rangesOf(p)
-		m.Usage.Structures = zos.LRSNNeed{Printed: true, From: all[max(0, len(all)-1-upTo(t, unit, "row's range"))].log.StartLRSN}
+		all := rangesOf(report)
+		m.Usage.Structures = zos.LRSNNeed{Printed: true, From: all[max(0, len(all)-1-upTo(t, maxUnitAge, "row's range"))].log.StartLRSN}
 	}
 	return m
 }
 
 // drawRBA draws an RBA from the newest ranges of a log.
-func drawRBA(t *rapid.T, p *bsds.Report, newest int, label string) uint64 {
-	all := rangesOf(p)
+func drawRBA(t *rapid.T, report *bsds.Report, newest int, label string) uint64 {
+	all := rangesOf(report)
 	r := all[max(0, len(all)-1-upTo(t, newest, label))]
 	return r.from + uint64(upTo(t, int(r.to-r.from), label+" in it"))
 }
