@@ -63,7 +63,7 @@ func (l StatusLimits) violations(targets []TargetStatus) []string {
 		}
 	}
 	if !anyScheduled && !anyRan {
-		return append(lines, "NOTHING TO MONITOR: no task has a schedule or has ever run")
+		return append(lines, "NOTHING TO WATCH: no task has a schedule or has ever run")
 	}
 	for _, t := range targets {
 		for _, task := range t.Tasks {

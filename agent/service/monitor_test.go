@@ -21,7 +21,7 @@ func TestStatusLimitViolations(t *testing.T) {
 		want   []string
 	}{
 		"no limits":            {0, "never", []TaskStatus{{Task: "a/t", Mode: "apply"}}, []string{}},
-		"nothing to watch":     {0, "warning", []TaskStatus{{Task: "a/t"}}, []string{"NOTHING TO MONITOR: no task has a schedule or has ever run"}},
+		"nothing to watch":     {0, "warning", []TaskStatus{{Task: "a/t"}}, []string{"NOTHING TO WATCH: no task has a schedule or has ever run"}},
 		"young enough":         {26 * time.Hour, "never", []TaskStatus{{Task: "a/t", Mode: "plan", LastGood: ago(26 * time.Hour)}}, []string{}},
 		"too old":              {26 * time.Hour, "never", []TaskStatus{{Task: "a/t", Mode: "plan", LastGood: ago(26*time.Hour + time.Second)}}, []string{"TOO OLD: ORDERS a/t: the last successful run was 1d2h ago (limit 26h)"}},
 		"never ran":            {48 * time.Hour, "never", []TaskStatus{{Task: "a/t", Mode: "plan"}}, []string{"TOO OLD: ORDERS a/t: no successful run recorded"}},

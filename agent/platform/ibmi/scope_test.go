@@ -66,7 +66,7 @@ func TestCheckScope(t *testing.T) {
 		{"CRTSAVF", "CRTSAVF without FILE does not name a save file"},
 
 		{"DLTLIB LIB(QMORDERS)", "cannot determine which objects DLTLIB acts on"},
-		{"CHGJRN JRN(QMORDERS", "bracket"},
+		{"CHGJRN JRN(QMORDERS", "missing closing parenthesis"},
 	}
 	for _, test := range tests {
 		err := Driver{}.CheckScope(orders, "QMORDERS", command("ORDERS", test.text))
