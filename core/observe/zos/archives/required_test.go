@@ -164,7 +164,7 @@ func TestShipped(t *testing.T) {
 		{name: "an LRSN of another width", change: notes(shipped("QMA1", 6, "lrsn=0000"+lrsnIn(2).String())), kept: "QMA1 -, QMBK -", findings: "on-hold positions-not-comparable"},
 		{name: "an LRSN before the oldest log", change: notes(shipped("QMA1", 6, "lrsn=000000000001")), kept: "QMA1 -, QMBK -", findings: "on-hold receiver-lost"},
 		{name: "a single data set", change: notes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
-		{name: "neither RBA nor data set", change: notes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart}), kept: "QMA1 -, QMBK -", findings: "recovery-point-invalid note-position-unknown on-hold"},
+		{name: "neither RBA nor data set", change: notes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart}), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold recovery-point-invalid"},
 	}
 	for _, test := range tests {
 		test.run(t)
