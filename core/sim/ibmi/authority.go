@@ -92,14 +92,14 @@ func (c *call) authorizeCommand(cmd *command) error {
 	if slices.Contains(adminCommands, cmd.name) && !c.machine.isMQAdmin(c.job.User) {
 		return escape("AMQ8135", os400.ID{})
 	}
-	p := permissions[cmd.name]
-	if err := c.checkSpecial(p.special...); err != nil {
+	perm := permissions[cmd.name]
+	if err := c.checkSpecial(perm.special...); err != nil {
 		return err
 	}
-	if p.objects == nil {
+	if perm.objects == nil {
 		return nil
 	}
-	return c.machine.authorize(c.job.User, p.objects(c)...)
+	return c.machine.authorize(c.job.User, perm.objects(c)...)
 }
 
 // setOwner grants the creator of an object *ALL authority to it. Ownership is not
@@ -341,8 +341,8 @@ func (m *Machine) viewReceiverAuthority(id os400.ID) []requirement {
 // authorizeDelete checks the user's authority to delete a receiver: to the receiver, to
 // its journal, and for DLTOPT(*IGNEXITPGM) *ALLOBJ and *SECADM (IBM Documentation,
 // DLTJRNRCV).
-func (c *call) authorizeDelete(id os400.ID, o os400.DeleteOptions) error {
-	if o.IgnoreExits {
+func (c *call) authorizeDelete(id os400.ID, opts os400.DeleteOptions) error {
+	if opts.IgnoreExits {
 		if err := c.checkSpecial("*ALLOBJ", "*SECADM"); err != nil {
 			return err
 		}

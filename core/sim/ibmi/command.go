@@ -15,7 +15,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 )
 
-// command defines a CL command.
+// command defines a CL command. Definitions list the fields in order, without their
+// names: name, number of positional parameters, parameters, implementation.
 type command struct {
 	name string
 	// positional is the number of leading params that may be given without a keyword.
@@ -35,8 +36,8 @@ type call struct {
 
 // send sends a message from package msgtable to the job.
 func (c *call) send(kind MessageKind, id string, args ...any) {
-	t := msgtable.Of(id)
-	c.result.Messages = append(c.result.Messages, JobMessage{ID: id, Text: t.Fill(args...), Kind: kind})
+	template := msgtable.Of(id)
+	c.result.Messages = append(c.result.Messages, JobMessage{ID: id, Text: template.Fill(args...), Kind: kind})
 }
 
 // complete sends a completion message.
@@ -71,7 +72,7 @@ func (m *Machine) Run(ctx context.Context, job *os400.Job, text string) (Result,
 }
 
 // RunUnforced is like Run, for batches of commands: deletions by DLTJRNRCV are durable,
-// and their storage is freed, only after [os400.System.Force] succeeds. Any other command
+// and their storage is freed, only after [os400.System.Sync] succeeds. Any other command
 // is durable at once, and makes earlier deletions durable too.
 func (m *Machine) RunLater /*rename:RunLater:RunUnforced*/ (ctx context.Context, job *os400.Job, text string) (Result, error) {
 	var result Result
@@ -102,24 +103,24 @@ func (m *Machine) RunLater /*rename:RunLater:RunUnforced*/ (ctx context.Context,
 // parse looks up the command and parses its parameters. Errors are sent as diagnostic
 // messages, followed by escape message CPF0006.
 func (c *call) parse(text string) (*command, error) {
-	given, err := cl.Parse(text)
+	parsed, err := cl.Parse(text)
 	if err != nil {
 		c.send(Diagnostic, "CPD0020", err)
 		return nil, os400.Escape("CPF0006", os400.ID{}, "*N")
 	}
-	cmd, known := findCommand(given.Name)
-	if !known || !commandLibraries[given.Library] {
-		library := given.Library
+	cmd, known := findCommand(parsed.Name)
+	if !known || !commandLibraries[parsed.Library] {
+		library := parsed.Library
 		if library == "" {
 			library = "*LIBL"
 		}
-		c.send(Diagnostic, "CPD0030", given.Name, library)
-		return nil, os400.Escape("CPF0006", os400.ID{}, given.Name)
+		c.send(Diagnostic, "CPD0030", parsed.Name, library)
+		return nil, os400.Escape("CPF0006", os400.ID{}, parsed.Name)
 	}
-	args, errs := cmd.parseArgs(given)
-	for _, f := range errs {
-		if !f.silent {
-			c.send(Diagnostic, f.id, f.args...)
+	args, errs := cmd.parseArgs(parsed)
+	for _, paramErr := range errs {
+		if !paramErr.silent {
+			c.send(Diagnostic, paramErr.id, paramErr.args...)
 		}
 	}
 	if len(errs) > 0 {
@@ -160,11 +161,11 @@ func Commands() []string {
 
 func findCommand(name string) (*command, bool) {
 	all := commands()
-	at, found := slices.BinarySearchFunc(all, name, func(c command, name string) int { return strings.Compare(c.name, name) })
+	i, found := slices.BinarySearchFunc(all, name, func(c command, name string) int { return strings.Compare(c.name, name) })
 	if !found {
 		return nil, false
 	}
-	return &all[at], true
+	return &all[i], true
 }
 
 // Parameters shared by many commands.
@@ -271,11 +272,11 @@ func mqEscape(err error, manager, name string) error {
 		if !errors.Is(err, row.err) {
 			continue
 		}
-		subject := name
+		data := name
 		if row.namesManager {
-			subject = manager
+			data = manager
 		}
-		return escape(row.id, os400.ID{Name: subject}, subject)
+		return escape(row.id, os400.ID{Name: data}, data)
 	}
 	return err
 }

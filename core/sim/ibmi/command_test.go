@@ -67,21 +67,21 @@ func TestParseArgs(t *testing.T) {
 		{"PWRDWNSYS OPTION(*IMMED)", []string{"CPD0071"}, nil},
 		{"PWRDWNSYS OPTION(*IMMED) RESTART(*NO)", []string{"CPD0084"}, nil},
 	} {
-		given, err := cl.Parse(test.text)
+		parsed, err := cl.Parse(test.text)
 		if err != nil {
 			t.Fatalf("%s: %v", test.text, err)
 		}
-		cmd, known := findCommand(given.Name)
+		cmd, known := findCommand(parsed.Name)
 		if !known {
-			t.Fatalf("%s is not known", given.Name)
+			t.Fatalf("%s is not known", parsed.Name)
 		}
-		args, errs := cmd.parseArgs(given)
+		args, errs := cmd.parseArgs(parsed)
 		var ids []string
-		for _, f := range errs {
-			if f.silent {
-				f.id = "(" + f.id + ")"
+		for _, paramErr := range errs {
+			if paramErr.silent {
+				paramErr.id = "(" + paramErr.id + ")"
 			}
-			ids = append(ids, f.id)
+			ids = append(ids, paramErr.id)
 		}
 		if !slices.Equal(ids, test.errs) {
 			t.Errorf("%s: errors = %v, want %v", test.text, ids, test.errs)
@@ -107,12 +107,12 @@ func TestObjectArgument(t *testing.T) {
 		"WRKJRNA QMSATURN.Q/AMQBJRN":   "QMSATURN.Q/AMQBJRN",
 		"WRKJRNA JRN(*CURLIB/amqajrn)": "QGPL/AMQAJRN",
 	} {
-		given, err := cl.Parse(text)
+		parsed, err := cl.Parse(text)
 		if err != nil {
 			t.Fatal(err)
 		}
-		cmd, _ := findCommand(given.Name)
-		args, errs := cmd.parseArgs(given)
+		cmd, _ := findCommand(parsed.Name)
+		args, errs := cmd.parseArgs(parsed)
 		if got := args.object("JRN", defaultLib).String(); len(errs) > 0 || got != want {
 			t.Errorf("%s: got %s, %v, want %s", text, got, errs, want)
 		}

@@ -18,14 +18,15 @@ func authorityCommands() []command {
 	kind := parameter{keyword: "OBJTYPE", kind: kindSpecial, specials: objectTypes, required: true}
 	users := parameter{keyword: "USER", kind: kindName, specials: []string{publicUser}, maxValues: 50, required: true}
 	authority := parameter{keyword: "AUT", kind: kindSpecial, specials: os400.AuthorityWords(), maxValues: 10, required: true}
-	tested := authority
-	tested.required, tested.specials, tested.defaultValue = false, append([]string{"*NONE"}, authority.specials[:3]...), "*NONE"
-	tested.specials = append(tested.specials, authority.specials[4:]...)
+	// CHKOBJ accepts *NONE instead of *EXCLUDE, which is at index 3.
+	checkedAuthority := authority
+	checkedAuthority.required, checkedAuthority.specials, checkedAuthority.defaultValue = false, append([]string{"*NONE"}, authority.specials[:3]...), "*NONE"
+	checkedAuthority.specials = append(checkedAuthority.specials, authority.specials[4:]...)
 	return []command{
 		{"GRTOBJAUT", 4, []parameter{names, kind, users, authority}, grantAuthority},
 		{"RVKOBJAUT", 4, []parameter{names, kind, users, authority}, revokeAuthority},
 		{"DSPOBJAUT", 2, []parameter{name, kind, outputParam}, showAuthority},
-		{"CHKOBJ", 2, []parameter{name, kind, tested}, checkObject},
+		{"CHKOBJ", 2, []parameter{name, kind, checkedAuthority}, checkObject},
 	}
 }
 
@@ -34,7 +35,7 @@ func authorityCommands() []command {
 func (c *call) objects() ([]os400.Object, error) {
 	kind := c.args.text("OBJTYPE")[1:]
 	id := c.args.object("OBJ", defaultLib)
-	if q := c.args.text("OBJ"); q == "*ALL" || kind != "JRNRCV" {
+	if name := c.args.text("OBJ"); name == "*ALL" || kind != "JRNRCV" {
 		o := resolveObject(kind, id)
 		return []os400.Object{o}, c.machine.checkExists(o)
 	}
@@ -174,16 +175,16 @@ func checkObject(_ context.Context, c *call) error {
 // group profile are modelled.
 func profileCommands() []command {
 	name := parameter{keyword: "USRPRF", kind: kindName, required: true}
-	special := func(first ...string) parameter {
-		return parameter{keyword: "SPCAUT", kind: kindSpecial, maxValues: 8, specials: append(first, os400.SpecialWords()...), defaultValue: first[0]}
+	specialParam := func(extraValues ...string) parameter {
+		return parameter{keyword: "SPCAUT", kind: kindSpecial, maxValues: 8, specials: append(extraValues, os400.SpecialWords()...), defaultValue: extraValues[0]}
 	}
-	group := func(first ...string) parameter {
-		return parameter{keyword: "GRPPRF", kind: kindName, specials: first, defaultValue: first[0]}
+	groupParam := func(extraValues ...string) parameter {
+		return parameter{keyword: "GRPPRF", kind: kindName, specials: extraValues, defaultValue: extraValues[0]}
 	}
 	ignored := ignoredParams("PASSWORD", "STATUS", "USRCLS", "INLPGM", "INLMNU", "LMTCPB", "TEXT", "CCSID", "HOMEDIR", "JOBD", "MSGQ")
 	return []command{
-		{"CRTUSRPRF", 1, append([]parameter{name, special("*NONE"), group("*NONE")}, ignored...), createProfile},
-		{"CHGUSRPRF", 1, append([]parameter{name, special("*SAME", "*NONE"), group("*SAME", "*NONE")}, ignored...), changeProfile},
+		{"CRTUSRPRF", 1, append([]parameter{name, specialParam("*NONE"), groupParam("*NONE")}, ignored...), createProfile},
+		{"CHGUSRPRF", 1, append([]parameter{name, specialParam("*SAME", "*NONE"), groupParam("*SAME", "*NONE")}, ignored...), changeProfile},
 		{"DSPUSRPRF", 2, []parameter{
 			{keyword: "USRPRF", kind: kindName, required: true, specials: []string{"*CURRENT"}}, choice("TYPE", "*BASIC"), outputParam,
 		}, showProfile},

@@ -21,19 +21,19 @@ const (
 // journalCommands work on journals.
 func journalCommands() []command {
 	journal := parameter{keyword: "JRN", kind: kindObject, required: true}
-	first := parameter{keyword: "JRNRCV", kind: kindObject, required: true}
+	firstReceiver := parameter{keyword: "JRNRCV", kind: kindObject, required: true}
 	// *ASSOC is a simulator extension. IBM i associates restored receivers with the
 	// interactive option 9 of WRKJRN, or with QSYS2.ASSOCIATE_JOURNAL_RECEIVER.
-	next := parameter{keyword: "JRNRCV", kind: kindObject, specials: []string{"*SAME", "*GEN", "*ASSOC"}, defaultValue: "*SAME"}
+	nextReceiver := parameter{keyword: "JRNRCV", kind: kindObject, specials: []string{"*SAME", "*GEN", "*ASSOC"}, defaultValue: "*SAME"}
 	queue := parameter{keyword: "MSGQ", kind: kindObject, defaultValue: "QSYS/QSYSOPR"}
-	same := parameter{keyword: "MSGQ", kind: kindObject, specials: []string{"*SAME"}, defaultValue: "*SAME"}
+	changedQueue := parameter{keyword: "MSGQ", kind: kindObject, specials: []string{"*SAME"}, defaultValue: "*SAME"}
 	return []command{
 		{"CRTJRN", 2, append([]parameter{
-			journal, first, queue, choice("MNGRCV", "*SYSTEM", "*USER"), choice("DLTRCV", "*NO", "*YES"),
+			journal, firstReceiver, queue, choice("MNGRCV", "*SYSTEM", "*USER"), choice("DLTRCV", "*NO", "*YES"),
 			choice("RCVSIZOPT", "*SYSDFT", "*NONE", "*MAXOPT1", "*MAXOPT2", "*MAXOPT3"),
 		}, ignoredParams("TEXT", "ASP", "AUT")...), createJournal},
 		{"CHGJRN", 2, []parameter{
-			journal, next, choice("SEQOPT", "*CONT", "*RESET"), same,
+			journal, nextReceiver, choice("SEQOPT", "*CONT", "*RESET"), changedQueue,
 			choice("MNGRCV", "*SAME", "*SYSTEM", "*USER"), choice("DLTRCV", "*SAME", "*NO", "*YES"), textParam,
 		}, changeJournal},
 		{"DLTJRN", 1, []parameter{journal}, deleteJournal},
@@ -170,8 +170,8 @@ func describeChanges(before, after os400.Journal) []string {
 	if after.DeleteReceivers != before.DeleteReceivers {
 		all = append(all, "DLTRCV("+ifElse(after.DeleteReceivers, "*YES", "*NO")+")")
 	}
-	if now := messageQueue(after); now != messageQueue(before) {
-		all = append(all, "MSGQ("+now.String()+")")
+	if queue := messageQueue(after); queue != messageQueue(before) {
+		all = append(all, "MSGQ("+queue.String()+")")
 	}
 	return all
 }
@@ -249,7 +249,7 @@ func (c *call) deleteReceiver(ctx context.Context, id os400.ID, options os400.De
 	if err := c.authorizeDelete(id, options); err != nil {
 		return err
 	}
-	if err := c.sys.DeleteReceiverLater(ctx, *c.job, id, options); err != nil {
+	if err := c.sys.DeleteReceiverNoSync(ctx, *c.job, id, options); err != nil {
 		return err
 	}
 	c.complete("CPC2191", id, "JRNRCV")
@@ -344,13 +344,13 @@ func removeRemote(_ context.Context, c *call) error {
 		return err
 	}
 	name, database := c.args.text("JRN"), c.args.text("RMTJRNRDB")
-	at := slices.IndexFunc(journal.Remotes, func(r os400.Remote) bool {
+	i := slices.IndexFunc(journal.Remotes, func(r os400.Remote) bool {
 		return r.Database == database && (name == "*DFT" || name == r.Name)
 	})
-	if at < 0 {
+	if i < 0 {
 		return escape("SIM0005", os400.ID{Name: name}, manager.Name(), name, database)
 	}
-	remote := journal.Remotes[at].ID
+	remote := journal.Remotes[i].ID
 	if err := c.sys.RemoveRemote(journal.ID, remote); err != nil {
 		return err
 	}

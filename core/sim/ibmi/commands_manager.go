@@ -175,18 +175,18 @@ func startManager(ctx context.Context, c *call) error {
 	return nil
 }
 
-func (c *call) reportRestart(manager string, r *engine.Restarted) {
-	if n := len(r.BackedOut); n > 0 {
+func (c *call) reportRestart(manager string, restart *engine.Restarted) {
+	if n := len(restart.BackedOut); n > 0 {
 		c.send(Info, "SIM0012", unitsOfWork(n), manager)
 	}
-	if n := len(r.InDoubt); n > 0 {
+	if n := len(restart.InDoubt); n > 0 {
 		c.send(Info, "SIM0013", unitsOfWork(n), manager)
 	}
-	for _, ref := range r.Rebuilt {
-		c.forward(Info, qmgr.Recreated(ref))
+	for _, ref := range restart.Rebuilt {
+		c.forward(Info, qmgr.RecreatedMessage(ref))
 	}
-	for _, ref := range r.Damaged {
-		c.forward(Diagnostic, qmgr.Damaged(ref))
+	for _, ref := range restart.Damaged {
+		c.forward(Diagnostic, qmgr.DamagedMessage(ref))
 	}
 }
 
@@ -233,7 +233,7 @@ func recordImages(ctx context.Context, c *call) error {
 		return mqEscape(err, manager.Name(), c.args.text("OBJ"))
 	}
 	if c.args.has("DSPJRNDTA", "*YES") {
-		for _, m := range manager.Published() {
+		for _, m := range manager.PublishedMessages() {
 			c.forward(Info, m)
 		}
 	}
@@ -398,6 +398,7 @@ func deleteQueue(ctx context.Context, c *call) error {
 		return err
 	}
 	name := c.args.text("QNAME")
+	// false: do not purge its messages
 	if err := manager.DeleteQueue(ctx, name, false); err != nil {
 		return mqEscape(err, manager.Name(), name)
 	}

@@ -26,14 +26,14 @@ func TestParseCutoff(t *testing.T) {
 	}
 	for _, invalid := range []string{"", "AMQA000008QMMP1     2003052714053512", "AMQA000008QMMP1     2003052714053512 ", "AMQA000008QMMP1     ****************"} {
 		if got, err := parseCutoff(invalid); err == nil {
-			t.Errorf("%q: %q", invalid, got)
+			t.Errorf("parseCutoff(%q) = %q, want an error", invalid, got)
 		}
 	}
 }
 
-// The attach times are from the published screenshot, in which 008 to 010 are kept. A
-// cutoff equal to an attach time keeps one more receiver; a cutoff older than all keeps
-// all.
+// The attach times are from a screenshot published with jrnmaint, in which receivers
+// AMQA000008 to AMQA000010 are kept. A cutoff equal to an attach time keeps one more
+// receiver; a cutoff older than all keeps all.
 func TestIsDeletablePublishedExample(t *testing.T) {
 	attached := []string{
 		"1020920165108", "1021003163448", "1021118110720", "1021212230121", "1021213060151", "1030112125640", "1030204170314",
@@ -41,11 +41,11 @@ func TestIsDeletablePublishedExample(t *testing.T) {
 	}
 	var receivers []os400.Receiver
 	for i, timestamp := range attached {
-		at, err := time.Parse("20060102150405", "20"+timestamp[1:])
-		if err != nil || formatAttachTime(at) != timestamp {
-			t.Fatalf("%s formats as %s: %v", timestamp, formatAttachTime(at), err)
+		attachTime, err := time.Parse("20060102150405", "20"+timestamp[1:])
+		if err != nil || formatAttachTime(attachTime) != timestamp {
+			t.Fatalf("%s formats as %s: %v", timestamp, formatAttachTime(attachTime), err)
 		}
-		receivers = append(receivers, os400.Receiver{ID: os400.ID{Library: "QMMP1", Name: fmt.Sprintf("AMQA%06d", i)}, Attach: at})
+		receivers = append(receivers, os400.Receiver{ID: os400.ID{Library: "QMMP1", Name: fmt.Sprintf("AMQA%06d", i)}, Attach: attachTime})
 	}
 	for cutoff, firstKept := range map[string]int{
 		"1030527140535": 8, "1030527145449": 9, "1030527145450": 10, "1021003163448": 0, "1020920165108": 0, "0991231235959": 0,

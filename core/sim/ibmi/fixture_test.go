@@ -16,15 +16,15 @@ import (
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
 )
 
-// fakeClock advances by step on every read. With a step above one second, no event shares
-// a second with a receiver's attach time, which package observe would warn about.
+// fakeClock advances by step each time it is read. With a step above one second, no event
+// shares a second with a receiver's attach time, which package observe would warn about.
 type fakeClock struct {
 	mu   sync.Mutex
 	now  time.Time
 	step time.Duration
 }
 
-func (c *fakeClock) read() time.Time {
+func (c *fakeClock) Now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.now = c.now.Add(c.step)
@@ -39,98 +39,102 @@ func (c *fakeClock) advance(d time.Duration) {
 
 // fixture is a Machine on an in-memory disk, with a job to run commands in.
 type fixture struct {
-	t     testing.TB
-	ctx   context.Context
-	disk  fsys.FS
-	clock *fakeClock
-	m     *Machine
-	job   *os400.Job
+	t       testing.TB
+	ctx     context.Context
+	disk    fsys.FS
+	clock   *fakeClock
+	machine *Machine
+	job     *os400.Job
 }
 
 func newFixture(tb testing.TB) *fixture {
 	tb.Helper()
-	s := &fixture{
+	fx := &fixture{
 		t: tb, ctx: context.Background(), disk: crashtest.New(),
 		clock: &fakeClock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("CEST", 7200))},
 		job:   &os400.Job{Name: "000001/QMQM/NIGHTLY", User: "QMQM"},
 	}
-	sys, err := os400.Create(s.options(), os400.Settings{Name: "PAY1"})
-	s.must(err)
-	s.m, err = Open(sys)
-	s.must(err)
-	return s
+	sys, err := os400.Create(fx.options(), os400.Settings{Name: "PAY1"})
+	fx.must(err)
+	fx.machine, err = Open(sys)
+	fx.must(err)
+	return fx
 }
 
-func (s *fixture) options() os400.Options {
-	return os400.Options{Disk: s.disk, Now: s.clock.read, Exits: ExitPrograms()}
+func (fx *fixture) options() os400.Options {
+	return os400.Options{Disk: fx.disk, Now: fx.clock.Now, Exits: ExitPrograms()}
 }
 
 // reopen opens the machine as another process would.
-func (s *fixture) reopen() {
-	s.t.Helper()
-	sys, err := os400.Open(s.options())
-	s.must(err)
-	s.m, err = Open(sys)
-	s.must(err)
+func (fx *fixture) reopen() {
+	fx.t.Helper()
+	sys, err := os400.Open(fx.options())
+	fx.must(err)
+	fx.machine, err = Open(sys)
+	fx.must(err)
 }
 
-func (s *fixture) must(err error) {
-	s.t.Helper()
+func (fx *fixture) must(err error) {
+	fx.t.Helper()
 	if err != nil {
-		s.t.Fatal(err)
+		fx.t.Fatal(err)
 	}
 }
 
-// startManager creates and starts a default queue manager with 64 KB receivers.
-func (s *fixture) startManager(name string) *qmgr.Manager {
-	s.t.Helper()
-	m, err := s.m.Create(s.ctx, qmgr.Spec{Name: name, Threshold: 64, Default: true})
-	s.must(err)
-	_, err = m.Start(s.ctx)
-	s.must(err)
-	return m
+// startManager creates and starts a queue manager with 64 KB receivers and makes it the
+// system's default.
+func (fx *fixture) startManager(name string) *qmgr.Manager {
+	fx.t.Helper()
+	manager, err := fx.machine.Create(fx.ctx, qmgr.Spec{Name: name, Threshold: 64, Default: true})
+	fx.must(err)
+	_, err = manager.Start(fx.ctx)
+	fx.must(err)
+	return manager
 }
 
-// mustRun runs a CL command that must succeed.
-func (s *fixture) mustRun(text string) Result {
-	s.t.Helper()
-	result, err := s.m.Run(s.ctx, s.job, text)
+// mustRun runs a CL command that must succeed, then advances the clock so that the next
+// event has a later timestamp.
+func (fx *fixture) mustRun(text string) Result {
+	fx.t.Helper()
+	result, err := fx.machine.Run(fx.ctx, fx.job, text)
 	if err != nil {
-		s.t.Fatalf("%s: %v\n%s", text, err, result)
+		fx.t.Fatalf("%s: %v\n%s", text, err, result)
 	}
-	s.clock.advance(2 * time.Second)
+	fx.clock.advance(2 * time.Second)
 	return result
 }
 
-// fill puts messages on a queue until the given number of receivers has been added.
-func (s *fixture) fill(m *qmgr.Manager, queue string, receivers int) {
-	s.t.Helper()
-	for want := len(s.receivers(m)) + receivers; len(s.receivers(m)) < want; {
-		_, err := m.Put(s.ctx, queue, engine.Message{Persistent: true, Body: []byte(strings.Repeat("order ", 1000))})
-		s.must(err)
-		s.clock.advance(time.Minute)
+// fillReceivers puts messages on a queue until the given number of receivers has been
+// added.
+func (fx *fixture) fillReceivers(manager *qmgr.Manager, queue string, receivers int) {
+	fx.t.Helper()
+	for want := len(fx.receivers(manager)) + receivers; len(fx.receivers(manager)) < want; {
+		_, err := manager.Put(fx.ctx, queue, engine.Message{Persistent: true, Body: []byte(strings.Repeat("order ", 1000))})
+		fx.must(err)
+		fx.clock.advance(time.Minute)
 	}
 }
 
-func (s *fixture) receivers(m *qmgr.Manager) []os400.Receiver {
-	return s.m.System().Receivers(m.Journal())
+// receivers returns the receiver directory of the queue manager's journal.
+func (fx *fixture) receivers(manager *qmgr.Manager) []os400.Receiver {
+	return fx.machine.System().Receivers(manager.Journal())
 }
 
-// tick advances the clock by d, calling Tick every minute.
-func (s *fixture) tick(d time.Duration) {
-	s.t.Helper()
-	for end := s.clock.read().Add(d); s.clock.read().Before(end); {
-		s.clock.advance(time.Minute)
-		s.must(s.m.Tick(s.ctx))
+// runFor advances the clock by d, calling Machine.Tick every minute.
+func (fx *fixture) runFor(d time.Duration) {
+	fx.t.Helper()
+	for end := fx.clock.Now().Add(d); fx.clock.Now().Before(end); {
+		fx.clock.advance(time.Minute)
+		fx.must(fx.machine.Tick(fx.ctx))
 	}
 }
 
 // mustQuery runs a query that must succeed.
-func (s *fixture) mustQuery(language mq.Language, queueManager, text string) string {
-	s.t.Helper()
-	resp, err := s.m.Query(s.ctx, mq.Query{Language: language, QueueManager: queueManager, Text: text})
+func (fx *fixture) mustQuery(language mq.Language, queueManager, text string) string {
+	fx.t.Helper()
+	resp, err := fx.machine.Query(fx.ctx, mq.Query{Language: language, QueueManager: queueManager, Text: text})
 	if err != nil {
-		s.t.Fatalf("%s %s: %v", language, text, err)
+		fx.t.Fatalf("%s %s: %v", language, text, err)
 	}
 	return string(resp.Body)
 }

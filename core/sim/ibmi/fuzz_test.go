@@ -24,21 +24,21 @@ func FuzzCL(f *testing.F) {
 	} {
 		f.Add(seed)
 	}
-	s := newFixture(f)
-	s.startManager("TEST")
-	s.must(s.m.Suspend(s.ctx))
-	s.disk = fsys.ReadOnly(s.disk)
-	s.reopen()
+	fx := newFixture(f)
+	fx.startManager("TEST")
+	fx.must(fx.machine.Suspend(fx.ctx))
+	fx.disk = fsys.ReadOnly(fx.disk)
+	fx.reopen()
 	f.Fuzz(func(t *testing.T, text string) {
-		job := *s.job
-		result, err := s.m.Run(s.ctx, &job, text)
+		job := *fx.job
+		result, err := fx.machine.Run(fx.ctx, &job, text)
 		silent := strings.Contains(strings.ToUpper(text), "CHKOBJ") // CHKOBJ sends no message on success
 		if err == nil && len(result.Messages) == 0 && result.Output == "" && !silent {
 			t.Errorf("%q produced no message or output", text)
 		}
 		var escaped *os400.Error
 		if errors.As(err, &escaped) && (escaped.ID == "" || escaped.Text == "") {
-			t.Errorf("%q: %#v", text, escaped)
+			t.Errorf("%q: escape message lacks an ID or text: %#v", text, escaped)
 		}
 	})
 }
@@ -52,14 +52,14 @@ func FuzzQuery(f *testing.F) {
 	} {
 		f.Add(seed[0], seed[1])
 	}
-	s := newFixture(f)
-	s.startManager("TEST")
+	fx := newFixture(f)
+	fx.startManager("TEST")
 	f.Fuzz(func(t *testing.T, language, text string) {
 		q := mq.Query{Language: mq.Language(language), QueueManager: "TEST", Text: text}
-		_, err := s.m.Query(s.ctx, q)
+		_, err := fx.machine.Query(fx.ctx, q)
 		class, _, _ := classify.Classify(q.Language, text)
 		if refused := errors.As(err, new(*mq.RefusedError)); refused != (class != classify.Display) {
-			t.Errorf("%s is a %s: %v", q, class, err)
+			t.Errorf("%s is classified as %s, but the error is %v", q, class, err)
 		}
 	})
 }

@@ -13,33 +13,33 @@ import (
 // Resume restores the open unit of work. A queue manager that is reopened without having
 // been suspended has crashed.
 func TestSuspendAndResume(t *testing.T) {
-	s := newFixture(t)
-	m := s.startManager("TEST")
-	s.must(m.DefineQueue(s.ctx, "DEEP", nil))
+	fx := newFixture(t)
+	m := fx.startManager("TEST")
+	fx.must(m.DefineQueue(fx.ctx, "DEEP", nil))
 	unit, err := m.Begin("order.exe")
-	s.must(err)
-	_, err = unit.Put(s.ctx, "DEEP", engine.Message{Persistent: true, Body: []byte("order")})
-	s.must(err)
-	s.must(s.m.Suspend(s.ctx))
-	s.must(s.m.Suspend(s.ctx)) // idempotent
-	s.reopen()
-	s.must(s.m.Tick(s.ctx))
-	if _, err := s.m.Run(s.ctx, s.job, "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL)"); !isEscape(err, "AMQ8146") {
+	fx.must(err)
+	_, err = unit.Put(fx.ctx, "DEEP", engine.Message{Persistent: true, Body: []byte("order")})
+	fx.must(err)
+	fx.must(fx.machine.Suspend(fx.ctx))
+	fx.must(fx.machine.Suspend(fx.ctx)) // idempotent
+	fx.reopen()
+	fx.must(fx.machine.Tick(fx.ctx))
+	if _, err := fx.machine.Run(fx.ctx, fx.job, "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL)"); !isEscape(err, "AMQ8146") {
 		t.Errorf("a command to a suspended queue manager: %v", err)
 	}
-	s.must(s.m.Resume(s.ctx))
-	s.must(s.m.Resume(s.ctx))
-	m, err = s.m.Manager("TEST")
-	s.must(err)
+	fx.must(fx.machine.Resume(fx.ctx))
+	fx.must(fx.machine.Resume(fx.ctx))
+	m, err = fx.machine.Manager("TEST")
+	fx.must(err)
 	unit, err = m.Unit(unit.Number())
-	s.must(err)
-	s.must(unit.Commit(s.ctx))
-	if _, err := m.Get(s.ctx, "DEEP"); err != nil {
+	fx.must(err)
+	fx.must(unit.Commit(fx.ctx))
+	if _, err := m.Get(fx.ctx, "DEEP"); err != nil {
 		t.Errorf("getting the committed message: %v", err)
 	}
-	s.reopen()
-	m, err = s.m.Manager("TEST")
-	s.must(err)
+	fx.reopen()
+	m, err = fx.machine.Manager("TEST")
+	fx.must(err)
 	if got := m.Status().State; got != string(qmgr.Crashed) {
 		t.Errorf("state after reopening without Suspend = %s", got)
 	}
@@ -51,31 +51,31 @@ func isEscape(err error, id string) bool {
 }
 
 func TestManagerNames(t *testing.T) {
-	s := newFixture(t)
-	s.startManager("TEST")
-	if _, err := s.m.Manager("OTHER"); !isEscape(err, "AMQ8118") {
+	fx := newFixture(t)
+	fx.startManager("TEST")
+	if _, err := fx.machine.Manager("OTHER"); !isEscape(err, "AMQ8118") {
 		t.Errorf("unknown queue manager: %v", err)
 	}
-	if _, err := s.m.Create(s.ctx, qmgr.Spec{Name: "TEST"}); !isEscape(err, "AMQ8110") {
+	if _, err := fx.machine.Create(fx.ctx, qmgr.Spec{Name: "TEST"}); !isEscape(err, "AMQ8110") {
 		t.Errorf("duplicate queue manager: %v", err)
 	}
-	if _, err := s.m.Create(s.ctx, qmgr.Spec{Name: "a b"}); !isEscape(err, "AMQ7048") {
+	if _, err := fx.machine.Create(fx.ctx, qmgr.Spec{Name: "a b"}); !isEscape(err, "AMQ7048") {
 		t.Errorf("invalid name: %v", err)
 	}
-	if all := s.m.Managers(); len(all) != 1 {
-		t.Errorf("%d queue managers", len(all))
+	if all := fx.machine.Managers(); len(all) != 1 {
+		t.Errorf("%d queue managers, want 1", len(all))
 	}
 }
 
 // A full ASP does not make Tick fail, and puts succeed once space is available.
 func TestTickWithFullASP(t *testing.T) {
-	s := newFixture(t)
-	m := s.startManager("TEST")
-	s.must(m.DefineQueue(s.ctx, "DEEP", nil))
-	s.must(s.m.System().SetCapacity(s.m.System().Storage().Used + 64<<10))
+	fx := newFixture(t)
+	m := fx.startManager("TEST")
+	fx.must(m.DefineQueue(fx.ctx, "DEEP", nil))
+	fx.must(fx.machine.System().SetCapacity(fx.machine.System().Storage().Used + 64<<10))
 	full := false
 	for range 100 {
-		if _, err := m.Put(s.ctx, "DEEP", engine.Message{Persistent: true, Body: make([]byte, 6000)}); err != nil {
+		if _, err := m.Put(fx.ctx, "DEEP", engine.Message{Persistent: true, Body: make([]byte, 6000)}); err != nil {
 			full = isEscape(err, "CPA7090")
 			break
 		}
@@ -83,10 +83,10 @@ func TestTickWithFullASP(t *testing.T) {
 	if !full {
 		t.Fatal("the ASP did not fill")
 	}
-	s.tick(time.Hour)
-	s.must(s.m.System().SetCapacity(0))
-	s.tick(time.Hour)
-	if _, err := m.Put(s.ctx, "DEEP", engine.Message{Persistent: true, Body: []byte("order")}); err != nil {
+	fx.runFor(time.Hour)
+	fx.must(fx.machine.System().SetCapacity(0))
+	fx.runFor(time.Hour)
+	if _, err := m.Put(fx.ctx, "DEEP", engine.Message{Persistent: true, Body: []byte("order")}); err != nil {
 		t.Errorf("put after freeing space: %v", err)
 	}
 }

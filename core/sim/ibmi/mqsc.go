@@ -70,8 +70,8 @@ func (v userView) queryMQSC(q mq.Query) ([]byte, error) {
 		return nil, &mq.QueryError{Query: q, Body: []byte("AMQ8135E: " + msgtable.Of("AMQ8135").Text + "\n")}
 	}
 	if !isRunning(manager) {
-		t := msgtable.Of("AMQ8146")
-		return nil, &mq.QueryError{Query: q, Body: []byte("AMQ8146E: " + t.Fill(manager.Name()) + "\n")}
+		template := msgtable.Of("AMQ8146")
+		return nil, &mq.QueryError{Query: q, Body: []byte("AMQ8146E: " + template.Fill(manager.Name()) + "\n")}
 	}
 	command, err := mqsc.ParseCommand(q.Text)
 	if err != nil {
@@ -180,26 +180,26 @@ func (d display) layout(values []string, selected []bool) string {
 
 // filter parses WHERE(attribute operator value). Without WHERE, every object matches.
 func (d display) filter(command mqsc.Command) (func(values []string) bool, error) {
-	where, given := command.Get("WHERE")
-	if !given {
+	where, hasWhere := command.Get("WHERE")
+	if !hasWhere {
 		return func([]string) bool { return true }, nil
 	}
 	filter := mqsc.ParseFilter(where)
 	if filter == nil || !slices.Contains(d.attributes, filter.Attribute) {
 		return nil, errSyntax
 	}
-	at := slices.Index(d.attributes, filter.Attribute)
-	return func(values []string) bool { return filter.Match(values[at]) }, nil
+	column := slices.Index(d.attributes, filter.Attribute)
+	return func(values []string) bool { return filter.Match(values[column]) }, nil
 }
 
 // displays holds the supported DISPLAY commands by object type and synonym.
 var displays = sync.OnceValue(func() map[string]display {
-	status, manager, depth, local, connection := displayStatus(), displayManager(), displayQueueStatus(), displayLocal(), displayConnection()
+	status, manager, queueStatus, localQueue, connection := displayStatus(), displayManager(), displayQueueStatus(), displayLocal(), displayConnection()
 	return map[string]display{
 		"QMSTATUS": status,
 		"QMGR":     manager,
-		"QSTATUS":  depth, "QS": depth,
-		"QUEUE": local, "Q": local, "QLOCAL": local, "QL": local,
+		"QSTATUS":  queueStatus, "QS": queueStatus,
+		"QUEUE": localQueue, "Q": localQueue, "QLOCAL": localQueue, "QL": localQueue,
 		"CONN": connection,
 	}
 })

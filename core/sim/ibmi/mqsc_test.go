@@ -12,10 +12,10 @@ import (
 
 // The output is checked with the parser used for real runmqsc responses.
 func TestDisplays(t *testing.T) {
-	s := newFixture(t)
-	m := s.startManager("TEST")
-	s.must(m.DefineQueue(s.ctx, "A", map[string]string{"DESCR": "orders (of the day)"}))
-	s.must(m.DefineQueue(s.ctx, "A.VERY.LONG.NAME.OF.A.QUEUE.THAT.TAKES.A.LINE", nil))
+	fx := newFixture(t)
+	m := fx.startManager("TEST")
+	fx.must(m.DefineQueue(fx.ctx, "A", map[string]string{"DESCR": "orders (of the day)"}))
+	fx.must(m.DefineQueue(fx.ctx, "A.VERY.LONG.NAME.OF.A.QUEUE.THAT.TAKES.A.LINE", nil))
 	for _, test := range []struct {
 		query   string
 		objects int               // number of objects shown
@@ -37,12 +37,12 @@ func TestDisplays(t *testing.T) {
 		{"DISPLAY QLOCAL('a')", 0, nil, ""},
 		{"DISPLAY CONN(*) ALL", 0, nil, ""},
 	} {
-		resp, err := mqsc.ParseResponse([]byte(s.mustQuery(mq.MQSC, "TEST", test.query)))
+		resp, err := mqsc.ParseResponse([]byte(fx.mustQuery(mq.MQSC, "TEST", test.query)))
 		if err != nil {
 			t.Fatalf("%s: %v", test.query, err)
 		}
 		if len(resp.Objects) != test.objects || resp.SyntaxError() {
-			t.Errorf("%s: %+v", test.query, resp)
+			t.Errorf("%s: wrong number of objects, or a syntax error: %+v", test.query, resp)
 			continue
 		}
 		if test.objects == 0 {
@@ -63,14 +63,14 @@ func TestDisplays(t *testing.T) {
 }
 
 func TestDisplaySyntaxErrors(t *testing.T) {
-	s := newFixture(t)
-	s.startManager("TEST")
+	fx := newFixture(t)
+	fx.startManager("TEST")
 	for _, query := range []string{
 		"DISPLAY QMSTATUS(X)", "DISPLAY QLOCAL", "DISPLAY QMSTATUS COLOUR", "DISPLAY QLOCAL(A) CURDEPTH(3)", "DISPLAY QSTATUS(A) TYPE(HANDLE)",
 		"DISPLAY QLOCAL(A) WHERE(CURDEPTH GT)", "DISPLAY QLOCAL(A) WHERE(COLOUR EQ RED)", "DISPLAY QLOCAL(A) WHERE(CURDEPTH IS 3)",
 		"DISPLAY CHSTATUS(*)",
 	} {
-		body := s.mustQuery(mq.MQSC, "TEST", query)
+		body := fx.mustQuery(mq.MQSC, "TEST", query)
 		resp, err := mqsc.ParseResponse([]byte(body))
 		if err != nil || !resp.SyntaxError() || !strings.Contains(body, "AMQ8405I: ") {
 			t.Errorf("%s: %v\n%s", query, err, body)

@@ -35,87 +35,87 @@ func targetFor(m *qmgr.Manager) mq.Target {
 // The observed recovery points and receivers match the machine's, and a healthy system
 // has no findings.
 func TestReadJournal(t *testing.T) {
-	s := newFixture(t)
-	s.clock.step = 1500 * time.Millisecond
-	m := s.startManager("TEST")
-	other := s.startManager("OTHER")
+	fx := newFixture(t)
+	fx.clock.step = 1500 * time.Millisecond
+	m := fx.startManager("TEST")
+	other := fx.startManager("OTHER")
 	for _, manager := range []*qmgr.Manager{m, other} {
-		s.must(manager.DefineQueue(s.ctx, "DEEP", nil))
+		fx.must(manager.DefineQueue(fx.ctx, "DEEP", nil))
 	}
-	s.fill(m, "DEEP", 4)
-	s.fill(other, "DEEP", 1)
-	s.mustRun("CHGJRN JRN(QMTEST/AMQAJRN) JRNRCV(*GEN)")
-	s.mustRun("RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(TEST) DSPJRNDTA(*YES)")
-	s.fill(m, "DEEP", 2)
-	s.checkObserved(m)
-	s.must(s.m.Suspend(s.ctx))
-	s.checkObserved(m)
-	s.reopen()
-	suspended, err := s.m.Manager("TEST")
-	s.must(err)
-	s.checkObserved(suspended)
-	s.must(s.m.Resume(s.ctx))
-	s.fill(suspended, "DEEP", 1)
-	s.checkObserved(suspended)
+	fx.fillReceivers(m, "DEEP", 4)
+	fx.fillReceivers(other, "DEEP", 1)
+	fx.mustRun("CHGJRN JRN(QMTEST/AMQAJRN) JRNRCV(*GEN)")
+	fx.mustRun("RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(TEST) DSPJRNDTA(*YES)")
+	fx.fillReceivers(m, "DEEP", 2)
+	fx.checkObserved(m)
+	fx.must(fx.machine.Suspend(fx.ctx))
+	fx.checkObserved(m)
+	fx.reopen()
+	suspended, err := fx.machine.Manager("TEST")
+	fx.must(err)
+	fx.checkObserved(suspended)
+	fx.must(fx.machine.Resume(fx.ctx))
+	fx.fillReceivers(suspended, "DEEP", 1)
+	fx.checkObserved(suspended)
 }
 
 // checkObserved reads the journal of m through queries and compares it with the actual
 // state.
-func (s *fixture) checkObserved(m *qmgr.Manager) {
-	s.t.Helper()
-	state, err := ibmi.ReadJournal(s.ctx, agentQuerier{s.m}, targetFor(m))
-	s.must(err)
+func (fx *fixture) checkObserved(m *qmgr.Manager) {
+	fx.t.Helper()
+	state, err := ibmi.ReadJournal(fx.ctx, agentQuerier{fx.machine}, targetFor(m))
+	fx.must(err)
 	for _, f := range state.Inventory.Findings {
-		s.t.Errorf("%s: finding %s: %s", m.Name(), f.Code, f.Text)
+		fx.t.Errorf("%s: finding %s: %s", m.Name(), f.Code, f.Text)
 	}
 	var listed []string
 	for _, r := range state.Receivers {
 		listed = append(listed, r.ID.Name+" "+r.Status)
 	}
 	var actual []string
-	for _, r := range s.m.System().Receivers(m.Journal()) {
+	for _, r := range fx.machine.System().Receivers(m.Journal()) {
 		actual = append(actual, r.Name+" "+string(r.Status))
 	}
 	if !slices.Equal(listed, actual) || len(state.Breaks) > 0 {
-		s.t.Errorf("%s: got receivers %v, breaks %v, want %v", m.Name(), listed, state.Breaks, actual)
+		fx.t.Errorf("%s: got receivers %v, breaks %v, want %v", m.Name(), listed, state.Breaks, actual)
 	}
 	points := m.Points()
 	want := map[recovery.RangeKind]string{recovery.Restart: points.Startup.Receiver, recovery.Media: points.Media.Receiver}
 	for kind, receiver := range want {
-		if !slices.ContainsFunc(state.Inventory.Required, func(n recovery.RequiredRange) bool { return n.Kind == kind && n.Name == receiver }) {
-			s.t.Errorf("%s: no required range of kind %s starts at %s: %+v", m.Name(), kind, receiver, state.Inventory.Required)
+		if !slices.ContainsFunc(state.Inventory.Required, func(required recovery.RequiredRange) bool { return required.Kind == kind && required.Name == receiver }) {
+			fx.t.Errorf("%s: no required range of kind %s starts at %s: %+v", m.Name(), kind, receiver, state.Inventory.Required)
 		}
 	}
 }
 
 func TestReadJournalProblems(t *testing.T) {
-	s := newFixture(t)
-	s.clock.step = 1500 * time.Millisecond
-	m := s.startManager("TEST")
-	s.must(m.DefineQueue(s.ctx, "DEEP", nil))
-	s.mustRun("ADDMQMJRN TEST RMTJRNRDB(PAY2) RMTJRNSTS(*INACTIVE)")
-	s.fill(m, "DEEP", 1)
-	state, err := ibmi.ReadJournal(s.ctx, agentQuerier{s.m}, targetFor(m))
-	s.must(err)
+	fx := newFixture(t)
+	fx.clock.step = 1500 * time.Millisecond
+	m := fx.startManager("TEST")
+	fx.must(m.DefineQueue(fx.ctx, "DEEP", nil))
+	fx.mustRun("ADDMQMJRN TEST RMTJRNRDB(PAY2) RMTJRNSTS(*INACTIVE)")
+	fx.fillReceivers(m, "DEEP", 1)
+	state, err := ibmi.ReadJournal(fx.ctx, agentQuerier{fx.machine}, targetFor(m))
+	fx.must(err)
 	for _, segment := range state.Inventory.Segments {
 		if !strings.Contains(segment.Pin, "PAY2 is inactive") {
 			t.Errorf("%s is pinned by %q", segment.ID, segment.Pin)
 		}
 	}
-	sys := s.m.System()
-	s.must(sys.CreateReceiver(sys.NextName(s.receivers(m)[1].ID), 64))
+	sys := fx.machine.System()
+	fx.must(sys.CreateReceiver(sys.NextName(fx.receivers(m)[1].ID), 64))
 	for range 40 {
-		_, err := m.Put(s.ctx, "DEEP", engine.Message{Persistent: true, Body: make([]byte, 6000)})
-		s.must(err)
+		_, err := m.Put(fx.ctx, "DEEP", engine.Message{Persistent: true, Body: make([]byte, 6000)})
+		fx.must(err)
 	}
-	state, err = ibmi.ReadJournal(s.ctx, agentQuerier{s.m}, targetFor(m))
-	s.must(err)
+	state, err = ibmi.ReadJournal(fx.ctx, agentQuerier{fx.machine}, targetFor(m))
+	fx.must(err)
 	if len(state.Inventory.Findings) != 1 || state.Inventory.Findings[0].Code != finding.NameClash {
 		t.Errorf("findings after a name clash: %+v", state.Inventory.Findings)
 	}
-	s.must(m.Crash(s.ctx))
-	state, err = ibmi.ReadJournal(s.ctx, agentQuerier{s.m}, targetFor(m))
-	s.must(err)
+	fx.must(m.Crash(fx.ctx))
+	state, err = ibmi.ReadJournal(fx.ctx, agentQuerier{fx.machine}, targetFor(m))
+	fx.must(err)
 	if !slices.ContainsFunc(state.Inventory.Findings, func(f finding.Finding) bool { return f.Code == finding.QueueManagerNotRunning }) {
 		t.Errorf("findings after a crash: %+v", state.Inventory.Findings)
 	}
@@ -123,17 +123,17 @@ func TestReadJournalProblems(t *testing.T) {
 
 // Open units of work and old media images are reported as pins.
 func TestReadPins(t *testing.T) {
-	s := newFixture(t)
-	m := s.startManager("TEST")
-	s.must(m.DefineQueue(s.ctx, "DEEP", nil))
+	fx := newFixture(t)
+	m := fx.startManager("TEST")
+	fx.must(m.DefineQueue(fx.ctx, "DEEP", nil))
 	unit, err := m.Begin("order.exe")
-	s.must(err)
-	_, err = unit.Put(s.ctx, "DEEP", engine.Message{Persistent: true, Body: []byte("order")})
-	s.must(err)
-	first := s.receivers(m)[0].Name
-	s.fill(m, "DEEP", 3)
+	fx.must(err)
+	_, err = unit.Put(fx.ctx, "DEEP", engine.Message{Persistent: true, Body: []byte("order")})
+	fx.must(err)
+	first := fx.receivers(m)[0].Name
+	fx.fillReceivers(m, "DEEP", 3)
 	var restart, media []string
-	for _, pin := range observe.ReadPins(s.ctx, s.m, targetFor(m)) {
+	for _, pin := range observe.ReadPins(fx.ctx, fx.machine, targetFor(m)) {
 		switch pin.Kind {
 		case recovery.Restart:
 			restart = append(restart, pin.Segment+" "+pin.Description)
@@ -151,41 +151,41 @@ func TestReadPins(t *testing.T) {
 			t.Errorf("no pin of queue %s, whose image is in %s: %q", q.Name, q.MediaReceiver, media)
 		}
 	}
-	s.must(unit.Commit(s.ctx))
-	if pins := observe.ReadPins(s.ctx, s.m, targetFor(m)); slices.ContainsFunc(pins, func(p observe.Pin) bool { return p.Kind == recovery.Restart }) {
+	fx.must(unit.Commit(fx.ctx))
+	if pins := observe.ReadPins(fx.ctx, fx.machine, targetFor(m)); slices.ContainsFunc(pins, func(p observe.Pin) bool { return p.Kind == recovery.Restart }) {
 		t.Errorf("pins after the commit: %+v", pins)
 	}
 }
 
-// With jrnmaint as the exit program, receivers needed for restart or media recovery
-// cannot be deleted, which makes DLTRCV(*YES) safe.
+// With jrnmaint (see journalMaintenance) as the exit program, receivers required for
+// restart or media recovery cannot be deleted, which makes DLTRCV(*YES) safe.
 func TestMaintenanceExit(t *testing.T) {
-	s := newFixture(t)
-	m := s.startManager("TEST")
-	s.must(m.DefineQueue(s.ctx, "DEEP", nil))
-	s.fill(m, "DEEP", 5)
-	s.mustRun("CHGJRN JRN(QMTEST/AMQAJRN) JRNRCV(*GEN)")
-	s.mustRun("RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(TEST) DSPJRNDTA(*YES)")
-	s.fill(m, "DEEP", 1)
-	needed := m.Points().Media.Receiver
-	before := s.receivers(m)
-	cut := slices.IndexFunc(before, func(r os400.Receiver) bool { return r.Name == needed })
-	if cut < 2 {
-		t.Fatalf("%s is receiver %d: nothing to delete", needed, cut)
+	fx := newFixture(t)
+	m := fx.startManager("TEST")
+	fx.must(m.DefineQueue(fx.ctx, "DEEP", nil))
+	fx.fillReceivers(m, "DEEP", 5)
+	fx.mustRun("CHGJRN JRN(QMTEST/AMQAJRN) JRNRCV(*GEN)")
+	fx.mustRun("RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(TEST) DSPJRNDTA(*YES)")
+	fx.fillReceivers(m, "DEEP", 1)
+	required := m.Points().Media.Receiver
+	before := fx.receivers(m)
+	firstRequired := slices.IndexFunc(before, func(r os400.Receiver) bool { return r.Name == required })
+	if firstRequired < 2 {
+		t.Fatalf("%s is receiver %d: nothing to delete", required, firstRequired)
 	}
-	s.mustRun("ADDEXITPGM QIBM_QJO_DLT_JRNRCV DRCV0100 *LOW MQJRNMNT/JRNMAINT")
+	fx.mustRun("ADDEXITPGM QIBM_QJO_DLT_JRNRCV DRCV0100 *LOW MQJRNMNT/JRNMAINT")
 	for i, r := range before[:len(before)-1] {
-		_, err := s.m.Run(s.ctx, s.job, "DLTJRNRCV "+r.ID.String()+" DLTOPT(*IGNINQMSG)")
-		if (err == nil) != (i < cut) {
-			t.Errorf("deleting receiver %s, while %s is needed: %v", r.Name, needed, err)
+		_, err := fx.machine.Run(fx.ctx, fx.job, "DLTJRNRCV "+r.ID.String()+" DLTOPT(*IGNINQMSG)")
+		if (err == nil) != (i < firstRequired) {
+			t.Errorf("deleting receiver %s, while %s is needed: %v", r.Name, required, err)
 		}
 		if err != nil {
 			break
 		}
 	}
-	s.must(m.Crash(s.ctx))
-	_, err := m.Start(s.ctx)
-	s.must(err)
-	s.tick(time.Minute)
-	s.checkObserved(m)
+	fx.must(m.Crash(fx.ctx))
+	_, err := m.Start(fx.ctx)
+	fx.must(err)
+	fx.runFor(time.Minute)
+	fx.checkObserved(m)
 }

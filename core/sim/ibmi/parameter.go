@@ -86,8 +86,8 @@ func (p parameter) describeValues() string {
 		kindMessageKey: "a message key, X'0000002A' or a number",
 	}
 	all := p.specials
-	if layout, ok := forms[p.kind]; ok {
-		all = append([]string{layout}, all...)
+	if form, ok := forms[p.kind]; ok {
+		all = append([]string{form}, all...)
 	}
 	return strings.Join(all, ", ")
 }
@@ -144,59 +144,59 @@ type paramError struct {
 	silent bool
 }
 
-// parseArgs validates the given parameters against the command's definition and returns
+// parseArgs validates the parsed parameters against the command's definition and returns
 // them with all errors found.
-func (c *command) parseArgs(given cl.Command) (arguments, []paramError) {
+func (c *command) parseArgs(parsed cl.Command) (arguments, []paramError) {
 	args, errs := arguments{}, []paramError(nil)
-	for i, param := range given.Params {
-		p, perr := c.findParameter(i, param)
-		if perr != nil {
-			errs = append(errs, *perr)
+	for i, param := range parsed.Params {
+		def, paramErr := c.findParameter(i, param)
+		if paramErr != nil {
+			errs = append(errs, *paramErr)
 			continue
 		}
-		if _, duplicate := args[p.keyword]; duplicate {
-			errs = append(errs, paramError{id: "CPD0041", args: []any{p.keyword}})
+		if _, duplicate := args[def.keyword]; duplicate {
+			errs = append(errs, paramError{id: "CPD0041", args: []any{def.keyword}})
 			continue
 		}
-		values, perr := p.validate(param.Values)
-		if perr != nil {
-			errs = append(errs, *perr)
+		values, paramErr := def.validate(param.Values)
+		if paramErr != nil {
+			errs = append(errs, *paramErr)
 		}
-		args[p.keyword] = values
+		args[def.keyword] = values
 	}
 	return args, append(errs, c.applyDefaults(args)...)
 }
 
 // findParameter looks up a parameter by keyword, or by position if it was given without
 // one.
-func (c *command) findParameter(position int, given cl.Param) (*parameter, *paramError) {
-	if given.Keyword == "" {
+func (c *command) findParameter(position int, param cl.Param) (*parameter, *paramError) {
+	if param.Keyword == "" {
 		if position >= c.positional {
 			return nil, &paramError{id: "CPD0031", args: []any{c.name, humanize.Count(c.positional, "positional parameter")}}
 		}
 		return &c.params[position], nil
 	}
 	for i := range c.params {
-		if c.params[i].keyword == given.Keyword {
+		if c.params[i].keyword == param.Keyword {
 			return &c.params[i], nil
 		}
 	}
-	return nil, &paramError{id: "CPD0043", args: []any{given.Keyword}}
+	return nil, &paramError{id: "CPD0043", args: []any{param.Keyword}}
 }
 
-// validate checks the given values and returns them with special values converted to
+// validate checks the input values and returns them with special values converted to
 // upper case.
-func (p *parameter) validate(given []cl.Value) ([]cl.Value, *paramError) {
-	if len(given) == 0 || len(given) > max(p.maxValues, 1) && p.kind != kindAny {
-		return given, &paramError{id: "CPD0038", args: []any{p.keyword, p.describeCount(), len(given)}, silent: p.silent}
+func (p *parameter) validate(input []cl.Value) ([]cl.Value, *paramError) {
+	if len(input) == 0 || len(input) > max(p.maxValues, 1) && p.kind != kindAny {
+		return input, &paramError{id: "CPD0038", args: []any{p.keyword, p.describeCount(), len(input)}, silent: p.silent}
 	}
 	var values []cl.Value
-	for _, v := range given {
+	for _, v := range input {
 		switch {
 		case p.isSpecial(v):
 			v = cl.Value{Text: strings.ToUpper(v.Text)}
 		case !p.accepts(v):
-			return given, &paramError{id: "CPD0084", args: []any{p.keyword, v.String(), p.describeValues()}, silent: p.silent}
+			return input, &paramError{id: "CPD0084", args: []any{p.keyword, v.String(), p.describeValues()}, silent: p.silent}
 		}
 		values = append(values, v)
 	}
@@ -207,7 +207,7 @@ func (p *parameter) validate(given []cl.Value) ([]cl.Value, *paramError) {
 func (c *command) applyDefaults(args arguments) []paramError {
 	var errs []paramError
 	for _, p := range c.params {
-		if _, given := args[p.keyword]; given {
+		if _, isSet := args[p.keyword]; isSet {
 			continue
 		}
 		switch {

@@ -157,17 +157,17 @@ func showReceiver(_ context.Context, c *call) error {
 		journal = os400.ID{Library: "", Name: "*NONE"}
 	}
 	var b strings.Builder
-	row := func(layout string, args ...any) {
+	printLine := func(layout string, args ...any) {
 		b.WriteString(strings.TrimRight(fmt.Sprintf(layout, args...), " ") + "\n")
 	}
-	row("Receiver . . . . . . :   %-10s      Library . . . :   %s", r.Name, r.Library)
-	row("Journal  . . . . . . :   %-10s      Library . . . :   %s", journal.Name, journal.Library)
-	row("Threshold (K)  . . . :   %-10d      Size (K) . . :   %d", r.Threshold, kilobytes(r.Size))
-	row("Attach date / time . :   %s", formatDateTime(r.Attach))
-	row("Detach date / time . :   %s", formatDateTime(r.Detach))
-	row("Save date / time . . :   %s", formatDateTime(r.Save))
-	row("Number of entries  . :   %-10d      Status . . . . :   %s", r.Entries(), r.Status)
-	row("First sequence number:   %-10d      Last  . . . . :   %d", r.First, r.Last)
+	printLine("Receiver . . . . . . :   %-10s      Library . . . :   %s", r.Name, r.Library)
+	printLine("Journal  . . . . . . :   %-10s      Library . . . :   %s", journal.Name, journal.Library)
+	printLine("Threshold (K)  . . . :   %-10d      Size (K) . . :   %d", r.Threshold, kilobytes(r.Size))
+	printLine("Attach date / time . :   %s", formatDateTime(r.Attach))
+	printLine("Detach date / time . :   %s", formatDateTime(r.Detach))
+	printLine("Save date / time . . :   %s", formatDateTime(r.Save))
+	printLine("Number of entries  . :   %-10d      Status . . . . :   %s", r.Entries(), r.Status)
+	printLine("First sequence number:   %-10d      Last  . . . . :   %d", r.First, r.Last)
 	c.result.Output += b.String()
 	return nil
 }

@@ -44,12 +44,12 @@ func (m *Machine) AskAs /*rename:AskAs:QueryAs*/ (ctx context.Context, user stri
 	if _, err := m.Manager(q.QueueManager); err != nil {
 		return mq.Response{}, &mq.NoResponseError{Query: q}
 	}
-	at := m.sys.Now()
+	now := m.sys.Now()
 	body, err := userView{m, user}.query(ctx, q)
 	if err != nil {
 		return mq.Response{}, queryError(q, err)
 	}
-	return mq.Response{Body: body, At: at}, nil
+	return mq.Response{Body: body, At: now}, nil
 }
 
 // query dispatches q by language.
@@ -102,8 +102,8 @@ func queryError(q mq.Query, err error) error {
 	case errors.As(err, new(*mq.NoResponseError)), errors.As(err, new(*mq.QueryError)):
 		return err
 	case errors.Is(err, fs.ErrNotExist) && q.Language == mq.File:
-		t := msgtable.Of("CPFA0A9")
-		return &mq.QueryError{Query: q, Body: []byte("CPFA0A9: " + t.Fill(q.Text) + "\n")}
+		template := msgtable.Of("CPFA0A9")
+		return &mq.QueryError{Query: q, Body: []byte("CPFA0A9: " + template.Fill(q.Text) + "\n")}
 	case errors.As(err, &escaped):
 		return &mq.QueryError{Query: q, Body: []byte(escaped.ID + ": " + escaped.Text + "\n")}
 	default:

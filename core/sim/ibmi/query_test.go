@@ -14,8 +14,8 @@ import (
 )
 
 func TestQueryErrors(t *testing.T) {
-	s := newFixture(t)
-	s.startManager("TEST")
+	fx := newFixture(t)
+	fx.startManager("TEST")
 	for _, test := range []struct {
 		language       mq.Language
 		manager, query string
@@ -44,7 +44,7 @@ func TestQueryErrors(t *testing.T) {
 		{mq.Space, "TEST", "IASP1", "CPF9801"},
 	} {
 		q := mq.Query{Language: test.language, QueueManager: test.manager, Text: test.query}
-		resp, err := s.m.Query(s.ctx, q)
+		resp, err := fx.machine.Query(fx.ctx, q)
 		var failed *mq.QueryError
 		switch {
 		case err == nil:
@@ -59,16 +59,16 @@ func TestQueryErrors(t *testing.T) {
 }
 
 func TestQueryCanceledOrEnded(t *testing.T) {
-	s := newFixture(t)
-	s.startManager("TEST")
-	ctx, cancel := context.WithCancel(s.ctx)
+	fx := newFixture(t)
+	fx.startManager("TEST")
+	ctx, cancel := context.WithCancel(fx.ctx)
 	cancel()
 	q := mq.Query{Language: mq.MQSC, QueueManager: "TEST", Text: "DISPLAY QMSTATUS"}
-	if _, err := s.m.Query(ctx, q); !errors.Is(err, context.Canceled) {
+	if _, err := fx.machine.Query(ctx, q); !errors.Is(err, context.Canceled) {
 		t.Errorf("canceled context: %v", err)
 	}
-	s.mustRun("ENDMQM TEST OPTION(*IMMED)")
-	_, err := s.m.Query(s.ctx, q)
+	fx.mustRun("ENDMQM TEST OPTION(*IMMED)")
+	_, err := fx.machine.Query(fx.ctx, q)
 	var failed *mq.QueryError
 	if !errors.As(err, &failed) || !strings.HasPrefix(string(failed.Body), "AMQ8146E: ") {
 		t.Errorf("ended queue manager: %v", err)
@@ -77,17 +77,18 @@ func TestQueryCanceledOrEnded(t *testing.T) {
 
 // Services are queried with and without a schema and conditions.
 func TestServiceRows(t *testing.T) {
-	s := newFixture(t)
-	test, other := s.startManager("TEST"), s.startManager("OTHER")
-	s.must(test.DefineQueue(s.ctx, "DEEP", nil))
-	s.fill(test, "DEEP", 2)
-	s.fill(test, "DEEP", 0)
+	fx := newFixture(t)
+	manager, other := fx.startManager("TEST"), fx.startManager("OTHER")
+	fx.must(manager.DefineQueue(fx.ctx, "DEEP", nil))
+	fx.fillReceivers(manager, "DEEP", 2)
+	fx.fillReceivers(manager, "DEEP", 0)
+	// The values are the expected numbers of rows.
 	for query, rows := range map[string]int{
 		"QSYS2.JOURNAL_INFO":                                                      2,
 		"JOURNAL_INFO JOURNAL_LIBRARY='QMTEST'":                                   1,
 		"JOURNAL_INFO JOURNAL_LIBRARY='QMTEST   '":                                1,
 		"JOURNAL_INFO JOURNAL_LIBRARY='qmtest'":                                   0,
-		"JOURNAL_RECEIVER_INFO":                                                   len(s.receivers(test)) + len(s.receivers(other)),
+		"JOURNAL_RECEIVER_INFO":                                                   len(fx.receivers(manager)) + len(fx.receivers(other)),
 		"JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='QMTEST' AND STATUS='ATTACHED'":    1,
 		"JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='QMTEST' STATUS='ONLINE'":          2,
 		"REMOTE_JOURNAL_INFO":                                                     0,
@@ -97,8 +98,8 @@ func TestServiceRows(t *testing.T) {
 		"REPLY_LIST_INFO": 0,
 		"ACTIVE_JOB_INFO": 0,
 	} {
-		table, err := mq.ReadTable([]byte(s.mustQuery(mq.SQL, "TEST", query)))
-		s.must(err)
+		table, err := mq.ReadTable([]byte(fx.mustQuery(mq.SQL, "TEST", query)))
+		fx.must(err)
 		if got := len(table.Rows()); got != rows {
 			t.Errorf("%s: got %d rows, want %d", query, got, rows)
 		}
@@ -107,14 +108,14 @@ func TestServiceRows(t *testing.T) {
 
 // Missing values are null and sizes are in KB.
 func TestReceiverColumns(t *testing.T) {
-	s := newFixture(t)
-	m := s.startManager("TEST")
-	s.must(m.DefineQueue(s.ctx, "DEEP", nil))
-	s.fill(m, "DEEP", 1)
-	table, err := mq.ReadTable([]byte(s.mustQuery(mq.SQL, "TEST", "JOURNAL_RECEIVER_INFO")))
-	s.must(err)
+	fx := newFixture(t)
+	m := fx.startManager("TEST")
+	fx.must(m.DefineQueue(fx.ctx, "DEEP", nil))
+	fx.fillReceivers(m, "DEEP", 1)
+	table, err := mq.ReadTable([]byte(fx.mustQuery(mq.SQL, "TEST", "JOURNAL_RECEIVER_INFO")))
+	fx.must(err)
 	rows := table.Rows()
-	for i, r := range s.receivers(m) {
+	for i, r := range fx.receivers(m) {
 		row := rows[i]
 		if got := row.Text("SIZE"); got != nullIfZero(uint64(kilobytes(r.Size))) {
 			t.Errorf("%s: SIZE %s of %d bytes", r.Name, got, r.Size)
@@ -133,24 +134,24 @@ func TestReceiverColumns(t *testing.T) {
 
 // SPACE reports bytes; ASP_INFO reports millions of bytes.
 func TestQueryDiskSpace(t *testing.T) {
-	s := newFixture(t)
-	s.startManager("TEST")
-	s.must(s.m.System().SetCapacity(64_000_000))
-	storage := s.m.System().Storage()
-	if got, want := s.mustQuery(mq.Space, "TEST", "*system"), fmt.Sprintf("size 64000000\nfree %d\n", storage.Free); got != want {
+	fx := newFixture(t)
+	fx.startManager("TEST")
+	fx.must(fx.machine.System().SetCapacity(64_000_000))
+	storage := fx.machine.System().Storage()
+	if got, want := fx.mustQuery(mq.Space, "TEST", "*system"), fmt.Sprintf("size 64000000\nfree %d\n", storage.Free); got != want {
 		t.Errorf("SPACE = %q, want %q", got, want)
 	}
-	table, err := mq.ReadTable([]byte(s.mustQuery(mq.SQL, "TEST", "QSYS2.ASP_INFO ASP_NUMBER='1'")))
-	s.must(err)
+	table, err := mq.ReadTable([]byte(fx.mustQuery(mq.SQL, "TEST", "QSYS2.ASP_INFO ASP_NUMBER='1'")))
+	fx.must(err)
 	if row := table.Rows()[0]; row.Text("TOTAL_CAPACITY") != "64" || row.Text("TOTAL_CAPACITY_AVAILABLE") != strconv.FormatInt(storage.Free/1_000_000, 10) {
 		t.Errorf("ASP_INFO: %v of %+v", row, storage)
 	}
 }
 
 func TestConcurrentQueries(t *testing.T) {
-	s := newFixture(t)
-	m := s.startManager("TEST")
-	s.must(m.DefineQueue(s.ctx, "DEEP", nil))
+	fx := newFixture(t)
+	m := fx.startManager("TEST")
+	fx.must(m.DefineQueue(fx.ctx, "DEEP", nil))
 	var group sync.WaitGroup
 	for _, q := range []mq.Query{
 		{Language: mq.SQL, Text: "JOURNAL_RECEIVER_INFO"}, {Language: mq.MQSC, Text: "DISPLAY QMSTATUS"},
@@ -160,26 +161,26 @@ func TestConcurrentQueries(t *testing.T) {
 		q.QueueManager = "TEST"
 		group.Go(func() {
 			for range 50 {
-				if _, err := s.m.Query(s.ctx, q); err != nil {
+				if _, err := fx.machine.Query(fx.ctx, q); err != nil {
 					t.Errorf("%s: %v", q, err)
 				}
 			}
 		})
 	}
-	s.fill(m, "DEEP", 3)
+	fx.fillReceivers(m, "DEEP", 3)
 	group.Wait()
 }
 
 func TestQueryIsReadOnly(t *testing.T) {
-	s := newFixture(t)
-	m := s.startManager("TEST")
-	s.must(m.DefineQueue(s.ctx, "DEEP", nil))
-	_, err := m.Put(s.ctx, "DEEP", engine.Message{Persistent: true, Body: []byte("order")})
-	s.must(err)
+	fx := newFixture(t)
+	m := fx.startManager("TEST")
+	fx.must(m.DefineQueue(fx.ctx, "DEEP", nil))
+	_, err := m.Put(fx.ctx, "DEEP", engine.Message{Persistent: true, Body: []byte("order")})
+	fx.must(err)
 	for range 2 {
-		before := s.mustQuery(mq.MQSC, "TEST", "DISPLAY QSTATUS(*)") + s.mustQuery(mq.SQL, "TEST", "MESSAGE_QUEUE_INFO")
-		s.mustQuery(mq.CL, "TEST", "WRKJRNA JRN(QMTEST/AMQAJRN) OUTPUT(*PRINT) DETAIL(*RCVDIR)")
-		after := s.mustQuery(mq.MQSC, "TEST", "DISPLAY QSTATUS(*)") + s.mustQuery(mq.SQL, "TEST", "MESSAGE_QUEUE_INFO")
+		before := fx.mustQuery(mq.MQSC, "TEST", "DISPLAY QSTATUS(*)") + fx.mustQuery(mq.SQL, "TEST", "MESSAGE_QUEUE_INFO")
+		fx.mustQuery(mq.CL, "TEST", "WRKJRNA JRN(QMTEST/AMQAJRN) OUTPUT(*PRINT) DETAIL(*RCVDIR)")
+		after := fx.mustQuery(mq.MQSC, "TEST", "DISPLAY QSTATUS(*)") + fx.mustQuery(mq.SQL, "TEST", "MESSAGE_QUEUE_INFO")
 		if before != after {
 			t.Errorf("before\n%s\nafter\n%s", before, after)
 		}

@@ -85,13 +85,13 @@ func (v userView) queryService(text string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading the name of a service: %w", err)
 	}
-	schema, inSchema, qualified := strings.Cut(name, ".")
+	schema, serviceName, qualified := strings.Cut(name, ".")
 	if !qualified {
-		schema, inSchema = "QSYS2", name
+		schema, serviceName = "QSYS2", name
 	}
-	s, known := services()[inSchema]
+	s, known := services()[serviceName]
 	if !known || schema != "QSYS2" {
-		return nil, &os400.Error{ID: "SQL0204", Text: fmt.Sprintf("%s in %s type *FILE not found.", inSchema, schema)}
+		return nil, &os400.Error{ID: "SQL0204", Text: fmt.Sprintf("%s in %s type *FILE not found.", serviceName, schema)}
 	}
 	for _, condition := range where {
 		if !slices.Contains(s.columns, condition.Column) {
@@ -282,10 +282,10 @@ func messageInfo() service {
 		column[row]{"MESSAGE_TIMESTAMP", func(r row) string { return sqlTimestamp(r.Sent) }},
 		column[row]{"MESSAGE_KEY", func(r row) string { return fmt.Sprintf("%08X", r.Key) }},
 		column[row]{"ASSOCIATED_MESSAGE_KEY", func(r row) string {
-			if r.Of == 0 {
+			if r.InquiryKey == 0 {
 				return ""
 			}
-			return fmt.Sprintf("%08X", r.Of)
+			return fmt.Sprintf("%08X", r.InquiryKey)
 		}},
 		column[row]{"FROM_USER", func(r row) string { return r.User }},
 		column[row]{"FROM_JOB", func(r row) string { return r.Job }},

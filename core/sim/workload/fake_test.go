@@ -30,7 +30,7 @@ type fakeManager struct {
 }
 
 type fakeUnit struct {
-	m        *fakeManager
+	manager  *fakeManager
 	number   uint64
 	put, got map[string]int
 	prepared bool
@@ -113,7 +113,7 @@ func (m *fakeManager) Begin(string) (Unit, error) {
 		return nil, err
 	}
 	m.lastUnit++
-	u := &fakeUnit{m: m, number: m.lastUnit, put: map[string]int{}, got: map[string]int{}, began: m.clock}
+	u := &fakeUnit{manager: m, number: m.lastUnit, put: map[string]int{}, got: map[string]int{}, began: m.clock}
 	m.open[u.number] = u
 	return u, nil
 }
@@ -149,7 +149,7 @@ func (m *fakeManager) restart() (backedOut int) {
 func (u *fakeUnit) Number() uint64 { return u.number }
 
 func (u *fakeUnit) Put(_ context.Context, queue string, msg engine.Message) error {
-	if err := u.m.recordPut("put", queue, msg); err != nil {
+	if err := u.manager.recordPut("put", queue, msg); err != nil {
 		return err
 	}
 	u.put[queue]++
@@ -157,13 +157,13 @@ func (u *fakeUnit) Put(_ context.Context, queue string, msg engine.Message) erro
 }
 
 func (u *fakeUnit) Get(_ context.Context, queue string) (engine.Message, error) {
-	if u.m.depth[queue] == 0 {
+	if u.manager.depth[queue] == 0 {
 		return engine.Message{}, engine.ErrNoMessage
 	}
-	if err := u.m.record("get", queue, u.number); err != nil {
+	if err := u.manager.record("get", queue, u.number); err != nil {
 		return engine.Message{}, err
 	}
-	u.m.depth[queue]--
+	u.manager.depth[queue]--
 	u.got[queue]++
 	return engine.Message{}, nil
 }
@@ -174,14 +174,14 @@ func (u *fakeUnit) CommitLater(context.Context) error {
 	if err := u.end("commit", true); err != nil {
 		return err
 	}
-	u.m.unforced = true
+	u.manager.unforced = true
 	return nil
 }
 
 func (u *fakeUnit) Backout(context.Context) error { return u.end("backout", false) }
 
 func (u *fakeUnit) Prepare(_ context.Context, xid []byte) error {
-	if err := u.m.record("prepare", string(xid), u.number); err != nil {
+	if err := u.manager.record("prepare", string(xid), u.number); err != nil {
 		return err
 	}
 	u.prepared = true
@@ -189,10 +189,10 @@ func (u *fakeUnit) Prepare(_ context.Context, xid []byte) error {
 }
 
 func (u *fakeUnit) end(operation string, commit bool) error {
-	if u.m.open[u.number] == nil {
+	if u.manager.open[u.number] == nil {
 		return engine.ErrEnded
 	}
-	if err := u.m.record(operation, "", u.number); err != nil {
+	if err := u.manager.record(operation, "", u.number); err != nil {
 		return err
 	}
 	u.finish(commit)
@@ -205,36 +205,7 @@ func (u *fakeUnit) finish(commit bool) {
 		counts = u.put
 	}
 	for queue, n := range counts {
-		u.m.depth[queue] += n
+		u.manager.depth[queue] += n
 	}
-	delete(u.m.open, u.number)
-}
-
-// berlin returns a zone with daylight saving. In 2026, March 29 has 23 hours and October
-// 25 has 25.
-func berlin(tb testing.TB) *time.Location {
-	tb.Helper()
-	zone, err := time.LoadLocation("Europe/Berlin")
-	if err != nil {
-		tb.Skip("time zone data is unavailable:", err)
-	}
-	return zone
-}
-
-func mustProfile(tb testing.TB, name string) Profile {
-	tb.Helper()
-	p, err := Named(name)
-	if err != nil {
-		tb.Fatal(err)
-	}
-	return p
-}
-
-func run(tb testing.TB, s *State, m *fakeManager, until time.Time) Report {
-	tb.Helper()
-	r, err := s.Run(tb.Context(), m, until, m.setClock)
-	if err != nil {
-		tb.Fatal(err)
-	}
-	return r
+	delete(u.manager.open, u.number)
 }

@@ -43,7 +43,7 @@ func FuzzState(f *testing.F) {
 	for _, name := range Profiles() {
 		s := New(mustProfile(f, name), 1, monday)
 		s.saved.Initialized = true
-		run(f, s, newFakeManager(f, time.UTC), monday.Add(26*time.Hour))
+		mustRun(f, s, newFakeManager(f, time.UTC), monday.Add(26*time.Hour))
 		s.saved.Due = s.saved.Due[:min(5, len(s.saved.Due))]
 		content, err := json.Marshal(s)
 		if err != nil {

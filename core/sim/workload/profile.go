@@ -15,7 +15,8 @@ import (
 )
 
 // Profile describes the applications of a site. See [Parse] for the file format and
-// [Profile.Validate] for the allowed ranges.
+// [Profile.Validate] for the allowed ranges. Some JSON keys are shorter than the field
+// names, such as "alone" for NoSyncpoint; error messages use the keys.
 type Profile struct {
 	// Name consists of letters, digits and hyphens.
 	Name string `json:"name"`
@@ -78,8 +79,8 @@ type Long /*rename:Long:LongUnits*/ struct {
 	MeanDuration Span `json:"lasts"`
 	// InDoubt is the fraction that is then prepared and waits for its coordinator.
 	InDoubt float64 `json:"in_doubt"`
-	// Prepared is the mean time spent in doubt. It varies like MeanDuration.
-	Prepared Span `json:"prepared"`
+	// MeanInDoubt is the mean time spent in doubt. It varies like MeanDuration.
+	MeanInDoubt Span `json:"prepared"`
 }
 
 // Bursts configures periods of heavy traffic. They follow the same hourly weights as
@@ -181,8 +182,8 @@ type Distribution struct {
 // logarithm.
 const sigmas = 3
 
-// at returns the value z standard deviations from Typical.
-func (s Distribution) at(z float64) int {
+// valueAt returns the value z standard deviations from Typical.
+func (s Distribution) valueAt(z float64) int {
 	end := s.Max
 	if z < 0 {
 		end = s.Min
@@ -199,7 +200,7 @@ func (s Distribution) draw(rng *rand.Rand) int {
 	if s.Min == s.Max {
 		return s.Min
 	}
-	return s.at(rng.NormFloat64())
+	return s.valueAt(rng.NormFloat64())
 }
 
 // mean approximates the mean to within a few tenths of a percent. It is used to convert
@@ -209,7 +210,7 @@ func (s Distribution) mean() float64 {
 	sum := 0
 	for i := range points {
 		p := (float64(i) + 0.5) / points
-		sum += s.at(math.Sqrt2 * math.Erfinv(2*p-1))
+		sum += s.valueAt(math.Sqrt2 * math.Erfinv(2*p-1))
 	}
 	return float64(sum) / points
 }
@@ -229,31 +230,32 @@ const (
 // Validate returns all problems with the profile, one per line, each prefixed with the
 // JSON name of the field.
 func (p Profile) Validate() error {
-	var c validator
+	var check validator
 	if p.Name == "" || strings.Trim(p.Name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-") != "" {
-		c.add("name", "%q must consist of letters, digits and hyphens", p.Name)
+		check.add("name", "%q must consist of letters, digits and hyphens", p.Name)
 	}
-	c.number("messages.persistent", p.Messages.Persistent, 0, maxPerDay)
-	c.number("messages.non_persistent", p.Messages.NonPersistent, 0, maxPerDay)
-	c.hours(p.Hours)
-	c.number("weekend", p.Weekend, 0, 10)
-	c.distribution("sizes", p.Sizes, len(Marker), maxBody)
-	c.distribution("unit", p.Unit, 1, maxUnit)
-	c.number("alone", p.NoSyncpoint, 0, 1)
-	c.number("backouts", p.Backouts, 0, 1)
-	c.queues(p.Queues)
-	c.number("long.per_day", p.Long.PerDay, 0, maxPerDay)
-	c.duration("long.lasts", p.Long.MeanDuration, p.Long.PerDay > 0)
-	c.number("long.in_doubt", p.Long.InDoubt, 0, 1)
-	c.duration("long.prepared", p.Long.Prepared, p.Long.PerDay > 0 && p.Long.InDoubt > 0)
-	c.number("bursts.per_day", p.Bursts.PerDay, 0, maxPerDay)
+	check.number("messages.persistent", p.Messages.Persistent, 0, maxPerDay)
+	check.number("messages.non_persistent", p.Messages.NonPersistent, 0, maxPerDay)
+	check.hours(p.Hours)
+	check.number("weekend", p.Weekend, 0, 10)
+	check.distribution("sizes", p.Sizes, len(Marker), maxBody)
+	check.distribution("unit", p.Unit, 1, maxUnit)
+	check.number("alone", p.NoSyncpoint, 0, 1)
+	check.number("backouts", p.Backouts, 0, 1)
+	check.queues(p.Queues)
+	check.number("long.per_day", p.Long.PerDay, 0, maxPerDay)
+	check.duration("long.lasts", p.Long.MeanDuration, p.Long.PerDay > 0)
+	check.number("long.in_doubt", p.Long.InDoubt, 0, 1)
+	check.duration("long.prepared", p.Long.MeanInDoubt, p.Long.PerDay > 0 && p.Long.InDoubt > 0)
+	check.number("bursts.per_day", p.Bursts.PerDay, 0, maxPerDay)
 	if p.Bursts.PerDay > 0 || p.Bursts.Factor != 0 {
-		c.number("bursts.times", p.Bursts.Factor, 1, 1000)
+		check.number("bursts.times", p.Bursts.Factor, 1, 1000)
 	}
-	c.duration("bursts.lasts", p.Bursts.MeanDuration, p.Bursts.PerDay > 0)
-	return errors.Join(c...)
+	check.duration("bursts.lasts", p.Bursts.MeanDuration, p.Bursts.PerDay > 0)
+	return errors.Join(check...)
 }
 
+// validator collects the problems of a profile. Each method checks one field.
 type validator []error
 
 func (c *validator) add(field, format string, values ...any) {
@@ -279,12 +281,12 @@ func (c *validator) duration(field string, d Span, required bool) {
 	}
 }
 
-func (c *validator) distribution(field string, s Distribution, low, high int) {
-	if s.Min < low || s.Max > high {
-		c.add(field, "%d to %d is not within %d to %d", s.Min, s.Max, low, high)
+func (c *validator) distribution(field string, dist Distribution, low, high int) {
+	if dist.Min < low || dist.Max > high {
+		c.add(field, "%d to %d is not within %d to %d", dist.Min, dist.Max, low, high)
 	}
-	if s.Typical < s.Min || s.Typical > s.Max {
-		c.add(field+".typical", "%d is not between min %d and max %d", s.Typical, s.Min, s.Max)
+	if dist.Typical < dist.Min || dist.Typical > dist.Max {
+		c.add(field+".typical", "%d is not between min %d and max %d", dist.Typical, dist.Min, dist.Max)
 	}
 }
 

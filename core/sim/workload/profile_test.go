@@ -15,12 +15,12 @@ import (
 func TestBundledProfiles(t *testing.T) {
 	want := []string{"busy", "deep", "documents", "night-batch", "office", "quiet"}
 	if got := Profiles(); !slices.Equal(got, want) {
-		t.Fatalf("%q", got)
+		t.Fatalf("bundled profiles: %q", got)
 	}
 	for _, name := range want {
 		p := mustProfile(t, name)
 		if p.Name != name || p.Description == "" {
-			t.Errorf("%s is called %q: %q", name, p.Name, p.Description)
+			t.Errorf("profile %s has the name %q and description %q", name, p.Name, p.Description)
 		}
 		content, err := json.Marshal(p)
 		if err != nil {
@@ -43,17 +43,17 @@ func TestBundledProfiles(t *testing.T) {
 func TestBundledProfileValues(t *testing.T) {
 	busy, deep, office, night := mustProfile(t, "busy"), mustProfile(t, "deep"), mustProfile(t, "office"), mustProfile(t, "night-batch")
 	if busy.Messages.Persistent != 100_000 {
-		t.Errorf("busy: %v a day", busy.Messages)
+		t.Errorf("busy: messages per day %v, want 100000 persistent", busy.Messages)
 	}
 	if deep.Queues[0].Keep != 20_000 {
-		t.Errorf("deep: %+v", deep.Queues)
+		t.Errorf("deep: queues %+v, want a minimum depth of 20000", deep.Queues)
 	}
 	peak := slices.Max(office.Hours)
 	if office.Hours[10] < peak || office.Hours[15] < peak || office.Hours[12] >= peak {
-		t.Errorf("office: %v", office.Hours)
+		t.Errorf("office: hourly weights %v, want peaks at 10:00 and 15:00", office.Hours)
 	}
 	if night.Hours[2] <= 10*night.Hours[14] {
-		t.Errorf("night-batch: %v", night.Hours)
+		t.Errorf("night-batch: hourly weights %v, want most work at night", night.Hours)
 	}
 }
 
@@ -85,7 +85,7 @@ func TestValidate(t *testing.T) {
 		{func(p *Profile) { p.Long.PerDay = -1 }, "long.per_day: -1 is out of range 0 to 1e+08"},
 		{func(p *Profile) { p.Long.MeanDuration = 0 }, "long.lasts: is missing"},
 		{func(p *Profile) { p.Long.InDoubt = 2 }, "long.in_doubt: 2 is out of range 0 to 1"},
-		{func(p *Profile) { p.Long.Prepared = 0 }, "long.prepared: is missing"},
+		{func(p *Profile) { p.Long.MeanInDoubt = 0 }, "long.prepared: is missing"},
 		{func(p *Profile) { p.Bursts.PerDay = -1 }, "bursts.per_day: -1 is out of range 0 to 1e+08"},
 		{func(p *Profile) { p.Bursts.Factor = 0.5 }, "bursts.times: 0.5 is out of range 1 to 1000"},
 		{func(p *Profile) { p.Bursts.MeanDuration = Span(9000 * time.Hour) }, "bursts.lasts: 9000h0m0s is out of range 0s to 8784h0m0s"},
@@ -113,7 +113,7 @@ func TestParseErrors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	good := string(content)
+	valid := string(content)
 	for _, c := range []struct{ old, new, want string }{
 		{`"weekend"`, `"week_end"`, `unknown field "week_end"`},
 		{`"20m"`, `"20"`, `invalid duration "20": use a value such as 90s or 1h30m`},
@@ -122,7 +122,7 @@ func TestParseErrors(t *testing.T) {
 		{"{\n", "[]{\n", "cannot unmarshal array"},
 		{"{\n", "{} {\n", "unexpected data after the profile"},
 	} {
-		if _, err := Parse([]byte(strings.Replace(good, c.old, c.new, 1))); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := Parse([]byte(strings.Replace(valid, c.old, c.new, 1))); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", c.new, err, c.want)
 		}
 	}

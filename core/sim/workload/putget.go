@@ -8,54 +8,55 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// streamPersistent puts persistent messages and schedules their gets.
+// putPersistent puts persistent messages and schedules their gets.
 func (r *runner) putPersistent(ctx context.Context) error {
-	q := r.rates.pickQueue(r.rng)
+	queueIndex := r.rates.pickQueue(r.rng)
 	if r.rng.Float64() < r.state.Profile.NoSyncpoint {
-		ok, err := r.putOutside(ctx, q, true)
+		ok, err := r.putNoSyncpoint(ctx, queueIndex, true)
 		if ok {
-			r.scheduleGet(q, 1, true)
+			r.scheduleGet(queueIndex, 1, true)
 		}
 		return err
 	}
 	n := r.state.Profile.Unit.draw(r.rng)
-	committed, err := r.runUnit(ctx, appPut, q, func(u Unit) (bool, error) { return r.putAll(ctx, u, q, n) })
+	committed, err := r.runUnit(ctx, appPut, queueIndex, func(u Unit) (bool, error) { return r.putAll(ctx, u, queueIndex, n) })
 	if committed {
 		r.report.Units.Put++
-		r.scheduleGet(q, n, false)
+		r.scheduleGet(queueIndex, n, false)
 	}
 	return err
 }
 
 // putNonPersistent puts one nonpersistent message and schedules its get.
 func (r *runner) putNonPersistent(ctx context.Context) error {
-	q := r.rates.pickQueue(r.rng)
-	ok, err := r.putOutside(ctx, q, false)
+	queueIndex := r.rates.pickQueue(r.rng)
+	ok, err := r.putNoSyncpoint(ctx, queueIndex, false)
 	if ok {
 		// Get in a unit of work, because the first message on the queue may be persistent
 		// by then.
-		r.scheduleGet(q, 1, false)
+		r.scheduleGet(queueIndex, 1, false)
 	}
 	return err
 }
 
-// putOutside puts one message outside a unit of work.
-func (r *runner) putOutside(ctx context.Context, q int, persistent bool) (bool, error) {
+// putNoSyncpoint puts one message outside a unit of work and reports whether it
+// succeeded.
+func (r *runner) putNoSyncpoint(ctx context.Context, queueIndex int, persistent bool) (bool, error) {
 	m := r.newMessage(persistent)
-	name := r.state.Profile.Queues[q].Name
+	name := r.state.Profile.Queues[queueIndex].Name
 	if err := r.qm.Put(ctx, name, m); err != nil {
 		return false, r.recordFailure(ctx, "put", name, err)
 	}
 	r.countPut(&m)
 	if persistent {
-		r.report.Outside++
+		r.report.NoSyncpoint++
 	}
 	return true, nil
 }
 
 // putAll puts n persistent messages in u and reports whether all puts succeeded.
-func (r *runner) putAll(ctx context.Context, u Unit, q, n int) (bool, error) {
-	name := r.state.Profile.Queues[q].Name
+func (r *runner) putAll(ctx context.Context, u Unit, queueIndex, n int) (bool, error) {
+	name := r.state.Profile.Queues[queueIndex].Name
 	for range n {
 		m := r.newMessage(true)
 		if err := u.Put(ctx, name, m); err != nil {
@@ -81,36 +82,36 @@ func (r *runner) countPut(m *engine.Message) {
 }
 
 // scheduleGet schedules a get of count messages after a random wait.
-func (r *runner) scheduleGet(q, count int, noSyncpoint bool) {
-	at := r.now.add(r.state.Profile.Queues[q].Stays.exponential(r.rng))
-	r.state.Due.push(scheduledGet{At: at, Order: r.state.nextOrder(), Queue: q, Count: count, NoSyncpoint: noSyncpoint})
+func (r *runner) scheduleGet(queueIndex, count int, noSyncpoint bool) {
+	at := r.now.add(r.state.Profile.Queues[queueIndex].Stays.exponential(r.rng))
+	r.state.Due.push(scheduledGet{At: at, Order: r.state.nextOrder(), Queue: queueIndex, Count: count, NoSyncpoint: noSyncpoint})
 }
 
-// get performs a scheduled get and works off part of the queue's backlog.
-func (r *runner) get(ctx context.Context, d scheduledGet) error {
-	n := d.Count + min(r.state.Backlog[d.Queue], r.state.Profile.Unit.Max)
-	n, err := r.limitGets(ctx, d.Queue, n)
+// runGet performs a scheduled get and works off part of the queue's backlog.
+func (r *runner) runGet(ctx context.Context, due scheduledGet) error {
+	n := due.Count + min(r.state.Backlog[due.Queue], r.state.Profile.Unit.Max)
+	n, err := r.limitGets(ctx, due.Queue, n)
 	switch {
 	case err != nil:
 		return err
 	case n == 0:
 		return nil
-	case d.NoSyncpoint:
-		return r.getOutside(ctx, d.Queue)
+	case due.NoSyncpoint:
+		return r.getNoSyncpoint(ctx, due.Queue)
 	}
 	got, empty := 0, false
-	committed, err := r.runUnit(ctx, appGet, d.Queue, func(u Unit) (ok bool, err error) {
-		got, empty, err = r.getAll(ctx, u, d.Queue, n)
+	committed, err := r.runUnit(ctx, appGet, due.Queue, func(u Unit) (ok bool, err error) {
+		got, empty, err = r.getAll(ctx, u, due.Queue, n)
 		return err == nil && (empty || got == n), err
 	})
-	backlog := &r.state.Backlog[d.Queue]
+	backlog := &r.state.Backlog[due.Queue]
 	switch {
 	case committed && empty:
 		*backlog = 0
 	case committed:
-		*backlog = max(0, *backlog-max(0, n-d.Count))
+		*backlog = max(0, *backlog-max(0, n-due.Count))
 	default:
-		*backlog += d.Count
+		*backlog += due.Count
 	}
 	if committed && got > 0 {
 		r.report.Units.Get++
@@ -119,8 +120,8 @@ func (r *runner) get(ctx context.Context, d scheduledGet) error {
 }
 
 // limitGets reduces n so that the queue stays at or above its minimum depth.
-func (r *runner) limitGets(ctx context.Context, q, n int) (int, error) {
-	queue := &r.state.Profile.Queues[q]
+func (r *runner) limitGets(ctx context.Context, queueIndex, n int) (int, error) {
+	queue := &r.state.Profile.Queues[queueIndex]
 	if queue.Keep == 0 {
 		return n, nil
 	}
@@ -131,30 +132,30 @@ func (r *runner) limitGets(ctx context.Context, q, n int) (int, error) {
 	return min(n, max(0, depth-queue.Keep)), nil
 }
 
-// getOutside gets one message outside a unit of work.
-func (r *runner) getOutside(ctx context.Context, q int) error {
-	name := r.state.Profile.Queues[q].Name
+// getNoSyncpoint gets one message outside a unit of work.
+func (r *runner) getNoSyncpoint(ctx context.Context, queueIndex int) error {
+	name := r.state.Profile.Queues[queueIndex].Name
 	_, err := r.qm.Get(ctx, name)
 	switch {
 	case errors.Is(err, engine.ErrNoMessage):
-		r.report.Empty++
+		r.report.EmptyGets++
 		return nil
 	case err != nil:
-		r.state.Backlog[q]++
+		r.state.Backlog[queueIndex]++
 		return r.recordFailure(ctx, "get", name, err)
 	}
 	r.report.Gets++
-	r.report.Outside++
+	r.report.NoSyncpoint++
 	return nil
 }
 
 // getAll gets up to n messages in u. If got < n and empty is false, a get failed.
-func (r *runner) getAll(ctx context.Context, u Unit, q, n int) (got int, empty bool, err error) {
-	name := r.state.Profile.Queues[q].Name
+func (r *runner) getAll(ctx context.Context, u Unit, queueIndex, n int) (got int, empty bool, err error) {
+	name := r.state.Profile.Queues[queueIndex].Name
 	for got < n {
 		_, err := u.Get(ctx, name)
 		if errors.Is(err, engine.ErrNoMessage) {
-			r.report.Empty++
+			r.report.EmptyGets++
 			return got, true, nil
 		}
 		if err != nil {

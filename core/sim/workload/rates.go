@@ -65,21 +65,21 @@ func (m *rateModel) pickQueue(rng *rand.Rand) int {
 }
 
 // weightAt returns the fraction of a day's work per microsecond at a local time.
-func (m *rateModel) weightAt(wall time.Time) float64 {
-	weight := m.hours[wall.Hour()]
-	if day := wall.Weekday(); day == time.Saturday || day == time.Sunday {
+func (m *rateModel) weightAt(localTime time.Time) float64 {
+	weight := m.hours[localTime.Hour()]
+	if day := localTime.Weekday(); day == time.Saturday || day == time.Sunday {
 		weight *= m.profile.Weekend
 	}
 	return weight
 }
 
 // rate returns the arrivals per microsecond in a stream.
-func (m *rateModel) rate(stream int, wall time.Time, burst bool) float64 {
-	r := m.perDay[stream] * m.weightAt(wall)
+func (m *rateModel) rate(stream int, localTime time.Time, inBurst bool) float64 {
+	r := m.perDay[stream] * m.weightAt(localTime)
 	switch {
-	case burst && (stream == streamPersistent || stream == streamNonPersistent):
+	case inBurst && (stream == streamPersistent || stream == streamNonPersistent):
 		r *= m.profile.Bursts.Factor
-	case burst && stream == streamBurst:
+	case inBurst && stream == streamBurst:
 		r = 0
 	}
 	return r
@@ -100,10 +100,10 @@ func nextArrival(rng *rand.Rand, rate float64, from, limit timestamp) timestamp 
 
 // drawStream draws the next arrival of a stream.
 func (r *runner) drawStream(stream int, from timestamp) {
-	p := r.state
-	p.Streams[stream] = 0
-	if from < p.NextRedraw {
-		p.Streams[stream] = nextArrival(r.rng, r.rates.rate(stream, from.in(r.zone), p.BurstEnd != 0), from, p.NextRedraw)
+	state := r.state
+	state.Streams[stream] = 0
+	if from < state.NextRedraw {
+		state.Streams[stream] = nextArrival(r.rng, r.rates.rate(stream, from.in(r.zone), state.BurstEnd != 0), from, state.NextRedraw)
 	}
 }
 

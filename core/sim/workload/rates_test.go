@@ -22,10 +22,11 @@ func countPuts[K comparable](t *testing.T, p Profile, from, until time.Time, key
 	m := newFakeManager(t, from.Location())
 	counts := map[K]float64{}
 	m.onPut = func(string, engine.Message) { counts[key(m.Now())]++ }
-	run(t, New(p, 11, from), m, until)
+	mustRun(t, New(p, 11, from), m, until)
 	return counts
 }
 
+// checkNear checks that got is within a relative tolerance of want.
 func checkNear(t *testing.T, label any, got, want, tolerance float64) {
 	t.Helper()
 	if math.Abs(got-want) > tolerance*want {
@@ -80,6 +81,7 @@ func TestDaylightSaving(t *testing.T) {
 	}
 	p.Hours[2] = 5 // skipped in March and repeated in October
 	zone := berlin(t)
+	// The profile has 30000 messages a day, and the hourly weights add up to 28.
 	perHour := 30000.0 / 28
 	cases := []struct {
 		day       time.Time
@@ -93,7 +95,7 @@ func TestDaylightSaving(t *testing.T) {
 	for _, c := range cases {
 		end := c.day.AddDate(0, 0, 1)
 		if got := end.Sub(c.day); got != time.Duration(c.hours)*time.Hour {
-			t.Fatalf("%s has %s", c.day, got)
+			t.Fatalf("day %s lasts %s", c.day, got)
 		}
 		byHour := countPuts(t, p, c.day, end, time.Time.Hour)
 		checkNear(t, c.day, byHour[2], c.wantAtTwo, 0.08)
@@ -113,6 +115,7 @@ func TestBursts(t *testing.T) {
 	}
 	from := time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)
 	counts := countPuts(t, p, from, from.AddDate(0, 0, 2), func(at time.Time) time.Time { return at.Truncate(time.Minute) })
+	// The profile has 130000 messages a day.
 	perMinute := 130000.0 / 24 / 60
 	var high, low []float64
 	for _, n := range counts {
@@ -139,10 +142,10 @@ func TestSizes(t *testing.T) {
 	var sizes []int
 	m.onPut = func(_ string, m engine.Message) { sizes = append(sizes, len(m.Body)) }
 	from := time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)
-	r := run(t, New(p, 5, from), m, from.AddDate(0, 0, 1))
+	r := mustRun(t, New(p, 5, from), m, from.AddDate(0, 0, 1))
 	slices.Sort(sizes)
 	if sizes[0] < 100 || sizes[len(sizes)-1] > 5000 {
-		t.Errorf("from %d to %d", sizes[0], sizes[len(sizes)-1])
+		t.Errorf("sizes range from %d to %d, want 100 to 5000", sizes[0], sizes[len(sizes)-1])
 	}
 	checkNear(t, "median", float64(sizes[len(sizes)/2]), 1000, 0.03)
 	checkNear(t, "mean", float64(r.Bytes)/float64(r.Puts), p.Sizes.mean(), 0.02)
@@ -153,15 +156,15 @@ func TestSizes(t *testing.T) {
 
 func TestDistribution(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
-	for _, s := range []Distribution{{1, 1, 1}, {1, 1, 10}, {10, 10, 10}, {1, 10, 10}, {1, 2, 50}, {20, 200, 2000}} {
+	for _, dist := range []Distribution{{1, 1, 1}, {1, 1, 10}, {10, 10, 10}, {1, 10, 10}, {1, 2, 50}, {20, 200, 2000}} {
 		sum := 0
 		for range 200000 {
-			n := s.draw(rng)
-			if n < s.Min || n > s.Max {
-				t.Fatalf("%+v: drew %d", s, n)
+			n := dist.draw(rng)
+			if n < dist.Min || n > dist.Max {
+				t.Fatalf("%+v: drew %d", dist, n)
 			}
 			sum += n
 		}
-		checkNear(t, s, float64(sum)/200000, s.mean(), 0.01)
+		checkNear(t, dist, float64(sum)/200000, dist.mean(), 0.01)
 	}
 }

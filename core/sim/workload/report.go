@@ -7,19 +7,19 @@ import "slices"
 type Report struct {
 	// Units counts the committed units of work.
 	Units Units `json:"units"`
-	// Outside counts persistent puts and gets outside a unit of work.
-	Outside int `json:"outside"`
-	Puts    int `json:"puts"`
-	Gets    int `json:"gets"`
+	// NoSyncpoint counts persistent puts and gets outside a unit of work.
+	NoSyncpoint int `json:"outside"`
+	Puts        int `json:"puts"`
+	Gets        int `json:"gets"`
 	// Persistent counts the puts of persistent messages.
 	Persistent int `json:"persistent"`
 	// Bytes is the total size of the bodies put.
 	Bytes int64 `json:"bytes"`
 	// Backouts counts the units of work backed out for any reason.
 	Backouts int `json:"backouts"`
-	// Empty counts gets that found no message.
-	Empty  int `json:"empty"`
-	Bursts int `json:"bursts"`
+	// EmptyGets counts gets that found no message.
+	EmptyGets int `json:"empty"`
+	Bursts    int `json:"bursts"`
 	// These count the long units of work that were begun, prepared, ended and lost. One
 	// is lost if it no longer exists at its next step, usually because a restart backed
 	// it out.
@@ -48,8 +48,8 @@ type Failure struct {
 	// Queue is the queue used by the operation or its unit of work, if any.
 	Queue string `json:"queue,omitempty"`
 	Count int    `json:"count"`
-	// First is the text of the first error.
-	First string `json:"first"`
+	// FirstError is the text of the first error.
+	First/*rename:First:FirstError*/ string `json:"first"`
 }
 
 func (r *Report) addFailure(f Failure) {
@@ -69,13 +69,13 @@ func (r *Report) Add(later Report) {
 	r.Units.Get += later.Units.Get
 	r.Units.Load += later.Units.Load
 	r.Units.Long += later.Units.Long
-	r.Outside += later.Outside
+	r.NoSyncpoint += later.NoSyncpoint
 	r.Puts += later.Puts
 	r.Gets += later.Gets
 	r.Persistent += later.Persistent
 	r.Bytes += later.Bytes
 	r.Backouts += later.Backouts
-	r.Empty += later.Empty
+	r.EmptyGets += later.EmptyGets
 	r.Bursts += later.Bursts
 	r.LongBegun += later.LongBegun
 	r.LongPrepared += later.LongPrepared

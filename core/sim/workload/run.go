@@ -99,6 +99,8 @@ func (r *runner) runEvents(ctx context.Context, limit timestamp) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
+		// Redraws and burst ends do not involve the queue manager, so they need no clock
+		// change.
 		if kind > eventBurstEnd {
 			if err := r.setClock(at.in(r.zone)); err != nil {
 				return fmt.Errorf("setting the clock to %s: %w", at.in(r.zone).Format(time.RFC3339), err)
@@ -122,7 +124,7 @@ func (r *runner) handleEvent(ctx context.Context, kind eventKind) error {
 		r.state.BurstEnd = 0
 		r.drawAll(r.now)
 	case eventGet:
-		return r.get(ctx, r.state.Due.pop())
+		return r.runGet(ctx, r.state.Due.pop())
 	case eventLongUnit:
 		return r.advanceLong(ctx)
 	default:

@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -18,49 +17,47 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-var monday = time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)
-
 func TestMinDepth(t *testing.T) {
-	p := mustProfile(t, "deep")
-	m := newFakeManager(t, time.UTC)
-	m.depth["ARCHIVE"] = 1234
-	s := New(p, 1, monday)
-	r := run(t, s, m, monday.Add(time.Second))
-	if m.depth["ARCHIVE"] != 20000 || r.Units.Load != 38 || r.Persistent != 20000-1234 {
-		t.Fatalf("filled to %d: %+v", m.depth["ARCHIVE"], r)
+	profile := mustProfile(t, "deep")
+	manager := newFakeManager(t, time.UTC)
+	manager.depth["ARCHIVE"] = 1234
+	state := New(profile, 1, monday)
+	report := mustRun(t, state, manager, monday.Add(time.Second))
+	if manager.depth["ARCHIVE"] != 20000 || report.Units.Load != 38 || report.Persistent != 20000-1234 {
+		t.Fatalf("queue filled to depth %d, report %+v", manager.depth["ARCHIVE"], report)
 	}
 	for hour := range 72 {
-		run(t, s, m, monday.Add(time.Duration(hour+1)*time.Hour))
-		if d := m.depth["ARCHIVE"]; d < 20000 || d > 21500 {
+		mustRun(t, state, manager, monday.Add(time.Duration(hour+1)*time.Hour))
+		if d := manager.depth["ARCHIVE"]; d < 20000 || d > 21500 {
 			t.Fatalf("hour %d: depth %d", hour, d)
 		}
 	}
-	m.depth["ARCHIVE"] = 19000 // an operator removed some messages
-	run(t, s, m, monday.AddDate(0, 0, 9))
-	if d := m.depth["ARCHIVE"]; d < 20000 || d > 21500 {
-		t.Errorf("in the end %d", d)
+	manager.depth["ARCHIVE"] = 19000 // an operator removed some messages
+	mustRun(t, state, manager, monday.AddDate(0, 0, 9))
+	if d := manager.depth["ARCHIVE"]; d < 20000 || d > 21500 {
+		t.Errorf("depth after the refill: %d", d)
 	}
 }
 
 // Despite backouts, the scheduled gets match the messages on the queues exactly.
 func TestEveryPutSchedulesGet(t *testing.T) {
-	p := eventfulProfile(t)
-	p.Queues = p.Queues[:3]
-	m := newFakeManager(t, time.UTC)
-	s := New(p, 1, monday)
-	r := run(t, s, m, monday.AddDate(0, 0, 3))
-	if r.Backouts == 0 || r.Empty != 0 || r.Outside == 0 || r.Units.Put == 0 || r.Units.Get == 0 {
-		t.Errorf("%+v", r)
+	profile := eventfulProfile(t)
+	profile.Queues = profile.Queues[:3]
+	manager := newFakeManager(t, time.UTC)
+	state := New(profile, 1, monday)
+	report := mustRun(t, state, manager, monday.AddDate(0, 0, 3))
+	if report.Backouts == 0 || report.EmptyGets != 0 || report.NoSyncpoint == 0 || report.Units.Put == 0 || report.Units.Get == 0 {
+		t.Errorf("report lacks some kind of work, or has empty gets: %+v", report)
 	}
 	waiting := 0
-	for _, d := range s.saved.Due {
+	for _, d := range state.saved.Due {
 		waiting += d.Count
 	}
-	for _, n := range s.saved.Backlog {
+	for _, n := range state.saved.Backlog {
 		waiting += n
 	}
 	queued := 0
-	for _, d := range m.depth {
+	for _, d := range manager.depth {
 		queued += d
 	}
 	if queued != waiting {
@@ -69,32 +66,32 @@ func TestEveryPutSchedulesGet(t *testing.T) {
 }
 
 func TestLongUnits(t *testing.T) {
-	p := messagesOnly(mustProfile(t, "quiet"))
-	p.Long = Long{PerDay: 24, MeanDuration: Span(4 * time.Hour), InDoubt: 0.5, Prepared: Span(6 * time.Hour)}
-	m := newFakeManager(t, time.UTC)
-	s := New(p, 1, monday)
+	profile := messagesOnly(mustProfile(t, "quiet"))
+	profile.Long = Long{PerDay: 24, MeanDuration: Span(4 * time.Hour), InDoubt: 0.5, MeanInDoubt: Span(6 * time.Hour)}
+	manager := newFakeManager(t, time.UTC)
+	state := New(profile, 1, monday)
 	var all Report
 	oldest, prepared := time.Duration(0), 0
 	for hour := range 96 {
-		all.Add(run(t, s, m, monday.Add(time.Duration(hour+1)*time.Hour)))
-		if len(m.open) != len(s.saved.Long) {
-			t.Fatalf("hour %d: %d open, %d known", hour, len(m.open), len(s.saved.Long))
+		all.Add(mustRun(t, state, manager, monday.Add(time.Duration(hour+1)*time.Hour)))
+		if len(manager.open) != len(state.saved.Long) {
+			t.Fatalf("hour %d: %d units of work are open, %d tracked", hour, len(manager.open), len(state.saved.Long))
 		}
-		for _, u := range m.open {
-			oldest = max(oldest, m.clock.Sub(u.began))
+		for _, u := range manager.open {
+			oldest = max(oldest, manager.clock.Sub(u.began))
 			if u.prepared {
 				prepared++
 			}
 		}
 	}
-	if all.LongBegun < 60 || all.LongBegun > 140 || all.LongEnded != all.LongBegun-len(m.open) {
-		t.Errorf("%d open: %+v", len(m.open), all)
+	if all.LongBegun < 60 || all.LongBegun > 140 || all.LongEnded != all.LongBegun-len(manager.open) {
+		t.Errorf("%d long units of work are open, report %+v", len(manager.open), all)
 	}
 	if all.LongPrepared < all.LongBegun/4 || prepared == 0 || all.LongLost != 0 {
-		t.Errorf("%+v, %d times one was seen in doubt", all, prepared)
+		t.Errorf("report %+v; units were seen in doubt %d times", all, prepared)
 	}
 	if oldest < 8*time.Hour || oldest > 15*time.Hour {
-		t.Errorf("the oldest was open for %s", oldest)
+		t.Errorf("the oldest unit of work was open for %s", oldest)
 	}
 }
 
@@ -103,32 +100,32 @@ func TestFailures(t *testing.T) {
 	full := errors.New("the queue is full (2053)")
 	for _, operation := range []string{"define", "begin", "put", "get", "commit", "backout", "prepare", "force"} {
 		t.Run(operation, func(t *testing.T) {
-			p := eventfulProfile(t)
-			p.Backouts = 0.2
-			m := newFakeManager(t, time.UTC)
-			s := New(p, 1, monday)
+			profile := eventfulProfile(t)
+			profile.Backouts = 0.2
+			manager := newFakeManager(t, time.UTC)
+			state := New(profile, 1, monday)
 			failing, n := true, 0
-			m.inject = func(op, _ string) error {
+			manager.inject = func(op, _ string) error {
 				if n++; failing && op == operation && (n%3 == 0 || op == "define") {
 					return fmt.Errorf("try %d: %w", n, full)
 				}
 				return nil
 			}
-			r := run(t, s, m, monday.AddDate(0, 0, 1))
-			if len(r.Failures) == 0 || !strings.Contains(r.Failures[0].First, full.Error()) {
-				t.Fatalf("%+v", r)
+			report := mustRun(t, state, manager, monday.AddDate(0, 0, 1))
+			if len(report.Failures) == 0 || !strings.Contains(report.Failures[0].First, full.Error()) {
+				t.Fatalf("report lacks the injected failure: %+v", report)
 			}
-			for _, f := range r.Failures {
+			for _, f := range report.Failures {
 				if f.Operation != operation || f.Count < 1 {
-					t.Errorf("%+v", f)
+					t.Errorf("unexpected failure: %+v", f)
 				}
 			}
 			failing = false
-			if r := run(t, s, m, monday.AddDate(0, 0, 3)); len(r.Failures) > 0 || r.Puts == 0 {
-				t.Errorf("%+v", r)
+			if report := mustRun(t, state, manager, monday.AddDate(0, 0, 3)); len(report.Failures) > 0 || report.Puts == 0 {
+				t.Errorf("report after the failures stopped: %+v", report)
 			}
-			if len(m.open) != len(s.saved.Long) {
-				t.Errorf("%d units of work are open, %d known", len(m.open), len(s.saved.Long))
+			if len(manager.open) != len(state.saved.Long) {
+				t.Errorf("%d units of work are open, %d known", len(manager.open), len(state.saved.Long))
 			}
 		})
 	}
@@ -137,10 +134,10 @@ func TestFailures(t *testing.T) {
 func TestResumeAfterQueueManagerStops(t *testing.T) {
 	for _, operation := range []string{"define", "begin", "put", "get", "commit", "prepare", "force"} {
 		t.Run(operation, func(t *testing.T) {
-			m := newFakeManager(t, time.UTC)
-			s := New(eventfulProfile(t), 1, monday)
+			manager := newFakeManager(t, time.UTC)
+			state := New(eventfulProfile(t), 1, monday)
 			down, n := true, 0
-			m.inject = func(op, _ string) error {
+			manager.inject = func(op, _ string) error {
 				if op == operation && down {
 					if n++; n > 5 || op == "prepare" {
 						return fmt.Errorf("no more: %w", engine.ErrStopped)
@@ -148,14 +145,14 @@ func TestResumeAfterQueueManagerStops(t *testing.T) {
 				}
 				return nil
 			}
-			_, err := s.Run(t.Context(), m, monday.AddDate(0, 0, 5), m.setClock)
+			_, err := state.Run(t.Context(), manager, monday.AddDate(0, 0, 5), manager.setClock)
 			if !errors.Is(err, engine.ErrStopped) {
 				t.Fatal(err)
 			}
-			if s.Until().Before(monday) || s.Until().After(monday.AddDate(0, 0, 4)) {
-				t.Errorf("until %s", s.Until())
+			if state.Until().Before(monday) || state.Until().After(monday.AddDate(0, 0, 4)) {
+				t.Errorf("stopped at %s, want a time within the first four days", state.Until())
 			}
-			content, err := s.MarshalJSON()
+			content, err := state.MarshalJSON()
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -163,12 +160,12 @@ func TestResumeAfterQueueManagerStops(t *testing.T) {
 			if err := loaded.UnmarshalJSON(content); err != nil {
 				t.Fatal(err)
 			}
-			down, m.unforced = false, false
-			m.restart()
+			down, manager.unforced = false, false
+			manager.restart()
 			loaded.Pause(monday.AddDate(0, 0, 5))
-			r := run(t, &loaded, m, monday.AddDate(0, 0, 6))
-			if len(r.Failures) > 0 || r.Puts == 0 {
-				t.Errorf("%+v", r)
+			report := mustRun(t, &loaded, manager, monday.AddDate(0, 0, 6))
+			if len(report.Failures) > 0 || report.Puts == 0 {
+				t.Errorf("report after the restart: %+v", report)
 			}
 		})
 	}
@@ -176,70 +173,43 @@ func TestResumeAfterQueueManagerStops(t *testing.T) {
 
 // Cancellation leaves no untracked unit of work and no unforced commit.
 func TestCancelled(t *testing.T) {
-	for after := range 60 {
+	for seed := range 60 {
 		ctx, cancel := context.WithCancel(t.Context())
-		m := newFakeManager(t, time.UTC)
-		s := New(eventfulProfile(t), uint64(after), monday)
+		manager := newFakeManager(t, time.UTC)
+		state := New(eventfulProfile(t), uint64(seed), monday)
 		n := 0
-		m.inject = func(string, string) error {
-			if n++; n >= after*50 {
+		manager.inject = func(string, string) error {
+			// Each seed cancels at a different point.
+			if n++; n >= seed*50 {
 				cancel()
 			}
 			return nil
 		}
-		_, err := s.Run(ctx, m, monday.AddDate(0, 0, 3), m.setClock)
+		_, err := state.Run(ctx, manager, monday.AddDate(0, 0, 3), manager.setClock)
 		if !errors.Is(err, context.Canceled) {
 			t.Fatal(err)
 		}
-		if len(m.open) != len(s.saved.Long) || m.unforced {
-			t.Fatalf("%d: %d units of work are open, %d known, unforced %v", after, len(m.open), len(s.saved.Long), m.unforced)
+		if len(manager.open) != len(state.saved.Long) || manager.unforced {
+			t.Fatalf("seed %d: %d units of work are open, %d tracked, unforced %v", seed, len(manager.open), len(state.saved.Long), manager.unforced)
 		}
-		if r := run(t, s, m, monday.AddDate(0, 0, 1)); len(r.Failures) > 0 {
-			t.Errorf("%+v", r)
+		if report := mustRun(t, state, manager, monday.AddDate(0, 0, 1)); len(report.Failures) > 0 {
+			t.Errorf("report after resuming: %+v", report)
 		}
 	}
 }
 
 func TestClockFails(t *testing.T) {
 	broken := errors.New("the clock is broken")
-	s := New(mustProfile(t, "quiet"), 1, monday)
-	_, err := s.Run(t.Context(), newFakeManager(t, time.UTC), monday.AddDate(0, 0, 1), func(time.Time) error { return broken })
+	state := New(mustProfile(t, "quiet"), 1, monday)
+	_, err := state.Run(t.Context(), newFakeManager(t, time.UTC), monday.AddDate(0, 0, 1), func(time.Time) error { return broken })
 	if !errors.Is(err, broken) {
 		t.Error(err)
 	}
 }
 
-func TestBodyGenerator(t *testing.T) {
-	var b bodyGenerator
-	for _, size := range []int{len(Marker), 20, 30, 5000, 100, 1 << 20} {
-		body := b.generate(123, size)
-		if len(body) != size || !bytes.HasPrefix(body, []byte(Marker)) {
-			t.Errorf("size %d: %q", size, body[:min(size, 100)])
-		}
-	}
-	if got, want := string(b.generate(98765, 60)), "mqhk-sim-message 000000098765 plication had to say, and nobo"; got != want {
-		t.Errorf("%q, want %q", got, want)
-	}
-	if n := bytes.Count(b.generate(1, 10000), []byte(Marker)); n < 100 {
-		t.Errorf("%d markers in a long body", n)
-	}
-}
-
-// eventfulProfile returns a small profile in which every kind of event is frequent.
-func eventfulProfile(tb testing.TB) Profile {
-	tb.Helper()
-	p := mustProfile(tb, "office")
-	p.Messages = Messages{Persistent: 3000, NonPersistent: 1000}
-	p.NoSyncpoint, p.Backouts = 0.1, 0.1
-	p.Queues = append(p.Queues, Queue{Name: "ARCHIVE", Share: 1, Stays: Span(time.Hour), Keep: 700})
-	p.Long = Long{PerDay: 40, MeanDuration: Span(30 * time.Minute), InDoubt: 0.5, Prepared: Span(2 * time.Hour)}
-	p.Bursts = Bursts{PerDay: 10, Factor: 5, MeanDuration: Span(10 * time.Minute)}
-	return p
-}
-
 // reload returns s after a round trip through JSON.
-func reload(t *rapid.T, s *State) *State {
-	content, err := json.Marshal(s)
+func reload(t *rapid.T, state *State) *State {
+	content, err := json.Marshal(state)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -254,29 +224,29 @@ func reload(t *rapid.T, s *State) *State {
 func TestSplitRunsMatchSingleRun(t *testing.T) {
 	testrun.Checks(t, 15, 300)
 	zone := berlin(t)
-	p := eventfulProfile(t)
+	profile := eventfulProfile(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		from := time.Date(2026, 3, 27, 6, 59, 30, 250e6, zone).Add(time.Duration(rapid.Int64Range(0, int64(48*time.Hour)).Draw(rt, "from")))
 		seed := rapid.Uint64().Draw(rt, "seed")
 		until := from.Add(12 * time.Hour)
 
 		single, split := newFakeManager(t, zone), newFakeManager(t, zone)
-		want, err := New(p, seed, from).Run(t.Context(), single, until, single.setClock)
+		want, err := New(profile, seed, from).Run(t.Context(), single, until, single.setClock)
 		if err != nil {
 			rt.Fatal(err)
 		}
 		var got Report
-		s := New(p, seed, from)
+		state := New(profile, seed, from)
 		ends := rapid.SliceOfN(rapid.Int64Range(0, int64(until.Sub(from))), 0, 30).Draw(rt, "ends")
 		slices.Sort(ends)
 		for _, end := range append(ends, int64(until.Sub(from))) {
 			at := from.Add(time.Duration(end))
-			r, err := s.Run(t.Context(), split, at, split.setClock)
+			report, err := state.Run(t.Context(), split, at, split.setClock)
 			if err != nil {
 				rt.Fatal(err)
 			}
-			got.Add(r)
-			s = reload(rt, s)
+			got.Add(report)
+			state = reload(rt, state)
 		}
 		if single.callHash != split.callHash {
 			rt.Error("calls differ")
@@ -288,7 +258,7 @@ func TestSplitRunsMatchSingleRun(t *testing.T) {
 			rt.Errorf("%d forces in one run, %d in many, or unforced commits remain", single.forces, split.forces)
 		}
 		if want.Puts == 0 || len(want.Failures) > 0 {
-			rt.Errorf("%+v", want)
+			rt.Errorf("report of the single run has no puts, or has failures: %+v", want)
 		}
 	})
 }
@@ -299,13 +269,13 @@ func TestHourlyRunsMatchSingleRun(t *testing.T) {
 	from := time.Date(2026, 3, 20, 0, 0, 0, 0, zone)
 	until := from.AddDate(0, 0, 10)
 	single, split := newFakeManager(t, zone), newFakeManager(t, zone)
-	p := eventfulProfile(t)
-	want := run(t, New(p, 1, from), single, until)
+	profile := eventfulProfile(t)
+	want := mustRun(t, New(profile, 1, from), single, until)
 	var got Report
-	s := New(p, 1, from)
+	state := New(profile, 1, from)
 	for at := from; at.Before(until); {
 		at = at.Add(time.Hour)
-		got.Add(run(t, s, split, at))
+		got.Add(mustRun(t, state, split, at))
 	}
 	if diff := cmp.Diff(want, got); diff != "" || single.callHash != split.callHash {
 		t.Error("calls differ", diff)
@@ -314,16 +284,16 @@ func TestHourlyRunsMatchSingleRun(t *testing.T) {
 
 func TestRunsDrivenByNextMatchSingleRun(t *testing.T) {
 	zone := time.UTC
-	p := eventfulProfile(t)
+	profile := eventfulProfile(t)
 	from := time.Date(2026, 5, 28, 9, 0, 0, 0, zone)
 	until := from.Add(3 * time.Hour)
 	single, split := newFakeManager(t, zone), newFakeManager(t, zone)
-	run(t, New(p, 7, from), single, until)
-	s := New(p, 7, from)
-	for s.Next().Before(until) {
-		next := s.Next()
-		run(t, s, split, next.Truncate(time.Second).Add(time.Second))
-		if !s.Next().After(next) {
+	mustRun(t, New(profile, 7, from), single, until)
+	state := New(profile, 7, from)
+	for state.Next().Before(until) {
+		next := state.Next()
+		mustRun(t, state, split, next.Truncate(time.Second).Add(time.Second))
+		if !state.Next().After(next) {
 			t.Fatalf("%s is still next", next)
 		}
 	}
@@ -335,8 +305,8 @@ func TestRunsDrivenByNextMatchSingleRun(t *testing.T) {
 func TestSeedChangesWork(t *testing.T) {
 	from := time.Date(2026, 5, 28, 9, 0, 0, 0, time.UTC)
 	a, b := newFakeManager(t, time.UTC), newFakeManager(t, time.UTC)
-	run(t, New(mustProfile(t, "quiet"), 1, from), a, from.Add(24*time.Hour))
-	run(t, New(mustProfile(t, "quiet"), 2, from), b, from.Add(24*time.Hour))
+	mustRun(t, New(mustProfile(t, "quiet"), 1, from), a, from.Add(24*time.Hour))
+	mustRun(t, New(mustProfile(t, "quiet"), 2, from), b, from.Add(24*time.Hour))
 	if a.callHash == b.callHash {
 		t.Error("different seeds produced the same calls")
 	}
@@ -346,60 +316,26 @@ func TestSeedChangesWork(t *testing.T) {
 func TestPause(t *testing.T) {
 	zone := time.UTC
 	from := time.Date(2026, 5, 28, 9, 0, 0, 0, zone)
-	m := newFakeManager(t, zone)
-	p := eventfulProfile(t)
-	p.Backouts = 0
-	s := New(p, 3, from)
-	run(t, s, m, from.Add(2*time.Hour))
-	lost := m.restart()
-	up := from.Add(26 * time.Hour)
-	s.Pause(up)
-	s.Pause(from) // in the past: no effect
-	if !s.Until().Equal(up) || s.Next().Before(up) {
-		t.Fatalf("until %s, next %s", s.Until(), s.Next())
+	manager := newFakeManager(t, zone)
+	profile := eventfulProfile(t)
+	profile.Backouts = 0
+	state := New(profile, 3, from)
+	mustRun(t, state, manager, from.Add(2*time.Hour))
+	lost := manager.restart()
+	resumeTime := from.Add(26 * time.Hour)
+	state.Pause(resumeTime)
+	state.Pause(from) // in the past: no effect
+	if !state.Until().Equal(resumeTime) || state.Next().Before(resumeTime) {
+		t.Fatalf("until %s, next %s", state.Until(), state.Next())
 	}
-	r := run(t, s, m, up.Add(time.Second))
-	if r.LongLost != lost || lost == 0 {
-		t.Errorf("the restart backed out %d long units of work, but %d were reported lost", lost, r.LongLost)
+	report := mustRun(t, state, manager, resumeTime.Add(time.Second))
+	if report.LongLost != lost || lost == 0 {
+		t.Errorf("the restart backed out %d long units of work, but %d were reported lost", lost, report.LongLost)
 	}
-	if r.Puts > 20 || r.Gets == 0 {
-		t.Errorf("in the first second %d puts and %d gets", r.Puts, r.Gets)
+	if report.Puts > 20 || report.Gets == 0 {
+		t.Errorf("in the first second %d puts and %d gets", report.Puts, report.Gets)
 	}
-	if m.clock.Before(up) {
-		t.Errorf("last event was at %s, during the pause", m.clock)
-	}
-}
-
-// nopManager is a queue manager that does nothing, so that only the workload is measured.
-type nopManager struct{ number uint64 }
-
-func (n *nopManager) Now() time.Time                                    { return monday }
-func (n *nopManager) Define(context.Context, string) error              { return nil }
-func (n *nopManager) Depth(string) (int, error)                         { return 0, nil }
-func (n *nopManager) Put(context.Context, string, engine.Message) error { return nil }
-func (n *nopManager) Get(context.Context, string) (engine.Message, error) {
-	return engine.Message{}, nil
-}
-func (n *nopManager) Begin(string) (Unit, error)            { n.number++; return n, nil }
-func (n *nopManager) Unit(uint64) (Unit, error)             { return n, nil }
-func (n *nopManager) Force(context.Context) error           { return nil }
-func (n *nopManager) Number() uint64                        { return n.number }
-func (n *nopManager) Commit(context.Context) error          { return nil }
-func (n *nopManager) CommitLater(context.Context) error     { return nil }
-func (n *nopManager) Backout(context.Context) error         { return nil }
-func (n *nopManager) Prepare(context.Context, []byte) error { return nil }
-
-// BenchmarkTenBusyNights puts and gets about a million persistent messages.
-func BenchmarkTenBusyNights(b *testing.B) {
-	p := mustProfile(b, "busy")
-	b.ReportAllocs()
-	for b.Loop() {
-		s := New(p, 1, monday)
-		qm := &nopManager{}
-		r, err := s.Run(b.Context(), qm, monday.AddDate(0, 0, 10), func(time.Time) error { return nil })
-		if err != nil {
-			b.Fatal(err)
-		}
-		b.ReportMetric(float64(r.Persistent), "persistent")
+	if manager.clock.Before(resumeTime) {
+		t.Errorf("last event was at %s, during the pause", manager.clock)
 	}
 }

@@ -21,7 +21,8 @@ type State struct {
 	bodies bodyGenerator
 }
 
-// savedState is the persistent part of a State.
+// savedState is the persistent part of a State. Some JSON keys differ from the field
+// names so that existing files stay readable.
 type savedState struct {
 	Seed    uint64  `json:"seed"`
 	Profile Profile `json:"profile"`
@@ -74,7 +75,8 @@ func New(p Profile, seed uint64, from time.Time) *State {
 		Seed: seed, Profile: p, From: from, Until: from, NextRedraw: timestampOf(from),
 		Backlog: make([]int, len(p.Queues)),
 	}}
-	// The second seed word is constant, so that one number identifies a workload.
+	// The second seed word is constant ("mqhk" in ASCII), so that one number identifies a
+	// workload.
 	s.saved.Random.PCG = *rand.NewPCG(seed, 0x6d71686b)
 	return s
 }
@@ -100,11 +102,11 @@ func (s *State) Next() time.Time {
 // meantime, and gets and long units of work that became due are processed at until. A
 // time in the past has no effect.
 func (s *State) Pause(until time.Time) {
-	p := &s.saved
-	if !until.After(p.Until) {
+	saved := &s.saved
+	if !until.After(saved.Until) {
 		return
 	}
-	p.Until, p.NextRedraw, p.Streams = until, timestampOf(until), [numStreams]timestamp{}
+	saved.Until, saved.NextRedraw, saved.Streams = until, timestampOf(until), [numStreams]timestamp{}
 }
 
 // eventKind is the type of an event. Simultaneous events occur in this order.
@@ -121,9 +123,9 @@ const (
 // nextEvent returns the time and kind of the next event. Overdue events are due at once.
 func (p *savedState) nextEvent() (timestamp, eventKind) {
 	at, kind := p.NextRedraw, eventRedraw
-	consider := func(m timestamp, k eventKind) {
-		if m != 0 && m < at {
-			at, kind = m, k
+	consider := func(candidate timestamp, candidateKind eventKind) {
+		if candidate != 0 && candidate < at {
+			at, kind = candidate, candidateKind
 		}
 	}
 	consider(p.BurstEnd, eventBurstEnd)
@@ -133,8 +135,8 @@ func (p *savedState) nextEvent() (timestamp, eventKind) {
 	if len(p.Long) > 0 {
 		consider(p.Long[0].At, eventLongUnit)
 	}
-	for i, m := range p.Streams {
-		consider(m, eventArrival+eventKind(i))
+	for i, arrival := range p.Streams {
+		consider(arrival, eventArrival+eventKind(i))
 	}
 	return max(at, timestampOf(p.Until)), kind
 }
@@ -176,17 +178,17 @@ func (s *State) MarshalJSON() ([]byte, error) { return json.Marshal(&s.saved) }
 
 // UnmarshalJSON decodes and validates a state. Errors wrap [ErrState].
 func (s *State) UnmarshalJSON(content []byte) error {
-	var p savedState
-	err := json.Unmarshal(content, &p)
+	var saved savedState
+	err := json.Unmarshal(content, &saved)
 	if err == nil {
-		err = p.check()
+		err = saved.check()
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrState, err)
 	}
-	slices.SortFunc(p.Due, scheduledGet.compare) // a sorted slice is a valid heap
-	slices.SortFunc(p.Long, longUnit.compare)
-	*s = State{saved: p}
+	slices.SortFunc(saved.Due, scheduledGet.compare) // a sorted slice is a valid heap
+	slices.SortFunc(saved.Long, longUnit.compare)
+	*s = State{saved: saved}
 	return nil
 }
 
@@ -202,9 +204,9 @@ func (p *savedState) check() error {
 	if p.NextRedraw < until || p.NextRedraw > until+minute {
 		return fmt.Errorf("border: %d is not within a minute of %d", p.NextRedraw, until)
 	}
-	for _, m := range append(p.Streams[:], p.BurstEnd) {
-		if m < 0 {
-			return fmt.Errorf("timestamp %d is before 1970", m)
+	for _, ts := range append(p.Streams[:], p.BurstEnd) {
+		if ts < 0 {
+			return fmt.Errorf("timestamp %d is before 1970", ts)
 		}
 	}
 	return p.checkScheduled()
@@ -220,17 +222,17 @@ func (p *savedState) checkScheduled() error {
 			return fmt.Errorf("behind[%d]: %d is negative", i, n)
 		}
 	}
-	for i, d := range p.Due {
-		if d.At < 0 || d.Queue < 0 || d.Queue >= len(p.Backlog) || d.Count < 1 || d.Count > 2*maxUnit {
-			return fmt.Errorf("due[%d]: at %d, queue %d, count %d", i, d.At, d.Queue, d.Count)
+	for i, due := range p.Due {
+		if due.At < 0 || due.Queue < 0 || due.Queue >= len(p.Backlog) || due.Count < 1 || due.Count > 2*maxUnit {
+			return fmt.Errorf("due[%d]: at %d, queue %d, count %d", i, due.At, due.Queue, due.Count)
 		}
 	}
-	for i, l := range p.Long {
-		known := l.Phase == longOpen || l.Phase == longPrepared || l.Phase == longStuck
-		if l.At < 0 || l.Queue < 0 || l.Queue >= len(p.Backlog) || l.Count < 0 || l.Count > 2*maxUnit || !known {
-			return fmt.Errorf("long[%d]: at %d, queue %d, count %d, phase %q", i, l.At, l.Queue, l.Count, l.Phase)
+	for i, long := range p.Long {
+		known := long.Phase == longOpen || long.Phase == longPrepared || long.Phase == longStuck
+		if long.At < 0 || long.Queue < 0 || long.Queue >= len(p.Backlog) || long.Count < 0 || long.Count > 2*maxUnit || !known {
+			return fmt.Errorf("long[%d]: at %d, queue %d, count %d, phase %q", i, long.At, long.Queue, long.Count, long.Phase)
 		}
-		if l.InDoubt < 0 || l.InDoubt > 2*maxDuration {
+		if long.InDoubt < 0 || long.InDoubt > 2*maxDuration {
 			return fmt.Errorf("long[%d].in_doubt: out of range", i)
 		}
 	}
@@ -255,19 +257,19 @@ func (d scheduledGet) compare(other scheduledGet) int {
 // for each element.
 type getHeap []scheduledGet
 
-func (a *getHeap) push(d scheduledGet) {
-	*a = append(*a, d)
+func (a *getHeap) push(get scheduledGet) {
+	*a = append(*a, get)
 	h := *a
 	i := len(h) - 1
 	for i > 0 {
 		parent := (i - 1) / 2
-		if h[parent].compare(d) <= 0 {
+		if h[parent].compare(get) <= 0 {
 			break
 		}
 		h[i] = h[parent]
 		i = parent
 	}
-	h[i] = d
+	h[i] = get
 }
 
 // pop removes and returns the earliest get. The heap must not be empty.

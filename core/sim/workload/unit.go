@@ -14,45 +14,45 @@ import (
 // runUnit runs work in a new unit of work. It commits if work succeeds, except for the
 // profile's fraction of backouts. No unit of work is begun while another is waiting for
 // its backout to be retried.
-func (r *runner) runUnit(ctx context.Context, app string, q int, work func(Unit) (bool, error)) (committed bool, err error) {
+func (r *runner) runUnit(ctx context.Context, app string, queueIndex int, work func(Unit) (bool, error)) (committed bool, err error) {
 	if r.hasStuckUnit() {
 		return false, nil
 	}
 	backOut := r.rng.Float64() < r.state.Profile.Backouts
 	u, err := r.qm.Begin(app)
 	if err != nil {
-		return false, r.recordFailure(ctx, "begin", r.state.Profile.Queues[q].Name, err)
+		return false, r.recordFailure(ctx, "begin", r.state.Profile.Queues[queueIndex].Name, err)
 	}
 	ok, err := work(u)
 	if err != nil {
-		return false, r.abandon(ctx, u, q, err)
+		return false, r.abandon(ctx, u, queueIndex, err)
 	}
-	return r.endUnit(ctx, u, q, ok && !backOut)
+	return r.endUnit(ctx, u, queueIndex, ok && !backOut)
 }
 
 // endUnit commits or backs out u. If the commit fails, it backs out.
-func (r *runner) endUnit(ctx context.Context, u Unit, q int, commit bool) (committed bool, err error) {
+func (r *runner) endUnit(ctx context.Context, u Unit, queueIndex int, commit bool) (committed bool, err error) {
 	if commit {
 		err := u.CommitLater(ctx)
 		if err == nil {
 			r.unforced = true
 			return true, nil
 		}
-		if err := r.recordFailure(ctx, "commit", r.state.Profile.Queues[q].Name, err); err != nil {
-			return false, r.abandon(ctx, u, q, err)
+		if err := r.recordFailure(ctx, "commit", r.state.Profile.Queues[queueIndex].Name, err); err != nil {
+			return false, r.abandon(ctx, u, queueIndex, err)
 		}
 	}
-	return false, r.backOut(ctx, u, q)
+	return false, r.backOut(ctx, u, queueIndex)
 }
 
 // abandon backs out a unit of work interrupted by an error that ends the run. After a
 // context cancellation the queue manager is still running, and the unit of work would
 // otherwise stay open forever.
-func (r *runner) abandon(ctx context.Context, u Unit, q int, cause error) error {
+func (r *runner) abandon(ctx context.Context, u Unit, queueIndex int, cause error) error {
 	if errors.Is(cause, engine.ErrStopped) {
 		return cause
 	}
-	return errors.Join(cause, r.backOut(context.WithoutCancel(ctx), u, q))
+	return errors.Join(cause, r.backOut(context.WithoutCancel(ctx), u, queueIndex))
 }
 
 // hasStuckUnit reports whether a unit of work is waiting for its backout to be retried.
@@ -65,7 +65,7 @@ const retryDelay = time.Minute
 
 // backOut backs out u. If that fails, for example because the log is full, it schedules a
 // retry: an open unit of work would hold back the restart point forever.
-func (r *runner) backOut(ctx context.Context, u Unit, q int) error {
+func (r *runner) backOut(ctx context.Context, u Unit, queueIndex int) error {
 	err := u.Backout(ctx)
 	if err == nil {
 		r.report.Backouts++
@@ -74,8 +74,8 @@ func (r *runner) backOut(ctx context.Context, u Unit, q int) error {
 	if errors.Is(err, engine.ErrEnded) {
 		return nil
 	}
-	r.scheduleLong(longUnit{Number: u.Number(), Queue: q, Phase: longStuck, At: r.now.add(retryDelay)})
-	return r.recordFailure(ctx, "backout", r.state.Profile.Queues[q].Name, err)
+	r.scheduleLong(longUnit{Number: u.Number(), Queue: queueIndex, Phase: longStuck, At: r.now.add(retryDelay)})
+	return r.recordFailure(ctx, "backout", r.state.Profile.Queues[queueIndex].Name, err)
 }
 
 // initialize defines the queues and fills them to their minimum depth, on the first run
@@ -107,8 +107,8 @@ func (r *runner) initialize(ctx context.Context, limit timestamp) error {
 const fillBatchSize = 500
 
 // fillQueue fills a queue to its minimum depth, stopping at the first failure.
-func (r *runner) fillQueue(ctx context.Context, q int) error {
-	queue := &r.state.Profile.Queues[q]
+func (r *runner) fillQueue(ctx context.Context, queueIndex int) error {
+	queue := &r.state.Profile.Queues[queueIndex]
 	if queue.Keep == 0 {
 		return nil
 	}
@@ -122,11 +122,11 @@ func (r *runner) fillQueue(ctx context.Context, q int) error {
 		if err != nil {
 			return r.recordFailure(ctx, "begin", queue.Name, err)
 		}
-		ok, err := r.putAll(ctx, u, q, n)
+		ok, err := r.putAll(ctx, u, queueIndex, n)
 		if err != nil {
-			return r.abandon(ctx, u, q, err)
+			return r.abandon(ctx, u, queueIndex, err)
 		}
-		if committed, err := r.endUnit(ctx, u, q, ok); err != nil || !committed {
+		if committed, err := r.endUnit(ctx, u, queueIndex, ok); err != nil || !committed {
 			return err
 		}
 		r.report.Units.Load++
@@ -161,114 +161,114 @@ func (l longUnit) compare(other longUnit) int {
 	return cmp.Or(cmp.Compare(l.At, other.At), cmp.Compare(l.Order, other.Order))
 }
 
-// scheduleLong inserts l into the sorted list of long units of work.
-func (r *runner) scheduleLong(l longUnit) {
-	l.Order = r.state.nextOrder()
-	i, _ := slices.BinarySearchFunc(r.state.Long, l, longUnit.compare)
-	r.state.Long = slices.Insert(r.state.Long, i, l)
+// scheduleLong inserts long into the sorted list of long units of work.
+func (r *runner) scheduleLong(long longUnit) {
+	long.Order = r.state.nextOrder()
+	i, _ := slices.BinarySearchFunc(r.state.Long, long, longUnit.compare)
+	r.state.Long = slices.Insert(r.state.Long, i, long)
 }
 
-// streamLongUnit begins a long unit of work and puts its first messages. They are forced with
+// beginLong begins a long unit of work and puts its first messages. They are forced with
 // the current batch, so that its number is not reused after a crash.
 func (r *runner) beginLong(ctx context.Context) error {
 	if r.hasStuckUnit() {
 		return nil
 	}
-	p := &r.state.Profile
-	q := r.rates.pickQueue(r.rng)
-	n := p.Unit.draw(r.rng)
-	l := longUnit{Queue: q, Count: n, Phase: longOpen, At: r.now.add(p.Long.MeanDuration.jitter(r.rng))}
-	if r.rng.Float64() < p.Long.InDoubt {
-		l.InDoubt = Span(p.Long.Prepared.jitter(r.rng))
+	profile := &r.state.Profile
+	queueIndex := r.rates.pickQueue(r.rng)
+	n := profile.Unit.draw(r.rng)
+	long := longUnit{Queue: queueIndex, Count: n, Phase: longOpen, At: r.now.add(profile.Long.MeanDuration.jitter(r.rng))}
+	if r.rng.Float64() < profile.Long.InDoubt {
+		long.InDoubt = Span(profile.Long.MeanInDoubt.jitter(r.rng))
 	}
 	u, err := r.qm.Begin(appLong)
 	if err != nil {
-		return r.recordFailure(ctx, "begin", p.Queues[q].Name, err)
+		return r.recordFailure(ctx, "begin", profile.Queues[queueIndex].Name, err)
 	}
-	ok, err := r.putAll(ctx, u, q, n)
+	ok, err := r.putAll(ctx, u, queueIndex, n)
 	if err != nil {
-		return r.abandon(ctx, u, q, err)
+		return r.abandon(ctx, u, queueIndex, err)
 	}
 	if !ok {
-		return r.backOut(ctx, u, q)
+		return r.backOut(ctx, u, queueIndex)
 	}
-	l.Number = u.Number()
+	long.Number = u.Number()
 	r.report.LongBegun++
 	r.unforced = true
-	r.scheduleLong(l)
+	r.scheduleLong(long)
 	return nil
 }
 
 // advanceLong performs the next step of the earliest long unit of work.
 func (r *runner) advanceLong(ctx context.Context) error {
-	l := r.state.Long[0]
+	long := r.state.Long[0]
 	r.state.Long = slices.Delete(r.state.Long, 0, 1)
-	u, err := r.qm.Unit(l.Number)
+	u, err := r.qm.Unit(long.Number)
 	switch {
 	case errors.Is(err, engine.ErrEnded):
-		if l.Phase != longStuck {
+		if long.Phase != longStuck {
 			r.report.LongLost++
 		}
 		return nil
 	case err != nil:
-		return r.retryLong(ctx, l, "unit", err)
+		return r.retryLong(ctx, long, "unit", err)
 	}
-	switch l.Phase {
+	switch long.Phase {
 	case longStuck:
-		return r.backOut(ctx, u, l.Queue)
+		return r.backOut(ctx, u, long.Queue)
 	case longPrepared:
-		return r.endLong(ctx, u, l)
+		return r.endLong(ctx, u, long)
 	default:
-		return r.finishLong(ctx, u, l)
+		return r.putLastBatch(ctx, u, long)
 	}
 }
 
 // retryLong records a failed step and schedules a retry.
-func (r *runner) retryLong(ctx context.Context, l longUnit, operation string, err error) error {
-	l.At = r.now.add(retryDelay)
-	r.scheduleLong(l)
-	return r.recordFailure(ctx, operation, r.state.Profile.Queues[l.Queue].Name, err)
+func (r *runner) retryLong(ctx context.Context, long longUnit, operation string, err error) error {
+	long.At = r.now.add(retryDelay)
+	r.scheduleLong(long)
+	return r.recordFailure(ctx, operation, r.state.Profile.Queues[long.Queue].Name, err)
 }
 
-// finishLong puts the last messages and then prepares or ends the unit of work. If a put
-// fails, it backs out.
-func (r *runner) finishLong(ctx context.Context, u Unit, l longUnit) error {
+// putLastBatch puts the last messages of a long unit of work and then prepares or ends
+// it. If a put fails, it backs out.
+func (r *runner) putLastBatch(ctx context.Context, u Unit, long longUnit) error {
 	n := r.state.Profile.Unit.draw(r.rng)
-	ok, err := r.putAll(ctx, u, l.Queue, n)
+	ok, err := r.putAll(ctx, u, long.Queue, n)
 	if err != nil {
-		r.scheduleLong(l)
+		r.scheduleLong(long)
 		return err
 	}
 	if !ok {
 		r.report.LongEnded++
-		return r.backOut(ctx, u, l.Queue)
+		return r.backOut(ctx, u, long.Queue)
 	}
-	l.Count = min(l.Count+n, 2*maxUnit)
-	if l.InDoubt == 0 {
-		return r.endLong(ctx, u, l)
+	long.Count = min(long.Count+n, 2*maxUnit)
+	if long.InDoubt == 0 {
+		return r.endLong(ctx, u, long)
 	}
-	xid := fmt.Appendf(nil, "mqhk-sim-xid-%d", l.Number)
+	xid := fmt.Appendf(nil, "mqhk-sim-xid-%d", long.Number)
 	if err := u.Prepare(ctx, xid); err != nil {
-		return r.retryLong(ctx, l, "prepare", err)
+		return r.retryLong(ctx, long, "prepare", err)
 	}
 	r.report.LongPrepared++
-	l.Phase, l.At = longPrepared, r.now.add(time.Duration(l.InDoubt))
-	r.scheduleLong(l)
+	long.Phase, long.At = longPrepared, r.now.add(time.Duration(long.InDoubt))
+	r.scheduleLong(long)
 	return nil
 }
 
 // endLong commits the unit of work, or backs it out at the profile's backout rate.
-func (r *runner) endLong(ctx context.Context, u Unit, l longUnit) error {
+func (r *runner) endLong(ctx context.Context, u Unit, long longUnit) error {
 	if r.rng.Float64() < r.state.Profile.Backouts {
 		r.report.LongEnded++
-		return r.backOut(ctx, u, l.Queue)
+		return r.backOut(ctx, u, long.Queue)
 	}
 	if err := u.CommitLater(ctx); err != nil {
-		return r.retryLong(ctx, l, "commit", err)
+		return r.retryLong(ctx, long, "commit", err)
 	}
 	r.unforced = true
 	r.report.LongEnded++
 	r.report.Units.Long++
-	r.scheduleGet(l.Queue, l.Count, false)
+	r.scheduleGet(long.Queue, long.Count, false)
 	return nil
 }

@@ -20,11 +20,11 @@ type Message struct {
 	Severity int
 	// Text is the first-level text. &1, &2 and so on are substitution variables.
 	Text string
-	// Old and OldData are the text and substitution data in older releases. Old is empty
-	// if they are the same.
-	Old     string
-	OldData []Variable
-	Help    string // second-level text
+	// OldText and OldVariables are the text and substitution data in older releases.
+	// OldText is empty if they are the same.
+	OldText      string
+	OldVariables []Variable
+	Help         string // second-level text
 	// Reply is the default reply of an inquiry.
 	Reply string
 	// Variables names the substitution variables in order, for messages used with Format.
@@ -66,8 +66,8 @@ func fill(text string, values []any) string {
 // set, it uses the format of older releases where there is one.
 func (m Message) Say /*rename:Say:Format*/ (named map[string]string, old bool) (text, data string) {
 	text, variables := m.Text, m.Variables
-	if old && m.Old != "" {
-		text, variables = m.Old, m.OldData
+	if old && m.OldText != "" {
+		text, variables = m.OldText, m.OldVariables
 	}
 	values := make([]any, len(m.Variables))
 	for i, v := range m.Variables {

@@ -22,7 +22,7 @@ func TestTable(t *testing.T) {
 			t.Errorf("%s is defined twice", m.ID)
 		}
 		if !idPattern.MatchString(m.ID) || m.Text == "" || m.Source == "" {
-			t.Errorf("%+v", m)
+			t.Errorf("invalid ID, or no text or source: %+v", m)
 		}
 		if m.Verified && (strings.Contains(m.Source, "memory") || strings.HasPrefix(m.ID, "SIM")) {
 			t.Errorf("%s is marked verified, but its source is %q", m.ID, m.Source)
@@ -30,7 +30,7 @@ func TestTable(t *testing.T) {
 		if strings.HasPrefix(m.ID, "CPA") != (m.Reply != "") {
 			t.Errorf("%s has default reply %q; want one for inquiries only", m.ID, m.Reply)
 		}
-		for _, found := range variablePattern.FindAllStringSubmatch(m.Text+m.Old, -1) {
+		for _, found := range variablePattern.FindAllStringSubmatch(m.Text+m.OldText, -1) {
 			if n := 0; len(m.Variables) > 0 {
 				if _, err := fmt.Sscan(found[1], &n); err != nil || n < 1 || n > len(m.Variables) {
 					t.Errorf("%s has no variable %s", m.ID, found[0])
@@ -43,6 +43,6 @@ func TestTable(t *testing.T) {
 func TestFill(t *testing.T) {
 	m := Message{Text: "&1 of &10, not &2."}
 	if got := m.Fill("a", "&1", 3, 4, 5, 6, 7, 8, 9, "ten"); got != "a of ten, not &1." {
-		t.Error(got)
+		t.Errorf("Fill = %q", got)
 	}
 }

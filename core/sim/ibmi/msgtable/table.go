@@ -20,10 +20,10 @@ var Table = []Message{
 	{
 		ID:        "AMQ7460",
 		Text:      "Startup journal information: the oldest entry needed is of &5, receiver &1 in library &2.",
-		Old:       "Startup journal information: the oldest entry needed is of &5.",
+		OldText:   "Startup journal information: the oldest entry needed is of &5.",
 		Help:      "A start of the queue manager reads the journal from this entry on.",
-		Variables: pointData, OldData: timeData,
-		Source: "IBM topic q021850_, developerWorks article 0308_phillips; severity and wording invented",
+		Variables: pointData, OldVariables: timeData,
+		Source: "IBM topic 'Journal management on IBM i' (q021850_), developerWorks article 0308_phillips; severity and wording invented",
 	},
 	{
 		ID:        "AMQ7461",
@@ -35,10 +35,10 @@ var Table = []Message{
 	{
 		ID:        "AMQ7462",
 		Text:      "Media recovery journal information: the oldest entry needed is of &5, receiver &1 in library &2.",
-		Old:       "Media recovery journal information: the oldest entry needed is of &5.",
+		OldText:   "Media recovery journal information: the oldest entry needed is of &5.",
 		Help:      "To re-create a damaged object the journal is read from this entry on at the earliest.",
-		Variables: pointData, OldData: timeData,
-		Source: "IBM topic q021850_, developerWorks article 0308_phillips; severity and wording invented",
+		Variables: pointData, OldVariables: timeData,
+		Source: "IBM topic 'Journal management on IBM i' (q021850_), developerWorks article 0308_phillips; severity and wording invented",
 	},
 	{
 		ID: "AMQ7472", Severity: 40,

@@ -35,8 +35,8 @@ const (
 	AutAll               = authorityEnd - 1
 )
 
-// authorityWords lists the specific authorities in bit order.
-var authorityWords = []string{
+// specificAuthorityNames lists the specific authorities in bit order.
+var specificAuthorityNames = []string{
 	"*OBJOPR", "*OBJMGT", "*OBJEXIST", "*OBJALTER", "*OBJREF", "*READ", "*ADD", "*UPD", "*DLT", "*EXECUTE",
 }
 
@@ -44,7 +44,7 @@ var authoritySets = map[string]Authority{"*EXCLUDE": AutExclude, "*USE": AutUse,
 
 // AuthorityWords returns the values of the AUT parameter, predefined sets first.
 func AuthorityWords() []string {
-	return append([]string{"*USE", "*CHANGE", "*ALL", "*EXCLUDE"}, authorityWords...)
+	return append([]string{"*USE", "*CHANGE", "*ALL", "*EXCLUDE"}, specificAuthorityNames...)
 }
 
 // ParseAuthority parses one or more of [AuthorityWords]. *EXCLUDE cannot be combined with
@@ -59,7 +59,7 @@ func ParseAuthority(words ...string) (Authority, error) {
 			all |= set
 			continue
 		}
-		bit := slices.Index(authorityWords, word)
+		bit := slices.Index(specificAuthorityNames, word)
 		if bit < 0 {
 			return 0, fmt.Errorf("unknown authority %q", word)
 		}
@@ -84,7 +84,7 @@ func (a Authority) String() string {
 		}
 	}
 	var words []string
-	for bit, word := range authorityWords {
+	for bit, word := range specificAuthorityNames {
 		if a&(1<<bit) != 0 {
 			words = append(words, word)
 		}
@@ -229,7 +229,7 @@ var errUnchanged = errors.New("unchanged")
 func (s *System) updateAccessList(o Object, fn func(accessList) accessList) error {
 	var err error
 	if o.Type == receiverType {
-		err = s.change(func(st *state) error {
+		err = s.update(func(st *state) error {
 			r, ok := st.receivers.find(o.ID)
 			list := fn(r.Granted)
 			switch {

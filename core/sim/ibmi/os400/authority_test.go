@@ -39,7 +39,7 @@ func TestParseAuthority(t *testing.T) {
 			want = test.words
 		}
 		if err != nil || got != test.want || got.String() != want {
-			t.Errorf("%s: %v %s, error %v", test.words, got, got.String(), err)
+			t.Errorf("ParseAuthority(%s) = %v (%s), error %v", test.words, got, got.String(), err)
 		}
 	}
 }
@@ -67,7 +67,7 @@ func TestAccessList(t *testing.T) {
 		for _, user := range []string{"MQHK", public, "B", "A"} {
 			a, exists := list.lookup(user)
 			if wanted, ok := want[user]; exists != ok || a != wanted {
-				t.Fatalf("%s: %s, %t; want %s, %t in %q", user, a, exists, wanted, ok, list)
+				t.Fatalf("authority of %s: %s, %t; want %s, %t in %q", user, a, exists, wanted, ok, list)
 			}
 			if exists {
 				rebuilt = rebuilt.with(user, a)
@@ -158,7 +158,28 @@ func TestOpenRejectsInvalidSecurityFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := Open(opts); err == nil || !strings.Contains(err.Error(), securityFileName) {
-			t.Errorf("%s: error %v", content, err)
+			t.Errorf("opening with security file %s: error %v, want one that names the file", content, err)
 		}
+	}
+}
+
+func TestSecurityFileWithNullMaps(t *testing.T) {
+	d := crashtest.New()
+	opts := Options{Disk: d, Now: time.Now}
+	if _, err := Create(opts, Settings{Name: "PAY1"}); err != nil {
+		t.Fatal(err)
+	}
+	if err := fsys.Replace(d, securityFileName, []byte(`{"Format":1,"Profiles":null,"Granted":null}`)); err != nil {
+		t.Fatal(err)
+	}
+	s, err := Open(opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := s.CreateProfile(Profile{Name: "MQHK"}); err != nil {
+		t.Errorf("creating a profile: %v", err)
+	}
+	if err := s.Grant(Object{ID{"QSYS", "QGPL"}, "LIB"}, "MQHK", AutUse); err != nil {
+		t.Errorf("granting authority: %v", err)
 	}
 }

@@ -20,8 +20,8 @@ type crashScenario struct {
 	withSave bool
 }
 
-func (sc *crashScenario) put() error {
-	err := sc.w.put("entry")
+func (sc *crashScenario) putEntry() error {
+	err := sc.writer.put("entry")
 	if err == nil {
 		sc.entries++
 	}
@@ -29,23 +29,23 @@ func (sc *crashScenario) put() error {
 }
 
 func (sc *crashScenario) fillAndSwitch() error {
-	err := sc.put()
+	err := sc.putEntry()
 	if err == nil {
-		err = sc.put()
+		err = sc.putEntry()
 	}
 	if err == nil {
 		sc.now = sc.now.Add(time.Minute)
-		err = sc.sys.ChangeJournal(context.Background(), jrn, Change{Receiver: "*GEN"})
+		err = sc.sys.ChangeJournal(context.Background(), testJournal, Change{Receiver: "*GEN"})
 	}
 	return err
 }
 
 func (sc *crashScenario) save() error {
-	_, err := sc.sys.SaveReceivers(library, []string{"AMQA*"}, savf, SaveOptions{Clear: true, Free: false})
+	_, err := sc.sys.SaveReceivers(library, []string{"AMQA*"}, testSaveFile, SaveOptions{Clear: true, Free: false})
 	return err
 }
 
-func (sc *crashScenario) free() error {
+func (sc *crashScenario) saveAndFree() error {
 	_, err := sc.sys.SaveReceivers(library, []string{"AMQA000001"}, ID{"QGPL", "FREED"}, SaveOptions{Free: true})
 	return err
 }
@@ -69,23 +69,23 @@ func (sc *crashScenario) restoreOldest() error {
 }
 
 func (sc *crashScenario) deleteWithInquiry() error {
-	var w *Waiting
-	err := sc.sys.DeleteReceiver(context.Background(), Job{Name: "J"}, rcv("AMQA000000"), DeleteOptions{})
-	if !errors.As(err, &w) {
+	var waitErr *Waiting
+	err := sc.sys.DeleteReceiver(context.Background(), Job{Name: "J"}, receiverID("AMQA000000"), DeleteOptions{})
+	if !errors.As(err, &waitErr) {
 		return err
 	}
 	sc.deleted += 2
-	return sc.sys.Reply(context.Background(), w.Key, "I")
+	return sc.sys.Reply(context.Background(), waitErr.Key, "I")
 }
 
 // run performs the steps until one fails.
 func (sc *crashScenario) run() error {
 	steps := []func() error{
-		sc.fillAndSwitch, sc.fillAndSwitch, sc.deleteWithInquiry, sc.fillAndSwitch, sc.put,
+		sc.fillAndSwitch, sc.fillAndSwitch, sc.deleteWithInquiry, sc.fillAndSwitch, sc.putEntry,
 	}
 	if sc.withSave {
 		steps = []func() error{
-			sc.fillAndSwitch, sc.fillAndSwitch, sc.save, sc.deleteOldest, sc.restoreOldest, sc.free, sc.put, sc.restoreFreed, sc.fillAndSwitch, sc.put,
+			sc.fillAndSwitch, sc.fillAndSwitch, sc.save, sc.deleteOldest, sc.restoreOldest, sc.saveAndFree, sc.putEntry, sc.restoreFreed, sc.fillAndSwitch, sc.putEntry,
 		}
 	}
 	for _, step := range steps {
@@ -96,18 +96,18 @@ func (sc *crashScenario) run() error {
 	return nil
 }
 
-var errPower = errors.New("power failure")
+var errPowerFailure = errors.New("power failure")
 
 // newCrashScenario returns a scenario in which the disk fails after n operations.
 func newCrashScenario(t *testing.T, withSave bool, n int) *crashScenario {
 	t.Helper()
 	sc := &crashScenario{fixture: newFixture(t, JournalSpec{}, Settings{}), withSave: withSave}
-	sc.must(sc.sys.CreateSaveFile(savf))
+	sc.must(sc.sys.CreateSaveFile(testSaveFile))
 	sc.must(sc.sys.CreateSaveFile(ID{"QGPL", "FREED"}))
-	sc.start()
+	sc.startWriter()
 	sc.disk.Fault(func(crashtest.Op) error {
 		if n--; n < 0 {
-			return errPower
+			return errPowerFailure
 		}
 		return nil
 	})
@@ -145,25 +145,25 @@ func TestCrashAnywhere(t *testing.T) {
 // works.
 func (sc *crashScenario) checkRecovery(n int) {
 	sc.t.Helper()
-	_ = sc.w.w.Abandon()
-	sc.w = nil
+	_ = sc.writer.wal.Abandon()
+	sc.writer = nil
 	sys, err := Open(sc.opts)
 	if err != nil {
 		sc.t.Fatalf("crash at %d: %v", n, err)
 	}
 	sc.sys = sys
-	for _, r := range sys.Receivers(jrn) {
+	for _, r := range sys.Receivers(testJournal) {
 		if r.Status == Freed {
 			if _, err := sys.RestoreReceivers([]string{r.Name}, library, ID{"QGPL", "FREED"}, library); err != nil {
 				sc.t.Fatalf("crash at %d: %v", n, err)
 			}
 		}
 	}
-	sc.w = &writer{sys: sys}
-	if err := sc.w.open(); err != nil {
+	sc.writer = &fakeWriter{sys: sys}
+	if err := sc.writer.open(); err != nil {
 		sc.t.Fatalf("crash at %d: %v in %s", n, err, sc.directory())
 	}
-	read, err := sc.w.read()
+	read, err := sc.writer.countReadable()
 	if err != nil || read < sc.entries-sc.deleted {
 		sc.t.Fatalf("crash at %d: read %d of %d entries (%d deleted), error %v, directory %s", n, read, sc.entries, sc.deleted, err, sc.directory())
 	}
@@ -185,7 +185,7 @@ func TestCrashInCreate(t *testing.T) {
 		remaining := n
 		d.Fault(func(crashtest.Op) error {
 			if remaining--; remaining < 0 {
-				return errPower
+				return errPowerFailure
 			}
 			return nil
 		})
@@ -210,7 +210,7 @@ func TestTransientDiskFailure(t *testing.T) {
 		sc.disk.Fault(func(op crashtest.Op) error {
 			if remaining--; remaining == -1 && (op.Kind == crashtest.Create || op.Kind == crashtest.Rename || op.Kind == crashtest.Remove) {
 				failed = true
-				return errPower
+				return errPowerFailure
 			}
 			return nil
 		})
@@ -219,7 +219,7 @@ func TestTransientDiskFailure(t *testing.T) {
 		if err == nil && !failed && remaining > 0 {
 			return
 		}
-		if sc.w.w.Err() == nil {
+		if sc.writer.wal.Err() == nil {
 			if err := sc.fillAndSwitch(); err != nil {
 				t.Fatalf("failure at %d (%v): %v", n, err, sc.directory())
 			}

@@ -24,46 +24,46 @@ import (
 // CPF7024. If an inquiry is sent to QSYS/QSYSOPR, the error is a *[WaitError], and the
 // job stays in MSGW, holding a lock on the receiver, until [System.Reply] or
 // [System.EndJob].
-func (s *System) DeleteReceiver(ctx context.Context, job Job, id ID, o DeleteOptions) error {
-	if err := s.DeleteReceiverLater(ctx, job, id, o); err != nil {
+func (s *System) DeleteReceiver(ctx context.Context, job Job, id ID, opts DeleteOptions) error {
+	if err := s.DeleteReceiverNoSync(ctx, job, id, opts); err != nil {
 		return err
 	}
 	return s.Force()
 }
 
-// DeleteReceiverLater is like DeleteReceiver but does not sync, so that many deletions
+// DeleteReceiverNoSync is like DeleteReceiver but does not sync, so that many deletions
 // can share one sync. The receiver disappears at once. The deletion becomes durable, and
-// the file is removed, with the next [System.Force] or any other change. A crash before
+// the file is removed, with the next [System.Sync] or any other change. A crash before
 // that may bring the receiver back intact.
-func (s *System) DeleteReceiverLater(ctx context.Context, job Job, id ID, o DeleteOptions) error {
-	return s.resumeDelete(ctx, job, id, o, nil)
+func (s *System) DeleteReceiverNoSync(ctx context.Context, job Job, id ID, opts DeleteOptions) error {
+	return s.resumeDelete(ctx, job, id, opts, nil)
 }
 
-// resumeDelete is like DeleteReceiverLater but skips the inquiries already answered with
-// I.
-func (s *System) resumeDelete(ctx context.Context, job Job, id ID, o DeleteOptions, answered []string) error {
-	if err := s.deleteReceiver(ctx, job, id, o, answered); err != nil {
+// resumeDelete is like DeleteReceiverNoSync but skips the inquiries that were already
+// answered with I (ignore).
+func (s *System) resumeDelete(ctx context.Context, job Job, id ID, opts DeleteOptions, answered []string) error {
+	if err := s.deleteReceiver(ctx, job, id, opts, answered); err != nil {
 		return fmt.Errorf("deleting receiver %s: %w", id, err)
 	}
 	return nil
 }
 
-func (s *System) deleteReceiver(ctx context.Context, job Job, id ID, o DeleteOptions, answered []string) error {
-	r, err := s.checkDeletable(s.queryWriters(), job, id, o)
+func (s *System) deleteReceiver(ctx context.Context, job Job, id ID, opts DeleteOptions, answered []string) error {
+	warnings, err := s.checkDeletable(s.queryWriters(), job, id, opts)
 	if err != nil {
 		return err
 	}
-	req := deleteRequest{job, id, o, answered}
-	if err := s.inquire(req, "CPA705E", r.inactiveRemoteBehind); err != nil {
+	req := deleteRequest{job, id, opts, answered}
+	if err := s.inquire(req, "CPA705E", warnings.inactiveRemoteBehind); err != nil {
 		return err
 	}
-	if err := s.runExitPrograms(ctx, id, o); err != nil {
+	if err := s.runExitPrograms(ctx, id, opts); err != nil {
 		return err
 	}
-	if err := s.inquire(req, "CPA7025", r.unsaved); err != nil {
+	if err := s.inquire(req, "CPA7025", warnings.unsaved); err != nil {
 		return err
 	}
-	return s.commitDelete(job, id, o)
+	return s.commitDelete(job, id, opts)
 }
 
 // deleteWarnings lists the conditions that cause an inquiry before a deletion.
@@ -74,7 +74,7 @@ type deleteWarnings struct {
 
 // checkDeletable returns an error if the receiver cannot be deleted whatever the reply to
 // an inquiry.
-func (s *System) checkDeletable(live liveCounts, job Job, id ID, o DeleteOptions) (deleteWarnings, error) {
+func (s *System) checkDeletable(live liveCounts, job Job, id ID, opts DeleteOptions) (deleteWarnings, error) {
 	st := s.state()
 	r, ok := st.receivers.find(id)
 	if !ok {
@@ -91,10 +91,10 @@ func (s *System) checkDeletable(live liveCounts, job Job, id ID, o DeleteOptions
 		return deleteWarnings{}, Escape("CPF7021", id)
 	}
 	warnings := deleteWarnings{unsaved: r.Status == Online || r.Status == Partial}
-	end := r.Before + s.entryCount(&r, live)
+	end := r.EntriesBefore + s.entryCount(&r, live)
 	for _, remote := range j.Remotes {
 		switch {
-		case o.IgnoreTargets || !remote.lacks(end):
+		case opts.IgnoreTargets || !remote.lacks(end):
 		case remote.Active, job.Name == autoDeleteJob: // automatic deletion cannot wait for a reply
 			return warnings, Escape("CPF705E", id)
 		default:
@@ -107,24 +107,24 @@ func (s *System) checkDeletable(live liveCounts, job Job, id ID, o DeleteOptions
 // isFirstInChain reports whether r has no linked predecessor. That includes a receiver
 // that is in no directory.
 func (st *state) isFirstInChain(j *journal, r *receiver) bool {
-	at := slices.Index(j.Directory, r.ID)
-	if at <= 0 {
+	index := slices.Index(j.Directory, r.ID)
+	if index <= 0 {
 		return true
 	}
-	before := st.receivers.get(j.Directory[at-1])
+	before := st.receivers.get(j.Directory[index-1])
 	return !isLinked(&before, r)
 }
 
 // commitDelete deletes the receiver. It repeats under the lock the checks made without
 // it, except for exit programs and inquiries.
-func (s *System) commitDelete(job Job, id ID, o DeleteOptions) error {
+func (s *System) commitDelete(job Job, id ID, opts DeleteOptions) error {
 	live := s.queryWriters()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, err := s.checkDeletable(live, job, id, o); err != nil {
+	if _, err := s.checkDeletable(live, job, id, opts); err != nil {
 		return err
 	}
-	return s.updateLater(func(st *state) error {
+	return s.updateNoSync(func(st *state) error {
 		r := st.receivers.get(id)
 		st.unlink(&r)
 		st.discard(id)
@@ -146,8 +146,8 @@ func (st *state) unlink(r *receiver) {
 
 // runExitPrograms returns CPF7023 if an exit program vetoes the deletion. The programs
 // run with no lock held, so they may query the system.
-func (s *System) runExitPrograms(ctx context.Context, id ID, o DeleteOptions) error {
-	if o.IgnoreExits {
+func (s *System) runExitPrograms(ctx context.Context, id ID, opts DeleteOptions) error {
+	if opts.IgnoreExits {
 		return nil
 	}
 	r, err := s.Receiver(id)
@@ -186,7 +186,7 @@ func (s *System) AddExit(program string) error {
 	if s.opts.Exits[program] == nil {
 		return fmt.Errorf("adding exit program %s: %w", program, programNotFound(program))
 	}
-	err := s.change(func(st *state) error {
+	err := s.update(func(st *state) error {
 		if !slices.Contains(st.Exits, program) {
 			st.Exits = append(st.Exits, program)
 			slices.Sort(st.Exits)
@@ -202,7 +202,7 @@ func (s *System) AddExit(program string) error {
 // RemoveExit unregisters an exit program. It fails with CPF9801 if the program is not
 // registered.
 func (s *System) RemoveExit(program string) error {
-	err := s.change(func(st *state) error {
+	err := s.update(func(st *state) error {
 		if !slices.Contains(st.Exits, program) {
 			return programNotFound(program)
 		}
@@ -247,13 +247,13 @@ func (s *System) Tick(ctx context.Context) error {
 // that is behind blocks the deletion, whether it is active or not.
 func (s *System) autoDelete(ctx context.Context, id ID) error {
 	job := Job{Name: autoDeleteJob, User: "QSYS"}
-	for n := 0; ; n++ {
+	for deleted := 0; ; deleted++ {
 		j := s.state().journals[id]
 		r := s.state().receivers.get(oldestReceiver(j.Directory))
 		now := s.Now()
 		if !j.DeleteReceivers || j.UserManaged || r.Status == Attached || r.ID == (ID{}) ||
-			now.Before(r.Detach.Add(deleteDelay)) || now.Before(j.Retry) {
-			if n == 0 {
+			now.Before(r.Detach.Add(deleteDelay)) || now.Before(j.NextAutoDelete) {
+			if deleted == 0 {
 				return nil
 			}
 			return s.Force()
@@ -275,16 +275,16 @@ func oldestReceiver(directory []ID) ID {
 // deferAutoDelete schedules a retry of a failed automatic deletion and notifies the
 // journal's message queue. It returns cause too unless that is an escape message.
 func (s *System) deferAutoDelete(id, receiver ID, cause error) error {
-	err := s.change(func(st *state) error {
+	err := s.update(func(st *state) error {
 		j := st.journals[id]
-		j.Retry = s.Now().Add(deleteDelay)
+		j.NextAutoDelete = s.Now().Add(deleteDelay)
 		st.journals[id] = j
 		return nil
 	})
-	to := s.state().journals[id].MessageQueue
+	queue := s.state().journals[id].MessageQueue
 	var refusal *Error
 	if errors.As(cause, &refusal) {
-		return errors.Join(err, s.notify(to, "CPI70E6", receiver, refusal.Error()))
+		return errors.Join(err, s.notify(queue, "CPI70E6", receiver, refusal.Error()))
 	}
-	return errors.Join(cause, err, s.notify(to, "CPI70E1", receiver, cause.Error()))
+	return errors.Join(cause, err, s.notify(queue, "CPI70E1", receiver, cause.Error()))
 }

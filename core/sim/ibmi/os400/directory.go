@@ -21,29 +21,29 @@ func isLinked(a, b *receiver) bool {
 // renumber makes receiver numbers consecutive within each chain and increases the chain
 // number after each break. It changes as few numbers as possible.
 func (st *state) renumber(j *journal) {
-	for at := range j.Directory {
-		st.assignNumber(j, at)
+	for index := range j.Directory {
+		st.assignNumber(j, index)
 	}
 }
 
-// renumberFrom renumbers a directory that changed only at index at. A number depends only
-// on its predecessor, so it stops at the first unchanged one.
-func (st *state) renumberFrom(j *journal, at int) {
-	for at < len(j.Directory) && st.assignNumber(j, at) {
-		at++
+// renumberFrom renumbers a directory that changed only at the given index. A number
+// depends only on its predecessor, so it stops at the first unchanged one.
+func (st *state) renumberFrom(j *journal, index int) {
+	for index < len(j.Directory) && st.assignNumber(j, index) {
+		index++
 	}
 }
 
-// assignNumber numbers the receiver at directory index at and reports whether its number
-// changed.
-func (st *state) assignNumber(j *journal, at int) bool {
-	r := st.receivers.get(j.Directory[at])
+// assignNumber numbers the receiver at the given directory index and reports whether its
+// number changed.
+func (st *state) assignNumber(j *journal, index int) bool {
+	r := st.receivers.get(j.Directory[index])
 	old := r.Number
-	if at == 0 {
+	if index == 0 {
 		if old == (Number{}) {
 			r.Number = Number{0, 1}
 		}
-	} else if before := st.receivers.get(j.Directory[at-1]); isLinked(&before, &r) {
+	} else if before := st.receivers.get(j.Directory[index-1]); isLinked(&before, &r) {
 		r.Number = Number{before.Number.Chain, before.Number.Place + 1}
 	} else if r.Number.Chain <= before.Number.Chain {
 		r.Number = Number{before.Number.Chain + 1, 1}
@@ -65,16 +65,16 @@ func (st *state) insert(j *journal, r receiver) {
 // the middle splits the chain.
 func (st *state) removeFromDirectory(id ID) {
 	j, ok := st.journals[st.receivers.get(id).Journal]
-	at := slices.Index(j.Directory, id)
-	if !ok || at < 0 {
+	index := slices.Index(j.Directory, id)
+	if !ok || index < 0 {
 		return
 	}
-	if at == 0 {
+	if index == 0 {
 		j.Directory = j.Directory[1:] // the common case needs no copy
 	} else {
-		j.Directory = slices.Delete(slices.Clone(j.Directory), at, at+1)
+		j.Directory = slices.Delete(slices.Clone(j.Directory), index, index+1)
 	}
-	st.renumberFrom(&j, at)
+	st.renumberFrom(&j, index)
 	st.journals[j.ID] = j
 }
 
@@ -98,19 +98,19 @@ func (st *state) lastStarted(j *journal) (receiver, bool) {
 }
 
 // contains reports whether the entry at the given position can be read from r.
-func (r *receiver) contains(at wal.LSN) bool {
-	return r.Associated && r.Status != Freed && r.Start != 0 && r.Start <= at && (r.End == 0 || at < r.End)
+func (r *receiver) contains(pos wal.LSN) bool {
+	return r.Associated && r.Status != Freed && r.Start != 0 && r.Start <= pos && (r.End == 0 || pos < r.End)
 }
 
 // ReceiverAt returns the receiver that contains the journal entry at the given position.
 // Unassociated and freed receivers are ignored. It does not query the writer, so a writer
 // may call it while holding its own locks; as a result, Last is not up to date for the
 // attached receiver.
-func (s *System) Holding /*rename:Holding:ReceiverAt*/ (id ID, at wal.LSN) (Receiver, bool) {
+func (s *System) Holding /*rename:Holding:ReceiverAt*/ (id ID, pos wal.LSN) (Receiver, bool) {
 	st := s.state()
 	j := st.journals[id]
 	for _, id := range slices.Backward(j.Directory) {
-		if r := st.receivers.get(id); r.contains(at) {
+		if r := st.receivers.get(id); r.contains(pos) {
 			return s.receiverView(st, r, nil), true
 		}
 	}
@@ -160,18 +160,18 @@ func isSuccessor(a, b *receiver) bool {
 // insertionIndex returns the directory index for r: next to a receiver it is linked to,
 // or else by age. It is never between two linked receivers or after the attached one.
 func (st *state) insertionIndex(directory []ID, r *receiver) int {
-	at := st.indexByLink(directory, r)
-	if at < 0 {
-		at = st.indexByAge(directory, r)
+	index := st.indexByLink(directory, r)
+	if index < 0 {
+		index = st.indexByAge(directory, r)
 	}
-	for at > 0 && at < len(directory) {
-		before, after := st.receivers.get(directory[at-1]), st.receivers.get(directory[at])
+	for index > 0 && index < len(directory) {
+		before, after := st.receivers.get(directory[index-1]), st.receivers.get(directory[index])
 		if !isLinked(&before, &after) {
 			break
 		}
-		at--
+		index--
 	}
-	return at
+	return index
 }
 
 // indexByLink returns the index before r's successor or else after its predecessor, or -1
@@ -192,14 +192,14 @@ func (st *state) indexByLink(directory []ID, r *receiver) int {
 
 // indexByAge returns the index of the first receiver that is attached or newer than r.
 func (st *state) indexByAge(directory []ID, r *receiver) int {
-	at := slices.IndexFunc(directory, func(id ID) bool {
+	index := slices.IndexFunc(directory, func(id ID) bool {
 		other := st.receivers.get(id)
 		return other.Status == Attached || compareAge(&other, r) > 0
 	})
-	if at < 0 {
+	if index < 0 {
 		return len(directory)
 	}
-	return at
+	return index
 }
 
 // join associates a restored receiver with the chain if its successor is in the directory
@@ -235,24 +235,24 @@ func (st *state) joinLast(j *journal, r *receiver) bool {
 // necessary. A receiver saved before its successor was started has no end position, so it
 // is given the successor's start.
 func (st *state) joinNext(j *journal, r *receiver) bool {
-	at := slices.Index(j.Directory, r.Next)
+	index := slices.Index(j.Directory, r.Next)
 	after := st.receivers.get(r.Next)
-	if at < 0 || !after.Associated || !isSuccessor(r, &after) {
+	if index < 0 || !after.Associated || !isSuccessor(r, &after) {
 		return false
 	}
-	if at == 0 || j.Directory[at-1] != r.ID {
-		if at > 0 {
-			if before := st.receivers.get(j.Directory[at-1]); isLinked(&before, &after) {
+	if index == 0 || j.Directory[index-1] != r.ID {
+		if index > 0 {
+			if before := st.receivers.get(j.Directory[index-1]); isLinked(&before, &after) {
 				return false
 			}
 		}
 		j.Directory = without(j.Directory, r.ID)
-		at = slices.Index(j.Directory, r.Next)
-		j.Directory = slices.Insert(j.Directory, at, r.ID)
-		at++
+		index = slices.Index(j.Directory, r.Next)
+		j.Directory = slices.Insert(j.Directory, index, r.ID)
+		index++
 	}
 	if r.Start != 0 && r.End == 0 {
-		end, known := st.nextStart(j, at)
+		end, known := st.nextStart(j, index)
 		// The log may have been restarted at this position while r was missing.
 		if !known || end != 0 && (end > r.Start) != (r.Count > 0) {
 			return false
@@ -267,11 +267,11 @@ func (st *state) joinNext(j *journal, r *receiver) bool {
 // joinPrevious restores the link between r and its predecessor, which was lost when r was
 // deleted.
 func (st *state) joinPrevious(j *journal, r *receiver) {
-	at := slices.Index(j.Directory, r.ID)
-	if at <= 0 {
+	index := slices.Index(j.Directory, r.ID)
+	if index <= 0 {
 		return
 	}
-	before := st.receivers.get(j.Directory[at-1])
+	before := st.receivers.get(j.Directory[index-1])
 	if before.Next == (ID{}) {
 		before.Next = r.ID
 	}
@@ -281,12 +281,12 @@ func (st *state) joinPrevious(j *journal, r *receiver) {
 	}
 }
 
-// nextStart returns the start position of the first started receiver at or after
-// directory index at, or zero if there is none. It returns false if a chain break comes
-// first.
-func (st *state) nextStart(j *journal, at int) (wal.LSN, bool) {
+// nextStart returns the start position of the first started receiver at or after the
+// given directory index, or zero if there is none. It returns false if a chain break
+// comes first.
+func (st *state) nextStart(j *journal, index int) (wal.LSN, bool) {
 	var before receiver
-	for i, id := range j.Directory[at:] {
+	for i, id := range j.Directory[index:] {
 		r := st.receivers.get(id)
 		isRestoreBoundary := j.Restored && before.Next == (ID{})
 		if i > 0 && !isLinked(&before, &r) && !isRestoreBoundary {
@@ -305,7 +305,7 @@ func (st *state) nextStart(j *journal, at int) (wal.LSN, bool) {
 // fails with CPF9801 if the journal does not exist.
 func (s *System) Associate(id ID) (int, error) {
 	var joined []ID
-	err := s.change(func(st *state) (err error) {
+	err := s.update(func(st *state) (err error) {
 		joined, err = st.associate(id)
 		return err
 	})

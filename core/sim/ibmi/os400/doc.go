@@ -16,8 +16,8 @@
 // after it is removed from it. At worst, a crash leaves orphaned files. They are either
 // listed in the state for removal or removed when a receiver of the same name is created.
 //
-// Only deletions can be batched ([System.DeleteReceiverLater], [System.Force]). A crash
-// undoes unforced deletions completely, because their files are removed after the force.
+// Only deletions can be batched ([System.DeleteReceiverNoSync], [System.Sync]). A crash
+// undoes unsynced deletions completely, because their files are removed after the sync.
 // Changes are written in order, so a durable change never follows a lost one.
 //
 // The next receiver is reserved by [Log.Next] and attached by [Log.Begun]. If a crash or

@@ -69,8 +69,8 @@ func (s *System) replyFromList(message string) string {
 	return ""
 }
 
-// deleteWithInquiry sends the inquiry and durably puts the job in MSGW.
-func (s *System) waitForReply(req deleteRequest, id string) error {
+// waitForReply sends the inquiry and durably puts the job in message wait (MSGW).
+func (s *System) waitForReply(req deleteRequest, messageID string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, ok := s.state().receivers.find(req.receiver); !ok {
@@ -79,7 +79,7 @@ func (s *System) waitForReply(req deleteRequest, id string) error {
 	if err := s.state().checkAllocate(req.receiver, req.job.Name); err != nil {
 		return err
 	}
-	m := newMessage(id, req.receiver)
+	m := newMessage(messageID, req.receiver)
 	m.Job, m.User = req.job.Name, req.job.User
 	key, err := s.Send(operatorQueue, m)
 	if err != nil {
@@ -88,13 +88,13 @@ func (s *System) waitForReply(req deleteRequest, id string) error {
 	err = s.updateLocked(func(st *state) error {
 		st.lock(req.receiver, req.job.Name)
 		w := WaitingJob{Job: req.job, Key: key, Receiver: req.receiver, Options: req.options}
-		st.Jobs = append(st.Jobs, waiter{w, id, req.answered})
+		st.Jobs = append(st.Jobs, waiter{w, messageID, req.answered})
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	return &Waiting{Job: req.job, Key: key, Message: id, Object: req.receiver}
+	return &Waiting{Job: req.job, Key: key, Message: messageID, Object: req.receiver}
 }
 
 // WaitingJobs returns the jobs in MSGW, longest waiting first.
@@ -120,7 +120,7 @@ func (s *System) EndJob(name string) error {
 
 // endJobs ends the matching jobs and returns those that were in MSGW.
 func (s *System) endJobs(match func(job string) bool) (ended []waiter, err error) {
-	err = s.change(func(st *state) error {
+	err = s.update(func(st *state) error {
 		ended = st.endJobs(match)
 		return nil
 	})
@@ -192,23 +192,23 @@ func (s *System) Reply(ctx context.Context, key uint64, text string) error {
 // removed from the queue.
 func (s *System) checkReply(key uint64, reply string) error {
 	id := ""
-	if at := s.waiterIndex(key); at >= 0 {
-		id = s.state().Jobs[at].Message
+	if i := s.waiterIndex(key); i >= 0 {
+		id = s.state().Jobs[i].Message
 	} else {
 		all, err := s.Messages(operatorQueue)
 		if err != nil {
 			return err
 		}
-		at := slices.IndexFunc(all, func(m Message) bool { return m.Key == key })
+		i := slices.IndexFunc(all, func(m Message) bool { return m.Key == key })
 		switch {
-		case at < 0:
+		case i < 0:
 			return Escape("CPF2410", ID{}, key, operatorQueue)
-		case all[at].Kind != Inquiry:
+		case all[i].Kind != Inquiry:
 			return Escape("CPF2432", ID{}, key)
-		case all[at].Answered:
+		case all[i].Answered:
 			return Escape("CPF2420", ID{}, key)
 		}
-		id = all[at].ID
+		id = all[i].ID
 	}
 	if allowed := validReplies[id]; allowed != nil && !slices.Contains(allowed, reply) {
 		return Escape("CPF2422", ID{}, reply, id, strings.Join(allowed, ", "))
@@ -230,14 +230,14 @@ func (s *System) resume(key uint64) (w waiter, isWaiting bool, err error) {
 	if s.waiterIndex(key) < 0 {
 		return w, false, nil
 	}
-	err = s.change(func(st *state) error {
-		at := st.waiterIndex(key)
-		if at < 0 {
+	err = s.update(func(st *state) error {
+		i := st.waiterIndex(key)
+		if i < 0 {
 			return Escape("CPF2420", ID{}, key) // a concurrent reply came first
 		}
-		w = st.Jobs[at]
+		w = st.Jobs[i]
 		st.unlock(w.Receiver, func(job string) bool { return job == w.Job.Name })
-		st.Jobs = slices.Delete(st.Jobs, at, at+1)
+		st.Jobs = slices.Delete(st.Jobs, i, i+1)
 		return nil
 	})
 	return w, err == nil, err
@@ -248,8 +248,8 @@ func (s *System) resume(key uint64) (w waiter, isWaiting bool, err error) {
 func (s *System) recordReply(key uint64, reply string) error {
 	wasAnswered := false
 	err := s.queues.edit(operatorQueue, func(all []Message) []Message {
-		if at := slices.IndexFunc(all, func(m Message) bool { return m.Key == key }); at >= 0 {
-			wasAnswered, all[at].Answered = all[at].Answered, true
+		if i := slices.IndexFunc(all, func(m Message) bool { return m.Key == key }); i >= 0 {
+			wasAnswered, all[i].Answered = all[i].Answered, true
 		}
 		return all
 	})
@@ -259,7 +259,7 @@ func (s *System) recordReply(key uint64, reply string) error {
 	if wasAnswered {
 		return Escape("CPF2420", ID{}, key)
 	}
-	_, err = s.Send(operatorQueue, Message{Kind: Reply, Text: reply, Of: key, User: "QSYSOPR"})
+	_, err = s.Send(operatorQueue, Message{Kind: Reply, Text: reply, InquiryKey: key, User: "QSYSOPR"})
 	return err
 }
 
@@ -267,15 +267,15 @@ func (s *System) recordReply(key uint64, reply string) error {
 // *ANY, and e.Reply may be *DFT or *RQD. e.Sequence must be 1 to 9999; if it is in use
 // the error is CPF2555.
 func (s *System) AddReplyEntry(e ReplyEntry) error {
-	err := s.change(func(st *state) error {
+	err := s.update(func(st *state) error {
 		if e.Sequence < 1 || e.Sequence > 9999 {
 			return fmt.Errorf("sequence number %d is out of range 1 to 9999", e.Sequence)
 		}
-		at, exists := findReplyEntry(st.Replies, e.Sequence)
+		i, exists := findReplyEntry(st.Replies, e.Sequence)
 		if exists {
 			return Escape("CPF2555", ID{}, e.Sequence)
 		}
-		st.Replies = slices.Insert(st.Replies, at, e)
+		st.Replies = slices.Insert(st.Replies, i, e)
 		return nil
 	})
 	if err != nil {
@@ -287,12 +287,12 @@ func (s *System) AddReplyEntry(e ReplyEntry) error {
 // RemoveReplyEntry implements RMVRPYLE. It fails with CPF2556 if the entry does not
 // exist.
 func (s *System) RemoveReplyEntry(sequence int) error {
-	err := s.change(func(st *state) error {
-		at, found := findReplyEntry(st.Replies, sequence)
+	err := s.update(func(st *state) error {
+		i, found := findReplyEntry(st.Replies, sequence)
 		if !found {
 			return Escape("CPF2556", ID{}, sequence)
 		}
-		st.Replies = slices.Delete(st.Replies, at, at+1)
+		st.Replies = slices.Delete(st.Replies, i, i+1)
 		return nil
 	})
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 // cannot write its journal.
 func sendInquiry(fx *fixture) uint64 {
 	fx.t.Helper()
-	e := NotJournaled(jrn, rcv("AMQA000000"), NoStorage, nil)
+	e := NotJournaled(testJournal, receiverID("AMQA000000"), NoStorage, nil)
 	key, err := fx.sys.Send(operatorQueue, Message{ID: e.ID, Kind: Inquiry, Text: e.Text})
 	fx.must(err)
 	return key
@@ -26,8 +26,8 @@ func TestReplyWithoutWaitingJob(t *testing.T) {
 		fx.wantEscape(fx.sys.Reply(t.Context(), key, "R"), "CPF2420")
 		all, err := fx.sys.Messages(operatorQueue)
 		fx.must(err)
-		if len(all) != 3 || !all[0].Answered || all[1].Answered || all[1].Key != other || all[2].Kind != Reply || all[2].Of != key {
-			t.Errorf("%+v", all)
+		if len(all) != 3 || !all[0].Answered || all[1].Answered || all[1].Key != other || all[2].Kind != Reply || all[2].InquiryKey != key {
+			t.Errorf("operator messages: %+v", all)
 		}
 		fx.wantEscape(fx.sys.Reply(t.Context(), all[2].Key, "R"), "CPF2432")
 		fx.must(fx.sys.ClearQueue(operatorQueue))
@@ -39,38 +39,38 @@ func TestReplyWithoutWaitingJob(t *testing.T) {
 // waits.
 func TestReplyCoversOneInquiry(t *testing.T) {
 	remote := Remote{ID: ID{library, "AMQBJRN"}, Database: "BACKUP", Active: true}
-	prepare := func(t *testing.T, active bool) error {
+	replyWithRemoteBehind := func(t *testing.T, active bool) error {
 		fx := newFixture(t, JournalSpec{}, Settings{})
-		fx.must(fx.sys.AddRemote(jrn, remote))
-		fx.fill(2)
+		fx.must(fx.sys.AddRemote(testJournal, remote))
+		fx.writeReceivers(2)
 		key := deleteUntilInquiry(fx, "CPA7025")
-		fx.must(fx.sys.SetRemote(jrn, remote.ID, active, 1000))
+		fx.must(fx.sys.SetRemote(testJournal, remote.ID, active, 1000))
 		err := fx.sys.Reply(t.Context(), key, "I")
-		fx.wantDirectory("000000O 000001O 000002A")
+		fx.wantDirectory("000000:ONLINE 000001:ONLINE 000002:ATTACHED")
 		return err
 	}
-	var e *Error
-	if err := prepare(t, true); !errors.As(err, &e) || e.ID != "CPF705E" {
-		t.Errorf("got %v", err)
+	var escape *Error
+	if err := replyWithRemoteBehind(t, true); !errors.As(err, &escape) || escape.ID != "CPF705E" {
+		t.Errorf("active remote: got %v, want CPF705E", err)
 	}
-	var w *Waiting
-	if err := prepare(t, false); !errors.As(err, &w) || w.Message != "CPA705E" {
-		t.Errorf("got %v", err)
+	var waitErr *Waiting
+	if err := replyWithRemoteBehind(t, false); !errors.As(err, &waitErr) || waitErr.Message != "CPA705E" {
+		t.Errorf("inactive remote: got %v, want a wait for CPA705E", err)
 	}
 }
 
 func TestInquiryIsNotRepeated(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	remote := Remote{ID: ID{library, "AMQBJRN"}, Database: "BACKUP", Active: true}
-	fx.must(fx.sys.AddRemote(jrn, remote))
-	fx.fill(2)
+	fx.must(fx.sys.AddRemote(testJournal, remote))
+	fx.writeReceivers(2)
 	key := deleteUntilInquiry(fx, "CPA7025")
-	fx.must(fx.sys.SetRemote(jrn, remote.ID, false, 1000))
-	var w *Waiting
-	if err := fx.sys.Reply(t.Context(), key, "I"); !errors.As(err, &w) {
-		t.Fatalf("got %v", err)
+	fx.must(fx.sys.SetRemote(testJournal, remote.ID, false, 1000))
+	var waitErr *Waiting
+	if err := fx.sys.Reply(t.Context(), key, "I"); !errors.As(err, &waitErr) {
+		t.Fatalf("got %v, want a second inquiry", err)
 	}
 	fx.reopen()
-	fx.must(fx.sys.Reply(t.Context(), w.Key, "I"))
-	fx.wantDirectory("000001O 000002A")
+	fx.must(fx.sys.Reply(t.Context(), waitErr.Key, "I"))
+	fx.wantDirectory("000001:ONLINE 000002:ATTACHED")
 }

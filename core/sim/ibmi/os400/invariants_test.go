@@ -22,7 +22,7 @@ func (fx *fixture) checkInvariants() error {
 	if err := st.check(); err != nil {
 		return err
 	}
-	all := fx.sys.Receivers(jrn)
+	all := fx.sys.Receivers(testJournal)
 	attached := 0
 	for i, r := range all {
 		if r.Status == Attached {
@@ -31,19 +31,19 @@ func (fx *fixture) checkInvariants() error {
 		if i == 0 {
 			continue
 		}
-		p := all[i-1]
-		if r.Attach.Before(p.Attach) {
-			return fmt.Errorf("%v was attached before %v", r.ID, p.ID)
+		prev := all[i-1]
+		if r.Attach.Before(prev.Attach) {
+			return fmt.Errorf("%v was attached before %v", r.ID, prev.ID)
 		}
-		linked := p.Next == r.ID && r.Previous == p.ID && p.Associated && r.Associated
-		switch sameChain := p.Number.Chain == r.Number.Chain; {
-		case sameChain && !linked, sameChain && r.Number.Place != p.Number.Place+1, r.Number.Chain < p.Number.Chain:
-			return fmt.Errorf("%v %v is followed by %v %v", p.ID, p.Number, r.ID, r.Number)
-		case linked && (!sameChain || p.End != r.Start && r.Start != 0 && p.End != 0):
-			return fmt.Errorf("%v %v..%v %v is linked to %v %v %v", p.ID, p.Start, p.End, p.Number, r.ID, r.Start, r.Number)
+		linked := prev.Next == r.ID && r.Previous == prev.ID && prev.Associated && r.Associated
+		switch sameChain := prev.Number.Chain == r.Number.Chain; {
+		case sameChain && !linked, sameChain && r.Number.Place != prev.Number.Place+1, r.Number.Chain < prev.Number.Chain:
+			return fmt.Errorf("%v %v is followed by %v %v", prev.ID, prev.Number, r.ID, r.Number)
+		case linked && (!sameChain || prev.End != r.Start && r.Start != 0 && prev.End != 0):
+			return fmt.Errorf("%v %v..%v %v is linked to %v %v %v", prev.ID, prev.Start, prev.End, prev.Number, r.ID, r.Start, r.Number)
 		}
 	}
-	if j, err := fx.sys.Journal(jrn); err != nil || attached != 1 || all[len(all)-1].ID != j.Attached {
+	if j, err := fx.sys.Journal(testJournal); err != nil || attached != 1 || all[len(all)-1].ID != j.Attached {
 		return fmt.Errorf("%d receivers are attached, the journal names %v, error %w", attached, j.Attached, err)
 	}
 	return fx.checkReceiverAt(all)
@@ -52,7 +52,7 @@ func (fx *fixture) checkInvariants() error {
 // checkReceiverAt compares System.ReceiverAt with the directory.
 func (fx *fixture) checkReceiverAt(all []Receiver) error {
 	for _, r := range all {
-		got, ok := fx.sys.Holding(jrn, r.Start)
+		got, ok := fx.sys.Holding(testJournal, r.Start)
 		want := r.Associated && r.Status != Freed && r.Start != 0 && r.Start != r.End
 		if want && (!ok || got.ID != r.ID) {
 			return fmt.Errorf("first entry of %v was found in %v", r.ID, got.ID)
@@ -66,14 +66,14 @@ func (fx *fixture) checkReceiverAt(all []Receiver) error {
 func TestRandomOperations(t *testing.T) {
 	testrun.Checks(t, 10, 300)
 	rapid.Check(t, func(rt *rapid.T) {
-		fx := newFixture(t, JournalSpec{First: rcv("AMQA099997")}, Settings{SixDigits: rapid.Bool().Draw(rt, "six")})
+		fx := newFixture(t, JournalSpec{First: receiverID("AMQA099997")}, Settings{SixDigits: rapid.Bool().Draw(rt, "six")})
 		must := func(err error) {
 			if err != nil {
 				rt.Fatal(err)
 			}
 		}
-		must(fx.sys.CreateSaveFile(savf))
-		fx.start()
+		must(fx.sys.CreateSaveFile(testSaveFile))
+		fx.startWriter()
 		allowEscape := func(err error) {
 			var e *Error
 			if err != nil && !errors.As(err, &e) {
@@ -85,10 +85,10 @@ func TestRandomOperations(t *testing.T) {
 			return all[rapid.IntRange(0, len(all)-1).Draw(rt, "receiver")].ID
 		}
 		rt.Repeat(map[string]func(*rapid.T){
-			"put": func(*rapid.T) { must(fx.w.put("entry")) },
+			"put": func(*rapid.T) { must(fx.writer.put("entry")) },
 			"change": func(rt *rapid.T) {
 				reset := rapid.Bool().Draw(rt, "reset")
-				must(fx.sys.ChangeJournal(context.Background(), jrn, Change{Receiver: "*GEN", Reset: reset}))
+				must(fx.sys.ChangeJournal(context.Background(), testJournal, Change{Receiver: "*GEN", Reset: reset}))
 			},
 			"delete": func(*rapid.T) {
 				allowEscape(fx.sys.DeleteReceiver(context.Background(), batchJob, anyReceiver(), ignoreInquiry))
@@ -101,31 +101,31 @@ func TestRandomOperations(t *testing.T) {
 			},
 			"save": func(rt *rapid.T) {
 				free := rapid.Bool().Draw(rt, "free")
-				_, err := fx.sys.SaveReceivers(library, []string{"AMQA*"}, savf, SaveOptions{Free: free, Clear: true})
+				_, err := fx.sys.SaveReceivers(library, []string{"AMQA*"}, testSaveFile, SaveOptions{Free: free, Clear: true})
 				allowEscape(err)
 			},
 			"restore": func(rt *rapid.T) {
 				names := []string{"AMQA*"}
-				if f, err := fx.sys.SaveFile(savf); err == nil && len(f.Objects) > 0 {
+				if f, err := fx.sys.SaveFile(testSaveFile); err == nil && len(f.Objects) > 0 {
 					names[0] = rapid.SampledFrom(f.Objects).Draw(rt, "object").Name
 				}
-				_, err := fx.sys.RestoreReceivers(names, library, savf, library)
+				_, err := fx.sys.RestoreReceivers(names, library, testSaveFile, library)
 				allowEscape(err)
 			},
 			"restart": func(rt *rapid.T) {
-				must(fx.w.close())
+				must(fx.writer.close())
 				for range rapid.IntRange(0, 2).Draw(rt, "IPLs") {
 					must(fx.sys.IPL(context.Background()))
 				}
 				var err error
 				fx.sys, err = Open(fx.opts)
 				must(err)
-				fx.w = &writer{sys: fx.sys}
-				must(fx.w.open())
-				must(fx.w.put("first"))
+				fx.writer = &fakeWriter{sys: fx.sys}
+				must(fx.writer.open())
+				must(fx.writer.put("first"))
 			},
 			"associate": func(*rapid.T) {
-				_, err := fx.sys.Associate(jrn)
+				_, err := fx.sys.Associate(testJournal)
 				must(err)
 			},
 			"": func(rt *rapid.T) {
@@ -146,9 +146,9 @@ func TestConcurrentUse(t *testing.T) {
 	fx := &fixture{t: t, sys: sys}
 	fx.must(err)
 	fx.must(sys.CreateLibrary(library))
-	fx.must(sys.CreateJournal(JournalSpec{ID: jrn, First: rcv("AMQA000000"), Threshold: 64}))
-	fx.must(sys.CreateSaveFile(savf))
-	fx.start()
+	fx.must(sys.CreateJournal(JournalSpec{ID: testJournal, First: receiverID("AMQA000000"), Threshold: 64}))
+	fx.must(sys.CreateSaveFile(testSaveFile))
+	fx.startWriter()
 	var wg sync.WaitGroup
 	stop := make(chan struct{})
 	loopInBackground := func(fn func() error) {
@@ -168,29 +168,29 @@ func TestConcurrentUse(t *testing.T) {
 		})
 	}
 	loopInBackground(func() error {
-		if all := sys.Receivers(jrn); len(all) > 3 {
+		if all := sys.Receivers(testJournal); len(all) > 3 {
 			return sys.DeleteReceiver(context.Background(), batchJob, all[0].ID, ignoreInquiry)
 		}
 		return sys.Tick(context.Background())
 	})
 	loopInBackground(func() error {
-		_, err := sys.SaveReceivers(library, []string{"*ALL"}, savf, SaveOptions{Clear: true})
+		_, err := sys.SaveReceivers(library, []string{"*ALL"}, testSaveFile, SaveOptions{Clear: true})
 		return err
 	})
 	loopInBackground(func() error {
 		_, err := sys.Send(operatorQueue, Message{ID: "X"})
-		_, held := sys.Holding(jrn, 16)
+		_, held := sys.Holding(testJournal, 16)
 		_, _ = sys.Storage(), held
 		return err
 	})
 	for range 200 {
-		fx.must(fx.w.put(string(make([]byte, 4000))))
+		fx.must(fx.writer.put(string(make([]byte, 4000))))
 	}
 	close(stop)
 	wg.Wait()
 	fx.must(fx.checkInvariants())
-	fx.stop()
-	if reopened, err := Open(Options{Disk: sys.opts.Disk, Now: time.Now}); err != nil || len(reopened.Receivers(jrn)) == 0 {
-		t.Errorf("%v", err)
+	fx.stopWriter()
+	if reopened, err := Open(Options{Disk: sys.opts.Disk, Now: time.Now}); err != nil || len(reopened.Receivers(testJournal)) == 0 {
+		t.Errorf("reopened system has no receivers, error %v", err)
 	}
 }

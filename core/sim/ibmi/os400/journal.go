@@ -12,7 +12,7 @@ import (
 // CreateJournal implements CRTJRNRCV for the first receiver followed by CRTJRN. It fails
 // with CPF7010 if either object exists.
 func (s *System) CreateJournal(spec JournalSpec) error {
-	err := s.change(func(st *state) error {
+	err := s.update(func(st *state) error {
 		if err := s.checkLocation(spec.ID); err != nil {
 			return err
 		}
@@ -25,7 +25,7 @@ func (s *System) CreateJournal(spec JournalSpec) error {
 		if err := s.addReceiver(st, receiver{ID: spec.First, Threshold: spec.Threshold}); err != nil {
 			return err
 		}
-		j := journal{JournalSpec: spec, Next: 1}
+		j := journal{JournalSpec: spec, NextSequence: 1}
 		s.attach(st, &j, spec.First, false)
 		st.journals[spec.ID] = j
 		return nil
@@ -50,7 +50,7 @@ func (spec *JournalSpec) checkOptions() error {
 // DeleteJournal implements DLTJRN. The receivers remain, outside any directory. It fails
 // with SIM0101 if the journal has a writer.
 func (s *System) DeleteJournal(id ID) error {
-	err := s.change(func(st *state) error {
+	err := s.update(func(st *state) error {
 		j, ok := st.journals[id]
 		switch {
 		case !ok:
@@ -106,7 +106,7 @@ func (s *System) Journals(library string) []Journal {
 
 func (s *System) journalView(st *state, j journal, live liveCounts) Journal {
 	view := Journal{
-		JournalSpec: j.JournalSpec, Remote: j.Remote, Attached: j.Attached, Suspended: j.Suspended, NextSequence: j.Next,
+		JournalSpec: j.JournalSpec, Remote: j.Remote, Attached: j.Attached, Suspended: j.Suspended, NextSequence: j.NextSequence,
 	}
 	if len(j.Remotes) > 0 {
 		view.Remotes = j.remoteViews(s.totalEntries(st, &j, live))
@@ -124,54 +124,54 @@ const generateName = "*GEN"
 //
 // It fails with CPF7010 if the generated name exists, CPF701A if the receiver was
 // attached before, and CPF7018 for SEQOPT(*RESET) without a new receiver.
-func (s *System) ChangeJournal(ctx context.Context, id ID, c Change) error {
-	if err := s.changeJournal(ctx, id, c); err != nil {
+func (s *System) ChangeJournal(ctx context.Context, id ID, change Change) error {
+	if err := s.changeJournal(ctx, id, change); err != nil {
 		return fmt.Errorf("changing journal %s: %w", id, err)
 	}
 	return nil
 }
 
-func (s *System) changeJournal(ctx context.Context, id ID, c Change) error {
+func (s *System) changeJournal(ctx context.Context, id ID, change Change) error {
 	j, ok := s.state().journals[id]
 	switch {
 	case !ok || j.Remote:
 		return notFound(id, "JRN")
-	case c.Reset && c.Receiver == "":
+	case change.Reset && change.Receiver == "":
 		return Escape("CPF7018", id, "it needs a new receiver")
 	}
-	if err := s.changeAttributes(id, c); err != nil || c.Receiver == "" {
+	if err := s.changeAttributes(id, change); err != nil || change.Receiver == "" {
 		return err
 	}
 	s.mu.Lock()
 	l := s.logs[id]
 	if l == nil {
 		defer s.mu.Unlock()
-		if _, err := s.switchIdle(id, c); err != nil {
+		if _, err := s.switchIdle(id, change); err != nil {
 			return err
 		}
 		return s.warnAboutSequence(id)
 	}
 	s.mu.Unlock()
-	return l.switchReceiver(ctx, c)
+	return l.switchReceiver(ctx, change)
 }
 
 // changeAttributes applies the changes that need no new receiver.
-func (s *System) changeAttributes(id ID, c Change) error {
-	if c.UserManaged == nil && c.DeleteReceivers == nil && c.MessageQueue == nil {
+func (s *System) changeAttributes(id ID, change Change) error {
+	if change.UserManaged == nil && change.DeleteReceivers == nil && change.MessageQueue == nil {
 		return nil
 	}
-	return s.change(func(st *state) error {
+	return s.update(func(st *state) error {
 		j := st.journals[id]
-		before := j.DeleteReceivers
-		setIfNotNil(&j.UserManaged, c.UserManaged)
-		setIfNotNil(&j.DeleteReceivers, c.DeleteReceivers)
-		setIfNotNil(&j.MessageQueue, c.MessageQueue)
+		wasAutoDelete := j.DeleteReceivers
+		setIfNotNil(&j.UserManaged, change.UserManaged)
+		setIfNotNil(&j.DeleteReceivers, change.DeleteReceivers)
+		setIfNotNil(&j.MessageQueue, change.MessageQueue)
 		if err := j.checkOptions(); err != nil {
 			return err
 		}
 		// Observed on real systems: DLTRCV(*YES) is refused while the journal has
 		// detached receivers.
-		if j.DeleteReceivers && !before && len(j.Directory) > 1 {
+		if j.DeleteReceivers && !wasAutoDelete && len(j.Directory) > 1 {
 			return Escape("CPF70E3", id, "the directory has receivers beside the attached one")
 		}
 		st.journals[id] = j
@@ -185,17 +185,17 @@ func setIfNotNil[T any](to *T, value *T) {
 	}
 }
 
-// resolveReceiver returns the receiver that c asks to attach.
-func (s *System) resolveReceiver(j *journal, c Change) (attachRequest, error) {
-	if c.Receiver == generateName {
+// resolveReceiver returns the receiver that change asks to attach.
+func (s *System) resolveReceiver(j *journal, change Change) (attachRequest, error) {
+	if change.Receiver == generateName {
 		id := s.NextName(j.Attached)
 		if _, exists := s.state().receivers.find(id); exists && j.Pending.ID != id {
 			return attachRequest{}, Escape("CPF7010", id, "JRNRCV")
 		}
-		return attachRequest{id, c.Reset}, nil
+		return attachRequest{id, change.Reset}, nil
 	}
-	id := ID{c.Library, c.Receiver}
-	if c.Library == "" {
+	id := ID{change.Library, change.Receiver}
+	if change.Library == "" {
 		id.Library = j.Library
 	}
 	if r, ok := s.state().receivers.find(id); !ok {
@@ -203,25 +203,25 @@ func (s *System) resolveReceiver(j *journal, c Change) (attachRequest, error) {
 	} else if r.Status != Empty {
 		return attachRequest{}, Escape("CPF701A", id, "it was attached before")
 	}
-	return attachRequest{id, c.Reset}, nil
+	return attachRequest{id, change.Reset}, nil
 }
 
 // switchIdle attaches a new receiver to a journal that has no writer and returns the
 // previously attached one.
-func (s *System) switchIdle(id ID, c Change) (before ID, err error) {
+func (s *System) switchIdle(id ID, change Change) (previous ID, err error) {
 	err = s.updateLocked(func(st *state) error {
 		j := st.journals[id]
 		if err := s.reconcile(st, &j); err != nil {
 			return err
 		}
-		before = j.Attached
-		req, err := s.resolveReceiver(&j, c)
+		previous = j.Attached
+		req, err := s.resolveReceiver(&j, change)
 		if err != nil {
 			return err
 		}
 		return s.attachIdle(st, &j, req)
 	})
-	return before, err
+	return previous, err
 }
 
 func (s *System) attachIdle(st *state, j *journal, req attachRequest) error {
@@ -238,17 +238,17 @@ func (s *System) attachIdle(st *state, j *journal, req attachRequest) error {
 	return nil
 }
 
-// switchReceiver makes the writer switch to the receiver that c asks for. The writer may
-// first switch to a receiver that was already pending, so it is asked up to twice. It may
-// also reach the threshold and start the requested receiver before being asked.
-func (l *Log) switchReceiver(ctx context.Context, c Change) error {
+// switchReceiver makes the writer switch to the receiver that change asks for. The writer
+// may first switch to a receiver that was already pending, so it is asked up to twice. It
+// may also reach the threshold and start the requested receiver before being asked.
+func (l *Log) switchReceiver(ctx context.Context, change Change) error {
 	select {
 	case <-l.switchToken:
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 	defer func() { l.switchToken <- struct{}{} }()
-	req, err := l.requestReceiver(c)
+	req, err := l.requestReceiver(change)
 	if err != nil {
 		return err
 	}
@@ -272,14 +272,14 @@ func (l *Log) switchReceiver(ctx context.Context, c Change) error {
 func (l *Log) isStarted(id ID) bool { return l.sys.state().receivers.get(id).Start != 0 }
 
 // requestReceiver records the receiver that Next must return.
-func (l *Log) requestReceiver(c Change) (attachRequest, error) {
+func (l *Log) requestReceiver(change Change) (attachRequest, error) {
 	l.sys.mu.Lock()
 	defer l.sys.mu.Unlock()
 	if err := l.savePendingStart(); err != nil {
 		return attachRequest{}, err
 	}
 	j := l.sys.state().journals[l.journal]
-	req, err := l.sys.resolveReceiver(&j, c)
+	req, err := l.sys.resolveReceiver(&j, change)
 	if err != nil {
 		return req, err
 	}
@@ -293,21 +293,21 @@ func (l *Log) requestReceiver(c Change) (attachRequest, error) {
 func (s *System) attach(st *state, j *journal, id ID, reset bool) {
 	r := st.receivers.get(id)
 	r.Journal, r.Status, r.Associated, r.Attach = j.ID, Attached, true, s.nowTruncated()
-	r.Sequence, r.Reset = j.Next, reset
+	r.FirstSequence, r.Reset = j.NextSequence, reset
 	if reset {
-		r.Sequence = 1
+		r.FirstSequence = 1
 	}
 	if old, ok := st.receivers.find(j.Attached); ok && j.Attached != (ID{}) {
 		s.detach(&old)
 		old.Detach, old.Next, r.Previous = r.Attach, id, old.ID
-		r.Before = old.Before + old.Count
+		r.EntriesBefore = old.EntriesBefore + old.Count
 		if !reset {
-			r.Sequence = old.Sequence + old.Count
+			r.FirstSequence = old.FirstSequence + old.Count
 		}
 		st.receivers.put(old)
 	}
 	st.receivers.put(r)
-	j.Attached, j.Next, j.Suspended, j.Pending, j.Warned = id, r.Sequence, false, pendingReceiver{}, ID{}
+	j.Attached, j.NextSequence, j.Suspended, j.Pending, j.ThresholdWarned = id, r.FirstSequence, false, pendingReceiver{}, ID{}
 	j.Directory = append(j.Directory, id)
 	st.renumberFrom(j, len(j.Directory)-1)
 }
@@ -324,20 +324,20 @@ func (s *System) detach(r *receiver) {
 func (s *System) recordStart(st *state, j *journal, start wal.LSN, count uint64, counted bool) {
 	old, ok := st.lastStarted(j)
 	r := st.receivers.get(j.Attached)
-	r.Start, r.Count, r.Counted = start, 0, false
+	r.Start, r.Count, r.IsCountExact = start, 0, false
 	if ok && old.End == 0 {
 		old.End = start
 		if !counted {
 			count, counted = s.countOrEstimate(&old)
 		}
-		old.Count, old.Counted = count, counted
-		r.Before = old.Before + old.Count
+		old.Count, old.IsCountExact = count, counted
+		r.EntriesBefore = old.EntriesBefore + old.Count
 		if !r.Reset && r.Previous != (ID{}) {
-			r.Sequence = old.Sequence + old.Count
+			r.FirstSequence = old.FirstSequence + old.Count
 		}
 		st.receivers.put(old)
 	}
-	j.Next = r.Sequence
+	j.NextSequence = r.FirstSequence
 	st.receivers.put(r)
 }
 
@@ -385,27 +385,27 @@ func (s *System) switchAtIPL(j journal) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	reset := j.SizeOption != "MAXOPT3" || j.Next > j.resetThreshold()
-	before, err := s.switchIdle(j.ID, Change{Receiver: generateName, Reset: reset})
-	var e *Error
-	if errors.As(err, &e) && e.ID == "CPF7010" {
-		return s.suspend(j.ID, e.Object)
+	reset := j.SizeOption != "MAXOPT3" || j.NextSequence > j.resetThreshold()
+	previous, err := s.switchIdle(j.ID, Change{Receiver: generateName, Reset: reset})
+	var escape *Error
+	if errors.As(err, &escape) && escape.ID == "CPF7010" {
+		return s.suspend(j.ID, escape.Object)
 	}
 	if err != nil {
 		return err
 	}
-	return errors.Join(s.notifyDetached(j.ID, before), s.warnAboutSequence(j.ID))
+	return errors.Join(s.notifyDetached(j.ID, previous), s.warnAboutSequence(j.ID))
 }
 
 // CheckSequence returns CPA7090 with reason 4 if the next entry would exceed the
 // journal's maximum sequence number.
 func (l *Log) Full /*rename:Full:CheckSequence*/ () error {
-	n := l.writer.Entries()
+	entries := l.writer.Entries()
 	st := l.sys.state()
 	j := st.journals[l.journal]
 	r := st.receivers.get(j.Attached)
 	limit := Journal{JournalSpec: j.JournalSpec}.MaxSequence()
-	if r.Sequence <= limit && n <= limit-r.Sequence {
+	if r.FirstSequence <= limit && entries <= limit-r.FirstSequence {
 		return nil
 	}
 	return NotJournaled(l.journal, r.ID, SequenceExhausted, nil)
@@ -433,13 +433,13 @@ const sequenceWarningMargin = 10_000_000
 // independent.
 func (s *System) warnAboutSequence(id ID) error {
 	j := s.state().journals[id]
-	next := fmt.Sprintf("the next entry is number %d", j.Next)
+	next := fmt.Sprintf("the next entry is number %d", j.NextSequence)
 	var err error
-	if j.Next > j.resetThreshold() {
+	if j.NextSequence > j.resetThreshold() {
 		err = s.notify(j.MessageQueue, "CPF7019", id, next)
 	}
 	limit := Journal{JournalSpec: j.JournalSpec}.MaxSequence()
-	if j.Next > limit-sequenceWarningMargin {
+	if j.NextSequence > limit-sequenceWarningMargin {
 		err = errors.Join(err, s.notify(j.MessageQueue, "CPI70E7", id, next))
 	}
 	return err
@@ -449,17 +449,17 @@ func (s *System) warnAboutSequence(id ID) error {
 // with CPF7018 unless next exceeds the number of entries in the attached receiver.
 func (s *System) SetSequence(id ID, next uint64) error {
 	live := s.queryWriters()
-	err := s.change(func(st *state) error {
+	err := s.update(func(st *state) error {
 		j, ok := st.journals[id]
 		if !ok || j.Remote {
 			return notFound(id, "JRN")
 		}
 		r := st.receivers.get(j.Attached)
-		n := s.entryCount(&r, live)
-		if next <= n {
-			return Escape("CPF7018", id, fmt.Sprintf("the attached receiver has %d entries", n))
+		entries := s.entryCount(&r, live)
+		if next <= entries {
+			return Escape("CPF7018", id, fmt.Sprintf("the attached receiver has %d entries", entries))
 		}
-		r.Sequence, r.Reset, j.Next = next-n, true, next-n
+		r.FirstSequence, r.Reset, j.NextSequence = next-entries, true, next-entries
 		st.receivers.put(r)
 		st.journals[id] = j
 		return nil

@@ -13,7 +13,7 @@ import (
 
 func TestNextName(t *testing.T) {
 	for _, c := range []struct {
-		name, five, six string
+		name, wantFiveDigits, wantSixDigits string
 	}{
 		{"AMQA000000", "AMQA000001", "AMQA000001"},
 		{"AMQA000009", "AMQA000010", "AMQA000010"},
@@ -24,11 +24,11 @@ func TestNextName(t *testing.T) {
 		{"RCV9999", "RCV0000", "RCV0000"},
 		{"RECEIVERS", "RECEIV0001", "RECEIV0001"},
 	} {
-		if got := incrementName(c.name, 5); got != c.five {
-			t.Errorf("after %s: %s, want %s", c.name, got, c.five)
+		if got := incrementName(c.name, 5); got != c.wantFiveDigits {
+			t.Errorf("after %s: %s, want %s", c.name, got, c.wantFiveDigits)
 		}
-		if got := incrementName(c.name, 6); got != c.six {
-			t.Errorf("after %s with six digits: %s, want %s", c.name, got, c.six)
+		if got := incrementName(c.name, 6); got != c.wantSixDigits {
+			t.Errorf("after %s with six digits: %s, want %s", c.name, got, c.wantSixDigits)
 		}
 	}
 	for name, want := range map[string]string{"AMQA000044": "AMQA100044", "AMQA900001": "AMQA000001", "RCVA0003": "RCVA1003", "X": "X0001"} {
@@ -51,19 +51,19 @@ func TestGeneratedNamesAreValid(t *testing.T) {
 
 func TestDirectoryOrderSurvivesNameWrap(t *testing.T) {
 	for _, c := range []struct {
-		first string
-		six   bool
-		want  string
+		first     string
+		sixDigits bool
+		want      string
 	}{
-		{"AMQA099998", false, "099998O 099999O 000000O 000001A"},
-		{"AMQA999998", true, "999998O 999999O 000000O 000001A"},
+		{"AMQA099998", false, "099998:ONLINE 099999:ONLINE 000000:ONLINE 000001:ATTACHED"},
+		{"AMQA999998", true, "999998:ONLINE 999999:ONLINE 000000:ONLINE 000001:ATTACHED"},
 	} {
-		fx := newFixture(t, JournalSpec{First: rcv(c.first)}, Settings{SixDigits: c.six})
-		fx.fill(3)
+		fx := newFixture(t, JournalSpec{First: receiverID(c.first)}, Settings{SixDigits: c.sixDigits})
+		fx.writeReceivers(3)
 		fx.wantDirectory(c.want)
 		fx.reopen()
 		fx.wantDirectory(c.want)
-		for i, r := range fx.sys.Receivers(jrn) {
+		for i, r := range fx.sys.Receivers(testJournal) {
 			if r.Number != (Number{0, i + 1}) {
 				t.Errorf("%s has number %v", r.Name, r.Number)
 			}
@@ -73,11 +73,11 @@ func TestDirectoryOrderSurvivesNameWrap(t *testing.T) {
 
 func TestAttachAndDetach(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
-	fx.fill(3)
-	all := fx.sys.Receivers(jrn)
+	fx.writeReceivers(3)
+	all := fx.sys.Receivers(testJournal)
 	for i, r := range all {
 		if r.Attach.Nanosecond() != 0 || !r.Associated || r.Start == 0 {
-			t.Errorf("%+v", r)
+			t.Errorf("receiver is not associated and started, or its attach time has a fraction: %+v", r)
 		}
 		if i == len(all)-1 {
 			break
@@ -89,17 +89,17 @@ func TestAttachAndDetach(t *testing.T) {
 		}
 	}
 	if last := all[3]; last.Entries() != 1 || last.First != 7 || !last.Detach.IsZero() || last.End != 0 {
-		t.Errorf("attached %+v", last)
+		t.Errorf("attached receiver: %+v", last)
 	}
 	for _, r := range all {
-		if got, ok := fx.sys.Holding(jrn, r.Start); !ok || got.ID != r.ID {
+		if got, ok := fx.sys.Holding(testJournal, r.Start); !ok || got.ID != r.ID {
 			t.Errorf("found %s for the first entry of %s", got.ID, r.ID)
 		}
-		if got, ok := fx.sys.Holding(jrn, r.End-wal.Align); r.End != 0 && (!ok || got.ID != r.ID) {
+		if got, ok := fx.sys.Holding(testJournal, r.End-wal.Align); r.End != 0 && (!ok || got.ID != r.ID) {
 			t.Errorf("found %s for the last entry of %s", got.ID, r.ID)
 		}
 	}
-	if _, ok := fx.sys.Holding(jrn, 1); ok {
+	if _, ok := fx.sys.Holding(testJournal, 1); ok {
 		t.Error("found a receiver for a position before the first entry")
 	}
 }
@@ -108,17 +108,17 @@ func TestAttachAndDetach(t *testing.T) {
 // go to the previous one.
 func TestAttachTimeIsStartTime(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
-	w := fx.start()
+	w := fx.startWriter()
 	fx.must(w.put("one"))
 	layout, err := w.log.Next(t.Context())
 	fx.must(err)
 	fx.now = fx.now.Add(5 * time.Minute)
 	fx.must(w.put("two"))
 	begin := fx.now.Truncate(time.Second)
-	fx.must(w.w.Rotate(t.Context(), layout))
-	w.before.Store(int64(w.w.Counts().Records))
-	seg, _ := w.w.Current()
-	fx.must(w.log.Begun(seg, w.w.Counts().Records))
+	fx.must(w.wal.Rotate(t.Context(), layout))
+	w.recordsAtAttach.Store(int64(w.wal.Counts().Records))
+	seg, _ := w.wal.Current()
+	fx.must(w.log.Begun(seg, w.wal.Counts().Records))
 	old, current := fx.receiver("AMQA000000"), fx.receiver("AMQA000001")
 	if current.Attach.Before(begin) || !old.Detach.Equal(current.Attach) || old.Entries() != 2 {
 		t.Errorf("begun at %v: %+v\nis followed by %+v", begin, old, current)
@@ -129,31 +129,31 @@ func TestAttachTimeIsStartTime(t *testing.T) {
 // next receiver is started.
 func TestEntryCountsSurviveCrash(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
-	fx.fill(1)
+	fx.writeReceivers(1)
 	fx.disk.Crash()
-	_ = fx.w.w.Abandon()
-	fx.w = nil
+	_ = fx.writer.wal.Abandon()
+	fx.writer = nil
 	fx.reopen()
 	if r := fx.receiver("AMQA000001"); r.First != 3 || r.Last != 3 {
-		t.Errorf("%+v", r)
+		t.Errorf("receiver after the crash: %+v, want entries 3 to 3", r)
 	}
-	w := fx.start()
+	w := fx.startWriter()
 	fx.must(w.put("more"))
 	fx.switchReceiver()
 	if r := fx.receiver("AMQA000001"); r.First != 3 || r.Last != 4 {
-		t.Errorf("%+v", r)
+		t.Errorf("detached receiver: %+v, want entries 3 to 4", r)
 	}
-	fx.stop()
-	w = fx.start()
+	fx.stopWriter()
+	w = fx.startWriter()
 	fx.must(w.put("a"))
 	fx.must(w.put("b"))
 	if r := fx.receiver("AMQA000002"); r.First != 5 || r.Last != 6 {
-		t.Errorf("%+v", r)
+		t.Errorf("attached receiver: %+v, want entries 5 to 6", r)
 	}
 }
 
 func TestNameClash(t *testing.T) {
-	for name, queue := range map[string]ID{"to the operator": {}, "to the journal's queue": {library, "QMQMMSG"}} {
+	for name, queue := range map[string]ID{"operator queue is notified": {}, "journal's queue is notified": {library, "QMQMMSG"}} {
 		t.Run(name, func(t *testing.T) {
 			fx := newFixture(t, JournalSpec{MessageQueue: queue}, Settings{})
 			notified := operatorQueue
@@ -161,32 +161,32 @@ func TestNameClash(t *testing.T) {
 				fx.must(fx.sys.CreateQueue(queue))
 				notified = queue
 			}
-			w := fx.start()
-			fx.must(fx.sys.CreateReceiver(fx.sys.NextName(rcv("AMQA000000")), 64))
+			w := fx.startWriter()
+			fx.must(fx.sys.CreateReceiver(fx.sys.NextName(receiverID("AMQA000000")), 64))
 			for range 40 {
 				fx.must(w.put(string(make([]byte, 4000)))) // beyond the threshold
 			}
 			_, err := w.log.Next(t.Context())
 			if !errors.Is(err, ErrSuspended) {
-				t.Fatalf("got %v", err)
+				t.Fatalf("got %v, want ErrSuspended", err)
 			}
-			j, err := fx.sys.Journal(jrn)
+			j, err := fx.sys.Journal(testJournal)
 			fx.must(err)
 			if !j.Suspended || fx.countMessages(notified, "CPI70E3") != 1 || !w.log.ThresholdReached() {
-				t.Errorf("%+v, %d messages", j, fx.countMessages(notified, "CPI70E3"))
+				t.Errorf("journal %+v, CPI70E3 sent %d times", j, fx.countMessages(notified, "CPI70E3"))
 			}
-			fx.wantDirectory("000000A")
-			fx.wantEscape(fx.sys.ChangeJournal(t.Context(), jrn, Change{Receiver: "*GEN"}), "CPF7010")
-			fx.must(fx.sys.CreateReceiver(rcv("AMQA000100"), 64))
-			fx.must(fx.sys.ChangeJournal(t.Context(), jrn, Change{Receiver: "AMQA000100", Library: library}))
-			fx.wantDirectory("000000O 000100A")
-			if j, _ := fx.sys.Journal(jrn); j.Suspended {
+			fx.wantDirectory("000000:ATTACHED")
+			fx.wantEscape(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Receiver: "*GEN"}), "CPF7010")
+			fx.must(fx.sys.CreateReceiver(receiverID("AMQA000100"), 64))
+			fx.must(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Receiver: "AMQA000100", Library: library}))
+			fx.wantDirectory("000000:ONLINE 000100:ATTACHED")
+			if j, _ := fx.sys.Journal(testJournal); j.Suspended {
 				t.Error("journal is still suspended")
 			}
 			fx.switchReceiver()
-			fx.wantDirectory("000000O 000100O 000101A")
-			fx.wantEscape(fx.sys.ChangeJournal(t.Context(), jrn, Change{Receiver: "AMQA000100"}), "CPF701A")
-			fx.wantEscape(fx.sys.ChangeJournal(t.Context(), jrn, Change{Receiver: "NONE"}), "CPF9801")
+			fx.wantDirectory("000000:ONLINE 000100:ONLINE 000101:ATTACHED")
+			fx.wantEscape(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Receiver: "AMQA000100"}), "CPF701A")
+			fx.wantEscape(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Receiver: "NONE"}), "CPF9801")
 		})
 	}
 }
@@ -195,8 +195,8 @@ func TestNameClash(t *testing.T) {
 // not when a user does.
 func TestDetachNotification(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
-	fx.fill(2)
-	fx.stop()
+	fx.writeReceivers(2)
+	fx.stopWriter()
 	fx.switchReceiver()
 	if n := fx.countMessages(operatorQueue, "CPF7020"); n != 0 {
 		t.Errorf("CPF7020 sent %d times after CHGJRN", n)
@@ -205,8 +205,8 @@ func TestDetachNotification(t *testing.T) {
 	if n := fx.countMessages(operatorQueue, "CPF7020"); n != 1 {
 		t.Errorf("CPF7020 sent %d times after the IPL", n)
 	}
-	w := fx.start()
-	for before := len(fx.sys.Receivers(jrn)); len(fx.sys.Receivers(jrn)) < before+2; {
+	w := fx.startWriter()
+	for before := len(fx.sys.Receivers(testJournal)); len(fx.sys.Receivers(testJournal)) < before+2; {
 		fx.must(w.put(string(make([]byte, 4000))))
 	}
 	if n := fx.countMessages(operatorQueue, "CPF7020"); n != 3 {
@@ -216,16 +216,16 @@ func TestDetachNotification(t *testing.T) {
 
 func TestUserManaged(t *testing.T) {
 	fx := newFixture(t, JournalSpec{UserManaged: true}, Settings{})
-	w := fx.start()
+	w := fx.startWriter()
 	for range 40 {
 		fx.must(w.put(string(make([]byte, 4000))))
 	}
-	fx.wantDirectory("000000A")
+	fx.wantDirectory("000000:ATTACHED")
 	if n := fx.countMessages(operatorQueue, "CPF7099"); n != 1 {
 		t.Errorf("CPF7099 sent %d times", n)
 	}
 	fx.switchReceiver()
-	fx.wantDirectory("000000O 000001A")
+	fx.wantDirectory("000000:ONLINE 000001:ATTACHED")
 	if n := fx.countMessages(operatorQueue, "CPF7020"); n != 0 {
 		t.Errorf("CPF7020 sent %d times", n)
 	}
@@ -233,101 +233,101 @@ func TestUserManaged(t *testing.T) {
 
 func TestChangeJournalWithoutWriter(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
-	fx.fill(1)
-	fx.stop()
+	fx.writeReceivers(1)
+	fx.stopWriter()
 	fx.switchReceiver()
 	fx.switchReceiver()
-	fx.wantDirectory("000000O 000001O 000002O 000003A")
+	fx.wantDirectory("000000:ONLINE 000001:ONLINE 000002:ONLINE 000003:ATTACHED")
 	fx.reopen()
-	w := fx.start()
+	w := fx.startWriter()
 	fx.must(w.put("on"))
-	if n, err := w.read(); n != 4 || err != nil {
-		t.Errorf("%d entries, %v", n, err)
+	if n, err := w.countReadable(); n != 4 || err != nil {
+		t.Errorf("read %d entries, error %v", n, err)
 	}
 	if r := fx.receiver("AMQA000003"); r.First != 4 || r.Last != 4 {
-		t.Errorf("%+v", r)
+		t.Errorf("attached receiver: %+v, want entries 4 to 4", r)
 	}
 	if old := fx.receiver("AMQA000001"); old.End != fx.receiver("AMQA000003").Start {
-		t.Errorf("%+v", old)
+		t.Errorf("last written receiver does not end where the attached one starts: %+v", old)
 	}
 }
 
 func TestSequenceNumbers(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
-	fx.fill(2)
-	fx.must(fx.sys.ChangeJournal(t.Context(), jrn, Change{Receiver: "*GEN", Reset: true}))
-	fx.must(fx.w.put("first"))
+	fx.writeReceivers(2)
+	fx.must(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Receiver: "*GEN", Reset: true}))
+	fx.must(fx.writer.put("first"))
 	if r := fx.receiver("AMQA000003"); r.First != 1 || r.Last != 1 {
-		t.Errorf("%+v", r)
+		t.Errorf("receiver after the reset: %+v, want entries 1 to 1", r)
 	}
-	fx.wantEscape(fx.sys.ChangeJournal(t.Context(), jrn, Change{Reset: true}), "CPF7018")
-	fx.wantEscape(fx.sys.SetSequence(jrn, 1), "CPF7018")
-	fx.must(fx.sys.SetSequence(jrn, 2_147_483_135))
-	fx.must(fx.w.log.Full())
-	fx.must(fx.w.put("a"))
-	fx.must(fx.w.log.Full())
-	fx.must(fx.w.put("the last"))
-	fx.wantEscape(fx.w.log.Full(), "CPA7090")
+	fx.wantEscape(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Reset: true}), "CPF7018")
+	fx.wantEscape(fx.sys.SetSequence(testJournal, 1), "CPF7018")
+	fx.must(fx.sys.SetSequence(testJournal, 2_147_483_135))
+	fx.must(fx.writer.log.Full())
+	fx.must(fx.writer.put("a"))
+	fx.must(fx.writer.log.Full())
+	fx.must(fx.writer.put("the last"))
+	fx.wantEscape(fx.writer.log.Full(), "CPA7090")
 	fx.switchReceiver()
-	fx.wantEscape(fx.w.log.Full(), "CPA7090")
+	fx.wantEscape(fx.writer.log.Full(), "CPA7090")
 	if fx.countMessages(operatorQueue, "CPI70E7") != 1 {
-		t.Error("no warning")
+		t.Error("CPI70E7 was not sent exactly once")
 	}
-	fx.must(fx.sys.ChangeJournal(t.Context(), jrn, Change{Receiver: "*GEN", Reset: true}))
-	fx.must(fx.w.log.Full())
+	fx.must(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Receiver: "*GEN", Reset: true}))
+	fx.must(fx.writer.log.Full())
 }
 
 func TestIPL(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	other := ID{library, "OTHER"}
-	fx.must(fx.sys.CreateJournal(JournalSpec{ID: other, First: rcv("USER000000"), Threshold: 64, UserManaged: true}))
-	fx.must(fx.sys.CreateJournal(JournalSpec{ID: ID{library, "BIG"}, First: rcv("BIG0000000"), Threshold: 64, SizeOption: "MAXOPT3"}))
-	fx.fill(1)
+	fx.must(fx.sys.CreateJournal(JournalSpec{ID: other, First: receiverID("USER000000"), Threshold: 64, UserManaged: true}))
+	fx.must(fx.sys.CreateJournal(JournalSpec{ID: ID{library, "BIG"}, First: receiverID("BIG0000000"), Threshold: 64, SizeOption: "MAXOPT3"}))
+	fx.writeReceivers(1)
 	fx.wantEscape(fx.sys.IPL(t.Context()), "SIM0101")
-	fx.must(fx.sys.Lock(rcv("AMQA000000"), "A/B/C"))
-	fx.stop()
+	fx.must(fx.sys.Lock(receiverID("AMQA000000"), "A/B/C"))
+	fx.stopWriter()
 	fx.must(fx.sys.IPL(t.Context()))
-	fx.wantDirectory("000000O 000001O 000002A")
+	fx.wantDirectory("000000:ONLINE 000001:ONLINE 000002:ATTACHED")
 	if r := fx.receiver("AMQA000000"); len(r.LockedBy) != 0 {
-		t.Errorf("%+v", r)
+		t.Errorf("receiver is still locked after the IPL: %+v", r)
 	}
 	if len(fx.sys.Receivers(other)) != 1 || len(fx.sys.Receivers(ID{library, "BIG"})) != 2 {
 		t.Error("wrong number of receivers in the other journals")
 	}
-	w := fx.start()
+	w := fx.startWriter()
 	fx.must(w.put("first"))
 	if r := fx.receiver("AMQA000002"); r.First != 1 || r.Last != 1 {
-		t.Errorf("%+v", r)
+		t.Errorf("receiver after the IPL: %+v, want entries 1 to 1", r)
 	}
-	fx.stop()
-	fx.must(fx.sys.CreateReceiver(rcv("AMQA000003"), 64))
+	fx.stopWriter()
+	fx.must(fx.sys.CreateReceiver(receiverID("AMQA000003"), 64))
 	fx.must(fx.sys.IPL(t.Context()))
-	fx.wantDirectory("000000O 000001O 000002A")
-	if j, _ := fx.sys.Journal(jrn); !j.Suspended || fx.countMessages(operatorQueue, "CPI70E3") != 1 {
-		t.Errorf("%+v", j)
+	fx.wantDirectory("000000:ONLINE 000001:ONLINE 000002:ATTACHED")
+	if j, _ := fx.sys.Journal(testJournal); !j.Suspended || fx.countMessages(operatorQueue, "CPI70E3") != 1 {
+		t.Errorf("journal is not suspended, or CPI70E3 was not sent once: %+v", j)
 	}
 }
 
 func TestJournalAttributes(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	yes, no := true, false
-	settings := func(c Change) error { return fx.sys.ChangeJournal(context.Background(), jrn, c) }
-	fx.must(settings(Change{UserManaged: &yes}))
-	fx.wantEscape(settings(Change{DeleteReceivers: &yes}), "CPF70E3")
-	fx.must(settings(Change{UserManaged: &no, DeleteReceivers: &yes, MessageQueue: &ID{library, "Q"}}))
-	j, err := fx.sys.Journal(jrn)
+	changeJournal := func(c Change) error { return fx.sys.ChangeJournal(context.Background(), testJournal, c) }
+	fx.must(changeJournal(Change{UserManaged: &yes}))
+	fx.wantEscape(changeJournal(Change{DeleteReceivers: &yes}), "CPF70E3")
+	fx.must(changeJournal(Change{UserManaged: &no, DeleteReceivers: &yes, MessageQueue: &ID{library, "Q"}}))
+	j, err := fx.sys.Journal(testJournal)
 	fx.must(err)
 	if !j.DeleteReceivers || j.UserManaged || j.MessageQueue != (ID{library, "Q"}) {
-		t.Errorf("%+v", j)
+		t.Errorf("journal attributes: %+v", j)
 	}
-	fx.must(settings(Change{DeleteReceivers: &no}))
-	fx.fill(1)
-	fx.wantEscape(settings(Change{DeleteReceivers: &yes}), "CPF70E3")
-	_, err = fx.sys.OpenJournal(jrn, fx.w)
+	fx.must(changeJournal(Change{DeleteReceivers: &no}))
+	fx.writeReceivers(1)
+	fx.wantEscape(changeJournal(Change{DeleteReceivers: &yes}), "CPF70E3")
+	_, err = fx.sys.OpenJournal(testJournal, fx.writer)
 	fx.wantEscape(err, "SIM0101")
-	fx.wantEscape(fx.sys.DeleteJournal(jrn), "SIM0101")
+	fx.wantEscape(fx.sys.DeleteJournal(testJournal), "SIM0101")
 	if got := fx.sys.Journals(library); len(got) != 1 || len(fx.sys.Journals("QGPL")) != 0 {
-		t.Errorf("%v", got)
+		t.Errorf("journals in the library: %v", got)
 	}
 }
 
@@ -340,28 +340,28 @@ func TestAutomaticDeletion(t *testing.T) {
 		}
 		return allowed[r.Name], nil
 	}
-	fx.fill(2)
+	fx.writeReceivers(2)
 	tick := func(after time.Duration) {
 		fx.now = fx.now.Add(after)
 		fx.must(fx.sys.Tick(t.Context()))
 	}
 	tick(7 * time.Minute)
-	fx.wantDirectory("000000O 000001O 000002A")
+	fx.wantDirectory("000000:ONLINE 000001:ONLINE 000002:ATTACHED")
 	fx.must(fx.sys.AddExit("QGPL/VETO"))
 	fx.wantEscape(fx.sys.AddExit("QGPL/NONE"), "CPF9801")
 	tick(5 * time.Minute)
-	fx.wantDirectory("000000O 000001O 000002A")
+	fx.wantDirectory("000000:ONLINE 000001:ONLINE 000002:ATTACHED")
 	allowed["AMQA000000"] = true
 	tick(9 * time.Minute)
-	fx.wantDirectory("000000O 000001O 000002A")
+	fx.wantDirectory("000000:ONLINE 000001:ONLINE 000002:ATTACHED")
 	if n := fx.countMessages(operatorQueue, "CPI70E6"); n != 1 {
 		t.Errorf("CPI70E6 sent %d times", n)
 	}
 	tick(2 * time.Minute)
-	fx.wantDirectory("000001O 000002A")
+	fx.wantDirectory("000001:ONLINE 000002:ATTACHED")
 	fx.must(fx.sys.RemoveExit("QGPL/VETO"))
 	tick(11 * time.Minute)
-	fx.wantDirectory("000002A") // deleted unsaved, without an inquiry
+	fx.wantDirectory("000002:ATTACHED") // deleted unsaved, without an inquiry
 }
 
 // CPF7019 and CPI70E7 have separate limits, which apply to the first sequence number of a
@@ -383,19 +383,19 @@ func TestSequenceAdvice(t *testing.T) {
 		{"MAXOPT3", 18_446_600_000_000_000_001, 1, 0},
 		{"MAXOPT3", 18_446_744_073_709_551_600, 1, 1},
 	} {
-		for _, down := range []bool{false, true} {
+		for _, writerStopped := range []bool{false, true} {
 			fx := newFixture(t, JournalSpec{SizeOption: c.option}, Settings{})
-			fx.start()
-			fx.must(fx.w.put("one"))
-			fx.must(fx.sys.SetSequence(jrn, c.first))
-			if down {
-				fx.stop()
+			fx.startWriter()
+			fx.must(fx.writer.put("one"))
+			fx.must(fx.sys.SetSequence(testJournal, c.first))
+			if writerStopped {
+				fx.stopWriter()
 			}
 			fx.switchReceiver()
-			if down {
-				fx.start()
+			if writerStopped {
+				fx.startWriter()
 			}
-			fx.must(fx.w.put("next"))
+			fx.must(fx.writer.put("next"))
 			if got := fx.receiver("AMQA000001").First; got != c.first {
 				t.Errorf("first %d, want %d", got, c.first)
 			}

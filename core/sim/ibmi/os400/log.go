@@ -24,12 +24,12 @@ type Log struct {
 	switchToken chan struct{} // semaphore that serializes receiver changes
 
 	// The remaining fields are guarded by sys.mu.
-	request *attachRequest // receiver requested by ChangeJournal
-	unsaved *receiverStart // reported to Begun but not yet saved
-	count   uint64         // entries in the current receiver when the writer's record count was base
-	counted bool           // count is exact
-	base    uint64         // see count
-	closed  bool
+	request      *attachRequest // receiver requested by ChangeJournal
+	unsavedStart *receiverStart // reported to Begun but not yet saved
+	count        uint64         // entries in the current receiver when the writer's record count was base
+	counted      bool           // count is exact
+	base         uint64         // see count
+	closed       bool
 }
 
 // attachRequest identifies a receiver to attach.
@@ -60,7 +60,7 @@ func (s *System) OpenJournal(id ID, w Writer) (*Log, error) {
 		return nil, Escape("SIM0101", id)
 	}
 	if r, ok := s.state().lastStarted(&j); ok {
-		l.count, l.counted = r.Count, r.Counted
+		l.count, l.counted = r.Count, r.IsCountExact
 	}
 	if err := s.invalidateCount(id); err != nil {
 		return nil, fmt.Errorf("opening journal %s: %w", id, err)
@@ -74,11 +74,11 @@ func (s *System) OpenJournal(id ID, w Writer) (*Log, error) {
 func (s *System) invalidateCount(id ID) error {
 	j := s.state().journals[id]
 	r, ok := s.state().lastStarted(&j)
-	if !ok || !r.Counted || r.End != 0 {
+	if !ok || !r.IsCountExact || r.End != 0 {
 		return nil
 	}
 	return s.updateLocked(func(st *state) error {
-		r.Counted = false
+		r.IsCountExact = false
 		st.receivers.put(r)
 		return nil
 	})
@@ -111,7 +111,7 @@ func (s *System) saveCount(id ID, entries uint64) error {
 		return nil
 	}
 	return s.updateLocked(func(st *state) error {
-		r.Count, r.Counted = entries, true
+		r.Count, r.IsCountExact = entries, true
 		st.receivers.put(r)
 		return nil
 	})
@@ -129,11 +129,11 @@ func (l *Log) Segments() []wal.Segment {
 			chain = append(chain, wal.Segment{Name: l.sys.FileOf(id), Start: r.Start})
 		}
 	}
-	if p := j.Pending.ID; p != (ID{}) {
+	if pendingID := j.Pending.ID; pendingID != (ID{}) {
 		if n := len(chain); n > 0 && chain[n-1].Start == 0 {
 			chain = chain[:n-1] // never started, and now superseded
 		}
-		chain = append(chain, wal.Segment{Name: l.sys.FileOf(p)})
+		chain = append(chain, wal.Segment{Name: l.sys.FileOf(pendingID)})
 	}
 	return chain
 }
@@ -141,7 +141,7 @@ func (l *Log) Segments() []wal.Segment {
 // Open opens a receiver by file name. The error wraps fs.ErrNotExist if the receiver is
 // missing or freed, and is CPF8136 if it is damaged.
 func (l *Log) Open(name string) (wal.Source, error) {
-	if p := l.sys.state().journals[l.journal].Pending.ID; name == l.sys.FileOf(p) {
+	if pendingID := l.sys.state().journals[l.journal].Pending.ID; name == l.sys.FileOf(pendingID) {
 		return l.sys.opts.Disk.Open(name)
 	}
 	return l.sys.openReceiver(name)
@@ -196,8 +196,8 @@ func (l *Log) next() (ID, error) {
 	if l.request != nil && st.receivers.get(l.request.id).Start != 0 {
 		l.request = nil // already started because the threshold was reached
 	}
-	if p := j.Pending.ID; p != (ID{}) && (l.request == nil || l.request.id == p) {
-		return p, nil
+	if pendingID := j.Pending.ID; pendingID != (ID{}) && (l.request == nil || l.request.id == pendingID) {
+		return pendingID, nil
 	}
 	if st.receivers.get(j.Attached).Start == 0 && l.request == nil {
 		return j.Attached, nil
@@ -236,7 +236,7 @@ func (l *Log) setPending(req attachRequest, isManual bool) error {
 		if err != nil {
 			return err
 		}
-		j.Pending = pendingReceiver{ID: req.id, Made: created, Reset: req.reset, Ordered: isManual}
+		j.Pending = pendingReceiver{ID: req.id, Created: created, Reset: req.reset, Manual: isManual}
 		st.journals[l.journal] = j
 		return nil
 	})
@@ -245,7 +245,7 @@ func (l *Log) setPending(req attachRequest, isManual bool) error {
 // cancelPending clears the pending receiver and deletes it if it was created for that
 // purpose.
 func (s *System) cancelPending(st *state, j *journal) {
-	if p := j.Pending; p.Made {
+	if p := j.Pending; p.Created {
 		st.discard(p.ID)
 	}
 	j.Pending = pendingReceiver{}
@@ -293,7 +293,7 @@ func (l *Log) Begun(seg wal.Segment, records uint64) error {
 	}
 	err := l.savePendingStart()
 	if err == nil {
-		l.unsaved = &receiverStart{seg, records}
+		l.unsavedStart = &receiverStart{seg, records}
 		err = l.savePendingStart()
 	}
 	if err != nil {
@@ -304,27 +304,27 @@ func (l *Log) Begun(seg wal.Segment, records uint64) error {
 
 // savePendingStart saves the receiver start reported to Begun, if it is still unsaved.
 func (l *Log) savePendingStart() error {
-	if l.unsaved == nil {
+	if l.unsavedStart == nil {
 		return nil
 	}
-	s, seg := l.sys, l.unsaved.segment
+	s, seg := l.sys, l.unsavedStart.segment
 	j := s.state().journals[l.journal]
-	before := j.Attached
+	previous := j.Attached
 	switched := j.Pending.ID != (ID{}) && s.FileOf(j.Pending.ID) == seg.Name
-	isManual := j.Pending.Ordered || l.request != nil && l.request.id == j.Pending.ID
-	switch a := s.state().receivers.get(before); {
+	isManual := j.Pending.Manual || l.request != nil && l.request.id == j.Pending.ID
+	switch attached := s.state().receivers.get(previous); {
 	case switched:
-	case s.FileOf(before) != seg.Name:
+	case s.FileOf(previous) != seg.Name:
 		return fmt.Errorf("not the next receiver: %w", fs.ErrInvalid)
-	case a.Start == seg.Start:
-		l.unsaved = nil // already recorded
+	case attached.Start == seg.Start:
+		l.unsavedStart = nil // already recorded
 		return nil
-	case a.Start != 0:
-		return fmt.Errorf("receiver starts at %s, not at %s: %w", a.Start, seg.Start, fs.ErrInvalid)
+	case attached.Start != 0:
+		return fmt.Errorf("receiver starts at %s, not at %s: %w", attached.Start, seg.Start, fs.ErrInvalid)
 	}
 	// count belongs to the previous started receiver: the one this writer wrote or, if
 	// the new one was attached with no writer active, the one counted at that time.
-	count := l.count + l.unsaved.records - l.base
+	count := l.count + l.unsavedStart.records - l.base
 	err := s.updateLocked(func(st *state) error {
 		if switched {
 			s.attach(st, &j, j.Pending.ID, j.Pending.Reset)
@@ -336,14 +336,14 @@ func (l *Log) savePendingStart() error {
 	if err != nil {
 		return err
 	}
-	l.count, l.counted, l.base, l.unsaved = 0, true, l.unsaved.records, nil
+	l.count, l.counted, l.base, l.unsavedStart = 0, true, l.unsavedStart.records, nil
 	if !switched {
 		return nil
 	}
 	if isManual {
 		return s.warnAboutSequence(l.journal)
 	}
-	return errors.Join(s.notifyDetached(l.journal, before), s.warnAboutSequence(l.journal))
+	return errors.Join(s.notifyDetached(l.journal, previous), s.warnAboutSequence(l.journal))
 }
 
 // notifyDetached sends CPF7020, which reports that the system rather than a user detached
@@ -375,12 +375,12 @@ func (l *Log) layout(id ID) wal.Layout {
 
 // warnThreshold sends CPF7099, once per receiver, and returns ErrSuspended.
 func (l *Log) warnThreshold(j *journal) error {
-	if j.Warned == j.Attached {
+	if j.ThresholdWarned == j.Attached {
 		return ErrSuspended
 	}
 	err := l.sys.updateLocked(func(st *state) error {
 		stored := st.journals[l.journal]
-		stored.Warned = stored.Attached
+		stored.ThresholdWarned = stored.Attached
 		st.journals[l.journal] = stored
 		return nil
 	})
@@ -414,11 +414,11 @@ func (s *System) reconcile(st *state, j *journal) error {
 			return err
 		}
 	}
-	p := j.Pending
-	if p.ID == (ID{}) {
+	pending := j.Pending
+	if pending.ID == (ID{}) {
 		return nil
 	}
-	return s.reconcileStart(st, j, p.ID, func() { s.attach(st, j, p.ID, p.Reset) })
+	return s.reconcileStart(st, j, pending.ID, func() { s.attach(st, j, pending.ID, pending.Reset) })
 }
 
 // reconcileStart calls attach and records the start position if the receiver's file was
@@ -430,7 +430,7 @@ func (s *System) reconcileStart(st *state, j *journal, id ID, attach func()) err
 	}
 	old, _ := st.lastStarted(j)
 	attach()
-	s.recordStart(st, j, seg.Start, old.Count, old.Counted)
+	s.recordStart(st, j, seg.Start, old.Count, old.IsCountExact)
 	return nil
 }
 

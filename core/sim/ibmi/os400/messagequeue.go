@@ -134,7 +134,7 @@ type queueStore struct {
 
 // queue is the cached content of a message queue file.
 type queue struct {
-	contents
+	queueContents
 	size int64 // file size in bytes
 }
 
@@ -163,14 +163,14 @@ func (q *queueStore) load(id ID) (*queue, error) {
 	if id.check() != nil {
 		return nil, notFound(id, "MSGQ")
 	}
-	b, err := fsys.ReadAll(q.disk, queueFile(id))
+	data, err := fsys.ReadAll(q.disk, queueFile(id))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, notFound(id, "MSGQ")
 	case err != nil:
 		return nil, fmt.Errorf("reading message queue %s: %w", id, err)
 	}
-	loaded := &queue{contents: decodeQueue(b), size: int64(len(b))}
+	loaded := &queue{queueContents: decodeQueue(data), size: int64(len(data))}
 	q.cache[id] = loaded
 	return loaded, nil
 }
@@ -183,7 +183,7 @@ func (q *queueStore) nextKey(listQueues func() []ID) (uint64, error) {
 			if err != nil {
 				return 0, err
 			}
-			q.lastKey = max(q.lastKey, cached.last)
+			q.lastKey = max(q.lastKey, cached.lastKey)
 		}
 		q.hasLastKey = true
 	}
@@ -230,7 +230,7 @@ func (q *queueStore) append(id ID, cached *queue, m Message) error {
 		return err
 	}
 	cached.size += int64(len(text))
-	cached.messages, cached.last = append(cached.messages, m), max(cached.last, m.Key)
+	cached.messages, cached.lastKey = append(cached.messages, m), max(cached.lastKey, m.Key)
 	return nil
 }
 
@@ -255,7 +255,7 @@ func (q *queueStore) rewrite(id ID, messages []Message, last uint64) error {
 	if err := fsys.Replace(q.disk, queueFile(id), b.Bytes()); err != nil {
 		return err
 	}
-	q.cache[id] = &queue{contents: contents{messages: messages, last: last, intact: true}, size: int64(b.Len())}
+	q.cache[id] = &queue{queueContents: queueContents{messages: messages, lastKey: last, intact: true}, size: int64(b.Len())}
 	return nil
 }
 
@@ -267,7 +267,7 @@ func (q *queueStore) edit(id ID, fn func([]Message) []Message) error {
 	if err != nil {
 		return err
 	}
-	return q.rewrite(id, fn(slices.Clone(cached.messages)), cached.last)
+	return q.rewrite(id, fn(slices.Clone(cached.messages)), cached.lastKey)
 }
 
 // A message queue file consists of checksummed JSON lines. Each is a message or a marker
@@ -280,42 +280,42 @@ type queueRecord struct {
 	Cleared bool `json:",omitzero"` // marker: Key is the highest key assigned
 }
 
-func encodeQueueRecord(l queueRecord) ([]byte, error) {
-	text, err := json.Marshal(l)
+func encodeQueueRecord(record queueRecord) ([]byte, error) {
+	text, err := json.Marshal(record)
 	if err != nil {
-		return nil, fmt.Errorf("writing message %s: %w", l.ID, err)
+		return nil, fmt.Errorf("writing message %s: %w", record.ID, err)
 	}
 	line, _ := addChecksum(0, text)
 	return line, nil
 }
 
-// contents is a decoded message queue file.
-type contents struct {
+// queueContents is a decoded message queue file.
+type queueContents struct {
 	messages []Message // oldest first
-	last     uint64    // highest key
+	lastKey  uint64    // highest key
 	intact   bool      // the file has no torn lines
 }
 
-func decodeQueue(b []byte) contents {
-	c := contents{intact: true}
-	for len(b) > 0 {
-		text, rest, ended := bytes.Cut(b, []byte("\n"))
-		l, ok := decodeQueueRecord(text)
-		b = rest
-		if !ok || !ended {
-			c.intact = false
+func decodeQueue(data []byte) queueContents {
+	decoded := queueContents{intact: true}
+	for len(data) > 0 {
+		text, rest, hasNewline := bytes.Cut(data, []byte("\n"))
+		record, ok := decodeQueueRecord(text)
+		data = rest
+		if !ok || !hasNewline {
+			decoded.intact = false
 			continue
 		}
-		c.last = max(c.last, l.Key)
-		if !l.Cleared {
-			c.messages = append(c.messages, l.Message)
+		decoded.lastKey = max(decoded.lastKey, record.Key)
+		if !record.Cleared {
+			decoded.messages = append(decoded.messages, record.Message)
 		}
 	}
-	return c
+	return decoded
 }
 
 func decodeQueueRecord(data []byte) (queueRecord, bool) {
-	var l queueRecord
+	var record queueRecord
 	text, _, ok := verifyChecksum(0, data)
-	return l, ok && json.Unmarshal(text, &l) == nil
+	return record, ok && json.Unmarshal(text, &record) == nil
 }

@@ -53,11 +53,11 @@ func TestQueue(t *testing.T) {
 	fx.reopen()
 	third := fx.send("three")
 	if first >= second || second >= third {
-		t.Errorf("keys %d %d %d", first, second, third)
+		t.Errorf("keys %d, %d, %d are not increasing", first, second, third)
 	}
 	fx.wantTexts("three")
 	if got := fx.sys.Queues(""); fmt.Sprint(got) != "[QMTEST/QMQMMSG QSYS/QSYSOPR]" {
-		t.Errorf("%v", got)
+		t.Errorf("queues: %v", got)
 	}
 }
 
@@ -69,19 +69,19 @@ func TestQueueDropsOldestMessages(t *testing.T) {
 	all, err := fx.sys.Messages(qmqmmsg)
 	fx.must(err)
 	if len(all) != queueCapacity || all[0].Text != fmt.Sprint(queueSlack+3) {
-		t.Errorf("%d messages from %s", len(all), all[0].Text)
+		t.Errorf("%d messages, the oldest is %s", len(all), all[0].Text)
 	}
 	fx.reopen()
 	reloaded, err := fx.sys.Messages(qmqmmsg)
 	fx.must(err)
 	if len(reloaded) != len(all) || reloaded[0].Key != all[0].Key {
-		t.Errorf("%d messages from %s", len(reloaded), reloaded[0].Text)
+		t.Errorf("after reopening: %d messages, the oldest is %s", len(reloaded), reloaded[0].Text)
 	}
 }
 
 // An acknowledged message survives a crash that tears the next one at any offset.
 func TestTornMessage(t *testing.T) {
-	for keep := int64(0); ; keep += 7 {
+	for survivingBytes := int64(0); ; survivingBytes += 7 {
 		fx := newQueueFixture(t)
 		fx.send("one")
 		fx.disk.Fault(func(op crashtest.Op) error {
@@ -93,9 +93,9 @@ func TestTornMessage(t *testing.T) {
 		fx.send("two")
 		fx.disk.Fault(nil)
 		length := fx.disk.Unsynced()
-		fx.disk.CrashAfter(keep)
+		fx.disk.CrashAfter(survivingBytes)
 		fx.reopen()
-		if keep >= length {
+		if survivingBytes >= length {
 			fx.wantTexts("one", "two")
 			return
 		}
@@ -109,29 +109,29 @@ func TestTornMessage(t *testing.T) {
 
 func FuzzQueueFile(f *testing.F) {
 	for _, text := range []string{"one", "two \xff", ""} {
-		l, err := encodeQueueRecord(queueRecord{Message: Message{Key: 7, Text: text}})
+		line, err := encodeQueueRecord(queueRecord{Message: Message{Key: 7, Text: text}})
 		if err != nil {
 			f.Fatal(err)
 		}
-		f.Add(append(append([]byte("x y\n"), l...), l[:len(l)-3]...))
+		f.Add(append(append([]byte("x y\n"), line...), line[:len(line)-3]...))
 	}
 	f.Add([]byte("00000000 {}\n\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		c := decodeQueue(b)
+		original := decodeQueue(b)
 		var encoded []byte
-		for _, m := range c.messages {
-			if m.Key > c.last {
-				t.Fatalf("key %d exceeds the last key %d", m.Key, c.last)
+		for _, m := range original.messages {
+			if m.Key > original.lastKey {
+				t.Fatalf("key %d exceeds the last key %d", m.Key, original.lastKey)
 			}
-			l, err := encodeQueueRecord(queueRecord{Message: m})
+			line, err := encodeQueueRecord(queueRecord{Message: m})
 			if err != nil {
 				t.Fatal(err)
 			}
-			encoded = append(encoded, l...)
+			encoded = append(encoded, line...)
 		}
 		decoded := decodeQueue(encoded)
-		if !decoded.intact || len(decoded.messages) != len(c.messages) {
-			t.Fatalf("decoded %d of %d messages", len(decoded.messages), len(c.messages))
+		if !decoded.intact || len(decoded.messages) != len(original.messages) {
+			t.Fatalf("decoded %d of %d messages", len(decoded.messages), len(original.messages))
 		}
 	})
 }

@@ -31,11 +31,11 @@ func Escape(id string, object ID, args ...any) *Error {
 			e.Err, args[i] = err, err.Error()
 		}
 	}
-	e.Text = msgtable.Of(id).Fill(variables(object, args)...)
+	e.Text = msgtable.Of(id).Fill(substitutionVariables(object, args)...)
 	return e
 }
 
-func variables(object ID, args []any) []any {
+func substitutionVariables(object ID, args []any) []any {
 	all := []any{}
 	if object.Name != "" {
 		all = append(all, object.Name)
@@ -48,13 +48,13 @@ func variables(object ID, args []any) []any {
 
 // newMessage builds a queue message from the message table.
 func newMessage(id string, object ID, args ...any) Message {
-	t := msgtable.Of(id)
+	template := msgtable.Of(id)
 	kind := Informational
-	if t.Reply != "" {
+	if template.Reply != "" {
 		kind = Inquiry
 	}
 	return Message{
-		ID: id, Kind: kind, Severity: t.Severity, Text: t.Fill(variables(object, args)...),
+		ID: id, Kind: kind, Severity: template.Severity, Text: template.Fill(substitutionVariables(object, args)...),
 		Tokens: fmt.Sprintf("%-10s%-10s", object.Name, object.Library), User: "QSYS", Program: "QJOURNAL",
 	}
 }

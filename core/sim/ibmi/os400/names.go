@@ -6,15 +6,15 @@ import (
 )
 
 const (
-	maxName       = 10 // characters of a library's or an object's name
-	maxSystemName = 8
-	pathRoot      = "QSYS.LIB/"
+	maxNameLength       = 10 // of a library or object name
+	maxSystemNameLength = 8
+	pathRoot            = "QSYS.LIB/"
 )
 
 // CheckSystemName validates a system name: 1 to 8 upper-case letters and digits, starting
 // with a letter.
 func CheckSystemName(name string) error {
-	if len(name) > maxSystemName || checkName(name) != nil || strings.ContainsAny(name, "._") {
+	if len(name) > maxSystemNameLength || checkName(name) != nil || strings.ContainsAny(name, "._") {
 		return fmt.Errorf("system name %q must be 1 to 8 upper-case letters and digits", name)
 	}
 	return nil
@@ -22,7 +22,7 @@ func CheckSystemName(name string) error {
 
 // checkName validates an object or library name. Dots are allowed, as in QMSATURN.Q.
 func checkName(name string) error {
-	if len(name) < 1 || len(name) > maxName {
+	if len(name) < 1 || len(name) > maxNameLength {
 		return fmt.Errorf("name %q must have 1 to 10 characters", name)
 	}
 	for i, c := range []byte(name) {
@@ -61,7 +61,7 @@ func incrementName(name string, width int) string {
 		first--
 	}
 	if first == len(name) {
-		return name[:min(len(name), maxName-4)] + "0001"
+		return name[:min(len(name), maxNameLength-4)] + "0001"
 	}
 	digits := []byte(name[first:])
 	for i := len(digits) - 1; i >= 0; i-- {
@@ -85,12 +85,12 @@ func restoredName(name string) string {
 	if digits == 0 {
 		return incrementName(name, 4)
 	}
-	at := len(name) - digits
-	digit := name[at] + 1
+	i := len(name) - digits
+	digit := name[i] + 1
 	if digit > '9' {
 		digit = '0'
 	}
-	return name[:at] + string(digit) + name[at+1:]
+	return name[:i] + string(digit) + name[i+1:]
 }
 
 func libraryDir(library string) string { return pathRoot + library + ".LIB" }

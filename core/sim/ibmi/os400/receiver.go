@@ -19,7 +19,7 @@ const maxThreshold = 1_000_000_000
 // CreateReceiver implements CRTJRNRCV. The receiver is empty and in no directory.
 // threshold is in KB, from 1 to 1000000000. It fails with CPF7010 if the receiver exists.
 func (s *System) CreateReceiver(id ID, threshold int64) error {
-	err := s.change(func(st *state) error { return s.addReceiver(st, receiver{ID: id, Threshold: threshold}) })
+	err := s.update(func(st *state) error { return s.addReceiver(st, receiver{ID: id, Threshold: threshold}) })
 	if err != nil {
 		return fmt.Errorf("creating receiver %s: %w", id, err)
 	}
@@ -61,7 +61,7 @@ func (s *System) removeFile(name string) error {
 // MarkDamaged marks a receiver as damaged (CPF8136). It can then no longer be read, and
 // can be deleted at any position in its chain.
 func (s *System) MarkDamaged(id ID) error {
-	err := s.change(func(st *state) error {
+	err := s.update(func(st *state) error {
 		r, ok := st.receivers.find(id)
 		if !ok {
 			return notFound(id, "JRNRCV")
@@ -80,7 +80,7 @@ func (s *System) MarkDamaged(id ID) error {
 // with CPF7022 for the attached or pending receiver, because a real journal always has an
 // attached receiver.
 func (s *System) Remove(id ID) error {
-	err := s.change(func(st *state) error {
+	err := s.update(func(st *state) error {
 		r, ok := st.receivers.find(id)
 		switch {
 		case !ok:
@@ -153,7 +153,7 @@ func (s *System) openReceiver(name string) (wal.Source, error) {
 // writer. The count is not marked exact, because a system crash may still lose entries.
 func (s *System) countAttached(st *state, j *journal) {
 	r := st.receivers.get(j.Attached)
-	if r.Counted || r.Start == 0 {
+	if r.IsCountExact || r.Start == 0 {
 		return
 	}
 	r.Count, _ = s.countOrEstimate(&r)
@@ -194,7 +194,7 @@ func (s *System) entryCount(r *receiver, live liveCounts) uint64 {
 	switch {
 	case hasWriter && r.Status == Attached:
 		return n
-	case r.Counted || r.Start == 0:
+	case r.IsCountExact || r.Start == 0:
 		return r.Count
 	}
 	n, err := s.scan(r)
@@ -210,7 +210,7 @@ func (s *System) totalEntries(st *state, j *journal, live liveCounts) uint64 {
 	if !ok {
 		return 0
 	}
-	return r.Before + s.entryCount(&r, live)
+	return r.EntriesBefore + s.entryCount(&r, live)
 }
 
 // receiverView converts r to its exported form. If live is nil, the stored entry count is
@@ -236,10 +236,10 @@ func (s *System) receiverView(st *state, r receiver, live liveCounts) Receiver {
 		v.Size = s.asp.FileSize(s.FileOf(r.ID))
 	}
 	if count > 0 {
-		v.First, v.Last = r.Sequence, r.Sequence+count-1
+		v.First, v.Last = r.FirstSequence, r.FirstSequence+count-1
 	}
 	j := st.journals[r.Journal]
-	v.Behind = anyRemoteLacks(&j, r.Before+count) && r.Status != Empty
+	v.Behind = anyRemoteLacks(&j, r.EntriesBefore+count) && r.Status != Empty
 	return v
 }
 
@@ -283,7 +283,7 @@ func (s *System) ReceiversIn(library string) []Receiver {
 
 // Lock gives a job a lock on a receiver, as reading the receiver would.
 func (s *System) Lock(id ID, job string) error {
-	err := s.change(func(st *state) error {
+	err := s.update(func(st *state) error {
 		if _, ok := st.receivers.find(id); !ok {
 			return notFound(id, "JRNRCV")
 		}
@@ -298,7 +298,7 @@ func (s *System) Lock(id ID, job string) error {
 
 // Unlock releases the job's lock on a receiver, if it holds one.
 func (s *System) Unlock(id ID, job string) error {
-	err := s.change(func(st *state) error {
+	err := s.update(func(st *state) error {
 		if _, ok := st.receivers.find(id); !ok {
 			return notFound(id, "JRNRCV")
 		}

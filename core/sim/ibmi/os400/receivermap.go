@@ -17,7 +17,7 @@ const maxPageLen = 256
 
 // newReceiverMap builds a map from unsorted receivers. If an ID occurs twice, it returns
 // that ID.
-func newReceiverMap(all []receiver) (c receiverMap, duplicate ID) {
+func newReceiverMap(all []receiver) (m receiverMap, duplicate ID) {
 	sorted := make([]*receiver, len(all))
 	for i := range all {
 		sorted[i] = &all[i]
@@ -25,13 +25,13 @@ func newReceiverMap(all []receiver) (c receiverMap, duplicate ID) {
 	slices.SortFunc(sorted, func(a, b *receiver) int { return compareIDs(a.ID, b.ID) })
 	for i := 1; i < len(sorted); i++ {
 		if sorted[i].ID == sorted[i-1].ID {
-			return c, sorted[i].ID
+			return m, sorted[i].ID
 		}
 	}
 	for page := range slices.Chunk(sorted, maxPageLen*3/4) { // leave space for insertions
-		c.pages = append(c.pages, page)
+		m.pages = append(m.pages, page)
 	}
-	return c, ID{}
+	return m, ID{}
 }
 
 func (c *receiverMap) clone() receiverMap { return receiverMap{pages: c.pages} }
@@ -57,22 +57,22 @@ func (c *receiverMap) all() iter.Seq[receiver] {
 }
 
 // seek returns the page and index at which id is stored or would be inserted.
-func (c *receiverMap) seek(id ID) (page, at int, found bool) {
+func (c *receiverMap) seek(id ID) (page, index int, found bool) {
 	page, found = slices.BinarySearchFunc(c.pages, id, func(p []*receiver, id ID) int { return compareIDs(p[0].ID, id) })
 	if found || page == 0 {
 		return page, 0, found
 	}
 	page--
-	at, found = slices.BinarySearchFunc(c.pages[page], id, func(r *receiver, id ID) int { return compareIDs(r.ID, id) })
-	return page, at, found
+	index, found = slices.BinarySearchFunc(c.pages[page], id, func(r *receiver, id ID) int { return compareIDs(r.ID, id) })
+	return page, index, found
 }
 
 func (c *receiverMap) find(id ID) (receiver, bool) {
-	page, at, found := c.seek(id)
+	page, index, found := c.seek(id)
 	if !found {
 		return receiver{}, false
 	}
-	return *c.pages[page][at], true
+	return *c.pages[page][index], true
 }
 
 func (c *receiverMap) has(id ID) bool {
@@ -89,42 +89,42 @@ func (c *receiverMap) get(id ID) receiver {
 // put adds or replaces a receiver.
 func (c *receiverMap) put(r receiver) {
 	c.touched = append(c.touched, r.ID)
-	page, at, found := c.seek(r.ID)
+	page, index, found := c.seek(r.ID)
 	if len(c.pages) == 0 {
 		c.pages = [][]*receiver{{&r}}
 		return
 	}
-	next := slices.Clone(c.pages[page])
+	updated := slices.Clone(c.pages[page])
 	switch {
 	case found:
-		next[at] = &r
+		updated[index] = &r
 	default:
-		next = slices.Insert(next, at, &r)
+		updated = slices.Insert(updated, index, &r)
 	}
-	if len(next) <= maxPageLen {
-		c.replace(page, next)
+	if len(updated) <= maxPageLen {
+		c.replace(page, updated)
 		return
 	}
-	half := len(next) / 2
-	c.replace(page, next[:half:half], next[half:])
+	half := len(updated) / 2
+	c.replace(page, updated[:half:half], updated[half:])
 }
 
 // remove removes a receiver if it is present.
 func (c *receiverMap) remove(id ID) {
-	page, at, found := c.seek(id)
+	page, index, found := c.seek(id)
 	if !found {
 		return
 	}
 	c.touched = append(c.touched, id)
-	next := slices.Delete(slices.Clone(c.pages[page]), at, at+1)
-	if len(next) == 0 {
+	updated := slices.Delete(slices.Clone(c.pages[page]), index, index+1)
+	if len(updated) == 0 {
 		c.replace(page)
 		return
 	}
-	c.replace(page, next)
+	c.replace(page, updated)
 }
 
 // replace substitutes zero or more pages for one page.
-func (c *receiverMap) replace(page int, by ...[]*receiver) {
-	c.pages = slices.Concat(c.pages[:page], by, c.pages[page+1:])
+func (c *receiverMap) replace(page int, replacements ...[]*receiver) {
+	c.pages = slices.Concat(c.pages[:page], replacements, c.pages[page+1:])
 }

@@ -11,7 +11,8 @@ func anyRemoteLacks(j *journal, end uint64) bool {
 	return slices.ContainsFunc(j.Remotes, func(r remote) bool { return r.lacks(end) })
 }
 
-func (r *remote) lacks(end uint64) bool { return !r.Following && r.Has < end }
+// lacks reports whether the remote journal has received fewer than end entries.
+func (r *remote) lacks(end uint64) bool { return !r.Following && r.Received < end }
 
 // AddRemote starts replicating a local journal to a remote journal, from the next entry.
 // If the remote's library exists on this system, the remote journal is listed here too.
@@ -40,37 +41,37 @@ func (s *System) AddRemote(id ID, r Remote) error {
 
 // SetRemote sets whether a remote journal is active and by how many entries it is behind.
 // An active remote that is not behind receives each new entry.
-func (s *System) SetRemote(id ID, name ID, active bool, behind uint64) error {
+func (s *System) SetRemote(id ID, remoteID ID, active bool, behind uint64) error {
 	err := s.editRemotes(id, func(_ *state, j *journal, total uint64) error {
-		at := j.remoteIndex(name)
-		if at < 0 {
-			return notFound(name, "JRN")
+		i := j.remoteIndex(remoteID)
+		if i < 0 {
+			return notFound(remoteID, "JRN")
 		}
 		j.Remotes = slices.Clone(j.Remotes)
-		j.Remotes[at].set(active, behind, total)
+		j.Remotes[i].set(active, behind, total)
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("changing remote journal %s: %w", name, err)
+		return fmt.Errorf("changing remote journal %s: %w", remoteID, err)
 	}
 	return nil
 }
 
 // RemoveRemote stops replication to a remote journal.
-func (s *System) RemoveRemote(id, name ID) error {
+func (s *System) RemoveRemote(id, remoteID ID) error {
 	err := s.editRemotes(id, func(st *state, j *journal, _ uint64) error {
-		at := j.remoteIndex(name)
-		if at < 0 {
-			return notFound(name, "JRN")
+		i := j.remoteIndex(remoteID)
+		if i < 0 {
+			return notFound(remoteID, "JRN")
 		}
-		j.Remotes = slices.Delete(slices.Clone(j.Remotes), at, at+1)
-		if st.journals[name].Remote {
-			delete(st.journals, name)
+		j.Remotes = slices.Delete(slices.Clone(j.Remotes), i, i+1)
+		if st.journals[remoteID].Remote {
+			delete(st.journals, remoteID)
 		}
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("removing remote journal %s: %w", name, err)
+		return fmt.Errorf("removing remote journal %s: %w", remoteID, err)
 	}
 	return nil
 }
@@ -79,7 +80,7 @@ func (s *System) RemoveRemote(id, name ID) error {
 // entries the journal has had.
 func (s *System) editRemotes(id ID, fn func(st *state, j *journal, total uint64) error) error {
 	live := s.queryWriters()
-	return s.change(func(st *state) error {
+	return s.update(func(st *state) error {
 		j, ok := st.journals[id]
 		if !ok || j.Remote {
 			return notFound(id, "JRN")
@@ -92,13 +93,13 @@ func (s *System) editRemotes(id ID, fn func(st *state, j *journal, total uint64)
 	})
 }
 
-func (j *journal) remoteIndex(name ID) int {
-	return slices.IndexFunc(j.Remotes, func(r remote) bool { return r.ID == name })
+func (j *journal) remoteIndex(remoteID ID) int {
+	return slices.IndexFunc(j.Remotes, func(r remote) bool { return r.ID == remoteID })
 }
 
 func (r *remote) set(active bool, behind, total uint64) {
 	r.Active, r.Following = active, active && behind == 0
-	r.Has = total - min(behind, total)
+	r.Received = total - min(behind, total)
 }
 
 func (j *journal) remoteViews(total uint64) []Remote {
@@ -106,7 +107,7 @@ func (j *journal) remoteViews(total uint64) []Remote {
 	for _, r := range j.Remotes {
 		r.Behind = 0
 		if r.lacks(total) {
-			r.Behind = total - r.Has
+			r.Behind = total - r.Received
 		}
 		all = append(all, r.Remote)
 	}

@@ -37,7 +37,7 @@ func (s *System) RestoreObjects(names []string, types ObjectTypes, fromLibrary s
 	return n, nil
 }
 
-func (s *System) restoreObjects(names []string, types ObjectTypes, from string, file ID, to string) (n int, err error) {
+func (s *System) restoreObjects(names []string, types ObjectTypes, fromLibrary string, file ID, toLibrary string) (restored int, err error) {
 	f, err := s.openSaveFile(file)
 	if err != nil {
 		return 0, err
@@ -47,29 +47,29 @@ func (s *System) restoreObjects(names []string, types ObjectTypes, from string, 
 	switch {
 	case f.size == 0:
 		return 0, Escape("CPF3707", file)
-	case len(found) == 0 || f.Library != from:
-		return 0, Escape("CPF3770", ID{Name: from})
-	case to != "" && to != from:
-		return 0, Escape("CPF707F", ID{Name: f.Objects[found[0]].name()}, to, from)
-	case !s.HasLibrary(from):
-		return 0, Escape("CPF9810", ID{Name: from})
+	case len(found) == 0 || f.Library != fromLibrary:
+		return 0, Escape("CPF3770", ID{Name: fromLibrary})
+	case toLibrary != "" && toLibrary != fromLibrary:
+		return 0, Escape("CPF707F", ID{Name: f.Objects[found[0]].name()}, toLibrary, fromLibrary)
+	case !s.HasLibrary(fromLibrary):
+		return 0, Escape("CPF9810", ID{Name: fromLibrary})
 	}
 	var skipped []string
 	for _, i := range found {
-		o := f.Objects[i]
-		switch err := s.restoreObject(&o, f.section(i), f.saveIndex); {
+		entry := f.Objects[i]
+		switch err := s.restoreObject(&entry, f.section(i), f.saveIndex); {
 		case errors.Is(err, errObjectExists):
-			skipped = append(skipped, o.name())
+			skipped = append(skipped, entry.name())
 		case err != nil:
-			return n, fmt.Errorf("%s: %w", o.name(), err)
+			return restored, fmt.Errorf("%s: %w", entry.name(), err)
 		default:
-			n++
+			restored++
 		}
 	}
 	if len(skipped) > 0 {
-		return n, Escape("CPF3773", ID{}, humanize.Count(n, "object"), len(skipped), from, summarizeNames(skipped))
+		return restored, Escape("CPF3773", ID{}, humanize.Count(restored, "object"), len(skipped), fromLibrary, summarizeNames(skipped))
 	}
-	return n, nil
+	return restored, nil
 }
 
 // summarizeNames formats the first few names for a message.
@@ -81,35 +81,35 @@ func summarizeNames(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-func (s *System) restoreObject(o *saveEntry, from *io.SectionReader, index saveIndex) error {
-	if o.Journal != nil {
-		return s.restoreJournal(o)
+func (s *System) restoreObject(entry *saveEntry, data *io.SectionReader, index saveIndex) error {
+	if entry.Journal != nil {
+		return s.restoreJournal(entry)
 	}
-	return s.restoreReceiver(*o.Receiver, from, index)
+	return s.restoreReceiver(*entry.Receiver, data, index)
 }
 
 var errObjectExists = errors.New("object already exists")
 
 // restoreReceiver restores one receiver. A complete copy replaces a FREED or PARTIAL
 // receiver; a partial copy replaces only a FREED one.
-func (s *System) restoreReceiver(r receiver, from *io.SectionReader, index saveIndex) error {
+func (s *System) restoreReceiver(r receiver, data *io.SectionReader, index saveIndex) error {
 	if err := r.check(); err != nil {
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	existing, exists := s.state().receivers.find(r.ID)
-	restored := r.restored(index, from.Size())
+	restored := r.restored(index, data.Size())
 	if exists {
 		restored.Granted = existing.Granted
 	}
 	if exists && (!existing.sameAs(&r) || existing.Status != Freed && (existing.Status != Partial || restored.Status == Partial)) {
 		return errObjectExists
 	}
-	if err := s.force(); err != nil {
+	if err := s.syncLocked(); err != nil {
 		return err
 	}
-	if err := s.writeReceiverFile(r.ID, from); err != nil {
+	if err := s.writeReceiverFile(r.ID, data); err != nil {
 		return err
 	}
 	return s.updateLocked(func(st *state) error {
@@ -135,8 +135,8 @@ func (r *receiver) sameAs(saved *receiver) bool {
 }
 
 // writeReceiverFile durably writes the file of a receiver, replacing any existing one.
-func (s *System) writeReceiverFile(id ID, from io.Reader) error {
-	if err := s.writeNew(s.FileOf(id), from); err != nil {
+func (s *System) writeReceiverFile(id ID, data io.Reader) error {
+	if err := s.writeNew(s.FileOf(id), data); err != nil {
 		return err
 	}
 	return s.opts.Disk.SyncDir(libraryDir(id.Library))
@@ -147,7 +147,7 @@ func (s *System) writeReceiverFile(id ID, from io.Reader) error {
 func (r receiver) restored(index saveIndex, size int64) receiver {
 	r.Save, r.Size, r.Previous, r.Associated, r.Granted = index.Time, size, ID{}, false, ""
 	if r.Status == Attached || r.Status == Partial {
-		r.Status, r.Counted = Partial, false
+		r.Status, r.IsCountExact = Partial, false
 	} else {
 		r.Status = Saved
 	}
@@ -178,16 +178,16 @@ func (r *receiver) mayPrecede(attached *receiver) bool {
 }
 
 // restoreJournal restores a journal that does not exist on the system.
-func (s *System) restoreJournal(o *saveEntry) error {
-	return s.change(func(st *state) error {
-		j := *o.Journal
+func (s *System) restoreJournal(entry *saveEntry) error {
+	return s.update(func(st *state) error {
+		j := *entry.Journal
 		if err := s.checkLocation(j.ID); err != nil {
 			return err
 		}
 		if _, exists := st.journals[j.ID]; exists {
 			return errObjectExists
 		}
-		return s.recreateJournal(st, j, o.Last)
+		return s.recreateJournal(st, j, entry.Last)
 	})
 }
 
@@ -202,7 +202,7 @@ func (s *System) recreateJournal(st *state, j journal, last Number) error {
 	r := st.receivers.get(id)
 	r.Number = Number{last.Chain + 1, 1}
 	if old, ok := st.lastStarted(&j); ok {
-		r.Before, j.Next = old.Before+old.Count, old.Sequence+old.Count
+		r.EntriesBefore, j.NextSequence = old.EntriesBefore+old.Count, old.FirstSequence+old.Count
 	}
 	st.receivers.put(r)
 	s.attach(st, &j, id, false)

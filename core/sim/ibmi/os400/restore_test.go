@@ -23,19 +23,19 @@ func (fx *fixture) restoreAll() {
 
 // checkSingleChain checks that the directory is one valid chain in attach order.
 func (fx *fixture) checkSingleChain() error {
-	all := fx.sys.Receivers(jrn)
+	all := fx.sys.Receivers(testJournal)
 	for i, r := range all {
 		if !r.Associated || r.Number.Chain != all[0].Number.Chain {
-			return fmt.Errorf("%s is in a chain of its own: %s", r.Name, fx.listing(all))
+			return fmt.Errorf("%s is in a chain of its own: %s", r.Name, fx.describeReceivers(all))
 		}
 		if i > 0 && (r.Attach.Before(all[i-1].Attach) || all[i-1].Next != r.ID || r.Previous != all[i-1].ID) {
-			return fmt.Errorf("%s does not follow %s: %s", r.Name, all[i-1].Name, fx.listing(all))
+			return fmt.Errorf("%s does not follow %s: %s", r.Name, all[i-1].Name, fx.describeReceivers(all))
 		}
 	}
 	return fx.checkInvariants()
 }
 
-func (fx *fixture) listing(all []Receiver) (out string) {
+func (fx *fixture) describeReceivers(all []Receiver) (out string) {
 	for _, r := range all {
 		out += fmt.Sprintf("\n%s %v %s %d..%d, %s to %s, then %s", r.Name, r.Number, r.Status, r.Start, r.End,
 			r.Attach.Format(time.TimeOnly), r.Detach.Format(time.TimeOnly), r.Next.Name)
@@ -52,22 +52,22 @@ func TestRestoreWithoutEntries(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(lost), func(t *testing.T) {
 			fx := newFixture(t, JournalSpec{}, Settings{})
-			fx.fill(1)
+			fx.writeReceivers(1)
 			for range 3 {
 				fx.switchReceiver() // the last one is attached and has no entries either
 			}
-			fx.must(fx.sys.CreateSaveFile(savf))
-			_, err := fx.sys.SaveReceivers(library, []string{"AMQA*"}, savf, SaveOptions{})
+			fx.must(fx.sys.CreateSaveFile(testSaveFile))
+			_, err := fx.sys.SaveReceivers(library, []string{"AMQA*"}, testSaveFile, SaveOptions{})
 			fx.must(err)
 			for _, name := range lost {
-				fx.must(fx.sys.Remove(rcv(name)))
+				fx.must(fx.sys.Remove(receiverID(name)))
 			}
 			fx.restoreAll()
-			fx.wantDirectory("000000S 000001S 000002S 000003S 000004A")
+			fx.wantDirectory("000000:SAVED 000001:SAVED 000002:SAVED 000003:SAVED 000004:ATTACHED")
 			fx.must(fx.checkSingleChain())
-			fx.must(fx.w.put("on"))
-			if n, err := fx.w.read(); n != 4 || err != nil {
-				t.Errorf("%d entries, %v", n, err)
+			fx.must(fx.writer.put("on"))
+			if n, err := fx.writer.countReadable(); n != 4 || err != nil {
+				t.Errorf("read %d entries, error %v", n, err)
 			}
 		})
 	}
@@ -79,26 +79,26 @@ func TestRestoreReceiverSavedBeforeRestart(t *testing.T) {
 		for _, lost := range []string{"AMQA000001", "AMQA000000"} {
 			t.Run(fmt.Sprint(ipls, lost), func(t *testing.T) {
 				fx := newFixture(t, JournalSpec{}, Settings{})
-				fx.fill(1)
-				fx.stop()
+				fx.writeReceivers(1)
+				fx.stopWriter()
 				for range ipls {
 					fx.must(fx.sys.IPL(t.Context()))
 				}
-				fx.must(fx.sys.CreateSaveFile(savf))
-				n, err := fx.sys.SaveReceivers(library, []string{"AMQA*"}, savf, SaveOptions{})
+				fx.must(fx.sys.CreateSaveFile(testSaveFile))
+				n, err := fx.sys.SaveReceivers(library, []string{"AMQA*"}, testSaveFile, SaveOptions{})
 				if n != ipls+2 || err != nil {
-					t.Fatalf("%d saved, %v", n, err)
+					t.Fatalf("%d saved, error %v", n, err)
 				}
-				fx.start()
-				fx.must(fx.w.put("on"))
-				fx.must(fx.sys.Remove(rcv(lost)))
+				fx.startWriter()
+				fx.must(fx.writer.put("on"))
+				fx.must(fx.sys.Remove(receiverID(lost)))
 				fx.restoreAll()
 				fx.must(fx.checkSingleChain())
-				if n, err := fx.w.read(); n != 4 || err != nil {
-					t.Errorf("%d entries, %v", n, err)
+				if n, err := fx.writer.countReadable(); n != 4 || err != nil {
+					t.Errorf("read %d entries, error %v", n, err)
 				}
 				if r := fx.receiver("AMQA000001"); r.End == 0 || r.First != 3 || r.Last != 3 {
-					t.Errorf("%+v", r)
+					t.Errorf("receiver: %+v, want entries 3 to 3 and an end position", r)
 				}
 			})
 		}
@@ -109,26 +109,26 @@ func TestRestoreReceiverSavedBeforeRestart(t *testing.T) {
 // restored, the receiver must not join or damage the new log.
 func TestRestoreReceiverLostBeforeRestart(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
-	fx.fill(2)
-	fx.stop()
+	fx.writeReceivers(2)
+	fx.stopWriter()
 	fx.must(fx.sys.IPL(t.Context()))
-	fx.must(fx.sys.CreateSaveFile(savf))
-	_, err := fx.sys.SaveReceivers(library, []string{"AMQA*"}, savf, SaveOptions{})
+	fx.must(fx.sys.CreateSaveFile(testSaveFile))
+	_, err := fx.sys.SaveReceivers(library, []string{"AMQA*"}, testSaveFile, SaveOptions{})
 	fx.must(err)
-	fx.must(fx.sys.Remove(rcv("AMQA000002")))
+	fx.must(fx.sys.Remove(receiverID("AMQA000002")))
 	end := fx.receiver("AMQA000001").End
-	fx.start()
-	fx.must(fx.w.put("on"))
+	fx.startWriter()
+	fx.must(fx.writer.put("on"))
 	if got := fx.receiver("AMQA000001").End; got != end {
 		t.Errorf("end position changed from %s to %s", end, got)
 	}
 	fx.restoreAll()
-	if n, err := fx.sys.Associate(jrn); n != 0 || err != nil {
-		t.Errorf("%d associated, %v", n, err)
+	if n, err := fx.sys.Associate(testJournal); n != 0 || err != nil {
+		t.Errorf("%d associated, error %v", n, err)
 	}
 	fx.must(fx.checkInvariants())
-	if n, err := fx.w.read(); n != 5 || err != nil {
-		t.Errorf("%d entries, %v", n, err)
+	if n, err := fx.writer.countReadable(); n != 5 || err != nil {
+		t.Errorf("read %d entries, error %v", n, err)
 	}
 	fx.reopen()
 }
@@ -137,22 +137,22 @@ func TestRestoreReceiverLostBeforeRestart(t *testing.T) {
 // restored like any other.
 func TestRestoreUnstartedReceiver(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
-	fx.fill(1)
-	fx.stop()
+	fx.writeReceivers(1)
+	fx.stopWriter()
 	fx.must(fx.sys.IPL(t.Context()))
 	fx.must(fx.sys.IPL(t.Context()))
-	fx.must(fx.sys.CreateSaveFile(savf))
-	_, err := fx.sys.SaveReceivers(library, []string{"AMQA*"}, savf, SaveOptions{Free: true})
+	fx.must(fx.sys.CreateSaveFile(testSaveFile))
+	_, err := fx.sys.SaveReceivers(library, []string{"AMQA*"}, testSaveFile, SaveOptions{Free: true})
 	fx.must(err)
-	fx.wantDirectory("000000F 000001F 000002F 000003A")
+	fx.wantDirectory("000000:FREED 000001:FREED 000002:FREED 000003:ATTACHED")
 	fx.restoreAll()
-	fx.wantDirectory("000000S 000001S 000002S 000003A")
+	fx.wantDirectory("000000:SAVED 000001:SAVED 000002:SAVED 000003:ATTACHED")
 	fx.must(fx.checkSingleChain())
 	fx.reopen()
-	fx.start()
-	fx.must(fx.w.put("on"))
-	if n, err := fx.w.read(); n != 4 || err != nil {
-		t.Errorf("%d entries, %v", n, err)
+	fx.startWriter()
+	fx.must(fx.writer.put("on"))
+	if n, err := fx.writer.countReadable(); n != 4 || err != nil {
+		t.Errorf("read %d entries, error %v", n, err)
 	}
 	for _, name := range []string{"AMQA000000", "AMQA000001", "AMQA000002"} {
 		fx.must(fx.delete(name, DeleteOptions{})) // saved, so no inquiry
@@ -168,15 +168,15 @@ func TestCopiesOfOneReceiver(t *testing.T) {
 		fx := newFixture(t, JournalSpec{}, Settings{})
 		fx.must(fx.sys.CreateSaveFile(older))
 		fx.must(fx.sys.CreateSaveFile(complete))
-		fx.fill(1)
+		fx.writeReceivers(1)
 		_, err := fx.sys.SaveReceivers(library, []string{"AMQA000001"}, older, SaveOptions{}) // it is attached
 		fx.must(err)
-		fx.must(fx.w.put("not in the older save"))
+		fx.must(fx.writer.put("not in the older save"))
 		fx.switchReceiver()
-		fx.must(fx.w.put("newest"))
+		fx.must(fx.writer.put("newest"))
 		_, err = fx.sys.SaveReceivers(library, []string{"AMQA000001"}, complete, SaveOptions{Free: true})
 		fx.must(err)
-		fx.wantDirectory("000000O 000001F 000002A")
+		fx.wantDirectory("000000:ONLINE 000001:FREED 000002:ATTACHED")
 		return fx
 	}
 	restoreFrom := func(fx *fixture, file ID) error {
@@ -186,56 +186,56 @@ func TestCopiesOfOneReceiver(t *testing.T) {
 	t.Run("complete copy replaces partial copy", func(t *testing.T) {
 		fx := prepare(t)
 		fx.must(restoreFrom(fx, older))
-		fx.wantDirectory("000000O 000001P 000002A")
+		fx.wantDirectory("000000:ONLINE 000001:PARTIAL 000002:ATTACHED")
 		if r := fx.receiver("AMQA000001"); r.Associated || r.Entries() != 1 {
-			t.Errorf("%+v", r)
+			t.Errorf("restored partial receiver: %+v", r)
 		}
 		fx.wantEscape(restoreFrom(fx, older), "CPF3773")
 		fx.must(restoreFrom(fx, complete))
-		fx.wantDirectory("000000O 000001S 000002A")
+		fx.wantDirectory("000000:ONLINE 000001:SAVED 000002:ATTACHED")
 		fx.must(fx.checkSingleChain())
-		if n, err := fx.w.read(); n != 5 || err != nil {
-			t.Errorf("%d entries, %v", n, err)
+		if n, err := fx.writer.countReadable(); n != 5 || err != nil {
+			t.Errorf("read %d entries, error %v", n, err)
 		}
 	})
 	t.Run("partial copy does not replace complete copy", func(t *testing.T) {
 		fx := prepare(t)
 		fx.must(restoreFrom(fx, complete))
 		fx.wantEscape(restoreFrom(fx, older), "CPF3773")
-		fx.wantDirectory("000000O 000001S 000002A")
+		fx.wantDirectory("000000:ONLINE 000001:SAVED 000002:ATTACHED")
 		fx.must(fx.checkSingleChain())
 	})
 	t.Run("different receiver with the same name", func(t *testing.T) {
 		fx := prepare(t)
-		err := fx.sys.change(func(st *state) error {
-			r := st.receivers.get(rcv("AMQA000001"))
+		err := fx.sys.update(func(st *state) error {
+			r := st.receivers.get(receiverID("AMQA000001"))
 			r.Attach = r.Attach.Add(-time.Second)
 			st.receivers.put(r)
 			return nil
 		})
 		fx.must(err)
 		fx.wantEscape(restoreFrom(fx, complete), "CPF3773")
-		fx.wantDirectory("000000O 000001F 000002A")
+		fx.wantDirectory("000000:ONLINE 000001:FREED 000002:ATTACHED")
 	})
 }
 
 // writeRandomHistory creates a random mix of filled, empty and unstarted receivers.
 func (fx *fixture) writeRandomHistory(rt *rapid.T) {
-	fx.start()
+	fx.startWriter()
 	for range rapid.IntRange(1, 12).Draw(rt, "steps") {
 		switch rapid.IntRange(0, 4).Draw(rt, "step") {
 		case 0, 1:
-			fx.must(fx.w.put("entry"))
+			fx.must(fx.writer.put("entry"))
 		case 2, 3:
 			fx.switchReceiver()
 		case 4:
-			fx.stop()
+			fx.stopWriter()
 			for range rapid.IntRange(0, 3).Draw(rt, "IPLs") {
 				fx.must(fx.sys.IPL(fx.t.Context()))
 			}
-			fx.start()
+			fx.startWriter()
 			if rapid.Bool().Draw(rt, "first entry") {
-				fx.must(fx.w.put("first"))
+				fx.must(fx.writer.put("first"))
 			}
 		}
 		if rapid.Bool().Draw(rt, "later") {
@@ -250,23 +250,23 @@ func TestRestoreRebuildsChain(t *testing.T) {
 	testrun.Checks(t, 20, 300)
 	rapid.Check(t, func(rt *rapid.T) {
 		fx := newFixture(t, JournalSpec{}, Settings{})
-		fx.must(fx.sys.CreateSaveFile(savf))
+		fx.must(fx.sys.CreateSaveFile(testSaveFile))
 		fx.writeRandomHistory(rt)
-		entries, err := fx.w.read()
+		entries, err := fx.writer.countReadable()
 		fx.must(err)
 		// The queue manager may be down during the save.
 		if rapid.Bool().Draw(rt, "down") {
-			fx.stop()
+			fx.stopWriter()
 			for range rapid.IntRange(0, 3).Draw(rt, "IPLs") {
 				fx.must(fx.sys.IPL(fx.t.Context()))
 			}
 		}
-		before := fx.sys.Receivers(jrn)
-		_, err = fx.sys.SaveReceivers(library, []string{"AMQA*"}, savf, SaveOptions{Free: rapid.Bool().Draw(rt, "free")})
+		before := fx.sys.Receivers(testJournal)
+		_, err = fx.sys.SaveReceivers(library, []string{"AMQA*"}, testSaveFile, SaveOptions{Free: rapid.Bool().Draw(rt, "free")})
 		fx.must(err)
-		startFirst := fx.w == nil && rapid.Bool().Draw(rt, "start first") && !slices.ContainsFunc(fx.sys.Receivers(jrn), isFreed)
+		startFirst := fx.writer == nil && rapid.Bool().Draw(rt, "start first") && !slices.ContainsFunc(fx.sys.Receivers(testJournal), isFreed)
 		if startFirst {
-			fx.start()
+			fx.startWriter()
 		}
 		for _, r := range before[:len(before)-1] {
 			if rapid.Bool().Draw(rt, "gone") {
@@ -277,16 +277,16 @@ func TestRestoreRebuildsChain(t *testing.T) {
 		if err := fx.checkSingleChain(); err != nil {
 			rt.Fatal(err)
 		}
-		if fx.w == nil {
-			fx.start()
+		if fx.writer == nil {
+			fx.startWriter()
 		}
 		if err := fx.checkSingleChain(); err != nil {
 			rt.Fatal("started: ", err)
 		}
-		if n, err := fx.w.read(); n != entries || err != nil {
-			rt.Fatalf("%d entries of %d, %v: %s", n, entries, err, fx.listing(fx.sys.Receivers(jrn)))
+		if n, err := fx.writer.countReadable(); n != entries || err != nil {
+			rt.Fatalf("%d entries of %d, %v: %s", n, entries, err, fx.describeReceivers(fx.sys.Receivers(testJournal)))
 		}
-		for i, r := range fx.sys.Receivers(jrn)[:len(before)] {
+		for i, r := range fx.sys.Receivers(testJournal)[:len(before)] {
 			if r.ID != before[i].ID {
 				rt.Fatalf("got receiver %s, want %s", r.Name, before[i].Name)
 			}

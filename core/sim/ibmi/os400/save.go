@@ -12,8 +12,8 @@ import (
 )
 
 // SaveReceivers is [System.SaveObjects] with OBJTYPE(*JRNRCV).
-func (s *System) SaveReceivers(library string, names []string, file ID, o SaveOptions) (int, error) {
-	return s.SaveObjects(library, names, ObjectTypes{Receivers: true}, file, o)
+func (s *System) SaveReceivers(library string, names []string, file ID, opts SaveOptions) (int, error) {
+	return s.SaveObjects(library, names, ObjectTypes{Receivers: true}, file, opts)
 }
 
 // SaveObjects implements SAVOBJ to a save file and returns the number of objects saved.
@@ -22,38 +22,38 @@ func (s *System) SaveReceivers(library string, names []string, file ID, o SaveOp
 // A detached receiver becomes SAVED, or FREED with STG(*FREE). The attached receiver
 // stays ATTACHED, and its copy is PARTIAL when restored.
 //
-// It fails with CPA4067 if the save file has data and o.Clear is not set, and CPF3770 if
-// no object matches. CPF3771 reports partial success: some receivers were not saved
+// It fails with CPA4067 if the save file has data and opts.Clear is not set, and CPF3770
+// if no object matches. CPF3771 reports partial success: some receivers were not saved
 // because they are damaged or freed, or were not freed because they are locked.
-func (s *System) SaveObjects(library string, names []string, types ObjectTypes, file ID, o SaveOptions) (int, error) {
-	n, err := s.saveObjects(library, names, types, file, o)
+func (s *System) SaveObjects(library string, names []string, types ObjectTypes, file ID, opts SaveOptions) (int, error) {
+	n, err := s.saveObjects(library, names, types, file, opts)
 	if err != nil {
 		return n, fmt.Errorf("saving objects of %s to %s: %w", library, file, err)
 	}
 	return n, nil
 }
 
-func (s *System) saveObjects(library string, names []string, types ObjectTypes, file ID, o SaveOptions) (int, error) {
-	if err := s.checkSaveTarget(file, o.Clear); err != nil {
+func (s *System) saveObjects(library string, names []string, types ObjectTypes, file ID, opts SaveOptions) (int, error) {
+	if err := s.checkSaveTarget(file, opts.Clear); err != nil {
 		return 0, err
 	}
-	c := &saver{sys: s, index: saveIndex{Library: library, Time: s.nowTruncated()}}
-	defer c.close()
-	c.collect(s.state(), names, types)
-	if len(c.index.Objects) == 0 {
+	save := &saver{sys: s, index: saveIndex{Library: library, Time: s.nowTruncated()}}
+	defer save.close()
+	save.collect(s.state(), names, types)
+	if len(save.index.Objects) == 0 {
 		return 0, Escape("CPF3770", ID{Name: library})
 	}
-	if err := c.write(file); err != nil {
+	if err := save.write(file); err != nil {
 		return 0, err
 	}
-	if err := s.change(func(st *state) error { c.markSaved(st, o); return nil }); err != nil {
+	if err := s.update(func(st *state) error { save.markSaved(st, opts); return nil }); err != nil {
 		return 0, err
 	}
-	if len(c.skipped) > 0 {
-		n := len(c.index.Objects)
-		return n, Escape("CPF3771", ID{}, humanize.Count(n, "object"), library, len(c.skipped), summarizeNames(c.skipped))
+	if len(save.skipped) > 0 {
+		n := len(save.index.Objects)
+		return n, Escape("CPF3771", ID{}, humanize.Count(n, "object"), library, len(save.skipped), summarizeNames(save.skipped))
 	}
-	return len(c.index.Objects), nil
+	return len(save.index.Objects), nil
 }
 
 // checkSaveTarget checks that the save file exists and may be written.
@@ -148,12 +148,12 @@ func (c *saver) write(file ID) error {
 		return err
 	}
 	_, err = f.WriteAt(head, 0)
-	at := int64(len(head))
+	offset := int64(len(head))
 	journals := len(c.index.Objects) - len(c.sources) // journals come first and have no data
 	for i := 0; i < len(c.sources) && err == nil; i++ {
 		size := c.index.Objects[journals+i].Size
-		err = copyTo(f, at, io.NewSectionReader(c.sources[i], 0, size))
-		at += size
+		err = copyTo(f, offset, io.NewSectionReader(c.sources[i], 0, size))
+		offset += size
 	}
 	if err == nil {
 		err = f.Sync()
@@ -168,7 +168,7 @@ func (c *saver) write(file ID) error {
 }
 
 // markSaved updates the status and save time of the saved receivers.
-func (c *saver) markSaved(st *state, o SaveOptions) {
+func (c *saver) markSaved(st *state, opts SaveOptions) {
 	for _, object := range c.index.Objects {
 		if object.Receiver == nil {
 			continue
@@ -178,11 +178,11 @@ func (c *saver) markSaved(st *state, o SaveOptions) {
 			continue // deleted in the meantime
 		}
 		detached := object.Receiver.Status == Online || object.Receiver.Status == Saved
-		free := o.Free && detached && len(st.locks[r.ID]) == 0
-		if o.Free && detached && !free {
+		free := opts.Free && detached && len(st.locks[r.ID]) == 0
+		if opts.Free && detached && !free {
 			c.skipped = append(c.skipped, r.Name)
 		}
-		if o.NoHistory && !free {
+		if opts.NoHistory && !free {
 			continue
 		}
 		r.Save = c.index.Time

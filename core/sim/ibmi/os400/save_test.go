@@ -16,9 +16,9 @@ import (
 func newSavedFixture(t *testing.T, n int, o SaveOptions) *fixture {
 	t.Helper()
 	fx := newFixture(t, JournalSpec{}, Settings{})
-	fx.fill(n)
-	fx.must(fx.sys.CreateSaveFile(savf))
-	got, err := fx.sys.SaveReceivers(library, []string{"AMQA*"}, savf, o)
+	fx.writeReceivers(n)
+	fx.must(fx.sys.CreateSaveFile(testSaveFile))
+	got, err := fx.sys.SaveReceivers(library, []string{"AMQA*"}, testSaveFile, o)
 	fx.must(err)
 	if got != n+1 {
 		t.Fatalf("%d saved, want %d", got, n+1)
@@ -27,68 +27,68 @@ func newSavedFixture(t *testing.T, n int, o SaveOptions) *fixture {
 }
 
 func (fx *fixture) restore(names ...string) error {
-	_, err := fx.sys.RestoreReceivers(names, library, savf, library)
+	_, err := fx.sys.RestoreReceivers(names, library, testSaveFile, library)
 	return err
 }
 
 func (fx *fixture) saveJournal(file ID) error {
-	_, err := fx.sys.SaveObjects(library, []string{jrn.Name}, ObjectTypes{Journals: true}, file, SaveOptions{})
+	_, err := fx.sys.SaveObjects(library, []string{testJournal.Name}, ObjectTypes{Journals: true}, file, SaveOptions{})
 	return err
 }
 
 func (fx *fixture) restoreJournal(file ID) error {
-	_, err := fx.sys.RestoreObjects([]string{jrn.Name}, ObjectTypes{Journals: true}, library, file, library)
+	_, err := fx.sys.RestoreObjects([]string{testJournal.Name}, ObjectTypes{Journals: true}, library, file, library)
 	return err
 }
 
 func TestSave(t *testing.T) {
 	fx := newSavedFixture(t, 2, SaveOptions{})
-	fx.wantDirectory("000000S 000001S 000002A")
+	fx.wantDirectory("000000:SAVED 000001:SAVED 000002:ATTACHED")
 	if r := fx.receiver("AMQA000000"); r.Save.IsZero() || r.Save.Nanosecond() != 0 {
-		t.Errorf("%+v", r)
+		t.Errorf("save time is missing or has a fraction: %+v", r)
 	}
-	_, err := fx.sys.SaveReceivers(library, []string{"AMQA000000"}, savf, SaveOptions{})
+	_, err := fx.sys.SaveReceivers(library, []string{"AMQA000000"}, testSaveFile, SaveOptions{})
 	fx.wantEscape(err, "CPA4067")
-	_, err = fx.sys.SaveReceivers(library, []string{"X*"}, savf, SaveOptions{Clear: true})
+	_, err = fx.sys.SaveReceivers(library, []string{"X*"}, testSaveFile, SaveOptions{Clear: true})
 	fx.wantEscape(err, "CPF3770")
 	_, err = fx.sys.SaveReceivers(library, []string{"AMQA*"}, ID{"QGPL", "NONE"}, SaveOptions{})
 	fx.wantEscape(err, "CPF9801")
 	fx.must(fx.delete("AMQA000000", DeleteOptions{})) // saved, so no inquiry
-	f, err := fx.sys.SaveFile(savf)
+	f, err := fx.sys.SaveFile(testSaveFile)
 	fx.must(err)
 	if f.Library != library || len(f.Objects) != 3 || f.Objects[0].Receiver.Status != Online || f.Objects[2].Receiver.Status != Attached {
-		t.Errorf("%+v", f)
+		t.Errorf("save file: %+v", f)
 	}
-	fx.wantEscape(fx.sys.CreateSaveFile(savf), "CPF7010")
-	if all := fx.sys.SaveFiles("QGPL"); len(all) != 1 || all[0].ID != savf {
-		t.Errorf("%+v", all)
+	fx.wantEscape(fx.sys.CreateSaveFile(testSaveFile), "CPF7010")
+	if all := fx.sys.SaveFiles("QGPL"); len(all) != 1 || all[0].ID != testSaveFile {
+		t.Errorf("save files: %+v", all)
 	}
-	fx.must(fx.sys.DeleteSaveFile(savf))
-	fx.wantEscape(fx.sys.DeleteSaveFile(savf), "CPF2105")
+	fx.must(fx.sys.DeleteSaveFile(testSaveFile))
+	fx.wantEscape(fx.sys.DeleteSaveFile(testSaveFile), "CPF2105")
 }
 
 func TestFreedStorage(t *testing.T) {
 	fx := newSavedFixture(t, 2, SaveOptions{Free: true})
-	fx.wantDirectory("000000F 000001F 000002A")
+	fx.wantDirectory("000000:FREED 000001:FREED 000002:ATTACHED")
 	r := fx.receiver("AMQA000000")
-	if _, err := fx.w.log.Open(fx.sys.FileOf(r.ID)); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("got %v", err)
+	if _, err := fx.writer.log.Open(fx.sys.FileOf(r.ID)); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("opening a freed receiver: got %v, want fs.ErrNotExist", err)
 	}
 	if _, err := fx.sys.CountEntries(r.ID); err == nil {
 		t.Error("counting a freed receiver succeeded")
 	}
-	if _, ok := fx.sys.Holding(jrn, r.Start); ok || r.Size != 0 {
+	if _, ok := fx.sys.Holding(testJournal, r.Start); ok || r.Size != 0 {
 		t.Errorf("freed receiver still has data: %+v", r)
 	}
 	fx.reopen()
-	_, err := fx.sys.SaveReceivers(library, []string{"AMQA000000"}, savf, SaveOptions{Clear: true})
+	_, err := fx.sys.SaveReceivers(library, []string{"AMQA000000"}, testSaveFile, SaveOptions{Clear: true})
 	fx.wantEscape(err, "CPF3770")
 	fx.must(fx.restore("AMQA000000"))
 	fx.must(fx.restore("AMQA000001"))
-	fx.wantDirectory("000000S 000001S 000002A")
-	fx.start()
-	if n, err := fx.w.read(); n != 5 || err != nil {
-		t.Errorf("%d entries, %v", n, err)
+	fx.wantDirectory("000000:SAVED 000001:SAVED 000002:ATTACHED")
+	fx.startWriter()
+	if n, err := fx.writer.countReadable(); n != 5 || err != nil {
+		t.Errorf("read %d entries, error %v", n, err)
 	}
 }
 
@@ -104,17 +104,17 @@ func TestRestoreOrder(t *testing.T) {
 	}
 	checkComplete := func(fx *fixture) {
 		fx.t.Helper()
-		fx.wantDirectory("000000S 000001S 000002S 000003S 000004A")
-		for i, r := range fx.sys.Receivers(jrn) {
+		fx.wantDirectory("000000:SAVED 000001:SAVED 000002:SAVED 000003:SAVED 000004:ATTACHED")
+		for i, r := range fx.sys.Receivers(testJournal) {
 			if !r.Associated || r.Number != (Number{0, i + 1}) {
-				fx.t.Errorf("%+v", r)
+				fx.t.Errorf("receiver is not at its place in the chain: %+v", r)
 			}
 		}
-		if n, err := fx.w.read(); n != 9 || err != nil {
-			fx.t.Errorf("%d entries, %v", n, err)
+		if n, err := fx.writer.countReadable(); n != 9 || err != nil {
+			fx.t.Errorf("read %d entries, error %v", n, err)
 		}
 		fx.reopen()
-		fx.wantDirectory("000000S 000001S 000002S 000003S 000004A")
+		fx.wantDirectory("000000:SAVED 000001:SAVED 000002:SAVED 000003:SAVED 000004:ATTACHED")
 	}
 	t.Run("newest first", func(t *testing.T) {
 		fx := deleteOldestThree(t)
@@ -136,26 +136,26 @@ func TestRestoreOrder(t *testing.T) {
 		if fx.receiver("AMQA000001").Associated || !fx.receiver("AMQA000002").Associated {
 			t.Error("want only AMQA000002 to be associated")
 		}
-		if _, ok := fx.sys.Holding(jrn, fx.receiver("AMQA000001").Start); ok {
+		if _, ok := fx.sys.Holding(testJournal, fx.receiver("AMQA000001").Start); ok {
 			t.Error("found an entry in an unassociated receiver")
 		}
-		if ids := fx.sys.Associable(jrn); len(ids) != 2 || fx.receiver("AMQA000001").Associated {
+		if ids := fx.sys.Associable(testJournal); len(ids) != 2 || fx.receiver("AMQA000001").Associated {
 			t.Errorf("would be associated: %v", ids)
 		}
-		n, err := fx.sys.Associate(jrn)
-		if n != 2 || err != nil || fx.sys.Associable(jrn) != nil {
-			t.Errorf("%d associated, %v", n, err)
+		n, err := fx.sys.Associate(testJournal)
+		if n != 2 || err != nil || fx.sys.Associable(testJournal) != nil {
+			t.Errorf("%d associated, error %v", n, err)
 		}
 		checkComplete(fx)
 	})
 	t.Run("with a gap", func(t *testing.T) {
 		fx := deleteOldestThree(t)
 		fx.must(fx.restore("AMQA000000"))
-		n, err := fx.sys.Associate(jrn)
+		n, err := fx.sys.Associate(testJournal)
 		if n != 0 || err != nil {
-			t.Errorf("%d associated, %v", n, err)
+			t.Errorf("%d associated, error %v", n, err)
 		}
-		fx.wantDirectory("000000S 000003S 000004A")
+		fx.wantDirectory("000000:SAVED 000003:SAVED 000004:ATTACHED")
 		if fx.receiver("AMQA000000").Number.Chain == fx.receiver("AMQA000003").Number.Chain {
 			t.Error("receivers on both sides of the gap are in one chain")
 		}
@@ -163,7 +163,7 @@ func TestRestoreOrder(t *testing.T) {
 	})
 	t.Run("damaged receiver replaced", func(t *testing.T) {
 		fx := newSavedFixture(t, 4, SaveOptions{})
-		fx.must(fx.sys.MarkDamaged(rcv("AMQA000002")))
+		fx.must(fx.sys.MarkDamaged(receiverID("AMQA000002")))
 		fx.must(fx.delete("AMQA000002", DeleteOptions{}))
 		fx.must(fx.restore("AMQA000002"))
 		checkComplete(fx)
@@ -173,9 +173,9 @@ func TestRestoreOrder(t *testing.T) {
 func TestRestoreRefused(t *testing.T) {
 	fx := newSavedFixture(t, 2, SaveOptions{})
 	fx.must(fx.sys.CreateLibrary("OTHER"))
-	_, err := fx.sys.RestoreReceivers([]string{"AMQA000000"}, library, savf, "OTHER")
+	_, err := fx.sys.RestoreReceivers([]string{"AMQA000000"}, library, testSaveFile, "OTHER")
 	fx.wantEscape(err, "CPF707F")
-	_, err = fx.sys.RestoreReceivers([]string{"AMQA000000"}, "OTHER", savf, "OTHER")
+	_, err = fx.sys.RestoreReceivers([]string{"AMQA000000"}, "OTHER", testSaveFile, "OTHER")
 	fx.wantEscape(err, "CPF3770")
 	fx.wantEscape(fx.restore("AMQA000000"), "CPF3773")
 	empty := ID{"QGPL", "EMPTY"}
@@ -185,28 +185,28 @@ func TestRestoreRefused(t *testing.T) {
 }
 
 // A receiver saved while attached does not count as saved, and its copy is partial.
-func TestPartial(t *testing.T) {
+func TestRestorePartialReceiver(t *testing.T) {
 	fx := newSavedFixture(t, 1, SaveOptions{Free: true})
-	fx.must(fx.w.put("not in the save"))
+	fx.must(fx.writer.put("not in the save"))
 	fx.switchReceiver()
 	if r := fx.receiver("AMQA000001"); r.Status != Online || r.Save.IsZero() {
-		t.Errorf("%+v", r)
+		t.Errorf("receiver saved while attached: %+v", r)
 	}
-	fx.must(fx.sys.Remove(rcv("AMQA000001")))
+	fx.must(fx.sys.Remove(receiverID("AMQA000001")))
 	fx.must(fx.restore("AMQA000001"))
 	if r := fx.receiver("AMQA000001"); r.Status != Partial || r.Associated || r.Entries() != 1 {
-		t.Errorf("%+v", r)
+		t.Errorf("restored receiver: %+v", r)
 	}
-	if n, _ := fx.sys.Associate(jrn); n != 0 {
+	if n, _ := fx.sys.Associate(testJournal); n != 0 {
 		t.Error("partial receiver was associated")
 	}
-	if _, ok := fx.sys.Holding(jrn, fx.receiver("AMQA000001").Start); ok {
+	if _, ok := fx.sys.Holding(testJournal, fx.receiver("AMQA000001").Start); ok {
 		t.Error("found an entry in a partial receiver")
 	}
 	deleteErr := fx.delete("AMQA000001", DeleteOptions{})
-	var w *Waiting
-	if !errors.As(deleteErr, &w) {
-		t.Errorf("got %v", deleteErr)
+	var waitErr *Waiting
+	if !errors.As(deleteErr, &waitErr) {
+		t.Errorf("deleting a partial receiver: got %v, want an inquiry", deleteErr)
 	}
 }
 
@@ -215,45 +215,45 @@ func TestRestoreJournal(t *testing.T) {
 	file := ID{"QGPL", "JOURNAL"}
 	fx.must(fx.sys.CreateSaveFile(file))
 	fx.must(fx.saveJournal(file))
-	fx.stop()
-	fx.must(fx.sys.DeleteJournal(jrn))
-	if got := fx.sys.ReceiversIn(library); len(got) != 3 || got[2].Status != Online || len(fx.sys.Receivers(jrn)) != 0 {
-		t.Fatalf("%+v", got)
+	fx.stopWriter()
+	fx.must(fx.sys.DeleteJournal(testJournal))
+	if got := fx.sys.ReceiversIn(library); len(got) != 3 || got[2].Status != Online || len(fx.sys.Receivers(testJournal)) != 0 {
+		t.Fatalf("receivers after deleting the journal: %+v", got)
 	}
 	fx.now = fx.now.Add(time.Hour)
-	_, err := fx.sys.SaveReceivers(library, []string{"*ALL"}, savf, SaveOptions{Clear: true})
+	_, err := fx.sys.SaveReceivers(library, []string{"*ALL"}, testSaveFile, SaveOptions{Clear: true})
 	fx.must(err)
-	fx.must(fx.sys.Remove(rcv("AMQA000002")))
+	fx.must(fx.sys.Remove(receiverID("AMQA000002")))
 	fx.must(fx.restoreJournal(file))
 	fx.wantEscape(fx.restoreJournal(file), "CPF3773")
-	fx.wantDirectory("000000S 000001S 100002A")
+	fx.wantDirectory("000000:SAVED 000001:SAVED 100002:ATTACHED")
 	if r := fx.receiver("AMQA100002"); r.Number != (Number{1, 1}) || r.Previous != (ID{}) {
-		t.Errorf("%+v", r)
+		t.Errorf("receiver does not start a new chain: %+v", r)
 	}
 	fx.reopen()
 	fx.must(fx.restore("AMQA000002"))
-	fx.wantDirectory("000000S 000001S 000002S 100002A")
-	fx.start()
-	fx.must(fx.w.put("on"))
-	if n, err := fx.w.read(); n != 6 || err != nil {
-		t.Errorf("%d entries, %v", n, err)
+	fx.wantDirectory("000000:SAVED 000001:SAVED 000002:SAVED 100002:ATTACHED")
+	fx.startWriter()
+	fx.must(fx.writer.put("on"))
+	if n, err := fx.writer.countReadable(); n != 6 || err != nil {
+		t.Errorf("read %d entries, error %v", n, err)
 	}
 	fx.switchReceiver()
-	fx.wantDirectory("000000S 000001S 000002S 100002O 100003A")
+	fx.wantDirectory("000000:SAVED 000001:SAVED 000002:SAVED 100002:ONLINE 100003:ATTACHED")
 }
 
 // UPDHST(*NO) does not record the save, except for receivers that are freed.
 func TestSaveWithoutHistory(t *testing.T) {
 	fx := newSavedFixture(t, 2, SaveOptions{NoHistory: true})
-	fx.wantDirectory("000000O 000001O 000002A")
-	for _, r := range fx.sys.Receivers(jrn) {
+	fx.wantDirectory("000000:ONLINE 000001:ONLINE 000002:ATTACHED")
+	for _, r := range fx.sys.Receivers(testJournal) {
 		if !r.Save.IsZero() {
 			t.Errorf("%s was saved at %s", r.Name, r.Save)
 		}
 	}
-	_, err := fx.sys.SaveReceivers(library, []string{"AMQA000000"}, savf, SaveOptions{NoHistory: true, Free: true, Clear: true})
+	_, err := fx.sys.SaveReceivers(library, []string{"AMQA000000"}, testSaveFile, SaveOptions{NoHistory: true, Free: true, Clear: true})
 	fx.must(err)
-	fx.wantDirectory("000000F 000001O 000002A")
+	fx.wantDirectory("000000:FREED 000001:ONLINE 000002:ATTACHED")
 	if fx.receiver("AMQA000000").Save.IsZero() {
 		t.Error("freed receiver has no save time")
 	}
@@ -263,89 +263,89 @@ func TestSaveWithoutHistory(t *testing.T) {
 // order that rebuilds the chain.
 func TestSaveAndRestoreAll(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
-	fx.fill(2)
+	fx.writeReceivers(2)
 	all := ObjectTypes{Receivers: true, Journals: true}
-	fx.must(fx.sys.CreateSaveFile(savf))
-	fx.stop()
-	n, err := fx.sys.SaveObjects(library, []string{"*ALL"}, all, savf, SaveOptions{})
+	fx.must(fx.sys.CreateSaveFile(testSaveFile))
+	fx.stopWriter()
+	n, err := fx.sys.SaveObjects(library, []string{"*ALL"}, all, testSaveFile, SaveOptions{})
 	if n != 4 || err != nil {
-		t.Fatalf("%d saved, %v", n, err)
+		t.Fatalf("%d saved, error %v", n, err)
 	}
-	n, err = fx.sys.RestoreObjects([]string{"*ALL"}, all, library, savf, library)
+	n, err = fx.sys.RestoreObjects([]string{"*ALL"}, all, library, testSaveFile, library)
 	fx.wantEscape(err, "CPF3773")
 	if n != 0 || !strings.Contains(err.Error(), "0 objects restored. 4 not restored to QMTEST, they are there: AMQAJRN, ") {
-		t.Errorf("%d restored, %v", n, err)
+		t.Errorf("%d restored, error %v", n, err)
 	}
-	fx.must(fx.sys.DeleteJournal(jrn))
+	fx.must(fx.sys.DeleteJournal(testJournal))
 	for _, name := range []string{"AMQA000000", "AMQA000001"} {
 		fx.must(fx.delete(name, ignoreInquiry))
 	}
-	n, err = fx.sys.RestoreObjects([]string{"*ALL"}, all, library, savf, library)
+	n, err = fx.sys.RestoreObjects([]string{"*ALL"}, all, library, testSaveFile, library)
 	fx.wantEscape(err, "CPF3773") // AMQA000002 still exists
 	if n != 3 {
 		t.Errorf("%d restored", n)
 	}
-	fx.wantDirectory("000000S 000001S 000002O 100002A")
-	fx.start()
-	if got, err := fx.w.read(); got != 5 || err != nil {
-		t.Errorf("%d entries, %v", got, err)
+	fx.wantDirectory("000000:SAVED 000001:SAVED 000002:ONLINE 100002:ATTACHED")
+	fx.startWriter()
+	if got, err := fx.writer.countReadable(); got != 5 || err != nil {
+		t.Errorf("read %d entries, error %v", got, err)
 	}
 }
 
 func TestCorruptSaveFile(t *testing.T) {
 	fx := newSavedFixture(t, 1, SaveOptions{})
-	f, err := fx.sys.Disk().OpenWrite(objectFile(savf, "SAVF"))
+	f, err := fx.sys.Disk().OpenWrite(objectFile(testSaveFile, "SAVF"))
 	fx.must(err)
 	_, err = f.WriteAt([]byte("nonsense"), 0)
 	fx.must(errors.Join(err, f.Close()))
-	_, err = fx.sys.SaveFile(savf)
+	_, err = fx.sys.SaveFile(testSaveFile)
 	fx.wantEscape(err, "CPF3782")
 	fx.wantEscape(fx.restore("AMQA*"), "CPF3782")
-	_, err = fx.sys.SaveReceivers(library, []string{"AMQA*"}, savf, SaveOptions{})
+	_, err = fx.sys.SaveReceivers(library, []string{"AMQA*"}, testSaveFile, SaveOptions{})
 	fx.wantEscape(err, "CPF3782")
-	_, err = fx.sys.SaveReceivers(library, []string{"AMQA*"}, savf, SaveOptions{Clear: true})
+	_, err = fx.sys.SaveReceivers(library, []string{"AMQA*"}, testSaveFile, SaveOptions{Clear: true})
 	fx.must(err)
 }
 
 func TestSaveFileTransferRoundTrip(t *testing.T) {
 	fx := newSavedFixture(t, 1, SaveOptions{})
-	from, size, err := fx.sys.FetchSaveFile(savf)
+	reader, size, err := fx.sys.FetchSaveFile(testSaveFile)
 	fx.must(err)
-	fx.must(fx.sys.DeleteSaveFile(savf)) // does not affect the open reader
-	content, err := io.ReadAll(from)
+	fx.must(fx.sys.DeleteSaveFile(testSaveFile)) // does not affect the open reader
+	content, err := io.ReadAll(reader)
 	fx.must(err)
-	fx.must(from.Close())
+	fx.must(reader.Close())
 	if int64(len(content)) != size || size == 0 {
 		t.Fatalf("%d bytes read of %d", len(content), size)
 	}
 	fx.must(fx.delete("AMQA000000", DeleteOptions{}))
-	fx.wantEscape(fx.sys.SendSaveFile(savf, bytes.NewReader(content)), "CPF9801")
-	fx.must(fx.sys.CreateSaveFile(savf))
-	fx.must(fx.sys.SendSaveFile(savf, strings.NewReader("of no use")))
+	fx.wantEscape(fx.sys.SendSaveFile(testSaveFile, bytes.NewReader(content)), "CPF9801")
+	fx.must(fx.sys.CreateSaveFile(testSaveFile))
+	fx.must(fx.sys.SendSaveFile(testSaveFile, strings.NewReader("of no use")))
 	fx.wantEscape(fx.restore("AMQA000000"), "CPF3782")
-	_, _, err = fx.sys.FetchSaveFile(savf)
+	_, _, err = fx.sys.FetchSaveFile(testSaveFile)
 	fx.wantEscape(err, "CPF3782")
-	fx.must(fx.sys.SendSaveFile(savf, bytes.NewReader(content)))
+	fx.must(fx.sys.SendSaveFile(testSaveFile, bytes.NewReader(content)))
 	fx.must(fx.restore("AMQA000000"))
-	fx.wantDirectory("000000S 000001A")
+	fx.wantDirectory("000000:SAVED 000001:ATTACHED")
 }
 
 func TestFailedSendLeavesSaveFileUnchanged(t *testing.T) {
 	fx := newSavedFixture(t, 1, SaveOptions{})
-	before, err := fx.sys.SaveFile(savf)
+	before, err := fx.sys.SaveFile(testSaveFile)
 	fx.must(err)
 	broken := errors.New("the line is broken")
-	if err := fx.sys.SendSaveFile(savf, io.MultiReader(strings.NewReader("half"), failingReader{broken})); !errors.Is(err, broken) {
+	if err := fx.sys.SendSaveFile(testSaveFile, io.MultiReader(strings.NewReader("half"), failingReader{broken})); !errors.Is(err, broken) {
 		t.Error(err)
 	}
 	fx.must(fx.sys.SetCapacity(1))
-	if err := fx.sys.SendSaveFile(savf, strings.NewReader("too much")); !errors.Is(err, syscall.ENOSPC) {
+	if err := fx.sys.SendSaveFile(testSaveFile, strings.NewReader("too much")); !errors.Is(err, syscall.ENOSPC) {
 		t.Error(err)
 	}
-	after, err := fx.sys.SaveFile(savf)
+	after, err := fx.sys.SaveFile(testSaveFile)
 	fx.must(err)
 	if after.Size != before.Size || len(fx.sys.SaveFiles("QGPL")) != 1 {
-		t.Errorf("%+v, before %+v", after, before)
+		t.Errorf("save file is %+v, was %+v", after, before)
 	}
 	if _, _, err := fx.sys.FetchSaveFile(ID{"QGPL", "../X"}); err == nil {
 		t.Error("fetched a name with path traversal")
@@ -355,3 +355,26 @@ func TestFailedSendLeavesSaveFileUnchanged(t *testing.T) {
 type failingReader struct{ err error }
 
 func (f failingReader) Read([]byte) (int, error) { return 0, f.err }
+
+func FuzzSaveFile(f *testing.F) {
+	index := saveIndex{Library: library, Objects: []saveEntry{{Receiver: &receiver{ID: receiverID("AMQA000000")}, Size: 3}}}
+	head, err := index.encode()
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.Add(append(head, "abc"...))
+	f.Add(head)
+	f.Add([]byte("00000002 00000000\n{}"))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		index, dataOffset, err := readIndex(bytes.NewReader(b), int64(len(b)))
+		if err != nil {
+			return
+		}
+		reader := &saveFileReader{saveIndex: index, dataOffset: dataOffset, size: int64(len(b))}
+		for _, i := range reader.find([]string{"*ALL"}, ObjectTypes{Receivers: true, Journals: true}) {
+			if s := reader.section(i); s.Size() > int64(len(b)) {
+				t.Fatalf("object %d has %d bytes of %d", i, s.Size(), len(b))
+			}
+		}
+	})
+}

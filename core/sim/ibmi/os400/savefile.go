@@ -81,11 +81,11 @@ func readIndex(f io.ReaderAt, size int64) (saveIndex, int64, error) {
 		return saveIndex{}, 0, errBadSaveFile
 	}
 	end := saveHeaderSize + length
-	for _, o := range index.Objects {
-		if o.Size < 0 || o.Size > size || (o.Receiver == nil) == (o.Journal == nil) {
+	for _, entry := range index.Objects {
+		if entry.Size < 0 || entry.Size > size || (entry.Receiver == nil) == (entry.Journal == nil) {
 			return saveIndex{}, 0, errBadSaveFile
 		}
-		end += o.Size
+		end += entry.Size
 	}
 	if end != size {
 		return saveIndex{}, 0, errBadSaveFile
@@ -134,10 +134,10 @@ func (s *System) SaveFile(id ID) (SaveFile, error) {
 		return SaveFile{}, fmt.Errorf("reading save file %s: %w", id, err)
 	}
 	view := SaveFile{ID: id, Library: f.Library, Time: f.Time.In(s.Now().Location()), Size: f.size}
-	for _, o := range f.Objects {
-		object := SavedObject{Name: o.name(), Type: "*JRN", Size: o.Size}
-		if o.Receiver != nil {
-			r := s.receiverView(s.state(), *o.Receiver, nil)
+	for _, entry := range f.Objects {
+		object := SavedObject{Name: entry.name(), Type: "*JRN", Size: entry.Size}
+		if entry.Receiver != nil {
+			r := s.receiverView(s.state(), *entry.Receiver, nil)
 			object.Type, object.Receiver = "*JRNRCV", &r
 		}
 		view.Objects = append(view.Objects, object)
@@ -200,11 +200,11 @@ func (s *System) openSaveFile(id ID) (*saveFileReader, error) {
 
 // section returns the data of object i.
 func (f *saveFileReader) section(i int) *io.SectionReader {
-	at := f.dataOffset
-	for _, o := range f.Objects[:i] {
-		at += o.Size
+	offset := f.dataOffset
+	for _, entry := range f.Objects[:i] {
+		offset += entry.Size
 	}
-	return io.NewSectionReader(f, at, f.Objects[i].Size)
+	return io.NewSectionReader(f, offset, f.Objects[i].Size)
 }
 
 // find returns the indexes of the matching objects in restore order: journals first, so
@@ -212,11 +212,11 @@ func (f *saveFileReader) section(i int) *io.SectionReader {
 // that each finds its successor.
 func (f *saveFileReader) find(names []string, types ObjectTypes) []int {
 	var journals, receivers []int
-	for i, o := range f.Objects {
-		switch wanted := slices.ContainsFunc(names, func(p string) bool { return Generic(p, o.name()) }); {
-		case wanted && types.Journals && o.Journal != nil:
+	for i, entry := range f.Objects {
+		switch wanted := slices.ContainsFunc(names, func(p string) bool { return Generic(p, entry.name()) }); {
+		case wanted && types.Journals && entry.Journal != nil:
 			journals = append(journals, i)
-		case wanted && types.Receivers && o.Receiver != nil:
+		case wanted && types.Receivers && entry.Receiver != nil:
 			receivers = append(receivers, i)
 		}
 	}

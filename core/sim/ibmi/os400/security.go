@@ -114,6 +114,13 @@ func readSecurity(d fsys.FS) (*security, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading %s: %w", securityFileName, err)
 	}
+	// A JSON null sets a map to nil, and updates write to both maps.
+	if sec.Profiles == nil {
+		sec.Profiles = map[string]Profile{}
+	}
+	if sec.Granted == nil {
+		sec.Granted = map[string]accessList{}
+	}
 	return sec, nil
 }
 

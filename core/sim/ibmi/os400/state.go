@@ -14,8 +14,8 @@ import (
 )
 
 // state is the metadata of a system. It is immutable once published;
-// [System.updateLocked] modifies a clone. The names of exported fields, here and in
-// nested types, are keys in system.json.
+// [System.updateLocked] modifies a clone. The exported fields, here and in nested types,
+// are stored in system.json, so a renamed field must keep its key in a json tag.
 type state struct {
 	Settings  Settings
 	Libraries []string // sorted
@@ -33,11 +33,11 @@ type state struct {
 // journal is the stored form of a journal.
 type journal struct {
 	JournalSpec
-	Remote    bool     `json:",omitzero"`
-	Attached  ID       `json:",omitzero"`
-	Suspended bool     `json:",omitzero"`
-	Next      uint64   `json:",omitzero"` // sequence number at the last receiver change
-	Remotes   []remote `json:",omitempty"`
+	Remote       bool     `json:",omitzero"`
+	Attached     ID       `json:",omitzero"`
+	Suspended    bool     `json:",omitzero"`
+	NextSequence uint64   `json:"Next,omitzero"` // sequence number at the last receiver change
+	Remotes      []remote `json:",omitempty"`
 	// Directory lists the receivers from oldest to attached.
 	Directory []ID
 	// Pending is the receiver reserved for the writer. It enters the directory only once
@@ -46,25 +46,25 @@ type journal struct {
 	// Restored is set if RSTOBJ created the journal, which then continues the saved
 	// journal's log.
 	Restored bool `json:",omitzero"`
-	// Warned is the receiver for which CPF7099 was sent.
-	Warned ID `json:",omitzero"`
-	// Retry is the time of the next attempt at automatic deletion.
-	Retry time.Time `json:",omitzero"`
+	// ThresholdWarned is the receiver for which CPF7099 (threshold reached) was sent.
+	ThresholdWarned ID `json:"Warned,omitzero"`
+	// NextAutoDelete is the time of the next attempt at automatic deletion.
+	NextAutoDelete time.Time `json:"Retry,omitzero"`
 }
 
 // pendingReceiver is a receiver reserved by Log.Next.
 type pendingReceiver struct {
 	ID      ID
-	Made    bool // created for this reservation; deleted if it is canceled
+	Created bool `json:"Made"` // created for this reservation; deleted if it is canceled
 	Reset   bool // SEQOPT(*RESET)
-	Ordered bool // requested with CHGJRN
+	Manual  bool `json:"Ordered"` // requested with CHGJRN
 }
 
 // remote is the stored form of a remote journal. Entries are counted from the first entry
 // of the local journal.
 type remote struct {
 	Remote
-	Has       uint64 // entries received
+	Received  uint64 `json:"Has"` // entries received
 	Following bool   // up to date and receiving each new entry
 }
 
@@ -89,11 +89,11 @@ type receiver struct {
 	// Granted holds the private authorities.
 	Granted accessList `json:",omitzero"`
 
-	Sequence uint64 `json:",omitzero"` // sequence number of the first entry
-	Reset    bool   `json:",omitzero"` // the sequence number was reset
-	Before   uint64 `json:",omitzero"` // entries in all earlier receivers
-	Count    uint64 `json:",omitzero"` // entries in this receiver
-	Counted  bool   `json:",omitzero"` // Count is exact
+	FirstSequence uint64 `json:"Sequence,omitzero"` // sequence number of the first entry
+	Reset         bool   `json:",omitzero"`         // the sequence number was reset
+	EntriesBefore uint64 `json:"Before,omitzero"`   // entries in all earlier receivers
+	Count         uint64 `json:",omitzero"`         // entries in this receiver
+	IsCountExact  bool   `json:"Counted,omitzero"`
 }
 
 // waiter is the stored form of a job in MSGW.
@@ -155,27 +155,27 @@ func (st *state) checkDirectory(j *journal) error {
 	if j.Remote {
 		return nil
 	}
-	var at wal.LSN
+	var latestStart wal.LSN
 	for i, id := range j.Directory {
 		r, ok := st.receivers.find(id)
-		last := i == len(j.Directory)-1
+		isLast := i == len(j.Directory)-1
 		switch {
 		case !ok || r.Journal != j.ID:
 			return fmt.Errorf("receiver %s is missing or belongs to another journal", id)
-		case (r.Status == Attached) != last, last && id != j.Attached:
+		case (r.Status == Attached) != isLast, isLast && id != j.Attached:
 			return fmt.Errorf("receiver %s has status %s, which is invalid at its position", id, r.Status)
-		case r.Associated && r.Start != 0 && r.Start < at:
-			return fmt.Errorf("receiver %s starts at %s but follows one that starts at %s", id, r.Start, at)
+		case r.Associated && r.Start != 0 && r.Start < latestStart:
+			return fmt.Errorf("receiver %s starts at %s but follows one that starts at %s", id, r.Start, latestStart)
 		}
 		if r.Associated {
-			at = max(at, r.Start)
+			latestStart = max(latestStart, r.Start)
 		}
 	}
 	if len(j.Directory) == 0 {
 		return errors.New("no receiver is attached")
 	}
-	if p := j.Pending.ID; p != (ID{}) && st.receivers.get(p).Status != Empty {
-		return fmt.Errorf("pending receiver %s is not empty", p)
+	if pendingID := j.Pending.ID; pendingID != (ID{}) && st.receivers.get(pendingID).Status != Empty {
+		return fmt.Errorf("pending receiver %s is not empty", pendingID)
 	}
 	return nil
 }

@@ -13,12 +13,12 @@ func stateWithReceivers(n int) *state {
 		Settings: Settings{Name: "SYS1"}, Libraries: []string{"QGPL", "QMTEST", "QSYS"},
 		journals: map[ID]journal{}, locks: map[ID][]string{},
 	}
-	j := journal{JournalSpec: JournalSpec{ID: jrn, Threshold: 64}}
-	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
+	j := journal{JournalSpec: JournalSpec{ID: testJournal, Threshold: 64}}
+	timestamp := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 	for i := range n {
 		r := receiver{
-			ID: rcv(fmt.Sprintf("AMQA%06d", i)), Journal: jrn, Number: Number{0, i + 1}, Status: Saved, Threshold: 64,
-			Attach: at, Detach: at, Save: at, Associated: true, Count: 10, Counted: true, Sequence: 1, Size: 73728,
+			ID: receiverID(fmt.Sprintf("AMQA%06d", i)), Journal: testJournal, Number: Number{0, i + 1}, Status: Saved, Threshold: 64,
+			Attach: timestamp, Detach: timestamp, Save: timestamp, Associated: true, Count: 10, IsCountExact: true, FirstSequence: 1, Size: 73728,
 		}
 		if i == n-1 {
 			r.Status, j.Attached = Attached, r.ID
@@ -26,15 +26,15 @@ func stateWithReceivers(n int) *state {
 		st.receivers.put(r)
 		j.Directory = append(j.Directory, r.ID)
 	}
-	st.journals[jrn] = j
+	st.journals[testJournal] = j
 	return st
 }
 
 func TestStateRoundTrip(t *testing.T) {
 	fx := newSavedFixture(t, 3, SaveOptions{Free: true})
-	fx.must(fx.sys.AddRemote(jrn, Remote{ID: ID{library, "AMQBJRN"}, Active: true}))
+	fx.must(fx.sys.AddRemote(testJournal, Remote{ID: ID{library, "AMQBJRN"}, Active: true}))
 	fx.must(fx.sys.AddReplyEntry(ReplyEntry{1, "CPA7025", "C"}))
-	fx.must(fx.sys.Lock(rcv("AMQA000001"), "A/B/C"))
+	fx.must(fx.sys.Lock(receiverID("AMQA000001"), "A/B/C"))
 	content, err := fx.sys.state().encode()
 	fx.must(err)
 	st, err := decodeState(content)
@@ -47,7 +47,7 @@ func TestStateRoundTrip(t *testing.T) {
 }
 
 func TestInvalidStateIsRejected(t *testing.T) {
-	good, err := stateWithReceivers(3).encode()
+	valid, err := stateWithReceivers(3).encode()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,23 +63,23 @@ func TestInvalidStateIsRejected(t *testing.T) {
 		{"reclaimed file is not a receiver", `"Reclaim":null`, `"Reclaim":["system.json"]`},
 		{"empty directory", `"Directory":[`, `"Directory":null,"X":[`},
 	} {
-		bad := strings.Replace(string(good), c.old, c.new, 1)
+		bad := strings.Replace(string(valid), c.old, c.new, 1)
 		st, err := decodeState([]byte(bad))
 		if err == nil {
 			err = st.check()
 		}
-		if err == nil || bad == string(good) {
+		if err == nil || bad == string(valid) {
 			t.Errorf("%s: accepted", c.name)
 		}
 	}
 }
 
 func FuzzState(f *testing.F) {
-	good, err := stateWithReceivers(3).encode()
+	valid, err := stateWithReceivers(3).encode()
 	if err != nil {
 		f.Fatal(err)
 	}
-	f.Add(good)
+	f.Add(valid)
 	f.Add([]byte(`{"Format":2,"Settings":{"Name":"SYS1"},"Journals":[{"Library":"A","Name":"B","Remote":true}]}`))
 	f.Add([]byte(`{}`))
 	f.Fuzz(func(t *testing.T, content []byte) {
@@ -97,30 +97,7 @@ func FuzzState(f *testing.F) {
 	})
 }
 
-func FuzzSaveFile(f *testing.F) {
-	x := saveIndex{Library: library, Objects: []saveEntry{{Receiver: &receiver{ID: rcv("AMQA000000")}, Size: 3}}}
-	head, err := x.encode()
-	if err != nil {
-		f.Fatal(err)
-	}
-	f.Add(append(head, "abc"...))
-	f.Add(head)
-	f.Add([]byte("00000002 00000000\n{}"))
-	f.Fuzz(func(t *testing.T, b []byte) {
-		x, at, err := readIndex(bytes.NewReader(b), int64(len(b)))
-		if err != nil {
-			return
-		}
-		reader := &saveFileReader{saveIndex: x, dataOffset: at, size: int64(len(b))}
-		for _, i := range reader.find([]string{"*ALL"}, ObjectTypes{Receivers: true, Journals: true}) {
-			if s := reader.section(i); s.Size() > int64(len(b)) {
-				t.Fatalf("object %d has %d bytes of %d", i, s.Size(), len(b))
-			}
-		}
-	})
-}
-
-func BenchmarkState(b *testing.B) {
+func BenchmarkEncodeState(b *testing.B) {
 	st := stateWithReceivers(2000)
 	for b.Loop() {
 		content, err := st.encode()
@@ -131,7 +108,7 @@ func BenchmarkState(b *testing.B) {
 	}
 }
 
-func BenchmarkDecode(b *testing.B) {
+func BenchmarkDecodeState(b *testing.B) {
 	content, err := stateWithReceivers(2000).encode()
 	if err != nil {
 		b.Fatal(err)

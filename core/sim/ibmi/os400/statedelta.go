@@ -8,9 +8,10 @@ import (
 )
 
 // stateDelta is the difference between two states, stored as one line of system.changes.
-// Empty fields are unchanged.
+// Empty fields are unchanged. Some JSON keys differ from the field names so that existing
+// files stay readable.
 type stateDelta struct {
-	Rest            *state          `json:",omitempty"` // all state fields not listed below
+	OtherFields     *state          `json:"Rest,omitempty"` // all state fields not listed below
 	Reclaim         *splice[string] `json:",omitempty"`
 	Journals        []journalDelta  `json:",omitempty"`
 	DeletedJournals []ID            `json:"NoMore,omitempty"`
@@ -29,44 +30,45 @@ type journalDelta struct {
 
 // diffStates returns the delta from old to current, which must have been cloned from old.
 func diffStates(old, current *state) stateDelta {
-	var c stateDelta
-	if rest := current.rest(); !reflect.DeepEqual(old.rest(), rest) {
-		c.Rest = rest
+	var delta stateDelta
+	if rest := current.otherFields(); !reflect.DeepEqual(old.otherFields(), rest) {
+		delta.OtherFields = rest
 	}
-	c.Reclaim = diffSlices(old.Reclaim, current.Reclaim)
+	delta.Reclaim = diffSlices(old.Reclaim, current.Reclaim)
 	for _, j := range sortedValues(current.journals) {
 		before, exists := old.journals[j.ID]
 		if changed := diffJournals(before, j, !exists); changed != nil {
-			c.Journals = append(c.Journals, *changed)
+			delta.Journals = append(delta.Journals, *changed)
 		}
 	}
 	for _, j := range sortedValues(old.journals) {
 		if _, exists := current.journals[j.ID]; !exists {
-			c.DeletedJournals = append(c.DeletedJournals, j.ID)
+			delta.DeletedJournals = append(delta.DeletedJournals, j.ID)
 		}
 	}
-	c.diffReceivers(old, current)
-	c.diffLocks(old, current)
-	return c
+	delta.diffReceivers(old, current)
+	delta.diffLocks(old, current)
+	return delta
 }
 
-// rest returns a copy of st without the fields that stateDelta tracks individually.
-func (st *state) rest() *state {
+// otherFields returns a copy of st without the fields that stateDelta tracks
+// individually.
+func (st *state) otherFields() *state {
 	rest := *st
 	rest.Reclaim, rest.journals, rest.receivers, rest.locks = nil, nil, receiverMap{}, nil
 	return &rest
 }
 
 func diffJournals(old, current journal, isNew bool) *journalDelta {
-	c := journalDelta{ID: current.ID, Directory: diffSlices(old.Directory, current.Directory)}
+	delta := journalDelta{ID: current.ID, Directory: diffSlices(old.Directory, current.Directory)}
 	old.Directory, current.Directory = nil, nil
 	if isNew || !reflect.DeepEqual(old, current) {
-		c.Attributes = &current
+		delta.Attributes = &current
 	}
-	if c.Attributes == nil && c.Directory == nil {
+	if delta.Attributes == nil && delta.Directory == nil {
 		return nil
 	}
-	return &c
+	return &delta
 }
 
 // diffReceivers compares only the receivers touched since the clone.
@@ -100,13 +102,13 @@ func (c *stateDelta) diffLocks(old, current *state) {
 }
 
 func (c *stateDelta) isEmpty() bool {
-	return c.Rest == nil && c.Reclaim == nil && len(c.Journals)+len(c.DeletedJournals)+len(c.Receivers)+len(c.DeletedReceivers)+len(c.Locks) == 0
+	return c.OtherFields == nil && c.Reclaim == nil && len(c.Journals)+len(c.DeletedJournals)+len(c.Receivers)+len(c.DeletedReceivers)+len(c.Locks) == 0
 }
 
 // apply applies the delta to st, which must not be shared.
 func (c *stateDelta) apply(st *state) (err error) {
-	if c.Rest != nil {
-		rest := *c.Rest
+	if c.OtherFields != nil {
+		rest := *c.OtherFields
 		rest.Reclaim, rest.journals, rest.receivers, rest.locks = st.Reclaim, st.journals, st.receivers, st.locks
 		*st = rest
 	}
@@ -143,9 +145,9 @@ func (c *stateDelta) apply(st *state) (err error) {
 	return nil
 }
 
-func decodeDelta(text []byte) (c stateDelta, err error) {
-	err = json.Unmarshal(text, &c)
-	return c, err
+func decodeDelta(text []byte) (delta stateDelta, err error) {
+	err = json.Unmarshal(text, &delta)
+	return delta, err
 }
 
 // splice is an edit to a slice: at index At, Removed elements are replaced by Inserted.

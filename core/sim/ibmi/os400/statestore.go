@@ -91,15 +91,15 @@ func readState(d fsys.FS) (*state, *stateStore, error) {
 // checksum. It returns the number of valid bytes and the last checksum.
 func replay(st *state, content []byte, sum uint32) (size int64, last uint32, err error) {
 	for {
-		line, rest, ended := bytes.Cut(content, []byte("\n"))
+		line, rest, hasNewline := bytes.Cut(content, []byte("\n"))
 		text, next, ok := verifyChecksum(sum, line)
-		if !ended || !ok {
+		if !hasNewline || !ok {
 			st.receivers.touched = nil
 			return size, sum, nil
 		}
-		c, err := decodeDelta(text)
+		delta, err := decodeDelta(text)
 		if err == nil {
-			err = c.apply(st)
+			err = delta.apply(st)
 		}
 		if err != nil {
 			return 0, 0, fmt.Errorf("change at offset %d: %w", size, err)
@@ -115,12 +115,12 @@ func (store *stateStore) stage(next *state) error {
 		store.staged = next
 		return nil
 	}
-	c := diffStates(store.staged, next)
-	if c.isEmpty() {
+	delta := diffStates(store.staged, next)
+	if delta.isEmpty() {
 		store.staged = next
 		return nil
 	}
-	text, err := json.Marshal(c)
+	text, err := json.Marshal(delta)
 	if err != nil {
 		return err
 	}

@@ -5,24 +5,20 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"math/rand/v2"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
-	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// A crash either undoes an unforced deletion completely or not at all, and never undoes a
-// forced one. Deletions take effect oldest first.
+// A crash either undoes an unsynced deletion completely or not at all, and never undoes a
+// synced one. Deletions take effect oldest first.
 func TestCrashAmongDeletions(t *testing.T) {
 	crashModes := map[string]func(*crashtest.Disk, int){
 		"killed":    func(d *crashtest.Disk, _ int) { d.Kill() },
@@ -34,8 +30,8 @@ func TestCrashAmongDeletions(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			for n, ended := 0, false; !ended; n++ {
 				fx := newFixture(t, JournalSpec{}, Settings{})
-				fx.fill(8)
-				fx.stop()
+				fx.writeReceivers(8)
+				fx.stopWriter()
 				remaining := n
 				fx.disk.Fault(func(op crashtest.Op) error {
 					if remaining--; remaining < 0 {
@@ -43,11 +39,11 @@ func TestCrashAmongDeletions(t *testing.T) {
 					}
 					return nil
 				})
-				forced, err := deleteInBatches(fx, 8, 3)
+				synced, err := deleteInBatches(fx, 8, 3)
 				ended = err == nil
 				fx.disk.Fault(nil)
 				crash(fx.disk, n)
-				fx.checkAfterCrash(fmt.Sprintf("crash at %d", n), forced)
+				fx.checkAfterCrash(fmt.Sprintf("crash at %d", n), synced)
 			}
 		})
 	}
@@ -55,61 +51,61 @@ func TestCrashAmongDeletions(t *testing.T) {
 
 // deleteInBatches deletes the n oldest receivers and returns how many deletions were
 // durable before the first error.
-func deleteInBatches(fx *fixture, n, batchSize int) (forced int, err error) {
+func deleteInBatches(fx *fixture, n, batchSize int) (synced int, err error) {
 	for i := range n {
-		if err := fx.sys.DeleteReceiverLater(fx.t.Context(), batchJob, rcv(fmt.Sprintf("AMQA%06d", i)), ignoreInquiry); err != nil {
-			return forced, err
+		if err := fx.sys.DeleteReceiverNoSync(fx.t.Context(), batchJob, receiverID(fmt.Sprintf("AMQA%06d", i)), ignoreInquiry); err != nil {
+			return synced, err
 		}
 		if (i+1)%batchSize == 0 || i == n-1 {
 			if err := fx.sys.Force(); err != nil {
-				return forced, err
+				return synced, err
 			}
-			forced = i + 1
+			synced = i + 1
 		}
 	}
-	return forced, nil
+	return synced, nil
 }
 
-// checkAfterCrash reopens the system and checks that at least the forced deletions
-// persisted and that the remaining receivers have their files.
-func (fx *fixture) checkAfterCrash(when string, forced int) {
+// checkAfterCrash reopens the system, which had 9 receivers, and checks that at least the
+// synced deletions persisted and that the remaining receivers have their files.
+func (fx *fixture) checkAfterCrash(when string, synced int) {
 	fx.t.Helper()
 	sys, err := Open(fx.opts)
 	if err != nil {
 		fx.t.Fatalf("%s: %v", when, err)
 	}
 	fx.sys = sys
-	all := sys.Receivers(jrn)
-	if lost := 9 - len(all); lost < forced || all[0].Name != fmt.Sprintf("AMQA%06d", lost) {
-		fx.t.Fatalf("%s: %d deletions were forced, but the directory is %s", when, forced, fx.directory())
+	all := sys.Receivers(testJournal)
+	if deleted := 9 - len(all); deleted < synced || all[0].Name != fmt.Sprintf("AMQA%06d", deleted) {
+		fx.t.Fatalf("%s: %d deletions were synced, but the directory is %s", when, synced, fx.directory())
 	}
 	for _, r := range all {
 		if fx.sys.asp.FileSize(fx.sys.FileOf(r.ID)) == 0 {
 			fx.t.Fatalf("%s: %s is listed but has no file", when, r.ID)
 		}
 	}
-	fx.start()
-	if _, err := fx.w.read(); err != nil {
+	fx.startWriter()
+	if _, err := fx.writer.countReadable(); err != nil {
 		fx.t.Fatalf("%s: %v", when, err)
 	}
 	fx.switchReceiver() // the first change also removes leftover files
 	listed, err := fx.disk.List(libraryDir(library))
 	fx.must(err)
 	files := slices.DeleteFunc(listed, func(n string) bool { return !strings.HasSuffix(n, ".JRNRCV") })
-	if len(files) != len(fx.sys.Receivers(jrn)) {
-		fx.t.Fatalf("%s: %s, and files %v", when, fx.directory(), files)
+	if len(files) != len(fx.sys.Receivers(testJournal)) {
+		fx.t.Fatalf("%s: directory %s does not match the files %v", when, fx.directory(), files)
 	}
 }
 
 func TestChangeLogIsCompacted(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
-	fx.fill(2)
+	fx.writeReceivers(2)
 	size := func(name string) int64 { return fx.sys.asp.FileSize(name) }
 	peak := int64(0)
 	for i := range 2000 {
 		before := size(changesFileName)
-		fx.must(fx.sys.Lock(rcv("AMQA000000"), fmt.Sprint("JOB", i%7)))
-		fx.must(fx.sys.Unlock(rcv("AMQA000000"), fmt.Sprint("JOB", i%7)))
+		fx.must(fx.sys.Lock(receiverID("AMQA000000"), fmt.Sprint("JOB", i%7)))
+		fx.must(fx.sys.Unlock(receiverID("AMQA000000"), fmt.Sprint("JOB", i%7)))
 		if after := size(changesFileName); after > before && after-before > 400 {
 			t.Fatalf("lock and unlock used %d bytes", after-before)
 		}
@@ -120,7 +116,8 @@ func TestChangeLogIsCompacted(t *testing.T) {
 	}
 	want := fx.sys.state()
 	fx.reopen()
-	if diff := cmp.Diff(slices.Collect(want.receivers.all()), slices.Collect(fx.sys.state().receivers.all()), cmp.AllowUnexported(receiver{})); diff != "" && !strings.Contains(diff, "Counted") {
+	// reopen stops the writer, which updates the entry count of the attached receiver.
+	if diff := cmp.Diff(slices.Collect(want.receivers.all()), slices.Collect(fx.sys.state().receivers.all()), cmp.AllowUnexported(receiver{})); diff != "" && !strings.Contains(diff, "IsCountExact") {
 		t.Error(diff)
 	}
 }
@@ -128,8 +125,8 @@ func TestChangeLogIsCompacted(t *testing.T) {
 func TestReplayStopsAtInvalidLine(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	older := fx.readFile(changesFileName)
-	fx.must(fx.sys.CreateReceiver(rcv("X1"), 64))
-	fx.must(fx.sys.CreateReceiver(rcv("X2"), 64))
+	fx.must(fx.sys.CreateReceiver(receiverID("X1"), 64))
+	fx.must(fx.sys.CreateReceiver(receiverID("X2"), 64))
 	complete := fx.readFile(changesFileName)
 	lines := bytes.SplitAfter(complete[len(older):], []byte("\n"))
 	if len(lines) != 3 {
@@ -140,11 +137,11 @@ func TestReplayStopsAtInvalidLine(t *testing.T) {
 		content []byte
 		want    string
 	}{
-		{"complete", complete, "X1 X2"},
-		{"the last is torn", complete[:len(complete)-1], "X1"},
-		{"all are torn", append(slices.Clone(older), bytes.Repeat([]byte{0}, 300)...), ""},
-		{"one is missing", append(slices.Clone(older), lines[1]...), ""},
-		{"one is damaged", bytes.Replace(complete, []byte("X1"), []byte("X3"), 1), ""},
+		{"log is complete", complete, "X1 X2"},
+		{"last line is torn", complete[:len(complete)-1], "X1"},
+		{"all lines are torn", append(slices.Clone(older), bytes.Repeat([]byte{0}, 300)...), ""},
+		{"a line is missing", append(slices.Clone(older), lines[1]...), ""},
+		{"a line is damaged", bytes.Replace(complete, []byte("X1"), []byte("X3"), 1), ""},
 		{"trailing garbage", append(slices.Clone(complete), "00000000 {}\n"...), "X1 X2"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -184,142 +181,29 @@ func TestFailedWriteIsRolledBack(t *testing.T) {
 	for _, kind := range []crashtest.Kind{crashtest.Write, crashtest.Sync, crashtest.Open} {
 		t.Run(string(kind), func(t *testing.T) {
 			fx := newFixture(t, JournalSpec{}, Settings{})
-			fx.must(fx.sys.CreateReceiver(rcv("X1"), 64))
+			fx.must(fx.sys.CreateReceiver(receiverID("X1"), 64))
 			fx.disk.Fault(func(op crashtest.Op) error {
 				if op.Kind == kind && op.Name == changesFileName {
-					return errPower
+					return errPowerFailure
 				}
 				return nil
 			})
-			if err := fx.sys.CreateReceiver(rcv("X2"), 64); !errors.Is(err, errPower) {
-				t.Fatalf("got %v", err)
+			if err := fx.sys.CreateReceiver(receiverID("X2"), 64); !errors.Is(err, errPowerFailure) {
+				t.Fatalf("got %v, want the injected error", err)
 			}
 			fx.disk.Fault(nil)
-			fx.must(fx.sys.CreateReceiver(rcv("X3"), 64))
+			fx.must(fx.sys.CreateReceiver(receiverID("X3"), 64))
 			fx.disk.Crash()
 			sys, err := Open(fx.opts)
 			fx.must(err)
-			if _, err := sys.Receiver(rcv("X2")); err == nil {
+			if _, err := sys.Receiver(receiverID("X2")); err == nil {
 				t.Error("receiver exists although creating it failed")
 			}
-			if _, err := sys.Receiver(rcv("X3")); err != nil {
+			if _, err := sys.Receiver(receiverID("X3")); err != nil {
 				t.Error(err)
 			}
 		})
 	}
-}
-
-// Applying the delta between two states to the first yields the second.
-func TestDeltaRoundTrip(t *testing.T) {
-	testrun.Checks(t, 25, 300)
-	rapid.Check(t, func(rt *rapid.T) {
-		old := stateWithReceivers(rapid.IntRange(1, 600).Draw(rt, "receivers"))
-		content, err := old.encode()
-		if err != nil {
-			rt.Fatal(err)
-		}
-		current := old.clone()
-		for range rapid.IntRange(1, 20).Draw(rt, "edits") {
-			randomEdit(rt, current)
-		}
-		c := diffStates(old, current)
-		copied, err := decodeState(content)
-		if err != nil {
-			rt.Fatal(err)
-		}
-		if err := c.apply(copied); err != nil {
-			rt.Fatal(err)
-		}
-		got, err := copied.encode()
-		want, err2 := current.encode()
-		if err := errors.Join(err, err2); err != nil {
-			rt.Fatal(err)
-		}
-		if !bytes.Equal(got, want) {
-			rt.Fatalf("delta %+v results in\n%s\nwant\n%s", c, got, want)
-		}
-		if reencoded, _ := old.encode(); !bytes.Equal(reencoded, content) {
-			rt.Fatal("editing the clone modified the original")
-		}
-	})
-}
-
-// randomEdit changes st as a command might.
-func randomEdit(rt *rapid.T, st *state) {
-	j := st.journals[jrn]
-	anyReceiver := func() ID { return rapid.SampledFrom(slices.Collect(st.receivers.all())).Draw(rt, "receiver").ID }
-	switch rapid.IntRange(0, 7).Draw(rt, "edit") {
-	case 0:
-		if len(j.Directory) > 1 {
-			st.discard(j.Directory[0])
-		}
-	case 1:
-		if id := anyReceiver(); st.receivers.get(id).Status != Attached {
-			st.discard(id)
-		}
-	case 2:
-		st.receivers.put(receiver{ID: rcv(fmt.Sprintf("B%03d", rapid.IntRange(0, 999).Draw(rt, "name"))), Status: Empty, Threshold: 1})
-	case 3:
-		st.lock(anyReceiver(), fmt.Sprint("JOB", rapid.IntRange(0, 2).Draw(rt, "job")))
-	case 4:
-		st.unlock(anyReceiver(), func(string) bool { return true })
-	case 5:
-		j.Suspended = !j.Suspended
-		st.journals[jrn] = j
-	case 6:
-		st.Replies = appended(st.Replies, ReplyEntry{len(st.Replies), "CPA7025", "I"})
-	case 7:
-		id := ID{library, "OTHER"}
-		if _, exists := st.journals[id]; exists {
-			delete(st.journals, id)
-		} else {
-			st.journals[id] = journal{JournalSpec: JournalSpec{ID: id}, Remote: true}
-		}
-	}
-}
-
-// An unexported state field is persisted only if stateDelta handles it explicitly.
-func TestDeltaCoversAllStateFields(t *testing.T) {
-	for _, field := range reflect.VisibleFields(reflect.TypeFor[state]()) {
-		if !field.IsExported() && !slices.Contains([]string{"journals", "receivers", "locks"}, field.Name) {
-			t.Errorf("state field %s is not persisted", field.Name)
-		}
-	}
-}
-
-func TestReceiverMap(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
-		var c receiverMap
-		want := map[ID]receiver{}
-		for range rapid.IntRange(0, 1500).Draw(rt, "steps") {
-			id := ID{rapid.SampledFrom([]string{"A", "B"}).Draw(rt, "library"), fmt.Sprint(rapid.IntRange(0, 800).Draw(rt, "name"))}
-			before := c.clone()
-			n := before.count()
-			if rapid.IntRange(0, 2).Draw(rt, "drop") == 0 {
-				c.remove(id)
-				delete(want, id)
-			} else {
-				r := receiver{ID: id, Threshold: rapid.Int64().Draw(rt, "threshold")}
-				c.put(r)
-				want[id] = r
-			}
-			if before.count() != n {
-				rt.Fatal("clone was modified")
-			}
-		}
-		if got := slices.Collect(c.all()); !slices.Equal(got, sortedValues(want)) {
-			rt.Fatalf("got %d receivers, want %d, or the order differs", len(got), len(want))
-		}
-		bulk, duplicate := newReceiverMap(slices.Collect(maps.Values(want)))
-		if duplicate != (ID{}) || !slices.Equal(slices.Collect(bulk.all()), sortedValues(want)) || bulk.count() != len(want) {
-			rt.Fatal("bulk-loaded map differs")
-		}
-		for id, r := range want {
-			if got, ok := c.find(id); !ok || got != r || !bulk.has(id) {
-				rt.Fatalf("%v is not found", id)
-			}
-		}
-	})
 }
 
 func FuzzChanges(f *testing.F) {
@@ -357,8 +241,8 @@ func FuzzChanges(f *testing.F) {
 	})
 }
 
-// BenchmarkDeleteLater measures the in-memory cost of deleting one of 10,000 receivers.
-func BenchmarkDeleteLater(b *testing.B) {
+// BenchmarkDeleteNoSync measures the in-memory cost of deleting one of 10,000 receivers.
+func BenchmarkDeleteNoSync(b *testing.B) {
 	const n = 10_000
 	d := crashtest.New()
 	sys, err := Create(Options{Disk: d, Now: time.Now}, Settings{Name: "SYS1"})
@@ -374,9 +258,9 @@ func BenchmarkDeleteLater(b *testing.B) {
 			b.StartTimer()
 		}
 		if remaining%256 == 0 {
-			sys.store.buffer = nil // simulate a force
+			sys.store.buffer = nil // simulate a sync
 		}
-		if err := sys.DeleteReceiverLater(b.Context(), batchJob, oldestReceiver(sys.state().journals[jrn].Directory), ignoreInquiry); err != nil {
+		if err := sys.DeleteReceiverNoSync(b.Context(), batchJob, oldestReceiver(sys.state().journals[testJournal].Directory), ignoreInquiry); err != nil {
 			b.Fatal(err)
 		}
 	}

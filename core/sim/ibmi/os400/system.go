@@ -20,7 +20,7 @@ import (
 // with no system lock held.
 type System struct {
 	opts   Options
-	asp    *quota.Disk // the system ASP: all files below the root
+	asp    *quota.Disk // the system auxiliary storage pool (ASP): all files below the root
 	queues *queueStore
 
 	current  atomic.Pointer[state]
@@ -139,7 +139,7 @@ func (s *System) SetCapacity(bytes int64) error {
 	if bytes < 0 {
 		return fmt.Errorf("invalid ASP capacity %d", bytes)
 	}
-	err := s.change(func(st *state) error {
+	err := s.update(func(st *state) error {
 		st.Settings.Capacity = bytes
 		return nil
 	})
@@ -151,7 +151,7 @@ func (s *System) SetCapacity(bytes int64) error {
 }
 
 // update calls updateLocked with s.mu held.
-func (s *System) change(fn func(*state) error) error {
+func (s *System) update(fn func(*state) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.updateLocked(fn)
@@ -160,7 +160,7 @@ func (s *System) change(fn func(*state) error) error {
 // updateLocked applies fn to a clone of the state, saves it durably and publishes it. If
 // fn or the write fails, the state is unchanged. The caller must hold s.mu.
 func (s *System) updateLocked(fn func(*state) error) error {
-	if err := s.force(); err != nil {
+	if err := s.syncLocked(); err != nil {
 		return err
 	}
 	before := s.state()
@@ -176,10 +176,10 @@ func (s *System) updateLocked(fn func(*state) error) error {
 	return s.reclaim()
 }
 
-// updateLater is like updateLocked but does not write. The change becomes durable, and
-// unused files are removed, with the next force or update. A crash before that undoes it
+// updateNoSync is like updateLocked but does not write. The change becomes durable, and
+// unused files are removed, with the next sync or update. A crash before that undoes it
 // and all later changes.
-func (s *System) updateLater(fn func(*state) error) error {
+func (s *System) updateNoSync(fn func(*state) error) error {
 	next, err := s.stageNext(fn)
 	if err != nil {
 		return err
@@ -197,20 +197,20 @@ func (s *System) stageNext(fn func(*state) error) (*state, error) {
 	return next, s.store.stage(next)
 }
 
-// Force makes the deletions of [System.DeleteReceiverLater] durable and frees their
+// Sync makes the deletions of [System.DeleteReceiverNoSync] durable and frees their
 // storage. It can be retried after an error.
-func (s *System) Force() error {
+func (s *System) Force /*rename:Force:Sync*/ () error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.force(); err != nil {
+	if err := s.syncLocked(); err != nil {
 		return fmt.Errorf("saving the state of system %s: %w", s.Settings().Name, err)
 	}
 	return nil
 }
 
-// force is Force for callers that hold s.mu. Files are removed only after the state is
-// durable, so that a crash cannot bring back a receiver without its entries.
-func (s *System) force() error {
+// syncLocked is Sync for callers that hold s.mu. Files are removed only after the state
+// is durable, so that a crash cannot bring back a receiver without its entries.
+func (s *System) syncLocked() error {
 	if err := s.store.flush(); err != nil {
 		return err
 	}

@@ -58,7 +58,7 @@ const (
 )
 
 // Number is a five-digit receiver directory number: a two-digit chain and a three-digit
-// position.
+// place in that chain.
 type Number struct{ Chain, Place int }
 
 // Receiver describes a journal receiver. Times are in the system's zone, have a
@@ -189,19 +189,19 @@ const (
 
 // Message is a message on a queue.
 type Message struct {
-	Key      uint64 // unique on the system; assigned by Send
-	ID       string // AMQ7460, CPI70E3
-	Kind     MessageKind
-	Severity int
-	Sent     time.Time
-	Text     string
-	Help     string // second-level text
-	Tokens   string // substitution data
-	Job      string // 123456/QMQM/AMQALMPX
-	User     string
-	Program  string
-	Of       uint64 // for a reply, the key of the inquiry
-	Answered bool   // for an inquiry, whether it was answered
+	Key        uint64 // unique on the system; assigned by Send
+	ID         string // AMQ7460, CPI70E3
+	Kind       MessageKind
+	Severity   int
+	Sent       time.Time
+	Text       string
+	Help       string // second-level text
+	Tokens     string // substitution data
+	Job        string // 123456/QMQM/AMQALMPX
+	User       string
+	Program    string
+	InquiryKey uint64 `json:"Of"` // for a reply, the key of the inquiry
+	Answered   bool   // for an inquiry, whether it was answered
 }
 
 // Job is the job that runs a command.

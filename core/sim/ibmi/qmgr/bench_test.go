@@ -11,10 +11,10 @@ import (
 // BenchmarkUnits simulates a busy application: each unit of work puts and gets ten
 // persistent 500-byte messages, and every hundredth is forced. The goal is a million
 // messages in under 30 seconds.
-func BenchmarkUnits(b *testing.B) {
-	ctx := b.Context()
+func BenchmarkUnits(fx *testing.B) {
+	ctx := fx.Context()
 	c := &fakeClock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
-	sys, err := os400.Create(os400.Options{Disk: fsys.At(b.TempDir()), Now: c.read}, os400.Settings{Name: "PAY1"})
+	sys, err := os400.Create(os400.Options{Disk: fsys.At(fx.TempDir()), Now: c.tick}, os400.Settings{Name: "PAY1"})
 	var m *Manager
 	if err == nil {
 		m, err = Create(ctx, sys, Spec{Name: "TEST"})
@@ -26,7 +26,7 @@ func BenchmarkUnits(b *testing.B) {
 		err = m.DefineQueue(ctx, "A", nil)
 	}
 	message := sizedMessage(500)
-	for n := 0; b.Loop() && err == nil; n++ {
+	for n := 0; fx.Loop() && err == nil; n++ {
 		var u *Unit
 		u, err = m.Begin("BATCH")
 		for i := 0; i < 10 && err == nil; i++ {
@@ -42,7 +42,7 @@ func BenchmarkUnits(b *testing.B) {
 		}
 	}
 	if err != nil {
-		b.Fatal(err)
+		fx.Fatal(err)
 	}
-	b.ReportMetric(float64(b.N*10)/b.Elapsed().Seconds(), "messages/s")
+	fx.ReportMetric(float64(fx.N*10)/fx.Elapsed().Seconds(), "messages/s")
 }

@@ -10,14 +10,16 @@ import (
 // eventRule says whether an event causes a checkpoint and publishes the recovery points.
 type eventRule struct {
 	name event
-	// checkpoint is set if the event causes a checkpoint, and byEngine if the engine
-	// takes it itself.
-	checkpoint, byEngine bool
+	// takesCheckpoint is set if the event causes a checkpoint, and takenByEngine if the
+	// engine takes it itself.
+	takesCheckpoint, takenByEngine bool
 	// publish is set if the event sends AMQ7460 and AMQ7462 and updates AMQJRNINF.
 	publish bool
-	source  string
+	// where IBM documents the rule
+	source string
 }
 
+// event is something that may cause a checkpoint.
 type event string
 
 const (
@@ -39,12 +41,12 @@ const (
 
 // eventRules has one rule for every event.
 var eventRules = []eventRule{
-	{name: onStart, checkpoint: true, byEngine: true, publish: true, source: checkpointsTopic + ", " + journalTopic},
-	{name: onEnd, checkpoint: true, byEngine: true, source: checkpointsTopic + "; not listed in " + journalTopic},
-	{name: onInterval, checkpoint: true, source: checkpointsTopic + "; not every checkpoint publishes"},
-	{name: onRecords, checkpoint: true, source: checkpointsTopic + "; not every checkpoint publishes"},
-	{name: onAutoChange, checkpoint: true, publish: true, source: checkpointsTopic + ", " + journalTopic},
-	{name: onAllImages, checkpoint: true, publish: true, source: "RCDMQMIMG, " + checkpointsTopic + ", " + journalTopic},
+	{name: onStart, takesCheckpoint: true, takenByEngine: true, publish: true, source: checkpointsTopic + ", " + journalTopic},
+	{name: onEnd, takesCheckpoint: true, takenByEngine: true, source: checkpointsTopic + "; not listed in " + journalTopic},
+	{name: onInterval, takesCheckpoint: true, source: checkpointsTopic + "; not every checkpoint publishes"},
+	{name: onRecords, takesCheckpoint: true, source: checkpointsTopic + "; not every checkpoint publishes"},
+	{name: onAutoChange, takesCheckpoint: true, publish: true, source: checkpointsTopic + ", " + journalTopic},
+	{name: onAllImages, takesCheckpoint: true, publish: true, source: "RCDMQMIMG, " + checkpointsTopic + ", " + journalTopic},
 	{name: onSomeImages, source: "RCDMQMIMG: images without a checkpoint"},
 	{name: onManualChange, source: "inferred: not listed in " + checkpointsTopic},
 }
@@ -55,7 +57,7 @@ func (m *Manager) handleEvent(ctx context.Context, name event, e *engine.Engine)
 		if rule.name != name {
 			continue
 		}
-		if rule.checkpoint && !rule.byEngine {
+		if rule.takesCheckpoint && !rule.takenByEngine {
 			if _, err := e.Checkpoint(ctx); err != nil {
 				return fmt.Errorf("checkpoint on %s: %w", name, err)
 			}
@@ -98,11 +100,11 @@ func (m *Manager) checkpointIfDue(ctx context.Context) error {
 		return err
 	}
 	if name == onAutoChange {
-		m.writer.changed.Store(false) // clear it first, so that a concurrent change is not missed
+		m.writer.checkpointDue.Store(false) // clear it first, so that a concurrent change is not missed
 	}
 	err := m.handleEvent(ctx, name, m.engine)
 	if err != nil && name == onAutoChange {
-		m.writer.changed.Store(true)
+		m.writer.checkpointDue.Store(true)
 	}
 	return err
 }
@@ -111,7 +113,7 @@ func (m *Manager) checkpointIfDue(ctx context.Context) error {
 // records (IBM MQ, "Checkpoints on IBM MQ for IBM i").
 func (m *Manager) dueEvent() event {
 	records, _ := m.engine.Written()
-	if m.writer.changed.Load() {
+	if m.writer.checkpointDue.Load() {
 		return onAutoChange
 	}
 	if records < engine.MinIntervalOperations {
@@ -134,15 +136,15 @@ func (m *Manager) write(ctx context.Context, op string, fn func(*engine.Engine) 
 		if err := m.toEscape(m.writer.log.Full()); err != nil {
 			return err
 		}
-		before := uint64(0)
-		full := m.fullReported.Load()
-		if full {
-			_, before = e.Written()
+		recordsBefore := uint64(0)
+		wasFull := m.fullReported.Load()
+		if wasFull {
+			_, recordsBefore = e.Written()
 		}
 		if err := m.toEscape(fn(e)); err != nil {
 			return err
 		}
-		if _, now := e.Written(); full && now > before {
+		if _, recordsAfter := e.Written(); wasFull && recordsAfter > recordsBefore {
 			m.fullReported.Store(false) // the journal accepts entries again
 		}
 		if m.checkpointMu.TryLock() {

@@ -10,54 +10,58 @@ import (
 
 // Applications and queries run concurrently with automatic and manual receiver changes.
 func TestConcurrent(t *testing.T) {
-	images := func(s *fixture) error {
-		_, err := s.m.RecordImages(t.Context(), Selection{Name: "*ALL", Type: "*ALL", Checkpoint: true})
+	recordImages := func(fx *fixture) error {
+		_, err := fx.manager.RecordImages(t.Context(), Selection{Name: "*ALL", Type: "*ALL", Checkpoint: true})
 		return err
 	}
-	change := func(s *fixture) error {
-		return s.sys.ChangeJournal(t.Context(), s.m.Journal(), os400.Change{Receiver: "*GEN"})
+	changeReceiver := func(fx *fixture) error {
+		return fx.sys.ChangeJournal(t.Context(), fx.manager.Journal(), os400.Change{Receiver: "*GEN"})
 	}
-	for name, c := range map[string]struct {
+	for name, test := range map[string]struct {
+		// receiver threshold in KB; the small one causes automatic changes
 		threshold  int64
 		background []func(*fixture) error
 	}{
-		"automatic":            {64, []func(*fixture) error{images, images}},
-		"automatic and manual": {64, []func(*fixture) error{images, change, change}},
-		"manual":               {defaultThreshold, []func(*fixture) error{images, change, change}},
+		"automatic receiver changes":            {64, []func(*fixture) error{recordImages, recordImages}},
+		"automatic and manual receiver changes": {64, []func(*fixture) error{recordImages, changeReceiver, changeReceiver}},
+		"manual receiver changes":               {defaultThreshold, []func(*fixture) error{recordImages, changeReceiver, changeReceiver}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newFixture(t, t, Spec{Threshold: c.threshold})
+			fx := newFixture(t, t, Spec{Threshold: test.threshold})
 			var wg sync.WaitGroup
 			for n := range 8 {
-				wg.Go(func() { s.runApplication(n) })
+				wg.Go(func() { fx.runApplication(n) })
 			}
-			for _, fn := range c.background {
+			for _, operation := range test.background {
 				wg.Go(func() {
 					for range 5 {
-						if err := fn(s); err != nil {
+						if err := operation(fx); err != nil {
 							t.Error(err)
 						}
 					}
 				})
 			}
-			wg.Go(s.pollStatus)
+			wg.Go(fx.pollStatus)
 			wg.Wait()
-			before := len(s.receivers())
-			s.powerFail()
-			s.start()
-			if a, b := len(s.bodies("A")), len(s.bodies("B")); a != 200 || b != 24 || before < 5 {
-				t.Errorf("%d and %d messages, %d receivers", a, b, before)
+			receivers := len(fx.receivers())
+			fx.powerFail()
+			fx.start()
+			// Each of the 8 applications put 25 messages on queue A and 3 on queue B.
+			if depthA, depthB := len(fx.bodies("A")), len(fx.bodies("B")); depthA != 200 || depthB != 24 || receivers < 5 {
+				t.Errorf("%d messages on A, %d on B, %d receivers; want 200, 24 and at least 5", depthA, depthB, receivers)
 			}
-			s.checkEntryCounts()
-			s.recoverAllQueues()
+			fx.checkEntryCounts()
+			fx.recoverAllQueues()
 		})
 	}
 }
 
-func (s *fixture) runApplication(n int) {
-	ctx := s.testT.Context()
+// runApplication puts 25 messages on queue A, each in its own unit of work. With every
+// tenth it also puts one on queue B.
+func (fx *fixture) runApplication(id int) {
+	ctx := fx.outerT.Context()
 	for i := range 25 {
-		u, err := s.m.Begin(fmt.Sprint("APP", n))
+		u, err := fx.manager.Begin(fmt.Sprint("APP", id))
 		if err == nil {
 			_, err = u.Put(ctx, "A", sizedMessage(1000))
 		}
@@ -65,17 +69,18 @@ func (s *fixture) runApplication(n int) {
 			err = u.Commit(ctx)
 		}
 		if err == nil && i%10 == 0 {
-			_, err = s.m.Put(ctx, "B", sizedMessage(2000))
+			_, err = fx.manager.Put(ctx, "B", sizedMessage(2000))
 		}
 		if err != nil {
-			s.t.Errorf("application %d: %v", n, err)
+			fx.t.Errorf("application %d: %v", id, err)
 		}
 	}
 }
 
-func (s *fixture) pollStatus() {
+// pollStatus calls the query methods, so that the race detector can check them.
+func (fx *fixture) pollStatus() {
 	for range 50 {
-		_, _, _, _ = s.m.Status(), s.m.Points(), s.m.Queues(), s.m.Transactions()
-		_ = s.sys.Receivers(s.m.Journal())
+		_, _, _, _ = fx.manager.Status(), fx.manager.Points(), fx.manager.Queues(), fx.manager.Transactions()
+		_ = fx.sys.Receivers(fx.manager.Journal())
 	}
 }

@@ -16,9 +16,9 @@ var errSystemDown = errors.New("the system is down")
 
 // failDiskAfter makes every disk operation after the given number fail. It returns a
 // function that counts the operations attempted.
-func (s *fixture) failDiskAfter(operations int) (used func() int) {
+func (fx *fixture) failDiskAfter(operations int) (countOperations func() int) {
 	n := 0
-	s.disk.Fault(func(crashtest.Op) error {
+	fx.disk.Fault(func(crashtest.Op) error {
 		if n++; n > operations {
 			return errSystemDown
 		}
@@ -30,54 +30,54 @@ func (s *fixture) failDiskAfter(operations int) (used func() int) {
 // After a crash at any point of the workload, acknowledged messages survive exactly once
 // and the workload can run again.
 func TestCrashDuringWorkload(t *testing.T) {
-	baseline := defaultFixture(t)
-	used := baseline.failDiskAfter(1 << 30)
+	baseline := newDefaultFixture(t)
+	countOperations := baseline.failDiskAfter(1 << 30)
 	if acknowledged, err := runWorkload(baseline); err != nil || len(acknowledged) != 24 {
-		t.Fatalf("%d messages, %v", len(acknowledged), err)
+		t.Fatalf("workload without a fault: %d messages, error %v", len(acknowledged), err)
 	}
-	step := max(1, used()/testrun.Pick(25, 150))
-	for operations := 0; operations < used(); operations += step {
-		s := defaultFixture(t)
-		s.failDiskAfter(operations)
-		acknowledged, err := runWorkload(s)
+	step := max(1, countOperations()/testrun.Pick(25, 150))
+	for operations := 0; operations < countOperations(); operations += step {
+		fx := newDefaultFixture(t)
+		fx.failDiskAfter(operations)
+		acknowledged, err := runWorkload(fx)
 		if err == nil {
 			t.Fatalf("workload succeeded although the disk failed after %d operations", operations)
 		}
-		s.disk.Fault(nil)
-		s.disk.CrashAfter(int64(operations%7) * 300)
-		_ = s.m.Crash(t.Context())
-		s.reopen()
-		s.resumeOrStart()
-		got := s.bodies("A")
+		fx.disk.Fault(nil)
+		fx.disk.CrashAfter(int64(operations%7) * 300)
+		_ = fx.manager.Crash(t.Context())
+		fx.reopen()
+		fx.resumeOrStart()
+		got := fx.bodies("A")
 		if n := len(acknowledged); len(got) < n || !slices.Equal(got[:n], acknowledged) || len(got) > n+1 {
 			t.Fatalf("crash after %d operations: %d messages, %d were acknowledged", operations, len(got), n)
 		}
-		s.checkEntryCounts()
-		if _, err := runWorkload(s); err != nil {
+		fx.checkEntryCounts()
+		if _, err := runWorkload(fx); err != nil {
 			t.Fatalf("crash after %d operations, second run: %v", operations, err)
 		}
 	}
 }
 
-func (s *fixture) resumeOrStart() {
-	s.t.Helper()
-	if s.m.Suspended() {
-		s.must(s.m.Resume(s.testT.Context()))
+func (fx *fixture) resumeOrStart() {
+	fx.t.Helper()
+	if fx.manager.Suspended() {
+		fx.must(fx.manager.Resume(fx.outerT.Context()))
 		return
 	}
-	s.start()
+	fx.start()
 }
 
 // runWorkload runs a typical night's operations and returns the acknowledged messages on
 // queue A.
-func runWorkload(s *fixture) ([]string, error) {
-	ctx := s.testT.Context()
+func runWorkload(fx *fixture) ([]string, error) {
+	ctx := fx.outerT.Context()
 	var acknowledged []string
 	put := func() error {
 		for range 8 {
 			m := sizedMessage(4000)
 			m.Body = append(m.Body, fmt.Sprint(len(acknowledged))...)
-			if _, err := s.m.Put(ctx, "A", m); err != nil {
+			if _, err := fx.manager.Put(ctx, "A", m); err != nil {
 				return err
 			}
 			acknowledged = append(acknowledged, string(m.Body))
@@ -87,18 +87,18 @@ func runWorkload(s *fixture) ([]string, error) {
 	for _, fn := range []func() error{
 		put,
 		func() error {
-			return s.sys.ChangeJournal(ctx, s.m.Journal(), os400.Change{Receiver: "*GEN"})
+			return fx.sys.ChangeJournal(ctx, fx.manager.Journal(), os400.Change{Receiver: "*GEN"})
 		},
 		put,
-		func() error { return s.m.Suspend(ctx) },
-		func() error { return s.m.Resume(ctx) },
+		func() error { return fx.manager.Suspend(ctx) },
+		func() error { return fx.manager.Resume(ctx) },
 		func() error {
-			_, err := s.m.RecordImages(ctx, Selection{Name: "*ALL", Type: "*ALL", Checkpoint: true})
+			_, err := fx.manager.RecordImages(ctx, Selection{Name: "*ALL", Type: "*ALL", Checkpoint: true})
 			return err
 		},
 		put,
-		func() error { return s.m.End(ctx, EndOptions{Images: true}) },
-		func() error { _, err := s.m.Start(ctx); return err },
+		func() error { return fx.manager.End(ctx, EndOptions{Images: true}) },
+		func() error { _, err := fx.manager.Start(ctx); return err },
 	} {
 		if err := fn(); err != nil {
 			return acknowledged, err
@@ -110,27 +110,27 @@ func runWorkload(s *fixture) ([]string, error) {
 // After a crash at any point of CRTMQM, the queue manager either works or is unknown and
 // can be created again.
 func TestCrashDuringCreate(t *testing.T) {
-	baseline := defaultFixture(t)
-	used := baseline.failDiskAfter(1 << 30)
+	baseline := newDefaultFixture(t)
+	countOperations := baseline.failDiskAfter(1 << 30)
 	_, err := Create(t.Context(), baseline.sys, Spec{Name: "OTHER"})
 	baseline.must(err)
-	for operations := 0; operations < used(); operations += max(1, used()/40) {
-		s := defaultFixture(t)
-		s.failDiskAfter(operations)
-		if _, err := Create(t.Context(), s.sys, Spec{Name: "OTHER"}); err == nil {
+	for operations := 0; operations < countOperations(); operations += max(1, countOperations()/40) {
+		fx := newDefaultFixture(t)
+		fx.failDiskAfter(operations)
+		if _, err := Create(t.Context(), fx.sys, Spec{Name: "OTHER"}); err == nil {
 			t.Fatalf("created with %d operations", operations)
 		}
-		s.disk.Fault(nil)
-		s.disk.Crash()
-		_ = s.m.Crash(t.Context())
-		s.reopen()
-		m, err := Open(s.sys, "OTHER")
+		fx.disk.Fault(nil)
+		fx.disk.Crash()
+		_ = fx.manager.Crash(t.Context())
+		fx.reopen()
+		m, err := Open(fx.sys, "OTHER")
 		if errors.Is(err, ErrUnknown) {
-			m, err = Create(t.Context(), s.sys, Spec{Name: "OTHER"})
+			m, err = Create(t.Context(), fx.sys, Spec{Name: "OTHER"})
 		}
-		s.must(err)
+		fx.must(err)
 		_, err = m.Start(t.Context())
-		s.must(err)
+		fx.must(err)
 		if err := m.Browse("SYSTEM.DEAD.LETTER.QUEUE", func(engine.Message) bool { return true }); err != nil {
 			t.Fatalf("crash after %d operations: %v", operations, err)
 		}

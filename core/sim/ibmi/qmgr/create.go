@@ -80,14 +80,14 @@ func newManager(sys *os400.System, spec Spec) (*Manager, error) {
 	if err := checkName(spec.Name); err != nil {
 		return nil, err
 	}
-	known, all, err := readRegistry(sys)
-	if err == nil && len(all) == 0 {
+	managers, stanzas, err := readRegistry(sys)
+	if err == nil && len(stanzas) == 0 {
 		err = createRegistry(sys)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(known, func(e registryEntry) bool { return e.name == spec.Name }) {
+	if slices.ContainsFunc(managers, func(e registryEntry) bool { return e.name == spec.Name }) {
 		return nil, ErrExists
 	}
 	if spec.Threshold == 0 {
@@ -114,7 +114,7 @@ func newManager(sys *os400.System, spec Spec) (*Manager, error) {
 	directory := directoryFor(spec.Name, func(d string) bool {
 		_, err := sys.ReadFile(statePath(d))
 		return !errors.Is(err, fs.ErrNotExist) ||
-			slices.ContainsFunc(known, func(e registryEntry) bool { return strings.EqualFold(e.directory, d) })
+			slices.ContainsFunc(managers, func(e registryEntry) bool { return strings.EqualFold(e.directory, d) })
 	})
 	return &Manager{sys: sys, spec: spec, directory: directory, applications: engine.NewApplicationTable(nil)}, nil
 }
@@ -138,23 +138,23 @@ func (m *Manager) createSystemObjects() error {
 // createMQObjects starts a new log, defines the queue manager object, catalogue and
 // SYSTEM queues in it, and ends the engine.
 func (m *Manager) createMQObjects(ctx context.Context) error {
-	o, err := m.openJournal()
+	writer, err := m.openJournal()
 	if err != nil {
 		return err
 	}
 	var id wal.ID
 	_, _ = rand.Read(id[:]) // never fails
-	e, err := engine.Create(ctx, o, m.engineOptions(o), id)
+	e, err := engine.Create(ctx, writer, m.engineOptions(writer), id)
 	if err != nil {
-		return errors.Join(err, o.log.Close(0))
+		return errors.Join(err, writer.log.Close(0))
 	}
-	o.engine.Store(e)
+	writer.engine.Store(e)
 	for _, ref := range initialObjects(m.spec.Name) {
 		if err := e.Define(ctx, ref, nil); err != nil {
-			return errors.Join(err, e.Crash(), o.log.Close(o.Entries()))
+			return errors.Join(err, e.Crash(), writer.log.Close(writer.Entries()))
 		}
 	}
-	return errors.Join(e.End(ctx), o.log.Close(o.Entries()))
+	return errors.Join(e.End(ctx), writer.log.Close(writer.Entries()))
 }
 
 func initialObjects(name string) []engine.Ref {
@@ -165,11 +165,11 @@ func initialObjects(name string) []engine.Ref {
 	return refs
 }
 
-func (m *Manager) engineOptions(o *journalWriter) engine.Options {
+func (m *Manager) engineOptions(writer *journalWriter) engine.Options {
 	return engine.Options{
 		Disk:      m.sys.Disk(),
 		Folder:    os400.Path(m.path("objects")),
-		Threshold: o.log.Threshold(),
+		Threshold: writer.log.Threshold(),
 		Essential: func(r engine.Ref) bool { return r.Kind == kindManager || r.Kind == kindCatalogue },
 		NoSync:    m.spec.NoSync,
 	}

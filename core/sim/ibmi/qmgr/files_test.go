@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-const marker = "no other file has this"
+const bodyMarker = "no other file has this"
 
 // createOnDisk creates a queue manager in root, puts messages on queue A, and suspends or
 // ends it.
@@ -22,7 +22,7 @@ func createOnDisk(t *testing.T, root string, suspend bool) {
 	t.Helper()
 	ctx := t.Context()
 	c := &fakeClock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
-	sys, err := os400.Create(os400.Options{Disk: fsys.At(root), Now: c.read}, os400.Settings{Name: "PAY1"})
+	sys, err := os400.Create(os400.Options{Disk: fsys.At(root), Now: c.tick}, os400.Settings{Name: "PAY1"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +35,7 @@ func createOnDisk(t *testing.T, root string, suspend bool) {
 	}
 	for range 20 {
 		if err == nil {
-			_, err = m.Put(ctx, "A", textMessage(strings.Repeat(marker+" ", 250)))
+			_, err = m.Put(ctx, "A", textMessage(strings.Repeat(bodyMarker+" ", 250)))
 		}
 	}
 	if err != nil {
@@ -45,7 +45,7 @@ func createOnDisk(t *testing.T, root string, suspend bool) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err = u.Put(ctx, "A", textMessage(marker)); err == nil {
+	if _, err = u.Put(ctx, "A", textMessage(bodyMarker)); err == nil {
 		err = u.Prepare(ctx, nil)
 	}
 	if err == nil && suspend {
@@ -89,7 +89,7 @@ func TestBodiesOnlyInDataFiles(t *testing.T) {
 				t.Fatal(err)
 			}
 			switch {
-			case !bytes.Contains(content, []byte(marker)):
+			case !bytes.Contains(content, []byte(bodyMarker)):
 			case isDataFile(name):
 				found++
 			default:
@@ -109,7 +109,7 @@ func TestRestartWithMissingFile(t *testing.T) {
 	createOnDisk(t, root, false)
 	all := slices.DeleteFunc(listFiles(t, root), isDataFile)
 	if len(all) < 6 {
-		t.Fatalf("only %q", all)
+		t.Fatalf("too few files to test: %q", all)
 	}
 	restarted := 0
 	for _, name := range all {
@@ -143,7 +143,7 @@ func TestRestartWithMissingFile(t *testing.T) {
 // restartIn starts the queue manager in root and counts its messages.
 func restartIn(t *testing.T, root string) (int, error) {
 	c := &fakeClock{now: time.Date(2026, 5, 29, 2, 0, 0, 0, time.UTC)}
-	sys, err := os400.Open(os400.Options{Disk: fsys.At(root), Now: c.read})
+	sys, err := os400.Open(os400.Options{Disk: fsys.At(root), Now: c.tick})
 	if err != nil {
 		return 0, err
 	}

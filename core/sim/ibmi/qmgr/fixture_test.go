@@ -26,13 +26,13 @@ type tester interface {
 	Errorf(string, ...any)
 }
 
-// fakeClock advances by a millisecond on every read.
+// fakeClock advances by a millisecond each time it is read with tick.
 type fakeClock struct {
 	mu  sync.Mutex
 	now time.Time
 }
 
-func (c *fakeClock) read() time.Time {
+func (c *fakeClock) tick() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.now = c.now.Add(time.Millisecond)
@@ -65,208 +65,213 @@ func (d *tracingFS) reset() { d.mu.Lock(); d.opened = nil; d.mu.Unlock() }
 
 // fixture is a system with one queue manager on a disk that can crash.
 type fixture struct {
-	t      tester
-	testT  *testing.T
-	disk   *crashtest.Disk
-	tracer *tracingFS
-	clock  *fakeClock
-	sys    *os400.System
-	m      *Manager
+	// reports failures; a *rapid.T in property tests
+	t tester
+	// the enclosing test, for its context
+	outerT  *testing.T
+	disk    *crashtest.Disk
+	tracer  *tracingFS
+	clock   *fakeClock
+	sys     *os400.System
+	manager *Manager
 }
 
-// newFixture returns a fixture with a running queue manager and queues A and B.
-func newFixture(t tester, testT *testing.T, spec Spec) *fixture {
+// newFixture returns a fixture with a running queue manager and queues A and B. An
+// ordinary test passes its *testing.T twice.
+func newFixture(t tester, outerT *testing.T, spec Spec) *fixture {
 	t.Helper()
 	d := crashtest.New()
-	s := &fixture{t: t, testT: testT, disk: d, tracer: &tracingFS{FS: d}}
-	s.clock = &fakeClock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("CEST", 7200))}
+	fx := &fixture{t: t, outerT: outerT, disk: d, tracer: &tracingFS{FS: d}}
+	fx.clock = &fakeClock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("CEST", 7200))}
 	var err error
-	s.sys, err = os400.Create(s.options(), os400.Settings{Name: "PAY1"})
-	s.must(err)
+	fx.sys, err = os400.Create(fx.options(), os400.Settings{Name: "PAY1"})
+	fx.must(err)
 	if spec.Name == "" {
 		spec.Name = "TEST"
 	}
 	if spec.Threshold == 0 {
 		spec.Threshold = 64
 	}
-	s.m, err = Create(testT.Context(), s.sys, spec)
-	s.must(err)
-	s.start()
+	fx.manager, err = Create(outerT.Context(), fx.sys, spec)
+	fx.must(err)
+	fx.start()
 	for _, queue := range []string{"A", "B"} {
-		s.must(s.m.DefineQueue(testT.Context(), queue, map[string]string{"DESCR": queue}))
+		fx.must(fx.manager.DefineQueue(outerT.Context(), queue, map[string]string{"DESCR": queue}))
 	}
-	return s
+	return fx
 }
 
-func defaultFixture(t *testing.T) *fixture { t.Helper(); return newFixture(t, t, Spec{}) }
+func newDefaultFixture(t *testing.T) *fixture { t.Helper(); return newFixture(t, t, Spec{}) }
 
-func (s *fixture) options() os400.Options {
-	return os400.Options{Disk: s.tracer, Now: s.clock.read}
+func (fx *fixture) options() os400.Options {
+	return os400.Options{Disk: fx.tracer, Now: fx.clock.tick}
 }
 
-func (s *fixture) must(err error) {
-	s.t.Helper()
+func (fx *fixture) must(err error) {
+	fx.t.Helper()
 	if err != nil {
-		s.t.Fatal(err)
+		fx.t.Fatal(err)
 	}
 }
 
-func (s *fixture) start() engine.Restarted {
-	s.t.Helper()
-	restart, err := s.m.Start(s.testT.Context())
-	s.must(err)
+func (fx *fixture) start() engine.Restarted {
+	fx.t.Helper()
+	restart, err := fx.manager.Start(fx.outerT.Context())
+	fx.must(err)
 	return restart
 }
 
 // powerFail crashes the disk and the queue manager, then reopens them.
-func (s *fixture) powerFail() {
-	s.t.Helper()
-	s.disk.Crash()
-	_ = s.m.Crash(s.testT.Context()) // fails because the disk has crashed
-	s.reopen()
+func (fx *fixture) powerFail() {
+	fx.t.Helper()
+	fx.disk.Crash()
+	_ = fx.manager.Crash(fx.outerT.Context()) // fails because the disk has crashed
+	fx.reopen()
 }
 
 // reopen opens the system and the queue manager as another process would.
-func (s *fixture) reopen() {
-	s.t.Helper()
+func (fx *fixture) reopen() {
+	fx.t.Helper()
 	var err error
-	s.sys, err = os400.Open(s.options())
-	s.must(err)
-	s.m, err = Open(s.sys, s.m.Name())
-	s.must(err)
+	fx.sys, err = os400.Open(fx.options())
+	fx.must(err)
+	fx.manager, err = Open(fx.sys, fx.manager.Name())
+	fx.must(err)
 }
 
 // crash crashes only the queue manager.
-func (s *fixture) crash() { s.t.Helper(); s.must(s.m.Crash(s.testT.Context())) }
+func (fx *fixture) crash() { fx.t.Helper(); fx.must(fx.manager.Crash(fx.outerT.Context())) }
 
+// sizedMessage returns a persistent message with a body of n bytes.
 func sizedMessage(n int) engine.Message {
 	return engine.Message{Persistent: true, Body: []byte(strings.Repeat("secret-", n/7+1)[:n])}
 }
 
-func (s *fixture) put(queue string, m engine.Message) {
-	s.t.Helper()
-	_, err := s.m.Put(s.testT.Context(), queue, m)
-	s.must(err)
+func (fx *fixture) put(queue string, m engine.Message) {
+	fx.t.Helper()
+	_, err := fx.manager.Put(fx.outerT.Context(), queue, m)
+	fx.must(err)
 }
 
-// fill puts messages on a queue until the given number of receivers has been added.
-func (s *fixture) fill(queue string, receivers int) {
-	s.t.Helper()
-	for want := len(s.receivers()) + receivers; len(s.receivers()) < want; {
-		s.put(queue, sizedMessage(6000))
+// fillReceivers puts messages on a queue until the given number of receivers has been
+// added.
+func (fx *fixture) fillReceivers(queue string, receivers int) {
+	fx.t.Helper()
+	for want := len(fx.receivers()) + receivers; len(fx.receivers()) < want; {
+		fx.put(queue, sizedMessage(6000))
 	}
 }
 
-func (s *fixture) begin(application string) *Unit {
-	s.t.Helper()
-	u, err := s.m.Begin(application)
-	s.must(err)
+func (fx *fixture) begin(application string) *Unit {
+	fx.t.Helper()
+	u, err := fx.manager.Begin(application)
+	fx.must(err)
 	return u
 }
 
-func (s *fixture) unitPut(u *Unit, queue, text string) {
-	s.t.Helper()
-	_, err := u.Put(s.testT.Context(), queue, engine.Message{Persistent: true, Body: []byte(text)})
-	s.must(err)
+func (fx *fixture) putInUnitOfWork(u *Unit, queue, text string) {
+	fx.t.Helper()
+	_, err := u.Put(fx.outerT.Context(), queue, engine.Message{Persistent: true, Body: []byte(text)})
+	fx.must(err)
 }
 
 // recordAllImages runs RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) DSPJRNDTA(*YES).
-func (s *fixture) recordAllImages() {
-	s.t.Helper()
-	_, err := s.m.RecordImages(s.testT.Context(), Selection{Name: "*ALL", Type: "*ALL", Checkpoint: true})
-	s.must(err)
+func (fx *fixture) recordAllImages() {
+	fx.t.Helper()
+	_, err := fx.manager.RecordImages(fx.outerT.Context(), Selection{Name: "*ALL", Type: "*ALL", Checkpoint: true})
+	fx.must(err)
 }
 
 // receivers returns the names of the journal's receivers, oldest first.
-func (s *fixture) receivers() []string {
+func (fx *fixture) receivers() []string {
 	var names []string
-	for _, r := range s.sys.Receivers(s.m.Journal()) {
+	for _, r := range fx.sys.Receivers(fx.manager.Journal()) {
 		names = append(names, r.Name)
 	}
 	return names
 }
 
-func (s *fixture) id(receiver string) os400.ID {
-	return os400.ID{Library: s.m.Library(), Name: receiver}
+func (fx *fixture) receiverID(receiver string) os400.ID {
+	return os400.ID{Library: fx.manager.Library(), Name: receiver}
 }
 
-func (s *fixture) receiversBefore(receiver string) []string {
-	s.t.Helper()
-	all := s.receivers()
+func (fx *fixture) receiversBefore(receiver string) []string {
+	fx.t.Helper()
+	all := fx.receivers()
 	i := slices.Index(all, receiver)
 	if i < 0 {
-		s.t.Fatalf("%s is not among %q", receiver, all)
+		fx.t.Fatalf("%s is not among %q", receiver, all)
 	}
 	return all[:i]
 }
 
 // saveAndRemove removes a receiver and returns a function that restores it.
-func (s *fixture) saveAndRemove(receiver string) (restore func()) {
-	s.t.Helper()
+func (fx *fixture) saveAndRemove(receiver string) (restore func()) {
+	fx.t.Helper()
 	file := os400.ID{Library: "QGPL", Name: "S" + receiver[1:]}
-	s.must(s.sys.CreateSaveFile(file))
-	n, err := s.sys.SaveReceivers(s.m.Library(), []string{receiver}, file, os400.SaveOptions{})
+	fx.must(fx.sys.CreateSaveFile(file))
+	n, err := fx.sys.SaveReceivers(fx.manager.Library(), []string{receiver}, file, os400.SaveOptions{})
 	if err != nil || n != 1 {
-		s.t.Fatalf("saved %d: %v", n, err)
+		fx.t.Fatalf("saved %d receivers, error %v", n, err)
 	}
-	s.must(s.sys.Remove(s.id(receiver)))
+	fx.must(fx.sys.Remove(fx.receiverID(receiver)))
 	return func() {
-		s.t.Helper()
-		n, err := s.sys.RestoreReceivers([]string{receiver}, s.m.Library(), file, s.m.Library())
+		fx.t.Helper()
+		n, err := fx.sys.RestoreReceivers([]string{receiver}, fx.manager.Library(), file, fx.manager.Library())
 		if err != nil || n != 1 {
-			s.t.Fatalf("restored %d: %v", n, err)
+			fx.t.Fatalf("restored %d receivers, error %v", n, err)
 		}
-		_, err = s.sys.Associate(s.m.Journal())
-		s.must(err)
+		_, err = fx.sys.Associate(fx.manager.Journal())
+		fx.must(err)
 	}
 }
 
 // wantUnavailable checks that err is AMQ7432 for the receiver, and that it was sent to
-// QMQMMSG.
-func (s *fixture) wantUnavailable(err error, receiver string, entry time.Time) *engine.LogError {
-	s.t.Helper()
+// QMQMMSG. Unless entryTime is zero, the message must contain it.
+func (fx *fixture) wantUnavailable(err error, receiver string, entryTime time.Time) *engine.LogError {
+	fx.t.Helper()
 	var escape *os400.Error
 	if !errors.As(err, &escape) || escape.ID != "AMQ7432" {
-		s.t.Fatalf("want AMQ7432, got %v", err)
+		fx.t.Fatalf("want AMQ7432, got %v", err)
 	}
-	stamp := entry.In(s.clock.read().Location()).Truncate(time.Millisecond).Format("2006-01-02 15.04.05.000")
-	if !strings.Contains(escape.Text, receiver) || !entry.IsZero() && !strings.Contains(escape.Text, stamp) {
-		s.t.Errorf("%q does not name receiver %s and entry %s", escape.Text, receiver, stamp)
+	stamp := entryTime.In(fx.clock.tick().Location()).Truncate(time.Millisecond).Format("2006-01-02 15.04.05.000")
+	if !strings.Contains(escape.Text, receiver) || !entryTime.IsZero() && !strings.Contains(escape.Text, stamp) {
+		fx.t.Errorf("%q does not name receiver %s and entry %s", escape.Text, receiver, stamp)
 	}
 	for _, internal := range []string{"LSN", "log position", "segment", ".JRNRCV", "record"} {
 		if strings.Contains(err.Error(), internal) {
-			s.t.Errorf("%q mentions the internal term %s", err, internal)
+			fx.t.Errorf("%q mentions the internal term %s", err, internal)
 		}
 	}
-	sent := s.messages("AMQ7432")
+	sent := fx.sentMessages("AMQ7432")
 	if len(sent) == 0 || sent[len(sent)-1].Text != escape.Text {
-		s.t.Errorf("on QMQMMSG: %+v", sent)
+		fx.t.Errorf("AMQ7432 on QMQMMSG does not match the error: %+v", sent)
 	}
 	var logErr *engine.LogError
 	if !errors.As(err, &logErr) {
-		s.t.Fatalf("%v has no *engine.LogError in it", err)
+		fx.t.Fatalf("%v has no *engine.LogError in it", err)
 	}
 	return logErr
 }
 
-// messages returns the messages on QMQMMSG with the given ID.
-func (s *fixture) messages(id string) []os400.Message {
-	s.t.Helper()
-	return s.messagesOn(s.m.MessageQueue(), id)
+// sentMessages returns the messages on QMQMMSG with the given ID.
+func (fx *fixture) sentMessages(id string) []os400.Message {
+	fx.t.Helper()
+	return fx.messagesOn(fx.manager.MessageQueue(), id)
 }
 
-func (s *fixture) messagesOn(queue os400.ID, id string) []os400.Message {
-	s.t.Helper()
-	all, err := s.sys.Messages(queue)
-	s.must(err)
+func (fx *fixture) messagesOn(queue os400.ID, id string) []os400.Message {
+	fx.t.Helper()
+	all, err := fx.sys.Messages(queue)
+	fx.must(err)
 	return slices.DeleteFunc(all, func(m os400.Message) bool { return m.ID != id })
 }
 
 // bodies returns the bodies of the available messages on a queue.
-func (s *fixture) bodies(queue string) []string {
-	s.t.Helper()
+func (fx *fixture) bodies(queue string) []string {
+	fx.t.Helper()
 	var all []string
-	s.must(s.m.Browse(queue, func(m engine.Message) bool {
+	fx.must(fx.manager.Browse(queue, func(m engine.Message) bool {
 		all = append(all, string(m.Body))
 		return true
 	}))
@@ -274,67 +279,71 @@ func (s *fixture) bodies(queue string) []string {
 }
 
 // contents returns the message bodies of all non-empty queues.
-func (s *fixture) contents() map[string][]string {
-	s.t.Helper()
+func (fx *fixture) contents() map[string][]string {
+	fx.t.Helper()
 	all := map[string][]string{}
-	for _, q := range s.m.Queues() {
+	for _, q := range fx.manager.Queues() {
 		if q.Depth > 0 {
-			all[q.Name] = s.bodies(q.Name)
+			all[q.Name] = fx.bodies(q.Name)
 		}
 	}
 	return all
 }
 
 // recoverAllQueues damages every queue, re-creates it and checks its messages.
-func (s *fixture) recoverAllQueues() {
-	s.t.Helper()
-	ctx := s.testT.Context()
-	before := s.contents()
-	for _, q := range s.m.Queues() {
-		s.must(s.m.Damage(ctx, q.Name))
+func (fx *fixture) recoverAllQueues() {
+	fx.t.Helper()
+	ctx := fx.outerT.Context()
+	before := fx.contents()
+	for _, q := range fx.manager.Queues() {
+		fx.must(fx.manager.Damage(ctx, q.Name))
 	}
-	n, err := s.m.Recreate(ctx, Selection{Name: "*ALL", Type: "*ALL"})
-	if err != nil || n != len(s.m.Queues()) {
-		s.t.Fatalf("re-created %d of %d: %v", n, len(s.m.Queues()), err)
+	n, err := fx.manager.Recreate(ctx, Selection{Name: "*ALL", Type: "*ALL"})
+	if err != nil || n != len(fx.manager.Queues()) {
+		fx.t.Fatalf("re-created %d of %d: %v", n, len(fx.manager.Queues()), err)
 	}
-	if after := s.contents(); fmt.Sprint(after) != fmt.Sprint(before) {
-		s.t.Fatalf("contents of %d queues changed during media recovery", len(after))
+	if after := fx.contents(); fmt.Sprint(after) != fmt.Sprint(before) {
+		fx.t.Fatalf("contents of %d queues changed during media recovery", len(after))
 	}
 }
 
 // receiverHolding returns the name of the receiver that contains mark.
-func (s *fixture) receiverHolding(mark engine.Mark) string {
-	s.t.Helper()
-	r, ok := s.sys.Holding(s.m.Journal(), mark.LSN)
+func (fx *fixture) receiverHolding(mark engine.Mark) string {
+	fx.t.Helper()
+	r, ok := fx.sys.Holding(fx.manager.Journal(), mark.LSN)
 	if !ok {
-		s.t.Fatalf("no receiver holds %s", mark.LSN)
+		fx.t.Fatalf("no receiver holds %s", mark.LSN)
 	}
 	return r.Name
 }
 
-func (s *fixture) marks() engine.Marks { return s.m.Engine().Status().Marks }
+// marks returns the engine's actual recovery points, which may be newer than the
+// published ones.
+func (fx *fixture) marks() engine.Marks { return fx.manager.Engine().Status().Marks }
 
 // newAgedFixture returns a fixture with several receivers before the media recovery
 // point, and more between it and the startup recovery point.
 func newAgedFixture(t *testing.T) *fixture {
 	t.Helper()
-	s := defaultFixture(t)
-	s.fill("A", 3)
-	s.recordAllImages()
-	s.fill("B", 4)
-	s.must(s.m.Tick(t.Context()))
-	media, restart := s.receiverHolding(s.marks().Media), s.receiverHolding(s.marks().Restart)
-	all := s.receivers()
+	fx := newDefaultFixture(t)
+	fx.fillReceivers("A", 3)
+	fx.recordAllImages()
+	fx.fillReceivers("B", 4)
+	fx.must(fx.manager.Tick(t.Context()))
+	media, restart := fx.receiverHolding(fx.marks().Media), fx.receiverHolding(fx.marks().Restart)
+	all := fx.receivers()
 	if i, j := slices.Index(all, media), slices.Index(all, restart); i < 2 || j <= i+1 {
 		t.Fatalf("media mark in %s, startup mark in %s of %q", media, restart, all)
 	}
-	return s
+	return fx
 }
 
-var zeroTime time.Time
+// anyEntryTime makes wantUnavailable skip the check of the entry time.
+var anyEntryTime time.Time
 
 var numberPattern = regexp.MustCompile(`\d+`)
 
+// numbersIn returns the decimal numbers that occur in text.
 func numbersIn(text string) []int64 {
 	var all []int64
 	for _, digits := range numberPattern.FindAllString(text, -1) {
@@ -348,4 +357,27 @@ func numbersIn(text string) []int64 {
 // textMessage returns a persistent message.
 func textMessage(body string) engine.Message {
 	return engine.Message{Persistent: true, Body: []byte(body)}
+}
+
+// checkEntryCounts compares the receiver directory with the receivers' contents.
+func (fx *fixture) checkEntryCounts() {
+	fx.t.Helper()
+	next := uint64(0)
+	for _, r := range fx.sys.Receivers(fx.manager.Journal()) {
+		if r.Start == 0 || r.Status == os400.Freed || r.Status == os400.Partial {
+			continue
+		}
+		n, err := fx.sys.CountEntries(r.ID)
+		fx.must(err)
+		if r.Status != os400.Attached && n != r.Entries() {
+			fx.t.Errorf("%s: the directory says %d to %d, %d entries are in it", r.Name, r.First, r.Last, n)
+		}
+		if r.First == 0 {
+			continue // empty receiver
+		}
+		if next != 0 && r.First != next && r.First != 1 {
+			fx.t.Errorf("%s begins with %d, want %d", r.Name, r.First, next)
+		}
+		next = r.Last + 1
+	}
 }

@@ -16,11 +16,11 @@ import (
 // history is a fixture with a model of the expected queue contents.
 type history struct {
 	*fixture
-	rapid       *rapid.T
-	want        map[string][]string
-	unit        *Unit // the open unit of work, if any
-	uncommitted map[string][]string
-	next        int
+	rapid        *rapid.T
+	want         map[string][]string
+	unit         *Unit // the open unit of work, if any
+	uncommitted  map[string][]string
+	messageCount int
 }
 
 // After any sequence of actions, acknowledged messages survive, published recovery points
@@ -30,9 +30,9 @@ func TestHistories(t *testing.T) {
 	testrun.Checks(t, 20, 300)
 	rapid.Check(t, func(rt *rapid.T) {
 		h := &history{fixture: newFixture(rt, t, Spec{}), rapid: rt, want: map[string][]string{}}
-		h.must(h.m.DefineQueue(t.Context(), "U", nil))
+		h.must(h.manager.DefineQueue(t.Context(), "U", nil))
 		for range rapid.IntRange(1, 25).Draw(rt, "steps") {
-			before := h.m.Points()
+			before := h.manager.Points()
 			h.step(rapid.SampledFrom(actions).Draw(rt, "action"))
 			h.check(before)
 		}
@@ -40,12 +40,12 @@ func TestHistories(t *testing.T) {
 }
 
 var actions = []string{
-	"put", "put", "get", "burst", "unit", "commit", "back out", "images", "change",
-	"power", "end", "suspend", "ipl", "prune", "rebuild", "later",
+	"put", "put", "get", "burst", "put in unit", "commit", "back out", "record images", "change receiver",
+	"power failure", "end", "suspend", "ipl", "prune", "media recovery", "commit later",
 }
 
 func (h *history) step(action string) {
-	ctx := h.testT.Context()
+	ctx := h.outerT.Context()
 	switch action {
 	case "put":
 		h.putNext("A", 100)
@@ -54,32 +54,32 @@ func (h *history) step(action string) {
 			h.putNext("B", 6000)
 		}
 	case "get":
-		_, err := h.m.Get(ctx, "B")
+		_, err := h.manager.Get(ctx, "B")
 		switch {
 		case err == nil:
 			h.want["B"] = h.want["B"][1:]
 		case !errors.Is(err, engine.ErrNoMessage) || len(h.want["B"]) > 0:
 			h.t.Fatal(err)
 		}
-	case "unit":
+	case "put in unit":
 		h.putInUnit()
-	case "commit", "back out", "later":
+	case "commit", "back out", "commit later":
 		h.endUnit(action)
-	case "images":
+	case "record images":
 		h.recordAllImages()
-	case "change":
-		h.must(h.sys.ChangeJournal(ctx, h.m.Journal(), os400.Change{Receiver: "*GEN"}))
-	case "rebuild":
+	case "change receiver":
+		h.must(h.sys.ChangeJournal(ctx, h.manager.Journal(), os400.Change{Receiver: "*GEN"}))
+	case "media recovery":
 		h.recoverAllQueues()
 	default:
-		h.outage(action)
+		h.stopAndRestart(action)
 	}
 }
 
 func (h *history) putNext(queue string, size int) {
-	h.next++
+	h.messageCount++
 	m := sizedMessage(size)
-	m.Body = append(m.Body, fmt.Sprint(h.next)...)
+	m.Body = append(m.Body, fmt.Sprint(h.messageCount)...)
 	h.put(queue, m)
 	h.want[queue] = append(h.want[queue], string(m.Body))
 }
@@ -89,9 +89,9 @@ func (h *history) putInUnit() {
 	if h.unit == nil {
 		h.unit, h.uncommitted = h.begin("LONG"), map[string][]string{}
 	}
-	h.next++
-	m := fmt.Sprint("in a unit of work ", h.next)
-	h.unitPut(h.unit, "U", m)
+	h.messageCount++
+	m := fmt.Sprint("in a unit of work ", h.messageCount)
+	h.putInUnitOfWork(h.unit, "U", m)
 	h.uncommitted["U"] = append(h.uncommitted["U"], m)
 }
 
@@ -99,13 +99,13 @@ func (h *history) endUnit(action string) {
 	if h.unit == nil {
 		return
 	}
-	ctx := h.testT.Context()
+	ctx := h.outerT.Context()
 	switch action {
 	case "commit":
 		h.must(h.unit.Commit(ctx))
-	case "later":
+	case "commit later":
 		h.must(h.unit.CommitLater(ctx))
-		h.must(h.m.Force(ctx))
+		h.must(h.manager.Force(ctx))
 	default:
 		h.must(h.unit.Backout(ctx))
 		h.uncommitted = nil
@@ -114,22 +114,22 @@ func (h *history) endUnit(action string) {
 	h.unit, h.uncommitted = nil, nil
 }
 
-// outage stops the queue manager in the given way and brings it back.
-func (h *history) outage(action string) {
-	ctx := h.testT.Context()
+// stopAndRestart stops the queue manager in the given way and brings it back.
+func (h *history) stopAndRestart(action string) {
+	ctx := h.outerT.Context()
 	switch action {
 	case "suspend":
-		h.must(h.m.Suspend(ctx))
+		h.must(h.manager.Suspend(ctx))
 		h.reopen()
-		h.must(h.m.Resume(ctx))
+		h.must(h.manager.Resume(ctx))
 		if h.unit != nil {
-			u, err := h.m.Unit(h.unit.Number())
+			u, err := h.manager.Unit(h.unit.Number())
 			h.must(err)
 			h.unit = u
 		}
 		return
 	case "end":
-		h.must(h.m.End(ctx, EndOptions{Images: h.next%2 == 0, Immediate: true}))
+		h.must(h.manager.End(ctx, EndOptions{Images: h.messageCount%2 == 0, Immediate: true}))
 	case "ipl":
 		h.crash()
 		h.must(h.sys.IPL(ctx))
@@ -146,12 +146,12 @@ func (h *history) outage(action string) {
 
 // prune removes the receivers before the one named in AMQJRNINF.
 func (h *history) prune() {
-	space, err := h.sys.Space(h.m.Space())
+	space, err := h.sys.Space(h.manager.Space())
 	h.must(err)
 	for _, receiver := range h.receivers() {
 		if string(ebcdic(receiver)) == string(space[:10]) {
 			for _, old := range h.receiversBefore(receiver) {
-				h.must(h.sys.Remove(h.id(old)))
+				h.must(h.sys.Remove(h.receiverID(old)))
 			}
 			return
 		}
@@ -166,15 +166,15 @@ func (h *history) check(before Points) {
 			h.t.Fatalf("queue %s has %d messages, want %d", queue, len(got), len(h.want[queue]))
 		}
 	}
-	now := h.m.Points()
-	for _, p := range [][2]Point{{before.Startup, now.Startup}, {before.Media, now.Media}} {
-		if p[1].Time.Before(p[0].Time) || p[1].Receiver == MissingReceiver {
-			h.t.Fatalf("published %+v after %+v", p[1], p[0])
+	current := h.manager.Points()
+	for _, pair := range [][2]Point{{before.Startup, current.Startup}, {before.Media, current.Media}} {
+		if pair[1].Time.Before(pair[0].Time) || pair[1].Receiver == MissingReceiver {
+			h.t.Fatalf("published %+v after %+v", pair[1], pair[0])
 		}
 	}
 	marks := h.marks()
-	if now.Startup.Time.After(marks.Restart.Time) || now.Media.Time.After(marks.Media.Time) {
-		h.t.Fatalf("published %+v is ahead of actual %+v", now, marks)
+	if current.Startup.Time.After(marks.Restart.Time) || current.Media.Time.After(marks.Media.Time) {
+		h.t.Fatalf("published %+v is ahead of actual %+v", current, marks)
 	}
 	h.checkEntryCounts()
 }

@@ -21,11 +21,11 @@ type journalWriter struct {
 
 	// base is the engine's record count when the attached receiver began. It is negative
 	// if the receiver already had entries when the journal was opened.
-	base         atomic.Int64
-	engine       atomic.Pointer[engine.Engine] // nil until the engine has started
-	initialFile  string                        // file of the receiver that was attached when the journal was opened
-	manualChange bool                          // the change in progress is a CHGJRN; guarded by the engine's lock
-	changed      atomic.Bool                   // the system changed receivers, so a checkpoint is due
+	base          atomic.Int64
+	engine        atomic.Pointer[engine.Engine] // nil until the engine has started
+	initialFile   string                        // file of the receiver that was attached when the journal was opened
+	manualChange  bool                          // the change in progress is a CHGJRN; guarded by the engine's lock
+	checkpointDue atomic.Bool                   // the system changed receivers, so a checkpoint is due
 }
 
 var (
@@ -35,26 +35,26 @@ var (
 
 // openJournal registers the queue manager as the journal's writer.
 func (m *Manager) openJournal() (*journalWriter, error) {
-	o := &journalWriter{sys: m.sys, journal: m.Journal()}
-	attached, entries, err := o.attached()
+	writer := &journalWriter{sys: m.sys, journal: m.Journal()}
+	attached, entries, err := writer.attached()
 	if err != nil {
-		return nil, fmt.Errorf("opening journal %s: %w", o.journal, err)
+		return nil, fmt.Errorf("opening journal %s: %w", writer.journal, err)
 	}
-	if o.log, err = m.sys.OpenJournal(o.journal, o); err != nil {
-		return nil, fmt.Errorf("opening journal %s: %w", o.journal, err)
+	if writer.log, err = m.sys.OpenJournal(writer.journal, writer); err != nil {
+		return nil, fmt.Errorf("opening journal %s: %w", writer.journal, err)
 	}
-	j, err := m.sys.Journal(o.journal)
+	j, err := m.sys.Journal(writer.journal)
 	if err != nil {
-		return nil, errors.Join(err, o.log.Close(entries))
+		return nil, errors.Join(err, writer.log.Close(entries))
 	}
 	if j.Attached != attached {
 		// A crash occurred after the next receiver was begun but before it was attached.
 		// An unreadable receiver counts as empty.
 		entries, _ = m.sys.CountEntries(j.Attached)
 	}
-	o.initialFile = m.sys.FileOf(j.Attached)
-	o.base.Store(-int64(entries))
-	return o, nil
+	writer.initialFile = m.sys.FileOf(j.Attached)
+	writer.base.Store(-int64(entries))
+	return writer, nil
 }
 
 // attached returns the attached receiver and its entry count, which is accurate only
@@ -98,7 +98,7 @@ func (o *journalWriter) Begun(s wal.Segment, records uint64) error {
 	}
 	o.base.Store(int64(records))
 	if !o.manualChange {
-		o.changed.Store(true)
+		o.checkpointDue.Store(true)
 	}
 	return nil
 }

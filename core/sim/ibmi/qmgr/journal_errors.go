@@ -37,15 +37,15 @@ func (m *Manager) toEscape(err error) error {
 // of the needed entry or, if only the position of the break is known, a lower bound for
 // it. The escape message wraps the *engine.LogError but does not include its text.
 func (m *Manager) reportUnavailable(logErr *engine.LogError, err error) error {
-	b := m.findBreak(cmp.Or(logErr.At, logErr.From.LSN))
+	broken := m.findBreak(cmp.Or(logErr.At, logErr.From.LSN))
 	when := logErr.From.Time
-	if b.since.After(when) {
-		when = b.since
+	if broken.since.After(when) {
+		when = broken.since
 	}
-	f := fields{"detail": b.detail(logErr), "purpose": describePurpose(logErr)}.withTime(m.localTime(when).Truncate(time.Millisecond))
-	object := os400.ID{Library: b.library, Name: cmp.Or(b.name, m.Journal().Name)}
-	escape := &os400.Error{ID: "AMQ7432", Text: newMessage("AMQ7432", f, false).Text, Object: object, Err: err}
-	return errors.Join(escape, m.send("AMQ7432", f)) // sending fails only on a disk error
+	values := messageFields{"detail": broken.detail(logErr), "purpose": describePurpose(logErr)}.withTime(m.localTime(when).Truncate(time.Millisecond))
+	object := os400.ID{Library: broken.library, Name: cmp.Or(broken.name, m.Journal().Name)}
+	escape := &os400.Error{ID: "AMQ7432", Text: newMessage("AMQ7432", values, false).Text, Object: object, Err: err}
+	return errors.Join(escape, m.send("AMQ7432", values)) // sending fails only on a disk error
 }
 
 func describePurpose(logErr *engine.LogError) string {
@@ -101,19 +101,19 @@ type chainBreak struct {
 	associable bool
 }
 
-// findBreak returns the receiver at which reading from position at fails. A restored,
+// findBreak returns the receiver at which reading from position pos fails. A restored,
 // unassociated receiver is not the cause if the chain ends at a later one.
-func (m *Manager) findBreak(at wal.LSN) chainBreak {
+func (m *Manager) findBreak(pos wal.LSN) chainBreak {
 	candidates := m.sys.Associable(m.Journal())
-	b := m.receiverAt(at)
-	for b.isIntact() && !b.receiver.Associated {
-		r := b.receiver
-		if b.associable = slices.Contains(candidates, r.ID); b.associable || r.End == 0 {
-			return b
+	broken := m.receiverAt(pos)
+	for broken.isIntact() && !broken.receiver.Associated {
+		r := broken.receiver
+		if broken.associable = slices.Contains(candidates, r.ID); broken.associable || r.End == 0 {
+			return broken
 		}
 		next := m.receiverAt(r.End)
 		if next.receiver.Associated {
-			return b // the break is between the two
+			return broken // the break is between the two
 		}
 		if next.name == "" {
 			next.name = r.Next.Name
@@ -121,38 +121,38 @@ func (m *Manager) findBreak(at wal.LSN) chainBreak {
 		if next.since.IsZero() {
 			next.since = r.Detach
 		}
-		b = next
+		broken = next
 	}
-	return b
+	return broken
 }
 
-// receiverAt returns the receiver that holds or held position at.
-func (m *Manager) receiverAt(at wal.LSN) chainBreak {
-	b := chainBreak{library: m.spec.Library}
+// receiverAt returns the receiver that holds or held position pos.
+func (m *Manager) receiverAt(pos wal.LSN) chainBreak {
+	found := chainBreak{library: m.spec.Library}
 	starts := m.receiverStarts()
-	for _, p := range starts {
-		if p.Start <= at {
-			b.name = p.Name
+	for _, start := range starts {
+		if start.Start <= pos {
+			found.name = start.Name
 		}
 	}
 	// An empty receiver starts and ends at the same position as the next one starts, so
 	// skip empty receivers. There are at most len(starts) of them.
 	for range starts {
-		r, err := m.sys.Receiver(os400.ID{Library: b.library, Name: b.name})
+		r, err := m.sys.Receiver(os400.ID{Library: found.library, Name: found.name})
 		switch {
-		case err != nil || r.Start == 0 || r.Start > at:
-			return b // deleted; any receiver with this name is a different one
-		case r.End != 0 && r.End <= at:
-			b.name, b.since = r.Next.Name, r.Detach
+		case err != nil || r.Start == 0 || r.Start > pos:
+			return found // deleted; any receiver with this name is a different one
+		case r.End != 0 && r.End <= pos:
+			found.name, found.since = r.Next.Name, r.Detach
 			continue
 		}
-		b.receiver, b.file, b.since = r, m.sys.FileOf(r.ID), r.Attach
+		found.receiver, found.file, found.since = r, m.sys.FileOf(r.ID), r.Attach
 		if r.Status == os400.Partial {
-			b.since = r.Save // it holds the entries up to the save
+			found.since = r.Save // it holds the entries up to the save
 		}
-		return b
+		return found
 	}
-	return b
+	return found
 }
 
 // isIntact reports whether the receiver is on the system with all its entries, according

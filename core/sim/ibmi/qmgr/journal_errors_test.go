@@ -11,26 +11,26 @@ import (
 // newDamagedFixture returns a fixture with a damaged queue A whose image is in receiver
 // first. Save file early holds receiver second as it was while attached; late holds both
 // after they were detached.
-func newDamagedFixture(t *testing.T) (s *fixture, late, early os400.ID, first, second string) {
+func newDamagedFixture(t *testing.T) (fx *fixture, late, early os400.ID, first, second string) {
 	t.Helper()
-	s = defaultFixture(t)
-	s.put("A", sizedMessage(100))
-	_, err := s.m.RecordImages(t.Context(), Selection{Name: "A", Type: "*Q"})
-	s.must(err)
-	first = s.m.Status().CurrLog
-	s.fill("B", 1)
-	second = s.m.Status().CurrLog
+	fx = newDefaultFixture(t)
+	fx.put("A", sizedMessage(100))
+	_, err := fx.manager.RecordImages(t.Context(), Selection{Name: "A", Type: "*Q"})
+	fx.must(err)
+	first = fx.manager.Status().CurrLog
+	fx.fillReceivers("B", 1)
+	second = fx.manager.Status().CurrLog
 	late, early = os400.ID{Library: "QGPL", Name: "LATE"}, os400.ID{Library: "QGPL", Name: "EARLY"}
 	save := func(file os400.ID) {
-		s.must(s.sys.CreateSaveFile(file))
-		_, err = s.sys.SaveReceivers(s.m.Library(), []string{"*ALL"}, file, os400.SaveOptions{})
-		s.must(err)
+		fx.must(fx.sys.CreateSaveFile(file))
+		_, err = fx.sys.SaveReceivers(fx.manager.Library(), []string{"*ALL"}, file, os400.SaveOptions{})
+		fx.must(err)
 	}
 	save(early)
-	s.fill("B", 2)
+	fx.fillReceivers("B", 2)
 	save(late)
-	s.must(s.m.Damage(t.Context(), "A"))
-	return s, late, early, first, second
+	fx.must(fx.manager.Damage(t.Context(), "A"))
+	return fx, late, early, first, second
 }
 
 // AMQ7432 names the first unreadable receiver and the reason.
@@ -39,68 +39,68 @@ func TestChainBreak(t *testing.T) {
 		*fixture
 		late, early os400.ID
 	}
-	restore := func(b savedFixture, file os400.ID, receiver string) {
-		_, err := b.sys.RestoreReceivers([]string{receiver}, b.m.Library(), file, b.m.Library())
-		b.must(err)
+	restore := func(fx savedFixture, file os400.ID, receiver string) {
+		_, err := fx.sys.RestoreReceivers([]string{receiver}, fx.manager.Library(), file, fx.manager.Library())
+		fx.must(err)
 	}
 	for _, c := range []struct {
 		name       string
-		corrupt    func(b savedFixture, first, second string)
+		corrupt    func(fx savedFixture, first, second string)
 		wantSecond bool // the error names the second receiver instead of the first
 		detail     string
 	}{
-		{"both deleted", func(b savedFixture, first, second string) {
-			b.must(b.sys.Remove(b.id(second)))
-			b.must(b.sys.Remove(b.id(first)))
+		{"both deleted", func(fx savedFixture, first, second string) {
+			fx.must(fx.sys.Remove(fx.receiverID(second)))
+			fx.must(fx.sys.Remove(fx.receiverID(first)))
 		}, false, "is not on the system"},
-		{"second deleted", func(b savedFixture, _, second string) {
-			b.must(b.sys.Remove(b.id(second)))
+		{"second deleted", func(fx savedFixture, _, second string) {
+			fx.must(fx.sys.Remove(fx.receiverID(second)))
 		}, true, "is not on the system"},
-		{"first restored, second deleted", func(b savedFixture, first, second string) {
-			b.must(b.sys.Remove(b.id(second)))
-			b.must(b.sys.Remove(b.id(first)))
-			restore(b, b.late, first)
+		{"first restored, second deleted", func(fx savedFixture, first, second string) {
+			fx.must(fx.sys.Remove(fx.receiverID(second)))
+			fx.must(fx.sys.Remove(fx.receiverID(first)))
+			restore(fx, fx.late, first)
 		}, true, "is not on the system"},
-		{"second partial", func(b savedFixture, first, second string) {
-			b.must(b.sys.Remove(b.id(second)))
-			b.must(b.sys.Remove(b.id(first)))
-			restore(b, b.early, second)
-			restore(b, b.late, first)
+		{"second partial", func(fx savedFixture, first, second string) {
+			fx.must(fx.sys.Remove(fx.receiverID(second)))
+			fx.must(fx.sys.Remove(fx.receiverID(first)))
+			restore(fx, fx.early, second)
+			restore(fx, fx.late, first)
 		}, true, "is PARTIAL"},
-		{"restored oldest first", func(b savedFixture, first, second string) {
-			b.must(b.sys.Remove(b.id(second)))
-			b.must(b.sys.Remove(b.id(first)))
-			restore(b, b.late, first)
-			restore(b, b.late, second)
+		{"restored oldest first", func(fx savedFixture, first, second string) {
+			fx.must(fx.sys.Remove(fx.receiverID(second)))
+			fx.must(fx.sys.Remove(fx.receiverID(first)))
+			restore(fx, fx.late, first)
+			restore(fx, fx.late, second)
 		}, false, "is not associated with its journal"},
-		{"second damaged", func(b savedFixture, _, second string) {
-			b.must(b.sys.MarkDamaged(b.id(second)))
+		{"second damaged", func(fx savedFixture, _, second string) {
+			fx.must(fx.sys.MarkDamaged(fx.receiverID(second)))
 		}, true, "is marked as damaged (CPF8136)"},
-		{"file of second deleted", func(b savedFixture, _, second string) {
-			b.must(b.disk.Remove(b.sys.FileOf(b.id(second))))
+		{"file of second deleted", func(fx savedFixture, _, second string) {
+			fx.must(fx.disk.Remove(fx.sys.FileOf(fx.receiverID(second))))
 		}, true, "has no data on the disk"},
-		{"bit flip in second", func(b savedFixture, _, second string) {
-			name := b.sys.FileOf(b.id(second))
-			content, err := b.disk.Contents(name)
-			b.must(err)
+		{"bit flip in second", func(fx savedFixture, _, second string) {
+			name := fx.sys.FileOf(fx.receiverID(second))
+			content, err := fx.disk.Contents(name)
+			fx.must(err)
 			content[8192+3000] ^= 4
-			b.disk.Put(name, content)
+			fx.disk.Put(name, content)
 		}, true, "is damaged at byte 8192 of its file"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s, late, early, first, second := newDamagedFixture(t)
-			c.corrupt(savedFixture{s, late, early}, first, second)
+			fx, late, early, first, second := newDamagedFixture(t)
+			c.corrupt(savedFixture{fx, late, early}, first, second)
 			reported, other := first, second
 			if c.wantSecond {
 				reported, other = second, first
 			}
-			_, err := s.m.Recreate(t.Context(), Selection{Name: "A", Type: "*Q"})
-			s.wantUnavailable(err, reported, zeroTime)
+			_, err := fx.manager.Recreate(t.Context(), Selection{Name: "A", Type: "*Q"})
+			fx.wantUnavailable(err, reported, anyEntryTime)
 			var escape *os400.Error
 			errors.As(err, &escape)
 			if escape.Object.Name != reported || !strings.Contains(escape.Text, "receiver "+reported+" in library QMTEST "+c.detail) ||
 				strings.Contains(escape.Text, other) {
-				t.Errorf("%q", escape.Text)
+				t.Errorf("AMQ7432 text: %q", escape.Text)
 			}
 		})
 	}
@@ -108,28 +108,28 @@ func TestChainBreak(t *testing.T) {
 
 // An empty receiver has the same start position as the next one and must not be reported.
 func TestChainBreakAfterEmptyReceiver(t *testing.T) {
-	s := defaultFixture(t)
-	s.put("A", sizedMessage(100))
-	_, err := s.m.RecordImages(t.Context(), Selection{Name: "A", Type: "*Q"})
-	s.must(err)
+	fx := newDefaultFixture(t)
+	fx.put("A", sizedMessage(100))
+	_, err := fx.manager.RecordImages(t.Context(), Selection{Name: "A", Type: "*Q"})
+	fx.must(err)
 	for range 3 {
-		s.must(s.sys.ChangeJournal(t.Context(), s.m.Journal(), os400.Change{Receiver: "*GEN"}))
+		fx.must(fx.sys.ChangeJournal(t.Context(), fx.manager.Journal(), os400.Change{Receiver: "*GEN"}))
 	}
-	next := s.m.Status().CurrLog
-	s.fill("B", 1)
-	s.must(s.m.Damage(t.Context(), "A"))
-	if all := s.sys.Receivers(s.m.Journal()); all[len(all)-3].Entries() != 0 || all[len(all)-2].Name != next {
-		t.Fatalf("%+v", all)
+	next := fx.manager.Status().CurrLog
+	fx.fillReceivers("B", 1)
+	fx.must(fx.manager.Damage(t.Context(), "A"))
+	if all := fx.sys.Receivers(fx.manager.Journal()); all[len(all)-3].Entries() != 0 || all[len(all)-2].Name != next {
+		t.Fatalf("want an empty receiver before the damaged one: %+v", all)
 	}
-	s.must(s.sys.MarkDamaged(s.id(next)))
-	_, err = s.m.Recreate(t.Context(), Selection{Name: "A", Type: "*Q"})
-	s.wantUnavailable(err, next, zeroTime)
+	fx.must(fx.sys.MarkDamaged(fx.receiverID(next)))
+	_, err = fx.manager.Recreate(t.Context(), Selection{Name: "A", Type: "*Q"})
+	fx.wantUnavailable(err, next, anyEntryTime)
 	if !strings.Contains(err.Error(), "marked as damaged") {
 		t.Error(err)
 	}
-	s.must(s.sys.Remove(s.id(next)))
-	_, err = s.m.Recreate(t.Context(), Selection{Name: "A", Type: "*Q"})
-	s.wantUnavailable(err, next, zeroTime)
+	fx.must(fx.sys.Remove(fx.receiverID(next)))
+	_, err = fx.manager.Recreate(t.Context(), Selection{Name: "A", Type: "*Q"})
+	fx.wantUnavailable(err, next, anyEntryTime)
 	if !strings.Contains(err.Error(), "not on the system") {
 		t.Error(err)
 	}
@@ -137,18 +137,18 @@ func TestChainBreakAfterEmptyReceiver(t *testing.T) {
 
 // Associating receivers that were restored oldest first repairs the chain.
 func TestChainBreakRepaired(t *testing.T) {
-	s, late, _, first, second := newDamagedFixture(t)
+	fx, late, _, first, second := newDamagedFixture(t)
 	for _, receiver := range []string{second, first} {
-		s.must(s.sys.Remove(s.id(receiver)))
+		fx.must(fx.sys.Remove(fx.receiverID(receiver)))
 	}
 	for _, receiver := range []string{first, second} {
-		_, err := s.sys.RestoreReceivers([]string{receiver}, s.m.Library(), late, s.m.Library())
-		s.must(err)
+		_, err := fx.sys.RestoreReceivers([]string{receiver}, fx.manager.Library(), late, fx.manager.Library())
+		fx.must(err)
 	}
-	if n, err := s.sys.Associate(s.m.Journal()); n != 1 || err != nil {
+	if n, err := fx.sys.Associate(fx.manager.Journal()); n != 1 || err != nil {
 		t.Fatalf("%d associated, %v", n, err)
 	}
-	if n, err := s.m.Recreate(t.Context(), Selection{Name: "A", Type: "*Q"}); n != 1 || err != nil {
+	if n, err := fx.manager.Recreate(t.Context(), Selection{Name: "A", Type: "*Q"}); n != 1 || err != nil {
 		t.Errorf("re-created %d, %v", n, err)
 	}
 }

@@ -34,27 +34,27 @@ func (m *Manager) Start(ctx context.Context) (engine.Restarted, error) {
 }
 
 func (m *Manager) start(ctx context.Context) (engine.Restarted, error) {
-	o, err := m.openJournal()
+	writer, err := m.openJournal()
 	if err != nil {
 		return engine.Restarted{}, err
 	}
-	if err := o.checkWritable(); err != nil {
-		return engine.Restarted{}, errors.Join(err, o.log.Close(o.Entries()))
+	if err := writer.checkWritable(); err != nil {
+		return engine.Restarted{}, errors.Join(err, writer.log.Close(writer.Entries()))
 	}
-	e, restart, err := engine.Start(ctx, o, m.engineOptions(o))
+	e, restart, err := engine.Start(ctx, writer, m.engineOptions(writer))
 	if err != nil {
-		return restart, errors.Join(err, o.closeAfterCrash())
+		return restart, errors.Join(err, writer.closeAfterCrash())
 	}
-	o.engine.Store(e)
-	if err := m.finishStart(ctx, o, e, restart); err != nil {
-		return restart, errors.Join(err, e.Crash(), o.closeAfterCrash(), m.recordStop(Crashed))
+	writer.engine.Store(e)
+	if err := m.finishStart(ctx, writer, e, restart); err != nil {
+		return restart, errors.Join(err, e.Crash(), writer.closeAfterCrash(), m.recordStop(Crashed))
 	}
-	m.engine, m.writer = e, o
+	m.engine, m.writer = e, writer
 	return restart, nil
 }
 
 // finishStart completes a start once the engine is running.
-func (m *Manager) finishStart(ctx context.Context, o *journalWriter, e *engine.Engine, restart engine.Restarted) error {
+func (m *Manager) finishStart(ctx context.Context, writer *journalWriter, e *engine.Engine, restart engine.Restarted) error {
 	if err := m.sendForObjects("AMQ7461", restart.Rebuilt); err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (m *Manager) finishStart(ctx context.Context, o *journalWriter, e *engine.E
 	if err := e.Image(ctx, managerObjects(e)...); err != nil {
 		return err
 	}
-	o.changed.Store(false) // the start publishes the recovery points anyway
+	writer.checkpointDue.Store(false) // the start publishes the recovery points anyway
 	m.applications.Retain(restart.InDoubt)
 	if err := m.updateState(func(saved *savedState) {
 		saved.State, saved.Started, saved.ChangeDue = Running, m.sys.Now(), false
@@ -130,13 +130,13 @@ func (m *Manager) end(ctx context.Context, opts EndOptions) error {
 	if err := m.handleEvent(ctx, onEnd, m.engine); err != nil {
 		return err
 	}
-	e, o := m.engine, m.writer
+	e, writer := m.engine, m.writer
 	m.engine, m.writer = nil, nil
 	state, err := Ended, e.End(ctx)
 	if err != nil {
 		state = Crashed
 	}
-	return errors.Join(err, o.close(), m.recordStop(state))
+	return errors.Join(err, writer.close(), m.recordStop(state))
 }
 
 // Crash injects a fault: the queue manager ends as if its processes were killed, and
@@ -183,17 +183,17 @@ func (m *Manager) Suspend(ctx context.Context) error {
 
 func (m *Manager) suspend(ctx context.Context) error {
 	queues, transactions := m.currentQueues(), m.currentTransactions()
-	e, o := m.engine, m.writer
+	e, writer := m.engine, m.writer
 	if err := e.Suspend(ctx); err != nil {
 		if !errors.Is(err, engine.ErrStopped) {
 			return err // still running
 		}
 		m.engine, m.writer = nil, nil
-		return errors.Join(err, o.closeAfterCrash(), m.recordStop(Crashed))
+		return errors.Join(err, writer.closeAfterCrash(), m.recordStop(Crashed))
 	}
 	m.engine, m.writer = nil, nil
-	due := o.changed.Load()
-	return errors.Join(o.close(), m.updateState(func(saved *savedState) {
+	due := writer.checkpointDue.Load()
+	return errors.Join(writer.close(), m.updateState(func(saved *savedState) {
 		saved.Suspended, saved.ChangeDue, saved.Queues, saved.Transactions = true, due, queues, transactions
 	}))
 }
@@ -215,28 +215,28 @@ func (m *Manager) Resume(ctx context.Context) error {
 }
 
 func (m *Manager) resume(ctx context.Context) error {
-	o, err := m.openJournal()
+	writer, err := m.openJournal()
 	if err != nil {
 		return err
 	}
 	before := m.state()
 	if err := m.updateState(func(saved *savedState) { saved.Suspended, saved.Queues, saved.Transactions = false, nil, nil }); err != nil {
-		return errors.Join(err, o.close())
+		return errors.Join(err, writer.close())
 	}
-	e, err := engine.Resume(ctx, o, m.engineOptions(o))
+	e, err := engine.Resume(ctx, writer, m.engineOptions(writer))
 	if err != nil {
-		after := func(saved *savedState) {
+		undo := func(saved *savedState) {
 			saved.Suspended, saved.Queues, saved.Transactions = true, before.Queues, before.Transactions
 		}
 		if errors.Is(err, engine.ErrNotSuspended) {
-			after = func(saved *savedState) { saved.State = Crashed }
+			undo = func(saved *savedState) { saved.State = Crashed }
 		}
-		return errors.Join(err, o.close(), m.updateState(after))
+		return errors.Join(err, writer.close(), m.updateState(undo))
 	}
-	o.engine.Store(e)
+	writer.engine.Store(e)
 	if before.ChangeDue {
-		o.changed.Store(true)
+		writer.checkpointDue.Store(true)
 	}
-	m.engine, m.writer = e, o
+	m.engine, m.writer = e, writer
 	return nil
 }

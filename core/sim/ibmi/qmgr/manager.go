@@ -125,7 +125,7 @@ func jobName(application string) string {
 	if name == "" {
 		return "QMQJOB"
 	}
-	return name[:min(len(name), libraryLength)]
+	return name[:min(len(name), maxObjectNameLength)]
 }
 
 // Open opens the named queue manager without starting it. It returns [ErrUnknown] for an
@@ -133,17 +133,17 @@ func jobName(application string) string {
 // error names the file. A suspended queue manager needs [Manager.Resume]; one that was
 // running and not suspended has crashed.
 func Open(sys *os400.System, name string) (*Manager, error) {
-	e, err := findEntry(sys, name)
+	entry, err := findEntry(sys, name)
 	if err != nil {
 		return nil, err
 	}
-	saved, err := readState(sys, e.directory)
+	saved, err := readState(sys, entry.directory)
 	if err != nil {
 		return nil, fmt.Errorf("opening queue manager %s: %w", name, err)
 	}
-	if saved.Name != name || saved.Library != e.library || saved.Directory != e.directory {
+	if saved.Name != name || saved.Library != entry.library || saved.Directory != entry.directory {
 		return nil, fmt.Errorf("opening queue manager %s: %s belongs to queue manager %s in library %s, but %s specifies library %s",
-			name, statePath(e.directory), saved.Name, saved.Library, registryIni, e.library)
+			name, statePath(entry.directory), saved.Name, saved.Library, registryIni, entry.library)
 	}
 	if saved.State == Running && !saved.Suspended {
 		saved.State = Crashed
@@ -201,15 +201,15 @@ var (
 	ErrNotSuspended = errors.New("the queue manager is not suspended")
 )
 
-// maxName is the length of MQMNAME (MQ_Q_MGR_NAME_LENGTH).
-const maxName = 48
+// maxNameLength is the length of MQMNAME (MQ_Q_MGR_NAME_LENGTH).
+const maxNameLength = 48
 
-// libraryLength is the length of an IBM i object name.
-const libraryLength = 10
+// maxObjectNameLength is the length of an IBM i library, job or other object name.
+const maxObjectNameLength = 10
 
 // checkName validates MQMNAME: 1 to 48 letters, digits and . / _ %.
 func checkName(name string) error {
-	if name == "" || len(name) > maxName {
+	if name == "" || len(name) > maxNameLength {
 		return fmt.Errorf("%w: %q", ErrName, name)
 	}
 	for _, c := range []byte(name) {
@@ -231,13 +231,13 @@ func libraryFor(name string, taken func(string) bool) string {
 		}
 		return c
 	}, strings.ToUpper(name))
-	base = base[:min(len(base), libraryLength)]
+	base = base[:min(len(base), maxObjectNameLength)]
 	for library, n := base, 1; ; n++ {
 		if !taken(library) {
 			return library
 		}
 		suffix := strconv.Itoa(n)
-		library = base[:min(len(base), libraryLength-len(suffix))] + suffix
+		library = base[:min(len(base), maxObjectNameLength-len(suffix))] + suffix
 	}
 }
 

@@ -13,16 +13,16 @@ import (
 
 // RecordImages records media images as RCDMQMIMG does and returns their number. The image
 // of a deep queue may span several receivers. If all objects are selected and
-// s.Checkpoint is set, it takes a checkpoint and publishes the recovery points; otherwise
-// the media recovery point moves without being published. Damaged objects are skipped and
-// reported at the end in a *[DamagedError].
-func (m *Manager) RecordImages(ctx context.Context, s Selection) (int, error) {
+// selection.Checkpoint is set, it takes a checkpoint and publishes the recovery points;
+// otherwise the media recovery point moves without being published. Damaged objects are
+// skipped and reported at the end in a *[DamagedError].
+func (m *Manager) RecordImages(ctx context.Context, selection Selection) (int, error) {
 	count := 0
 	var damaged DamagedError
 	err := m.write(ctx, "recording media images", func(e *engine.Engine) error {
 		m.checkpointMu.Lock()
 		defer m.checkpointMu.Unlock()
-		objects, err := s.objects(e)
+		objects, err := selection.objects(e)
 		if err != nil {
 			return err
 		}
@@ -38,7 +38,7 @@ func (m *Manager) RecordImages(ctx context.Context, s Selection) (int, error) {
 				count++
 			}
 		}
-		return m.afterImages(ctx, e, s)
+		return m.afterImages(ctx, e, selection)
 	})
 	if len(damaged.Objects) > 0 {
 		err = errors.Join(err, &damaged)
@@ -46,16 +46,17 @@ func (m *Manager) RecordImages(ctx context.Context, s Selection) (int, error) {
 	return count, err
 }
 
-// afterImages takes the checkpoint and publishes the recovery points if s asks for it.
-func (m *Manager) afterImages(ctx context.Context, e *engine.Engine, s Selection) error {
-	if !s.isAll() || !s.Checkpoint {
+// afterImages takes the checkpoint and publishes the recovery points if selection asks
+// for it.
+func (m *Manager) afterImages(ctx context.Context, e *engine.Engine, selection Selection) error {
+	if !selection.isAll() || !selection.Checkpoint {
 		return m.handleEvent(ctx, onSomeImages, e)
 	}
 	// This checkpoint also covers any receiver changes that the images caused.
-	changed := m.writer.changed.Swap(false)
+	changed := m.writer.checkpointDue.Swap(false)
 	err := m.handleEvent(ctx, onAllImages, e)
 	if err != nil && changed {
-		m.writer.changed.Store(true)
+		m.writer.checkpointDue.Store(true)
 	}
 	return err
 }
@@ -66,10 +67,10 @@ func (m *Manager) afterImages(ctx context.Context, e *engine.Engine, s Selection
 // If a needed receiver is unavailable, it stops with an *os400.Error AMQ7432 that wraps
 // the *engine.LogError and is also sent to QMQMMSG. Objects already recovered stay
 // recovered.
-func (m *Manager) Recreate(ctx context.Context, s Selection) (int, error) {
+func (m *Manager) Recreate(ctx context.Context, selection Selection) (int, error) {
 	count := 0
 	err := m.write(ctx, "re-creating objects", func(e *engine.Engine) error {
-		objects, err := s.objects(e)
+		objects, err := selection.objects(e)
 		if err != nil {
 			return err
 		}

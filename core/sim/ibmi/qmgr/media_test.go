@@ -1,6 +1,7 @@
 package qmgr
 
 import (
+	"errors"
 	"slices"
 	"testing"
 
@@ -13,33 +14,33 @@ func TestStartRecoversManagerObjects(t *testing.T) {
 	for _, object := range []string{"*MQM", "*CTLG"} {
 		for _, end := range []string{"crash", "end"} {
 			t.Run(object+" "+end, func(t *testing.T) {
-				s := defaultFixture(t)
-				obj, err := s.m.Engine().Object(managerObjectRef(object))
-				s.must(err)
-				receiver, media := s.receiverHolding(obj.Media), obj.Media.Time
-				s.fill("A", 2)
-				_, err = s.m.RecordImages(t.Context(), Selection{Name: "*ALL", Type: "*LCLQ"})
-				s.must(err)
-				s.fill("B", 1)
-				s.must(s.m.Tick(t.Context()))
-				s.must(s.m.Damage(t.Context(), object))
+				fx := newDefaultFixture(t)
+				obj, err := fx.manager.Engine().Object(managerObjectRef(object))
+				fx.must(err)
+				receiver, media := fx.receiverHolding(obj.Media), obj.Media.Time
+				fx.fillReceivers("A", 2)
+				_, err = fx.manager.RecordImages(t.Context(), Selection{Name: "*ALL", Type: "*LCLQ"})
+				fx.must(err)
+				fx.fillReceivers("B", 1)
+				fx.must(fx.manager.Tick(t.Context()))
+				fx.must(fx.manager.Damage(t.Context(), object))
 				if end == "crash" {
-					s.powerFail()
+					fx.powerFail()
 				} else {
-					s.must(s.m.End(t.Context(), EndOptions{Immediate: true}))
+					fx.must(fx.manager.End(t.Context(), EndOptions{Immediate: true}))
 				}
-				restore := s.saveAndRemove(receiver)
-				_, err = s.m.Start(t.Context())
-				logErr := s.wantUnavailable(err, receiver, media)
+				restore := fx.saveAndRemove(receiver)
+				_, err = fx.manager.Start(t.Context())
+				logErr := fx.wantUnavailable(err, receiver, media)
 				if logErr.Object != managerObjectRef(object) || logErr.Purpose != engine.ForRebuild {
-					t.Errorf("%+v", logErr)
+					t.Errorf("log error names the wrong object or purpose: %+v", logErr)
 				}
 				restore()
-				restart := s.start()
-				if !slices.Equal(restart.Rebuilt, []engine.Ref{managerObjectRef(object)}) || len(restart.Damaged) != 0 || len(s.messages("AMQ7461")) != 1 {
-					t.Errorf("%+v", restart)
+				restart := fx.start()
+				if !slices.Equal(restart.Rebuilt, []engine.Ref{managerObjectRef(object)}) || len(restart.Damaged) != 0 || len(fx.sentMessages("AMQ7461")) != 1 {
+					t.Errorf("restart result: %+v", restart)
 				}
-				s.recoverAllQueues()
+				fx.recoverAllQueues()
 			})
 		}
 	}
@@ -54,42 +55,96 @@ func managerObjectRef(object string) engine.Ref {
 
 // RCRMQMOBJ recovers them without a restart.
 func TestRecreateManagerObjects(t *testing.T) {
-	s := defaultFixture(t)
+	fx := newDefaultFixture(t)
 	for _, object := range []string{"*MQM", "*ctlg"} {
-		s.must(s.m.Damage(t.Context(), object))
+		fx.must(fx.manager.Damage(t.Context(), object))
 	}
-	if sent := s.messages("AMQ7472"); len(sent) != 2 || sent[0].Text != Damaged(managerObjectRef("*MQM")).Text {
-		t.Errorf("%+v", sent)
+	if sent := fx.sentMessages("AMQ7472"); len(sent) != 2 || sent[0].Text != DamagedMessage(managerObjectRef("*MQM")).Text {
+		t.Errorf("AMQ7472 messages: %+v", sent)
 	}
-	if n, err := s.m.Recreate(t.Context(), Selection{Name: "*ALL", Type: "*MQM"}); n != 1 || err != nil {
+	if n, err := fx.manager.Recreate(t.Context(), Selection{Name: "*ALL", Type: "*MQM"}); n != 1 || err != nil {
 		t.Errorf("re-created %d, %v", n, err)
 	}
-	if n, err := s.m.Recreate(t.Context(), Selection{Name: "*ALL", Type: "*ALL"}); n != 1 || err != nil {
+	if n, err := fx.manager.Recreate(t.Context(), Selection{Name: "*ALL", Type: "*ALL"}); n != 1 || err != nil {
 		t.Errorf("re-created %d, %v", n, err)
 	}
-	if sent := s.messages("AMQ7461"); len(sent) != 2 || sent[1].Text != Recreated(managerObjectRef("*CTLG")).Text {
-		t.Errorf("%+v", sent)
+	if sent := fx.sentMessages("AMQ7461"); len(sent) != 2 || sent[1].Text != RecreatedMessage(managerObjectRef("*CTLG")).Text {
+		t.Errorf("AMQ7461 messages: %+v", sent)
 	}
 }
 
 func TestCountNonPersistent(t *testing.T) {
-	s := defaultFixture(t)
-	s.put("A", textMessage("kept"))
-	s.put("A", engine.Message{Body: []byte("1")})
-	s.put("B", engine.Message{Body: []byte("2")})
-	if n := s.m.MemoryOnly(); n != 2 {
-		t.Errorf("%d messages", n)
+	fx := newDefaultFixture(t)
+	fx.put("A", textMessage("kept"))
+	fx.put("A", engine.Message{Body: []byte("1")})
+	fx.put("B", engine.Message{Body: []byte("2")})
+	if n := fx.manager.MemoryOnly(); n != 2 {
+		t.Errorf("%d non-persistent messages, want 2", n)
 	}
-	s.must(s.m.Damage(t.Context(), "B"))
-	if n := s.m.MemoryOnly(); n != 1 {
+	fx.must(fx.manager.Damage(t.Context(), "B"))
+	if n := fx.manager.MemoryOnly(); n != 1 {
 		t.Errorf("%d messages, one queue damaged", n)
 	}
-	s.crash()
-	if n := s.m.MemoryOnly(); n != 0 {
+	fx.crash()
+	if n := fx.manager.MemoryOnly(); n != 0 {
 		t.Errorf("%d messages after the crash", n)
 	}
-	s.start()
-	if got := s.bodies("A"); !slices.Equal(got, []string{"kept"}) {
-		t.Errorf("%q", got)
+	fx.start()
+	if got := fx.bodies("A"); !slices.Equal(got, []string{"kept"}) {
+		t.Errorf("messages on A after the restart: %q", got)
+	}
+}
+
+// The image of a deep queue spans several receivers.
+func TestDeepImage(t *testing.T) {
+	fx := newDefaultFixture(t)
+	fx.fillReceivers("A", 5)
+	before, publications := len(fx.receivers()), len(fx.sentMessages("AMQ7460"))
+	fx.recordAllImages()
+	if n := len(fx.receivers()); n < before+4 {
+		t.Errorf("image of five receivers of messages filled only %d receivers", n-before)
+	}
+	if n := len(fx.sentMessages("AMQ7460")) - publications; n != 1 {
+		t.Errorf("published %d times", n)
+	}
+	for _, receiver := range fx.receiversBefore(fx.manager.Points().Media.Receiver) {
+		fx.must(fx.sys.Remove(fx.receiverID(receiver)))
+	}
+	fx.recoverAllQueues()
+	fx.powerFail()
+	fx.start()
+	fx.checkEntryCounts()
+}
+
+func TestSelections(t *testing.T) {
+	fx := newDefaultFixture(t)
+	for _, c := range []struct {
+		name, kind string
+		want       int
+		err        error
+	}{
+		{"*ALL", "*ALL", len(systemQueues) + 4, nil},
+		{"*ALL", "*Q", len(systemQueues) + 2, nil},
+		{"*ALL", "*MQM", 1, nil},
+		{"*ALL", "*CTLG", 1, nil},
+		{"SYSTEM.*", "*LCLQ", len(systemQueues), nil},
+		{"*ALL", "*TOPIC", 0, nil},
+		{"B", "*Q", 1, nil},
+		{"C", "*Q", 0, engine.ErrNoObject},
+		{"C*", "*Q", 0, nil},
+		{"A", "*NONSENSE", 0, ErrSelection},
+		{"", "*ALL", 0, ErrSelection},
+	} {
+		n, err := fx.manager.RecordImages(t.Context(), Selection{Name: c.name, Type: c.kind})
+		if n != c.want || !errors.Is(err, c.err) || (err == nil) != (c.err == nil) {
+			t.Errorf("OBJ(%s) OBJTYPE(%s): %d, %v", c.name, c.kind, n, err)
+		}
+	}
+	fx.must(fx.manager.Damage(t.Context(), "A"))
+	n, err := fx.manager.RecordImages(t.Context(), Selection{Name: "*ALL", Type: "*ALL", Checkpoint: true})
+	var damaged *DamagedError
+	if n != len(systemQueues)+3 || !errors.Is(err, engine.ErrDamaged) || !errors.As(err, &damaged) ||
+		len(damaged.Objects) != 1 || err.Error() != "recording media images: A *LCLQ: the object is damaged" {
+		t.Errorf("with a damaged queue: %d, %v", n, err)
 	}
 }

@@ -16,32 +16,33 @@ const (
 	mqUser            = "QMQM"
 )
 
-// fields holds the substitution values of a message, by their names in package msgtable.
-type fields map[string]string
+// messageFields holds the substitution values of a message, by their names in package
+// msgtable.
+type messageFields map[string]string
 
 // withTime adds t, formatted both for message text and for substitution data.
-func (f fields) withTime(t time.Time) fields {
+func (f messageFields) withTime(t time.Time) messageFields {
 	f["stamp"] = t.Format("2006-01-02 15.04.05.000")
 	f["date"] = t.Format("20060102")
 	f["time"] = t.Format("150405") + milliseconds(t)
 	return f
 }
 
-// newMessage builds a message from package msgtable. If old is set, AMQ7460 and AMQ7462
-// contain only the time.
-func newMessage(id string, f fields, old bool) os400.Message {
-	m := msgtable.Of(id)
-	text, data := m.Say(f, old)
+// newMessage builds a message from package msgtable. If oldFormat is set, AMQ7460 and
+// AMQ7462 contain only the time.
+func newMessage(id string, values messageFields, oldFormat bool) os400.Message {
+	template := msgtable.Of(id)
+	text, data := template.Say(values, oldFormat)
 	return os400.Message{
-		ID: id, Kind: os400.Informational, Severity: m.Severity,
-		Text: text, Help: m.Help, Tokens: data, Program: checkpointProgram, User: mqUser,
+		ID: id, Kind: os400.Informational, Severity: template.Severity,
+		Text: text, Help: template.Help, Tokens: data, Program: checkpointProgram, User: mqUser,
 	}
 }
 
 // send sends a message to QMQMMSG. It re-creates the queue if it was deleted, since that
 // must not stop the queue manager.
-func (m *Manager) send(id string, f fields) error {
-	msg := newMessage(id, f, m.spec.OldMessages)
+func (m *Manager) send(id string, values messageFields) error {
+	msg := newMessage(id, values, m.spec.OldMessages)
 	msg.Job = m.job(checkpointProgram, 0)
 	_, err := m.sys.Send(m.MessageQueue(), msg)
 	var escape *os400.Error
@@ -64,9 +65,9 @@ func milliseconds(t time.Time) string {
 	return fmt.Sprintf("%03d", t.Nanosecond()/int(time.Millisecond))
 }
 
-// Published returns the last AMQ7460 and AMQ7462, for commands that also send them to
-// their job. It returns nil before the first start.
-func (m *Manager) Published() []os400.Message {
+// PublishedMessages returns the last AMQ7460 and AMQ7462, for commands that also send
+// them to their job. It returns nil before the first start.
+func (m *Manager) PublishedMessages() []os400.Message {
 	points := m.Points()
 	if points.Published.IsZero() {
 		return nil
@@ -77,12 +78,16 @@ func (m *Manager) Published() []os400.Message {
 	}
 }
 
-// Recreated returns message AMQ7461 for an object.
-func Recreated(ref engine.Ref) os400.Message { return newMessage("AMQ7461", objectFields(ref), false) }
+// RecreatedMessage returns message AMQ7461 for an object.
+func RecreatedMessage(ref engine.Ref) os400.Message {
+	return newMessage("AMQ7461", objectFields(ref), false)
+}
 
-// Damaged returns message AMQ7472 for an object.
-func Damaged(ref engine.Ref) os400.Message { return newMessage("AMQ7472", objectFields(ref), false) }
+// DamagedMessage returns message AMQ7472 for an object.
+func DamagedMessage(ref engine.Ref) os400.Message {
+	return newMessage("AMQ7472", objectFields(ref), false)
+}
 
-func objectFields(ref engine.Ref) fields {
-	return fields{"object": ref.Name, "type": typeOf(ref.Kind)}
+func objectFields(ref engine.Ref) messageFields {
+	return messageFields{"object": ref.Name, "type": typeOf(ref.Kind)}
 }

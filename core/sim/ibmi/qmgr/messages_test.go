@@ -60,7 +60,7 @@ func TestRecoveryPointMessageFormats(t *testing.T) {
 }
 
 func TestMessagePlaceholdersFilled(t *testing.T) {
-	f := fields{}
+	f := messageFields{}
 	for _, name := range []string{"receiver", "library", "object", "type", "detail", "purpose"} {
 		f[name] = strings.ToUpper(name)
 	}
@@ -71,6 +71,25 @@ func TestMessagePlaceholdersFilled(t *testing.T) {
 			if strings.ContainsAny(m.Text+m.Help+m.Tokens, "&{}") || m.Text == "" || m.Help == "" || m.Tokens == "" {
 				t.Errorf("%s: %+v", id, m)
 			}
+		}
+	}
+}
+
+// PublishedMessages returns the messages that were last sent to QMQMMSG.
+func TestPublished(t *testing.T) {
+	for _, old := range []bool{false, true} {
+		fx := newFixture(t, t, Spec{OldMessages: old})
+		fx.recordAllImages()
+		for _, msg := range fx.manager.PublishedMessages() {
+			sent := fx.sentMessages(msg.ID)
+			if len(sent) == 0 || sent[len(sent)-1].Text != msg.Text {
+				t.Errorf("old %v: %q is not the last message sent", old, msg.Text)
+			}
+		}
+		unstarted, err := Create(t.Context(), fx.sys, Spec{Name: "OTHER"})
+		fx.must(err)
+		if n := len(fx.manager.PublishedMessages()); n != 2 || unstarted.PublishedMessages() != nil {
+			t.Errorf("old %v: %d published; unstarted queue manager published %v", old, n, unstarted.PublishedMessages())
 		}
 	}
 }

@@ -79,27 +79,27 @@ func encodeJournalInfo(p Point) []byte {
 // AMQJRNINF. Age is decided by journal position, because the clock can go back.
 func (m *Manager) publish(e *engine.Engine) error {
 	marks := e.Status().Marks
-	p := Points{Startup: m.pointAt(marks.Restart), Media: m.pointAt(marks.Media), Published: m.sys.Now()}
-	older, from := p.Startup, marks.Restart.LSN
+	points := Points{Startup: m.pointAt(marks.Restart), Media: m.pointAt(marks.Media), Published: m.sys.Now()}
+	older, from := points.Startup, marks.Restart.LSN
 	if marks.Media.LSN < from {
-		older, from = p.Media, marks.Media.LSN
+		older, from = points.Media, marks.Media.LSN
 	}
-	if err := m.send("AMQ7460", p.Startup.fields()); err != nil {
+	if err := m.send("AMQ7460", points.Startup.fields()); err != nil {
 		return err
 	}
-	if err := m.send("AMQ7462", p.Media.fields()); err != nil {
+	if err := m.send("AMQ7462", points.Media.fields()); err != nil {
 		return err
 	}
 	if err := m.sys.PutSpace(m.Space(), encodeJournalInfo(older)); err != nil {
 		return fmt.Errorf("writing user space %s: %w", m.Space(), err)
 	}
 	starts := m.receiverStarts()
-	return m.updateState(func(saved *savedState) { saved.Points, saved.Receivers = p, dropBefore(starts, from) })
+	return m.updateState(func(saved *savedState) { saved.Points, saved.Receivers = points, dropBefore(starts, from) })
 }
 
 // fields returns the substitution values for AMQ7460 and AMQ7462.
-func (p Point) fields() fields {
-	return fields{"receiver": p.Receiver, "library": p.Library}.withTime(p.Time)
+func (p Point) fields() messageFields {
+	return messageFields{"receiver": p.Receiver, "library": p.Library}.withTime(p.Time)
 }
 
 // receiverStarts returns the start positions of the current receivers and of those
@@ -107,8 +107,8 @@ func (p Point) fields() fields {
 func (m *Manager) receiverStarts() []receiverStart {
 	all := slices.Clone(m.state().Receivers)
 	known := make(map[wal.LSN]bool, len(all))
-	for _, p := range all {
-		known[p.Start] = true
+	for _, start := range all {
+		known[start.Start] = true
 	}
 	for _, r := range m.sys.Receivers(m.Journal()) {
 		if r.Start != 0 && !known[r.Start] {

@@ -17,66 +17,66 @@ type checkpointState struct {
 	published  int
 }
 
-func (s *fixture) checkpointState() checkpointState {
-	return checkpointState{s.marks().Checkpoint, len(s.messages("AMQ7460"))}
+func (fx *fixture) checkpointState() checkpointState {
+	return checkpointState{fx.marks().Checkpoint, len(fx.sentMessages("AMQ7460"))}
 }
 
-// expect checks whether a checkpoint and a publication occurred since before.
-func (s *fixture) expect(desc string, before checkpointState, checkpoint, publication bool) {
-	s.t.Helper()
-	after := s.checkpointState()
-	if got := after.checkpoint != before.checkpoint; got != checkpoint {
-		s.t.Errorf("%s: checkpoint %v, want %v", desc, got, checkpoint)
+// wantEvents checks whether a checkpoint and a publication occurred since before.
+func (fx *fixture) wantEvents(desc string, before checkpointState, wantCheckpoint, wantPublication bool) {
+	fx.t.Helper()
+	after := fx.checkpointState()
+	if got := after.checkpoint != before.checkpoint; got != wantCheckpoint {
+		fx.t.Errorf("%s: checkpoint %v, want %v", desc, got, wantCheckpoint)
 	}
 	want := before.published
-	if publication {
+	if wantPublication {
 		want++
 	}
-	if media := len(s.messages("AMQ7462")); after.published != want || media != want {
-		s.t.Errorf("%s: %d AMQ7460 and %d AMQ7462, want %d", desc, after.published, media, want)
+	if media := len(fx.sentMessages("AMQ7462")); after.published != want || media != want {
+		fx.t.Errorf("%s: %d AMQ7460 and %d AMQ7462, want %d", desc, after.published, media, want)
 	}
 }
 
 // writeRecords puts messages until the log has n records since the last checkpoint.
-func (s *fixture) writeRecords(n uint64) {
-	s.t.Helper()
-	for s.m.Engine().Status().Records < n {
-		s.put("A", textMessage("x"))
+func (fx *fixture) writeRecords(n uint64) {
+	fx.t.Helper()
+	for fx.manager.Engine().Status().Records < n {
+		fx.put("A", textMessage("x"))
 	}
 }
 
 func TestPeriodicCheckpoints(t *testing.T) {
-	s := newFixture(t, t, Spec{Threshold: defaultThreshold})
-	s.recordAllImages()
-	before := s.checkpointState()
-	s.clock.advance(31 * time.Minute)
-	s.writeRecords(100 - 1)
-	s.must(s.m.Tick(t.Context()))
-	s.expect("31 minutes and 99 records", before, false, false)
-	s.put("A", textMessage("x"))
-	s.expect("31 minutes and 100 records", before, true, false)
+	fx := newFixture(t, t, Spec{Threshold: defaultThreshold})
+	fx.recordAllImages()
+	before := fx.checkpointState()
+	fx.clock.advance(31 * time.Minute)
+	fx.writeRecords(100 - 1)
+	fx.must(fx.manager.Tick(t.Context()))
+	fx.wantEvents("31 minutes and 99 records", before, false, false)
+	fx.put("A", textMessage("x"))
+	fx.wantEvents("31 minutes and 100 records", before, true, false)
 
-	before = s.checkpointState()
-	s.writeRecords(100 + 50)
-	s.clock.advance(29 * time.Minute)
-	s.must(s.m.Tick(t.Context()))
-	s.expect("29 minutes and 150 records", before, false, false)
-	s.clock.advance(2 * time.Minute)
-	s.must(s.m.Tick(t.Context()))
-	s.expect("31 minutes and 150 records", before, true, false)
+	before = fx.checkpointState()
+	fx.writeRecords(100 + 50)
+	fx.clock.advance(29 * time.Minute)
+	fx.must(fx.manager.Tick(t.Context()))
+	fx.wantEvents("29 minutes and 150 records", before, false, false)
+	fx.clock.advance(2 * time.Minute)
+	fx.must(fx.manager.Tick(t.Context()))
+	fx.wantEvents("31 minutes and 150 records", before, true, false)
 
-	before = s.checkpointState()
-	u := s.begin("BATCH")
+	before = fx.checkpointState()
+	u := fx.begin("BATCH")
 	for range 10_000 - 1 {
-		s.unitPut(u, "A", "x")
+		fx.putInUnitOfWork(u, "A", "x")
 	}
-	s.expect("9999 records", before, false, false)
-	s.unitPut(u, "A", "x")
-	s.expect("10000 records", before, true, false)
+	fx.wantEvents("9999 records", before, false, false)
+	fx.putInUnitOfWork(u, "A", "x")
+	fx.wantEvents("10000 records", before, true, false)
 }
 
 func TestCommandCheckpoints(t *testing.T) {
-	s := newFixture(t, t, Spec{Threshold: defaultThreshold})
+	fx := newFixture(t, t, Spec{Threshold: defaultThreshold})
 	ctx := t.Context()
 	for _, c := range []struct {
 		Selection
@@ -90,64 +90,64 @@ func TestCommandCheckpoints(t *testing.T) {
 		{Selection{"*ALL", "*CTLG", true}, false},
 		{Selection{"*ALL", "*CHL", true}, false},
 	} {
-		before := s.checkpointState()
-		_, err := s.m.RecordImages(ctx, c.Selection)
-		s.must(err)
-		s.expect(fmt.Sprintf("RCDMQMIMG %+v", c.Selection), before, c.want, c.want)
+		before := fx.checkpointState()
+		_, err := fx.manager.RecordImages(ctx, c.Selection)
+		fx.must(err)
+		fx.wantEvents(fmt.Sprintf("RCDMQMIMG %+v", c.Selection), before, c.want, c.want)
 	}
-	before := s.checkpointState()
-	s.must(s.sys.ChangeJournal(ctx, s.m.Journal(), os400.Change{Receiver: "*GEN"}))
-	s.must(s.m.Tick(ctx))
-	s.put("A", textMessage("x"))
-	s.expect("manual CHGJRN", before, false, false)
+	before := fx.checkpointState()
+	fx.must(fx.sys.ChangeJournal(ctx, fx.manager.Journal(), os400.Change{Receiver: "*GEN"}))
+	fx.must(fx.manager.Tick(ctx))
+	fx.put("A", textMessage("x"))
+	fx.wantEvents("manual CHGJRN", before, false, false)
 
-	before = s.checkpointState()
-	s.must(s.m.Damage(ctx, "B"))
-	_, err := s.m.Recreate(ctx, Selection{Name: "*ALL", Type: "*ALL"})
-	s.must(err)
-	s.must(s.m.AlterQueue(ctx, "A", nil))
-	s.must(s.m.DeleteQueue(ctx, "B", true))
-	s.expect("RCRMQMOBJ and others", before, false, false)
+	before = fx.checkpointState()
+	fx.must(fx.manager.Damage(ctx, "B"))
+	_, err := fx.manager.Recreate(ctx, Selection{Name: "*ALL", Type: "*ALL"})
+	fx.must(err)
+	fx.must(fx.manager.AlterQueue(ctx, "A", nil))
+	fx.must(fx.manager.DeleteQueue(ctx, "B", true))
+	fx.wantEvents("RCRMQMOBJ and others", before, false, false)
 
-	published := s.checkpointState().published
-	s.must(s.m.End(ctx, EndOptions{Images: true}))
-	if n := len(s.messages("AMQ7460")); n != published {
+	published := fx.checkpointState().published
+	fx.must(fx.manager.End(ctx, EndOptions{Images: true}))
+	if n := len(fx.sentMessages("AMQ7460")); n != published {
 		t.Errorf("the end published %d times", n-published)
 	}
-	s.start()
-	if n := len(s.messages("AMQ7460")); n != published+1 {
+	fx.start()
+	if n := len(fx.sentMessages("AMQ7460")); n != published+1 {
 		t.Errorf("the start published %d times", n-published)
 	}
 }
 
 func TestAutomaticChangePublishes(t *testing.T) {
-	s := defaultFixture(t)
-	s.recordAllImages()
-	before, receivers := s.checkpointState(), len(s.receivers())
-	s.fill("A", 1)
-	if n := len(s.receivers()); n != receivers+1 {
+	fx := newDefaultFixture(t)
+	fx.recordAllImages()
+	before, receivers := fx.checkpointState(), len(fx.receivers())
+	fx.fillReceivers("A", 1)
+	if n := len(fx.receivers()); n != receivers+1 {
 		t.Fatalf("%d receivers were begun", n-receivers)
 	}
-	s.expect("automatic change of receivers", before, true, true)
+	fx.wantEvents("automatic change of receivers", before, true, true)
 }
 
 func TestUserSpaceCreatedAtFirstStart(t *testing.T) {
-	s := defaultFixture(t)
-	m, err := Create(t.Context(), s.sys, Spec{Name: "pluto.queue.manager"})
-	s.must(err)
+	fx := newDefaultFixture(t)
+	m, err := Create(t.Context(), fx.sys, Spec{Name: "pluto.queue.manager"})
+	fx.must(err)
 	if m.Library() != "QMPLUTO.QU" || m.Status().State != string(Ended) || m.Points() != (Points{}) {
-		t.Errorf("%s, %+v", m.Library(), m.Status())
+		t.Errorf("new queue manager has library %s and status %+v", m.Library(), m.Status())
 	}
-	if _, err := s.sys.Space(m.Space()); err == nil {
+	if _, err := fx.sys.Space(m.Space()); err == nil {
 		t.Error("AMQJRNINF exists before the first start")
 	}
 	_, err = m.Start(t.Context())
-	s.must(err)
-	content, err := s.sys.Space(m.Space())
+	fx.must(err)
+	content, err := fx.sys.Space(m.Space())
 	if err != nil || len(content) != spaceLength {
 		t.Errorf("AMQJRNINF holds %d bytes: %v", len(content), err)
 	}
-	names, err := List(s.sys)
+	names, err := List(fx.sys)
 	if err != nil || fmt.Sprint(names) != "[TEST pluto.queue.manager]" {
 		t.Errorf("mqs.ini lists %q, %v", names, err)
 	}
@@ -155,12 +155,12 @@ func TestUserSpaceCreatedAtFirstStart(t *testing.T) {
 
 // The published points match the engine's marks, and AMQJRNINF holds the older one.
 func TestPublishedMarks(t *testing.T) {
-	s := defaultFixture(t)
+	fx := newDefaultFixture(t)
 	check := func(desc string, mediaIsOlder bool) {
 		t.Helper()
-		p, marks := s.m.Points(), s.marks()
-		if p.Startup.Receiver != s.receiverHolding(marks.Restart) || p.Media.Receiver != s.receiverHolding(marks.Media) {
-			t.Errorf("%s: published %+v, the marks are in %s and %s", desc, p, s.receiverHolding(marks.Restart), s.receiverHolding(marks.Media))
+		p, marks := fx.manager.Points(), fx.marks()
+		if p.Startup.Receiver != fx.receiverHolding(marks.Restart) || p.Media.Receiver != fx.receiverHolding(marks.Media) {
+			t.Errorf("%s: published %+v, the marks are in %s and %s", desc, p, fx.receiverHolding(marks.Restart), fx.receiverHolding(marks.Media))
 		}
 		older := p.Startup
 		if mediaIsOlder {
@@ -169,16 +169,16 @@ func TestPublishedMarks(t *testing.T) {
 		if (marks.Media.LSN < marks.Restart.LSN) != mediaIsOlder {
 			t.Errorf("%s: media mark %v, startup mark %v", desc, marks.Media, marks.Restart)
 		}
-		content, err := s.sys.Space(s.m.Space())
+		content, err := fx.sys.Space(fx.manager.Space())
 		if err != nil || !bytes.Equal(content, encodeJournalInfo(older)) {
 			t.Errorf("%s: AMQJRNINF %X, want %+v: %v", desc, content, older, err)
 		}
-		status := s.m.Status()
-		if status.RecLog != p.Startup.Receiver || status.MediaLog != p.Media.Receiver || status.CurrLog != s.receivers()[len(s.receivers())-1] {
+		status := fx.manager.Status()
+		if status.RecLog != p.Startup.Receiver || status.MediaLog != p.Media.Receiver || status.CurrLog != fx.receivers()[len(fx.receivers())-1] {
 			t.Errorf("%s: status %+v", desc, status)
 		}
 		for id, point := range map[string]Point{"AMQ7460": p.Startup, "AMQ7462": p.Media} {
-			sent := s.messages(id)
+			sent := fx.sentMessages(id)
 			newest := sent[len(sent)-1]
 			if newest.Tokens != char10(point.Receiver)+char10(point.Library)+point.Time.Format("20060102150405")+milliseconds(point.Time) {
 				t.Errorf("%s: %s carries %q", desc, id, newest.Tokens)
@@ -188,30 +188,30 @@ func TestPublishedMarks(t *testing.T) {
 			}
 		}
 	}
-	s.fill("A", 2)
+	fx.fillReceivers("A", 2)
 	check("automatic change", true)
-	u := s.begin("LONG")
-	s.unitPut(u, "B", "holds the startup mark")
-	s.fill("A", 2)
-	s.recordAllImages()
+	u := fx.begin("LONG")
+	fx.putInUnitOfWork(u, "B", "holds the startup mark")
+	fx.fillReceivers("A", 2)
+	fx.recordAllImages()
 	check("images with a long unit of work", false)
-	if startup := s.m.Points().Startup; len(s.receiversBefore(startup.Receiver)) == 0 || s.m.Transactions()[0].Receiver != startup.Receiver {
-		t.Errorf("%+v does not hold %+v", s.m.Transactions(), startup)
+	if startup := fx.manager.Points().Startup; len(fx.receiversBefore(startup.Receiver)) == 0 || fx.manager.Transactions()[0].Receiver != startup.Receiver {
+		t.Errorf("units of work %+v do not determine the startup recovery point %+v", fx.manager.Transactions(), startup)
 	}
 }
 
 func TestPointsUnchangedBetweenPublications(t *testing.T) {
-	s := newFixture(t, t, Spec{Threshold: defaultThreshold})
-	s.recordAllImages()
-	before, space := s.m.Points(), mustBytes(s.sys.Space(s.m.Space()))
-	s.clock.advance(31 * time.Minute)
-	s.writeRecords(100)
-	_, err := s.m.RecordImages(t.Context(), Selection{Name: "A", Type: "*Q"})
-	s.must(err)
-	if s.m.Points() != before || !bytes.Equal(space, mustBytes(s.sys.Space(s.m.Space()))) {
-		t.Errorf("%+v became %+v", before, s.m.Points())
+	fx := newFixture(t, t, Spec{Threshold: defaultThreshold})
+	fx.recordAllImages()
+	before, space := fx.manager.Points(), mustBytes(fx.sys.Space(fx.manager.Space()))
+	fx.clock.advance(31 * time.Minute)
+	fx.writeRecords(100)
+	_, err := fx.manager.RecordImages(t.Context(), Selection{Name: "A", Type: "*Q"})
+	fx.must(err)
+	if fx.manager.Points() != before || !bytes.Equal(space, mustBytes(fx.sys.Space(fx.manager.Space()))) {
+		t.Errorf("%+v became %+v", before, fx.manager.Points())
 	}
-	if actual := s.marks().Restart.Time; !actual.After(before.Startup.Time) {
+	if actual := fx.marks().Restart.Time; !actual.After(before.Startup.Time) {
 		t.Errorf("the startup mark itself stayed at %v", actual)
 	}
 }
@@ -225,31 +225,31 @@ func mustBytes(b []byte, err error) []byte {
 
 // The messages and AMQJRNINF show asterisks for a missing receiver.
 func TestPublishMissingReceiver(t *testing.T) {
-	s := newAgedFixture(t)
-	s.must(s.sys.Remove(s.id(s.receiverHolding(s.marks().Media))))
-	s.fill("B", 1)
-	p := s.m.Points()
-	if p.Media.Receiver != MissingReceiver || p.Media.Library != s.m.Library() {
-		t.Errorf("%+v", p)
+	fx := newAgedFixture(t)
+	fx.must(fx.sys.Remove(fx.receiverID(fx.receiverHolding(fx.marks().Media))))
+	fx.fillReceivers("B", 1)
+	p := fx.manager.Points()
+	if p.Media.Receiver != MissingReceiver || p.Media.Library != fx.manager.Library() {
+		t.Errorf("published points: %+v", p)
 	}
-	sent := s.messages("AMQ7462")
+	sent := fx.sentMessages("AMQ7462")
 	if !strings.HasPrefix(sent[len(sent)-1].Tokens, MissingReceiver) || !strings.Contains(sent[len(sent)-1].Text, MissingReceiver) {
-		t.Errorf("%+v", sent[len(sent)-1])
+		t.Errorf("last AMQ7462: %+v", sent[len(sent)-1])
 	}
-	if content := mustBytes(s.sys.Space(s.m.Space())); !bytes.Equal(content[:10], bytes.Repeat([]byte{0x5C}, 10)) {
+	if content := mustBytes(fx.sys.Space(fx.manager.Space())); !bytes.Equal(content[:10], bytes.Repeat([]byte{0x5C}, 10)) {
 		t.Errorf("AMQJRNINF: %X", content)
 	}
 }
 
 func TestPublishOldFormat(t *testing.T) {
-	s := newFixture(t, t, Spec{OldMessages: true, Letter: 'B'})
-	if s.m.Journal().Name != "AMQBJRN" || s.receivers()[0] != "AMQB000000" {
-		t.Errorf("journal %s, receivers %q", s.m.Journal(), s.receivers())
+	fx := newFixture(t, t, Spec{OldMessages: true, Letter: 'B'})
+	if fx.manager.Journal().Name != "AMQBJRN" || fx.receivers()[0] != "AMQB000000" {
+		t.Errorf("journal %s, receivers %q", fx.manager.Journal(), fx.receivers())
 	}
 	for _, id := range []string{"AMQ7460", "AMQ7462"} {
-		for _, m := range s.messages(id) {
+		for _, m := range fx.sentMessages(id) {
 			if strings.Contains(m.Text+m.Help+m.Tokens, "AMQB") || len(m.Tokens) != 17 {
-				t.Errorf("%+v", m)
+				t.Errorf("message is not in the old format: %+v", m)
 			}
 		}
 	}
@@ -258,16 +258,16 @@ func TestPublishOldFormat(t *testing.T) {
 // When the clock goes back, the older recovery point is still the one that comes first in
 // the journal.
 func TestClockGoesBack(t *testing.T) {
-	s := defaultFixture(t)
-	s.recordAllImages()
-	media := s.marks().Media
-	s.clock.advance(-time.Hour)
-	s.fill("A", 2)
-	marks, p := s.marks(), s.m.Points()
+	fx := newDefaultFixture(t)
+	fx.recordAllImages()
+	media := fx.marks().Media
+	fx.clock.advance(-time.Hour)
+	fx.fillReceivers("A", 2)
+	marks, p := fx.marks(), fx.manager.Points()
 	if marks.Media != media || !marks.Restart.Time.Before(media.Time) {
-		t.Fatalf("%+v", marks)
+		t.Fatalf("want an unchanged media mark and an earlier restart time: %+v", marks)
 	}
-	if content := mustBytes(s.sys.Space(s.m.Space())); !bytes.Equal(content, encodeJournalInfo(p.Media)) {
+	if content := mustBytes(fx.sys.Space(fx.manager.Space())); !bytes.Equal(content, encodeJournalInfo(p.Media)) {
 		t.Errorf("AMQJRNINF: %X, want %+v", content, p.Media)
 	}
 }
@@ -278,12 +278,12 @@ func TestEventRules(t *testing.T) {
 		onAutoChange: {true, true}, onAllImages: {true, true}, onSomeImages: {false, false}, onManualChange: {false, false},
 	}
 	for _, rule := range eventRules {
-		if w, ok := want[rule.name]; !ok || w != [2]bool{rule.checkpoint, rule.publish} || rule.source == "" {
-			t.Errorf("%+v", rule)
+		if w, ok := want[rule.name]; !ok || w != [2]bool{rule.takesCheckpoint, rule.publish} || rule.source == "" {
+			t.Errorf("unexpected rule: %+v", rule)
 		}
 		delete(want, rule.name)
 	}
 	if len(want) > 0 {
-		t.Errorf("no rows for %v", want)
+		t.Errorf("no rules for %v", want)
 	}
 }

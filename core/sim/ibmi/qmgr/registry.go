@@ -133,9 +133,9 @@ type setting struct{ name, value string }
 
 // get returns the value of a key, ignoring the case of its name.
 func (s *stanza) get(name string) string {
-	for _, saved := range s.keys {
-		if strings.EqualFold(saved.name, name) {
-			return saved.value
+	for _, key := range s.keys {
+		if strings.EqualFold(key.name, name) {
+			return key.value
 		}
 	}
 	return ""
@@ -171,8 +171,8 @@ func formatIni(all []stanza) []byte {
 	var b bytes.Buffer
 	for _, s := range all {
 		fmt.Fprintf(&b, "%s:\n", s.name)
-		for _, saved := range s.keys {
-			fmt.Fprintf(&b, "   %s=%s\n", saved.name, saved.value)
+		for _, key := range s.keys {
+			fmt.Fprintf(&b, "   %s=%s\n", key.name, key.value)
 		}
 	}
 	return b.Bytes()

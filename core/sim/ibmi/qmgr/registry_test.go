@@ -8,7 +8,7 @@ import (
 
 // The last queue manager created with Default is the default.
 func TestDefault(t *testing.T) {
-	s := defaultFixture(t)
+	fx := newDefaultFixture(t)
 	for _, c := range []struct {
 		spec Spec
 		want string
@@ -18,33 +18,14 @@ func TestDefault(t *testing.T) {
 		{Spec{Name: "THIRD"}, "SECOND"},
 		{Spec{Name: "FOURTH", Default: true}, "FOURTH"},
 	} {
-		_, err := Create(t.Context(), s.sys, c.spec)
-		s.must(err)
-		if got, err := Default(s.sys); got != c.want || err != nil {
+		_, err := Create(t.Context(), fx.sys, c.spec)
+		fx.must(err)
+		if got, err := Default(fx.sys); got != c.want || err != nil {
 			t.Errorf("after %s: %q, %v", c.spec.Name, got, err)
 		}
 	}
-	if names, err := List(s.sys); len(names) != 5 || err != nil {
-		t.Errorf("%q, %v", names, err)
-	}
-}
-
-// Published returns the messages that were last sent to QMQMMSG.
-func TestPublished(t *testing.T) {
-	for _, old := range []bool{false, true} {
-		s := newFixture(t, t, Spec{OldMessages: old})
-		s.recordAllImages()
-		for _, msg := range s.m.Published() {
-			sent := s.messages(msg.ID)
-			if len(sent) == 0 || sent[len(sent)-1].Text != msg.Text {
-				t.Errorf("old %v: %q is not the last message sent", old, msg.Text)
-			}
-		}
-		unstarted, err := Create(t.Context(), s.sys, Spec{Name: "OTHER"})
-		s.must(err)
-		if n := len(s.m.Published()); n != 2 || unstarted.Published() != nil {
-			t.Errorf("old %v: %d published; unstarted queue manager published %v", old, n, unstarted.Published())
-		}
+	if names, err := List(fx.sys); len(names) != 5 || err != nil {
+		t.Errorf("queue managers: %q, %v", names, err)
 	}
 }
 

@@ -74,7 +74,7 @@ func parseState(content []byte) (savedState, error) {
 	if saved.Suspended && saved.State != Running {
 		return savedState{}, fmt.Errorf("queue manager is suspended but its state is %s", saved.State)
 	}
-	if saved.Library == "" || len(saved.Library) > libraryLength || saved.Directory == "" || saved.Letter < 'A' || saved.Letter > 'Z' {
+	if saved.Library == "" || len(saved.Library) > maxObjectNameLength || saved.Directory == "" || saved.Letter < 'A' || saved.Letter > 'Z' {
 		return savedState{}, fmt.Errorf("invalid library %q, directory %q or journal letter %q", saved.Library, saved.Directory, saved.Letter)
 	}
 	return saved, nil

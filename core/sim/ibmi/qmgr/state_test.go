@@ -9,9 +9,9 @@ const stateExample = `{"Format":1,"Name":"TEST","Library":"QMTEST","Letter":65,"
 	`"Applications":{"7":"PAYROLL"},"Queues":[{"Name":"A","Depth":2}]}`
 
 func TestParseState(t *testing.T) {
-	k, err := parseState([]byte(stateExample))
-	if err != nil || k.Applications[7] != "PAYROLL" || k.Queues[0].Depth != 2 || !k.Suspended {
-		t.Errorf("%+v, %v", k, err)
+	saved, err := parseState([]byte(stateExample))
+	if err != nil || saved.Applications[7] != "PAYROLL" || saved.Queues[0].Depth != 2 || !saved.Suspended {
+		t.Errorf("%+v, %v", saved, err)
 	}
 	for _, bad := range []string{
 		"", "{}", `{"Format":1,"Name":"A B"}`, `{"Format":2,"Name":"TEST"}`,
@@ -30,11 +30,11 @@ func FuzzParseState(f *testing.F) {
 	f.Add([]byte(stateExample))
 	f.Add([]byte(`{"Format":1,"Name":"TEST","Library":"QMTEST","Letter":65,"Directory":"T","State":"ENDED NORMALLY","Points":{"Media":{"Receiver":"**********"}}}`))
 	f.Fuzz(func(t *testing.T, content []byte) {
-		k, err := parseState(content)
+		saved, err := parseState(content)
 		if err != nil {
 			return
 		}
-		again, err := json.Marshal(&k)
+		again, err := json.Marshal(&saved)
 		if err == nil {
 			_, err = parseState(again)
 		}

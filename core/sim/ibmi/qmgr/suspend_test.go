@@ -14,15 +14,15 @@ import (
 )
 
 // snapshot describes the externally visible state of the queue manager.
-func (s *fixture) snapshot() string {
-	s.t.Helper()
-	messages, err := s.sys.Messages(s.m.MessageQueue())
-	s.must(err)
-	space, err := s.sys.Space(s.m.Space())
-	s.must(err)
-	status := s.m.Status()
+func (fx *fixture) snapshot() string {
+	fx.t.Helper()
+	messages, err := fx.sys.Messages(fx.manager.MessageQueue())
+	fx.must(err)
+	space, err := fx.sys.Space(fx.manager.Space())
+	fx.must(err)
+	status := fx.manager.Status()
 	return fmt.Sprintln(status.Name, status.State, status.CurrLog, status.RecLog, status.MediaLog, status.Started.UnixNano(),
-		s.m.Points().Published.UnixNano(), s.receivers(), len(messages), space, formatQueues(s.m.Queues()), formatTransactions(s.m.Transactions()))
+		fx.manager.Points().Published.UnixNano(), fx.receivers(), len(messages), space, formatQueues(fx.manager.Queues()), formatTransactions(fx.manager.Transactions()))
 }
 
 func formatQueues(all []Queue) (text string) {
@@ -40,131 +40,131 @@ func formatTransactions(all []Transaction) (text string) {
 }
 
 func TestSuspensionIsInvisible(t *testing.T) {
-	s := defaultFixture(t)
-	s.fill("A", 1)
-	u, inDoubt := s.begin("LONG"), s.begin("PAYROLL")
-	s.unitPut(u, "B", "open")
-	s.unitPut(inDoubt, "B", "prepared")
-	s.must(inDoubt.Prepare(t.Context(), []byte("xid")))
-	_, err := s.m.Put(t.Context(), "A", engine.Message{Body: []byte("not persistent")})
-	s.must(err)
-	s.must(s.m.Damage(t.Context(), "SYSTEM.CHANNEL.INITQ"))
-	before, contents, marks := s.snapshot(), s.contents(), s.marks()
+	fx := newDefaultFixture(t)
+	fx.fillReceivers("A", 1)
+	u, inDoubt := fx.begin("LONG"), fx.begin("PAYROLL")
+	fx.putInUnitOfWork(u, "B", "open")
+	fx.putInUnitOfWork(inDoubt, "B", "prepared")
+	fx.must(inDoubt.Prepare(t.Context(), []byte("xid")))
+	_, err := fx.manager.Put(t.Context(), "A", engine.Message{Body: []byte("not persistent")})
+	fx.must(err)
+	fx.must(fx.manager.Damage(t.Context(), "SYSTEM.CHANNEL.INITQ"))
+	before, contents, marks := fx.snapshot(), fx.contents(), fx.marks()
 
-	s.must(s.m.Suspend(t.Context()))
-	if got := s.snapshot(); got != before {
+	fx.must(fx.manager.Suspend(t.Context()))
+	if got := fx.snapshot(); got != before {
 		t.Errorf("suspended:\n%s\nwas\n%s", got, before)
 	}
-	s.reopen()
-	if got := s.snapshot(); got != before || !s.m.Suspended() {
+	fx.reopen()
+	if got := fx.snapshot(); got != before || !fx.manager.Suspended() {
 		t.Errorf("in another process:\n%s\nwas\n%s", got, before)
 	}
-	if _, err := s.m.Start(t.Context()); !errors.Is(err, ErrRunning) {
+	if _, err := fx.manager.Start(t.Context()); !errors.Is(err, ErrRunning) {
 		t.Errorf("Start while suspended: %v", err)
 	}
-	if _, err := s.m.Put(t.Context(), "A", textMessage("x")); !errors.Is(err, ErrNotRunning) {
+	if _, err := fx.manager.Put(t.Context(), "A", textMessage("x")); !errors.Is(err, ErrNotRunning) {
 		t.Errorf("Put while suspended: %v", err)
 	}
-	s.must(s.m.Resume(t.Context()))
-	if got := s.snapshot(); got != before || s.marks() != marks || s.m.Suspended() {
+	fx.must(fx.manager.Resume(t.Context()))
+	if got := fx.snapshot(); got != before || fx.marks() != marks || fx.manager.Suspended() {
 		t.Errorf("resumed:\n%s\nwas\n%s", got, before)
 	}
-	if got := s.contents(); fmt.Sprint(got) != fmt.Sprint(contents) {
+	if got := fx.contents(); fmt.Sprint(got) != fmt.Sprint(contents) {
 		t.Error("messages are not the same")
 	}
-	u, err = s.m.Unit(u.Number())
-	s.must(err)
-	s.unitPut(u, "B", "and more")
-	s.must(u.Commit(t.Context()))
-	if got := s.bodies("B"); !slices.Equal(got, []string{"open", "and more"}) {
-		t.Errorf("%q", got)
+	u, err = fx.manager.Unit(u.Number())
+	fx.must(err)
+	fx.putInUnitOfWork(u, "B", "and more")
+	fx.must(u.Commit(t.Context()))
+	if got := fx.bodies("B"); !slices.Equal(got, []string{"open", "and more"}) {
+		t.Errorf("messages on B after the commit: %q", got)
 	}
-	s.fill("A", 2)
-	s.checkEntryCounts()
+	fx.fillReceivers("A", 2)
+	fx.checkEntryCounts()
 }
 
 func TestDueCheckpointSurvivesSuspend(t *testing.T) {
-	s := defaultFixture(t)
-	s.fill("A", 1)
-	published := len(s.messages("AMQ7460"))
-	s.m.writer.changed.Store(true)
-	s.must(s.m.Suspend(t.Context()))
-	s.reopen()
-	s.must(s.m.Resume(t.Context()))
-	s.must(s.m.Tick(t.Context()))
-	if n := len(s.messages("AMQ7460")); n != published+1 {
+	fx := newDefaultFixture(t)
+	fx.fillReceivers("A", 1)
+	published := len(fx.sentMessages("AMQ7460"))
+	fx.manager.writer.checkpointDue.Store(true)
+	fx.must(fx.manager.Suspend(t.Context()))
+	fx.reopen()
+	fx.must(fx.manager.Resume(t.Context()))
+	fx.must(fx.manager.Tick(t.Context()))
+	if n := len(fx.sentMessages("AMQ7460")); n != published+1 {
 		t.Errorf("published %d times", n-published)
 	}
 }
 
 // A process failure after Resume is a crash; one while suspended has no effect.
 func TestCrashAroundSuspend(t *testing.T) {
-	s := defaultFixture(t)
-	s.put("A", textMessage("1"))
-	s.must(s.m.Suspend(t.Context()))
-	s.disk.Crash()
-	s.reopen()
-	s.must(s.m.Resume(t.Context()))
-	s.powerFail()
-	if s.m.Suspended() || s.m.Status().State != string(Crashed) {
-		t.Errorf("%+v", s.m.Status())
+	fx := newDefaultFixture(t)
+	fx.put("A", textMessage("1"))
+	fx.must(fx.manager.Suspend(t.Context()))
+	fx.disk.Crash()
+	fx.reopen()
+	fx.must(fx.manager.Resume(t.Context()))
+	fx.powerFail()
+	if fx.manager.Suspended() || fx.manager.Status().State != string(Crashed) {
+		t.Errorf("status after the power failure: %+v", fx.manager.Status())
 	}
-	if err := s.m.Resume(t.Context()); !errors.Is(err, ErrNotSuspended) {
-		t.Errorf("%v", err)
+	if err := fx.manager.Resume(t.Context()); !errors.Is(err, ErrNotSuspended) {
+		t.Errorf("Resume after a crash: got %v, want ErrNotSuspended", err)
 	}
-	s.start()
-	if got := s.bodies("A"); !slices.Equal(got, []string{"1"}) {
-		t.Errorf("%q", got)
+	fx.start()
+	if got := fx.bodies("A"); !slices.Equal(got, []string{"1"}) {
+		t.Errorf("messages on A after the restart: %q", got)
 	}
 	// A suspended queue manager can be crashed too.
-	s.must(s.m.Suspend(t.Context()))
-	s.must(s.m.Crash(t.Context()))
-	s.start()
-	s.recoverAllQueues()
+	fx.must(fx.manager.Suspend(t.Context()))
+	fx.must(fx.manager.Crash(t.Context()))
+	fx.start()
+	fx.recoverAllQueues()
 }
 
 // After a receiver change while suspended, the queue manager continues in the new
 // receiver.
 func TestChangeWhileSuspended(t *testing.T) {
-	s := defaultFixture(t)
-	s.put("A", textMessage("1"))
-	s.must(s.m.Suspend(t.Context()))
-	s.must(s.sys.ChangeJournal(t.Context(), s.m.Journal(), os400.Change{Receiver: "*GEN"}))
-	s.reopen()
-	s.must(s.m.Resume(t.Context()))
-	s.put("A", textMessage("2"))
-	all := s.sys.Receivers(s.m.Journal())
-	if last := all[len(all)-1]; last.Start == 0 || last.Name != s.m.Status().CurrLog {
-		t.Errorf("%+v", last)
+	fx := newDefaultFixture(t)
+	fx.put("A", textMessage("1"))
+	fx.must(fx.manager.Suspend(t.Context()))
+	fx.must(fx.sys.ChangeJournal(t.Context(), fx.manager.Journal(), os400.Change{Receiver: "*GEN"}))
+	fx.reopen()
+	fx.must(fx.manager.Resume(t.Context()))
+	fx.put("A", textMessage("2"))
+	all := fx.sys.Receivers(fx.manager.Journal())
+	if last := all[len(all)-1]; last.Start == 0 || last.Name != fx.manager.Status().CurrLog {
+		t.Errorf("last receiver is not started or not current: %+v", last)
 	}
-	s.powerFail()
-	s.start()
-	if got := s.bodies("A"); !slices.Equal(got, []string{"1", "2"}) {
-		t.Errorf("%q", got)
+	fx.powerFail()
+	fx.start()
+	if got := fx.bodies("A"); !slices.Equal(got, []string{"1", "2"}) {
+		t.Errorf("messages on A after the restart: %q", got)
 	}
-	s.checkEntryCounts()
+	fx.checkEntryCounts()
 }
 
 // A disk error stops the queue manager: Suspend fails and marks it as crashed, and it
 // starts again once the disk works.
 func TestFailedDisk(t *testing.T) {
-	s := defaultFixture(t)
-	s.put("A", textMessage("1"))
-	s.disk.Fault(func(op crashtest.Op) error {
+	fx := newDefaultFixture(t)
+	fx.put("A", textMessage("1"))
+	fx.disk.Fault(func(op crashtest.Op) error {
 		if op.Kind == crashtest.Sync && strings.HasSuffix(op.Name, ".JRNRCV") {
 			return syscall.EIO
 		}
 		return nil
 	})
-	if _, err := s.m.Put(t.Context(), "A", textMessage("2")); !errors.Is(err, engine.ErrStopped) || !errors.Is(err, syscall.EIO) {
+	if _, err := fx.manager.Put(t.Context(), "A", textMessage("2")); !errors.Is(err, engine.ErrStopped) || !errors.Is(err, syscall.EIO) {
 		t.Errorf("put: %v", err)
 	}
-	if err := s.m.Suspend(t.Context()); !errors.Is(err, engine.ErrStopped) || s.m.Status().State != string(Crashed) {
-		t.Errorf("suspend: %v, %s", err, s.m.Status().State)
+	if err := fx.manager.Suspend(t.Context()); !errors.Is(err, engine.ErrStopped) || fx.manager.Status().State != string(Crashed) {
+		t.Errorf("suspend: %v, %s", err, fx.manager.Status().State)
 	}
-	s.disk.Fault(nil)
-	s.start()
-	if got := s.bodies("A"); len(got) == 0 || got[0] != "1" {
-		t.Errorf("%q", got)
+	fx.disk.Fault(nil)
+	fx.start()
+	if got := fx.bodies("A"); len(got) == 0 || got[0] != "1" {
+		t.Errorf("messages on A after the restart: %q", got)
 	}
 }

@@ -1,0 +1,79 @@
+package qmgr
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/sim/engine"
+)
+
+// A controlled end fails while units of work are open. Only an end with images moves the
+// media recovery point of a non-empty queue.
+func TestEndOptions(t *testing.T) {
+	fx := newDefaultFixture(t)
+	fx.put("A", textMessage("deep"))
+	u := fx.begin("LONG")
+	fx.putInUnitOfWork(u, "B", "x")
+	if err := fx.manager.End(t.Context(), EndOptions{}); !errors.Is(err, ErrOpenUnits) || fx.manager.Status().State != string(Running) {
+		t.Errorf("controlled end: %v, %s", err, fx.manager.Status().State)
+	}
+	imageMark := func(queue string) engine.Mark {
+		o, err := fx.manager.Engine().Object(engine.Ref{Kind: engine.Queue, Name: queue})
+		fx.must(err)
+		return o.Media
+	}
+	imageA, imageB := imageMark("A"), imageMark("B")
+	fx.must(fx.manager.End(t.Context(), EndOptions{Immediate: true}))
+	if state := fx.manager.Status().State; state != string(Ended) || fx.manager.Queues() != nil {
+		t.Errorf("state after the immediate end: %s", state)
+	}
+	fx.start()
+	if imageMark("A") != imageA || len(fx.bodies("B")) != 0 {
+		t.Errorf("immediate end recorded an image of A, or B has messages")
+	}
+	fx.must(fx.manager.End(t.Context(), EndOptions{}))
+	fx.start()
+	if imageMark("A") != imageA || imageMark("B") == imageB {
+		t.Errorf("end without images must record images of empty queues only")
+	}
+	fx.must(fx.manager.End(t.Context(), EndOptions{Images: true}))
+	fx.start()
+	if imageMark("A") == imageA {
+		t.Errorf("end with images did not record an image of A")
+	}
+	fx.checkEntryCounts()
+}
+
+func TestWrongState(t *testing.T) {
+	fx := newDefaultFixture(t)
+	ctx := t.Context()
+	if _, err := fx.manager.Start(ctx); !errors.Is(err, ErrRunning) {
+		t.Errorf("second start: %v", err)
+	}
+	if err := fx.manager.Resume(ctx); !errors.Is(err, ErrNotSuspended) {
+		t.Errorf("resume: %v", err)
+	}
+	if _, err := Create(ctx, fx.sys, Spec{Name: "TEST"}); !errors.Is(err, ErrExists) {
+		t.Errorf("create: %v", err)
+	}
+	if _, err := Open(fx.sys, "OTHER"); !errors.Is(err, ErrUnknown) {
+		t.Errorf("open: %v", err)
+	}
+	fx.must(fx.manager.End(ctx, EndOptions{}))
+	for op, fn := range map[string]func(context.Context) error{
+		"put":     func(ctx context.Context) error { _, err := fx.manager.Put(ctx, "A", textMessage("")); return err },
+		"end":     func(ctx context.Context) error { return fx.manager.End(ctx, EndOptions{}) },
+		"crash":   fx.manager.Crash,
+		"suspend": fx.manager.Suspend,
+		"images": func(ctx context.Context) error {
+			_, err := fx.manager.RecordImages(ctx, Selection{Name: "*ALL", Type: "*ALL"})
+			return err
+		},
+	} {
+		if err := fn(ctx); !errors.Is(err, ErrNotRunning) || !errors.Is(err, engine.ErrStopped) {
+			t.Errorf("%s: %v", op, err)
+		}
+	}
+	fx.must(fx.manager.Tick(ctx))
+}

@@ -1,0 +1,49 @@
+package workload
+
+import (
+	"testing"
+	"time"
+)
+
+// berlin returns a zone with daylight saving. In 2026, March 29 has 23 hours and October
+// 25 has 25.
+func berlin(tb testing.TB) *time.Location {
+	tb.Helper()
+	zone, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		tb.Skip("time zone data is unavailable:", err)
+	}
+	return zone
+}
+
+func mustProfile(tb testing.TB, name string) Profile {
+	tb.Helper()
+	p, err := Named(name)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return p
+}
+
+func mustRun(tb testing.TB, s *State, m *fakeManager, until time.Time) Report {
+	tb.Helper()
+	r, err := s.Run(tb.Context(), m, until, m.setClock)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return r
+}
+
+var monday = time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)
+
+// eventfulProfile returns a small profile in which every kind of event is frequent.
+func eventfulProfile(tb testing.TB) Profile {
+	tb.Helper()
+	profile := mustProfile(tb, "office")
+	profile.Messages = Messages{Persistent: 3000, NonPersistent: 1000}
+	profile.NoSyncpoint, profile.Backouts = 0.1, 0.1
+	profile.Queues = append(profile.Queues, Queue{Name: "ARCHIVE", Share: 1, Stays: Span(time.Hour), Keep: 700})
+	profile.Long = Long{PerDay: 40, MeanDuration: Span(30 * time.Minute), InDoubt: 0.5, MeanInDoubt: Span(2 * time.Hour)}
+	profile.Bursts = Bursts{PerDay: 10, Factor: 5, MeanDuration: Span(10 * time.Minute)}
+	return profile
+}

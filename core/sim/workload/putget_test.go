@@ -1,0 +1,22 @@
+package workload
+
+import (
+	"bytes"
+	"testing"
+)
+
+func TestBodyGenerator(t *testing.T) {
+	var b bodyGenerator
+	for _, size := range []int{len(Marker), 20, 30, 5000, 100, 1 << 20} {
+		body := b.generate(123, size)
+		if len(body) != size || !bytes.HasPrefix(body, []byte(Marker)) {
+			t.Errorf("size %d: %q", size, body[:min(size, 100)])
+		}
+	}
+	if got, want := string(b.generate(98765, 60)), "mqhk-sim-message 000000098765 plication had to say, and nobo"; got != want {
+		t.Errorf("%q, want %q", got, want)
+	}
+	if n := bytes.Count(b.generate(1, 10000), []byte(Marker)); n < 100 {
+		t.Errorf("%d markers in a long body", n)
+	}
+}
