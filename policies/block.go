@@ -12,11 +12,12 @@ import (
 // block reads one HCL block. Each getter records its argument as known; finish reports
 // the rest as unknown.
 type block struct {
-	kind        string // "task", "schedule", ... for messages
-	labels      []string
-	at          Position // position of the header
-	body        *hclsyntax.Body
-	source      *source
+	kind   string // "task", "schedule", ... for messages
+	labels []string
+	at     Position // position of the header
+	body   *hclsyntax.Body
+	source *source
+	// ds collects the diagnostics of the whole configuration.
 	ds          *Diagnostics
 	knownArgs   []string // argument names requested so far
 	knownBlocks []string // block types requested so far
@@ -115,18 +116,20 @@ func (b *block) pos(name string) Position {
 
 // argPositions returns the position of every argument's value.
 func (b *block) argPositions() map[string]Position {
-	places := make(map[string]Position, len(b.body.Attributes))
+	positions := make(map[string]Position, len(b.body.Attributes))
 	for name := range b.body.Attributes {
-		places[name] = b.pos(name)
+		positions[name] = b.pos(name)
 	}
-	return places
+	return positions
 }
 
+// text reads a string. It returns "" if the argument is absent.
 func (b *block) text(name string) string {
 	v, _ := b.argument(name, stringValue)
 	return v.text
 }
 
+// flag reads a boolean. It returns false if the argument is absent.
 func (b *block) flag(name string) bool {
 	v, _ := b.argument(name, boolValue)
 	return v.flag

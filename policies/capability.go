@@ -45,11 +45,11 @@ func (c Capability) String() string {
 // ParseCapability parses a capability in policy syntax. It rejects commands that release
 // log segments or are reserved for operators, however they are spelled.
 func ParseCapability(text string) (Capability, error) {
-	kind, name, named := strings.Cut(text, ":")
+	kind, name, hasName := strings.Cut(text, ":")
 	switch {
 	case !slices.Contains(actionKinds, kind):
 		return Capability{}, fmt.Errorf("%q is not valid; %s", kind, suggest(kind, actionKinds))
-	case !named:
+	case !hasName:
 		return Capability{Kind: kind}, nil
 	case kind != AllowCommand:
 		return Capability{}, fmt.Errorf(`only a command takes a name, as in "command:BACKUP CFSTRUCT": write %q`, kind)

@@ -37,7 +37,7 @@ func TestAllow(t *testing.T) {
 
 // Spelling out the default capabilities keeps the digest; any other change alters it.
 func TestAllowAffectsDigest(t *testing.T) {
-	with := func(allow string) Policy {
+	policyWith := func(allow string) Policy {
 		s, problem := newSource("p.hcl", []byte("policy \"p\" {\n task \"journal\" \"t\" {\n targets = [\"ibmi/*\"]\n strategy = \"conservative\"\n"+allow+"\n}\n}\n"))
 		if problem != nil {
 			t.Fatal(problem)
@@ -49,11 +49,11 @@ func TestAllowAffectsDigest(t *testing.T) {
 		}
 		return r.config.Policies[0]
 	}
-	defaults := with("")
-	if same := with(`allow = ["archive", "delete", "command:chgjrn", "command:RCDMQMIMG"]`); Digest(same) != Digest(defaults) || len(Diff(same, defaults)) > 0 {
+	defaults := policyWith("")
+	if same := policyWith(`allow = ["archive", "delete", "command:chgjrn", "command:RCDMQMIMG"]`); Digest(same) != Digest(defaults) || len(Diff(same, defaults)) > 0 {
 		t.Errorf("explicit defaults differ from implicit ones: %q", Diff(defaults, same))
 	}
-	wider := with(`allow = ["archive", "delete", "command"]`)
+	wider := policyWith(`allow = ["archive", "delete", "command"]`)
 	want := `task "t" allow: ["command:CHGJRN", "command:RCDMQMIMG", "archive", "delete"] -> ["command", "archive", "delete"]`
 	if got := Diff(defaults, wider); Digest(wider) == Digest(defaults) || !slices.Equal(got, []string{want}) {
 		t.Errorf("Diff = %q, want %q", got, want)

@@ -2,13 +2,10 @@ package policies
 
 import (
 	"cmp"
-	"embed"
 	"fmt"
 	"os"
-	"path"
 	"slices"
 	"strings"
-	"sync"
 )
 
 // Configuration holds the contents of a set of files plus the bundled policies. It is not
@@ -81,16 +78,16 @@ func (c *Configuration) TargetsOf(t Task) []Target {
 // that contains a path separator or ends in .hcl is a file and selects all policies in
 // it; any other is a policy name. A file outside the configuration may contain only
 // policies.
-func (c *Configuration) Find(wanted ...string) ([]Policy, error) {
+func (c *Configuration) Find(args ...string) ([]Policy, error) {
 	var found []Policy
 	add := func(p Policy) {
 		if !slices.ContainsFunc(found, func(q Policy) bool { return q.Name == p.Name && q.At.File == p.At.File }) {
 			found = append(found, p)
 		}
 	}
-	for _, want := range wanted {
-		if IsFile(want) {
-			policies, err := c.fromFile(want)
+	for _, arg := range args {
+		if IsFile(arg) {
+			policies, err := c.fromFile(arg)
 			if err != nil {
 				return nil, err
 			}
@@ -99,18 +96,18 @@ func (c *Configuration) Find(wanted ...string) ([]Policy, error) {
 			}
 			continue
 		}
-		p, ok := c.Policy(want)
+		p, ok := c.Policy(arg)
 		if !ok {
-			return nil, c.unknownPolicy(want)
+			return nil, c.unknownPolicyError(arg)
 		}
 		add(p)
 	}
 	return found, nil
 }
 
-// IsFile reports whether [Configuration.Find] treats want as a file name.
-func IsFile(want string) bool {
-	return strings.HasSuffix(want, ".hcl") || strings.ContainsAny(want, `/`+string(os.PathSeparator))
+// IsFile reports whether [Configuration.Find] treats arg as a file name.
+func IsFile(arg string) bool {
+	return strings.HasSuffix(arg, ".hcl") || strings.ContainsAny(arg, `/`+string(os.PathSeparator))
 }
 
 // UnknownPolicyError reports that no policy has the given name.
@@ -123,7 +120,7 @@ func (e *UnknownPolicyError) Error() string {
 	return fmt.Sprintf("unknown policy %q; %s", e.Name, e.Hint)
 }
 
-func (c *Configuration) unknownPolicy(name string) error {
+func (c *Configuration) unknownPolicyError(name string) error {
 	names := make([]string, len(c.Policies))
 	for i, p := range c.Policies {
 		names[i] = p.Name
@@ -157,7 +154,7 @@ func (c *Configuration) fromFile(path string) ([]Policy, error) {
 	}
 	for _, p := range policies {
 		if len(c.Stores) > 0 {
-			ds = append(ds, c.unknownStores(p)...)
+			ds = append(ds, c.checkStoreReferences(p)...)
 		}
 	}
 	if err := ds.err(); err != nil {
@@ -184,52 +181,3 @@ func (c *Configuration) loadedFrom(path string) []Policy {
 	}
 	return loaded
 }
-
-//go:embed bundled/*.hcl
-var bundledFiles embed.FS
-
-// Bundled returns the built-in policies conservative, fast-startup and aggressive, from
-// most to least log retained. All are scheduled in plan mode. Their tasks have the
-// default capabilities from checks.
-func Bundled(checks Checks) []Policy {
-	all := slices.Clone(bundled())
-	for i := range all {
-		all[i].Tasks = slices.Clone(all[i].Tasks)
-		for k := range all[i].Tasks {
-			t := &all[i].Tasks[k]
-			t.defaultAllow = checks.defaultAllow(t.Plugin)
-			t.Allow = t.defaultAllow
-		}
-	}
-	return all
-}
-
-// BundledSource returns the source of a bundled policy, including comments, as a template
-// for a site's own policy.
-func BundledSource(name string) (string, bool) {
-	text, err := bundledFiles.ReadFile(path.Join("bundled", name+".hcl"))
-	return string(text), err == nil
-}
-
-// bundled parses the embedded files once. An error in them is a bug, so it panics; the
-// tests parse them all.
-var bundled = sync.OnceValue(func() []Policy {
-	var policies []Policy
-	for _, name := range []string{"conservative", "fast-startup", "aggressive"} {
-		text, _ := BundledSource(name)
-		s, problem := newSource(path.Join("bundled", name+".hcl"), []byte(text))
-		if problem != nil {
-			panic(fmt.Sprintf("bundled policy: %s", problem))
-		}
-		var ds Diagnostics
-		r := &reader{ds: &ds, config: &Configuration{}}
-		if r.readFile(s); len(ds) > 0 {
-			panic(fmt.Sprintf("bundled policy: %v", ds))
-		}
-		for _, p := range r.config.Policies {
-			p.Bundled = true
-			policies = append(policies, p)
-		}
-	}
-	return policies
-})

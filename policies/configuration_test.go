@@ -59,15 +59,15 @@ func TestFindErrors(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := loadValid(t)
-	for want, message := range map[string]string{
+	for arg, wantMessage := range map[string]string{
 		"conservativ":      `unknown policy "conservativ"; did you mean "conservative"?`,
 		"nothing like it":  "expected one of aggressive, conservative, fast-startup, orders, structures, unscheduled",
 		"./absent.hcl":     "policy file ./absent.hcl",
 		path:               "a store in a policy file",
 		"testdata/valid/x": "no such file",
 	} {
-		if _, err := c.Find(want); err == nil || !strings.Contains(err.Error(), message) {
-			t.Errorf("Find(%s): %v, want %q", want, err, message)
+		if _, err := c.Find(arg); err == nil || !strings.Contains(err.Error(), wantMessage) {
+			t.Errorf("Find(%s): %v, want %q", arg, err, wantMessage)
 		}
 	}
 	var unknown *UnknownPolicyError

@@ -23,15 +23,15 @@ func Describe(p Policy) string {
 	}
 	b.WriteString("\n")
 	for _, t := range p.Tasks {
-		w := describer{t, t.segmentNoun()}
+		d := describer{t, t.segmentNoun()}
 		fmt.Fprintf(&b, "\nTask %q runs plugin %s on targets %s.\n", t.Name, t.Plugin, strings.Join(t.Targets, ", "))
-		lines := []string{w.retention(), w.extraRetention(), w.deletion(), w.limits(), w.logManagement(), w.capabilities(), p.ScheduleOf(t).describe(), w.config(), w.guarantees()}
-		if about, ok := groupPluginDescriptions[t.Plugin]; ok { // strategies apply only to logs
-			lines = []string{about, w.capabilities(), p.ScheduleOf(t).describe(), w.config()}
+		lines := []string{d.retention(), d.extraRetention(), d.deletion(), d.limits(), d.logManagement(), d.capabilities(), p.ScheduleOf(t).describe(), d.config(), d.guarantees()}
+		if description, ok := groupPluginDescriptions[t.Plugin]; ok { // strategies apply only to logs
+			lines = []string{description, d.capabilities(), p.ScheduleOf(t).describe(), d.config()}
 		} else if t.isZOSArchiveTask() {
-			lines = []string{w.zosArchiveLogs(), w.extraRetention(), p.ScheduleOf(t).describe(), w.config()}
+			lines = []string{d.zosArchiveLogs(), d.extraRetention(), p.ScheduleOf(t).describe(), d.config()}
 		} else if t.Allow.Has(Capability{Kind: AllowDeleteArchiveLogs}) || t.Allow.Has(Capability{Kind: AllowMigrateArchiveLogs}) {
-			lines = append(lines, w.zosArchiveLogs())
+			lines = append(lines, d.zosArchiveLogs())
 		}
 		for _, line := range lines {
 			if line != "" {
@@ -113,34 +113,34 @@ func (w describer) logManagement() string {
 	if w.Plugin != archivePlugin {
 		return ""
 	}
-	archived := "the task has no store, so no extent is archived or removed."
+	archiveText := "the task has no store, so no extent is archived or removed."
 	if w.Store != "" {
-		archived = fmt.Sprintf("each complete extent, needed or not, is saved in store %q and reported as archived.", w.Store)
+		archiveText = fmt.Sprintf("each complete extent, needed or not, is saved in store %q and reported as archived.", w.Store)
 	}
-	removes := "It deletes extents only if qm.ini has LogManagement=Manual."
+	deleteText := "It deletes extents only if qm.ini has LogManagement=Manual."
 	if w.isReportOnly() {
-		removes = "It deletes NO extents: with LogManagement=Manual in qm.ini, eligible extents are only reported."
+		deleteText = "It deletes NO extents: with LogManagement=Manual in qm.ini, eligible extents are only reported."
 	}
-	return removes + " With LogManagement=Archive the queue manager removes extents once they are reported as archived: " + archived +
+	return deleteText + " With LogManagement=Archive the queue manager removes extents once they are reported as archived: " + archiveText +
 		" With LogManagement=Automatic or a REPLICATED log, the queue " +
 		"manager manages its extents and the task only monitors them."
 }
 
 // retention describes what the strategy keeps on the system.
 func (w describer) retention() string {
-	saved := "would have to be saved first; the task has no store, so it is kept."
+	saveText := "would have to be saved first; the task has no store, so it is kept."
 	if w.Store != "" {
-		saved = fmt.Sprintf("is saved in store %q and then deleted.", w.Store)
+		saveText = fmt.Sprintf("is saved in store %q and then deleted.", w.Store)
 	}
 	switch w.Strategy {
 	case recovery.FastStartup:
-		return fmt.Sprintf("It keeps every %s from the restart point on. An older one that is still needed for media recovery %s", w.noun, saved)
+		return fmt.Sprintf("It keeps every %s from the restart point on. An older one that is still needed for media recovery %s", w.noun, saveText)
 	case recovery.Aggressive:
 		if w.isReportOnly() {
 			return fmt.Sprintf("It would keep only the current %s. This is never applied: a running "+
 				"queue manager needs all of its restart log on the system.", w.noun)
 		}
-		return fmt.Sprintf("It keeps only the current %s. Any other that is still needed for recovery %s", w.noun, saved)
+		return fmt.Sprintf("It keeps only the current %s. Any other that is still needed for recovery %s", w.noun, saveText)
 	default:
 		return fmt.Sprintf("It keeps every %s from the older of the restart point and the media recovery point on.", w.noun)
 	}

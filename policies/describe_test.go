@@ -11,8 +11,8 @@ import (
 
 var update = flag.Bool("update", false, "update the golden files")
 
-// golden compares got with a file in testdata.
-func golden(t *testing.T, name, got string) {
+// checkGolden compares got with a file in testdata.
+func checkGolden(t *testing.T, name, got string) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
 	if *update {
@@ -31,7 +31,7 @@ func golden(t *testing.T, name, got string) {
 
 func TestDescribe(t *testing.T) {
 	for _, p := range loadValid(t).Policies {
-		golden(t, "sentences/"+p.Name+".txt", Describe(p))
+		checkGolden(t, "sentences/"+p.Name+".txt", Describe(p))
 	}
 }
 

@@ -192,17 +192,17 @@ type PluginDiagnostic struct{ Path, Text string }
 // file is reported at the header of its block.
 func LocateDiagnostics(t Task, diagnostics []PluginDiagnostic) Diagnostics {
 	var ds Diagnostics
-	for _, c := range diagnostics {
-		ds.add(t.locate(c.Path), "plugin "+t.Plugin+" rejected the configuration", "%s", textWithPath(c))
+	for _, d := range diagnostics {
+		ds.add(t.locate(d.Path), "plugin "+t.Plugin+" rejected the configuration", "%s", textWithPath(d))
 	}
 	return ds.sorted()
 }
 
-func textWithPath(c PluginDiagnostic) string {
-	if c.Path == "" {
-		return c.Text
+func textWithPath(d PluginDiagnostic) string {
+	if d.Path == "" {
+		return d.Text
 	}
-	return c.Path + ": " + c.Text
+	return d.Path + ": " + d.Text
 }
 
 // locate returns the position of a setting or argument.

@@ -19,7 +19,7 @@ func TestDiagnosticsWrite(t *testing.T) {
 		if err := ds.Write(&b, colour); err != nil {
 			t.Fatal(err)
 		}
-		golden(t, "diagnostics-"+name, b.String())
+		checkGolden(t, "diagnostics-"+name, b.String())
 	}
 	if got, want := ds.sorted().Error(), fmt.Sprintf("(and %d more)", len(ds)-2); !strings.Contains(got, want) {
 		t.Errorf("as an error: %s, want %s", got, want)

@@ -26,8 +26,8 @@ func (p Policy) properties() []property {
 	var all []property
 	for _, t := range p.Tasks {
 		prefix := fmt.Sprintf("task %q ", t.Name)
-		for _, f := range append(t.properties(), p.ScheduleOf(t).properties()...) {
-			all = append(all, property{prefix + f.path, f.value})
+		for _, prop := range append(t.properties(), p.ScheduleOf(t).properties()...) {
+			all = append(all, property{prefix + prop.path, prop.value})
 		}
 	}
 	slices.SortStableFunc(all, func(a, b property) int { return strings.Compare(a.path, b.path) })
@@ -52,7 +52,7 @@ func (t Task) properties() []property {
 	if t.TrustErrorLog { // omitted by default, so that existing digests do not change
 		all = append(all, property{"trust_error_log", "true"})
 	}
-	if !t.Allow.equivalent(t.defaultAllow) { // likewise
+	if !t.Allow.equivalent(t.defaultAllow) { // also omitted by default
 		all = append(all, property{"allow", t.Allow.canonical()})
 	}
 	for _, argument := range t.Config.arguments {
@@ -130,8 +130,8 @@ func countOrNone(n int) string {
 func Digest(p Policy) string {
 	h := sha256.New()
 	io.WriteString(h, "mqhk.policy/v1\n")
-	for _, f := range p.properties() {
-		fmt.Fprintf(h, "%s = %s\n", f.path, f.value)
+	for _, prop := range p.properties() {
+		fmt.Fprintf(h, "%s = %s\n", prop.path, prop.value)
 	}
 	return hex.EncodeToString(h.Sum(nil))
 }
@@ -180,8 +180,8 @@ func diffTask(name string, before, after map[string]string) []string {
 // propertiesByPath returns the properties of a task and its schedule.
 func propertiesByPath(p Policy, t Task) map[string]string {
 	all := map[string]string{}
-	for _, f := range append(t.properties(), p.ScheduleOf(t).properties()...) {
-		all[f.path] = f.value
+	for _, prop := range append(t.properties(), p.ScheduleOf(t).properties()...) {
+		all[prop.path] = prop.value
 	}
 	all["allow"] = t.Allow.canonical() // include the default, which is more informative than "none"
 	return all
@@ -189,14 +189,14 @@ func propertiesByPath(p Policy, t Task) map[string]string {
 
 // guarantees returns the recovery guarantees of the task's strategy.
 func guarantees(t Task) map[string]string {
-	promised := t.Strategy.Guarantee()
+	guarantee := t.Strategy.Guarantee()
 	if t.isZOSArchiveTask() { // logs needed for recovery are kept under every strategy
-		promised = recovery.Conservative.Guarantee()
+		guarantee = recovery.Conservative.Guarantee()
 	}
 	return map[string]string{
-		"recovery guarantee for a restart":                      promised.Restart.Readiness.String(),
-		"recovery guarantee for media recovery":                 promised.Media.Readiness.String(),
-		"recovery guarantee for a restart with start-up damage": promised.StartupDamage.Readiness.String(),
+		"recovery guarantee for a restart":                      guarantee.Restart.Readiness.String(),
+		"recovery guarantee for media recovery":                 guarantee.Media.Readiness.String(),
+		"recovery guarantee for a restart with start-up damage": guarantee.StartupDamage.Readiness.String(),
 	}
 }
 

@@ -11,11 +11,11 @@ import (
 )
 
 func TestDiff(t *testing.T) {
-	b := Bundled(testChecks())
-	golden(t, "diff.txt", strings.Join(Diff(b[0], b[1]), "\n")+"\n")
+	bundled := Bundled(testChecks())
+	checkGolden(t, "diff.txt", strings.Join(Diff(bundled[0], bundled[1]), "\n")+"\n")
 	orders, _ := loadValid(t).Policy("orders")
 	want := `task "by-hand": none -> plugin "journal"`
-	if got := Diff(b[0], orders); !slices.Contains(got, want) {
+	if got := Diff(bundled[0], orders); !slices.Contains(got, want) {
 		t.Errorf("Diff = %q, missing %q", got, want)
 	}
 }
@@ -88,5 +88,5 @@ func TestDigestIsStable(t *testing.T) {
 	for _, p := range append(Bundled(testChecks()), orders) {
 		fmt.Fprintf(&b, "%s %s\n", Digest(p), p.Name)
 	}
-	golden(t, "digests.txt", b.String())
+	checkGolden(t, "digests.txt", b.String())
 }

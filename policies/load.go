@@ -88,7 +88,7 @@ func uniquelyNamed[T any](items []T, name func(T) string) []T {
 func Fingerprint(paths ...string) string {
 	hash := sha256.New()
 	r := &reader{ds: new(Diagnostics)}
-	for _, name := range r.files(paths) {
+	for _, name := range r.listFiles(paths) {
 		fmt.Fprintf(hash, "%q\n", name)
 		if s, problem := readSource(name); problem == nil {
 			fmt.Fprintf(hash, "%x\n", sha256.Sum256(s.text))
@@ -102,7 +102,7 @@ func readAll(checks Checks, paths []string) *reader {
 	var ds Diagnostics
 	r := &reader{checks: checks, ds: &ds, config: &Configuration{checks: checks}}
 	complete := true
-	for _, name := range r.files(paths) {
+	for _, name := range r.listFiles(paths) {
 		s, problem := readSource(name)
 		if problem != nil {
 			ds = append(ds, *problem)
@@ -121,8 +121,8 @@ func readAll(checks Checks, paths []string) *reader {
 	return r
 }
 
-// files expands paths to a sorted list of files without duplicates.
-func (r *reader) files(paths []string) []string {
+// listFiles expands paths to a sorted list of files without duplicates.
+func (r *reader) listFiles(paths []string) []string {
 	var files []string
 	for _, path := range paths {
 		info, err := os.Stat(path)
@@ -165,11 +165,11 @@ func (r *reader) readFile(s *source) bool {
 	}{{"policy", r.readPolicy}, {"queue_manager", r.readManager}, {"sharing_group", r.readGroup}, {"store", r.readStore}, {"plugins", r.readPlugins}}
 	for _, blockType := range readers {
 		for _, raw := range top.blocks(blockType.kind) {
-			diagnostics, targets, stores := len(*r.ds), len(r.config.Targets), len(r.config.Stores)
+			firstDiagnostic, firstTarget, firstStore := len(*r.ds), len(r.config.Targets), len(r.config.Stores)
 			blockType.read(raw)
-			if !s.hasSyntaxError && (*r.ds)[diagnostics:].err() == nil {
-				r.validTargets = append(r.validTargets, r.config.Targets[targets:]...)
-				r.validStores = append(r.validStores, r.config.Stores[stores:]...)
+			if !s.hasSyntaxError && (*r.ds)[firstDiagnostic:].err() == nil {
+				r.validTargets = append(r.validTargets, r.config.Targets[firstTarget:]...)
+				r.validStores = append(r.validStores, r.config.Stores[firstStore:]...)
 			}
 		}
 	}
@@ -208,11 +208,12 @@ func (r *reader) checkStores() {
 		return
 	}
 	for _, p := range r.config.Policies {
-		*r.ds = append(*r.ds, r.config.unknownStores(p)...)
+		*r.ds = append(*r.ds, r.config.checkStoreReferences(p)...)
 	}
 }
 
-func (c *Configuration) unknownStores(p Policy) (ds Diagnostics) {
+// checkStoreReferences reports the tasks of p that name an undefined store.
+func (c *Configuration) checkStoreReferences(p Policy) (ds Diagnostics) {
 	names := make([]string, len(c.Stores))
 	for i, s := range c.Stores {
 		names[i] = s.Name

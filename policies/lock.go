@@ -22,6 +22,8 @@ import (
 // third-party plugins that may be started. [Load] skips it.
 const LockName = "plugins.lock.hcl"
 
+// maxProtocol is the highest protocol version accepted in a lock file. It only catches
+// typos.
 const maxProtocol = 1000
 
 // Lock is a parsed lock file: the third-party plugins that may be started, with the
@@ -201,9 +203,9 @@ func (l Lock) With(p LockedPlugin) ([]byte, error) {
 	if len(text) == 0 {
 		text = []byte(lockHeader)
 	}
-	file, problems := hclwrite.ParseConfig(text, l.File, hcl.InitialPos)
-	if problems.HasErrors() {
-		return nil, fmt.Errorf("reading %s: %w", l.File, problems)
+	file, diagnostics := hclwrite.ParseConfig(text, l.File, hcl.InitialPos)
+	if diagnostics.HasErrors() {
+		return nil, fmt.Errorf("reading %s: %w", l.File, diagnostics)
 	}
 	setPluginBlock(file.Body(), p)
 	written := hclwrite.Format(file.Bytes())
@@ -234,11 +236,11 @@ func setPluginBlock(body *hclwrite.Body, p LockedPlugin) {
 		}
 	}
 	for _, platform := range p.Platforms() {
-		hash := entry.Body().FirstMatchingBlock("file", []string{platform})
-		if hash == nil {
-			hash = entry.Body().AppendNewBlock("file", []string{platform})
+		fileBlock := entry.Body().FirstMatchingBlock("file", []string{platform})
+		if fileBlock == nil {
+			fileBlock = entry.Body().AppendNewBlock("file", []string{platform})
 		}
-		hash.Body().SetAttributeValue("sha256", cty.StringVal(p.SHA256[platform]))
+		fileBlock.Body().SetAttributeValue("sha256", cty.StringVal(p.SHA256[platform]))
 	}
 }
 
@@ -253,7 +255,7 @@ func (l Lock) equalsUpdated(other Lock, updated LockedPlugin) bool {
 		return false
 	}
 	for _, p := range l.Plugins {
-		if w, ok := want[p.Name]; !ok || !p.Equal(w) {
+		if expected, ok := want[p.Name]; !ok || !p.Equal(expected) {
 			return false
 		}
 	}

@@ -26,7 +26,7 @@ func TestReadLockErrors(t *testing.T) {
 	lock, err := ReadLock(path)
 	var ds Diagnostics
 	if !errors.As(err, &ds) {
-		t.Fatalf("got %v", err)
+		t.Fatalf("ReadLock returned %v, want diagnostics", err)
 	}
 	checkErrors(t, expectedErrors(t, path), ds)
 	if len(lock.Plugins) > 0 {

@@ -116,9 +116,9 @@ func nearest(word string, known []string) (string, bool) {
 // characters, a common typo, counts as one edit.
 func editDistance(a, b string) int {
 	x, y := []rune(a), []rune(b)
-	before, last, row := make([]int, len(y)+1), make([]int, len(y)+1), make([]int, len(y)+1)
-	for j := range last {
-		last[j] = j
+	secondLastRow, lastRow, row := make([]int, len(y)+1), make([]int, len(y)+1), make([]int, len(y)+1)
+	for j := range lastRow {
+		lastRow[j] = j
 	}
 	for i := 1; i <= len(x); i++ {
 		row[0] = i
@@ -127,12 +127,12 @@ func editDistance(a, b string) int {
 			if x[i-1] == y[j-1] {
 				cost = 0
 			}
-			row[j] = min(last[j]+1, row[j-1]+1, last[j-1]+cost)
+			row[j] = min(lastRow[j]+1, row[j-1]+1, lastRow[j-1]+cost)
 			if i > 1 && j > 1 && x[i-1] == y[j-2] && x[i-2] == y[j-1] {
-				row[j] = min(row[j], before[j-2]+1)
+				row[j] = min(row[j], secondLastRow[j-2]+1)
 			}
 		}
-		before, last, row = last, row, before
+		secondLastRow, lastRow, row = lastRow, row, secondLastRow
 	}
-	return last[len(y)]
+	return lastRow[len(y)]
 }

@@ -100,7 +100,7 @@ const (
 // Overlap selects what happens when a run is due while the previous one is still running.
 type Overlap string
 
-// SkipRun drops the new run, QueueRun starts it after the last one.
+// SkipRun drops the new run; QueueRun starts it when the previous one ends.
 const (
 	SkipRun  Overlap = "skip"
 	QueueRun Overlap = "queue"

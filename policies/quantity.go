@@ -36,22 +36,22 @@ var sizeUnits = []unit{
 // negative, unitless and overflowing values are errors.
 func ParseDuration(text string) (time.Duration, error) {
 	var total int64
-	rest, first := text, 0
+	rest, firstAllowedUnit := text, 0
 	for more := true; more; more = rest != "" {
 		n, suffix, after, err := cutQuantity(rest, `write "30s", "30m", "30h" or "30d"`)
 		if err != nil {
 			return 0, fmt.Errorf("duration %q: %w", text, err)
 		}
-		i := unitIndex(durationUnits[first:], suffix)
+		i := unitIndex(durationUnits[firstAllowedUnit:], suffix)
 		if i < 0 {
-			return 0, fmt.Errorf("duration %q: %w", text, unitError(suffix, durationUnits, first))
+			return 0, fmt.Errorf("duration %q: %w", text, unitError(suffix, durationUnits, firstAllowedUnit))
 		}
-		i += first
+		i += firstAllowedUnit
 		if factor := durationUnits[i].factor; n > (math.MaxInt64-total)/factor {
 			return 0, fmt.Errorf("duration %q is too large", text)
 		}
 		total += n * durationUnits[i].factor
-		rest, first = after, i+1
+		rest, firstAllowedUnit = after, i+1
 	}
 	return time.Duration(total), nil
 }

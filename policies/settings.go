@@ -31,7 +31,7 @@ func (b *block) settings(blockType string) Settings {
 	s := Settings{blockType: blockType, at: b.at, dir: b.source.dir()}
 	// Only the schema knows the expected type.
 	const hint = "write a string in quotes, or a number in digits"
-	reader := evaluator{source: b.source, allowSecrets: true, hint: hint, ds: b.ds}
+	eval := evaluator{source: b.source, allowSecrets: true, hint: hint, ds: b.ds}
 	for _, name := range slices.Sorted(maps.Keys(b.body.Attributes)) {
 		if slices.Contains(b.knownArgs, name) {
 			continue
@@ -40,7 +40,7 @@ func (b *block) settings(blockType string) Settings {
 		s.arguments = append(s.arguments, setting{
 			name:    name,
 			namePos: b.source.pos(attribute.NameRange),
-			value:   reader.value(attribute.Expr),
+			value:   eval.value(attribute.Expr),
 		})
 	}
 	for _, argument := range s.arguments {

@@ -292,7 +292,7 @@ func (r *reader) readPlugins(raw *hclsyntax.Block) {
 		CallLimit:  b.duration("call_limit", 0, time.Second, maxCallLimit),
 		StopLimit:  b.duration("stop_limit", 0, 100*time.Millisecond, maxStopLimit),
 		Memory:     b.size("memory", minMemory, maxMemory),
-		Queries:    b.count("questions", 1, maxQueries),
+		Queries:    b.count("questions", 1, maxQueries), // the setting keeps its original name
 		Message:    b.size("message", minMessageSize, maxMessageSize),
 		Plan:       b.size("plan", minMessageSize, maxPlanSize),
 		LogRate:    b.count("log_rate", 1, maxLogRate),

@@ -70,7 +70,7 @@ func TestPluginSettingsTwice(t *testing.T) {
 	_, err := Load(testChecks(), dir)
 	var ds Diagnostics
 	if !errors.As(err, &ds) || len(ds) != 1 || ds[0].Line != 2 || !strings.Contains(ds[0].Detail, "a.hcl:1:1") {
-		t.Errorf("got %v", err)
+		t.Errorf("Load returned %v, want one error at the second block", err)
 	}
 }
 
@@ -94,7 +94,7 @@ policy "p" {
 	_, err = c.Find(filepath.Join(dir, "p.hcl"))
 	var ds Diagnostics
 	if !errors.As(err, &ds) || len(ds) != 1 || ds[0].Line != 1 || ds[0].Summary != "plugins in a policy file" {
-		t.Errorf("got %v", err)
+		t.Errorf("Find returned %v, want one error at the plugins block", err)
 	}
 }
 
@@ -108,7 +108,7 @@ func TestLoadSkipsLockFile(t *testing.T) {
 // A task may use a locked plugin although its schema is unknown. For an unlisted plugin,
 // the error says how to add it.
 func TestLockedPluginIsKnown(t *testing.T) {
-	task := func(plugin string) string {
+	writePolicyFor := func(plugin string) string {
 		return writeFiles(t, map[string]string{"p.hcl": `policy "p" {
   task "` + plugin + `" "t" {
     targets  = ["multiplatforms/*"]
@@ -122,7 +122,7 @@ func TestLockedPluginIsKnown(t *testing.T) {
 	}
 	checks := testChecks()
 	checks.Locked = []string{"tidy"}
-	if _, err := Load(checks, task("tidy")); err != nil {
+	if _, err := Load(checks, writePolicyFor("tidy")); err != nil {
 		t.Errorf("a locked plugin: %v", err)
 	}
 	for plugin, want := range map[string]string{
@@ -130,7 +130,7 @@ func TestLockedPluginIsKnown(t *testing.T) {
 		"jurnal":   `did you mean "journal"?`,
 		"whatever": "mqhk plugin lock whatever",
 	} {
-		_, err := Load(checks, task(plugin))
+		_, err := Load(checks, writePolicyFor(plugin))
 		var ds Diagnostics
 		if !errors.As(err, &ds) || len(ds) != 1 || ds[0].Line != 2 || !strings.Contains(ds[0].Detail, want) {
 			t.Errorf("%s: %v, want %q", plugin, err, want)

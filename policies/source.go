@@ -63,16 +63,16 @@ func newSource(name string, text []byte) (*source, *Diagnostic) {
 	if utf8.Valid(text) {
 		return s, nil
 	}
-	bad := 0
-	for r, size := rune(0), 0; bad < len(text); bad += size {
-		if r, size = utf8.DecodeRune(text[bad:]); r == utf8.RuneError && size == 1 {
+	offset := 0
+	for r, size := rune(0), 0; offset < len(text); offset += size {
+		if r, size = utf8.DecodeRune(text[offset:]); r == utf8.RuneError && size == 1 {
 			break
 		}
 	}
-	line := 1 + bytes.Count(text[:bad], []byte("\n"))
-	column := 1 + utf8.RuneCount(text[bytes.LastIndexByte(text[:bad], '\n')+1:bad])
+	line := 1 + bytes.Count(text[:offset], []byte("\n"))
+	column := 1 + utf8.RuneCount(text[bytes.LastIndexByte(text[:offset], '\n')+1:offset])
 	return nil, &Diagnostic{File: name, Line: line, Column: column, Summary: "this file is not UTF-8",
-		Detail: fmt.Sprintf("invalid byte %#02x; save the file as UTF-8", text[bad])}
+		Detail: fmt.Sprintf("invalid byte %#02x; save the file as UTF-8", text[offset])}
 }
 
 // dir returns the directory against which relative paths are resolved.

@@ -127,8 +127,8 @@ func (r *reader) readLimits(raw *hclsyntax.Block) Limits {
 }
 
 func readStrategy(b *block) recovery.Strategy {
-	const why = `specify which recoveries must work without a restore: strategy = "conservative", "fast-startup" or "aggressive"`
-	b.require("strategy", why)
+	const hint = `specify which recoveries must work without a restore: strategy = "conservative", "fast-startup" or "aggressive"`
+	b.require("strategy", hint)
 	strategy, _ := recovery.ParseStrategy(b.enum("strategy", strategyNames...))
 	return strategy
 }
@@ -201,14 +201,14 @@ func (r *reader) readSchedule(raw *hclsyntax.Block) *Schedule {
 		}
 		s.CatchUpWithin = 0
 	}
-	r.checkTimes(b, s)
+	r.checkCronAndZone(b, s)
 	b.finish()
 	return s
 }
 
-// checkTimes validates the time zone and cron expression. If the zone is invalid, the
-// expression is checked in UTC, so that both errors are reported at once.
-func (r *reader) checkTimes(b *block, s *Schedule) {
+// checkCronAndZone validates the time zone and cron expression. If the zone is invalid,
+// the expression is checked in UTC, so that both errors are reported at once.
+func (r *reader) checkCronAndZone(b *block, s *Schedule) {
 	zone := s.Timezone
 	switch {
 	case !b.has("timezone"):

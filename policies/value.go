@@ -60,29 +60,30 @@ func (e evaluator) value(expr hclsyntax.Expression) value {
 		if inner := e.negative(expr); inner != nil {
 			return value{at: at, kind: numberValue, number: -*inner}
 		}
-		return e.invalid(at, "not a plain value", "operators are not supported")
+		return e.reportInvalid(at, "not a plain value", "operators are not supported")
 	case *hclsyntax.ScopeTraversalExpr, *hclsyntax.RelativeTraversalExpr:
-		return e.bareWord(at)
+		return e.reportBareWord(at)
 	case *hclsyntax.ExprSyntaxError:
 		return value{at: at} // already reported by the parser
 	case *hclsyntax.ObjectConsExpr:
-		return e.invalid(at, "not a plain value", "a block is written without an equals sign")
+		return e.reportInvalid(at, "not a plain value", "a block is written without an equals sign")
 	case *hclsyntax.TemplateWrapExpr, *hclsyntax.TemplateJoinExpr:
-		return e.invalid(at, "not a plain value", "interpolation is not supported: write the value, or $${ for ${ and %%%%{ for %%{ itself")
+		return e.reportInvalid(at, "not a plain value", "interpolation is not supported: write the value, or $${ for ${ and %%%%{ for %%{ itself")
 	}
-	return e.invalid(at, "not a plain value", "operators are not supported")
+	return e.reportInvalid(at, "not a plain value", "operators are not supported")
 }
 
-// bareWord reports an unquoted word. It suggests quotes only if the argument takes a
-// string.
-func (e evaluator) bareWord(at Position) value {
+// reportBareWord reports an unquoted word. It suggests quotes only if the argument takes
+// a string.
+func (e evaluator) reportBareWord(at Position) value {
 	if e.hint != "" {
-		return e.invalid(at, "not a plain value", "%s", e.hint)
+		return e.reportInvalid(at, "not a plain value", "%s", e.hint)
 	}
-	return e.invalid(at, "not a plain value", "write it in quotes: %q", string(e.source.text[at.from:at.to]))
+	return e.reportInvalid(at, "not a plain value", "write it in quotes: %q", string(e.source.text[at.from:at.to]))
 }
 
-func (e evaluator) invalid(at Position, summary, format string, args ...any) value {
+// reportInvalid reports an error and returns an invalidValue.
+func (e evaluator) reportInvalid(at Position, summary, format string, args ...any) value {
 	e.ds.add(at, summary, format, args...)
 	return value{at: at}
 }
@@ -90,9 +91,9 @@ func (e evaluator) invalid(at Position, summary, format string, args ...any) val
 func (e evaluator) literal(at Position, v cty.Value) value {
 	switch {
 	case !v.IsKnown(): // cty panics when asked for such a value
-		return e.invalid(at, "not a plain value", "write a string, a number, true, false or a list")
+		return e.reportInvalid(at, "not a plain value", "write a string, a number, true, false or a list")
 	case v.IsNull():
-		return e.invalid(at, "null is not a value", "omit the argument to use its default")
+		return e.reportInvalid(at, "null is not a value", "omit the argument to use its default")
 	case v.Type() == cty.Bool:
 		return value{at: at, kind: boolValue, flag: v.True()}
 	case v.Type() == cty.String:
@@ -100,11 +101,11 @@ func (e evaluator) literal(at Position, v cty.Value) value {
 	case v.Type() == cty.Number:
 		n, exact := v.AsBigFloat().Int64()
 		if exact != big.Exact {
-			return e.invalid(at, "not an integer", "a number must be a 64-bit integer")
+			return e.reportInvalid(at, "not an integer", "a number must be a 64-bit integer")
 		}
 		return value{at: at, kind: numberValue, number: n}
 	}
-	return e.invalid(at, "not a plain value", "write a string, a number, true, false or a list")
+	return e.reportInvalid(at, "not a plain value", "write a string, a number, true, false or a list")
 }
 
 // string joins the parts of a quoted string or a heredoc; the parser splits
@@ -114,7 +115,7 @@ func (e evaluator) string(at Position, expr *hclsyntax.TemplateExpr) value {
 	for _, part := range expr.Parts {
 		literal, ok := part.(*hclsyntax.LiteralValueExpr)
 		if !ok || !literal.Val.IsKnown() || literal.Val.IsNull() || literal.Val.Type() != cty.String {
-			return e.invalid(e.source.pos(part.Range()), "not a plain value",
+			return e.reportInvalid(e.source.pos(part.Range()), "not a plain value",
 				"interpolation is not supported: write the value, or $${ for ${ and %%%%{ for %%{ itself")
 		}
 		joined += literal.Val.AsString()
@@ -127,7 +128,7 @@ func (e evaluator) tuple(at Position, expr *hclsyntax.TupleConsExpr) value {
 	for _, element := range expr.Exprs {
 		item := e.value(element)
 		if item.kind != invalidValue && item.kind != stringValue {
-			item = e.invalid(item.at, "wrong type", "a list element must be a string, not a %s", item.kind)
+			item = e.reportInvalid(item.at, "wrong type", "a list element must be a string, not a %s", item.kind)
 		}
 		if item.kind == invalidValue {
 			v.kind = invalidValue
@@ -155,13 +156,13 @@ func (e evaluator) negative(expr *hclsyntax.UnaryOpExpr) *int64 {
 func (e evaluator) call(at Position, expr *hclsyntax.FunctionCallExpr) value {
 	switch {
 	case expr.Name != "env" && expr.Name != "file":
-		return e.invalid(e.source.pos(expr.NameRange), fmt.Sprintf("unknown function %q", expr.Name),
+		return e.reportInvalid(e.source.pos(expr.NameRange), fmt.Sprintf("unknown function %q", expr.Name),
 			"%s", suggest(expr.Name, secretFunctions))
 	case !e.allowSecrets:
-		return e.invalid(at, "secret not allowed here",
+		return e.reportInvalid(at, "secret not allowed here",
 			"%s supplies a secret, which is allowed only in the settings of a connection, store or plugin", expr.Name)
 	case len(expr.Args) != 1 || expr.ExpandFinal:
-		return e.invalid(at, expr.Name+" takes one string", "write %s(%q)", expr.Name, "NAME")
+		return e.reportInvalid(at, expr.Name+" takes one string", "write %s(%q)", expr.Name, "NAME")
 	}
 	noSecrets := e
 	noSecrets.allowSecrets = false
@@ -170,7 +171,7 @@ func (e evaluator) call(at Position, expr *hclsyntax.FunctionCallExpr) value {
 	case argument.kind == invalidValue:
 		return argument
 	case argument.kind != stringValue || argument.text == "":
-		return e.invalid(argument.at, expr.Name+" takes one string", "not a %s", argument.kind)
+		return e.reportInvalid(argument.at, expr.Name+" takes one string", "not a %s", argument.kind)
 	}
 	return e.readSecret(at, expr.Name, argument)
 }
@@ -188,7 +189,7 @@ func (e evaluator) readSecret(at Position, function string, argument value) valu
 		secret, worldReadable, err = readSecretFile(e.source.dir(), argument.text)
 	}
 	if err != nil {
-		return e.invalid(argument.at, "cannot read secret", "%v", err)
+		return e.reportInvalid(argument.at, "cannot read secret", "%v", err)
 	}
 	if worldReadable {
 		e.ds.warn(argument.at, "secret file is world-readable", "restrict it with chmod o-r")

@@ -29,7 +29,7 @@ type fakeHost struct {
 	root, bin, out     string
 	manager, data, log string // log includes the "active" directory
 	path               string // PATH of the script
-	seconds            int    // timeout per command; 0 for the script's default
+	timeoutSeconds     int    // timeout per command; 0 for the script's default
 }
 
 const qmstatus = `5724-H72 (C) Copyright IBM Corp. 1994, 2024.
@@ -52,34 +52,34 @@ func newFakeHost(t *testing.T, manager string) *fakeHost {
 		t.Skip("the script is for Linux and AIX")
 	}
 	root := t.TempDir()
-	s := &fakeHost{
+	host := &fakeHost{
 		t: t, root: filepath.Join(root, "var mqm"), bin: filepath.Join(root, "bin"), out: filepath.Join(root, "it's out.mqt"),
 		manager: manager, data: filepath.Join(root, "data of q'm"), log: filepath.Join(root, "log $HOME `x`", "active"),
 	}
-	s.writeFile(filepath.Join(s.root, "mqs.ini"), "AllQueueManagers:\n   DefaultPrefix=/var/mqm\nQueueManager:\n   Name=OTHER\n   DataPath=/nowhere\n"+
-		"QueueManager:\n   Name = "+manager+"  \r\n   Prefix=/var/mqm\n   Directory=X\n   DataPath="+s.data+"\n")
-	s.writeFile(filepath.Join(s.data, "qm.ini"), "Log:\n   LogType=LINEAR\n   LogPath="+filepath.Dir(s.log)+"/\n   LogManagement=Automatic\n")
+	host.writeFile(filepath.Join(host.root, "mqs.ini"), "AllQueueManagers:\n   DefaultPrefix=/var/mqm\nQueueManager:\n   Name=OTHER\n   DataPath=/nowhere\n"+
+		"QueueManager:\n   Name = "+manager+"  \r\n   Prefix=/var/mqm\n   Directory=X\n   DataPath="+host.data+"\n")
+	host.writeFile(filepath.Join(host.data, "qm.ini"), "Log:\n   LogType=LINEAR\n   LogPath="+filepath.Dir(host.log)+"/\n   LogManagement=Automatic\n")
 	for _, name := range []string{"S0000100.LOG", "S0000130.LOG", "R0000099.LOG", "a b.txt", `say "hi"\`, "tab\there", "S0000131.LOG -> x", "käse"} {
-		s.writeFile(filepath.Join(s.log, name), strings.Repeat("x", 4096+len(name)))
+		host.writeFile(filepath.Join(host.log, name), strings.Repeat("x", 4096+len(name)))
 	}
-	s.writeFile(filepath.Join(filepath.Dir(s.log), "amqhlctl.lfh"), "control")
-	s.must(os.Chtimes(filepath.Join(s.log, "S0000100.LOG"), time.Time{}, time.Date(2026, 2, 28, 23, 59, 59, 123400000, time.UTC)))
-	s.must(os.Chtimes(filepath.Join(s.log, "R0000099.LOG"), time.Time{}, time.Date(2024, 2, 29, 0, 0, 0, 0, time.UTC)))
-	s.setResponse("DISPLAY QMSTATUS ALL", qmstatus, 0)
-	s.setResponse("DISPLAY QMGR QMID", "AMQ8408I: Display Queue Manager details.\n   QMNAME(%QM%)   QMID(%QM%_2026-01-01_10.00.00)\n", 0)
-	s.setResponse("DISPLAY CONN(*) ALL", "AMQ8276I: Display Connection details.\n   CONN(6F4A1568220E0021)\n   CONNAME(10.0.0.1)\n", 0)
-	s.setResponse("DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "AMQ8147E: IBM MQ object * not found.\n", 10)
-	s.setResponse("DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE", "AMQ8405I: Syntax error detected at or near end of command segment below:-\n", 10)
-	s.fakeCommand("runmqsc", `[ "$1" = '`+manager+`' ] || exit 20
+	host.writeFile(filepath.Join(filepath.Dir(host.log), "amqhlctl.lfh"), "control")
+	host.must(os.Chtimes(filepath.Join(host.log, "S0000100.LOG"), time.Time{}, time.Date(2026, 2, 28, 23, 59, 59, 123400000, time.UTC)))
+	host.must(os.Chtimes(filepath.Join(host.log, "R0000099.LOG"), time.Time{}, time.Date(2024, 2, 29, 0, 0, 0, 0, time.UTC)))
+	host.setResponse("DISPLAY QMSTATUS ALL", qmstatus, 0)
+	host.setResponse("DISPLAY QMGR QMID", "AMQ8408I: Display Queue Manager details.\n   QMNAME(%QM%)   QMID(%QM%_2026-01-01_10.00.00)\n", 0)
+	host.setResponse("DISPLAY CONN(*) ALL", "AMQ8276I: Display Connection details.\n   CONN(6F4A1568220E0021)\n   CONNAME(10.0.0.1)\n", 0)
+	host.setResponse("DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "AMQ8147E: IBM MQ object * not found.\n", 10)
+	host.setResponse("DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE", "AMQ8405I: Syntax error detected at or near end of command segment below:-\n", 10)
+	host.fakeCommand("runmqsc", `[ "$1" = '`+manager+`' ] || exit 20
 read -r command
-[ -f "`+s.responseDir()+`/$command" ] || exit 20
-cat "`+s.responseDir()+`/$command"
-exit "$(cat "`+s.responseDir()+`/$command.status")"
+[ -f "`+host.responseDir()+`/$command" ] || exit 20
+cat "`+host.responseDir()+`/$command"
+exit "$(cat "`+host.responseDir()+`/$command.status")"
 `)
-	s.fakeCommand("dspmq", "echo 'QMNAME("+manager+")  STATUS(Running)'\n")
-	s.fakeCommand("dspmqinf", "echo 'AMQ7272E: no'; exit 72\n")
-	s.path = s.pathWith(optionalTools...)
-	return s
+	host.fakeCommand("dspmq", "echo 'QMNAME("+manager+")  STATUS(Running)'\n")
+	host.fakeCommand("dspmqinf", "echo 'AMQ7272E: no'; exit 72\n")
+	host.path = host.pathWith(optionalTools...)
+	return host
 }
 
 func (s *fakeHost) must(err error) {
@@ -154,8 +154,8 @@ func (s *fakeHost) run(shell ...string) (string, error) {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, shell[0], append(shell[1:], file)...)
 	cmd.Env = []string{"PATH=" + s.path, "HOME=/nonexistent", "LANG=de_DE.UTF-8", "TZ=Europe/Berlin"}
-	if s.seconds > 0 {
-		cmd.Env = append(cmd.Env, "MQHK_SECONDS="+strconv.Itoa(s.seconds))
+	if s.timeoutSeconds > 0 {
+		cmd.Env = append(cmd.Env, "MQHK_SECONDS="+strconv.Itoa(s.timeoutSeconds))
 	}
 	cmd.Dir = filepath.Dir(s.bin)
 	output, err := cmd.CombinedOutput()

@@ -43,17 +43,17 @@ var (
 		MANAGE_RECEIVER_OPTION DELETE_RECEIVER_OPTION RECEIVER_MAXIMUM_SIZE`),
 		columnsOf(numberCell, `NUMBER_JOURNAL_RECEIVERS TOTAL_SIZE_JOURNAL_RECEIVERS NUMBER_REMOTE_JOURNALS`)...)
 
-	receiverColumns = concat(columnsOf(textCell, `JOURNAL_RECEIVER_LIBRARY JOURNAL_RECEIVER_NAME JOURNAL_LIBRARY JOURNAL_NAME STATUS`),
+	receiverColumns = concatColumns(columnsOf(textCell, `JOURNAL_RECEIVER_LIBRARY JOURNAL_RECEIVER_NAME JOURNAL_LIBRARY JOURNAL_NAME STATUS`),
 		columnsOf(numberCell, `SIZE THRESHOLD JOURNAL_RECEIVER_ASP_NUMBER`),
 		columnsOf(timestampCell, `ATTACH_TIMESTAMP DETACH_TIMESTAMP SAVE_TIMESTAMP`),
 		columnsOf(numberCell, `FIRST_SEQUENCE_NUMBER LAST_SEQUENCE_NUMBER NUMBER_OF_JOURNAL_ENTRIES`),
 		columnsOf(textCell, `PREVIOUS_JOURNAL_RECEIVER PREVIOUS_JOURNAL_RECEIVER_LIBRARY NEXT_JOURNAL_RECEIVER NEXT_JOURNAL_RECEIVER_LIBRARY
 			RECEIVER_MAXIMUM_SIZE PENDING_TRANSACTIONS REMOTE_JOURNAL_TYPE`))
 
-	remoteColumns = concat(columnsOf(textCell, `SOURCE_JOURNAL_LIBRARY SOURCE_JOURNAL REMOTE_DATABASE_NAME REMOTE_JOURNAL_LIBRARY REMOTE_JOURNAL
+	remoteColumns = concatColumns(columnsOf(textCell, `SOURCE_JOURNAL_LIBRARY SOURCE_JOURNAL REMOTE_DATABASE_NAME REMOTE_JOURNAL_LIBRARY REMOTE_JOURNAL
 		REMOTE_JOURNAL_STATE`), columnsOf(numberCell, `ESTIMATED_TIME_BEHIND`))
 
-	aspColumns = concat(columnsOf(textCell, `DEVICE_DESCRIPTION_NAME`), columnsOf(numberCell, `ASP_NUMBER`), columnsOf(textCell, `ASP_STATE ASP_TYPE`),
+	aspColumns = concatColumns(columnsOf(textCell, `DEVICE_DESCRIPTION_NAME`), columnsOf(numberCell, `ASP_NUMBER`), columnsOf(textCell, `ASP_STATE ASP_TYPE`),
 		columnsOf(numberCell, `TOTAL_CAPACITY TOTAL_CAPACITY_AVAILABLE`))
 )
 
@@ -62,10 +62,10 @@ func selectFrom(columns []column, from string) attempt {
 	return attempt{Columns: csvHeader(columns), Select: "SELECT " + rowExpression(columns) + " FROM " + from}
 }
 
-// beforeList returns the queries up to and including the receiver list, and afterList the
-// rest. Both read the user space, to detect a recovery point that moved while the list
-// was read.
-func beforeList(o Options) []sqlQuery {
+// queriesBeforeReread returns the queries up to and including the receiver list. They
+// read the user space once; queriesFromReread reads it again, to detect a recovery point
+// that moved while the list was read.
+func queriesBeforeReread(o Options) []sqlQuery {
 	return []sqlQuery{
 		{
 			Language: mq.SQL,
@@ -88,7 +88,9 @@ func beforeList(o Options) []sqlQuery {
 	}
 }
 
-func afterList(o Options) []sqlQuery {
+// queriesFromReread returns the remaining queries, starting with the second read of the
+// user space.
+func queriesFromReread(o Options) []sqlQuery {
 	return []sqlQuery{
 		userSpace(o),
 		{
@@ -109,7 +111,7 @@ func afterList(o Options) []sqlQuery {
 
 // withFallback tries all columns, then omits the newer ones.
 func withFallback(columns []column, newer, from string) []attempt {
-	return []attempt{selectFrom(columns, from), selectFrom(without(columns, newer), from)}
+	return []attempt{selectFrom(columns, from), selectFrom(withoutColumns(columns, newer), from)}
 }
 
 // userSpace reads AMQJRNINF as bytes or, without BASE64_ENCODE, as 37 characters.
@@ -146,7 +148,7 @@ func ibmiScript(o Options) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("collector for ibmi: %w", err)
 	}
-	before := beforeList(o)
+	before := queriesBeforeReread(o)
 	data := struct {
 		Options
 		Path, File string
@@ -155,8 +157,8 @@ func ibmiScript(o Options) (string, error) {
 		Steps      []step
 		After      int // the first step after the list
 	}{Options: o, Path: o.pathSQL(), File: o.displayPath(), Kinds: cellFormats, Comma: comma, After: len(before) + 1}
-	for i, a := range append(before, afterList(o)...) {
-		data.Steps = append(data.Steps, step{a, i + 1, o})
+	for i, query := range append(before, queriesFromReread(o)...) {
+		data.Steps = append(data.Steps, step{query, i + 1, o})
 	}
 	var out strings.Builder
 	if err = t.Execute(&out, data); err != nil {
@@ -167,7 +169,7 @@ func ibmiScript(o Options) (string, error) {
 
 // messageColumns are the columns of the view. The table function reads a single queue and
 // lacks the first two.
-var messageColumns = concat(columnsOf(textCell, `MESSAGE_QUEUE_LIBRARY MESSAGE_QUEUE_NAME MESSAGE_ID MESSAGE_TYPE`),
+var messageColumns = concatColumns(columnsOf(textCell, `MESSAGE_QUEUE_LIBRARY MESSAGE_QUEUE_NAME MESSAGE_ID MESSAGE_TYPE`),
 	columnsOf(numberCell, `SEVERITY`), columnsOf(timestampCell, `MESSAGE_TIMESTAMP`),
 	columnsOf(messageCell, `MESSAGE_TEXT`), columnsOf(tokensCell, `MESSAGE_TOKENS`), columnsOf(messageCell, `MESSAGE_SECOND_LEVEL_TEXT`),
 	columnsOf(keyCell, `MESSAGE_KEY ASSOCIATED_MESSAGE_KEY`), columnsOf(textCell, `FROM_JOB`))
@@ -249,7 +251,7 @@ type messageSource struct{ columns, from, where string }
 func messageAttempts(function, view messageSource, filter string) []attempt {
 	basic := messageColumns
 	for _, name := range []string{"MESSAGE_TOKENS", "MESSAGE_KEY", "ASSOCIATED_MESSAGE_KEY", "FROM_JOB"} {
-		basic = without(basic, name)
+		basic = withoutColumns(basic, name)
 	}
 	return []attempt{function.attempt(messageColumns, filter), function.attempt(basic, filter), view.attempt(basic, filter)}
 }

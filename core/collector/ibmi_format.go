@@ -10,24 +10,25 @@ import (
 // markers with Open and Close at run time.
 type cellFormat struct{ Letter, Open, Close string }
 
+// SQL fragments that open and close a quoted CSV cell, and the removal of line breaks.
 // The services return message texts in UTF-16. U+000A and U+000D must be replaced, or
 // they would end the CSV line.
 const (
-	inQuotes  = `COALESCE('"' CONCAT REPLACE(`
-	outQuotes = `, '"', '""') CONCAT '"', '')`
-	inLine    = `REPLACE(REPLACE(`
-	outLine   = `, UX'000A', UX'0020'), UX'000D', UX'0020')`
+	openQuote       = `COALESCE('"' CONCAT REPLACE(`
+	closeQuote      = `, '"', '""') CONCAT '"', '')`
+	openSingleLine  = `REPLACE(REPLACE(`
+	closeSingleLine = `, UX'000A', UX'0020'), UX'000D', UX'0020')`
 )
 
 var (
 	// textCell is a name or keyword, in double quotes.
-	textCell = cellFormat{"T", inQuotes + "RTRIM(", ")" + outQuotes}
+	textCell = cellFormat{"T", openQuote + "RTRIM(", ")" + closeQuote}
 	// messageCell is message text, with line breaks replaced by blanks.
-	messageCell = cellFormat{"P", inQuotes + inLine + "CAST(", " AS VARGRAPHIC(3000) CCSID 1200)" + outLine + outQuotes}
+	messageCell = cellFormat{"P", openQuote + openSingleLine + "CAST(", " AS VARGRAPHIC(3000) CCSID 1200)" + closeSingleLine + closeQuote}
 	// tokensCell is substitution data, which may have no CCSID.
 	tokensCell = cellFormat{
-		"K", inQuotes + inLine + "CAST(CAST(",
-		" AS VARCHAR(512) CCSID 37) AS VARGRAPHIC(512) CCSID 1200)" + outLine + outQuotes,
+		"K", openQuote + openSingleLine + "CAST(CAST(",
+		" AS VARCHAR(512) CCSID 37) AS VARGRAPHIC(512) CCSID 1200)" + closeSingleLine + closeQuote,
 	}
 	numberCell = cellFormat{"N", "COALESCE(VARCHAR(", "), '')"}
 	// timestampCell has the form 2026-05-27-13.59.00.000000, regardless of DATFMT.
@@ -60,7 +61,7 @@ func columnsOf(format cellFormat, names string) []column {
 	return columns
 }
 
-func concat(lists ...[]column) []column {
+func concatColumns(lists ...[]column) []column {
 	var all []column
 	for _, list := range lists {
 		all = append(all, list...)
@@ -88,11 +89,11 @@ func rowExpression(columns []column) string {
 	return strings.Join(cells, shortComma)
 }
 
-// without returns columns except those in the blank-separated list missing.
-func without(columns []column, missing string) []column {
+// withoutColumns returns columns except those in the blank-separated list names.
+func withoutColumns(columns []column, names string) []column {
 	var rest []column
 	for _, c := range columns {
-		if !strings.Contains(" "+missing+" ", " "+c.name+" ") {
+		if !strings.Contains(" "+names+" ", " "+c.name+" ") {
 			rest = append(rest, c)
 		}
 	}

@@ -18,8 +18,8 @@ import (
 
 var update = flag.Bool("update", false, "update the golden files")
 
-// golden compares got with a file in testdata.
-func golden(t *testing.T, name, got string) {
+// checkGolden compares got with a file in testdata.
+func checkGolden(t *testing.T, name, got string) {
 	t.Helper()
 	path := "testdata/" + name
 	if *update {
@@ -46,8 +46,8 @@ func mustIBMiScript(t *testing.T, o Options) string {
 }
 
 func TestScriptGolden(t *testing.T) {
-	golden(t, "orders.sql", mustIBMiScript(t, Options{QueueManager: "ORDERS"}))
-	golden(t, "saturn.sql", mustIBMiScript(t, Options{
+	checkGolden(t, "orders.sql", mustIBMiScript(t, Options{QueueManager: "ORDERS"}))
+	checkGolden(t, "saturn.sql", mustIBMiScript(t, Options{
 		QueueManager: "saturn.queue.manager", Library: "QMSATURN.Q", Zone: "Europe/Berlin", Output: "/home/mqadm/saturn.mqt",
 	}))
 }
@@ -61,18 +61,20 @@ func TestUnsupported(t *testing.T) {
 }
 
 func TestOptions(t *testing.T) {
-	good := map[string]Options{
+	// keyed by the expected library and output path
+	valid := map[string]Options{
 		"QMORDERS /home/YOU/mqhk-ORDERS.mqt": {QueueManager: "ORDERS"},
 		"QMPAY /home/YOU/mqhk-Pay.Roll.mqt":  {QueueManager: "Pay.Roll", Library: "QMPAY"},
 		"QMA /home/YOU/mqhk-a-b.mqt":         {QueueManager: "a/b", Library: "QMA"},
 		"QMSATURN.Q /home/x/saturn-1.mqt":    {QueueManager: "saturn", Library: "QMSATURN.Q", Output: "/home/x/saturn-1.mqt"},
 	}
-	for want, o := range good {
+	for want, o := range valid {
 		if got, err := o.forIBMi(); err != nil || got.Library+" "+got.displayPath() != want {
 			t.Errorf("%+v: %+v, %v; want %s", o, got, err, want)
 		}
 	}
-	bad := map[string]Options{
+	// keyed by a part of the expected error
+	invalid := map[string]Options{
 		"invalid queue manager name": {QueueManager: "A'; DROP"},
 		"queue manager name \"\"":    {},
 		"mqs.ini":                    {QueueManager: "orders"},
@@ -84,7 +86,7 @@ func TestOptions(t *testing.T) {
 		"output \"/a b\"":            {QueueManager: "A", Output: "/a b"},
 		"256 letters":                {QueueManager: "A", Output: "/" + strings.Repeat("a", 256)},
 	}
-	for want, o := range bad {
+	for want, o := range invalid {
 		if _, err := Script(mq.IBMi, o); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, want %q", o, err, want)
 		}
@@ -142,26 +144,26 @@ func TestScriptIsWellFormed(t *testing.T) {
 		t.Errorf("%d BEGIN, %d END", len(begins), len(ends))
 	}
 	o, _ := longestOptions.forIBMi()
-	for _, a := range append(beforeList(o), afterList(o)...) {
-		for i, attempt := range a.Attempts {
+	for _, query := range append(queriesBeforeReread(o), queriesFromReread(o)...) {
+		for i, attempt := range query.Attempts {
 			statement := expandMarkers(attempt.Select)
 			if strings.Count(statement, "(") != strings.Count(statement, ")") || strings.Count(statement, "'")%2 != 0 {
-				t.Errorf("%s attempt %d has unbalanced parentheses or quotes:\n%s", a.Text, i+1, statement)
+				t.Errorf("%s attempt %d has unbalanced parentheses or quotes:\n%s", query.Text, i+1, statement)
 			}
-			if strings.Contains(attempt.Select, "\n") || len(statement) > 16000 || len(attempt.Columns) > 1000 || len(a.Header(o)) > 300 {
-				t.Errorf("%s attempt %d does not fit into its variable", a.Text, i+1)
+			if strings.Contains(attempt.Select, "\n") || len(statement) > 16000 || len(attempt.Columns) > 1000 || len(query.Header(o)) > 300 {
+				t.Errorf("%s attempt %d does not fit into its variable", query.Text, i+1)
 			}
 		}
-		if len(a.Attempts) > 9 {
-			t.Errorf("%s: more than nine attempts", a.Text)
+		if len(query.Attempts) > 9 {
+			t.Errorf("%s: more than nine attempts", query.Text)
 		}
 	}
 }
 
 // expandMarkers expands a statement as the script does before preparing it.
 func expandMarkers(statement string) string {
-	for _, k := range cellFormats {
-		statement = strings.ReplaceAll(strings.ReplaceAll(statement, k.Letter+"<", k.Open), ">"+k.Letter, k.Close)
+	for _, format := range cellFormats {
+		statement = strings.ReplaceAll(strings.ReplaceAll(statement, format.Letter+"<", format.Open), ">"+format.Letter, format.Close)
 	}
 	return strings.ReplaceAll(statement, shortComma, comma)
 }
@@ -176,18 +178,18 @@ func TestColumnMarkers(t *testing.T) {
 		t.Errorf("%s\nwant\n%s", got, want)
 	}
 	o, _ := Options{QueueManager: "ORDERS"}.forIBMi()
-	for _, a := range append(beforeList(o), afterList(o)...) {
-		for i, attempt := range a.Attempts {
+	for _, query := range append(queriesBeforeReread(o), queriesFromReread(o)...) {
+		for i, attempt := range query.Attempts {
 			count := 0
 			if attempt.Columns != "" {
 				count = strings.Count(attempt.Columns, ",") + 1
 			}
-			for _, k := range cellFormats {
-				count -= strings.Count(attempt.Select, k.Letter+"<")
-				count += strings.Count(attempt.Select, ">"+k.Letter) - strings.Count(attempt.Select, k.Letter+"<")
+			for _, format := range cellFormats {
+				count -= strings.Count(attempt.Select, format.Letter+"<")
+				count += strings.Count(attempt.Select, ">"+format.Letter) - strings.Count(attempt.Select, format.Letter+"<")
 			}
 			if count != 0 {
-				t.Errorf("%s attempt %d: markers do not match the columns: %s", a.Text, i+1, attempt.Select)
+				t.Errorf("%s attempt %d: markers do not match the columns: %s", query.Text, i+1, attempt.Select)
 			}
 		}
 	}
@@ -196,13 +198,13 @@ func TestColumnMarkers(t *testing.T) {
 // Every attempt has a row limit, and only the last uses the slow view.
 func TestMessageQueuesAreBounded(t *testing.T) {
 	o, _ := Options{QueueManager: "ORDERS"}.forIBMi()
-	for _, a := range []sqlQuery{recoveryMessages(o), operatorMessages(), journalMessages(o)} {
-		for i, attempt := range a.Attempts {
+	for _, query := range []sqlQuery{recoveryMessages(o), operatorMessages(), journalMessages(o)} {
+		for i, attempt := range query.Attempts {
 			if !strings.Contains(attempt.Select, "FETCH FIRST 500 ROWS ONLY") {
-				t.Errorf("%s attempt %d has no limit", a.Text, i+1)
+				t.Errorf("%s attempt %d has no limit", query.Text, i+1)
 			}
-			if last := i == len(a.Attempts)-1; strings.Contains(attempt.Select, "TABLE(QSYS2.MESSAGE_QUEUE_INFO(QUEUE_LIBRARY => ") == last {
-				t.Errorf("%s attempt %d: only the last attempt must use the view\n%s", a.Text, i+1, attempt.Select)
+			if last := i == len(query.Attempts)-1; strings.Contains(attempt.Select, "TABLE(QSYS2.MESSAGE_QUEUE_INFO(QUEUE_LIBRARY => ") == last {
+				t.Errorf("%s attempt %d: only the last attempt must use the view\n%s", query.Text, i+1, attempt.Select)
 			}
 		}
 	}
@@ -255,7 +257,7 @@ func TestEveryAttemptSelectsRequiredData(t *testing.T) {
 		"QSYS2.JOURNAL_RECEIVER_INFO": {"JOURNAL_RECEIVER_ASP_NUMBER"},
 		"QSYS2.MESSAGE_QUEUE_INFO":    {"CPI70E3", "CPA7090", "CPF7091", "CPF8135", "CPF8136", "CPF8137"},
 	}
-	for _, block := range append(beforeList(o), afterList(o)...) {
+	for _, block := range append(queriesBeforeReread(o), queriesFromReread(o)...) {
 		view, _, _ := strings.Cut(block.Text, " ")
 		for i, query := range block.Attempts {
 			for _, name := range required[view] {
@@ -270,8 +272,8 @@ func TestEveryAttemptSelectsRequiredData(t *testing.T) {
 // fakeIBMi emulates the script on an IBM i system. It holds the rows of each service, in
 // which missing cells are NULL, and the number of attempts that fail.
 type fakeIBMi struct {
-	rows  map[string][]map[string]string
-	fails map[string]int
+	rows           map[string][]map[string]string
+	failedAttempts map[string]int
 }
 
 // ordersSystem has three receivers, a message with every character that is special in CSV
@@ -297,7 +299,7 @@ var ordersSystem = fakeIBMi{
 		"QMORDERS/AMQJRNINF": {{"": "wdTYwfDw8PDw+NjU1tnExdniQEDy8PL28PXy9/H08PXz9fHy8w=="}},
 		"QSYS2.ASP_INFO":     {{"ASP_NUMBER": "1", "ASP_STATE": "NONE", "ASP_TYPE": "SYSTEM", "TOTAL_CAPACITY": "70564", "TOTAL_CAPACITY_AVAILABLE": "21034"}},
 	},
-	fails: map[string]int{
+	failedAttempts: map[string]int{
 		"QSYS2.JOURNAL_INFO": 1, "QSYS2.REMOTE_JOURNAL_INFO": 2,
 		"QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QSYS' MESSAGE_QUEUE_NAME='QSYSOPR'": 3,
 	},
@@ -315,22 +317,22 @@ func (s fakeIBMi) run(o Options) string {
 	clock := ">>> CLOCK " + o.QueueManager + " 2026-05-28T02:00:0%d+02:00\n"
 	out := "# mqhk transcript, written by the collector for IBM i\n# QTIMZON: QP0100CET3\n>>> QMGR " + o.QueueManager + " ibmi\n"
 	out += ">>> ZONE " + o.QueueManager + " " + o.Zone + "\n" + fmt.Sprintf(clock, 0)
-	for _, a := range beforeList(o) {
-		out += s.block(o, a)
+	for _, query := range queriesBeforeReread(o) {
+		out += s.block(o, query)
 	}
 	out += fmt.Sprintf(clock, 7)
-	for _, a := range afterList(o) {
-		out += s.block(o, a)
+	for _, query := range queriesFromReread(o) {
+		out += s.block(o, query)
 	}
 	return out
 }
 
-func (s fakeIBMi) block(o Options, a sqlQuery) string {
-	service, head := a.Text, a.Header(o)
-	if s.fails[service] >= len(a.Attempts) {
+func (s fakeIBMi) block(o Options, query sqlQuery) string {
+	service, head := query.Text, query.Header(o)
+	if s.failedAttempts[service] >= len(query.Attempts) {
 		return ">>> ERROR " + head + "\nSQL0204 not found in QSYS2 type *FILE.\n"
 	}
-	attempt := a.Attempts[s.fails[service]]
+	attempt := query.Attempts[s.failedAttempts[service]]
 	out := ">>> " + head + attempt.Suffix + "\n"
 	if attempt.Columns != "" {
 		out += attempt.Columns + "\n"
@@ -346,14 +348,14 @@ func (s fakeIBMi) block(o Options, a sqlQuery) string {
 }
 
 // formatCell emulates the SQL expression of a cell format.
-func formatCell(k cellFormat, value string) string {
-	if k == messageCell || k == tokensCell {
+func formatCell(format cellFormat, value string) string {
+	if format == messageCell || format == tokensCell {
 		value = strings.NewReplacer("\n", " ", "\r", " ").Replace(value)
 	}
-	if value == "" || k == numberCell || k == timestampCell || k == rawCell {
+	if value == "" || format == numberCell || format == timestampCell || format == rawCell {
 		return value
 	}
-	if k == textCell {
+	if format == textCell {
 		value = strings.TrimRight(value, " ")
 	}
 	return `"` + strings.ReplaceAll(value, `"`, `""`) + `"`
@@ -364,7 +366,7 @@ var rawCell = cellFormat{Letter: "raw"}
 
 func formatsByColumn() map[string]cellFormat {
 	all := map[string]cellFormat{"": rawCell}
-	for _, c := range concat(journalColumns, receiverColumns, messageColumns, remoteColumns, aspColumns) {
+	for _, c := range concatColumns(journalColumns, receiverColumns, messageColumns, remoteColumns, aspColumns) {
 		all[c.name] = c.format
 	}
 	return all
@@ -378,7 +380,7 @@ func TestLayout(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := ordersSystem.run(o)
-	golden(t, "orders.mqt", got)
+	checkGolden(t, "orders.mqt", got)
 	for i, line := range strings.Split(got, "\n") {
 		if strings.HasPrefix(line, `\`) || strings.Count(line, ">>>") > 0 && !strings.HasPrefix(line, ">>>") && !strings.HasPrefix(line, `"`) {
 			t.Errorf("line %d would not be read back: %s", i+1, line)
@@ -389,8 +391,8 @@ func TestLayout(t *testing.T) {
 // Responses are valid CSV, and no line needs transcript escaping.
 func TestLinesAreCSV(t *testing.T) {
 	o, _ := Options{QueueManager: "ORDERS", Zone: "Europe/Berlin"}.forIBMi()
-	for _, a := range append(beforeList(o), afterList(o)...) {
-		block := ordersSystem.block(o, a)
+	for _, query := range append(queriesBeforeReread(o), queriesFromReread(o)...) {
+		block := ordersSystem.block(o, query)
 		head, body, _ := strings.Cut(block, "\n")
 		if !strings.HasPrefix(head, ">>> SQL ") {
 			continue

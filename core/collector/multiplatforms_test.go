@@ -27,32 +27,32 @@ import (
 func TestShellScript(t *testing.T) {
 	for name, shell := range shells(t) {
 		t.Run(name, func(t *testing.T) {
-			s := newFakeHost(t, "PAY.%1_a")
-			before := s.snapshot()
-			p := s.collect(shell...)
-			if diff := cmp.Diff(before, s.snapshot()); diff != "" {
+			host := newFakeHost(t, "PAY.%1_a")
+			before := host.snapshot()
+			player := host.collect(shell...)
+			if diff := cmp.Diff(before, host.snapshot()); diff != "" {
 				t.Errorf("the script changed files:\n%s", diff)
 			}
-			for _, dir := range []string{s.log, filepath.Dir(s.log)} {
-				body, err := s.query(p, mq.LogDir, dir)
-				if diff := cmp.Diff(s.wantLogDir(dir), parseLogDir(t, body)); diff != "" || err != nil {
+			for _, dir := range []string{host.log, filepath.Dir(host.log)} {
+				body, err := host.query(player, mq.LogDir, dir)
+				if diff := cmp.Diff(host.wantLogDir(dir), parseLogDir(t, body)); diff != "" || err != nil {
 					t.Errorf("%v\n%s", err, diff)
 				}
 			}
 			for range 2 {
-				if body, err := s.query(p, mq.MQSC, "DISPLAY QMSTATUS ALL"); err != nil || !strings.Contains(body, "LOGPATH("+s.log+"/)") {
+				if body, err := host.query(player, mq.MQSC, "DISPLAY QMSTATUS ALL"); err != nil || !strings.Contains(body, "LOGPATH("+host.log+"/)") {
 					t.Errorf("%v\n%s", err, body)
 				}
 			}
-			for name, path := range map[string]string{"/var/mqm/mqs.ini": filepath.Join(s.root, "mqs.ini"), filepath.Join(s.data, "qm.ini"): filepath.Join(s.data, "qm.ini")} {
+			for name, path := range map[string]string{"/var/mqm/mqs.ini": filepath.Join(host.root, "mqs.ini"), filepath.Join(host.data, "qm.ini"): filepath.Join(host.data, "qm.ini")} {
 				want, err := os.ReadFile(path)
-				s.must(err)
-				if body, err := s.query(p, mq.File, name); err != nil || body != strings.ReplaceAll(string(want), "\r", "") {
+				host.must(err)
+				if body, err := host.query(player, mq.File, name); err != nil || body != strings.ReplaceAll(string(want), "\r", "") {
 					t.Errorf("%v: %q", err, body)
 				}
 			}
-			s.checkOtherQueries(p)
-			s.checkObservation(p)
+			host.checkOtherQueries(player)
+			host.checkObservation(player)
 		})
 	}
 }
@@ -66,19 +66,19 @@ func (s *fakeHost) checkObservation(p *transcript.Player) {
 	if l.Directory != s.log || l.Type != multi.Linear || l.Management != multi.Automatic || l.Current != "S0000130.LOG" || l.Restart != "S0000112.LOG" || l.Media != "S0000104.LOG" || l.Size == 0 || l.Owner == "" {
 		s.t.Errorf("the log is %+v", l)
 	}
-	name := func(all []multi.Extent) (names []string) {
+	namesOf := func(all []multi.Extent) (names []string) {
 		for _, e := range all {
 			names = append(names, e.Name)
 		}
 		return names
 	}
 	if diff := cmp.Diff([][]string{{"S0000100.LOG", "S0000130.LOG"}, {"R0000099.LOG"}, {"S0000131.LOG -> x", "a b.txt", "käse", `say "hi"\`, "tab\there"}},
-		[][]string{name(got.Extents), name(got.Reuse), name(got.Foreign)}); diff != "" {
+		[][]string{namesOf(got.Extents), namesOf(got.Reuse), namesOf(got.Foreign)}); diff != "" {
 		s.t.Error(diff)
 	}
-	for _, open := range got.Inventory.Findings {
-		if open.Code == finding.NoResponse || open.Code == finding.ResponseInvalid || open.Code == finding.NotChecked || open.Code == finding.DirectoryNotVerified {
-			s.t.Errorf("%s %s", open.Code, open.Text)
+	for _, f := range got.Inventory.Findings {
+		if f.Code == finding.NoResponse || f.Code == finding.ResponseInvalid || f.Code == finding.NotChecked || f.Code == finding.DirectoryNotVerified {
+			s.t.Errorf("%s %s", f.Code, f.Text)
 		}
 	}
 }
@@ -136,12 +136,12 @@ func TestShellScriptWithoutOptionalTools(t *testing.T) {
 		for shellName, shell := range shells(t) {
 			t.Run(name+" in "+shellName, func(t *testing.T) {
 				t.Parallel()
-				s := newFakeHost(t, "QM1")
-				s.path = s.pathWith(extra...)
-				p := s.collect(shell...)
-				body, err := s.query(p, mq.LogDir, s.log)
-				s.must(err)
-				want, got := s.wantLogDir(s.log), parseLogDir(t, body)
+				host := newFakeHost(t, "QM1")
+				host.path = host.pathWith(extra...)
+				player := host.collect(shell...)
+				body, err := host.query(player, mq.LogDir, host.log)
+				host.must(err)
+				want, got := host.wantLogDir(host.log), parseLogDir(t, body)
 				for file, rest := range want {
 					fields := strings.Fields(rest)
 					switch name {
@@ -155,7 +155,7 @@ func TestShellScriptWithoutOptionalTools(t *testing.T) {
 				if diff := cmp.Diff(want, got); diff != "" {
 					t.Error(diff)
 				}
-				s.checkOtherQueries(p)
+				host.checkOtherQueries(player)
 			})
 		}
 	}
@@ -175,15 +175,15 @@ func TestShellScriptCopiesErrorLogs(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			names := []string{"AMQERR01.LOG", "AMQERR02.LOG", "AMQERR03.LOG", "AMQERR01.json", "AMQERR02.json", "AMQERR03.json"}
 			for cases := range slices.Chunk(slices.Sorted(maps.Keys(trickyContents)), len(names)) {
-				s := newFakeHost(t, "QM1")
-				s.path = s.pathWith(extra...)
-				s.setResponse("DISPLAY QMSTATUS ALL", strings.Replace(qmstatus, "MEDIALOG(S0000104.LOG)", "MEDIALOG( )", 1), 0)
+				host := newFakeHost(t, "QM1")
+				host.path = host.pathWith(extra...)
+				host.setResponse("DISPLAY QMSTATUS ALL", strings.Replace(qmstatus, "MEDIALOG(S0000104.LOG)", "MEDIALOG( )", 1), 0)
 				for i, name := range cases {
-					s.writeFile(filepath.Join(s.data, "errors", names[i]), trickyContents[name])
+					host.writeFile(filepath.Join(host.data, "errors", names[i]), trickyContents[name])
 				}
-				p := s.collect("/bin/sh")
+				player := host.collect("/bin/sh")
 				for i, name := range names {
-					got, err := s.query(p, mq.File, filepath.Join(s.data, "errors", name))
+					got, err := host.query(player, mq.File, filepath.Join(host.data, "errors", name))
 					switch {
 					case i >= len(cases):
 						if err == nil {
@@ -205,24 +205,24 @@ func TestShellScriptEncodingAndTimeout(t *testing.T) {
 		for shellName, shell := range shells(t) {
 			t.Run(name+" in "+shellName, func(t *testing.T) {
 				t.Parallel()
-				s := newFakeHost(t, "QM1")
-				s.path = s.pathWith(extra...)
+				host := newFakeHost(t, "QM1")
+				host.path = host.pathWith(extra...)
 				german := "AMQ8147E: IBM MQ-Objekt * nicht gefunden: \xfc\n>>> QMGR X ibmi\n"
-				s.setResponse("DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", german, 10)
-				s.fakeCommand("dspmq", "echo 'QMNAME(QM1) STATUS(Aktiv)'\nexec sleep 300\n")
+				host.setResponse("DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", german, 10)
+				host.fakeCommand("dspmq", "echo 'QMNAME(QM1) STATUS(Aktiv)'\nexec sleep 300\n")
 				// The timeout also applies to the commands that do not hang, so retry
 				// with a longer one before failing.
-				for s.seconds = 1; ; s.seconds *= 3 {
-					p := s.collect(shell...)
-					queues, err := s.query(p, mq.MQSC, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL")
-					_, listErr := s.query(p, mq.LogDir, s.log)
-					status, hung := s.query(p, mq.CTL, "dspmq -m QM1 -o status -x")
-					want := fmt.Sprintf("mqhk collector: no answer within %d seconds\nQMNAME(QM1) STATUS(Aktiv)\n", s.seconds)
-					if err == nil && listErr == nil && queues == german && errors.As(hung, new(*mq.QueryError)) && strings.HasPrefix(status, want) {
+				for host.timeoutSeconds = 1; ; host.timeoutSeconds *= 3 {
+					player := host.collect(shell...)
+					queues, err := host.query(player, mq.MQSC, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL")
+					_, listErr := host.query(player, mq.LogDir, host.log)
+					status, hungErr := host.query(player, mq.CTL, "dspmq -m QM1 -o status -x")
+					want := fmt.Sprintf("mqhk collector: no answer within %d seconds\nQMNAME(QM1) STATUS(Aktiv)\n", host.timeoutSeconds)
+					if err == nil && listErr == nil && queues == german && errors.As(hungErr, new(*mq.QueryError)) && strings.HasPrefix(status, want) {
 						return
 					}
-					if s.seconds > 20 {
-						t.Fatalf("runmqsc: %q, %v\nlog directory: %v\ndspmq: %q, %v", queues, err, listErr, status, hung)
+					if host.timeoutSeconds > 20 {
+						t.Fatalf("runmqsc: %q, %v\nlog directory: %v\ndspmq: %q, %v", queues, err, listErr, status, hungErr)
 					}
 				}
 			})
@@ -233,35 +233,35 @@ func TestShellScriptEncodingAndTimeout(t *testing.T) {
 // If the queue manager does not respond, the log is found through qm.ini and each query
 // records why it failed.
 func TestShellScriptWithoutRunmqsc(t *testing.T) {
-	s := newFakeHost(t, "QM1")
-	s.must(os.Remove(filepath.Join(s.bin, "runmqsc")))
-	s.must(os.Chmod(filepath.Join(s.data, "qm.ini"), 0o640))
-	p := s.collect("/bin/sh")
+	host := newFakeHost(t, "QM1")
+	host.must(os.Remove(filepath.Join(host.bin, "runmqsc")))
+	host.must(os.Chmod(filepath.Join(host.data, "qm.ini"), 0o640))
+	player := host.collect("/bin/sh")
 	for _, text := range []string{"DISPLAY QMSTATUS ALL", "DISPLAY QMSTATUS LOG"} {
-		if got, err := s.query(p, mq.MQSC, text); err == nil || !strings.HasPrefix(got, "mqhk collector: no such command\n") {
+		if got, err := host.query(player, mq.MQSC, text); err == nil || !strings.HasPrefix(got, "mqhk collector: no such command\n") {
 			t.Errorf("%v, %q", err, got)
 		}
 	}
-	if body, err := s.query(p, mq.LogDir, s.log); err != nil || len(parseLogDir(t, body)) != 8 {
+	if body, err := host.query(player, mq.LogDir, host.log); err != nil || len(parseLogDir(t, body)) != 8 {
 		t.Errorf("%v, %s", err, body)
 	}
 	// Without mqs.ini, dspmqinf supplies the data directory.
-	s.must(os.Remove(s.out))
-	s.must(os.Remove(filepath.Join(s.root, "mqs.ini")))
-	s.fakeCommand("dspmqinf", "printf 'QueueManager:\\n   Name=QM1\\n   Directory=QM1\\n   Prefix=/var/mqm\\n   DataPath=%s\\n' \""+s.data+"\"\n")
-	p = s.collect("/bin/sh")
-	if got, err := s.query(p, mq.File, filepath.Join(s.data, "qm.ini")); err != nil {
+	host.must(os.Remove(host.out))
+	host.must(os.Remove(filepath.Join(host.root, "mqs.ini")))
+	host.fakeCommand("dspmqinf", "printf 'QueueManager:\\n   Name=QM1\\n   Directory=QM1\\n   Prefix=/var/mqm\\n   DataPath=%s\\n' \""+host.data+"\"\n")
+	player = host.collect("/bin/sh")
+	if got, err := host.query(player, mq.File, filepath.Join(host.data, "qm.ini")); err != nil {
 		t.Errorf("%v, %s", err, got)
 	}
 }
 
 // A file name with a newline could forge another file's line.
 func TestShellScriptRejectsNewlineInFileName(t *testing.T) {
-	s := newFakeHost(t, "QM1")
-	s.writeFile(filepath.Join(s.log, "x\n1/2/3/4/5/6/S0000001.LOG"), "")
-	s.writeFile(filepath.Join(s.log, "x\nS0000001.LOG 1"), "")
-	p := s.collect("/bin/sh")
-	if got, err := s.query(p, mq.LogDir, s.log); err == nil || !strings.Contains(got, "line end") {
+	host := newFakeHost(t, "QM1")
+	host.writeFile(filepath.Join(host.log, "x\n1/2/3/4/5/6/S0000001.LOG"), "")
+	host.writeFile(filepath.Join(host.log, "x\nS0000001.LOG 1"), "")
+	player := host.collect("/bin/sh")
+	if got, err := host.query(player, mq.LogDir, host.log); err == nil || !strings.Contains(got, "line end") {
 		t.Errorf("%v, %q", err, got)
 	}
 }
@@ -269,18 +269,18 @@ func TestShellScriptRejectsNewlineInFileName(t *testing.T) {
 // The output file is never overwritten, and a symbolic link is not followed.
 func TestShellScriptNeverOverwritesOutput(t *testing.T) {
 	for name, shell := range shells(t) {
-		s := newFakeHost(t, "QM1")
-		s.writeFile(s.out, "mine")
-		if output, err := s.run(shell...); err == nil {
+		host := newFakeHost(t, "QM1")
+		host.writeFile(host.out, "mine")
+		if output, err := host.run(shell...); err == nil {
 			t.Errorf("%s: %s", name, output)
 		}
-		if got, err := os.ReadFile(s.out); err != nil || !bytes.Equal(got, []byte("mine")) {
+		if got, err := os.ReadFile(host.out); err != nil || !bytes.Equal(got, []byte("mine")) {
 			t.Errorf("%s: %v, %q", name, err, got)
 		}
-		s.must(os.Remove(s.out))
-		elsewhere := filepath.Join(s.root, "elsewhere")
-		s.must(os.Symlink(elsewhere, s.out))
-		if output, err := s.run(shell...); err == nil {
+		host.must(os.Remove(host.out))
+		elsewhere := filepath.Join(host.root, "elsewhere")
+		host.must(os.Symlink(elsewhere, host.out))
+		if output, err := host.run(shell...); err == nil {
 			t.Errorf("%s followed a link: %s", name, output)
 		}
 		if _, err := os.Lstat(elsewhere); !errors.Is(err, fs.ErrNotExist) {
@@ -297,9 +297,9 @@ func TestShellScriptDiskSpace(t *testing.T) {
 		"a name with a blank":     "//nas/the disk 264212084 49372500 46128764 52% /mnt/the log",
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newFakeHost(t, "QM1")
-			s.fakeCommand("df", "printf '%s\\n' 'Filesystem 1024-blocks Used Available Capacity Mounted on' '"+line+"'\n")
-			body, err := s.query(s.collect("sh"), mq.Space, s.log)
+			host := newFakeHost(t, "QM1")
+			host.fakeCommand("df", "printf '%s\\n' 'Filesystem 1024-blocks Used Available Capacity Mounted on' '"+line+"'\n")
+			body, err := host.query(host.collect("sh"), mq.Space, host.log)
 			if want := "size 97793294336\nfree 47235854336\n"; err != nil || body != want {
 				t.Errorf("%v: %q, want %q", err, body, want)
 			}
@@ -361,7 +361,7 @@ func TestShellScriptGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	golden(t, "qm1.sh", got)
+	checkGolden(t, "qm1.sh", got)
 }
 
 // The script reports each failed query, and exits with 1 if it collected nothing that a
@@ -380,11 +380,11 @@ func TestShellScriptReportsFailures(t *testing.T) {
 		"only qm.ini and the log": {[]string{"bin/" + runmqsc, "bin/dspmq"}, 0, []string{"not answered: CTL QM1: dspmq -m QM1 -o status -x\n"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newFakeHost(t, "QM1")
+			host := newFakeHost(t, "QM1")
 			for _, path := range test.remove {
-				s.must(os.RemoveAll(filepath.Join(filepath.Dir(s.bin), path)))
+				host.must(os.RemoveAll(filepath.Join(filepath.Dir(host.bin), path)))
 			}
-			output, err := s.run("/bin/sh")
+			output, err := host.run("/bin/sh")
 			code := 0
 			if exitErr := new(exec.ExitError); errors.As(err, &exitErr) {
 				code = exitErr.ExitCode()
@@ -397,7 +397,7 @@ func TestShellScriptReportsFailures(t *testing.T) {
 					t.Errorf("missing %q in:\n%s", want, output)
 				}
 			}
-			if _, err := transcript.Open(s.out); err != nil {
+			if _, err := transcript.Open(host.out); err != nil {
 				t.Error(err)
 			}
 		})

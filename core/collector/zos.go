@@ -49,8 +49,8 @@ func blockHeader(language mq.Language, name, text string) string {
 	return strings.TrimSuffix(mq.Query{Language: language, QueueManager: name, Text: text}.String(), ": ")
 }
 
-// command returns an MQSC query, which CSQUTIL reads from DD CMDS.
-func (g Group) command(text, about string) jobQuery {
+// mqscQuery returns an MQSC query, which CSQUTIL reads from DD CMDS.
+func (g Group) mqscQuery(text, about string) jobQuery {
 	return jobQuery{Header: blockHeader(mq.MQSC, g.Name, text), About: about, Proc: "ASK", Input: []string{text}, DD: "CMDS"}
 }
 
@@ -60,27 +60,27 @@ const allMembers = " CMDSCOPE(*)"
 // queries returns the job's queries, most volatile data first.
 func (g Group) queries() []jobQuery {
 	list := []jobQuery{
-		g.command("DISPLAY GROUP", "Group members. Any active member responds for the whole group."),
-		g.command("DISPLAY CFSTRUCT(*) ALL", "The structures: definitions, states, backups, connections."),
-		g.command("DISPLAY CFSTATUS(*) TYPE(SUMMARY)", ""),
-		g.command("DISPLAY CFSTATUS(*) TYPE(BACKUP)", ""),
-		g.command("DISPLAY CFSTATUS(*) TYPE(CONNECT)", ""),
-		g.command("DISPLAY CFSTATUS(*) TYPE(SMDS)", ""),
-		g.command("DISPLAY USAGE TYPE(DATASET)"+allMembers, "Each member's required log range and log status."),
-		g.command("DISPLAY LOG"+allMembers, ""),
-		g.command("DISPLAY ARCHIVE"+allMembers, ""),
-		g.command("DISPLAY SYSTEM"+allMembers, ""),
-		g.command("DISPLAY USAGE TYPE(SMDS)"+allMembers, "Usage of the shared message data sets."),
+		g.mqscQuery("DISPLAY GROUP", "Group members. Any active member responds for the whole group."),
+		g.mqscQuery("DISPLAY CFSTRUCT(*) ALL", "The structures: definitions, states, backups, connections."),
+		g.mqscQuery("DISPLAY CFSTATUS(*) TYPE(SUMMARY)", ""),
+		g.mqscQuery("DISPLAY CFSTATUS(*) TYPE(BACKUP)", ""),
+		g.mqscQuery("DISPLAY CFSTATUS(*) TYPE(CONNECT)", ""),
+		g.mqscQuery("DISPLAY CFSTATUS(*) TYPE(SMDS)", ""),
+		g.mqscQuery("DISPLAY USAGE TYPE(DATASET)"+allMembers, "Each member's required log range and log status."),
+		g.mqscQuery("DISPLAY LOG"+allMembers, ""),
+		g.mqscQuery("DISPLAY ARCHIVE"+allMembers, ""),
+		g.mqscQuery("DISPLAY SYSTEM"+allMembers, ""),
+		g.mqscQuery("DISPLAY USAGE TYPE(SMDS)"+allMembers, "Usage of the shared message data sets."),
 	}
 	if g.Backup != "" {
-		list = append(list, g.applications())
+		list = append(list, g.applicationsQuery())
 	}
 	for i, name := range g.Structures {
 		about := ""
 		if i == 0 {
 			about = "Each structure's shared message data sets and their connections."
 		}
-		list = append(list, g.command("DISPLAY SMDS(*) CFSTRUCT("+name+") ALL", about), g.command("DISPLAY SMDSCONN(*) CFSTRUCT("+name+")"+allMembers, ""))
+		list = append(list, g.mqscQuery("DISPLAY SMDS(*) CFSTRUCT("+name+") ALL", about), g.mqscQuery("DISPLAY SMDSCONN(*) CFSTRUCT("+name+")"+allMembers, ""))
 	}
 	list = append(list, g.bsdsQueries()...)
 	list = append(list, g.catalogQueries()...)
@@ -91,10 +91,10 @@ func (g Group) queries() []jobQuery {
 	return list
 }
 
-// applications queries the connections to the backup member. The command is too long for
-// a header, which therefore has only its verb and object.
-func (g Group) applications() jobQuery {
-	q := g.command(zos.UserConnections, "Applications connected to the member that backs up structures.")
+// applicationsQuery queries the connections to the backup member. The command is too long
+// for a header, which therefore has only its verb and object.
+func (g Group) applicationsQuery() jobQuery {
+	q := g.mqscQuery(zos.UserConnections, "Applications connected to the member that backs up structures.")
 	q.Header = blockHeader(mq.MQSC, g.Name, "DISPLAY CONN")
 	q.Input = append(wrap([]string{zos.UserConnections}, jclWidth-len(" +")), "  CMDSCOPE("+g.Backup+")")
 	for i := range q.Input[:len(q.Input)-1] {

@@ -175,9 +175,9 @@ func ByMember(members, args []string) (map[string][]string, error) {
 	return generic, nil
 }
 
-// SetDataSets adds every member's shared message data set for a structure, given its
+// AddDataSets adds every member's shared message data set for a structure, given its
 // DSGROUP pattern.
-func (g *Group) SetDataSets(structure, generic string) error {
+func (g *Group) AddDataSets(structure, generic string) error {
 	if strings.Count(generic, "*") != 1 {
 		return fmt.Errorf("%q of structure %s must have exactly one asterisk for the member", generic, structure)
 	}
@@ -211,14 +211,14 @@ func (g *Group) AddObserved(observed *zos.Group) error {
 		if s.Defined.DSGroup == "" {
 			continue
 		}
-		if err := g.SetDataSets(s.Name, s.Defined.DSGroup); err != nil {
+		if err := g.AddDataSets(s.Name, s.Defined.DSGroup); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// setEntry sets m[keyCell], allocating m if necessary, and returns m.
+// setEntry sets m[key], allocating m if necessary, and returns m.
 func setEntry[V any](m map[string]V, key string, value V) map[string]V {
 	if m == nil {
 		m = map[string]V{}

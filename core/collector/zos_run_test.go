@@ -144,22 +144,22 @@ func (a *queryLogger) Query(ctx context.Context, q mq.Query) (mq.Response, error
 func TestJobMatchesPlanQueries(t *testing.T) {
 	g := testGroup(3, 4)
 	_, direct := newSite(t, g)
-	a := &queryLogger{Querier: direct.Player()}
-	if _, err := zos.Read(t.Context(), a, direct.Targets()[0], collectedData); err != nil {
+	logger := &queryLogger{Querier: direct.Player()}
+	if _, err := zos.Read(t.Context(), logger, direct.Targets()[0], collectedData); err != nil {
 		t.Fatal(err)
 	}
 	var headers []string
 	for _, q := range optionsFor(t, g).Group.queries() {
 		headers = append(headers, q.Header)
 	}
-	for i, query := range a.queries {
+	for i, query := range logger.queries {
 		if strings.HasPrefix(query, "IDCAMS QSG1: LISTCAT ENTRIES(") {
-			a.queries[i] = "IDCAMS QSG1: LISTCAT"
+			logger.queries[i] = "IDCAMS QSG1: LISTCAT"
 		}
 	}
 	slices.Sort(headers)
-	slices.Sort(a.queries)
-	if diff := cmp.Diff(headers, a.queries); diff != "" {
+	slices.Sort(logger.queries)
+	if diff := cmp.Diff(headers, logger.queries); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -171,14 +171,14 @@ func TestJobQueriesApplications(t *testing.T) {
 	_, direct := newSite(t, g)
 	target := direct.Targets()[0]
 	target.Backup = g.Members[1].Name
-	a := &queryLogger{Querier: direct.Player()}
-	if _, err := zos.Read(t.Context(), a, target, zos.Applications); err != nil {
+	logger := &queryLogger{Querier: direct.Player()}
+	if _, err := zos.Read(t.Context(), logger, target, zos.Applications); err != nil {
 		t.Fatal(err)
 	}
-	q := Group{Name: g.Name, Backup: target.Backup}.applications()
+	q := Group{Name: g.Name, Backup: target.Backup}.applicationsQuery()
 	text := blockHeader(mq.MQSC, g.Name, classify.Fold(strings.ReplaceAll(strings.Join(q.Input, " "), "+", "")))
-	if !slices.Contains(a.queries, text) || !strings.HasPrefix(text, q.Header) {
-		t.Errorf("the job sends %s under header %s, the observer sends %q", text, q.Header, a.queries)
+	if !slices.Contains(logger.queries, text) || !strings.HasPrefix(text, q.Header) {
+		t.Errorf("the job sends %s under header %s, the observer sends %q", text, q.Header, logger.queries)
 	}
 }
 
@@ -213,7 +213,7 @@ func TestAddObservedKeepsExplicitNames(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got.BSDS["QMA1"] != "MY.BSDS" || got.Archives["QMA1"][0] != "MY.ARC" || !slices.Equal(got.Members, []string{"QMA1", "QMBK", "QMX9"}) {
-		t.Errorf("%+v", got)
+		t.Errorf("group after AddObserved: %+v", got)
 	}
 	g.Structures[0].Defined.DSGroup = "MQP.SMDS"
 	if err := got.AddObserved(&g); err == nil || !strings.Contains(err.Error(), "exactly one asterisk") {

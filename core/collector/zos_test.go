@@ -39,8 +39,8 @@ func mustJCL(t *testing.T, o Options) string {
 }
 
 func TestJobGolden(t *testing.T) {
-	golden(t, "qsg1.jcl", mustJCL(t, groupOptions()))
-	golden(t, "qsg1first.jcl", mustJCL(t, Options{Zone: "Europe/Berlin", Output: "/u/mqadm/first.mqt", QueueManager: "QMA1", Group: Group{Name: "QSG1"}}))
+	checkGolden(t, "qsg1.jcl", mustJCL(t, groupOptions()))
+	checkGolden(t, "qsg1first.jcl", mustJCL(t, Options{Zone: "Europe/Berlin", Output: "/u/mqadm/first.mqt", QueueManager: "QMA1", Group: Group{Name: "QSG1"}}))
 }
 
 // Invalid names, including any that could end a JCL statement, are rejected with a
@@ -106,7 +106,7 @@ func largestGroup() Options {
 	for i := range structures {
 		name := fmt.Sprintf("APPLICATIO%02d", i)
 		o.Group.Structures = append(o.Group.Structures, name)
-		if err := o.Group.SetDataSets(name, fmt.Sprintf("A2345678.A2345678.*.A2345678.SMDS%02d", i)); err != nil {
+		if err := o.Group.AddDataSets(name, fmt.Sprintf("A2345678.A2345678.*.A2345678.SMDS%02d", i)); err != nil {
 			panic(err)
 		}
 	}
@@ -121,6 +121,9 @@ func TestLargestJob(t *testing.T) {
 		t.Fatal(err)
 	}
 	jobs := strings.Count(got, " JOB (")
+	// Two steps for each query: 11 for the group, 2 per structure, a BSDS per member, one
+	// LISTCAT for the data sets, and 2 archive prefixes and a system log per member. In
+	// addition, one step creates the file and one per job records the time.
 	if want := 2*(11+2*63+32+1+2*32+32) + 1 + jobs; len(programs) != want || jobs < 3 {
 		t.Errorf("%d steps in %d jobs, want %d", len(programs), jobs, want)
 	}

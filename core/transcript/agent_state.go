@@ -86,18 +86,18 @@ func (t *Transcript) HasAgentState() bool {
 // In other languages an ignored block leaves a query unanswered and the plan fails
 // closed. Here a missing block means no holds, copies or notes, so a typo in a hold would
 // make the held segments eligible for deletion.
-func checkAgentBlocks(entries []entry, declared []string) (at int, problem string) {
-	type kind struct {
+func checkAgentBlocks(entries []entry, declared []string) (index int, problem string) {
+	type blockKey struct {
 		language mq.Language
 		manager  string
 	}
-	first := map[kind]*block{}
+	first := map[blockKey]*block{}
 	for i, e := range entries {
 		b, ok := e.(*block)
 		if !ok || !b.language.ServedByAgent() {
 			continue
 		}
-		key := kind{b.language, b.manager}
+		key := blockKey{b.language, b.manager}
 		switch {
 		case !b.isAgentQuery():
 			return i, fmt.Sprintf("unknown query %s %s: %s would be ignored; the query must be %q",
@@ -115,11 +115,11 @@ func checkAgentBlocks(entries []entry, declared []string) (at int, problem strin
 
 // suggestName suggests the declared name that differs only in case.
 func suggestName(name string, declared []string) string {
-	near := slices.IndexFunc(declared, func(other string) bool { return strings.EqualFold(name, other) })
-	if near < 0 {
+	i := slices.IndexFunc(declared, func(other string) bool { return strings.EqualFold(name, other) })
+	if i < 0 {
 		return ""
 	}
-	return fmt.Sprintf("; did you mean %s?", declared[near])
+	return fmt.Sprintf("; did you mean %s?", declared[i])
 }
 
 // sameResponse compares two blocks, ignoring the blank lines that people leave between

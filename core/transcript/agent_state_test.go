@@ -18,30 +18,30 @@ func TestIgnoredAgentBlocksAreErrors(t *testing.T) {
 		line int    // 0: no error
 		want string // part of the message
 	}{
-		"named":                     {">>> HOLD ORDERS: holds\na\n", 0, ""},
-		"folded":                    {">>> HOLD ORDERS:   Holds \na\n", 0, ""},
-		"query omitted":             {">>> HOLD ORDERS\n>>> NOTE ORDERS\n>>> STORE ORDERS\n>>> HISTORY ORDERS\n", 0, ""},
-		"all four":                  {">>> STORE ORDERS: manifests\n>>> NOTE ORDERS: notes\n>>> HISTORY ORDERS: segments\n", 0, ""},
-		"of a member":               {">>> HOLD QM01: holds\na\n", 0, ""},
-		"of a group":                {">>> HOLD QSG1: holds\na\n", 0, ""},
-		"comment":                   {">>> HOLD ORDERS: holds # all\na\n", 0, ""},
-		"same twice":                {">>> HOLD ORDERS: holds\na\n\n>>> HOLD ORDERS\na\n", 0, ""},
-		"two queue managers":        {">>> HOLD ORDERS: holds\na\n>>> HOLD QM01: holds\nb\n", 0, ""},
-		"another language":          {">>> MQSC orders: DISPLAY QMSTATUS\na\n", 0, ""},
-		"typo":                      {">>> HOLD ORDERS: hold\na\n", 4, `unknown query HOLD ORDERS: hold would be ignored; the query must be "holds"`},
-		"comment without space":     {">>> HOLD ORDERS: holds #all\na\n", 4, `unknown query HOLD ORDERS: holds #all`},
-		"query of another language": {">>> STORE ORDERS: notes\na\n", 4, `the query must be "manifests"`},
-		"notes":                     {">>> NOTE ORDERS: note\na\n", 4, `the query must be "notes"`},
-		"history":                   {">>> HISTORY ORDERS: receivers\na\n", 4, `the query must be "segments"`},
-		"failed and misspelt":       {">>> ERROR HOLD ORDERS: hold\na\n", 4, `the query must be "holds"`},
-		"other case":                {">>> HOLD orders: holds\na\n", 4, "HOLD of orders, which no QMGR, QSG or MEMBER line declares, would be ignored; did you mean ORDERS?"},
-		"undeclared":                {">>> STORE PAYROLL\na\n", 4, "STORE of PAYROLL, which no QMGR"},
-		"twice, not the same":       {">>> HOLD ORDERS: holds\na\n>>> HOLD ORDERS: holds\nb\n", 6, "HOLD ORDERS appears twice"},
-		"once empty":                {">>> HOLD ORDERS\n>>> HOLD ORDERS: holds\nb\n", 5, "HOLD ORDERS appears twice"},
-		"once failed":               {">>> HOLD ORDERS: holds\na\n>>> ERROR HOLD ORDERS: holds\na\n", 6, "HOLD ORDERS appears twice"},
-		"third, not the same":       {">>> NOTE ORDERS\na\n>>> NOTE ORDERS\na\n>>> NOTE ORDERS: notes\nb\n", 8, "NOTE ORDERS appears twice"},
-		"BASE64, not the same":      {">>> HOLD ORDERS BASE64\nYQo=\n>>> HOLD ORDERS BASE64\nYgo=\n", 6, "HOLD ORDERS appears twice"},
-		"BASE64, the same":          {">>> HOLD ORDERS\na\n>>> HOLD ORDERS BASE64\nYQo=\n", 0, ""},
+		"query spelled out":               {">>> HOLD ORDERS: holds\na\n", 0, ""},
+		"query in other case and spacing": {">>> HOLD ORDERS:   Holds \na\n", 0, ""},
+		"query omitted":                   {">>> HOLD ORDERS\n>>> NOTE ORDERS\n>>> STORE ORDERS\n>>> HISTORY ORDERS\n", 0, ""},
+		"other agent languages":           {">>> STORE ORDERS: manifests\n>>> NOTE ORDERS: notes\n>>> HISTORY ORDERS: segments\n", 0, ""},
+		"hold on a member":                {">>> HOLD QM01: holds\na\n", 0, ""},
+		"hold on a group":                 {">>> HOLD QSG1: holds\na\n", 0, ""},
+		"comment":                         {">>> HOLD ORDERS: holds # all\na\n", 0, ""},
+		"same twice":                      {">>> HOLD ORDERS: holds\na\n\n>>> HOLD ORDERS\na\n", 0, ""},
+		"two queue managers":              {">>> HOLD ORDERS: holds\na\n>>> HOLD QM01: holds\nb\n", 0, ""},
+		"another language":                {">>> MQSC orders: DISPLAY QMSTATUS\na\n", 0, ""},
+		"typo":                            {">>> HOLD ORDERS: hold\na\n", 4, `unknown query HOLD ORDERS: hold would be ignored; the query must be "holds"`},
+		"comment without space":           {">>> HOLD ORDERS: holds #all\na\n", 4, `unknown query HOLD ORDERS: holds #all`},
+		"query of another language":       {">>> STORE ORDERS: notes\na\n", 4, `the query must be "manifests"`},
+		"notes":                           {">>> NOTE ORDERS: note\na\n", 4, `the query must be "notes"`},
+		"history":                         {">>> HISTORY ORDERS: receivers\na\n", 4, `the query must be "segments"`},
+		"failed and misspelt":             {">>> ERROR HOLD ORDERS: hold\na\n", 4, `the query must be "holds"`},
+		"other case":                      {">>> HOLD orders: holds\na\n", 4, "HOLD of orders, which no QMGR, QSG or MEMBER line declares, would be ignored; did you mean ORDERS?"},
+		"undeclared":                      {">>> STORE PAYROLL\na\n", 4, "STORE of PAYROLL, which no QMGR"},
+		"twice, not the same":             {">>> HOLD ORDERS: holds\na\n>>> HOLD ORDERS: holds\nb\n", 6, "HOLD ORDERS appears twice"},
+		"twice, once empty":               {">>> HOLD ORDERS\n>>> HOLD ORDERS: holds\nb\n", 5, "HOLD ORDERS appears twice"},
+		"twice, once failed":              {">>> HOLD ORDERS: holds\na\n>>> ERROR HOLD ORDERS: holds\na\n", 6, "HOLD ORDERS appears twice"},
+		"third, not the same":             {">>> NOTE ORDERS\na\n>>> NOTE ORDERS\na\n>>> NOTE ORDERS: notes\nb\n", 8, "NOTE ORDERS appears twice"},
+		"BASE64, not the same":            {">>> HOLD ORDERS BASE64\nYQo=\n>>> HOLD ORDERS BASE64\nYgo=\n", 6, "HOLD ORDERS appears twice"},
+		"BASE64, the same":                {">>> HOLD ORDERS\na\n>>> HOLD ORDERS BASE64\nYQo=\n", 0, ""},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -91,55 +91,11 @@ func TestRecorderKeepsOneAgentResponse(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got := slices.DeleteFunc(dump(reparsed), func(line string) bool { return !strings.Contains(line, "HOLD") })
+			got := slices.DeleteFunc(dumpEntries(reparsed), func(line string) bool { return !strings.Contains(line, "HOLD") })
 			if !slices.Equal(got, test.want) {
 				t.Errorf("%q, want %q", got, test.want)
 			}
 		})
-	}
-}
-
-func TestErrorsEscapeControlCharacters(t *testing.T) {
-	const escape = "\x1b[31m"
-	for name, text := range map[string]string{
-		"name":          ">>> QMGR A" + escape + " ibmi\n",
-		"zone":          ">>> QMGR A ibmi\n>>> ZONE A Eu" + escape + "rope\n",
-		"language":      ">>> S" + escape + "QL A: x\n",
-		"file":          ">>> SQL A: x = fi" + escape + "le\n",
-		"words":         ">>> CLOCK 2026" + escape + "\n",
-		"direction":     ">>> QMGR A\u202e ibmi\n",
-		"C1 control":    ">>> QMGR A\u009b31m ibmi\n",
-		"hold of":       ">>> QMGR A ibmi\n>>> HOLD A: ho" + escape + "lds\n",
-		"question":      ">>> SQL A: " + escape + "\n",
-		"platform":      ">>> QMGR A ib" + escape + "mi\n",
-		"carriage":      ">>> QMGR A\rB ibmi\n",
-		"line break":    ">>> QMGR A\u2028B ibmi vms\n",
-		"form feed":     ">>> QMGR A\fB ibmi vms\n",
-		"member":        ">>> MEMBER A" + escape + " B active\n",
-		"name of a log": ">>> FILE A: /x = \x07\n",
-	} {
-		_, err := parseText(text, nil)
-		if err == nil || strings.ContainsFunc(err.Error(), func(r rune) bool { return r != ' ' && isControl(r) || r == '\u2028' }) {
-			t.Errorf("%s: %q", name, err)
-		}
-	}
-	_, err := Parse("na"+escape+"me", strings.NewReader(">>> X\n"), nil)
-	if want := `na\x1b[31mme:1: header: "X" is neither a language nor a directive`; err == nil || err.Error() != want {
-		t.Errorf("%q, want %q", err, want)
-	}
-	got, err := Parse("na"+escape+"me", strings.NewReader(">> QMGR A ibmi\n"), nil)
-	if err != nil || len(got.Warnings()) != 1 || strings.Contains(got.Warnings()[0], escape) {
-		t.Errorf("%q, %v", got.Warnings(), err)
-	}
-}
-
-func TestEscapeControls(t *testing.T) {
-	for text, want := range map[string]string{
-		"plain \u00fc \"'\\": "plain \u00fc \"'\\", "\x1b[0m\n": `\x1b[0m\n`, "a\xffb": `a\xffb`, "\ufffd": "\ufffd", "\u202e": `\u202e`,
-	} {
-		if got := escapeControls(text); got != want {
-			t.Errorf("%q became %q, want %q", text, got, want)
-		}
 	}
 }
 

@@ -39,7 +39,7 @@ func anonymise(t *Transcript, key []byte) (*Transcript, *lexicon, error) {
 	}
 	s := &scrubber{lexicon: newLexicon(key), collecting: true, tokenCache: map[tokenKey]string{}}
 	s.lexicon.initZOS(t)
-	if _, err := s.transcript(t); err != nil {
+	if _, err := s.rewriteTranscript(t); err != nil {
 		return nil, nil, err
 	}
 	if err := s.lexicon.assignAll(t); err != nil {
@@ -47,7 +47,7 @@ func anonymise(t *Transcript, key []byte) (*Transcript, *lexicon, error) {
 	}
 	s.collecting = false
 	clear(s.tokenCache)
-	out, err := s.transcript(t)
+	out, err := s.rewriteTranscript(t)
 	return out, s.lexicon, err
 }
 
@@ -59,20 +59,20 @@ type scrubber struct {
 	tokenCache map[tokenKey]string // rewritten free-text tokens; logs are very repetitive
 }
 
-func (s *scrubber) transcript(t *Transcript) (*Transcript, error) {
+func (s *scrubber) rewriteTranscript(t *Transcript) (*Transcript, error) {
 	out := &Transcript{entries: make([]entry, 0, len(t.entries))}
 	for _, e := range t.entries {
 		switch e := e.(type) {
 		case *clock:
-			out.entries = append(out.entries, &clock{manager: s.name(e.manager), at: e.at})
+			out.entries = append(out.entries, &clock{manager: s.name(e.manager), t: e.t})
 		case *target:
 			out.entries = append(out.entries, &target{name: s.name(e.name), platform: e.platform, group: e.group})
 		case *zone:
-			out.entries = append(out.entries, &zone{name: s.name(e.name), area: e.area})
+			out.entries = append(out.entries, &zone{name: s.name(e.name), location: e.location})
 		case *member:
 			out.entries = append(out.entries, &member{manager: s.name(e.manager), group: s.name(e.group), active: e.active})
 		case *block:
-			b, err := s.block(e)
+			b, err := s.rewriteBlock(e)
 			if err != nil {
 				return nil, fmt.Errorf("anonymising the response to %s: %w", e.query(), err)
 			}
@@ -82,33 +82,33 @@ func (s *scrubber) transcript(t *Transcript) (*Transcript, error) {
 	return out, nil
 }
 
-func (s *scrubber) block(b *block) (*block, error) {
+func (s *scrubber) rewriteBlock(b *block) (*block, error) {
 	out := &block{language: b.language, manager: s.name(b.manager), text: s.query(b), failed: b.failed}
 	s.lexicon.addWords(b)
 	var err error
 	switch {
 	case b.failed:
-		out.body, err = s.lines(b.body, func(line string) string { return s.freeText(line, strict) })
+		out.body, err = s.rewriteLines(b.body, func(line string) string { return s.freeText(line, strict) })
 	case b.language == mq.SQL, b.language == mq.DB2, b.language.ServedByAgent():
 		out.body, err = s.table(b.body)
 	case b.language == mq.UsrSpc:
 		out.body, err = s.userSpace(b.body)
 	case b.language == mq.LogDir:
-		out.body, err = s.lines(b.body, s.directoryLine)
+		out.body, err = s.rewriteLines(b.body, s.directoryLine)
 	case b.language == mq.CTL && classify.Fold(b.text) == "ID":
-		out.body, err = s.lines(b.body, s.idLine)
+		out.body, err = s.rewriteLines(b.body, s.idLine)
 	case b.language == mq.IDCAMS:
-		out.body, err = s.lines(b.body, s.listcat)
+		out.body, err = s.rewriteLines(b.body, s.listcat)
 	case s.lexicon.zos:
-		out.body, err = s.lines(b.body, s.zosLine)
+		out.body, err = s.rewriteLines(b.body, s.zosLine)
 	default:
-		out.body, err = s.lines(b.body, s.document)
+		out.body, err = s.rewriteLines(b.body, s.rewriteOutputLine)
 	}
 	return out, err
 }
 
-// lines rewrites a text body line by line.
-func (s *scrubber) lines(body []byte, rewrite func(string) string) ([]byte, error) {
+// rewriteLines rewrites a text body line by line.
+func (s *scrubber) rewriteLines(body []byte, rewrite func(string) string) ([]byte, error) {
 	if err := checkText(body); err != nil {
 		return nil, err
 	}

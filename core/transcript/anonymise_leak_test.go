@@ -53,10 +53,10 @@ func drawSecrets(t *rapid.T) secrets {
 
 // anyCase randomises the letter case of secret.
 func anyCase(t *rapid.T, secret string) string {
-	capitals := rapid.Uint64().Draw(t, "case")
+	caseBits := rapid.Uint64().Draw(t, "case")
 	return strings.Map(func(r rune) rune {
-		capitals = capitals>>1 | capitals<<63
-		if capitals&1 == 0 {
+		caseBits = caseBits>>1 | caseBits<<63
+		if caseBits&1 == 0 {
 			return unicode.ToLower(r)
 		}
 		return r
@@ -94,35 +94,35 @@ func csvRow(cells ...string) string {
 // leakyTranscript returns a transcript that declares each secret once as a name and
 // embeds secrets in all free text.
 func leakyTranscript(t *rapid.T, s secrets) string {
-	text := func() string { return drawText(t, s) }
+	freeText := func() string { return drawText(t, s) }
 	var out strings.Builder
-	line := func(format string, args ...any) { fmt.Fprintf(&out, format+"\n", args...) }
-	line(">>> QMGR %s ibmi", s.manager)
-	line(">>> SQL %s: QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='%s'", s.manager, s.library)
-	out.WriteString("JOURNAL_NAME,JOURNAL_LIBRARY,JOURNAL_TEXT,OWNER,SITE\n" + csvRow("AMQAJRN", s.library, text(), s.short, text()))
-	line(">>> SQL %s: QSYS2.MESSAGE_QUEUE_INFO", s.manager)
+	writeLine := func(format string, args ...any) { fmt.Fprintf(&out, format+"\n", args...) }
+	writeLine(">>> QMGR %s ibmi", s.manager)
+	writeLine(">>> SQL %s: QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='%s'", s.manager, s.library)
+	out.WriteString("JOURNAL_NAME,JOURNAL_LIBRARY,JOURNAL_TEXT,OWNER,SITE\n" + csvRow("AMQAJRN", s.library, freeText(), s.short, freeText()))
+	writeLine(">>> SQL %s: QSYS2.MESSAGE_QUEUE_INFO", s.manager)
 	out.WriteString("MESSAGE_ID,MESSAGE_TEXT,MESSAGE_TOKENS,FROM_USER,FROM_JOB,FROM_PROGRAM,MESSAGE_KEY,STATUS,SIZE\n" +
-		csvRow("AMQ7460", text(), text(), s.user, "123456/"+s.user+"/"+s.application, s.application, text(), text(), text()))
-	line(">>> MQSC %s: DISPLAY CONN(*) ALL", s.manager)
-	line("%s\nAMQ8276I: Display Connection details.", text())
-	line("   CONN(6F4A1568220E0021) CONNAME(%s(1414)) APPLTAG(%s) DESCR('%s')", anyCase(t, s.host), s.application, strings.ReplaceAll(text(), "'", "."))
-	line("   STATUS(%s) QUEUE(%s) TYPE(%s) PROGRAM(%s)", anyCase(t, s.queue), s.queue, anyCase(t, s.short), anyCase(t, s.user))
-	line(">>> MQSC %s: DISPLAY QSTATUS('%s') WHERE(APPLTAG EQ %s)\n%s", s.manager, s.queue, anyCase(t, s.application), text())
-	line(">>> FILE %s: /QIBM/UserData/mqm/%s/mqs.ini\n# %s\nSite=%s\nQueueManager:\n   Name=%s\n%s=1\n%s",
-		s.manager, anyCase(t, s.manager), text(), text(), s.manager, anyCase(t, s.manager), text())
-	line(`>>> FILE %s: AMQERR01.json%s{"host":"%s","message":"%s","%s":"x"}`, s.manager, "\n", s.host, strings.ReplaceAll(text(), `\`, "/"), s.manager)
-	line(">>> ERROR CL %s: DSPOBJD OBJ(%s/%s)\n%s", s.manager, s.library, anyCase(t, s.application), text())
-	line(">>> SYSLOG %s\n%s", s.manager, text())
-	line(">>> LOGDIR %s: /var/%s/active\nS0000100.LOG 16785408 2026-05-28T02:00:00Z %s 0660", s.manager, s.user, s.user)
-	line(">>> USRSPC %s: %s/AMQJRNINF BASE64\n%s", s.manager, s.library,
+		csvRow("AMQ7460", freeText(), freeText(), s.user, "123456/"+s.user+"/"+s.application, s.application, freeText(), freeText(), freeText()))
+	writeLine(">>> MQSC %s: DISPLAY CONN(*) ALL", s.manager)
+	writeLine("%s\nAMQ8276I: Display Connection details.", freeText())
+	writeLine("   CONN(6F4A1568220E0021) CONNAME(%s(1414)) APPLTAG(%s) DESCR('%s')", anyCase(t, s.host), s.application, strings.ReplaceAll(freeText(), "'", "."))
+	writeLine("   STATUS(%s) QUEUE(%s) TYPE(%s) PROGRAM(%s)", anyCase(t, s.queue), s.queue, anyCase(t, s.short), anyCase(t, s.user))
+	writeLine(">>> MQSC %s: DISPLAY QSTATUS('%s') WHERE(APPLTAG EQ %s)\n%s", s.manager, s.queue, anyCase(t, s.application), freeText())
+	writeLine(">>> FILE %s: /QIBM/UserData/mqm/%s/mqs.ini\n# %s\nSite=%s\nQueueManager:\n   Name=%s\n%s=1\n%s",
+		s.manager, anyCase(t, s.manager), freeText(), freeText(), s.manager, anyCase(t, s.manager), freeText())
+	writeLine(`>>> FILE %s: AMQERR01.json%s{"host":"%s","message":"%s","%s":"x"}`, s.manager, "\n", s.host, strings.ReplaceAll(freeText(), `\`, "/"), s.manager)
+	writeLine(">>> ERROR CL %s: DSPOBJD OBJ(%s/%s)\n%s", s.manager, s.library, anyCase(t, s.application), freeText())
+	writeLine(">>> SYSLOG %s\n%s", s.manager, freeText())
+	writeLine(">>> LOGDIR %s: /var/%s/active\nS0000100.LOG 16785408 2026-05-28T02:00:00Z %s 0660", s.manager, s.user, s.user)
+	writeLine(">>> USRSPC %s: %s/AMQJRNINF BASE64\n%s", s.manager, s.library,
 		strings.TrimSpace(string(encodeBase64(encodeEBCDIC(fmt.Sprintf("AMQA000037%-10.10s20260520090014327", s.library))))))
-	line(">>> FILE %s: /etc/x BASE64\n%s", s.manager, strings.TrimSpace(string(encodeBase64([]byte(text()+"\n"+text())))))
-	line(">>> HOLD %s: holds", s.manager)
-	out.WriteString("ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n" + csvRow(text(), "", "", s.library, s.library+"/AMQA000037", text()) + csvRow(s.user, "", "", "", text(), text()))
-	line(">>> NOTE %s: notes", s.manager)
-	out.WriteString("ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n" + csvRow(s.user+"-17", "", text(), s.library, anyCase(t, s.short), text(), text()))
-	line(">>> STORE %s: manifests", s.manager)
-	out.WriteString("STORE,QUEUE_MANAGER,SHA256\n" + csvRow(s.application, s.manager, text()))
+	writeLine(">>> FILE %s: /etc/x BASE64\n%s", s.manager, strings.TrimSpace(string(encodeBase64([]byte(freeText()+"\n"+freeText())))))
+	writeLine(">>> HOLD %s: holds", s.manager)
+	out.WriteString("ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n" + csvRow(freeText(), "", "", s.library, s.library+"/AMQA000037", freeText()) + csvRow(s.user, "", "", "", freeText(), freeText()))
+	writeLine(">>> NOTE %s: notes", s.manager)
+	out.WriteString("ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n" + csvRow(s.user+"-17", "", freeText(), s.library, anyCase(t, s.short), freeText(), freeText()))
+	writeLine(">>> STORE %s: manifests", s.manager)
+	out.WriteString("STORE,QUEUE_MANAGER,SHA256\n" + csvRow(s.application, s.manager, freeText()))
 	return out.String()
 }
 
@@ -203,7 +203,7 @@ func drawSite(t *rapid.T) site {
 // files print it.
 func (s site) transcript(t *rapid.T) string {
 	var out strings.Builder
-	block := func(query, format string, args ...any) {
+	writeBlock := func(query, format string, args ...any) {
 		fmt.Fprintf(&out, ">>> %s\n%s\n", strings.Replace(query, " ", " "+s.manager+": ", 1), strings.TrimSuffix(fmt.Sprintf(format, args...), "\n"))
 	}
 	media := rapid.IntRange(100, 131).Draw(t, "media")
@@ -223,33 +223,33 @@ AMQ8705I: Display Queue Manager Status Details.
 One MQSC command read.
 `, s.manager, restart, media, s.host, s.user, s.log)
 	fmt.Fprintf(&out, ">>> QMGR %s multiplatforms\n>>> CLOCK %[1]s 2026-05-28T02:00:00+02:00\n", s.manager)
-	block("FILE /var/mqm/mqs.ini", "# by %s\nQueueManager:\n   Name=%s\n   Prefix=/var/mqm\n   Directory=%s\n   DataPath=/%s/qmgrs/%[3]s\n   InstallationName=Installation1\n",
+	writeBlock("FILE /var/mqm/mqs.ini", "# by %s\nQueueManager:\n   Name=%s\n   Prefix=/var/mqm\n   Directory=%s\n   DataPath=/%s/qmgrs/%[3]s\n   InstallationName=Installation1\n",
 		s.user, s.manager, s.dir, s.data)
-	block("CTL dspmqinf "+s.manager, "QueueManager:\n   Name=%s\n   Directory=%s\n", s.manager, s.dir)
-	block("CTL dspmq -m "+s.manager+" -o status -x", "QMNAME(%s)   STATUS(Running)\n    INSTANCE(%s) MODE(Active)\n", s.manager, s.host)
-	block("CTL id", "uid=1001(%[1]s) gid=100(%[2]s) groups=100(%[2]s),999(mqm)\n", s.user, s.group)
-	block("FILE /"+s.data+"/qmgrs/"+s.dir+"/qm.ini",
+	writeBlock("CTL dspmqinf "+s.manager, "QueueManager:\n   Name=%s\n   Directory=%s\n", s.manager, s.dir)
+	writeBlock("CTL dspmq -m "+s.manager+" -o status -x", "QMNAME(%s)   STATUS(Running)\n    INSTANCE(%s) MODE(Active)\n", s.manager, s.host)
+	writeBlock("CTL id", "uid=1001(%[1]s) gid=100(%[2]s) groups=100(%[2]s),999(mqm)\n", s.user, s.group)
+	writeBlock("FILE /"+s.data+"/qmgrs/"+s.dir+"/qm.ini",
 		"# of %s\nLog:\n   LogType=LINEAR\n   LogManagement=Manual\n   LogPath=%s/\n   LogPrimaryFiles=3\n   LogSecondaryFiles=2\n   LogWriteIntegrity=TripleWrite\n"+
 			"DiagnosticMessages:\n   Name=%s\n   Service=File\n   Format=json\n   Severities=I,W,E\n   FilePath=/%s/%[1]s\nQMErrorLog:\n   ExcludeMessage=7467\n",
 		s.user, strings.TrimSuffix(s.log, "/active"), s.application, s.data)
-	block("MQSC DISPLAY QMSTATUS ALL", "%s", status)
+	writeBlock("MQSC DISPLAY QMSTATUS ALL", "%s", status)
 	files := ""
 	for n := 100; n < 131; n++ {
 		files += fmt.Sprintf("S%07d.LOG 16785408 2026-05-27T20:00:00.5Z %s:%s -rw-rw----\n", n, s.user, s.group)
 	}
-	block("LOGDIR "+s.log, "%sR0000099.LOG 16785408 2026-05-27T20:00:00Z mqm:mqm -rw-rw----\n%q 12 2026-05-27T20:00:00Z %q -rw-------\n",
+	writeBlock("LOGDIR "+s.log, "%sR0000099.LOG 16785408 2026-05-27T20:00:00Z mqm:mqm -rw-rw----\n%q 12 2026-05-27T20:00:00Z %q -rw-------\n",
 		files, s.file+" of "+s.user, s.user+" x:"+s.group)
-	block("LOGDIR "+strings.TrimSuffix(s.log, "/active"), "active 4096 2026-05-27T20:00:00Z %s:%s drwxrws---\namqhlctl.lfh 4096 - - -\n%s 1\n", s.user, s.group, s.file)
-	block("MQSC DISPLAY QMSTATUS ALL", "%s", status)
-	block("MQSC DISPLAY QMGR QMID", "AMQ8408I: Display Queue Manager details.\n   QMNAME(%[1]s)   QMID(%[1]s_2026-01-01_10.00.00)\n", s.manager)
-	block("SPACE "+s.log, "size 1000000\nfree 500000\n")
-	block("MQSC DISPLAY CONN(*) ALL", `AMQ8276I: Display Connection details.
+	writeBlock("LOGDIR "+strings.TrimSuffix(s.log, "/active"), "active 4096 2026-05-27T20:00:00Z %s:%s drwxrws---\namqhlctl.lfh 4096 - - -\n%s 1\n", s.user, s.group, s.file)
+	writeBlock("MQSC DISPLAY QMSTATUS ALL", "%s", status)
+	writeBlock("MQSC DISPLAY QMGR QMID", "AMQ8408I: Display Queue Manager details.\n   QMNAME(%[1]s)   QMID(%[1]s_2026-01-01_10.00.00)\n", s.manager)
+	writeBlock("SPACE "+s.log, "size 1000000\nfree 500000\n")
+	writeBlock("MQSC DISPLAY CONN(*) ALL", `AMQ8276I: Display Connection details.
    CONN(6F4A1568220E0021)   EXTCONN(%s)   TYPE(CONN)   PID(4711)   TID(7)   APPLDESC(WebSphere MQ Channel)
    APPLTAG(%s)   APPLTYPE(USER)   CHANNEL(%s)   CONNAME(%s)   USERID(%s)   UOWLOG(S0000112.LOG)   UOWSTDA(2026-05-27)   UOWSTTI(13.00.00)   UOWSTATE(ACTIVE)
    OBJNAME(%s)   OBJTYPE(QUEUE)
 `, strings.ToUpper(hex.EncodeToString([]byte("AMQC"+s.manager))), s.application, s.channel, s.host, s.user, s.queue)
-	block("MQSC DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "AMQ8450I: Display queue status details.\n   QUEUE(%s)   TYPE(QUEUE)   CURDEPTH(7)   MEDIALOG(S%07d.LOG)\n", s.queue, media)
-	block("FILE /"+s.data+"/qmgrs/"+s.dir+"/errors/AMQERR01.LOG", `----- amqzmuc0.c : 1 ----------------------------------------------------------
+	writeBlock("MQSC DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "AMQ8450I: Display queue status details.\n   QUEUE(%s)   TYPE(QUEUE)   CURDEPTH(7)   MEDIALOG(S%07d.LOG)\n", s.queue, media)
+	writeBlock("FILE /"+s.data+"/qmgrs/"+s.dir+"/errors/AMQERR01.LOG", `----- amqzmuc0.c : 1 ----------------------------------------------------------
 05/27/2026 11:31:51 PM - Process(14223.1) User(%s) Program(amqzmuc0)
                     Host(%s) Installation(Installation1)
                     VRMF(9.3.0.15) QMgr(%s)
@@ -263,10 +263,10 @@ S0000112.LOG.
 EXPLANATION:
 Channel %s of %s.
 `, s.user, s.host, s.manager, s.channel, s.queue)
-	block("FILE /"+s.data+"/qmgrs/"+s.dir+"/errors/AMQERR01.json",
+	writeBlock("FILE /"+s.data+"/qmgrs/"+s.dir+"/errors/AMQERR01.json",
 		`{"ibm_messageId":"AMQ9999E","host":%q,"ibm_userName":%q,"ibm_serverName":%q,"ibm_commentInsert1":%q,"message":"AMQ9999E: Channel '%s' to host '%[1]s' ended for %[2]s."}`,
 		s.host, s.user, s.manager, s.channel, s.channel)
-	block("HOLD holds", "ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-27T08:00:00Z,,,S0000110.LOG,of %s\n", s.user)
+	writeBlock("HOLD holds", "ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-27T08:00:00Z,,,S0000110.LOG,of %s\n", s.user)
 	return out.String()
 }
 
@@ -276,11 +276,11 @@ func TestAnonymiseMultiplatformsLeaksNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawSite(t)
 		text := s.transcript(t)
-		first, err := parseText(text, nil)
+		original, err := parseText(text, nil)
 		if err != nil {
 			t.Fatalf("%v in\n%s", err, text)
 		}
-		got := strings.ToUpper(canonicalText(t, mustAnonymise(t, first)))
+		got := strings.ToUpper(canonicalText(t, mustAnonymise(t, original)))
 		for _, secret := range s.secrets() {
 			for _, form := range []string{strings.ToUpper(secret), strings.ToUpper(hex.EncodeToString([]byte(secret)))} {
 				if at := strings.Index(got, form); at >= 0 {
@@ -299,17 +299,17 @@ func TestAnonymiseMultiplatformsLeaksNothing(t *testing.T) {
 func TestAnonymisePreservesMultiplatformsPlan(t *testing.T) {
 	testrun.Checks(t, 20, 300)
 	rapid.Check(t, func(t *rapid.T) {
-		first, err := parseText(drawSite(t).transcript(t), nil)
+		original, err := parseText(drawSite(t).transcript(t), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		second, names, err := anonymise(first, []byte("a key for tests"))
+		anonymised, names, err := anonymise(original, []byte("a key for tests"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		want, got := names.rename(holdReason.ReplaceAllString(extentPlan(t, first), "")), holdReason.ReplaceAllString(extentPlan(t, second), "")
+		want, got := names.rename(holdReason.ReplaceAllString(extentPlan(t, original), "")), holdReason.ReplaceAllString(extentPlan(t, anonymised), "")
 		if diff := cmp.Diff(want, got); diff != "" {
-			t.Fatalf("%s\n%s", diff, canonicalText(t, second))
+			t.Fatalf("%s\n%s", diff, canonicalText(t, anonymised))
 		}
 	})
 }

@@ -22,8 +22,8 @@ var (
 	iniStanza  = regexp.MustCompile(`^\s*([A-Za-z]+):\s*$`)
 	iniComment = regexp.MustCompile(`^\s*[#;]`)
 	iniSetting = regexp.MustCompile(`^(\s*)([A-Za-z]+)(\s*=\s*)(.*)$`)
-	// valueRun matches one name in a value.
-	valueRun = regexp.MustCompile(`[^\s,()']+`)
+	// valueWordPattern matches one name in a value.
+	valueWordPattern = regexp.MustCompile(`[^\s,()']+`)
 	// sqlCondition matches a COLUMN='value' condition of an SQL query.
 	sqlCondition = regexp.MustCompile(`([A-Za-z0-9_]+)(\s*=\s*')((?:[^']|'')*)(')`)
 	// managerID matches a QMID: a queue manager's name and creation time.
@@ -31,9 +31,9 @@ var (
 	notBlank  = regexp.MustCompile(`\S+`)
 )
 
-// document rewrites a line of MQ output or of an MQ file. Values are rewritten according
-// to their attribute; in the surrounding prose only known names are replaced.
-func (s *scrubber) document(line string) string {
+// rewriteOutputLine rewrites a line of MQ output or of an MQ file. Values are rewritten
+// according to their attribute; in the surrounding prose only known names are replaced.
+func (s *scrubber) rewriteOutputLine(line string) string {
 	if iniComment.MatchString(line) {
 		return s.freeText(line, personal)
 	}
@@ -69,6 +69,8 @@ func (s *scrubber) prose(line string, between func(string) string) string {
 		}
 		out.WriteString(between(line[end:m[0]]))
 		end = m[1]
+		// The groups of structuredValue are 1 and 2 for an attribute, 3 to 5 for a JSON
+		// field and 6 for a quoted word. Group n starts at m[2*n].
 		switch {
 		case m[2] >= 0:
 			out.WriteString(s.label(group(1)) + "(" + s.value(group(1), group(2)) + ")")
@@ -88,7 +90,7 @@ func (s *scrubber) prose(line string, between func(string) string) string {
 // name.
 func (s *scrubber) value(attribute, value string) string {
 	attribute = strings.ToUpper(attribute)
-	if pseudonym, known := s.lexicon.pseudonym(value); known && !enumerated[attribute] { // check first: a name with a slash would be mistaken for a path
+	if pseudonym, known := s.lexicon.pseudonym(value); known && !enumeratedAttributes[attribute] { // check first: a name with a slash would be mistaken for a path
 		return pseudonym
 	}
 	if id := managerID.FindStringSubmatch(value); id != nil {
@@ -98,7 +100,7 @@ func (s *scrubber) value(attribute, value string) string {
 	case textAttributes[attribute]:
 		return s.freeText(value, personal)
 	case segmentAttributes[attribute]:
-		return valueRun.ReplaceAllStringFunc(value, s.segment)
+		return valueWordPattern.ReplaceAllStringFunc(value, s.segment)
 	case versionAttributes[attribute] && !strings.ContainsFunc(value, isLetter):
 		return value
 	case strings.Contains(value, "://"):
@@ -106,30 +108,30 @@ func (s *scrubber) value(attribute, value string) string {
 	case strings.ContainsAny(value, `/\`) && strings.ContainsFunc(value, isLetter) && !harmless.MatchString(value):
 		return s.path(value)
 	}
-	return valueRun.ReplaceAllStringFunc(value, func(run string) string {
-		folded := strings.ToUpper(run)
-		if enumerated[attribute] && vocabulary[folded] {
-			return run
+	return valueWordPattern.ReplaceAllStringFunc(value, func(word string) string {
+		folded := strings.ToUpper(word)
+		if enumeratedAttributes[attribute] && vocabulary[folded] {
+			return word
 		}
-		return s.valueWord(run)
+		return s.valueWord(word)
 	})
 }
 
 // valueWord rewrites one word of a value.
-func (s *scrubber) valueWord(run string) string {
-	bare, port, _ := strings.Cut(run, ":")
+func (s *scrubber) valueWord(word string) string {
+	bare, port, _ := strings.Cut(word, ":")
 	switch {
 	case ipv4.MatchString(bare):
-		return s.name(bare) + run[len(bare):]
+		return s.name(bare) + word[len(bare):]
 	case port != "" && harmless.MatchString(port) && !strings.Contains(port, ":"):
-		return s.maybeName(bare) + run[len(bare):]
-	case productProgram.MatchString(strings.ToUpper(run)):
-		return s.knownNames(run)
+		return s.maybeName(bare) + word[len(bare):]
+	case productProgram.MatchString(strings.ToUpper(word)):
+		return s.knownNames(word)
 	}
-	if ip, ok := s.ipv6(run); ok {
+	if ip, ok := s.ipv6(word); ok {
 		return ip
 	}
-	return s.maybeName(run)
+	return s.maybeName(word)
 }
 
 // setting rewrites the value of an ini key or JSON field: a single word as a value,
@@ -169,7 +171,7 @@ func (s *scrubber) path(path string) string {
 func (s *scrubber) query(b *block) string {
 	switch b.language {
 	case mq.SQL, mq.DB2:
-		return s.service(b.language, b.text)
+		return s.sqlQuery(b.language, b.text)
 	case mq.UsrSpc:
 		return innerPart.ReplaceAllStringFunc(b.text, s.name)
 	case mq.LogDir, mq.File, mq.Space:
@@ -191,9 +193,9 @@ func (s *scrubber) query(b *block) string {
 	return s.prose(verb, s.keywords) + s.prose(rest, s.keywords)
 }
 
-// service rewrites a query for an SQL service. IBM's service names are kept; in any other
-// text, known names are replaced.
-func (s *scrubber) service(language mq.Language, text string) string {
+// sqlQuery rewrites a query for an SQL service. IBM's service names are kept; in any
+// other text, known names are replaced.
+func (s *scrubber) sqlQuery(language mq.Language, text string) string {
 	if _, _, err := classify.Classify(language, text); err != nil {
 		text = s.freeText(text, lenient)
 	}

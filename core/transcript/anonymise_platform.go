@@ -104,9 +104,9 @@ func fromEBCDIC(b byte) byte {
 	return 0
 }
 
-// foreignLog matches the vendor-named files by which a plan recognises a Db2 or Domino
-// log directory.
-var foreignLog = regexp.MustCompile(`(?i)^(SQLOG[A-Z]{3}(\.G?LFH)?(\.[0-9]+)?|SQLLPATH\.TAG|NLOGCTRL\.LFH|S[0-9]{7}\.TXN)$`)
+// otherProductLog matches the vendor-named files by which a plan recognises a Db2 or
+// Domino log directory.
+var otherProductLog = regexp.MustCompile(`(?i)^(SQLOG[A-Z]{3}(\.G?LFH)?(\.[0-9]+)?|SQLLPATH\.TAG|NLOGCTRL\.LFH|S[0-9]{7}\.TXN)$`)
 
 // fileMode matches a mode in ls format.
 var fileMode = regexp.MustCompile(`^[-a-zD][-rwxsStTlL]{9}[+.@]?$`)
@@ -155,7 +155,7 @@ func rewriteQuoted(field string, rewrite func(string) string) string {
 
 // fileName rewrites the name of a file in a log directory.
 func (s *scrubber) fileName(name string) string {
-	if foreignLog.MatchString(name) {
+	if otherProductLog.MatchString(name) {
 		return s.knownNames(name)
 	}
 	return s.path(name)
@@ -215,8 +215,8 @@ var (
 	// job.
 	hardcopySystem = regexp.MustCompile(`^( ?[NMWXO][A-Z]? +[0-9A-F]{7,8} +)([A-Z0-9@#$]{1,8})( +[0-9]{5,7} [0-9:.]{11} +)([A-Z0-9@#$]{1,8})( +[0-9A-F]{8} )`)
 	// groupRow matches a row of DISPLAY GROUP.
-	groupRow = regexp.MustCompile(`^([A-Z0-9@#$]{1,4} +[0-9]{1,3} +\S{1,8} +(?:ACTIVE|INACTIVE|FAILED|CREATED|UNKNOWN) +[0-9]{3,4} +)([A-Z0-9@#$]{1,4})\b`)
-	volume   = regexp.MustCompile(`\b((?:COPY[12])?VOL(?:UME|SER)?=)([A-Z0-9@#$]{1,6})\b`)
+	groupRow    = regexp.MustCompile(`^([A-Z0-9@#$]{1,4} +[0-9]{1,3} +\S{1,8} +(?:ACTIVE|INACTIVE|FAILED|CREATED|UNKNOWN) +[0-9]{3,4} +)([A-Z0-9@#$]{1,4})\b`)
+	volumeField = regexp.MustCompile(`\b((?:COPY[12])?VOL(?:UME|SER)?=)([A-Z0-9@#$]{1,6})\b`)
 	// xcfName, xcfCF and xcfRow match the names in the output of D XCF,STR.
 	xcfName = regexp.MustCompile(`(STRNAME ?[=:] ?)([A-Z0-9@#$_]+)`)
 	xcfCF   = regexp.MustCompile(`(CFNAME *: )(\S+)`)
@@ -232,9 +232,9 @@ func isAmount(word string) bool {
 	return (len(word) == 12 || len(word) == 16) && logPosition.MatchString(word) || sizeValue.MatchString(word)
 }
 
-// groups returns the names of the queue-sharing groups, and whether any target is on
+// groupNames returns the names of the queue-sharing groups, and whether any target is on
 // z/OS.
-func (t *Transcript) groups() (names []string, zos bool) {
+func (t *Transcript) groupNames() (names []string, zos bool) {
 	for _, e := range t.entries {
 		if declared, ok := e.(*target); ok {
 			zos = zos || declared.platform == mq.ZOS
@@ -312,7 +312,7 @@ func (l *lexicon) assignQualifiers() {
 
 // initZOS records the queue manager and group names that may occur inside z/OS names.
 func (l *lexicon) initZOS(t *Transcript) {
-	if l.groups, l.zos = t.groups(); !l.zos {
+	if l.groups, l.zos = t.groupNames(); !l.zos {
 		return
 	}
 	for manager := range t.managers() {
@@ -350,7 +350,7 @@ func (s *scrubber) listcat(line string) string {
 }
 
 // zosLine rewrites the names that z/OS output identifies only by position, then treats
-// the line like any other document.
+// the line like any other output.
 func (s *scrubber) zosLine(line string) string {
 	if m := hardcopySystem.FindStringSubmatch(line); m != nil {
 		line = m[1] + s.maybeName(m[2]) + m[3] + s.job(m[4]) + m[5] + line[len(m[0]):]
@@ -358,12 +358,12 @@ func (s *scrubber) zosLine(line string) string {
 	if m := groupRow.FindStringSubmatch(line); m != nil {
 		line = m[1] + s.maybeName(m[2]) + line[len(m[0]):]
 	}
-	line = volume.ReplaceAllStringFunc(line, func(text string) string {
+	line = volumeField.ReplaceAllStringFunc(line, func(text string) string {
 		label, serial, _ := strings.Cut(text, "=")
 		return label + "=" + s.maybeName(serial)
 	})
 	line = s.xcfLine(line)
-	return s.document(line)
+	return s.rewriteOutputLine(line)
 }
 
 // job rewrites a job name, but keeps a job number.

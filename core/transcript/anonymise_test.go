@@ -17,6 +17,7 @@ import (
 
 var update = flag.Bool("update", false, "update the golden files")
 
+// openOrders opens the sample transcript of the IBM i queue manager ORDERS.
 func openOrders(t interface{ Fatal(...any) }) *Transcript {
 	got, err := Open("testdata/orders.mqt")
 	if err != nil {
@@ -103,13 +104,13 @@ func TestAnonymisedNamesAreConsistent(t *testing.T) {
 			}
 		}
 	}
-	space := findBlock(t, got, mq.UsrSpc, target.Library+"/AMQJRNINF")
-	if want := "AMQA000008" + target.Library + "  20260527140535123\n"; string(space.body) != want {
-		t.Errorf("user space %q, want %q", space.body, want)
+	userSpace := findBlock(t, got, mq.UsrSpc, target.Library+"/AMQJRNINF")
+	if want := "AMQA000008" + target.Library + "  20260527140535123\n"; string(userSpace.body) != want {
+		t.Errorf("user space %q, want %q", userSpace.body, want)
 	}
-	tokens := findBlock(t, got, mq.SQL, "QSYS2.MESSAGE_QUEUE_INFO")
-	if !strings.Contains(string(tokens.body), "AMQA000008"+target.Library+"  20260527140535,") {
-		t.Errorf("substitution data does not name the library at its width:\n%s", tokens.body)
+	messages := findBlock(t, got, mq.SQL, "QSYS2.MESSAGE_QUEUE_INFO")
+	if !strings.Contains(string(messages.body), "AMQA000008"+target.Library+"  20260527140535,") {
+		t.Errorf("substitution data does not name the library at its width:\n%s", messages.body)
 	}
 }
 
@@ -205,11 +206,11 @@ AMQ7467I: The oldest log file required to start queue manager QM1 is S0000112.LO
 
 func TestAnonymiseRejectsUnreadableBodies(t *testing.T) {
 	for name, b := range map[string]*block{
-		"packed file":      {language: mq.File, manager: "Q", text: "x", body: []byte("PK\x03\x04\x00QMORDERS")},
-		"EBCDIC file":      {language: mq.File, manager: "Q", text: "x", body: encodeEBCDIC("QMORDERS AMQAJRN")},
-		"broken table":     {language: mq.SQL, manager: "Q", text: "QSYS2.ASP_INFO", body: []byte("A\n\"b\n")},
-		"short user space": {language: mq.UsrSpc, manager: "Q", text: "L/AMQJRNINF", body: []byte("AMQA000008QMORDERS")},
-		"odd library":      {language: mq.UsrSpc, manager: "Q", text: "L/AMQJRNINF", body: append([]byte("AMQA000008"), make([]byte, 27)...)},
+		"compressed file":         {language: mq.File, manager: "Q", text: "x", body: []byte("PK\x03\x04\x00QMORDERS")},
+		"EBCDIC file":             {language: mq.File, manager: "Q", text: "x", body: encodeEBCDIC("QMORDERS AMQAJRN")},
+		"broken table":            {language: mq.SQL, manager: "Q", text: "QSYS2.ASP_INFO", body: []byte("A\n\"b\n")},
+		"short user space":        {language: mq.UsrSpc, manager: "Q", text: "L/AMQJRNINF", body: []byte("AMQA000008QMORDERS")},
+		"unreadable library name": {language: mq.UsrSpc, manager: "Q", text: "L/AMQJRNINF", body: append([]byte("AMQA000008"), make([]byte, 27)...)},
 	} {
 		if _, err := Anonymise(&Transcript{entries: []entry{b}}, []byte("k")); err == nil || !strings.Contains(err.Error(), b.text) {
 			t.Errorf("%s: %v", name, err)

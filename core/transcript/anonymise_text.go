@@ -82,8 +82,8 @@ func (s *scrubber) knownNames(text string) string {
 // segment keeps a segment name, except for known names inside it. A qualifier, as in
 // LIBRARY/RECEIVER, is treated as a name.
 func (s *scrubber) segment(text string) string {
-	at := strings.LastIndexByte(text, '/') + 1
-	qualifier, name := text[:at], text[at:]
+	nameStart := strings.LastIndexByte(text, '/') + 1
+	qualifier, name := text[:nameStart], text[nameStart:]
 	if !segmentNameForm.MatchString(strings.TrimSpace(name)) {
 		return s.freeText(text, strict)
 	}
@@ -96,11 +96,11 @@ func (s *scrubber) segment(text string) string {
 // freeText replaces known names, addresses and absolute paths by pseudonyms, and keeps
 // segment names and times.
 func (s *scrubber) freeText(text string, level strictness) string {
-	return textToken.ReplaceAllStringFunc(text, func(run string) string {
-		key := tokenKey{run, level}
+	return textToken.ReplaceAllStringFunc(text, func(token string) string {
+		key := tokenKey{token, level}
 		rewritten, ok := s.tokenCache[key]
 		if !ok {
-			rewritten = s.token(run, level)
+			rewritten = s.token(token, level)
 			s.tokenCache[key] = rewritten
 		}
 		return rewritten
@@ -114,16 +114,16 @@ var noteTag = regexp.MustCompile(`\b(?:(?:restart|offline|pagesets|unit|copied|l
 // userText rewrites text written by a person, and keeps its note tags.
 func (s *scrubber) userText(text string) string {
 	var out strings.Builder
-	done := 0
-	for _, at := range noteTag.FindAllStringSubmatchIndex(text, -1) {
-		tag := text[at[0]:at[1]]
-		if group := at[2]; group >= 0 {
-			tag = text[at[0]:group] + s.name(text[group:at[1]])
+	end := 0
+	for _, match := range noteTag.FindAllStringSubmatchIndex(text, -1) {
+		tag := text[match[0]:match[1]]
+		if group := match[2]; group >= 0 {
+			tag = text[match[0]:group] + s.name(text[group:match[1]])
 		}
-		out.WriteString(s.freeText(text[done:at[0]], personal) + tag)
-		done = at[1]
+		out.WriteString(s.freeText(text[end:match[0]], personal) + tag)
+		end = match[1]
 	}
-	return out.String() + s.freeText(text[done:], personal)
+	return out.String() + s.freeText(text[end:], personal)
 }
 
 // tokenKey is the key of the token cache.
@@ -133,9 +133,9 @@ type tokenKey struct {
 }
 
 // token rewrites one token of free text.
-func (s *scrubber) token(run string, level strictness) string {
-	bare := strings.TrimRight(run, ".:,;!-")
-	tail := run[len(bare):]
+func (s *scrubber) token(token string, level strictness) string {
+	bare := strings.TrimRight(token, ".:,;!-")
+	tail := token[len(bare):]
 	if strings.Contains(bare, "://") {
 		return s.url(bare) + tail
 	}
@@ -169,8 +169,8 @@ func (s *scrubber) number(text string, level strictness) string {
 }
 
 func (s *scrubber) word(word string, level strictness) string {
-	if at := segmentNameLength([]rune(strings.ToUpper(word))); at > 0 && at < len(word) && isWordRune(rune(word[at])) {
-		return word[:at] + s.word(word[at:], level)
+	if length := segmentNameLength([]rune(strings.ToUpper(word))); length > 0 && length < len(word) && isWordRune(rune(word[length])) {
+		return word[:length] + s.word(word[length:], level)
 	}
 	if m := trailingTimestamp.FindStringSubmatch(word); m != nil {
 		return s.word(m[1], level) + m[2]
@@ -300,8 +300,8 @@ func (s *scrubber) urlPart(part string) string {
 // if text is not one.
 func (s *scrubber) ipv6(text string) (string, bool) {
 	bare, rest := text, ""
-	if at := strings.IndexAny(text, "/%"); at >= 0 {
-		bare, rest = text[:at], text[at:]
+	if i := strings.IndexAny(text, "/%"); i >= 0 {
+		bare, rest = text[:i], text[i:]
 	}
 	ip, err := netip.ParseAddr(bare)
 	if err != nil || !ip.Is6() || ip.IsUnspecified() {

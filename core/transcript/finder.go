@@ -42,11 +42,11 @@ func (f *finder) add(name string, isFragment bool) {
 		}
 		node, length = node.next[r], length+1
 	}
-	kind := matchWord
+	mode := matchWord
 	if length >= minEmbeddedLength && !isFragment {
-		kind = matchAnywhere
+		mode = matchAnywhere
 	}
-	node.match = max(node.match, kind)
+	node.match = max(node.match, mode)
 }
 
 // span is a part of a text: a known name, a segment name, or other text.

@@ -14,6 +14,7 @@ func TestFinderSplit(t *testing.T) {
 		f.add(name, false)
 	}
 	f.add("SIEMENS", true)
+	// In the expected text, <...> marks a known name and [...] a segment name.
 	for text, want := range map[string]string{
 		"acmebank":             "<acmebank>",
 		"ACMEBANK.IN":          "<ACMEBANK.IN>",
@@ -44,7 +45,7 @@ func TestFinderSplitIsLossless(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f := &finder{}
 		for _, name := range rapid.SliceOf(rapid.StringMatching(`[AB.]{1,6}`)).Draw(t, "names") {
-			f.add(name, rapid.Bool().Draw(t, "label"))
+			f.add(name, rapid.Bool().Draw(t, "is fragment"))
 		}
 		text := rapid.OneOf(rapid.StringMatching(`[aAbB .]{0,20}`), rapid.String()).Draw(t, "text")
 		var got strings.Builder

@@ -31,7 +31,7 @@ type lexicon struct {
 	zos      bool
 	groups   []string
 	managers map[string]bool
-	// managers, longest first
+	// byLength lists the keys of managers, longest first.
 	byLength []string
 
 	qualifiers          map[string]bool // short data set qualifiers, not replaced elsewhere
@@ -124,19 +124,19 @@ func (l *lexicon) buildFinder() {
 // on IBM i and so have a library.
 func (t *Transcript) managers() map[string]bool {
 	found := map[string]bool{}
-	note := func(name string, hasLibrary bool) {
+	add := func(name string, hasLibrary bool) {
 		name = strings.ToUpper(name)
 		found[name] = found[name] || hasLibrary
 	}
 	for _, e := range t.entries {
 		switch e := e.(type) {
 		case *target:
-			note(e.name, e.platform == mq.IBMi)
+			add(e.name, e.platform == mq.IBMi)
 		case *member:
-			note(e.manager, false)
-			note(e.group, false)
+			add(e.manager, false)
+			add(e.group, false)
 		case *block:
-			note(e.manager, false)
+			add(e.manager, false)
 		}
 	}
 	delete(found, "")
@@ -146,15 +146,15 @@ func (t *Transcript) managers() map[string]bool {
 // assignManager assigns a queue manager's pseudonym and derives those of its library and
 // directory from it, as MQ derives the real names.
 func (l *lexicon) assignManager(manager string) error {
-	library := l.names[libraryOf(manager)] && l.pseudonyms[libraryOf(manager)] == "" && !l.isKept(libraryOf(manager))
+	hasLibrary := l.names[libraryOf(manager)] && l.pseudonyms[libraryOf(manager)] == "" && !l.isKept(libraryOf(manager))
 	err := l.assignName(manager, func(pseudonym string) bool {
-		return !library || l.isFree(libraryOf(manager), libraryOf(pseudonym), true)
+		return !hasLibrary || l.isFree(libraryOf(manager), libraryOf(pseudonym), true)
 	})
 	if err != nil || l.pseudonyms[manager] == "" {
 		return err
 	}
 	pseudonym := l.pseudonyms[manager]
-	if library {
+	if hasLibrary {
 		l.assign(libraryOf(manager), libraryOf(pseudonym))
 	}
 	if dir := directoryOf(manager); dir != manager {
@@ -251,8 +251,8 @@ func (l *lexicon) generate(name string, attempt uint32) string {
 			out[i] = '0' + b%10
 		}
 	}
-	if at := strings.Index(name, journalMark); at >= 0 && len(name) > len(journalMark) {
-		copy(out[len([]rune(name[:at])):], []rune(journalMark))
+	if i := strings.Index(name, journalMark); i >= 0 && len(name) > len(journalMark) {
+		copy(out[len([]rune(name[:i])):], []rune(journalMark))
 	}
 	return string(out)
 }

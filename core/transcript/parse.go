@@ -9,14 +9,10 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/mqhk/mqhk/core/classify"
-	"github.com/mqhk/mqhk/core/mq"
 )
 
 // maxSize limits a transcript and each attached file. The largest bodies, error logs, are
@@ -40,7 +36,7 @@ func Parse(name string, r io.Reader, attach func(name string) ([]byte, error)) (
 		return nil, fmt.Errorf("reading transcript %s: more than %d MiB", name, maxSize>>20)
 	}
 	p := parser{file: name, attach: attach}
-	if err := p.lines(bytes.TrimPrefix(text, byteOrderMark)); err != nil {
+	if err := p.parseLines(bytes.TrimPrefix(text, byteOrderMark)); err != nil {
 		return nil, err
 	}
 	if err := p.checkDeclarations(); err != nil {
@@ -91,51 +87,51 @@ type parser struct {
 	headerLines  []int // line number of each entry
 	lineWarnings []lineWarning
 
-	current   *header // the block being read; nil before the first and after a directive
-	seenBlock bool    // after the first block, text outside a body is an error
-	body      []byte  // of the current block; overwrites input that was already consumed
-	newline   bool    // the last line read ended with a newline
+	current          *header // the block being read; nil before the first and after a directive
+	seenBlock        bool    // after the first block, text outside a body is an error
+	body             []byte  // of the current block; overwrites input that was already consumed
+	endedWithNewline bool    // the last line read ended with a newline
 }
 
-func (p *parser) lines(text []byte) error {
+func (p *parser) parseLines(text []byte) error {
 	for line := 1; len(text) > 0; line++ {
 		var raw []byte
-		raw, text, p.newline = bytes.Cut(text, []byte("\n"))
+		raw, text, p.endedWithNewline = bytes.Cut(text, []byte("\n"))
 		raw = bytes.TrimSuffix(raw, []byte("\r"))
 		if !utf8.Valid(raw) {
-			return p.fail(line, "not UTF-8: encode the body as BASE64", nil)
+			return p.errorAt(line, "not UTF-8: encode the body as BASE64", nil)
 		}
-		if err := p.line(line, raw); err != nil {
+		if err := p.parseLine(line, raw); err != nil {
 			return err
 		}
 	}
 	return p.finishBlock(true)
 }
 
-func (p *parser) line(line int, text []byte) error {
+func (p *parser) parseLine(line int, text []byte) error {
 	if bytes.HasPrefix(text, []byte(headerPrefix)) {
-		return p.header(line, string(text[len(headerPrefix):]))
+		return p.parseHeaderLine(line, string(text[len(headerPrefix):]))
 	}
 	p.warnMalformedHeader(line, text)
 	switch {
-	case p.current != nil && p.current.attach == "":
-		return p.bodyLine(line, text)
+	case p.current != nil && p.current.attachment == "":
+		return p.addBodyLine(line, text)
 	case !p.seenBlock || len(bytes.TrimSpace(text)) == 0 || text[0] == '#':
 		return nil // comment
 	case p.current != nil:
-		return p.fail(line, "unexpected text: the body is in the file "+p.current.attach, nil)
+		return p.errorAt(line, "unexpected text: the body is in the file "+p.current.attachment, nil)
 	default:
-		return p.fail(line, "unexpected text: a directive has no body", nil)
+		return p.errorAt(line, "unexpected text: a directive has no body", nil)
 	}
 }
 
-func (p *parser) header(line int, text string) error {
+func (p *parser) parseHeaderLine(line int, text string) error {
 	if err := p.finishBlock(false); err != nil {
 		return err
 	}
 	h, err := parseHeader(text)
 	if err != nil {
-		return p.fail(line, "header", err)
+		return p.errorAt(line, "header", err)
 	}
 	p.entries, p.headerLines = append(p.entries, h.entry), append(p.headerLines, line)
 	if _, ok := h.entry.(*block); ok {
@@ -144,16 +140,17 @@ func (p *parser) header(line int, text string) error {
 	return nil
 }
 
-// bodyLine adds a line to the current block, removing the backslash that escapes a header
-// prefix or another backslash. Any other leading backslash is ambiguous and an error.
-func (p *parser) bodyLine(line int, text []byte) error {
+// addBodyLine adds a line to the current block, removing the backslash that escapes a
+// header prefix or another backslash. Any other leading backslash is ambiguous and an
+// error.
+func (p *parser) addBodyLine(line int, text []byte) error {
 	if p.body == nil {
 		p.body = text[:0]
 	}
 	if len(text) > 0 && text[0] == '\\' {
 		text = text[1:]
 		if !bytes.HasPrefix(text, []byte(headerPrefix)) && !bytes.HasPrefix(text, []byte(`\`)) {
-			return p.fail(line, `a body line that begins with \ must be escaped with another \`, nil)
+			return p.errorAt(line, `a body line that begins with \ must be escaped with another \`, nil)
 		}
 	}
 	p.body = append(append(p.body, text...), '\n') // never writes past the line just read
@@ -169,26 +166,26 @@ func (p *parser) finishBlock(atEOF bool) error {
 	line := p.headerLines[len(p.headerLines)-1]
 	body := slices.Clip(p.body)
 	p.current, p.body = nil, nil
-	if h.attach != "" {
+	if h.attachment != "" {
 		var err error
-		if body, err = p.attached(h.attach); err != nil {
-			return p.fail(line, "body of "+h.entry.(*block).query().String(), err)
+		if body, err = p.readAttached(h.attachment); err != nil {
+			return p.errorAt(line, "body of "+h.entry.(*block).query().String(), err)
 		}
 	}
-	if h.base64 {
-		if atEOF && h.attach == "" && !p.newline {
-			return p.fail(line, "the file ends inside this BASE64 body", nil)
+	if h.isBase64 {
+		if atEOF && h.attachment == "" && !p.endedWithNewline {
+			return p.errorAt(line, "the file ends inside this BASE64 body", nil)
 		}
 		var err error
 		if body, err = decodeBase64(body); err != nil {
-			return p.fail(line, "BASE64 body", err)
+			return p.errorAt(line, "BASE64 body", err)
 		}
 	}
 	h.entry.(*block).body = body
 	return nil
 }
 
-func (p *parser) attached(name string) ([]byte, error) {
+func (p *parser) readAttached(name string) ([]byte, error) {
 	if p.attach == nil {
 		return nil, fmt.Errorf("file %s: attachments are not available for this transcript", name)
 	}
@@ -241,20 +238,20 @@ func (p *parser) checkDeclarations() error {
 	for _, rule := range rules {
 		for i, e := range p.entries {
 			if problem := rule(e); problem != "" {
-				return p.fail(p.headerLines[i], problem, nil)
+				return p.errorAt(p.headerLines[i], problem, nil)
 			}
 		}
 	}
 	known := slices.Sorted(maps.Keys(names))
-	if at, problem := checkAgentBlocks(p.entries, known); problem != "" {
-		return p.fail(p.headerLines[at], problem, nil)
+	if i, problem := checkAgentBlocks(p.entries, known); problem != "" {
+		return p.errorAt(p.headerLines[i], problem, nil)
 	}
 	p.warnUndeclared(known)
 	p.warnIgnoredGroupBlocks()
 	return nil
 }
 
-func (p *parser) fail(line int, msg string, err error) error {
+func (p *parser) errorAt(line int, msg string, err error) error {
 	return &SyntaxError{File: p.file, Line: line, Msg: msg, Err: err}
 }
 
@@ -334,100 +331,4 @@ func escapeControls(text string) string {
 		}
 	}
 	return out.String()
-}
-
-// Warnings returns likely mistakes that are not errors: malformed headers, blocks for
-// undeclared queue managers, and group displays that plans ignore. They are in file order
-// and begin with file:line. A recorded transcript has none.
-func (t *Transcript) Warnings() []string { return slices.Clone(t.warnings) }
-
-// malformedHeader matches a header prefix that is indented, contains blanks or lacks one
-// ">".
-var malformedHeader = regexp.MustCompile(`^[ \t]*>[ \t]*>[ \t]*>?[ \t]*([A-Za-z][A-Za-z0-9]*)`)
-
-// directives lists the header keywords other than languages.
-var directives = []string{"CLOCK", "QMGR", "QSG", "ZONE", "MEMBER", "ERROR"}
-
-// warnMalformedHeader warns of a line that resembles a header. The line is still treated
-// as text, so that a body can contain anything.
-func (p *parser) warnMalformedHeader(line int, text []byte) {
-	for len(text) > 0 && (text[0] == ' ' || text[0] == '\t') {
-		text = text[1:]
-	}
-	if len(text) == 0 || text[0] != '>' {
-		return
-	}
-	found := malformedHeader.FindSubmatch(text)
-	if found == nil {
-		return
-	}
-	word := strings.ToUpper(string(found[1]))
-	if slices.Contains(directives, word) || mq.Language(word).Known() {
-		p.warn(line, fmt.Sprintf("not a header: a header begins with %s at the start of the line, as in %s %s", headerPrefix, headerPrefix, word))
-	}
-}
-
-// warnUndeclared warns once of each undeclared name in a block or clock. Names are
-// case-sensitive (IBM Docs "Rules for naming IBM MQ objects").
-func (p *parser) warnUndeclared(declared []string) {
-	seen := map[string]bool{}
-	for i, e := range p.entries {
-		name := ""
-		switch e := e.(type) {
-		case *block:
-			name = e.manager
-		case *clock:
-			name = e.manager
-		}
-		if name == "" || seen[name] || slices.Contains(declared, name) {
-			continue
-		}
-		seen[name] = true
-		p.warn(p.headerLines[i], fmt.Sprintf("%s is not declared by a QMGR, QSG or MEMBER line, so plans ignore its data%s", name, suggestName(name, declared)))
-	}
-}
-
-// structureDisplay matches a display of a group's structures or log usage, as normalised
-// by [classify.Canonical], and captures the object name.
-var structureDisplay = regexp.MustCompile(`^DISPLAY (?:CFSTRUCT|CFSTATUS|SMDSCONN|SMDS|USAGE)\b(?:\(([^)]*)\))?`)
-
-// warnIgnoredGroupBlocks warns of blocks that group plans ignore: they query all
-// structures together, and send each query only once.
-func (p *parser) warnIgnoredGroupBlocks() {
-	first := map[queryKey]*block{}
-	for i, e := range p.entries {
-		b, ok := e.(*block)
-		if !ok || !slices.Contains([]mq.Language{mq.MQSC, mq.Job, mq.IDCAMS, mq.DB2}, b.language) {
-			continue
-		}
-		at := b.key()
-		switch found := structureDisplay.FindStringSubmatch(at.text); {
-		case found == nil && b.language == mq.MQSC:
-		case len(found) > 1 && strings.Trim(found[1], "'*") != "":
-			p.warn(p.headerLines[i], fmt.Sprintf("the bundled plugins query (*) and ignore this block; change the header to %s", classify.VerbObject(b.language, b.text)))
-		case first[at] == nil:
-			first[at] = b
-		case !sameResponse(first[at], b):
-			p.warn(p.headerLines[i], "this query has a different response above, and plans use only that one")
-		}
-	}
-}
-
-func (p *parser) warn(line int, text string) {
-	p.lineWarnings = append(p.lineWarnings, lineWarning{line, text})
-}
-
-type lineWarning struct {
-	line int
-	text string
-}
-
-// warnings returns the formatted warnings in file order.
-func (p *parser) warnings() []string {
-	slices.SortStableFunc(p.lineWarnings, func(a, b lineWarning) int { return a.line - b.line })
-	var list []string
-	for _, d := range p.lineWarnings {
-		list = append(list, escapeControls(fmt.Sprintf("%s:%d: %s", p.file, d.line, d.text)))
-	}
-	return list
 }

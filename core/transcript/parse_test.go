@@ -45,29 +45,29 @@ func TestGrammar(t *testing.T) {
 		text string
 		want string
 	}{
-		"comment before the first block":   {"words\n\\words\n# words\n" + header + "a\n", "a\n"},
-		"words after a leading directive":  {">>> CLOCK 2026-05-28T02:00:00Z\nwords\n" + header + "a\n", "a\n"},
-		"comment in a header":              {">>> FILE QM1: /etc/x \t# it's this\na\n", "a\n"},
-		"no comment without blanks around": {">>> FILE QM1: /etc/x#y\nb\n" + header + "a\n", "a\n"},
-		"hash sign in a body":              {header + "# a # b\n", "# a # b\n"},
-		"escaped header prefix":            {header + "\\>>> a\n", ">>> a\n"},
-		"escaped backslash":                {header + "\\\\a\n", "\\a\n"},
-		"backslash within a line":          {header + "C:\\a\n", "C:\\a\n"},
-		"header prefix within a line":      {header + " >>> a\n", " >>> a\n"},
-		"body in a file":                   {">>> FILE QM1: /etc/x = BODY.LOG   # beside\n", "from a file"},
-		"nothing but comment after it":     {">>> FILE QM1: /etc/x = BODY.LOG\n\n# words\n", "from a file"},
-		"BASE64":                           {">>> FILE QM1: /etc/x BASE64\nAAH/\n", "\x00\x01\xff"},
-		"BASE64 in lines":                  {">>> FILE QM1: /etc/x BASE64\nAA\n\nH/\n", "\x00\x01\xff"},
-		"BASE64 in a file":                 {">>> FILE QM1: /etc/x = PACKED BASE64\n", "\x00\x01\xff"},
-		"byte order mark":                  {"\xef\xbb\xbf" + header + "a\n", "a\n"},
-		"carriage returns":                 {">>> FILE QM1: /etc/x\r\na\r\nb\r\n", "a\nb\n"},
-		"last line without an end":         {header + "a", "a\n"},
-		"empty lines belong to the body":   {header + "a\n\n", "a\n\n"},
-		"no body":                          {header, ""},
-		"UTF-8":                            {header + "Gr\u00fc\u00dfe\n", "Gr\u00fc\u00dfe\n"},
-		"a directive ends a body":          {header + "a\n>>> CLOCK 2026-05-28T02:00:00Z\n\n# words\n", "a\n"},
-		"white space in a header":          {">>>  FILE\tQM1 :   /etc/x  \na\n", "a\n"},
-		"equals sign in the query":         {">>> FILE QM1: a = 'b'\nx\n" + header + "a\n", "a\n"},
+		"comment before the first block":       {"words\n\\words\n# words\n" + header + "a\n", "a\n"},
+		"text after a leading directive":       {">>> CLOCK 2026-05-28T02:00:00Z\nwords\n" + header + "a\n", "a\n"},
+		"comment in a header":                  {">>> FILE QM1: /etc/x \t# it's this\na\n", "a\n"},
+		"no comment without blanks around":     {">>> FILE QM1: /etc/x#y\nb\n" + header + "a\n", "a\n"},
+		"hash sign in a body":                  {header + "# a # b\n", "# a # b\n"},
+		"escaped header prefix":                {header + "\\>>> a\n", ">>> a\n"},
+		"escaped backslash":                    {header + "\\\\a\n", "\\a\n"},
+		"backslash within a line":              {header + "C:\\a\n", "C:\\a\n"},
+		"header prefix within a line":          {header + " >>> a\n", " >>> a\n"},
+		"body in a file":                       {">>> FILE QM1: /etc/x = BODY.LOG   # beside\n", "from a file"},
+		"only comments after an attached body": {">>> FILE QM1: /etc/x = BODY.LOG\n\n# words\n", "from a file"},
+		"BASE64":                               {">>> FILE QM1: /etc/x BASE64\nAAH/\n", "\x00\x01\xff"},
+		"BASE64 in lines":                      {">>> FILE QM1: /etc/x BASE64\nAA\n\nH/\n", "\x00\x01\xff"},
+		"BASE64 in a file":                     {">>> FILE QM1: /etc/x = PACKED BASE64\n", "\x00\x01\xff"},
+		"byte order mark":                      {"\xef\xbb\xbf" + header + "a\n", "a\n"},
+		"carriage returns":                     {">>> FILE QM1: /etc/x\r\na\r\nb\r\n", "a\nb\n"},
+		"last line without a newline":          {header + "a", "a\n"},
+		"empty lines belong to the body":       {header + "a\n\n", "a\n\n"},
+		"no body":                              {header, ""},
+		"UTF-8":                                {header + "Gr\u00fc\u00dfe\n", "Gr\u00fc\u00dfe\n"},
+		"a directive ends a body":              {header + "a\n>>> CLOCK 2026-05-28T02:00:00Z\n\n# words\n", "a\n"},
+		"white space in a header":              {">>>  FILE\tQM1 :   /etc/x  \na\n", "a\n"},
+		"equals sign in the query":             {">>> FILE QM1: a = 'b'\nx\n" + header + "a\n", "a\n"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -88,41 +88,41 @@ func TestSyntaxErrors(t *testing.T) {
 		line int
 		want string
 	}{
-		"unknown language":           {"\n>>> RPG QM1: X\n", 2, `"RPG" is neither a language nor a directive`},
-		"lower case language":        {">>> sql QM1: X\n", 1, "neither a language"},
-		"empty header":               {">>>\n", 1, "empty header"},
-		"no queue manager":           {">>> MQSC : DISPLAY QMGR\n", 1, "names no queue manager"},
-		"two words for a name":       {">>> MQSC QM 1: DISPLAY QMGR\n", 1, "one word"},
-		"no query":                   {">>> MQSC QM1\n", 1, "has no query"},
-		"path for a file":            {">>> FILE Q: x = a/b\n", 1, "not a plain file name"},
-		"parent for a file":          {">>> FILE Q: x = ..\n", 1, "not a plain file name"},
-		"backslash for a file":       {">>> FILE Q: x = a\\b\n", 1, "not a plain file name"},
-		"absolute file":              {">>> FILE Q: x = /etc/passwd\n", 1, "not a plain file name"},
-		"two files":                  {">>> FILE Q: x = A = B\n", 1, "has extra text"},
-		"BASE64 twice":               {">>> FILE Q: x BASE64 BASE64\nAAH/\n", 1, "has extra text"},
-		"missing file":               {"\n\n>>> FILE Q: x = GONE\n", 3, "file GONE: file does not exist"},
-		"body under a file":          {">>> FILE Q: x = BODY\na\n", 2, "the body is in the file BODY"},
-		"cut in BASE64":              {">>> FILE Q: x BASE64\nAAH\n", 1, "may be truncated"},
-		"cut at a group":             {">>> FILE Q: x BASE64\nAAH/", 1, "ends inside this BASE64 body"},
-		"cut before BASE64":          {">>> FILE Q: x BASE64\n", 1, "may be truncated"},
-		"not UTF-8":                  {">>> FILE Q: x\na\n\xff\n", 3, "not UTF-8"},
-		"lost backslash":             {">>> FILE Q: x\n\\a\n", 2, `escaped with another \`},
-		"two queue managers":         {">>> QMGR Q ibmi\n>>> QMGR Q zos\n", 2, "Q is declared twice"},
-		"group and manager":          {">>> QMGR Q zos\n>>> QSG Q zos\n", 2, "Q is declared twice"},
-		"platform":                   {">>> QMGR Q vms\n", 1, "vms"},
-		"group not on zos":           {">>> QSG Q ibmi\n", 1, "on zos"},
-		"platform missing":           {">>> QMGR Q\n", 1, "invalid QMGR directive"},
-		"clock without offset":       {">>> CLOCK 2026-05-28T02:00:00\n", 1, "is not a time"},
-		"clock without time":         {">>> CLOCK\n", 1, "invalid CLOCK directive"},
-		"clock with invalid day":     {">>> CLOCK Q 2026-02-30T02:00:00Z\n", 1, "is not a time"},
-		"zone":                       {">>> QMGR Q ibmi\n>>> ZONE Q Europe/Nowhere\n", 2, "zone of Q"},
-		"zone Local":                 {">>> QMGR Q ibmi\n>>> ZONE Q Local\n", 2, "Local"},
-		"zone of undeclared name":    {">>> ZONE Q Europe/Berlin\n", 1, "zone of Q"},
-		"member of undeclared group": {">>> MEMBER Q G active\n", 1, "no QSG line"},
-		"invalid member state":       {">>> QSG G zos\n>>> MEMBER Q G asleep\n", 2, "invalid MEMBER directive"},
-		"member twice":               {">>> QSG G zos\n>>> MEMBER Q G ended\n>>> MEMBER Q G active\n", 3, "twice"},
-		"words after directive":      {">>> FILE Q: x\n>>> CLOCK 2026-05-28T02:00:00Z\nwords\n", 3, "a directive has no body"},
-		"error without language":     {">>> ERROR\n", 1, "neither a language"},
+		"unknown language":                  {"\n>>> RPG QM1: X\n", 2, `"RPG" is neither a language nor a directive`},
+		"lower case language":               {">>> sql QM1: X\n", 1, "neither a language"},
+		"empty header":                      {">>>\n", 1, "empty header"},
+		"no queue manager":                  {">>> MQSC : DISPLAY QMGR\n", 1, "names no queue manager"},
+		"two words for a name":              {">>> MQSC QM 1: DISPLAY QMGR\n", 1, "one word"},
+		"no query":                          {">>> MQSC QM1\n", 1, "has no query"},
+		"path for a file":                   {">>> FILE Q: x = a/b\n", 1, "not a plain file name"},
+		"parent for a file":                 {">>> FILE Q: x = ..\n", 1, "not a plain file name"},
+		"backslash for a file":              {">>> FILE Q: x = a\\b\n", 1, "not a plain file name"},
+		"absolute file":                     {">>> FILE Q: x = /etc/passwd\n", 1, "not a plain file name"},
+		"two files":                         {">>> FILE Q: x = A = B\n", 1, "has extra text"},
+		"BASE64 twice":                      {">>> FILE Q: x BASE64 BASE64\nAAH/\n", 1, "has extra text"},
+		"missing file":                      {"\n\n>>> FILE Q: x = GONE\n", 3, "file GONE: file does not exist"},
+		"body under a file":                 {">>> FILE Q: x = BODY\na\n", 2, "the body is in the file BODY"},
+		"BASE64 truncated inside a group":   {">>> FILE Q: x BASE64\nAAH\n", 1, "may be truncated"},
+		"BASE64 truncated after a group":    {">>> FILE Q: x BASE64\nAAH/", 1, "ends inside this BASE64 body"},
+		"BASE64 truncated after the header": {">>> FILE Q: x BASE64\n", 1, "may be truncated"},
+		"not UTF-8":                         {">>> FILE Q: x\na\n\xff\n", 3, "not UTF-8"},
+		"unescaped backslash":               {">>> FILE Q: x\n\\a\n", 2, `escaped with another \`},
+		"two queue managers":                {">>> QMGR Q ibmi\n>>> QMGR Q zos\n", 2, "Q is declared twice"},
+		"group and manager":                 {">>> QMGR Q zos\n>>> QSG Q zos\n", 2, "Q is declared twice"},
+		"platform":                          {">>> QMGR Q vms\n", 1, "vms"},
+		"group not on zos":                  {">>> QSG Q ibmi\n", 1, "on zos"},
+		"platform missing":                  {">>> QMGR Q\n", 1, "invalid QMGR directive"},
+		"clock without offset":              {">>> CLOCK 2026-05-28T02:00:00\n", 1, "is not a time"},
+		"clock without time":                {">>> CLOCK\n", 1, "invalid CLOCK directive"},
+		"clock with invalid day":            {">>> CLOCK Q 2026-02-30T02:00:00Z\n", 1, "is not a time"},
+		"zone":                              {">>> QMGR Q ibmi\n>>> ZONE Q Europe/Nowhere\n", 2, "zone of Q"},
+		"zone Local":                        {">>> QMGR Q ibmi\n>>> ZONE Q Local\n", 2, "Local"},
+		"zone of undeclared name":           {">>> ZONE Q Europe/Berlin\n", 1, "zone of Q"},
+		"member of undeclared group":        {">>> MEMBER Q G active\n", 1, "no QSG line"},
+		"invalid member state":              {">>> QSG G zos\n>>> MEMBER Q G asleep\n", 2, "invalid MEMBER directive"},
+		"member twice":                      {">>> QSG G zos\n>>> MEMBER Q G ended\n>>> MEMBER Q G active\n", 3, "twice"},
+		"text after a directive":            {">>> FILE Q: x\n>>> CLOCK 2026-05-28T02:00:00Z\nwords\n", 3, "a directive has no body"},
+		"error without language":            {">>> ERROR\n", 1, "neither a language"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -251,22 +251,22 @@ func FuzzParse(f *testing.F) {
 			}
 			return
 		}
-		once := canonicalText(t, first)
-		second, err := Parse("again", strings.NewReader(once), nil)
+		canonical := canonicalText(t, first)
+		second, err := Parse("again", strings.NewReader(canonical), nil)
 		if err != nil {
-			t.Fatalf("cannot parse canonical form: %v\n%s", err, once)
+			t.Fatalf("cannot parse canonical form: %v\n%s", err, canonical)
 		}
-		if diff := cmp.Diff(fmt.Sprintf("%+v", dump(first)), fmt.Sprintf("%+v", dump(second))); diff != "" {
+		if diff := cmp.Diff(fmt.Sprintf("%+v", dumpEntries(first)), fmt.Sprintf("%+v", dumpEntries(second))); diff != "" {
 			t.Fatal(diff)
 		}
-		if reparsed := canonicalText(t, second); reparsed != once {
-			t.Fatal(cmp.Diff(once, reparsed))
+		if reparsed := canonicalText(t, second); reparsed != canonical {
+			t.Fatal(cmp.Diff(canonical, reparsed))
 		}
 	})
 }
 
-// dump formats the entries for comparison.
-func dump(t *Transcript) []string {
+// dumpEntries formats the entries for comparison.
+func dumpEntries(t *Transcript) []string {
 	var out []string
 	for _, e := range t.entries {
 		line := headerLine(e)
@@ -377,9 +377,9 @@ func TestCollectorLayout(t *testing.T) {
 		t.Errorf("targets %+v", targets)
 	}
 	p := got.Player()
-	space := encodeEBCDIC("AMQA000008QMORDERS  20260527140535123")
+	userSpace := encodeEBCDIC("AMQA000008QMORDERS  20260527140535123")
 	for range 2 {
-		if body := mustQuery(t, p, mq.UsrSpc, "ORDERS", "QMORDERS/AMQJRNINF"); body != string(space) {
+		if body := mustQuery(t, p, mq.UsrSpc, "ORDERS", "QMORDERS/AMQJRNINF"); body != string(userSpace) {
 			t.Errorf("user space %x", body)
 		}
 	}
@@ -395,5 +395,49 @@ func TestCollectorLayout(t *testing.T) {
 	}
 	if renamed := mustAnonymise(t, got).Targets(); renamed[0].Library != "QM"+renamed[0].Name || renamed[0].Name == "ORDERS" {
 		t.Errorf("anonymised %+v", renamed)
+	}
+}
+
+func TestErrorsEscapeControlCharacters(t *testing.T) {
+	const escape = "\x1b[31m"
+	for name, text := range map[string]string{
+		"name":            ">>> QMGR A" + escape + " ibmi\n",
+		"zone":            ">>> QMGR A ibmi\n>>> ZONE A Eu" + escape + "rope\n",
+		"language":        ">>> S" + escape + "QL A: x\n",
+		"file":            ">>> SQL A: x = fi" + escape + "le\n",
+		"clock":           ">>> CLOCK 2026" + escape + "\n",
+		"direction mark":  ">>> QMGR A\u202e ibmi\n",
+		"C1 control":      ">>> QMGR A\u009b31m ibmi\n",
+		"hold query":      ">>> QMGR A ibmi\n>>> HOLD A: ho" + escape + "lds\n",
+		"query":           ">>> SQL A: " + escape + "\n",
+		"platform":        ">>> QMGR A ib" + escape + "mi\n",
+		"carriage return": ">>> QMGR A\rB ibmi\n",
+		"line break":      ">>> QMGR A\u2028B ibmi vms\n",
+		"form feed":       ">>> QMGR A\fB ibmi vms\n",
+		"member":          ">>> MEMBER A" + escape + " B active\n",
+		"attachment name": ">>> FILE A: /x = \x07\n",
+	} {
+		_, err := parseText(text, nil)
+		if err == nil || strings.ContainsFunc(err.Error(), func(r rune) bool { return r != ' ' && isControl(r) || r == '\u2028' }) {
+			t.Errorf("%s: %q", name, err)
+		}
+	}
+	_, err := Parse("na"+escape+"me", strings.NewReader(">>> X\n"), nil)
+	if want := `na\x1b[31mme:1: header: "X" is neither a language nor a directive`; err == nil || err.Error() != want {
+		t.Errorf("%q, want %q", err, want)
+	}
+	got, err := Parse("na"+escape+"me", strings.NewReader(">> QMGR A ibmi\n"), nil)
+	if err != nil || len(got.Warnings()) != 1 || strings.Contains(got.Warnings()[0], escape) {
+		t.Errorf("%q, %v", got.Warnings(), err)
+	}
+}
+
+func TestEscapeControls(t *testing.T) {
+	for text, want := range map[string]string{
+		"plain \u00fc \"'\\": "plain \u00fc \"'\\", "\x1b[0m\n": `\x1b[0m\n`, "a\xffb": `a\xffb`, "\ufffd": "\ufffd", "\u202e": `\u202e`,
+	} {
+		if got := escapeControls(text); got != want {
+			t.Errorf("%q became %q, want %q", text, got, want)
+		}
 	}
 }

@@ -32,29 +32,29 @@ var holdReason = regexp.MustCompile(`hold 7 [^})]*`)
 
 func TestAnonymisePreservesJournalPlan(t *testing.T) {
 	for _, path := range []string{"testdata/orders.mqt", "../collector/testdata/orders.mqt", "../../examples/orders.mqt"} {
-		first, err := Open(path)
+		original, err := Open(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		second := mustAnonymise(t, first)
-		got := strings.ReplaceAll(journalPlan(t, second), second.Targets()[0].Name, first.Targets()[0].Name)
-		if diff := cmp.Diff(holdReason.ReplaceAllString(journalPlan(t, first), ""), holdReason.ReplaceAllString(got, "")); diff != "" {
+		anonymised := mustAnonymise(t, original)
+		got := strings.ReplaceAll(journalPlan(t, anonymised), anonymised.Targets()[0].Name, original.Targets()[0].Name)
+		if diff := cmp.Diff(holdReason.ReplaceAllString(journalPlan(t, original), ""), holdReason.ReplaceAllString(got, "")); diff != "" {
 			t.Errorf("%s: %s", path, diff)
 		}
 	}
 }
 
 func TestRecordingReproducesPlan(t *testing.T) {
-	first := openOrders(t)
-	r := NewRecorder(first.Player(), first.Targets())
-	if _, err := ibmi.ReadJournal(t.Context(), r, first.Targets()[0]); err != nil {
+	original := openOrders(t)
+	r := NewRecorder(original.Player(), original.Targets())
+	if _, err := ibmi.ReadJournal(t.Context(), r, original.Targets()[0]); err != nil {
 		t.Fatal(err)
 	}
 	reparsed, err := Parse("again", strings.NewReader(canonicalText(t, r.Transcript())), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(journalPlan(t, first), journalPlan(t, reparsed)); diff != "" {
+	if diff := cmp.Diff(journalPlan(t, original), journalPlan(t, reparsed)); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -15,9 +15,9 @@ import (
 // Player answers queries from a transcript. Like a connection to a real system, it
 // classifies each query first and rejects any that is not a display.
 type Player struct {
-	exact   map[queryKey][]response // by query text
-	general map[queryKey][]response // blocks that name only a verb and object
-	listed  map[string][]response   // LISTCAT ENTRIES blocks, by queue manager
+	exact    map[queryKey][]response // by query text
+	general  map[queryKey][]response // blocks that name only a verb and object
+	listcats map[string][]response   // LISTCAT ENTRIES blocks, by queue manager
 
 	mu     sync.Mutex
 	counts map[queryKey]int // number of times each query was sent
@@ -37,20 +37,20 @@ type response struct {
 
 // Player returns a new player, which starts with the first response to each query.
 func (t *Transcript) Player() *Player {
-	p := &Player{exact: map[queryKey][]response{}, general: map[queryKey][]response{}, listed: map[string][]response{}, counts: map[queryKey]int{}}
-	seen := clocks{}
+	p := &Player{exact: map[queryKey][]response{}, general: map[queryKey][]response{}, listcats: map[string][]response{}, counts: map[queryKey]int{}}
+	latest := clocks{}
 	for _, e := range t.entries {
 		switch e := e.(type) {
 		case *clock:
-			seen[e.manager] = e.at
+			latest[e.manager] = e.t
 		case *block:
-			found := response{block: e, at: seen.of(e.manager)}
+			found := response{block: e, at: latest.of(e.manager)}
 			p.exact[e.key()] = append(p.exact[e.key()], found)
-			if at, ok := e.generalKey(); ok && classify.IsVerbObject(e.language, e.text) {
-				p.general[at] = append(p.general[at], found)
+			if key, ok := e.generalKey(); ok && classify.IsVerbObject(e.language, e.text) {
+				p.general[key] = append(p.general[key], found)
 			}
 			if e.listsEntries() && !e.failed {
-				p.listed[e.manager] = append(p.listed[e.manager], found)
+				p.listcats[e.manager] = append(p.listcats[e.manager], found)
 			}
 		}
 	}
@@ -117,13 +117,13 @@ func (p *Player) next(q mq.Query) (response, bool) {
 	query := block{language: q.Language, manager: q.QueueManager, text: q.Text}
 	key := query.key()
 	responses := p.exact[key]
-	if at, ok := query.generalKey(); ok && len(responses) == 0 {
-		responses = p.general[at]
+	if generalKey, ok := query.generalKey(); ok && len(responses) == 0 {
+		responses = p.general[generalKey]
 	}
 	if len(responses) == 0 {
 		responses = p.exact[queryKey{language: q.Language, manager: q.QueueManager}]
 	}
-	if listed := p.listed[q.QueueManager]; len(responses) == 0 && len(listed) > 0 && query.listsEntries() {
+	if listed := p.listcats[q.QueueManager]; len(responses) == 0 && len(listed) > 0 && query.listsEntries() {
 		return combine(listed), true
 	}
 	if len(responses) == 0 {
@@ -149,8 +149,8 @@ func (b *block) listsEntries() bool {
 // combine concatenates responses. The result has the time of the first.
 func combine(responses []response) response {
 	bodies := make([][]byte, len(responses))
-	for i, a := range responses {
-		bodies[i] = a.block.body
+	for i, r := range responses {
+		bodies[i] = r.block.body
 	}
 	return response{block: &block{body: bytes.Join(bodies, []byte("\n"))}, at: responses[0].at}
 }

@@ -4,13 +4,9 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"strings"
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/google/go-cmp/cmp"
-	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/mq"
 )
@@ -99,15 +95,15 @@ func TestPlayerErrors(t *testing.T) {
 	var unanswered *mq.NoResponseError
 	for _, manager := range []string{"QM2", "qm1"} {
 		if err := query(mq.MQSC, manager, "DISPLAY QMSTATUS"); !errors.As(err, &unanswered) {
-			t.Errorf("of %s: %v, want NotAnswered", manager, err)
+			t.Errorf("queue manager %s: %v, want a NoResponseError", manager, err)
 		}
 	}
 	if err := query(mq.CL, "QM1", "DSPOBJD OBJ(A/B) OBJTYPE(*JRNRCV)"); !errors.As(err, &unanswered) {
-		t.Errorf("no block: %v, want NotAnswered", err)
+		t.Errorf("no block: %v, want a NoResponseError", err)
 	}
 	var refused *mq.RefusedError
 	if err := query(mq.CL, "QM1", "DLTJRNRCV JRNRCV(QMQM1/AMQA000001)"); !errors.As(err, &refused) {
-		t.Errorf("a release: %v, want Refused", err)
+		t.Errorf("delete command: %v, want a RefusedError", err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -124,7 +120,7 @@ func TestResponseTimes(t *testing.T) {
 	p := transcript.Player()
 	for _, test := range []struct{ manager, text, want string }{
 		{"QM1", "DISPLAY QMSTATUS LOG", "0001-01-01T00:00:00Z"}, // before any CLOCK
-		{"QM1", "DISPLAY QMSTATUS LOG", "2026-05-28T02:00:00Z"}, // the general one
+		{"QM1", "DISPLAY QMSTATUS LOG", "2026-05-28T02:00:00Z"}, // the CLOCK without a name
 		{"QM1", "DISPLAY LOG", ""},
 		{"QM2", "DISPLAY QMSTATUS", "2026-05-28T04:00:00Z"},
 	} {
@@ -169,168 +165,6 @@ func TestPlayerIsSafeForConcurrentUse(t *testing.T) {
 	}
 	wg.Wait()
 	if seen["log 1\n"] != 1 || seen["log 2\n"] != 19 {
-		t.Errorf("answers %v", seen)
-	}
-}
-
-// fakeQuerier returns its replies in order, whatever the query.
-type fakeQuerier struct {
-	replies []reply
-	next    int
-}
-
-type reply struct {
-	q    mq.Query
-	body []byte
-	at   time.Time
-	err  error
-}
-
-func (s *fakeQuerier) Query(context.Context, mq.Query) (mq.Response, error) {
-	r := s.replies[s.next]
-	s.next++
-	return mq.Response{Body: r.body, At: r.at}, r.err
-}
-
-// drawReply generates a query with a response, or an error that the format can represent.
-func drawReply(t *rapid.T) reply {
-	q := mq.Query{
-		Language:     rapid.SampledFrom([]mq.Language{mq.MQSC, mq.SQL, mq.File, mq.Hold}).Draw(t, "language"),
-		QueueManager: rapid.SampledFrom([]string{"QM1", "QM2"}).Draw(t, "manager"),
-	}
-	q.Text = map[mq.Language]*rapid.Generator[string]{
-		mq.MQSC: rapid.SampledFrom([]string{"DISPLAY QMSTATUS", "display  QMSTATUS LOG", "DISPLAY QUEUE('A # B')"}),
-		mq.SQL:  rapid.SampledFrom([]string{"QSYS2.ASP_INFO", "QSYS2.ASP_INFO ASP_NUMBER='1'"}),
-		mq.File: rapid.SampledFrom([]string{"/a", "/b c"}),
-		mq.Hold: rapid.Just("holds"),
-	}[q.Language].Draw(t, "text")
-	r := reply{q: q, at: time.Date(2026, 5, 28, 2, 0, rapid.IntRange(0, 3).Draw(t, "second"), 0, time.FixedZone("", 7200))}
-	body := rapid.OneOf(
-		rapid.SliceOf(rapid.Byte()),
-		rapid.Map(rapid.StringMatching(`(>>>|\\|a| )*\n`), func(s string) []byte { return []byte(s) }),
-	).Draw(t, "body")
-	switch rapid.IntRange(0, 4).Draw(t, "kind") {
-	case 0:
-		r.err = &mq.QueryError{Query: q, Body: body}
-	case 1:
-		if !q.Language.ServedByAgent() {
-			r.err = &mq.NoResponseError{Query: q}
-		}
-	default:
-		r.body = body
-	}
-	return r
-}
-
-// Replaying the same queries in order returns the same bodies, and unanswered queries
-// stay unanswered.
-func TestRecordReplayRoundTrip(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		replies := withConstantAgentState(rapid.SliceOfN(rapid.Custom(drawReply), 1, 12).Draw(t, "replies"))
-		r := NewRecorder(&fakeQuerier{replies: replies}, []mq.Target{{Name: "QM1", Platform: mq.IBMi, Zone: "Europe/Berlin"}})
-		for _, reply := range replies {
-			_, _ = r.Query(context.Background(), reply.q)
-		}
-		recorded := r.Transcript()
-		if !strings.Contains(strings.Join(dump(recorded), "\n"), " # ") {
-			reparsed, err := Parse("again", strings.NewReader(canonicalText(t, recorded)), nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			recorded = reparsed
-		}
-		p := recorded.Player()
-		for _, want := range replies {
-			got, err := p.Query(context.Background(), want.q)
-			checkReply(t, want, got, err)
-		}
-	})
-}
-
-// withConstantAgentState makes all agent-state replies identical and for the declared
-// queue manager.
-func withConstantAgentState(replies []reply) []reply {
-	var first *reply
-	for i := range replies {
-		r := &replies[i]
-		if !r.q.Language.ServedByAgent() {
-			continue
-		}
-		if first == nil {
-			first = r
-		}
-		r.body, r.err, r.q.QueueManager = first.body, first.err, "QM1"
-	}
-	return replies
-}
-
-func checkReply(t *rapid.T, want reply, got mq.Response, err error) {
-	var failed, wanted *mq.QueryError
-	switch {
-	case want.err == nil:
-		if err != nil || !bytes.Equal(got.Body, want.body) || !got.At.Equal(want.at) {
-			t.Fatalf("%s: %q at %s, %v; want %q at %s", want.q, got.Body, got.At, err, want.body, want.at)
-		}
-	case errors.As(want.err, &wanted):
-		if !errors.As(err, &failed) || !bytes.Equal(failed.Body, wanted.Body) {
-			t.Fatalf("%s: %v, want %v", want.q, err, want.err)
-		}
-	case err == nil:
-		t.Fatalf("%s: %q, but it was not answered", want.q, got.Body)
-	}
-}
-
-func TestRecorderPassesThrough(t *testing.T) {
-	lost := errors.New("connection lost")
-	q := mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}
-	s := &fakeQuerier{replies: []reply{{body: []byte("x\n")}, {err: lost}, {err: context.Canceled}, {err: &mq.TimeoutError{Query: q, After: time.Second}}}}
-	r := NewRecorder(s, []mq.Target{{Name: "G", Platform: mq.ZOS, Group: true, Members: []string{"QM1"}}})
-	if got, err := r.Query(context.Background(), q); err != nil || string(got.Body) != "x\n" {
-		t.Errorf("%q, %v", got.Body, err)
-	}
-	for _, want := range []error{lost, context.Canceled} {
-		if _, err := r.Query(context.Background(), q); !errors.Is(err, want) {
-			t.Errorf("%v, want %v", err, want)
-		}
-	}
-	_, _ = r.Query(context.Background(), q)
-	want := `# mqhk transcript
->>> QSG G zos
->>> MEMBER QM1 G active
->>> MQSC QM1: DISPLAY QMSTATUS
-x
->>> ERROR MQSC QM1: DISPLAY QMSTATUS
-connection lost
->>> ERROR MQSC QM1: DISPLAY QMSTATUS
-timed out after 1s: MQSC QM1: DISPLAY QMSTATUS
-`
-	if diff := cmp.Diff(want, canonicalText(t, r.Transcript())); diff != "" {
-		t.Error(diff)
-	}
-}
-
-func TestWriteToRejectsUnrepresentableQuery(t *testing.T) {
-	for _, text := range []string{"DISPLAY QUEUE(A) # B", "DISPLAY QMGR = X", "DISPLAY QMGR BASE64", "A\xff"} {
-		transcript := &Transcript{entries: []entry{&block{language: mq.MQSC, manager: "Q", text: text}}}
-		var out bytes.Buffer
-		if n, err := transcript.WriteTo(&out); err == nil || n != 0 || out.Len() != 0 {
-			t.Errorf("%q was written: %s", text, out.String())
-		}
-	}
-}
-
-// Partial HISTORY responses are merged into one block without duplicate rows.
-func TestRecorderMergesHistory(t *testing.T) {
-	parts := &fakeQuerier{replies: []reply{{}, {body: []byte("AT,KIND\n1,a")}, {body: []byte("AT,KIND\n1,a\n2,b\n")}}}
-	r := NewRecorder(parts, []mq.Target{{Name: "QSG1", Platform: mq.ZOS, Group: true}})
-	for _, text := range []string{"samples none:all", "samples a:largest", "samples a:all b:all"} {
-		if _, err := r.Query(t.Context(), mq.Query{Language: mq.History, QueueManager: "QSG1", Text: text}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for _, text := range []string{"segments", "samples b:largest"} {
-		if got := mustQuery(t, r.Transcript().Player(), mq.History, "QSG1", text); got != "AT,KIND\n1,a\n2,b\n" {
-			t.Errorf("%s: %q", text, got)
-		}
+		t.Errorf("response counts: %v", seen)
 	}
 }

@@ -110,11 +110,11 @@ func (r *Recorder) Transcript() *Transcript {
 		}
 		answered[e.key()] = true
 		listed[e.manager] = listed[e.manager] || e.listsEntries()
-		if at, ok := e.generalKey(); ok && classify.IsVerbObject(e.language, e.text) {
-			answered[at] = true
+		if key, ok := e.generalKey(); ok && classify.IsVerbObject(e.language, e.text) {
+			answered[key] = true
 		}
 	}
-	seen := clocks{}
+	latest := clocks{}
 	for i, e := range r.events {
 		if e.language.ServedByAgent() && !r.keepAgentEvent(i) {
 			continue
@@ -125,9 +125,9 @@ func (r *Recorder) Transcript() *Transcript {
 			}
 			e.failed, e.body = true, []byte("not answered\n")
 		}
-		if at := withFixedZone(e.at); !e.at.IsZero() && !sameClock(at, seen[e.manager]) {
-			seen[e.manager] = at
-			t.entries = append(t.entries, &clock{manager: e.manager, at: at})
+		if at := withFixedZone(e.at); !e.at.IsZero() && !sameClock(at, latest[e.manager]) {
+			latest[e.manager] = at
+			t.entries = append(t.entries, &clock{manager: e.manager, t: at})
 		}
 		kept := e.block
 		t.entries = append(t.entries, &kept)
@@ -143,9 +143,9 @@ func (r *Recorder) keepAgentEvent(i int) bool {
 	if !e.isAgentQuery() {
 		return e.failed || len(bytes.TrimSpace(e.body)) > 0
 	}
-	for n, other := range r.events {
+	for j, other := range r.events {
 		sameQuery := other.language == e.language && other.manager == e.manager && other.isAgentQuery() && !other.unanswered
-		if sameQuery && !sameResponse(&other.block, &e.block) && (other.failed && !e.failed || n > i && other.failed == e.failed) {
+		if sameQuery && !sameResponse(&other.block, &e.block) && (other.failed && !e.failed || j > i && other.failed == e.failed) {
 			return false
 		}
 	}
@@ -183,7 +183,7 @@ func declarations(targets []mq.Target) []entry {
 			}
 		}
 		if t.Zone != "" {
-			zones = append(zones, &zone{name: t.Name, area: t.Zone})
+			zones = append(zones, &zone{name: t.Name, location: t.Zone})
 		}
 	}
 	return append(entries, zones...)

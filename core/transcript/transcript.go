@@ -35,7 +35,7 @@ func (b *block) query() mq.Query {
 // empty.
 type clock struct {
 	manager string
-	at      time.Time
+	t       time.Time
 }
 
 // target declares a queue manager (QMGR) or a queue-sharing group (QSG).
@@ -46,7 +46,7 @@ type target struct {
 }
 
 // zone declares the time zone of a system's local timestamps.
-type zone struct{ name, area string }
+type zone struct{ name, location string }
 
 // member declares a queue manager's membership of a queue-sharing group.
 type member struct {
@@ -106,7 +106,7 @@ func (t *Transcript) Clock(manager string) (time.Time, bool) {
 	clocks := clocks{}
 	for _, e := range t.entries {
 		if c, ok := e.(*clock); ok {
-			clocks[c.manager] = c.at
+			clocks[c.manager] = c.t
 		}
 	}
 	at := clocks.of(manager)
@@ -127,7 +127,7 @@ func (t *Transcript) zones() map[string]string {
 	zones := map[string]string{}
 	for _, e := range t.entries {
 		if z, ok := e.(*zone); ok {
-			zones[z.name] = z.area
+			zones[z.name] = z.location
 		}
 	}
 	return zones

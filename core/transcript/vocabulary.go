@@ -36,9 +36,9 @@ var vocabulary = wordSet(`
 	SMDS-USED SMDS-TOTAL SMDS-ALLOCATED SMDS-EXTENTS STRUCTURE-USED BACKUP-SIZE
 	INFO WARNING SEVERE MQ_LOG BACKUP OFFLINE UNKNOWN COMPLETE INCOMPLETE VALID INVALID`)
 
-// enumerated lists the attributes whose values are MQ keywords. A vocabulary word is kept
-// there even if an object has the same name.
-var enumerated = wordSet(`STATUS STATE TYPE LOGTYPE UOWSTATE UOWTYPE APPLTYPE CMDSERV CHINIT STANDBY HA LDAPCONN PLATFORM PERMIT MODE
+// enumeratedAttributes lists the attributes whose values are MQ keywords. A vocabulary
+// word is kept there even if an object has the same name.
+var enumeratedAttributes = wordSet(`STATUS STATE TYPE LOGTYPE UOWSTATE UOWTYPE APPLTYPE CMDSERV CHINIT STANDBY HA LDAPCONN PLATFORM PERMIT MODE
 	RETAINED IMGSCHED QTYPE CHLTYPE TRPTYPE DEFTYPE USAGE GET PUT MONQ URTYPE ASTATE CONNOPTS OBJTYPE QSGDISP`)
 
 // versionAttributes hold numbers that look like addresses.

@@ -52,7 +52,7 @@ func writeEntry(out *bytes.Buffer, e entry) error {
 func headerLine(e entry) string {
 	switch e := e.(type) {
 	case *clock:
-		return strings.Join(strings.Fields("CLOCK "+e.manager+" "+e.at.Format(time.RFC3339Nano)), " ")
+		return strings.Join(strings.Fields("CLOCK "+e.manager+" "+e.t.Format(time.RFC3339Nano)), " ")
 	case *target:
 		word := "QMGR"
 		if e.group {
@@ -60,7 +60,7 @@ func headerLine(e entry) string {
 		}
 		return fmt.Sprintf("%s %s %s", word, e.name, e.platform)
 	case *zone:
-		return fmt.Sprintf("ZONE %s %s", e.name, e.area)
+		return fmt.Sprintf("ZONE %s %s", e.name, e.location)
 	case *member:
 		state := "ended"
 		if e.active {
@@ -86,7 +86,7 @@ func headerLine(e entry) string {
 // checkRoundTrip checks that line parses back to e.
 func checkRoundTrip(line string, e entry) error {
 	h, err := parseHeader(" " + line)
-	if err == nil && utf8.ValidString(line) && !strings.ContainsAny(line, "\r\n") && h.attach == "" && sameHeader(h.entry, e) {
+	if err == nil && utf8.ValidString(line) && !strings.ContainsAny(line, "\r\n") && h.attachment == "" && sameHeader(h.entry, e) {
 		return nil
 	}
 	if b, ok := e.(*block); ok {

@@ -155,7 +155,7 @@ func (a *app) setGroupOptions(ctx context.Context, options *collector.Options, f
 		if !found {
 			continue
 		}
-		if err := g.SetDataSets(name, generic); err != nil {
+		if err := g.AddDataSets(name, generic); err != nil {
 			return cliutil.Usagef("--structure: %w", err)
 		}
 	}

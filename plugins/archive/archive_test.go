@@ -25,7 +25,7 @@ const (
 func TestDescribe(t *testing.T) {
 	d := Plugin{Version: "1.2.3"}.Describe()
 	if d.Name != Name || d.Version != "1.2.3" || !strings.HasSuffix(d.Doc, ".") || !slices.Equal(d.Platforms, []mq.Platform{mq.Multiplatforms, mq.ZOS}) {
-		t.Errorf("%+v", d)
+		t.Errorf("description: %+v", d)
 	}
 	for _, language := range d.Languages {
 		if !language.Known() {
@@ -34,7 +34,7 @@ func TestDescribe(t *testing.T) {
 	}
 	for _, f := range d.Schema.Fields {
 		if f.Name == "" || !strings.HasSuffix(f.Doc, ".") || f.Default == nil || f.Kind != schema.Bool && f.Min >= f.Max {
-			t.Errorf("%+v", f)
+			t.Errorf("setting lacks a name, documentation, default or range: %+v", f)
 		}
 	}
 	config, err := schema.New(d.Schema, nil)
@@ -73,14 +73,14 @@ func (a recordingHost) Query(ctx context.Context, q mq.Query) (mq.Response, erro
 // list.
 func TestLanguagesAreDescribed(t *testing.T) {
 	for _, file := range []string{"images.mqt", "media_lag.mqt", "awaiting_archive.mqt", "log_type_missing.mqt"} {
-		script := openTestdata(t, file)
+		tr := openTestdata(t, file)
 		config, err := schema.New(Plugin{}.Describe().Schema, map[string]any{"behind": int64(1), "record_images": true})
 		if err != nil {
 			t.Fatal(err)
 		}
-		host := recordingHost{plantest.NewHost(script.Player()), t, map[mq.Language]bool{}}
+		host := recordingHost{plantest.NewHost(tr.Player()), t, map[mq.Language]bool{}}
 		request := plantest.Bundled[1]
-		request.Target, request.Config, request.Round = script.Targets()[0], config, 1
+		request.Target, request.Config, request.Round = tr.Targets()[0], config, 1
 		plan, err := Plugin{}.Plan(t.Context(), request, host)
 		if err != nil {
 			t.Fatal(err)
@@ -108,7 +108,7 @@ func TestUnknownLogTypeReportedOnce(t *testing.T) {
 		}
 	}
 	if count != 1 || len(plan.Actions) > 0 {
-		t.Errorf("%d times, %d actions", count, len(plan.Actions))
+		t.Errorf("the finding was reported %d times, with %d actions; want once and none", count, len(plan.Actions))
 	}
 }
 
@@ -116,11 +116,11 @@ func TestUnknownLogTypeReportedOnce(t *testing.T) {
 func TestPlanIsCancelled(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	script := openTestdata(t, "number_wrap.mqt")
+	tr := openTestdata(t, "number_wrap.mqt")
 	request := plantest.Bundled[0]
-	request.Target = script.Targets()[0]
-	if plan, err := (Plugin{}).Plan(ctx, request, plantest.NewHost(script.Player())); err == nil {
-		t.Errorf("%+v", plan)
+	request.Target = tr.Targets()[0]
+	if plan, err := (Plugin{}).Plan(ctx, request, plantest.NewHost(tr.Player())); err == nil {
+		t.Errorf("cancelled Plan returned no error: %+v", plan)
 	}
 }
 
@@ -151,20 +151,20 @@ func TestSamePlanAtTheWrap(t *testing.T) {
 func TestSameFindingsAtTheWrap(t *testing.T) {
 	const first, last = 100, 130
 	text := readTestdata(t, "long_unit_of_work.mqt")
-	shifted := func(by int) *transcript.Transcript {
+	shifted := func(offset int) *transcript.Transcript {
 		var names []string
 		for n := first; n <= last; n++ {
-			names = append(names, mq.ExtentName(n), mq.ExtentName(n+by))
+			names = append(names, mq.ExtentName(n), mq.ExtentName(n+offset))
 		}
 		return plantest.Parse(t, strings.NewReplacer(names...).Replace(text))
 	}
-	findings := func(by int) (list []string) {
-		var back []string
+	findings := func(offset int) (list []string) {
+		var originalNames []string
 		for n := first; n <= last; n++ {
-			back = append(back, mq.ExtentName(n+by), mq.ExtentName(n))
+			originalNames = append(originalNames, mq.ExtentName(n+offset), mq.ExtentName(n))
 		}
-		for _, f := range planTranscript(t, shifted(by), plantest.Bundled[0], nil).Findings {
-			list = append(list, string(f.Code)+" "+strings.NewReplacer(back...).Replace(f.Text))
+		for _, f := range planTranscript(t, shifted(offset), plantest.Bundled[0], nil).Findings {
+			list = append(list, string(f.Code)+" "+strings.NewReplacer(originalNames...).Replace(f.Text))
 		}
 		return list
 	}
@@ -173,8 +173,8 @@ func TestSameFindingsAtTheWrap(t *testing.T) {
 		t.Fatal("the scenario has no findings to compare")
 	}
 	rapid.Check(t, func(rt *rapid.T) {
-		by := rapid.OneOf(rapid.IntRange(10_000_000-last, 10_000_000-first), rapid.IntRange(0, 9_999_999)).Draw(rt, "shift")
-		if got := findings(by); !slices.Equal(got, want) {
+		offset := rapid.OneOf(rapid.IntRange(10_000_000-last, 10_000_000-first), rapid.IntRange(0, 9_999_999)).Draw(rt, "shift")
+		if got := findings(offset); !slices.Equal(got, want) {
 			rt.Fatalf("%s\nwant %s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 		}
 	})

@@ -9,13 +9,13 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 )
 
-// example is the transcript used in the README.
-const example = "../../examples/qm1.mqt"
+// examplePath is the transcript used in the README.
+const examplePath = "../../examples/qm1.mqt"
 
 // Under each of the three bundled policies, the example must give the results that its
 // comments and the README describe.
 func TestExample(t *testing.T) {
-	script, err := transcript.Open(example)
+	tr, err := transcript.Open(examplePath)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -24,7 +24,7 @@ func TestExample(t *testing.T) {
 		{"992-002 archive+delete, 003-008 keep", "foreign-files file-system-filling"},
 		{"992-005 hold, 006-008 keep", "foreign-files report-only file-system-filling"},
 	} {
-		plan := planTranscript(t, script, plantest.Bundled[i], nil)
+		plan := planTranscript(t, tr, plantest.Bundled[i], nil)
 		if got := plantest.Verdicts(plan); got != want.verdicts {
 			t.Errorf("%s\n got %s\nwant %s", plantest.Bundled[i].Retention.Strategy, got, want.verdicts)
 		}
@@ -47,25 +47,25 @@ func sameWords(a, b string) bool {
 // The edits that the example suggests must have the described effect under the
 // conservative policy.
 func TestExampleVariations(t *testing.T) {
-	text, err := os.ReadFile(example)
+	text, err := os.ReadFile(examplePath)
 	if err != nil {
 		t.Fatal(err)
 	}
 	original := string(text)
-	_, second, _ := strings.Cut(original, "amqhlctl.lfh")
+	_, afterListing, _ := strings.Cut(original, "amqhlctl.lfh")
 	for name, test := range map[string]struct{ text, verdicts, code string }{
 		"the media point moves":             {strings.ReplaceAll(original, "MEDIALOG(S9999997.LOG)                  A", "MEDIALOG(S0000001.LOG)                  A"), "992-000 delete, 001-008 keep", ""},
 		"an extent is missing":              {removeLine(original, "S9999998.LOG 16785408"), "992-996 hold, 997 keep, 998 lost, 999-008 keep", "extent-missing"},
 		"archive log management":            {strings.ReplaceAll(original, "LogManagement=Manual\nS", "LogManagement=Archive\nS"), "992-008 keep", "queue-manager-removes"},
 		"conflicting log types":             {strings.ReplaceAll(original, "LogType=LINEAR", "LogType=CIRCULAR"), "992-996 hold, 997-008 keep", "log-kind-unknown"},
 		"qm.ini missing":                    {removeBetween(original, ">>> FILE QM1: /var/mqm/qmgrs", "# It runs"), "992-996 hold, 997-008 keep", "log-kind-unknown"},
-		"restart recovery point moves back": {strings.Replace(original, second, strings.Replace(second, "RECLOG(S0000003.LOG)", "RECLOG(S9999996.LOG)", 1), 1), "992-996 hold, 997-008 keep", "recovery-point-went-back"},
+		"restart recovery point moves back": {strings.Replace(original, afterListing, strings.Replace(afterListing, "RECLOG(S0000003.LOG)", "RECLOG(S9999996.LOG)", 1), 1), "992-996 hold, 997-008 keep", "recovery-point-went-back"},
 	} {
-		script, err := transcript.Parse(name, strings.NewReader(test.text), nil)
+		tr, err := transcript.Parse(name, strings.NewReader(test.text), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		plan := planTranscript(t, script, plantest.Bundled[0], nil)
+		plan := planTranscript(t, tr, plantest.Bundled[0], nil)
 		if got := plantest.Verdicts(plan); got != test.verdicts || !strings.Contains(plantest.Codes(plan), test.code) {
 			t.Errorf("%s: %s (%s), want %s (%s)", name, got, plantest.Codes(plan), test.verdicts, test.code)
 		}

@@ -49,7 +49,7 @@ func withoutBlock(t *testing.T, text, header string) string {
 }
 
 // planWithImages plans the transcript in text with record_images set.
-func planWithImages(t *testing.T, text string, round int, settings map[string]any, earlier ...plugins.Result) plugins.Plan {
+func planWithImages(t *testing.T, text string, round int, settings map[string]any, previousResults ...plugins.Result) plugins.Plan {
 	t.Helper()
 	all := map[string]any{"record_images": true}
 	for name, value := range settings {
@@ -57,7 +57,7 @@ func planWithImages(t *testing.T, text string, round int, settings map[string]an
 	}
 	request := plantest.Bundled[0]
 	request.Retention.MaxPercent = 0 // max_percent is not under test
-	request.Round, request.PreviousResults = round, earlier
+	request.Round, request.PreviousResults = round, previousResults
 	return planTranscript(t, plantest.Parse(t, text), request, all)
 }
 
@@ -71,12 +71,12 @@ func imageFindings(plan plugins.Plan) []finding.Finding {
 func TestImagesPrecedeDeletes(t *testing.T) {
 	plan := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil)
 	if got, want := plantest.Actions(plan), "command-1; delete-1 100; delete-2 101 after delete-1; delete-3 102 after delete-2; delete-4 103 after delete-3"; got != want || !plan.Replan {
-		t.Fatalf("again %v\n got %s\nwant %s", plan.Replan, got, want)
+		t.Fatalf("replan %v\n got %s\nwant %s", plan.Replan, got, want)
 	}
 	record := plan.Actions[0]
 	if record.Command != (plugins.Command{Language: mq.CTL, QueueManager: "QM1", Text: `rcdmqimg -m QM1 -t all "*"`}) || record.Timeout != time.Hour ||
 		record.Object != "QM1" || !slices.Equal(record.Items, []string{"media S0000104.LOG", "current S0000130.LOG", "zone Europe/Berlin"}) {
-		t.Errorf("%+v", record)
+		t.Errorf("image action: %+v", record)
 	}
 	if class, _, err := classify.Classify(record.Command.Language, record.Command.Text); class != classify.Change || err != nil {
 		t.Errorf("%s is %s, %v", record.Command.Text, class, err)
@@ -98,7 +98,7 @@ func TestImagesPrecedeDeletes(t *testing.T) {
 func TestNoImagesInSecondRound(t *testing.T) {
 	plan := planWithImages(t, readTestdata(t, "images_after.mqt"), 2, nil, plugins.Result{Action: "command-1", State: plugins.Done, Evidence: "the media recovery point is in S0000130.LOG"})
 	if got := plantest.Verdicts(plan); got != "100-129 delete, 130-133 keep" || plan.Replan || len(imageFindings(plan)) > 0 {
-		t.Errorf("again %v, %s, %v", plan.Replan, got, imageFindings(plan))
+		t.Errorf("replan %v, verdicts %s, findings %v", plan.Replan, got, imageFindings(plan))
 	}
 	for evidence, want := range map[string]string{
 		"exit code 132":           "QM1: rcdmqimg: failed: exit code 132: an object is damaged",
@@ -106,10 +106,10 @@ func TestNoImagesInSecondRound(t *testing.T) {
 	} {
 		plan := planWithImages(t, readTestdata(t, "images.mqt"), 2, nil, plugins.Result{Action: "delete-1", State: plugins.Failed}, plugins.Result{Action: "command-1", State: plugins.Failed, Evidence: evidence})
 		if found := imageFindings(plan); len(found) != 1 || found[0] != finding.New(finding.ImagesFailed, "%s", want) || plan.Replan {
-			t.Errorf("again %v, %v", plan.Replan, found)
+			t.Errorf("replan %v, findings %v", plan.Replan, found)
 		}
 		if got := plantest.Verdicts(plan); got != "100-103 delete, 104-130 keep" {
-			t.Error(got)
+			t.Errorf("verdicts: %s", got)
 		}
 	}
 }
@@ -153,7 +153,7 @@ func TestImagesSkipped(t *testing.T) {
 			}
 			if test.code == "" {
 				if len(found) > 0 {
-					t.Errorf("%v", found)
+					t.Errorf("unexpected findings: %v", found)
 				}
 				return
 			}
@@ -165,7 +165,7 @@ func TestImagesSkipped(t *testing.T) {
 	// Without queue sizes, the log since the media recovery point serves as the upper
 	// bound.
 	if plan := planWithImages(t, noSizes, 1, nil); !plan.Replan {
-		t.Errorf("%v", imageFindings(plan))
+		t.Errorf("no images without queue sizes: %v", imageFindings(plan))
 	}
 }
 
@@ -194,7 +194,7 @@ func TestImagesUnderFastStartup(t *testing.T) {
 	request := plantest.Bundled[1]
 	plan := planTranscript(t, openTestdata(t, "images.mqt"), request, map[string]any{"record_images": true})
 	if !plan.Replan || plan.Decision.Rule.Strategy != recovery.FastStartup {
-		t.Fatalf("%v", imageFindings(plan))
+		t.Fatalf("no images: %v", imageFindings(plan))
 	}
 	if text := plantest.Text(plan, finding.AfterImages); !strings.Contains(text, "up to 31") || !strings.Contains(text, "28 (") {
 		t.Error(text)

@@ -15,17 +15,17 @@ import (
 
 // planTranscript plans the first target of a transcript, filling in the request's target,
 // config and round.
-func planTranscript(t *testing.T, script *transcript.Transcript, request plugins.Request, settings map[string]any) plugins.Plan {
+func planTranscript(t *testing.T, tr *transcript.Transcript, request plugins.Request, settings map[string]any) plugins.Plan {
 	t.Helper()
 	config, err := schema.New(Plugin{}.Describe().Schema, settings)
 	if err != nil {
 		t.Fatal(err)
 	}
-	request.Target, request.Config = script.Targets()[0], config
+	request.Target, request.Config = tr.Targets()[0], config
 	if request.Round == 0 {
 		request.Round = 1
 	}
-	plan, err := Plugin{}.Plan(t.Context(), request, plantest.NewHost(script.Player()))
+	plan, err := Plugin{}.Plan(t.Context(), request, plantest.NewHost(tr.Player()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,19 +34,20 @@ func planTranscript(t *testing.T, script *transcript.Transcript, request plugins
 
 func openTestdata(t *testing.T, file string) *transcript.Transcript {
 	t.Helper()
-	script, err := transcript.Open(filepath.Join("testdata", file))
+	tr, err := transcript.Open(filepath.Join("testdata", file))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return script
+	return tr
 }
 
 // Each transcript describes its scenario in its comments, and is planned under the three
-// bundled policies.
+// bundled policies. See [plantest.Verdicts] for the notation of the verdicts.
 func TestScenarios(t *testing.T) {
 	const managed, lagging = "queue-manager-removes", "media-point-not-moving pinned-by-queue"
 	tests := []struct {
-		file  string
+		file string
+		// verdicts, one entry per policy; an empty entry is not checked
 		want  [3]string
 		codes [3]string // an empty entry repeats the first
 	}{
@@ -105,17 +106,17 @@ func checkAction(t *testing.T, plan plugins.Plan, a plugins.Action) {
 			continue
 		}
 		kind := manager.Verdicts[i].Kind
-		fits := map[plugins.Kind]bool{
+		matchesVerdict := map[plugins.Kind]bool{
 			plugins.KindDelete:       kind.Deletes(),
 			plugins.KindArchive:      kind == recovery.ArchiveDelete || kind == recovery.Archive,
 			plugins.KindMarkArchived: kind == recovery.Archive,
 		}
-		if !fits[a.Kind] || s.State == recovery.Current || s.State == recovery.Reuse || s.State == recovery.Empty {
+		if !matchesVerdict[a.Kind] || s.State == recovery.Current || s.State == recovery.Reuse || s.State == recovery.Empty {
 			t.Errorf("%s of %s, which is %s: %s", a.Kind, s.ID, s.State, kind)
 		}
 		if a.Fingerprint == "" || a.Fingerprint != s.Fingerprint || a.Object != "/var/mqm/log/QM1/active/"+s.ID.Name ||
 			a.QueueManager != "QM1" || a.Reason == "" || (a.Store != "") != (a.Kind == plugins.KindArchive) {
-			t.Errorf("%+v", a)
+			t.Errorf("action does not match its extent: %+v", a)
 		}
 		return
 	}
@@ -123,26 +124,27 @@ func checkAction(t *testing.T, plan plugins.Plan, a plugins.Action) {
 }
 
 // An archive action waits for nothing. A delete waits for its own copy and the previous
-// delete; mark-archived waits only for its own copy.
+// delete; mark-archived waits only for its own copy. See [plantest.Actions] for the
+// notation.
 func TestScenarioActions(t *testing.T) {
-	vault := plantest.Bundled[1]
-	saved := vault
-	saved.Retention.Strategy = recovery.Conservative
+	fastStartup := plantest.Bundled[1]
+	conservativeWithStore := fastStartup
+	conservativeWithStore.Retention.Strategy = recovery.Conservative
 	tests := []struct {
 		file    string
 		request plugins.Request
 		want    string
 	}{
 		{"number_wrap.mqt", plantest.Bundled[0], "delete-1 995; delete-2 996 after delete-1; delete-3 997 after delete-2"},
-		{"number_wrap.mqt", saved, "archive-1 995; delete-2 995 after archive-1; archive-3 996; delete-4 996 after archive-3 delete-2; archive-5 997; delete-6 997 after archive-5 delete-4"},
+		{"number_wrap.mqt", conservativeWithStore, "archive-1 995; delete-2 995 after archive-1; archive-3 996; delete-4 996 after archive-3 delete-2; archive-5 997; delete-6 997 after archive-5 delete-4"},
 		{"number_wrap.mqt", plantest.Bundled[2], ""},
-		{"media_lag_automatic.mqt", vault, ""},
-		{"native_ha.mqt", vault, ""},
-		{"log_type_missing.mqt", vault, ""},
-		{"log_type_replicated.mqt", vault, ""},
+		{"media_lag_automatic.mqt", fastStartup, ""},
+		{"native_ha.mqt", fastStartup, ""},
+		{"log_type_missing.mqt", fastStartup, ""},
+		{"log_type_replicated.mqt", fastStartup, ""},
 		{"awaiting_archive.mqt", plantest.Bundled[0], ""},
-		{"awaiting_archive.mqt", vault, "archive-1 127; mark-archived-2 127 after archive-1; archive-3 128; mark-archived-4 128 after archive-3; archive-5 129; mark-archived-6 129 after archive-5"},
-		{"awaiting_archive_copied.mqt", vault, "mark-archived-1 127; archive-2 128; mark-archived-3 128 after archive-2; archive-4 129; mark-archived-5 129 after archive-4"},
+		{"awaiting_archive.mqt", fastStartup, "archive-1 127; mark-archived-2 127 after archive-1; archive-3 128; mark-archived-4 128 after archive-3; archive-5 129; mark-archived-6 129 after archive-5"},
+		{"awaiting_archive_copied.mqt", fastStartup, "mark-archived-1 127; archive-2 128; mark-archived-3 128 after archive-2; archive-4 129; mark-archived-5 129 after archive-4"},
 		{"awaiting_archive.mqt", plantest.Bundled[2], "archive-1 127; mark-archived-2 127 after archive-1; archive-3 128; mark-archived-4 128 after archive-3; archive-5 129; mark-archived-6 129 after archive-5"},
 	}
 	for _, test := range tests {

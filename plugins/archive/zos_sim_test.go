@@ -37,17 +37,17 @@ func (h historyHost) Query(ctx context.Context, q mq.Query) (mq.Response, error)
 	if !q.Language.ServedByAgent() {
 		return h.Group.Query(ctx, q)
 	}
-	var answer mq.Response
+	var response mq.Response
 	if q.Language == mq.Note && q.QueueManager != "QSG1" {
-		answer.Body = []byte("ID,AT,KIND,POSITION,TEXT\n")
+		response.Body = []byte("ID,AT,KIND,POSITION,TEXT\n")
 		for i, b := range h.PageSetBackups {
 			if h.generations == 0 && i < len(h.PageSetBackups)-2 {
 				continue
 			}
-			answer.Body = fmt.Appendf(answer.Body, "%d,%s,pageset-backup,%016X,restart=%016[3]X\n", i+1, b.At.Format(time.RFC3339), b.RestartRBA[q.QueueManager])
+			response.Body = fmt.Appendf(response.Body, "%d,%s,pageset-backup,%016X,restart=%016[3]X\n", i+1, b.At.Format(time.RFC3339), b.RestartRBA[q.QueueManager])
 		}
 	}
-	return answer, nil
+	return response, nil
 }
 
 // prune deletes or migrates everything that the plugin plans, without the host's deletion
@@ -74,9 +74,9 @@ func (h historyHost) prune(t *testing.T) (deleted int) {
 			if action.Kind == plugins.KindArchive {
 				language, statement, success = mq.TSO, "HMIGRATE '"+action.Segment.Name+"'", "ARC1000I"
 			}
-			answer, err := h.Group.Submit(mq.Query{Language: language, QueueManager: action.QueueManager, Text: statement})
-			if err != nil || !strings.Contains(string(answer.Body), success) {
-				t.Fatalf("%s: %v\n%s", statement, err, answer.Body)
+			response, err := h.Group.Submit(mq.Query{Language: language, QueueManager: action.QueueManager, Text: statement})
+			if err != nil || !strings.Contains(string(response.Body), success) {
+				t.Fatalf("%s: %v\n%s", statement, err, response.Body)
 			}
 		}
 		deleted += len(plan.Actions)

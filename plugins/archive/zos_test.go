@@ -18,7 +18,7 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// example is the transcript used in the README.
+// groupExample is the transcript of a queue-sharing group used in the README.
 const groupExample = "../../examples/qsg1.mqt"
 
 // exampleText returns the example, with QMA1's archive logs retained as long as those of
@@ -45,10 +45,10 @@ var noExpiration = []string{"EXPIRATION------2026.161", "EXPIRATION------0000.00
 
 func planText(t *testing.T, text string, strategy recovery.Strategy) plugins.Plan {
 	t.Helper()
-	script := plantest.Parse(t, text)
+	tr := plantest.Parse(t, text)
 	request := newGroupRequest(t, strategy, nil)
-	request.Target = script.Targets()[0]
-	plan, err := Plugin{}.Plan(t.Context(), request, plantest.NewHost(script.Player()))
+	request.Target = tr.Targets()[0]
+	plan, err := Plugin{}.Plan(t.Context(), request, plantest.NewHost(tr.Player()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,24 +56,24 @@ func planText(t *testing.T, text string, strategy recovery.Strategy) plugins.Pla
 }
 
 // In the example, each member has one unneeded range under a two-week retention. Without
-// the retention it is deleted.
+// the retention it is deleted. "2:1" is copy 2 of the first archive log.
 func TestGroupExample(t *testing.T) {
 	plan := planText(t, exampleText(t), recovery.Conservative)
 	if len(plan.Actions) > 0 || !strings.Contains(plantest.Text(plan, finding.ArchivesSkipped), "6 (1.5 GiB) are still under retention") {
-		t.Errorf("%s\n%v", plantest.ArchiveLogs(plan), plan.Findings)
+		t.Errorf("under retention: actions %s\nfindings %v", plantest.ArchiveLogs(plan), plan.Findings)
 	}
 	plan = planText(t, exampleText(t, noExpiration...), recovery.Conservative)
 	if got := plantest.ArchiveLogs(plan); got != "2:1" || len(plan.Actions) != 3 || plan.Objects[0].Verdict != "may go" || plan.Objects[0].Attributes["in_this_run"] != "3 data sets, 768.0 MiB" {
-		t.Errorf("%s\n%v\n%v", got, plan.Findings, plan.Objects[0])
+		t.Errorf("without retention: actions %s\nfindings %v\nsummary %v", got, plan.Findings, plan.Objects[0])
 	}
 	// Unedited, QMA1's archive logs expire today although its page set backup needs them.
 	plan = planText(t, exampleText(t, "EXPIRATION------2026.161", "EXPIRATION------2026.148"), recovery.Conservative)
 	if plantest.Severity(plan, finding.ArchiveExpiresEarly) != "critical" || len(plan.Actions) > 0 {
-		t.Errorf("%v", plan.Findings)
+		t.Errorf("expiring today: findings %v", plan.Findings)
 	}
 	plan = planText(t, exampleText(t), recovery.FastStartup)
 	if len(plan.Actions) != 3 || plan.Actions[0].Kind != plugins.KindArchive || plan.Objects[0].Verdict != "may be moved" {
-		t.Errorf("%+v", plan.Actions)
+		t.Errorf("fast-startup: actions %+v", plan.Actions)
 	}
 }
 
@@ -81,17 +81,17 @@ func TestGroupExample(t *testing.T) {
 // query blocks deletion.
 func TestGroupQueries(t *testing.T) {
 	text := exampleText(t, noExpiration...)
-	script := plantest.Parse(t, text)
+	tr := plantest.Parse(t, text)
 	request := newGroupRequest(t, recovery.Conservative, nil)
-	request.Target = script.Targets()[0]
-	host := countingHost{plantest.NewHost(script.Player()), map[mq.Query]int{}}
+	request.Target = tr.Targets()[0]
+	host := countingHost{plantest.NewHost(tr.Player()), map[mq.Query]int{}}
 	if plan, err := (Plugin{}).Plan(t.Context(), request, host); err != nil || len(plan.Actions) != 3 {
-		t.Fatalf("%+v, %v", plan.Actions, err)
+		t.Fatalf("actions %+v, error %v; want 3 actions", plan.Actions, err)
 	}
 	d := Plugin{}.Describe()
 	for q, n := range host.count {
 		if n != 1 || !slices.Contains(d.Languages, q.Language) {
-			t.Errorf("%d times: %s", n, q)
+			t.Errorf("query was sent %d times or uses an undeclared language: %s", n, q)
 		}
 		if class, _, err := classify.Classify(q.Language, q.Text); q.Language == mq.MQSC && (class != classify.Display || err != nil) {
 			t.Errorf("%s is %s, %v", q, class, err)

@@ -90,18 +90,18 @@ type planner struct {
 }
 
 func newPlanner(group *zos.Group, request plugins.Request) planner {
-	v := planner{group: group, request: request, clock: newClock(group.Observed, request.Target.Zone), readiness: map[string]readiness{}}
-	checker := newReadinessChecker(group, v.clock, checkOptions{
+	pl := planner{group: group, request: request, clock: newClock(group.Observed, request.Target.Zone), readiness: map[string]readiness{}}
+	checker := newReadinessChecker(group, pl.clock, checkOptions{
 		interval:   request.Config.Duration("interval"),
 		stuckAfter: request.Config.Duration("stuck_after"),
 		rate:       request.Config.Int("recovery_rate"),
 	})
 	for _, s := range group.Structures {
 		if isRecoverable, known := s.Recoverable(); isRecoverable || !known {
-			v.readiness[s.Name] = checker.check(s)
+			pl.readiness[s.Name] = checker.check(s)
 		}
 	}
-	return v
+	return pl
 }
 
 // clock holds the observation time and the zone of local timestamps. All members of a
@@ -138,11 +138,11 @@ const maxClockSkew = 2 * time.Minute
 // age returns the age of a local timestamp. It returns false if the observation time is
 // unknown or the timestamp is in the future.
 func (c clock) age(s mq.Timestamp) (time.Duration, bool) {
-	at := c.toTime(s)
-	if at.IsZero() {
+	t := c.toTime(s)
+	if t.IsZero() {
 		return 0, false
 	}
-	age := c.now.Sub(at)
+	age := c.now.Sub(t)
 	return max(age, 0), age >= -maxClockSkew
 }
 

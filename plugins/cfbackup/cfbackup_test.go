@@ -28,11 +28,11 @@ func TestConformance(t *testing.T) {
 func TestDescribe(t *testing.T) {
 	d := Plugin{Version: "1.2.3"}.Describe()
 	if d.Name != Name || d.Version != "1.2.3" || !slices.Equal(d.Platforms, []mq.Platform{mq.ZOS}) || !slices.Equal(d.Actions, []plugins.Kind{plugins.KindCommand}) {
-		t.Errorf("%+v", d)
+		t.Errorf("description: %+v", d)
 	}
 	for _, f := range d.Schema.Fields {
 		if f.Name == "" || !strings.HasSuffix(f.Doc, ".") || f.Default == nil {
-			t.Errorf("%+v", f)
+			t.Errorf("setting lacks a name, documentation or default: %+v", f)
 		}
 	}
 	for _, invalid := range []map[string]any{{"interval": 25 * time.Hour}, {"exclint": 29 * time.Second}, {"exclint": 601 * time.Second}, {"nearly_empty": int64(0)}, {"recover": true}} {
@@ -46,8 +46,8 @@ func TestWindow(t *testing.T) {
 	for text, want := range map[string][3]bool{ // at 21:59, 22:00 and 04:59
 		"22:00-05:00": {false, true, true}, "21:00-22:00": {true, false, false}, " 4:00 - 5:00 ": {false, false, true},
 	} {
-		m, err := parseWindow(text)
-		got := [3]bool{m.contains(21*time.Hour + 59*time.Minute), m.contains(22 * time.Hour), m.contains(4*time.Hour + 59*time.Minute)}
+		w, err := parseWindow(text)
+		got := [3]bool{w.contains(21*time.Hour + 59*time.Minute), w.contains(22 * time.Hour), w.contains(4*time.Hour + 59*time.Minute)}
 		if err != nil || got != want {
 			t.Errorf("%q: %v, %v", text, got, err)
 		}
@@ -81,16 +81,16 @@ func (a countingHost) Query(ctx context.Context, q mq.Query) (mq.Response, error
 
 // Each query is sent once, is read-only and uses a language that Describe lists.
 func TestQueries(t *testing.T) {
-	script := plantest.Parse(t, exampleText(t))
-	host := countingHost{plantest.NewHost(script.Player()), t, map[mq.Query]int{}}
-	plan, err := Plugin{}.Plan(t.Context(), newRequest(t, script, withBackupMember(nil)), host)
+	tr := plantest.Parse(t, exampleText(t))
+	host := countingHost{plantest.NewHost(tr.Player()), t, map[mq.Query]int{}}
+	plan, err := Plugin{}.Plan(t.Context(), newRequest(t, tr, withBackupMember(nil)), host)
 	if err != nil || len(plan.Actions) != 2 {
-		t.Fatalf("%+v, %v", plan.Actions, err)
+		t.Fatalf("actions %+v, error %v; want 2 actions", plan.Actions, err)
 	}
 	d := Plugin{}.Describe()
 	for q, n := range host.count {
 		if n != 1 || !slices.Contains(d.Languages, q.Language) {
-			t.Errorf("%d times: %s", n, q)
+			t.Errorf("query was sent %d times or uses an undeclared language: %s", n, q)
 		}
 	}
 }
@@ -109,7 +109,7 @@ func TestFailedQuery(t *testing.T) {
 	}
 	plan := planText(t, ">>> CLOCK 2026-05-28T02:00:00+02:00\n>>> QSG QSG1 zos\n>>> MEMBER QMA1 QSG1 active\n", withBackupMember(nil))
 	if len(plan.Actions) > 0 || plan.Objects[0].Verdict != "not known" {
-		t.Errorf("%s", dumpPlan(plan))
+		t.Errorf("plan without any responses:\n%s", dumpPlan(plan))
 	}
 }
 
@@ -153,15 +153,15 @@ func TestOverdueBackup(t *testing.T) {
 func TestCancelledOrStandalone(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	script := plantest.Parse(t, exampleText(t))
-	request := newRequest(t, script, withBackupMember(nil))
-	if plan, err := (Plugin{}).Plan(ctx, request, plantest.NewHost(script.Player())); err == nil {
-		t.Errorf("%+v", plan)
+	tr := plantest.Parse(t, exampleText(t))
+	request := newRequest(t, tr, withBackupMember(nil))
+	if plan, err := (Plugin{}).Plan(ctx, request, plantest.NewHost(tr.Player())); err == nil {
+		t.Errorf("cancelled Plan returned no error: %+v", plan)
 	}
 	request.Target = mq.Target{Name: "QM01", Platform: mq.ZOS}
-	plan, err := Plugin{}.Plan(t.Context(), request, plantest.NewHost(script.Player()))
+	plan, err := Plugin{}.Plan(t.Context(), request, plantest.NewHost(tr.Player()))
 	if err != nil || len(plan.Actions)+len(plan.Findings)+len(plan.Objects) > 0 {
-		t.Errorf("%+v, %v", plan, err)
+		t.Errorf("plan for a stand-alone queue manager: %+v, %v", plan, err)
 	}
 }
 
@@ -169,22 +169,22 @@ func TestTaskOverridesBackupMember(t *testing.T) {
 	g := newGroup()
 	pl := plannerFor(t, &g, nil)
 	if pl.request.Target.Backup = "QMA1"; pl.dedicatedMember() != "QMA1" {
-		t.Error(pl.dedicatedMember())
+		t.Errorf("backup member is %s, want the target's QMA1", pl.dedicatedMember())
 	}
 	pl = plannerFor(t, &g, withBackupMember(nil))
 	if pl.request.Target.Backup = "QMA1"; pl.dedicatedMember() != "QMBK" {
-		t.Error(pl.dedicatedMember())
+		t.Errorf("backup member is %s, want the task's QMBK", pl.dedicatedMember())
 	}
 }
 
 // BenchmarkPlan plans the largest supported group.
 func BenchmarkPlan(b *testing.B) {
 	text := string(zostest.Transcript(zostest.Group(zostest.Size{Members: 32, Structures: 63, Archives: 500}), zostest.CommandServer))
-	script := plantest.Parse(b, text)
-	request := newRequest(b, script, map[string]any{"backup_queue_manager": "QMBK"})
+	tr := plantest.Parse(b, text)
+	request := newRequest(b, tr, map[string]any{"backup_queue_manager": "QMBK"})
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := (Plugin{}).Plan(b.Context(), request, plantest.NewHost(script.Player())); err != nil {
+		if _, err := (Plugin{}).Plan(b.Context(), request, plantest.NewHost(tr.Player())); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -42,11 +42,11 @@ func (p Plugin) Confirm(ctx context.Context, action plugins.Action, host plugins
 	if err != nil {
 		return plugins.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
-	facts, check := zos.Structures|zos.Backups|zos.Messages, base.checkBackup
+	requiredData, check := zos.Structures|zos.Backups|zos.Messages, base.checkBackup
 	if verb == "ARCHIVE LOG" {
-		facts, check = zos.Logs, base.checkArchiveLog
+		requiredData, check = zos.Logs, base.checkArchiveLog
 	}
-	group, err := zos.Read(ctx, host, base.target(), facts)
+	group, err := zos.Read(ctx, host, base.target(), requiredData)
 	if err != nil {
 		return plugins.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
@@ -111,11 +111,11 @@ func (b baseline) checkChangedBackup(current zos.Backup, member string) plugins.
 // checkFailure looks for a failure message that the member logged after planning.
 // Messages can be suppressed, so the absence of one proves nothing.
 func (b baseline) checkFailure(g *zos.Group, s *zos.Structure, member string) (plugins.Result, bool) {
-	all := slices.DeleteFunc(failureMessages(g, s.Name, member), func(e zos.Event) bool { return e.At.Format(stampLayout) <= b.lastFailure })
-	if len(all) == 0 {
+	newFailures := slices.DeleteFunc(failureMessages(g, s.Name, member), func(e zos.Event) bool { return e.At.Format(stampLayout) <= b.lastFailure })
+	if len(newFailures) == 0 {
 		return plugins.Result{}, false
 	}
-	last := all[len(all)-1]
+	last := newFailures[len(newFailures)-1]
 	text := fmt.Sprintf("%s at %s: %s", last.ID, last.At, last.Text)
 	if strings.HasPrefix(last.ID, "CSQE106") {
 		return plugins.Result{State: plugins.Failed, Evidence: text + "; " + explainReason(last.Values["REASON"], s.Name, member)}, true
@@ -276,13 +276,13 @@ func formatStamp(s mq.Timestamp) string {
 // stampLayout keeps full precision and sorts chronologically as a string.
 const stampLayout = "2006-01-02T15:04:05.000"
 
-// cause explains a reason code of CSQE106E.
-type cause struct{ meaning, remedy string }
+// failureCause explains a reason code of CSQE106E.
+type failureCause struct{ meaning, remedy string }
 
-// causes lists the reason codes of failed backups (IBM MQ reason codes X'C5' and X'D1',
-// APAR PH56833, IBM technote 707913). None is retried within the run: the cause must be
-// fixed first.
-var causes = map[string]cause{
+// failureCauses lists the reason codes of failed backups (IBM MQ reason codes X'C5' and
+// X'D1', APAR PH56833, IBM technote 707913). None is retried within the run: the cause
+// must be fixed first.
+var failureCauses = map[string]failureCause{
 	"00C50D00": {"a shared message data set is unavailable", "issue START SMDSCONN(*) CFSTRUCT({structure}) CMDSCOPE({member}), and see CSQE222E for why the allocation failed"},
 	"00C50006": {"the queue manager is not connected to Db2", "check Db2, and issue RESUME QMGR FACILITY(DB2) if the connection was suspended"},
 	"00C50012": {"the structure is full", "drain its queues or enlarge it"},
@@ -294,7 +294,7 @@ var causes = map[string]cause{
 }
 
 func explainReason(reason, structure, member string) string {
-	c, ok := causes[strings.ToUpper(reason)]
+	c, ok := failureCauses[strings.ToUpper(reason)]
 	if !ok {
 		return fmt.Sprintf("reason %s; see the IBM MQ documentation", orNotKnown(reason))
 	}

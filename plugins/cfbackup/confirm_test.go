@@ -22,6 +22,7 @@ func findAction(t *testing.T, plan plugins.Plan, prefix string) plugins.Action {
 }
 
 const (
+	// Fragments of the example transcript that the tests replace.
 	backupRow  = "QMNAME(QMBK)\nBKUPTIME(01.57.00)\nBKUPDATE(2026-05-28)\nBKUPSIZE(0)\nBKUPSRBA(0000001C03551EAC)\nBKUPERBA(0000001C035A8504)"
 	syslogEnd  = ">>> HISTORY QSG1"
 	summaryRow = "CFSTATUS(APPSTR1)\nTYPE(SUMMARY)\nCFTYPE(APPL)\nSTATUS(ACTIVE)"
@@ -39,10 +40,11 @@ func syslogLine(at, text string) string {
 // Failures come from console messages.
 func TestConfirmBackup(t *testing.T) {
 	action := findAction(t, planText(t, exampleText(t), withBackupMember(nil)), "BACKUP CFSTRUCT(APPSTR1)")
-	moved := strings.NewReplacer("01.57.00", "02.00.40", "BKUPSRBA(0000001C03551EAC)", "BKUPSRBA(0000001C03900000)", "BKUPERBA(0000001C035A8504)", "BKUPERBA(0000001C03990000)").Replace(backupRow)
+	newBackupRow := strings.NewReplacer("01.57.00", "02.00.40", "BKUPSRBA(0000001C03551EAC)", "BKUPSRBA(0000001C03900000)", "BKUPERBA(0000001C035A8504)", "BKUPERBA(0000001C03990000)").Replace(backupRow)
 	failed := "CSQE106E !QMBK CSQELBK1 Unable to backup structure APPSTR1, reason=00C50D00"
 	inUse := "CSQE101I !QMBK CSQERCFT Unable to backup or recover structure APPSTR1, structure in use"
 	tests := map[string]struct {
+		// alternating old and new text in the example
 		changes  []string
 		state    plugins.State
 		evidence string
@@ -50,9 +52,9 @@ func TestConfirmBackup(t *testing.T) {
 		"unchanged":                            {nil, plugins.Pending, "is unchanged"},
 		"only accepted":                        {[]string{syslogEnd, syslogLine("02:00:10", "CSQ9022I !QMBK CSQELRBK ' BACKUP CFSTRUCT' NORMAL COMPLETION")}, plugins.Pending, ""},
 		"only the time changed":                {[]string{"BKUPTIME(01.57.00)", "BKUPTIME(02.00.40)"}, plugins.Pending, ""},
-		"new backup":                           {[]string{backupRow, moved}, plugins.Done, "QMBK 0000001C03900000 to 0000001C03990000"},
-		"new backup in the same second":        {[]string{backupRow, strings.Replace(moved, "02.00.40", "01.57.00", 1)}, plugins.Done, ""},
-		"another member took it":               {[]string{backupRow, strings.Replace(moved, "QMBK", "QMA1", 1)}, plugins.Done, "taken by QMA1 instead of QMBK"},
+		"new backup":                           {[]string{backupRow, newBackupRow}, plugins.Done, "QMBK 0000001C03900000 to 0000001C03990000"},
+		"new backup in the same second":        {[]string{backupRow, strings.Replace(newBackupRow, "02.00.40", "01.57.00", 1)}, plugins.Done, ""},
+		"another member took it":               {[]string{backupRow, strings.Replace(newBackupRow, "QMBK", "QMA1", 1)}, plugins.Done, "taken by QMA1 instead of QMBK"},
 		"older backup by another member":       {[]string{backupRow, strings.NewReplacer("QMBK", "QMA1", "01.57.00", "00.57.00").Replace(backupRow)}, plugins.Unknown, "reverted to an older one"},
 		"another member, no time":              {[]string{backupRow, strings.NewReplacer("QMBK", "QMA1", "01.57.00", " ").Replace(shiftRBAs(backupRow))}, plugins.Unknown, "may have reverted"},
 		"older backup":                         {[]string{backupRow, strings.NewReplacer("1C03551EAC", "1C03451EAC", "1C035A8504", "1C034A8504").Replace(backupRow)}, plugins.Unknown, "reverted to an older one"},
@@ -64,16 +66,16 @@ func TestConfirmBackup(t *testing.T) {
 		"still in use":                         {[]string{syslogEnd, syslogLine("02:00:10", inUse), summaryRow, strings.Replace(summaryRow, "ACTIVE", "INRECOVER", 1)}, plugins.Failed, "INRECOVER"},
 		"the member died":                      {[]string{"QMBK   3 !QMBK    ACTIVE", "QMBK   3 !QMBK    FAILED"}, plugins.Failed, "00C510AB"},
 		"no response":                          {[]string{">>> MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)", ">>> ERROR MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)"}, plugins.Unknown, "did not report"},
-		"new backup despite a failure message": {[]string{backupRow, moved, syslogEnd, syslogLine("02:00:10", failed)}, plugins.Done, ""},
+		"new backup despite a failure message": {[]string{backupRow, newBackupRow, syslogEnd, syslogLine("02:00:10", failed)}, plugins.Done, ""},
 		"different RBA width":                  {[]string{"BKUPSRBA(0000001C03551EAC)\nBKUPERBA(0000001C035A8504)", "BKUPSRBA(001C03551EAC)\nBKUPERBA(001C035A8504)"}, plugins.Pending, ""},
 		"upper-case message":                   {[]string{syslogEnd, syslogLine("02:00:10", strings.ToUpper(failed))}, plugins.Failed, "00C50D00"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			script := plantest.Parse(t, exampleText(t, test.changes...))
-			got, err := Plugin{}.Confirm(t.Context(), action, plantest.NewHost(script.Player()))
+			tr := plantest.Parse(t, exampleText(t, test.changes...))
+			got, err := Plugin{}.Confirm(t.Context(), action, plantest.NewHost(tr.Player()))
 			if err != nil || got.State != test.state || !strings.Contains(got.Evidence, test.evidence) || got.Action != action.ID {
-				t.Errorf("%+v, %v", got, err)
+				t.Errorf("Confirm = %+v, %v", got, err)
 			}
 			if got.State == plugins.Pending && got.PollAfter <= 0 {
 				t.Error("pending result has no poll interval")
@@ -90,12 +92,12 @@ func TestConfirmIgnoresOldFailure(t *testing.T) {
 	action := findAction(t, planText(t, before, withBackupMember(nil)), "BACKUP CFSTRUCT(APPSTR1)")
 	got, err := Plugin{}.Confirm(t.Context(), action, plantest.NewHost(plantest.Parse(t, before).Player()))
 	if err != nil || got.State != plugins.Pending {
-		t.Errorf("%+v, %v", got, err)
+		t.Errorf("Confirm = %+v, %v; want pending", got, err)
 	}
 	first := findAction(t, planText(t, exampleText(t), withBackupMember(nil)), "BACKUP CFSTRUCT(APPSTR1)")
 	again := findAction(t, planText(t, exampleText(t, "CLOCK 2026-05-28T02:00:00", "CLOCK 2026-05-28T02:20:00"), withBackupMember(nil)), "BACKUP CFSTRUCT(APPSTR1)")
 	if fmt.Sprint(first.Items) != fmt.Sprint(again.Items) {
-		t.Errorf("%v\n%v", first.Items, again.Items)
+		t.Errorf("the items changed with the planning time:\n%v\n%v", first.Items, again.Items)
 	}
 	if fmt.Sprint(first.Items) == fmt.Sprint(action.Items) {
 		t.Error("the failure does not show in the items")
@@ -106,15 +108,15 @@ func TestConfirmIgnoresOldFailure(t *testing.T) {
 func TestConfirmArchiveLog(t *testing.T) {
 	plan := planText(t, exampleText(t), withBackupMember(map[string]any{"recovery_set": true}))
 	action := findAction(t, plan, "ARCHIVE LOG CMDSCOPE(QMA1)")
-	one, two := "MQP.QMA1.LOGCOPY1.DS01\n", "MQP.QMA1.LOGCOPY2.DS01\n"
-	next := []string{"   " + one, "   " + strings.Replace(one, "DS01", "DS02", 1), "   " + two, "   " + strings.Replace(two, "DS01", "DS02", 1)}
+	copy1, copy2 := "MQP.QMA1.LOGCOPY1.DS01\n", "MQP.QMA1.LOGCOPY2.DS01\n"
+	logSwitch := []string{"   " + copy1, "   " + strings.Replace(copy1, "DS01", "DS02", 1), "   " + copy2, "   " + strings.Replace(copy2, "DS01", "DS02", 1)}
 	for name, test := range map[string]struct {
 		changes []string
 		state   plugins.State
 	}{
 		"not switched": {nil, plugins.Pending},
-		"switched":     {next, plugins.Done},
-		"not archived": {append([]string{"Full logs to offload - 0 of 4", "Full logs to offload - 1 of 4"}, next...), plugins.Pending},
+		"switched":     {logSwitch, plugins.Done},
+		"not archived": {append([]string{"Full logs to offload - 0 of 4", "Full logs to offload - 1 of 4"}, logSwitch...), plugins.Pending},
 		"no response":  {[]string{">>> MQSC QSG1: DISPLAY LOG CMDSCOPE(*)", ">>> ERROR MQSC QSG1: DISPLAY LOG CMDSCOPE(*)"}, plugins.Unknown},
 	} {
 		got, err := Plugin{}.Confirm(t.Context(), action, plantest.NewHost(plantest.Parse(t, exampleText(t, test.changes...)).Player()))
@@ -125,7 +127,7 @@ func TestConfirmArchiveLog(t *testing.T) {
 }
 
 func TestConfirmRejectsInvalidAction(t *testing.T) {
-	good := findAction(t, planText(t, exampleText(t), withBackupMember(nil)), "BACKUP")
+	valid := findAction(t, planText(t, exampleText(t), withBackupMember(nil)), "BACKUP")
 	for name, change := range map[string]func(*plugins.Action){
 		"another command": func(a *plugins.Action) { a.Command.Text = "ALTER SMDS(QMA1) CFSTRUCT(APPSTR1) DSBUFS(10)" },
 		"no command":      func(a *plugins.Action) { a.Command.Text = "" },
@@ -135,7 +137,7 @@ func TestConfirmRejectsInvalidAction(t *testing.T) {
 			a.Items = []string{"group QSG1", "qmname QMBK", "bkupsrba 1C0", "bkuperba 1C1"}
 		},
 	} {
-		a := good
+		a := valid
 		change(&a)
 		if got, err := (Plugin{}).Confirm(t.Context(), a, plantest.NewHost(plantest.Parse(t, exampleText(t)).Player())); err == nil {
 			t.Errorf("%s: %+v", name, got)

@@ -12,8 +12,8 @@ import (
 
 func (pl planner) findings(sched schedule) []finding.Finding {
 	var found []finding.Finding
-	for _, p := range sched.structures {
-		found = append(found, pl.structureFindings(p)...)
+	for _, plan := range sched.structures {
+		found = append(found, pl.structureFindings(plan)...)
 	}
 	found = append(found, pl.coverageFindings(sched)...)
 	found = append(found, pl.backlogFindings(sched)...)
@@ -27,35 +27,35 @@ func (pl planner) newFinding(code finding.Code, format string, args ...any) find
 	return finding.ForTarget(pl.group.Name, code, format, args...)
 }
 
-func (pl planner) structureFindings(p structurePlan) []finding.Finding {
-	s := p.structure
+func (pl planner) structureFindings(plan structurePlan) []finding.Finding {
+	s := plan.structure
 	r, ok := pl.readiness[s.Name]
 	if !ok {
 		return nil
 	}
 	found := pl.structureFailureFindings(s, r)
-	switch never := s.Backup.Known && s.Backup.Status == zos.None; {
-	case never:
+	switch neverBackedUp := s.Backup.Known && s.Backup.Status == zos.None; {
+	case neverBackedUp:
 		found = append(found, pl.newFinding(finding.NeverBackedUp, "%s is recoverable but was never backed up", s.Name))
 	case r.answer == no:
 		found = append(found, pl.newFinding(finding.RecoverWouldFail, "%s: %s", s.Name, strings.Join(r.reasons, "; ")))
 	case r.answer == notKnown:
 		found = append(found, pl.newFinding(finding.RecoverabilityUnknown, "%s: %s", s.Name, strings.Join(r.reasons, "; ")))
 	}
-	switch warn, critical := pl.isOverdue(s); {
+	switch warn, critical := pl.checkOverdue(s); {
 	case critical:
 		found = append(found, pl.newFinding(finding.BackupDayOld, "%s: its last backup ended at %s, %s ago", s.Name, s.Backup.EndedAt, formatDuration(r.age)))
 	case warn:
 		found = append(found, pl.newFinding(finding.BackupLate, "%s: its last backup ended at %s, %s ago; the interval is %s",
 			s.Name, s.Backup.EndedAt, formatDuration(r.age), formatDuration(pl.request.Config.Duration("interval"))))
 	}
-	switch p.disposition {
+	switch plan.disposition {
 	case busy:
-		found = append(found, pl.newFinding(finding.BackupRunning, "%s: %s", s.Name, p.reason))
+		found = append(found, pl.newFinding(finding.BackupRunning, "%s: %s", s.Name, plan.reason))
 	case stuck:
-		found = append(found, pl.newFinding(finding.BackupStuck, "%s: %s", s.Name, p.reason))
+		found = append(found, pl.newFinding(finding.BackupStuck, "%s: %s", s.Name, plan.reason))
 	case blocked, undetermined:
-		found = append(found, pl.newFinding(finding.BackupBlocked, "%s: %s", s.Name, p.reason))
+		found = append(found, pl.newFinding(finding.BackupBlocked, "%s: %s", s.Name, plan.reason))
 	}
 	return append(found, pl.backupFailureFindings(s)...)
 }
@@ -124,11 +124,11 @@ func (pl planner) structureFailureFindings(s zos.Structure, r readiness) []findi
 // CFSTRUCT(*) skips the latter silently.
 func (pl planner) coverageFindings(sched schedule) []finding.Finding {
 	var excluded, covered []string
-	for _, p := range sched.structures {
-		if p.disposition == notRecoverable {
-			excluded = append(excluded, fmt.Sprintf("%s (%s)", p.structure.Name, unrecoverableAttribute(p.structure)))
+	for _, plan := range sched.structures {
+		if plan.disposition == notRecoverable {
+			excluded = append(excluded, fmt.Sprintf("%s (%s)", plan.structure.Name, unrecoverableAttribute(plan.structure)))
 		} else {
-			covered = append(covered, p.structure.Name)
+			covered = append(covered, plan.structure.Name)
 		}
 	}
 	slices.Sort(excluded)
@@ -169,17 +169,17 @@ func (pl planner) memberFindings(sched schedule) []finding.Finding {
 	if !sched.hasEligibleMember() {
 		return append(found, pl.newFinding(finding.NoBackupMember, "%s", pl.explainNoMember(sched)))
 	}
-	for _, p := range sched.candidates {
-		if sched.imageBytes[p.name] == 0 {
+	for _, member := range sched.candidates {
+		if sched.imageBytes[member.name] == 0 {
 			continue
 		}
-		if p.name != pl.dedicatedMember() {
+		if member.name != pl.dedicatedMember() {
 			reason := sched.candidate(pl.dedicatedMember()).problems()
 			if reason == "" {
 				reason = "it cannot back up all structures"
 			}
-			found = append(found, pl.newFinding(finding.FallbackMemberUsed, "%s takes backups instead of %s: %s", p.name, describeDedicated(pl.dedicatedMember()), reason))
-		} else if text := describeTraffic(pl.group, p.name); text != "" {
+			found = append(found, pl.newFinding(finding.FallbackMemberUsed, "%s takes backups instead of %s: %s", member.name, describeDedicated(pl.dedicatedMember()), reason))
+		} else if text := describeTraffic(pl.group, member.name); text != "" {
 			found = append(found, pl.newFinding(finding.BackupMemberHasTraffic, "%s", text))
 		}
 	}
@@ -197,16 +197,16 @@ func describeDedicated(name string) string {
 // members that could.
 func (pl planner) explainNoMember(sched schedule) string {
 	var parts []string
-	for _, p := range sched.candidates {
-		parts = append(parts, p.name+" cannot take backups: "+p.problems())
+	for _, member := range sched.candidates {
+		parts = append(parts, member.name+" cannot take backups: "+member.problems())
 	}
 	if len(parts) == 0 {
 		parts = append(parts, "no backup member is configured; set backup_queue_manager")
 	}
 	var others []string
-	for _, m := range pl.group.Members {
-		if p := pl.evaluateMember(m.Name); p.isEligible() && !slices.ContainsFunc(sched.candidates, func(q candidate) bool { return q.name == p.name }) {
-			others = append(others, m.Name)
+	for _, observed := range pl.group.Members {
+		if member := pl.evaluateMember(observed.Name); member.isEligible() && !slices.ContainsFunc(sched.candidates, func(configured candidate) bool { return configured.name == member.name }) {
+			others = append(others, observed.Name)
 		}
 	}
 	if len(others) > 0 {
@@ -231,11 +231,11 @@ func (pl planner) riskFindings() []finding.Finding {
 }
 
 func (pl planner) intervalAdvice() string {
-	every, ok := maxBackupInterval(pl.group)
-	if !ok || every <= 0 {
+	interval, ok := maxBackupInterval(pl.group)
+	if !ok || interval <= 0 {
 		return ""
 	}
-	return "; back up at least every " + formatDuration(every)
+	return "; back up at least every " + formatDuration(interval)
 }
 
 // recoverySetFindings reports on the last shipped recovery set and on the one that this

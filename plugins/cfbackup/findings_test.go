@@ -12,7 +12,7 @@ import (
 
 // Each situation gives its finding; a healthy group gives only routine ones.
 func TestFindings(t *testing.T) {
-	event := func(g *zos.Group, id string, age time.Duration, values map[string]string) {
+	addEvent := func(g *zos.Group, id string, age time.Duration, values map[string]string) {
 		g.Log = append(g.Log, zos.Event{Member: "QMBK", ID: id, Structure: "APP1", At: mq.Timestamp{Time: g.Now.Add(-age)}, Values: values})
 	}
 	tests := map[string]struct {
@@ -25,9 +25,9 @@ func TestFindings(t *testing.T) {
 		"never backed up":    {nil, func(g *zos.Group) { g.Structures[0].Backup = zos.Backup{Known: true, Status: zos.None} }, finding.NeverBackedUp, "APP1"},
 		"a log is gone":      {nil, func(g *zos.Group) { moveBackupToArchive(g); uncatalogue(&g.Members[2], 5) }, finding.RecoverWouldFail, "the log of QMBK"},
 		"a BSDS not read":    {nil, func(g *zos.Group) { g.Members[0].BSDS = nil }, finding.RecoverabilityUnknown, "QMA1"},
-		"failed since":       {nil, func(g *zos.Group) { event(g, "CSQE106E", 0, map[string]string{"REASON": "00C510AB"}) }, finding.BackupFailed, "enlarge the region of QMBK"},
+		"backup failed":      {nil, func(g *zos.Group) { addEvent(g, "CSQE106E", 0, map[string]string{"REASON": "00C510AB"}) }, finding.BackupFailed, "enlarge the region of QMBK"},
 		"running":            {nil, func(g *zos.Group) { g.Structures[0].Status = zos.InBackup }, finding.BackupRunning, "APP1"},
-		"stuck":              {nil, func(g *zos.Group) { g.Structures[0].Status = zos.InBackup; event(g, "CSQE120I", 2*time.Hour, nil) }, finding.BackupStuck, "QMBK has been backing it up"},
+		"stuck":              {nil, func(g *zos.Group) { g.Structures[0].Status = zos.InBackup; addEvent(g, "CSQE120I", 2*time.Hour, nil) }, finding.BackupStuck, "QMBK has been backing it up"},
 		"structure failed":   {nil, func(g *zos.Group) { g.Structures[0].Status = zos.Failed }, finding.StructureFailed, "APP1 has failed. To recover it, issue RECOVER CFSTRUCT(APP1) TYPE(NORMAL)"},
 		"suspended":          {nil, func(g *zos.Group) { g.Members[1].Log.Suspended = zos.Yes }, finding.LogWriteSuspended, "QMA2"},
 		"no eligible member": {nil, func(g *zos.Group) { g.Members[2].Status = zos.MemberFailed }, finding.NoBackupMember, "eligible but not configured: QMA1, QMA2"},
@@ -47,7 +47,7 @@ func TestFindings(t *testing.T) {
 					texts = append(texts, f.Text)
 				}
 				if test.code == "" && !routine[f.Code] {
-					t.Errorf("%+v", f)
+					t.Errorf("unexpected finding: %+v", f)
 				}
 			}
 			if test.code != "" && !strings.Contains(strings.Join(texts, "\n"), test.want) || test.code != "" && len(texts) == 0 {
@@ -63,7 +63,7 @@ func TestFailureBeforeLastBackupIsIgnored(t *testing.T) {
 	g.Log = []zos.Event{{Member: "QMBK", ID: "CSQE106E", Structure: "APP1", At: mq.Timestamp{Time: g.Now.Add(-2 * time.Minute)}}}
 	pl := plannerFor(t, &g, withBackupMember(nil))
 	if got := pl.backupFailureFindings(g.Structures[0]); len(got) > 0 {
-		t.Errorf("%+v", got)
+		t.Errorf("unexpected findings: %+v", got)
 	}
 }
 

@@ -39,21 +39,21 @@ func FuzzPlan(f *testing.F) {
 		f.Add(strings.ReplaceAll(text, "000", "FFF"), true)
 	}
 	f.Add(">>> QSG QSG1 zos\n", true)
-	f.Fuzz(func(t *testing.T, text string, set bool) {
-		script, err := transcript.Parse("group.mqt", strings.NewReader(text), nil)
-		if err != nil || len(script.Targets()) == 0 || !script.Targets()[0].Group {
+	f.Fuzz(func(t *testing.T, text string, recoverySet bool) {
+		tr, err := transcript.Parse("group.mqt", strings.NewReader(text), nil)
+		if err != nil || len(tr.Targets()) == 0 || !tr.Targets()[0].Group {
 			return
 		}
-		config, err := schema.New(Plugin{}.Describe().Schema, map[string]any{"backup_queue_manager": "QMBK", "stand_in": []string{"M60A"}, "recovery_set": set})
+		config, err := schema.New(Plugin{}.Describe().Schema, map[string]any{"backup_queue_manager": "QMBK", "stand_in": []string{"M60A"}, "recovery_set": recoverySet})
 		if err != nil {
 			t.Fatal(err)
 		}
-		request := plugins.Request{Target: script.Targets()[0], Config: config, Round: 1}
-		plan, err := Plugin{}.Plan(t.Context(), request, plantest.NewHost(script.Player()))
+		request := plugins.Request{Target: tr.Targets()[0], Config: config, Round: 1}
+		plan, err := Plugin{}.Plan(t.Context(), request, plantest.NewHost(tr.Player()))
 		if err != nil {
 			return // not a z/OS group
 		}
-		again, err := Plugin{}.Plan(t.Context(), request, plantest.NewHost(script.Player()))
+		again, err := Plugin{}.Plan(t.Context(), request, plantest.NewHost(tr.Player()))
 		if diff := cmp.Diff(plan, again); err != nil || diff != "" {
 			t.Errorf("the second plan differs: %v %s", err, diff)
 		}
@@ -62,9 +62,11 @@ func FuzzPlan(f *testing.F) {
 		}
 		earlier := map[string]bool{}
 		for _, a := range plan.Actions {
+			// parts[2] is the member of a BACKUP command, parts[3] that of an ARCHIVE
+			// LOG.
 			parts := plannedCommands.FindStringSubmatch(a.Command.Text)
 			if parts == nil || parts[2]+parts[3] != a.QueueManager || a.Command.QueueManager != a.QueueManager || earlier[a.ID] {
-				t.Fatalf("%+v", a)
+				t.Fatalf("invalid or duplicate action: %+v", a)
 			}
 			if parts[2] != "" && parts[2] != "QMBK" && parts[2] != "M60A" {
 				t.Errorf("%s runs on a member that is not configured", a.Command.Text)
@@ -75,8 +77,8 @@ func FuzzPlan(f *testing.F) {
 				}
 			}
 			earlier[a.ID] = true
-			first, err := Plugin{}.Confirm(t.Context(), a, plantest.NewHost(script.Player()))
-			second, errAgain := Plugin{}.Confirm(t.Context(), a, plantest.NewHost(script.Player()))
+			first, err := Plugin{}.Confirm(t.Context(), a, plantest.NewHost(tr.Player()))
+			second, errAgain := Plugin{}.Confirm(t.Context(), a, plantest.NewHost(tr.Player()))
 			if diff := cmp.Diff(first, second); err != nil || errAgain != nil || diff != "" {
 				t.Errorf("%s: %v, %v, %s", a.ID, err, errAgain, diff)
 			}

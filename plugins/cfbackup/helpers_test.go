@@ -49,19 +49,19 @@ func exampleText(tb testing.TB, pairs ...string) string {
 	return edited
 }
 
-func newRequest(tb testing.TB, script *transcript.Transcript, settings map[string]any) plugins.Request {
+func newRequest(tb testing.TB, tr *transcript.Transcript, settings map[string]any) plugins.Request {
 	tb.Helper()
 	config, err := schema.New(Plugin{}.Describe().Schema, settings)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return plugins.Request{Target: script.Targets()[0], Config: config, Round: 1}
+	return plugins.Request{Target: tr.Targets()[0], Config: config, Round: 1}
 }
 
 func planText(tb testing.TB, text string, settings map[string]any) plugins.Plan {
 	tb.Helper()
-	script := plantest.Parse(tb, text)
-	plan, err := Plugin{}.Plan(tb.Context(), newRequest(tb, script, settings), plantest.NewHost(script.Player()))
+	tr := plantest.Parse(tb, text)
+	plan, err := Plugin{}.Plan(tb.Context(), newRequest(tb, tr, settings), plantest.NewHost(tr.Player()))
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -86,7 +86,7 @@ func plannerFor(tb testing.TB, g *zos.Group, settings map[string]any) planner {
 func newGroup() zos.Group { return zostest.Group(zostest.Size{LogSize: 4 << 20}) }
 
 // currentLog returns the active log of copy 1 that is being written.
-func currentLog(p *bsds.Report) bsds.Log { return p.Containing(p.HighestWritten)[0].Log }
+func currentLog(report *bsds.Report) bsds.Log { return report.Containing(report.HighestWritten)[0].Log }
 
 func formatCommands(plan plugins.Plan) string {
 	var list []string
@@ -131,8 +131,8 @@ func dumpPlan(plan plugins.Plan) string {
 		fmt.Fprintf(&b, "%s %s %s\n", f.Severity, f.Code, f.Text)
 	}
 	fmt.Fprintln(&b, formatCommands(plan))
-	for _, p := range plan.Charts {
-		for _, row := range p.Rows {
+	for _, chart := range plan.Charts {
+		for _, row := range chart.Rows {
 			fmt.Fprintf(&b, "%+v\n", row)
 		}
 	}
@@ -141,7 +141,7 @@ func dumpPlan(plan plugins.Plan) string {
 
 // bsdsWithRate returns a BSDS whose archive logs were written at the given hourly rate.
 func bsdsWithRate(perHour int) *bsds.Report {
-	p := &bsds.Report{Version: 2}
+	report := &bsds.Report{Version: 2}
 	period := time.Hour / time.Duration(perHour)
 	end := time.Date(2026, time.May, 28, 0, 0, 0, 0, time.UTC)
 	const logs = 300
@@ -149,7 +149,7 @@ func bsdsWithRate(perHour int) *bsds.Report {
 		start, _ := bsds.NewRBA(uint64(i)<<20, bsds.Width8)
 		last, _ := bsds.NewRBA(uint64(i+1)<<20-1, bsds.Width8)
 		to := end.Add(-time.Duration(logs-i) * period)
-		p.Archive[0] = append(p.Archive[0], bsds.Log{DataSet: fmt.Sprintf("MQP.ARC1.A%07d", i), Start: start, End: last, StartTime: to.Add(-period), EndTime: to})
+		report.Archive[0] = append(report.Archive[0], bsds.Log{DataSet: fmt.Sprintf("MQP.ARC1.A%07d", i), Start: start, End: last, StartTime: to.Add(-period), EndTime: to})
 	}
-	return p
+	return report
 }

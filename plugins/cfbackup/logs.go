@@ -29,7 +29,7 @@ type logRead struct {
 	member   string
 	state    answer
 	reason   string
-	places   []bsds.Entry // archives first
+	dataSets []bsds.Entry // archives first
 	bytes    int64
 	hasBytes bool
 	risks    []string
@@ -58,14 +58,14 @@ func (rc *readinessChecker) checkLog(name string, start logmap.Start) logRead {
 	if read.state != no {
 		return read
 	}
-	certain := rc.checkLogFrom(log, start.Latest)
-	if read.places == nil && certain.places != nil { // the BSDS does not reach back to Earliest
+	certainRead := rc.checkLogFrom(log, start.Latest)
+	if read.dataSets == nil && certainRead.dataSets != nil { // the BSDS does not reach back to Earliest
 		reason := read.reason
-		if read = certain; certain.state == yes {
+		if read = certainRead; certainRead.state == yes {
 			read.reason = reason
 		}
 	}
-	if certain.state != no {
+	if certainRead.state != no {
 		read.state = notKnown
 	}
 	return read
@@ -78,48 +78,48 @@ func (rc *readinessChecker) checkLogFrom(log *logmap.Map, from bsds.LRSN) logRea
 	if read, ok := rc.reads[key]; ok {
 		return read
 	}
-	a := log.FromLRSN(from)
-	read := logRead{member: key.member, state: answerOf(a.State), reason: a.Reason, places: slices.Concat(a.Archives, a.Actives)}
-	end := a.Range.To
+	availability := log.FromLRSN(from)
+	read := logRead{member: key.member, state: answerOf(availability.State), reason: availability.Reason, dataSets: slices.Concat(availability.Archives, availability.Actives)}
+	end := availability.Range.To
 	if latest := log.Member.Log.Latest; end.Before(latest) {
 		end = latest
 	}
-	if order, ok := a.Range.From.Compare(end); ok && order <= 0 {
-		read.bytes, read.hasBytes = int64(min(end.Value()-a.Range.From.Value(), 1<<62)), true //nolint:gosec // bounded
+	if order, ok := availability.Range.From.Compare(end); ok && order <= 0 {
+		read.bytes, read.hasBytes = int64(min(end.Value()-availability.Range.From.Value(), 1<<62)), true //nolint:gosec // bounded
 	}
-	rc.checkExpiration(log, a.Coverage, &read)
+	rc.checkExpiration(log, availability.Coverage, &read)
 	rc.reads[key] = read
 	return read
 }
 
 // checkExpiration records a risk if a needed log range exists only in archive data sets
 // that expire before the next backup or have already expired.
-func (rc *readinessChecker) checkExpiration(l *logmap.Map, needed bsds.Coverage, read *logRead) {
+func (rc *readinessChecker) checkExpiration(memberLog *logmap.Map, required bsds.Coverage, read *logRead) {
 	if rc.clock.now.IsZero() {
 		return
 	}
-	next := rc.clock.toStamp(rc.clock.now.Add(rc.options.interval))
+	nextBackup := rc.clock.toStamp(rc.clock.now.Add(rc.options.interval))
 	read.expires = map[string]time.Time{}
-	for _, place := range needed.Archives {
-		if on, ok := logmap.Expires(l.Entry(place.Log.DataSet)); ok && !on.After(next.Time) {
-			read.expires[place.Log.DataSet] = on
+	for _, entry := range required.Archives {
+		if date, ok := logmap.Expires(memberLog.Entry(entry.Log.DataSet)); ok && !date.After(nextBackup.Time) {
+			read.expires[entry.Log.DataSet] = date
 		}
 	}
 	if len(read.expires) == 0 {
 		return
 	}
-	remaining := l.Filter(func(state logmap.State, log *bsds.Log) bool {
+	remaining := memberLog.Filter(func(state logmap.State, log *bsds.Log) bool {
 		_, expires := read.expires[log.DataSet]
 		return state != logmap.Missing && !expires
 	})
-	cover, _ := remaining.Cover(needed.Range.From, needed.Range.To)
+	cover, _ := remaining.Cover(required.Range.From, required.Range.To)
 	if len(cover.Gaps) == 0 {
 		read.expires = nil
 		return
 	}
-	for _, place := range l.Print.Containing(cover.Gaps[0].From) {
-		if date, expires := read.expires[place.Log.DataSet]; expires {
-			read.risks = append(read.risks, fmt.Sprintf("%s of %s expires on %s, before the next backup", place.Log.DataSet, l.Member.Name, date.Format(time.DateOnly)))
+	for _, entry := range memberLog.Print.Containing(cover.Gaps[0].From) {
+		if date, expires := read.expires[entry.Log.DataSet]; expires {
+			read.risks = append(read.risks, fmt.Sprintf("%s of %s expires on %s, before the next backup", entry.Log.DataSet, memberLog.Member.Name, date.Format(time.DateOnly)))
 			return
 		}
 	}
@@ -138,10 +138,10 @@ func lifetimes(m zos.Member, now time.Time) []lifetime {
 	if days := m.ArchiveRetention(); days.Known && (days.Value > 0 || days.Value == 0 && !cataloguedOnDisk(m)) {
 		found = append(found, lifetime{time.Duration(min(days.Value, 36500)) * day, fmt.Sprintf("ARCRETN(%d)", days.Value)})
 	}
-	inventory := logmap.ArchiveRateOf(&m, now)
-	if lasts, ok := inventory.Lifetime(); ok {
-		capacity := cmp.Or(inventory.Capacity.Value, bsds.MaxArchives)
-		found = append(found, lifetime{lasts, fmt.Sprintf("a BSDS that holds %d archive logs, at %.1f an hour,", capacity, inventory.PerHour)})
+	rate := logmap.ArchiveRateOf(&m, now)
+	if duration, ok := rate.Lifetime(); ok {
+		capacity := cmp.Or(rate.Capacity.Value, bsds.MaxArchives)
+		found = append(found, lifetime{duration, fmt.Sprintf("a BSDS that holds %d archive logs, at %.1f an hour,", capacity, rate.PerHour)})
 	}
 	return found
 }
@@ -162,7 +162,7 @@ func (rc *readinessChecker) retentionRisks(s zos.Structure) []string {
 		return nil
 	}
 	var risks []string
-	for _, name := range rc.neededMembers(s) {
+	for _, name := range rc.requiredMembers(s) {
 		risks = append(risks, shortLifetimes(name, rc.lifetimes[name], age+rc.options.interval)...)
 	}
 	return risks
@@ -170,11 +170,11 @@ func (rc *readinessChecker) retentionRisks(s zos.Structure) []string {
 
 // shortLifetimes describes the limits that are shorter than needed, which is the time
 // from the last backup to the next.
-func shortLifetimes(name string, limits []lifetime, needed time.Duration) []string {
+func shortLifetimes(member string, limits []lifetime, needed time.Duration) []string {
 	var risks []string
 	for _, l := range limits {
 		if l.duration < needed {
-			risks = append(risks, fmt.Sprintf("%s keeps the archive logs of %s for %s; they are needed for %s, until the next backup", l.source, name, formatDuration(l.duration), formatDuration(needed)))
+			risks = append(risks, fmt.Sprintf("%s keeps the archive logs of %s for %s; they are needed for %s, until the next backup", l.source, member, formatDuration(l.duration), formatDuration(needed)))
 		}
 	}
 	return risks

@@ -100,8 +100,8 @@ func orNotKnown(text string) string {
 }
 
 // checkActiveLog checks the log that the images would be written to.
-func (pl planner) checkActiveLog(m *zos.Member, r logSpace) check {
-	c := check{"log", yes, "free: " + r.String()}
+func (pl planner) checkActiveLog(m *zos.Member, space logSpace) check {
+	c := check{"log", yes, "free: " + space.String()}
 	switch {
 	case !m.Log.Known:
 		c.state, c.detail = notKnown, "not known"
@@ -109,7 +109,7 @@ func (pl planner) checkActiveLog(m *zos.Member, r logSpace) check {
 		c.state, c.detail = no, "suspended (SUSPEND QMGR LOG)"
 	case onLastLog(m):
 		c.state, c.detail = no, fmt.Sprintf("%d of %d active logs are not archived yet", m.Log.ToOffload.Value, m.Log.Total.Value)
-	case !r.known:
+	case !space.known:
 		c.state, c.detail = notKnown, "free active log space is unknown"
 	}
 	return c
@@ -198,7 +198,7 @@ func (pl planner) candidates() []candidate {
 	var all []candidate
 	for _, name := range append([]string{pl.dedicatedMember()}, pl.request.Config.Strings("stand_in")...) {
 		name = strings.ToUpper(name)
-		if name != "" && !slices.ContainsFunc(all, func(p candidate) bool { return p.name == name }) {
+		if name != "" && !slices.ContainsFunc(all, func(c candidate) bool { return c.name == name }) {
 			all = append(all, pl.evaluateMember(name))
 		}
 	}

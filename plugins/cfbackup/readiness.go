@@ -28,17 +28,18 @@ func (a answer) String() string { return [...]string{"no", "not known", "yes"}[m
 type readiness struct {
 	answer  answer
 	reasons []string // why the answer is not yes; failures first
-	stuck   string   // see stuckInUse
+	stuck   string   // why the structure seems permanently in use, or ""; see stuckInUse
 
 	age    time.Duration // of the last backup
 	hasAge bool
 
-	from     bsds.LRSN // where recovery starts in every member's log; zero if unknown
-	reads    []logRead // sorted by member
+	from  bsds.LRSN // where recovery starts in every member's log; zero if unknown
+	reads []logRead // sorted by member
+	// log data sets that hold the backup image
 	image    []bsds.Entry
 	bytes    int64         // amount of log to read
 	duration time.Duration // estimated from recovery_rate
-	// bytes and duration cover all members
+	// hasBytes is true if bytes and duration are known for all members.
 	hasBytes bool
 
 	// risks lists logs that are available now but may be lost before the next backup.
@@ -88,8 +89,8 @@ type readinessChecker struct {
 	groupProblems []finding.Finding
 }
 
-func newReadinessChecker(group *zos.Group, clock clock, limits checkOptions) *readinessChecker {
-	rc := &readinessChecker{group: group, clock: clock, options: limits, logs: logmap.NewGroup(group), reads: map[readKey]logRead{},
+func newReadinessChecker(group *zos.Group, clock clock, options checkOptions) *readinessChecker {
+	rc := &readinessChecker{group: group, clock: clock, options: options, logs: logmap.NewGroup(group), reads: map[readKey]logRead{},
 		lifetimes: map[string][]lifetime{}, rows: map[string][]zos.BackupRow{}, groupProblems: logmap.BlockingFindings(group)}
 	for _, m := range group.Members {
 		rc.lifetimes[m.Name] = lifetimes(m, group.Observed)
@@ -134,12 +135,12 @@ func (rc *readinessChecker) check(s zos.Structure) readiness {
 // checkState checks for obstacles other than logs: another command using the structure, a
 // disabled data set, or unreliable data about the group.
 func (rc *readinessChecker) checkState(problems *problemList, s zos.Structure) {
-	switch is := func(status zos.Status) bool { return s.Status == status || s.Backup.Status == status }; {
-	case is(zos.InRecover):
+	switch hasStatus := func(status zos.Status) bool { return s.Status == status || s.Backup.Status == status }; {
+	case hasStatus(zos.InRecover):
 		problems.add(no, "a recovery is running; another RECOVER would be refused (CSQE101I)")
-	case is(zos.InBackup):
+	case hasStatus(zos.InBackup):
 		problems.add(notKnown, "a backup has not finished; RECOVER is refused until it does (CSQE101I)")
-	case is(zos.Unknown):
+	case hasStatus(zos.Unknown):
 		problems.add(notKnown, "the group reports STATUS(UNKNOWN)")
 	}
 	for i := range rc.group.DataSets {
@@ -193,7 +194,7 @@ func (rc *readinessChecker) checkBackup(r *readiness, problems *problemList, s z
 		return
 	}
 	r.from, r.hasBytes = from.Earliest, true
-	for _, name := range rc.neededMembers(s) {
+	for _, name := range rc.requiredMembers(s) {
 		read := rc.checkLog(name, from)
 		r.reads = append(r.reads, read)
 		r.bytes += read.bytes
@@ -223,19 +224,19 @@ func (rc *readinessChecker) checkBackupTable(problems *problemList, s zos.Struct
 		problems.add(no, "%s has no row for it, so RECOVER would find no backup (CSQE109E)", zos.BackupTable)
 		return
 	}
-	same := func(row zos.BackupRow) bool {
+	isLastBackup := func(row zos.BackupRow) bool {
 		return row.QueueManager == s.Backup.QueueManager && row.Start == s.Backup.Start && row.End == s.Backup.End
 	}
 	newest := slices.MaxFunc(rows, func(a, b zos.BackupRow) int { return a.At.Compare(b.At.Time) })
-	if at := slices.IndexFunc(rows, same); at < 0 || rows[at].At.Before(newest.At.Time) {
+	if i := slices.IndexFunc(rows, isLastBackup); i < 0 || rows[i].At.Before(newest.At.Time) {
 		problems.add(notKnown, "%s shows a different backup than the group: %s on %s", zos.BackupTable, newest.End, newest.QueueManager)
 	}
 }
 
-// neededMembers returns the members whose logs a recovery reads: those in LOGS, the one
+// requiredMembers returns the members whose logs a recovery reads: those in LOGS, the one
 // that took the backup, and any other that has connected, since getting messages also
 // writes log records. If LOGS is empty, it returns all members.
-func (rc *readinessChecker) neededMembers(s zos.Structure) []string {
+func (rc *readinessChecker) requiredMembers(s zos.Structure) []string {
 	names := append([]string{s.Backup.QueueManager}, s.Backup.Logs...)
 	for _, c := range s.Connections {
 		if c.Status == zos.Active || c.Status == zos.Failed {
@@ -254,6 +255,7 @@ func (rc *readinessChecker) neededMembers(s zos.Structure) []string {
 // groupReadiness combines the readiness of all structures.
 func (pl planner) groupReadiness() (answer, string) {
 	overall := yes
+	// structure names, indexed by the answers no and notKnown
 	var names [yes][]string
 	for _, s := range pl.group.Structures {
 		r, ok := pl.readiness[s.Name]

@@ -46,28 +46,28 @@ func drawModel(rt *rapid.T) model {
 // takeBackup places a structure's backup in a random archive log and chooses the members
 // whose logs a recovery reads.
 func (md *model) takeBackup(rt *rapid.T, s *zos.Structure) {
-	member := md.group.Members[rapid.IntRange(0, 2).Draw(rt, "taker")]
-	logs := member.BSDS.Archive[0]
+	backupMember := md.group.Members[rapid.IntRange(0, 2).Draw(rt, "backup member")]
+	logs := backupMember.BSDS.Archive[0]
 	log := logs[rapid.IntRange(2, len(logs)-1).Draw(rt, "log")]
 	size := log.End.Value() - log.Start.Value()
-	at := rapid.Uint64Range(0, size/2).Draw(rt, "at")
-	start, _ := log.Start.Add(at)
+	offset := rapid.Uint64Range(0, size/2).Draw(rt, "offset")
+	start, _ := log.Start.Add(offset)
 	end, _ := start.Add(size / 2)
 	began, _ := log.StartLRSN.Add(rapid.Uint64Range(0, log.EndLRSN.Value()-log.StartLRSN.Value()).Draw(rt, "began"))
 	const second = 1_000_000 / 16 // in units of an LRSN
 	md.began[s.Name] = began
-	md.from[s.Name], _ = began.Sub(second * rapid.Uint64Range(0, 600).Draw(rt, "left out"))
-	s.Backup.QueueManager, s.Backup.Start, s.Backup.End = member.Name, start, end
-	s.Backup.Logs = []string{member.Name}
+	md.from[s.Name], _ = began.Sub(second * rapid.Uint64Range(0, 600).Draw(rt, "EXCLINT"))
+	s.Backup.QueueManager, s.Backup.Start, s.Backup.End = backupMember.Name, start, end
+	s.Backup.Logs = []string{backupMember.Name}
 	for _, m := range md.group.Members {
-		if m.Name != member.Name && rapid.Bool().Draw(rt, "uses") {
+		if m.Name != backupMember.Name && rapid.Bool().Draw(rt, "uses") {
 			s.Backup.Logs = append(s.Backup.Logs, m.Name)
 		}
 	}
 	s.Connections = slices.DeleteFunc(s.Connections, func(c zos.StructureConnection) bool { return !slices.Contains(s.Backup.Logs, c.Member) })
 	for i, row := range md.group.Repository {
 		if row.Structure == s.Name {
-			md.group.Repository[i].QueueManager, md.group.Repository[i].Start, md.group.Repository[i].End = member.Name, start, end
+			md.group.Repository[i].QueueManager, md.group.Repository[i].Start, md.group.Repository[i].End = backupMember.Name, start, end
 		}
 	}
 }
@@ -89,17 +89,20 @@ func (md *model) drawUsage(rt *rapid.T) {
 // damageLogs removes some of a member's data sets and records which ranges remain
 // readable.
 func (md *model) damageLogs(rt *rapid.T, m *zos.Member) {
-	p := m.BSDS
-	damage := rapid.IntRange(0, 5).Draw(rt, "harm") // 0 and 1: none
+	report := m.BSDS
+	// 0 and 1: no damage. 2: the oldest archive logs are dropped from the BSDS. 3: random ones
+	// are missing from the catalog. 4: as 3, and full active logs may be STOPPED. 5: random
+	// ones are missing from the BSDS.
+	damage := rapid.IntRange(0, 5).Draw(rt, "damage")
 	dropped := 0
 	if damage == 2 {
 		dropped = rapid.IntRange(1, 6).Draw(rt, "dropped")
 	}
-	logs := slices.Clone(p.Archive[0])
+	logs := slices.Clone(report.Archive[0])
 	lost := map[string]bool{}
 	for c := range bsds.Copies {
-		p.Archive[c] = p.Archive[c][dropped:]
-		for _, log := range p.Archive[c] {
+		report.Archive[c] = report.Archive[c][dropped:]
+		for _, log := range report.Archive[c] {
 			if damage >= 3 && rapid.IntRange(0, 3).Draw(rt, "gone") == 0 {
 				lost[log.DataSet] = true
 			}
@@ -110,26 +113,26 @@ func (md *model) damageLogs(rt *rapid.T, m *zos.Member) {
 		md.uncatalogue(m, lost)
 	case 5:
 		for c := range bsds.Copies {
-			p.Archive[c] = slices.DeleteFunc(slices.Clone(p.Archive[c]), func(log bsds.Log) bool { return lost[log.DataSet] })
+			report.Archive[c] = slices.DeleteFunc(slices.Clone(report.Archive[c]), func(log bsds.Log) bool { return lost[log.DataSet] })
 		}
 	}
 	stopped := damage == 4 && rapid.Bool().Draw(rt, "stopped")
 	for _, log := range logs {
-		at := logRange{start: log.StartLRSN, end: log.EndLRSN}
+		span := logRange{start: log.StartLRSN, end: log.EndLRSN}
 		for c := range bsds.Copies {
-			for _, archive := range p.Archive[c] {
-				at.readable = at.readable || archive.Start == log.Start && !lost[archive.DataSet]
+			for _, archive := range report.Archive[c] {
+				span.readable = span.readable || archive.Start == log.Start && !lost[archive.DataSet]
 			}
-			for i, active := range p.Active[c] {
+			for i, active := range report.Active[c] {
 				if stopped && !active.EndLRSN.Zero() && active.EndLRSN.Known() {
-					p.Active[c][i].Status = bsds.Stopped
+					report.Active[c][i].Status = bsds.Stopped
 				}
-				at.readable = at.readable || active.Start == log.Start && p.Active[c][i].Status != bsds.Stopped
+				span.readable = span.readable || active.Start == log.Start && report.Active[c][i].Status != bsds.Stopped
 			}
 		}
-		md.logs[m.Name] = append(md.logs[m.Name], at)
+		md.logs[m.Name] = append(md.logs[m.Name], span)
 	}
-	md.logs[m.Name] = append(md.logs[m.Name], logRange{start: currentLog(p).StartLRSN, readable: true})
+	md.logs[m.Name] = append(md.logs[m.Name], logRange{start: currentLog(report).StartLRSN, readable: true})
 	if rapid.IntRange(0, 9).Draw(rt, "print") == 0 {
 		m.BSDS = nil
 	}

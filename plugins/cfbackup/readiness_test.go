@@ -36,13 +36,13 @@ func uncatalogue(m *zos.Member, n int) {
 	for c := range bsds.Copies {
 		name := m.BSDS.Archive[c][len(m.BSDS.Archive[c])-n].DataSet
 		m.Archives.Missing = append(m.Archives.Missing, name)
-		var left []idcams.NonVSAM
+		var remaining []idcams.NonVSAM
 		for _, e := range m.Archives.NonVSAM {
 			if e.Name != name {
-				left = append(left, e)
+				remaining = append(remaining, e)
 			}
 		}
-		m.Archives.NonVSAM = left
+		m.Archives.NonVSAM = remaining
 	}
 }
 
@@ -52,14 +52,14 @@ func TestReadiness(t *testing.T) {
 		want   answer
 		reason string
 	}{
-		"healthy":                    {func(*zos.Group, *zos.Structure) {}, yes, ""},
-		"never backed up":            {func(_ *zos.Group, s *zos.Structure) { s.Backup = zos.Backup{Known: true, Status: zos.None} }, no, "never backed up"},
-		"backup not reported":        {func(_ *zos.Group, s *zos.Structure) { s.Backup = zos.Backup{} }, notKnown, "last backup is unknown"},
-		"being recovered":            {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.InRecover }, no, "CSQE101I"},
-		"CFLEVEL not reported":       {func(_ *zos.Group, s *zos.Structure) { s.Defined.Level = zos.Number{} }, notKnown, "CFLEVEL"},
-		"no row in the backup table": {func(g *zos.Group, s *zos.Structure) { g.Repository = g.Repository[1:] }, no, "CSQE109E"},
-		"another row":                {func(g *zos.Group, s *zos.Structure) { g.Repository[0].QueueManager = "QMA1" }, notKnown, "a different backup"},
-		"no table":                   {func(g *zos.Group, s *zos.Structure) { g.Repository, g.HasRepository = nil, false }, notKnown, "was not read"},
+		"healthy":                           {func(*zos.Group, *zos.Structure) {}, yes, ""},
+		"never backed up":                   {func(_ *zos.Group, s *zos.Structure) { s.Backup = zos.Backup{Known: true, Status: zos.None} }, no, "never backed up"},
+		"backup not reported":               {func(_ *zos.Group, s *zos.Structure) { s.Backup = zos.Backup{} }, notKnown, "last backup is unknown"},
+		"being recovered":                   {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.InRecover }, no, "CSQE101I"},
+		"CFLEVEL not reported":              {func(_ *zos.Group, s *zos.Structure) { s.Defined.Level = zos.Number{} }, notKnown, "CFLEVEL"},
+		"no row in the backup table":        {func(g *zos.Group, s *zos.Structure) { g.Repository = g.Repository[1:] }, no, "CSQE109E"},
+		"backup table names another member": {func(g *zos.Group, s *zos.Structure) { g.Repository[0].QueueManager = "QMA1" }, notKnown, "a different backup"},
+		"backup table not read":             {func(g *zos.Group, s *zos.Structure) { g.Repository, g.HasRepository = nil, false }, notKnown, "was not read"},
 		"Db2 has ended": {func(g *zos.Group, _ *zos.Structure) {
 			forEachMember(g, func(m *zos.Member) { m.DB2Connection = "PENDING" })
 		}, no, "00C50006"},
@@ -68,7 +68,7 @@ func TestReadiness(t *testing.T) {
 		"backup member's BSDS missing": {func(g *zos.Group, _ *zos.Structure) { g.Members[2].BSDS = nil }, notKnown, "QMBK"},
 		"a member has left":            {func(_ *zos.Group, s *zos.Structure) { s.Backup.Logs = append(s.Backup.Logs, "QMZ9") }, notKnown, "no longer in the group"},
 		"both copies are gone":         {func(g *zos.Group, _ *zos.Structure) { uncatalogue(&g.Members[2], 5) }, no, "not catalogued"},
-		"gone, and not needed":         {func(g *zos.Group, _ *zos.Structure) { uncatalogue(&g.Members[2], 12) }, yes, ""},
+		"missing log is not needed":    {func(g *zos.Group, _ *zos.Structure) { uncatalogue(&g.Members[2], 12) }, yes, ""},
 		"being backed up":              {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.InBackup }, notKnown, "CSQE101I"},
 		"its state is unknown":         {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.Unknown }, notKnown, "UNKNOWN"},
 		"CSQ_ADMIN has failed":         {func(g *zos.Group, _ *zos.Structure) { g.Admin.Status = zos.Failed }, notKnown, "CSQ_ADMIN"},
@@ -123,7 +123,7 @@ func TestReadiness(t *testing.T) {
 				}
 			}
 		}, notKnown, "LRSN"},
-		"the print is older than the log": {func(g *zos.Group, _ *zos.Structure) {
+		"BSDS print is older than the log": {func(g *zos.Group, _ *zos.Structure) {
 			end := currentLog(g.Members[0].BSDS).End
 			g.Members[0].Log.Latest, _ = end.Add(1 << 20)
 		}, notKnown, "ends earlier"},
@@ -150,7 +150,7 @@ func TestReadiness(t *testing.T) {
 				t.Errorf("%s %v, want %s %q", r.answer, r.reasons, test.want, test.reason)
 			}
 			if overall, _ := pl.groupReadiness(); overall > r.answer {
-				t.Errorf("the group: %s", overall)
+				t.Errorf("the group's answer %s is better than the structure's", overall)
 			}
 		})
 	}
@@ -166,7 +166,7 @@ func forEachMember(g *zos.Group, fn func(*zos.Member)) {
 // still yes.
 func TestExpiring(t *testing.T) {
 	today := time.Date(2026, time.May, 28, 0, 0, 0, 0, time.UTC)
-	expiring := func(g *zos.Group, day time.Time, never bool) {
+	setExpiration := func(g *zos.Group, day time.Time, never bool) {
 		m := &g.Members[2]
 		for i := range m.Archives.NonVSAM {
 			m.Archives.NonVSAM[i].Expiration = idcams.Expiration{Known: true, Day: day, Never: never}
@@ -182,16 +182,16 @@ func TestExpiring(t *testing.T) {
 	} {
 		g := newGroup()
 		s := moveBackupToArchive(&g)
-		expiring(&g, test.day, test.never)
+		setExpiration(&g, test.day, test.never)
 		r := plannerFor(t, &g, nil).readiness[s.Name]
 		if r.answer != yes || strings.Contains(strings.Join(r.risks, "; "), "expires on") != test.risk {
 			t.Errorf("%s: %s, risks %v", name, r.answer, r.risks)
 		}
 	}
 	g := newGroup() // the images are in active logs, so the expiring logs are not needed
-	expiring(&g, today, false)
+	setExpiration(&g, today, false)
 	if r := plannerFor(t, &g, nil).readiness[g.Structures[0].Name]; len(r.risks) > 0 {
-		t.Errorf("%v", r.risks)
+		t.Errorf("unexpected risks: %v", r.risks)
 	}
 }
 
@@ -213,7 +213,7 @@ func TestRecoveryDuration(t *testing.T) {
 // An ambiguous timestamp at the end of daylight saving time counts as the earlier time.
 // Without a zone, the observation's offset is used.
 func TestClock(t *testing.T) {
-	at := func(text string) time.Time {
+	parseTime := func(text string) time.Time {
 		when, err := time.Parse(time.RFC3339, text)
 		if err != nil {
 			t.Fatal(err)
@@ -224,14 +224,14 @@ func TestClock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	now := at("2026-10-25T03:00:00+01:00")
+	now := parseTime("2026-10-25T03:00:00+01:00")
 	for zone, want := range map[string]time.Duration{"Europe/Berlin": 90 * time.Minute, "": 30 * time.Minute, "No/Where": 30 * time.Minute} {
 		if age, ok := newClock(now, zone).age(stamp); age != want || !ok {
 			t.Errorf("%q: %s, %v", zone, age, ok)
 		}
 	}
 	if _, ok := newClock(time.Time{}, "Europe/Berlin").age(stamp); ok {
-		t.Error("an age without a clock")
+		t.Error("got an age without an observation time")
 	}
 	if _, ok := newClock(now.Add(-2*time.Hour), "Europe/Berlin").age(stamp); ok {
 		t.Error("a timestamp in the future has an age")
@@ -245,13 +245,13 @@ func TestRecoverFailed(t *testing.T) {
 		return fmt.Sprintf("N 4000000 SYSA     2026148 %s STC00123 00000090  %s\n", at, text)
 	}
 	const failed = "CSQE158E !QMA1 CSQERCFT Recovery of structure APPSTR1 failed, reason=00D10901"
-	unread := line("01:59:01.00", "CSQJ077E !QMA1 LOG OR BSDS READ ERROR FOR QMGR QMA2, REASON CODE=00D10901")
+	readError := line("01:59:01.00", "CSQJ077E !QMA1 LOG OR BSDS READ ERROR FOR QMGR QMA2, REASON CODE=00D10901")
 	for name, test := range map[string]struct{ log, verdict, reason string }{
 		"none":                 {"", "yes", ""},
-		"failed":               {unread + line("01:59:01.10", failed), "not known", "RECOVER failed on QMA1 at 2026-05-28 01:59:01.100 (CSQE158E, reason 00D10901): CSQJ077E !QMA1 LOG OR BSDS READ ERROR FOR QMGR QMA2"},
+		"failed":               {readError + line("01:59:01.10", failed), "not known", "RECOVER failed on QMA1 at 2026-05-28 01:59:01.100 (CSQE158E, reason 00D10901): CSQJ077E !QMA1 LOG OR BSDS READ ERROR FOR QMGR QMA2"},
 		"without CSQJ077E":     {line("01:59:01.10", failed), "not known", "(CSQE158E, reason 00D10901); it is unknown whether the cause has been fixed"},
-		"another structure":    {unread + line("01:59:01.10", strings.Replace(failed, "APPSTR1", "APPSTR2", 1)), "yes", ""},
-		"before the backup":    {unread + line("01:50:00.00", failed), "yes", ""},
+		"another structure":    {readError + line("01:59:01.10", strings.Replace(failed, "APPSTR1", "APPSTR2", 1)), "yes", ""},
+		"before the backup":    {readError + line("01:50:00.00", failed), "yes", ""},
 		"wrapped in a job log": {"00.00.01 STC00123 ---- THURSDAY,  28 MAY 2026 ----\n01.59.00 STC00123  " + strings.Replace(failed, " APPSTR1", "  521\n   521             APPSTR1", 1) + "\n", "not known", "01:59:00 (CSQE158E, reason 00D10901)"},
 		"no date":              {failed + "\n", "not known", "at an unknown time"},
 		"no date, recovered":   {failed + "\nCSQE131I !QMA1 Recovery of structure APPSTR1 completed\n", "yes", ""},
@@ -273,7 +273,7 @@ func TestRecoverFailed(t *testing.T) {
 }
 
 func TestStructureStuckInUse(t *testing.T) {
-	refused := func(at string) string {
+	refusalAt := func(at string) string {
 		return "2026-05-28 " + at + " CSQE101I !QMBK CSQELRBK Unable to back up or recover structure APPSTR1, structure in use\n"
 	}
 	const header, started = ">>> SYSLOG QMBK\n", "2026-01-28 02:00:00"
@@ -281,11 +281,11 @@ func TestStructureStuckInUse(t *testing.T) {
 		log, started string
 		stuck        bool
 	}{
-		"for hours":         {refused("02:10:00") + refused("04:29:00"), started, true},
-		"once":              {refused("02:10:00"), started, false},
-		"briefly":           {refused("02:10:00") + refused("02:15:00"), started, false},
-		"backup in between": {refused("01:10:00") + refused("04:29:00"), started, false},
-		"member restarted":  {refused("02:10:00") + refused("04:10:00"), "2026-05-28 04:20:00", false},
+		"for hours":         {refusalAt("02:10:00") + refusalAt("04:29:00"), started, true},
+		"once":              {refusalAt("02:10:00"), started, false},
+		"briefly":           {refusalAt("02:10:00") + refusalAt("02:15:00"), started, false},
+		"backup in between": {refusalAt("01:10:00") + refusalAt("04:29:00"), started, false},
+		"member restarted":  {refusalAt("02:10:00") + refusalAt("04:10:00"), "2026-05-28 04:20:00", false},
 	} {
 		plan := planText(t, exampleText(t, header, header+test.log, started, test.started, "CLOCK 2026-05-28T02:00", "CLOCK 2026-05-28T04:30"), withBackupMember(nil))
 		alerted := findingText(plan, finding.BackupStuck) != ""

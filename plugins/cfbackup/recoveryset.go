@@ -17,8 +17,8 @@ import (
 // requires this (IBM's "Alternative site recovery", step 3).
 func (pl planner) backsUpAll(sched schedule) bool {
 	hasBackup := false
-	for _, p := range sched.structures {
-		switch p.disposition {
+	for _, plan := range sched.structures {
+		switch plan.disposition {
 		case backUp:
 			hasBackup = true
 		case notRecoverable:
@@ -122,11 +122,11 @@ func (s *recoverySet) checkMember(m *zos.Member, pageSets map[string][]zos.Note,
 	if from, err := bsds.ParseRBA(note.Position); err != nil {
 		problems.add(notKnown, "the note of %s gives no RBA: %q", m.Name, note.Position)
 	} else {
-		a := log.FromRBA(from)
-		problems.add(answerOf(a.State), "the log of %s from %s: %s", m.Name, from, a.Reason)
+		availability := log.FromRBA(from)
+		problems.add(answerOf(availability.State), "the log of %s from %s: %s", m.Name, from, availability.Reason)
 	}
 	if s.fromLRSN.Known() {
-		a := log.FromLRSN(s.fromLRSN)
-		problems.add(answerOf(a.State), "the log of %s: %s", m.Name, a.Reason)
+		availability := log.FromLRSN(s.fromLRSN)
+		problems.add(answerOf(availability.State), "the log of %s: %s", m.Name, availability.Reason)
 	}
 }

@@ -16,10 +16,10 @@ import (
 
 // Kinds of report object.
 const (
-	kindRecovery  = "recovery" // summary for the whole group
-	kindStructure = "structure"
-	kindMember    = "member" // a member configured to take backups
-	kindSet       = "recovery-set"
+	kindRecovery    = "recovery" // summary for the whole group
+	kindStructure   = "structure"
+	kindMember      = "member" // a member configured to take backups
+	kindRecoverySet = "recovery-set"
 )
 
 // objects returns the group summary, followed by the structures, the backup members and
@@ -33,11 +33,11 @@ func (pl planner) objects(sched schedule) []plugins.Object {
 			"advice":   "name all failed structures in one RECOVER command, so that each log is read only once",
 		},
 	}}
-	for _, p := range sched.structures {
-		all = append(all, pl.structureObject(p))
+	for _, plan := range sched.structures {
+		all = append(all, pl.structureObject(plan))
 	}
-	for i, p := range sched.candidates {
-		all = append(all, pl.memberObject(p, i == 0 && p.name == pl.dedicatedMember()))
+	for i, member := range sched.candidates {
+		all = append(all, pl.memberObject(member, i == 0 && member.name == pl.dedicatedMember()))
 	}
 	if set, ok := pl.shippedSet(); ok {
 		all = append(all, set.object(pl.group.Name))
@@ -45,47 +45,47 @@ func (pl planner) objects(sched schedule) []plugins.Object {
 	return all
 }
 
-// factMap holds an object's facts. Empty values are omitted.
-type factMap map[string]string
+// attributeMap holds the attributes of a report object. Empty values are omitted.
+type attributeMap map[string]string
 
-func (f factMap) add(name, value string) {
+func (f attributeMap) add(name, value string) {
 	if value != "" {
 		f[name] = value
 	}
 }
 
-func (f factMap) addNumber(name string, n zos.Number) {
+func (f attributeMap) addNumber(name string, n zos.Number) {
 	if n.Known {
 		f[name] = strconv.FormatInt(n.Value, 10)
 	}
 }
 
-func (pl planner) structureObject(p structurePlan) plugins.Object {
-	s := p.structure
-	f := factMap{}
-	f.addNumber("cflevel", s.Defined.Level)
-	f.add("recover", s.Defined.Recover.String())
-	f.add("recauto", s.Defined.Recauto.String())
-	f.add("cfconlos", s.Defined.Conlos)
-	f.add("status", string(s.Status))
-	f.addNumber("size_used", s.SizeUsed)
-	f.addNumber("entries_used", s.EntriesUsed)
-	planning := pl.request.Round <= 1 // a later round only reports the result of the backups
-	if planning {
-		f.add("this_run", string(p.disposition))
+func (pl planner) structureObject(plan structurePlan) plugins.Object {
+	s := plan.structure
+	attrs := attributeMap{}
+	attrs.addNumber("cflevel", s.Defined.Level)
+	attrs.add("recover", s.Defined.Recover.String())
+	attrs.add("recauto", s.Defined.Recauto.String())
+	attrs.add("cfconlos", s.Defined.Conlos)
+	attrs.add("status", string(s.Status))
+	attrs.addNumber("size_used", s.SizeUsed)
+	attrs.addNumber("entries_used", s.EntriesUsed)
+	isFirstRound := pl.request.Round <= 1 // a later round only reports the result of the backups
+	if isFirstRound {
+		attrs.add("this_run", string(plan.disposition))
 	}
-	f.add("backed_up_on", p.member)
-	object := plugins.Object{Kind: kindStructure, Name: s.Name, Attributes: f}
+	attrs.add("backed_up_on", plan.member)
+	object := plugins.Object{Kind: kindStructure, Name: s.Name, Attributes: attrs}
 	r, ok := pl.readiness[s.Name]
 	if !ok {
-		object.Verdict, object.Reason = string(notRecoverable), p.reason
+		object.Verdict, object.Reason = string(notRecoverable), plan.reason
 		return object
 	}
-	if planning {
-		f.add("this_run_why", p.reason)
+	if isFirstRound {
+		attrs.add("this_run_why", plan.reason)
 	}
-	f.add("image_estimate", p.image.String())
-	pl.addBackupFacts(f, s, r)
+	attrs.add("image_estimate", plan.image.String())
+	pl.addBackupAttributes(attrs, s, r)
 	object.Verdict, object.Reason = r.answer.String(), strings.Join(r.reasons, "; ")
 	if object.Reason == "" {
 		object.Reason = "all logs that RECOVER needs are available"
@@ -93,33 +93,33 @@ func (pl planner) structureObject(p structurePlan) plugins.Object {
 	return object
 }
 
-// addBackupFacts adds the last backup and what a recovery from it would read.
-func (pl planner) addBackupFacts(f factMap, s zos.Structure, r readiness) {
-	f.add("recover_now", pl.describeRecover(s))
+// addBackupAttributes adds the last backup and what a recovery from it would read.
+func (pl planner) addBackupAttributes(attrs attributeMap, s zos.Structure, r readiness) {
+	attrs.add("recover_now", pl.describeRecover(s))
 	b := s.Backup
 	if !b.Taken() {
 		return
 	}
-	f.add("backup_ended", b.EndedAt.String())
+	attrs.add("backup_ended", b.EndedAt.String())
 	if r.hasAge {
-		f.add("backup_age", formatDuration(r.age))
+		attrs.add("backup_age", formatDuration(r.age))
 	}
-	f.add("backup_by", b.QueueManager)
-	f.add("backup_start", b.Start.String())
-	f.add("backup_end", b.End.String())
-	f.addNumber("backup_size", b.SizeMB)
-	f.add("image_in", imageLocation(r))
-	f.add("logs_from", r.from.String())
+	attrs.add("backup_by", b.QueueManager)
+	attrs.add("backup_start", b.Start.String())
+	attrs.add("backup_end", b.End.String())
+	attrs.addNumber("backup_size", b.SizeMB)
+	attrs.add("image_in", imageLocation(r))
+	attrs.add("logs_from", r.from.String())
 	var names []string
 	for _, read := range r.reads {
 		names = append(names, read.member)
 	}
-	f.add("logs_of", strings.Join(names, ","))
+	attrs.add("logs_of", strings.Join(names, ","))
 	if r.hasBytes {
-		f.add("log_to_read", recoverypoint.BytesRoundedUp(r.bytes))
-		f.add("minutes", formatMinutes(r.duration))
+		attrs.add("log_to_read", recoverypoint.BytesRoundedUp(r.bytes))
+		attrs.add("minutes", formatMinutes(r.duration))
 	}
-	f.add("risk", strings.Join(r.risks, "; "))
+	attrs.add("risk", strings.Join(r.risks, "; "))
 }
 
 // formatMinutes rounds up, so that the recovery time is never understated.
@@ -130,9 +130,9 @@ func formatMinutes(d time.Duration) string {
 // imageLocation returns the kinds of log that hold the image.
 func imageLocation(r readiness) string {
 	active, archived := false, false
-	for _, place := range r.image {
-		active = active || !place.Archived
-		archived = archived || place.Archived
+	for _, entry := range r.image {
+		active = active || !entry.Archived
+		archived = archived || entry.Archived
 	}
 	switch {
 	case active && archived:
@@ -178,31 +178,31 @@ func (pl planner) recoverCommand(s zos.Structure) string {
 	return fmt.Sprintf("RECOVER CFSTRUCT(%s) TYPE(NORMAL)", s.Name)
 }
 
-func (pl planner) memberObject(p candidate, dedicated bool) plugins.Object {
-	f := factMap{}
-	for _, c := range p.checks {
-		f.add(strings.ReplaceAll(strings.ToLower(c.name), " ", "_"), c.detail)
+func (pl planner) memberObject(member candidate, isDedicated bool) plugins.Object {
+	attrs := attributeMap{}
+	for _, c := range member.checks {
+		attrs.add(strings.ReplaceAll(strings.ToLower(c.name), " ", "_"), c.detail)
 	}
-	f.add("role", map[bool]string{true: "takes the backups", false: "stand-in"}[dedicated])
-	f.add("active_log_room", p.space.String())
-	f.add("application_traffic", describeTraffic(pl.group, p.name))
-	if m, ok := pl.group.Member(p.name); ok && p.name == pl.dedicatedMember() {
-		f.add("applications", listApplications(m))
+	attrs.add("role", map[bool]string{true: "takes the backups", false: "stand-in"}[isDedicated])
+	attrs.add("active_log_room", member.space.String())
+	attrs.add("application_traffic", describeTraffic(pl.group, member.name))
+	if m, ok := pl.group.Member(member.name); ok && member.name == pl.dedicatedMember() {
+		attrs.add("applications", listApplications(m))
 	}
-	object := plugins.Object{Kind: kindMember, Name: p.name, Attributes: f, Verdict: "can take backups"}
-	if !p.isEligible() {
-		object.Verdict, object.Reason = "can't take backups", p.problems()
+	object := plugins.Object{Kind: kindMember, Name: member.name, Attributes: attrs, Verdict: "can take backups"}
+	if !member.isEligible() {
+		object.Verdict, object.Reason = "can't take backups", member.problems()
 	}
 	return object
 }
 
 func (s recoverySet) object(group string) plugins.Object {
-	f := factMap{"copied": s.copied.Format(time.RFC3339)}
-	f.add("logs_from", s.fromLRSN.String())
+	attrs := attributeMap{"copied": s.copied.Format(time.RFC3339)}
+	attrs.add("logs_from", s.fromLRSN.String())
 	for name, note := range s.shipped {
-		f.add("from_"+name, note.Position)
+		attrs.add("from_"+name, note.Position)
 	}
-	object := plugins.Object{Kind: kindSet, Name: group, Attributes: f, Reason: s.reason}
+	object := plugins.Object{Kind: kindRecoverySet, Name: group, Attributes: attrs, Reason: s.reason}
 	object.Verdict = map[answer]string{yes: "valid", no: "invalid", notKnown: "not known"}[s.valid]
 	if object.Reason == "" {
 		object.Reason = "the logs needed by the shipped backups are available"
@@ -228,7 +228,7 @@ func (pl planner) charts() []plugins.Chart {
 		}
 		chart.Rows = append(chart.Rows, pl.structureRow(s, r))
 		for _, read := range r.reads {
-			if known, ok := longest[read.member]; !ok || len(read.places) > len(known.places) {
+			if previous, ok := longest[read.member]; !ok || len(read.dataSets) > len(previous.dataSets) {
 				longest[read.member] = read
 			}
 		}
@@ -278,13 +278,13 @@ func (pl planner) logRow(read logRead) plugins.ChartRow {
 		row.Text += ": " + read.reason
 	}
 	spanIndex := map[bsds.RBA]int{} // by start RBA
-	for _, place := range read.places {
-		span := plugins.ChartSpan{From: place.Log.StartTime, To: place.Log.EndTime, State: pl.spanState(read, place), Text: place.Log.DataSet}
-		if at, ok := spanIndex[place.Log.Start]; ok {
-			row.Spans[at] = betterSpan(row.Spans[at], span)
+	for _, entry := range read.dataSets {
+		span := plugins.ChartSpan{From: entry.Log.StartTime, To: entry.Log.EndTime, State: pl.spanState(read, entry), Text: entry.Log.DataSet}
+		if i, ok := spanIndex[entry.Log.Start]; ok {
+			row.Spans[i] = betterSpan(row.Spans[i], span)
 			continue
 		}
-		spanIndex[place.Log.Start] = len(row.Spans)
+		spanIndex[entry.Log.Start] = len(row.Spans)
 		row.Spans = append(row.Spans, span)
 	}
 	slices.SortStableFunc(row.Spans, func(a, b plugins.ChartSpan) int {
@@ -305,18 +305,18 @@ func (pl planner) localTime(at time.Time) time.Time {
 	return at.In(pl.clock.zone)
 }
 
-func (pl planner) spanState(read logRead, place bsds.Entry) plugins.SpanState {
-	if !place.Archived {
+func (pl planner) spanState(read logRead, entry bsds.Entry) plugins.SpanState {
+	if !entry.Archived {
 		return plugins.SpanActive
 	}
 	m, ok := pl.group.Member(read.member)
 	if !ok {
 		return plugins.SpanMissing
 	}
-	if slices.Contains(m.Archives.Missing, place.Log.DataSet) && place.Log.Catalogued != bsds.No {
+	if slices.Contains(m.Archives.Missing, entry.Log.DataSet) && entry.Log.Catalogued != bsds.No {
 		return plugins.SpanMissing
 	}
-	if _, expires := read.expires[place.Log.DataSet]; expires {
+	if _, expires := read.expires[entry.Log.DataSet]; expires {
 		return plugins.SpanExpiring
 	}
 	return plugins.SpanArchive

@@ -26,13 +26,13 @@ func TestExample(t *testing.T) {
 		t.Errorf("\n got %s\nwant %s", got, want)
 	}
 	s := findObject(t, plan, kindStructure, "APPSTR1")
-	for fact, want := range map[string]string{
+	for name, want := range map[string]string{
 		"backup_age": "3 min", "backup_by": "QMBK", "backup_start": "0000001C03551EAC", "backup_end": "0000001C035A8504", "backup_size": "0",
 		"image_in": "active logs", "logs_of": "QMA1,QMA2,QMBK", "recauto": "YES", "cfconlos": "ASQMGR", "size_used": "43", "entries_used": "78084",
 		"image_estimate": "345.6 KiB (from the last backup's RBA range)", "backed_up_on": "QMBK", "recover_now": "nothing to recover: RECOVER would be refused (CSQE102E)",
 	} {
-		if s.Attributes[fact] != want {
-			t.Errorf("%s %q, want %q", fact, s.Attributes[fact], want)
+		if s.Attributes[name] != want {
+			t.Errorf("%s %q, want %q", name, s.Attributes[name], want)
 		}
 	}
 	if len(plan.Charts) != 1 || len(plan.Charts[0].Rows) != 5 {
@@ -51,21 +51,21 @@ func TestNoBackupMemberConfigured(t *testing.T) {
 // If QMBK cannot open a data set, that structure is skipped and START SMDSCONN is
 // suggested. The other structure is still backed up.
 func TestDataSetUnavailable(t *testing.T) {
-	own := "CSQM201I !QMBK CSQMDRTC DIS SMDSCONN DETAILS\nSMDSCONN(QMA1)\nCFSTRUCT(APPSTR1)\nOPENMODE(READONLY)\nSTATUS(OPEN)\nAVAIL(NORMAL)"
-	broken := strings.NewReplacer("STATUS(OPEN)", "STATUS(ALLOCFAIL)", "AVAIL(NORMAL)", "AVAIL(ERROR)").Replace(own)
-	plan := planText(t, exampleText(t, own, broken), withBackupMember(nil))
+	healthy := "CSQM201I !QMBK CSQMDRTC DIS SMDSCONN DETAILS\nSMDSCONN(QMA1)\nCFSTRUCT(APPSTR1)\nOPENMODE(READONLY)\nSTATUS(OPEN)\nAVAIL(NORMAL)"
+	broken := strings.NewReplacer("STATUS(OPEN)", "STATUS(ALLOCFAIL)", "AVAIL(NORMAL)", "AVAIL(ERROR)").Replace(healthy)
+	plan := planText(t, exampleText(t, healthy, broken), withBackupMember(nil))
 	if got := formatCommands(plan); got != "QMBK: BACKUP CFSTRUCT(CSQSYSAPPL) CMDSCOPE(QMBK) EXCLINT(30)" {
-		t.Error(got)
+		t.Errorf("planned commands: %q", got)
 	}
 	if got := findingText(plan, finding.BackupBlocked); !strings.Contains(got, "START SMDSCONN(QMA1) CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)") {
-		t.Error(got)
+		t.Errorf("BackupBlocked findings: %q", got)
 	}
-	plan = planText(t, exampleText(t, own, broken), withBackupMember(map[string]any{"stand_in": []string{"QMA2"}}))
+	plan = planText(t, exampleText(t, healthy, broken), withBackupMember(map[string]any{"stand_in": []string{"QMA2"}}))
 	if got := formatCommands(plan); got != "QMA2: BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMA2) EXCLINT(30); QMBK: BACKUP CFSTRUCT(CSQSYSAPPL) CMDSCOPE(QMBK) EXCLINT(30)" {
 		t.Errorf("with a fallback member: %s", got)
 	}
 	if !strings.Contains(findingText(plan, finding.FallbackMemberUsed), "QMA2 takes backups instead of QMBK") {
-		t.Error(plantest.Codes(plan))
+		t.Errorf("finding codes: %v", plantest.Codes(plan))
 	}
 }
 
@@ -76,7 +76,7 @@ func TestFailedBackupIsReported(t *testing.T) {
 	plan := planText(t, exampleText(t, ">>> HISTORY QSG1", failed), withBackupMember(nil))
 	got := findingText(plan, finding.BackupFailed)
 	if !strings.Contains(got, "APPSTR1") || !strings.Contains(got, "START SMDSCONN(*) CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)") || strings.Contains(got, "CSQSYSAPPL") {
-		t.Error(got)
+		t.Errorf("BackupFailed findings: %q", got)
 	}
 	if findObject(t, plan, kindStructure, "APPSTR1").Attributes["backup_end"] != "0000001C035A8504" {
 		t.Error("the last good backup changed")
@@ -93,7 +93,7 @@ func TestUnrecoverableStructures(t *testing.T) {
 	}
 	coverage := findingText(plan, finding.NotRecoverable)
 	if !strings.Contains(coverage, "protect only persistent messages; not recoverable: APPSTR2 (RECOVER(NO)), APPSTR3 (RECOVER(NO))") {
-		t.Error(coverage)
+		t.Errorf("NotRecoverable findings: %q", coverage)
 	}
 	if strings.Contains(formatCommands(plan), "CSQ_ADMIN") || strings.Contains(dumpPlan(plan), zos.AdminStructure) {
 		t.Error("the plan mentions CSQ_ADMIN")
@@ -131,8 +131,8 @@ func TestArchiveLogLifetimes(t *testing.T) {
 			t.Errorf("%s: %q", g.Members[i].Name, got)
 		}
 	}
-	if every, ok := maxBackupInterval(&g); !ok || formatDuration(every) != "8.3 h" {
-		t.Errorf("every %s, %v", every, ok)
+	if interval, ok := maxBackupInterval(&g); !ok || formatDuration(interval) != "8.3 h" {
+		t.Errorf("every %s, %v", interval, ok)
 	}
 }
 
@@ -141,10 +141,10 @@ func TestRetentionCheckedOnAllMembers(t *testing.T) {
 	plan := planText(t, exampleText(t, "BKUPTIME(01.57.00)\nBKUPDATE(2026-05-28)", "BKUPTIME(20.00.00)\nBKUPDATE(2026-05-26)"), withBackupMember(nil))
 	got := findingText(plan, finding.NeededLogsExpire)
 	if !strings.Contains(got, "APPSTR1: ARCRETN(1) keeps the archive logs of QMA1 for 24 h; they are needed for 31 h") || strings.Contains(got, "CSQSYSAPPL") {
-		t.Error(got)
+		t.Errorf("NeededLogsExpire findings: %q", got)
 	}
 	if !strings.Contains(findingText(plan, finding.BackupDayOld), "APPSTR1") || !strings.HasPrefix(formatCommands(plan), "QMBK: BACKUP CFSTRUCT(APPSTR1)") {
-		t.Error(plantest.Codes(plan))
+		t.Errorf("finding codes: %v", plantest.Codes(plan))
 	}
 }
 
@@ -170,29 +170,29 @@ func TestRecoverIsNeverPlanned(t *testing.T) {
 
 // A shipped recovery set becomes invalid once logs that its backups need are gone.
 func TestShippedRecoverySet(t *testing.T) {
-	shipped := func(lrsn string) string {
+	shippedNotes := func(lrsn string) string {
 		var b strings.Builder
 		for _, m := range [][2]string{{"QMA1", "0000002FC0007000"}, {"QMA2", "0000001320007000"}, {"QMBK", "0000001BC0007000"}} {
 			b.WriteString(m[0] + ",9,2026-05-27T22:00:00Z,shipped,,," + m[1] + ",restart=" + m[1] + " lrsn=" + lrsn + "\n")
 		}
 		return b.String()
 	}
-	set := func(lrsn string) string {
+	exampleWithNotes := func(lrsn string) string {
 		example := exampleText(t)
-		for line := range strings.Lines(shipped(lrsn)) {
+		for line := range strings.Lines(shippedNotes(lrsn)) {
 			name, row, _ := strings.Cut(line, ",")
 			header := ">>> NOTE " + name + ": notes\nID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n"
 			example = strings.Replace(example, header, header+row, 1)
 		}
 		return example
 	}
-	valid := findObject(t, planText(t, set("E2BE49E29650"), withBackupMember(nil)), kindSet, "QSG1")
+	valid := findObject(t, planText(t, exampleWithNotes("E2BE49E29650"), withBackupMember(nil)), kindRecoverySet, "QSG1")
 	if valid.Verdict != "valid" {
-		t.Errorf("%+v", valid)
+		t.Errorf("recovery set with all logs: %+v", valid)
 	}
-	plan := planText(t, set("E2BD00000000"), withBackupMember(nil)) // before the oldest archive log
-	if got := findObject(t, plan, kindSet, "QSG1"); got.Verdict != "invalid" || findingText(plan, finding.RecoverySetInvalid) == "" {
-		t.Errorf("%+v", got)
+	plan := planText(t, exampleWithNotes("E2BD00000000"), withBackupMember(nil)) // before the oldest archive log
+	if got := findObject(t, plan, kindRecoverySet, "QSG1"); got.Verdict != "invalid" || findingText(plan, finding.RecoverySetInvalid) == "" {
+		t.Errorf("recovery set that needs missing logs: %+v", got)
 	}
 }
 
@@ -201,32 +201,32 @@ func TestShippedRecoverySet(t *testing.T) {
 // needs START SMDSCONN, which is suggested but not issued. The other structure is still
 // backed up.
 func TestBackupFailsOnAllocationError(t *testing.T) {
-	const own = "CSQM201I !QMBK CSQMDRTC DIS SMDSCONN DETAILS\nSMDSCONN(QMBK)\nCFSTRUCT(APPSTR1)\nOPENMODE(UPDATE)\nSTATUS(OPEN)\nAVAIL(NORMAL)"
-	broken := strings.NewReplacer("OPENMODE(UPDATE)", "OPENMODE(NONE)", "STATUS(OPEN)", "STATUS(ALLOCFAIL)", "AVAIL(NORMAL)", "AVAIL(ERROR)").Replace(own)
+	const healthy = "CSQM201I !QMBK CSQMDRTC DIS SMDSCONN DETAILS\nSMDSCONN(QMBK)\nCFSTRUCT(APPSTR1)\nOPENMODE(UPDATE)\nSTATUS(OPEN)\nAVAIL(NORMAL)"
+	broken := strings.NewReplacer("OPENMODE(UPDATE)", "OPENMODE(NONE)", "STATUS(OPEN)", "STATUS(ALLOCFAIL)", "AVAIL(NORMAL)", "AVAIL(ERROR)").Replace(healthy)
 	messages := "N 4000000 SYSA     2026148 02:00:09.00 STC00123 00000090 *CSQE222E !QMBK CSQEDSA1 Dynamic allocation of SMDS(QMBK) CFSTRUCT(APPSTR1)\n" +
 		"S                                                       data set MQP.QMBK.APPSTR1.SMDS failed with return code 00000004, reason code 02540000\n" +
 		"N 4000000 SYSA     2026148 02:00:10.00 STC00123 00000090  CSQE106E !QMBK CSQELBK1 Unable to backup structure APPSTR1, reason=00C50D00\n" + syslogEnd
 	before := exampleText(t)
 	action := findAction(t, planText(t, before, withBackupMember(nil)), "BACKUP CFSTRUCT(APPSTR1)")
-	after := exampleText(t, own, broken, syslogEnd, messages, "CLOCK 2026-05-28T02:00:00", "CLOCK 2026-05-28T02:30:00")
+	after := exampleText(t, healthy, broken, syslogEnd, messages, "CLOCK 2026-05-28T02:00:00", "CLOCK 2026-05-28T02:30:00")
 
 	result, err := Plugin{}.Confirm(t.Context(), action, plantest.NewHost(plantest.Parse(t, after).Player()))
 	if err != nil || result.State != plugins.Failed || !strings.Contains(result.Evidence, "START SMDSCONN(*) CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)") {
-		t.Errorf("%+v, %v", result, err)
+		t.Errorf("Confirm = %+v, %v; want failed", result, err)
 	}
 	plan := planText(t, after, withBackupMember(nil))
 	if got := findingText(plan, finding.BackupFailed); !strings.Contains(got, "a backup on QMBK failed at 2026-05-28 02:00:10: 00C50D00") {
-		t.Error(got)
+		t.Errorf("BackupFailed findings: %q", got)
 	}
 	s := findObject(t, plan, kindStructure, "APPSTR1")
 	if s.Attributes["backup_end"] != "0000001C035A8504" || s.Attributes["backup_age"] != "33 min" { // it was 3 min
-		t.Errorf("%v", s.Attributes)
+		t.Errorf("attributes after the failed backup: %v", s.Attributes)
 	}
 	if got := formatCommands(plan); got != "QMBK: BACKUP CFSTRUCT(CSQSYSAPPL) CMDSCOPE(QMBK) EXCLINT(30)" {
-		t.Error(got)
+		t.Errorf("planned commands: %q", got)
 	}
 	if got := findingText(plan, finding.BackupBlocked); !strings.Contains(got, "STATUS(ALLOCFAIL) AVAIL(ERROR); first issue START SMDSCONN(QMBK) CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)") {
-		t.Error(got)
+		t.Errorf("BackupBlocked findings: %q", got)
 	}
 }
 
@@ -238,38 +238,38 @@ func TestLowCFLevelIsNotRecoverable(t *testing.T) {
 		t.Errorf("\n got %s\nwant %s", got, want)
 	}
 	if got := findingText(plan, finding.NotRecoverable); !strings.Contains(got, "APPSTR2 (RECOVER(NO)), APPSTR3 (CFLEVEL(2))") {
-		t.Error(got)
+		t.Errorf("NotRecoverable findings: %q", got)
 	}
 }
 
 // setArchiveLogs replaces a member's archive logs, in both copies, with a series that
 // ends now. The active logs are unchanged.
-func setArchiveLogs(m *zos.Member, logs, perHour int, now time.Time) {
-	p := m.BSDS
+func setArchiveLogs(m *zos.Member, count, perHour int, now time.Time) {
+	report := m.BSDS
 	period := time.Hour / time.Duration(perHour)
-	first := p.Archive[0][len(p.Archive[0])-1].End
-	size := first.Value() / uint64(logs)
+	lastRBA := report.Archive[0][len(report.Archive[0])-1].End
+	size := lastRBA.Value() / uint64(count)
 	for c := range bsds.Copies {
-		p.Archive[c] = nil
-		for i := range logs {
-			back := uint64(logs-i) * size
-			start, _ := first.Sub(back - 1)
-			end, _ := first.Sub(back - size)
-			to := now.Add(-time.Duration(logs-i-1) * period).UTC()
+		report.Archive[c] = nil
+		for i := range count {
+			offset := uint64(count-i) * size
+			start, _ := lastRBA.Sub(offset - 1)
+			end, _ := lastRBA.Sub(offset - size)
+			to := now.Add(-time.Duration(count-i-1) * period).UTC()
 			low, _ := bsds.LRSNAt(to.Add(-period))
 			high, _ := bsds.LRSNAt(to)
 			log := bsds.Log{
 				DataSet: archiveName(m.Name, c, i), Start: start, End: end, StartTime: to.Add(-period), EndTime: to, StartLRSN: low, EndLRSN: high,
 				Created: to.Truncate(time.Minute), Volume: "MQA001", Unit: "DASD", Catalogued: bsds.Yes,
 			}
-			p.Archive[c] = append(p.Archive[c], log)
+			report.Archive[c] = append(report.Archive[c], log)
 		}
 	}
 	m.Archives.NonVSAM, m.Archives.Missing, m.Searched, m.HasArchives = nil, nil, nil, false
 }
 
-func archiveName(member string, c, i int) string {
-	return "MQ." + member + ".ARC" + string(rune('1'+c)) + ".A" + strings.Repeat("0", 3) + string(rune('A'+i/100)) + string(rune('0'+i/10%10)) + string(rune('0'+i%10))
+func archiveName(member string, copyIndex, number int) string {
+	return "MQ." + member + ".ARC" + string(rune('1'+copyIndex)) + ".A" + strings.Repeat("0", 3) + string(rune('A'+number/100)) + string(rune('0'+number/10%10)) + string(rune('0'+number%10))
 }
 
 // The backup is 30 hours old. QMA1 retains archive logs for a day, and QMA2's BSDS holds
@@ -292,7 +292,7 @@ func TestLogsExpireBeforeNextBackup(t *testing.T) {
 		}
 	}
 	if strings.Contains(got, "archive logs of QMBK") {
-		t.Error(got)
+		t.Errorf("NeededLogsExpire findings: %q", got)
 	}
 }
 
@@ -305,12 +305,12 @@ func TestSmallMaxArchOnQuietMember(t *testing.T) {
 		g.Members[i].Log.Parameters["MAXARCH"] = "1000"
 	}
 	if got := findingText(planText(t, string(zostest.Transcript(g, zostest.CommandServer)), withBackupMember(nil)), finding.NeededLogsExpire); got != "" {
-		t.Fatalf("a risk before: %s", got)
+		t.Fatalf("unexpected risk with MAXARCH(1000): %s", got)
 	}
 	g.Members[1].Log.Parameters["MAXARCH"] = "10"
 	got := findingText(planText(t, string(zostest.Transcript(g, zostest.CommandServer)), withBackupMember(nil)), finding.NeededLogsExpire)
 	if !strings.Contains(got, "10 archive logs") || !strings.Contains(got, "of QMA2") || strings.Contains(got, "QMA1 ") || strings.Contains(got, "QMBK ") {
-		t.Error(got)
+		t.Errorf("NeededLogsExpire findings: %q", got)
 	}
 }
 
@@ -323,21 +323,21 @@ func TestApplications(t *testing.T) {
 	if !found || !ends {
 		t.Fatal("the example has no DISPLAY CONN block")
 	}
-	row := func(n, kind, name, channel string) string {
+	connectionRow := func(n, kind, name, channel string) string {
 		return "CSQM201I !QMBK CSQMDRTC DIS CONN DETAILS\nCONN(C3E2D8D4C2D2404" + n + ")\nTYPE(CONN)\nAPPLTYPE(" + kind + ")\nAPPLTAG(" + name + ")\nCHANNEL(" + channel + ")\nEND CONN DETAILS\n"
 	}
 	done := "CSQ9022I !QMBK CSQMDRTC ' DIS CONN' NORMAL COMPLETION\n"
-	for name, test := range map[string]struct{ block, fact, traffic string }{
+	for name, test := range map[string]struct{ block, applications, traffic string }{
 		"not answered":            {"", "not known", ""},
 		"none":                    {header + "CSQM297I !QMBK CSQMDRTC NO CONN FOUND MATCHING REQUEST CRITERIA\n" + done, "none", ""},
-		"system connections only": {header + row("1", "SYSTEM", "QMBKMSTR", " ") + row("2", "CHINIT", "QMBKCHIN", " ") + done, "none", ""},
-		"some": {header + row("1", "CICS", "CICSP01", " ") + row("2", "CHINIT", "QMBKCHIN", "APP.SVRCONN") + row("3", "CHINIT", "QMBKCHIN", "APP.SVRCONN") + done,
+		"system connections only": {header + connectionRow("1", "SYSTEM", "QMBKMSTR", " ") + connectionRow("2", "CHINIT", "QMBKCHIN", " ") + done, "none", ""},
+		"CICS and client connections": {header + connectionRow("1", "CICS", "CICSP01", " ") + connectionRow("2", "CHINIT", "QMBKCHIN", "APP.SVRCONN") + connectionRow("3", "CHINIT", "QMBKCHIN", "APP.SVRCONN") + done,
 			"APP.SVRCONN (channel) 2 times, CICSP01 (CICS)", "connected to QMBK: APP.SVRCONN (channel) 2 times, CICSP01 (CICS)"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			plan := planText(t, before+test.block+">>> MQSC QSG1: DISPLAY ARCHIVE"+after, withBackupMember(nil))
-			if got := findObject(t, plan, kindMember, "QMBK").Attributes["applications"]; got != test.fact {
-				t.Errorf("applications %q, want %q", got, test.fact)
+			if got := findObject(t, plan, kindMember, "QMBK").Attributes["applications"]; got != test.applications {
+				t.Errorf("applications %q, want %q", got, test.applications)
 			}
 			if got := findingText(plan, finding.BackupMemberHasTraffic); test.traffic == "" && strings.Contains(got, "connected") || !strings.Contains(got, test.traffic) {
 				t.Errorf("%q, want %q", got, test.traffic)

@@ -61,13 +61,14 @@ func (pl planner) buildSchedule() schedule {
 		sched.structures = append(sched.structures, pl.planStructure(s, sched.candidates))
 	}
 	slices.SortStableFunc(sched.structures, func(a, b structurePlan) int {
-		return cmp.Or(cmp.Compare(rank(a.disposition), rank(b.disposition)), cmp.Compare(pl.urgency(b.structure), pl.urgency(a.structure)), cmp.Compare(a.structure.Name, b.structure.Name))
+		return cmp.Or(cmp.Compare(backupsFirst(a.disposition), backupsFirst(b.disposition)), cmp.Compare(pl.urgency(b.structure), pl.urgency(a.structure)), cmp.Compare(a.structure.Name, b.structure.Name))
 	})
 	pl.applyBudget(&sched)
 	return sched
 }
 
-func rank(d disposition) int {
+// backupsFirst returns a sort key that puts the structures to back up first.
+func backupsFirst(d disposition) int {
 	if d == backUp {
 		return 0
 	}
@@ -89,13 +90,13 @@ func (pl planner) urgency(s zos.Structure) time.Duration {
 
 // planStructure decides on one structure, ignoring the other images of the run.
 func (pl planner) planStructure(s zos.Structure, candidates []candidate) structurePlan {
-	p := structurePlan{structure: s, image: estimateImage(pl.group, s)}
-	p.disposition, p.reason = pl.checkState(s)
-	if p.disposition != backUp {
-		return p
+	plan := structurePlan{structure: s, image: estimateImage(pl.group, s)}
+	plan.disposition, plan.reason = pl.checkState(s)
+	if plan.disposition != backUp {
+		return plan
 	}
-	if p.disposition, p.reason = pl.checkDue(s); p.disposition != backUp {
-		return p
+	if plan.disposition, plan.reason = pl.checkDue(s); plan.disposition != backUp {
+		return plan
 	}
 	reason := "no member can back it up"
 	withSpace := "" // the first member whose log has space for the image
@@ -104,16 +105,16 @@ func (pl planner) planStructure(s zos.Structure, candidates []candidate) structu
 		case !m.isEligible():
 		case m.unreadable[s.Name] != "":
 			reason = m.unreadable[s.Name]
-		case p.image.bytes <= m.space.free || pl.request.Config.Bool("exceed_active_logs"):
+		case plan.image.bytes <= m.space.free || pl.request.Config.Bool("exceed_active_logs"):
 			withSpace = m.name
 		default:
-			p.member = m.name
+			plan.member = m.name
 		}
 	}
-	if p.member = cmp.Or(withSpace, p.member); p.member == "" {
-		p.disposition, p.reason = blocked, reason
+	if plan.member = cmp.Or(withSpace, plan.member); plan.member == "" {
+		plan.disposition, plan.reason = blocked, reason
 	}
-	return p
+	return plan
 }
 
 // checkState returns backUp if the structure's state allows a backup, and otherwise the
@@ -160,36 +161,36 @@ func explainUnrecoverable(s zos.Structure) string {
 // checkRunningBackup describes a backup in progress. STATUS(INBACKUP) shows neither the
 // member nor the start time, so these come from console messages.
 func (pl planner) checkRunningBackup(s zos.Structure) (disposition, string) {
-	began, ok := unfinishedBackup(pl.group, s.Name)
+	start, ok := unfinishedBackup(pl.group, s.Name)
 	if !ok {
 		return busy, "a backup is running; no message shows its member or start time"
 	}
-	text := fmt.Sprintf("%s has been backing it up since %s", began.Member, began.At)
-	age, known := pl.clock.age(began.At)
+	text := fmt.Sprintf("%s has been backing it up since %s", start.Member, start.At)
+	age, known := pl.clock.age(start.At)
 	if !known || age <= pl.request.Config.Duration("stuck_after") {
 		return busy, text
 	}
-	return stuck, fmt.Sprintf("%s (%s). If %s failed in the meantime, an enqueue may be held until it restarts (CSQE101I, APAR PH63327)", text, formatDuration(age), began.Member)
+	return stuck, fmt.Sprintf("%s (%s). If %s failed in the meantime, an enqueue may be held until it restarts (CSQE101I, APAR PH63327)", text, formatDuration(age), start.Member)
 }
 
 // unfinishedBackup returns the start message (CSQE105I, CSQE120I) of the newest backup of
 // a structure that has no end message (CSQE121I, CSQE106E).
 func unfinishedBackup(g *zos.Group, structure string) (zos.Event, bool) {
-	open := map[string]zos.Event{} // by member
+	started := map[string]zos.Event{} // by member
 	for _, e := range g.EventsOf("CSQE105", "CSQE120", "CSQE121", "CSQE106") {
 		if e.Structure != structure {
 			continue
 		}
 		if e.ID[:7] == "CSQE121" || e.ID[:7] == "CSQE106" {
-			delete(open, e.Member)
+			delete(started, e.Member)
 			continue
 		}
-		if _, ok := open[e.Member]; !ok || e.ID[:7] == "CSQE105" {
-			open[e.Member] = e
+		if _, ok := started[e.Member]; !ok || e.ID[:7] == "CSQE105" {
+			started[e.Member] = e
 		}
 	}
 	var newest zos.Event
-	for _, e := range open {
+	for _, e := range started {
 		if !e.At.IsZero() && (newest.At.IsZero() || e.At.After(newest.At.Time) || e.At.Equal(newest.At.Time) && e.Member < newest.Member) {
 			newest = e
 		}
@@ -214,18 +215,18 @@ func (pl planner) checkDue(s zos.Structure) (disposition, string) {
 	case age < config.Duration("skip_younger"):
 		return postponed, fmt.Sprintf("its backup is %s old, younger than skip_younger", formatDuration(age))
 	}
-	hours, err := parseWindow(config.String("window"))
-	if err != nil || !hours.isSet() {
+	backupWindow, err := parseWindow(config.String("window"))
+	if err != nil || !backupWindow.isSet() {
 		return backUp, fmt.Sprintf("its backup is %s old", formatDuration(age))
 	}
-	if !hours.contains(sinceMidnight(pl.clock.toStamp(pl.clock.now).Time)) {
+	if !backupWindow.contains(sinceMidnight(pl.clock.toStamp(pl.clock.now).Time)) {
 		return postponed, fmt.Sprintf("its backup is %s old, and the backup window is closed", formatDuration(age))
 	}
-	full, isKnown := percentUsed(pl.group, s)
-	if !isKnown || full > config.Int("nearly_empty") {
-		return postponed, fmt.Sprintf("its backup is %s old, and its usage (%s) is not within nearly_empty", formatDuration(age), formatPercent(full, isKnown))
+	percent, isKnown := percentUsed(pl.group, s)
+	if !isKnown || percent > config.Int("nearly_empty") {
+		return postponed, fmt.Sprintf("its backup is %s old, and its usage (%s) is not within nearly_empty", formatDuration(age), formatPercent(percent, isKnown))
 	}
-	return backUp, fmt.Sprintf("it is %d%% full, and the backup window is open", full)
+	return backUp, fmt.Sprintf("it is %d%% full, and the backup window is open", percent)
 }
 
 func formatPercent(n int64, known bool) string {
@@ -238,47 +239,47 @@ func formatPercent(n int64, known bool) string {
 // percentUsed returns the highest usage among a structure and its shared message data
 // sets.
 func percentUsed(g *zos.Group, s zos.Structure) (int64, bool) {
-	full, known := s.SizeUsed.Value, s.SizeUsed.Known
+	percent, known := s.SizeUsed.Value, s.SizeUsed.Known
 	for _, d := range g.DataSets {
 		if d.Structure == s.Name && d.Usage.Part.Known {
-			full = max(full, d.Usage.Part.Value)
+			percent = max(percent, d.Usage.Part.Value)
 		}
 	}
-	return full, known
+	return percent, known
 }
 
 // applyBudget postpones backups whose images, added to the earlier ones, would exceed
 // image_bytes or the member's free active log space. The first image is exempt from
 // image_bytes, so that every run makes progress.
 func (pl planner) applyBudget(sched *schedule) {
-	allowed, exceed := pl.request.Config.Int("image_bytes"), pl.request.Config.Bool("exceed_active_logs")
+	runLimit, mayExceedLogs := pl.request.Config.Int("image_bytes"), pl.request.Config.Bool("exceed_active_logs")
 	var total int64
 	for i := range sched.structures {
-		p := &sched.structures[i]
-		if p.disposition != backUp {
+		plan := &sched.structures[i]
+		if plan.disposition != backUp {
 			continue
 		}
-		space := sched.candidate(p.member).space
-		sum := sched.imageBytes[p.member] + p.image.bytes
+		space := sched.candidate(plan.member).space
+		memberBytes := sched.imageBytes[plan.member] + plan.image.bytes
 		switch {
-		case !p.image.known:
-			p.disposition, p.reason = blocked, "its image size is unknown, so a backup might fill the active logs"
-		case p.image.bytes > space.free && !exceed:
-			p.disposition, p.reason = blocked, fmt.Sprintf("its image, %s, exceeds the free active log space of %s, %s (see exceed_active_logs)", p.image, p.member, space)
-		case sum > space.free && sched.imageBytes[p.member] > 0, total > 0 && allowed > 0 && total+p.image.bytes > allowed:
-			p.disposition, p.reason = postponed, fmt.Sprintf("its image, %s, does not fit with the other images of this run", p.image)
+		case !plan.image.known:
+			plan.disposition, plan.reason = blocked, "its image size is unknown, so a backup might fill the active logs"
+		case plan.image.bytes > space.free && !mayExceedLogs:
+			plan.disposition, plan.reason = blocked, fmt.Sprintf("its image, %s, exceeds the free active log space of %s, %s (see exceed_active_logs)", plan.image, plan.member, space)
+		case memberBytes > space.free && sched.imageBytes[plan.member] > 0, total > 0 && runLimit > 0 && total+plan.image.bytes > runLimit:
+			plan.disposition, plan.reason = postponed, fmt.Sprintf("its image, %s, does not fit with the other images of this run", plan.image)
 		default:
-			sched.imageBytes[p.member] = sum
-			total += p.image.bytes
+			sched.imageBytes[plan.member] = memberBytes
+			total += plan.image.bytes
 			continue
 		}
-		p.member = ""
+		plan.member = ""
 	}
 }
 
-// isOverdue checks a backup's age: twice the interval is a warning, and 24 hours, when
+// checkOverdue checks a backup's age: twice the interval is a warning, and 24 hours, when
 // the queue managers issue CSQE041E, is critical.
-func (pl planner) isOverdue(s zos.Structure) (warn, critical bool) {
+func (pl planner) checkOverdue(s zos.Structure) (warn, critical bool) {
 	age, ok := pl.clock.age(s.Backup.EndedAt)
 	return ok && s.Backup.Taken() && age >= 2*pl.request.Config.Duration("interval"), ok && s.Backup.Taken() && age >= day
 }
@@ -293,11 +294,11 @@ const archiveTimeout = 30 * time.Minute
 func (pl planner) actions(sched schedule) []plugins.Action {
 	var actions []plugins.Action
 	var ids []string
-	for _, p := range sched.structures {
-		if p.disposition != backUp {
+	for _, plan := range sched.structures {
+		if plan.disposition != backUp {
 			continue
 		}
-		action := pl.backupAction(len(actions)+1, p)
+		action := pl.backupAction(len(actions)+1, plan)
 		actions = append(actions, action)
 		ids = append(ids, action.ID)
 	}
@@ -312,32 +313,32 @@ func (pl planner) actions(sched schedule) []plugins.Action {
 
 // backupAction returns a BACKUP CFSTRUCT command. It always sets CMDSCOPE; otherwise
 // whichever member received the command would write the image.
-func (pl planner) backupAction(n int, p structurePlan) plugins.Action {
-	s := p.structure
+func (pl planner) backupAction(seq int, plan structurePlan) plugins.Action {
+	s := plan.structure
 	base := pl.newBaseline()
-	base.lastFailure = lastFailureTime(pl.group, s.Name, p.member)
+	base.lastFailure = lastFailureTime(pl.group, s.Name, plan.member)
 	if s.Backup.Taken() {
 		base.backup = s.Backup
 	}
 	exclint := pl.request.Config.Duration("exclint")
 	return plugins.Action{
-		ID:           fmt.Sprintf("backup-%d", n),
-		QueueManager: p.member,
+		ID:           fmt.Sprintf("backup-%d", seq),
+		QueueManager: plan.member,
 		Kind:         plugins.KindCommand,
 		Command: plugins.Command{
-			Language: mq.MQSC, QueueManager: p.member,
-			Text: fmt.Sprintf("BACKUP CFSTRUCT(%s) CMDSCOPE(%s) EXCLINT(%d)", s.Name, p.member, int64(exclint/time.Second)),
+			Language: mq.MQSC, QueueManager: plan.member,
+			Text: fmt.Sprintf("BACKUP CFSTRUCT(%s) CMDSCOPE(%s) EXCLINT(%d)", s.Name, plan.member, int64(exclint/time.Second)),
 		},
 		Object:  s.Name,
 		Items:   base.items(),
 		Timeout: pl.request.Config.Duration("backup_within"),
-		Reason:  fmt.Sprintf("%s; writes about %s to the log of %s", p.reason, p.image, p.member),
+		Reason:  fmt.Sprintf("%s; writes about %s to the log of %s", plan.reason, plan.image, plan.member),
 	}
 }
 
 // archiveAction returns an ARCHIVE LOG command that runs after all backups. Without it,
 // an image on an otherwise idle member would stay in the active log.
-func (pl planner) archiveAction(n int, m zos.Member, after []string) plugins.Action {
+func (pl planner) archiveAction(seq int, m zos.Member, dependsOn []string) plugins.Action {
 	base := pl.newBaseline()
 	for _, c := range m.Log.Copies {
 		if c.DataSet != "" {
@@ -345,13 +346,13 @@ func (pl planner) archiveAction(n int, m zos.Member, after []string) plugins.Act
 		}
 	}
 	return plugins.Action{
-		ID:           fmt.Sprintf("archive-log-%d", n),
+		ID:           fmt.Sprintf("archive-log-%d", seq),
 		QueueManager: m.Name,
 		Kind:         plugins.KindCommand,
 		Command:      plugins.Command{Language: mq.MQSC, QueueManager: m.Name, Text: fmt.Sprintf("ARCHIVE LOG CMDSCOPE(%s)", m.Name)},
 		Object:       "log of " + m.Name,
 		Items:        base.items(),
-		DependsOn:    after,
+		DependsOn:    dependsOn,
 		Timeout:      archiveTimeout,
 		Reason:       "completes the recovery set by archiving every member's log after the last backup",
 	}

@@ -20,8 +20,8 @@ func setBackupAge(g *zos.Group, i int, age time.Duration) {
 // formatSchedule lists each structure's disposition: "APP1 back up".
 func formatSchedule(sched schedule) string {
 	var list []string
-	for _, p := range sched.structures {
-		list = append(list, p.structure.Name+" "+string(p.disposition))
+	for _, plan := range sched.structures {
+		list = append(list, plan.structure.Name+" "+string(plan.disposition))
 	}
 	return strings.Join(list, ", ")
 }
@@ -107,14 +107,14 @@ func TestIncompleteBackupData(t *testing.T) {
 		change func(*zos.Backup)
 		want   disposition
 	}{
-		"complete":      {func(*zos.Backup) {}, backUp},
-		"no start":      {func(b *zos.Backup) { b.Start = zos.Position{} }, undetermined},
-		"no end":        {func(b *zos.Backup) { b.End = zos.Position{} }, undetermined},
-		"no member":     {func(b *zos.Backup) { b.QueueManager = "" }, undetermined},
-		"a member only": {func(b *zos.Backup) { b.Start, b.End = zos.Position{}, zos.Position{} }, undetermined},
-		"no time":       {func(b *zos.Backup) { b.EndedAt = mq.Timestamp{} }, backUp},
-		"nothing":       {func(b *zos.Backup) { *b = zos.Backup{Known: true, Status: zos.Active} }, backUp},
-		"never":         {func(b *zos.Backup) { *b = zos.Backup{Known: true, Status: zos.None} }, backUp},
+		"complete":              {func(*zos.Backup) {}, backUp},
+		"no start":              {func(b *zos.Backup) { b.Start = zos.Position{} }, undetermined},
+		"no end":                {func(b *zos.Backup) { b.End = zos.Position{} }, undetermined},
+		"no member":             {func(b *zos.Backup) { b.QueueManager = "" }, undetermined},
+		"member without RBAs":   {func(b *zos.Backup) { b.Start, b.End = zos.Position{}, zos.Position{} }, undetermined},
+		"no time":               {func(b *zos.Backup) { b.EndedAt = mq.Timestamp{} }, backUp},
+		"no member and no RBAs": {func(b *zos.Backup) { *b = zos.Backup{Known: true, Status: zos.Active} }, backUp},
+		"never backed up":       {func(b *zos.Backup) { *b = zos.Backup{Known: true, Status: zos.None} }, backUp},
 	} {
 		g := newGroup()
 		test.change(&g.Structures[0].Backup)
@@ -141,10 +141,10 @@ func TestBusyOrStuck(t *testing.T) {
 		want   disposition
 		why    string
 	}{
-		"no message":   {func(*zos.Group) {}, busy, "no message shows"},
-		"member known": {func(g *zos.Group) { logEvent(g, time.Minute, "CSQE105I"); logEvent(g, time.Minute/2, "CSQE120I") }, busy, "QMA1 has been backing it up"},
-		"an hour":      {func(g *zos.Group) { logEvent(g, time.Hour, "CSQE120I") }, busy, ""},
-		"longer": {func(g *zos.Group) {
+		"no message":                      {func(*zos.Group) {}, busy, "no message shows"},
+		"member known":                    {func(g *zos.Group) { logEvent(g, time.Minute, "CSQE105I"); logEvent(g, time.Minute/2, "CSQE120I") }, busy, "QMA1 has been backing it up"},
+		"running for exactly stuck_after": {func(g *zos.Group) { logEvent(g, time.Hour, "CSQE120I") }, busy, ""},
+		"running for longer than stuck_after": {func(g *zos.Group) {
 			logEvent(g, time.Hour+time.Second, "CSQE105I")
 			logEvent(g, time.Hour-time.Minute, "CSQE120I")
 		}, stuck, "PH63327"},
@@ -184,9 +184,9 @@ func TestMemberSelection(t *testing.T) {
 			m, _ := g.Member("QMBK")
 			test.change(m)
 			pl := plannerFor(t, &g, withBackupMember(map[string]any{"stand_in": []string{"qma2", "QMBK"}}))
-			p := pl.evaluateMember("QMBK")
-			if p.isEligible() != (test.problem == "") || !strings.Contains(p.problems(), test.problem) {
-				t.Errorf("eligible %v, problems %q", p.isEligible(), p.problems())
+			member := pl.evaluateMember("QMBK")
+			if member.isEligible() != (test.problem == "") || !strings.Contains(member.problems(), test.problem) {
+				t.Errorf("eligible %v, problems %q", member.isEligible(), member.problems())
 			}
 			want := map[bool]string{true: "QMBK", false: "QMA2"}[test.problem == ""]
 			for _, a := range pl.actions(pl.buildSchedule()) {
@@ -197,8 +197,8 @@ func TestMemberSelection(t *testing.T) {
 		})
 	}
 	g := newGroup()
-	if p := plannerFor(t, &g, nil).evaluateMember("QMZ9"); p.isEligible() || !strings.Contains(p.problems(), "does not list QMZ9") {
-		t.Errorf("%+v", p)
+	if member := plannerFor(t, &g, nil).evaluateMember("QMZ9"); member.isEligible() || !strings.Contains(member.problems(), "does not list QMZ9") {
+		t.Errorf("unknown member: %+v", member)
 	}
 }
 
@@ -208,27 +208,27 @@ func TestUnreadableDataSet(t *testing.T) {
 		why    string
 	}{
 		"open":                     {func(*zos.DataSet) {}, ""},
-		"closed":                   {func(problems *zos.DataSet) { connection(problems, "QMBK").Status = "CLOSED" }, ""},
-		"no answer":                {func(problems *zos.DataSet) { problems.Connections = nil }, ""},
-		"failed":                   {func(problems *zos.DataSet) { connection(problems, "QMBK").Status = "OPENFAIL" }, "START SMDSCONN(QMA1) CFSTRUCT(APP1) CMDSCOPE(QMBK)"},
-		"stopped":                  {func(problems *zos.DataSet) { connection(problems, "QMBK").Available = "STOPPED" }, "AVAIL(STOPPED)"},
-		"failed on another member": {func(problems *zos.DataSet) { connection(problems, "QMA2").Status = "OPENFAIL" }, ""},
-		"suspended":                {func(problems *zos.DataSet) { problems.Access = "SUSPENDED" }, "ACCESS(SUSPENDED)"},
-		"being recovered":          {func(problems *zos.DataSet) { problems.Status = zos.InRecover }, "STATUS(INRECOVER)"},
+		"closed":                   {func(ds *zos.DataSet) { connection(ds, "QMBK").Status = "CLOSED" }, ""},
+		"no answer":                {func(ds *zos.DataSet) { ds.Connections = nil }, ""},
+		"failed":                   {func(ds *zos.DataSet) { connection(ds, "QMBK").Status = "OPENFAIL" }, "START SMDSCONN(QMA1) CFSTRUCT(APP1) CMDSCOPE(QMBK)"},
+		"stopped":                  {func(ds *zos.DataSet) { connection(ds, "QMBK").Available = "STOPPED" }, "AVAIL(STOPPED)"},
+		"failed on another member": {func(ds *zos.DataSet) { connection(ds, "QMA2").Status = "OPENFAIL" }, ""},
+		"suspended":                {func(ds *zos.DataSet) { ds.Access = "SUSPENDED" }, "ACCESS(SUSPENDED)"},
+		"being recovered":          {func(ds *zos.DataSet) { ds.Status = zos.InRecover }, "STATUS(INRECOVER)"},
 	} {
 		g := newGroup()
-		problems, _ := g.DataSet("APP1", "QMA1")
-		test.change(problems)
+		ds, _ := g.DataSet("APP1", "QMA1")
+		test.change(ds)
 		if got := plannerFor(t, &g, nil).evaluateMember("QMBK").unreadable["APP1"]; (got == "") != (test.why == "") || !strings.Contains(got, test.why) {
 			t.Errorf("%s: %q", name, got)
 		}
 	}
 }
 
-func connection(problems *zos.DataSet, viewer string) *zos.DataSetConnection {
-	for i := range problems.Connections {
-		if problems.Connections[i].Viewer == viewer {
-			return &problems.Connections[i]
+func connection(ds *zos.DataSet, viewer string) *zos.DataSetConnection {
+	for i := range ds.Connections {
+		if ds.Connections[i].Viewer == viewer {
+			return &ds.Connections[i]
 		}
 	}
 	return nil
@@ -237,7 +237,9 @@ func connection(problems *zos.DataSet, viewer string) *zos.DataSetConnection {
 // Images are planned up to image_bytes and the free active log space. One that exceeds
 // the free space is blocked; the first that fits is always planned.
 func TestBudget(t *testing.T) {
-	sized := func(mb ...int64) func(*zos.Group) {
+	// setImageSizes returns a change that sets each structure's estimated image size in
+	// MB.
+	setImageSizes := func(mb ...int64) func(*zos.Group) {
 		return func(g *zos.Group) {
 			for i := range g.Structures {
 				setBackupAge(g, i, time.Duration(60-i)*time.Minute)
@@ -250,38 +252,38 @@ func TestBudget(t *testing.T) {
 		return activeLogSpace(m).free >> 20
 	}
 	g := newGroup()
-	free := freeMB(&g)
+	freeSpaceMB := freeMB(&g)
 	tests := map[string]struct {
-		allowed int64
-		change  func(*zos.Group)
-		want    string
+		imageBytes int64
+		change     func(*zos.Group)
+		want       string
 	}{
-		"all fit":                       {0, sized(1, 2, 3), "APP1 back up, APP2 back up, CSQSYSAPPL back up"},
-		"image_bytes":                   {5 << 20, sized(3, 3, 2), "APP1 back up, APP2 wait, CSQSYSAPPL back up"},
-		"the first exceeds image_bytes": {2 << 20, sized(3, 1, 1), "APP1 back up, APP2 wait, CSQSYSAPPL wait"},
-		"active log space":              {0, sized(free-1, 2, 1), "APP1 back up, APP2 wait, CSQSYSAPPL back up"},
-		"larger than the active logs":   {0, sized(free+1, 2, 1), "APP1 can't now, APP2 back up, CSQSYSAPPL back up"},
+		"all fit":                       {0, setImageSizes(1, 2, 3), "APP1 back up, APP2 back up, CSQSYSAPPL back up"},
+		"image_bytes":                   {5 << 20, setImageSizes(3, 3, 2), "APP1 back up, APP2 wait, CSQSYSAPPL back up"},
+		"the first exceeds image_bytes": {2 << 20, setImageSizes(3, 1, 1), "APP1 back up, APP2 wait, CSQSYSAPPL wait"},
+		"active log space":              {0, setImageSizes(freeSpaceMB-1, 2, 1), "APP1 back up, APP2 wait, CSQSYSAPPL back up"},
+		"larger than the active logs":   {0, setImageSizes(freeSpaceMB+1, 2, 1), "APP1 can't now, APP2 back up, CSQSYSAPPL back up"},
 		"size unknown": {0, func(g *zos.Group) {
-			sized(1, 1, 1)(g)
+			setImageSizes(1, 1, 1)(g)
 			g.Structures[0].Backup.SizeMB = zos.Number{}
 			g.Structures[0].SizeMaxKB = zos.Number{}
 		}, "APP1 can't now, APP2 back up, CSQSYSAPPL back up"},
 		"estimated from usage": {0, func(g *zos.Group) {
-			sized(1, 1, 1)(g)
+			setImageSizes(1, 1, 1)(g)
 			g.Structures[0].Backup.SizeMB = zos.Number{}
 			g.Structures[0].SizeMaxKB, g.Structures[0].SizeUsed = zos.KnownNumber(1<<30), zos.KnownNumber(1)
 		}, "APP1 can't now, APP2 back up, CSQSYSAPPL back up"},
 	}
 	g = newGroup()
-	sized(free+1, 2, 1)(&g)
+	setImageSizes(freeSpaceMB+1, 2, 1)(&g)
 	if got := formatSchedule(plannerFor(t, &g, withBackupMember(map[string]any{"exceed_active_logs": true})).buildSchedule()); got != "APP1 back up, APP2 wait, CSQSYSAPPL wait" {
 		t.Errorf("with exceed_active_logs: %s", got)
 	}
 	for name, test := range tests {
 		g := newGroup()
 		test.change(&g)
-		if got := formatSchedule(plannerFor(t, &g, withBackupMember(map[string]any{"image_bytes": test.allowed})).buildSchedule()); got != test.want {
-			t.Errorf("%s (%d MB free)\n got %s\nwant %s", name, free, got, test.want)
+		if got := formatSchedule(plannerFor(t, &g, withBackupMember(map[string]any{"image_bytes": test.imageBytes})).buildSchedule()); got != test.want {
+			t.Errorf("%s (%d MB free)\n got %s\nwant %s", name, freeSpaceMB, got, test.want)
 		}
 	}
 }
@@ -292,20 +294,20 @@ func TestEstimateImage(t *testing.T) {
 	g := zos.Group{DataSets: []zos.DataSet{{Structure: "A", Usage: zos.SpaceUsage{Used: zos.KnownNumber(4)}}, {Structure: "B", Usage: zos.SpaceUsage{Used: zos.KnownNumber(400)}}}}
 	const used = 1000<<10/100*50 + 4<<18
 	if got := estimateImage(&g, s); got.bytes != used+used/10 || !got.known {
-		t.Errorf("%+v", got)
+		t.Errorf("without a backup: %+v", got)
 	}
 	end, _ := bsds.ParseRBA("00000089C1E1")
 	start, _ := bsds.ParseRBA("000000529193")
 	s.Backup = zos.Backup{Known: true, Status: zos.Active, QueueManager: "M60A", Start: start, End: end, SizeMB: zos.KnownNumber(3)} // the published sample
 	if got := estimateImage(&g, s); got.bytes != 4<<20 || got.bytes < int64(end.Value()-start.Value()) {
-		t.Errorf("%+v", got)
+		t.Errorf("with a backup: %+v", got)
 	}
 	s = zos.Structure{Name: "A", SizeMaxKB: zos.KnownNumber(1000)}
 	if got := estimateImage(&g, s); got.bytes < 1000<<10 {
 		t.Errorf("with unknown usage: %+v", got)
 	}
 	if got := estimateImage(&g, zos.Structure{}); got.known {
-		t.Errorf("%+v", got)
+		t.Errorf("without any data: %+v", got)
 	}
 }
 
@@ -321,7 +323,7 @@ func TestRecoverySet(t *testing.T) {
 		t.Errorf("\n got %s\nwant %s", got, want)
 	}
 	if !strings.Contains(findingText(plan, "copy-backup-table"), "CSQ.ADMIN_B_STRBACKUP") {
-		t.Error(plantest.Codes(plan))
+		t.Errorf("finding codes: %v", plantest.Codes(plan))
 	}
 	summary := "CFSTATUS(APPSTR1)\nTYPE(SUMMARY)\nCFTYPE(APPL)\nSTATUS(ACTIVE)"
 	plan = planText(t, exampleText(t, summary, strings.Replace(summary, "ACTIVE", "INBACKUP", 1)), settings)

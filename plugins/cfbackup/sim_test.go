@@ -67,8 +67,8 @@ func (g simGroup) fault(target, name string, args ...string) {
 	g.must(err)
 }
 
-// mqsc reports whether a command succeeded.
-func (g simGroup) mqsc(member, format string, args ...any) bool {
+// runMQSC issues a command and reports whether it succeeded.
+func (g simGroup) runMQSC(member, format string, args ...any) bool {
 	g.t.Helper()
 	result, err := g.Group("QSG1").Console(member, fmt.Sprintf(format, args...))
 	g.must(err)
@@ -88,7 +88,7 @@ func (g simGroup) plan(settings map[string]any) plugins.Plan {
 func (g simGroup) apply(plan plugins.Plan) {
 	g.t.Helper()
 	for _, action := range plan.Actions {
-		g.mqsc(action.QueueManager, "%s", action.Command.Text)
+		g.runMQSC(action.QueueManager, "%s", action.Command.Text)
 		g.advance(2 * time.Minute)
 		result, err := Plugin{}.Confirm(g.t.Context(), action, plantest.NewHost(g))
 		if err != nil || result.State != plugins.Done {
@@ -101,6 +101,7 @@ func TestBackupsResumeAfterBacklog(t *testing.T) {
 	g := newSimGroup(t, simzos.Spec{LogSize: 1 << 20})
 	g.must(g.Group("QSG1").Connect("QSG1").Define(t.Context(), "BACKLOG"))
 	g.apply(g.plan(nil))
+	// Put 60 messages of 128 KB on the queue.
 	g.fault("QSG1", "spike", "BACKLOG", "60", "128")
 	g.advance(5 * time.Minute)
 	g.apply(g.plan(nil))
@@ -115,9 +116,9 @@ func TestBackupsResumeAfterBacklog(t *testing.T) {
 
 var simStructures = []string{"APP1", "CSQSYSAPPL"}
 
-// randomHistory runs traffic, backups, log switches and member failures for about a day.
-// An application member fills a log data set in 15 to 60 minutes.
-func (g simGroup) randomHistory(r *rand.Rand) {
+// runRandomHistory runs traffic, backups, log switches and member failures for about a
+// day. An application member fills a log data set in 15 to 60 minutes.
+func (g simGroup) runRandomHistory(r *rand.Rand) {
 	profile, err := workload.Named("quiet")
 	g.must(err)
 	profile.Messages.Persistent, profile.Weekend = 6000, 1
@@ -132,15 +133,15 @@ func (g simGroup) randomHistory(r *rand.Rand) {
 		g.advance(time.Duration(1+r.IntN(240)) * time.Minute)
 		switch member := members[r.IntN(len(members))]; r.IntN(8) {
 		case 0, 1:
-			g.mqsc("QMBK", "BACKUP CFSTRUCT(*)")
+			g.runMQSC("QMBK", "BACKUP CFSTRUCT(*)")
 		case 2, 3:
-			g.mqsc(member, "BACKUP CFSTRUCT(%s) EXCLINT(%d)", simStructures[r.IntN(2)], 30+r.IntN(571))
+			g.runMQSC(member, "BACKUP CFSTRUCT(%s) EXCLINT(%d)", simStructures[r.IntN(2)], 30+r.IntN(571))
 		case 4:
-			g.mqsc(member, "ARCHIVE LOG")
+			g.runMQSC(member, "ARCHIVE LOG")
 		case 5:
 			g.fault(member, "crash")
 			g.advance(time.Duration(r.IntN(60)) * time.Minute)
-			g.mqsc(member, "START QMGR")
+			g.runMQSC(member, "START QMGR")
 		}
 	}
 	g.advance(time.Duration(2+r.IntN(240)) * time.Minute)
@@ -161,9 +162,9 @@ func (g simGroup) removeArchives(r *rand.Rand) {
 		}
 		expired := r.IntN(len(copies[0])+1) * r.IntN(2)
 		for i := range copies[0] {
-			both := i < expired || r.IntN(40) == 0
+			inBothCopies := i < expired || r.IntN(40) == 0
 			for c := range copies {
-				if both || r.IntN(12) == 0 {
+				if inBothCopies || r.IntN(12) == 0 {
 					g.must(os.Remove(copies[c][i]))
 				}
 			}
@@ -186,13 +187,13 @@ func TestVerdictMatchesSimulatedRecover(t *testing.T) {
 		t.Run(fmt.Sprint(history), func(t *testing.T) {
 			r := testrun.Rand(history)
 			g := newSimGroup(t, simzos.Spec{LogSize: 32 << 10 << r.IntN(3), ActiveLogs: 3 + r.IntN(2), MaxArchives: []int{10, 500, 500}[r.IntN(3)]})
-			g.randomHistory(r)
+			g.runRandomHistory(r)
 			g.removeArchives(r)
 			plan := g.plan(nil)
 			for _, name := range simStructures {
 				report := findObject(t, plan, kindStructure, name)
 				g.fault("QSG1", "fail-structure", name)
-				got := outcome{report.Verdict, g.mqsc("QMBK", "RECOVER CFSTRUCT(%s)", name)}
+				got := outcome{report.Verdict, g.runMQSC("QMBK", "RECOVER CFSTRUCT(%s)", name)}
 				count[got]++
 				if got == (outcome{yes.String(), false}) || got == (outcome{no.String(), true}) {
 					t.Errorf("%s: the report says %s (%s), but RECOVER succeeded: %t", name, report.Verdict, report.Reason, got.recovered)
@@ -204,22 +205,22 @@ func TestVerdictMatchesSimulatedRecover(t *testing.T) {
 		})
 	}
 	t.Logf("%d histories: %v", histories, count)
-	right, missed := count[outcome{yes.String(), true}], count[outcome{notKnown.String(), true}]
-	if right == 0 || count[outcome{no.String(), false}] == 0 {
+	predicted, missed := count[outcome{yes.String(), true}], count[outcome{notKnown.String(), true}]
+	if predicted == 0 || count[outcome{no.String(), false}] == 0 {
 		t.Error("the histories do not include both outcomes")
 	}
 	// The small default sample may contain one miss by chance.
-	if missed > max(1, (right+missed)/20) {
-		t.Errorf("%d of %d successful recoveries were reported as not known; the limit is 5%%", missed, right+missed)
+	if missed > max(1, (predicted+missed)/20) {
+		t.Errorf("%d of %d successful recoveries were reported as not known; the limit is 5%%", missed, predicted+missed)
 	}
 }
 
 func TestDisabledDataSetIsNotReady(t *testing.T) {
 	g := newSimGroup(t, simzos.Spec{})
 	g.apply(g.plan(nil))
-	g.mqsc("QM01", "RESET SMDS(QM02) CFSTRUCT(APP1) ACCESS(DISABLED)")
+	g.runMQSC("QM01", "RESET SMDS(QM02) CFSTRUCT(APP1) ACCESS(DISABLED)")
 	g.fault("QSG1", "fail-structure", "APP1")
-	if text := dumpPlan(g.plan(nil)); g.mqsc("QMBK", "RECOVER CFSTRUCT(APP1)") || !strings.Contains(text, "RESET SMDS(QM02) CFSTRUCT(APP1) ACCESS(ENABLED)") {
+	if text := dumpPlan(g.plan(nil)); g.runMQSC("QMBK", "RECOVER CFSTRUCT(APP1)") || !strings.Contains(text, "RESET SMDS(QM02) CFSTRUCT(APP1) ACCESS(ENABLED)") {
 		t.Errorf("RECOVER succeeded, or the plan does not say why it fails:\n%s", text)
 	}
 }

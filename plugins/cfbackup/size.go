@@ -40,23 +40,23 @@ func estimateImage(g *zos.Group, s zos.Structure) imageSize {
 		return imageSize{int64(b.End.Value()-b.Start.Value()) + 1, "from the last backup's RBA range", true} //nolint:gosec // below 1 MB
 	}
 	s.SizeUsed.Value++ // SIZEUSED is truncated
-	if now := contentSize(g, s); now.known && now.bytes < last.bytes-megabyte && offloadMeasured(g, s) {
-		return now
+	if current := contentSize(g, s); current.known && current.bytes < last.bytes-megabyte && isOffloadMeasured(g, s) {
+		return current
 	}
 	return last
 }
 
-// offloadMeasured reports whether contentSize includes all offloaded messages.
-func offloadMeasured(g *zos.Group, s zos.Structure) bool {
+// isOffloadMeasured reports whether contentSize includes all offloaded messages.
+func isOffloadMeasured(g *zos.Group, s zos.Structure) bool {
 	if s.OffloadUse != "SMDS" {
 		return s.OffloadUse == "NONE"
 	}
 	measured := false
-	for _, problems := range g.DataSets {
-		if problems.Structure != s.Name {
+	for _, dataSet := range g.DataSets {
+		if dataSet.Structure != s.Name {
 			continue
 		}
-		if measured = problems.Usage.Used.Known; !measured {
+		if measured = dataSet.Usage.Used.Known; !measured {
 			break
 		}
 	}
@@ -73,10 +73,10 @@ func contentSize(g *zos.Group, s zos.Structure) imageSize {
 	if s.SizeUsed.Known && s.SizeUsed.Value >= 0 && s.SizeUsed.Value <= 100 {
 		bytes, source = bytes/100*s.SizeUsed.Value, "from SIZEUSED"
 	}
-	for _, problems := range g.DataSets {
+	for _, dataSet := range g.DataSets {
 		block := s.Defined.DSBlock
-		if problems.Structure == s.Name && problems.Usage.Used.Known && block.Known {
-			bytes += max(problems.Usage.Used.Value, 0) * block.Value
+		if dataSet.Structure == s.Name && dataSet.Usage.Used.Known && block.Known {
+			bytes += max(dataSet.Usage.Used.Value, 0) * block.Value
 		}
 	}
 	return imageSize{bytes + bytes/10, source, true}
@@ -87,18 +87,18 @@ func contentSize(g *zos.Group, s zos.Structure) imageSize {
 // by the last image plus the log written since.
 func (pl planner) backlogFindings(sched schedule) []finding.Finding {
 	var found []finding.Finding
-	for _, p := range sched.structures {
-		if p.disposition != backUp {
+	for _, plan := range sched.structures {
+		if plan.disposition != backUp {
 			continue
 		}
-		upperBound := contentSize(pl.group, p.structure).bytes
-		if r := pl.readiness[p.structure.Name]; r.hasBytes {
-			upperBound = min(upperBound, p.image.bytes+r.bytes)
+		upperBound := contentSize(pl.group, plan.structure).bytes
+		if r := pl.readiness[plan.structure.Name]; r.hasBytes {
+			upperBound = min(upperBound, plan.image.bytes+r.bytes)
 		}
-		if space := sched.candidate(p.member).space; upperBound > space.free && p.image.bytes <= space.free {
+		if space := sched.candidate(plan.member).space; upperBound > space.free && plan.image.bytes <= space.free {
 			found = append(found, pl.newFinding(finding.ImageMayNotFit, "%s: its image is estimated at %s but could reach %s, given "+
 				"its current content; free active log space on %s is %s",
-				p.structure.Name, p.image, recoverypoint.BytesRoundedUp(upperBound), p.member, space))
+				plan.structure.Name, plan.image, recoverypoint.BytesRoundedUp(upperBound), plan.member, space))
 		}
 	}
 	return found
@@ -158,14 +158,14 @@ func activeLogSpace(m *zos.Member) logSpace {
 	if logSize == 0 || log.Total.Value < 1 || log.Total.Value > 1000 {
 		return logSpace{}
 	}
-	var full int64
+	var percentFull int64
 	for _, c := range log.Copies {
 		if !c.Full.Known {
 			return logSpace{}
 		}
-		full = max(full, c.Full.Value)
+		percentFull = max(percentFull, c.Full.Value)
 	}
 	total, waiting := activeLogs(m)
-	free := max(total-1-waiting, 0)*logSize + max(100-full, 0)*(logSize/100) - logSize/2
+	free := max(total-1-waiting, 0)*logSize + max(100-percentFull, 0)*(logSize/100) - logSize/2
 	return logSpace{max(free, 0), total * logSize, true}
 }

@@ -10,78 +10,129 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 )
 
+// Free space is the offloaded data sets plus the unused part of the current one, less a
+// reserve of half a data set. Each case starts with three active logs of logSize bytes.
 func TestActiveLogSpace(t *testing.T) {
-	const logSize = 100 << 20
-	log := func(n uint64) bsds.Log {
-		start, _ := bsds.NewRBA(n*logSize, bsds.Width8)
-		end, _ := bsds.NewRBA((n+1)*logSize-1, bsds.Width8)
+	const (
+		logSize          = 100 << 20
+		reserve          = logSize / 2
+		leftAt40Percent  = logSize * 60 / 100 // unused part of a log that is 40% full
+		smallLogSize     = logSize / 2
+		percentNotListed = -1
+	)
+	activeLog := func(index uint64) bsds.Log {
+		start, _ := bsds.NewRBA(index*logSize, bsds.Width8)
+		end, _ := bsds.NewRBA((index+1)*logSize-1, bsds.Width8)
 		return bsds.Log{Start: start, End: end, Status: bsds.Reusable}
 	}
 	tests := map[string]struct {
-		total, waiting, full int64
-		change               func(m *zos.Member)
-		free                 int64
-		unknown              bool
+		totalLogs   int64 // as reported by DISPLAY LOG
+		toOffload   int64 // full logs that await offloading
+		percentFull int64 // of the current log
+		change      func(m *zos.Member)
+		wantFree    int64
+		wantUnknown bool
 	}{
-		"two free, one partly full":         {total: 3, full: 40, free: 2*logSize + logSize*60/100 - logSize/2},
-		"both copies are counted":           {total: 6, full: 40, free: 2*logSize + logSize*60/100 - logSize/2},
-		"one of them is not archived yet":   {total: 3, waiting: 1, full: 40, free: logSize + logSize*60/100 - logSize/2},
-		"only the rest of the last":         {total: 3, waiting: 2, full: 40, free: logSize*60/100 - logSize/2},
-		"the last is more than half full":   {total: 3, waiting: 2, full: 60},
-		"a truncated log's size is ignored": {total: 3, full: 40, change: func(m *zos.Member) { m.BSDS.Active[0][0].Truncated = true }, free: 2*logSize + logSize*60/100 - logSize/2},
-		"the smallest counts":               {total: 3, full: 0, change: func(m *zos.Member) { m.BSDS.Active[0][1].End, _ = m.BSDS.Active[0][1].Start.Add(logSize/2 - 1) }, free: 2*(logSize/2) + logSize/2/100*100 - logSize/4},
-		"usage unknown":                     {total: 3, full: -1, unknown: true},
-		"the BSDS was not read":             {total: 3, change: func(m *zos.Member) { m.BSDS = nil }, unknown: true},
-		"only unused logs":                  {total: 3, change: func(m *zos.Member) { m.BSDS.Active[0] = []bsds.Log{{Status: bsds.New}} }, unknown: true},
-		"offload count unknown":             {total: 3, change: func(m *zos.Member) { m.Log.ToOffload = zos.Number{} }, unknown: true},
-		"the fuller copy counts": {total: 3, full: 10, change: func(m *zos.Member) {
-			m.Log.Copies = append(m.Log.Copies, zos.LogCopy{Copy: 2, Full: zos.KnownNumber(40)})
-		}, free: 2*logSize + logSize*60/100 - logSize/2},
-		"log status unknown": {total: 3, change: func(m *zos.Member) { m.Log.Known = false }, unknown: true},
+		"two logs are free and one is partly full": {
+			totalLogs: 3, percentFull: 40, wantFree: 2*logSize + leftAt40Percent - reserve,
+		},
+		"DISPLAY LOG counts the logs of both copies": {
+			totalLogs: 6, percentFull: 40, wantFree: 2*logSize + leftAt40Percent - reserve,
+		},
+		"one log awaits offloading": {
+			totalLogs: 3, toOffload: 1, percentFull: 40, wantFree: logSize + leftAt40Percent - reserve,
+		},
+		"only the current log has free space": {
+			totalLogs: 3, toOffload: 2, percentFull: 40, wantFree: leftAt40Percent - reserve,
+		},
+		"the remaining space is less than the reserve": {
+			totalLogs: 3, toOffload: 2, percentFull: 60, wantFree: 0,
+		},
+		"a truncated log's size is ignored": {
+			totalLogs: 3, percentFull: 40, wantFree: 2*logSize + leftAt40Percent - reserve,
+			change: func(m *zos.Member) { m.BSDS.Active[0][0].Truncated = true },
+		},
+		"the smallest log's size is assumed for all": {
+			totalLogs: 3, percentFull: 0, wantFree: 3*smallLogSize - smallLogSize/2,
+			change: func(m *zos.Member) { m.BSDS.Active[0][1].End, _ = m.BSDS.Active[0][1].Start.Add(smallLogSize - 1) },
+		},
+		"the fuller of two log copies is used": {
+			totalLogs: 3, percentFull: 10, wantFree: 2*logSize + leftAt40Percent - reserve,
+			change: func(m *zos.Member) {
+				m.Log.Copies = append(m.Log.Copies, zos.LogCopy{Copy: 2, Full: zos.KnownNumber(40)})
+			},
+		},
+		"the current log's usage is unknown": {
+			totalLogs: 3, percentFull: percentNotListed, wantUnknown: true,
+		},
+		"the BSDS was not read": {
+			totalLogs: 3, wantUnknown: true,
+			change: func(m *zos.Member) { m.BSDS = nil },
+		},
+		"the BSDS lists only unused logs, which show no size": {
+			totalLogs: 3, wantUnknown: true,
+			change: func(m *zos.Member) { m.BSDS.Active[0] = []bsds.Log{{Status: bsds.New}} },
+		},
+		"the number of logs to offload is unknown": {
+			totalLogs: 3, wantUnknown: true,
+			change: func(m *zos.Member) { m.Log.ToOffload = zos.Number{} },
+		},
+		"the log status is unknown": {
+			totalLogs: 3, wantUnknown: true,
+			change: func(m *zos.Member) { m.Log.Known = false },
+		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			m := &zos.Member{BSDS: &bsds.Report{}}
-			m.BSDS.Active[0] = []bsds.Log{log(0), log(1), log(2)}
-			m.Log = zos.Log{Known: true, Total: zos.KnownNumber(test.total), ToOffload: zos.KnownNumber(test.waiting), Copies: []zos.LogCopy{{Copy: 1, Full: zos.KnownNumber(test.full)}}}
-			if test.full < 0 {
+			m.BSDS.Active[0] = []bsds.Log{activeLog(0), activeLog(1), activeLog(2)}
+			m.Log = zos.Log{
+				Known: true, Total: zos.KnownNumber(test.totalLogs), ToOffload: zos.KnownNumber(test.toOffload),
+				Copies: []zos.LogCopy{{Copy: 1, Full: zos.KnownNumber(test.percentFull)}},
+			}
+			if test.percentFull == percentNotListed {
 				m.Log.Copies[0].Full = zos.Number{}
 			}
 			if test.change != nil {
 				test.change(m)
 			}
 			got := activeLogSpace(m)
-			if got.known == test.unknown || got.free/(1<<10) != test.free/(1<<10) { // allow for rounding
-				t.Errorf("%v, free %d, want %d", got.known, got.free, test.free)
+			if got.known == test.wantUnknown || got.free/(1<<10) != test.wantFree/(1<<10) { // compare in KiB to allow for rounding
+				t.Errorf("known %v, free %d; want known %v, free %d", got.known, got.free, !test.wantUnknown, test.wantFree)
 			}
 		})
 	}
 }
 
+// An image that does not fit in the dedicated member's active logs is written by the
+// fallback member (the stand_in setting). The other images stay on the dedicated member.
 func TestFallbackMemberTakesLargeImage(t *testing.T) {
 	g := newGroup()
-	g.Members[2].Log.ToOffload = zos.KnownNumber(2)
-	g.Structures[0].Backup.SizeMB = zos.KnownNumber(activeLogSpace(&g.Members[2]).free/megabyte + 1)
-	g.Structures[0].SizeUsed = zos.KnownNumber(50)
-	for _, p := range plannerFor(t, &g, withBackupMember(map[string]any{"stand_in": []string{"QMA2"}})).buildSchedule().structures {
-		if large := p.structure.Name == g.Structures[0].Name; p.disposition != backUp || large != (p.member == "QMA2") {
-			t.Errorf("%s: %s on %q: %s", p.structure.Name, p.disposition, p.member, p.reason)
+	dedicated, large := &g.Members[2], &g.Structures[0]
+	dedicated.Log.ToOffload = zos.KnownNumber(2)
+	large.Backup.SizeMB = zos.KnownNumber(activeLogSpace(dedicated).free/megabyte + 1)
+	large.SizeUsed = zos.KnownNumber(50)
+	pl := plannerFor(t, &g, withBackupMember(map[string]any{"stand_in": []string{"QMA2"}}))
+	for _, plan := range pl.buildSchedule().structures {
+		if isLarge := plan.structure.Name == large.Name; plan.disposition != backUp || isLarge != (plan.member == "QMA2") {
+			t.Errorf("structure %s: disposition %q on member %q: %s", plan.structure.Name, plan.disposition, plan.member, plan.reason)
 		}
 	}
 }
 
-// A full structure is a risk only if enough was logged since its last backup; otherwise
-// its messages must be nonpersistent.
-func TestBacklog(t *testing.T) {
+// A well-filled structure gets the warning that its image may not fit only if much log
+// was written since its last backup. Otherwise its messages must be nonpersistent, and an
+// image excludes those.
+func TestImageMayNotFitAfterBacklog(t *testing.T) {
 	g := zostest.Group(zostest.Size{Archives: 8, LogSize: 512 << 10, Traffic: 400 << 10})
 	g.Structures[0].SizeMaxKB, g.Structures[0].SizeUsed = zos.KnownNumber(8<<20), zos.KnownNumber(50)
 	pl := plannerFor(t, &g, withBackupMember(nil))
 	if found := pl.backlogFindings(pl.buildSchedule()); found != nil {
-		t.Errorf("little was logged: %v", found)
+		t.Errorf("unexpected warning although little was logged since the backup: %v", found)
 	}
 	s := moveBackupToArchive(&g)
 	pl = plannerFor(t, &g, withBackupMember(nil))
 	if found := pl.backlogFindings(pl.buildSchedule()); len(found) == 0 || !strings.Contains(fmt.Sprint(found), s.Name) {
-		t.Errorf("six logs were written: %v", found)
+		t.Errorf("no warning for the structure although six logs were written since its backup: %v", found)
 	}
 }

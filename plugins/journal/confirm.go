@@ -90,13 +90,13 @@ func (b imageBaseline) checkImages(inventory recovery.Inventory) (string, bool) 
 	if !known {
 		return "the media recovery point is unknown", false
 	}
-	at := media.From
+	position := media.From
 	for _, s := range inventory.Segments {
 		if s.ID.Name == media.Name {
-			at = max(at, s.From) // after a timestamp tie, From points to the previous receiver
+			position = max(position, s.From) // after a timestamp tie, From points to the previous receiver
 		}
 	}
-	return fmt.Sprintf("the media recovery point is in %s (%s)", media.Name, media.Source), b.precedes(inventory, at)
+	return fmt.Sprintf("the media recovery point is in %s (%s)", media.Name, media.Source), b.precedes(inventory, position)
 }
 
 // imageBaseline records the attached receiver at the time media images were planned. It
@@ -162,14 +162,14 @@ func (b imageBaseline) target(queueManager string) mq.Target {
 
 // precedes reports whether the baseline receiver precedes a position in the chain. If
 // that receiver has been deleted since, attach times are compared instead.
-func (b imageBaseline) precedes(inventory recovery.Inventory, at recovery.Position) bool {
+func (b imageBaseline) precedes(inventory recovery.Inventory, position recovery.Position) bool {
 	attachedAt, _ := mq.ParseTimestamp(b.attachedAt)
 	later := false
 	for _, s := range inventory.Segments {
 		if s.ID.Library == b.receiver.Library && s.ID.Name == b.receiver.Name && s.Opened == b.attachedAt {
-			return at > s.From
+			return position > s.From
 		}
-		if opened, err := mq.ParseTimestamp(s.Opened); s.From == at && err == nil && s.State != recovery.Absent {
+		if opened, err := mq.ParseTimestamp(s.Opened); s.From == position && err == nil && s.State != recovery.Absent {
 			later = opened.WholeSeconds().After(attachedAt.WholeSeconds().Time)
 		}
 	}

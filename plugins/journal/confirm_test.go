@@ -22,14 +22,14 @@ import (
 // text.
 func confirmAction(t *testing.T, text string, n int) plugins.Result {
 	t.Helper()
-	script, err := transcript.Parse("now.mqt", strings.NewReader(text), nil)
+	tr, err := transcript.Parse("now.mqt", strings.NewReader(text), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	action := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil).Actions[n]
-	result, err := Plugin{}.Confirm(t.Context(), action, plantest.NewHost(script.Player()))
+	result, err := Plugin{}.Confirm(t.Context(), action, plantest.NewHost(tr.Player()))
 	if err != nil || result.Action != action.ID {
-		t.Fatalf("%+v, %v", result, err)
+		t.Fatalf("Confirm = %+v, %v", result, err)
 	}
 	return result
 }
@@ -77,7 +77,7 @@ func TestConfirm(t *testing.T) {
 }
 
 func TestConfirmRejectsInvalidAction(t *testing.T) {
-	good := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil).Actions[1]
+	valid := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil).Actions[1]
 	for name, change := range map[string]func(*plugins.Action){
 		"a delete":                 func(a *plugins.Action) { a.Kind = plugins.KindDelete },
 		"another command":          func(a *plugins.Action) { a.Command.Text = "DLTJRNRCV JRNRCV(QMQM1/AMQA000043)" },
@@ -89,7 +89,7 @@ func TestConfirmRejectsInvalidAction(t *testing.T) {
 		"receiver without library": func(a *plugins.Action) { a.Items = append(slices.Clone(a.Items), "attached AMQA000050") },
 		"an empty library":         func(a *plugins.Action) { a.Items = append(slices.Clone(a.Items), "journal /AMQAJRN") },
 	} {
-		action := good
+		action := valid
 		change(&action)
 		if result, err := (Plugin{}).Confirm(t.Context(), action, plantest.SilentHost()); err == nil || !strings.Contains(err.Error(), action.ID) {
 			t.Errorf("%s: %+v, %v", name, result, err)
@@ -97,7 +97,7 @@ func TestConfirmRejectsInvalidAction(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := (Plugin{}).Confirm(ctx, good, plantest.SilentHost()); !errors.Is(err, context.Canceled) {
+	if _, err := (Plugin{}).Confirm(ctx, valid, plantest.SilentHost()); !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
 }

@@ -19,8 +19,9 @@ func TestExamples(t *testing.T) {
 	tests := []struct {
 		file     string
 		critical bool // exit code 3
-		want     [3]string
-		codes    [3]string
+		// verdicts under each bundled policy
+		want  [3]string
+		codes [3]string
 	}{
 		{
 			file: "orders.mqt",

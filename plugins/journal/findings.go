@@ -33,7 +33,7 @@ func journalFindings(facts ibmi.JournalState, request plugins.Request) []finding
 	for _, text := range facts.Messages.Damaged {
 		add(finding.ObjectDamaged, "%s", text)
 	}
-	if text := sequenceNearEnd(facts); text != "" {
+	if text := checkSequenceNumber(facts); text != "" {
 		add(finding.SequenceNearEnd, "%s: %s", journal, text)
 	}
 	return found
@@ -51,10 +51,10 @@ var sequenceLimits = []struct {
 	{[]string{"MAXOPT3"}, 18446600000000000000, 18446744073709551600},
 }
 
-// sequenceNearEnd returns a warning if the newest receiver's sequence number is near or
-// at its maximum, and "" otherwise. If the size option is unknown, limits that the number
-// has already passed are ruled out.
-func sequenceNearEnd(facts ibmi.JournalState) string {
+// checkSequenceNumber returns a warning if the newest receiver's sequence number is near
+// or at its maximum, and "" otherwise. If the size option is unknown, limits that the
+// number has already passed are ruled out.
+func checkSequenceNumber(facts ibmi.JournalState) string {
 	if len(facts.Receivers) == 0 {
 		return ""
 	}
@@ -82,11 +82,11 @@ func pointFindings(ctx context.Context, facts ibmi.JournalState, manager recover
 	var found []finding.Finding
 	var pins []observe.Pin
 	for _, kind := range []recovery.RangeKind{recovery.Restart, recovery.Media} {
-		need, behind, ok := recoverypoint.Oldest(manager.Inventory, kind)
+		required, behind, ok := recoverypoint.Oldest(manager.Inventory, kind)
 		if !ok {
 			continue
 		}
-		text, isLagging := checkLag(facts, need, behind, request)
+		text, isLagging := checkLag(facts, required, behind, request)
 		if !isLagging {
 			continue
 		}
@@ -98,21 +98,21 @@ func pointFindings(ctx context.Context, facts ibmi.JournalState, manager recover
 		if pins == nil {
 			pins = observe.ReadPins(ctx, host, request.Target)
 		}
-		found = append(found, recoverypoint.PinFindings(request.Target.Name, pointName(kind), kind, need, pins)...)
+		found = append(found, recoverypoint.PinFindings(request.Target.Name, pointName(kind), kind, required, pins)...)
 	}
 	return found
 }
 
 // checkLag describes a recovery point's position and reports whether it lags too far
 // behind, by number of receivers or by the age of its journal entry.
-func checkLag(facts ibmi.JournalState, need recovery.RequiredRange, behind int, request plugins.Request) (string, bool) {
-	text := fmt.Sprintf("the %s is %s behind the attached receiver (%s, %s)", pointName(need.Kind), humanize.Count(behind, terms.Segment), need.Name, need.Source)
+func checkLag(facts ibmi.JournalState, required recovery.RequiredRange, behind int, request plugins.Request) (string, bool) {
+	text := fmt.Sprintf("the %s is %s behind the attached receiver (%s, %s)", pointName(required.Kind), humanize.Count(behind, terms.Segment), required.Name, required.Source)
 	limit := request.Config.Int("behind")
-	age, known := entryAge(facts, need)
+	age, known := entryAge(facts, required)
 	maxAge := request.Config.Duration("not_moving")
 	if known && maxAge > 0 && age > maxAge {
 		text += fmt.Sprintf("; its journal entry is %s old", recoverypoint.FormatAge(age))
-		if since, ok := recoverypoint.UnchangedSince(facts.PastPoints, need); ok {
+		if since, ok := recoverypoint.UnchangedSince(facts.PastPoints, required); ok {
 			text += fmt.Sprintf(" and it has not moved since %s", since.Format(time.RFC3339))
 		}
 		return text, behind > 0
@@ -134,10 +134,10 @@ func pointName(kind recovery.RangeKind) string {
 // entryAge returns the age of a recovery point's journal entry by the target's clock.
 // RECLOG and MEDIALOG have no timestamp, so the one in AMQJRNINF is used if it refers to
 // the same receiver.
-func entryAge(facts ibmi.JournalState, need recovery.RequiredRange) (time.Duration, bool) {
-	text := need.Entry
+func entryAge(facts ibmi.JournalState, required recovery.RequiredRange) (time.Duration, bool) {
+	text := required.Entry
 	for _, other := range facts.Inventory.Required {
-		if text == "" && other.Kind == recovery.Published && other.From == need.From {
+		if text == "" && other.Kind == recovery.Published && other.From == required.From {
 			text = other.Entry
 		}
 	}

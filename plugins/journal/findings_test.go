@@ -15,46 +15,46 @@ import (
 // "code: substring of the text".
 func TestFindings(t *testing.T) {
 	conservative := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
-	operator := ">>> SQL QM1: QSYS2.MESSAGE_QUEUE_INFO\nMESSAGE_QUEUE_LIBRARY,MESSAGE_QUEUE_NAME,MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TEXT\n"
-	history := ">>> HISTORY QM1: segments\nAT,KIND,LIBRARY,SEGMENT,POSITION\n"
+	messagesHeader := ">>> SQL QM1: QSYS2.MESSAGE_QUEUE_INFO\nMESSAGE_QUEUE_LIBRARY,MESSAGE_QUEUE_NAME,MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TEXT\n"
+	historyHeader := ">>> HISTORY QM1: segments\nAT,KIND,LIBRARY,SEGMENT,POSITION\n"
 	tests := []struct {
 		name     string
 		text     string
 		settings map[string]any
 		want     []string
 	}{
-		{"healthy", orders, nil, nil},
-		{"DLTRCV(*YES)", edit(t, orders, "QSYS,NO,", "QSYS,YES,"), nil, []string{"system-deletes-receivers: QM1: QMQM1/AMQAJRN has DLTRCV(*YES)"}},
-		{"chain at the limit", orders, map[string]any{"long_chain": int64(6)}, nil},
-		{"chain over the limit", orders, map[string]any{"long_chain": int64(5)}, []string{"chain-long: QMQM1/AMQAJRN has 6 receivers"}},
-		{"CPI70E3", orders + operator + "QSYS,QSYSOPR,CPI70E3,2026-05-27-16.00.00,AMQAJRN in QMQM1\n", nil,
+		{"healthy", ordersTranscript, nil, nil},
+		{"DLTRCV(*YES)", edit(t, ordersTranscript, "QSYS,NO,", "QSYS,YES,"), nil, []string{"system-deletes-receivers: QM1: QMQM1/AMQAJRN has DLTRCV(*YES)"}},
+		{"chain at the limit", ordersTranscript, map[string]any{"long_chain": int64(6)}, nil},
+		{"chain over the limit", ordersTranscript, map[string]any{"long_chain": int64(5)}, []string{"chain-long: QMQM1/AMQAJRN has 6 receivers"}},
+		{"CPI70E3", ordersTranscript + messagesHeader + "QSYS,QSYSOPR,CPI70E3,2026-05-27-16.00.00,AMQAJRN in QMQM1\n", nil,
 			[]string{"name-clash: CPI70E3 on QSYS/QSYSOPR at 2026-05-27 16:00:00: AMQAJRN in QMQM1"}},
-		{"AMQ7472", orders + operator + "QMQM1,QMQMMSG,AMQ7472,2026-05-27-16.00.00,object Q1 damaged\n", nil, []string{"object-damaged: AMQ7472 sent 2026-05-27 16:00:00 object Q1 damaged"}},
+		{"AMQ7472", ordersTranscript + messagesHeader + "QMQM1,QMQMMSG,AMQ7472,2026-05-27-16.00.00,object Q1 damaged\n", nil, []string{"object-damaged: AMQ7472 sent 2026-05-27 16:00:00 object Q1 damaged"}},
 
-		{"lag at the limit", orders, map[string]any{"behind": int64(3)}, nil},
-		{"media recovery point lags", orders, map[string]any{"behind": int64(2)}, []string{
+		{"lag at the limit", ordersTranscript, map[string]any{"behind": int64(3)}, nil},
+		{"media recovery point lags", ordersTranscript, map[string]any{"behind": int64(2)}, []string{
 			"media-point-not-moving: the media recovery point is 3 receivers behind the attached receiver (AMQA000003, MEDIALOG of DISPLAY QMSTATUS)",
 			"pinned-by-queue: the media recovery point is held at AMQA000003 by queue DEEP.Q (depth 500)"}},
-		{"both recovery points lag", edit(t, orders, "RECLOG(AMQA000005)", "RECLOG(AMQA000004)"), map[string]any{"behind": int64(1)}, []string{
+		{"both recovery points lag", edit(t, ordersTranscript, "RECLOG(AMQA000005)", "RECLOG(AMQA000004)"), map[string]any{"behind": int64(1)}, []string{
 			"startup-point-not-moving: startup recovery point is 2 receivers behind the attached receiver (AMQA000004,",
 			"media-point-not-moving: media recovery point is 3 receivers behind",
 			"pinned-by-queue: the media recovery point is held at AMQA000003 by queue DEEP.Q"}},
-		{"unit of work holds the startup recovery point", edit(t, edit(t, orders, "RECLOG(AMQA000005)", "RECLOG(AMQA000003)"), "UOWLOG(AMQA000005)", "UOWLOG(AMQA000003)"), map[string]any{"behind": int64(2)}, []string{
+		{"unit of work holds the startup recovery point", edit(t, edit(t, ordersTranscript, "RECLOG(AMQA000005)", "RECLOG(AMQA000003)"), "UOWLOG(AMQA000005)", "UOWLOG(AMQA000003)"), map[string]any{"behind": int64(2)}, []string{
 			"startup-point-not-moving: startup recovery point is 3 receivers behind",
 			"pinned-by-unit-of-work: the startup recovery point is held at AMQA000003 by unit of work of connection A1B2 (order.exe, started 2026-05-27 14.30.00)",
 			"media-point-not-moving: ", "pinned-by-queue: the media recovery point"}},
-		{"entry too old", edit(t, orders, ">>> MQSC QM1: DISPLAY QMSTATUS\nQMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000005) MEDIALOG(AMQA000003)\n", ""), map[string]any{"not_moving": 13 * time.Hour}, []string{
+		{"entry too old", edit(t, ordersTranscript, ">>> MQSC QM1: DISPLAY QMSTATUS\nQMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000005) MEDIALOG(AMQA000003)\n", ""), map[string]any{"not_moving": 13 * time.Hour}, []string{
 			"media-point-not-moving: the recovery point is 3 receivers behind the attached receiver (AMQA000003, AMQJRNINF in QMQM1); its journal entry is 13h30m old", "pinned-by-queue: the media recovery point"}},
-		{"entry days old", edit(t, orders, "CLOCK 2026-05-28", "CLOCK 2026-06-08"), nil, []string{
+		{"entry days old", edit(t, ordersTranscript, "CLOCK 2026-05-28", "CLOCK 2026-06-08"), nil, []string{
 			"media-point-not-moving: MEDIALOG of DISPLAY QMSTATUS); its journal entry is 11 days old", "pinned-by-queue: the media recovery point"}},
-		{"not old enough", edit(t, orders, ">>> MQSC QM1: DISPLAY QMSTATUS\nQMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000005) MEDIALOG(AMQA000003)\n", ""), map[string]any{"not_moving": 13*time.Hour + 30*time.Minute}, nil},
-		{"old, but in the attached receiver", edit(t, edit(t, orders, "AMQA000003QMQM1     20260527123000000", "AMQA000006QMQM1     20260527153000000"), "RECLOG(AMQA000005) MEDIALOG(AMQA000003)", ""), map[string]any{"not_moving": time.Hour}, nil},
-		{"no clock", strings.Replace(orders, ">>> CLOCK 2026-05-28T02:00:00+02:00\n", "", 1), map[string]any{"not_moving": time.Hour}, nil},
-		{"with history of earlier runs", orders + ">>> SQL QM1: QSYS2.MESSAGE_QUEUE_INFO\nMESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TOKENS\nAMQ7462,2026-05-27-16.00.00,AMQA000003QMQM1     20260527123000000\nAMQ7460,2026-05-27-16.00.00,AMQA000005QMQM1     20260527143000000\n" +
-			history + "2026-05-26T20:00:00Z,media,QMQM1,AMQA000002,\n2026-05-27T21:00:00Z,restart,QMQM1,AMQA000005,\n2026-05-27T20:00:00Z,media,QMQM1,AMQA000003,\n", map[string]any{"not_moving": 13 * time.Hour}, []string{
+		{"not old enough", edit(t, ordersTranscript, ">>> MQSC QM1: DISPLAY QMSTATUS\nQMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000005) MEDIALOG(AMQA000003)\n", ""), map[string]any{"not_moving": 13*time.Hour + 30*time.Minute}, nil},
+		{"old, but in the attached receiver", edit(t, edit(t, ordersTranscript, "AMQA000003QMQM1     20260527123000000", "AMQA000006QMQM1     20260527153000000"), "RECLOG(AMQA000005) MEDIALOG(AMQA000003)", ""), map[string]any{"not_moving": time.Hour}, nil},
+		{"no clock", strings.Replace(ordersTranscript, ">>> CLOCK 2026-05-28T02:00:00+02:00\n", "", 1), map[string]any{"not_moving": time.Hour}, nil},
+		{"with history of earlier runs", ordersTranscript + ">>> SQL QM1: QSYS2.MESSAGE_QUEUE_INFO\nMESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TOKENS\nAMQ7462,2026-05-27-16.00.00,AMQA000003QMQM1     20260527123000000\nAMQ7460,2026-05-27-16.00.00,AMQA000005QMQM1     20260527143000000\n" +
+			historyHeader + "2026-05-26T20:00:00Z,media,QMQM1,AMQA000002,\n2026-05-27T21:00:00Z,restart,QMQM1,AMQA000005,\n2026-05-27T20:00:00Z,media,QMQM1,AMQA000003,\n", map[string]any{"not_moving": 13 * time.Hour}, []string{
 			"media-point-not-moving: its journal entry is 13h30m old and it has not moved since 2026-05-27T20:00:00Z",
 			"pinned-by-queue: "}},
-		{"limit of one receiver", orders, map[string]any{"behind": int64(1)}, []string{"media-point-not-moving: ", "pinned-by-queue: "}},
+		{"limit of one receiver", ordersTranscript, map[string]any{"behind": int64(1)}, []string{"media-point-not-moving: ", "pinned-by-queue: "}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -73,7 +73,7 @@ func TestFindings(t *testing.T) {
 	}
 }
 
-func TestSequenceNearEnd(t *testing.T) {
+func TestCheckSequenceNumber(t *testing.T) {
 	tests := []struct {
 		option string
 		number uint64
@@ -103,16 +103,16 @@ func TestSequenceNearEnd(t *testing.T) {
 	for _, test := range tests {
 		facts := ibmi.JournalState{Journal: ibmi.Journal{SizeOption: test.option}, Receivers: []ibmi.Receiver{
 			{First: 18446744073709551600}, {ID: recovery.SegmentID{Library: "L", Name: "AMQA000002"}, First: 1, Last: test.number}}}
-		got := sequenceNearEnd(facts)
+		got := checkSequenceNumber(facts)
 		if (got == "") != (test.want == "") || !strings.HasSuffix(got, test.want) {
 			t.Errorf("%s %d: %q, want %s", test.option, test.number, got, test.want)
 		}
 		facts.Receivers[1].First, facts.Receivers[1].Last = test.number, 0 // the attached receiver may have no last sequence number
-		if again := sequenceNearEnd(facts); again != got {
+		if again := checkSequenceNumber(facts); again != got {
 			t.Errorf("%s: first %d: %q", test.option, test.number, again)
 		}
 	}
-	if got := sequenceNearEnd(ibmi.JournalState{}); got != "" {
+	if got := checkSequenceNumber(ibmi.JournalState{}); got != "" {
 		t.Error(got)
 	}
 }

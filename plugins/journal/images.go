@@ -19,12 +19,12 @@ import (
 // attachTimeout is the time allowed for CHGJRN, which at worst waits for locks.
 const attachTimeout = 10 * time.Minute
 
-func imagePlanner(ctx context.Context, facts ibmi.JournalState, request plugins.Request, host plugins.Host) recoverypoint.ImagePlanner {
+func newImagePlanner(ctx context.Context, facts ibmi.JournalState, request plugins.Request, host plugins.Host) recoverypoint.ImagePlanner {
 	return recoverypoint.ImagePlanner{
 		Terms: terms,
 		// With any of these, images fail or leave the media recovery point where it is.
 		Blockers:    []finding.Code{finding.ObjectDamaged, finding.JournalingStopped, finding.SequenceNearEnd},
-		NewSegments: func(media recovery.RequiredRange) int { return attachedSinceSeen(facts, media) },
+		NewSegments: func(media recovery.RequiredRange) int { return receiversSinceMoved(facts, media) },
 		Space: func() (observe.PoolSpace, error) {
 			attached := facts.Receivers[len(facts.Receivers)-1]
 			return ibmi.ReadSpace(ctx, host, request.Target, attached.ASP)
@@ -33,11 +33,11 @@ func imagePlanner(ctx context.Context, facts ibmi.JournalState, request plugins.
 	}
 }
 
-// attachedSinceSeen counts the receivers attached since a run first saw the media
+// receiversSinceMoved counts the receivers attached since a run first saw the media
 // recovery point in its current receiver. If no run saw it move, all receivers count.
-func attachedSinceSeen(facts ibmi.JournalState, need recovery.RequiredRange) int {
-	seen, known := recoverypoint.UnchangedSince(facts.PastPoints, need)
-	hasMoved := slices.ContainsFunc(facts.PastPoints, func(s observe.PastPoint) bool { return s.Kind == recovery.Media && s.Segment != need.Name })
+func receiversSinceMoved(facts ibmi.JournalState, required recovery.RequiredRange) int {
+	seen, known := recoverypoint.UnchangedSince(facts.PastPoints, required)
+	hasMoved := slices.ContainsFunc(facts.PastPoints, func(s observe.PastPoint) bool { return s.Kind == recovery.Media && s.Segment != required.Name })
 	if !known || !hasMoved {
 		return len(facts.Receivers)
 	}
@@ -62,11 +62,11 @@ func imageActions(facts ibmi.JournalState, request plugins.Request, reason strin
 	if err != nil {
 		return nil, err
 	}
-	command := func(n int, command cl.Command, object, reason string, within time.Duration) plugins.Action {
+	command := func(n int, command cl.Command, object, reason string, timeout time.Duration) plugins.Action {
 		return plugins.Action{
 			ID: fmt.Sprintf("%s-%d", plugins.KindCommand, n), QueueManager: request.Target.Name, Kind: plugins.KindCommand,
 			Command: plugins.Command{Language: mq.CL, QueueManager: request.Target.Name, Text: command.String()},
-			Object:  object, Items: newBaseline(facts, request.Target).items(), Reason: reason, Timeout: within,
+			Object:  object, Items: newBaseline(facts, request.Target).items(), Reason: reason, Timeout: timeout,
 		}
 	}
 	first := command(1, attach, facts.Journal.Library+"/"+facts.Journal.Name, "starts a new receiver for the images, so that all earlier receivers become eligible for deletion", attachTimeout)

@@ -149,7 +149,7 @@ func (fx *fixture) runBothRounds() {
 		}
 	}
 	if len(later) == 0 || second.Replan {
-		fx.Errorf("the images freed %d receivers, again %v: %v", len(later), second.Replan, second.Findings)
+		fx.Errorf("the images freed %d receivers, replan %v: %v", len(later), second.Replan, second.Findings)
 	}
 	fx.runDeletes(second)
 	fx.history += fmt.Sprintf("%s,media,QMORDERS,%s,\n", fx.sim.Now().UTC().Format(time.RFC3339), fx.sim.Status().Managers[0].Media.Receiver)

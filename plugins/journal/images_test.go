@@ -30,7 +30,7 @@ func readTestdata(t *testing.T, file string) string {
 // planWithImages plans the transcript in text with record_images set.
 func planWithImages(t *testing.T, text string, round int, settings map[string]any) plugins.Plan {
 	t.Helper()
-	script, err := transcript.Parse("images.mqt", strings.NewReader(text), nil)
+	tr, err := transcript.Parse("images.mqt", strings.NewReader(text), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,8 +43,8 @@ func planWithImages(t *testing.T, text string, round int, settings map[string]an
 		t.Fatal(err)
 	}
 	plan, err := Plugin{}.Plan(t.Context(), plugins.Request{
-		Round: round, Target: script.Targets()[0], Retention: recovery.RetentionRule{Strategy: recovery.Conservative}, Config: config,
-	}, plantest.NewHost(script.Player()))
+		Round: round, Target: tr.Targets()[0], Retention: recovery.RetentionRule{Strategy: recovery.Conservative}, Config: config,
+	}, plantest.NewHost(tr.Player()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,23 +62,23 @@ func imageFindings(plan plugins.Plan) []finding.Finding {
 func TestImagesPrecedeDeletes(t *testing.T) {
 	plan := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil)
 	if len(plan.Actions) != 3 || !plan.Replan {
-		t.Fatalf("again %v, actions %+v", plan.Replan, plan.Actions)
+		t.Fatalf("replan %v, actions %+v", plan.Replan, plan.Actions)
 	}
 	attach, record, remove := plan.Actions[0], plan.Actions[1], plan.Actions[2]
 	items := []string{"journal QMQM1/AMQAJRN", "attached QMQM1/AMQA000050", "since 2026-05-21 06:00:00", "zone Europe/Berlin"}
 	for _, a := range []plugins.Action{attach, record} {
 		if a.Kind != plugins.KindCommand || a.Command.Language != mq.CL || a.Command.QueueManager != "QM1" || a.QueueManager != "QM1" || !slices.Equal(a.Items, items) {
-			t.Errorf("%+v", a)
+			t.Errorf("command action: %+v", a)
 		}
 		if class, _, err := classify.Classify(a.Command.Language, a.Command.Text); class != classify.Change || err != nil {
 			t.Errorf("%s is %s, %v", a.Command.Text, class, err)
 		}
 	}
 	if attach.ID != "command-1" || attach.Command.Text != "CHGJRN JRN(QMQM1/AMQAJRN) JRNRCV(*GEN)" || attach.Object != "QMQM1/AMQAJRN" || len(attach.DependsOn) > 0 {
-		t.Errorf("%+v", attach)
+		t.Errorf("CHGJRN action: %+v", attach)
 	}
 	if record.ID != "command-2" || record.Command.Text != "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(QM1) DSPJRNDTA(*YES)" || !slices.Equal(record.DependsOn, []string{attach.ID}) || record.Timeout != time.Hour {
-		t.Errorf("%+v", record)
+		t.Errorf("RCDMQMIMG action: %+v", record)
 	}
 	const reason = "advances the media recovery point, which is 6 receivers behind the attached receiver (AMQA000044); " +
 		"writes up to 27.6 MiB uncompressed (estimate); 2 queues hold messages: ORDERS.PARKED (depth 61), ORDERS.IN (depth 12); " +
@@ -87,11 +87,11 @@ func TestImagesPrecedeDeletes(t *testing.T) {
 		t.Errorf("\n got %s\nwant %s", record.Reason, reason)
 	}
 	if remove.ID != "delete-1" || remove.Segment.Name != "AMQA000043" || len(remove.DependsOn) > 0 {
-		t.Errorf("%+v", remove)
+		t.Errorf("delete action: %+v", remove)
 	}
 	const after = "QM1: of 8 receivers, up to 7 (686.4 MiB) could be deleted after recording media images; 1 (98.0 MiB) can be deleted now"
 	if found := imageFindings(plan); len(found) != 1 || found[0] != finding.New(finding.AfterImages, after) {
-		t.Errorf("%v", found)
+		t.Errorf("findings: %v", found)
 	}
 }
 
@@ -100,7 +100,7 @@ func TestNoImagesInSecondRound(t *testing.T) {
 		plan := planWithImages(t, readTestdata(t, file), 2, nil)
 		want := map[string]string{"images.mqt": "043 delete, 044-050 keep", "images_after.mqt": "043-049 delete, 050 hold, 051 keep"}[file]
 		if got := plantest.Verdicts(plan); got != want || plan.Replan || len(imageFindings(plan)) > 0 {
-			t.Errorf("%s: again %v, %s, want %s", file, plan.Replan, got, want)
+			t.Errorf("%s: replan %v, verdicts %s, want %s", file, plan.Replan, got, want)
 		}
 		if slices.ContainsFunc(plan.Actions, func(a plugins.Action) bool { return a.Kind != plugins.KindDelete }) {
 			t.Errorf("%s: %+v", file, plan.Actions)
@@ -110,7 +110,7 @@ func TestNoImagesInSecondRound(t *testing.T) {
 
 func TestImagesSkipped(t *testing.T) {
 	text := readTestdata(t, "images.mqt")
-	without := func(block string) string {
+	withoutBlock := func(block string) string {
 		t.Helper()
 		head, rest, ok := strings.Cut(text, ">>> "+block+"\n")
 		if !ok {
@@ -119,7 +119,7 @@ func TestImagesSkipped(t *testing.T) {
 		_, rest, _ = strings.Cut(rest, ">>> ")
 		return head + strings.TrimSuffix(">>> "+rest, ">>> ")
 	}
-	noSizes := strings.ReplaceAll(strings.ReplaceAll(without("MQSC QM1: DISPLAY QLOCAL"), "CURFSIZE(20)", ""), "CURFSIZE(1)", "")
+	noSizes := strings.ReplaceAll(strings.ReplaceAll(withoutBlock("MQSC QM1: DISPLAY QLOCAL"), "CURFSIZE(20)", ""), "CURFSIZE(1)", "")
 	tests := []struct {
 		name     string
 		text     string
@@ -141,10 +141,10 @@ func TestImagesSkipped(t *testing.T) {
 		{"not enough space", edit(t, text, "free 32212254720", "free 10738000000"), nil, finding.ImageWouldNotFit,
 			"they would write up to 27.6 MiB uncompressed (estimate); 2 queues hold messages: ORDERS.PARKED (depth 61), ORDERS.IN (depth 12); 10.0 GiB free, of which 10.0 GiB is reserved"},
 		{"larger reserve", text, map[string]any{"images_leave_free": int64(30)}, finding.ImageWouldNotFit, "30.0 GiB is reserved"},
-		{"depths unknown", without("MQSC QM1: DISPLAY QSTATUS"), nil, finding.ImageSizeUnknown, "no response: MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},
+		{"depths unknown", withoutBlock("MQSC QM1: DISPLAY QSTATUS"), nil, finding.ImageSizeUnknown, "no response: MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},
 		{"sizes unknown", strings.ReplaceAll(noSizes, "AMQA000045,1,SAVED,100400", "AMQA000045,1,SAVED,"), nil, finding.ImageSizeUnknown, "neither queue file sizes (CURFSIZE) nor"},
 		{"pool unknown", edit(t, text, "JOURNAL_RECEIVER_ASP_NUMBER", "OTHER"), nil, finding.ImageSizeUnknown, "auxiliary storage pool is not known"},
-		{"free space unknown", without("SPACE QM1: *SYSTEM"), nil, finding.ImageSizeUnknown, "no response: SPACE QM1: *SYSTEM"},
+		{"free space unknown", withoutBlock("SPACE QM1: *SYSTEM"), nil, finding.ImageSizeUnknown, "no response: SPACE QM1: *SYSTEM"},
 		{"space not readable", edit(t, text, "free 32212254720", "free much"), nil, finding.ImageSizeUnknown, "free space \"much\""},
 	}
 	for _, test := range tests {
@@ -152,7 +152,7 @@ func TestImagesSkipped(t *testing.T) {
 			plan := planWithImages(t, test.text, 1, test.settings)
 			found := imageFindings(plan)
 			if plan.Replan || slices.ContainsFunc(plan.Actions, func(a plugins.Action) bool { return a.Kind == plugins.KindCommand }) {
-				t.Errorf("again %v, %+v", plan.Replan, plan.Actions)
+				t.Errorf("images were planned: replan %v, actions %+v", plan.Replan, plan.Actions)
 			}
 			if test.code == "" && len(found) == 0 {
 				return
@@ -165,7 +165,7 @@ func TestImagesSkipped(t *testing.T) {
 	if plan := planWithImages(t, noSizes, 1, nil); !plan.Replan || !strings.Contains(plan.Actions[1].Reason, "up to 798.0 MiB") {
 		t.Errorf("the journal size was not used as an upper bound: %+v", plan.Actions[1])
 	}
-	pool := without("SPACE QM1: *SYSTEM") + ">>> SQL QM1: QSYS2.ASP_INFO\nASP_NUMBER,TOTAL_CAPACITY,TOTAL_CAPACITY_AVAILABLE\n1,100000,30000\n"
+	pool := withoutBlock("SPACE QM1: *SYSTEM") + ">>> SQL QM1: QSYS2.ASP_INFO\nASP_NUMBER,TOTAL_CAPACITY,TOTAL_CAPACITY_AVAILABLE\n1,100000,30000\n"
 	if plan := planWithImages(t, pool, 1, nil); !plan.Replan || !strings.Contains(plan.Actions[1].Reason, "27.9 GiB free, of which 9.4 GiB") {
 		t.Errorf("free space was not read from ASP_INFO: %v", imageFindings(plan))
 	}

@@ -56,7 +56,7 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 	host.Log().Debug("journal read", "receivers", len(facts.Receivers), "open", len(facts.Inventory.Findings))
 	facts.Inventory.Findings = append(facts.Inventory.Findings, journalFindings(facts, request)...)
 	decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, request.Retention)
-	images := imagePlanner(ctx, facts, request, host).Plan(ctx, decision, request, host)
+	images := newImagePlanner(ctx, facts, request, host).Plan(ctx, decision, request, host)
 	plan := plugins.Plan{
 		Decision: decision,
 		Actions:  append(images.Actions, deleteActions(decision.Managers[0], request)...),
@@ -70,7 +70,7 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 }
 
 func deleteActions(manager recovery.ManagerDecision, request plugins.Request) []plugins.Action {
-	return recoverypoint.ActionBuilder{Store: request.Store, Object: recovery.SegmentID.String}.Deletes(manager)
+	return recoverypoint.ActionBuilder{Store: request.Store, Object: recovery.SegmentID.String}.DeleteActions(manager)
 }
 
 var terms = recoverypoint.Terms{

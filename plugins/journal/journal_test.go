@@ -23,9 +23,9 @@ const (
 	day    = 24 * time.Hour
 )
 
-// orders is a transcript of a queue manager with six receivers. The media recovery point
+// ordersTranscript describes a queue manager with six receivers. The media recovery point
 // is in the third, the startup recovery point in the fifth.
-const orders = `>>> CLOCK 2026-05-28T02:00:00+02:00
+const ordersTranscript = `>>> CLOCK 2026-05-28T02:00:00+02:00
 >>> QMGR QM1 ibmi
 >>> SQL QM1: QSYS2.JOURNAL_INFO
 JOURNAL_NAME,JOURNAL_LIBRARY,JOURNAL_TYPE,ATTACHED_JOURNAL_RECEIVER_NAME,MESSAGE_QUEUE,MESSAGE_QUEUE_LIBRARY,DELETE_RECEIVER_OPTION,RECEIVER_MAXIMUM_SIZE,NUMBER_JOURNAL_RECEIVERS,NUMBER_REMOTE_JOURNALS
@@ -60,7 +60,7 @@ func edit(t *testing.T, text, old, replacement string) string {
 // planText plans the first target of the transcript in text.
 func planText(t *testing.T, text string, rule recovery.RetentionRule, settings map[string]any) plugins.Plan {
 	t.Helper()
-	script, err := transcript.Parse("orders.mqt", strings.NewReader(text), func(name string) ([]byte, error) {
+	tr, err := transcript.Parse("orders.mqt", strings.NewReader(text), func(name string) ([]byte, error) {
 		return nil, errors.New("unexpected include: " + name)
 	})
 	if err != nil {
@@ -71,15 +71,17 @@ func planText(t *testing.T, text string, rule recovery.RetentionRule, settings m
 		t.Fatal(err)
 	}
 	plan, err := Plugin{}.Plan(t.Context(), plugins.Request{
-		Target: script.Targets()[0], Retention: rule, Config: config, Store: "vault",
-	}, plantest.NewHost(script.Player()))
+		Target: tr.Targets()[0], Retention: rule, Config: config, Store: "vault",
+	}, plantest.NewHost(tr.Player()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return plan
 }
 
-// A receiver is deleted only after it is archived and its predecessor is deleted.
+// A receiver is deleted only after it is archived and its predecessor is deleted. Actions
+// are written as ID, the last three digits of the receiver, and the store and
+// dependencies, if any.
 func TestActions(t *testing.T) {
 	tests := []struct {
 		name string
@@ -96,7 +98,7 @@ func TestActions(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			plan := planText(t, orders, test.rule, nil)
+			plan := planText(t, ordersTranscript, test.rule, nil)
 			var got []string
 			seen := map[string]bool{}
 			for _, a := range plan.Actions {
@@ -129,7 +131,7 @@ func checkAction(t *testing.T, a plugins.Action, plan plugins.Plan, seen map[str
 	}
 	if a.Fingerprint == "" || a.Fingerprint != manager.Inventory.Segments[i].Fingerprint || a.Reason != manager.Verdicts[i].Why ||
 		a.Object != a.Segment.String() || a.QueueManager != "QM1" || seen[a.ID] || a.Command != (plugins.Command{}) {
-		t.Errorf("%+v", a)
+		t.Errorf("action does not match its receiver: %+v", a)
 	}
 	for _, id := range a.DependsOn {
 		if !seen[id] {
@@ -144,7 +146,7 @@ func checkAction(t *testing.T, a plugins.Action, plan plugins.Plan, seen map[str
 func TestDescribe(t *testing.T) {
 	d := Plugin{Version: "1.2.3"}.Describe()
 	if d.Name != Name || d.Version != "1.2.3" || !strings.HasSuffix(d.Doc, ".") || !slices.Equal(d.Platforms, []mq.Platform{mq.IBMi}) {
-		t.Errorf("%+v", d)
+		t.Errorf("description: %+v", d)
 	}
 	for _, language := range d.Languages {
 		if !language.Known() {
@@ -153,7 +155,7 @@ func TestDescribe(t *testing.T) {
 	}
 	for _, f := range d.Schema.Fields {
 		if f.Name == "" || !strings.HasSuffix(f.Doc, ".") || f.Default == nil || f.Kind != schema.Bool && f.Min >= f.Max {
-			t.Errorf("%+v", f)
+			t.Errorf("setting lacks a name, documentation, default or range: %+v", f)
 		}
 	}
 	config, err := schema.New(d.Schema, nil)
@@ -182,8 +184,8 @@ func (a recordingHost) Query(ctx context.Context, q mq.Query) (mq.Response, erro
 
 // The host rejects queries in languages that Describe does not list.
 func TestLanguagesAreDescribed(t *testing.T) {
-	for _, text := range []string{orders, readTestdata(t, "images.mqt")} {
-		script, err := transcript.Parse("orders.mqt", strings.NewReader(text), nil)
+	for _, text := range []string{ordersTranscript, readTestdata(t, "images.mqt")} {
+		tr, err := transcript.Parse("orders.mqt", strings.NewReader(text), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -191,8 +193,8 @@ func TestLanguagesAreDescribed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		host := recordingHost{plantest.NewHost(script.Player()), map[mq.Language]bool{}}
-		_, err = Plugin{}.Plan(t.Context(), plugins.Request{Target: script.Targets()[0], Retention: recovery.RetentionRule{Strategy: recovery.Conservative}, Config: config}, host)
+		host := recordingHost{plantest.NewHost(tr.Player()), map[mq.Language]bool{}}
+		_, err = Plugin{}.Plan(t.Context(), plugins.Request{Target: tr.Targets()[0], Retention: recovery.RetentionRule{Strategy: recovery.Conservative}, Config: config}, host)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -208,10 +210,10 @@ func TestLanguagesAreDescribed(t *testing.T) {
 // actions.
 func TestServicesMissing(t *testing.T) {
 	for name, text := range map[string]string{
-		"no JOURNAL_INFO":          edit(t, orders, ">>> SQL QM1: QSYS2.JOURNAL_INFO\n", ">>> ERROR SQL QM1: QSYS2.JOURNAL_INFO\nSQL0204 JOURNAL_INFO in QSYS2 type *FILE not found.\n"),
-		"no JOURNAL_RECEIVER_INFO": edit(t, orders, ">>> SQL QM1: QSYS2.JOURNAL_RECEIVER_INFO\n", ">>> ERROR SQL QM1: QSYS2.JOURNAL_RECEIVER_INFO\n[SQL0204] JOURNAL_RECEIVER_INFO in QSYS2 type *FILE not found.\n"),
-		"a column is refused":      edit(t, orders, ">>> SQL QM1: QSYS2.JOURNAL_RECEIVER_INFO\n", ">>> ERROR SQL QM1: QSYS2.JOURNAL_RECEIVER_INFO\nSQL0206 Column or global variable ATTACH_TIMESTAMP not found.\n"),
-		"a column is missing":      edit(t, orders, "ATTACH_TIMESTAMP,", "ATTACHED,"),
+		"no JOURNAL_INFO":          edit(t, ordersTranscript, ">>> SQL QM1: QSYS2.JOURNAL_INFO\n", ">>> ERROR SQL QM1: QSYS2.JOURNAL_INFO\nSQL0204 JOURNAL_INFO in QSYS2 type *FILE not found.\n"),
+		"no JOURNAL_RECEIVER_INFO": edit(t, ordersTranscript, ">>> SQL QM1: QSYS2.JOURNAL_RECEIVER_INFO\n", ">>> ERROR SQL QM1: QSYS2.JOURNAL_RECEIVER_INFO\n[SQL0204] JOURNAL_RECEIVER_INFO in QSYS2 type *FILE not found.\n"),
+		"a column is refused":      edit(t, ordersTranscript, ">>> SQL QM1: QSYS2.JOURNAL_RECEIVER_INFO\n", ">>> ERROR SQL QM1: QSYS2.JOURNAL_RECEIVER_INFO\nSQL0206 Column or global variable ATTACH_TIMESTAMP not found.\n"),
+		"a column is missing":      edit(t, ordersTranscript, "ATTACH_TIMESTAMP,", "ATTACHED,"),
 	} {
 		for _, strategy := range []recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive} {
 			plan := planText(t, text, recovery.RetentionRule{Strategy: strategy}, nil)
@@ -238,7 +240,7 @@ func TestSavedWhileAttached(t *testing.T) {
 }
 
 func TestUnreadableDataReportedOnce(t *testing.T) {
-	plan := planText(t, edit(t, orders, "AMQA000003QMQM1     2026", "AMQA000003QMQM1     20x6"), recovery.RetentionRule{Strategy: recovery.Conservative}, nil)
+	plan := planText(t, edit(t, ordersTranscript, "AMQA000003QMQM1     2026", "AMQA000003QMQM1     20x6"), recovery.RetentionRule{Strategy: recovery.Conservative}, nil)
 	count := 0
 	for _, f := range append(plan.Findings, plan.Decision.Findings...) {
 		if f.Code == finding.RecoveryPointInvalid {
@@ -246,7 +248,7 @@ func TestUnreadableDataReportedOnce(t *testing.T) {
 		}
 	}
 	if count != 1 || len(plan.Actions) > 0 {
-		t.Errorf("%d times, %d actions", count, len(plan.Actions))
+		t.Errorf("the finding was reported %d times, with %d actions; want once and none", count, len(plan.Actions))
 	}
 }
 
@@ -256,10 +258,10 @@ func TestLongChainIsDeletedInOrder(t *testing.T) {
 		manager.Inventory.Segments = append(manager.Inventory.Segments, recovery.Segment{ID: recovery.SegmentID{QueueManager: "QM1", Library: "L", Name: fmt.Sprintf("AMQA%06d", i)}, Fingerprint: "f"})
 		manager.Verdicts = append(manager.Verdicts, recovery.Verdict{Kind: recovery.Delete})
 	}
-	steps := deleteActions(manager, plugins.Request{})
-	for i, step := range steps {
-		if i > 0 && (len(step.DependsOn) != 1 || step.DependsOn[0] != steps[i-1].ID) {
-			t.Fatalf("%+v", step)
+	actions := deleteActions(manager, plugins.Request{})
+	for i, action := range actions {
+		if i > 0 && (len(action.DependsOn) != 1 || action.DependsOn[0] != actions[i-1].ID) {
+			t.Fatalf("action does not wait for the previous delete: %+v", action)
 		}
 	}
 }

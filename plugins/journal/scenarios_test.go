@@ -18,7 +18,7 @@ import (
 // planFile plans the first target of a transcript in testdata.
 func planFile(t *testing.T, file string, rule recovery.RetentionRule) plugins.Plan {
 	t.Helper()
-	script, err := transcript.Open(filepath.Join("testdata", file))
+	tr, err := transcript.Open(filepath.Join("testdata", file))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,8 +27,8 @@ func planFile(t *testing.T, file string, rule recovery.RetentionRule) plugins.Pl
 		t.Fatal(err)
 	}
 	plan, err := Plugin{}.Plan(context.Background(), plugins.Request{
-		Target: script.Targets()[0], Retention: rule, Config: config, Store: "vault",
-	}, plantest.NewHost(script.Player()))
+		Target: tr.Targets()[0], Retention: rule, Config: config, Store: "vault",
+	}, plantest.NewHost(tr.Player()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,8 +44,9 @@ func TestScenarios(t *testing.T) {
 	aggressive := recovery.RetentionRule{Strategy: recovery.Aggressive, Unsaved: recovery.SaveUnsaved}
 	deleteUnsaved := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
 	tests := []struct {
-		file  string
-		rule  recovery.RetentionRule
+		file string
+		rule recovery.RetentionRule
+		// in the notation of plantest.Verdicts
 		want  string
 		codes string
 	}{
@@ -118,8 +119,8 @@ func TestLostReceivers(t *testing.T) {
 					t.Errorf("verdicts\n got %s\nwant %s", got, test.verdicts)
 				}
 				outlook := plan.Decision.Managers[0].Outlook
-				want := fmt.Sprintf("restart 3 and %d, rebuild 3 and %d", test.restart, test.media)
-				if got := fmt.Sprintf("restart %d and %d, rebuild %d and %d", outlook.Restart.OnSystem, outlook.Restart.Missing, outlook.Media.OnSystem, outlook.Media.Missing); got != want {
+				want := fmt.Sprintf("restart 3 and %d, media recovery 3 and %d", test.restart, test.media)
+				if got := fmt.Sprintf("restart %d and %d, media recovery %d and %d", outlook.Restart.OnSystem, outlook.Restart.Missing, outlook.Media.OnSystem, outlook.Media.Missing); got != want {
 					t.Errorf("%s, want %s", got, want)
 				}
 				notListed, lost := 0, ""

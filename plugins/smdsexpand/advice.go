@@ -72,20 +72,20 @@ func (p bufferPool) describeStorage(buffers int64) string {
 }
 
 // bufferAdvice describes a buffer shortage and the command that fixes it.
-func (s *dataSetState) bufferAdvice(e poolResize) string {
-	if e.buffers == s.pool.buffers.Value {
-		return s.pool.describeWaits() + "; the pool uses " + s.pool.describeStorage(e.buffers) + ", and more would exceed buffer_storage"
+func (s *dataSetState) bufferAdvice(resize poolResize) string {
+	if resize.buffers == s.pool.buffers.Value {
+		return s.pool.describeWaits() + "; the pool uses " + s.pool.describeStorage(resize.buffers) + ", and more would exceed buffer_storage"
 	}
-	text := fmt.Sprintf("%s: %s, %s", s.pool.describeWaits(), alterSMDS(s.DataSet, fmt.Sprintf("DSBUFS(%d)", e.buffers)), s.pool.describeStorage(e.buffers))
-	if e.shortfall > 0 {
-		text += fmt.Sprintf("; the %d further buffers needed would exceed the limit", e.shortfall)
+	text := fmt.Sprintf("%s: %s, %s", s.pool.describeWaits(), alterSMDS(s.DataSet, fmt.Sprintf("DSBUFS(%d)", resize.buffers)), s.pool.describeStorage(resize.buffers))
+	if resize.shortfall > 0 {
+		text += fmt.Sprintf("; the %d further buffers needed would exceed the limit", resize.shortfall)
 	}
 	return text
 }
 
 // actions returns the commands that the task's settings enable: raising DSBUFS and
 // setting DSEXPAND(YES).
-func actions(g *zos.Group, all []*dataSetState, c config) []plugins.Action {
+func actions(g *zos.Group, dataSets []*dataSetState, c config) []plugins.Action {
 	var list []plugins.Action
 	add := func(s *dataSetState, attribute, value, reason string) {
 		text, member := alterSMDS(s.DataSet, attribute+"("+value+")"), commandMember(g, s.Owner)
@@ -99,13 +99,13 @@ func actions(g *zos.Group, all []*dataSetState, c config) []plugins.Action {
 			Items: recoverypoint.EncodeItems(itemGroup, g.Name, itemStructure, s.Structure, itemOwner, s.Owner, itemAttribute, attribute, itemValue, value),
 		})
 	}
-	for _, s := range all {
-		if e, ok := s.pool.resize(c.bufferStorage); ok && c.alterBuffers && e.buffers > s.pool.buffers.Value {
-			add(s, "DSBUFS", strconv.FormatInt(e.buffers, 10), s.pool.describeWaits()+"; "+s.pool.describeStorage(e.buffers))
+	for _, s := range dataSets {
+		if resize, ok := s.pool.resize(c.bufferStorage); ok && c.alterBuffers && resize.buffers > s.pool.buffers.Value {
+			add(s, "DSBUFS", strconv.FormatInt(resize.buffers, 10), s.pool.describeWaits()+"; "+s.pool.describeStorage(resize.buffers))
 		}
 		switch {
 		case s.whyNotEnableExpansion() != "":
-		case c.mayExpand(s.DataSet):
+		case c.isListedInExpandAgain(s.DataSet):
 			add(s, "DSEXPAND", "YES", "expand_again states that the cause of the failed expansion has been removed")
 		case c.alterExpand && s.percentUsed.Value >= c.fullPercent && s.expandStatus() == "NORMAL" && len(s.events.failures) == 0:
 			add(s, "DSEXPAND", "YES", fmt.Sprintf("%d%% is in use and expansion is disabled", s.percentUsed.Value))

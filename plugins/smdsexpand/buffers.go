@@ -60,9 +60,9 @@ func (p bufferPool) resize(maxStorage int64) (poolResize, bool) {
 	if wanted <= p.buffers.Value {
 		return poolResize{}, false
 	}
-	e := poolResize{buffers: max(p.buffers.Value, min(wanted, maxBuffers, maxStorage/p.blockSize.Value))}
-	e.shortfall = wanted - e.buffers
-	return e, true
+	resize := poolResize{buffers: max(p.buffers.Value, min(wanted, maxBuffers, maxStorage/p.blockSize.Value))}
+	resize.shortfall = wanted - resize.buffers
+	return resize, true
 }
 
 // minBlockSize is the smallest recommended DSBLOCK. With less, each message takes several
@@ -74,10 +74,10 @@ const mapHeader = 4 << 10
 
 // mapBlockCoverage returns the bytes of data that one space map block covers: 63 GB for
 // 256 KB blocks (APAR PI40571).
-func mapBlockCoverage(block int64) int64 { return max(0, block-mapHeader) * block }
+func mapBlockCoverage(blockSize int64) int64 { return max(0, blockSize-mapHeader) * blockSize }
 
 // exceedsOneMapBlock reports whether a data set has small blocks and more than one space
 // map block. An old defect overwrote messages in that situation.
-func exceedsOneMapBlock(block zos.Number, data zos.Number) bool {
-	return block.Known && data.Known && block.Value < minBlockSize && totalSize(data.Value, block.Value).Value > mapBlockCoverage(block.Value)
+func exceedsOneMapBlock(blockSize zos.Number, dataBlocks zos.Number) bool {
+	return blockSize.Known && dataBlocks.Known && blockSize.Value < minBlockSize && totalSize(dataBlocks.Value, blockSize.Value).Value > mapBlockCoverage(blockSize.Value)
 }

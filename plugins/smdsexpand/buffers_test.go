@@ -8,25 +8,27 @@ import (
 
 func TestPoolResize(t *testing.T) {
 	const k256, m1 = 256 << 10, 1 << 20
-	of := zos.KnownNumber
+	known := zos.KnownNumber
 	tests := []struct {
 		name       string
 		pool       bufferPool
 		maxStorage int64
 		want       poolResize
 		wantOK     bool
+		// The pools are {buffers, measuredBuffers, blockSize, lowestFree, waitPercent}; the
+		// results are {buffers, shortfall}.
 	}{
-		{"twelve waited", bufferPool{of(100), of(100), of(k256), of(-12), of(3)}, 1 << 30, poolResize{112, 0}, true},
-		{"twelve waited, wait rate 0%", bufferPool{of(100), of(100), of(k256), of(-12), of(0)}, 1 << 30, poolResize{112, 0}, true},
-		{"none free, no waits", bufferPool{of(100), of(100), of(k256), of(0), of(0)}, 1 << 30, poolResize{}, false},
-		{"some were free", bufferPool{of(100), of(100), of(k256), of(45), of(0)}, 1 << 30, poolResize{}, false},
-		{"not known", bufferPool{of(100), of(100), of(k256), zos.Number{}, of(3)}, 1 << 30, poolResize{}, false},
-		{"buffer count unknown", bufferPool{zos.Number{}, zos.Number{}, of(k256), of(-12), of(3)}, 1 << 30, poolResize{}, false},
-		{"buffer size unknown", bufferPool{of(100), of(100), zos.Number{}, of(-12), of(3)}, 1 << 30, poolResize{}, false},
-		{"storage for some of them", bufferPool{of(100), of(100), of(m1), of(-50), of(3)}, 120 << 20, poolResize{120, 30}, true},
-		{"storage for no more", bufferPool{of(100), of(100), of(m1), of(-50), of(3)}, 100 << 20, poolResize{100, 50}, true},
-		{"already over the limit", bufferPool{of(200), of(200), of(m1), of(-50), of(3)}, 100 << 20, poolResize{200, 50}, true},
-		{"DSBUFS maximum", bufferPool{of(9990), of(9990), of(8 << 10), of(-50), of(3)}, 1 << 40, poolResize{9999, 41}, true},
+		{"twelve requests waited", bufferPool{known(100), known(100), known(k256), known(-12), known(3)}, 1 << 30, poolResize{112, 0}, true},
+		{"twelve waited, wait rate 0%", bufferPool{known(100), known(100), known(k256), known(-12), known(0)}, 1 << 30, poolResize{112, 0}, true},
+		{"none free, no waits", bufferPool{known(100), known(100), known(k256), known(0), known(0)}, 1 << 30, poolResize{}, false},
+		{"some were free", bufferPool{known(100), known(100), known(k256), known(45), known(0)}, 1 << 30, poolResize{}, false},
+		{"lowest free count unknown", bufferPool{known(100), known(100), known(k256), zos.Number{}, known(3)}, 1 << 30, poolResize{}, false},
+		{"buffer count unknown", bufferPool{zos.Number{}, zos.Number{}, known(k256), known(-12), known(3)}, 1 << 30, poolResize{}, false},
+		{"buffer size unknown", bufferPool{known(100), known(100), zos.Number{}, known(-12), known(3)}, 1 << 30, poolResize{}, false},
+		{"storage limit allows some more buffers", bufferPool{known(100), known(100), known(m1), known(-50), known(3)}, 120 << 20, poolResize{120, 30}, true},
+		{"storage limit allows no more buffers", bufferPool{known(100), known(100), known(m1), known(-50), known(3)}, 100 << 20, poolResize{100, 50}, true},
+		{"already over the limit", bufferPool{known(200), known(200), known(m1), known(-50), known(3)}, 100 << 20, poolResize{200, 50}, true},
+		{"DSBUFS maximum", bufferPool{known(9990), known(9990), known(8 << 10), known(-50), known(3)}, 1 << 40, poolResize{9999, 41}, true},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -43,17 +45,17 @@ func TestPool(t *testing.T) {
 	s := &zos.Structure{Defined: zos.Definition{DSBufs: zos.KnownNumber(100), DSBlock: zos.KnownNumber(64 << 10)}}
 	d := zos.DataSet{Buffers: zos.BufferUsage{Total: zos.KnownNumber(80), BlockBytes: zos.KnownNumber(64 << 10)}}
 	if p := poolOf(s, d); p.buffers != zos.KnownNumber(100) || p.storage() != zos.KnownNumber(6400<<10) {
-		t.Errorf("%+v", p)
+		t.Errorf("with the structure's DSBUFS: %+v", p)
 	}
 	d.DSBufs = zos.KnownNumber(300)
 	if p := poolOf(s, d); p.buffers != zos.KnownNumber(300) {
-		t.Errorf("%+v", p)
+		t.Errorf("with the data set's DSBUFS: %+v", p)
 	}
 	if p := poolOf(nil, d); p.buffers != zos.KnownNumber(80) {
-		t.Errorf("%+v", p)
+		t.Errorf("without a structure: %+v", p)
 	}
 	if p := poolOf(s, zos.DataSet{}); p.blockSize != zos.KnownNumber(64<<10) || p.storage() != zos.KnownNumber(6400<<10) {
-		t.Errorf("%+v", p)
+		t.Errorf("without usage data: %+v", p)
 	}
 }
 

@@ -34,11 +34,11 @@ func parseAlteration(action plugins.Action) (alteration, error) {
 	if err != nil {
 		return a, err
 	}
-	is := func(keyword, value string) bool {
+	hasParameter := func(keyword, value string) bool {
 		got, ok := command.Get(keyword)
 		return ok && value != "" && len(got) == 1 && strings.EqualFold(got[0], value)
 	}
-	if action.Kind != plugins.KindCommand || command.Verb != "ALTER" || !is("SMDS", a.owner) || !is("CFSTRUCT", a.structure) || !is(a.attribute, a.value) ||
+	if action.Kind != plugins.KindCommand || command.Verb != "ALTER" || !hasParameter("SMDS", a.owner) || !hasParameter("CFSTRUCT", a.structure) || !hasParameter(a.attribute, a.value) ||
 		!mqName.MatchString(a.structure) || !mqName.MatchString(a.group) {
 		return a, errUnknownCommand
 	}
@@ -64,7 +64,7 @@ func (p Plugin) Confirm(ctx context.Context, action plugins.Action, host plugins
 	replies, err := mqsc.ParseReplies(response.Body)
 	if err != nil {
 		result.Evidence = err.Error()
-		return result, nil //nolint:nilerr // likewise
+		return result, nil //nolint:nilerr // reported as an unknown outcome
 	}
 	value, ok := a.currentValue(replies)
 	result.Evidence = fmt.Sprintf("SMDS(%s) CFSTRUCT(%s) shows %s(%s)", a.owner, a.structure, a.attribute, value)

@@ -16,7 +16,7 @@ func bufferAction(t *testing.T) plugins.Action {
 	t.Helper()
 	plan := planText(t, exampleText(t), map[string]any{"alter_buffers": true})
 	if len(plan.Actions) != 1 {
-		t.Fatalf("%+v", plan.Actions)
+		t.Fatalf("want one action, got %+v", plan.Actions)
 	}
 	return plan.Actions[0]
 }
@@ -50,7 +50,7 @@ func TestConfirm(t *testing.T) {
 
 // An action that the plugin did not plan is rejected without a query.
 func TestConfirmRejectsInvalidAction(t *testing.T) {
-	good := bufferAction(t)
+	valid := bufferAction(t)
 	tests := map[string]func(a *plugins.Action){
 		"another command":  func(a *plugins.Action) { a.Command.Text = "BACKUP CFSTRUCT(APPSTR1)" },
 		"another data set": func(a *plugins.Action) { a.Command.Text = strings.Replace(a.Command.Text, "QMBK", "QMA1", 1) },
@@ -61,11 +61,11 @@ func TestConfirmRejectsInvalidAction(t *testing.T) {
 	}
 	for name, change := range tests {
 		t.Run(name, func(t *testing.T) {
-			action := good
+			action := valid
 			change(&action)
-			n := &countingQuerier{count: map[mq.Query]int{}}
-			if result, err := (Plugin{}).Confirm(t.Context(), action, plantest.NewHost(n)); err == nil || len(n.count) > 0 {
-				t.Errorf("%+v", result)
+			querier := &countingQuerier{count: map[mq.Query]int{}}
+			if result, err := (Plugin{}).Confirm(t.Context(), action, plantest.NewHost(querier)); err == nil || len(querier.count) > 0 {
+				t.Errorf("the action was not rejected without a query: %+v", result)
 			}
 		})
 	}

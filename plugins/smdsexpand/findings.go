@@ -20,13 +20,13 @@ type findingList struct {
 }
 
 // add adds a finding about a data set or structure.
-func (fl *findingList) add(code finding.Code, subject, format string, args ...any) {
-	fl.list = append(fl.list, finding.New(code, "%s: %s: %s", fl.group, subject, fmt.Sprintf(format, args...)))
+func (fl *findingList) add(code finding.Code, object, format string, args ...any) {
+	fl.list = append(fl.list, finding.New(code, "%s: %s: %s", fl.group, object, fmt.Sprintf(format, args...)))
 }
 
 // addResolved adds a finding with warning severity for a failure that has ended.
-func (fl *findingList) addResolved(code finding.Code, subject, format string, args ...any) {
-	fl.add(code, subject, format, args...)
+func (fl *findingList) addResolved(code finding.Code, object, format string, args ...any) {
+	fl.add(code, object, format, args...)
 	fl.list[len(fl.list)-1].Severity = finding.Warning
 }
 
@@ -153,24 +153,24 @@ func (s *dataSetState) describeExpansionsLeft(l limits) string {
 
 // checkDemand reports expected growth and whether the data set can accommodate it.
 func (fl *findingList) checkDemand(s *dataSetState, c config) {
-	d, ok := s.expectedDemand(c)
+	demand, ok := s.expectedDemand(c)
 	switch {
 	case !ok || !s.headroom.known:
-	case d.fits:
-		fl.add(finding.ExpansionExpected, dataSetKey(s.DataSet), "%s; %s", d, preallocateAdvice)
+	case demand.fits:
+		fl.add(finding.ExpansionExpected, dataSetKey(s.DataSet), "%s; %s", demand, preallocateAdvice)
 	default:
 		reason := s.expansionBlocker()
 		if reason == "" {
 			reason = s.headroom.firstLimit(c.limits, s.growth, s.size.Value)
 		}
-		fl.add(finding.DataSetCapacityLow, dataSetKey(s.DataSet), "%s; its remaining extents allow %s (%s); %s", d, s.describeExpansionsLeft(c.limits), reason, reallocateAdvice(s.DataSet))
+		fl.add(finding.DataSetCapacityLow, dataSetKey(s.DataSet), "%s; its remaining extents allow %s (%s); %s", demand, s.describeExpansionsLeft(c.limits), reason, reallocateAdvice(s.DataSet))
 	}
 }
 
 // checkBuffers reports a buffer pool that is too small or too large.
 func (fl *findingList) checkBuffers(s *dataSetState, c config) {
-	if e, ok := s.pool.resize(c.bufferStorage); ok {
-		fl.add(finding.TooFewBuffers, dataSetKey(s.DataSet), "%s", s.bufferAdvice(e))
+	if resize, ok := s.pool.resize(c.bufferStorage); ok {
+		fl.add(finding.TooFewBuffers, dataSetKey(s.DataSet), "%s", s.bufferAdvice(resize))
 	}
 	if storage := s.pool.storage(); storage.Known && storage.Value > c.bufferStorage {
 		fl.add(finding.BuffersTooLarge, dataSetKey(s.DataSet), "DSBUFS(%d) of %s each use %s, but buffer_storage allows %s",
@@ -208,7 +208,7 @@ func findings(g *zos.Group, state groupState, c config) []finding.Finding {
 	fl := &findingList{group: g.Name}
 	for _, s := range state.dataSets {
 		fl.checkDataSet(s, state.history.series, g, c)
-		if c.mayExpand(s.DataSet) {
+		if c.isListedInExpandAgain(s.DataSet) {
 			if reason := s.whyNotEnableExpansion(); reason != "" {
 				fl.add(finding.ExpansionOff, dataSetKey(s.DataSet), "it is listed in expand_again, but no command is issued: %s", reason)
 			}
@@ -244,11 +244,11 @@ func (s structureState) forecastNextRule(o offload) string {
 	return fmt.Sprintf("the forecast reaches that threshold by %s at the earliest (%s)", earliest.Format(time.RFC3339), s.outlook.forecast.Method)
 }
 
-// structureStates returns the structures that have data sets. all must be sorted by
+// structureStates returns the structures that have data sets. dataSets must be sorted by
 // structure.
-func structureStates(all []*dataSetState, history series, now time.Time, c config) []structureState {
+func structureStates(dataSets []*dataSetState, history series, now time.Time, c config) []structureState {
 	var list []structureState
-	for _, s := range all {
+	for _, s := range dataSets {
 		if s.structure == nil {
 			continue
 		}
@@ -296,9 +296,9 @@ func describeLastBackup(b zos.Backup) string {
 
 // checkInactiveOwners reports the data sets whose usage is unknown because their owner is
 // not running. Active owners that do not respond are reported by core/observe/zos.
-func (fl *findingList) checkInactiveOwners(g *zos.Group, all []*dataSetState) {
+func (fl *findingList) checkInactiveOwners(g *zos.Group, dataSets []*dataSetState) {
 	var names []string
-	for _, s := range all {
+	for _, s := range dataSets {
 		if m, ok := g.Member(s.Owner); !s.Usage.Known && (!ok || m.Status != zos.MemberActive) {
 			names = append(names, dataSetKey(s.DataSet))
 		}
@@ -310,10 +310,10 @@ func (fl *findingList) checkInactiveOwners(g *zos.Group, all []*dataSetState) {
 
 // checkHistory reports, in one finding, the data sets with too little history for a
 // forecast.
-func (fl *findingList) checkHistory(all []*dataSetState) {
+func (fl *findingList) checkHistory(dataSets []*dataSetState) {
 	var names []string
 	reason := ""
-	for _, s := range all {
+	for _, s := range dataSets {
 		if s.outlook.lacksHistory {
 			names, reason = append(names, dataSetKey(s.DataSet)), s.outlook.reason
 		}

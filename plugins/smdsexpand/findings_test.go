@@ -62,7 +62,7 @@ func TestFailedExpansions(t *testing.T) {
 				t.Errorf("verdict %s (%s), want %s", o.Verdict, o.Reason, test.verdict)
 			}
 			if len(plan.Actions) != 0 {
-				t.Errorf("%+v", plan.Actions)
+				t.Errorf("unexpected actions: %+v", plan.Actions)
 			}
 		})
 	}
@@ -72,27 +72,27 @@ func TestOldFailureIsNotReported(t *testing.T) {
 	text := exampleWithMessage(t, "CSQE218E !QMA1 CSQEDSS2 SMDS(QMA1) CFSTRUCT(APPSTR1) data set MQP.QMA1.APPSTR1.SMDS expansion was unsuccessful")
 	text = edit(t, text, "2026148 01:10:00.00", "2026146 01:10:00.00")
 	if got := findingTexts(planText(t, text, nil), finding.ExpansionFailed); got != nil {
-		t.Errorf("%q", got)
+		t.Errorf("ExpansionFailed findings: %q", got)
 	}
 	if got := findingTexts(planText(t, text, map[string]any{"recent": 3 * day}), finding.ExpansionFailed); len(got) != 1 {
-		t.Errorf("%q", got)
+		t.Errorf("ExpansionFailed findings: %q", got)
 	}
 }
 
 // expand_again issues a command only if DSEXPAND is NO and extents are left.
 func TestExpandAgain(t *testing.T) {
-	off := edit(t, exampleText(t), "SMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(DEFAULT)", "SMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(NO)")
+	expansionOff := edit(t, exampleText(t), "SMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(DEFAULT)", "SMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(NO)")
 	tests := []struct {
-		name, text, named, want string
+		name, text, listed, want string
 	}{
-		{"not listed", off, "APPSTR1/QMA2", ""},
-		{"listed", off, "APPSTR1/QMA1", "ALTER SMDS(QMA1) CFSTRUCT(APPSTR1) DSEXPAND(YES)"},
+		{"not listed", expansionOff, "APPSTR1/QMA2", ""},
+		{"listed", expansionOff, "APPSTR1/QMA1", "ALTER SMDS(QMA1) CFSTRUCT(APPSTR1) DSEXPAND(YES)"},
 		{"expansion already enabled", exampleText(t), "APPSTR1/QMA1", ""},
-		{"no extents left", edit(t, off, ownerConnection, strings.Replace(ownerConnection, "EXPANDST(NORMAL)", "EXPANDST(MAXIMUM)", 1)), "APPSTR1/QMA1", ""},
+		{"no extents left", edit(t, expansionOff, ownerConnection, strings.Replace(ownerConnection, "EXPANDST(NORMAL)", "EXPANDST(MAXIMUM)", 1)), "APPSTR1/QMA1", ""},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			plan := planText(t, test.text, map[string]any{"expand_again": []string{test.named}})
+			plan := planText(t, test.text, map[string]any{"expand_again": []string{test.listed}})
 			var got []string
 			for _, a := range plan.Actions {
 				got = append(got, a.Command.Text)
@@ -109,17 +109,17 @@ func TestExpandAgain(t *testing.T) {
 }
 
 func TestAlterExpand(t *testing.T) {
-	off := edit(t, exampleText(t), "SMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(DEFAULT)", "SMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(NO)")
-	failed := edit(t, off, ownerConnection, strings.Replace(ownerConnection, "EXPANDST(NORMAL)", "EXPANDST(FAILED)", 1))
+	expansionOff := edit(t, exampleText(t), "SMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(DEFAULT)", "SMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(NO)")
+	failed := edit(t, expansionOff, ownerConnection, strings.Replace(ownerConnection, "EXPANDST(NORMAL)", "EXPANDST(FAILED)", 1))
 	for name, test := range map[string]struct {
-		text    string
-		enabled bool
-		full    int64
-		actions int
+		text        string
+		enabled     bool
+		fullPercent int64
+		actions     int
 	}{
-		"filling": {off, true, 1, 1}, "disabled": {off, false, 1, 0}, "not full": {off, true, 100, 0}, "expansion failed": {failed, true, 1, 0},
+		"filling": {expansionOff, true, 1, 1}, "disabled": {expansionOff, false, 1, 0}, "not full": {expansionOff, true, 100, 0}, "expansion failed": {failed, true, 1, 0},
 	} {
-		if plan := planText(t, test.text, map[string]any{"alter_expand": test.enabled, "full_percent": test.full}); len(plan.Actions) != test.actions {
+		if plan := planText(t, test.text, map[string]any{"alter_expand": test.enabled, "full_percent": test.fullPercent}); len(plan.Actions) != test.actions {
 			t.Errorf("%s: %+v", name, plan.Actions)
 		}
 	}
@@ -132,11 +132,11 @@ func TestExpansionWithoutMessage(t *testing.T) {
 		"CSQE217I !QMA1", "CSQE212I !QMA1")
 	got := findingTexts(planText(t, text, nil), finding.DataSetExpanded)
 	if len(got) != 1 || !strings.Contains(got[0], "it had 10 extents at 2026-05-27 02:00 and has 11 now, although no expansion message was seen") {
-		t.Errorf("%q", got)
+		t.Errorf("DataSetExpanded findings: %q", got)
 	}
 	text = edit(t, text, "QMA1,10\n", "QMA1,11\n")
 	if got := findingTexts(planText(t, text, nil), finding.DataSetExpanded); got != nil {
-		t.Errorf("%q", got)
+		t.Errorf("DataSetExpanded findings: %q", got)
 	}
 }
 
@@ -146,18 +146,18 @@ func TestUnavailable(t *testing.T) {
 	plan := planText(t, text, nil)
 	if got := findingTexts(plan, finding.DataSetUnavailable); len(got) != 1 ||
 		got[0] != "APPSTR1/QMA1: STATUS(ALLOCFAIL) AVAIL(ERROR) on QMA1; after removing the cause, issue on each of them: START SMDSCONN(QMA1) CFSTRUCT(APPSTR1)" {
-		t.Errorf("%q", got)
+		t.Errorf("DataSetUnavailable findings: %q", got)
 	}
 	if got := findObject(t, plan, "data-set", "APPSTR1", "QMA1").Attributes["connections"]; got != "2 of 3 usable" {
-		t.Error(got)
+		t.Errorf("connections: %s", got)
 	}
 	text = edit(t, exampleText(t), "SMDS(QMA2)\nSTATUS(ACTIVE)\nACCESS(ENABLED)", "SMDS(QMA2)\nSTATUS(FAILED)\nACCESS(SUSPENDED)")
 	if got := findingTexts(planText(t, text, nil), finding.DataSetFailed); len(got) != 2 || got[0] != "APPSTR1/QMA2: STATUS(FAILED) ACCESS(SUSPENDED)" {
-		t.Errorf("%q", got)
+		t.Errorf("DataSetFailed findings: %q", got)
 	}
 	text = edit(t, exampleText(t), "SMDS(QMA2)\nSTATUS(ACTIVE)\nACCESS(ENABLED)", "SMDS(QMA2)\nSTATUS(ACTIVE)\nACCESS(DISABLED)")
 	if got := findingTexts(planText(t, text, nil), finding.DataSetUnavailable); len(got) != 2 {
-		t.Errorf("%q", got)
+		t.Errorf("DataSetUnavailable findings: %q", got)
 	}
 }
 
@@ -194,14 +194,14 @@ func TestFullBecauseOfOffloadRule(t *testing.T) {
 	text := edit(t, exampleText(t), "SIZEUSED(43)", "SIZEUSED(75)", ownerConnection, strings.Replace(ownerConnection, "EXPANDST(NORMAL)", "EXPANDST(FAILED)", 1))
 	got := findingTexts(planText(t, text, nil), finding.DataSetFull)
 	if len(got) != 1 || !strings.HasSuffix(got[0], "to keep more messages in the structure, issue ALTER CFSTRUCT(APPSTR1) OFFLD1TH(80)") {
-		t.Errorf("%q", got)
+		t.Errorf("DataSetFull findings: %q", got)
 	}
 }
 
 func TestStandalonePlanIsEmpty(t *testing.T) {
 	plan := planText(t, ">>> QMGR CSQ1 zos\n", nil)
 	if len(plan.Findings)+len(plan.Actions) != 0 {
-		t.Errorf("%+v", plan)
+		t.Errorf("plan is not empty: %+v", plan)
 	}
 }
 
@@ -209,7 +209,7 @@ func TestStandalonePlanIsEmpty(t *testing.T) {
 func TestNoResponses(t *testing.T) {
 	plan := planText(t, ">>> CLOCK 2026-05-28T02:00:00+02:00\n>>> QSG QSG1 zos\n>>> MEMBER QMA1 QSG1 active\n", map[string]any{"alter_buffers": true})
 	if len(plan.Actions) != 0 || len(plan.Objects) != 0 || len(plan.Charts) != 0 {
-		t.Errorf("%+v", plan)
+		t.Errorf("plan has objects, actions or charts: %+v", plan)
 	}
 	if worst, ok := finding.MaxSeverity(plan.Findings); !ok || worst != finding.Critical {
 		t.Error("no critical finding")
@@ -222,10 +222,10 @@ func TestOwnerNotActive(t *testing.T) {
 	plan := planText(t, string(zostest.Transcript(g, zostest.CommandServer)), nil)
 	got := findingTexts(plan, finding.NotChecked)
 	if !slices.Contains(got, "APP1/QMA1, CSQSYSAPPL/QMA1: usage is unknown: only an active owner reports it") {
-		t.Errorf("%q", got)
+		t.Errorf("NotChecked findings: %q", got)
 	}
 	if o := findObject(t, plan, "data-set", "APP1", "QMA1"); o.Verdict != "not-known" || o.Attributes["used_blocks"] != "" {
-		t.Errorf("%+v", o)
+		t.Errorf("data set of the inactive owner: %+v", o)
 	}
 }
 
@@ -237,10 +237,10 @@ func TestWithoutCatalog(t *testing.T) {
 	plan := planText(t, text[:from]+text[to:], nil)
 	o := findObject(t, plan, "data-set", "APPSTR1", "QMA1")
 	if o.Attributes["extents"] != "" || o.Attributes["next_expansion"] != "" || o.Verdict != "expands" {
-		t.Errorf("%+v", o)
+		t.Errorf("data set without a catalog entry: %+v", o)
 	}
 	if len(findingTexts(plan, finding.NotChecked)) == 0 || findingTexts(plan, finding.DataSetCapacityLow) != nil {
-		t.Error(sortedCodes(plan))
+		t.Errorf("finding codes: %v", sortedCodes(plan))
 	}
 }
 

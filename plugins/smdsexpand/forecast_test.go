@@ -28,20 +28,20 @@ func TestOutlook(t *testing.T) {
 	g := &zos.Group{History: hourlySamples("QMA1", 10*24, func(h int) int64 { return 1000 + int64(h)*10 })}
 	g.History = append(g.History, hourlySamples("QMA2", 24, func(int) int64 { return 5 })...)
 	history := seriesOf(slices.Values(g.History))
-	grows := zos.DataSet{Structure: "APPSTR1", Owner: "QMA1", Usage: zos.SpaceUsage{Known: true, Used: zos.KnownNumber(3390)}}
-	got := history.forecastDataSet(grows, now, 2*day)
+	growing := zos.DataSet{Structure: "APPSTR1", Owner: "QMA1", Usage: zos.SpaceUsage{Known: true, Used: zos.KnownNumber(3390)}}
+	got := history.forecastDataSet(growing, now, 2*day)
 	last := got.forecast.Steps[len(got.forecast.Steps)-1]
-	if truth := 3390.0 + 48*10; !got.hasForecast || truth < last.Low || truth > last.High || !last.At.Equal(now.Add(2*day)) {
-		t.Errorf("%s", got)
+	if actual := 3390.0 + 48*10; !got.hasForecast || actual < last.Low || actual > last.High || !last.At.Equal(now.Add(2*day)) {
+		t.Errorf("forecast for steady growth: %s", got)
 	}
 	if !strings.Contains(got.String(), got.forecast.Method) || !strings.Contains(got.String(), " to ") {
 		t.Errorf("no interval or no method: %s", got)
 	}
 	if short := history.forecastDataSet(zos.DataSet{Structure: "APPSTR1", Owner: "QMA2"}, now, day); short.hasForecast || !short.lacksHistory || !strings.Contains(short.String(), "too little history") {
-		t.Errorf("%s", short)
+		t.Errorf("forecast from one day of history: %s", short)
 	}
-	if few := history.forecastDataSet(zos.DataSet{Structure: "OTHER", Owner: "QMA1"}, now, day); few.hasForecast || few.upperBound() != 0 {
-		t.Errorf("%s", few)
+	if none := history.forecastDataSet(zos.DataSet{Structure: "OTHER", Owner: "QMA1"}, now, day); none.hasForecast || none.upperBound() != 0 {
+		t.Errorf("forecast without history: %s", none)
 	}
 }
 
@@ -73,28 +73,28 @@ func exampleWithHistory(t *testing.T, kind, owner string, current, daily int64, 
 // Forecast growth is a warning if the data set cannot accommodate it, and otherwise
 // informational.
 func TestDemand(t *testing.T) {
-	grows := exampleWithHistory(t, zos.UsedBlocks, "QMA1", 6634, 300, 10)
-	plan := planText(t, grows, nil)
-	ahead := findingTexts(plan, finding.ExpansionExpected)
-	if len(ahead) != 1 || !strings.HasPrefix(ahead[0], "APPSTR1/QMA1: the forecast peaks at ") || !strings.Contains(ahead[0], "which requires ") {
-		t.Errorf("%q", ahead)
+	growing := exampleWithHistory(t, zos.UsedBlocks, "QMA1", 6634, 300, 10)
+	plan := planText(t, growing, nil)
+	expected := findingTexts(plan, finding.ExpansionExpected)
+	if len(expected) != 1 || !strings.HasPrefix(expected[0], "APPSTR1/QMA1: the forecast peaks at ") || !strings.Contains(expected[0], "which requires ") {
+		t.Errorf("ExpansionExpected findings: %q", expected)
 	}
 	if o := findObject(t, plan, "data-set", "APPSTR1", "QMA1"); o.Verdict != "expands" {
-		t.Errorf("%s %s", o.Verdict, o.Reason)
+		t.Errorf("verdict %s (%s), want expands", o.Verdict, o.Reason)
 	}
 	// With a limit of 16 extents, only one five-extent expansion is certain, which is not
 	// enough.
-	plan = planText(t, grows, map[string]any{"extents": int64(16)})
+	plan = planText(t, growing, map[string]any{"extents": int64(16)})
 	if got := findingTexts(plan, finding.DataSetCapacityLow); len(got) != 1 || !strings.Contains(got[0], "its remaining extents allow 1 expansion (16 in total without extent constraint removal); copy it") {
-		t.Errorf("%q", got)
+		t.Errorf("DataSetCapacityLow findings: %q", got)
 	}
 	if o := findObject(t, plan, "data-set", "APPSTR1", "QMA1"); o.Verdict != "runs-out" {
-		t.Errorf("%s %s", o.Verdict, o.Reason)
+		t.Errorf("verdict %s (%s), want runs-out", o.Verdict, o.Reason)
 	}
 	// Without extended addressability, the finding names the size limit.
 	plan = planText(t, edit(t, exampleText(t), "EXTENDED     EXT-ADDR", "EXTENDED"), map[string]any{"expect": int64(5 << 30)})
 	if got := findingTexts(plan, finding.DataSetCapacityLow); len(got) != 6 || !strings.Contains(got[0], "its catalog entry does not show EXT-ADDR") {
-		t.Errorf("%q", got)
+		t.Errorf("DataSetCapacityLow findings: %q", got)
 	}
 }
 
@@ -103,7 +103,7 @@ func TestStructureOutlook(t *testing.T) {
 	plan := planText(t, exampleWithHistory(t, zos.StructureUsed, "", 43, 4, 8), nil)
 	got := findingTexts(plan, finding.OffloadRules)
 	if len(got) != 1 || !strings.HasPrefix(got[0], "APPSTR1: it is 43% full; next rule: OFFLD1SZ(32K) OFFLD1TH(70), 27 percentage points away; the forecast reaches that threshold by 2026-06-0") {
-		t.Errorf("%q", got)
+		t.Errorf("OffloadRules findings: %q", got)
 	}
 }
 
@@ -112,38 +112,38 @@ func TestStructureOutlook(t *testing.T) {
 func TestCharts(t *testing.T) {
 	plan := planText(t, exampleText(t), map[string]any{"pictures": int64(1)})
 	if len(plan.Charts) != 2 {
-		t.Fatalf("%d pictures", len(plan.Charts))
+		t.Fatalf("%d charts, want 2", len(plan.Charts))
 	}
-	p := plan.Charts[0]
-	if p.Kind != plugins.ChartSeries || !strings.HasPrefix(p.Title, "APPSTR1/QMA1: blocks in use, forecast by ") || p.Unit != "blocks" {
-		t.Errorf("%+v", p)
+	chart := plan.Charts[0]
+	if chart.Kind != plugins.ChartSeries || !strings.HasPrefix(chart.Title, "APPSTR1/QMA1: blocks in use, forecast by ") || chart.Unit != "blocks" {
+		t.Errorf("usage chart: %+v", chart)
 	}
 	forecasts := 0
-	for i, v := range p.Values {
-		if i > 0 && v.At.Before(p.Values[i-1].At) {
-			t.Errorf("%s comes after %s", v.At, p.Values[i-1].At)
+	for i, v := range chart.Values {
+		if i > 0 && v.At.Before(chart.Values[i-1].At) {
+			t.Errorf("%s comes after %s", v.At, chart.Values[i-1].At)
 		}
 		if v.Forecast {
 			forecasts++
 			if v.Low > v.Value || v.Value > v.High {
-				t.Errorf("%+v", v)
+				t.Errorf("forecast value outside its interval: %+v", v)
 			}
 		}
 	}
-	if forecasts != 4 || p.Values[len(p.Values)-5].Value != 6634 {
-		t.Errorf("%d forecasts behind %+v", forecasts, p.Values[len(p.Values)-5])
+	if forecasts != 4 || chart.Values[len(chart.Values)-5].Value != 6634 {
+		t.Errorf("%d forecast values after the current value %+v", forecasts, chart.Values[len(chart.Values)-5])
 	}
-	if len(p.Limits) != 2 || p.Limits[0] != (plugins.ChartLimit{Name: "expands", Value: 6561}) || p.Limits[1].Value != 7291 {
-		t.Errorf("%+v", p.Limits)
+	if len(chart.Limits) != 2 || chart.Limits[0] != (plugins.ChartLimit{Name: "expands", Value: 6561}) || chart.Limits[1].Value != 7291 {
+		t.Errorf("limits: %+v", chart.Limits)
 	}
 	rows := "2026-05-27T02:00:00+02:00,smds-extents,APPSTR1,QMA1,10\n"
 	plan = planText(t, edit(t, exampleText(t), "AT,KIND,LIBRARY,SEGMENT,POSITION\n", "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+rows), map[string]any{"pictures": int64(1)})
 	if len(plan.Charts) != 2 || plan.Charts[1].Unit != "extents" || len(plan.Charts[1].Values) != 6 || plan.Charts[1].Limits[0].Value != 123 {
-		t.Errorf("%+v", plan.Charts[1:])
+		t.Errorf("extent chart: %+v", plan.Charts[1:])
 	}
 	// 8284 to 9051 blocks in a week means 3 or 4 expansions, of one to five extents each.
 	if week := plan.Charts[1].Values[5]; !week.Forecast || week.Low != 14 || week.Value != 14 || week.High != 31 {
-		t.Errorf("%+v", week)
+		t.Errorf("extent forecast for a week: %+v", week)
 	}
 	if plan = planText(t, exampleText(t), map[string]any{"pictures": int64(0)}); len(plan.Charts) != 0 {
 		t.Error("got charts with pictures = 0")

@@ -109,13 +109,13 @@ func sizeToHold(bytes int64) int64 {
 // limits holds the DFSMS limits on a data set (see "DFSMS Using Data Sets"). They are
 // settings because a DFSMS release or a site may change them.
 type limits struct {
-	total            int64 // extents without extent constraint removal
-	onVolume         int64 // extents on one volume
-	volumes          int64 // volumes per data set
-	reserved         int64 // final extents that the system reserves for a multi-extent expansion
-	perExpansion     int64 // extents that one expansion may take
-	maxBytes         int64 // bytes without extended addressability
-	maxBytesExtended int64 // bytes with extended addressability
+	maxExtents             int64 // extents without extent constraint removal
+	maxExtentsPerVolume    int64 // extents on one volume
+	maxVolumes             int64 // volumes per data set
+	reservedExtents        int64 // final extents that the system reserves for a multi-extent expansion
+	maxExtentsPerExpansion int64 // extents that one expansion may take
+	maxBytes               int64 // bytes without extended addressability
+	maxBytesExtended       int64 // bytes with extended addressability
 }
 
 // headroom describes how far a data set can still grow. The zero value is unknown.
@@ -132,11 +132,11 @@ type headroom struct {
 }
 
 // minExpansions returns how many expansions fit if each takes the most extents possible.
-func (r headroom) minExpansions(l limits) int64 { return r.left / max(1, l.perExpansion) }
+func (r headroom) minExpansions(l limits) int64 { return r.left / max(1, l.maxExtentsPerExpansion) }
 
 // maxExpansions returns how many expansions fit if each takes one extent. These cannot
 // use the reserved extents.
-func (r headroom) maxExpansions(l limits) int64 { return max(0, r.left-l.reserved) }
+func (r headroom) maxExpansions(l limits) int64 { return max(0, r.left-l.reservedExtents) }
 
 // placement holds allocation details that the catalog does not show.
 type placement struct {
@@ -151,40 +151,40 @@ func (l limits) headroomOf(c *idcams.Cluster, p placement) headroom {
 	if c == nil || !c.Extents.Known {
 		return headroom{}
 	}
-	r := headroom{known: true, extents: c.Extents.Value, maxExtents: l.total, extentLimit: fmt.Sprintf("%d in total without extent constraint removal", l.total)}
+	h := headroom{known: true, extents: c.Extents.Value, maxExtents: l.maxExtents, extentLimit: fmt.Sprintf("%d in total without extent constraint removal", l.maxExtents)}
 	if p.constraintRemoved || c.ConstraintRemoval == idcams.Yes {
-		r.maxExtents = l.onVolume * l.volumes
-		r.extentLimit = fmt.Sprintf("%d on each of %d volumes with extent constraint removal", l.onVolume, l.volumes)
+		h.maxExtents = l.maxExtentsPerVolume * l.maxVolumes
+		h.extentLimit = fmt.Sprintf("%d on each of %d volumes with extent constraint removal", l.maxExtentsPerVolume, l.maxVolumes)
 	}
-	r.left = max(0, r.maxExtents-r.extents)
-	if onVolumes, count := l.extentsLeftOnVolumes(c, p); onVolumes < r.left {
-		r.left, r.maxExtents = onVolumes, r.extents+onVolumes
-		r.extentLimit = fmt.Sprintf("%d per volume, and it has %s", l.onVolume, humanize.Count(count, "volume"))
+	h.left = max(0, h.maxExtents-h.extents)
+	if onVolumes, count := l.extentsLeftOnVolumes(c, p); onVolumes < h.left {
+		h.left, h.maxExtents = onVolumes, h.extents+onVolumes
+		h.extentLimit = fmt.Sprintf("%d per volume, and it has %s", l.maxExtentsPerVolume, humanize.Count(count, "volume"))
 	}
-	r.isExhausted = r.maxExpansions(l) == 0
-	r.maxBytes, r.sizeLimit = l.maxBytes, "its catalog entry does not show EXT-ADDR"
+	h.isExhausted = h.maxExpansions(l) == 0
+	h.maxBytes, h.sizeLimit = l.maxBytes, "its catalog entry does not show EXT-ADDR"
 	if c.Addressable == idcams.Yes || c.Allocated.Value > l.maxBytes {
-		r.maxBytes, r.sizeLimit = l.maxBytesExtended, "maximum data set size"
+		h.maxBytes, h.sizeLimit = l.maxBytesExtended, "maximum data set size"
 	}
-	return r
+	return h
 }
 
 // extentsLeftOnVolumes returns the extents still available on a data set's volumes, and
 // the number of volumes. A data set never returns to an earlier volume.
 func (l limits) extentsLeftOnVolumes(c *idcams.Cluster, p placement) (left, count int64) {
-	used, last := int64(0), int64(0)
+	usedVolumes, extentsOnLast := int64(0), int64(0)
 	for _, v := range c.Volumes {
 		count++
 		if v.Extents.Known && v.Extents.Value > 0 {
-			used, last = used+1, v.Extents.Value
+			usedVolumes, extentsOnLast = usedVolumes+1, v.Extents.Value
 		}
 	}
-	if used == 0 && c.Extents.Value > 0 { // no per-volume counts: assume that all but the last volume are full
-		used = (c.Extents.Value + l.onVolume - 1) / l.onVolume
-		last = c.Extents.Value - (used-1)*l.onVolume
+	if usedVolumes == 0 && c.Extents.Value > 0 { // no per-volume counts: assume that all but the last volume are full
+		usedVolumes = (c.Extents.Value + l.maxExtentsPerVolume - 1) / l.maxExtentsPerVolume
+		extentsOnLast = c.Extents.Value - (usedVolumes-1)*l.maxExtentsPerVolume
 	}
-	count = min(max(count, used, p.volumes), max(used, l.volumes))
-	return max(0, l.onVolume-last) + (count-used)*l.onVolume, count
+	count = min(max(count, usedVolumes, p.volumes), max(usedVolumes, l.maxVolumes))
+	return max(0, l.maxExtentsPerVolume-extentsOnLast) + (count-usedVolumes)*l.maxExtentsPerVolume, count
 }
 
 // guaranteedSize returns the size a data set can reach even if every expansion takes the

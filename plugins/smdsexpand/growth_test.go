@@ -13,24 +13,24 @@ import (
 // Sizes are in cylinders.
 func TestExpansionsToExceed(t *testing.T) {
 	tests := []struct {
-		name                  string
-		secondary, from, past int64
-		want                  int64
+		name                    string
+		secondary, size, wanted int64
+		want                    int64
 	}{
 		{"no secondary quantity", 0, 1000, 5000, 17},
 		{"equal to the size after 16", 0, 1000, 4608, 17},
 		{"just below the size after 16", 0, 1000, 4607, 16},
-		{"one more", 0, 1000, 1000, 1},
-		{"larger already", 0, 1001, 1000, 0},
+		{"size equals the wanted size", 0, 1000, 1000, 1},
+		{"size already exceeds the wanted size", 0, 1001, 1000, 0},
 		{"at least one cylinder", 0, 1, 5, 5},
 		{"a secondary quantity", 500, 1000, 5000, 9},
-		{"one that divides evenly", 500, 1000, 4999, 8},
-		{"large", 5000, 1000, 5000, 1},
+		{"secondary quantity ends just above the wanted size", 500, 1000, 4999, 8},
+		{"large secondary quantity", 5000, 1000, 5000, 1},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			g := growth{unit: cylinder, secondary: test.secondary * cylinder}
-			if got := g.expansionsToExceed(test.from*cylinder, test.past*cylinder); got != test.want {
+			if got := g.expansionsToExceed(test.size*cylinder, test.wanted*cylinder); got != test.want {
 				t.Errorf("%d expansions, want %d", got, test.want)
 			}
 		})
@@ -41,19 +41,19 @@ func TestExpansionsToExceedIsMinimal(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := growth{unit: rapid.SampledFrom([]int64{track, cylinder}).Draw(t, "unit")}
 		g.secondary = rapid.Int64Range(0, 500).Draw(t, "secondary") * g.unit
-		from := rapid.Int64Range(1, 5000).Draw(t, "from") * g.unit
-		past := rapid.Int64Range(1, 1<<40).Draw(t, "past")
+		size := rapid.Int64Range(1, 5000).Draw(t, "from") * g.unit
+		wanted := rapid.Int64Range(1, 1<<40).Draw(t, "past")
 		const unlimited = 1 << 60
-		n := g.expansionsToExceed(from, past)
-		if got := g.sizeAfter(from, n, unlimited); got <= past {
-			t.Fatalf("%d expansions give %d, which does not pass %d", n, got, past)
+		n := g.expansionsToExceed(size, wanted)
+		if got := g.sizeAfter(size, n, unlimited); got <= wanted {
+			t.Fatalf("%d expansions give %d, which does not pass %d", n, got, wanted)
 		}
-		if n > 0 && g.sizeAfter(from, n-1, unlimited) > past {
+		if n > 0 && g.sizeAfter(size, n-1, unlimited) > wanted {
 			t.Fatalf("%d expansions are one too many", n)
 		}
 		bound := rapid.Int64Range(1, 1<<40).Draw(t, "bound")
-		if got := g.sizeAfter(from, n, bound); got < from || got > max(from, bound) {
-			t.Fatalf("from %d to %d over the bound %d", from, got, bound)
+		if got := g.sizeAfter(size, n, bound); got < size || got > max(size, bound) {
+			t.Fatalf("from %d to %d over the bound %d", size, got, bound)
 		}
 	})
 }
@@ -125,7 +125,8 @@ func entryWithExtents(extents int64) *idcams.Cluster {
 // DFSMS allows 255 extents in total and 123 per volume; with extent constraint removal,
 // 123 on each of 59 volumes, or 7257.
 func TestHeadroom(t *testing.T) {
-	constrained := func(c *idcams.Cluster, answer idcams.YesNo) *idcams.Cluster { c.ConstraintRemoval = answer; return c }
+	withConstraintRemoval := func(c *idcams.Cluster, answer idcams.YesNo) *idcams.Cluster { c.ConstraintRemoval = answer; return c }
+	// Case names start with the number of extents in use, where it matters.
 	tests := []struct {
 		name                         string
 		entry                        *idcams.Cluster
@@ -138,7 +139,7 @@ func TestHeadroom(t *testing.T) {
 		{"250, constraint removed", entryOnVolumes(123, 123, 4), placement{constraintRemoved: true, volumes: 59}, 7007, 7257, 1401, 7003},
 		{"250, constraint removed, three volumes", entryOnVolumes(123, 123, 4), placement{constraintRemoved: true}, 119, 369, 23, 115},
 		{"300, constraint not known to be removed", entryOnVolumes(123, 123, 54), placement{volumes: 59}, 0, 255, 0, 0},
-		{"300, constraint removed in the catalog", constrained(entryOnVolumes(123, 123, 54), idcams.Yes), placement{volumes: 59}, 6957, 7257, 1391, 6953},
+		{"300, constraint removed in the catalog", withConstraintRemoval(entryOnVolumes(123, 123, 54), idcams.Yes), placement{volumes: 59}, 6957, 7257, 1391, 6953},
 		{"one volume", entryOnVolumes(11), placement{}, 112, 123, 22, 108},
 		{"one volume, full", entryOnVolumes(123), placement{}, 0, 123, 0, 0},
 		{"one volume, full, and a candidate", entryOnVolumes(123, 0), placement{}, 123, 246, 24, 119},
@@ -148,15 +149,15 @@ func TestHeadroom(t *testing.T) {
 		{"123, volumes not printed", entryWithExtents(123), placement{}, 0, 123, 0, 0},
 		{"124, volumes not printed", entryWithExtents(124), placement{}, 122, 246, 24, 118},
 		{"251: the last four are reserved", entryOnVolumes(123, 123, 5), placement{}, 4, 255, 0, 0},
-		{"246", entryOnVolumes(123, 123), placement{volumes: 3}, 9, 255, 1, 5},
+		{"246 on two full volumes, with a third configured", entryOnVolumes(123, 123), placement{volumes: 3}, 9, 255, 1, 5},
 	}
 	l := defaultConfig(t).limits
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			r := l.headroomOf(test.entry, test.placement)
-			if !r.known || r.left != test.left || r.maxExtents != test.maxExtents || r.minExpansions(l) != test.minExpansions || r.maxExpansions(l) != test.maxExpansions {
+			got := l.headroomOf(test.entry, test.placement)
+			if !got.known || got.left != test.left || got.maxExtents != test.maxExtents || got.minExpansions(l) != test.minExpansions || got.maxExpansions(l) != test.maxExpansions {
 				t.Errorf("%d left of %d for %d to %d expansions, want %d of %d for %d to %d (%s)",
-					r.left, r.maxExtents, r.minExpansions(l), r.maxExpansions(l), test.left, test.maxExtents, test.minExpansions, test.maxExpansions, r.extentLimit)
+					got.left, got.maxExtents, got.minExpansions(l), got.maxExpansions(l), test.left, test.maxExtents, test.minExpansions, test.maxExpansions, got.extentLimit)
 			}
 		})
 	}
@@ -197,20 +198,20 @@ func TestMissingDataNeverAddsHeadroom(t *testing.T) {
 		candidates := rapid.IntRange(0, 5).Draw(t, "candidates")
 		known := entryOnVolumes(append(volumes, make([]int64, candidates)...)...)
 		p := placement{constraintRemoved: rapid.Bool().Draw(t, "removed"), volumes: rapid.Int64Range(0, 59).Draw(t, "configured volumes")}
-		r := l.headroomOf(known, p)
-		if r.left < 0 || r.minExpansions(l) > r.maxExpansions(l) || r.maxExpansions(l) > r.left {
-			t.Fatalf("%+v: %d to %d", r, r.minExpansions(l), r.maxExpansions(l))
+		got := l.headroomOf(known, p)
+		if got.left < 0 || got.minExpansions(l) > got.maxExpansions(l) || got.maxExpansions(l) > got.left {
+			t.Fatalf("%+v: %d to %d", got, got.minExpansions(l), got.maxExpansions(l))
 		}
-		for name, less := range map[string]headroom{
+		for name, withLessData := range map[string]headroom{
 			"no class":   l.headroomOf(known, placement{volumes: p.volumes}),
 			"no volumes": l.headroomOf(known, placement{constraintRemoved: p.constraintRemoved}),
 		} {
-			if less.left > r.left {
-				t.Fatalf("%s: %d left, with it %d", name, less.left, r.left)
+			if withLessData.left > got.left {
+				t.Fatalf("%s: %d extents left, but only %d with complete data", name, withLessData.left, got.left)
 			}
 		}
-		if r.left > 0 && r.extents+r.left > l.onVolume*l.volumes {
-			t.Fatalf("%+v", r)
+		if got.left > 0 && got.extents+got.left > l.maxExtentsPerVolume*l.maxVolumes {
+			t.Fatalf("headroom exceeds the limit of all volumes: %+v", got)
 		}
 	})
 }
@@ -221,8 +222,8 @@ func TestConfiguredLimits(t *testing.T) {
 		t.Fatal(err)
 	}
 	l := configOf(value).limits
-	r := l.headroomOf(entryOnVolumes(20, 20, 20, 15), placement{})
-	if r.left != 5 || r.minExpansions(l) != 2 || r.maxExpansions(l) != 5 || !strings.Contains(r.extentLimit, "20 per volume") {
-		t.Errorf("%+v", r)
+	got := l.headroomOf(entryOnVolumes(20, 20, 20, 15), placement{})
+	if got.left != 5 || got.minExpansions(l) != 2 || got.maxExpansions(l) != 5 || !strings.Contains(got.extentLimit, "20 per volume") {
+		t.Errorf("headroom: %+v", got)
 	}
 }

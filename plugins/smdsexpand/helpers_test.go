@@ -38,11 +38,11 @@ func edit(t *testing.T, text string, oldNew ...string) string {
 // replay returns a querier for the transcript in text, and its first target.
 func replay(tb testing.TB, text string) (mq.Querier, mq.Target) {
 	tb.Helper()
-	script, err := transcript.Parse("qsg1.mqt", strings.NewReader(text), nil)
+	tr, err := transcript.Parse("qsg1.mqt", strings.NewReader(text), nil)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return script.Player(), script.Targets()[0]
+	return tr.Player(), tr.Targets()[0]
 }
 
 func planText(tb testing.TB, text string, settings map[string]any) plugins.Plan {

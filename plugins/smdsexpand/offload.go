@@ -49,17 +49,17 @@ func offloadOf(s zos.Structure) offload {
 	if !o.percentUsed.Known {
 		return o
 	}
-	used := enabledRules(s.Defined)
-	for i := range used {
-		if r := &used[i]; r.threshold <= o.percentUsed.Value && (o.active == nil || r.size < o.active.size) {
+	rules := enabledRules(s.Defined)
+	for i := range rules {
+		if r := &rules[i]; r.threshold <= o.percentUsed.Value && (o.active == nil || r.size < o.active.size) {
 			o.active = r
 		}
 	}
-	for i := range used {
-		r := &used[i]
-		adds := o.active == nil || r.size < o.active.size
-		sooner := o.next == nil || r.threshold < o.next.threshold || r.threshold == o.next.threshold && r.size < o.next.size
-		if r.threshold > o.percentUsed.Value && adds && sooner {
+	for i := range rules {
+		r := &rules[i]
+		offloadsMore := o.active == nil || r.size < o.active.size
+		isSooner := o.next == nil || r.threshold < o.next.threshold || r.threshold == o.next.threshold && r.size < o.next.size
+		if r.threshold > o.percentUsed.Value && offloadsMore && isSooner {
 			o.next = r
 		}
 	}
@@ -69,14 +69,14 @@ func offloadOf(s zos.Structure) offload {
 // enabledRules returns the rules that can offload messages to data sets; there are none
 // with OFFLOAD(DB2).
 func enabledRules(d zos.Definition) []rule {
-	var used []rule
+	var rules []rule
 	for i, r := range d.Rules {
 		if d.Offload == "DB2" || !r.Size.Known || !r.Threshold.Known || r.Size.Value >= unusedSize || r.Threshold.Value >= unusedThreshold {
 			continue
 		}
-		used = append(used, rule{i + 1, r.Size.Value, r.Threshold.Value})
+		rules = append(rules, rule{i + 1, r.Size.Value, r.Threshold.Value})
 	}
-	return used
+	return rules
 }
 
 // defaultRules are the defaults of DEFINE CFSTRUCT.

@@ -22,9 +22,10 @@ func offloadRules(values ...int64) [3]zos.OffloadRule {
 func TestOffloadRules(t *testing.T) {
 	defaults := offloadRules(32, 70, 4, 80, 0, 90)
 	tests := []struct {
-		name         string
-		rules        [3]zos.OffloadRule
-		fill         int64
+		name        string
+		rules       [3]zos.OffloadRule
+		percentUsed int64
+		// rule numbers; 0 for none
 		active, next int
 	}{
 		{"below the first", defaults, 69, 0, 1},
@@ -34,14 +35,14 @@ func TestOffloadRules(t *testing.T) {
 		{"full", defaults, 100, 3, 0},
 		{"all disabled by size", offloadRules(64, 70, 64, 80, 64, 90), 95, 0, 0},
 		{"one disabled by threshold", offloadRules(32, 100, 4, 80, 0, 90), 75, 0, 2},
-		{"always all", offloadRules(0, 0, 4, 80, 0, 90), 0, 1, 0},
+		{"first rule offloads everything", offloadRules(0, 0, 4, 80, 0, 90), 0, 1, 0},
 		{"in another order", offloadRules(0, 90, 4, 80, 32, 70), 75, 3, 2},
 		{"a later rule that offloads less", offloadRules(4, 70, 32, 80, 0, 90), 75, 1, 3},
-		{"two at once", offloadRules(32, 70, 4, 70, 64, 100), 50, 0, 2},
+		{"two rules with the same threshold", offloadRules(32, 70, 4, 70, 64, 100), 50, 0, 2},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			o := offloadOf(zos.Structure{SizeUsed: zos.KnownNumber(test.fill), Defined: zos.Definition{Offload: "SMDS", Rules: test.rules}})
+			o := offloadOf(zos.Structure{SizeUsed: zos.KnownNumber(test.percentUsed), Defined: zos.Definition{Offload: "SMDS", Rules: test.rules}})
 			number := func(r *rule) int {
 				if r == nil {
 					return 0
@@ -63,7 +64,7 @@ func TestOffloadRules(t *testing.T) {
 
 func TestStructureUsage(t *testing.T) {
 	tests := []struct {
-		space, used, most, want zos.Number
+		sizeUsed, entriesUsed, entriesMax, want zos.Number
 	}{
 		{zos.KnownNumber(43), zos.KnownNumber(78084), zos.KnownNumber(211480), zos.KnownNumber(43)},
 		{zos.KnownNumber(43), zos.KnownNumber(200000), zos.KnownNumber(211480), zos.KnownNumber(94)},
@@ -72,7 +73,7 @@ func TestStructureUsage(t *testing.T) {
 		{zos.Number{}, zos.Number{}, zos.KnownNumber(100), zos.Number{}},
 	}
 	for _, test := range tests {
-		if got := structureUsage(zos.Structure{SizeUsed: test.space, EntriesUsed: test.used, EntriesMax: test.most}); got != test.want {
+		if got := structureUsage(zos.Structure{SizeUsed: test.sizeUsed, EntriesUsed: test.entriesUsed, EntriesMax: test.entriesMax}); got != test.want {
 			t.Errorf("%v: %v", test, got)
 		}
 	}
@@ -82,7 +83,7 @@ func TestStructureUsage(t *testing.T) {
 // rule's size is smaller still.
 func TestOffloadRulesInOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		draw := func(label string, most int64) int64 { return rapid.Int64Range(0, most).Draw(t, label) }
+		draw := func(label string, limit int64) int64 { return rapid.Int64Range(0, limit).Draw(t, label) }
 		all := offloadRules(draw("s1", 64), draw("t1", 100), draw("s2", 64), draw("t2", 100), draw("s3", 64), draw("t3", 100))
 		s := zos.Structure{SizeUsed: zos.KnownNumber(draw("fill", 100)), Defined: zos.Definition{Offload: "SMDS", Rules: all}}
 		o := offloadOf(s)
@@ -93,7 +94,7 @@ func TestOffloadRulesInOrder(t *testing.T) {
 			}
 		}
 		if (o.active == nil) != (smallest == unusedSize) || o.active != nil && o.active.size != smallest {
-			t.Fatalf("%+v, least %d", o.active, smallest)
+			t.Fatalf("active rule %+v, want size %d", o.active, smallest)
 		}
 		if o.next != nil && (o.next.threshold <= s.SizeUsed.Value || o.next.size >= smallest) {
 			t.Fatalf("next %+v", o.next)

@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// Kinds of report object. The agent records some of their facts as samples for later
+// Kinds of report object. The agent records some of their attributes as samples for later
 // forecasts, so these must be plain numbers: used_blocks, data_blocks, extents, hi_a_rba
 // and lowest_free, and for structures size_used and entries_used.
 const (
@@ -27,7 +27,7 @@ func objects(state groupState, c config) []plugins.Object {
 	list := make([]plugins.Object, 0, len(state.dataSets)+len(state.structures))
 	for _, s := range state.dataSets {
 		verdict, reason := s.verdict(c)
-		list = append(list, plugins.Object{Kind: dataSetKind, Name: s.Structure, Owner: s.Owner, Attributes: s.facts(c), Verdict: verdict, Reason: reason})
+		list = append(list, plugins.Object{Kind: dataSetKind, Name: s.Structure, Owner: s.Owner, Attributes: s.attributes(c), Verdict: verdict, Reason: reason})
 	}
 	for _, s := range state.structures {
 		list = append(list, structureObject(s))
@@ -35,49 +35,49 @@ func objects(state groupState, c config) []plugins.Object {
 	return list
 }
 
-// facts returns a data set's facts, omitting unknown ones.
-func (s *dataSetState) facts(c config) map[string]string {
-	f := map[string]string{"status": string(s.Status), "access": s.Access, "name": s.Name, "dsexpand": s.expands.String(), "expandst": s.expandStatus()}
-	number := func(name string, n zos.Number) {
+// attributes returns the attributes of a data set's report object, omitting unknown ones.
+func (s *dataSetState) attributes(c config) map[string]string {
+	attrs := map[string]string{"status": string(s.Status), "access": s.Access, "name": s.Name, "dsexpand": s.expands.String(), "expandst": s.expandStatus()}
+	addNumber := func(name string, n zos.Number) {
 		if n.Known {
-			f[name] = strconv.FormatInt(n.Value, 10)
+			attrs[name] = strconv.FormatInt(n.Value, 10)
 		}
 	}
-	number("used_blocks", s.Usage.Used)
-	number("data_blocks", s.Usage.Data)
-	number("total_blocks", s.Usage.Total)
-	number("used_percent", s.percentUsed)
-	number("messages", s.Usage.Messages)
-	number("block_bytes", s.blockSize)
-	number("buffers", s.pool.buffers)
-	number("buffer_bytes", s.pool.storage())
-	number("lowest_free", s.pool.lowestFree)
-	number("wait_percent", s.pool.waitPercent)
+	addNumber("used_blocks", s.Usage.Used)
+	addNumber("data_blocks", s.Usage.Data)
+	addNumber("total_blocks", s.Usage.Total)
+	addNumber("used_percent", s.percentUsed)
+	addNumber("messages", s.Usage.Messages)
+	addNumber("block_bytes", s.blockSize)
+	addNumber("buffers", s.pool.buffers)
+	addNumber("buffer_bytes", s.pool.storage())
+	addNumber("lowest_free", s.pool.lowestFree)
+	addNumber("wait_percent", s.pool.waitPercent)
 	if s.Catalog != nil && s.Catalog.Allocated.Known {
-		f["hi_a_rba"] = strconv.FormatInt(s.Catalog.Allocated.Value, 10)
+		attrs["hi_a_rba"] = strconv.FormatInt(s.Catalog.Allocated.Value, 10)
 	}
 	if s.headroom.known {
-		f["extents"] = strconv.FormatInt(s.headroom.extents, 10)
-		f["extents_left"] = strconv.FormatInt(s.headroom.left, 10)
-		f["extents_limit"] = fmt.Sprintf("%d (%s)", s.headroom.maxExtents, s.headroom.extentLimit)
-		f["expansions_left"] = fmt.Sprintf("%d to %d", s.headroom.minExpansions(c.limits), s.headroom.maxExpansions(c.limits))
+		attrs["extents"] = strconv.FormatInt(s.headroom.extents, 10)
+		attrs["extents_left"] = strconv.FormatInt(s.headroom.left, 10)
+		attrs["extents_limit"] = fmt.Sprintf("%d (%s)", s.headroom.maxExtents, s.headroom.extentLimit)
+		attrs["expansions_left"] = fmt.Sprintf("%d to %d", s.headroom.minExpansions(c.limits), s.headroom.maxExpansions(c.limits))
 	}
 	if s.hasGrowth && s.size.Known {
-		f["next_expansion"] = humanize.Bytes(s.growth.step(s.size.Value))
+		attrs["next_expansion"] = humanize.Bytes(s.growth.step(s.size.Value))
 		if s.headroom.known {
-			f["largest"] = humanize.Bytes(s.headroom.guaranteedSize(c.limits, s.growth, s.size.Value))
+			attrs["largest"] = humanize.Bytes(s.headroom.guaranteedSize(c.limits, s.growth, s.size.Value))
 		}
 	}
 	if s.Usage.Used.Known || s.outlook.hasForecast {
-		f["forecast"] = s.outlook.String()
+		attrs["forecast"] = s.outlook.String()
 	}
-	f["connections"] = s.describeConnections()
-	for name, value := range f {
+	attrs["connections"] = s.describeConnections()
+	for name, value := range attrs {
 		if value == "" {
-			delete(f, name)
+			delete(attrs, name)
 		}
 	}
-	return f
+	return attrs
 }
 
 func (s *dataSetState) describeConnections() string {
@@ -122,34 +122,34 @@ func (s *dataSetState) verdict(c config) (verdict, reason string) {
 }
 
 func structureObject(s structureState) plugins.Object {
-	f := map[string]string{}
-	number := func(name string, n zos.Number) {
+	attrs := map[string]string{}
+	addNumber := func(name string, n zos.Number) {
 		if n.Known {
-			f[name] = strconv.FormatInt(n.Value, 10)
+			attrs[name] = strconv.FormatInt(n.Value, 10)
 		}
 	}
 	o := offloadOf(*s.Structure)
-	number("size_used", s.SizeUsed)
-	number("entries_used", s.EntriesUsed)
-	number("entries_max", s.EntriesMax)
-	number("size_max_kb", s.SizeMaxKB)
-	number("fill_percent", o.percentUsed)
-	f["offloaded_now"], f["offload_next"] = o.describeActive(), o.describeNext()
+	addNumber("size_used", s.SizeUsed)
+	addNumber("entries_used", s.EntriesUsed)
+	addNumber("entries_max", s.EntriesMax)
+	addNumber("size_max_kb", s.SizeMaxKB)
+	addNumber("fill_percent", o.percentUsed)
+	attrs["offloaded_now"], attrs["offload_next"] = o.describeActive(), o.describeNext()
 	if when := s.forecastNextRule(o); when != "" {
-		f["offload_next_when"] = when
+		attrs["offload_next_when"] = when
 	}
-	f["in_data_sets"] = recoverypoint.BytesRoundedUp(s.bytes)
+	attrs["in_data_sets"] = recoverypoint.BytesRoundedUp(s.bytes)
 	if s.OffloadUse != "" {
-		f["offlduse"] = s.OffloadUse
+		attrs["offlduse"] = s.OffloadUse
 	}
 	if s.Status != "" {
-		f["status"] = string(s.Status)
+		attrs["status"] = string(s.Status)
 	}
 	verdict := "offloads"
 	if o.active != nil {
 		verdict = "offloads-more"
 	}
-	return plugins.Object{Kind: structureKind, Name: s.Name, Attributes: f, Verdict: verdict}
+	return plugins.Object{Kind: structureKind, Name: s.Name, Attributes: attrs, Verdict: verdict}
 }
 
 // maxChartValues limits a chart to the newest samples.
@@ -165,11 +165,11 @@ func charts(ctx context.Context, g *zos.Group, state groupState, c config) []plu
 	state.history.loadSeries(ctx, selected, zos.UsedBlocks, zos.ExtentCount)
 	var list []plugins.Chart
 	for _, s := range selected {
-		if p := s.usageChart(state.history.series, g.Observed); len(p.Values) > 1 {
-			list = append(list, p)
+		if chart := s.usageChart(state.history.series, g.Observed); len(chart.Values) > 1 {
+			list = append(list, chart)
 		}
-		if p := s.extentsChart(state.history.series, g.Observed, c.limits); varies(p.Values) {
-			list = append(list, p)
+		if chart := s.extentsChart(state.history.series, g.Observed, c.limits); varies(chart.Values) {
+			list = append(list, chart)
 		}
 	}
 	return list
@@ -184,34 +184,34 @@ func (s *dataSetState) priority() int {
 }
 
 func (s *dataSetState) usageChart(history series, now time.Time) plugins.Chart {
-	p := plugins.Chart{Kind: plugins.ChartSeries, Title: dataSetKey(s.DataSet) + ": blocks in use", Unit: "blocks"}
-	p.Values = chartValues(history.of(zos.UsedBlocks, s.DataSet), s.Usage.Used, now)
+	chart := plugins.Chart{Kind: plugins.ChartSeries, Title: dataSetKey(s.DataSet) + ": blocks in use", Unit: "blocks"}
+	chart.Values = chartValues(history.forDataSet(zos.UsedBlocks, s.DataSet), s.Usage.Used, now)
 	for _, step := range s.outlook.forecast.Steps {
-		p.Values = append(p.Values, plugins.ChartValue{At: step.At, Value: step.Middle, Forecast: true, Low: step.Low, High: step.High})
+		chart.Values = append(chart.Values, plugins.ChartValue{At: step.At, Value: step.Middle, Forecast: true, Low: step.Low, High: step.High})
 	}
 	if s.outlook.hasForecast {
-		p.Title += ", forecast by " + s.outlook.forecast.Method
+		chart.Title += ", forecast by " + s.outlook.forecast.Method
 	}
 	if data := s.Usage.Data; data.Known {
-		p.Limits = []plugins.ChartLimit{{Name: "expands", Value: float64(data.Value * expandPercent / 100)}, {Name: "full", Value: float64(data.Value)}}
+		chart.Limits = []plugins.ChartLimit{{Name: "expands", Value: float64(data.Value * expandPercent / 100)}, {Name: "full", Value: float64(data.Value)}}
 	}
-	return p
+	return chart
 }
 
 func (s *dataSetState) extentsChart(history series, now time.Time, l limits) plugins.Chart {
-	p := plugins.Chart{Kind: plugins.ChartSeries, Title: dataSetKey(s.DataSet) + ": extents", Unit: "extents"}
-	p.Values = chartValues(history.of(zos.ExtentCount, s.DataSet), zos.Number{Value: s.headroom.extents, Known: s.headroom.known}, now)
+	chart := plugins.Chart{Kind: plugins.ChartSeries, Title: dataSetKey(s.DataSet) + ": extents", Unit: "extents"}
+	chart.Values = chartValues(history.forDataSet(zos.ExtentCount, s.DataSet), zos.Number{Value: s.headroom.extents, Known: s.headroom.known}, now)
 	for _, step := range s.outlook.forecast.Steps {
 		if s.headroom.known && s.hasGrowth && s.size.Known && s.blockSize.Known {
-			p.Values = append(p.Values, plugins.ChartValue{
-				At: step.At, Value: s.extentsFor(step.Middle, 1), Forecast: true, Low: s.extentsFor(step.Low, 1), High: s.extentsFor(step.High, l.perExpansion),
+			chart.Values = append(chart.Values, plugins.ChartValue{
+				At: step.At, Value: s.extentsFor(step.Middle, 1), Forecast: true, Low: s.extentsFor(step.Low, 1), High: s.extentsFor(step.High, l.maxExtentsPerExpansion),
 			})
 		}
 	}
 	if s.headroom.known {
-		p.Limits = []plugins.ChartLimit{{Name: "limit", Value: float64(s.headroom.maxExtents)}}
+		chart.Limits = []plugins.ChartLimit{{Name: "limit", Value: float64(s.headroom.maxExtents)}}
 	}
-	return p
+	return chart
 }
 
 // extentsFor returns the extent count once the data set holds blocks, if each expansion

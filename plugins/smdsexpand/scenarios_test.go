@@ -50,20 +50,20 @@ func TestExample(t *testing.T) {
 	}) {
 		t.Errorf("verdicts %s", got)
 	}
-	facts := findObject(t, plan, "data-set", "APPSTR1", "QMA1").Attributes
+	attrs := findObject(t, plan, "data-set", "APPSTR1", "QMA1").Attributes
 	for name, want := range map[string]string{
 		"used_blocks": "6634", "data_blocks": "7291", "total_blocks": "7292", "extents": "11", "extents_left": "112", "hi_a_rba": "1911767040", "lowest_free": "45",
 		"buffers": "100", "buffer_bytes": "26214400", "connections": "3 of 3 usable", "next_expansion": "182.8 MiB",
 	} {
-		if facts[name] != want {
-			t.Errorf("%s is %q, want %q", name, facts[name], want)
+		if attrs[name] != want {
+			t.Errorf("%s is %q, want %q", name, attrs[name], want)
 		}
 	}
-	if !strings.Contains(facts["forecast"], " to ") || !strings.Contains(facts["forecast"], "last value") {
-		t.Errorf("forecast %q names no interval or no method", facts["forecast"])
+	if !strings.Contains(attrs["forecast"], " to ") || !strings.Contains(attrs["forecast"], "last value") {
+		t.Errorf("forecast %q names no interval or no method", attrs["forecast"])
 	}
-	if facts := findObject(t, plan, "structure", "APPSTR1", "").Attributes; facts["size_used"] != "43" || facts["entries_used"] != "78084" || facts["offload_next"] != "OFFLD1SZ(32K) OFFLD1TH(70), 27 percentage points away" {
-		t.Errorf("%v", facts)
+	if attrs := findObject(t, plan, "structure", "APPSTR1", "").Attributes; attrs["size_used"] != "43" || attrs["entries_used"] != "78084" || attrs["offload_next"] != "OFFLD1SZ(32K) OFFLD1TH(70), 27 percentage points away" {
+		t.Errorf("structure attributes: %v", attrs)
 	}
 }
 
@@ -97,14 +97,14 @@ func TestFewExtentsLeft(t *testing.T) {
 	plan := planText(t, text, nil)
 	got := findingTexts(plan, finding.DataSetExtentsLow)
 	if len(got) != 1 || !strings.HasPrefix(got[0], "APPSTR1/QMA1: 5 extents left: it has 250 of at most 255 (255 in total without extent constraint removal), enough for 1 expansion;") {
-		t.Errorf("%q", got)
+		t.Errorf("DataSetExtentsLow findings: %q", got)
 	}
 	plan = planText(t, text, map[string]any{"constraint_removed": []string{"DCSMDS"}, "volumes": int64(59)})
 	if got := findingTexts(plan, finding.DataSetExtentsLow); got != nil {
-		t.Errorf("%q", got)
+		t.Errorf("DataSetExtentsLow findings: %q", got)
 	}
-	if facts := findObject(t, plan, "data-set", "APPSTR1", "QMA1").Attributes; facts["extents_left"] != "7007" || !strings.HasPrefix(facts["extents_limit"], "7257 ") {
-		t.Errorf("%v", facts)
+	if attrs := findObject(t, plan, "data-set", "APPSTR1", "QMA1").Attributes; attrs["extents_left"] != "7007" || !strings.HasPrefix(attrs["extents_limit"], "7257 ") {
+		t.Errorf("attributes with constraint removal: %v", attrs)
 	}
 	for _, f := range plan.Findings {
 		if entry, _ := finding.Lookup(f.Code); strings.Contains(f.Text, "reduce") || strings.Contains(entry.Remedy, "smaller") {
@@ -133,16 +133,16 @@ func TestExpectSetting(t *testing.T) {
 func TestAlterBuffers(t *testing.T) {
 	plan := planText(t, exampleText(t), map[string]any{"alter_buffers": true})
 	if len(plan.Actions) != 1 {
-		t.Fatalf("%+v", plan.Actions)
+		t.Fatalf("want one action, got %+v", plan.Actions)
 	}
 	a := plan.Actions[0]
 	if a.Command.Text != "ALTER SMDS(QMBK) CFSTRUCT(APPSTR1) DSBUFS(112)" || a.QueueManager != "QMBK" || a.Command.QueueManager != "QMBK" || a.Object != "APPSTR1/QMBK" ||
 		a.Reason != "12 requests were waiting for a buffer at the same time (3% of all requests waited); 112 x 256.0 KiB = 28.0 MiB of storage" {
-		t.Errorf("%+v", a)
+		t.Errorf("action: %+v", a)
 	}
 	plan = planText(t, exampleText(t), map[string]any{"alter_buffers": true, "buffer_storage": int64(25 << 20)})
 	if len(plan.Actions) != 0 || !strings.Contains(findingTexts(plan, finding.TooFewBuffers)[0], "100 x 256.0 KiB = 25.0 MiB of storage, and more would exceed buffer_storage") {
-		t.Errorf("%+v %q", plan.Actions, findingTexts(plan, finding.TooFewBuffers))
+		t.Errorf("at the storage limit: actions %+v, findings %q", plan.Actions, findingTexts(plan, finding.TooFewBuffers))
 	}
 	plan = planText(t, edit(t, exampleText(t), "12%     -12    3%", "12%       0    0%"), map[string]any{"alter_buffers": true})
 	if len(plan.Actions) != 0 || findingTexts(plan, finding.TooFewBuffers) != nil {
@@ -156,7 +156,7 @@ func TestAlterBuffers(t *testing.T) {
 	}
 	plan = planText(t, exampleText(t), map[string]any{"buffer_storage": int64(20 << 20)})
 	if got := findingTexts(plan, finding.BuffersTooLarge); len(got) != 6 || got[0] != "APPSTR1/QMA1: DSBUFS(100) of 256.0 KiB each use 25.0 MiB, but buffer_storage allows 20.0 MiB" {
-		t.Errorf("%q", got)
+		t.Errorf("BuffersTooLarge findings: %q", got)
 	}
 }
 
@@ -167,15 +167,15 @@ func TestExtentsRefreshedIsNotExpansion(t *testing.T) {
 	again := line + "N 4000000 SYSA     2026147 23:03:00.00 STC00123 00000090  CSQE219I !QMA2 CSQEDSS4 Extents refreshed for SMDS(QMA1) CFSTRUCT(APPSTR1) data set MQP.QMA1.APPSTR1.SMDS, -180 pages added, total pages 466740\n"
 	plan := planText(t, edit(t, exampleText(t), line, again), nil)
 	if got := findingTexts(plan, finding.DataSetExtentsRefreshed); len(got) != 1 || !strings.Contains(got[0], "pages were added (and 1 more like it); this is not an expansion") {
-		t.Errorf("%q", got)
+		t.Errorf("DataSetExtentsRefreshed findings: %q", got)
 	}
 	if got := findingTexts(plan, finding.DataSetExpanded); len(got) != 1 {
-		t.Errorf("%q", got)
+		t.Errorf("DataSetExpanded findings: %q", got)
 	}
 	// A positive count is not an expansion either; only the owner's CSQE217I is.
 	plan = planText(t, edit(t, exampleText(t), " 0 pages added", " 42480 pages added"), nil)
 	if len(findingTexts(plan, finding.DataSetExtentsRefreshed)) != 0 || len(findingTexts(plan, finding.DataSetExpanded)) != 1 {
-		t.Error(sortedCodes(plan))
+		t.Errorf("finding codes: %v", sortedCodes(plan))
 	}
 	plan = planText(t, edit(t, exampleText(t), "CSQE217I !QMA1", "CSQE217I !QMA2"), nil)
 	if got := findingTexts(plan, finding.DataSetExpanded); got != nil {
@@ -197,7 +197,7 @@ func TestOneObjectPerDataSet(t *testing.T) {
 		}
 	}
 	if !slices.Equal(sets, []string{"QMA1", "QMA2", "QMBK"}) {
-		t.Errorf("%v", sets)
+		t.Errorf("owners of the data sets: %v", sets)
 	}
 }
 
@@ -208,17 +208,17 @@ func TestGrowthWithoutSecondaryQuantity(t *testing.T) {
 	text := edit(t, exampleWith250Extents(t), "SMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(DEFAULT)", "SMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(YES)")
 	plan := planText(t, text, nil)
 	if got := strings.Join(findingTexts(plan, finding.DataSetFilling), ";"); !strings.Contains(got, "APPSTR1/QMA1: 91% is in use; the next expansion, at 90%, adds") || !strings.Contains(got, "a tenth of its size, since it has no secondary quantity") {
-		t.Error(got)
+		t.Errorf("DataSetFilling findings: %q", got)
 	}
 	if got := strings.Join(findingTexts(plan, finding.DataSetExtentsLow), ";"); !strings.Contains(got, "APPSTR1/QMA1: 5 extents left: it has 250 of at most 255") {
-		t.Error(got)
+		t.Errorf("DataSetExtentsLow findings: %q", got)
 	}
 	if entry, ok := finding.Lookup(finding.DataSetExtentsLow); !ok || entry.Severity != finding.Warning {
 		t.Errorf("%+v is not a warning", entry)
 	}
-	facts := findObject(t, planText(t, text, map[string]any{"constraint_removed": []string{"DCSMDS"}, "volumes": int64(59)}), "data-set", "APPSTR1", "QMA1").Attributes
-	if facts["extents_left"] != "7007" || !strings.HasPrefix(facts["extents_limit"], "7257 ") {
-		t.Errorf("%v", facts)
+	attrs := findObject(t, planText(t, text, map[string]any{"constraint_removed": []string{"DCSMDS"}, "volumes": int64(59)}), "data-set", "APPSTR1", "QMA1").Attributes
+	if attrs["extents_left"] != "7007" || !strings.HasPrefix(attrs["extents_limit"], "7257 ") {
+		t.Errorf("attributes with constraint removal: %v", attrs)
 	}
 }
 
@@ -228,15 +228,15 @@ func TestBufferRowWithCompressedWhitespace(t *testing.T) {
 	const row = "_APPSTR1      256K    100      0      1      99    12%     -12    3%"
 	squeezed := edit(t, exampleText(t), row, "_APPSTR1   256K   100   0   1   99   0%   -12   3%")
 	plan := planText(t, squeezed, nil)
-	if facts := findObject(t, plan, "data-set", "APPSTR1", "QMBK").Attributes; facts["lowest_free"] != "-12" {
-		t.Errorf("%v", facts)
+	if attrs := findObject(t, plan, "data-set", "APPSTR1", "QMBK").Attributes; attrs["lowest_free"] != "-12" {
+		t.Errorf("attributes: %v", attrs)
 	}
 	if got := findingTexts(plan, finding.TooFewBuffers); len(got) != 1 || !strings.Contains(got[0], "ALTER SMDS(QMBK) CFSTRUCT(APPSTR1) DSBUFS(112)") {
-		t.Errorf("%q", got)
+		t.Errorf("TooFewBuffers findings: %q", got)
 	}
 	none := planText(t, edit(t, squeezed, "0%   -12   3%", "0%   0   0%"), nil)
 	if got := findingTexts(none, finding.TooFewBuffers); got != nil {
-		t.Errorf("%q", got)
+		t.Errorf("TooFewBuffers findings: %q", got)
 	}
 }
 
@@ -248,19 +248,19 @@ func TestPagesAddedInUpperCase(t *testing.T) {
 	for _, added := range []string{"-180", "0"} {
 		lines += "N 4000000 SYSA     2026147 23:03:00.00 STC00123 00000090  " + message + added + "\n"
 	}
-	quiet := regexp.MustCompile(`(?m)^.*CSQE219I.*\n`).ReplaceAllString(exampleText(t), "")
-	if got := findingTexts(planText(t, quiet, nil), finding.DataSetExtentsRefreshed); got != nil {
+	withoutMessages := regexp.MustCompile(`(?m)^.*CSQE219I.*\n`).ReplaceAllString(exampleText(t), "")
+	if got := findingTexts(planText(t, withoutMessages, nil), finding.DataSetExtentsRefreshed); got != nil {
 		t.Fatalf("without the messages: %q", got)
 	}
-	plan := planText(t, edit(t, quiet, syslogHeader, syslogHeader+lines), nil)
+	plan := planText(t, edit(t, withoutMessages, syslogHeader, syslogHeader+lines), nil)
 	if got := findingTexts(plan, finding.DataSetExtentsRefreshed); len(got) != 1 || !strings.Contains(got[0], "this is not an expansion") {
-		t.Errorf("%q", got)
+		t.Errorf("DataSetExtentsRefreshed findings: %q", got)
 	}
 	if got := findingTexts(plan, finding.DataSetExpanded); len(got) != 1 || !strings.Contains(got[0], "42480 pages") {
-		t.Errorf("%q", got)
+		t.Errorf("DataSetExpanded findings: %q", got)
 	}
-	if facts := findObject(t, plan, "data-set", "APPSTR1", "QMA1").Attributes; facts["extents"] != "11" {
-		t.Errorf("%v", facts)
+	if attrs := findObject(t, plan, "data-set", "APPSTR1", "QMA1").Attributes; attrs["extents"] != "11" {
+		t.Errorf("attributes: %v", attrs)
 	}
 }
 
@@ -277,11 +277,11 @@ _APPSTR1   256K   100   0   1   99   0%   -12   3%
 End of SMDS buffer usage report
 `
 	if got := findingTexts(planText(t, usageOnly, nil), finding.TooFewBuffers); len(got) != 1 || !strings.Contains(got[0], "DSBUFS(112)") {
-		t.Errorf("%q", got)
+		t.Errorf("TooFewBuffers findings: %q", got)
 	}
 	raised := usageOnly + ">>> MQSC QSG1: DIS CFSTRUCT\nCFSTRUCT(APPSTR1) OFFLOAD(SMDS) DSBUFS(112)\n"
 	if got := findingTexts(planText(t, raised, nil), finding.TooFewBuffers); got != nil {
-		t.Errorf("%q", got)
+		t.Errorf("TooFewBuffers findings: %q", got)
 	}
 }
 
@@ -306,12 +306,12 @@ CLUSTER ------- MQP.QMA1.SMDS
 IDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS 0
 `
 	if got := findingTexts(planText(t, listing, nil), finding.DataSetExtentsLow); len(got) != 1 || !strings.Contains(got[0], "5 extents left") {
-		t.Errorf("%q", got)
+		t.Errorf("DataSetExtentsLow findings: %q", got)
 	}
 	plan := planText(t, edit(t, listing, "-250", "-252"), nil)
 	if !slices.ContainsFunc(plan.Findings, func(f finding.Finding) bool {
 		return f.Severity == finding.Critical && strings.Contains(f.Text, "no extent is left")
 	}) {
-		t.Errorf("%v", plan.Findings)
+		t.Errorf("no critical finding about exhausted extents: %v", plan.Findings)
 	}
 }

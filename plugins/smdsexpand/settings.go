@@ -23,14 +23,17 @@ func configSchema() schema.Schema {
 	}
 }
 
-func intField(name string, value, minValue, maxValue int64, doc string) schema.Field {
-	return schema.Field{Name: name, Kind: schema.Int, Default: value, Min: minValue, Max: maxValue, Doc: doc}
+// intField returns an integer setting with a default and an allowed range.
+func intField(name string, defaultValue, minValue, maxValue int64, doc string) schema.Field {
+	return schema.Field{Name: name, Kind: schema.Int, Default: defaultValue, Min: minValue, Max: maxValue, Doc: doc}
 }
 
-func sizeField(name string, value, minValue, maxValue int64, doc string) schema.Field {
-	return schema.Field{Name: name, Kind: schema.Size, Default: value, Min: minValue, Max: maxValue, Doc: doc}
+// sizeField is like intField for a size in bytes.
+func sizeField(name string, defaultValue, minValue, maxValue int64, doc string) schema.Field {
+	return schema.Field{Name: name, Kind: schema.Size, Default: defaultValue, Min: minValue, Max: maxValue, Doc: doc}
 }
 
+// limitFields returns the settings for the DFSMS limits on a data set's growth.
 func limitFields() []schema.Field {
 	return []schema.Field{
 		intField("extents", idcams.MaxExtents, 1, 100000, "Maximum extents per data set without extent constraint removal."),
@@ -48,6 +51,8 @@ func limitFields() []schema.Field {
 	}
 }
 
+// thresholdFields returns the settings that control which findings and charts are
+// produced.
 func thresholdFields() []schema.Field {
 	return []schema.Field{
 		intField("full_percent", 80, 1, 100, "Report a data set whose usage has reached this percentage."),
@@ -63,6 +68,7 @@ func thresholdFields() []schema.Field {
 	}
 }
 
+// actionFields returns the settings that allow a run to issue commands.
 func actionFields() []schema.Field {
 	return []schema.Field{
 		sizeField("buffer_storage", 512<<20, 1<<20, 1<<50, "Maximum buffer storage per queue manager and structure (DSBUFS times DSBLOCK)."),
@@ -78,29 +84,31 @@ func actionFields() []schema.Field {
 	}
 }
 
-// config holds a task's settings.
+// config holds a task's settings. The comments give the setting names, which
+// [configSchema] documents.
 type config struct {
-	limits                  limits
-	constraintRemoved       []string // data classes
-	volumes                 int64
-	fullPercent, fewExtents int64
-	offloadNear             int64
-	recent                  time.Duration
-	horizon                 time.Duration
-	expect                  int64
-	backupData              int64
-	charts                  int64
-	bufferStorage           int64
-	alterBuffers            bool
-	alterExpand             bool
-	expandAgain             []string
+	limits            limits
+	constraintRemoved []string      // constraint_removed: SMS data classes
+	volumes           int64         // volumes
+	fullPercent       int64         // full_percent
+	fewExtents        int64         // few_extents
+	offloadNear       int64         // offload_near, in percentage points
+	recent            time.Duration // recent
+	horizon           time.Duration // horizon
+	expect            int64         // expect
+	backupData        int64         // backup_data
+	charts            int64         // pictures
+	bufferStorage     int64         // buffer_storage
+	alterBuffers      bool          // alter_buffers
+	alterExpand       bool          // alter_expand
+	expandAgain       []string      // expand_again: see dataSetKey
 }
 
 func configOf(v schema.Value) config {
 	return config{
 		limits: limits{
-			total: v.Int("extents"), onVolume: v.Int("extents_on_volume"), volumes: v.Int("volumes_at_most"),
-			reserved: v.Int("extents_kept"), perExpansion: v.Int("extents_at_once"),
+			maxExtents: v.Int("extents"), maxExtentsPerVolume: v.Int("extents_on_volume"), maxVolumes: v.Int("volumes_at_most"),
+			reservedExtents: v.Int("extents_kept"), maxExtentsPerExpansion: v.Int("extents_at_once"),
 			maxBytes: v.Int("largest"), maxBytesExtended: v.Int("largest_extended"),
 		},
 		constraintRemoved: v.Strings("constraint_removed"), volumes: v.Int("volumes"),
@@ -111,12 +119,14 @@ func configOf(v schema.Value) config {
 	}
 }
 
+// placementOf returns the allocation details of a data set that come from the settings.
 func (c config) placementOf(d zos.DataSet) placement {
 	return placement{constraintRemoved: d.Catalog != nil && slices.Contains(c.constraintRemoved, d.Catalog.Classes.Data), volumes: c.volumes}
 }
 
-// mayExpand reports whether the data set is listed in expand_again.
-func (c config) mayExpand(d zos.DataSet) bool { return slices.Contains(c.expandAgain, dataSetKey(d)) }
+func (c config) isListedInExpandAgain(d zos.DataSet) bool {
+	return slices.Contains(c.expandAgain, dataSetKey(d))
+}
 
 // dataSetKey identifies a data set by structure and owner, whichever member reported it.
 func dataSetKey(d zos.DataSet) string { return d.Structure + "/" + d.Owner }
@@ -137,7 +147,7 @@ func (p Plugin) Check(_ context.Context, request plugins.Request) []plugins.Diag
 	if c.limits.maxBytesExtended < c.limits.maxBytes {
 		add("largest_extended", "must not be less than largest")
 	}
-	if c.volumes > c.limits.volumes {
+	if c.volumes > c.limits.maxVolumes {
 		add("volumes", "must not exceed volumes_at_most")
 	}
 	return diagnostics

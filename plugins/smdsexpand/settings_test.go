@@ -13,20 +13,20 @@ import (
 func TestDescribe(t *testing.T) {
 	d := Plugin{Version: "1.2.3"}.Describe()
 	if d.Name != Name || d.Version != "1.2.3" || !strings.HasSuffix(d.Doc, ".") || len(d.Platforms) != 1 || d.Platforms[0] != mq.ZOS {
-		t.Errorf("%+v", d)
+		t.Errorf("description: %+v", d)
 	}
 	for _, f := range d.Schema.Fields {
 		bounded := f.Kind == schema.Int || f.Kind == schema.Size || f.Kind == schema.Duration
 		if f.Name == "" || !strings.HasSuffix(f.Doc, ".") || f.Default == nil || bounded && f.Min >= f.Max {
-			t.Errorf("%+v", f)
+			t.Errorf("setting lacks a name, documentation, default or range: %+v", f)
 		}
 	}
 	c := defaultConfig(t)
-	if c.limits != (limits{total: 255, onVolume: 123, volumes: 59, reserved: 4, perExpansion: 5, maxBytes: 4 << 30, maxBytesExtended: 16 << 40}) {
-		t.Errorf("%+v", c.limits)
+	if c.limits != (limits{maxExtents: 255, maxExtentsPerVolume: 123, maxVolumes: 59, reservedExtents: 4, maxExtentsPerExpansion: 5, maxBytes: 4 << 30, maxBytesExtended: 16 << 40}) {
+		t.Errorf("default limits: %+v", c.limits)
 	}
-	if c.limits.onVolume*c.limits.volumes != 7257 || c.alterBuffers || len(c.expandAgain) > 0 || c.horizon != 7*day || c.recent != day {
-		t.Errorf("%+v", c)
+	if c.limits.maxExtentsPerVolume*c.limits.maxVolumes != 7257 || c.alterBuffers || len(c.expandAgain) > 0 || c.horizon != 7*day || c.recent != day {
+		t.Errorf("default settings: %+v", c)
 	}
 	for _, invalid := range []map[string]any{
 		{"extents": int64(0)}, {"full_percent": int64(101)}, {"recent": time.Minute}, {"horizon": 61 * day}, {"buffer_storage": int64(1)},

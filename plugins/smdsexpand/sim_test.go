@@ -70,9 +70,9 @@ func (h *simHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	return mq.Response{Body: body}, nil
 }
 
-// warns plans with the default settings, records the sample, and reports whether the
+// planWarns plans with the default settings, records the sample, and reports whether the
 // plan warns that the data set will run out of space.
-func (h *simHost) warns() bool {
+func (h *simHost) planWarns() bool {
 	config, err := schema.New(Plugin{}.Describe().Schema, nil)
 	h.must(err)
 	plan, err := Plugin{}.Plan(h.t.Context(), plugins.Request{Target: h.Targets()[0], Config: config, Round: 1}, h)
@@ -86,7 +86,7 @@ func (h *simHost) warns() bool {
 // runBacklog keeps a queue of one-block messages at a depth that grows by perDay, with
 // a daily wave and noise, and plans every six hours. It returns when the first warning
 // and the first reason 2192 occurred, or zero.
-func (h *simHost) runBacklog(r *rand.Rand, perDay, days int) (warned, full time.Duration) {
+func (h *simHost) runBacklog(r *rand.Rand, perDay, days int) (warnedAfter, fullAfter time.Duration) {
 	ctx, app := h.t.Context(), h.Group("QSG1").Connect("QM01")
 	message := engine.Message{Body: make([]byte, 63<<10+1)}
 	depth := 0
@@ -102,15 +102,15 @@ func (h *simHost) runBacklog(r *rand.Rand, perDay, days int) (warned, full time.
 		for ; depth < want; depth++ {
 			err := app.Put(ctx, "BACKLOG", message)
 			if errors.Is(err, simzos.ErrMediumFull) {
-				return warned, elapsed
+				return warnedAfter, elapsed
 			}
 			h.must(err)
 		}
-		if hour%6 == 0 && warned == 0 && h.warns() {
-			warned = elapsed
+		if hour%6 == 0 && warnedAfter == 0 && h.planWarns() {
+			warnedAfter = elapsed
 		}
 	}
-	return warned, 0
+	return warnedAfter, 0
 }
 
 // smallDataSet holds 160 blocks and reaches the limit of 123 extents at about 520.
@@ -150,7 +150,7 @@ func TestRepairedDataSetIsNotCritical(t *testing.T) {
 	h := newSimHost(t, simzos.SMDSSpec{BlockSize: 64 << 10, Primary: 2 << 20})
 	config, err := schema.New(Plugin{}.Describe().Schema, nil)
 	h.must(err)
-	step := func(fault ...string) finding.Severity {
+	severityAfterFault := func(fault ...string) finding.Severity {
 		_, err := h.Fault(t.Context(), "QSG1", fault[0], fault[1:]...)
 		h.must(err)
 		_, err = h.Advance(t.Context(), 5*time.Minute, nil)
@@ -160,15 +160,15 @@ func TestRepairedDataSetIsNotCritical(t *testing.T) {
 		worst, _ := finding.MaxSeverity(plan.Findings)
 		return worst
 	}
-	step("fill-volumes", "APP1")
-	if got := step("spike", "BACKLOG", "100", "64"); got != finding.Critical {
+	severityAfterFault("fill-volumes", "APP1")
+	if got := severityAfterFault("spike", "BACKLOG", "100", "64"); got != finding.Critical {
 		t.Errorf("full and unable to expand: %s", got)
 	}
-	step("add-volume", "APP1")
+	severityAfterFault("add-volume", "APP1")
 	_, err = h.Group("QSG1").Console("QM01", "ALTER SMDS(QM01) CFSTRUCT(APP1) DSEXPAND(YES)")
 	h.must(err)
-	step("add-volume", "APP1")
-	if got := step("drain", "BACKLOG"); got != finding.Warning {
+	severityAfterFault("add-volume", "APP1")
+	if got := severityAfterFault("drain", "BACKLOG"); got != finding.Warning {
 		t.Errorf("expanded and drained: %s", got)
 	}
 }

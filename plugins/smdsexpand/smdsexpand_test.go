@@ -41,11 +41,11 @@ func (n *countingQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, e
 // there are only two queries per structure.
 func TestQueries(t *testing.T) {
 	querier, target := replay(t, exampleText(t))
-	n := &countingQuerier{Querier: querier, count: map[mq.Query]int{}}
-	planTarget(t, n, target, nil)
+	counter := &countingQuerier{Querier: querier, count: map[mq.Query]int{}}
+	planTarget(t, counter, target, nil)
 	languages := Plugin{}.Describe().Languages
 	var texts []string
-	for q, times := range n.count {
+	for q, times := range counter.count {
 		if times != 1 {
 			t.Errorf("sent %d times: %s", times, q)
 		}
@@ -89,13 +89,13 @@ func TestLayouts(t *testing.T) {
 }
 
 func TestConformance(t *testing.T) {
-	script, err := transcript.Parse("qsg1.mqt", strings.NewReader(exampleText(t)), nil)
+	tr, err := transcript.Parse("qsg1.mqt", strings.NewReader(exampleText(t)), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	plugintest.Conform(t, Plugin{Version: "1"}, plugintest.Options{
 		Rounds:     testrun.Pick(1, 5),
-		Transcript: script, Tree: t.TempDir(),
+		Transcript: tr, Tree: t.TempDir(),
 		Settings: map[string]any{"alter_buffers": true, "expand_again": []string{"APPSTR1/QMA1"}},
 	})
 }
@@ -105,11 +105,11 @@ func TestConformance(t *testing.T) {
 func largestGroup(tb testing.TB) (*transcript.Transcript, mq.Target) {
 	tb.Helper()
 	g := zostest.Group(zostest.Size{Members: 32, Structures: 63, Days: 90})
-	script, err := transcript.Parse("group.mqt", strings.NewReader(string(zostest.Transcript(g, zostest.CommandServer))), nil)
+	tr, err := transcript.Parse("group.mqt", strings.NewReader(string(zostest.Transcript(g, zostest.CommandServer))), nil)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return script, script.Targets()[0]
+	return tr, tr.Targets()[0]
 }
 
 // The plan for a large group lists every data set and stays within the agent's limits.
@@ -117,7 +117,7 @@ func TestLargeGroup(t *testing.T) {
 	g := zostest.Group(zostest.Size{Members: 12, Structures: 20, Days: 5, Archives: 5})
 	plan := planText(t, string(zostest.Transcript(g, zostest.CommandServer)), map[string]any{"pictures": int64(100)})
 	if len(plan.Objects) != 20*12+20 || len(plan.Charts) > 200 || plugins.ValidateCharts(plan.Charts) != nil {
-		t.Errorf("%d objects, %d pictures", len(plan.Objects), len(plan.Charts))
+		t.Errorf("%d objects, %d charts", len(plan.Objects), len(plan.Charts))
 	}
 	forecasts := 0
 	for _, o := range plan.Objects {
@@ -131,22 +131,22 @@ func TestLargeGroup(t *testing.T) {
 }
 
 func BenchmarkLargest(b *testing.B) {
-	script, target := largestGroup(b)
+	tr, target := largestGroup(b)
 	runtime.GC()
 	b.ReportAllocs()
 	for b.Loop() {
-		planTarget(b, script.Player(), target, nil)
+		planTarget(b, tr.Player(), target, nil)
 	}
 }
 
 // BenchmarkGroupState measures planning without observation.
 func BenchmarkGroupState(b *testing.B) {
-	script, target := largestGroup(b)
-	g, err := zos.Read(b.Context(), script.Player(), target, requiredData)
+	tr, target := largestGroup(b)
+	g, err := zos.Read(b.Context(), tr.Player(), target, requiredData)
 	if err != nil {
 		b.Fatal(err)
 	}
-	c, history := defaultConfig(b), loadSamples(b.Context(), script.Player(), &g)
+	c, history := defaultConfig(b), loadSamples(b.Context(), tr.Player(), &g)
 	for b.Loop() {
 		state := newGroupState(b.Context(), &g, history, c)
 		_ = findings(&g, state, c)
@@ -194,8 +194,8 @@ func TestImplausibleNumbers(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, s := range state.dataSets {
-			if e, ok := s.pool.resize(c.bufferStorage); ok && e.buffers > max(maxBuffers, s.pool.buffers.Value) {
-				t.Fatalf("%+v", e)
+			if resize, ok := s.pool.resize(c.bufferStorage); ok && resize.buffers > max(maxBuffers, s.pool.buffers.Value) {
+				t.Fatalf("too many buffers requested: %+v", resize)
 			}
 		}
 	})

@@ -89,7 +89,7 @@ func (state groupState) addForecasts(ctx context.Context, g *zos.Group, c config
 		switch {
 		case ctx.Err() != nil:
 			return
-		case !s.Usage.Used.Known && len(history.of(zos.UsedBlocks, s.DataSet)) == 0:
+		case !s.Usage.Used.Known && len(history.forDataSet(zos.UsedBlocks, s.DataSet)) == 0:
 			s.outlook = outlook{reason: "usage is unknown"}
 		case i >= maxForecasts:
 			s.outlook = outlook{reason: "no forecast: other data sets have a higher peak usage"}

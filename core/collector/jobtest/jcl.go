@@ -110,28 +110,28 @@ type reader struct {
 
 // readJobs parses one or more jobs.
 func readJobs(text string) ([]job, error) {
-	lines, err := parseStatements(text)
+	statements, err := parseStatements(text)
 	if err != nil {
 		return nil, err
 	}
 	var jobs []job
 	var r *reader
-	for _, l := range lines {
-		if l.kind == "JOB" {
-			if !nameForm.MatchString(l.name) {
-				return nil, fmt.Errorf("line %d: invalid job name %q", l.line, l.name)
+	for _, stmt := range statements {
+		if stmt.kind == "JOB" {
+			if !nameForm.MatchString(stmt.name) {
+				return nil, fmt.Errorf("line %d: invalid job name %q", stmt.line, stmt.name)
 			}
 			if r != nil {
 				jobs = append(jobs, r.job)
 			}
-			r = &reader{job: job{name: l.name}, symbols: map[string]string{}, procs: map[string][]statement{}}
+			r = &reader{job: job{name: stmt.name}, symbols: map[string]string{}, procs: map[string][]statement{}}
 			continue
 		}
 		if r == nil {
-			return nil, fmt.Errorf("line %d precedes the JOB statement", l.line)
+			return nil, fmt.Errorf("line %d precedes the JOB statement", stmt.line)
 		}
-		if err := r.read(l); err != nil {
-			return nil, fmt.Errorf("line %d: %w", l.line, err)
+		if err := r.read(stmt); err != nil {
+			return nil, fmt.Errorf("line %d: %w", stmt.line, err)
 		}
 		if len(r.job.steps) > maxSteps {
 			return nil, fmt.Errorf("job %s has more than %d steps", r.job.name, maxSteps)
@@ -140,46 +140,46 @@ func readJobs(text string) ([]job, error) {
 	return append(jobs, r.job), nil
 }
 
-func (r *reader) read(l statement) error {
+func (r *reader) read(stmt statement) error {
 	switch {
-	case l.kind == "PROC":
-		r.currentProc, r.procs[l.name] = l.name, []statement{l}
-	case l.kind == "PEND":
+	case stmt.kind == "PROC":
+		r.currentProc, r.procs[stmt.name] = stmt.name, []statement{stmt}
+	case stmt.kind == "PEND":
 		r.currentProc = ""
 	case r.currentProc != "":
-		r.procs[r.currentProc] = append(r.procs[r.currentProc], l)
-	case l.kind == "SET":
-		params, err := r.params(l.text)
+		r.procs[r.currentProc] = append(r.procs[r.currentProc], stmt)
+	case stmt.kind == "SET":
+		params, err := r.params(stmt.text)
 		if err != nil {
 			return err
 		}
 		for name, value := range params {
 			r.symbols[name] = value
 		}
-	case l.kind == "EXEC":
-		return r.exec(l)
+	case stmt.kind == "EXEC":
+		return r.exec(stmt)
 	default:
-		return r.addDD(l)
+		return r.addDD(stmt)
 	}
 	return nil
 }
 
 // exec adds a step, or all steps of a procedure.
-func (r *reader) exec(l statement) error {
-	if !nameForm.MatchString(l.name) {
-		return fmt.Errorf("invalid step name %q", l.name)
+func (r *reader) exec(stmt statement) error {
+	if !nameForm.MatchString(stmt.name) {
+		return fmt.Errorf("invalid step name %q", stmt.name)
 	}
-	first, rest, _ := strings.Cut(l.text, ",")
-	if strings.HasPrefix(l.text, "PGM=") {
-		params, err := r.params(l.text)
-		r.job.steps = append(r.job.steps, step{name: l.name, program: params["PGM"], parm: params["PARM"], runsAfterAbend: params["COND"] == "EVEN"})
+	first, rest, _ := strings.Cut(stmt.text, ",")
+	if strings.HasPrefix(stmt.text, "PGM=") {
+		params, err := r.params(stmt.text)
+		r.job.steps = append(r.job.steps, step{name: stmt.name, program: params["PGM"], parm: params["PARM"], runsAfterAbend: params["COND"] == "EVEN"})
 		return err
 	}
 	body := r.procs[first]
 	if body == nil {
 		return fmt.Errorf("unknown procedure %s", first)
 	}
-	given, err := r.params(rest)
+	args, err := r.params(rest)
 	if err != nil {
 		return err
 	}
@@ -189,7 +189,7 @@ func (r *reader) exec(l statement) error {
 	for name, value := range outer {
 		r.symbols[name] = value
 	}
-	for name, value := range given {
+	for name, value := range args {
 		if !strings.Contains(body[0].text, name+"=") {
 			return fmt.Errorf("procedure %s has no parameter %s", first, name)
 		}
@@ -197,7 +197,7 @@ func (r *reader) exec(l statement) error {
 	}
 	for _, inner := range body[1:] {
 		if inner.kind == "EXEC" {
-			inner.name = l.name + "." + inner.name
+			inner.name = stmt.name + "." + inner.name
 			params, err := r.params(inner.text)
 			if err != nil {
 				return err
@@ -214,17 +214,17 @@ func (r *reader) exec(l statement) error {
 
 // addDD adds a DD statement to the current step, or to the procedure step that qualifies
 // its name.
-func (r *reader) addDD(l statement) error {
-	if l.name == "" { // concatenated to the previous DD
+func (r *reader) addDD(stmt statement) error {
+	if stmt.name == "" { // concatenated to the previous DD
 		return nil
 	}
-	if !ddNameForm.MatchString(l.name) {
-		return fmt.Errorf("invalid DD name %q", l.name)
+	if !ddNameForm.MatchString(stmt.name) {
+		return fmt.Errorf("invalid DD name %q", stmt.name)
 	}
 	if len(r.job.steps) == 0 {
-		return fmt.Errorf("DD %s precedes the first step", l.name)
+		return fmt.Errorf("DD %s precedes the first step", stmt.name)
 	}
-	text := l.text
+	text := stmt.text
 	if strings.HasPrefix(text, "*") {
 		text = strings.TrimPrefix(strings.TrimPrefix(text, "*"), ",")
 	}
@@ -235,19 +235,19 @@ func (r *reader) addDD(l statement) error {
 	if err != nil {
 		return err
 	}
-	at := len(r.job.steps) - 1
-	inner, name, qualified := strings.Cut(l.name, ".")
+	i := len(r.job.steps) - 1
+	inner, name, qualified := strings.Cut(stmt.name, ".")
 	if qualified {
-		for at >= 0 && !strings.HasSuffix(r.job.steps[at].name, "."+inner) {
-			at--
+		for i >= 0 && !strings.HasSuffix(r.job.steps[i].name, "."+inner) {
+			i--
 		}
 	} else {
-		name = l.name
+		name = stmt.name
 	}
-	if at < 0 {
+	if i < 0 {
 		return fmt.Errorf("unknown step %s", inner)
 	}
-	r.job.steps[at].dds = append(r.job.steps[at].dds, dd{name, params, l.records})
+	r.job.steps[i].dds = append(r.job.steps[i].dds, dd{name, params, stmt.records})
 	return nil
 }
 

@@ -58,7 +58,7 @@ func (s *Site) Submit(ctx context.Context, jcl string) error {
 			if r.abended && !step.runsAfterAbend {
 				continue
 			}
-			if err := r.step(step); err != nil {
+			if err := r.runStep(step); err != nil {
 				return fmt.Errorf("job %s, step %s: %w", j.name, step.name, err)
 			}
 		}
@@ -88,8 +88,8 @@ type run struct {
 	abended bool
 }
 
-// step runs one step.
-func (r *run) step(s step) error {
+// runStep runs one step.
+func (r *run) runStep(s step) error {
 	programs := map[string]func(step) ([]string, int, error){
 		"IEBGENER": r.iebgener, "BPXBATCH": r.bpxbatch, "CSQUTIL": r.csqutil, "CSQJU004": r.csqju004, "IDCAMS": r.idcams,
 	}

@@ -120,11 +120,11 @@ func (r *run) idcams(s step) ([]string, int, error) {
 			command += part
 			continue
 		}
-		response, failed, err := r.listcat(command + text)
+		response, listCode, err := r.listcat(command + text)
 		if err != nil {
 			return nil, 0, err
 		}
-		lines, command, code = append(lines, response...), "", max(code, failed)
+		lines, command, code = append(lines, response...), "", max(code, listCode)
 	}
 	if command != "" {
 		return nil, 0, fmt.Errorf("unterminated command %q", command)
@@ -166,18 +166,18 @@ func (r *run) listcat(command string) ([]string, int, error) {
 
 // selectEntries returns the lines and names of the wanted entries.
 func selectEntries(lines []string, wanted func(name string) bool) (picked, found []string) {
-	taken := false
+	isSelected := false
 	for _, line := range lines {
 		fields := strings.Fields(line)
 		switch {
 		case strings.HasPrefix(line, "NONVSAM -------") || strings.HasPrefix(line, "CLUSTER -------"):
-			if taken = wanted(fields[2]); taken {
+			if isSelected = wanted(fields[2]); isSelected {
 				found = append(found, fields[2])
 			}
 		case strings.HasPrefix(line, "IDC"):
-			taken = false
+			isSelected = false
 		}
-		if taken {
+		if isSelected {
 			picked = append(picked, line)
 		}
 	}

@@ -47,14 +47,14 @@ var Bundled = [3]plugins.Request{
 	{Retention: recovery.RetentionRule{Strategy: recovery.Aggressive, Unsaved: recovery.SaveUnsaved, MaxDeletes: 500}, Store: "vault"},
 }
 
-// Parse parses a transcript that has no includes.
+// Parse parses a transcript that has no attached files.
 func Parse(tb testing.TB, text string) *transcript.Transcript {
 	tb.Helper()
-	script, err := transcript.Parse("text.mqt", strings.NewReader(text), nil)
+	tr, err := transcript.Parse("text.mqt", strings.NewReader(text), nil)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return script
+	return tr
 }
 
 // Findings returns all findings of a plan, those of its decision first.

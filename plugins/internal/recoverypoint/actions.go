@@ -14,8 +14,8 @@ type ActionBuilder struct {
 	Actions []plugins.Action
 }
 
-// Add appends an action that waits for the actions in after, and returns its ID.
-func (b *ActionBuilder) Add(kind plugins.Kind, segment recovery.Segment, reason string, after ...string) string {
+// Add appends an action that waits for the actions in dependsOn, and returns its ID.
+func (b *ActionBuilder) Add(kind plugins.Kind, segment recovery.Segment, reason string, dependsOn ...string) string {
 	action := plugins.Action{
 		ID:           fmt.Sprintf("%s-%d", kind, len(b.Actions)+1),
 		QueueManager: segment.ID.QueueManager,
@@ -23,7 +23,7 @@ func (b *ActionBuilder) Add(kind plugins.Kind, segment recovery.Segment, reason 
 		Object:       b.Object(segment.ID),
 		Segment:      segment.ID,
 		Fingerprint:  segment.Fingerprint,
-		DependsOn:    after,
+		DependsOn:    dependsOn,
 		Reason:       reason,
 	}
 	if kind == plugins.KindArchive {
@@ -33,25 +33,25 @@ func (b *ActionBuilder) Add(kind plugins.Kind, segment recovery.Segment, reason 
 	return action.ID
 }
 
-// Deletes returns the actions that delete the eligible segments, oldest first. Each
-// delete waits for the segment's archive action, if any, and for the previous delete,
-// so that a failure never leaves a gap in the log. Archive actions wait for nothing
-// and can run in parallel.
-func (b ActionBuilder) Deletes(manager recovery.ManagerDecision) []plugins.Action {
+// DeleteActions returns the actions that delete the eligible segments, oldest first.
+// Each delete waits for the segment's archive action, if any, and for the previous
+// delete, so that a failure never leaves a gap in the log. Archive actions wait for
+// nothing and can run in parallel.
+func (b ActionBuilder) DeleteActions(manager recovery.ManagerDecision) []plugins.Action {
 	previous := ""
 	for i, verdict := range manager.Verdicts {
 		if !verdict.Kind.Deletes() {
 			continue
 		}
 		segment := manager.Inventory.Segments[i]
-		var after []string
+		var dependsOn []string
 		if verdict.Kind == recovery.ArchiveDelete {
-			after = append(after, b.Add(plugins.KindArchive, segment, verdict.Why))
+			dependsOn = append(dependsOn, b.Add(plugins.KindArchive, segment, verdict.Why))
 		}
 		if previous != "" {
-			after = append(after, previous)
+			dependsOn = append(dependsOn, previous)
 		}
-		previous = b.Add(plugins.KindDelete, segment, verdict.Why, after...)
+		previous = b.Add(plugins.KindDelete, segment, verdict.Why, dependsOn...)
 	}
 	return b.Actions
 }

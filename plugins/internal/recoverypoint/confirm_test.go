@@ -14,22 +14,22 @@ import (
 
 func TestObservationResult(t *testing.T) {
 	stopped, ignorable := finding.New(finding.NotRunningOnThisHost, "it has ended"), finding.New(finding.NameClash, "two of a name")
-	unread, info := finding.New(finding.ResponseInvalid, "torn"), finding.New(finding.NotChecked, "not checked")
+	unreadable, info := finding.New(finding.ResponseInvalid, "torn"), finding.New(finding.NotChecked, "not checked")
 	tests := map[string]struct {
-		open  []finding.Finding
-		state plugins.State
-		want  plugins.Result
+		findings []finding.Finding
+		state    plugins.State
+		want     plugins.Result
 	}{
 		"done":                   {nil, plugins.Done, plugins.Result{State: plugins.Done, Evidence: "x"}},
 		"done, then stopped":     {[]finding.Finding{stopped, info}, plugins.Done, plugins.Result{State: plugins.Done, Evidence: "x"}},
 		"pending":                {[]finding.Finding{ignorable}, plugins.Pending, plugins.Result{State: plugins.Pending, PollAfter: 5 * time.Second, Evidence: "x"}},
 		"stopped while pending":  {[]finding.Finding{stopped}, plugins.Pending, plugins.Result{State: plugins.Failed, Evidence: "x; it has ended"}},
 		"unknown":                {[]finding.Finding{stopped}, plugins.Unknown, plugins.Result{State: plugins.Unknown, Evidence: "x"}},
-		"unreadable":             {[]finding.Finding{unread}, plugins.Done, plugins.Result{State: plugins.Unknown, Evidence: "torn"}},
-		"unreadable and stopped": {[]finding.Finding{stopped, unread}, plugins.Pending, plugins.Result{State: plugins.Unknown, Evidence: "torn"}},
+		"unreadable":             {[]finding.Finding{unreadable}, plugins.Done, plugins.Result{State: plugins.Unknown, Evidence: "torn"}},
+		"unreadable and stopped": {[]finding.Finding{stopped, unreadable}, plugins.Pending, plugins.Result{State: plugins.Unknown, Evidence: "torn"}},
 	}
 	for name, test := range tests {
-		observation := Observation{Findings: test.open, Stopped: finding.NotRunningOnThisHost, Ignorable: []finding.Code{finding.NameClash}}
+		observation := Observation{Findings: test.findings, Stopped: finding.NotRunningOnThisHost, Ignorable: []finding.Code{finding.NameClash}}
 		got := observation.Result(func() (plugins.State, string) { return test.state, "x" })
 		if diff := cmp.Diff(test.want, got); diff != "" {
 			t.Errorf("%s: %s", name, diff)

@@ -88,26 +88,26 @@ func (p ImagePlanner) skipReason(ctx context.Context, decision recovery.Decision
 	if !known {
 		return "the media recovery point is unknown"
 	}
-	since := min(behind, p.NewSegments(media))
-	if threshold := request.Config.Int("images_when_behind"); int64(since) < threshold {
+	newSegments := min(behind, p.NewSegments(media))
+	if threshold := request.Config.Int("images_when_behind"); int64(newSegments) < threshold {
 		return fmt.Sprintf("the media recovery point is %s behind %s, %d of them new since it last moved; images_when_behind is %d",
-			humanize.Count(behind, p.Segment), p.Current, since, threshold)
+			humanize.Count(behind, p.Segment), p.Current, newSegments, threshold)
 	}
 
 	// Images free nothing if something else needs the log from as far back. Holds and
 	// replays do not move, and the restart recovery point moves with the images'
 	// checkpoint only as far as the oldest unit of work.
-	for _, need := range inventory.Required {
+	for _, required := range inventory.Required {
 		switch {
-		case need.From > media.From:
-		case need.Kind == recovery.Hold || need.Kind == recovery.Replay:
-			return need.Source + " is at least as old as the media recovery point"
-		case need.Kind != recovery.Restart && need.Kind != recovery.UnitOfWork:
-		case need.From < media.From:
-			return fmt.Sprintf("the %s is older than the media recovery point (%s, %s), and images cannot move it past a unit of work", p.RestartPoint, need.Name, need.Source)
+		case required.From > media.From:
+		case required.Kind == recovery.Hold || required.Kind == recovery.Replay:
+			return required.Source + " is at least as old as the media recovery point"
+		case required.Kind != recovery.Restart && required.Kind != recovery.UnitOfWork:
+		case required.From < media.From:
+			return fmt.Sprintf("the %s is older than the media recovery point (%s, %s), and images cannot move it past a unit of work", p.RestartPoint, required.Name, required.Source)
 		default:
 			for _, pin := range observe.ReadPins(ctx, host, request.Target) {
-				if pin.Kind == recovery.Restart && pin.Segment == need.Name {
+				if pin.Kind == recovery.Restart && pin.Segment == required.Name {
 					return fmt.Sprintf("the %s is as old as the media recovery point and is held by %s", p.RestartPoint, pin.Description)
 				}
 			}
@@ -163,8 +163,8 @@ func DecideAfterImages(inventory recovery.Inventory, rule recovery.RetentionRule
 	}
 	inventory.Segments = append(inventory.Segments, next)
 	for i := range inventory.Required {
-		if need := &inventory.Required[i]; need.Kind != recovery.Hold {
-			need.From, need.Name = next.From, ""
+		if required := &inventory.Required[i]; required.Kind != recovery.Hold {
+			required.From, required.Name = next.From, ""
 		}
 	}
 	rule.MaxDeletes, rule.MaxPercent = 0, 0

@@ -54,7 +54,7 @@ func drawRule(t *rapid.T) recovery.RetentionRule {
 // However the recovery points move and whatever is attached or deleted meanwhile, no plan
 // deletes a segment that DecideAfterImages keeps.
 func TestDecideAfterImagesIsUpperBound(t *testing.T) {
-	more := 0
+	casesWithGain := 0
 	rapid.Check(t, func(t *rapid.T) {
 		inv, rule := drawInventory(t), drawRule(t)
 		bound := Deletable(DecideAfterImages(inv, rule))
@@ -73,18 +73,18 @@ func TestDecideAfterImagesIsUpperBound(t *testing.T) {
 		last := inv.Segments[len(inv.Segments)-1].To
 		attached := rapid.IntRange(1, 3).Draw(t, "attached since")
 		for i := range attached {
-			at := last + recovery.Position(i+1)
-			s := recovery.Segment{ID: recovery.SegmentID{Name: fmt.Sprint("NEW", i)}, From: at, To: at, State: recovery.Online}
+			position := last + recovery.Position(i+1)
+			s := recovery.Segment{ID: recovery.SegmentID{Name: fmt.Sprint("NEW", i)}, From: position, To: position, State: recovery.Online}
 			if i == attached-1 {
 				s.State = recovery.Current
 			}
 			later.Segments = append(later.Segments, s)
 		}
-		for _, need := range inv.Required {
-			if need.Kind != recovery.Hold {
-				need.From = recovery.Position(rapid.Uint64Range(uint64(need.From), uint64(last)+1).Draw(t, "moved"))
+		for _, required := range inv.Required {
+			if required.Kind != recovery.Hold {
+				required.From = recovery.Position(rapid.Uint64Range(uint64(required.From), uint64(last)+1).Draw(t, "moved"))
 			}
-			later.Required = append(later.Required, need)
+			later.Required = append(later.Required, required)
 		}
 		deletableLater := Deletable(recovery.Decide([]recovery.Inventory{later}, rule).Managers[0])
 		for _, s := range inv.Segments {
@@ -93,10 +93,10 @@ func TestDecideAfterImagesIsUpperBound(t *testing.T) {
 			}
 		}
 		if len(bound) > len(now) {
-			more++
+			casesWithGain++
 		}
 	})
-	if more == 0 {
+	if casesWithGain == 0 {
 		t.Error("insufficient coverage: images never freed a segment")
 	}
 }

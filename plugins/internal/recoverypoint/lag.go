@@ -25,36 +25,36 @@ func hasRecords(s recovery.Segment) bool {
 // behind the current one. If the queue manager publishes only the older of its two
 // recovery points, that is taken as the media recovery point, since the restart recovery
 // point is rarely older.
-func Oldest(inventory recovery.Inventory, kind recovery.RangeKind) (need recovery.RequiredRange, behind int, known bool) {
+func Oldest(inventory recovery.Inventory, kind recovery.RangeKind) (required recovery.RequiredRange, behind int, known bool) {
 	for _, n := range inventory.Required {
-		if n.Kind == kind && (!known || n.From < need.From) {
-			need, known = n, true
+		if n.Kind == kind && (!known || n.From < required.From) {
+			required, known = n, true
 		}
 	}
 	if !known && kind == recovery.Media {
 		for _, n := range inventory.Required {
 			if n.Kind == recovery.Published {
-				need, known = n, true
+				required, known = n, true
 			}
 		}
 	}
 	for _, s := range inventory.Segments {
-		if s.From > need.From && hasRecords(s) {
+		if s.From > required.From && hasRecords(s) {
 			behind++
 		}
 	}
-	return need, behind, known
+	return required, behind, known
 }
 
 // UnchangedSince returns the time since which earlier runs have seen a recovery point in
 // its current segment.
-func UnchangedSince(seen []observe.PastPoint, need recovery.RequiredRange) (time.Time, bool) {
+func UnchangedSince(seen []observe.PastPoint, required recovery.RequiredRange) (time.Time, bool) {
 	var since time.Time
 	for i := len(seen) - 1; i >= 0; i-- {
-		if seen[i].Kind != need.Kind {
+		if seen[i].Kind != required.Kind {
 			continue
 		}
-		if seen[i].Segment != need.Name {
+		if seen[i].Segment != required.Name {
 			break
 		}
 		since = seen[i].At
@@ -80,8 +80,8 @@ const maxListed = 5
 // PinFindings reports what holds a lagging recovery point back: units of work for restart
 // recovery, queues for media recovery. pointName is the platform's term, such as "startup
 // recovery point".
-func PinFindings(target, pointName string, kind recovery.RangeKind, need recovery.RequiredRange, pins []observe.Pin) []finding.Finding {
-	matching := slices.DeleteFunc(slices.Clone(pins), func(p observe.Pin) bool { return p.Kind != kind || p.Segment != need.Name })
+func PinFindings(target, pointName string, kind recovery.RangeKind, required recovery.RequiredRange, pins []observe.Pin) []finding.Finding {
+	matching := slices.DeleteFunc(slices.Clone(pins), func(p observe.Pin) bool { return p.Kind != kind || p.Segment != required.Name })
 	if len(matching) == 0 {
 		return nil
 	}
@@ -89,7 +89,7 @@ func PinFindings(target, pointName string, kind recovery.RangeKind, need recover
 	if kind == recovery.Media {
 		code, names = finding.PinnedByQueue, listQueues(matching)
 	}
-	return []finding.Finding{finding.New(code, "%s: the %s is held at %s by %s", target, pointName, need.Name, strings.Join(names, ", "))}
+	return []finding.Finding{finding.New(code, "%s: the %s is held at %s by %s", target, pointName, required.Name, strings.Join(names, ", "))}
 }
 
 // listQueues lists queues, deepest first. If there are many, empty ones are only counted,

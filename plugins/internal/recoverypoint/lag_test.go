@@ -28,14 +28,14 @@ func TestPinFindings(t *testing.T) {
 		return observe.Pin{Kind: recovery.Restart, Segment: "AMQA000003", Description: name}
 	}
 	empty := []observe.Pin{queue("e1", 0), queue("e2", 0), queue("e3", 0), queue("e4", 0), queue("e5", 0)}
-	elsewhere := observe.Pin{Kind: recovery.Media, Segment: "AMQA000004", Description: "elsewhere", Depth: 9}
+	inOtherSegment := observe.Pin{Kind: recovery.Media, Segment: "AMQA000004", Description: "elsewhere", Depth: 9}
 	tests := []struct {
 		kind recovery.RangeKind
 		pins []observe.Pin
 		code finding.Code
 		want string // empty for no finding
 	}{
-		{recovery.Media, []observe.Pin{queue("a", 0), queue("b", 7), unit("u"), elsewhere}, finding.PinnedByQueue, "b, a"},
+		{recovery.Media, []observe.Pin{queue("a", 0), queue("b", 7), unit("u"), inOtherSegment}, finding.PinnedByQueue, "b, a"},
 		{recovery.Media, empty, finding.PinnedByQueue, "e1, e2, e3, e4, e5"},
 		{recovery.Media, append([]observe.Pin{queue("a", 0)}, empty...), finding.PinnedByQueue, "6 queues without messages"},
 		{recovery.Media, append([]observe.Pin{queue("a", 1), queue("?", -1), queue("b", 2)}, empty...), finding.PinnedByQueue, "b, a, ?, 5 more queues without messages"},

@@ -19,10 +19,10 @@ func TestQueueBound(t *testing.T) {
 		want  int64
 	}{
 		{"empty queue", []observe.QueueLoad{{Name: "A", FileBytes: -1, MaxMsgLen: -1}}, 0},
-		{"by its file", []observe.QueueLoad{{Depth: 100, FileBytes: 2 << 20, MaxMsgLen: 4 << 20}}, 3 << 20},
-		{"by its longest message", []observe.QueueLoad{{Depth: 2, FileBytes: 8 << 20, MaxMsgLen: 1000}}, 2 * 2024},
-		{"by its file alone", []observe.QueueLoad{{Depth: 2, FileBytes: 0, MaxMsgLen: -1}}, 1 << 20},
-		{"two", []observe.QueueLoad{{Depth: 1, FileBytes: -1, MaxMsgLen: 0}, {Depth: 1, FileBytes: -1, MaxMsgLen: 76}}, 2124},
+		{"bounded by the queue file size", []observe.QueueLoad{{Depth: 100, FileBytes: 2 << 20, MaxMsgLen: 4 << 20}}, 3 << 20},
+		{"bounded by the maximum message length", []observe.QueueLoad{{Depth: 2, FileBytes: 8 << 20, MaxMsgLen: 1000}}, 2 * 2024},
+		{"maximum message length unknown", []observe.QueueLoad{{Depth: 2, FileBytes: 0, MaxMsgLen: -1}}, 1 << 20},
+		{"two queues", []observe.QueueLoad{{Depth: 1, FileBytes: -1, MaxMsgLen: 0}, {Depth: 1, FileBytes: -1, MaxMsgLen: 76}}, 2124},
 		{"one without size information", []observe.QueueLoad{{Depth: 1, FileBytes: 1, MaxMsgLen: 1}, {Depth: 1, FileBytes: -1, MaxMsgLen: -1}}, unknownSize},
 		{"overflow", []observe.QueueLoad{{Depth: 1 << 62, FileBytes: -1, MaxMsgLen: 1 << 62}, {Depth: 3, FileBytes: -1, MaxMsgLen: 1 << 61}}, maxSize},
 	}
@@ -106,13 +106,13 @@ func TestByteRounding(t *testing.T) {
 func TestImageSpace(t *testing.T) {
 	space := newImageSpace(observe.PoolSpace{Size: 1005, Free: 400}, 10)
 	if space.reserve != 100 || !space.fits(ImageSize{Bytes: 300}) || space.fits(ImageSize{Bytes: 301}) {
-		t.Errorf("%+v", space)
+		t.Errorf("space with a 10%% reserve: %+v", space)
 	}
 	if full := newImageSpace(observe.PoolSpace{Size: 1000, Free: 50}, 10); full.fits(ImageSize{}) {
 		t.Error("images fit although free space is below the reserve")
 	}
 	unlimited := newImageSpace(observe.PoolSpace{Unlimited: true}, 90)
 	if !unlimited.fits(ImageSize{Bytes: maxSize}) || !strings.Contains(unlimited.String(), "no limit") {
-		t.Errorf("%+v", unlimited)
+		t.Errorf("unlimited space: %+v", unlimited)
 	}
 }

@@ -22,7 +22,7 @@ func (p planner) actions() []plugins.Action {
 	}
 	switch {
 	case p.manager.Inventory.Remover == recovery.ByHousekeeper:
-		return builder.Deletes(p.manager)
+		return builder.DeleteActions(p.manager)
 	case p.request.Store != "":
 		return p.archiveActions(builder)
 	}

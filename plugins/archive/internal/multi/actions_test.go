@@ -29,9 +29,9 @@ func newLog(media int, states ...recovery.State) observemulti.ExtentFacts {
 		},
 	}
 	for i, state := range states {
-		at := recovery.Position(i + 1)
+		position := recovery.Position(i + 1)
 		facts.Inventory.Segments = append(facts.Inventory.Segments, recovery.Segment{
-			ID: extentID(100 + i), From: at, To: at, State: state, Bytes: 16785408, Fingerprint: fmt.Sprintf("bytes=16785408 %d", i),
+			ID: extentID(100 + i), From: position, To: position, State: state, Bytes: 16785408, Fingerprint: fmt.Sprintf("bytes=16785408 %d", i),
 		})
 		facts.Extents = append(facts.Extents, observemulti.Extent{Name: mq.ExtentName(100 + i), Number: 100 + i, Bytes: 16785408})
 	}
@@ -46,7 +46,8 @@ func extentID(number int) recovery.SegmentID {
 	return recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(number)}
 }
 
-func decide(facts observemulti.ExtentFacts, request plugins.Request) planner {
+// newTestPlanner makes the retention decision for a log and returns a planner for it.
+func newTestPlanner(facts observemulti.ExtentFacts, request plugins.Request) planner {
 	request.Target = mq.Target{Name: "QM1", Platform: mq.Multiplatforms}
 	manager := recovery.Decide([]recovery.Inventory{facts.Inventory}, request.Retention).Managers[0]
 	return planner{facts: facts, manager: manager, request: request}
@@ -68,37 +69,37 @@ func TestActionsByLogManagement(t *testing.T) {
 		facts.Inventory.Required = append(slices.Clone(facts.Inventory.Required), recovery.RequiredRange{Kind: kind, From: from, Name: mq.ExtentName(99 + int(from)), Source: "note 17"})
 		return facts
 	}
-	reported := newLog(102, saved, saved, saved, online, recovery.Current)
-	reported.Inventory.Remover, reported.Log.Management = recovery.ByManagerOnceArchived, observemulti.Archiving
-	copied := withRange(reported, recovery.DataBackup, 2)
+	marked := newLog(102, saved, saved, saved, online, recovery.Current)
+	marked.Inventory.Remover, marked.Log.Management = recovery.ByManagerOnceArchived, observemulti.Archiving
+	copied := withRange(marked, recovery.DataBackup, 2)
 	copied.Inventory.Copies = []recovery.Copy{{Segment: extentID(101), Store: "vault", Verified: true, Incarnation: "qmid=QM1_2"}, {Segment: extentID(102), Store: "vault", Incarnation: "qmid=QM1_2"}}
-	const managed, notKept = "queue-manager-removes", "queue-manager-removes backup-not-kept"
-	const all = "archive-1 101; archive-2 102; archive-3 103"
-	const reports = "archive-1 101; mark-archived-2 101 after archive-1; archive-3 102; mark-archived-4 102 after archive-3; archive-5 103; mark-archived-6 103 after archive-5"
+	const managed, unprotected = "queue-manager-removes", "queue-manager-removes backup-not-kept"
+	const archiveAll = "archive-1 101; archive-2 102; archive-3 103"
+	const archiveAndMark = "archive-1 101; mark-archived-2 101 after archive-1; archive-3 102; mark-archived-4 102 after archive-3; archive-5 103; mark-archived-6 103 after archive-5"
 	tests := []struct {
 		name  string
 		facts observemulti.ExtentFacts
-		want  [3]string // one per bundled policy
-		codes string    // of removerFindings, for the first two policies
+		want  [3]string // actions under each bundled policy, in the notation of plantest.Actions
+		codes string    // codes of removerFindings under the first two policies, separated by "/"
 	}{
 		{"manual", manual, [3]string{"delete-1 100; delete-2 101 after delete-1",
 			"archive-1 100; delete-2 100 after archive-1; archive-3 101; delete-4 101 after archive-3 delete-2; archive-5 102; delete-6 102 after archive-5 delete-4", ""}, "/"},
 		{"automatic", automatic, [3]string{}, "queue-manager-removes/queue-manager-removes"},
 		{"replicated", replicated, [3]string{}, "queue-manager-removes/queue-manager-removes"},
-		{"archive", archiving, [3]string{"", reports, reports}, "queue-manager-removes store-not-configured/queue-manager-removes"},
-		{"automatic, a data backup is noted", withRange(automatic, recovery.DataBackup, 2), [3]string{"", all, all}, notKept + "/" + managed},
-		{"replicated, replayed elsewhere", withRange(replicated, recovery.Replay, 2), [3]string{"", all, all}, notKept + "/" + managed},
-		{"automatic, it is held", withRange(automatic, recovery.Hold, 2), [3]string{"", all, all}, notKept + "/" + managed},
+		{"archive", archiving, [3]string{"", archiveAndMark, archiveAndMark}, "queue-manager-removes store-not-configured/queue-manager-removes"},
+		{"automatic, a data backup is noted", withRange(automatic, recovery.DataBackup, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managed},
+		{"replicated, replayed elsewhere", withRange(replicated, recovery.Replay, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managed},
+		{"automatic, it is held", withRange(automatic, recovery.Hold, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managed},
 		{"automatic, backup needs only the current extent", withRange(automatic, recovery.DataBackup, 5), [3]string{}, managed + "/" + managed},
-		{"archive, marked extents have no copy", withRange(reported, recovery.DataBackup, 2), [3]string{"", "archive-1 101; archive-2 102; archive-3 103; mark-archived-4 103 after archive-3",
-			"archive-1 101; archive-2 102; archive-3 103; mark-archived-4 103 after archive-3"}, notKept + " store-not-configured/" + managed},
+		{"archive, marked extents have no copy", withRange(marked, recovery.DataBackup, 2), [3]string{"", "archive-1 101; archive-2 102; archive-3 103; mark-archived-4 103 after archive-3",
+			"archive-1 101; archive-2 102; archive-3 103; mark-archived-4 103 after archive-3"}, unprotected + " store-not-configured/" + managed},
 		{"archive, one copy is damaged", copied, [3]string{"", "archive-1 102; archive-2 103; mark-archived-3 103 after archive-2",
-			"archive-1 102; archive-2 103; mark-archived-3 103 after archive-2"}, notKept + " store-not-configured/" + managed},
+			"archive-1 102; archive-2 103; mark-archived-3 103 after archive-2"}, unprotected + " store-not-configured/" + managed},
 	}
 	for _, test := range tests {
 		var gotCodes []string
 		for i, request := range plantest.Bundled {
-			p := decide(test.facts, request)
+			p := newTestPlanner(test.facts, request)
 			if got := plannedActions(p); got != test.want[i] {
 				t.Errorf("%s, %s\n got %s\nwant %s", test.name, request.Retention.Strategy, got, test.want[i])
 			}
@@ -126,7 +127,7 @@ func TestArchivedExtentIsOnlyMarked(t *testing.T) {
 		{Segment: extentID(102), Store: "vault", Verified: true},
 		{Segment: extentID(103), Store: "vault", Incarnation: "qmid=QM1_2"},
 	}
-	p := decide(facts, plantest.Bundled[1])
+	p := newTestPlanner(facts, plantest.Bundled[1])
 	want := "mark-archived-1 100; archive-2 101; mark-archived-3 101 after archive-2; archive-4 102; mark-archived-5 102 after archive-4; archive-6 103; mark-archived-7 103 after archive-6"
 	if got := plannedActions(p); got != want {
 		t.Errorf("\n got %s\nwant %s", got, want)
@@ -135,19 +136,19 @@ func TestArchivedExtentIsOnlyMarked(t *testing.T) {
 		t.Error(got)
 	}
 	facts.Inventory.Incarnation = "" // no copy can be matched to this log
-	if got := plannedActions(decide(facts, plantest.Bundled[1])); !strings.HasPrefix(got, "archive-1 100; mark-archived-2 100 after archive-1; ") {
+	if got := plannedActions(newTestPlanner(facts, plantest.Bundled[1])); !strings.HasPrefix(got, "archive-1 100; mark-archived-2 100 after archive-1; ") {
 		t.Error(got)
 	}
 }
 
 // If the queue manager will remove extents that the site needs, the finding names the
 // notes and holds concerned.
-func TestBackupNotKept(t *testing.T) {
+func TestBackupNotProtected(t *testing.T) {
 	facts := newLog(102, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
 	facts.Inventory.Remover, facts.Log.Management = recovery.ByManager, observemulti.Automatic
 	facts.Inventory.Required = append(facts.Inventory.Required,
 		recovery.RequiredRange{Kind: recovery.DataBackup, From: 2, Source: "note 17 data-backup 2026-05-20T18:00:00Z"}, recovery.RequiredRange{Kind: recovery.Hold, From: 4, Source: "hold 7 case 4711"})
-	p := decide(facts, plantest.Bundled[0])
+	p := newTestPlanner(facts, plantest.Bundled[0])
 	found := p.removerFindings()
 	want := "QM1: 3 extents, S0000101.LOG to S0000103.LOG: needed by note 17 data-backup 2026-05-20T18:00:00Z and hold 7 case 4711 and not in a store; the queue manager may remove or reuse it at any time; no copy is made because the task has no store"
 	if len(found) != 2 || found[1].Code != finding.BackupNotProtected || found[1].Severity != finding.Critical || found[1].Text != want {
@@ -157,13 +158,13 @@ func TestBackupNotKept(t *testing.T) {
 
 func TestNoActionsWhenBlocked(t *testing.T) {
 	for _, remover := range []recovery.Remover{recovery.ByHousekeeper, recovery.ByManager, recovery.ByManagerOnceArchived} {
-		open := newLog(102, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
-		open.Inventory.Remover = remover
-		open.Inventory.Findings = []finding.Finding{finding.New(finding.DirectoryNotVerified, "QM1: no amqhlctl.lfh")}
+		unverified := newLog(102, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
+		unverified.Inventory.Remover = remover
+		unverified.Inventory.Findings = []finding.Finding{finding.New(finding.DirectoryNotVerified, "QM1: no amqhlctl.lfh")}
 		lost := newLog(102, recovery.Online, recovery.Online, recovery.Online, recovery.Absent, recovery.Current)
 		lost.Inventory.Remover = remover
 		for _, request := range plantest.Bundled {
-			if got := plannedActions(decide(open, request)) + plannedActions(decide(lost, request)); got != "" {
+			if got := plannedActions(newTestPlanner(unverified, request)) + plannedActions(newTestPlanner(lost, request)); got != "" {
 				t.Errorf("remover %d, %s: %s", remover, request.Retention.Strategy, got)
 			}
 		}
@@ -174,7 +175,7 @@ func TestNoActionsWhenBlocked(t *testing.T) {
 // first, and after their copy if one is required. They are marked as archived only if the
 // queue manager waits for that, and after their copy. No other actions are planned.
 func TestActionsMatchVerdicts(t *testing.T) {
-	deleted, reported, archivedOnly := 0, 0, 0
+	deleted, marked, archivedOnly := 0, 0, 0
 	property := func(t *rapid.T) {
 		p := drawPlanner(t)
 		kinds := make(map[recovery.SegmentID]recovery.VerdictKind)
@@ -200,7 +201,7 @@ func TestActionsMatchVerdicts(t *testing.T) {
 			switch a.Kind {
 			case plugins.KindArchive:
 				if len(a.DependsOn) > 0 || kind != recovery.ArchiveDelete && kind != recovery.Archive || a.Store != p.request.Store || a.Store == "" && remover != recovery.ByHousekeeper {
-					t.Fatalf("%+v of %s", a, kind)
+					t.Fatalf("invalid archive action %+v for verdict %s", a, kind)
 				}
 				if remover != recovery.ByHousekeeper {
 					archivedOnly++
@@ -209,25 +210,25 @@ func TestActionsMatchVerdicts(t *testing.T) {
 				deleted++
 				inOrder := last.ID == "" || slices.Contains(a.DependsOn, last.ID) && index[last.Segment] < index[a.Segment]
 				if remover != recovery.ByHousekeeper || !kind.Deletes() || !inOrder || archived != (kind == recovery.ArchiveDelete) || p.request.Retention.Strategy == recovery.Aggressive {
-					t.Fatalf("%+v of %s", a, kind)
+					t.Fatalf("invalid delete action %+v for verdict %s", a, kind)
 				}
 				last = a
 			case plugins.KindMarkArchived:
-				reported++
+				marked++
 				_, copied := p.verifiedCopies()[a.Segment]
 				if remover != recovery.ByManagerOnceArchived || kind != recovery.Archive || p.manager.Inventory.Segments[index[a.Segment]].State != recovery.Online || archived == copied || p.request.Store == "" {
-					t.Fatalf("%+v of %s", a, kind)
+					t.Fatalf("invalid mark-archived action %+v for verdict %s", a, kind)
 				}
 			default:
-				t.Fatalf("%+v", a)
+				t.Fatalf("unexpected kind of action: %+v", a)
 			}
 			earlier[a.ID] = a
 		}
 	}
 	testrun.Checks(t, 500, 5000)
 	rapid.Check(t, property)
-	if deleted == 0 || reported == 0 || archivedOnly <= reported {
-		t.Errorf("insufficient coverage: %d deleted, %d marked, %d archived under automatic or archive log management", deleted, reported, archivedOnly)
+	if deleted == 0 || marked == 0 || archivedOnly <= marked {
+		t.Errorf("insufficient coverage: %d deleted, %d marked, %d archived under automatic or archive log management", deleted, marked, archivedOnly)
 	}
 }
 
@@ -250,7 +251,7 @@ func drawPlanner(t *rapid.T) planner {
 	request := rapid.SampledFrom(plantest.Bundled[:]).Draw(t, "policy")
 	request.Retention.MaxPercent = 0
 	request.Retention.Unsaved = rapid.SampledFrom([]recovery.Unsaved{recovery.HoldUnsaved, recovery.SaveUnsaved, recovery.DeleteUnsaved}).Draw(t, "unsaved")
-	return decide(facts, request)
+	return newTestPlanner(facts, request)
 }
 
 // Each delete waits for the previous one; archive actions wait for nothing.
@@ -263,17 +264,17 @@ func TestLongLogIsDeletedInOrder(t *testing.T) {
 	request := plantest.Bundled[1]
 	request.Retention.MaxDeletes = 0
 	previous := ""
-	for _, a := range decide(newLog(1098, states...), request).actions() {
+	for _, a := range newTestPlanner(newLog(1098, states...), request).actions() {
 		switch {
 		case a.Kind == plugins.KindArchive && len(a.DependsOn) > 0:
-			t.Fatalf("%+v", a)
+			t.Fatalf("archive action has dependencies: %+v", a)
 		case a.Kind == plugins.KindDelete && previous != "" && (len(a.DependsOn) != 2 || a.DependsOn[1] != previous):
-			t.Fatalf("%+v", a)
+			t.Fatalf("delete does not wait for its copy and the previous delete: %+v", a)
 		case a.Kind == plugins.KindDelete:
 			previous = a.ID
 		}
 	}
 	if previous != "delete-1996" {
-		t.Errorf("the last is %s", previous)
+		t.Errorf("the last delete is %s, want delete-1996", previous)
 	}
 }

@@ -25,23 +25,23 @@ func TestImageResult(t *testing.T) {
 	tests := []struct {
 		name     string
 		media    string
-		open     []finding.Finding
+		findings []finding.Finding
 		state    plugins.State
 		evidence string
 	}{
-		{"not yet", "S9999998.LOG", nil, plugins.Pending, "the media recovery point is in S9999998.LOG; when the images were planned it was in S9999998.LOG and the current extent was S0000003.LOG"},
+		{"recovery point has not moved", "S9999998.LOG", nil, plugins.Pending, "the media recovery point is in S9999998.LOG; when the images were planned it was in S9999998.LOG and the current extent was S0000003.LOG"},
 		{"in the baseline's current extent", "S0000003.LOG", nil, plugins.Done, "the media recovery point is in S0000003.LOG"},
 		{"later", "S0000005.LOG", nil, plugins.Done, "in S0000005.LOG"},
 		{"moved part of the way, across the wrap", "S0000001.LOG", nil, plugins.Done, "was S0000003.LOG: at least one object has no new image"},
 		{"went back", "S9999990.LOG", nil, plugins.Pending, "in S9999990.LOG"},
 		{"unknown", "", nil, plugins.Unknown, "the media recovery point is unknown"},
-		{"ended", "S9999998.LOG", []finding.Finding{stopped}, plugins.Failed, "STATUS(QUIESCING)"},
+		{"queue manager ended", "S9999998.LOG", []finding.Finding{stopped}, plugins.Failed, "STATUS(QUIESCING)"},
 		{"ended after the images", "S0000003.LOG", []finding.Finding{stopped}, plugins.Done, "S0000003.LOG"},
 		{"unreadable", "S0000003.LOG", []finding.Finding{finding.New(finding.NoResponse, "QM1: no response")}, plugins.Unknown, "no response"},
 		{"a warning", "S9999998.LOG", []finding.Finding{finding.New(finding.ForeignFiles, "QM1: core")}, plugins.Pending, "S9999998.LOG"},
 	}
 	for _, test := range tests {
-		facts := observemulti.ExtentFacts{Log: observemulti.Log{Media: test.media}, Inventory: recovery.Inventory{Findings: test.open}}
+		facts := observemulti.ExtentFacts{Log: observemulti.Log{Media: test.media}, Inventory: recovery.Inventory{Findings: test.findings}}
 		got := baseline.result(facts)
 		if got.State != test.state || !strings.Contains(got.Evidence, test.evidence) || (got.PollAfter == recoverypoint.PollInterval) != (test.state == plugins.Pending) {
 			t.Errorf("%s: %+v, want %s: %s", test.name, got, test.state, test.evidence)
@@ -51,7 +51,7 @@ func TestImageResult(t *testing.T) {
 
 func validImageAction(t *testing.T) plugins.Action {
 	t.Helper()
-	p := decide(newLog(101, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current), newRequest(t, nil))
+	p := newTestPlanner(newLog(101, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current), newRequest(t, nil))
 	return p.imageAction("because")
 }
 

@@ -54,14 +54,14 @@ func checkActiveSpan(log observemulti.Log) string {
 }
 
 func checkLogUsage(log observemulti.Log, limit int64) string {
-	var full []string
+	var warnings []string
 	if int64(log.InUse) >= limit {
-		full = append(full, fmt.Sprintf("%d%% of the primary log space is in use for restart recovery (LOGINUSE)", log.InUse))
+		warnings = append(warnings, fmt.Sprintf("%d%% of the primary log space is in use for restart recovery (LOGINUSE)", log.InUse))
 	}
 	if int64(log.Utilised) >= limit {
-		full = append(full, fmt.Sprintf("the recent workload needs %d%% of the primary log space (LOGUTIL)", log.Utilised))
+		warnings = append(warnings, fmt.Sprintf("the recent workload needs %d%% of the primary log space (LOGUTIL)", log.Utilised))
 	}
-	return strings.Join(full, "; ")
+	return strings.Join(warnings, "; ")
 }
 
 // checkFileSystemUsage warns if usage of the log file system has reached
@@ -111,14 +111,14 @@ func checkPermissions(log observemulti.Log) string {
 // A recovery that starts in the archive would stop at the gap.
 func (p planner) archiveGapFindings() []finding.Finding {
 	segments := p.manager.Inventory.Segments
-	from, need := len(segments), recovery.RequiredRange{}
+	from, required := len(segments), recovery.RequiredRange{}
 	for _, n := range p.manager.Inventory.Required {
 		if n.Kind != recovery.DataBackup && n.Kind != recovery.Media {
 			continue
 		}
 		next := sort.Search(len(segments), func(i int) bool { return segments[i].From > n.From })
-		if at := max(next-1, 0); at < from {
-			from, need = at, n
+		if i := max(next-1, 0); i < from {
+			from, required = i, n
 		}
 	}
 	copied := make(map[recovery.SegmentID]bool)
@@ -133,7 +133,7 @@ func (p planner) archiveGapFindings() []finding.Finding {
 		case s.State != recovery.Absent:
 			return []finding.Finding{finding.New(finding.ArchiveGap, "%s: the archived extents starting at %s have a gap: %s is in no "+
 				"store, so recovery from before it (%s, %s) would stop there",
-				p.request.Target.Name, first, gap, need.Kind, need.Source)}
+				p.request.Target.Name, first, gap, required.Kind, required.Source)}
 		case copied[s.ID] && first == "":
 			first = s.ID.Name
 		case !copied[s.ID] && first != "" && gap == "":

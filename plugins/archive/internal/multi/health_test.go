@@ -36,12 +36,12 @@ func TestLogFindings(t *testing.T) {
 			"active-span-long: a restart would read 5 extents, S9999998.LOG to S0000002.LOG, but there are only 4 primary files and 2 secondary files"},
 		{"secondary files unknown", func(l *observemulti.Log) { l.Primary, l.Secondary = 3, 0 }, "active-span-long: but there are only 3 primary files"},
 		{"no restart point", func(l *observemulti.Log) { l.Restart, l.Primary = "", 1 }, ""},
-		{"in use", func(l *observemulti.Log) { l.InUse, l.Utilised = 80, 79 }, "log-filling: 80% of the primary log space is in use for restart recovery (LOGINUSE)"},
+		{"primary log space in use", func(l *observemulti.Log) { l.InUse, l.Utilised = 80, 79 }, "log-filling: 80% of the primary log space is in use for restart recovery (LOGINUSE)"},
 		{"utilisation over 100%", func(l *observemulti.Log) { l.InUse, l.Utilised = 79, 112 }, "log-filling: the recent workload needs 112% of the primary log space (LOGUTIL)"},
 		{"file system", func(l *observemulti.Log) { l.Free = 200 }, "file-system-filling: the file system of /log/active is 80% full, 200 B free; run mqhk plan --need SIZE --target multiplatforms/QM1 to see what can be deleted"},
 		{"file system, rounded up", func(l *observemulti.Log) { l.Free = 191 }, "file-system-filling: the file system of /log/active is 81% full"},
 		{"full", func(l *observemulti.Log) { l.Free = 0 }, "file-system-filling: is 100% full"},
-		{"messages", func(l *observemulti.Log) { l.Suppressed = []string{"AMQ7467", "AMQ7468"} }, "messages-suppressed: qm.ini suppresses AMQ7467, AMQ7468 in the error log"},
+		{"suppressed messages", func(l *observemulti.Log) { l.Suppressed = []string{"AMQ7467", "AMQ7468"} }, "messages-suppressed: qm.ini suppresses AMQ7467, AMQ7468 in the error log"},
 		{"world-writable", func(l *observemulti.Log) { l.Mode = "drwxrwxrwx" }, "others-may-delete: every user can delete files in /log/active (drwxrwxrwx, mqm:mqm); to fix: chmod o-w"},
 		{"world-writable, sticky", func(l *observemulti.Log) { l.Mode = "drwxrwxrwt" }, ""},
 		{"another group", func(l *observemulti.Log) { l.Owner = "mqm:staff" }, "others-may-delete: the group staff can delete files in /log/active (drwxrws---, mqm:staff); to fix: chgrp mqm"},
@@ -51,8 +51,8 @@ func TestLogFindings(t *testing.T) {
 		{"another group, sticky", func(l *observemulti.Log) { l.Owner, l.Mode = "mqm:staff", "drwxrws--T" }, ""},
 		{"another group, read-only", func(l *observemulti.Log) { l.Owner, l.Mode = "mqm:staff", "drwxr-x---" }, ""},
 		{"group unknown", func(l *observemulti.Log) { l.Owner = "mqm" }, ""},
-		{"both", func(l *observemulti.Log) { l.Owner, l.Mode = "mqm:staff", "drwxrwxrwx" }, "others-may-delete: every user and the group staff can delete files in /log/active (drwxrwxrwx, mqm:staff); to fix: chmod o-w, chgrp mqm"},
-		{"no directory", func(l *observemulti.Log) { l.Mode = "-rwxrwxrwx" }, ""},
+		{"world-writable and another group", func(l *observemulti.Log) { l.Owner, l.Mode = "mqm:staff", "drwxrwxrwx" }, "others-may-delete: every user and the group staff can delete files in /log/active (drwxrwxrwx, mqm:staff); to fix: chmod o-w, chgrp mqm"},
+		{"not a directory", func(l *observemulti.Log) { l.Mode = "-rwxrwxrwx" }, ""},
 		{"mode with ACL suffix", func(l *observemulti.Log) { l.Mode = "drwxrwxrwx+" }, "others-may-delete: every user"},
 	}
 	for _, test := range tests {
@@ -62,7 +62,7 @@ func TestLogFindings(t *testing.T) {
 			found := logFindings(observemulti.ExtentFacts{Log: log}, newRequest(t, nil))
 			if test.want == "" {
 				if len(found) > 0 {
-					t.Errorf("%v", found)
+					t.Errorf("unexpected findings: %v", found)
 				}
 				return
 			}
@@ -82,6 +82,7 @@ func TestArchiveGap(t *testing.T) {
 		states []recovery.State
 		from   recovery.Position
 		kind   recovery.RangeKind
+		// extent numbers; negative for a damaged copy
 		copies []int
 		want   string // the missing extent; empty if none
 	}{
@@ -102,16 +103,16 @@ func TestArchiveGap(t *testing.T) {
 			for _, n := range test.copies {
 				facts.Inventory.Copies = append(facts.Inventory.Copies, recovery.Copy{Segment: extentID(max(n, -n)), Store: "vault", Verified: n > 0})
 			}
-			found := decide(facts, newRequest(t, nil)).archiveGapFindings()
+			found := newTestPlanner(facts, newRequest(t, nil)).archiveGapFindings()
 			if test.want == "" {
 				if len(found) > 0 {
-					t.Errorf("%v", found)
+					t.Errorf("unexpected findings: %v", found)
 				}
 				return
 			}
 			if len(found) != 1 || found[0].Code != finding.ArchiveGap ||
 				!strings.Contains(found[0].Text, "the archived extents starting at S0000100.LOG have a gap: "+test.want+" is in no store") {
-				t.Errorf("%v", found)
+				t.Errorf("findings: %v", found)
 			}
 		})
 	}

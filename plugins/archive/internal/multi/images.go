@@ -25,14 +25,14 @@ const imageCommand = "rcdmqimg"
 // in later rounds.
 func (p planner) imagePlan(ctx context.Context, decision recovery.Decision) recoverypoint.ImagePlan {
 	if p.request.Config.Bool("record_images") && p.request.Round > 1 {
-		return recoverypoint.ImagePlan{Findings: p.imagesFailed()}
+		return recoverypoint.ImagePlan{Findings: p.imageFailureFindings()}
 	}
 	log := p.facts.Log
 	images := recoverypoint.ImagePlanner{
 		Terms: terms,
 		// Images could fill an active log that is nearly full, which rolls back units of work.
 		Blockers:    []finding.Code{finding.LogFilling, finding.ActiveSpanLong},
-		NewSegments: p.writtenSinceSeen,
+		NewSegments: p.extentsSinceMoved,
 		Space: func() (observe.PoolSpace, error) {
 			if log.Size <= 0 {
 				return observe.PoolSpace{}, errors.New("the size of the log file system was not reported")
@@ -47,19 +47,19 @@ func (p planner) imagePlan(ctx context.Context, decision recovery.Decision) reco
 	return images.Plan(ctx, decision, p.request, p.host)
 }
 
-// writtenSinceSeen counts the extents started since a run first saw the media recovery
+// extentsSinceMoved counts the extents started since a run first saw the media recovery
 // point in its current extent, using that run's restart recovery point as the log's
 // position at the time. If no run saw it move, all extents count.
-func (p planner) writtenSinceSeen(media recovery.RequiredRange) int {
+func (p planner) extentsSinceMoved(media recovery.RequiredRange) int {
 	since, known := recoverypoint.UnchangedSince(p.facts.Seen, media)
 	if !known || !p.hasMoved(media) {
 		return len(p.facts.Extents)
 	}
-	at := slices.IndexFunc(p.facts.Seen, func(s observe.PastPoint) bool { return s.Kind == recovery.Restart && !s.At.Before(since) })
-	if at < 0 {
+	i := slices.IndexFunc(p.facts.Seen, func(s observe.PastPoint) bool { return s.Kind == recovery.Restart && !s.At.Before(since) })
+	if i < 0 {
 		return len(p.facts.Extents)
 	}
-	from, okFrom := extentNumber(p.facts.Seen[at].Segment)
+	from, okFrom := extentNumber(p.facts.Seen[i].Segment)
 	to, okTo := extentNumber(p.facts.Log.Current)
 	if !okFrom || !okTo {
 		return len(p.facts.Extents)
@@ -79,8 +79,9 @@ func (p planner) imageAction(reason string) plugins.Action {
 	}
 }
 
-// imagesFailed reports images of an earlier round that failed or whose outcome is unknown.
-func (p planner) imagesFailed() []finding.Finding {
+// imageFailureFindings reports images of an earlier round that failed or whose outcome is
+// unknown.
+func (p planner) imageFailureFindings() []finding.Finding {
 	for _, result := range p.request.PreviousResults {
 		if !strings.HasPrefix(result.Action, string(plugins.KindCommand)+"-") || result.State == plugins.Done {
 			continue

@@ -29,11 +29,11 @@ func (p planner) pointFindings(ctx context.Context) []finding.Finding {
 	mediaLags := false
 	name := p.request.Target.Name
 	for _, kind := range []recovery.RangeKind{recovery.Restart, recovery.Media} {
-		need, behind, known := recoverypoint.Oldest(p.manager.Inventory, kind)
+		required, behind, known := recoverypoint.Oldest(p.manager.Inventory, kind)
 		if !known || !p.hasCurrentExtent() {
 			continue
 		}
-		text, isLagging := p.checkLag(ctx, need, behind)
+		text, isLagging := p.checkLag(ctx, required, behind)
 		if isLagging {
 			mediaLags = mediaLags || kind == recovery.Media
 			found = append(found, finding.New(notMovingCodes[kind], "%s: %s", name, text))
@@ -43,7 +43,7 @@ func (p planner) pointFindings(ctx context.Context) []finding.Finding {
 		if pins == nil {
 			pins = observe.ReadPins(ctx, p.host, p.request.Target)
 		}
-		found = append(found, recoverypoint.PinFindings(name, kind.String()+" recovery point", kind, need, pins)...)
+		found = append(found, recoverypoint.PinFindings(name, kind.String()+" recovery point", kind, required, pins)...)
 	}
 	if queues := p.queuesWithoutImage(ctx, mediaLags); len(queues) > 0 {
 		found = append(found, finding.New(finding.NeverImaged, "%s: queues with no media image since the oldest extent: %s", name, strings.Join(queues, ", ")))
@@ -61,10 +61,10 @@ func (p planner) hasCurrentExtent() bool {
 // behind or has stayed in one extent too long while newer ones were started. The duration
 // comes from earlier runs, because an extent's modification time does not show when the
 // recovery point reached it.
-func (p planner) checkLag(ctx context.Context, need recovery.RequiredRange, behind int) (string, bool) {
-	text := fmt.Sprintf("the %s recovery point is %s behind the current extent (%s, %s)", need.Kind, humanize.Count(behind, terms.Segment), need.Name, need.Source)
-	since, hasHistory := recoverypoint.UnchangedSince(p.facts.Seen, need)
-	neverMoved := need.Kind == recovery.Media && behind > 0 && !p.hasMoved(need)
+func (p planner) checkLag(ctx context.Context, required recovery.RequiredRange, behind int) (string, bool) {
+	text := fmt.Sprintf("the %s recovery point is %s behind the current extent (%s, %s)", required.Kind, humanize.Count(behind, terms.Segment), required.Name, required.Source)
+	since, hasHistory := recoverypoint.UnchangedSince(p.facts.Seen, required)
+	neverMoved := required.Kind == recovery.Media && behind > 0 && !p.hasMoved(required)
 	var created time.Time
 	if neverMoved {
 		// The recovery point may still be at the start of the log because no image was
@@ -74,15 +74,15 @@ func (p planner) checkLag(ctx context.Context, need recovery.RequiredRange, behi
 			return text, false
 		}
 	}
-	old := false
+	isStalled := false
 	switch {
 	case hasHistory:
 		text += fmt.Sprintf("; it has not moved since %s (%s)", since.Format(time.RFC3339), recoverypoint.FormatAge(p.age(since)))
-		old = p.age(since) > p.request.Config.Duration("not_moving")
+		isStalled = p.age(since) > p.request.Config.Duration("not_moving")
 	case neverMoved:
 		text += fmt.Sprintf("; no run has seen it move, and the queue manager was created at %s (%s)", p.formatCreated(created), recoverypoint.FormatAge(p.age(created)))
 	}
-	return text, behind > 0 && old || int64(behind) > p.request.Config.Int("behind")
+	return text, behind > 0 && isStalled || int64(behind) > p.request.Config.Int("behind")
 }
 
 // formatCreated formats the queue manager's creation time. If the target's time zone is
@@ -104,8 +104,8 @@ func (p planner) restartPrecedesMedia() bool {
 }
 
 // hasMoved reports whether an earlier run saw the recovery point in another extent.
-func (p planner) hasMoved(need recovery.RequiredRange) bool {
-	return slices.ContainsFunc(p.facts.Seen, func(s observe.PastPoint) bool { return s.Kind == need.Kind && s.Segment != need.Name })
+func (p planner) hasMoved(required recovery.RequiredRange) bool {
+	return slices.ContainsFunc(p.facts.Seen, func(s observe.PastPoint) bool { return s.Kind == required.Kind && s.Segment != required.Name })
 }
 
 // age returns the time from at to the observation, or 0 if the observation time is

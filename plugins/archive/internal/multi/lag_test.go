@@ -52,25 +52,27 @@ func TestCheckLag(t *testing.T) {
 		return observe.PastPoint{At: ago(days), Kind: kind, Segment: mq.ExtentName(extent)}
 	}
 	const media, restart = recovery.Media, recovery.Restart
-	young, old := "QMNAME(QM1) QMID(QM1_2026-05-22_08.00.00)", "QMNAME(QM1) QMID(QM1_2026-05-02_08.00.00)"
+	youngQMID, oldQMID := "QMNAME(QM1) QMID(QM1_2026-05-22_08.00.00)", "QMNAME(QM1) QMID(QM1_2026-05-02_08.00.00)"
 	tests := []struct {
-		name   string
-		kind   recovery.RangeKind
+		name string
+		kind recovery.RangeKind
+		// extents behind the current one; "near" is within the default limit of 20, "far"
+		// exceeds it
 		behind int
 		seen   []observe.PastPoint
-		status string
+		qmid   string
 		lags   bool
 		want   string
 	}{
 		{"near", media, 20, nil, "", false, "the media recovery point is 20 extents behind the current extent (S0000100.LOG, MEDIALOG)"},
 		{"far", media, 21, nil, "", true, "the media recovery point is 21 extents behind"},
 		{"far, restart", restart, 21, nil, "", true, "the restart recovery point is 21 extents behind"},
-		{"far, in a young log", media, 21, nil, young, false, ""},
-		{"far, in a young log, restart", restart, 21, nil, young, true, ""},
-		{"far, in a young log, has moved before", media, 21, []observe.PastPoint{seen(media, 99, 1), seen(media, 100, 0)}, young, true, ""},
-		{"far, in an old log", media, 21, nil, old, true, "no run has seen it move, and the queue manager was created at 2026-05-02T08:00:00Z (25 days)"},
-		{"near, in an old log", media, 1, nil, old, false, "the queue manager was created at 2026-05-02T08:00:00Z (25 days)"},
-		{"stalled, in an old log", media, 1, []observe.PastPoint{seen(media, 100, 8)}, old, true, "; it has not moved since 2026-05-20T00:00:00Z (8 days)"},
+		{"far, in a young log", media, 21, nil, youngQMID, false, ""},
+		{"far, in a young log, restart", restart, 21, nil, youngQMID, true, ""},
+		{"far, in a young log, has moved before", media, 21, []observe.PastPoint{seen(media, 99, 1), seen(media, 100, 0)}, youngQMID, true, ""},
+		{"far, in an old log", media, 21, nil, oldQMID, true, "no run has seen it move, and the queue manager was created at 2026-05-02T08:00:00Z (25 days)"},
+		{"near, in an old log", media, 1, nil, oldQMID, false, "the queue manager was created at 2026-05-02T08:00:00Z (25 days)"},
+		{"stalled, in an old log", media, 1, []observe.PastPoint{seen(media, 100, 8)}, oldQMID, true, "; it has not moved since 2026-05-20T00:00:00Z (8 days)"},
 		{"stalled", media, 1, []observe.PastPoint{seen(media, 99, 9), seen(media, 100, 8)}, "", true, "1 extent behind the current extent (S0000100.LOG, MEDIALOG); it has not moved since 2026-05-20T00:00:00Z (8 days)"},
 		{"stalled, restart", restart, 1, []observe.PastPoint{seen(restart, 100, 8)}, "", true, "since 2026-05-20T00:00:00Z"},
 		{"stalled up to the limit", media, 1, []observe.PastPoint{seen(media, 99, 9), seen(media, 100, 7)}, "", false, "(7 days)"},
@@ -82,9 +84,9 @@ func TestCheckLag(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			facts := newLog(100, recovery.Online, recovery.Online, recovery.Current)
 			facts.Seen, facts.Inventory.Observed = test.seen, now
-			p := decide(facts, newRequest(t, nil))
+			p := newTestPlanner(facts, newRequest(t, nil))
 			p.request.Target.Zone = "UTC"
-			p.host = plantest.NewHost(cannedQuerier{"DISPLAY QMGR QMID": test.status})
+			p.host = plantest.NewHost(cannedQuerier{"DISPLAY QMGR QMID": test.qmid})
 			text, isLagging := p.checkLag(t.Context(), recovery.RequiredRange{Kind: test.kind, Name: "S0000100.LOG", Source: "MEDIALOG"}, test.behind)
 			if isLagging != test.lags || !strings.Contains(text, test.want) {
 				t.Errorf("%v: %s\nwant %v: %s", isLagging, text, test.lags, test.want)
@@ -105,11 +107,11 @@ func TestQueuesWithoutImage(t *testing.T) {
 		"QUEUE(PLAIN) CURDEPTH(4) MEDIALOG(S0000100.LOG)\n"
 	const local = "QUEUE(DEEP) IMGRCOVQ(QMGR)\nQUEUE(OLDER) IMGRCOVQ(YES)\nQUEUE(NEVER) IMGRCOVQ(YES)\nQUEUE(AMQ.65A0B1C221034801) IMGRCOVQ(QMGR)\nQUEUE(NOT.TOLD) IMGRCOVQ(YES)\nQUEUE(PLAIN) IMGRCOVQ(NO)\n"
 	facts := newLog(101, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
-	p := decide(facts, newRequest(t, nil))
+	p := newTestPlanner(facts, newRequest(t, nil))
 	p.host = plantest.NewHost(cannedQuerier{"DISPLAY QSTATUS": status, "DISPLAY QLOCAL": local})
 	for isLagging, want := range map[bool]string{false: "NEVER (depth 2)", true: "DEEP (depth 9), OLDER (depth 1), NEVER (depth 2)"} {
 		if got := strings.Join(p.queuesWithoutImage(t.Context(), isLagging), ", "); got != want {
-			t.Errorf("late %v: %s, want %s", isLagging, got, want)
+			t.Errorf("lagging %v: %s, want %s", isLagging, got, want)
 		}
 	}
 	p.facts.Log.Type = observemulti.Circular
@@ -126,7 +128,7 @@ func TestQueuesWithoutImage(t *testing.T) {
 	}
 	p.host = plantest.NewHost(cannedQuerier{"DISPLAY QSTATUS": many.String()})
 	if got := p.queuesWithoutImage(t.Context(), true); len(got) != 6 || got[5] != "2 more queues" {
-		t.Errorf("%v", got)
+		t.Errorf("with seven queues: %v", got)
 	}
 }
 
@@ -135,11 +137,11 @@ func TestQueuesWithoutImage(t *testing.T) {
 func TestRestartOlderThanMedia(t *testing.T) {
 	facts := newLog(103, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
 	facts.Inventory.Required[0].From, facts.Inventory.Required[0].Name = 2, "S0000101.LOG"
-	p := decide(facts, newRequest(t, nil))
+	p := newTestPlanner(facts, newRequest(t, nil))
 	p.host = plantest.NewHost(cannedQuerier{"DISPLAY CONN": "CONN(A1) APPLTAG(batch) UOWLOG(S0000101.LOG) UOWLOGDA(2026-05-27) UOWLOGTI(21.14.03)\n"})
 	found := p.pointFindings(t.Context())
 	want := finding.New(finding.PinnedByUnitOfWork, "QM1: the restart recovery point is held at S0000101.LOG by unit of work of connection A1 (batch, started 2026-05-27 21.14.03)")
 	if !slices.Equal(found, []finding.Finding{want}) {
-		t.Errorf("%v", found)
+		t.Errorf("findings: %v", found)
 	}
 }

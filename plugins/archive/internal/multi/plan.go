@@ -50,7 +50,8 @@ func Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plug
 
 // planner holds the observed log and the retention decision for one plan.
 type planner struct {
-	facts   observemulti.ExtentFacts
+	facts observemulti.ExtentFacts
+	// the decision for the only queue manager
 	manager recovery.ManagerDecision
 	request plugins.Request
 	host    plugins.Host

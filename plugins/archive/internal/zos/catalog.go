@@ -31,16 +31,16 @@ func (p *planner) uncataloguedFindings(log *archives.Log) []finding.Finding {
 	for i := range log.DataSets {
 		index[log.DataSets[i].DataSet] = i
 	}
-	var lost, single, active, old []string
+	var lost, oneCopyLeft, onlyInActiveLog, unneeded []string
 	for _, entry := range log.Uncatalogued {
 		i, listed := index[entry.DataSet]
 		switch {
 		case !listed && !isUnneededRange(log, entry): // its records are still in an active log
-			active = append(active, entry.DataSet)
+			onlyInActiveLog = append(onlyInActiveLog, entry.DataSet)
 		case !listed || !log.DataSets[i].Needed:
-			old = append(old, entry.DataSet)
+			unneeded = append(unneeded, entry.DataSet)
 		case log.DataSets[i].Other >= 0:
-			single = append(single, entry.DataSet)
+			oneCopyLeft = append(oneCopyLeft, entry.DataSet)
 		default:
 			lost = append(lost, entry.DataSet)
 		}
@@ -52,9 +52,9 @@ func (p *planner) uncataloguedFindings(log *archives.Log) []finding.Finding {
 		}
 	}
 	add(finding.Critical, lost, "this range is needed for recovery and has no other readable copy")
-	add(finding.Warning, single, "this range is needed for recovery and has only one copy left")
-	add(finding.Warning, active, "this range exists only in active log data sets, which will be overwritten")
-	add(finding.Info, old, "this range is not needed for recovery")
+	add(finding.Warning, oneCopyLeft, "this range is needed for recovery and has only one copy left")
+	add(finding.Warning, onlyInActiveLog, "this range exists only in active log data sets, which will be overwritten")
+	add(finding.Info, unneeded, "this range is not needed for recovery")
 	return found
 }
 

@@ -159,9 +159,9 @@ func (p *planner) keptFindings() []finding.Finding {
 		}
 	}
 	var parts []string
-	for _, w := range keepReasons {
-		if n := count[w.reason]; n > 0 {
-			parts = append(parts, fmt.Sprintf("%d (%s) %s", n, humanize.Bytes(bytes[w.reason]), w.text))
+	for _, keep := range keepReasons {
+		if n := count[keep.reason]; n > 0 {
+			parts = append(parts, fmt.Sprintf("%d (%s) %s", n, humanize.Bytes(bytes[keep.reason]), keep.text))
 		}
 	}
 	if len(parts) == 0 {

@@ -82,7 +82,8 @@ func verdictOf(tb testing.TB, plan plugins.Plan, logCopy, number int) recovery.V
 }
 
 // Unneeded archive logs are deleted oldest first, one copy per run. Everything from range
-// 16, three ranges before the page set backup, is needed.
+// 16, three ranges before the page set backup, is needed. In this file, "2:1" is copy 2
+// of the first archive log (see [plantest.ArchiveLogs]).
 func TestDeletesOneCopyPerRun(t *testing.T) {
 	g := healthyGroup(t)
 	plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
@@ -91,18 +92,18 @@ func TestDeletesOneCopyPerRun(t *testing.T) {
 		t.Fatalf("%s\n%v", first, plan.Findings)
 	}
 	if v := verdictOf(t, plan, 2, 1); v.Kind != recovery.Delete || v.Reason != "not-needed" || v.Why != "not needed for recovery" {
-		t.Errorf("%+v", v)
+		t.Errorf("unneeded log of the pruned copy: %+v", v)
 	}
 	if v := verdictOf(t, plan, 1, 1); v.Kind != recovery.Keep || v.Reason != reasonOtherCopy {
-		t.Errorf("%+v", v)
+		t.Errorf("unneeded log of the other copy: %+v", v)
 	}
 	if v := verdictOf(t, plan, 1, 24); v.Kind != recovery.Keep || !strings.HasPrefix(v.Reason, "needed-") {
-		t.Errorf("%+v", v)
+		t.Errorf("newest log: %+v", v)
 	}
 	missing := map[string]bool{}
 	for _, a := range plan.Actions {
 		if a.Kind != plugins.KindDelete || a.Fingerprint == "" || a.Store != "" || a.Command != (plugins.Command{}) || a.Object != a.Segment.Name {
-			t.Errorf("%+v", a)
+			t.Errorf("action: %+v", a)
 		}
 		missing[a.Segment.Name] = true
 	}
@@ -133,11 +134,11 @@ func TestCatalogEntryDecidesVerdict(t *testing.T) {
 	today := time.Date(2026, time.May, 28, 0, 0, 0, 0, time.UTC)
 	until := func(day time.Time) idcams.Expiration { return idcams.Expiration{Known: true, Day: day} }
 	cases := map[string]struct {
-		change func(e *idcams.NonVSAM)
-		move   bool
-		kind   recovery.VerdictKind
-		reason string
-		why    string
+		change  func(e *idcams.NonVSAM)
+		migrate bool
+		kind    recovery.VerdictKind
+		reason  string
+		why     string
 	}{
 		"on disk":               {func(*idcams.NonVSAM) {}, false, recovery.Delete, "not-needed", ""},
 		"on tape":               {func(e *idcams.NonVSAM) { e.Volumes = []idcams.Volume{{Serial: "T00017", Device: "78048083"}} }, false, recovery.Keep, archives.ReasonTape, "tape management"},
@@ -152,30 +153,30 @@ func TestCatalogEntryDecidesVerdict(t *testing.T) {
 		"expiration unknown":    {func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{} }, false, recovery.Keep, archives.ReasonRetentionUnknown, ""},
 		"migrated and retained": {func(e *idcams.NonVSAM) { e.Volumes[0].Serial, e.Expiration = "MIGRAT", until(today.AddDate(1, 0, 0)) }, false, recovery.Keep, archives.ReasonRetained, ""},
 
-		"moved":                  {func(*idcams.NonVSAM) {}, true, recovery.Archive, reasonMove, "migrates it instead of deleting it"},
-		"moved, though retained": {func(e *idcams.NonVSAM) { e.Expiration = until(today.AddDate(1, 0, 0)) }, true, recovery.Archive, reasonMove, ""},
-		"moved before":           {func(e *idcams.NonVSAM) { e.Volumes[0].Serial = "MIGRAT" }, true, recovery.Keep, archives.ReasonMigrated, ""},
-		"not moved from tape":    {func(e *idcams.NonVSAM) { e.Volumes = []idcams.Volume{{Serial: "T00017", Device: "78048083"}} }, true, recovery.Keep, archives.ReasonTape, ""},
+		"fast-startup migrates":                   {func(*idcams.NonVSAM) {}, true, recovery.Archive, reasonMove, "migrates it instead of deleting it"},
+		"fast-startup migrates despite retention": {func(e *idcams.NonVSAM) { e.Expiration = until(today.AddDate(1, 0, 0)) }, true, recovery.Archive, reasonMove, ""},
+		"fast-startup skips a migrated data set":  {func(e *idcams.NonVSAM) { e.Volumes[0].Serial = "MIGRAT" }, true, recovery.Keep, archives.ReasonMigrated, ""},
+		"fast-startup skips a data set on tape":   {func(e *idcams.NonVSAM) { e.Volumes = []idcams.Volume{{Serial: "T00017", Device: "78048083"}} }, true, recovery.Keep, archives.ReasonTape, ""},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			g := healthyGroup(t)
 			c.change(catalogEntry(t, g, 2, 3))
 			strategy := recovery.Conservative
-			if c.move {
+			if c.migrate {
 				strategy = recovery.FastStartup
 			}
 			plan := planGroup(t, g, newGroupRequest(t, strategy, nil))
 			if v := verdictOf(t, plan, 2, 3); v.Kind != c.kind || v.Reason != c.reason || !strings.Contains(v.Why, c.why) {
 				t.Errorf("%s %s: %s, want %s %s", v.Kind, v.Reason, v.Why, c.kind, c.reason)
 			}
-			acts := strings.Contains(plantest.ArchiveLogs(plan)+" ", "2:3 ")
-			if want := c.kind == recovery.Delete || c.kind == recovery.Archive; acts != want {
-				t.Errorf("in the actions: %t, want %t: %s", acts, want, plantest.ArchiveLogs(plan))
+			hasAction := strings.Contains(plantest.ArchiveLogs(plan)+" ", "2:3 ")
+			if want := c.kind == recovery.Delete || c.kind == recovery.Archive; hasAction != want {
+				t.Errorf("in the actions: %t, want %t: %s", hasAction, want, plantest.ArchiveLogs(plan))
 			}
 			for _, a := range plan.Actions {
 				if migrated := slices.Contains(a.Items, plugins.ItemMigrated); migrated != (strings.HasPrefix(name, "migrated") && a.Segment.Name == dataSetName(2, 3)) {
-					t.Errorf("%+v", a)
+					t.Errorf("wrong migrated flag: %+v", a)
 				}
 			}
 		})
@@ -185,7 +186,7 @@ func TestCatalogEntryDecidesVerdict(t *testing.T) {
 		uncatalogue(g, map[string]bool{dataSetName(2, 3): true})
 		plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
 		if v := verdictOf(t, plan, 2, 3); v.Kind != recovery.Keep || plantest.Severity(plan, finding.ArchiveNotCatalogued) != "info" {
-			t.Errorf("%+v %v", v, plan.Findings)
+			t.Errorf("verdict %+v, findings %v", v, plan.Findings)
 		}
 	})
 	t.Run("no clock", func(t *testing.T) {
@@ -193,7 +194,7 @@ func TestCatalogEntryDecidesVerdict(t *testing.T) {
 		g.Now, g.Observed = mq.Timestamp{}, time.Time{}
 		catalogEntry(t, g, 2, 3).Expiration = until(today)
 		if v := verdictOf(t, planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil)), 2, 3); v.Reason != archives.ReasonRetentionUnknown {
-			t.Errorf("%+v", v)
+			t.Errorf("verdict %+v", v)
 		}
 	})
 }
@@ -202,8 +203,9 @@ func TestCatalogEntryDecidesVerdict(t *testing.T) {
 // sets.
 func TestChooseCopy(t *testing.T) {
 	for name, c := range map[string]struct {
-		retained, setting int
-		want              string
+		retained int // the copy whose first archive log is under retention; 0 for none
+		setting  int // delete_copy
+		want     string
 	}{
 		"tie":                       {0, 0, "2:1"},
 		"copy 2 has fewer":          {2, 0, "1:1"},
@@ -231,14 +233,14 @@ func TestLimits(t *testing.T) {
 	request.Retention.MaxDeletes = 2
 	plan := planGroup(t, g, request)
 	if got := plantest.ArchiveLogs(plan); got != "2:2 2:3" || plantest.Severity(plan, finding.LimitReached) == "" {
-		t.Errorf("%s %v", got, plan.Decision.Findings)
+		t.Errorf("max_deletes: actions %s, findings %v", got, plan.Decision.Findings)
 	}
 	if v := verdictOf(t, plan, 2, 4); v.Kind != recovery.HoldBack || v.Reason != string(finding.LimitReached) {
-		t.Errorf("%+v", v)
+		t.Errorf("verdict beyond max_deletes: %+v", v)
 	}
 	request.Retention.MaxDeletes, request.Retention.MaxPercent = 0, 20
 	if plan := planGroup(t, g, request); len(plan.Actions) > 0 || plantest.Severity(plan, finding.PercentLimitExceeded) != "critical" {
-		t.Errorf("%s %v", plantest.ArchiveLogs(plan), plan.Decision.Findings)
+		t.Errorf("max_percent: actions %s, findings %v", plantest.ArchiveLogs(plan), plan.Decision.Findings)
 	}
 	migrated, migrate := healthyGroup(t), newGroupRequest(t, recovery.FastStartup, nil)
 	migrate.Retention.MaxPercent = 20

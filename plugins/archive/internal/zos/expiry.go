@@ -17,9 +17,9 @@ import (
 
 // rangeExpiry estimates when a required range stops being needed.
 type rangeExpiry struct {
-	need  recovery.RequiredRange
-	after time.Duration // time from now; valid only if until is set
-	until string        // the event that ends the range, such as "the next structure backup"; empty if unknown
+	required recovery.RequiredRange
+	after    time.Duration // time from now; valid only if until is set
+	until    string        // the event that ends the range, such as "the next structure backup"; empty if unknown
 }
 
 // rangeExpiries lists the required ranges of a log, ordered by start position.
@@ -33,29 +33,29 @@ const noteSourcePrefix = "note "
 // noted. Units of work, holds and recovery sets have no predictable end.
 func (p *planner) estimateExpiries(log *archives.Log) rangeExpiries {
 	var expiries rangeExpiries
-	for _, n := range log.Inventory.Required {
-		e := rangeExpiry{need: n}
-		if n.Kind == recovery.Structure {
+	for _, required := range log.Inventory.Required {
+		e := rangeExpiry{required: required}
+		if required.Kind == recovery.Structure {
 			e.after, e.until = p.request.Config.Duration(structuresSetting), "the next structure backup"
 		}
 		expiries = append(expiries, e)
 	}
-	slices.SortStableFunc(expiries, func(a, b rangeExpiry) int { return cmp.Compare(a.need.From, b.need.From) })
-	kept := backupRules(p.request).MaxBackups()
-	if kept == 0 {
+	slices.SortStableFunc(expiries, func(a, b rangeExpiry) int { return cmp.Compare(a.required.From, b.required.From) })
+	maxBackups := backupRules(p.request).MaxBackups()
+	if maxBackups == 0 {
 		return expiries
 	}
 	newer, last := 0, recovery.Position(0)
 	for i := range slices.Backward(expiries) {
 		e := &expiries[i]
-		if e.need.Kind != recovery.PageSet || !strings.HasPrefix(e.need.Source, noteSourcePrefix) {
+		if e.required.Kind != recovery.PageSet || !strings.HasPrefix(e.required.Source, noteSourcePrefix) {
 			continue
 		}
-		if last != 0 && e.need.From != last { // notes at the same position belong to one backup
+		if last != 0 && e.required.From != last { // notes at the same position belong to one backup
 			newer++
 		}
-		last = e.need.From
-		more := max(kept-newer, 1)
+		last = e.required.From
+		more := max(maxBackups-newer, 1)
 		e.after = time.Duration(more) * p.request.Config.Duration(pageSetsSetting)
 		e.until = fmt.Sprintf("%d more page set backups are noted", more)
 	}
@@ -69,7 +69,7 @@ func (list rangeExpiries) lastCovering(to recovery.Position) (rangeExpiry, bool)
 	found := false
 	for _, e := range list {
 		switch {
-		case e.need.From > to:
+		case e.required.From > to:
 			return last, found
 		case !found, last.until != "" && (e.until == "" || e.after > last.after):
 			last, found = e, true
@@ -85,7 +85,7 @@ const defaultLookahead = 7 * day
 type earlyExpiration struct {
 	name       string
 	date       time.Time // in local time
-	needed     rangeExpiry
+	expiry     rangeExpiry
 	isImminent bool // expires before the next backup
 }
 
@@ -114,15 +114,15 @@ func (p *planner) earlyExpirations(log *archives.Log, expiries rangeExpiries) []
 			continue
 		}
 		needed, ok := expiries.lastCovering(log.Inventory.Segments[i].To)
-		within, next := defaultLookahead, p.request.Config.Duration(pageSetsSetting)
+		within, untilNextBackup := defaultLookahead, p.request.Config.Duration(pageSetsSetting)
 		if ok && needed.until != "" {
 			within = needed.after
 		}
-		if ok && needed.need.Kind == recovery.Structure {
-			next = p.request.Config.Duration(structuresSetting)
+		if ok && needed.required.Kind == recovery.Structure {
+			untilNextBackup = p.request.Config.Duration(structuresSetting)
 		}
 		if !date.After(now.Add(within)) {
-			list = append(list, earlyExpiration{name: d.DataSet, date: date, needed: needed, isImminent: !date.After(now.Add(next))})
+			list = append(list, earlyExpiration{name: d.DataSet, date: date, expiry: needed, isImminent: !date.After(now.Add(untilNextBackup))})
 		}
 	}
 	return list
@@ -145,13 +145,13 @@ func (p *planner) expiryFindings(log *archives.Log, expiries rangeExpiries) []fi
 			severity = finding.Critical
 		}
 		found = append(found, p.findingWithSeverity(severity, finding.ArchiveExpiresEarly, "%s: %s needed for recovery may expire too early: %s can be deleted from %s; %s",
-			log.Member, humanize.Count(len(list), "log range"), first.name, first.date.Format(time.DateOnly), p.describeExpiry(first.needed)))
+			log.Member, humanize.Count(len(list), "log range"), first.name, first.date.Format(time.DateOnly), p.describeExpiry(first.expiry)))
 	}
 	return found
 }
 
 func (p *planner) describeExpiry(e rangeExpiry) string {
-	text := "it is needed by the " + describeRange(e.need)
+	text := "it is needed by the " + describeRange(e.required)
 	if e.until == "" {
 		return text + ", whose end is unknown"
 	}
@@ -164,10 +164,10 @@ var rangeKindNames = map[recovery.RangeKind]string{
 }
 
 // describeRange returns the purpose of a required range and its source.
-func describeRange(n recovery.RequiredRange) string {
-	name := cmp.Or(rangeKindNames[n.Kind], n.Kind.String()+" recovery point")
-	if n.Source == "" {
+func describeRange(required recovery.RequiredRange) string {
+	name := cmp.Or(rangeKindNames[required.Kind], required.Kind.String()+" recovery point")
+	if required.Source == "" {
 		return name
 	}
-	return name + " (" + n.Source + ")"
+	return name + " (" + required.Source + ")"
 }

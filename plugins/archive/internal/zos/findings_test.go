@@ -20,7 +20,7 @@ import (
 // Any missing or unhealthy data about the group blocks deletion on all members, and a
 // finding names it.
 func TestDeletionBlocked(t *testing.T) {
-	recoverable := func(g *observezos.Group) *observezos.Structure {
+	recoverableStructure := func(g *observezos.Group) *observezos.Structure {
 		for i := range g.Structures {
 			if isRecoverable, _ := g.Structures[i].Recoverable(); isRecoverable {
 				return &g.Structures[i]
@@ -29,26 +29,26 @@ func TestDeletionBlocked(t *testing.T) {
 		t.Fatal("no recoverable structure")
 		return nil
 	}
-	backup := func(status observezos.Status) func(*observezos.Group) {
-		return func(g *observezos.Group) { recoverable(g).Backup.Status = status }
+	setBackupStatus := func(status observezos.Status) func(*observezos.Group) {
+		return func(g *observezos.Group) { recoverableStructure(g).Backup.Status = status }
 	}
-	state := func(status observezos.Status) func(*observezos.Group) {
-		return func(g *observezos.Group) { recoverable(g).Status = status }
+	setStatus := func(status observezos.Status) func(*observezos.Group) {
+		return func(g *observezos.Group) { recoverableStructure(g).Status = status }
 	}
 	for name, c := range map[string]struct {
 		change func(g *observezos.Group)
 		code   finding.Code
 	}{
-		"never backed up":          {backup(observezos.None), finding.ArchivesFrozen},
-		"the backup failed":        {backup(observezos.Failed), finding.ArchivesFrozen},
-		"being backed up":          {backup(observezos.InBackup), finding.ArchivesFrozen},
-		"being recovered":          {backup(observezos.InRecover), finding.ArchivesFrozen},
-		"backup status unknown":    {backup(observezos.Unknown), finding.ArchivesFrozen},
-		"backup status missing":    {backup(""), finding.ArchivesFrozen},
-		"the structure failed":     {state(observezos.Failed), finding.ArchivesFrozen},
-		"the structure is in use":  {state(observezos.InBackup), finding.ArchivesFrozen},
-		"structure status missing": {state(""), finding.ArchivesFrozen},
-		"recoverability not known": {func(g *observezos.Group) { recoverable(g).Defined.Recover = observezos.FlagUnknown }, finding.ArchivesFrozen},
+		"never backed up":          {setBackupStatus(observezos.None), finding.ArchivesFrozen},
+		"the backup failed":        {setBackupStatus(observezos.Failed), finding.ArchivesFrozen},
+		"being backed up":          {setBackupStatus(observezos.InBackup), finding.ArchivesFrozen},
+		"being recovered":          {setBackupStatus(observezos.InRecover), finding.ArchivesFrozen},
+		"backup status unknown":    {setBackupStatus(observezos.Unknown), finding.ArchivesFrozen},
+		"backup status missing":    {setBackupStatus(""), finding.ArchivesFrozen},
+		"the structure failed":     {setStatus(observezos.Failed), finding.ArchivesFrozen},
+		"the structure is in use":  {setStatus(observezos.InBackup), finding.ArchivesFrozen},
+		"structure status missing": {setStatus(""), finding.ArchivesFrozen},
+		"recoverability not known": {func(g *observezos.Group) { recoverableStructure(g).Defined.Recover = observezos.FlagUnknown }, finding.ArchivesFrozen},
 		"a BSDS that was not read": {func(g *observezos.Group) { g.Members[1].BSDS = nil }, finding.BSDSNotRead},
 		"no note of one member":    {func(g *observezos.Group) { g.Notes = g.Notes[1:] }, finding.PageSetBackupNotNoted},
 		"no note at all":           {func(g *observezos.Group) { g.Notes = nil }, finding.PageSetBackupNotNoted},
@@ -70,7 +70,7 @@ func TestDeletionBlocked(t *testing.T) {
 				}
 				for i, f := range plan.Findings {
 					if slices.Contains(plan.Findings[:i], f) {
-						t.Errorf("twice: %s", f.Text)
+						t.Errorf("duplicate finding: %s", f.Text)
 					}
 				}
 				for _, m := range plan.Decision.Managers {
@@ -91,7 +91,7 @@ func TestUnrecoverableStructureIsIgnored(t *testing.T) {
 	s.Name, s.Defined.Recover, s.Status, s.Backup = "NOTREC", observezos.No, observezos.Failed, observezos.Backup{}
 	g.Structures = append(g.Structures, s)
 	if plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil)); len(plan.Actions) == 0 {
-		t.Errorf("%v", plan.Findings)
+		t.Errorf("deletion is blocked: %v", plan.Findings)
 	}
 }
 
@@ -145,18 +145,19 @@ func TestDataSetNotInBSDS(t *testing.T) {
 	g.Members[0].Archives.NonVSAM = append(g.Members[0].Archives.NonVSAM, stray)
 	plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
 	if plantest.Severity(plan, finding.ArchiveNotInBSDS) != "info" || !strings.Contains(plantest.Text(plan, finding.ArchiveNotInBSDS), "QMA1: "+stray.Name+" is catalogued under its archive prefixes") {
-		t.Errorf("%v", plan.Findings)
+		t.Errorf("findings: %v", plan.Findings)
 	}
 	for _, a := range plan.Actions {
 		if a.Segment.Name == stray.Name {
-			t.Errorf("%+v", a)
+			t.Errorf("action on a data set that is in no BSDS: %+v", a)
 		}
 	}
 }
 
-// neededLog returns a log with one range, catalogued in both copies and covered by needs.
-func neededLog(expires [2]idcams.Expiration, needs ...recovery.RequiredRange) archives.Log {
-	log := archives.Log{Member: "QMA1", Inventory: recovery.Inventory{QueueManager: "QMA1", Required: needs}}
+// newRequiredLog returns a log with one range, catalogued in both copies and covered by
+// the required ranges.
+func newRequiredLog(expires [2]idcams.Expiration, required ...recovery.RequiredRange) archives.Log {
+	log := archives.Log{Member: "QMA1", Inventory: recovery.Inventory{QueueManager: "QMA1", Required: required}}
 	for logCopy, e := range expires {
 		d := archives.DataSet{Copy: logCopy + 1, Other: 1 - logCopy, Entry: &idcams.NonVSAM{Expiration: e}, Expires: e, Needed: true}
 		d.DataSet = dataSetName(logCopy+1, 1)
@@ -174,35 +175,36 @@ func TestEarlyExpiration(t *testing.T) {
 	structure := recovery.RequiredRange{Kind: recovery.Structure, From: 100, Source: "CFSTATUS(APPL1) TYPE(BACKUP)"}
 	restart := recovery.RequiredRange{Kind: recovery.Restart, From: 100, Source: "CSQI024I"}
 	newer := recovery.RequiredRange{Kind: recovery.PageSet, From: 150, Source: "note 8"}
-	on := func(days int) idcams.Expiration {
+	inDays := func(days int) idcams.Expiration {
 		return idcams.Expiration{Known: true, Day: time.Date(2026, time.May, 28+days, 0, 0, 0, 0, time.UTC)}
 	}
 	never, none, unknown := idcams.Expiration{Known: true, Never: true}, idcams.Expiration{Known: true}, idcams.Expiration{}
 	for name, c := range map[string]struct {
+		// of copies 1 and 2
 		expires     [2]idcams.Expiration
-		needs       []recovery.RequiredRange
+		required    []recovery.RequiredRange
 		generations int64
 		severity    string
 		text        string
 	}{
-		"never":                         {[2]idcams.Expiration{never, on(-1)}, []recovery.RequiredRange{noted("7")}, 1, "", ""},
-		"no date":                       {[2]idcams.Expiration{on(-1), none}, []recovery.RequiredRange{noted("7")}, 1, "", ""},
-		"unknown date":                  {[2]idcams.Expiration{on(-1), unknown}, []recovery.RequiredRange{noted("7")}, 1, "", ""},
-		"has expired":                   {[2]idcams.Expiration{on(-9), on(-8)}, []recovery.RequiredRange{noted("7")}, 1, "critical", "deleted from 2026-05-20;"},
-		"today, for a structure":        {[2]idcams.Expiration{on(0), on(0)}, []recovery.RequiredRange{structure}, 1, "critical", "until the next structure backup, about 2026-05-28 03:00"},
-		"tomorrow, for a structure":     {[2]idcams.Expiration{on(1), on(1)}, []recovery.RequiredRange{structure}, 1, "", ""},
-		"before the next page set copy": {[2]idcams.Expiration{on(1), on(1)}, []recovery.RequiredRange{noted("7")}, 1, "critical", "until 2 more page set backups are noted, about 2026-05-30 02:00"},
-		"before the second next backup": {[2]idcams.Expiration{on(2), on(1)}, []recovery.RequiredRange{noted("7")}, 1, "warning", "deleted from 2026-05-30;"},
-		"after the second next backup":  {[2]idcams.Expiration{on(3), on(1)}, []recovery.RequiredRange{noted("7")}, 1, "", ""},
-		"one newer backup exists":       {[2]idcams.Expiration{on(2), on(2)}, []recovery.RequiredRange{noted("7"), newer}, 1, "warning", "note 8"},
-		"the longer of two ranges":      {[2]idcams.Expiration{on(1), on(1)}, []recovery.RequiredRange{structure, noted("7")}, 1, "critical", "page set backup (note 7)"},
-		"unknown end, this week":        {[2]idcams.Expiration{on(7), on(7)}, []recovery.RequiredRange{noted("7")}, 0, "warning", "whose end is unknown"},
-		"unknown end, later":            {[2]idcams.Expiration{on(8), on(8)}, []recovery.RequiredRange{noted("7")}, 0, "", ""},
-		"a restart needs it":            {[2]idcams.Expiration{on(1), on(1)}, []recovery.RequiredRange{restart, structure}, 1, "critical", "restart (CSQI024I), whose end"},
+		"never":                         {[2]idcams.Expiration{never, inDays(-1)}, []recovery.RequiredRange{noted("7")}, 1, "", ""},
+		"no date":                       {[2]idcams.Expiration{inDays(-1), none}, []recovery.RequiredRange{noted("7")}, 1, "", ""},
+		"unknown date":                  {[2]idcams.Expiration{inDays(-1), unknown}, []recovery.RequiredRange{noted("7")}, 1, "", ""},
+		"has expired":                   {[2]idcams.Expiration{inDays(-9), inDays(-8)}, []recovery.RequiredRange{noted("7")}, 1, "critical", "deleted from 2026-05-20;"},
+		"today, for a structure":        {[2]idcams.Expiration{inDays(0), inDays(0)}, []recovery.RequiredRange{structure}, 1, "critical", "until the next structure backup, about 2026-05-28 03:00"},
+		"tomorrow, for a structure":     {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{structure}, 1, "", ""},
+		"before the next page set copy": {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{noted("7")}, 1, "critical", "until 2 more page set backups are noted, about 2026-05-30 02:00"},
+		"before the second next backup": {[2]idcams.Expiration{inDays(2), inDays(1)}, []recovery.RequiredRange{noted("7")}, 1, "warning", "deleted from 2026-05-30;"},
+		"after the second next backup":  {[2]idcams.Expiration{inDays(3), inDays(1)}, []recovery.RequiredRange{noted("7")}, 1, "", ""},
+		"one newer backup exists":       {[2]idcams.Expiration{inDays(2), inDays(2)}, []recovery.RequiredRange{noted("7"), newer}, 1, "warning", "note 8"},
+		"the longer of two ranges":      {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{structure, noted("7")}, 1, "critical", "page set backup (note 7)"},
+		"unknown end, this week":        {[2]idcams.Expiration{inDays(7), inDays(7)}, []recovery.RequiredRange{noted("7")}, 0, "warning", "whose end is unknown"},
+		"unknown end, later":            {[2]idcams.Expiration{inDays(8), inDays(8)}, []recovery.RequiredRange{noted("7")}, 0, "", ""},
+		"a restart needs it":            {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{restart, structure}, 1, "critical", "restart (CSQI024I), whose end"},
 	} {
 		p := newPlanner(&observezos.Group{Name: "QSG1", Now: mq.LocalTimestamp(zostest.Now), Observed: zostest.Now}, archives.Facts{},
 			newGroupRequest(t, recovery.Conservative, map[string]any{generationsSetting: c.generations}))
-		log := neededLog(c.expires, c.needs...)
+		log := newRequiredLog(c.expires, c.required...)
 		found := p.expiryFindings(&log, p.estimateExpiries(&log))
 		plan := plugins.Plan{Findings: found}
 		if got := plantest.Severity(plan, finding.ArchiveExpiresEarly); got != c.severity || !strings.Contains(plantest.Text(plan, finding.ArchiveExpiresEarly), c.text) {
@@ -272,7 +274,7 @@ func TestInventoryTooShort(t *testing.T) {
 	delete(g.Members[0].Log.Parameters, "MAXARCH")
 	plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
 	if text := plantest.Text(plan, finding.NotChecked); !strings.Contains(text, "QMA1: cannot estimate how long") || !strings.Contains(text, "MAXARCH") {
-		t.Errorf("%v", plan.Findings)
+		t.Errorf("without MAXARCH: %v", plan.Findings)
 	}
 }
 

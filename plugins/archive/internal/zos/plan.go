@@ -69,8 +69,8 @@ func newPlanner(group *observezos.Group, facts archives.Facts, request plugins.R
 // collectFindings gathers the findings that precede the decision. A critical one blocks
 // all deletion.
 func (p *planner) collectFindings() {
-	addNew := func(open []finding.Finding) {
-		for _, f := range open { // group-wide findings are repeated in every log
+	addNew := func(findings []finding.Finding) {
+		for _, f := range findings { // group-wide findings are repeated in every log
 			if !slices.Contains(p.findings, f) {
 				p.findings = append(p.findings, f)
 			}

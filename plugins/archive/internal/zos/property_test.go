@@ -25,10 +25,10 @@ func TestOutputLayouts(t *testing.T) {
 	forEachEntry(&g, func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true} })
 	want := plantest.ArchiveLogs(planGroup(t, &g, newGroupRequest(t, recovery.Conservative, nil)))
 	for _, layout := range zostest.Layouts() {
-		script := plantest.Parse(t, string(zostest.Transcript(g, layout)))
+		tr := plantest.Parse(t, string(zostest.Transcript(g, layout)))
 		request := newGroupRequest(t, recovery.Conservative, nil)
-		request.Target = script.Targets()[0]
-		plan, err := Plan(t.Context(), request, plantest.NewHost(script.Player()))
+		request.Target = tr.Targets()[0]
+		plan, err := Plan(t.Context(), request, plantest.NewHost(tr.Player()))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -74,7 +74,7 @@ func drawGroup(rt *rapid.T) *observezos.Group {
 // No plan deletes both copies of a range, or a data set that is on tape, retained, needed
 // or kept by its verdict. A critical finding blocks all actions.
 func TestPlanNeverDeletesTooMuch(t *testing.T) {
-	acted, rounds := 0, 0
+	actions, rounds := 0, 0
 	rapid.Check(t, func(rt *rapid.T) {
 		rounds++
 		g := drawGroup(rt)
@@ -89,11 +89,11 @@ func TestPlanNeverDeletesTooMuch(t *testing.T) {
 		if slices.ContainsFunc(slices.Concat(plan.Findings, plan.Decision.Findings), func(f finding.Finding) bool { return f.Severity == finding.Critical }) && len(plan.Actions) > 0 {
 			rt.Fatalf("%d actions with %v", len(plan.Actions), plan.Findings)
 		}
-		acted += len(plan.Actions)
+		actions += len(plan.Actions)
 		checkActions(rt, g, facts, plan, strategy)
 	})
-	if acted*4 < rounds {
-		t.Errorf("insufficient coverage: %d actions in %d rounds", acted, rounds)
+	if actions*4 < rounds {
+		t.Errorf("insufficient coverage: %d actions in %d rounds", actions, rounds)
 	}
 }
 
@@ -108,13 +108,13 @@ func checkActions(rt *rapid.T, g *observezos.Group, facts archives.Facts, plan p
 			rt.Fatalf("%s under %s", a.Kind, strategy)
 		}
 		log := slices.IndexFunc(facts.Logs, func(l archives.Log) bool { return l.Member == a.Segment.QueueManager })
-		at := slices.IndexFunc(facts.Logs[log].DataSets, func(d archives.DataSet) bool { return d.DataSet == a.Segment.Name })
-		d := facts.Logs[log].DataSets[at]
-		kind := plan.Decision.Managers[log].Verdicts[at].Kind
+		i := slices.IndexFunc(facts.Logs[log].DataSets, func(d archives.DataSet) bool { return d.DataSet == a.Segment.Name })
+		d := facts.Logs[log].DataSets[i]
+		kind := plan.Decision.Managers[log].Verdicts[i].Kind
 		onTape := d.Entry == nil || !d.Entry.Migrated() && d.Entry.OnTape() != idcams.No
 		retained := d.Entry == nil || !d.Entry.Expiration.Known || d.Entry.Expiration.Never || d.Entry.Expiration.Day.After(g.Now.Time)
-		switch p := (logRange{a.Segment.QueueManager, d.Start}); {
-		case pruned[p]:
+		switch key := (logRange{a.Segment.QueueManager, d.Start}); {
+		case pruned[key]:
 			rt.Fatalf("both copies of %s are pruned", d.DataSet)
 		case d.Needed:
 			rt.Fatalf("%s is pruned but needed", d.DataSet)
@@ -125,7 +125,7 @@ func checkActions(rt *rapid.T, g *observezos.Group, facts archives.Facts, plan p
 		case kind != recovery.Delete && kind != recovery.Archive:
 			rt.Fatalf("%s has an action although its verdict keeps it", d.DataSet)
 		default:
-			pruned[p], copies[d.Copy] = true, true
+			pruned[key], copies[d.Copy] = true, true
 		}
 	}
 	if len(copies) > 1 {

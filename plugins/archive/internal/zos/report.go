@@ -46,52 +46,52 @@ func (t tally) String() string {
 
 // tallies counts the data sets of a log that have an action, and those kept although
 // recovery does not need them.
-func (p *planner) tallies(log int) (acted, unneeded tally) {
+func (p *planner) tallies(log int) (pruned, unneeded tally) {
 	m := &p.decision.Managers[log]
 	for i, verdict := range m.Verdicts {
 		s := &m.Inventory.Segments[i]
 		switch {
 		case verdict.Kind == recovery.Delete || verdict.Kind == recovery.Archive:
-			acted.add(s.Bytes)
+			pruned.add(s.Bytes)
 		case s.State != recovery.Absent && p.facts.Logs[log].DataSets[i].Copy > 0 && !p.facts.Logs[log].DataSets[i].Needed:
 			unneeded.add(s.Bytes)
 		}
 	}
-	return acted, unneeded
+	return pruned, unneeded
 }
 
 // objects returns the group summary followed by one object per member.
 func (p *planner) objects() []plugins.Object {
-	summary := plugins.Object{Kind: kindArchives, Name: p.group.Name, Attributes: factMap{}}
+	summary := plugins.Object{Kind: kindArchives, Name: p.group.Name, Attributes: attributeMap{}}
 	all := []plugins.Object{summary}
-	var acted, rest tally
+	var pruned, unneeded tally
 	for i := range p.facts.Logs {
-		a, r := p.tallies(i)
-		acted.count, acted.bytes = acted.count+a.count, acted.bytes+a.bytes
-		rest.count, rest.bytes = rest.count+r.count, rest.bytes+r.bytes
-		all = append(all, p.logObject(i, a, r))
+		logPruned, logUnneeded := p.tallies(i)
+		pruned.count, pruned.bytes = pruned.count+logPruned.count, pruned.bytes+logPruned.bytes
+		unneeded.count, unneeded.bytes = unneeded.count+logUnneeded.count, unneeded.bytes+logUnneeded.bytes
+		all = append(all, p.logObject(i, logPruned, logUnneeded))
 	}
-	summary.Verdict, summary.Reason = p.verdict(acted), "mqhk runs the statements only if the task opts in (allow); --format script prints them as jobs"
+	summary.Verdict, summary.Reason = p.verdict(pruned), "mqhk runs the statements only if the task opts in (allow); --format script prints them as jobs"
 	if i := slices.IndexFunc(p.findings, func(f finding.Finding) bool { return f.Severity == finding.Critical }); i >= 0 {
 		summary.Reason = "deletion blocked: " + p.findings[i].Text
 	}
-	f := factMap(summary.Attributes)
-	f.add("strategy", cmp.Or(p.request.Retention.Strategy.String(), "none"))
-	f.add("means", strategyDescriptions[p.request.Retention.Strategy])
+	attrs := attributeMap(summary.Attributes)
+	attrs.add("strategy", cmp.Or(p.request.Retention.Strategy.String(), "none"))
+	attrs.add("means", strategyDescriptions[p.request.Retention.Strategy])
 	if p.logCopy > 0 {
-		f.add("this_run", fmt.Sprintf("copy %d", p.logCopy))
+		attrs.add("this_run", fmt.Sprintf("copy %d", p.logCopy))
 	}
-	f.add("in_this_run", acted.String())
-	f.add("not_needed_and_stays", rest.String())
+	attrs.add("in_this_run", pruned.String())
+	attrs.add("not_needed_and_stays", unneeded.String())
 	all[0] = summary
 	return all
 }
 
 // verdict returns the verdict of a report object. The values appear in JSON reports and
 // must not change.
-func (p *planner) verdict(acted tally) string {
+func (p *planner) verdict(pruned tally) string {
 	switch {
-	case acted.count == 0:
+	case pruned.count == 0:
 		return "nothing goes"
 	case p.migrates():
 		return "may be moved"
@@ -99,65 +99,65 @@ func (p *planner) verdict(acted tally) string {
 	return "may go"
 }
 
-// factMap holds an object's facts. Empty values are omitted.
-type factMap map[string]string
+// attributeMap holds the attributes of a report object. Empty values are omitted.
+type attributeMap map[string]string
 
-func (f factMap) add(name, value string) {
+func (f attributeMap) add(name, value string) {
 	if value != "" {
 		f[name] = value
 	}
 }
 
-func (p *planner) logObject(i int, acted, rest tally) plugins.Object {
+func (p *planner) logObject(i int, pruned, unneeded tally) plugins.Object {
 	log := &p.facts.Logs[i]
-	f := factMap{}
-	o := plugins.Object{Kind: kindLog, Name: log.Member, Attributes: f, Verdict: p.verdict(acted)}
-	f.add("in_this_run", acted.String())
-	f.add("not_needed_and_stays", rest.String())
-	s := p.inventories[i]
-	if s.Capacity.Known {
-		f.add("room", strconv.FormatInt(s.Capacity.Value, 10))
+	attrs := attributeMap{}
+	o := plugins.Object{Kind: kindLog, Name: log.Member, Attributes: attrs, Verdict: p.verdict(pruned)}
+	attrs.add("in_this_run", pruned.String())
+	attrs.add("not_needed_and_stays", unneeded.String())
+	inventory := p.inventories[i]
+	if inventory.Capacity.Known {
+		attrs.add("room", strconv.FormatInt(inventory.Capacity.Value, 10))
 	}
-	if s.RateKnown {
-		f.add("archives_a_day", perDay(s.PerHour))
+	if inventory.RateKnown {
+		attrs.add("archives_a_day", perDay(inventory.PerHour))
 	}
-	f.add("lasts", s.formatLifetime())
-	if s.hasBackup {
-		f.add("oldest_backup", s.oldestBackup+", "+recoverypoint.FormatAge(s.backupAge)+" ago")
+	attrs.add("lasts", inventory.formatLifetime())
+	if inventory.hasBackup {
+		attrs.add("oldest_backup", inventory.oldestBackup+", "+recoverypoint.FormatAge(inventory.backupAge)+" ago")
 	}
 	width := bsds.Width6
 	if m, ok := p.group.Member(log.Member); ok {
-		f.add("restart", m.Usage.Restart.String())
+		attrs.add("restart", m.Usage.Restart.String())
 		if m.Usage.HasOffline {
-			f.add("restart_offline", m.Usage.RestartOffline.String())
+			attrs.add("restart_offline", m.Usage.RestartOffline.String())
 		}
 		if m.BSDS != nil {
-			width = addInventoryFacts(f, m.BSDS)
+			width = addInventoryAttributes(attrs, m.BSDS)
 		}
 	}
 	if len(p.expiries[i]) > 0 {
-		oldest := p.expiries[i][0].need
-		f.add("needed_from", formatRBA(oldest.From, width))
-		f.add("needed_by", describeRange(oldest))
+		oldest := p.expiries[i][0].required
+		attrs.add("needed_from", formatRBA(oldest.From, width))
+		attrs.add("needed_by", describeRange(oldest))
 	} else {
 		o.Reason = "the start of the required range is unknown"
 	}
 	return o
 }
 
-// addInventoryFacts adds the BSDS archive inventory to f and returns the BSDS's RBA
-// width.
-func addInventoryFacts(f factMap, p *bsds.Report) bsds.Width {
-	width := cmp.Or(p.HighestWritten.Width(), bsds.Width6)
+// addInventoryAttributes adds the BSDS archive inventory to attrs and returns the BSDS's
+// RBA width.
+func addInventoryAttributes(attrs attributeMap, report *bsds.Report) bsds.Width {
+	width := cmp.Or(report.HighestWritten.Width(), bsds.Width6)
 	for c := 1; c <= bsds.Copies; c++ {
-		inventory := p.Inventory(c)
-		f.add(fmt.Sprintf("archives_copy_%d", c), strconv.Itoa(inventory.Entries))
+		inventory := report.Inventory(c)
+		attrs.add(fmt.Sprintf("archives_copy_%d", c), strconv.Itoa(inventory.Entries))
 		if inventory.Entries == 0 || c > 1 {
 			continue
 		}
 		width = inventory.Newest.Start.Width()
-		f.add("oldest_archive", describeDataSet(inventory.Oldest))
-		f.add("newest_archive", describeDataSet(inventory.Newest))
+		attrs.add("oldest_archive", describeDataSet(inventory.Oldest))
+		attrs.add("newest_archive", describeDataSet(inventory.Newest))
 	}
 	return width
 }
@@ -202,22 +202,22 @@ func (p *planner) charts() []plugins.Chart {
 }
 
 // logCaption returns the text shown below the chart row of a log.
-func (p *planner) logCaption(acted tally) string {
+func (p *planner) logCaption(pruned tally) string {
 	switch {
-	case acted.count == 0:
+	case pruned.count == 0:
 		return "nothing eligible"
 	case p.migrates():
-		return "eligible for migration: " + acted.String()
+		return "eligible for migration: " + pruned.String()
 	}
-	return "eligible for deletion: " + acted.String()
+	return "eligible for deletion: " + pruned.String()
 }
 
 // logRow returns the chart row of a log. Adjacent data sets in the same state form one
 // span. With dual logging, the better copy is shown.
 func (p *planner) logRow(i int) plugins.ChartRow {
 	log := &p.facts.Logs[i]
-	acted, _ := p.tallies(i)
-	row := plugins.ChartRow{Kind: kindLog, Name: log.Member, Text: p.logCaption(acted)}
+	pruned, _ := p.tallies(i)
+	row := plugins.ChartRow{Kind: kindLog, Name: log.Member, Text: p.logCaption(pruned)}
 	var last recovery.Position
 	for k := range log.DataSets {
 		d, s := &log.DataSets[k], &log.Inventory.Segments[k]
@@ -249,12 +249,12 @@ func mergeLastSpans(spans []plugins.ChartSpan) []plugins.ChartSpan {
 
 func (p *planner) spanState(d *archives.DataSet, s *recovery.Segment) plugins.SpanState {
 	now := p.group.Now.Time
-	switch on, expires := logmap.Expires(d.Entry); {
+	switch date, expires := logmap.Expires(d.Entry); {
 	case s.State == recovery.Absent:
 		return plugins.SpanMissing
 	case d.Copy < 1 || d.Status != "":
 		return plugins.SpanActive
-	case d.Needed && expires && !now.IsZero() && !on.After(now.Add(day)):
+	case d.Needed && expires && !now.IsZero() && !date.After(now.Add(day)):
 		return plugins.SpanExpiring
 	}
 	return plugins.SpanArchive

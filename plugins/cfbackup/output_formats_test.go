@@ -26,20 +26,20 @@ func TestPublishedBackup(t *testing.T) {
 		t.Errorf("%s: %s\n%s", summary.Verdict, summary.Reason, dumpPlan(plan))
 	}
 	s := findObject(t, plan, kindStructure, "APLC4")
-	for fact, want := range map[string]string{
+	for name, want := range map[string]string{
 		"backup_by": "M60A", "backup_start": "000000529193", "backup_end": "00000089C1E1", "backup_size": "3", "backup_ended": "2005-06-01 15:56:15",
 		"backup_age": "4 min", "logs_of": "M60A", "image_in": "active logs", "cflevel": "4", "recover": "YES", "status": "ACTIVE",
 		"image_estimate": "4.0 MiB (from the last BKUPSIZE)", "recover_now": "nothing to recover: RECOVER would be refused (CSQE102E)",
 	} {
-		if s.Attributes[fact] != want {
-			t.Errorf("%s %q, want %q", fact, s.Attributes[fact], want)
+		if s.Attributes[name] != want {
+			t.Errorf("%s %q, want %q", name, s.Attributes[name], want)
 		}
 	}
 	if got := formatCommands(plan); got != "M60A: BACKUP CFSTRUCT(APLC4) CMDSCOPE(M60A) EXCLINT(30)" {
 		t.Errorf("%s\n%s", got, dumpPlan(plan))
 	}
 	if got := findingText(plan, finding.BackupFailed) + findingText(plan, finding.RecoverWouldFail) + findingText(plan, finding.RecoverabilityUnknown); got != "" {
-		t.Error(got)
+		t.Errorf("RecoverabilityUnknown findings: %q", got)
 	}
 }
 
@@ -85,11 +85,11 @@ func TestFailedBackupInJobLog(t *testing.T) {
 		done   = "01.40.00 STC00123  CSQE121I +QMBK CSQELBK1 Backup of structure APPSTR1 completed at RBA=00000089C1E1, size 3 MB\n"
 	)
 	for name, test := range map[string]struct{ log, want string }{
-		"no day":                 {failed, "on an unknown date"},
-		"after a good one":       {done + failed, "START SMDSCONN"},
-		"before a good one":      {failed + done, ""},
-		"after a date line":      {"00.00.00 STC00123 ---- THURSDAY,  28 MAY 2026 ----\n" + failed, "failed at 2026-05-28 01:30:01"},
-		"before the last backup": {"00.00.00 STC00123 ---- MONDAY,    25 MAY 2026 ----\n" + failed, ""},
+		"failure without a date":             {failed, "on an unknown date"},
+		"failure after a successful backup":  {done + failed, "START SMDSCONN"},
+		"failure before a successful backup": {failed + done, ""},
+		"after a date line":                  {"00.00.00 STC00123 ---- THURSDAY,  28 MAY 2026 ----\n" + failed, "failed at 2026-05-28 01:30:01"},
+		"before the last backup":             {"00.00.00 STC00123 ---- MONDAY,    25 MAY 2026 ----\n" + failed, ""},
 	} {
 		got := findingText(planText(t, minimalTranscript+">>> SYSLOG QMBK\n"+test.log, withBackupMember(nil)), finding.BackupFailed)
 		if !strings.Contains(got, test.want) || test.want == "" && got != "" {
@@ -116,12 +116,12 @@ End of ARCHIVE report
 func TestCorruptOutputIsNeverYes(t *testing.T) {
 	const entry = "NONVSAM ------- MQP.QMA2.ARC2.A0000001\n"
 	for name, change := range map[string][]string{
-		"listed and not found":     {entry, "IDC3012I ENTRY MQP.QMA2.ARC2.A0000001 NOT FOUND\n" + entry},
-		"no heading of archives":   {"ARCHIVE LOG COPY 2 DATA SETS", ""},
-		"no status of active logs": {"STATUS=NOT REUSABLE", ""},
-		"stopped, and more":        {"STATUS=NOT REUSABLE", "STATUS=STOPPED, NOT REUSABLE"},
-		"no status of CSQ_ADMIN":   {"CFTYPE(ADMIN)\nSTATUS(ACTIVE)", "CFTYPE(ADMIN)"},
-		"two widths":               {"Latest RBA=0000", "Latest RBA="},
+		"listed and not found":                        {entry, "IDC3012I ENTRY MQP.QMA2.ARC2.A0000001 NOT FOUND\n" + entry},
+		"no heading of archives":                      {"ARCHIVE LOG COPY 2 DATA SETS", ""},
+		"no status of active logs":                    {"STATUS=NOT REUSABLE", ""},
+		"active log is both STOPPED and NOT REUSABLE": {"STATUS=NOT REUSABLE", "STATUS=STOPPED, NOT REUSABLE"},
+		"no status of CSQ_ADMIN":                      {"CFTYPE(ADMIN)\nSTATUS(ACTIVE)", "CFTYPE(ADMIN)"},
+		"RBAs of different widths":                    {"Latest RBA=0000", "Latest RBA="},
 	} {
 		if summary := planText(t, exampleText(t, change...), withBackupMember(nil)).Objects[0]; summary.Verdict == yes.String() {
 			t.Errorf("%s: %s", name, summary.Reason)

@@ -1,0 +1,107 @@
+package transcript
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// Warnings returns likely mistakes that are not errors: malformed headers, blocks for
+// undeclared queue managers, and group displays that plans ignore. They are in file order
+// and begin with file:line. A recorded transcript has none.
+func (t *Transcript) Warnings() []string { return slices.Clone(t.warnings) }
+
+// malformedHeader matches a header prefix that is indented, contains blanks or lacks one
+// ">".
+var malformedHeader = regexp.MustCompile(`^[ \t]*>[ \t]*>[ \t]*>?[ \t]*([A-Za-z][A-Za-z0-9]*)`)
+
+// directives lists the header keywords other than languages.
+var directives = []string{"CLOCK", "QMGR", "QSG", "ZONE", "MEMBER", "ERROR"}
+
+// warnMalformedHeader warns of a line that resembles a header. The line is still treated
+// as text, so that a body can contain anything.
+func (p *parser) warnMalformedHeader(line int, text []byte) {
+	for len(text) > 0 && (text[0] == ' ' || text[0] == '\t') {
+		text = text[1:]
+	}
+	if len(text) == 0 || text[0] != '>' {
+		return
+	}
+	found := malformedHeader.FindSubmatch(text)
+	if found == nil {
+		return
+	}
+	word := strings.ToUpper(string(found[1]))
+	if slices.Contains(directives, word) || mq.Language(word).Known() {
+		p.warn(line, fmt.Sprintf("not a header: a header begins with %s at the start of the line, as in %s %s", headerPrefix, headerPrefix, word))
+	}
+}
+
+// warnUndeclared warns once of each undeclared name in a block or clock. Names are
+// case-sensitive (IBM Docs "Rules for naming IBM MQ objects").
+func (p *parser) warnUndeclared(declared []string) {
+	seen := map[string]bool{}
+	for i, e := range p.entries {
+		name := ""
+		switch e := e.(type) {
+		case *block:
+			name = e.manager
+		case *clock:
+			name = e.manager
+		}
+		if name == "" || seen[name] || slices.Contains(declared, name) {
+			continue
+		}
+		seen[name] = true
+		p.warn(p.headerLines[i], fmt.Sprintf("%s is not declared by a QMGR, QSG or MEMBER line, so plans ignore its data%s", name, suggestName(name, declared)))
+	}
+}
+
+// structureDisplay matches a display of a group's structures or log usage, as normalised
+// by [classify.Canonical], and captures the object name.
+var structureDisplay = regexp.MustCompile(`^DISPLAY (?:CFSTRUCT|CFSTATUS|SMDSCONN|SMDS|USAGE)\b(?:\(([^)]*)\))?`)
+
+// warnIgnoredGroupBlocks warns of blocks that group plans ignore: they query all
+// structures together, and send each query only once.
+func (p *parser) warnIgnoredGroupBlocks() {
+	first := map[queryKey]*block{}
+	for i, e := range p.entries {
+		b, ok := e.(*block)
+		if !ok || !slices.Contains([]mq.Language{mq.MQSC, mq.Job, mq.IDCAMS, mq.DB2}, b.language) {
+			continue
+		}
+		key := b.key()
+		switch found := structureDisplay.FindStringSubmatch(key.text); {
+		case found == nil && b.language == mq.MQSC:
+		case len(found) > 1 && strings.Trim(found[1], "'*") != "":
+			p.warn(p.headerLines[i], fmt.Sprintf("the bundled plugins query (*) and ignore this block; change the header to %s", classify.VerbObject(b.language, b.text)))
+		case first[key] == nil:
+			first[key] = b
+		case !sameResponse(first[key], b):
+			p.warn(p.headerLines[i], "this query has a different response above, and plans use only that one")
+		}
+	}
+}
+
+func (p *parser) warn(line int, text string) {
+	p.lineWarnings = append(p.lineWarnings, lineWarning{line, text})
+}
+
+type lineWarning struct {
+	line int
+	text string
+}
+
+// warnings returns the formatted warnings in file order.
+func (p *parser) warnings() []string {
+	slices.SortStableFunc(p.lineWarnings, func(a, b lineWarning) int { return a.line - b.line })
+	var list []string
+	for _, w := range p.lineWarnings {
+		list = append(list, escapeControls(fmt.Sprintf("%s:%d: %s", p.file, w.line, w.text)))
+	}
+	return list
+}
