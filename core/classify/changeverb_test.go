@@ -91,14 +91,14 @@ func TestChangeVerbs(t *testing.T) {
 		if got, err := ChangeVerb(string(verb)); got != verb || err != nil {
 			t.Errorf("%s is %q, %v", verb, got, err)
 		}
-		known := 0
-		for _, is := range []bool{strings.Contains(string(verb), " "), len(clChanges[string(verb)]) > 0, slices.Contains(controlChanges, string(verb))} {
-			if is {
-				known++
+		languageCount := 0
+		for _, inLanguage := range []bool{strings.Contains(string(verb), " "), len(clChanges[string(verb)]) > 0, slices.Contains(controlChanges, string(verb))} {
+			if inLanguage {
+				languageCount++
 			}
 		}
-		if known != 1 {
-			t.Errorf("%s is a command of %d languages", verb, known)
+		if languageCount != 1 {
+			t.Errorf("%s is a command of %d languages", verb, languageCount)
 		}
 		for _, language := range mq.Languages() {
 			if language == mq.IDCAMS {
@@ -113,7 +113,7 @@ func TestChangeVerbs(t *testing.T) {
 
 // Comments, continuation lines, case and abbreviations do not affect the verb.
 func TestClassifyNormalizesChangeVerb(t *testing.T) {
-	for text, want := range map[mq.Query]Verb{
+	for query, want := range map[mq.Query]Verb{
 		{Language: mq.MQSC, Text: "backup cfstruct(APPL1)"}:                                        "BACKUP CFSTRUCT",
 		{Language: mq.MQSC, Text: "* nightly\nBackup +\n   CfStruct(APPL1) -\nEXCLINT(30)"}:        "BACKUP CFSTRUCT",
 		{Language: mq.MQSC, Text: "back-\nup cf+\n struct(A)"}:                                     "BACKUP CFSTRUCT",
@@ -125,9 +125,9 @@ func TestClassifyNormalizesChangeVerb(t *testing.T) {
 		{Language: mq.CTL, Text: " rcdmqimg -m QM1 -t all '*' "}:                                   "RCDMQIMG",
 		{Language: mq.CTL, Text: `RcdMqImg -m "QM1" -t 'ql' "A*"`}:                                 "RCDMQIMG",
 	} {
-		class, verb, err := Classify(text.Language, text.Text)
+		class, verb, err := Classify(query.Language, query.Text)
 		if class != Change || verb != want || err != nil {
-			t.Errorf("%s %q: %s of %q, %v; want a change of %q", text.Language, text.Text, class, verb, err, want)
+			t.Errorf("%s %q: %s of %q, %v; want a change of %q", query.Language, query.Text, class, verb, err, want)
 		}
 	}
 }

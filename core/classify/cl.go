@@ -44,12 +44,12 @@ func clClass(command cl.Command, text string) (Class, error) {
 		}
 		return Change, nil
 	}
-	return clDisplay(command)
+	return classifyCLDisplay(command)
 }
 
-// clDisplay accepts read-only commands if they print their output. OUTPUT(*OUTFILE)
-// writes a file, and a panel needs a terminal.
-func clDisplay(command cl.Command) (Class, error) {
+// classifyCLDisplay accepts read-only commands if they print their output.
+// OUTPUT(*OUTFILE) writes a file, and a panel needs a terminal.
+func classifyCLDisplay(command cl.Command) (Class, error) {
 	output, hasOutput := command.Get("OUTPUT")
 	switch {
 	case slices.Contains(clDisplays, command.Name):
@@ -95,14 +95,14 @@ func checkNoOutputObject(command cl.Command) error {
 // receivers regardless of MQ's recovery points.
 func clReleasesByOption(command cl.Command) bool {
 	words := clReleaseOptions[command.Name]
-	frees := false
+	releases := false
 	walkValues(command, func(value cl.Value) {
-		frees = frees || slices.ContainsFunc(words, func(word string) bool { return valueIs(value, word) })
+		releases = releases || slices.ContainsFunc(words, func(word string) bool { return valueIs(value, word) })
 	})
 	if value, ok := command.Get("DLTRCV"); ok {
-		frees = frees || !value.Is("*NO") && !value.Is("*SAME")
+		releases = releases || !value.Is("*NO") && !value.Is("*SAME")
 	}
-	return frees
+	return releases
 }
 
 // valueIs reports whether value is word, quoted or not: STG('*FREE') means STG(*FREE).

@@ -15,9 +15,9 @@ func classifyControl(text string) (result, error) {
 	}
 	name := asciiUpper(controlName(words[0]))
 	res := result{verb: Verb(name)}
-	qualified := name != asciiUpper(words[0])
+	isPath := name != asciiUpper(words[0])
 	switch {
-	case qualified && (slices.Contains(controlDisplays, name) || slices.Contains(controlChanges, name)):
+	case isPath && (slices.Contains(controlDisplays, name) || slices.Contains(controlChanges, name)):
 		return res, fmt.Errorf("%s is a path to %s and could be a different program; use the bare command name", words[0], controlName(words[0]))
 	case slices.Contains(controlDisplays, name):
 		res.class = Display
@@ -117,11 +117,11 @@ func checkIDArgs(args []string) error {
 // checkImageArgs allows only the documented arguments of rcdmqimg: -m, -z, -l, and -t
 // with a type and name. -m is required so that the default queue manager is never used.
 func checkImageArgs(args []string) error {
-	rest, manager := args[1:], false
+	rest, hasManager := args[1:], false
 	for len(rest) > 0 && rest[0] != "-t" {
 		switch flag := rest[0]; {
-		case flag == "-m" && !manager && len(rest) > 1 && queueManagerName.MatchString(rest[1]):
-			manager, rest = true, rest[2:]
+		case flag == "-m" && !hasManager && len(rest) > 1 && queueManagerName.MatchString(rest[1]):
+			hasManager, rest = true, rest[2:]
 		case flag == "-z", flag == "-l":
 			rest = rest[1:]
 		default:
@@ -129,18 +129,18 @@ func checkImageArgs(args []string) error {
 		}
 	}
 	switch {
-	case !manager:
+	case !hasManager:
 		return errors.New("rcdmqimg without -m would use the default queue manager")
 	case len(rest) < 2:
 		return errors.New("rcdmqimg without -t and a type")
 	}
-	named, known := imageTypes[rest[1]]
+	takesName, known := imageTypes[rest[1]]
 	switch names := rest[2:]; {
 	case !known:
 		return fmt.Errorf("rcdmqimg -t %q: unknown object type", rest[1])
-	case !named && len(names) > 0:
+	case !takesName && len(names) > 0:
 		return fmt.Errorf("rcdmqimg -t %s with a name", rest[1])
-	case named && len(names) != 1, slices.Contains(names, ""), named && !genericObjectName.MatchString(names[0]):
+	case takesName && len(names) != 1, slices.Contains(names, ""), takesName && !genericObjectName.MatchString(names[0]):
 		return fmt.Errorf("rcdmqimg -t %s requires exactly one name, with * only at its end", rest[1])
 	}
 	return nil

@@ -58,19 +58,19 @@ func injectionsByLanguage() map[mq.Language]injectionParts {
 
 // Two commands joined by any separator are never accepted as a display or change.
 func TestNoSecondCommand(t *testing.T) {
-	for language, g := range injectionsByLanguage() {
+	for language, parts := range injectionsByLanguage() {
 		t.Run(string(language), func(t *testing.T) {
-			for _, text := range g.first {
+			for _, text := range parts.first {
 				if class, _, err := Classify(language, text); class != Display && class != Change {
 					t.Errorf("%q alone is %s: %v", text, class, err)
 				}
 			}
 			rapid.Check(t, func(t *rapid.T) {
 				noise := func(label string) string {
-					return strings.Join(rapid.SliceOfN(rapid.SampledFrom(g.noise), 0, 3).Draw(t, label), "")
+					return strings.Join(rapid.SliceOfN(rapid.SampledFrom(parts.noise), 0, 3).Draw(t, label), "")
 				}
-				text := rapid.SampledFrom(g.first).Draw(t, "first") + noise("before") +
-					rapid.SampledFrom(g.separators).Draw(t, "break") + noise("behind") + rapid.SampledFrom(g.second).Draw(t, "second") +
+				text := rapid.SampledFrom(parts.first).Draw(t, "first") + noise("before") +
+					rapid.SampledFrom(parts.separators).Draw(t, "break") + noise("behind") + rapid.SampledFrom(parts.second).Draw(t, "second") +
 					rapid.SampledFrom([]string{"", "\n", ";", " "}).Draw(t, "end")
 				if class, verb, _ := Classify(language, text); class == Display || class == Change {
 					t.Fatalf("%q is a %s of %s", text, class, verb)
@@ -114,11 +114,11 @@ func findSeparator(language mq.Language, text string) string {
 
 // FuzzNoSecondCommand checks every accepted command with findSeparator.
 func FuzzNoSecondCommand(f *testing.F) {
-	for language, g := range injectionsByLanguage() {
-		for _, first := range g.first {
+	for language, parts := range injectionsByLanguage() {
+		for _, first := range parts.first {
 			f.Add(string(language), first)
-			f.Add(string(language), first+g.separators[0]+g.second[0])
-			f.Add(string(language), first+g.noise[len(g.noise)-1]+g.second[0])
+			f.Add(string(language), first+parts.separators[0]+parts.second[0])
+			f.Add(string(language), first+parts.noise[len(parts.noise)-1]+parts.second[0])
 		}
 	}
 	f.Fuzz(func(t *testing.T, language, text string) {

@@ -64,8 +64,8 @@ func VerbObject(language mq.Language, text string) string {
 func IsVerbObject(language mq.Language, text string) bool {
 	switch language {
 	case mq.MQSC:
-		_, only := mqscVerbObject(text)
-		return only
+		_, isBare := mqscVerbObject(text)
+		return isBare
 	case mq.SQL, mq.DB2:
 		_, conditions, err := ParseService(text)
 		return err == nil && len(conditions) == 0
@@ -84,21 +84,21 @@ var defaultTypes = map[string]string{"QMSTATUS": "QMGR", "QSTATUS": "QUEUE", "CF
 
 // mqscVerbObject returns the verb and object of an MQSC command, and whether it has
 // nothing else.
-func mqscVerbObject(text string) (form string, only bool) {
+func mqscVerbObject(text string) (form string, isBare bool) {
 	command, err := ParseMQSC(text)
 	if err != nil || len(command.Params) == 0 || !slices.Contains(mqscVerbs, command.Verb) {
 		return "", false
 	}
 	form = command.Verb + " " + command.Object()
-	only = command.Params[0].Values == nil
+	isBare = command.Params[0].Values == nil
 	for _, param := range command.Params[1:] {
 		if param.Keyword != "TYPE" || len(param.Values) != 1 {
-			only = false
+			isBare = false
 			continue
 		}
 		if kind := asciiUpper(param.Values[0]); kind != defaultTypes[command.Object()] {
 			form += " " + mqsc.Param{Keyword: "TYPE", Values: []string{kind}}.String()
 		}
 	}
-	return form, only
+	return form, isBare
 }

@@ -8,15 +8,15 @@ import (
 
 func TestFold(t *testing.T) {
 	if got := Fold("  dis\tqmgr \n 'a  b' "); got != "DIS QMGR 'A B'" {
-		t.Errorf("%q", got)
+		t.Errorf("Fold = %q", got)
 	}
 }
 
 func TestVerbObject(t *testing.T) {
 	tests := []struct {
-		language   mq.Language
-		text, form string
-		only       bool
+		language     mq.Language
+		text, form   string
+		isVerbObject bool
 	}{
 		{mq.MQSC, "DISPLAY QMSTATUS", "DISPLAY QMSTATUS", true},
 		{mq.MQSC, "dis qmstatus all", "DISPLAY QMSTATUS", false},
@@ -46,8 +46,8 @@ func TestVerbObject(t *testing.T) {
 		if form := VerbObject(test.language, test.text); form != test.form {
 			t.Errorf("%s %q: %q, want %q", test.language, test.text, form, test.form)
 		}
-		if only := IsVerbObject(test.language, test.text); only != test.only {
-			t.Errorf("%s %q: only is %v", test.language, test.text, only)
+		if got := IsVerbObject(test.language, test.text); got != test.isVerbObject {
+			t.Errorf("%s %q: IsVerbObject = %v", test.language, test.text, got)
 		}
 	}
 }

@@ -22,12 +22,12 @@ func ParseService(text string) (service string, conditions []Condition, err erro
 	if err := checkOneLine(text); err != nil {
 		return "", nil, err
 	}
-	r := serviceScanner{text}
-	r.skipBlanks()
-	service = r.name()
-	if strings.HasPrefix(r.rest, ".") && service != "" {
-		r.rest = r.rest[1:]
-		name := r.name()
+	scanner := serviceScanner{text}
+	scanner.skipBlanks()
+	service = scanner.name()
+	if strings.HasPrefix(scanner.rest, ".") && service != "" {
+		scanner.rest = scanner.rest[1:]
+		name := scanner.name()
 		if name == "" {
 			return "", nil, errors.New("a schema without a service")
 		}
@@ -39,15 +39,15 @@ func ParseService(text string) (service string, conditions []Condition, err erro
 	case slices.Contains(statementKeywords, service):
 		return "", nil, fmt.Errorf("%s begins a statement; give only the name of a service", service)
 	}
-	for r.skipBlanks() && r.rest != "" {
-		condition, err := r.condition(len(conditions) > 0)
+	for scanner.skipBlanks() && scanner.rest != "" {
+		condition, err := scanner.condition(len(conditions) > 0)
 		if err != nil {
 			return "", nil, fmt.Errorf("%s: %w", service, err)
 		}
 		conditions = append(conditions, condition)
 	}
-	if r.rest != "" {
-		return "", nil, fmt.Errorf("%s: %.8q where a blank was expected", service, r.rest)
+	if scanner.rest != "" {
+		return "", nil, fmt.Errorf("%s: %.8q where a blank was expected", service, scanner.rest)
 	}
 	return service, conditions, nil
 }

@@ -15,20 +15,20 @@ func TestParseService(t *testing.T) {
 		service string
 		want    []Condition
 	}{
-		"alone":      {" QSYS2.JOURNAL_INFO ", "QSYS2.JOURNAL_INFO", nil},
-		"lower case": {"qsys2.journal_info", "QSYS2.JOURNAL_INFO", nil},
-		"no schema":  {"ASP_INFO", "ASP_INFO", nil},
-		"one":        {"X A='b'", "X", []Condition{{"A", "b"}}},
-		"blanks":     {"X  A = 'b c'   D='e'", "X", []Condition{{"A", "b c"}, {"D", "e"}}},
-		"and":        {"X a='b' and d='AND E=''f'''", "X", []Condition{{"A", "b"}, {"D", "AND E='f'"}}},
-		"empty":      {"X A=''", "X", []Condition{{"A", ""}}},
-		"named and":  {"X AND='b'", "X", []Condition{{"AND", "b"}}},
+		"no conditions":    {" QSYS2.JOURNAL_INFO ", "QSYS2.JOURNAL_INFO", nil},
+		"lower case":       {"qsys2.journal_info", "QSYS2.JOURNAL_INFO", nil},
+		"no schema":        {"ASP_INFO", "ASP_INFO", nil},
+		"one condition":    {"X A='b'", "X", []Condition{{"A", "b"}}},
+		"blanks":           {"X  A = 'b c'   D='e'", "X", []Condition{{"A", "b c"}, {"D", "e"}}},
+		"joined by AND":    {"X a='b' and d='AND E=''f'''", "X", []Condition{{"A", "b"}, {"D", "AND E='f'"}}},
+		"empty value":      {"X A=''", "X", []Condition{{"A", ""}}},
+		"column named AND": {"X AND='b'", "X", []Condition{{"AND", "b"}}},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			service, conditions, err := ParseService(test.text)
 			if err != nil || service != test.service {
-				t.Fatalf("%q, %v", service, err)
+				t.Fatalf("ParseService = %q, %v", service, err)
 			}
 			if diff := cmp.Diff(test.want, conditions); diff != "" {
 				t.Error(diff)

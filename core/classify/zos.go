@@ -76,9 +76,9 @@ func joinIDCAMSLines(text string) (string, error) {
 // comment is left in place and fails to parse later.
 func stripComments(line string) string {
 	for {
-		before, rest, res := strings.Cut(line, "/*")
+		before, rest, opened := strings.Cut(line, "/*")
 		_, after, closed := strings.Cut(rest, "*/")
-		if !res || !closed || strings.Count(before, "'")%2 == 1 {
+		if !opened || !closed || strings.Count(before, "'")%2 == 1 {
 			return line
 		}
 		line = before + " " + after

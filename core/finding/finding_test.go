@@ -132,9 +132,9 @@ func TestMaxSeverity(t *testing.T) {
 		t.Error("got a severity for no findings")
 	}
 	rapid.Check(t, func(t *rapid.T) {
-		codes := rapid.SliceOfN(rapid.SampledFrom(finding.Catalog()), 1, 20).Draw(t, "codes")
+		entries := rapid.SliceOfN(rapid.SampledFrom(finding.Catalog()), 1, 20).Draw(t, "codes")
 		var findings []finding.Finding
-		for _, entry := range codes {
+		for _, entry := range entries {
 			findings = append(findings, finding.New(entry.Code, "text"))
 		}
 		worst, ok := finding.MaxSeverity(findings)
@@ -157,6 +157,6 @@ func TestMaxSeverity(t *testing.T) {
 // A queue manager name may contain a percent sign.
 func TestForTarget(t *testing.T) {
 	if got := finding.ForTarget("QM%d", finding.RunStopped, "after %d", 3).Text; got != "QM%d: after 3" {
-		t.Errorf("%q", got)
+		t.Errorf("text = %q", got)
 	}
 }

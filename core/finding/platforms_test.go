@@ -72,25 +72,25 @@ var (
 
 // splitByPlatform splits text into its common, IBM i and Multiplatforms parts. A
 // platform's part ends at the next prefix or at the enclosing parenthesis.
-func splitByPlatform(text string) (both, ibmi, multi string) {
-	into := &both
+func splitByPlatform(text string) (common, ibmi, multi string) {
+	part := &common
 	for {
-		at := platformPrefix.FindStringSubmatchIndex(text)
-		if at == nil {
+		match := platformPrefix.FindStringSubmatchIndex(text)
+		if match == nil {
 			break
 		}
-		*into += text[:at[0]]
-		if into = &ibmi; text[at[2]:at[3]] != "IBM i" {
-			into = &multi
+		*part += text[:match[0]]
+		if part = &ibmi; text[match[2]:match[3]] != "IBM i" {
+			part = &multi
 		}
-		text = text[at[1]:]
+		text = text[match[1]:]
 		if end := strings.IndexByte(text, ')'); platformPrefix.FindStringIndex(text) == nil && end >= 0 && !strings.Contains(text[:end], "(") {
-			*into += text[:end]
-			into, text = &both, text[end:]
+			*part += text[:end]
+			part, text = &common, text[end:]
 		}
 	}
-	*into += text
-	return both, ibmi, multi
+	*part += text
+	return common, ibmi, multi
 }
 
 // A shared code must have a remedy for both platforms, and must label text that applies
@@ -101,14 +101,14 @@ func TestSharedCodesCoverBothPlatforms(t *testing.T) {
 		if !codes[entry.Code] || strings.HasPrefix(entry.Docs, "multiplatforms.md#") {
 			continue
 		}
-		both, ibmi, multi := splitByPlatform(entry.Remedy)
-		if common := strings.TrimSpace(both); common == "" && (ibmi == "" || multi == "") {
+		commonText, ibmi, multi := splitByPlatform(entry.Remedy)
+		if common := strings.TrimSpace(commonText); common == "" && (ibmi == "" || multi == "") {
 			t.Errorf("%s has a remedy for only one platform: %s", entry.Code, entry.Remedy)
 		}
 		for _, check := range []struct {
 			forbidden *regexp.Regexp
 			text      string
-		}{{ibmiTerms, both}, {multiTerms, both}, {ibmiTerms, multi}, {multiTerms, ibmi}} {
+		}{{ibmiTerms, commonText}, {multiTerms, commonText}, {ibmiTerms, multi}, {multiTerms, ibmi}} {
 			if word := check.forbidden.FindString(check.text); word != "" {
 				t.Errorf("%s: %q does not apply to the other platform: %s", entry.Code, word, entry.Remedy)
 			}

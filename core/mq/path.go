@@ -28,7 +28,7 @@ func CleanPath(text string) string {
 // SameLogPath reports whether two paths refer to the same log.
 func SameLogPath(a, b string) bool { return mqini.SameLog(CleanPath(a), CleanPath(b)) }
 
-// JoinPath appends name to directory, using the directory's own separator.
+// JoinPath appends name to dir, using the separator of dir's platform.
 func JoinPath(dir, name string) string {
 	separator := "/"
 	if windowsPathPrefix.MatchString(dir) {
@@ -43,12 +43,12 @@ func SplitPath(text string) (parent, name string) {
 	if windowsPathPrefix.MatchString(text) {
 		separators = `\/`
 	}
-	at := strings.LastIndexAny(text, separators)
+	i := strings.LastIndexAny(text, separators)
 	switch {
-	case at < 0:
+	case i < 0:
 		return ".", text
-	case at == 0:
+	case i == 0:
 		return text[:1], text[1:]
 	}
-	return text[:at], text[at+1:]
+	return text[:i], text[i+1:]
 }

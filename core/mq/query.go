@@ -39,7 +39,7 @@ const (
 // [Languages]: plugins cannot use it, and the agent sends it only for a migration.
 const TSO Language = "TSO"
 
-// Languages lists every language.
+// Languages lists every language that plugins can use.
 func Languages() []Language {
 	return []Language{MQSC, CL, SQL, DB2, CTL, IDCAMS, MVS, Job, Syslog, LogDir, File, UsrSpc, Space, Store, Note, Hold, History}
 }

@@ -11,7 +11,7 @@ func TestLanguages(t *testing.T) {
 	byAgent := 0
 	for _, language := range Languages() {
 		if !language.Known() {
-			t.Error(language)
+			t.Errorf("%s is not known", language)
 		}
 		if language.ServedByAgent() {
 			byAgent++

@@ -44,9 +44,9 @@ const samplesKeyword = "samples"
 // (docs/transcript.md). The response has the rows of each selection in any order. A
 // response that is replayed from or recorded to a transcript may have other rows too, so
 // callers must filter it.
-func SamplesQuery(parts ...Selection) string {
+func SamplesQuery(selections ...Selection) string {
 	words := []string{samplesKeyword}
-	for _, s := range parts {
+	for _, s := range selections {
 		words = append(words, s.String())
 	}
 	return strings.Join(words, " ")
@@ -62,15 +62,15 @@ func (q Query) Selections() []Selection {
 	if len(words) < 2 || !strings.EqualFold(words[0], samplesKeyword) {
 		return nil
 	}
-	var parts []Selection
+	var selections []Selection
 	for _, word := range words[1:] {
 		s, ok := parseSelection(word)
 		if !ok {
 			return nil
 		}
-		parts = append(parts, s)
+		selections = append(selections, s)
 	}
-	return parts
+	return selections
 }
 
 func parseSelection(word string) (s Selection, ok bool) {

@@ -26,7 +26,7 @@ func TestSamplesQuery(t *testing.T) {
 		{Kind: "backup-size", Selector: mq.SelectSeries, Library: "APPSTR1"},
 	}
 	if got := mq.SamplesQuery(want...); got != allSelectors {
-		t.Error(got)
+		t.Errorf("SamplesQuery = %q", got)
 	}
 	for _, text := range []string{allSelectors, strings.ToLower(allSelectors), classify.Fold(allSelectors)} {
 		if diff := cmp.Diff(want, selections(text)); diff != "" {

@@ -9,7 +9,7 @@ import (
 func TestReadTable(t *testing.T) {
 	tests := []struct {
 		name, body string
-		want       string // cells of columns A and B and the lines
+		want       string // each row as "A|B@line"
 	}{
 		{"plain", "A,B\n1,2\n3,4\n", "1|2@2 3|4@3"},
 		{"no line end at the end", "A,B\n1,2", "1|2@2"},
@@ -71,14 +71,14 @@ func TestTableColumns(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !table.Has("JOURNAL_RECEIVER_NAME") || !table.Has("JOURNAL_LIBRARY") || table.Has("SIZE") {
-		t.Error("system names of columns")
+		t.Error("Has does not match columns by their system names")
 	}
 	if missing := table.Missing("STATUS", "SIZE", "JOURNAL_NAME"); !slices.Equal(missing, []string{"SIZE", "JOURNAL_NAME"}) {
-		t.Error(missing)
+		t.Errorf("Missing = %q", missing)
 	}
 	row := table.Rows()[0]
 	if row.Text("JOURNAL_RECEIVER_NAME") != "AMQA000001" || row.Raw("JRNRCV") != "AMQA000001 " || row.Raw("SIZE") != "" {
-		t.Errorf("%q %q", row.Text("JOURNAL_RECEIVER_NAME"), row.Raw("JRNRCV"))
+		t.Errorf("Text = %q, Raw = %q", row.Text("JOURNAL_RECEIVER_NAME"), row.Raw("JRNRCV"))
 	}
 	for _, c := range []struct {
 		column, value string
@@ -90,10 +90,10 @@ func TestTableColumns(t *testing.T) {
 		{"JOURNAL_NAME", "AMQ", true}, // a missing column matches any value
 	} {
 		if row.Is(c.column, c.value) != c.want {
-			t.Errorf("Is(%s, %s)", c.column, c.value)
+			t.Errorf("Is(%s, %s) = %t", c.column, c.value, !c.want)
 		}
 	}
 	if empty := (&Table{}); empty.Has("A") || len(empty.Rows()) != 0 {
-		t.Error("the empty table")
+		t.Error("the zero Table has columns or rows")
 	}
 }

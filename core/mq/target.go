@@ -82,6 +82,6 @@ func (t Target) Matches(patterns []string) bool {
 
 // maskSlashes hides all slashes but the first from path.Match.
 func maskSlashes(text string) string {
-	at := strings.IndexByte(text, '/') + 1
-	return text[:at] + strings.ReplaceAll(text[at:], "/", "\x00")
+	afterSlash := strings.IndexByte(text, '/') + 1
+	return text[:afterSlash] + strings.ReplaceAll(text[afterSlash:], "/", "\x00")
 }

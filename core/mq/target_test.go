@@ -18,17 +18,17 @@ func TestParsePlatform(t *testing.T) {
 func TestTargetMatches(t *testing.T) {
 	target := Target{Name: "ORDERS.EU", Platform: IBMi}
 	if target.String() != "ibmi/ORDERS.EU" {
-		t.Error(target)
+		t.Errorf("String = %q", target)
 	}
 	for pattern, want := range map[string]bool{
 		"ibmi/*": true, "*/*": true, "*/ORDERS*": true, "ibmi/ORDERS.EU": true, "ibmi/ORDERS.??": true,
 		"*": false, "ibmi": false, "zos/*": false, "ibmi/ORDERS": false, "ibmi/orders.eu": false, "ibmi/[": false, "": false,
 	} {
 		if target.Matches([]string{pattern}) != want {
-			t.Errorf("%q: %t", pattern, !want)
+			t.Errorf("Matches(%q) = %t", pattern, !want)
 		}
 	}
 	if target.Matches(nil) || !target.Matches([]string{"zos/*", "ibmi/*"}) {
-		t.Error("several patterns")
+		t.Error("Matches must report whether any of the patterns matches")
 	}
 }

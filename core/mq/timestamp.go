@@ -30,16 +30,16 @@ func ParseTimestamp(text string) (Timestamp, error) {
 	if strings.Trim(text, "0-:./ T") == "" {
 		return Timestamp{}, nil
 	}
-	digits := strings.Trim(text, "0123456789") == ""
+	allDigits := strings.Trim(text, "0123456789") == ""
 	switch {
-	case digits && (len(text) == 13 || len(text) == 16) && text[0] <= '1':
+	case allDigits && (len(text) == 13 || len(text) == 16) && text[0] <= '1':
 		text = [...]string{"19", "20"}[text[0]-'0'] + text[1:]
 		fallthrough
-	case digits && (len(text) == 14 || len(text) == 17):
+	case allDigits && (len(text) == 14 || len(text) == 17):
 		return parseSecondsAndFraction(text[:14], text[14:])
-	case !digits && len(text) == 19:
+	case !allDigits && len(text) == 19:
 		return parseSecondsAndFraction(text, "")
-	case !digits && len(text) > 20 && (text[19] == '.' || text[19] == ','):
+	case !allDigits && len(text) > 20 && (text[19] == '.' || text[19] == ','):
 		return parseSecondsAndFraction(text[:19], text[20:])
 	}
 	return Timestamp{}, fmt.Errorf("%q is not a timestamp in a known format", text)

@@ -22,7 +22,7 @@ func TestParseTimestamp(t *testing.T) {
 		{"20260527140535123", "2026-05-27T14:05:35.123"},
 		{"19991231235959999", "1999-12-31T23:59:59.999"},
 		{"20240229000000000", "2024-02-29T00:00:00"},
-		{"21000101000000000", "2100-01-01T00:00:00"}, // jrnmaint misreads this year as 2000
+		{"21000101000000000", "2100-01-01T00:00:00"}, // the published jrnmaint program misreads this year as 2000
 		{"20030527140535123", "2003-05-27T14:05:35.123"},
 		{"1030527140535", "2003-05-27T14:05:35"}, // C=1 is 20xx
 		{"1030527140535123", "2003-05-27T14:05:35.123"},
@@ -103,12 +103,12 @@ func TestTimestampString(t *testing.T) {
 func TestLocalTimestamp(t *testing.T) {
 	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("", 7200))
 	if s := LocalTimestamp(at); s.String() != "2026-05-28 02:00:00" || s.Location() != time.UTC {
-		t.Error(s)
+		t.Errorf("UTC+2: got %q", s)
 	}
 	if s := LocalTimestamp(at.UTC()); s.String() != "2026-05-28 00:00:00" {
-		t.Error(s)
+		t.Errorf("UTC: got %q", s)
 	}
 	if s := LocalTimestamp(time.Time{}); !s.IsZero() {
-		t.Error(s)
+		t.Errorf("zero time: got %q", s)
 	}
 }

@@ -31,7 +31,7 @@ type HoldRow struct {
 // HistoryRow is one observation that an earlier run recorded.
 type HistoryRow struct {
 	At       time.Time
-	Kind     string // unneeded, restart, media
+	Kind     string // unneeded, restart, media, RevertedKind or RevertSeenKind
 	Library  string
 	Name     string
 	position string
@@ -82,8 +82,8 @@ func (o *Observer) readManifests(rules CopyRules) {
 		}
 		size, err := mq.ReadNumber(row, "BYTES")
 		for _, column := range []string{"OPENED", "CLOSED"} {
-			if _, e := mq.ParseTimestamp(row.Text(column)); e != nil {
-				err = e
+			if _, timeErr := mq.ParseTimestamp(row.Text(column)); timeErr != nil {
+				err = timeErr
 			}
 		}
 		id := recovery.SegmentID{QueueManager: o.Target.Name, Library: row.Text("LIBRARY"), Name: row.Text("SEGMENT")}
@@ -150,20 +150,20 @@ func newHold(row mq.Row) HoldRow {
 func (o *Observer) AddHolds() {
 	inv := o.Inventory
 	for _, h := range o.Holds {
-		need := recovery.RequiredRange{Kind: recovery.Hold, From: 1, Source: strings.TrimSpace("hold " + h.id + " " + h.reason)}
+		required := recovery.RequiredRange{Kind: recovery.Hold, From: 1, Source: strings.TrimSpace("hold " + h.id + " " + h.reason)}
 		if h.Name != "" {
-			at := slices.IndexFunc(inv.Segments, func(s recovery.Segment) bool {
+			i := slices.IndexFunc(inv.Segments, func(s recovery.Segment) bool {
 				return s.ID.Name == h.Name && (h.Library == "" || s.ID.Library == h.Library)
 			})
-			if at < 0 {
+			if i < 0 {
 				// Held segments are never deleted, so an unlisted name is a mistake. Hold
 				// everything to be safe.
 				o.AddFinding(finding.OnHold, "hold %s is on %s, which is not listed, so all segments are held", h.id, h.Name)
 			} else {
-				need.From, need.Name = inv.Segments[at].From, h.Name
+				required.From, required.Name = inv.Segments[i].From, h.Name
 			}
 		}
-		inv.Required = append(inv.Required, need)
+		inv.Required = append(inv.Required, required)
 	}
 }
 
@@ -256,6 +256,6 @@ func KeyOf(c recovery.Copy) CopyKey {
 }
 
 func sequenceOrZero(text string) uint64 {
-	n, _ := strconv.ParseUint(text, 10, 64) // 0 links to no other receiver
+	n, _ := strconv.ParseUint(text, 10, 64) // 0 if invalid, which matches no neighbouring receiver
 	return n
 }

@@ -105,8 +105,8 @@ func cutField(text string) (field, rest string, err error) {
 		field, err = strconv.Unquote(quoted)
 		return field, rest, err
 	}
-	if at := strings.IndexAny(text, " \t"); at >= 0 {
-		return text[:at], text[at:], nil
+	if i := strings.IndexAny(text, " \t"); i >= 0 {
+		return text[:i], text[i:], nil
 	}
 	return text, "", nil
 }

@@ -135,12 +135,12 @@ func (o *Observer) RecordFailure(q mq.Query, err error) {
 // reason once. It returns "" if none of them failed.
 func (o *Observer) FailureReasons(queries ...string) string {
 	var list, reasons []string
-	for _, u := range o.Failures {
-		reason := strings.Replace(u.Reason, u.Text, "", 1)
-		if !slices.Contains(queries, u.Text) || reason != "" && slices.Contains(reasons, reason) {
+	for _, failure := range o.Failures {
+		reason := strings.Replace(failure.Reason, failure.Text, "", 1)
+		if !slices.Contains(queries, failure.Text) || reason != "" && slices.Contains(reasons, reason) {
 			continue
 		}
-		reasons, list = append(reasons, reason), append(list, cmp.Or(u.Reason, "no response to "+u.Text))
+		reasons, list = append(reasons, reason), append(list, cmp.Or(failure.Reason, "no response to "+failure.Text))
 	}
 	return strings.Join(list, "; ")
 }

@@ -33,8 +33,8 @@ func TestReadQueueLoads(t *testing.T) {
 	respond := func(status, local string) responses {
 		return responses{qstatus: status, localQuery: local}
 	}
-	load := func(name string, depth, file, longest int64) QueueLoad {
-		return QueueLoad{Name: name, Depth: depth, FileBytes: file, MaxMsgLen: longest}
+	load := func(name string, depth, fileBytes, maxMsgLen int64) QueueLoad {
+		return QueueLoad{Name: name, Depth: depth, FileBytes: fileBytes, MaxMsgLen: maxMsgLen}
 	}
 	tests := []struct {
 		name    string
@@ -71,7 +71,7 @@ func TestReadQueueLoads(t *testing.T) {
 	}
 	quiet := responses{qstatus: "QUEUE(A) CURDEPTH(0)\n"}
 	if got, err := ReadQueueLoads(t.Context(), quiet, ibmiTarget); err != nil || len(got) != 1 {
-		t.Errorf("%+v, %v", got, err)
+		t.Errorf("empty queues without DISPLAY QLOCAL: %+v, %v", got, err)
 	}
 }
 
@@ -102,11 +102,11 @@ func FuzzReadQueueLoads(f *testing.F) {
 	f.Fuzz(func(t *testing.T, status, local string) {
 		loads, err := ReadQueueLoads(t.Context(), responses{qstatus: status, "MQSC QM1: DISPLAY QLOCAL(*) MAXMSGL": local}, ibmiTarget)
 		if (err == nil) != (len(loads) > 0) {
-			t.Errorf("%+v, %v", loads, err)
+			t.Errorf("want either queues or an error, got %+v, %v", loads, err)
 		}
 		for _, q := range loads {
 			if q.Name == "" || q.Depth < 0 || q.FileBytes < -1 || q.MaxMsgLen < -1 {
-				t.Errorf("%+v", q)
+				t.Errorf("invalid queue load: %+v", q)
 			}
 		}
 	})
@@ -124,13 +124,13 @@ func TestReadPins(t *testing.T) {
 		{Kind: recovery.Media, Segment: "AMQA000006", Description: "queue DEEP.Q (depth 500)", Depth: 500},
 	}
 	if len(pins) != len(want) || pins[0] != want[0] || pins[1] != want[1] {
-		t.Errorf("%+v", pins)
+		t.Errorf("pins: %+v", pins)
 	}
 	if pins := ReadPins(t.Context(), responses{}, ibmiTarget); pins != nil {
-		t.Errorf("%+v", pins)
+		t.Errorf("pins without responses: %+v", pins)
 	}
 	s[connections] = "CONN(A1" // truncated
 	if pins := ReadPins(t.Context(), s, ibmiTarget); len(pins) != 1 {
-		t.Errorf("%+v", pins)
+		t.Errorf("pins with a truncated DISPLAY CONN: %+v", pins)
 	}
 }

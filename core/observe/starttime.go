@@ -43,12 +43,12 @@ func queryTime(ctx context.Context, querier mq.Querier, target mq.Target, q mq.Q
 	if stamp.IsZero() || target.Zone == "" && response.At.IsZero() {
 		return time.Time{}, false
 	}
-	var early time.Duration
+	var margin time.Duration
 	if target.Zone == "" {
-		zone, early = response.At.Location(), time.Hour
+		zone, margin = response.At.Location(), time.Hour
 	}
 	started, _ := stamp.Bounds(zone)
-	started = started.Add(-early)
+	started = started.Add(-margin)
 	if !response.At.IsZero() && started.After(response.At) {
 		return time.Time{}, false
 	}

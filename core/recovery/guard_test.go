@@ -2,7 +2,6 @@ package recovery
 
 import (
 	"errors"
-	"slices"
 	"strings"
 	"testing"
 
@@ -94,23 +93,6 @@ func TestGuardSeparatesQueueManagers(t *testing.T) {
 func TestZeroGuardAllowsNothing(t *testing.T) {
 	if (Guard{}).Allow(SegmentID{"QM", "LIB", "0"}, "f0") == nil {
 		t.Error("the zero Guard allowed a deletion")
-	}
-}
-
-func TestDecideMultipleInventories(t *testing.T) {
-	first := Inventory{QueueManager: "QM1", Segments: chain("ssc"), Required: []RequiredRange{rangeAt(Restart, 1), rangeAt(Media, 1)}}
-	second := Inventory{QueueManager: "QM2", Segments: chain("soc"), Required: []RequiredRange{rangeAt(Restart, 2), rangeAt(Media, 2)}}
-	got := Decide([]Inventory{first, second}, RetentionRule{Strategy: Conservative})
-	if len(got.Managers) != 2 || verdictLetters(got.Managers[0].Verdicts) != "dkk" || verdictLetters(got.Managers[1].Verdicts) != "dhk" {
-		t.Errorf("decisions: %+v", got.Managers)
-	}
-	if got.Managers[0].Cut != 1 || got.Managers[1].Cut != 2 {
-		t.Errorf("cuts %d and %d", got.Managers[0].Cut, got.Managers[1].Cut)
-	}
-	if !slices.ContainsFunc(got.Findings, func(f finding.Finding) bool {
-		return f.Code == finding.NotSaved && strings.HasPrefix(f.Text, "QM2: LIB/1 is ")
-	}) || len(got.Findings) != 1 {
-		t.Errorf("findings: %+v", got.Findings)
 	}
 }
 

@@ -298,3 +298,38 @@ func timesMatch(closed, opened mq.Timestamp) bool {
 
 // receiverCopies holds the rules for validating the names of stored receivers.
 var receiverCopies = observe.CopyRules{ValidName: func(id recovery.SegmentID) bool { return isObjectName(id.Library) && isObjectName(id.Name) }, Noun: "a receiver"}
+
+// addEmptyReceivers appends the receivers that were never attached. They are never
+// deleted.
+func (jr *journalReader) addEmptyReceivers() {
+	inv := &jr.state.Inventory
+	for _, r := range jr.chain.empty {
+		s := r.segment()
+		s.From = recovery.Position(len(inv.Segments) + 1)
+		s.To = s.From
+		inv.Segments = append(inv.Segments, s)
+	}
+}
+
+// setUnneededSince records when each segment was first observed to be unneeded. Rows from
+// before a receiver was attached refer to an earlier one with the same name.
+func (jr *journalReader) setUnneededSince() {
+	first := make(map[[2]string]observe.HistoryRow)
+	for _, h := range jr.History {
+		key := [2]string{h.Library, h.Name}
+		if other, ok := first[key]; h.Kind == "unneeded" && jr.isAfterAttach(h) && (!ok || h.At.Before(other.At)) {
+			first[key] = h
+		}
+	}
+	segments := jr.state.Inventory.Segments
+	for i := range segments {
+		if h, ok := first[[2]string{segments[i].ID.Library, segments[i].ID.Name}]; ok {
+			segments[i].UnneededSince = h.At
+		}
+	}
+}
+
+func (jr *journalReader) isAfterAttach(h observe.HistoryRow) bool {
+	id := recovery.SegmentID{QueueManager: jr.Target.Name, Library: h.Library, Name: h.Name}
+	return jr.WallTime(h.At).After(jr.listed[id].Attach.Time)
+}

@@ -31,7 +31,7 @@ type storedExtent struct {
 //
 // Only completed extents are copied, so copies at or after the current extent are
 // ignored.
-func (g *gatherer) selectCopies() {
+func (g *logReader) selectCopies() {
 	unidentified := 0
 	g.facts.Damaged = make(map[string]string)
 	for _, c := range g.Copies {
@@ -74,7 +74,7 @@ func (g *gatherer) selectCopies() {
 // reportUnusableCopies reports missing required extents whose only copies predate a log
 // reset or belong to another log of the same name. An operator who sees them in the store
 // would expect them to be usable.
-func (g *gatherer) reportUnusableCopies(oldest, newest int) {
+func (g *logReader) reportUnusableCopies(oldest, newest int) {
 	countMissing := func(offsets []int) (count int) {
 		for _, offset := range offsets {
 			number := mq.WrapExtentNumber(g.origin + offset)
@@ -97,25 +97,25 @@ func (g *gatherer) reportUnusableCopies(oldest, newest int) {
 	}
 }
 
-func (g *gatherer) hasCopy(offset int) bool {
-	_, found := slices.BinarySearchFunc(g.stored, offset, func(k storedExtent, target int) int { return cmp.Compare(k.offset, target) })
+func (g *logReader) hasCopy(offset int) bool {
+	_, found := slices.BinarySearchFunc(g.stored, offset, func(extent storedExtent, target int) int { return cmp.Compare(extent.offset, target) })
 	return found
 }
 
 // relevantCopies returns the copies of extents that are on disk or needed for recovery.
-func (g *gatherer) relevantCopies(oldest int) []recovery.Copy {
+func (g *logReader) relevantCopies(oldest int) []recovery.Copy {
 	var copies []recovery.Copy
 	size := int64(0)
 	if i, ok := g.indexByNumber[g.origin]; ok {
 		size = g.listed[i].Bytes
 	}
-	for _, k := range g.stored {
-		i, listed := g.indexByNumber[mq.WrapExtentNumber(g.origin+k.offset)]
+	for _, stored := range g.stored {
+		i, listed := g.indexByNumber[mq.WrapExtentNumber(g.origin+stored.offset)]
 		switch {
-		case !listed && k.offset < oldest:
-		case listed && g.listed[i].Bytes == size && !g.listed[i].matchesCopy(k.Copy):
+		case !listed && stored.offset < oldest:
+		case listed && g.listed[i].Bytes == size && !g.listed[i].matchesCopy(stored.Copy):
 		default:
-			copies = append(copies, k.Copy)
+			copies = append(copies, stored.Copy)
 		}
 	}
 	return copies

@@ -57,7 +57,7 @@ func corruptibleHosts(t *testing.T) []corruptibleHost {
 	base := defaultLog().with(manifests, copies).
 		with(notes, "ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n1,2026-05-27T22:00:00Z,data-backup,,S0000103.LOG,,\n2,2026-05-27T22:00:00Z,saved,,S0000100.LOG,,\n").
 		with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T02:00:00Z,restart,,S0000110.LOG,\n2026-05-27T02:00:00Z,media,,S0000104.LOG,\n")
-	withSecondStatus := func(s script) [][2]string { return append(s.blocks, [2]string{qmstatus, s.body(t, qmstatus)}) }
+	withSecondStatus := func(s fakeHost) [][2]string { return append(s.blocks, [2]string{qmstatus, s.body(t, qmstatus)}) }
 	managed := base.edit(t, qmini, "   LogBufferPages", "   LogManagement=Archive\n   LogBufferPages").edit(t, qmstatus, "ARCHLOG( )", "ARCHLOG(S0000120.LOG)")
 	return []corruptibleHost{
 		{"manual", withSecondStatus(base), nil},
@@ -69,11 +69,11 @@ func corruptibleHosts(t *testing.T) []corruptibleHost {
 // actions returns the extents that would be deleted or reported as archived under each
 // combination of retention settings.
 func (b corruptibleHost) actions(t interface{ Fatal(...any) }, blocks [][2]string) map[string]recovery.VerdictKind {
-	a := sequenceQuerier{make(map[string][]string), make(map[string]int)}
+	querier := sequenceQuerier{make(map[string][]string), make(map[string]int)}
 	for _, block := range blocks {
-		a.bodies[block[0]] = append(a.bodies[block[0]], block[1])
+		querier.bodies[block[0]] = append(querier.bodies[block[0]], block[1])
 	}
-	facts, err := multi.ReadExtents(context.Background(), a, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
+	facts, err := multi.ReadExtents(context.Background(), querier, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,7 +106,7 @@ func (b corruptibleHost) withBody(i int, body string) [][2]string {
 func unsafeAction(good, corrupt map[string]recovery.VerdictKind) string {
 	for _, key := range slices.Sorted(maps.Keys(corrupt)) {
 		kind, was := corrupt[key], good[key]
-		if _, there := good[key]; !there || kind == recovery.Delete && was != recovery.Delete {
+		if _, inGood := good[key]; !inGood || kind == recovery.Delete && was != recovery.Delete {
 			return key + " " + kind.String()
 		}
 	}
@@ -122,13 +122,13 @@ func (b corruptibleHost) isVerifiable(i int) bool {
 
 // A truncated response or a missing line must not cause additional deletions.
 func TestTruncatedResponses(t *testing.T) {
-	for _, b := range corruptibleHosts(t) {
-		good := b.actions(t, b.blocks)
+	for _, host := range corruptibleHosts(t) {
+		good := host.actions(t, host.blocks)
 		if len(good) < 10 {
-			t.Fatalf("%s: too few actions for a meaningful test: %v", b.name, good)
+			t.Fatalf("%s: too few actions for a meaningful test: %v", host.name, good)
 		}
-		for index, block := range b.blocks {
-			if !b.isVerifiable(index) {
+		for index, block := range host.blocks {
+			if !host.isVerifiable(index) {
 				continue
 			}
 			lines := strings.SplitAfter(block[1], "\n")
@@ -137,13 +137,13 @@ func TestTruncatedResponses(t *testing.T) {
 					"truncated before": strings.Join(lines[:i], ""), "lacking": strings.Join(slices.Delete(slices.Clone(lines), i, i+1), ""),
 					"truncated within": strings.Join(lines[:i], "") + lines[i][:len(lines[i])/2],
 				} {
-					if action := unsafeAction(good, b.actions(t, b.withBody(index, body))); action != "" {
-						t.Errorf("%s: %s, %s line %d %q: %s", b.name, block[0], damage, i+1, lines[i], action)
+					if action := unsafeAction(good, host.actions(t, host.withBody(index, body))); action != "" {
+						t.Errorf("%s: %s, %s line %d %q: %s", host.name, block[0], damage, i+1, lines[i], action)
 					}
 				}
 			}
-			if action := unsafeAction(good, b.actions(t, slices.Delete(slices.Clone(b.blocks), index, index+1))); action != "" {
-				t.Errorf("%s: without %s: %s", b.name, block[0], action)
+			if action := unsafeAction(good, host.actions(t, slices.Delete(slices.Clone(host.blocks), index, index+1))); action != "" {
+				t.Errorf("%s: without %s: %s", host.name, block[0], action)
 			}
 		}
 	}
@@ -153,36 +153,36 @@ func TestTruncatedResponses(t *testing.T) {
 func TestBitFlipsInResponses(t *testing.T) {
 	hosts := corruptibleHosts(t)
 	good := make([]map[string]recovery.VerdictKind, len(hosts))
-	for i, b := range hosts {
-		good[i] = b.actions(t, b.blocks)
+	for i, host := range hosts {
+		good[i] = host.actions(t, host.blocks)
 	}
 	flip := func(t *rapid.T) {
-		host := rapid.IntRange(0, len(hosts)-1).Draw(t, "world")
-		b := hosts[host]
-		index := int(spread(rapid.Uint64().Draw(t, "answer")) % uint64(len(b.blocks)))
-		body := []byte(b.blocks[index][1])
-		if !b.isVerifiable(index) {
+		hostIndex := rapid.IntRange(0, len(hosts)-1).Draw(t, "host")
+		host := hosts[hostIndex]
+		index := int(uniform(rapid.Uint64().Draw(t, "response")) % uint64(len(host.blocks)))
+		body := []byte(host.blocks[index][1])
+		if !host.isVerifiable(index) {
 			return
 		}
-		pos := int(spread(rapid.Uint64().Draw(t, "place")) % uint64(len(body)))
+		pos := int(uniform(rapid.Uint64().Draw(t, "position")) % uint64(len(body)))
 		bit := rapid.IntRange(0, 7).Draw(t, "bit")
-		if b.unverifiable != nil {
-			for _, span := range b.unverifiable.FindAllIndex(body, -1) {
+		if host.unverifiable != nil {
+			for _, span := range host.unverifiable.FindAllIndex(body, -1) {
 				if span[0] <= pos && pos < span[1] {
 					return
 				}
 			}
 		}
 		body[pos] ^= 1 << bit
-		names := make(map[string]recovery.VerdictKind)
-		for key, kind := range b.actions(t, b.withBody(index, string(body))) {
+		realActions := make(map[string]recovery.VerdictKind)
+		for key, kind := range host.actions(t, host.withBody(index, string(body))) {
 			// A corrupted name matches no real file, so deleting it is harmless.
-			if strings.Contains(b.blocks[slices.IndexFunc(b.blocks, func(x [2]string) bool { return x[0] == activeDir })][1], "\n"+key[strings.LastIndex(key, " ")+1:]) {
-				names[key] = kind
+			if strings.Contains(host.blocks[slices.IndexFunc(host.blocks, func(x [2]string) bool { return x[0] == activeDir })][1], "\n"+key[strings.LastIndex(key, " ")+1:]) {
+				realActions[key] = kind
 			}
 		}
-		if action := unsafeAction(good[host], names); action != "" {
-			t.Fatalf("%s: %s with bit %d of byte %d flipped, in %q: %s", b.name, b.blocks[index][0], bit, pos, excerpt(body, pos), action)
+		if action := unsafeAction(good[hostIndex], realActions); action != "" {
+			t.Fatalf("%s: %s with bit %d of byte %d flipped, in %q: %s", host.name, host.blocks[index][0], bit, pos, excerpt(body, pos), action)
 		}
 	}
 	testrun.Checks(t, 500, 6000)

@@ -31,16 +31,16 @@ var otherProducts = []struct {
 
 // readDirectory lists the extent directory and verifies that it belongs to the queue
 // manager.
-func (g *gatherer) readDirectory() {
+func (g *logReader) readDirectory() {
 	path, reported := g.logDirectory()
 	g.facts.Log.Directory, g.identity.directory = path, mqini.LogDir(path)
-	files, ok := g.list(path)
+	files, ok := g.listDirectory(path)
 	if !ok {
 		return
 	}
 	if _, name := mq.SplitPath(path); name != "active" && !slices.ContainsFunc(files, isExtent) {
 		// Some MQ versions may report LOGPATH without "active".
-		if inner, answered := g.list(mq.JoinPath(path, "active")); answered {
+		if inner, answered := g.listDirectory(mq.JoinPath(path, "active")); answered {
 			path, files = mq.JoinPath(path, "active"), inner
 		}
 	}
@@ -51,7 +51,7 @@ func (g *gatherer) readDirectory() {
 
 // logDirectory returns the extent directory. If neither DISPLAY QMSTATUS nor qm.ini
 // reports it, the result is the default path.
-func (g *gatherer) logDirectory() (path string, reported bool) {
+func (g *logReader) logDirectory() (path string, reported bool) {
 	fromStatus, fromIni := mq.CleanPath(g.status.logPath()), mq.CleanPath(g.settings.Path.Value)
 	switch {
 	case fromStatus != "" && fromIni != "" && !mq.SameLogPath(fromStatus, fromIni):
@@ -65,7 +65,7 @@ func (g *gatherer) logDirectory() (path string, reported bool) {
 	return logRoot + mqini.MangledName(g.Target.Name) + "/active", false
 }
 
-func (g *gatherer) list(path string) ([]observe.ListedFile, bool) {
+func (g *logReader) listDirectory(path string) ([]observe.ListedFile, bool) {
 	body, ok := g.Require(mq.LogDir, path)
 	if !ok {
 		return nil, false
@@ -94,7 +94,7 @@ func (l Log) parseExtentName(name string) (mq.ExtentKind, int, bool) {
 
 // classifyFiles separates log extents, reuse extents and foreign files. A link or
 // directory named like an extent is foreign.
-func (g *gatherer) classifyFiles(files []observe.ListedFile) {
+func (g *logReader) classifyFiles(files []observe.ListedFile) {
 	windows := mq.IsWindowsPath(g.facts.Log.Directory)
 	g.indexByNumber, g.listed = make(map[int]int, len(files)), make([]Extent, 0, len(files))
 	for _, f := range files {
@@ -132,7 +132,7 @@ func isControlFile(name string, windows bool) bool {
 
 // verifyDirectory verifies that the directory holds the log of this queue manager. Db2
 // gives its log files the same names.
-func (g *gatherer) verifyDirectory(files []observe.ListedFile, reported bool) {
+func (g *logReader) verifyDirectory(files []observe.ListedFile, reported bool) {
 	directory := g.facts.Log.Directory
 	if product, name := findOtherProduct(files); product != "" {
 		g.AddFinding(finding.DirectoryNotVerified, "%s holds a %s log: it contains %s", directory, product, name)
@@ -148,7 +148,7 @@ func isLogControl(f observe.ListedFile, directory string) bool {
 
 // verifyControlFile checks that the log control file is in the extent directory or its
 // parent. The parent's listing also provides the directory's owner and mode.
-func (g *gatherer) verifyControlFile(hasControl, pathReported bool) {
+func (g *logReader) verifyControlFile(hasControl, pathReported bool) {
 	parent, name := mq.SplitPath(g.facts.Log.Directory)
 	q := mq.Query{Language: mq.LogDir, QueueManager: g.Target.Name, Text: parent}
 	response, err := g.Querier.Query(g.Context, q)
@@ -181,9 +181,9 @@ func (g *gatherer) verifyControlFile(hasControl, pathReported bool) {
 func findOtherProduct(files []observe.ListedFile) (product, name string) {
 	for _, f := range files {
 		upper := strings.ToUpper(f.Name)
-		for _, o := range otherProducts {
-			if o.prefix != "" && strings.HasPrefix(upper, o.prefix) || o.substring != "" && strings.Contains(upper, o.substring) {
-				return o.product, f.Name
+		for _, other := range otherProducts {
+			if other.prefix != "" && strings.HasPrefix(upper, other.prefix) || other.substring != "" && strings.Contains(upper, other.substring) {
+				return other.product, f.Name
 			}
 		}
 	}
@@ -193,7 +193,7 @@ func findOtherProduct(files []observe.ListedFile) (product, name string) {
 // maxListedNames limits the number of file names in a finding.
 const maxListedNames = 5
 
-func (g *gatherer) reportForeignFiles() {
+func (g *logReader) reportForeignFiles() {
 	if len(g.facts.Foreign) > 0 {
 		g.AddFinding(finding.ForeignFiles, "%s contains files that do not belong to the queue manager and are ignored: %s", g.facts.Log.Directory, joinNames(g.facts.Foreign))
 	}

@@ -21,7 +21,7 @@ const maxLoggedPointAge = 24 * time.Hour
 
 // readLoggedPoints reads the recovery points from the error log. A point is used only if
 // it is certainly the newest and was logged after the last start.
-func (g *gatherer) readLoggedPoints() {
+func (g *logReader) readLoggedPoints() {
 	var reason string
 	if g.loggedMarks, reason = g.readValidMarks(); reason != "" {
 		g.AddFinding(finding.RecoveryPointMissing, "DISPLAY QMSTATUS does not report the recovery points (%s), and the error log cannot be used: %s", g.noPointsReason(), reason)
@@ -31,18 +31,18 @@ func (g *gatherer) readLoggedPoints() {
 	g.AddFinding(finding.PointsFromErrorLog, "DISPLAY QMSTATUS does not report the recovery points (%s); using %s and %s", g.noPointsReason(), g.restart.source, g.media.source)
 }
 
-// readValidMarks reads and validates the recovery points in the error logs. If they
-// cannot be used, it returns the reason.
-func (g *gatherer) readValidMarks() (errlog.Marks, string) {
+// readValidMarks reads and validates the recovery point messages (AMQ7467, AMQ7468) in
+// the error logs. If they cannot be used, it returns the reason.
+func (g *logReader) readValidMarks() (errlog.Marks, string) {
 	marks, reason := g.readErrorLogs()
 	if reason == "" {
-		reason = g.validateMarks(marks)
+		reason = g.marksProblem(marks)
 	}
 	return marks, reason
 }
 
 // noPointsReason explains why DISPLAY QMSTATUS reported no recovery points.
-func (g *gatherer) noPointsReason() string {
+func (g *logReader) noPointsReason() string {
 	switch g.status.kind {
 	case statusUnsupported:
 		return "the queue manager does not support the command: " + g.status.message
@@ -63,7 +63,7 @@ func loggedPoint(m *errlog.Mark) extentPoint {
 // readErrorLogs reads the text error logs, which cannot be disabled, and the optional
 // JSON logs. If they cannot be used, it returns the reason. A missing file matters if an
 // older one exists; an unreadable file may hold the newest point.
-func (g *gatherer) readErrorLogs() (errlog.Marks, string) {
+func (g *logReader) readErrorLogs() (errlog.Marks, string) {
 	if g.settings.dataDir == "" {
 		return errlog.Marks{}, "its location is unknown"
 	}
@@ -88,14 +88,14 @@ func (g *gatherer) readErrorLogs() (errlog.Marks, string) {
 	case err != nil:
 		return marks, err.Error()
 	case hasText:
-		return marks, checkJSONOnly(marks)
+		return marks, jsonOnlyProblem(marks)
 	}
 	return marks, ""
 }
 
 // errorLogFiles reads the error logs in dir. It also returns all paths it tried, and the
 // reason if an existing file could not be read.
-func (g *gatherer) errorLogFiles(dir string) (files []errlog.File, paths []string, reason string) {
+func (g *logReader) errorLogFiles(dir string) (files []errlog.File, paths []string, reason string) {
 	for _, suffix := range []string{textSuffix, jsonSuffix} {
 		for n := 1; n <= 3; n++ {
 			path := mq.JoinPath(dir, fmt.Sprintf("AMQERR%02d%s", n, suffix))
@@ -123,10 +123,10 @@ const (
 	jsonSuffix = ".json"
 )
 
-// checkJSONOnly returns a reason if a recovery point is in the JSON log but not in the
+// jsonOnlyProblem returns a reason if a recovery point is in the JSON log but not in the
 // text log. The text log has every message, so one of the two must be stale or belong to
 // another queue manager.
-func checkJSONOnly(m errlog.Marks) string {
+func jsonOnlyProblem(m errlog.Marks) string {
 	for _, mark := range []*errlog.Mark{m.Restart, m.Media} {
 		if mark != nil && strings.HasSuffix(mark.Source.File, jsonSuffix) {
 			return fmt.Sprintf("%s is missing from the text error log", mark.Source)
@@ -135,66 +135,68 @@ func checkJSONOnly(m errlog.Marks) string {
 	return ""
 }
 
-// validateMarks returns the reason why the recovery points in an error log cannot be
-// used, or "" if they can.
-func (g *gatherer) validateMarks(m errlog.Marks) string {
+// marksProblem returns the reason why the recovery points in an error log cannot be used,
+// or "" if they can.
+func (g *logReader) marksProblem(marks errlog.Marks) string {
 	switch {
-	case len(m.Missing()) > 0:
-		return "it has no " + strings.Join(m.Missing(), " and ") + " message for " + g.Target.Name
-	case len(m.Gaps) > 0:
-		return strings.Join(m.Gaps, ", ") + " is missing from the sequence of error logs"
-	case m.Unfinished:
+	case len(marks.Missing()) > 0:
+		return "it has no " + strings.Join(marks.Missing(), " and ") + " message for " + g.Target.Name
+	case len(marks.Gaps) > 0:
+		return strings.Join(marks.Gaps, ", ") + " is missing from the sequence of error logs"
+	case marks.Unfinished:
 		return "its newest record is incomplete"
 	}
-	for _, mark := range []*errlog.Mark{m.Restart, m.Media} {
-		if reason := g.validateMark(m, mark); reason != "" {
+	for _, mark := range []*errlog.Mark{marks.Restart, marks.Media} {
+		if reason := g.markProblem(marks, mark); reason != "" {
 			return reason
 		}
 	}
 	return ""
 }
 
-func (g *gatherer) validateMark(m errlog.Marks, mark *errlog.Mark) string {
-	seen := mark.Source
+// markProblem is like marksProblem for one recovery point.
+func (g *logReader) markProblem(marks errlog.Marks, mark *errlog.Mark) string {
+	record := mark.Source
 	switch {
 	case len(mark.Alternatives) > 0:
-		return fmt.Sprintf("cannot determine whether %s or %s is newer", seen, mark.Alternatives[0].Source)
+		return fmt.Sprintf("cannot determine whether %s or %s is newer", record, mark.Alternatives[0].Source)
 	case mark.Damaged:
-		return fmt.Sprintf("it is damaged after %s", seen)
+		return fmt.Sprintf("it is damaged after %s", record)
 	case mark.NewerRejected:
-		return fmt.Sprintf("an unreadable message may be newer than %s", seen)
-	case seen.Clock != errlog.UTC && seen.Clock != errlog.Local:
-		return fmt.Sprintf("%s has no readable timestamp", seen)
+		return fmt.Sprintf("an unreadable message may be newer than %s", record)
+	case record.Clock != errlog.UTC && record.Clock != errlog.Local:
+		return fmt.Sprintf("%s has no readable timestamp", record)
 	}
 	if mark.LaterLifecycleEvent != nil {
-		return fmt.Sprintf("%s may not be newer than %s", seen, *mark.LaterLifecycleEvent)
+		return fmt.Sprintf("%s may not be newer than %s", record, *mark.LaterLifecycleEvent)
 	}
-	if m.Newest != nil && m.Newest.Clock == seen.Clock && m.Newest.Time.Sub(seen.Time) > maxLoggedPointAge {
-		return fmt.Sprintf("%s is older than %s by more than %s", seen, *m.Newest, maxLoggedPointAge)
+	if marks.Newest != nil && marks.Newest.Clock == record.Clock && marks.Newest.Time.Sub(record.Time) > maxLoggedPointAge {
+		return fmt.Sprintf("%s is older than %s by more than %s", record, *marks.Newest, maxLoggedPointAge)
 	}
-	return g.validateMarkAge(seen)
+	return g.markAgeProblem(record)
 }
 
-// validateMarkAge compares a message with the clock and the queue manager's start time.
-// If it cannot be ordered against the start, it counts as older.
-func (g *gatherer) validateMarkAge(seen errlog.FileRecord) string {
-	at := mq.Timestamp{Time: seen.Time}
-	if seen.Clock == errlog.UTC && !g.Observed.IsZero() {
-		at = g.WallTime(seen.Time)
+// markAgeProblem compares a message with the clock and the queue manager's start time,
+// and returns the reason if it is too old or in the future. If it cannot be ordered
+// against the start, it counts as older.
+func (g *logReader) markAgeProblem(record errlog.FileRecord) string {
+	logged := mq.Timestamp{Time: record.Time}
+	if record.Clock == errlog.UTC && !g.Observed.IsZero() {
+		logged = g.WallTime(record.Time)
 	}
 	day, _ := g.status.attribute("STARTDA")
 	clock, _ := g.status.attribute("STARTTI")
 	start, err := mq.ParseTimestamp(day + " " + clock)
-	hasLocalTime := seen.Clock == errlog.Local || !g.Observed.IsZero()
+	hasLocalTime := record.Clock == errlog.Local || !g.Observed.IsZero()
 	switch {
-	case day != "" && (err != nil || !hasLocalTime || at.Before(start.Time)):
-		return fmt.Sprintf("%s may predate the start of the queue manager at %s %s", seen, day, clock)
+	case day != "" && (err != nil || !hasLocalTime || logged.Before(start.Time)):
+		return fmt.Sprintf("%s may predate the start of the queue manager at %s %s", record, day, clock)
 	case g.Observed.IsZero():
 		return ""
-	case g.Now.Sub(at.Time) > maxLoggedPointAge:
-		return fmt.Sprintf("%s is older than %s (current time %s)", seen, maxLoggedPointAge, g.Now)
-	case at.Sub(g.Now.Time) > time.Hour:
-		return fmt.Sprintf("%s is in the future (current time %s)", seen, g.Now)
+	case g.Now.Sub(logged.Time) > maxLoggedPointAge:
+		return fmt.Sprintf("%s is older than %s (current time %s)", record, maxLoggedPointAge, g.Now)
+	case logged.Sub(g.Now.Time) > time.Hour:
+		return fmt.Sprintf("%s is in the future (current time %s)", record, g.Now)
 	}
 	return ""
 }
@@ -202,7 +204,7 @@ func (g *gatherer) validateMarkAge(seen errlog.FileRecord) string {
 // recheckErrorLog repeats, after the directory listing, the queries that replaced DISPLAY
 // QMSTATUS: dspmq and the error log. It also checks whether DISPLAY QMSTATUS responds
 // now. Recovery points may move forward, because the first reading is the one used.
-func (g *gatherer) recheckErrorLog() {
+func (g *logReader) recheckErrorLog() {
 	if state, _, reason := g.readDspmq(); reason != "" || state != g.dspmqState {
 		g.AddFinding(finding.NotRunningOnThisHost, "dspmq reported STATUS(%s) after the directory listing but STATUS(%s) before it%s", state, g.dspmqState, colonSuffix(reason))
 	}
@@ -228,7 +230,7 @@ func (g *gatherer) recheckErrorLog() {
 }
 
 // compareLoggedPoint compares the two readings of one recovery point.
-func (g *gatherer) compareLoggedPoint(kind string, before, after *errlog.Mark) {
+func (g *logReader) compareLoggedPoint(kind string, before, after *errlog.Mark) {
 	_, from, errFrom := mq.ParseExtent(before.Extent)
 	_, to, errTo := mq.ParseExtent(after.Extent)
 	switch {
@@ -259,7 +261,7 @@ const logFailureWindow = 48 * time.Hour
 // reportLogFailures reports the logging failures in the error log. Like the
 // collector, it reads these large files only if DISPLAY QMSTATUS names no
 // recovery points, which includes ended queue managers and circular logs.
-func (g *gatherer) reportLogFailures() {
+func (g *logReader) reportLogFailures() {
 	if g.errorLog == nil && g.settings.dataDir != "" && !g.status.hasAny("RECLOG", "MEDIALOG") {
 		g.readTextErrorLog()
 	}
@@ -267,22 +269,22 @@ func (g *gatherer) reportLogFailures() {
 		return
 	}
 	for _, notice := range g.errorLog.Notices {
-		code, failure := logFailureCodes[notice.Meaning]
-		seen := notice.Newest
-		if !failure || g.failureExpired(seen) {
+		code, isFailure := logFailureCodes[notice.Meaning]
+		record := notice.Newest
+		if !isFailure || g.failureExpired(record) {
 			continue
 		}
-		when := seen.Date
-		if seen.Clock == errlog.UTC {
-			when = seen.Time.Format(time.RFC3339)
+		when := record.Date
+		if record.Clock == errlog.UTC {
+			when = record.Time.Format(time.RFC3339)
 		}
-		g.AddFinding(code, "%s (%s; latest %s in %s, line %d)", seen.Text, humanize.Count(notice.Count, "occurrence"), when, seen.File, seen.Line)
+		g.AddFinding(code, "%s (%s; latest %s in %s, line %d)", record.Text, humanize.Count(notice.Count, "occurrence"), when, record.File, record.Line)
 	}
 }
 
 // readTextErrorLog reads the text files only. The JSON files are optional, and
 // a query for one that does not exist would be listed as missing data.
-func (g *gatherer) readTextErrorLog() {
+func (g *logReader) readTextErrorLog() {
 	var files []errlog.File
 	for _, name := range []string{"AMQERR01.LOG", "AMQERR02.LOG", "AMQERR03.LOG"} {
 		path := mq.JoinPath(mq.JoinPath(g.settings.dataDir, "errors"), name)
@@ -298,14 +300,14 @@ func (g *gatherer) readTextErrorLog() {
 
 // failureExpired reports whether a failure is known to be old, and the queue
 // manager is running or was started after it.
-func (g *gatherer) failureExpired(seen errlog.FileRecord) bool {
+func (g *logReader) failureExpired(record errlog.FileRecord) bool {
 	now := g.Now.Time
-	if seen.Clock == errlog.UTC {
+	if record.Clock == errlog.UTC {
 		now = g.Observed
 	}
-	if seen.Time.IsZero() || now.Sub(seen.Time) <= logFailureWindow {
+	if record.Time.IsZero() || now.Sub(record.Time) <= logFailureWindow {
 		return false
 	}
 	started := g.errorLog.Started
-	return g.isRunning || g.status.kind == statusOK || started != nil && started.Clock == seen.Clock && started.Time.After(seen.Time)
+	return g.isRunning || g.status.kind == statusOK || started != nil && started.Clock == record.Clock && started.Time.After(record.Time)
 }

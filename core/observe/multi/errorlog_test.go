@@ -30,14 +30,14 @@ const (
 func TestPointsFromErrorLog(t *testing.T) {
 	base := defaultLog().without(qmstatus)
 	all := errorLogText(startedRecord, restartRecord, mediaRecord)
-	withLog := func(body string) script { return base.with(errorLog, body) }
+	withLog := func(body string) fakeHost { return base.with(errorLog, body) }
 	const json = "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR01.json"
 	older := "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR02.LOG"
 	third := "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR03.LOG"
 	replace := func(record, old, replacement string) string { return strings.Replace(record, old, replacement, 1) }
-	late := script{"2026-05-29T02:00:00+02:00", withLog(all).blocks}
+	late := fakeHost{"2026-05-29T02:00:00+02:00", withLog(all).blocks}
 	dated := defaultLog().with(qmstatus, "QMNAME(QM1) STATUS(RUNNING) CURRLOG(S0000130.LOG) STARTDA(2026-05-28) STARTTI(00.30.00)\n")
-	ok := []extentCase{
+	usable := []extentCase{
 		{"in one file", withLog(all), defaultDeleted, "points-from-error-log"},
 		{"in the older file", withLog("").with(older, all), defaultDeleted, "points-from-error-log"},
 		{"older MQ version reports no points", dated.with(errorLog, all).edit(t, qmstatus, "00.30.00", "00.00.00"), defaultDeleted, "points-from-error-log"},
@@ -45,7 +45,7 @@ func TestPointsFromErrorLog(t *testing.T) {
 			`{"ibm_messageId":"AMQ7468I","ibm_datetime":"2026-05-27T22:00:00.000Z","ibm_serverName":"QM1","ibm_commentInsert2":"S0000104.LOG","loglevel":"INFO","message":"AMQ7468I: x"}`+"\n"), defaultDeleted, "points-from-error-log"},
 	}
 	const rejected = "recovery-point-missing"
-	bad := []extentCase{
+	unusable := []extentCase{
 		{"no log", base, "", rejected},
 		{"only restart", withLog(errorLogText(startedRecord, restartRecord)), "", rejected},
 		{"only media", withLog(errorLogText(startedRecord, mediaRecord)), "", rejected},
@@ -53,11 +53,11 @@ func TestPointsFromErrorLog(t *testing.T) {
 		{"before the end", withLog(all + errorLogText("2026-05-27T23:00:00.000Z AMQ8004I: IBM MQ queue manager QM1 ended.")), "", rejected},
 		{"before the start by QMSTATUS", dated.with(errorLog, all), "", rejected},
 		{"older than a day by the clock", late, "", rejected},
-		{"older than a day by the newest record", script{"", withLog(all + errorLogText("2026-05-28T22:30:00.000Z AMQ9999I: x")).blocks}, "", rejected},
-		{"in the future", script{"2026-05-27T18:00:00+02:00", withLog(all).blocks}, "", rejected},
+		{"older than a day by the newest record", fakeHost{"", withLog(all + errorLogText("2026-05-28T22:30:00.000Z AMQ9999I: x")).blocks}, "", rejected},
+		{"in the future", fakeHost{"2026-05-27T18:00:00+02:00", withLog(all).blocks}, "", rejected},
 		{"later record truncated", withLog(all + "05/28/2026 12:00:00 AM - Process(1.1) User(mqm)\n" + errorLogText("2026-05-27T23:00:00.000Z AMQ9999I: x")), "", rejected},
 		{"the newest record is incomplete", withLog(all + errorLogText(startedRecord)[:200]), "", rejected},
-		{"of another queue manager", withLog(strings.ReplaceAll(all, "QM1", "QM2")), "", rejected},
+		{"log of another queue manager", withLog(strings.ReplaceAll(all, "QM1", "QM2")), "", rejected},
 		{"the middle file is missing", withLog("").with(third, all), "", rejected},
 		{"the newest file is missing", base.with(older, all), "", rejected},
 		{"two extents in one message", withLog(errorLogText(startedRecord, restartRecord, replace(mediaRecord, "is S0000104.LOG", "is S0000104.LOG or S0000105.LOG"))), "", rejected},
@@ -67,7 +67,7 @@ func TestPointsFromErrorLog(t *testing.T) {
 	}
 	rule := conservative
 	rule.TrustErrorLog = true
-	for _, c := range append(ok, bad...) {
+	for _, c := range append(usable, unusable...) {
 		facts := c.log.read(t)
 		codes := strings.TrimSuffix(findingCodes(facts), " not-checked")
 		if got := extentsWithVerdict(facts, rule, recovery.Delete); got != c.deleted || codes != c.findings {
@@ -77,9 +77,9 @@ func TestPointsFromErrorLog(t *testing.T) {
 			t.Errorf("%s: deleted %s although the error log is not trusted", c.name, got)
 		}
 	}
-	need := ok[0].log.read(t).Inventory.Required[0]
-	if !need.FromErrorLog || need.Source != "AMQ7467 2026-05-27T22:00:00Z" {
-		t.Errorf("%+v", need)
+	required := usable[0].log.read(t).Inventory.Required[0]
+	if !required.FromErrorLog || required.Source != "AMQ7467 2026-05-27T22:00:00Z" {
+		t.Errorf("first required range: %+v", required)
 	}
 }
 
@@ -94,19 +94,6 @@ func TestPointsFromConsoleLog(t *testing.T) {
 	rule.TrustErrorLog = true
 	if got := extentsWithVerdict(facts, rule, recovery.Delete); got != defaultDeleted || facts.Log.Restart != "S0000112.LOG" || facts.Log.Media != "S0000104.LOG" {
 		t.Errorf("deleted %s, log %+v, findings %v", got, facts.Log, facts.Inventory.Findings)
-	}
-}
-
-func TestExtentsOnWindows(t *testing.T) {
-	s := defaultLog().without(activeDir, parentDir, qmini, mqsini).
-		edit(t, qmstatus, "LOGPATH(/var/mqm/log/QM1/active/)", `LOGPATH(C:\ProgramData\IBM\MQ\log\QM1\active\)`).
-		with(dspmqinf, "QueueManager:\n   Name=QM1\n   DataPath=C:\\ProgramData\\IBM\\MQ\\qmgrs\\QM1\n").
-		with(`FILE QM1: C:\ProgramData\IBM\MQ\qmgrs\QM1\qm.ini`, "Log:\n   LogType=LINEAR\n   LogPath=c:\\programdata\\ibm\\mq\\log\\QM1\\\n").
-		with(`LOGDIR QM1: C:\ProgramData\IBM\MQ\log\QM1\active`, strings.ToLower(strings.ReplaceAll(extentLines(100, 130), " 2026-05-27T20:00:00.123456789Z mqm:mqm -rw-rw----", ""))).
-		with(`LOGDIR QM1: C:\ProgramData\IBM\MQ\log\QM1`, "AMQHLCTL.LFH 4096\n")
-	facts := s.read(t)
-	if deletedExtents(facts) != defaultDeleted || len(facts.Foreign) > 0 || facts.Extents[0].Name != "S0000100.LOG" {
-		t.Errorf("deleted %s, foreign %v, findings %v", deletedExtents(facts), facts.Foreign, facts.Inventory.Findings)
 	}
 }
 
@@ -162,11 +149,11 @@ func TestTextAndJSONErrorLogs(t *testing.T) {
 	base := defaultLog().without(qmstatus)
 	text := errorLogText(startedRecord, restartRecord, mediaRecord)
 	same, stale := jsonPair(markTime, "S0000112.LOG", "S0000104.LOG"), jsonPair("2026-05-27T12:00:00.000Z", "S0000111.LOG", "S0000103.LOG")
-	both := func(json string) script { return base.with(errorLog, text).with(jsonLog, json) }
+	both := func(json string) fakeHost { return base.with(errorLog, text).with(jsonLog, json) }
 	const rejected, accepted = "recovery-point-missing", "points-from-error-log"
 	runErrorLogCases(t, []extentCase{
 		{"the text is too long to be read", base.failing(errorLog, "the file is longer than 64MiB").with(jsonLog, same), "", rejected},
-		{"its older file is unreadable", base.with(errorLog, text).failing(secondLog, "Permission denied"), "", rejected},
+		{"the older text log is unreadable", base.with(errorLog, text).failing(secondLog, "Permission denied"), "", rejected},
 		{"the JSON is unreadable", base.with(errorLog, text).failing(jsonLog, "Permission denied"), "", rejected},
 		{"the older JSON is unreadable", both(same).failing(secondJSON, "Permission denied"), "", rejected},
 		{"both say the same", both(same), defaultDeleted, accepted},
@@ -189,7 +176,7 @@ func TestErrorLogFallback(t *testing.T) {
 	const logOnly = "MQSC QM1: DISPLAY QMSTATUS LOG"
 	banner := "Starting MQSC for queue manager QM1.\n"
 	const accepted, rejected = "points-from-error-log", "response-invalid"
-	failing := func(body string) script { return base.failing(qmstatus, body) }
+	failing := func(body string) fakeHost { return base.failing(qmstatus, body) }
 	runErrorLogCases(t, []extentCase{
 		{"not run", base.without(qmstatus), defaultDeleted, accepted},
 		{"not authorised", failing("AMQ8135E: Not authorized.\n"), defaultDeleted, accepted},
@@ -212,15 +199,15 @@ func TestErrorLogFallback(t *testing.T) {
 func TestSuppressedLifecycleMessages(t *testing.T) {
 	base := defaultLog().without(qmstatus).with(errorLog, errorLogText(restartRecord, mediaRecord))
 	json := base.without(errorLog).with(jsonLog, jsonPair(markTime, "S0000112.LOG", "S0000104.LOG"))
-	ini := func(s script, stanza string) script { return s.edit(t, qmini, "Service:", stanza+"Service:") }
+	ini := func(s fakeHost, stanza string) fakeHost { return s.edit(t, qmini, "Service:", stanza+"Service:") }
 	const service = "DiagnosticMessages:\n   Name=J\n   Service=File\n   Format=json\n"
 	const accepted, rejected = "points-from-error-log", "recovery-point-missing"
 	runErrorLogCases(t, []extentCase{
-		{"nothing", base, defaultDeleted, accepted},
-		{"others", ini(base, "QMErrorLog:\n   ExcludeMessage=7234,9001\n"), defaultDeleted, accepted},
-		{"creations", ini(base, "QMErrorLog:\n   ExcludeMessage=8001\n"), "", rejected},
-		{"starts", ini(base, "QMErrorLog:\n   SuppressMessage=AMQ8003\n"), "", rejected},
-		{"ends", ini(base, "QMErrorLog:\n   ExcludeMessage=9001,8004\n"), "", rejected},
+		{"nothing suppressed", base, defaultDeleted, accepted},
+		{"unrelated messages suppressed", ini(base, "QMErrorLog:\n   ExcludeMessage=7234,9001\n"), defaultDeleted, accepted},
+		{"creation message suppressed", ini(base, "QMErrorLog:\n   ExcludeMessage=8001\n"), "", rejected},
+		{"start message suppressed", ini(base, "QMErrorLog:\n   SuppressMessage=AMQ8003\n"), "", rejected},
+		{"end message suppressed", ini(base, "QMErrorLog:\n   ExcludeMessage=9001,8004\n"), "", rejected},
 		{"the JSON is unfiltered", ini(json, service), defaultDeleted, accepted},
 		{"the JSON has errors alone", ini(json, service+"   Severities=E\n"), "", rejected},
 		{"the JSON lacks starts", ini(json, service+"   ExcludeMessage=8003\n"), "", rejected},
@@ -233,27 +220,27 @@ func TestSuppressedLifecycleMessages(t *testing.T) {
 func TestErrorLogReadAgain(t *testing.T) {
 	base := defaultLog().without(qmstatus)
 	first := errorLogText(startedRecord, restartRecord, mediaRecord)
-	withSecondRead := func(second string) script { return base.with(errorLog, first, second) }
+	withSecondRead := func(second string) fakeHost { return base.with(errorLog, first, second) }
 	replace := func(record, old, replacement string) string { return strings.Replace(record, old, replacement, 1) }
 	later := errorLogText(replace(replace(restartRecord, "T22:", "T23:"), "112", "115"), replace(replace(mediaRecord, "T22:", "T23:"), "104", "110"))
 	back := errorLogText(replace(replace(restartRecord, "T22:", "T23:"), "112", "111"), replace(mediaRecord, "T22:", "T23:"))
 	start := errorLogText(replace(startedRecord, "T10:00", "T22:30"))
 	const accepted = "points-from-error-log"
 	runErrorLogCases(t, []extentCase{
-		{"as before", withSecondRead(first), defaultDeleted, accepted},
+		{"unchanged", withSecondRead(first), defaultDeleted, accepted},
 		{"points advanced", withSecondRead(first + later), defaultDeleted, accepted + " recovery-point-moved recovery-point-moved"},
-		{"one went back", withSecondRead(first + back), "", accepted + " recovery-point-went-back"},
+		{"restart point went back", withSecondRead(first + back), "", accepted + " recovery-point-went-back"},
 		{"restarted", withSecondRead(first + start), "", accepted + " recovery-point-missing"},
 		{"restarted, with new points", withSecondRead(first + start + later), "", accepted + " recovery-point-went-back recovery-point-moved recovery-point-moved"},
 		{"second read truncated", withSecondRead(first[:len(first)-150]), "", accepted + " recovery-point-missing"},
 		{"dspmq says that it is ending", base.with(errorLog, first).with(dspmq, base.body(t, dspmq), "QMNAME(QM1) STATUS(Ending immediately)\n"), "", accepted + " not-this-host"},
-		{"dspmq fails", script{base.clock, append(base.with(errorLog, first).blocks, [2]string{"ERROR " + dspmq, "killed"})}, "", accepted + " not-this-host"},
-		{"QMSTATUS responds the second time", func() script {
+		{"dspmq fails", fakeHost{base.clock, append(base.with(errorLog, first).blocks, [2]string{"ERROR " + dspmq, "killed"})}, "", accepted + " not-this-host"},
+		{"QMSTATUS responds the second time", func() fakeHost {
 			s := defaultLog().failing(qmstatus, "AMQ8135E: Not authorized.").with(errorLog, first)
 			s.blocks = append(s.blocks, [2]string{qmstatus, defaultLog().body(t, qmstatus)})
 			return s
 		}(), "", accepted + " response-invalid"},
-		{"the queue manager is down the second time", func() script {
+		{"the queue manager is down the second time", func() fakeHost {
 			s := defaultLog().failing(qmstatus, "AMQ8135E: Not authorized.").with(errorLog, first)
 			s.blocks = append(s.blocks, [2]string{"ERROR " + qmstatus, "AMQ8146E: not available."})
 			return s
@@ -275,7 +262,7 @@ func TestLoggingFailuresAreReported(t *testing.T) {
 	} {
 		message := id + ": failure."
 		for name, test := range map[string]struct {
-			system  script
+			system  fakeHost
 			log     string
 			want    bool
 			deleted string

@@ -17,13 +17,13 @@ import (
 // ExtentFacts describes the log of one Multiplatforms queue manager: the inventory that
 // core/recovery decides on, and details for reports.
 type ExtentFacts struct {
-	Inventory recovery.Inventory
-	Log       Log
-	Extents   []Extent            // S files, oldest first, including preformatted ones
-	Reuse     []Extent            // R files, sorted by name
-	Foreign   []Extent            // files that do not belong to the queue manager, sorted by name
-	Seen      []observe.PastPoint // recovery points observed by earlier runs, oldest first
-	Reverted  bool                // the log was reverted to an older state, and no applying run has stopped for that yet
+	Inventory                                          recovery.Inventory
+	Log                                                Log
+	Extents                                            []Extent // S files, oldest first, including preformatted ones
+	Reuse                                              []Extent // R files, sorted by name
+	Foreign                                            []Extent // files that do not belong to the queue manager, sorted by name
+	Seen/*rename:Seen:PastPoints*/ []observe.PastPoint // recovery points observed by earlier runs, oldest first
+	Reverted                                           bool // the log was reverted to an older state, and no applying run has stopped for that yet
 
 	// Damaged maps extent names to the incarnation of a damaged copy of this log.
 	Damaged map[string]string
@@ -62,7 +62,7 @@ type Log struct {
 	NotRunningReason string    // why it is not considered running on this host; empty if it is running
 
 	Current, Restart, Media string // CURRLOG, RECLOG, MEDIALOG
-	Waiting                 string // ARCHLOG: the oldest extent waiting to be archived, if any
+	OldestUnarchived        string // ARCHLOG: the oldest extent waiting to be archived, if any
 
 	Primary, Secondary int   // numbers of log files, from DISPLAY QMSTATUS or qm.ini
 	InUse, Utilised    int   // LOGINUSE and LOGUTIL in percent; -1 if not reported
@@ -100,7 +100,7 @@ func (e Extent) Fingerprint() string {
 // A circular log has no segments. If the queue manager is not running on this host, the
 // recovery points come from earlier runs and deletion is blocked.
 func ReadExtents(ctx context.Context, querier mq.Querier, target mq.Target) (ExtentFacts, error) {
-	g := &gatherer{Observer: observe.NewObserver(ctx, querier, target)}
+	g := &logReader{Observer: observe.NewObserver(ctx, querier, target)}
 	g.facts.Inventory = recovery.Inventory{QueueManager: target.Name, Ordered: true, WeakestStrategy: recovery.FastStartup}
 	g.facts.Log.InUse, g.facts.Log.Utilised = -1, -1
 	g.Inventory = &g.facts.Inventory
@@ -123,12 +123,12 @@ func ReadExtents(ctx context.Context, querier mq.Querier, target mq.Target) (Ext
 	return g.facts, nil
 }
 
-func (g *gatherer) readLinearLog() {
+func (g *logReader) readLinearLog() {
 	g.checkRunning()
 	g.readIdentity()
 	g.readPoints()
 	g.readDirectory()
-	g.checkManual()
+	g.checkManualManagement()
 	g.recheckPoints()
 	g.ReadAgentState(extentCopyRules)
 	g.facts.Seen = g.PastPoints
@@ -138,8 +138,8 @@ func (g *gatherer) readLinearLog() {
 	g.reportUnchecked()
 }
 
-// gatherer holds the state of one call to ReadExtents.
-type gatherer struct {
+// logReader holds the state of one call to ReadExtents.
+type logReader struct {
 	observe.Observer
 	facts ExtentFacts
 
@@ -156,26 +156,26 @@ type gatherer struct {
 
 	errorLog *errlog.Marks // the latest reading, even if incomplete; nil if not read
 
-	listed         []Extent       // S files in the directory
-	indexByNumber  map[int]int    // extent number to index in listed
-	stored         []storedExtent // usable copies, sorted by offset
-	otherLogCopies []int          // offsets of copies of another log with the same name
-	preResetCopies []int          // offsets of copies made before this log was reset
-	notes          []note         // notes recorded by the site's own jobs
-	needs          []extentNeed   // required ranges, excluding operator holds
-	gaps           []extentRange  // missing extents that no recovery needs
-	unchecked      []string       // checks that could not be made
-	origin         int            // number of the extent at offset 0: CURRLOG or an estimate of it
-	isCurrentKnown bool           // origin comes from CURRLOG or the restart point
+	listed         []Extent          // S files in the directory
+	indexByNumber  map[int]int       // extent number to index in listed
+	stored         []storedExtent    // usable copies, sorted by offset
+	otherLogCopies []int             // offsets of copies of another log with the same name
+	preResetCopies []int             // offsets of copies made before this log was reset
+	notes          []note            // notes recorded by the site's own jobs
+	required       []requiredExtents // required ranges, excluding operator holds
+	gaps           []extentRange     // missing extents that no recovery needs
+	unchecked      []string          // checks that could not be made
+	origin         int               // number of the extent at offset 0: CURRLOG or an estimate of it
+	isCurrentKnown bool              // origin comes from CURRLOG or the restart point
 }
 
 // notChecked records a check that could not be made but does not block deletion.
-func (g *gatherer) notChecked(format string, args ...any) {
+func (g *logReader) notChecked(format string, args ...any) {
 	g.unchecked = append(g.unchecked, fmt.Sprintf(format, args...))
 }
 
 // reportUnchecked combines all skipped checks into one finding.
-func (g *gatherer) reportUnchecked() {
+func (g *logReader) reportUnchecked() {
 	if g.Observed.IsZero() {
 		g.notChecked("the time of the responses (CLOCK)")
 	}
@@ -187,7 +187,7 @@ func (g *gatherer) reportUnchecked() {
 // readFileSystem reads the size and free space of the log's file system from the SPACE
 // query, or else from LOGFSSZ (megabytes) and LOGFSUSE (percent). SHARED means that
 // QMFSSZ and QMFSUSE describe that file system.
-func (g *gatherer) readFileSystem() {
+func (g *logReader) readFileSystem() {
 	log := &g.facts.Log
 	if space, err := ReadPathSpace(g.Context, g.Querier, g.Target, log.Directory); err == nil {
 		log.Size, log.Free = space.Size, space.Free

@@ -1,6 +1,7 @@
 package multi_test
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -30,13 +31,13 @@ const (
 	historyQuery = "HISTORY QM1: segments"
 )
 
-// script is a transcript that tests modify block by block.
-type script struct {
+// fakeHost is the transcript of a host, which tests modify block by block.
+type fakeHost struct {
 	clock  string
 	blocks [][2]string // header, body
 }
 
-func (s script) text() string {
+func (s fakeHost) text() string {
 	var b strings.Builder
 	if s.clock != "" {
 		fmt.Fprintf(&b, ">>> CLOCK %s\n", s.clock)
@@ -49,7 +50,7 @@ func (s script) text() string {
 }
 
 // without returns a copy without the responses to the given queries.
-func (s script) without(headers ...string) script {
+func (s fakeHost) without(headers ...string) fakeHost {
 	s.blocks = slices.DeleteFunc(slices.Clone(s.blocks), func(b [2]string) bool {
 		return slices.Contains(headers, strings.TrimPrefix(b[0], "ERROR "))
 	})
@@ -57,7 +58,7 @@ func (s script) without(headers ...string) script {
 }
 
 // with returns a copy in which a query gets the given responses in order.
-func (s script) with(header string, bodies ...string) script {
+func (s fakeHost) with(header string, bodies ...string) fakeHost {
 	s = s.without(header)
 	for _, body := range bodies {
 		s.blocks = append(s.blocks, [2]string{header, body})
@@ -66,13 +67,13 @@ func (s script) with(header string, bodies ...string) script {
 }
 
 // failing returns a copy in which a query fails.
-func (s script) failing(header, body string) script {
+func (s fakeHost) failing(header, body string) fakeHost {
 	s = s.without(header)
 	s.blocks = append(s.blocks, [2]string{"ERROR " + header, body})
 	return s
 }
 
-func (s script) body(t *testing.T, header string) string {
+func (s fakeHost) body(t *testing.T, header string) string {
 	t.Helper()
 	for _, b := range s.blocks {
 		if b[0] == header {
@@ -84,7 +85,7 @@ func (s script) body(t *testing.T, header string) string {
 }
 
 // edit returns a copy with old replaced in one response, which must contain it.
-func (s script) edit(t *testing.T, header, old, replacement string) script {
+func (s fakeHost) edit(t *testing.T, header, old, replacement string) fakeHost {
 	t.Helper()
 	body := s.body(t, header)
 	if !strings.Contains(body, old) {
@@ -95,7 +96,7 @@ func (s script) edit(t *testing.T, header, old, replacement string) script {
 
 // editSecondStatus returns a copy with old replaced in the second DISPLAY QMSTATUS
 // response only.
-func (s script) editSecondStatus(t *testing.T, old, replacement string) script {
+func (s fakeHost) editSecondStatus(t *testing.T, old, replacement string) fakeHost {
 	t.Helper()
 	first := s.body(t, qmstatus)
 	return s.with(qmstatus, first, s.edit(t, qmstatus, old, replacement).body(t, qmstatus))
@@ -152,8 +153,8 @@ func extentLines(from, to int) string {
 }
 
 // linearLog returns the complete responses for a running queue manager with a linear log.
-func linearLog(listing string, current, restart, media string) script {
-	return script{"2026-05-28T02:00:00+02:00", [][2]string{
+func linearLog(listing string, current, restart, media string) fakeHost {
+	return fakeHost{"2026-05-28T02:00:00+02:00", [][2]string{
 		{qmstatus, fmt.Sprintf(statusText, current, media, restart)},
 		{qmid, "AMQ8408I: Display Queue Manager details.\n   QMNAME(QM1)   QMID(QM1_2024-01-01_12.00.00)\n"},
 		{dspmq, "QMNAME(QM1)                                               STATUS(Running)\n    INSTANCE(host1) MODE(Active)\n"},
@@ -165,11 +166,11 @@ func linearLog(listing string, current, restart, media string) script {
 }
 
 // defaultLog has extents 100 to 132, with MEDIALOG 104, RECLOG 112 and CURRLOG 130.
-func defaultLog() script {
+func defaultLog() fakeHost {
 	return linearLog(extentLines(100, 132), "S0000130.LOG", "S0000112.LOG", "S0000104.LOG")
 }
 
-func (s script) player(tb testing.TB) mq.Querier {
+func (s fakeHost) player(tb testing.TB) mq.Querier {
 	tb.Helper()
 	parsed, err := transcript.Parse("test.mqt", strings.NewReader(s.text()), nil)
 	if err != nil {
@@ -178,7 +179,7 @@ func (s script) player(tb testing.TB) mq.Querier {
 	return parsed.Player()
 }
 
-func (s script) read(tb testing.TB) multi.ExtentFacts {
+func (s fakeHost) read(tb testing.TB) multi.ExtentFacts {
 	tb.Helper()
 	facts, err := multi.ReadExtents(tb.Context(), s.player(tb), mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
 	if err != nil {
@@ -236,7 +237,7 @@ func findingCodes(facts multi.ExtentFacts) string {
 // extentCase is a log and the expected result under the conservative strategy.
 type extentCase struct {
 	name     string
-	log      script
+	log      fakeHost
 	deleted  string
 	findings string // codes
 }
@@ -282,7 +283,7 @@ func TestNonExtentFiles(t *testing.T) {
 	s := linearLog(listing, "S0000009.LOG", "S0000008.LOG", "S0000004.LOG")
 	replicated := s.with(activeDir, listing+fileLine("R0000009.LOG")).edit(t, qmini, "LogType=LINEAR", "LogType=REPLICATED").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)")
 	for _, c := range []struct {
-		log      script
+		log      fakeHost
 		reuse    int
 		deleted  string
 		findings string
@@ -318,10 +319,37 @@ func TestLogAttributes(t *testing.T) {
 	}
 	incarnation := defaultLog().read(t).Inventory.Incarnation
 	if incarnation != "qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1; begun=2024-01-01 12.00.00 0:0:0:4820" {
-		t.Error(incarnation)
+		t.Errorf("incarnation = %q", incarnation)
 	}
 	log = defaultLog().edit(t, qmstatus, "STANDBY(NOPERMIT)", "LOGFSSZ(1000) LOGFSUSE(75)").read(t).Log
 	if log.Size != 1000<<20 || log.Free != 1000<<20/4 {
 		t.Errorf("size %d, free %d", log.Size, log.Free)
+	}
+}
+
+func TestExtentsOnWindows(t *testing.T) {
+	s := defaultLog().without(activeDir, parentDir, qmini, mqsini).
+		edit(t, qmstatus, "LOGPATH(/var/mqm/log/QM1/active/)", `LOGPATH(C:\ProgramData\IBM\MQ\log\QM1\active\)`).
+		with(dspmqinf, "QueueManager:\n   Name=QM1\n   DataPath=C:\\ProgramData\\IBM\\MQ\\qmgrs\\QM1\n").
+		with(`FILE QM1: C:\ProgramData\IBM\MQ\qmgrs\QM1\qm.ini`, "Log:\n   LogType=LINEAR\n   LogPath=c:\\programdata\\ibm\\mq\\log\\QM1\\\n").
+		with(`LOGDIR QM1: C:\ProgramData\IBM\MQ\log\QM1\active`, strings.ToLower(strings.ReplaceAll(extentLines(100, 130), " 2026-05-27T20:00:00.123456789Z mqm:mqm -rw-rw----", ""))).
+		with(`LOGDIR QM1: C:\ProgramData\IBM\MQ\log\QM1`, "AMQHLCTL.LFH 4096\n")
+	facts := s.read(t)
+	if deletedExtents(facts) != defaultDeleted || len(facts.Foreign) > 0 || facts.Extents[0].Name != "S0000100.LOG" {
+		t.Errorf("deleted %s, foreign %v, findings %v", deletedExtents(facts), facts.Foreign, facts.Inventory.Findings)
+	}
+}
+
+func TestReadPathSpace(t *testing.T) {
+	target := mq.Target{Name: "QM1", Platform: mq.Multiplatforms}
+	space, err := multi.ReadPathSpace(t.Context(), defaultLog().with("SPACE QM1: /log", "size 100\nfree 7\n").player(t), target, "/log")
+	if err != nil || space.Size != 100 || space.Free != 7 {
+		t.Errorf("ReadPathSpace = %+v, %v", space, err)
+	}
+	if _, err := multi.ReadPathSpace(t.Context(), defaultLog().player(t), target, "/log"); !errors.As(err, new(*mq.NoResponseError)) {
+		t.Errorf("got %v, want a no-response error", err)
+	}
+	if _, err := multi.ReadPathSpace(t.Context(), defaultLog().with("SPACE QM1: /log", "full\n").player(t), target, "/log"); err == nil {
+		t.Error("an invalid response was accepted")
 	}
 }

@@ -33,43 +33,43 @@ func TestFindingsIncludeQueryErrors(t *testing.T) {
 		return mq.Query{Language: mq.Language(language), QueueManager: manager, Text: text}
 	}
 	const statusOfLog = "MQSC QM1: DISPLAY QMSTATUS LOG"
-	all := func(err func(mq.Query) error) map[string]error {
+	onStatusQueries := func(err func(mq.Query) error) map[string]error {
 		return map[string]error{qmstatus: err(parseQuery(qmstatus)), statusOfLog: err(parseQuery(statusOfLog))}
 	}
-	wrapped := func(reason string) func(mq.Query) error {
+	wrappedError := func(reason string) func(mq.Query) error {
 		return func(q mq.Query) error { return fmt.Errorf("%s: %w", q, errors.New(reason)) }
 	}
-	failed := func(body string) func(mq.Query) error {
+	queryError := func(body string) func(mq.Query) error {
 		return func(q mq.Query) error { return &mq.QueryError{Query: q, Body: []byte(body)} }
 	}
 	banner := "5724-H72 (C) Copyright IBM Corp. 1994, 2024.\nStarting MQSC for queue manager QM1.\n\n"
 	base := defaultLog()
-	managed := func(mode string) script {
+	withManagement := func(mode string) fakeHost {
 		return base.edit(t, qmini, "   LogBufferPages", "   LogManagement="+mode+"\n   LogBufferPages")
 	}
 	for _, c := range []struct {
 		name   string
-		log    script
+		log    fakeHost
 		errors map[string]error
 		code   string
 		wants  []string
 		once   string // must occur exactly once
 	}{
-		{"another language", base, all(wrapped("the response is not in English")), "response-invalid", []string{"DISPLAY QMSTATUS ALL: the response is not in English"}, "not in English"},
-		{"timeout", base, all(func(q mq.Query) error { return &mq.TimeoutError{Query: q, After: 30 * time.Second} }), "response-invalid", []string{"timed out after 30s"}, "timed out"},
-		{"truncated", base, all(wrapped("the response is incomplete")), "response-invalid", []string{"the response is incomplete"}, "incomplete"},
-		{"another queue manager", base, all(wrapped(`queue manager "QM2" answered, not QM1`)), "response-invalid", []string{`"QM2" answered`}, "QM2"},
-		{"not authorised, after the banner", base, all(failed(banner + "AMQ8135E: Not authorized.\n")), "recovery-point-missing", []string{"AMQ8135E: Not authorized.", "no response to /var/mqm/qmgrs/QM1/errors/AMQERR01.LOG"}, "AMQ8135E"},
+		{"another language", base, onStatusQueries(wrappedError("the response is not in English")), "response-invalid", []string{"DISPLAY QMSTATUS ALL: the response is not in English"}, "not in English"},
+		{"timeout", base, onStatusQueries(func(q mq.Query) error { return &mq.TimeoutError{Query: q, After: 30 * time.Second} }), "response-invalid", []string{"timed out after 30s"}, "timed out"},
+		{"truncated", base, onStatusQueries(wrappedError("the response is incomplete")), "response-invalid", []string{"the response is incomplete"}, "incomplete"},
+		{"another queue manager", base, onStatusQueries(wrappedError(`queue manager "QM2" answered, not QM1`)), "response-invalid", []string{`"QM2" answered`}, "QM2"},
+		{"not authorised, after the banner", base, onStatusQueries(queryError(banner + "AMQ8135E: Not authorized.\n")), "recovery-point-missing", []string{"AMQ8135E: Not authorized.", "no response to /var/mqm/qmgrs/QM1/errors/AMQERR01.LOG"}, "AMQ8135E"},
 		{"unsupported command", base.with(qmstatus, banner+"     1 : DISPLAY QMSTATUS ALL\nAMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QMSTATUS ALL\n"), nil, "recovery-point-missing", []string{"does not support the command: AMQ8405I: Syntax error"}, "AMQ8405I"},
 		{"no response", base.without(qmstatus), nil, "recovery-point-missing", []string{"no response to DISPLAY QMSTATUS ALL"}, "STATUS ALL"},
 		{"points not reported", base.edit(t, qmstatus, "RECLOG(S0000112.LOG)", "").edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", ""), nil, "recovery-point-missing", []string{"it shows neither RECLOG nor MEDIALOG"}, "neither"},
-		{"fallback to the error log", base.with(errorLog, recentErrorLog), all(failed(banner + "AMQ8135E: Not authorized.\n")), "points-from-error-log", []string{"AMQ8135E: Not authorized."}, "AMQ8135E"},
-		{"QMSTATUS and dspmq fail", base, map[string]error{qmstatus: wrapped("Permission denied")(parseQuery(qmstatus)), statusOfLog: wrapped("Permission denied")(parseQuery(statusOfLog)), dspmq: wrapped("no such program")(parseQuery(dspmq))}, "not-this-host", []string{"Permission denied", "dspmq -m QM1 -o status -x: no such program"}, "Permission denied"},
-		{"unknown dspmq state", base.edit(t, dspmq, "STATUS(Running)", "STATUS(Aktiv)"), all(wrapped("the response is not in English")), "not-this-host", []string{"not in English", "STATUS(Aktiv)"}, "Aktiv"},
-		{"qm.ini unreadable", base, map[string]error{qmini: wrapped("permission denied")(parseQuery(qmini))}, "log-kind-unknown", []string{"LogManagement", "qm.ini: permission denied"}, "permission denied"},
-		{"mqs.ini unreadable, guessed qm.ini missing", base.without(qmini), map[string]error{mqsini: wrapped("permission denied")(parseQuery(mqsini))}, "log-kind-unknown", []string{"mqs.ini: permission denied", "no response to dspmqinf QM1", "no response to /var/mqm/qmgrs/QM1/qm.ini"}, "permission denied"},
+		{"fallback to the error log", base.with(errorLog, recentErrorLog), onStatusQueries(queryError(banner + "AMQ8135E: Not authorized.\n")), "points-from-error-log", []string{"AMQ8135E: Not authorized."}, "AMQ8135E"},
+		{"QMSTATUS and dspmq fail", base, map[string]error{qmstatus: wrappedError("Permission denied")(parseQuery(qmstatus)), statusOfLog: wrappedError("Permission denied")(parseQuery(statusOfLog)), dspmq: wrappedError("no such program")(parseQuery(dspmq))}, "not-this-host", []string{"Permission denied", "dspmq -m QM1 -o status -x: no such program"}, "Permission denied"},
+		{"unknown dspmq state", base.edit(t, dspmq, "STATUS(Running)", "STATUS(Aktiv)"), onStatusQueries(wrappedError("the response is not in English")), "not-this-host", []string{"not in English", "STATUS(Aktiv)"}, "Aktiv"},
+		{"qm.ini unreadable", base, map[string]error{qmini: wrappedError("permission denied")(parseQuery(qmini))}, "log-kind-unknown", []string{"LogManagement", "qm.ini: permission denied"}, "permission denied"},
+		{"mqs.ini unreadable, guessed qm.ini missing", base.without(qmini), map[string]error{mqsini: wrappedError("permission denied")(parseQuery(mqsini))}, "log-kind-unknown", []string{"mqs.ini: permission denied", "no response to dspmqinf QM1", "no response to /var/mqm/qmgrs/QM1/qm.ini"}, "permission denied"},
 		{"the second reading", base.with(qmstatus, base.body(t, qmstatus), banner+"AMQ8146E: IBM MQ queue manager not available.\n"), nil, "response-invalid", []string{"AMQ8146E: IBM MQ queue manager not available."}, "AMQ8146E"},
-		{"no response with LogManagement=Archive", managed("Archive").without(qmstatus), nil, "recovery-point-missing", []string{"no response to DISPLAY QMSTATUS ALL"}, "STATUS ALL"},
+		{"no response with LogManagement=Archive", withManagement("Archive").without(qmstatus), nil, "recovery-point-missing", []string{"no response to DISPLAY QMSTATUS ALL"}, "STATUS ALL"},
 	} {
 		facts, err := multi.ReadExtents(t.Context(), failingQuerier{c.log.player(t), c.errors}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
 		if err != nil {
@@ -123,13 +123,13 @@ None.
 func TestNotRunningFindingText(t *testing.T) {
 	const down = "AMQ8146E: IBM MQ queue manager not available.\n"
 	base := defaultLog()
-	withDspmq := func(state string) script {
+	withDspmq := func(state string) fakeHost {
 		return base.edit(t, dspmq, "STATUS(Running)", "STATUS("+state+")").with(qmstatus, down)
 	}
 	const prefix = "QM1: the queue manager is not running on this host: "
 	for _, c := range []struct {
 		name string
-		log  script
+		log  fakeHost
 		want string
 	}{
 		{"ended", withDspmq("Ended normally"), "dspmq reports STATUS(Ended normally): it has ended, and deletion is blocked " +
@@ -163,7 +163,7 @@ func TestCopiesOfAnotherLog(t *testing.T) {
 		name, rows, findings string
 		count                string
 	}{
-		{"none", "", "", ""},
+		{"no copies", "", "", ""},
 		{"missing and existing extents", rows(other, 103, 104, 105, 106, 107, 120), "copies-of-another-log", "3 copies"},
 		{"some have usable copies", rows(other, 104, 105) + rows(defaultIncarnation, 104, 106), "copies-of-another-log", "1 copy"},
 		{"all have usable copies", rows(other, 104, 105, 106) + rows(defaultIncarnation, 104, 105, 106), "", ""},

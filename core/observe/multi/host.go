@@ -27,7 +27,7 @@ const (
 	HostUnknown   HostState = iota // no information, or contradictory information
 	HostRunning                    // running on this host
 	HostEnded                      // ended, and dspmq knows of no other active instance
-	HostElsewhere                  // running on another host (standby, secondary, replica, elsewhere)
+	HostElsewhere                  // running on another host (standby, secondary, replica, "Running elsewhere")
 )
 
 // Lower-case prefixes of the dspmq states of a queue manager that has ended (which
@@ -49,7 +49,7 @@ var notRunningPrefixes = []string{
 //
 // A response from runmqsc in bindings mode outweighs an unrecognized dspmq state. STANDBY
 // in DISPLAY QMSTATUS only says whether standby instances are permitted.
-func (g *gatherer) checkRunning() {
+func (g *logReader) checkRunning() {
 	state, queried, reason := g.readDspmq()
 	dspmqText := "dspmq reports STATUS(" + state + ")"
 	value, reported := g.status.attribute("STATUS")
@@ -102,12 +102,12 @@ func colonSuffix(text string) string {
 	return ": " + text
 }
 
-func (g *gatherer) dspmqCommand() string { return "dspmq -m " + g.Target.Name + " -o status -x" }
+func (g *logReader) dspmqCommand() string { return "dspmq -m " + g.Target.Name + " -o status -x" }
 
 // readDspmq returns the STATUS that dspmq prints and whether dspmq was run, even
 // unsuccessfully. The reason is set if the output is invalid or describes another queue
 // manager.
-func (g *gatherer) readDspmq() (state string, queried bool, reason string) {
+func (g *logReader) readDspmq() (state string, queried bool, reason string) {
 	q := mq.Query{Language: mq.CTL, QueueManager: g.Target.Name, Text: g.dspmqCommand()}
 	output, err := g.Querier.Query(g.Context, q)
 	if g.RecordFailure(q, err); err != nil {
@@ -130,7 +130,7 @@ func (g *gatherer) readDspmq() (state string, queried bool, reason string) {
 
 // hostState combines dspmq and DISPLAY QMSTATUS. The state is unknown if the queue
 // manager responds although dspmq reports it as ended.
-func (g *gatherer) hostState(state string) HostState {
+func (g *logReader) hostState(state string) HostState {
 	noResponse := g.status.kind == statusNone || g.status.kind == statusDown || g.status.kind == statusFailed
 	switch {
 	case g.isRunning:
@@ -146,7 +146,7 @@ func (g *gatherer) hostState(state string) HostState {
 // ReadHost determines where a queue manager runs, as [ReadExtents] does. The reason is
 // empty if it is running on this host.
 func ReadHost(ctx context.Context, querier mq.Querier, target mq.Target) (state HostState, reason string) {
-	g := &gatherer{Observer: observe.NewObserver(ctx, querier, target)}
+	g := &logReader{Observer: observe.NewObserver(ctx, querier, target)}
 	g.Inventory = &g.facts.Inventory
 	g.SetZone()
 	g.status = g.readStatus(statusQuery, logStatusQuery)

@@ -28,6 +28,8 @@ type identityField struct {
 	value *string
 }
 
+// fields returns the parts with their keys. The keys are stored in manifests and cannot
+// change, so some differ from the field names.
 func (i *identity) fields() [5]identityField {
 	return [...]identityField{{"qmid=", &i.qmid}, {"log=", &i.directory}, {"begun=", &i.logStart}, {"since=", &i.inferredReset}, {"life=", &i.recordedReset}}
 }
@@ -110,7 +112,7 @@ func (i identity) predates(since string) bool {
 const sinceLayout = "2006-01-02T15:04:05"
 
 // readIdentity reads the QMID and the log start.
-func (g *gatherer) readIdentity() {
+func (g *logReader) readIdentity() {
 	day, _ := g.status.attribute("LOGSTRDA")
 	clock, _ := g.status.attribute("LOGSTRTI")
 	position, _ := g.status.attribute("LOGSTRL")
@@ -123,8 +125,8 @@ func (g *gatherer) readIdentity() {
 	}
 }
 
-// newestManager returns the most recently created QMID in the manifests.
-func newestManager(groups []copyGroup) string {
+// newestQMID returns the most recently created QMID in the manifests.
+func newestQMID(groups []copyGroup) string {
 	newest := ""
 	for _, group := range groups {
 		if newest == "" || observe.CreationTime(group.qmid).After(observe.CreationTime(newest).Time) {

@@ -8,12 +8,14 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// startedAt returns an incarnation whose log start is on a day in May 2026 at LSN
+// 0:0:lsn:0.
 func startedAt(day, lsn string) string {
 	return "qmid=QM1_2024-01-01_12.00.00; log=/old/QM1; begun=2026-05-" + day + " 12:00:00 <0:0:" + lsn + ":0>"
 }
 
 // restarted returns defaultLog after a restart on 27 May at LSN 0:0:90:0.
-func restarted(t *testing.T) script {
+func restarted(t *testing.T) fakeHost {
 	t.Helper()
 	return defaultLog().edit(t, qmstatus, "LOGSTRDA(2024-01-01)", "LOGSTRDA(2026-05-27)").edit(t, qmstatus, "0:0:0:4820", "<0:0:90:0>")
 }
@@ -77,7 +79,8 @@ func TestContinuesLog(t *testing.T) {
 const historyColumns = "AT,KIND,LIBRARY,SEGMENT,POSITION\n"
 
 // A recovery point that went back blocks deletion until an applying run has stopped for
-// it, however many observations follow.
+// it, however many observations follow. The history records a revert as "put-back", or as
+// "put-back-seen" if only a dry run saw it.
 func TestRevertedLog(t *testing.T) {
 	base := defaultLog() // RECLOG 112, MEDIALOG 104
 	const (
@@ -104,7 +107,8 @@ func TestRevertedLog(t *testing.T) {
 }
 
 // Copies made before a reset are unusable. Later copies are usable, even if only the
-// manifests record the reset.
+// manifests record the reset. The history records it as "put-back", and an incarnation as
+// "life=".
 func TestCopiesAcrossResets(t *testing.T) {
 	base := defaultLog()
 	lost := base.edit(t, activeDir, fileLine("S0000105.LOG"), "")
@@ -147,6 +151,25 @@ func TestSameLogAcrossResets(t *testing.T) {
 		}
 	}
 	if dir, ok := multi.LogDirectory(strings.TrimPrefix(second, "qmid=QM1_2024-01-01_12.00.00; ")); dir != "/var/mqm/log/QM1" || !ok {
-		t.Error(dir, ok)
+		t.Errorf("LogDirectory = %q, %t", dir, ok)
+	}
+}
+
+func TestSameLog(t *testing.T) {
+	for _, c := range []struct {
+		a, b        string
+		same, known bool
+	}{
+		{defaultIncarnation, defaultIncarnation, true, true},
+		{defaultIncarnation, "", true, false},
+		{"log=/var/mqm/log/QM1", defaultIncarnation, true, false},
+		{"log=/a", "log=/b", false, true},
+		{"qmid=A; log=/a", "qmid=A; log=/a; begun=x", true, true},
+		{"qmid=A", "qmid=B; begun=x", false, true},
+		{"qmid=A", "begun=x", true, false},
+	} {
+		if same, known := multi.SameLog(c.a, c.b); same != c.same || known != c.known {
+			t.Errorf("%q and %q: %v, %v", c.a, c.b, same, known)
+		}
 	}
 }

@@ -33,35 +33,35 @@ type placedExtent struct {
 
 // buildInventory lists the extents in log order, including missing ones, and adds the
 // copies, required ranges and holds.
-func (g *gatherer) buildInventory() {
+func (g *logReader) buildInventory() {
 	g.findOrigin()
 	extents := g.placeExtents()
 	g.detectReset()
 	g.selectCopies()
-	g.addPointNeeds()
-	g.addNoteNeeds()
-	oldest, newest := g.neededBounds()
+	g.addPointRanges()
+	g.addNoteRanges()
+	oldest, newest := g.requiredBounds()
 	states := g.newExtentStates(extents)
 	extents = g.excludeForeign(extents, states, oldest)
-	ahead := len(extents)
+	firstPreformatted := len(extents)
 	if g.isCurrentKnown {
-		ahead, _ = slices.BinarySearchFunc(extents, 1, func(p placedExtent, offset int) int { return cmp.Compare(p.offset, offset) })
+		firstPreformatted, _ = slices.BinarySearchFunc(extents, 1, func(extent placedExtent, offset int) int { return cmp.Compare(extent.offset, offset) })
 	}
 	inv := g.Inventory
 	inv.Incarnation = g.identity.String()
-	inv.Segments = g.buildSegments(extents[:ahead], states, oldest, newest)
-	for _, p := range extents[ahead:] {
-		inv.Segments = append(inv.Segments, g.segmentOf(p, recovery.Empty))
+	inv.Segments = g.buildSegments(extents[:firstPreformatted], states, oldest, newest)
+	for _, extent := range extents[firstPreformatted:] {
+		inv.Segments = append(inv.Segments, g.segmentOf(extent, recovery.Empty))
 	}
 	inv.Copies = g.relevantCopies(oldest)
-	for _, n := range g.needs {
-		inv.Required = append(inv.Required, n.RequiredRange)
+	for _, required := range g.required {
+		inv.Required = append(inv.Required, required.RequiredRange)
 	}
 	g.facts.Extents = make([]Extent, len(extents))
-	for i, p := range extents {
-		g.facts.Extents[i] = p.Extent
+	for i, extent := range extents {
+		g.facts.Extents[i] = extent.Extent
 	}
-	g.checkOrder(extents, ahead)
+	g.checkOrder(extents, firstPreformatted)
 	g.checkForeignNeeded(oldest, newest)
 	g.reportUnusableCopies(oldest, newest)
 	g.AddHolds()
@@ -72,7 +72,7 @@ func (g *gatherer) buildInventory() {
 // points come from the error log, it is the end of the unbroken sequence that begins at
 // the restart point; that sequence is kept in any case. Otherwise it is the extent before
 // the widest gap.
-func (g *gatherer) findOrigin() {
+func (g *logReader) findOrigin() {
 	switch {
 	case g.current.known:
 		g.origin, g.isCurrentKnown = g.current.number, true
@@ -96,13 +96,13 @@ func (g *gatherer) findOrigin() {
 	}
 }
 
-func (g *gatherer) isListed(number int) bool {
+func (g *logReader) isListed(number int) bool {
 	_, ok := g.indexByNumber[number]
 	return ok
 }
 
 // beforeWidestGap returns the extent number that precedes the widest gap.
-func (g *gatherer) beforeWidestGap() int {
+func (g *logReader) beforeWidestGap() int {
 	numbers := make([]int, len(g.listed))
 	for i, e := range g.listed {
 		numbers[i] = e.Number
@@ -120,7 +120,7 @@ func (g *gatherer) beforeWidestGap() int {
 
 // placeExtents sorts the extents by offset. Modification times do not reliably reflect
 // log order.
-func (g *gatherer) placeExtents() []placedExtent {
+func (g *logReader) placeExtents() []placedExtent {
 	extents := make([]placedExtent, len(g.listed))
 	for i, e := range g.listed {
 		extents[i] = placedExtent{g.offsetOf(e.Number), e}
@@ -129,17 +129,17 @@ func (g *gatherer) placeExtents() []placedExtent {
 	return extents
 }
 
-// neededBounds returns the offsets of the oldest required extent and of the newest extent
-// that can belong to the log.
-func (g *gatherer) neededBounds() (oldest, newest int) {
+// requiredBounds returns the offsets of the oldest required extent and of the newest
+// extent that can belong to the log.
+func (g *logReader) requiredBounds() (oldest, newest int) {
 	if !g.isCurrentKnown && len(g.stored) > 0 {
 		newest = max(newest, g.stored[len(g.stored)-1].offset)
 	}
 	oldest = newest + 1
-	for _, n := range g.needs {
-		oldest = min(oldest, n.offset)
+	for _, required := range g.required {
+		oldest = min(oldest, required.offset)
 		if !g.isCurrentKnown {
-			newest = max(newest, n.offset)
+			newest = max(newest, required.offset)
 		}
 	}
 	return oldest, newest
@@ -147,18 +147,18 @@ func (g *gatherer) neededBounds() (oldest, newest int) {
 
 // buildSegments returns the segments up to the current extent. Missing extents are
 // included if they are required or lie between existing ones.
-func (g *gatherer) buildSegments(extents []placedExtent, states extentStates, oldest, newest int) []recovery.Segment {
+func (g *logReader) buildSegments(extents []placedExtent, states extentStates, oldest, newest int) []recovery.Segment {
 	segments := make([]recovery.Segment, 0, len(extents)+len(g.stored)+2)
 	next := oldest
 	if len(extents) > 0 {
 		next = min(next, extents[0].offset)
 	}
-	for _, p := range extents {
-		if p.offset > next {
-			segments = g.appendGap(segments, next, p.offset-1, oldest)
+	for _, extent := range extents {
+		if extent.offset > next {
+			segments = g.appendGap(segments, next, extent.offset-1, oldest)
 		}
-		segments = append(segments, g.segmentOf(p, states.stateOf(p)))
-		next = p.offset + 1
+		segments = append(segments, g.segmentOf(extent, states.stateOf(extent)))
+		next = extent.offset + 1
 	}
 	if g.indexByNumber != nil && next <= newest {
 		segments = g.appendGap(segments, next, newest, oldest)
@@ -170,29 +170,29 @@ func (g *gatherer) buildSegments(extents []placedExtent, states extentStates, ol
 // appendGap appends segments for the missing extents in [from, to]. One segment covers
 // all that are older than oldest. Each required extent that has a copy gets its own
 // segment; the others are lost.
-func (g *gatherer) appendGap(segments []recovery.Segment, from, to, oldest int) []recovery.Segment {
+func (g *logReader) appendGap(segments []recovery.Segment, from, to, oldest int) []recovery.Segment {
 	if from < oldest {
 		end := min(to, oldest-1)
 		segments = append(segments, g.absentSegment(from, end))
 		g.gaps = append(g.gaps, extentRange{from, end})
 		from = end + 1
 	}
-	i, _ := slices.BinarySearchFunc(g.stored, from, func(k storedExtent, offset int) int { return cmp.Compare(k.offset, offset) })
+	i, _ := slices.BinarySearchFunc(g.stored, from, func(stored storedExtent, offset int) int { return cmp.Compare(stored.offset, offset) })
 	for ; i < len(g.stored) && g.stored[i].offset <= to; i++ {
-		kept := g.stored[i].offset
-		if kept < from {
+		copyOffset := g.stored[i].offset
+		if copyOffset < from {
 			continue // a second copy of the same extent
 		}
-		segments = g.appendLost(segments, from, kept-1)
-		segments = append(segments, g.absentSegment(kept, kept))
-		from = kept + 1
+		segments = g.appendLost(segments, from, copyOffset-1)
+		segments = append(segments, g.absentSegment(copyOffset, copyOffset))
+		from = copyOffset + 1
 	}
 	return g.appendLost(segments, from, to)
 }
 
 // appendLost appends up to two segments for a range of lost extents, so that reports can
 // name its first and last extent.
-func (g *gatherer) appendLost(segments []recovery.Segment, from, to int) []recovery.Segment {
+func (g *logReader) appendLost(segments []recovery.Segment, from, to int) []recovery.Segment {
 	switch {
 	case from > to:
 		return segments
@@ -204,19 +204,19 @@ func (g *gatherer) appendLost(segments []recovery.Segment, from, to int) []recov
 
 // absentSegment returns one segment for a range of missing extents, named after the
 // first.
-func (g *gatherer) absentSegment(from, to int) recovery.Segment {
+func (g *logReader) absentSegment(from, to int) recovery.Segment {
 	return recovery.Segment{ID: g.segmentID(from), From: positionAt(from), To: positionAt(to), State: recovery.Absent}
 }
 
-func (g *gatherer) segmentID(offset int) recovery.SegmentID {
+func (g *logReader) segmentID(offset int) recovery.SegmentID {
 	return recovery.SegmentID{QueueManager: g.Target.Name, Name: mq.ExtentName(g.origin + offset)}
 }
 
-func (g *gatherer) segmentOf(p placedExtent, state recovery.State) recovery.Segment {
+func (g *logReader) segmentOf(extent placedExtent, state recovery.State) recovery.Segment {
 	return recovery.Segment{
-		ID:   recovery.SegmentID{QueueManager: g.Target.Name, Name: p.Name},
-		From: positionAt(p.offset), To: positionAt(p.offset),
-		Bytes: p.Bytes, State: state, Fingerprint: p.Fingerprint(),
+		ID:   recovery.SegmentID{QueueManager: g.Target.Name, Name: extent.Name},
+		From: positionAt(extent.offset), To: positionAt(extent.offset),
+		Bytes: extent.Bytes, State: state, Fingerprint: extent.Fingerprint(),
 	}
 }
 
@@ -232,41 +232,41 @@ type extentStates struct {
 	savedAt          map[int]time.Time // time of the latest "saved" note, by extent number
 }
 
-func (g *gatherer) newExtentStates(extents []placedExtent) extentStates {
-	s := extentStates{isCurrentKnown: g.isCurrentKnown, isArchiveManaged: g.Inventory.Remover == recovery.ByManagerOnceArchived, oldestUnarchived: 1, savedAt: g.notedSaved()}
+func (g *logReader) newExtentStates(extents []placedExtent) extentStates {
+	states := extentStates{isCurrentKnown: g.isCurrentKnown, isArchiveManaged: g.Inventory.Remover == recovery.ByManagerOnceArchived, oldestUnarchived: 1, savedAt: g.notedSaved()}
 	if i, ok := g.indexByNumber[g.origin]; ok {
-		s.current = &g.listed[i]
+		states.current = &g.listed[i]
 	}
-	g.checkOwners(s, extents)
-	g.checkSize(s, extents)
-	name := g.facts.Log.Waiting
+	g.checkOwners(states, extents)
+	g.checkSize(states, extents)
+	name := g.facts.Log.OldestUnarchived
 	if name == "" || !g.isCurrentKnown {
-		return s
+		return states
 	}
 	_, number, _ := mq.ParseExtent(name) // validated by readArchiveLog
-	s.oldestUnarchived = g.offsetOf(number)
+	states.oldestUnarchived = g.offsetOf(number)
 	switch {
-	case s.oldestUnarchived > 0:
+	case states.oldestUnarchived > 0:
 		g.AddFinding(finding.ResponseInvalid, "ARCHLOG(%s) is ahead of the current extent %s", name, mq.ExtentName(g.origin))
 	case !g.isListed(number):
 		g.AddFinding(finding.ExtentGap, "%s is waiting to be archived (ARCHLOG) but does not exist", name)
 	}
-	return s
+	return states
 }
 
 // stateOf returns the state of an extent. All extents of a log have the same size, so any
 // other size means an incomplete file (APAR IT24871: a restart replaced a missing extent
 // with an empty file). They also have the same owner; a file of another user is never
 // touched.
-func (s extentStates) stateOf(p placedExtent) recovery.State {
+func (s extentStates) stateOf(extent placedExtent) recovery.State {
 	switch {
-	case s.isCurrentKnown && p.offset == 0:
+	case s.isCurrentKnown && extent.offset == 0:
 		return recovery.Current
-	case s.hasOtherOwner(p):
+	case s.hasOtherOwner(extent):
 		return recovery.StateUnknown
-	case p.Bytes == 0 || s.current != nil && p.Bytes != s.current.Bytes:
+	case extent.Bytes == 0 || s.current != nil && extent.Bytes != s.current.Bytes:
 		return recovery.Partial
-	case s.isArchiveManaged && p.offset < s.oldestUnarchived || s.isNotedSaved(p):
+	case s.isArchiveManaged && extent.offset < s.oldestUnarchived || s.isNotedSaved(extent):
 		return recovery.Saved
 	}
 	return recovery.Online
@@ -275,16 +275,16 @@ func (s extentStates) stateOf(p placedExtent) recovery.State {
 // isNotedSaved reports whether a note says that the extent was saved after it was last
 // written. Extent names are reused, so without a modification time the note proves
 // nothing.
-func (s extentStates) isNotedSaved(p placedExtent) bool {
-	at, noted := s.savedAt[p.Number]
-	return noted && !p.Modified.IsZero() && !at.Before(p.Modified)
+func (s extentStates) isNotedSaved(extent placedExtent) bool {
+	at, noted := s.savedAt[extent.Number]
+	return noted && !extent.Modified.IsZero() && !at.Before(extent.Modified)
 }
 
-func (s extentStates) hasOtherOwner(p placedExtent) bool {
-	if s.current == nil || s.current.Owner == "" || p.Owner == "" {
+func (s extentStates) hasOtherOwner(extent placedExtent) bool {
+	if s.current == nil || s.current.Owner == "" || extent.Owner == "" {
 		return false
 	}
-	return userOf(p.Owner) != userOf(s.current.Owner)
+	return userOf(extent.Owner) != userOf(s.current.Owner)
 }
 
 func userOf(owner string) string {
@@ -294,17 +294,17 @@ func userOf(owner string) string {
 
 // checkOwners reports extents that belong to another user, or that the listing has no
 // owners.
-func (g *gatherer) checkOwners(s extentStates, extents []placedExtent) {
+func (g *logReader) checkOwners(states extentStates, extents []placedExtent) {
 	var foreign []Extent
-	for _, p := range extents {
-		if s.hasOtherOwner(p) {
-			foreign = append(foreign, p.Extent)
+	for _, extent := range extents {
+		if states.hasOtherOwner(extent) {
+			foreign = append(foreign, extent.Extent)
 		}
 	}
 	if len(foreign) > 0 {
-		g.AddFinding(finding.ForeignFiles, "extents with a different owner than %s (%s) are ignored: %s", s.current.Name, s.current.Owner, joinNames(foreign))
+		g.AddFinding(finding.ForeignFiles, "extents with a different owner than %s (%s) are ignored: %s", states.current.Name, states.current.Owner, joinNames(foreign))
 	}
-	if s.current != nil && s.current.Owner == "" && !mq.IsWindowsPath(g.facts.Log.Directory) {
+	if states.current != nil && states.current.Owner == "" && !mq.IsWindowsPath(g.facts.Log.Directory) {
 		g.notChecked("whether the extents belong to the queue manager's user (LOGDIR lists no owners)")
 	}
 }
@@ -312,38 +312,37 @@ func (g *gatherer) checkOwners(s extentStates, extents []placedExtent) {
 // checkSize blocks deletion if no other extent has the size of the current one, which is
 // the reference for all others. A single extent is normal after media images on an idle
 // queue manager.
-func (g *gatherer) checkSize(s extentStates, extents []placedExtent) {
-	if s.current == nil || !s.isCurrentKnown {
+func (g *logReader) checkSize(states extentStates, extents []placedExtent) {
+	if states.current == nil || !states.isCurrentKnown {
 		return
 	}
 	others := 0
-	for _, p := range extents {
-		if p.offset == 0 {
+	for _, extent := range extents {
+		if extent.offset == 0 {
 			continue
 		}
-		if p.Bytes == s.current.Bytes {
+		if extent.Bytes == states.current.Bytes {
 			return
 		}
 		others++
 	}
-	if others > 0 || s.current.Bytes == 0 {
-		g.AddFinding(finding.DirectoryNotVerified, "the current extent %s has a size that no other extent has: %d bytes", s.current.Name, s.current.Bytes)
+	if others > 0 || states.current.Bytes == 0 {
+		g.AddFinding(finding.DirectoryNotVerified, "the current extent %s has a size that no other extent has: %d bytes", states.current.Name, states.current.Bytes)
 	}
 }
 
 // checkOrder blocks deletion if an extent is neither clearly older than the current one
-// nor preformatted. Preformatted extents follow the current one without a gap; ahead is
-// the index of the first.
-func (g *gatherer) checkOrder(extents []placedExtent, ahead int) {
+// nor preformatted. Preformatted extents follow the current one without a gap.
+func (g *logReader) checkOrder(extents []placedExtent, firstPreformatted int) {
 	var misplaced []Extent
-	for _, p := range extents[:ahead] {
-		if p.offset < -maxOffsetBehind {
-			misplaced = append(misplaced, p.Extent)
+	for _, extent := range extents[:firstPreformatted] {
+		if extent.offset < -maxOffsetBehind {
+			misplaced = append(misplaced, extent.Extent)
 		}
 	}
-	for i, p := range extents[ahead:] {
-		if p.offset != i+1 {
-			misplaced = append(misplaced, p.Extent)
+	for i, extent := range extents[firstPreformatted:] {
+		if extent.offset != i+1 {
+			misplaced = append(misplaced, extent.Extent)
 		}
 	}
 	if len(misplaced) > 0 {
@@ -352,7 +351,7 @@ func (g *gatherer) checkOrder(extents []placedExtent, ahead int) {
 }
 
 // checkForeignNeeded blocks deletion if a required extent is a link or a directory.
-func (g *gatherer) checkForeignNeeded(oldest, newest int) {
+func (g *logReader) checkForeignNeeded(oldest, newest int) {
 	for _, f := range g.facts.Foreign {
 		kind, number, ok := g.facts.Log.parseExtentName(f.Name)
 		if offset := g.offsetOf(number); ok && kind == mq.LogExtent && offset >= oldest && offset <= newest {
@@ -362,7 +361,7 @@ func (g *gatherer) checkForeignNeeded(oldest, newest int) {
 }
 
 // reportGaps reports missing extents that no recovery needs.
-func (g *gatherer) reportGaps() {
+func (g *logReader) reportGaps() {
 	if len(g.gaps) == 0 {
 		return
 	}
@@ -380,7 +379,7 @@ func (g *gatherer) reportGaps() {
 
 // setUnneededSince records since when each extent has been unneeded. History older than
 // the last write is ignored: the name was reused, or the extent was needed again.
-func (g *gatherer) setUnneededSince() {
+func (g *logReader) setUnneededSince() {
 	since := make(map[string]time.Time)
 	for _, h := range g.History {
 		if other, ok := since[h.Name]; h.Kind == "unneeded" && !g.beforeReset(h.At) && (!ok || h.At.Before(other)) {
@@ -392,11 +391,11 @@ func (g *gatherer) setUnneededSince() {
 	}
 	segments := g.Inventory.Segments
 	for i := range segments {
-		at, ok := since[segments[i].ID.Name]
+		unneededAt, ok := since[segments[i].ID.Name]
 		_, number, err := mq.ParseExtent(segments[i].ID.Name)
 		index, listed := g.indexByNumber[number]
-		if ok && err == nil && listed && !at.Before(g.listed[index].Modified) {
-			segments[i].UnneededSince = at
+		if ok && err == nil && listed && !unneededAt.Before(g.listed[index].Modified) {
+			segments[i].UnneededSince = unneededAt
 		}
 	}
 }
@@ -415,37 +414,37 @@ const maxGap = 100_000
 //     the deletion of other extents.
 //
 // An extent that a recovery needs is never excluded: a wrong size means damage.
-func (g *gatherer) excludeForeign(extents []placedExtent, states extentStates, oldest int) []placedExtent {
-	hasCurrentSize := func(p placedExtent) bool { return p.offset != 0 && p.Bytes == states.current.Bytes }
+func (g *logReader) excludeForeign(extents []placedExtent, states extentStates, oldest int) []placedExtent {
+	hasCurrentSize := func(extent placedExtent) bool { return extent.offset != 0 && extent.Bytes == states.current.Bytes }
 	if !states.isCurrentKnown || states.current == nil || !slices.ContainsFunc(extents, hasCurrentSize) {
 		return extents // the order or the extent size is unknown
 	}
 	var wrongSize, tooOld []Extent
 	excluded := make(map[int]bool)
 	next := oldest
-	for _, p := range slices.Backward(extents) {
+	for _, extent := range slices.Backward(extents) {
 		switch {
-		case p.offset >= oldest || p.offset < -maxOffsetBehind: // checkOrder reports the second case
+		case extent.offset >= oldest || extent.offset < -maxOffsetBehind: // checkOrder reports the second case
 			continue
-		case len(tooOld) > 0 || next-p.offset > maxGap:
-			tooOld = append(tooOld, p.Extent)
-		case p.Bytes != states.current.Bytes:
-			wrongSize = append(wrongSize, p.Extent)
+		case len(tooOld) > 0 || next-extent.offset > maxGap:
+			tooOld = append(tooOld, extent.Extent)
+		case extent.Bytes != states.current.Bytes:
+			wrongSize = append(wrongSize, extent.Extent)
 		default:
-			next = p.offset
+			next = extent.offset
 			continue
 		}
-		excluded[p.offset] = true
+		excluded[extent.offset] = true
 	}
 	g.markForeign(wrongSize, "files named like extents differ in size from %s (%d bytes) and are ignored: %s", states.current.Name, states.current.Bytes)
 	g.markForeign(tooOld, "files separated from this log by more than %d missing extent "+
 		"numbers may belong to another log and are ignored: %s", maxGap)
-	return slices.DeleteFunc(slices.Clone(extents), func(p placedExtent) bool { return excluded[p.offset] })
+	return slices.DeleteFunc(slices.Clone(extents), func(extent placedExtent) bool { return excluded[extent.offset] })
 }
 
 // markForeign moves files to ExtentFacts.Foreign and adds a finding. The file names are
 // appended to args.
-func (g *gatherer) markForeign(files []Extent, format string, args ...any) {
+func (g *logReader) markForeign(files []Extent, format string, args ...any) {
 	if len(files) == 0 {
 		return
 	}

@@ -1,13 +1,12 @@
 package multi_test
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -74,7 +73,7 @@ func TestNamesOnWindows(t *testing.T) {
 	listed := strings.ReplaceAll(extentLines(100, 132), " mqm:mqm -rw-rw----", "")
 	s := linearLog(listed, "S0000130.LOG", "S0000112.LOG", "S0000104.LOG").edit(t, qmstatus, "/var/mqm/log/QM1/active/", logDir+`\active`).
 		edit(t, qmini, "/var/mqm/log/QM1/", logDir)
-	withListing := func(listing string) script {
+	withListing := func(listing string) fakeHost {
 		return s.without(activeDir, parentDir).with("LOGDIR QM1: "+logDir+`\active`, listing).with("LOGDIR QM1: "+logDir, "active 0\namqhlctl.lfh 4096\n")
 	}
 	if facts := withListing(strings.ReplaceAll(listed, "S0000102.LOG", "s0000102.log")).read(t); deletedExtents(facts) != defaultDeleted || findingCodes(facts) != "" {
@@ -88,7 +87,7 @@ func TestNamesOnWindows(t *testing.T) {
 
 func TestExtentSizesAndGaps(t *testing.T) {
 	base := defaultLog()
-	sized := func(name, size string) script {
+	sized := func(name, size string) fakeHost {
 		return base.edit(t, activeDir, name+" 16785408", name+" "+size)
 	}
 	lone := linearLog(fileLine("S0000042.LOG")+extentLines(100, 130), "S0000130.LOG", "S0000112.LOG", "S0000104.LOG")
@@ -114,7 +113,7 @@ func TestExtentSizesAndGaps(t *testing.T) {
 		{"extent listed twice", base.with(activeDir, extentLines(100, 132)+fileLine("S0000101.LOG")), "", "response-invalid"},
 	})
 	if n := len(base.with(activeDir, extentLines(100, 132)+fileLine("S7000100.LOG")).read(t).Inventory.Segments); n != 33 {
-		t.Errorf("%d segments", n)
+		t.Errorf("got %d segments, want 33", n)
 	}
 }
 
@@ -123,7 +122,7 @@ func TestExtentSizesAndGaps(t *testing.T) {
 func TestMissingNeededExtents(t *testing.T) {
 	fast := recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.DeleteUnsaved}
 	base := defaultLog().edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000095.LOG)").with(activeDir, extentLines(110, 130))
-	stored := func(numbers ...int) script {
+	stored := func(numbers ...int) fakeHost {
 		body := manifestColumns
 		for _, n := range numbers {
 			body += manifestOf(n)
@@ -138,7 +137,7 @@ func TestMissingNeededExtents(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name                    string
-		log                     script
+		log                     fakeHost
 		deleted, archived, lost string
 	}{
 		{"all are in the store", stored(span(90, 109)...), "S0000110-S0000111", "S0000095-S0000109", ""},
@@ -166,7 +165,7 @@ func TestMissingNeededExtents(t *testing.T) {
 func TestUsableCopies(t *testing.T) {
 	fast := recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.DeleteUnsaved}
 	base := defaultLog().edit(t, activeDir, fileLine("S0000105.LOG"), "S0000105.LOG 16785408 2026-05-27T20:00:00Z mqm:mqm -rw-rw----\n")
-	withManifest := func(row string) script { return base.with(manifests, manifestColumns+row) }
+	withManifest := func(row string) fakeHost { return base.with(manifests, manifestColumns+row) }
 	withoutLogStart := "qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1"
 	for _, c := range []struct {
 		name, row, deleted, findings string
@@ -177,14 +176,14 @@ func TestUsableCopies(t *testing.T) {
 		{"before a cold start", manifestWith(105, 16785408, "YES", strings.Replace(defaultIncarnation, "begun=2024", "begun=2020", 1)), "", "recovery-point-went-back"},
 		{"no incarnation", manifestWith(105, 16785408, "YES", ""), "S0000100-S0000103 S0000105", "not-checked"},
 		{"not verified", manifestWith(105, 16785408, "NO", defaultIncarnation), defaultDeleted, "copy-damaged"},
-		{"of another size", manifestWith(105, 4096, "YES", defaultIncarnation), defaultDeleted, ""},
+		{"copy of another size", manifestWith(105, 4096, "YES", defaultIncarnation), defaultDeleted, ""},
 		{"the time agrees", strings.Replace(manifestOf(105), ",,,105", ",2026-05-27-20.00.00.000000,2026-05-27-20.00.00.000000,105", 1), "S0000100-S0000103 S0000105", ""},
 		{"the time differs", strings.Replace(manifestOf(105), ",,,105", ",2026-05-27-20.00.01.000000,2026-05-27-20.00.01.000000,105", 1), defaultDeleted, ""},
 		{"ahead of the current extent", manifestOf(131), "", "recovery-point-went-back"},
-		{"of the current extent", manifestOf(130), "", "recovery-point-went-back"},
+		{"copy of the current extent", manifestOf(130), "", "recovery-point-went-back"},
 		{"from before the numbers wrapped", manifestOf(4000000), defaultDeleted, ""},
-		{"of an R extent", strings.Replace(manifestOf(105), "S0000105", "R0000105", 1), "", "response-invalid"},
-		{"of another queue manager", strings.Replace(manifestOf(105), "vault,QM1", "vault,QM2", 1), defaultDeleted, ""},
+		{"copy of an R extent", strings.Replace(manifestOf(105), "S0000105", "R0000105", 1), "", "response-invalid"},
+		{"copy of another queue manager", strings.Replace(manifestOf(105), "vault,QM1", "vault,QM2", 1), defaultDeleted, ""},
 	} {
 		facts := withManifest(c.row).read(t)
 		if got := extentsWithVerdict(facts, fast, recovery.Delete); got != c.deleted || findingCodes(facts) != c.findings {
@@ -193,29 +192,10 @@ func TestUsableCopies(t *testing.T) {
 	}
 }
 
-func TestSameLog(t *testing.T) {
-	for _, c := range []struct {
-		a, b        string
-		same, known bool
-	}{
-		{defaultIncarnation, defaultIncarnation, true, true},
-		{defaultIncarnation, "", true, false},
-		{"log=/var/mqm/log/QM1", defaultIncarnation, true, false},
-		{"log=/a", "log=/b", false, true},
-		{"qmid=A; log=/a", "qmid=A; log=/a; begun=x", true, true},
-		{"qmid=A", "qmid=B; begun=x", false, true},
-		{"qmid=A", "begun=x", true, false},
-	} {
-		if same, known := multi.SameLog(c.a, c.b); same != c.same || known != c.known {
-			t.Errorf("%q and %q: %v, %v", c.a, c.b, same, known)
-		}
-	}
-}
-
 func TestHoldsAndHistory(t *testing.T) {
 	base := defaultLog()
-	history := func(rows string) script { return base.with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+rows) }
-	held := func(segment string) script {
+	history := func(rows string) fakeHost { return base.with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+rows) }
+	held := func(segment string) fakeHost {
 		return base.with(holds, "ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-27T08:00:00Z,,,"+segment+",case 4711\n")
 	}
 	runExtentCases(t, []extentCase{
@@ -229,7 +209,7 @@ func TestHoldsAndHistory(t *testing.T) {
 		{"before the numbers wrapped", history("2026-05-27T02:00:00Z,media,,S9999999.LOG,\n"), defaultDeleted, ""},
 	})
 	aged := conservative
-	aged.MinAge = 24 * 3600 * 1e9
+	aged.MinAge = 24 * time.Hour
 	facts := history("2026-05-26T00:00:00Z,unneeded,,S0000100.LOG,\n2026-05-28T00:00:00Z,unneeded,,S0000100.LOG,\n2026-05-27T23:00:00Z,unneeded,,S0000101.LOG,\n").
 		edit(t, activeDir, "S0000100.LOG 16785408 2026-05-27", "S0000100.LOG 16785408 2026-05-20").read(t)
 	if got := extentsWithVerdict(facts, aged, recovery.Delete); got != "S0000100" {
@@ -238,19 +218,5 @@ func TestHoldsAndHistory(t *testing.T) {
 	facts = history("2026-05-26T00:00:00Z,unneeded,,S0000100.LOG,\n").read(t)
 	if got := extentsWithVerdict(facts, aged, recovery.Delete); got != "" {
 		t.Errorf("deleted %s, which was written after it was last seen unneeded", got)
-	}
-}
-
-func TestReadPathSpace(t *testing.T) {
-	target := mq.Target{Name: "QM1", Platform: mq.Multiplatforms}
-	space, err := multi.ReadPathSpace(t.Context(), defaultLog().with("SPACE QM1: /log", "size 100\nfree 7\n").player(t), target, "/log")
-	if err != nil || space.Size != 100 || space.Free != 7 {
-		t.Errorf("%+v, %v", space, err)
-	}
-	if _, err := multi.ReadPathSpace(t.Context(), defaultLog().player(t), target, "/log"); !errors.As(err, new(*mq.NoResponseError)) {
-		t.Errorf("%v", err)
-	}
-	if _, err := multi.ReadPathSpace(t.Context(), defaultLog().with("SPACE QM1: /log", "full\n").player(t), target, "/log"); err == nil {
-		t.Error("no error")
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 // readLogType determines the log type and the log management mode. They are never
 // guessed: if the sources disagree or are silent, deletion is blocked.
-func (g *gatherer) readLogType() {
+func (g *logReader) readLogType() {
 	log := &g.facts.Log
 	kind, reason := g.resolveLogType()
 	if reason != "" {
@@ -37,7 +37,7 @@ func (g *gatherer) readLogType() {
 
 // resolveLogType compares LOGTYPE, which older MQ versions do not report, with LogType in
 // qm.ini. If the type is unknown, it returns the reason.
-func (g *gatherer) resolveLogType() (LogType, string) {
+func (g *logReader) resolveLogType() (LogType, string) {
 	value, reported := g.status.attribute("LOGTYPE")
 	kind := LogType(strings.ToUpper(value))
 	if reported && kind != Circular && kind != Linear && kind != Replicated {
@@ -62,7 +62,7 @@ func (g *gatherer) resolveLogType() (LogType, string) {
 
 // settingsProblem returns, in parentheses, why qm.ini could not be used, or "" if it
 // could.
-func (g *gatherer) settingsProblem() string {
+func (g *logReader) settingsProblem() string {
 	switch {
 	case g.settings.problem != "":
 		return " (" + g.settings.problem + ")"
@@ -75,7 +75,7 @@ func (g *gatherer) settingsProblem() string {
 // resolveLogManagement returns LogManagement, which only qm.ini has, or the reason it is
 // unknown. A Log stanza without it means Manual, as in all versions before 9.0.2. ARCHLOG
 // has a value only with LogManagement=Archive.
-func (g *gatherer) resolveLogManagement() (LogManagement, string) {
+func (g *logReader) resolveLogManagement() (LogManagement, string) {
 	s := g.settings
 	switch {
 	case s.problem != "" || !s.isRead:
@@ -93,13 +93,14 @@ func (g *gatherer) resolveLogManagement() (LogManagement, string) {
 	return management, ""
 }
 
-// checkManual checks LogManagement=Manual against reuse extents (R files), which only a
-// queue manager that manages its own log creates (IBM: "What logs look like").
+// checkManualManagement checks LogManagement=Manual against reuse extents (R files),
+// which only a queue manager that manages its own log creates (IBM: "What logs look
+// like").
 //
 // If REUSESZ is not zero, qm.ini was edited without a restart or is truncated, and both
 // mqhk and the queue manager would remove extents. R files alone may be left over, so
 // they are only reported as not checked.
-func (g *gatherer) checkManual() {
+func (g *logReader) checkManualManagement() {
 	log := &g.facts.Log
 	if log.Type != Linear || log.Management != Manual {
 		return
@@ -126,7 +127,7 @@ func (g *gatherer) checkManual() {
 
 // setRemover records which party removes extents. A log of unknown type is left to the
 // queue manager.
-func (g *gatherer) setRemover() {
+func (g *logReader) setRemover() {
 	log := g.facts.Log
 	switch {
 	case log.Type == Linear && log.Management == Manual:
@@ -140,7 +141,7 @@ func (g *gatherer) setRemover() {
 
 // readArchiveLog reads ARCHLOG, the oldest extent waiting to be archived. It is blank if
 // there is none.
-func (g *gatherer) readArchiveLog() {
+func (g *logReader) readArchiveLog() {
 	if g.Inventory.Remover != recovery.ByManagerOnceArchived || g.status.kind != statusOK {
 		return
 	}
@@ -154,12 +155,12 @@ func (g *gatherer) readArchiveLog() {
 	case err != nil || kind != mq.LogExtent:
 		g.AddFinding(finding.ResponseInvalid, "ARCHLOG(%s) in DISPLAY QMSTATUS is not a log extent name", value)
 	default:
-		g.facts.Log.Waiting = value
+		g.facts.Log.OldestUnarchived = value
 	}
 }
 
 // readUsage reads the log's size and usage. All attributes are optional.
-func (g *gatherer) readUsage() {
+func (g *logReader) readUsage() {
 	log := &g.facts.Log
 	log.Primary, log.Secondary = int(g.settings.PrimaryFiles.Value), int(g.settings.SecondaryFiles.Value)
 	for name, field := range map[string]*int{"LOGPRIM": &log.Primary, "LOGSEC": &log.Secondary, "LOGINUSE": &log.InUse, "LOGUTIL": &log.Utilised} {
@@ -172,7 +173,7 @@ func (g *gatherer) readUsage() {
 
 // checkCircular reads the usage of a circular log and reports missing primary
 // files. Nothing is deleted from such a log, so missing data is not critical.
-func (g *gatherer) checkCircular() {
+func (g *logReader) checkCircular() {
 	g.readUsage()
 	path, _ := g.logDirectory()
 	g.facts.Log.Directory = mqini.ActiveDir(path)
@@ -186,7 +187,7 @@ func (g *gatherer) checkCircular() {
 // maxLogFiles is the limit on LogPrimaryFiles plus LogSecondaryFiles.
 const maxLogFiles = 511
 
-func (g *gatherer) checkPrimaryFiles() {
+func (g *logReader) checkPrimaryFiles() {
 	log := g.facts.Log
 	body, ok := g.Try(mq.LogDir, log.Directory)
 	files, err := observe.ParseListing(body)

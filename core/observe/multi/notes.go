@@ -34,7 +34,7 @@ func (n note) String() string {
 	return fmt.Sprintf("note %s %s %s", n.id, n.kind, n.at.Format(time.RFC3339))
 }
 
-func (g *gatherer) readNotes() {
+func (g *logReader) readNotes() {
 	observed, now := g.Observed, g.Now
 	t := g.AgentTable(mq.Note, observe.NotesQuery, "ID", "AT", "KIND", "SEGMENT")
 	g.Observed, g.Now = observed, now
@@ -52,28 +52,28 @@ func (g *gatherer) readNotes() {
 	}
 }
 
-// addNoteNeeds adds the ranges that notes require. A data backup is rolled forward from
+// addNoteRanges adds the ranges that notes require. A data backup is rolled forward from
 // its extent. A queue manager that replays the log needs everything after the last extent
 // it replayed.
-func (g *gatherer) addNoteNeeds() {
+func (g *logReader) addNoteRanges() {
 	for _, n := range g.notes {
 		switch n.kind {
 		case savedNote, shippedNote, replayedNote:
 		case dataBackupNote:
-			g.addNoteNeed(n, recovery.DataBackup, 0)
+			g.addNoteRange(n, recovery.DataBackup, 0)
 		default:
 			g.holdForNote(n, "has an unknown kind")
 		}
 	}
 	for _, n := range g.lastReplays() {
-		g.addNoteNeed(n, recovery.Replay, 1)
+		g.addNoteRange(n, recovery.Replay, 1)
 	}
 }
 
 // lastReplays returns the newest note of each site that replays the log. Sites are
 // identified by the note's text. Each is tracked separately, because one site's progress
 // must not release extents that another still needs.
-func (g *gatherer) lastReplays() []note {
+func (g *logReader) lastReplays() []note {
 	var last []note
 	for _, n := range g.notes {
 		if n.kind != replayedNote {
@@ -92,7 +92,7 @@ func (g *gatherer) lastReplays() []note {
 
 // notedSaved returns the time of the latest "saved" note for each extent number. Notes
 // count only with manual log management, which has no other record of saved extents.
-func (g *gatherer) notedSaved() map[int]time.Time {
+func (g *logReader) notedSaved() map[int]time.Time {
 	saved := make(map[int]time.Time)
 	if g.Inventory.Remover != recovery.ByHousekeeper {
 		return saved
@@ -106,9 +106,9 @@ func (g *gatherer) notedSaved() map[int]time.Time {
 	return saved
 }
 
-// addNoteNeed adds a required range that begins skip extents after the note's extent. The
-// range is added even if its extents no longer exist, so that the loss is reported.
-func (g *gatherer) addNoteNeed(n note, kind recovery.RangeKind, skip int) {
+// addNoteRange adds a required range that begins skip extents after the note's extent.
+// The range is added even if its extents no longer exist, so that the loss is reported.
+func (g *logReader) addNoteRange(n note, kind recovery.RangeKind, skip int) {
 	if len(g.listed) == 0 && !g.isCurrentKnown {
 		return // nothing to delete, and no origin to measure from
 	}
@@ -117,19 +117,19 @@ func (g *gatherer) addNoteNeed(n note, kind recovery.RangeKind, skip int) {
 	switch {
 	case err != nil || extentKind != mq.LogExtent:
 		g.holdForNote(n, fmt.Sprintf("names %q, which is not a log extent", n.extent))
-	case g.beforeLog(n.at):
+	case g.beforeCreation(n.at):
 		g.holdForNote(n, "predates this log")
 	case offset > 0:
 		g.holdForNote(n, "needs the log starting at "+mq.ExtentName(number+skip)+", which has not been written yet")
 	case offset < -maxOffsetBehind:
 		g.holdForNote(n, "names "+n.extent+", whose number is not clearly older than "+mq.ExtentName(g.origin))
 	default:
-		g.addNeed(kind, offset, n.String(), false)
+		g.addRequired(kind, offset, n.String(), false)
 	}
 }
 
 // holdForNote holds the whole log for a note whose position is unknown.
-func (g *gatherer) holdForNote(n note, reason string) {
+func (g *logReader) holdForNote(n note, reason string) {
 	g.AddFinding(finding.NotePositionUnknown, "%s %s: the whole log is held", n, reason)
-	g.needs = append(g.needs, extentNeed{0, recovery.RequiredRange{Kind: recovery.Hold, From: 1, Source: n.String()}})
+	g.required = append(g.required, requiredExtents{0, recovery.RequiredRange{Kind: recovery.Hold, From: 1, Source: n.String()}})
 }

@@ -13,35 +13,35 @@ import (
 
 func TestNotes(t *testing.T) {
 	base := defaultLog()
-	noted := func(rows ...string) script {
+	withNotes := func(rows ...string) fakeHost {
 		return base.with(notes, "ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n"+strings.Join(rows, "\n")+"\n")
 	}
 	const at = "2026-05-20T18:00:00Z"
 	runExtentCases(t, []extentCase{
-		{"a data backup", noted("17," + at + ",data-backup,,S0000102.LOG,,"), defaultDeleted, ""},
-		{"given as a position", noted("17," + at + ",data-backup,,,s0000102.log,"), defaultDeleted, ""},
-		{"two data backups", noted("17,"+at+",data-backup,,S0000101.LOG,,", "18,"+at+",data-backup,,S0000103.LOG,,"), defaultDeleted, ""},
-		{"replayed up to an extent", noted("17," + at + ",replayed,,S0000101.LOG,,"), "S0000100-S0000101", ""},
-		{"the newest counts", noted("17,2026-05-21T18:00:00Z,replayed,,S0000102.LOG,,", "18,"+at+",replayed,,S0000100.LOG,,"), "S0000100-S0000102", ""},
-		{"replay started over", noted("17,"+at+",replayed,,S0000102.LOG,,", "18,2026-05-21T18:00:00Z,replayed,,S0000100.LOG,,"), "S0000100", ""},
-		{"two sites, newer note from the leading site", noted("17,"+at+",replayed,,S0000100.LOG,,standby A", "18,2026-05-21T18:00:00Z,replayed,,S0000125.LOG,,standby B"), "S0000100", ""},
-		{"two sites, newer note from the lagging site", noted("17,"+at+",replayed,,S0000125.LOG,,standby A", "18,2026-05-21T18:00:00Z,replayed,,S0000101.LOG,,standby B"), "S0000100-S0000101", ""},
-		{"newest note of each site counts", noted("17,"+at+",replayed,,S0000100.LOG,,standby A", "18,2026-05-21T18:00:00Z,replayed,,S0000125.LOG,,standby B", "19,2026-05-22T18:00:00Z,replayed,,S0000102.LOG,,standby  A"), "S0000100-S0000102", ""},
-		{"named and unnamed site", noted("17,"+at+",replayed,,S0000100.LOG,,", "18,2026-05-21T18:00:00Z,replayed,,S0000125.LOG,,standby B"), "S0000100", ""},
-		{"replayed a deleted extent", noted("17," + at + ",replayed,,S0000099.LOG,,"), "", ""},
-		{"replayed all completed extents", noted("17," + at + ",replayed,,S0000129.LOG,,"), defaultDeleted, ""},
-		{"saved and shipped", noted("17,"+at+",saved,,S0000100.LOG,,", "18,"+at+",shipped,,S0000090.LOG,,"), defaultDeleted, ""},
-		{"backup at a missing extent", noted("17," + at + ",data-backup,,S0000099.LOG,,"), "", ""},
-		{"backup at an extent with a damaged copy", noted("17,"+at+",data-backup,,S0000099.LOG,,").with(manifests, manifestColumns+manifestWith(99, 16785408, "NO", defaultIncarnation)), "", "copy-damaged"},
-		{"replayed, next extent missing", noted("17," + at + ",replayed,,S0000090.LOG,,"), "", ""},
-		{"saved a missing extent", noted("17," + at + ",saved,,S0000090.LOG,,"), defaultDeleted, ""},
-		{"replayed the current extent", noted("17," + at + ",replayed,,S0000130.LOG,,"), "", "note-position-unknown"},
-		{"backup at a future extent", noted("17," + at + ",data-backup,,S0000140.LOG,,"), "", "note-position-unknown"},
-		{"half way around", noted("17," + at + ",data-backup,,S5100130.LOG,,"), "", "note-position-unknown"},
-		{"not an extent name", noted("17," + at + ",data-backup,,,<0:0:8:65136>,"), "", "note-position-unknown"},
-		{"predates the log", noted("17,2023-12-31T18:00:00Z,data-backup,,S0000102.LOG,,"), "", "note-position-unknown"},
-		{"unknown kind", noted("17," + at + ",moved,,S0000102.LOG,,"), "", "note-position-unknown"},
-		{"without a time", noted("17,,data-backup,,S0000102.LOG,,"), "", "response-invalid"},
+		{"a data backup", withNotes("17," + at + ",data-backup,,S0000102.LOG,,"), defaultDeleted, ""},
+		{"given as a position", withNotes("17," + at + ",data-backup,,,s0000102.log,"), defaultDeleted, ""},
+		{"two data backups", withNotes("17,"+at+",data-backup,,S0000101.LOG,,", "18,"+at+",data-backup,,S0000103.LOG,,"), defaultDeleted, ""},
+		{"replayed up to an extent", withNotes("17," + at + ",replayed,,S0000101.LOG,,"), "S0000100-S0000101", ""},
+		{"the newest replay note counts", withNotes("17,2026-05-21T18:00:00Z,replayed,,S0000102.LOG,,", "18,"+at+",replayed,,S0000100.LOG,,"), "S0000100-S0000102", ""},
+		{"replay started over", withNotes("17,"+at+",replayed,,S0000102.LOG,,", "18,2026-05-21T18:00:00Z,replayed,,S0000100.LOG,,"), "S0000100", ""},
+		{"two sites, newer note from the leading site", withNotes("17,"+at+",replayed,,S0000100.LOG,,standby A", "18,2026-05-21T18:00:00Z,replayed,,S0000125.LOG,,standby B"), "S0000100", ""},
+		{"two sites, newer note from the lagging site", withNotes("17,"+at+",replayed,,S0000125.LOG,,standby A", "18,2026-05-21T18:00:00Z,replayed,,S0000101.LOG,,standby B"), "S0000100-S0000101", ""},
+		{"newest note of each site counts", withNotes("17,"+at+",replayed,,S0000100.LOG,,standby A", "18,2026-05-21T18:00:00Z,replayed,,S0000125.LOG,,standby B", "19,2026-05-22T18:00:00Z,replayed,,S0000102.LOG,,standby  A"), "S0000100-S0000102", ""},
+		{"named and unnamed site", withNotes("17,"+at+",replayed,,S0000100.LOG,,", "18,2026-05-21T18:00:00Z,replayed,,S0000125.LOG,,standby B"), "S0000100", ""},
+		{"replayed a deleted extent", withNotes("17," + at + ",replayed,,S0000099.LOG,,"), "", ""},
+		{"replayed all completed extents", withNotes("17," + at + ",replayed,,S0000129.LOG,,"), defaultDeleted, ""},
+		{"saved and shipped", withNotes("17,"+at+",saved,,S0000100.LOG,,", "18,"+at+",shipped,,S0000090.LOG,,"), defaultDeleted, ""},
+		{"backup at a missing extent", withNotes("17," + at + ",data-backup,,S0000099.LOG,,"), "", ""},
+		{"backup at an extent with a damaged copy", withNotes("17,"+at+",data-backup,,S0000099.LOG,,").with(manifests, manifestColumns+manifestWith(99, 16785408, "NO", defaultIncarnation)), "", "copy-damaged"},
+		{"replayed, next extent missing", withNotes("17," + at + ",replayed,,S0000090.LOG,,"), "", ""},
+		{"saved a missing extent", withNotes("17," + at + ",saved,,S0000090.LOG,,"), defaultDeleted, ""},
+		{"replayed the current extent", withNotes("17," + at + ",replayed,,S0000130.LOG,,"), "", "note-position-unknown"},
+		{"backup at a future extent", withNotes("17," + at + ",data-backup,,S0000140.LOG,,"), "", "note-position-unknown"},
+		{"half way around", withNotes("17," + at + ",data-backup,,S5100130.LOG,,"), "", "note-position-unknown"},
+		{"not an extent name", withNotes("17," + at + ",data-backup,,,<0:0:8:65136>,"), "", "note-position-unknown"},
+		{"predates the log", withNotes("17,2023-12-31T18:00:00Z,data-backup,,S0000102.LOG,,"), "", "note-position-unknown"},
+		{"unknown kind", withNotes("17," + at + ",moved,,S0000102.LOG,,"), "", "note-position-unknown"},
+		{"without a time", withNotes("17,,data-backup,,S0000102.LOG,,"), "", "response-invalid"},
 		{"without columns", base.with(notes, "ID,AT\n1,"+at+"\n"), "", "response-invalid"},
 	})
 	// Missing extents that a backup or replay needs are reported as lost, not as a note
@@ -51,7 +51,7 @@ func TestNotes(t *testing.T) {
 		"17," + at + ",replayed,,S0000090.LOG,,":    "at least 2 segments from S0000091.LOG to S0000099.LOG are needed by the replay recovery point S0000091.LOG (note 17 replayed 2026-05-20T18:00:00Z), but neither on the system nor in a store: the backup queue manager could not be brought up to date",
 	} {
 		for _, mode := range []string{"Manual", "Automatic", "Archive"} {
-			facts := noted(rows).edit(t, qmini, "   LogBufferPages", "   LogManagement="+mode+"\n   LogBufferPages").read(t)
+			facts := withNotes(rows).edit(t, qmini, "   LogBufferPages", "   LogManagement="+mode+"\n   LogBufferPages").read(t)
 			found := recovery.Decide([]recovery.Inventory{facts.Inventory}, conservative).Findings
 			if len(found) != 1 || found[0].Code != finding.ExtentMissing || found[0].Text != "QM1: "+want || deletedExtents(facts) != "" {
 				t.Errorf("%s: findings %+v, deleted %s", mode, found, deletedExtents(facts))
@@ -59,7 +59,7 @@ func TestNotes(t *testing.T) {
 		}
 	}
 	// Extents that a backup needs can be deleted once they are in a store.
-	kept := noted("17,"+at+",data-backup,,S0000098.LOG,,").with(manifests, manifestColumns+manifestOf(98)+manifestOf(99)+manifestOf(100)+manifestOf(101))
+	kept := withNotes("17,"+at+",data-backup,,S0000098.LOG,,").with(manifests, manifestColumns+manifestOf(98)+manifestOf(99)+manifestOf(100)+manifestOf(101))
 	facts := kept.read(t)
 	if got := extentsWithVerdict(facts, conservative, recovery.Archived); got != "S0000098-S0000099" {
 		t.Errorf("archived %s", got)
@@ -75,7 +75,7 @@ func TestNotedSaved(t *testing.T) {
 	hold := recovery.RetentionRule{Strategy: recovery.Conservative}
 	base := defaultLog()
 	const after, before = "2026-05-27T22:00:00Z", "2026-05-27T19:59:59Z" // relative to the modification time of the extents
-	noted := func(rows ...string) script {
+	withNotes := func(rows ...string) fakeHost {
 		return base.with(notes, "ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n"+strings.Join(rows, "\n")+"\n")
 	}
 	saved := func(at string, numbers ...int) (rows []string) {
@@ -84,26 +84,26 @@ func TestNotedSaved(t *testing.T) {
 		}
 		return rows
 	}
-	managed := func(s script, mode string) script {
+	withManagement := func(s fakeHost, mode string) fakeHost {
 		return s.edit(t, qmini, "   LogBufferPages", "   LogManagement="+mode+"\n   LogBufferPages")
 	}
 	for _, c := range []struct {
 		name, saved, deleted string
-		log                  script
+		log                  fakeHost
 	}{
-		{"none", "", "", base},
-		{"the two oldest", "S0000100-S0000101", "S0000100-S0000101", noted(saved(after, 100, 101)...)},
-		{"oldest not saved", "S0000101-S0000102", "", noted(saved(after, 101, 102)...)},
-		{"before it was written", "", "", noted(saved(before, 100)...)},
-		{"saved again since", "S0000100", "S0000100", noted(append(saved(after, 100), saved(before, 100)...)...)},
-		{"needed, and saved by the site", "S0000104", "", noted(saved(after, 104)...)},
-		{"current extent", "", "", noted(saved(after, 130)...)},
-		{"of an older log", "", "", noted(saved("2023-05-27T22:00:00Z", 100)...).edit(t, activeDir, fileLine("S0000100.LOG"), "S0000100.LOG 16785408 2023-05-27T20:00:00Z mqm:mqm -rw-rw----\n")},
-		{"no modification time", "", "", noted(saved(after, 100)...).edit(t, activeDir, fileLine("S0000100.LOG"), "S0000100.LOG 16785408 - mqm:mqm -rw-rw----\n")},
-		{"incomplete extent", "", "", noted(saved(after, 100)...).edit(t, activeDir, "S0000100.LOG 16785408", "S0000100.LOG 4096")},
-		{"shipped note", "", "", noted(strings.Replace(saved(after, 100)[0], "saved", "shipped", 1))},
-		{"Automatic", "", "", managed(noted(saved(after, 100)...), "Automatic")},
-		{"Archive: only ARCHLOG counts", "", "", managed(noted(saved(after, 101)...), "Archive").edit(t, qmstatus, "ARCHLOG( )", "ARCHLOG(S0000100.LOG)")},
+		{"no notes", "", "", base},
+		{"the two oldest", "S0000100-S0000101", "S0000100-S0000101", withNotes(saved(after, 100, 101)...)},
+		{"oldest not saved", "S0000101-S0000102", "", withNotes(saved(after, 101, 102)...)},
+		{"before it was written", "", "", withNotes(saved(before, 100)...)},
+		{"saved again since", "S0000100", "S0000100", withNotes(append(saved(after, 100), saved(before, 100)...)...)},
+		{"needed, and saved by the site", "S0000104", "", withNotes(saved(after, 104)...)},
+		{"current extent", "", "", withNotes(saved(after, 130)...)},
+		{"note on an older log", "", "", withNotes(saved("2023-05-27T22:00:00Z", 100)...).edit(t, activeDir, fileLine("S0000100.LOG"), "S0000100.LOG 16785408 2023-05-27T20:00:00Z mqm:mqm -rw-rw----\n")},
+		{"no modification time", "", "", withNotes(saved(after, 100)...).edit(t, activeDir, fileLine("S0000100.LOG"), "S0000100.LOG 16785408 - mqm:mqm -rw-rw----\n")},
+		{"incomplete extent", "", "", withNotes(saved(after, 100)...).edit(t, activeDir, "S0000100.LOG 16785408", "S0000100.LOG 4096")},
+		{"shipped note", "", "", withNotes(strings.Replace(saved(after, 100)[0], "saved", "shipped", 1))},
+		{"Automatic", "", "", withManagement(withNotes(saved(after, 100)...), "Automatic")},
+		{"Archive: only ARCHLOG counts", "", "", withManagement(withNotes(saved(after, 101)...), "Archive").edit(t, qmstatus, "ARCHLOG( )", "ARCHLOG(S0000100.LOG)")},
 	} {
 		facts := c.log.read(t)
 		got := extentsWithVerdict(onlyState(facts, recovery.Saved), conservative, recovery.Delete)

@@ -50,7 +50,7 @@ var modelNow = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 // an active or standby host.
 func drawLogModel(t *rapid.T) *logModel {
 	draw := func(low, high int, label string) int {
-		return low + int(spread(rapid.Uint64().Draw(t, label))%uint64(high-low+1))
+		return low + int(uniform(rapid.Uint64().Draw(t, label))%uint64(high-low+1))
 	}
 	m := &logModel{missing: map[int]bool{}, abnormal: map[int]string{}, stored: map[int]bool{}, otherLog: map[int]bool{}, backup: -1, held: -1, replayed: -1, waiting: -1, management: "Manual", isRunning: true, hasStatus: true}
 	m.base = draw(0, 9_999_999, "base")
@@ -394,8 +394,8 @@ func (m *logModel) checkManaged(t *rapid.T, verdicts []recovery.VerdictKind, pru
 	}
 }
 
-// spread makes rapid's draws, which favour small numbers, uniform (splitmix64).
-func spread(x uint64) uint64 {
+// uniform makes rapid's draws, which favour small numbers, uniform (splitmix64).
+func uniform(x uint64) uint64 {
 	x += 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb

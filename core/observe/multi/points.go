@@ -28,7 +28,7 @@ func (p extentPoint) name() string {
 // log only if the command was not run, not authorized, or does not report them in this MQ
 // version. A blank, missing or truncated point is unknown; it never means that no extent
 // is needed.
-func (g *gatherer) readPoints() {
+func (g *logReader) readPoints() {
 	g.current = g.statusPoint("CURRLOG")
 	switch {
 	case g.status.kind == statusDown, g.status.kind == statusInvalid, g.status.kind == statusFailed:
@@ -47,7 +47,7 @@ func (g *gatherer) readPoints() {
 }
 
 // statusPoint parses one attribute of the first DISPLAY QMSTATUS.
-func (g *gatherer) statusPoint(name string) extentPoint {
+func (g *logReader) statusPoint(name string) extentPoint {
 	value, _ := g.status.attribute(name)
 	if value == "" {
 		return extentPoint{}
@@ -61,7 +61,7 @@ func (g *gatherer) statusPoint(name string) extentPoint {
 }
 
 // reportMissingPoint adds a finding if an expected attribute is blank or absent.
-func (g *gatherer) reportMissingPoint(name string, p extentPoint, code finding.Code) {
+func (g *logReader) reportMissingPoint(name string, p extentPoint, code finding.Code) {
 	value, reported := g.status.attribute(name)
 	switch {
 	case p.known || value != "": // statusPoint has reported an invalid value
@@ -73,7 +73,7 @@ func (g *gatherer) reportMissingPoint(name string, p extentPoint, code finding.C
 }
 
 // rejectIfAhead discards a point that is not clearly at or before the current extent.
-func (g *gatherer) rejectIfAhead(name string, p *extentPoint) {
+func (g *logReader) rejectIfAhead(name string, p *extentPoint) {
 	if !p.known || !g.current.known {
 		return
 	}
@@ -83,29 +83,29 @@ func (g *gatherer) rejectIfAhead(name string, p *extentPoint) {
 	}
 }
 
-// extentNeed is a required range and the offset of its first extent.
-type extentNeed struct {
+// requiredExtents is a required range and the offset of its first extent.
+type requiredExtents struct {
 	offset int
 	recovery.RequiredRange
 }
 
-func (g *gatherer) addNeed(kind recovery.RangeKind, offset int, source string, fromErrorLog bool) {
-	g.needs = append(g.needs, extentNeed{offset, recovery.RequiredRange{
+func (g *logReader) addRequired(kind recovery.RangeKind, offset int, source string, fromErrorLog bool) {
+	g.required = append(g.required, requiredExtents{offset, recovery.RequiredRange{
 		Kind: kind, From: positionAt(offset), Name: mq.ExtentName(g.origin + offset), Source: source, FromErrorLog: fromErrorLog,
 	}})
 }
 
-// addPointNeeds adds the ranges that the recovery points require. An unknown point is
+// addPointRanges adds the ranges that the recovery points require. An unknown point is
 // replaced by its last observation: points only move forward, so the range covers all
 // that a recovery can read. This never permits a deletion, because an unknown point is a
 // critical finding.
-func (g *gatherer) addPointNeeds() {
+func (g *logReader) addPointRanges() {
 	historyInvalid := g.historyIsAhead()
 	for _, p := range g.points() {
 		if p.known {
-			g.addNeed(p.kind, g.offsetOf(p.number), p.source, p.fromErrorLog)
-		} else if s, number, ok := g.lastSeen(p.kind); ok && !historyInvalid {
-			g.addNeed(p.kind, g.offsetOf(number), "seen "+s.At.Format(time.RFC3339), false)
+			g.addRequired(p.kind, g.offsetOf(p.number), p.source, p.fromErrorLog)
+		} else if past, number, ok := g.lastSeen(p.kind); ok && !historyInvalid {
+			g.addRequired(p.kind, g.offsetOf(number), "seen "+past.At.Format(time.RFC3339), false)
 		}
 	}
 }
@@ -116,24 +116,24 @@ type recoveryPoint struct {
 }
 
 // points returns the restart and media recovery points.
-func (g *gatherer) points() []recoveryPoint {
+func (g *logReader) points() []recoveryPoint {
 	return []recoveryPoint{{recovery.Restart, g.restart}, {recovery.Media, g.media}}
 }
 
 // historyIsAhead reports whether a point known only from an earlier run is ahead of every
 // extent on disk, and adds a finding if so. The log was then reverted to an older state,
 // and the earlier observations do not apply to it.
-func (g *gatherer) historyIsAhead() bool {
+func (g *logReader) historyIsAhead() bool {
 	newest := g.origin
 	if !g.isCurrentKnown && len(g.listed) == 0 {
 		return false // no extent contradicts the history
 	}
 	found := false
 	for _, p := range g.points() {
-		s, number, ok := g.lastSeen(p.kind)
+		past, number, ok := g.lastSeen(p.kind)
 		if ok && !p.known && mq.ExtentDistance(newest, number) > 0 {
 			g.AddFinding(finding.RecoveryPointWentBack, "an earlier run saw the %s recovery point in %s at %s, ahead of every extent on the system (the "+
-				"newest is %s): the log was reverted to an older state, and the extents it needs are unknown", p.kind, s.Segment, s.At.Format(time.RFC3339), mq.ExtentName(newest))
+				"newest is %s): the log was reverted to an older state, and the extents it needs are unknown", p.kind, past.Segment, past.At.Format(time.RFC3339), mq.ExtentName(newest))
 			found = true
 		}
 	}
@@ -141,4 +141,4 @@ func (g *gatherer) historyIsAhead() bool {
 }
 
 // offsetOf returns the offset of an extent number from the current extent.
-func (g *gatherer) offsetOf(number int) int { return mq.ExtentDistance(g.origin, number) }
+func (g *logReader) offsetOf(number int) int { return mq.ExtentDistance(g.origin, number) }

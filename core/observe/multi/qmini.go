@@ -28,7 +28,7 @@ type logSettings struct {
 }
 
 // readSettings locates and reads qm.ini.
-func (g *gatherer) readSettings() {
+func (g *logReader) readSettings() {
 	s := &g.settings
 	guessed := false
 	if s.dataDir, s.problem = g.findDataDir(); s.dataDir == "" {
@@ -58,6 +58,7 @@ func (g *gatherer) readSettings() {
 		g.verifyGuessedIni(path)
 	}
 	services := mqini.MessageServices(file)
+	// The first service is the text error log, which always exists.
 	g.facts.Log.Suppressed = suppressedMessages(services[:1], logMessages)
 	s.suppressed = suppressedMessages(services[:1], lifecycleMessages)
 	s.suppressedJSON = suppressedMessages(slices.DeleteFunc(services[1:], func(m mqini.MessageService) bool { return !m.JSON }), lifecycleMessages)
@@ -65,7 +66,7 @@ func (g *gatherer) readSettings() {
 
 // findDataDir returns the data directory from mqs.ini or dspmqinf. Both results are empty
 // if neither responded. The reason is set if a response lacks the directory.
-func (g *gatherer) findDataDir() (dir, reason string) {
+func (g *logReader) findDataDir() (dir, reason string) {
 	source := mqsIniFile
 	body, ok := g.Try(mq.File, source)
 	if !ok {
@@ -88,7 +89,7 @@ func (g *gatherer) findDataDir() (dir, reason string) {
 // verifyGuessedIni accepts a qm.ini found at the default path if its LogPath matches the
 // queue manager's LOGPATH. If either is unknown, the file is accepted and reported as not
 // checked.
-func (g *gatherer) verifyGuessedIni(path string) {
+func (g *logReader) verifyGuessedIni(path string) {
 	fromStatus := g.status.logPath()
 	fromIni := g.settings.Path.Value
 	switch {

@@ -28,7 +28,7 @@ const maxOffsetAhead = 1_000_000
 // numbers, and nothing else about the log changes. The reset is therefore recorded, and
 // copies made before it are unusable. The manifests record it too, so that later copies
 // remain usable if the ledger is lost.
-func (g *gatherer) detectReset() {
+func (g *logReader) detectReset() {
 	last, _, ok := g.LastRevert()
 	var since time.Time
 	if ok {
@@ -36,7 +36,7 @@ func (g *gatherer) detectReset() {
 	}
 	groups := groupCopies(g.Copies)
 	assumed := g.identity
-	assumed.qmid = cmp.Or(assumed.qmid, newestManager(groups))
+	assumed.qmid = cmp.Or(assumed.qmid, newestQMID(groups))
 	if !g.isRunning {
 		// A stopped queue manager cannot report its QMID. Only a restore acts on
 		// the assumed one, because deletion is blocked.
@@ -70,12 +70,12 @@ func (g *gatherer) detectReset() {
 // adds a finding if so. Points only move forward within a log, so the queue manager was
 // reverted or re-created. All runs since the last reset are compared; otherwise a single
 // observation would clear the finding.
-func (g *gatherer) pointsWentBack() bool {
+func (g *logReader) pointsWentBack() bool {
 	found := false
 	for _, p := range g.points() {
-		s, offset, ok := g.furthestSeen(p.kind)
+		past, offset, ok := g.furthestSeen(p.kind)
 		if ok && p.known && g.offsetOf(p.number) < offset {
-			g.AddFinding(finding.RecoveryPointWentBack, "the %s recovery point was in %s at %s and is now in %s (%s)", p.kind, s.Segment, s.At.Format(time.RFC3339), p.name(), p.source)
+			g.AddFinding(finding.RecoveryPointWentBack, "the %s recovery point was in %s at %s and is now in %s (%s)", p.kind, past.Segment, past.At.Format(time.RFC3339), p.name(), p.source)
 			found = true
 		}
 	}
@@ -84,28 +84,28 @@ func (g *gatherer) pointsWentBack() bool {
 
 // lastSeen returns the latest earlier observation of a recovery point of this log, and
 // its extent number.
-func (g *gatherer) lastSeen(kind recovery.RangeKind) (observe.PastPoint, int, bool) {
+func (g *logReader) lastSeen(kind recovery.RangeKind) (observe.PastPoint, int, bool) {
 	for i := len(g.PastPoints) - 1; i >= 0; i-- {
-		s := g.PastPoints[i]
-		if s.Kind != kind || g.beforeReset(s.At) {
+		past := g.PastPoints[i]
+		if past.Kind != kind || g.beforeReset(past.At) {
 			continue
 		}
-		_, number, err := mq.ParseExtent(s.Segment)
-		return s, number, err == nil
+		_, number, err := mq.ParseExtent(past.Segment)
+		return past, number, err == nil
 	}
 	return observe.PastPoint{}, 0, false
 }
 
 // furthestSeen returns the most advanced earlier observation of a recovery point of this
 // log, and its offset.
-func (g *gatherer) furthestSeen(kind recovery.RangeKind) (furthest observe.PastPoint, offset int, ok bool) {
-	for _, s := range g.PastPoints {
-		_, number, err := mq.ParseExtent(s.Segment)
-		if s.Kind != kind || err != nil || g.beforeReset(s.At) {
+func (g *logReader) furthestSeen(kind recovery.RangeKind) (furthest observe.PastPoint, offset int, ok bool) {
+	for _, past := range g.PastPoints {
+		_, number, err := mq.ParseExtent(past.Segment)
+		if past.Kind != kind || err != nil || g.beforeReset(past.At) {
 			continue
 		}
-		if d := g.offsetOf(number); !ok || d >= offset {
-			furthest, offset, ok = s, d, true
+		if pastOffset := g.offsetOf(number); !ok || pastOffset >= offset {
+			furthest, offset, ok = past, pastOffset, true
 		}
 	}
 	return furthest, offset, ok
@@ -113,8 +113,8 @@ func (g *gatherer) furthestSeen(kind recovery.RangeKind) (furthest observe.PastP
 
 // beforeReset reports whether a time is before the creation or the last reset of this
 // log.
-func (g *gatherer) beforeReset(at time.Time) bool {
-	return g.beforeLog(at) || g.BeforeRevert(at)
+func (g *logReader) beforeReset(at time.Time) bool {
+	return g.beforeCreation(at) || g.BeforeRevert(at)
 }
 
 // logStart is the log record that LOGSTRDA, LOGSTRTI and LOGSTRL describe. Within
@@ -157,7 +157,7 @@ const maxZoneDifference = 26 * time.Hour
 // findPastReset sets identity.inferredReset if the manifests span a reset that no run
 // recorded. Earlier versions of mqhk recorded none, because they treated every
 // restart as a new log. Copies made after such a reset must remain usable.
-func (g *gatherer) findPastReset(groups []copyGroup) {
+func (g *logReader) findPastReset(groups []copyGroup) {
 	slices.SortStableFunc(groups, func(a, b copyGroup) int { return a.start.at.Compare(b.start.at.Time) })
 	digests := make(map[string]string)
 	conflicts := func(c recovery.Copy) bool {
@@ -181,7 +181,7 @@ func (g *gatherer) findPastReset(groups []copyGroup) {
 }
 
 // isAhead reports whether a copy is of an extent that this log has not completed.
-func (g *gatherer) isAhead(c recovery.Copy) bool {
+func (g *logReader) isAhead(c recovery.Copy) bool {
 	_, number, _ := mq.ParseExtent(c.Segment.Name) // validated by extentCopyRules
 	offset := g.offsetOf(number)
 	return g.isCurrentKnown && offset >= 0 && offset < maxOffsetAhead
@@ -189,7 +189,7 @@ func (g *gatherer) isAhead(c recovery.Copy) bool {
 
 // copiesShowReset reports whether the log was reset after one of its copies was
 // made, and adds a finding if so.
-func (g *gatherer) copiesShowReset(groups []copyGroup) bool {
+func (g *logReader) copiesShowReset(groups []copyGroup) bool {
 	start := parseLogStart(g.identity.logStart)
 	for _, group := range groups {
 		if group.predates(g.identity.inferredReset) {
@@ -211,7 +211,7 @@ func (g *gatherer) copiesShowReset(groups []copyGroup) bool {
 
 // findLogCreation sets the time before which history and notes belong to an
 // earlier log. A time in the future is ignored: it would hide all history.
-func (g *gatherer) findLogCreation(qmid string) {
+func (g *logReader) findLogCreation(qmid string) {
 	for _, at := range []mq.Timestamp{observe.CreationTime(qmid), mq.TimestampOrZero(g.identity.inferredReset)} {
 		if at.After(g.created.Time) && !g.Observed.IsZero() && !g.WallTime(g.Observed).Before(at.Time) {
 			g.created = at
@@ -219,7 +219,7 @@ func (g *gatherer) findLogCreation(qmid string) {
 	}
 }
 
-// beforeLog reports whether a time is before the creation of this log.
-func (g *gatherer) beforeLog(at time.Time) bool {
+// beforeCreation reports whether a time is before the creation of this log.
+func (g *logReader) beforeCreation(at time.Time) bool {
 	return !g.created.IsZero() && g.WallTime(at).Before(g.created.Time)
 }

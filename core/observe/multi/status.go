@@ -58,7 +58,7 @@ func (s status) hasPoints() bool {
 }
 
 // readStatus tries the queries in order until one gets a response.
-func (g *gatherer) readStatus(queries ...string) status {
+func (g *logReader) readStatus(queries ...string) status {
 	for _, text := range queries {
 		q := mq.Query{Language: mq.MQSC, QueueManager: g.Target.Name, Text: text}
 		response, err := g.Querier.Query(g.Context, q)
@@ -85,7 +85,7 @@ func (g *gatherer) readStatus(queries ...string) status {
 }
 
 // isUnsupported reports whether this queue manager rejected the command's syntax.
-func (g *gatherer) isUnsupported(body []byte) bool {
+func (g *logReader) isUnsupported(body []byte) bool {
 	response, err := mqsc.ParseResponse(body)
 	return err == nil && response.SyntaxError() && len(response.Objects) == 0 && !g.isFromOtherManager(body)
 }
@@ -96,20 +96,20 @@ var notAuthorizedPattern = regexp.MustCompile(`^AMQ(?:8135|8134|7077)`)
 
 // isNotAuthorized reports whether the first message is an authorization error from this
 // queue manager.
-func (g *gatherer) isNotAuthorized(body []byte) bool {
+func (g *logReader) isNotAuthorized(body []byte) bool {
 	return notAuthorizedPattern.MatchString(mq.FirstMessage(body)) && !g.isFromOtherManager(body)
 }
 
 // bannerPattern captures the queue manager name in the runmqsc banner.
 var bannerPattern = regexp.MustCompile(`(?m)^[ \t]*Starting MQSC for queue manager (\S+?)\.?[ \t]*\r?$`)
 
-func (g *gatherer) isFromOtherManager(body []byte) bool {
+func (g *logReader) isFromOtherManager(body []byte) bool {
 	match := bannerPattern.FindSubmatch(body)
 	return len(match) > 1 && string(match[1]) != g.Target.Name
 }
 
 // parseStatus accepts only a complete response that describes exactly this queue manager.
-func (g *gatherer) parseStatus(q mq.Query, body []byte) status {
+func (g *logReader) parseStatus(q mq.Query, body []byte) status {
 	response, err := mqsc.ParseResponse(body)
 	if err != nil {
 		g.AddFinding(finding.ResponseInvalid, "%s: %v", q, err)
@@ -155,7 +155,7 @@ var stableAttributes = []string{"STARTDA", "STARTTI", "LOGSTRDA", "LOGSTRTI", "L
 // recheckPoints reads the recovery points again after the directory listing. They may
 // move forward, because the first reading is the one used. A point that moves back, or a
 // restart, blocks deletion.
-func (g *gatherer) recheckPoints() {
+func (g *logReader) recheckPoints() {
 	observed, now := g.Observed, g.Now
 	defer func() { g.Observed, g.Now = observed, now }()
 	if g.restart.fromErrorLog {
@@ -167,7 +167,7 @@ func (g *gatherer) recheckPoints() {
 }
 
 // compareStatus compares the second reading with the first.
-func (g *gatherer) compareStatus(second status) {
+func (g *logReader) compareStatus(second status) {
 	if second.kind != statusOK {
 		g.facts.Log.Host, g.facts.Log.NotRunningReason = HostUnknown, g.status.query+" did not respond after the directory listing"
 		if second.kind != statusInvalid && second.kind != statusFailed {
@@ -192,7 +192,7 @@ func (g *gatherer) compareStatus(second status) {
 }
 
 // comparePoint compares the two readings of one attribute that names an extent.
-func (g *gatherer) comparePoint(name string, second status) {
+func (g *logReader) comparePoint(name string, second status) {
 	before, inFirst := g.status.attribute(name)
 	after, inSecond := second.attribute(name)
 	if inFirst != inSecond {

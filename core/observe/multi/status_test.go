@@ -13,7 +13,7 @@ import (
 // A blank, missing, truncated or foreign recovery point must block deletion.
 func TestPointsFromStatus(t *testing.T) {
 	base := defaultLog()
-	editStatus := func(old, replacement string) script { return base.edit(t, qmstatus, old, replacement) }
+	editStatus := func(old, replacement string) fakeHost { return base.edit(t, qmstatus, old, replacement) }
 	runExtentCases(t, []extentCase{
 		{"complete", base, defaultDeleted, ""},
 		{"DISPLAY QMSTATUS LOG", base.without(qmstatus).with("MQSC QM1: DISPLAY QMSTATUS LOG", base.body(t, qmstatus)), defaultDeleted, ""},
@@ -69,31 +69,31 @@ func TestSecondReading(t *testing.T) {
 // The log type and management mode are unknown if the sources disagree or are silent.
 func TestLogTypeAndManagement(t *testing.T) {
 	base := defaultLog()
-	ini := func(old, replacement string) script { return base.edit(t, qmini, old, replacement) }
-	managed := func(mode string) script {
+	ini := func(old, replacement string) fakeHost { return base.edit(t, qmini, old, replacement) }
+	withManagement := func(mode string) fakeHost {
 		return ini("   LogBufferPages", "   LogManagement="+mode+"\n   LogBufferPages")
 	}
 	runExtentCases(t, []extentCase{
 		{"only in qm.ini", base.edit(t, qmstatus, "LOGTYPE(LINEAR)", ""), defaultDeleted, ""},
 		{"only in QMSTATUS", ini("   LogType=LINEAR\n", ""), defaultDeleted, ""},
-		{"they differ", ini("LogType=LINEAR", "LogType=REPLICATED"), "", "log-kind-unknown"},
+		{"the sources differ", ini("LogType=LINEAR", "LogType=REPLICATED"), "", "log-kind-unknown"},
 		{"one says circular", ini("LogType=LINEAR", "LogType=CIRCULAR"), "", "log-kind-unknown"},
 		{"circular, and extents are named", ini("LogType=LINEAR", "LogType=CIRCULAR").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(CIRCULAR)"), "", "log-kind-unknown"},
 		{"unknown type", base.edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(SPIRAL)"), "", "log-kind-unknown"},
 		{"unknown type in qm.ini", ini("LogType=LINEAR", "LogType=SPIRAL"), "", "log-kind-unknown"},
 		{"two types in qm.ini", ini("LogType=LINEAR", "LogType=LINEAR\n   LogType=CIRCULAR"), "", "log-kind-unknown"},
-		{"explicit Manual", managed("manual"), defaultDeleted, ""},
-		{"Automatic", managed("Automatic"), "", ""},
-		{"Archive", managed("Archive"), "", ""},
-		{"unknown management mode", managed("Sometimes"), "", "log-kind-unknown"},
+		{"explicit Manual", withManagement("manual"), defaultDeleted, ""},
+		{"Automatic", withManagement("Automatic"), "", ""},
+		{"Archive", withManagement("Archive"), "", ""},
+		{"unknown management mode", withManagement("Sometimes"), "", "log-kind-unknown"},
 		{"Manual, and an extent is waiting to be archived", base.edit(t, qmstatus, "ARCHLOG( )", "ARCHLOG(S0000101.LOG)"), "", "log-kind-unknown"},
 		{"Manual, and there are R files", base.with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), defaultDeleted, "not-checked"},
-		{"explicit Manual, and there are R files", managed("Manual").with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), defaultDeleted, "not-checked"},
+		{"explicit Manual, and there are R files", withManagement("Manual").with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), defaultDeleted, "not-checked"},
 		{"Manual, and extents are held for reuse", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ(16)"), "", "log-kind-unknown"},
 		{"Manual, and none is held for reuse", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ(0)"), defaultDeleted, ""},
 		{"Manual, and REUSESZ is blank", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ( )"), defaultDeleted, ""},
-		{"Automatic, and there are R files", managed("Automatic").with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), "", ""},
-		{"Archive, and there are R files", managed("Archive").with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), "", ""},
+		{"Automatic, and there are R files", withManagement("Automatic").with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), "", ""},
+		{"Archive, and there are R files", withManagement("Archive").with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), "", ""},
 		{"no qm.ini", base.without(qmini), "", "log-kind-unknown"},
 		{"no Log stanza", ini("Log:", "Logs:"), "", "log-kind-unknown"},
 		{"truncated stanza", base.with(qmini, "Log:\n   LogType=LINEAR\n   LogManag"), "", "log-kind-unknown"},
@@ -106,7 +106,7 @@ func TestCircularLog(t *testing.T) {
 	base := defaultLog().edit(t, qmini, "LogType=LINEAR", "LogType=CIRCULAR").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(CIRCULAR)").
 		edit(t, qmstatus, "CURRLOG(S0000130.LOG)", "CURRLOG( )").edit(t, qmstatus, "RECLOG(S0000112.LOG)", "RECLOG( )").edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", "MEDIALOG( )")
 	base = base.with(activeDir, extentLines(0, 29))
-	for name, s := range map[string]script{"both say so": base, "without LOGTYPE": base.edit(t, qmstatus, "LOGTYPE(CIRCULAR)", ""), "not running": base.without(qmstatus, dspmq)} {
+	for name, s := range map[string]fakeHost{"both say so": base, "without LOGTYPE": base.edit(t, qmstatus, "LOGTYPE(CIRCULAR)", ""), "not running": base.without(qmstatus, dspmq)} {
 		facts := s.read(t)
 		if findingCodes(facts) != "log-not-pruned" || len(facts.Inventory.Segments) > 0 || facts.Inventory.Remover != recovery.ByManager {
 			t.Errorf("%s: %+v", name, facts.Inventory)
@@ -119,31 +119,31 @@ func TestCircularLog(t *testing.T) {
 
 func TestRemoverAndArchiveLog(t *testing.T) {
 	base := defaultLog()
-	managed := func(mode string) script {
+	withManagement := func(mode string) fakeHost {
 		return base.edit(t, qmini, "   LogBufferPages", "   LogManagement="+mode+"\n   LogBufferPages")
 	}
-	waiting := func(text string) script { return managed("Archive").edit(t, qmstatus, "ARCHLOG( )", text) }
-	ahead := linearLog(extentLines(9999995, 3), "S0000003.LOG", "S0000001.LOG", "S9999998.LOG").
+	withArchLog := func(text string) fakeHost { return withManagement("Archive").edit(t, qmstatus, "ARCHLOG( )", text) }
+	wrapped := linearLog(extentLines(9999995, 3), "S0000003.LOG", "S0000001.LOG", "S9999998.LOG").
 		edit(t, qmini, "   LogBufferPages", "   LogManagement=Archive\n   LogBufferPages").edit(t, qmstatus, "ARCHLOG( )", "ARCHLOG(S9999999.LOG)")
-	replicated := managed("Archive").edit(t, qmini, "LogType=LINEAR", "LogType=REPLICATED").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)")
+	replicated := withManagement("Archive").edit(t, qmini, "LogType=LINEAR", "LogType=REPLICATED").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)")
 	for _, c := range []struct {
 		name     string
-		log      script
+		log      fakeHost
 		remover  recovery.Remover
 		archives string
 		findings string
 	}{
 		{"Manual", base, recovery.ByHousekeeper, "", ""},
-		{"Automatic", managed("Automatic"), recovery.ByManager, "", ""},
+		{"Automatic", withManagement("Automatic"), recovery.ByManager, "", ""},
 		{"replicated, whatever LogManagement says", replicated, recovery.ByManager, "", ""},
-		{"none waiting", waiting("ARCHLOG( )"), recovery.ByManagerOnceArchived, "", ""},
-		{"some waiting, needed or not", waiting("ARCHLOG(S0000102.LOG)"), recovery.ByManagerOnceArchived, "S0000102-S0000129", ""},
-		{"across the wrap", ahead, recovery.ByManagerOnceArchived, "S9999999-S0000002", ""},
-		{"only the current extent waiting", waiting("ARCHLOG(S0000130.LOG)"), recovery.ByManagerOnceArchived, "", ""},
-		{"not shown", waiting(""), recovery.ByManagerOnceArchived, "", "response-invalid"},
-		{"not a log extent", waiting("ARCHLOG(R0000102.LOG)"), recovery.ByManagerOnceArchived, "", "response-invalid"},
-		{"ahead", waiting("ARCHLOG(S0000131.LOG)"), recovery.ByManagerOnceArchived, "", "response-invalid"},
-		{"file missing", waiting("ARCHLOG(S0000098.LOG)"), recovery.ByManagerOnceArchived, "S0000100-S0000129", "extent-gap"},
+		{"none waiting", withArchLog("ARCHLOG( )"), recovery.ByManagerOnceArchived, "", ""},
+		{"some waiting, needed or not", withArchLog("ARCHLOG(S0000102.LOG)"), recovery.ByManagerOnceArchived, "S0000102-S0000129", ""},
+		{"across the wrap", wrapped, recovery.ByManagerOnceArchived, "S9999999-S0000002", ""},
+		{"only the current extent waiting", withArchLog("ARCHLOG(S0000130.LOG)"), recovery.ByManagerOnceArchived, "", ""},
+		{"not shown", withArchLog(""), recovery.ByManagerOnceArchived, "", "response-invalid"},
+		{"not a log extent", withArchLog("ARCHLOG(R0000102.LOG)"), recovery.ByManagerOnceArchived, "", "response-invalid"},
+		{"ahead", withArchLog("ARCHLOG(S0000131.LOG)"), recovery.ByManagerOnceArchived, "", "response-invalid"},
+		{"file missing", withArchLog("ARCHLOG(S0000098.LOG)"), recovery.ByManagerOnceArchived, "S0000100-S0000129", "extent-gap"},
 	} {
 		facts := c.log.read(t)
 		if got := extentsWithVerdict(facts, conservative, recovery.Archive); got != c.archives || deletedExtents(facts) != "" && c.remover != recovery.ByHousekeeper {
@@ -157,7 +157,7 @@ func TestRemoverAndArchiveLog(t *testing.T) {
 
 func TestDeleteOnlyOnActiveHost(t *testing.T) {
 	base := defaultLog()
-	withDspmq := func(state string) script { return base.edit(t, dspmq, "STATUS(Running)", "STATUS("+state+")") }
+	withDspmq := func(state string) fakeHost { return base.edit(t, dspmq, "STATUS(Running)", "STATUS("+state+")") }
 	cases := []extentCase{
 		{"no dspmq", base.without(dspmq), defaultDeleted, ""},
 		{"translated dspmq, QMSTATUS responds", withDspmq("Läuft"), defaultDeleted, ""},
@@ -196,8 +196,8 @@ func TestStoppedQueueManager(t *testing.T) {
 	if got := extentsWithVerdict(facts, conservative, recovery.Lost); got != "S0000112" {
 		t.Errorf("lost %s", got)
 	}
-	if n := facts.Inventory.Required; len(n) != 2 || n[0].Source != "seen 2026-05-27T02:00:00Z" || n[0].Name != "S0000112.LOG" || n[1].Kind != recovery.Media {
-		t.Errorf("%+v", n)
+	if required := facts.Inventory.Required; len(required) != 2 || required[0].Source != "seen 2026-05-27T02:00:00Z" || required[0].Name != "S0000112.LOG" || required[1].Kind != recovery.Media {
+		t.Errorf("required ranges: %+v", required)
 	}
 	empty := s.with(activeDir, "").read(t)
 	if got := extentsWithVerdict(empty, conservative, recovery.Archived, recovery.Lost); got != "S0000111-S0000133" {
@@ -209,17 +209,17 @@ func TestStoppedQueueManager(t *testing.T) {
 // They must not be used.
 func TestHistoryAheadOfExtents(t *testing.T) {
 	down := defaultLog().with(qmstatus, "AMQ8146E: not available.\n").with(activeDir, extentLines(100, 110))
-	history := func(restart, media string) script {
+	history := func(restart, media string) fakeHost {
 		return down.with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T02:00:00Z,restart,,"+restart+",\n2026-05-27T02:00:00Z,media,,"+media+",\n")
 	}
 	for _, c := range []struct {
 		name     string
-		log      script
-		needs    int
+		log      fakeHost
+		required int
 		findings string
 	}{
-		{"both within", history("S0000105.LOG", "S0000104.LOG"), 2, "not-this-host"},
-		{"in the newest", history("S0000110.LOG", "S0000104.LOG"), 2, "not-this-host"},
+		{"both points within the extents", history("S0000105.LOG", "S0000104.LOG"), 2, "not-this-host"},
+		{"restart point in the newest extent", history("S0000110.LOG", "S0000104.LOG"), 2, "not-this-host"},
 		{"the restart point ahead", history("S0000111.LOG", "S0000104.LOG"), 0, "not-this-host recovery-point-went-back"},
 		{"both ahead", history("S0000130.LOG", "S0000125.LOG"), 0, "not-this-host recovery-point-went-back recovery-point-went-back"},
 		{"before the numbers wrapped", history("S9999999.LOG", "S9999998.LOG"), 2, "not-this-host"},
@@ -227,7 +227,7 @@ func TestHistoryAheadOfExtents(t *testing.T) {
 		{"the points are reported", defaultLog().with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T02:00:00Z,restart,,S0000110.LOG,\n"), 2, ""},
 	} {
 		facts := c.log.read(t)
-		if len(facts.Inventory.Required) != c.needs || findingCodes(facts) != c.findings {
+		if len(facts.Inventory.Required) != c.required || findingCodes(facts) != c.findings {
 			t.Errorf("%s: needs %+v, findings %v", c.name, facts.Inventory.Required, facts.Inventory.Findings)
 		}
 	}
@@ -238,17 +238,17 @@ func TestReadPins(t *testing.T) {
 		with("MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "QUEUE(DEEP.Q) CURDEPTH(500) MEDIALOG(S0000104.LOG)\nQUEUE(Q2) CURDEPTH(0) MEDIALOG( )\nQUEUE(Q3) CURDEPTH(0) MEDIALOG(AMQA000001)\n")
 	pins := observe.ReadPins(t.Context(), s.player(t), mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
 	if len(pins) != 2 || pins[0].Segment != "S0000112.LOG" || pins[0].Kind != recovery.Restart || pins[1] != (observe.Pin{Kind: recovery.Media, Segment: "S0000104.LOG", Description: "queue DEEP.Q (depth 500)", Depth: 500}) {
-		t.Errorf("%+v", pins)
+		t.Errorf("pins: %+v", pins)
 	}
 }
 
 func TestHostState(t *testing.T) {
 	base := defaultLog()
-	withDspmq := func(s script, state string) script { return s.with(dspmq, "QMNAME(QM1) STATUS("+state+")\n") }
+	withDspmq := func(s fakeHost, state string) fakeHost { return s.with(dspmq, "QMNAME(QM1) STATUS("+state+")\n") }
 	down := base.with(qmstatus, "AMQ8146E: not available.\n")
 	starting := base.edit(t, qmstatus, "STATUS(RUNNING)", "STATUS(STARTING)")
 	tests := map[string]struct {
-		script
+		fakeHost
 		want multi.HostState
 	}{
 		"QMSTATUS and dspmq respond":     {base, multi.HostRunning},

@@ -44,13 +44,13 @@ const noConnections = "CSQM297I !QMBK CSQMDRTC NO CONN FOUND MATCHING REQUEST CR
 // DISPLAY CONN queries that were sent.
 func readWithBackupMember(t *testing.T, text, backup string) (zos.Group, []string) {
 	t.Helper()
-	script, err := transcript.Parse("group.mqt", strings.NewReader(text), nil)
+	parsed, err := transcript.Parse("group.mqt", strings.NewReader(text), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	target := script.Targets()[0]
+	target := parsed.Targets()[0]
 	target.Backup = backup
-	querier := &connRecorder{Querier: script.Player()}
+	querier := &connRecorder{Querier: parsed.Player()}
 	g, err := zos.Read(t.Context(), querier, target, zos.Applications)
 	if err != nil {
 		t.Fatal(err)

@@ -13,11 +13,11 @@ import (
 // of history.
 func BenchmarkRead(b *testing.B) {
 	text := zostest.Transcript(zostest.Group(zostest.Size{Members: 32, Structures: 63, Days: 90, Archives: 500, LogSize: 32 << 10}), zostest.CommandServer)
-	script, err := transcript.Parse("group.mqt", bytes.NewReader(text), nil)
+	parsed, err := transcript.Parse("group.mqt", bytes.NewReader(text), nil)
 	if err != nil {
 		b.Fatal(err)
 	}
-	target := script.Targets()[0]
+	target := parsed.Targets()[0]
 	for name, wanted := range map[string]zos.DataKinds{
 		"everything": zos.Everything &^ (zos.Messages | zos.Allocations),
 		"backups":    zos.Structures | zos.Backups | zos.Logs | zos.Archives | zos.BSDS,
@@ -29,7 +29,7 @@ func BenchmarkRead(b *testing.B) {
 			b.ReportAllocs()
 			b.ReportMetric(float64(len(text))/(1<<20), "MiB")
 			for b.Loop() {
-				if _, err := zos.Read(b.Context(), script.Player(), target, wanted); err != nil {
+				if _, err := zos.Read(b.Context(), parsed.Player(), target, wanted); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -17,11 +17,11 @@ import (
 
 func openTranscript(t *testing.T, file string) *transcript.Transcript {
 	t.Helper()
-	script, err := transcript.Open(filepath.Join("testdata", file))
+	parsed, err := transcript.Open(filepath.Join("testdata", file))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return script
+	return parsed
 }
 
 func TestNewestLogInArchivedBSDS(t *testing.T) {
@@ -41,9 +41,9 @@ func TestNewestLogInArchivedBSDS(t *testing.T) {
 }
 
 func TestLowestEndLRSNOfGroup(t *testing.T) {
-	script, got := openTranscript(t, "recovery_lrsn.mqt"), map[string]string{}
-	for _, target := range script.Targets() {
-		g, err := zos.Read(t.Context(), script.Player(), target, zos.BSDS)
+	parsed, got := openTranscript(t, "recovery_lrsn.mqt"), map[string]string{}
+	for _, target := range parsed.Targets() {
+		g, err := zos.Read(t.Context(), parsed.Player(), target, zos.BSDS)
 		if err != nil {
 			t.Fatal(err)
 		}

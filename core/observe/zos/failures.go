@@ -8,8 +8,8 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// FailureFacts selects the data that [Group.Failures] uses.
-const FailureFacts = Messages | Logs | Structures
+// FailureData selects the data that [Group.Failures] uses.
+const FailureFacts = /*rename:FailureFacts:FailureData*/ Messages | Logs | Structures
 
 // recentFailure is the age at which an error message drops from warning to info.
 // A job log can cover months.
@@ -40,7 +40,7 @@ func (g *Group) Failures() []finding.Finding {
 		e := g.Log[newest[k]]
 		f := finding.ForTarget(g.Name, failureCode(e), "%s %s: %s %s", e.Member, e.When(), e.ID, e.Text)
 		switch {
-		case g.unresolved(newest[k]):
+		case g.isUnresolved(newest[k]):
 			f.Severity = finding.Critical
 		case !e.At.IsZero() && g.Now.Sub(e.At.Time) > recentFailure:
 			f.Severity = finding.Info
@@ -82,9 +82,9 @@ func failureCode(e Event) finding.Code {
 	return ""
 }
 
-// unresolved reports whether g.Log[i] announces an outage that neither a later
-// message nor the current status shows to have ended.
-func (g *Group) unresolved(i int) bool {
+// isUnresolved reports whether g.Log[i] announces an outage that neither a later message
+// nor the current status shows to have ended.
+func (g *Group) isUnresolved(i int) bool {
 	e := g.Log[i]
 	// The console log is collected last, so a message can be newer than the status.
 	statusIsNewer := g.Now.IsZero() || !e.At.After(g.Now.Time)

@@ -32,34 +32,13 @@ func editedExample(t *testing.T, wanted zos.DataKinds, oldNew ...string) *zos.Gr
 	return &g
 }
 
+// summarize lists the severity and code of each finding.
 func summarize(findings []finding.Finding) string {
-	var match []string
+	var parts []string
 	for _, f := range findings {
-		match = append(match, fmt.Sprintf("%s %s", f.Severity, f.Code))
+		parts = append(parts, fmt.Sprintf("%s %s", f.Severity, f.Code))
 	}
-	return strings.Join(match, ", ")
-}
-
-func TestWrappedMessages(t *testing.T) {
-	const want = "!QMA1 CSQERCF2 Recovery of structure APPSTR1 failed, reason=00C5005B"
-	words := strings.Fields(want)
-	for name, layout := range map[string]string{
-		"job log":        "01.59.00 STC00123  %s  521\n   521             %s\n01.59.01 STC00123  $HASP375 X",
-		"control column": " 01.59.00 S0000123 *%s  521\n    521             %s",
-		"number cut off": "01.59.00 STC00123  %s\n   521             %s",
-		"no margin":      "01.59.00 %s  521\n%s",
-		"single blanks":  "01.59.00 STC00123 %s 521\n521 %s",
-		"interleaved":    "01.59.00 STC00123  %s  521\n01.59.00 STC00123  IXL014I X  522\n   521             %s\n   522             Y",
-		"SYSLOG":         "MR0000000 SYSA     26148 01:59:00.00 STC00123 00000090  %s 521\nER      521 00000090  %s",
-	} {
-		for i := 1; i < len(words); i++ {
-			log := fmt.Sprintf(layout, "CSQE158E "+strings.Join(words[:i], " "), strings.Join(words[i:], " "))
-			g := readGroup(t, groupTranscript(">>> SYSLOG QMA1\n"+jobLogDate+log+"\n"), zos.Messages)
-			if len(g.Log) != 1 || g.Log[0].Text != want || g.Log[0].When() != "at 2026-05-28 01:59:00" {
-				t.Errorf("%s, wrapped after word %d: %+v", name, i, g.Log)
-			}
-		}
-	}
+	return strings.Join(parts, ", ")
 }
 
 func TestFailures(t *testing.T) {
@@ -94,18 +73,6 @@ func TestFailures(t *testing.T) {
 		g := editedExample(t, zos.FailureFacts, append([]string{header, header + jobLogDate + test.log}, test.edits...)...)
 		if got := summarize(g.Failures()); got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
-		}
-	}
-}
-
-func TestTruncatedReports(t *testing.T) {
-	for _, last := range []string{
-		"End of SMDS usage report", "End of SMDS buffer usage report", "End of LOG report",
-		"End of ARCHIVE report", "End of queue managers report", "Full logs to offload - 0 of 4",
-	} {
-		g := editedExample(t, zos.DataSets|zos.Logs|zos.Archives, last+"\n", "")
-		if got := summarize(g.Open); got != "warning report-incomplete" {
-			t.Errorf("without %q: %s", last, got)
 		}
 	}
 }

@@ -38,12 +38,12 @@ func FuzzRead(f *testing.F) {
 	}
 	f.Add([]byte(syslog))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		p := &constantQuerier{body, map[mq.Query]int{}}
-		g, err := zos.Read(t.Context(), p, fuzzTarget, zos.Everything)
+		querier := &constantQuerier{body, map[mq.Query]int{}}
+		g, err := zos.Read(t.Context(), querier, fuzzTarget, zos.Everything)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for q, n := range p.calls {
+		for q, n := range querier.calls {
 			if n > 1 {
 				t.Errorf("%s was sent %d times", q, n)
 			}

@@ -31,8 +31,8 @@ type Group struct {
 	Holds         []Hold       // active holds on the group and its members
 	History       []Sample     // samples from earlier runs, oldest first
 
-	// Open holds the findings about missing or invalid data.
-	Open []finding.Finding
+	// Findings holds the findings about missing or invalid data.
+	Open/*rename:Open:Findings*/ []finding.Finding
 	// Unanswered lists the queries that got no response, formatted for reports.
 	Unanswered []string
 }

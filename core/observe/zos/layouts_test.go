@@ -106,7 +106,7 @@ func TestFailedDisplay(t *testing.T) {
 	g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\nCSQM297I !QMA1 CSQMDRTC NO CFSTATUS FOUND MATCHING REQUEST CRITERIA\nCSQ9022I !QMA1 CSQMDRTC ' DIS CFSTATUS' NORMAL COMPLETION\n"), zos.Backups)
 	for _, f := range g.Open {
 		if strings.Contains(f.Text, "TYPE(BACKUP)") {
-			t.Errorf("%+v", f)
+			t.Errorf("unexpected finding for an empty result: %+v", f)
 		}
 	}
 }
@@ -124,7 +124,7 @@ func TestEchoedCommandIsIgnored(t *testing.T) {
 	g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(APPSTR1) CFLEVEL(5) OFFLOAD(SMDS)\n>>> MQSC QSG1: DISPLAY SMDS\n!QMA1 DIS SMDS(*) CFSTRUCT(APPSTR1) ALL\n"+
 		"CSQM201I !QMA1 CSQMDRTC DIS SMDS DETAILS\nSMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(DEFAULT)\nEND SMDS DETAILS\n"), zos.DataSets)
 	if len(g.DataSets) != 1 || g.DataSets[0].Owner != "QMA1" {
-		t.Errorf("%+v", g.DataSets)
+		t.Errorf("data sets: %+v", g.DataSets)
 	}
 }
 
@@ -217,16 +217,16 @@ Full logs to offload - 0 of 8
 	for name, text := range map[string]string{"12 digits": usage + logs, "16 digits": wide.Replace(usage + logs), "capitals": strings.ToUpper(usage + logs), "connect ids": strings.ReplaceAll(usage+logs, " ...\n", " ... 312\n")} {
 		g := readGroup(t, groupTranscript(">>> MQSC QMA1: DISPLAY USAGE TYPE(DATASET)\n"+text[:strings.Index(text, "CSQJ322I")]+">>> MQSC QMA1: DISPLAY LOG\n"+text[strings.Index(text, "CSQJ322I"):]), zos.Usage|zos.Logs)
 		m, _ := g.Member("QMA1")
-		u, l := m.Usage, m.Log
+		u, log := m.Usage, m.Log
 		if !u.Known || u.Restart.Value() != 0x50000 || !u.HasOffline || u.RestartOffline.Value() != 0x4A000 || u.Unit.From.Value() != 0x56000 || u.PageSets.From.Value() != 0x52000 {
-			t.Errorf("%s: %+v", name, u)
+			t.Errorf("%s: usage %+v", name, u)
 		}
 		if !u.Structures.Printed || !strings.Contains(u.Structures.From.String(), "B7133C7222C5") || u.Structures.DataSet != "MQP.QMA1.LOGCOPY1.DS02" {
-			t.Errorf("%s: %+v", name, u.Structures)
+			t.Errorf("%s: structure row %+v", name, u.Structures)
 		}
-		if !l.Known || l.Parameters["MAXARCH"] != "1000" || m.ArchiveCapacity() != zos.KnownNumber(1000) || l.Latest.Value() != 0x12390 || l.Total != zos.KnownNumber(8) || l.ToOffload != zos.KnownNumber(0) || l.Suspended != zos.No ||
-			len(l.Copies) != 2 || l.Copies[1].Full != zos.KnownNumber(68) || l.StartedAt.String() != "2026-01-10 09:58:41" {
-			t.Errorf("%s: %+v", name, l)
+		if !log.Known || log.Parameters["MAXARCH"] != "1000" || m.ArchiveCapacity() != zos.KnownNumber(1000) || log.Latest.Value() != 0x12390 || log.Total != zos.KnownNumber(8) || log.ToOffload != zos.KnownNumber(0) || log.Suspended != zos.No ||
+			len(log.Copies) != 2 || log.Copies[1].Full != zos.KnownNumber(68) || log.StartedAt.String() != "2026-01-10 09:58:41" {
+			t.Errorf("%s: log status %+v", name, log)
 		}
 	}
 }
@@ -266,6 +266,6 @@ End of SMDS buffer usage report
 	// If the member has no data set, its usage is unknown, not 0 percent.
 	g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(APPSTR1) CFLEVEL(5) OFFLOAD(SMDS)\n>>> MQSC QMA1: DISPLAY USAGE TYPE(SMDS)\nCSQE280I +QMA1 SMDS usage ...\nEnd of SMDS usage report\n"), zos.DataSets)
 	if d, ok := g.DataSet("APPSTR1", "QMA1"); ok && (d.Usage.Known || d.Usage.Part.Known) {
-		t.Errorf("%+v", d.Usage)
+		t.Errorf("usage without a data set: %+v", d.Usage)
 	}
 }

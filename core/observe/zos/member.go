@@ -100,15 +100,16 @@ type LogUsage struct {
 	Structures     LRSNNeed // oldest current backup of any structure of the group
 }
 
-// LogNeed is an RBA and the log data set that holds it.
-type LogNeed struct {
+// OldestRBA is the oldest RBA that a member needs for one purpose, and the log data set
+// that holds it.
+type LogNeed /*rename:LogNeed:OldestRBA*/ struct {
 	From    Position
 	DataSet string
 	Printed bool // the row was present; a zero From means that no log is needed
 }
 
-// LRSNNeed is like LogNeed for an LRSN, which applies to the logs of all members.
-type LRSNNeed struct {
+// OldestLRSN is like OldestRBA for an LRSN, which applies to the logs of all members.
+type LRSNNeed /*rename:LRSNNeed:OldestLRSN*/ struct {
 	From    bsds.LRSN
 	DataSet string
 	Printed bool

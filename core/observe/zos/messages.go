@@ -48,8 +48,8 @@ var (
 	eventID = regexp.MustCompile(`^[^a-z()'"]{0,40}?\b(CSQ[EJI5RY][0-9]{3}[A-Z]|IXC5[0-9]{2}[A-Z])\b[ ]*(.*)$`)
 	// otherID matches the start of any other message.
 	otherID = regexp.MustCompile(`^[*@]?[A-Z]{3,5}[A-Z0-9]{0,2}[0-9]{3,5}[A-Z]\b|^\$HASP`)
-	// connectID ends the first line of a multi-line message. A job log has two
-	// blanks before it, SYSLOG one.
+	// connectID ends the first line of a multi-line message, and its continuation lines
+	// repeat it. A job log has two blanks before it, SYSLOG one.
 	connectID = regexp.MustCompile(`(  ?)([0-9]{3})$`)
 
 	// jobLogDay matches the date line that precedes each day's messages in a job log. The
@@ -119,9 +119,9 @@ const maxInterleave = 50
 // the same connect ID, or else to the message above it.
 func (r *reader) parseEvents(body []byte, name string) []Event {
 	var events []Event
-	current := -1                    // index of the event being continued
-	firsts := map[string]firstLine{} // by connect ID
-	day := ""                        // date of a job log, with a trailing blank
+	current := -1                        // index of the event being continued
+	firstLines := map[string]firstLine{} // by connect ID
+	day := ""                            // date of a job log, with a trailing blank
 	for _, line := range mqsc.ConsoleLines(body) {
 		if match := jobLogDay.FindStringSubmatch(line.Text); match != nil {
 			day, current = "", -1
@@ -132,12 +132,12 @@ func (r *reader) parseEvents(body []byte, name string) []Event {
 		if !strings.ContainsAny(line.Stamp, " T") {
 			line.Stamp = day + line.Stamp
 		}
-		if first, ok := firsts[line.Connect]; ok && line.Line-first.line <= maxInterleave {
+		if first, ok := firstLines[line.Connect]; ok && line.Line-first.line <= maxInterleave {
 			current = first.event
 		}
-		text, id := line.Text, connectID.FindStringSubmatch(line.Text)
-		if len(id) > 1 && id[1] == "  " {
-			text = strings.TrimSuffix(text, id[0])
+		text, connect := line.Text, connectID.FindStringSubmatch(line.Text)
+		if len(connect) > 1 && connect[1] == "  " {
+			text = strings.TrimSuffix(text, connect[0])
 		}
 		switch match := eventID.FindStringSubmatch(text); {
 		case match != nil:
@@ -150,8 +150,8 @@ func (r *reader) parseEvents(body []byte, name string) []Event {
 		default:
 			current = -1
 		}
-		if id != nil && line.Connect == "" {
-			firsts[id[2]] = firstLine{current, line.Line}
+		if connect != nil && line.Connect == "" {
+			firstLines[connect[2]] = firstLine{current, line.Line}
 		}
 	}
 	for i := range events {

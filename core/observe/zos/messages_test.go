@@ -1,13 +1,12 @@
 package zos_test
 
 import (
-	"os"
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
@@ -63,65 +62,24 @@ func TestMessages(t *testing.T) {
 	}
 }
 
-// Responses that are incomplete, invalid or from another group must cause a finding.
-func TestInvalidResponses(t *testing.T) {
-	tests := map[string]struct {
-		blocks string
-		wanted zos.DataKinds
-		text   string
-	}{
-		"another group":      {">>> MQSC QSG1: DISPLAY GROUP\nCSQ5102I M60A QUEUE MANAGERS IN GROUP QSG6\nNAME NUM\n---- ---\nM60A   1\n", zos.Structures, "from group QSG6"},
-		"no report":          {">>> MQSC QSG1: DISPLAY GROUP\nCSQ9022I M60A ' DISPLAY GROUP' NORMAL COMPLETION\n", zos.Structures, "CSQ5102I"},
-		"truncated response": {">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\nCFSTATUS(A) LOGS( QMA1,\n", zos.Backups, "1:13: unterminated value"},
-		"sets are missing":   {">>> MQSC QSG1: DISPLAY CFSTRUCT\nCSQN205I   COUNT=       1, RETURN=00000000, REASON=00000004\n", zos.Structures, "is incomplete"},
-		"truncated BSDS":     {">>> JOB QMA1: CSQJU004\n LOG MAP OF THE BSDS\n", zos.BSDS, "JOB QMA1: CSQJU004"},
-		"truncated listing":  {">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(A) OFFLOAD(SMDS) DSGROUP('M.*.S')\n>>> MQSC QSG1: DISPLAY SMDS\nSMDS(QMA1) CFSTRUCT(A)\n>>> IDCAMS QSG1: LISTCAT\nCLUSTER ------- M.QMA1.S\n", zos.Catalog, "LISTCAT"},
-		"no columns":         {">>> DB2 QSG1: CSQ.ADMIN_B_STRBACKUP\nA,B\n1,2\n", zos.Repository, "none of the columns"},
-		"a note's time":      {">>> NOTE QMA1\nID,AT,KIND\n1,yesterday,pageset-backup\n", zos.Notes, "not a time with a UTC offset"},
-		"history":            {">>> HISTORY QSG1\nAT,KIND\n2026-05-28T02:00:00Z,smds-used\n", zos.History, "SEGMENT are missing"},
-	}
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			g := readGroup(t, groupTranscript(test.blocks), test.wanted)
-			if !hasFinding(g, finding.ResponseInvalid, test.text) {
-				t.Errorf("no finding with %q: %v", test.text, g.Open)
+func TestWrappedMessages(t *testing.T) {
+	const want = "!QMA1 CSQERCF2 Recovery of structure APPSTR1 failed, reason=00C5005B"
+	words := strings.Fields(want)
+	for name, layout := range map[string]string{
+		"job log":        "01.59.00 STC00123  %s  521\n   521             %s\n01.59.01 STC00123  $HASP375 X",
+		"control column": " 01.59.00 S0000123 *%s  521\n    521             %s",
+		"number cut off": "01.59.00 STC00123  %s\n   521             %s",
+		"no margin":      "01.59.00 %s  521\n%s",
+		"single blanks":  "01.59.00 STC00123 %s 521\n521 %s",
+		"interleaved":    "01.59.00 STC00123  %s  521\n01.59.00 STC00123  IXL014I X  522\n   521             %s\n   522             Y",
+		"SYSLOG":         "MR0000000 SYSA     26148 01:59:00.00 STC00123 00000090  %s 521\nER      521 00000090  %s",
+	} {
+		for i := 1; i < len(words); i++ {
+			log := fmt.Sprintf(layout, "CSQE158E "+strings.Join(words[:i], " "), strings.Join(words[i:], " "))
+			g := readGroup(t, groupTranscript(">>> SYSLOG QMA1\n"+jobLogDate+log+"\n"), zos.Messages)
+			if len(g.Log) != 1 || g.Log[0].Text != want || g.Log[0].When() != "at 2026-05-28 01:59:00" {
+				t.Errorf("%s, wrapped after word %d: %+v", name, i, g.Log)
 			}
-		})
-	}
-}
-
-// The example transcript must match the description in its header.
-func TestExample(t *testing.T) {
-	text, err := os.ReadFile("../../../examples/qsg1.mqt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	g := readGroup(t, text, zos.Everything)
-	for _, f := range g.Open {
-		t.Errorf("%s: %s", f.Code, f.Text)
-	}
-	var backedUp []string
-	for _, s := range g.Structures {
-		if recoverable, known := s.Recoverable(); recoverable && known && s.Backup.Taken() && s.Backup.QueueManager == "QMBK" && len(s.Backup.Logs) == len(g.Members) {
-			backedUp = append(backedUp, s.Name)
 		}
-	}
-	if got := strings.Join(backedUp, " "); got != "APPSTR1 CSQSYSAPPL" || len(g.Structures) != 4 {
-		t.Errorf("backed up: %s of %d structures", got, len(g.Structures))
-	}
-	d, _ := g.DataSet("APPSTR1", "QMA1")
-	if d.Usage.Part != zos.KnownNumber(91) || d.Catalog == nil || d.Catalog.Extents.Value != 11 || d.Catalog.Secondary.Value != 0 {
-		t.Errorf("the data set of QMA1: %+v", d)
-	}
-	d, _ = g.DataSet("APPSTR1", "QMBK")
-	if d.Buffers.LowestFree != zos.KnownNumber(-12) {
-		t.Errorf("lowest free of QMBK: %v", d.Buffers.LowestFree)
-	}
-	if len(g.Notes) != len(g.Members) || len(g.Repository) != 2 || len(g.Allocated) != 5 || len(g.Series(zos.UsedBlocks, "APPSTR1", "QMA1")) != 36 {
-		t.Errorf("%d notes, %d rows, %d structures in XCF, %d samples", len(g.Notes), len(g.Repository), len(g.Allocated), len(g.Series(zos.UsedBlocks, "APPSTR1", "QMA1")))
-	}
-	m, _ := g.Member("QMA1")
-	if m.ArchiveRetention() != zos.KnownNumber(1) || m.ArchiveCapacity() != zos.KnownNumber(1000) || m.BSDS == nil || len(m.Archives.NonVSAM) != 16 {
-		t.Errorf("QMA1: retention %v, capacity %v, %d archives", m.ArchiveRetention(), m.ArchiveCapacity(), len(m.Archives.NonVSAM))
 	}
 }

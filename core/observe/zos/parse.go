@@ -86,8 +86,8 @@ func StampTime(s mq.Timestamp, zone *time.Location) time.Time {
 	s = s.WholeSeconds()
 	y, m, d := s.Date()
 	at := time.Date(y, m, d, s.Hour(), s.Minute(), s.Time.Second(), 0, zone)
-	for _, near := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {
-		_, offset := at.Add(near).Zone()
+	for _, shift := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {
+		_, offset := at.Add(shift).Zone()
 		other := s.Add(-time.Duration(offset) * time.Second).In(zone)
 		if mq.LocalTimestamp(other).Equal(s.Time) && other.Before(at) {
 			at = other

@@ -21,7 +21,7 @@ import (
 // group's response lacks its data. A stand-alone queue manager is read as a group of one.
 //
 // Read fails only if the target is not on z/OS or ctx is done. Other problems are
-// reported in Group.Open.
+// reported in Group.Findings.
 func Read(ctx context.Context, querier mq.Querier, target mq.Target, wanted DataKinds) (Group, error) {
 	if target.Platform != mq.ZOS {
 		return Group{}, fmt.Errorf("target %s is not on z/OS", target)
@@ -223,18 +223,18 @@ func (r *reader) reportUnanswered(code finding.Code, subject string, queries []m
 
 // truncateQuery shortens a query for use in a finding.
 func truncateQuery(query string) string {
-	const most = 80
-	if len(query) <= most {
+	const maxLength = 80
+	if len(query) <= maxLength {
 		return query
 	}
-	return query[:most] + "..."
+	return query[:maxLength] + "..."
 }
 
 // joinFirst lists the first few names and counts the rest.
 func joinFirst(names []string) string {
-	const most = 3
-	if len(names) <= most {
+	const maxNames = 3
+	if len(names) <= maxNames {
 		return strings.Join(names, "; ")
 	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], "; "), len(names)-most)
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], "; "), len(names)-maxNames)
 }

@@ -100,7 +100,7 @@ const (
 
 // ReadSamples returns an unordered sequence of the selected history samples. Each
 // iteration runs the query again. A transcript ignores the selection and returns all
-// samples. Problems are added to g.Open.
+// samples. Problems are added to g.Findings.
 func (g *Group) ReadSamples(ctx context.Context, querier mq.Querier, selections ...mq.Selection) iter.Seq[Sample] {
 	return func(yield func(Sample) bool) {
 		if len(selections) == 0 {

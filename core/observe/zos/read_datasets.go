@@ -69,7 +69,7 @@ func belongsTo(o mqsc.Object, structure string) bool {
 // to the data sets of all owners.
 func (r *reader) readDataSetConnections() {
 	for _, name := range r.offloadingStructures() {
-		for viewer, response := range r.queryEach("connections to the data sets of "+name, "DISPLAY SMDSCONN(*) CFSTRUCT("+name+")") {
+		for member, response := range r.queryEach("connections to the data sets of "+name, "DISPLAY SMDSCONN(*) CFSTRUCT("+name+")") {
 			for _, o := range response.Objects {
 				if !belongsTo(o, name) {
 					continue
@@ -82,7 +82,7 @@ func (r *reader) readDataSetConnections() {
 					d.Connections = make([]DataSetConnection, 0, len(r.members))
 				}
 				d.Connections = append(d.Connections, DataSetConnection{
-					Viewer:    r.intern(viewer),
+					Viewer:    r.intern(member),
 					OpenMode:  r.intern(strings.ToUpper(attrText(o, "OPENMODE"))),
 					Status:    r.intern(strings.ToUpper(attrText(o, "STATUS"))),
 					Available: r.intern(strings.ToUpper(attrText(o, "AVAIL"))),

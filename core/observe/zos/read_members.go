@@ -56,9 +56,9 @@ func (r *reader) indexPrefixes() {
 		}
 	}
 	for _, name := range r.memberNames() { // a prefix is usually the name preceded by a symbol
-		for _, sign := range []string{"", "!", "+", "-", "/", "%", "&", "$", "@", "#", "?", "*", "=", ".", "_", "|"} {
-			if _, taken := r.prefixes[sign+name]; !taken {
-				r.prefixes[sign+name] = name
+		for _, symbol := range []string{"", "!", "+", "-", "/", "%", "&", "$", "@", "#", "?", "*", "=", ".", "_", "|"} {
+			if _, taken := r.prefixes[symbol+name]; !taken {
+				r.prefixes[symbol+name] = name
 			}
 		}
 	}
@@ -181,16 +181,16 @@ func (r *reader) readBSDS() {
 			missing = append(missing, mq.Query{Language: mq.Job, QueueManager: name, Text: printLogMap})
 			continue
 		}
-		p, err := bsds.Parse(body)
+		report, err := bsds.Parse(body)
 		switch {
 		case err != nil:
 			r.addFinding(finding.ResponseInvalid, "JOB %s: %s: %v", name, printLogMap, err)
-		case p.Member != "" && p.Member != name:
-			r.addFinding(finding.ResponseInvalid, "JOB %s: %s: the output is for queue manager %s", name, printLogMap, p.Member)
-		case p.Group != "" && (p.Group != r.target.Name || r.group.Standalone):
-			r.addFinding(finding.ResponseInvalid, "JOB %s: %s: the output is for a member of group %s", name, printLogMap, p.Group)
+		case report.Member != "" && report.Member != name:
+			r.addFinding(finding.ResponseInvalid, "JOB %s: %s: the output is for queue manager %s", name, printLogMap, report.Member)
+		case report.Group != "" && (report.Group != r.target.Name || r.group.Standalone):
+			r.addFinding(finding.ResponseInvalid, "JOB %s: %s: the output is for a member of group %s", name, printLogMap, report.Group)
 		default:
-			r.members[name].BSDS = &p
+			r.members[name].BSDS = &report
 		}
 	}
 	if len(missing) > 1 {

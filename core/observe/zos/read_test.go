@@ -2,6 +2,7 @@ package zos_test
 
 import (
 	"bytes"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -21,15 +22,15 @@ import (
 // readGroup reads the only target of a transcript.
 func readGroup(tb testing.TB, text []byte, wanted zos.DataKinds) zos.Group {
 	tb.Helper()
-	script, err := transcript.Parse("group.mqt", bytes.NewReader(text), nil)
+	parsed, err := transcript.Parse("group.mqt", bytes.NewReader(text), nil)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	targets := script.Targets()
+	targets := parsed.Targets()
 	if len(targets) != 1 {
 		tb.Fatalf("targets %v", targets)
 	}
-	g, err := zos.Read(tb.Context(), script.Player(), targets[0], wanted)
+	g, err := zos.Read(tb.Context(), parsed.Player(), targets[0], wanted)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -126,11 +127,11 @@ func TestBackupStatusLayouts(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			start, erba := rba(t, "000000529193"), rba(t, "00000089C1E1")
+			start, endRBA := rba(t, "000000529193"), rba(t, "00000089C1E1")
 			if name == "wide" {
-				start, erba = start.Wide(), erba.Wide()
+				start, endRBA = start.Wide(), endRBA.Wide()
 			}
-			want := zos.Backup{Known: true, Status: zos.Active, QueueManager: "M60A", EndedAt: end, SizeMB: zos.KnownNumber(3), Start: start, End: erba, Logs: []string{"M60A"}}
+			want := zos.Backup{Known: true, Status: zos.Active, QueueManager: "M60A", EndedAt: end, SizeMB: zos.KnownNumber(3), Start: start, End: endRBA, Logs: []string{"M60A"}}
 			if diff := cmp.Diff(want, s.Backup, compareOptions...); diff != "" {
 				t.Error(diff)
 			}
@@ -292,7 +293,7 @@ func hasFinding(g zos.Group, code finding.Code, text string) bool {
 func TestNoResponses(t *testing.T) {
 	g := readGroup(t, groupTranscript(""), zos.Everything)
 	if len(g.Structures)+len(g.DataSets)+len(g.Log)+len(g.Repository) > 0 || len(g.Members) != 3 {
-		t.Errorf("%+v", g)
+		t.Errorf("group without responses: %+v", g)
 	}
 	for _, m := range g.Members {
 		if diff := cmp.Diff(zos.Member{Name: m.Name, Status: zos.MemberUnknown}, m, compareOptions...); diff != "" {
@@ -303,5 +304,41 @@ func TestNoResponses(t *testing.T) {
 		if !hasFinding(g, finding.NoResponse, query) {
 			t.Errorf("no finding about the missing response to %s", query)
 		}
+	}
+}
+
+// The example transcript must match the description in its header.
+func TestExample(t *testing.T) {
+	text, err := os.ReadFile("../../../examples/qsg1.mqt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	g := readGroup(t, text, zos.Everything)
+	for _, f := range g.Open {
+		t.Errorf("%s: %s", f.Code, f.Text)
+	}
+	var backedUp []string
+	for _, s := range g.Structures {
+		if recoverable, known := s.Recoverable(); recoverable && known && s.Backup.Taken() && s.Backup.QueueManager == "QMBK" && len(s.Backup.Logs) == len(g.Members) {
+			backedUp = append(backedUp, s.Name)
+		}
+	}
+	if got := strings.Join(backedUp, " "); got != "APPSTR1 CSQSYSAPPL" || len(g.Structures) != 4 {
+		t.Errorf("backed up: %s of %d structures", got, len(g.Structures))
+	}
+	d, _ := g.DataSet("APPSTR1", "QMA1")
+	if d.Usage.Part != zos.KnownNumber(91) || d.Catalog == nil || d.Catalog.Extents.Value != 11 || d.Catalog.Secondary.Value != 0 {
+		t.Errorf("the data set of QMA1: %+v", d)
+	}
+	d, _ = g.DataSet("APPSTR1", "QMBK")
+	if d.Buffers.LowestFree != zos.KnownNumber(-12) {
+		t.Errorf("lowest free of QMBK: %v", d.Buffers.LowestFree)
+	}
+	if len(g.Notes) != len(g.Members) || len(g.Repository) != 2 || len(g.Allocated) != 5 || len(g.Series(zos.UsedBlocks, "APPSTR1", "QMA1")) != 36 {
+		t.Errorf("%d notes, %d rows, %d structures in XCF, %d samples", len(g.Notes), len(g.Repository), len(g.Allocated), len(g.Series(zos.UsedBlocks, "APPSTR1", "QMA1")))
+	}
+	m, _ := g.Member("QMA1")
+	if m.ArchiveRetention() != zos.KnownNumber(1) || m.ArchiveCapacity() != zos.KnownNumber(1000) || m.BSDS == nil || len(m.Archives.NonVSAM) != 16 {
+		t.Errorf("QMA1: retention %v, capacity %v, %d archives", m.ArchiveRetention(), m.ArchiveCapacity(), len(m.Archives.NonVSAM))
 	}
 }

@@ -150,7 +150,7 @@ type SpaceUsage struct {
 	Total    Number // logical blocks, including the space map
 	Data     Number // logical blocks, excluding the space map
 	Used     Number // blocks that hold messages
-	Part     Number // percentage used
+	Part/*rename:Part:UsedPercent*/ Number
 }
 
 // BufferUsage is the owner's row of CSQE285I. It covers the current statistics interval.
@@ -169,12 +169,11 @@ type BufferUsage struct {
 // DataSetConnection is a member's connection to a data set (DISPLAY SMDSCONN). Each
 // member reports only its own connections.
 type DataSetConnection struct {
-	// the connected member
-	Viewer    string
-	OpenMode  string // NONE, READONLY, UPDATE, RECOVERY
-	Status    string // CLOSED, OPEN, ALLOCFAIL, ...
-	Available string // NORMAL, ERROR, STOPPED
-	Expansion string // NORMAL, FAILED, MAXIMUM
+	Viewer/*rename:Viewer:Member*/ string // the connected member
+	OpenMode                              string // NONE, READONLY, UPDATE, RECOVERY
+	Status                                string // CLOSED, OPEN, ALLOCFAIL, ...
+	Available                             string // NORMAL, ERROR, STOPPED
+	Expansion                             string // NORMAL, FAILED, MAXIMUM
 }
 
 // dataSetName substitutes the owner for the single asterisk in a DSGROUP name (see DEFINE

@@ -53,7 +53,7 @@ func TestIncompleteResponses(t *testing.T) {
 		taken   = "STATUS(ACTIVE)\nQMNAME(QMBK)\nBKUPSRBA(000000001000)\nBKUPERBA(000000002000)\nLOGS(QMBK)"
 		twice   = "is reported twice with different values"
 	)
-	sent := func(reply string) string {
+	connections := func(reply string) string {
 		return ">>> MQSC QSG1: DISPLAY SMDSCONN\n" + reply
 	}
 	conn := "CSQM201I !QMA1 CSQMDRTC DIS SMDSCONN DETAILS\nSMDSCONN(QMA1)\nCFSTRUCT(APPSTR1)\nSTATUS(OPEN)\nEND SMDSCONN DETAILS\n"
@@ -68,8 +68,8 @@ func TestIncompleteResponses(t *testing.T) {
 	}{
 		"complete":                {structs + countMessage("2", "CFSTRUCT") + structureOne + structureTwo + normal, zos.Structures, ""},
 		"no count":                {structs + structureOne + structureTwo, zos.Structures, ""},
-		"one is missing":          {structs + countMessage("2", "CFSTRUCT") + structureOne + normal, zos.Structures, "MQSC QSG1: DISPLAY CFSTRUCT(*) ALL: the response is incomplete: expected 2 CFSTRUCT objects, got 1"},
-		"one too many":            {structs + countMessage("1", "CFSTRUCT") + structureOne + structureTwo + normal, zos.Structures, "expected 1 CFSTRUCT objects, got 2"},
+		"an object is missing":    {structs + countMessage("2", "CFSTRUCT") + structureOne + normal, zos.Structures, "MQSC QSG1: DISPLAY CFSTRUCT(*) ALL: the response is incomplete: expected 2 CFSTRUCT objects, got 1"},
+		"an object too many":      {structs + countMessage("1", "CFSTRUCT") + structureOne + structureTwo + normal, zos.Structures, "expected 1 CFSTRUCT objects, got 2"},
 		"all are missing":         {structs + countMessage("2", "CFSTRUCT"), zos.Structures, "got 0"},
 		"the count is cut":        {structs + "CSQM293I !QMA1 CSQMDRTC\n", zos.Structures, "has no object count"},
 		"the console's limit":     {structs + structureOne + "CSQM298I !QMA1 CSQMDRTC TOTAL MESSAGE LENGTH ALLOWED FOR CONSOLE EXCEEDED\n", zos.Structures, "the console output was truncated (CSQM298I)"},
@@ -80,21 +80,21 @@ func TestIncompleteResponses(t *testing.T) {
 		"a backup is missing":     {backups + countMessage("2", "CFSTATUS") + cfStatus("BACKUP", taken), zos.Backups, "expected 2 CFSTATUS objects, got 1"},
 		"one block for all types": {anyType + countMessage("1", "CFSTATUS") + cfStatus("SUMMARY", "STATUS(ACTIVE)") + countMessage("1", "CFSTATUS") + cfStatus("BACKUP", taken), zos.Structures | zos.Backups, ""},
 
-		"connections of two members": {offloaded + sent(from("QMA1")+countMessage("1", "SMDSCONN")+conn+from("QMA2")+countMessage("1", "SMDSCONN")+conn), zos.DataSets, ""},
-		"a connection is missing":    {offloaded + sent(from("QMA1")+countMessage("1", "SMDSCONN")+conn+from("QMA2")+countMessage("2", "SMDSCONN")+conn), zos.DataSets, "expected 3 SMDSCONN objects, got 2"},
-		"a row of a known structure": {structs + structureOne + rows, zos.Structures | zos.Repository, ""},
-		"a row of an unknown one":    {structs + structureTwo + rows, zos.Structures | zos.Repository, "has rows for APPSTR1, which DISPLAY CFSTRUCT does not show"},
-		"a row without definitions":  {rows, zos.Repository, ""},
-		"the same definition twice":  {structs + structureOne + structureOne, zos.Structures, ""},
-		"two definitions":            {structs + structureOne + strings.Replace(structureOne, "YES", "NO", 1), zos.Structures, "APPSTR1 " + twice},
-		"the same state twice":       {summary + cfStatus("SUMMARY", "STATUS(ACTIVE)\nSIZEUSED(4)") + cfStatus("SUMMARY", "STATUS(ACTIVE)\nSIZEUSED(5)"), zos.Structures, ""},
-		"two states":                 {summary + cfStatus("SUMMARY", "STATUS(ACTIVE)") + cfStatus("SUMMARY", "STATUS(FAILED)"), zos.Structures, "APPSTR1 " + twice},
-		"two states in one object":   {backups + cfStatus("BACKUP", taken+"\nSTATUS(FAILED)"), zos.Backups, "STATUS of APPSTR1 " + twice},
-		"reply from a non-member":    {offloaded + sent(from("QMZ9")+conn), zos.DataSets, "QMZ9 responded for the group"},
-		"invalid structure name":     {structs + "CFSTRUCT('A) PURGE') CFLEVEL(5)\n", zos.Structures, "is not a valid structure name"},
-		"the same backup twice":      {backups + cfStatus("BACKUP", taken) + cfStatus("BACKUP", taken), zos.Backups, ""},
-		"two backups":                {backups + cfStatus("BACKUP", taken) + cfStatus("BACKUP", strings.ReplaceAll(taken, "00002000", "00003000")), zos.Backups, "APPSTR1 " + twice},
-		"two backups, one truncated": {backups + cfStatus("BACKUP", taken) + cfStatus("BACKUP", strings.ReplaceAll(taken, "(000000002000)", "(0000)")), zos.Backups, "APPSTR1 " + twice},
+		"connections of two members":    {offloaded + connections(from("QMA1")+countMessage("1", "SMDSCONN")+conn+from("QMA2")+countMessage("1", "SMDSCONN")+conn), zos.DataSets, ""},
+		"a connection is missing":       {offloaded + connections(from("QMA1")+countMessage("1", "SMDSCONN")+conn+from("QMA2")+countMessage("2", "SMDSCONN")+conn), zos.DataSets, "expected 3 SMDSCONN objects, got 2"},
+		"a row of a known structure":    {structs + structureOne + rows, zos.Structures | zos.Repository, ""},
+		"a row of an unknown structure": {structs + structureTwo + rows, zos.Structures | zos.Repository, "has rows for APPSTR1, which DISPLAY CFSTRUCT does not show"},
+		"a row without definitions":     {rows, zos.Repository, ""},
+		"the same definition twice":     {structs + structureOne + structureOne, zos.Structures, ""},
+		"two definitions":               {structs + structureOne + strings.Replace(structureOne, "YES", "NO", 1), zos.Structures, "APPSTR1 " + twice},
+		"the same state twice":          {summary + cfStatus("SUMMARY", "STATUS(ACTIVE)\nSIZEUSED(4)") + cfStatus("SUMMARY", "STATUS(ACTIVE)\nSIZEUSED(5)"), zos.Structures, ""},
+		"two states":                    {summary + cfStatus("SUMMARY", "STATUS(ACTIVE)") + cfStatus("SUMMARY", "STATUS(FAILED)"), zos.Structures, "APPSTR1 " + twice},
+		"two states in one object":      {backups + cfStatus("BACKUP", taken+"\nSTATUS(FAILED)"), zos.Backups, "STATUS of APPSTR1 " + twice},
+		"reply from a non-member":       {offloaded + connections(from("QMZ9")+conn), zos.DataSets, "QMZ9 responded for the group"},
+		"invalid structure name":        {structs + "CFSTRUCT('A) PURGE') CFLEVEL(5)\n", zos.Structures, "is not a valid structure name"},
+		"the same backup twice":         {backups + cfStatus("BACKUP", taken) + cfStatus("BACKUP", taken), zos.Backups, ""},
+		"two backups":                   {backups + cfStatus("BACKUP", taken) + cfStatus("BACKUP", strings.ReplaceAll(taken, "00002000", "00003000")), zos.Backups, "APPSTR1 " + twice},
+		"two backups, one truncated":    {backups + cfStatus("BACKUP", taken) + cfStatus("BACKUP", strings.ReplaceAll(taken, "(000000002000)", "(0000)")), zos.Backups, "APPSTR1 " + twice},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := invalidResponseText(readGroup(t, groupTranscript(groupReport+test.blocks), test.wanted))
@@ -124,8 +124,8 @@ func TestIncompleteUsageReport(t *testing.T) {
 	from := func(m, reply string) string {
 		return "CSQN121I !QMA1 CSQNRQST 'DISPLAY USAGE' command responses from " + m + "\n" + strings.ReplaceAll(reply, "!QMA1", "!"+m)
 	}
-	// set returns a reply set from the command server with a return code.
-	set := func(m, code, reply string) string {
+	// replySet returns a reply set from the command server with a return code.
+	replySet := func(m, code, reply string) string {
 		return "CSQN205I   COUNT=       9, RETURN=" + code + ", REASON=00000000\n" + from(m, reply)
 	}
 	for name, test := range map[string]struct {
@@ -133,29 +133,29 @@ func TestIncompleteUsageReport(t *testing.T) {
 		known bool
 		want  string
 	}{
-		"complete":                 {complete + normal, true, ""},
-		"nothing active":           {strings.Replace(complete, unit, "", 1), true, ""},
-		"reworded row":             {strings.Replace(complete, "unit of work", "UR", 1), false, "an unrecognized row"},
-		"wrapped row label":        {strings.Replace(complete, "unit of work", "unit\n of work", 1), false, "an unrecognized row"},
-		"unknown row":              {strings.Replace(complete, end, "Log, shunted  000000041000\n"+end, 1), false, "an unrecognized row"},
-		"rows of page sets":        {strings.Replace(complete, unit, "Page set 0:\n   MQP.OLDEST.PSID00\n"+unit, 1), true, ""},
-		"truncated report":         {head + unit, false, "report CSQI070I is truncated"},
-		"no end line":              {strings.Replace(complete, end, "", 1), false, "report CSQI070I is truncated"},
-		"failed":                   {complete + abnormal, false, "the command failed"},
-		"the same twice":           {complete + complete, true, ""},
-		"the same row twice":       {strings.Replace(complete, unit, unit+unit, 1), true, ""},
-		"two replies":              {complete + strings.Replace(complete, "000000052000", "000000053000", 1), false, "CSQI070I is reported twice with different values"},
-		"one with, one without":    {complete + strings.Replace(complete, unit, "", 1), false, "CSQI070I is reported twice with different values"},
-		"two restarts":             {complete + strings.Replace(restart, "50000", "60000", 1), false, "CSQI024I is reported twice with different values"},
-		"two with offline sets":    {complete + strings.Replace(offline, "4A000", "60000", 1), false, "CSQI025I is reported twice with different values"},
-		"two units of work":        {strings.Replace(complete, unit, unit+strings.Replace(unit, "56000", "57000", 1), 1), false, "unit of work is reported twice with different values"},
-		"repeated row without RBA": {strings.Replace(complete, unit, unit+"Log, oldest with active unit of work\n", 1), false, "unit of work is reported twice with different values"},
+		"complete":                       {complete + normal, true, ""},
+		"nothing active":                 {strings.Replace(complete, unit, "", 1), true, ""},
+		"reworded row":                   {strings.Replace(complete, "unit of work", "UR", 1), false, "an unrecognized row"},
+		"wrapped row label":              {strings.Replace(complete, "unit of work", "unit\n of work", 1), false, "an unrecognized row"},
+		"unknown row":                    {strings.Replace(complete, end, "Log, shunted  000000041000\n"+end, 1), false, "an unrecognized row"},
+		"rows of page sets":              {strings.Replace(complete, unit, "Page set 0:\n   MQP.OLDEST.PSID00\n"+unit, 1), true, ""},
+		"truncated report":               {head + unit, false, "report CSQI070I is truncated"},
+		"no end line":                    {strings.Replace(complete, end, "", 1), false, "report CSQI070I is truncated"},
+		"failed":                         {complete + abnormal, false, "the command failed"},
+		"the same twice":                 {complete + complete, true, ""},
+		"the same row twice":             {strings.Replace(complete, unit, unit+unit, 1), true, ""},
+		"two replies":                    {complete + strings.Replace(complete, "000000052000", "000000053000", 1), false, "CSQI070I is reported twice with different values"},
+		"two replies, one without a row": {complete + strings.Replace(complete, unit, "", 1), false, "CSQI070I is reported twice with different values"},
+		"two restarts":                   {complete + strings.Replace(restart, "50000", "60000", 1), false, "CSQI024I is reported twice with different values"},
+		"two offline restart RBAs":       {complete + strings.Replace(offline, "4A000", "60000", 1), false, "CSQI025I is reported twice with different values"},
+		"two units of work":              {strings.Replace(complete, unit, unit+strings.Replace(unit, "56000", "57000", 1), 1), false, "unit of work is reported twice with different values"},
+		"repeated row without RBA":       {strings.Replace(complete, unit, unit+"Log, oldest with active unit of work\n", 1), false, "unit of work is reported twice with different values"},
 	} {
 		for route, response := range map[string]string{
 			"direct":        ">>> MQSC QMA1: DISPLAY USAGE TYPE(DATASET)\n" + test.reply,
 			"with others":   ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + from("QMA2", complete) + from("QMA1", test.reply),
 			"before others": ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + from("QMA1", test.reply) + from("QMA2", complete),
-			"in sets":       ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + set("QMA1", "00000000", test.reply) + set("QMA2", "00000000", complete),
+			"in sets":       ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + replySet("QMA1", "00000000", test.reply) + replySet("QMA2", "00000000", complete),
 		} {
 			t.Run(name+" "+route, func(t *testing.T) {
 				checkUsage(t, readGroup(t, groupTranscript(groupReport+response), zos.Usage), test.known, test.want, route != "direct")
@@ -163,7 +163,7 @@ func TestIncompleteUsageReport(t *testing.T) {
 		}
 	}
 	t.Run("codes of a set", func(t *testing.T) {
-		g := readGroup(t, groupTranscript(groupReport+">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n"+set("QMA1", "0000000C", complete)+set("QMA2", "00000000", complete)), zos.Usage)
+		g := readGroup(t, groupTranscript(groupReport+">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n"+replySet("QMA1", "0000000C", complete)+replySet("QMA2", "00000000", complete)), zos.Usage)
 		checkUsage(t, g, false, "MQSC QMA1: DISPLAY USAGE TYPE(DATASET): the command failed", true)
 	})
 }
@@ -210,6 +210,45 @@ func TestListingWithCode12(t *testing.T) {
 	for _, m := range g.Members {
 		if len(m.Searched) > 0 {
 			t.Errorf("%s: prefixes %v count as fully listed", m.Name, m.Searched)
+		}
+	}
+}
+
+// Responses that are incomplete, invalid or from another group must cause a finding.
+func TestInvalidResponses(t *testing.T) {
+	tests := map[string]struct {
+		blocks string
+		wanted zos.DataKinds
+		text   string
+	}{
+		"another group":            {">>> MQSC QSG1: DISPLAY GROUP\nCSQ5102I M60A QUEUE MANAGERS IN GROUP QSG6\nNAME NUM\n---- ---\nM60A   1\n", zos.Structures, "from group QSG6"},
+		"no report":                {">>> MQSC QSG1: DISPLAY GROUP\nCSQ9022I M60A ' DISPLAY GROUP' NORMAL COMPLETION\n", zos.Structures, "CSQ5102I"},
+		"truncated response":       {">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\nCFSTATUS(A) LOGS( QMA1,\n", zos.Backups, "1:13: unterminated value"},
+		"reply sets are missing":   {">>> MQSC QSG1: DISPLAY CFSTRUCT\nCSQN205I   COUNT=       1, RETURN=00000000, REASON=00000004\n", zos.Structures, "is incomplete"},
+		"truncated BSDS":           {">>> JOB QMA1: CSQJU004\n LOG MAP OF THE BSDS\n", zos.BSDS, "JOB QMA1: CSQJU004"},
+		"truncated listing":        {">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(A) OFFLOAD(SMDS) DSGROUP('M.*.S')\n>>> MQSC QSG1: DISPLAY SMDS\nSMDS(QMA1) CFSTRUCT(A)\n>>> IDCAMS QSG1: LISTCAT\nCLUSTER ------- M.QMA1.S\n", zos.Catalog, "LISTCAT"},
+		"no columns":               {">>> DB2 QSG1: CSQ.ADMIN_B_STRBACKUP\nA,B\n1,2\n", zos.Repository, "none of the columns"},
+		"invalid time in a note":   {">>> NOTE QMA1\nID,AT,KIND\n1,yesterday,pageset-backup\n", zos.Notes, "not a time with a UTC offset"},
+		"history without a column": {">>> HISTORY QSG1\nAT,KIND\n2026-05-28T02:00:00Z,smds-used\n", zos.History, "SEGMENT are missing"},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			g := readGroup(t, groupTranscript(test.blocks), test.wanted)
+			if !hasFinding(g, finding.ResponseInvalid, test.text) {
+				t.Errorf("no finding with %q: %v", test.text, g.Open)
+			}
+		})
+	}
+}
+
+func TestTruncatedReports(t *testing.T) {
+	for _, last := range []string{
+		"End of SMDS usage report", "End of SMDS buffer usage report", "End of LOG report",
+		"End of ARCHIVE report", "End of queue managers report", "Full logs to offload - 0 of 4",
+	} {
+		g := editedExample(t, zos.DataSets|zos.Logs|zos.Archives, last+"\n", "")
+		if got := summarize(g.Open); got != "warning report-incomplete" {
+			t.Errorf("without %q: %s", last, got)
 		}
 	}
 }

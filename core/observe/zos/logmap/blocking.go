@@ -13,19 +13,19 @@ import (
 // recovery in this group would read or what they contain. While there are any, no archive
 // log is deleted and no recovery is reported as possible.
 func BlockingFindings(g *zos.Group) []finding.Finding {
-	checks := checker{group: g}
+	c := checker{group: g}
 	for _, f := range g.Open {
 		if f.Severity == finding.Critical {
-			checks.findings = append(checks.findings, f)
+			c.findings = append(c.findings, f)
 		}
 	}
-	checks.checkAdminStructure()
+	c.checkAdminStructure()
 	members := slices.DeleteFunc(slices.Clone(g.Members), func(m zos.Member) bool { return m.BSDS == nil })
-	checks.checkActiveLogStatus(members)
-	checks.checkConditionalRestarts(members)
-	checks.checkCheckpoints(members)
-	checks.checkDuplicateNames(members)
-	return checks.findings
+	c.checkActiveLogStatus(members)
+	c.checkConditionalRestarts(members)
+	c.checkCheckpoints(members)
+	c.checkDuplicateNames(members)
+	return c.findings
 }
 
 // checker collects distinct findings.
@@ -34,28 +34,28 @@ type checker struct {
 	findings []finding.Finding
 }
 
-func (checks *checker) addFinding(code finding.Code, format string, args ...any) {
-	if f := finding.ForTarget(checks.group.Name, code, format, args...); !slices.Contains(checks.findings, f) {
-		checks.findings = append(checks.findings, f)
+func (c *checker) addFinding(code finding.Code, format string, args ...any) {
+	if f := finding.ForTarget(c.group.Name, code, format, args...); !slices.Contains(c.findings, f) {
+		c.findings = append(c.findings, f)
 	}
 }
 
 // checkAdminStructure reports an administration structure that is not active. It must be
 // rebuilt from the members' logs before any other structure can be recovered (CSQE103E).
-func (checks *checker) checkAdminStructure() {
-	admin := checks.group.Admin
+func (c *checker) checkAdminStructure() {
+	admin := c.group.Admin
 	if shown := admin.Status != "" || admin.Type != ""; shown && admin.Status != zos.Active {
-		checks.addFinding(finding.ArchivesFrozen, "%s has STATUS(%s)", zos.AdminStructure, admin.Status)
+		c.addFinding(finding.ArchivesFrozen, "%s has STATUS(%s)", zos.AdminStructure, admin.Status)
 	}
 }
 
 // checkActiveLogStatus reports an active log without a status. The CSQJU004 output then
 // lacks a line, possibly the heading of the archive logs.
-func (checks *checker) checkActiveLogStatus(members []zos.Member) {
+func (c *checker) checkActiveLogStatus(members []zos.Member) {
 	for _, m := range members {
 		logs := slices.Concat(m.BSDS.Active[:]...)
 		if i := slices.IndexFunc(logs, func(log bsds.Log) bool { return log.Status == "" }); i >= 0 {
-			checks.addFinding(finding.ResponseInvalid, "the BSDS of %s lists active log %s without a STATUS", m.Name, logs[i].DataSet)
+			c.addFinding(finding.ResponseInvalid, "the BSDS of %s lists active log %s without a STATUS", m.Name, logs[i].DataSet)
 		}
 	}
 }
@@ -63,11 +63,11 @@ func (checks *checker) checkActiveLogStatus(members []zos.Member) {
 // checkConditionalRestarts reports a conditional restart that is pending or has failed. A
 // recovery is then in progress, and the logs it will read are unknown. A record with an
 // unknown state counts as pending.
-func (checks *checker) checkConditionalRestarts(members []zos.Member) {
+func (c *checker) checkConditionalRestarts(members []zos.Member) {
 	for _, m := range members {
 		for _, record := range m.BSDS.Restarts {
 			if record.Active != bsds.No {
-				checks.addFinding(finding.ConditionalRestartPending, "the BSDS of %s has a conditional restart control record that is not cancelled or completed", m.Name)
+				c.addFinding(finding.ConditionalRestartPending, "the BSDS of %s has a conditional restart control record that is not cancelled or completed", m.Name)
 			}
 		}
 	}
@@ -76,7 +76,7 @@ func (checks *checker) checkConditionalRestarts(members []zos.Member) {
 // checkCheckpoints reports a checkpoint beyond the end of a member's log: restart
 // would fail with CSQJ151I. HIGHEST RBA WRITTEN can lag on a running member (IBM
 // topic q022440_), so there the checkpoint must also contradict DISPLAY LOG.
-func (checks *checker) checkCheckpoints(members []zos.Member) {
+func (c *checker) checkCheckpoints(members []zos.Member) {
 	for _, m := range members {
 		end, running := m.BSDS.HighestWritten, m.Status == zos.MemberActive
 		if running && !m.Log.Latest.Known() {
@@ -85,12 +85,12 @@ func (checks *checker) checkCheckpoints(members []zos.Member) {
 		if end.Before(m.Log.Latest) {
 			end = m.Log.Latest
 		}
-		for _, c := range m.BSDS.Checkpoints {
-			if running && !c.At.IsZero() && !c.At.Before(checks.group.Observed) {
+		for _, checkpoint := range m.BSDS.Checkpoints {
+			if running && !checkpoint.At.IsZero() && !checkpoint.At.Before(c.group.Observed) {
 				continue // possibly taken after DISPLAY LOG
 			}
-			if end.Before(c.Start) || end.Before(c.End) {
-				checks.addFinding(finding.CheckpointBeyondLog, "the BSDS of %s lists a checkpoint at RBA %s to %s, but the log ends at %s", m.Name, c.Start, c.End, end)
+			if end.Before(checkpoint.Start) || end.Before(checkpoint.End) {
+				c.addFinding(finding.CheckpointBeyondLog, "the BSDS of %s lists a checkpoint at RBA %s to %s, but the log ends at %s", m.Name, checkpoint.Start, checkpoint.End, end)
 				break
 			}
 		}
@@ -101,7 +101,7 @@ func (checks *checker) checkCheckpoints(members []zos.Member) {
 // never removes a BSDS entry, so a stale entry can name a data set that another member
 // has since written and still needs (TSTAMP(NO) with a shared prefix). NEWLOG also
 // accepts any name, including that of an active log.
-func (checks *checker) checkDuplicateNames(members []zos.Member) {
+func (c *checker) checkDuplicateNames(members []zos.Member) {
 	roles := map[string]string{} // by data set name
 	for _, m := range members {
 		roles[strings.ToUpper(m.BSDS.DataSet)] = "the BSDS of " + m.Name
@@ -115,7 +115,7 @@ func (checks *checker) checkDuplicateNames(members []zos.Member) {
 			for i := range logs {
 				name := strings.ToUpper(logs[i].DataSet)
 				if other, ok := roles[name]; ok && other != role {
-					checks.addFinding(finding.DuplicateArchiveName, "%s is both %s and %s", name, other, role)
+					c.addFinding(finding.DuplicateArchiveName, "%s is both %s and %s", name, other, role)
 				}
 				roles[name] = role
 			}

@@ -31,7 +31,7 @@ const (
 // safe for concurrent use.
 type Map struct {
 	Member *zos.Member
-	Print  *bsds.Report
+	Print/*rename:Print:BSDS*/ *bsds.Report
 
 	entries  map[string]int // data set name to index in Member.Archives.NonVSAM
 	missing  map[string]bool
@@ -90,31 +90,31 @@ func Recreated(entry *idcams.NonVSAM, log *bsds.Log) bool {
 
 // Unwritten reports whether an RBA is beyond the end of the log. The BSDS alone cannot
 // tell: its range of the current active log includes the unused space.
-func (m *Map) Unwritten(at bsds.RBA) bool {
-	return m.Member.Log.Latest.Before(at) && (!m.Print.HighestWritten.Known() || m.Print.HighestWritten.Before(at))
+func (m *Map) Unwritten(rba bsds.RBA) bool {
+	return m.Member.Log.Latest.Before(rba) && (!m.Print.HighestWritten.Known() || m.Print.HighestWritten.Before(rba))
 }
 
 // Filter returns the BSDS with only the log data sets for which keep returns true.
 func (m *Map) Filter(keep func(State, *bsds.Log) bool) *bsds.Report {
-	p := *m.Print
-	for c := range bsds.Copies {
-		p.Active[c], p.Archive[c] = nil, nil
-		for i := range m.Print.Active[c] {
-			if log := &m.Print.Active[c][i]; keep(Active(log), log) {
-				p.Active[c] = append(p.Active[c], *log)
+	filtered := *m.Print
+	for copyIndex := range bsds.Copies {
+		filtered.Active[copyIndex], filtered.Archive[copyIndex] = nil, nil
+		for i := range m.Print.Active[copyIndex] {
+			if log := &m.Print.Active[copyIndex][i]; keep(Active(log), log) {
+				filtered.Active[copyIndex] = append(filtered.Active[copyIndex], *log)
 			}
 		}
-		for i := range m.Print.Archive[c] {
-			if log := &m.Print.Archive[c][i]; keep(m.Archive(log), log) {
-				p.Archive[c] = append(p.Archive[c], *log)
+		for i := range m.Print.Archive[copyIndex] {
+			if log := &m.Print.Archive[copyIndex][i]; keep(m.Archive(log), log) {
+				filtered.Archive[copyIndex] = append(filtered.Archive[copyIndex], *log)
 			}
 		}
 	}
-	return &p
+	return &filtered
 }
 
-// Availability says whether a log range can be read. Cover is zero if the range
-// could not be located in the BSDS.
+// Availability says whether a log range can be read. Coverage is zero if the range could
+// not be located in the BSDS.
 type Availability struct {
 	bsds.Coverage
 	State  State
@@ -127,7 +127,7 @@ func unavailable(state State, format string, args ...any) Availability {
 
 // Range checks the log between two RBAs. Either copy of a data set is sufficient.
 func (m *Map) Range(from, to bsds.RBA) Availability {
-	a := m.check(from, to)
+	a := m.checkRange(from, to)
 	switch {
 	case !a.Range.From.Known():
 	case m.Print.Find(to) == bsds.Ahead:
@@ -156,14 +156,14 @@ func (m *Map) FromRBA(from bsds.RBA) Availability {
 	if end.Before(from) {
 		end = from
 	}
-	a := m.check(from, end)
+	a := m.checkRange(from, end)
 	if latest := m.Member.Log.Latest; a.State == Readable && latest.Known() && (m.Print.Find(latest) == bsds.Ahead || latest.Width() != end.Width()) {
 		a.State, a.Reason = Unknown, fmt.Sprintf("the log extends to %s, but the BSDS listing ends earlier or has RBAs of another width", latest)
 	}
 	return a
 }
 
-func (m *Map) check(from, to bsds.RBA) Availability {
+func (m *Map) checkRange(from, to bsds.RBA) Availability {
 	cover, ok := m.Print.Cover(from, to)
 	if !ok {
 		return unavailable(Unknown, "the range cannot be compared with the BSDS")
@@ -186,9 +186,9 @@ func (m *Map) check(from, to bsds.RBA) Availability {
 }
 
 // dataSetsAt lists the data sets that contain an RBA.
-func (m *Map) dataSetsAt(at bsds.RBA) string {
+func (m *Map) dataSetsAt(rba bsds.RBA) string {
 	var names []string
-	for _, place := range m.Print.Containing(at) {
+	for _, place := range m.Print.Containing(rba) {
 		names = append(names, place.Log.DataSet)
 	}
 	return strings.Join(names, " and ")

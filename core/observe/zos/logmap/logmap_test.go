@@ -36,11 +36,11 @@ func TestArchive(t *testing.T) {
 			g := zostest.Group(zostest.Size{Members: 2, Structures: 2, Archives: 4})
 			log := &g.Members[0].BSDS.Archive[0][0]
 			test.change(&g.Members[0], log)
-			s := logmap.New(&g.Members[0])
-			if got := s.Archive(log); got != test.want {
+			logMap := logmap.New(&g.Members[0])
+			if got := logMap.Archive(log); got != test.want {
 				t.Errorf("state %d, want %d", got, test.want)
 			}
-			if hasEntry := s.Entry(log.DataSet) != nil; hasEntry != (test.want == logmap.Readable) {
+			if hasEntry := logMap.Entry(log.DataSet) != nil; hasEntry != (test.want == logmap.Readable) {
 				t.Errorf("entry %v", hasEntry)
 			}
 		})

@@ -30,12 +30,13 @@ type Group struct {
 	group       *zos.Group
 	oldestLRSN  bsds.LRSN // of the oldest current backup (CSQI070I)
 	oldestEnded time.Time // earliest end of a current backup
-	starts      []zos.Event
+	// CSQE120I messages
+	backupStarts []zos.Event
 }
 
 // NewGroup returns the log maps of g.
 func NewGroup(g *zos.Group) *Group {
-	maps := &Group{Members: map[string]*Map{}, group: g, starts: g.EventsOf("CSQE120")}
+	maps := &Group{Members: map[string]*Map{}, group: g, backupStarts: g.EventsOf("CSQE120")}
 	for i := range g.Members {
 		m := &g.Members[i]
 		if m.BSDS != nil {
@@ -92,8 +93,8 @@ func (g *Group) RecoveryStart(s *zos.Structure) (Start, bool) {
 // the backup of s, or zero. The configured time zone matters only if the UTC offset
 // changed in between.
 func (g *Group) delayAfterOldest(s *zos.Structure) time.Duration {
-	for i := range g.starts {
-		e := &g.starts[i]
+	for i := range g.backupStarts {
+		e := &g.backupStarts[i]
 		if e.Structure != s.Name || e.Member != s.Backup.QueueManager || e.At.IsZero() || e.At.After(s.Backup.EndedAt.Time) {
 			continue
 		}
@@ -114,8 +115,8 @@ func (m *Map) EarliestStart(backup bsds.RBA) bsds.LRSN {
 
 // lrsnRange returns the widest LRSN range of the data sets that contain an RBA. High is
 // unknown for the current active log.
-func (m *Map) lrsnRange(at bsds.RBA) (low, high bsds.LRSN) {
-	for _, place := range m.Print.Containing(at) {
+func (m *Map) lrsnRange(rba bsds.RBA) (low, high bsds.LRSN) {
+	for _, place := range m.Print.Containing(rba) {
 		log := place.Log
 		if !isValidLRSN(log.StartLRSN) {
 			continue
@@ -133,14 +134,14 @@ func (m *Map) lrsnRange(at bsds.RBA) (low, high bsds.LRSN) {
 // Add returns l moved by d, or l itself on overflow. A 6-byte LRSN counts units of 16
 // microseconds. An 8-byte LRSN is either that value padded with zeros or a full store
 // clock value, whose first two bytes are not zero in this century.
-func Add(l bsds.LRSN, checks time.Duration) bsds.LRSN {
-	micros := uint64(checks.Abs().Microseconds()) //nolint:gosec // not negative
+func Add(l bsds.LRSN, d time.Duration) bsds.LRSN {
+	micros := uint64(d.Abs().Microseconds()) //nolint:gosec // not negative
 	units := micros / 16
 	if l.Width() == bsds.Width8 && l.Value() > math.MaxUint64>>16 {
 		units = micros << 12
 	}
 	move := l.Add
-	if checks < 0 {
+	if d < 0 {
 		move = l.Sub
 	}
 	if moved, err := move(units); err == nil {

@@ -43,9 +43,9 @@ func rba(value uint64) bsds.RBA {
 // idleGroup has a backup member whose current active log was opened at hour 0. OLD was
 // backed up at hour 50 and NEW at hour 70.
 func idleGroup() *zos.Group {
-	p := &bsds.Report{}
-	p.Active[0] = []bsds.Log{{DataSet: "DS01", Start: rba(0x1000), End: rba(0x1FFF), StartLRSN: lrsnAt(0), Status: bsds.NotReusable}}
-	g := &zos.Group{Observed: timeAt(71), Members: []zos.Member{{Name: "QMBK", BSDS: p}}}
+	report := &bsds.Report{}
+	report.Active[0] = []bsds.Log{{DataSet: "DS01", Start: rba(0x1000), End: rba(0x1FFF), StartLRSN: lrsnAt(0), Status: bsds.NotReusable}}
+	g := &zos.Group{Observed: timeAt(71), Members: []zos.Member{{Name: "QMBK", BSDS: report}}}
 	g.Members[0].Usage.Structures = zos.LRSNNeed{From: lrsnAt(50), Printed: true}
 	for name, hour := range map[string]float64{"OLD": 50, "NEW": 70} {
 		start, stamp := rba(0x1000+uint64(hour)), mq.LocalTimestamp(timeAt(hour))
@@ -84,9 +84,9 @@ func TestFirstRBA(t *testing.T) {
 	log := func(start uint64, from, to float64) bsds.Log {
 		return bsds.Log{DataSet: "A", Start: rba(start), End: rba(start + 0xFFF), StartLRSN: lrsnAt(from), EndLRSN: lrsnAt(to)}
 	}
-	p := &bsds.Report{}
-	p.Archive[0] = []bsds.Log{log(0x1000, 1, 2), log(0x3000, 3, 4), log(0x4000, 5, 6)} // 0x2000 is not in the BSDS
-	m := logmap.New(&zos.Member{BSDS: p})
+	report := &bsds.Report{}
+	report.Archive[0] = []bsds.Log{log(0x1000, 1, 2), log(0x3000, 3, 4), log(0x4000, 5, 6)} // 0x2000 is not in the BSDS
+	m := logmap.New(&zos.Member{BSDS: report})
 	for hour, want := range map[float64]uint64{1.5: 0x1000, 2: 0x1000, 2.5: 0x2000, 3.5: 0x3000, 4.5: 0x4000, 7: 0x4000} {
 		if got, err := m.FirstRBA(lrsnAt(hour)); err != nil || got != rba(want) {
 			t.Errorf("hour %v: got %s, %v; want %X", hour, got, err, want)
@@ -95,7 +95,7 @@ func TestFirstRBA(t *testing.T) {
 	if _, err := m.FirstRBA(lrsnAt(0.5)); !errors.Is(err, logmap.ErrTooOld) {
 		t.Errorf("before the first log: %v", err)
 	}
-	p.Archive[0][1].StartLRSN, p.Archive[0][1].EndLRSN = bsds.LRSN{}, bsds.LRSN{}
+	report.Archive[0][1].StartLRSN, report.Archive[0][1].EndLRSN = bsds.LRSN{}, bsds.LRSN{}
 	if got, _ := m.FirstRBA(lrsnAt(4.5)); got != rba(0x2000) {
 		t.Errorf("an archive log without LRSNs was skipped: %s", got)
 	}

@@ -1,0 +1,77 @@
+package recovery
+
+import (
+	"testing"
+)
+
+func TestEnumNamesRoundTrip(t *testing.T) {
+	for s := StateUnknown; s <= Absent; s++ {
+		if s.String() == "" || ParseState(s.String()) != s {
+			t.Errorf("state %d: %q", s, s)
+		}
+	}
+	for k := RangeUnknown; k <= Hold; k++ {
+		if k.String() == "" || ParseRangeKind(k.String()) != k {
+			t.Errorf("range kind %d: %q", k, k)
+		}
+	}
+	for k := Keep; k <= Lost; k++ {
+		if k.String() == "" || ParseVerdictKind(k.String()) != k {
+			t.Errorf("verdict %d: %q", k, k)
+		}
+	}
+	for r := ReadinessUnknown; r <= Impossible; r++ {
+		if r.String() == "" || ParseReadiness(r.String()) != r {
+			t.Errorf("readiness %d: %q", r, r)
+		}
+	}
+	for s := Conservative; s <= Aggressive; s++ {
+		if parsed, err := ParseStrategy(s.String()); err != nil || parsed != s {
+			t.Errorf("strategy %d: %v, %v", s, parsed, err)
+		}
+	}
+	for u := HoldUnsaved; u <= DeleteUnsaved; u++ {
+		if parsed, err := ParseUnsaved(u.String()); err != nil || parsed != u {
+			t.Errorf("unsaved %d: %v, %v", u, parsed, err)
+		}
+	}
+}
+
+// Unknown names and out-of-range values map to the safe default.
+func TestUnknownEnumNames(t *testing.T) {
+	if s := State(200).String(); s != "unknown" || ParseState("gesichert") != StateUnknown || State(len(stateNames)).String() != "unknown" {
+		t.Errorf("invalid State: got %q", s)
+	}
+	if s := RangeKind(200).String(); s != "unknown" || ParseRangeKind("x") != RangeUnknown || RangeKind(len(rangeKindNames)).String() != "unknown" {
+		t.Errorf("invalid RangeKind: got %q", s)
+	}
+	if s := VerdictKind(200).String(); s != "keep" || ParseVerdictKind("x") != Keep || VerdictKind(len(verdictNames)).String() != "keep" {
+		t.Errorf("invalid VerdictKind: got %q", s)
+	}
+	if s := Readiness(200).String(); s != "unknown" || ParseReadiness("x") != ReadinessUnknown || Readiness(len(readinessNames)).String() != "unknown" {
+		t.Errorf("invalid Readiness: got %q", s)
+	}
+	if s := Unsaved(200).String(); s != "hold" || Unsaved(len(unsavedNames)).String() != "hold" {
+		t.Errorf("invalid Unsaved: got %q", s)
+	}
+	if s := Strategy(200).String(); s != "" || Strategy(len(strategyNames)).String() != "" {
+		t.Errorf("invalid Strategy: got %q", s)
+	}
+	for _, word := range []string{"", "Conservative", "fast"} {
+		if parsed, err := ParseStrategy(word); err == nil || parsed != NoStrategy {
+			t.Errorf("%q: %v, %v", word, parsed, err)
+		}
+	}
+	if parsed, err := ParseUnsaved(""); err == nil || parsed != HoldUnsaved {
+		t.Errorf("ParseUnsaved of an empty name = %v, %v", parsed, err)
+	}
+}
+
+func TestSegmentIDString(t *testing.T) {
+	if s := (SegmentID{"QM", "LIB", "AMQA000001"}).String(); s != "LIB/AMQA000001" {
+		t.Error(s)
+	}
+	if s := (SegmentID{"QM", "", "S0000001.LOG"}).String(); s != "S0000001.LOG" {
+		t.Error(s)
+	}
+}
