@@ -65,27 +65,27 @@ func (r *runner) newApplier(j job) *applier {
 func (r *runner) applyJob(ctx context.Context, j job, shared *targetState) record.Target {
 	a := r.newApplier(j)
 	a.shared = shared
-	t, err := a.apply(ctx)
+	rec, err := a.apply(ctx)
 	var stop *StopError
 	switch {
 	case err == nil:
 	case errors.As(err, &stop):
-		t.Findings = append([]finding.Finding{finding.New(stop.Code, "%s", stop.Why)}, t.Findings...)
-	case ctx.Err() != nil && t.Name != "":
+		rec.Findings = append([]finding.Finding{finding.New(stop.Code, "%s", stop.Why)}, rec.Findings...)
+	case ctx.Err() != nil && rec.Name != "":
 		if operation.IsLeaseLost(ctx) {
-			t.Findings = append([]finding.Finding{finding.New(finding.RunStopped, "%s: %v", j.target.Name, context.Cause(ctx))}, t.Findings...)
+			rec.Findings = append([]finding.Finding{finding.New(finding.RunStopped, "%s: %v", j.target.Name, context.Cause(ctx))}, rec.Findings...)
 		}
-	case t.Name == "":
+	case rec.Name == "":
 		return r.failedRecord(j, err)
 	default:
-		t.Error, t.Failure = err.Error(), failureKind(err)
+		rec.Error, rec.Failure = err.Error(), failureKind(err)
 	}
-	return t
+	return rec
 }
 
 // apply plans and executes the task. The returned record has no name if planning failed;
 // after any other error it holds the actions performed so far.
-func (a *applier) apply(ctx context.Context) (t record.Target, err error) {
+func (a *applier) apply(ctx context.Context) (rec record.Target, err error) {
 	if a.job.pluginErr != nil {
 		return record.Target{}, a.job.pluginErr
 	}
@@ -110,17 +110,17 @@ func (a *applier) apply(ctx context.Context) (t record.Target, err error) {
 	if err := a.reconcile(ctx); err != nil {
 		return record.Target{}, err
 	}
-	first, err := a.plan(ctx)
+	firstPlan, err := a.plan(ctx)
 	if err != nil {
 		return record.Target{}, err
 	}
-	a.record = &first.record
+	a.record = &firstPlan.record
 	a.record.Findings = append(a.reconcileFindings, a.record.Findings...)
 	a.indexActions()
 	if err := a.checkConfig(); err != nil { // reported even if there is nothing to do
-		a.block(&first, []finding.Finding{finding.New(finding.ConfigChanged, "%v", err)})
+		a.block(&firstPlan, []finding.Finding{finding.New(finding.ConfigChanged, "%v", err)})
 	}
-	return a.runRounds(ctx, first)
+	return a.runRounds(ctx, firstPlan)
 }
 
 // openWriter opens the target for changes unless it is open already.
@@ -155,32 +155,32 @@ func (a *applier) indexActions() {
 // planFirstRun plans without applying on a target that the ledger has not seen. The
 // target's holds and notes may be in another ledger.
 func (a *applier) planFirstRun(ctx context.Context) (record.Target, error) {
-	p, err := a.plan(ctx)
+	planned, err := a.plan(ctx)
 	if err != nil {
 		return record.Target{}, err
 	}
-	a.block(&p, []finding.Finding{finding.New(finding.FirstRun, "%s: the ledger has no record of this target yet, so this first run is a dry run", a.job.target.Name)})
-	return p.record, nil
+	a.block(&planned, []finding.Finding{finding.New(finding.FirstRun, "%s: the ledger has no record of this target yet, so this first run is a dry run", a.job.target.Name)})
+	return planned.record, nil
 }
 
 // plan makes the plan for one round.
 func (a *applier) plan(ctx context.Context) (jobPlan, error) {
-	var p jobPlan
+	var planned jobPlan
 	var planErr error
 	err := a.Env().Observe(ctx, a.job.target, func(cache *querycache.Cache) {
-		p, planErr = a.planJob(ctx, a.job, a.shared.queryCache(cache.Source()))
+		planned, planErr = a.planJob(ctx, a.job, a.shared.queryCache(cache.Source()))
 	})
-	return p, errors.Join(err, planErr)
+	return planned, errors.Join(err, planErr)
 }
 
 // runRounds executes the plan, and plans again as long as the plugin asks for it.
-func (a *applier) runRounds(ctx context.Context, p jobPlan) (record.Target, error) {
+func (a *applier) runRounds(ctx context.Context, planned jobPlan) (record.Target, error) {
 	var err error
-	for a.round = 1; !p.blocked && len(p.plan.Actions) > 0; a.round++ {
-		if err = a.executePlan(ctx, p); err != nil || !p.plan.Replan || a.round == maxRounds || a.job.saved != nil {
+	for a.round = 1; !planned.blocked && len(planned.plan.Actions) > 0; a.round++ {
+		if err = a.executePlan(ctx, planned); err != nil || !planned.plan.Replan || a.round == maxRounds || a.job.saved != nil {
 			break
 		}
-		if p, err = a.replan(ctx); err != nil {
+		if planned, err = a.replan(ctx); err != nil {
 			break
 		}
 	}
@@ -189,27 +189,27 @@ func (a *applier) runRounds(ctx context.Context, p jobPlan) (record.Target, erro
 			err = readErr
 		}
 	}
-	if err == nil && !p.blocked {
+	if err == nil && !planned.blocked {
 		a.reassess(ctx)
 	}
 	return *a.record, err
 }
 
 // executePlan checks one plan with the deletion guard and performs its actions.
-func (a *applier) executePlan(ctx context.Context, p jobPlan) error {
-	if p.plan.Actions = a.withhold(p.plan.Actions); len(p.plan.Actions) == 0 {
+func (a *applier) executePlan(ctx context.Context, planned jobPlan) error {
+	if planned.plan.Actions = a.withholdWithoutOptIn(planned.plan.Actions); len(planned.plan.Actions) == 0 {
 		return nil
 	}
 	a.shared.invalidate()
 	if err := a.openWriter(ctx); err != nil {
-		a.skipRemaining(p.plan.Actions, err.Error())
+		a.skipRemaining(planned.plan.Actions, err.Error())
 		return err
 	}
 	if a.guard == nil || len(a.guard.snapshot.Inventories) == 0 {
-		a.guard = newDeletionGuard(a.job.target, a.constraintsFor(a.job), p.snapshot, a.Now, a.takeSnapshot)
+		a.guard = newDeletionGuard(a.job.target, a.constraintsFor(a.job), planned.snapshot, a.Now, a.takeSnapshot)
 	}
 	start := time.Now()
-	err := a.guardPlan(ctx, p.plan.Actions)
+	err := a.guardPlan(ctx, planned.plan.Actions)
 	if err == nil && a.round == 1 {
 		err = a.checkLogContent(ctx)
 	}
@@ -217,12 +217,12 @@ func (a *applier) executePlan(ctx context.Context, p jobPlan) error {
 		err = a.consumeSavedPlan(ctx)
 	}
 	if err != nil {
-		a.skipRemaining(p.plan.Actions, err.Error())
+		a.skipRemaining(planned.plan.Actions, err.Error())
 		return err
 	}
-	err = a.perform(ctx, a.skipArchivesWithoutStore(p.plan))
+	err = a.perform(ctx, a.skipArchivesWithoutStore(planned.plan))
 	a.Log.Info("plan executed", "run", a.ID, "target", a.job.target.Name, "policy", a.job.policy.Name, "task", a.job.task.Name,
-		"round", a.round, "actions", len(p.plan.Actions), "dur", time.Since(start))
+		"round", a.round, "actions", len(planned.plan.Actions), "dur", time.Since(start))
 	return err
 }
 
@@ -242,7 +242,7 @@ func (a *applier) guardPlan(ctx context.Context, actions []plugins.Action) error
 	return nil
 }
 
-// nextRound adds the results so far to the plugin's request.
+// nextRound advances the plugin's request to the next round and adds the results so far.
 func (a *applier) nextRound() {
 	a.job.request.Round++
 	a.job.request.PreviousResults = a.job.request.PreviousResults[:0]
@@ -254,22 +254,22 @@ func (a *applier) nextRound() {
 // replan plans the next round. Its action IDs are prefixed with the round number.
 func (a *applier) replan(ctx context.Context) (jobPlan, error) {
 	a.nextRound()
-	p, err := a.plan(ctx)
+	planned, err := a.plan(ctx)
 	if err != nil {
-		return p, err
+		return planned, err
 	}
 	prefix := fmt.Sprintf("%d:", a.round+1)
-	for i := range p.plan.Actions {
-		action := &p.plan.Actions[i]
+	for i := range planned.plan.Actions {
+		action := &planned.plan.Actions[i]
 		action.ID = prefix + action.ID
 		action.DependsOn = slices.Clone(action.DependsOn)
 		for k := range action.DependsOn {
 			action.DependsOn[k] = prefix + action.DependsOn[k]
 		}
-		p.record.Actions[i].ID, p.record.Actions[i].After = action.ID, append([]string{}, action.DependsOn...)
+		planned.record.Actions[i].ID, planned.record.Actions[i].After = action.ID, append([]string{}, action.DependsOn...)
 	}
-	a.mergeRound(p.record)
-	return p, nil
+	a.mergeRound(planned.record)
+	return planned, nil
 }
 
 // mergeRound adds a later round to the record. The verdicts are replaced; actions and

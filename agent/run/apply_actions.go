@@ -66,7 +66,7 @@ func (a *applier) performOthers(ctx context.Context, pending []plugins.Action) (
 // and returns the remaining ones. Files are archived in parallel.
 func (a *applier) performReady(ctx context.Context, pending []plugins.Action, deferred ...plugins.Kind) (remaining []plugins.Action, progressed bool, err error) {
 	var parallel []plugins.Action // archives to run at the same time
-	from := 0                     // start of the actions added to remaining since the last archives ran
+	waitingFrom := 0              // index in remaining of the first action that may wait for these archives
 	for i, action := range pending {
 		if ready, why := a.isReady(action); !ready || slices.Contains(deferred, action.Kind) {
 			if why == "" {
@@ -86,9 +86,9 @@ func (a *applier) performReady(ctx context.Context, pending []plugins.Action, de
 				continue
 			}
 			if err, parallel = a.archiveParallel(ctx, parallel), nil; err == nil {
-				remaining, err = a.performDependents(ctx, remaining, from)
+				remaining, err = a.performDependents(ctx, remaining, waitingFrom)
 			}
-			from = len(remaining)
+			waitingFrom = len(remaining)
 		} else {
 			err = a.performOne(ctx, action)
 		}
@@ -99,18 +99,19 @@ func (a *applier) performReady(ctx context.Context, pending []plugins.Action, de
 	return remaining, progressed, a.archiveParallel(ctx, parallel)
 }
 
-// performDependents runs the actions, other than deletes, that were waiting for the
-// archives just made, and returns the remaining ones. The oldest extents are thus marked
-// as archived, and their space can be reused, before newer ones are copied.
-func (a *applier) performDependents(ctx context.Context, remaining []plugins.Action, from int) ([]plugins.Action, error) {
-	waiting := remaining[:from]
-	for i, action := range remaining[from:] {
+// performDependents runs the actions in remaining[waitingFrom:], other than deletes, that
+// were waiting for the archives just made, and returns the remaining ones. The oldest
+// extents are thus marked as archived, and their space can be reused, before newer ones
+// are copied.
+func (a *applier) performDependents(ctx context.Context, remaining []plugins.Action, waitingFrom int) ([]plugins.Action, error) {
+	waiting := remaining[:waitingFrom]
+	for i, action := range remaining[waitingFrom:] {
 		if ready, _ := a.isReady(action); !ready || action.Kind == plugins.KindDelete || ctx.Err() != nil {
 			waiting = append(waiting, action)
 			continue
 		}
 		if err := a.performOne(ctx, action); err != nil {
-			return append(waiting, remaining[from+i+1:]...), err
+			return append(waiting, remaining[waitingFrom+i+1:]...), err
 		}
 	}
 	return waiting, nil
@@ -158,7 +159,7 @@ func (a *applier) performOne(ctx context.Context, action plugins.Action) error {
 			break
 		}
 		result = a.archive(ctx, action)
-		a.noteVerified(action.Segment, result.State)
+		a.rememberVerified(action.Segment, result.State)
 	case plugins.KindMarkArchived:
 		result, runErr = a.markArchived(ctx, action)
 	case plugins.KindCustom:
@@ -237,18 +238,18 @@ func (a *applier) skipAll(actions []plugins.Action, why string) {
 	}
 }
 
-// scriptLine matches runmqsc's copyright line and command echo, which are the same in
-// every language. messageLine matches a queue manager message.
+// runmqscBoilerplate matches runmqsc's copyright line and command echo, which are the
+// same in every language. messageLine matches a queue manager message.
 var (
-	scriptLine  = regexp.MustCompile(`(?m)^(?:5724-H72\b.*|[ \t]*[0-9]+ : .*)$`)
-	messageLine = regexp.MustCompile(`(?m)^[ \t]*((AMQ[0-9]{4}[A-Z]?): .*?)[ \t\r]*$`)
+	runmqscBoilerplate = regexp.MustCompile(`(?m)^(?:5724-H72\b.*|[ \t]*[0-9]+ : .*)$`)
+	messageLine        = regexp.MustCompile(`(?m)^[ \t]*((AMQ[0-9]{4}[A-Z]?): .*?)[ \t\r]*$`)
 )
 
 // formatEvidence condenses a command's output and error into one line. Of runmqsc output
 // it keeps only the messages, and omits the one that err already contains.
 func formatEvidence(response mq.Response, err error) string {
 	output := string(response.Body)
-	if messages := messageLine.FindAllStringSubmatch(output, -1); len(messages) > 0 && scriptLine.MatchString(output) {
+	if messages := messageLine.FindAllStringSubmatch(output, -1); len(messages) > 0 && runmqscBoilerplate.MatchString(output) {
 		output = ""
 		msgErr := new(connect.MessageError)
 		errors.As(err, &msgErr)

@@ -18,37 +18,37 @@ import (
 // archive copies a segment to the task's store. It succeeds once the copy is durable,
 // verified and has a manifest.
 func (a *applier) archive(ctx context.Context, action plugins.Action) plugins.Result {
-	failed := func(format string, args ...any) plugins.Result {
+	failedResult := func(format string, args ...any) plugins.Result {
 		return plugins.Result{State: plugins.Failed, Evidence: fmt.Sprintf(format, args...)}
 	}
 	backend, ok := a.Backends[action.Store]
 	if !ok {
-		return failed("store %q is not configured", action.Store)
+		return failedResult("store %q is not configured", action.Store)
 	}
 	segment, ok := a.guard.snapshot.Segment(action.Segment)
 	if !ok || segment.Fingerprint != action.Fingerprint {
-		return failed("%s is not the segment that was planned", action.Segment)
+		return failedResult("%s is not the segment that was planned", action.Segment)
 	}
 	if err := a.lease.Check(ctx); err != nil {
-		return failed("not saved: %v", err)
+		return failedResult("not saved: %v", err)
 	}
 	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Timeout, archiveTimeout))
 	defer cancel()
 	content, err := a.writer.Save(stepCtx, action.Segment, a.Stores[action.Store])
 	if err != nil {
-		return failed("%v", err)
+		return failedResult("%v", err)
 	}
 	if content.Fingerprint != "" && content.Fingerprint != action.Fingerprint {
-		return failed("%s is not the segment that was planned: its fingerprint is now %s%s", action.Segment, content.Fingerprint, closeErrorSuffix(content))
+		return failedResult("%s is not the segment that was planned: its fingerprint is now %s%s", action.Segment, content.Fingerprint, closeErrorSuffix(content))
 	}
-	facts := a.manifestFacts(action.Segment)
-	facts.Bytes, facts.Origin, facts.LogPath = content.Bytes, content.Origin, content.LocalPath
+	metadata := a.manifestMetadata(action.Segment)
+	metadata.Bytes, metadata.Origin, metadata.LogPath = content.Bytes, content.Origin, content.LocalPath
 	if content.SaveFile {
-		facts.Form = store.SaveFile
+		metadata.Form = store.SaveFile
 	}
-	stored, err := backend.Put(stepCtx, segment, facts, content)
+	stored, err := backend.Put(stepCtx, segment, metadata, content)
 	if err = errors.Join(err, content.Close()); err != nil {
-		return failed("%v", err)
+		return failedResult("%v", err)
 	}
 	return plugins.Result{State: plugins.Done, Evidence: ledger.ArchiveEvidence(stored)}
 }
@@ -107,7 +107,7 @@ func (a *applier) recordArchives(ctx context.Context, actions []plugins.Action, 
 		if r.State == "" {
 			r.State, r.Evidence = plugins.Skipped, "not attempted"
 		}
-		a.noteVerified(action.Segment, r.State)
+		a.rememberVerified(action.Segment, r.State)
 		a.setResult(action, r.State, r.Evidence)
 	}
 	if len(actions) == 0 {
@@ -116,42 +116,42 @@ func (a *applier) recordArchives(ctx context.Context, actions []plugins.Action, 
 	return a.Ledger.RecordOutcomes(context.WithoutCancel(ctx), a.lease.Lease, results)
 }
 
-// manifestFacts returns the observed metadata of a segment for its manifest.
-func (a *applier) manifestFacts(id recovery.SegmentID) store.Metadata {
-	facts := a.guard.snapshot.Segments[id].Facts
-	facts.Run = a.ID
+// manifestMetadata returns the observed metadata of a segment for its manifest.
+func (a *applier) manifestMetadata(id recovery.SegmentID) store.Metadata {
+	metadata := a.guard.snapshot.Segments[id].Facts
+	metadata.Run = a.ID
 	for _, inv := range a.guard.snapshot.Inventories {
-		facts.RecoveryPoints = append(facts.RecoveryPoints, store.RecoveryPoints(inv.Required)...)
+		metadata.RecoveryPoints = append(metadata.RecoveryPoints, store.RecoveryPoints(inv.Required)...)
 	}
-	return facts
+	return metadata
 }
 
 // markArchived tells the queue manager that a segment is archived (SET LOG). The queue
 // manager may then delete or reuse it at once, so the copy must be durable first. An
 // error ends the run.
 func (a *applier) markArchived(ctx context.Context, action plugins.Action) (plugins.Result, error) {
-	skipped := func(err error) (plugins.Result, error) {
+	skippedResult := func(err error) (plugins.Result, error) {
 		return plugins.Result{State: plugins.Skipped, Evidence: "not attempted: " + err.Error()}, err
 	}
 	if err := a.guard.refreshIfOld(ctx); err != nil {
-		return skipped(err)
+		return skippedResult(err)
 	}
 	if a.isMarked(action.Segment) {
 		return resultAlreadyMarked, nil
 	}
 	if err := a.guard.segmentGuard.AllowNotify(action.Segment, action.Fingerprint); err != nil {
-		return skipped(stopErrorf(finding.GuardRefused, "%s: %v", a.job.target.Name, err))
+		return skippedResult(stopErrorf(finding.GuardRefused, "%s: %v", a.job.target.Name, err))
 	}
 	if !a.isRecentlyVerified(action.Segment) {
 		if err := a.verifyCopy(ctx, action.Segment); err != nil && a.isMarkedNow(ctx, action.Segment) {
 			return resultAlreadyMarked, nil
 		} else if err != nil {
-			return skipped(err)
+			return skippedResult(err)
 		}
 	}
 	remaining := a.lease.Remaining()
 	if remaining <= 0 {
-		return skipped(stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, ledger.ErrLeaseLost))
+		return skippedResult(stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, ledger.ErrLeaseLost))
 	}
 	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(remaining, cmp.Or(action.Timeout, deleteTimeout)))
 	defer cancel()
@@ -186,19 +186,19 @@ func (a *applier) isMarkedNow(ctx context.Context, id recovery.SegmentID) bool {
 // same names. The store marks a damaged copy, so that the deletion guard ignores it. The
 // error is a *StopError or the context's.
 func (a *applier) verifyCopy(ctx context.Context, id recovery.SegmentID) error {
-	c, ok := a.guard.snapshot.VerifiedCopy(id)
+	storedCopy, ok := a.guard.snapshot.VerifiedCopy(id)
 	if !ok {
 		return stopErrorf(finding.CopyDamaged, "%s: no store has an intact copy of %s", a.job.target.Name, id)
 	}
-	backend, known := a.Backends[c.Store]
+	backend, known := a.Backends[storedCopy.Store]
 	if !known {
-		return stopErrorf(finding.CopyDamaged, "%s: %s requires an intact copy, but store %s is not available", a.job.target.Name, id, c.Store)
+		return stopErrorf(finding.CopyDamaged, "%s: %s requires an intact copy, but store %s is not available", a.job.target.Name, id, storedCopy.Store)
 	}
 	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), archiveTimeout)
 	defer cancel()
-	err := backend.Verify(stepCtx, c)
+	err := backend.Verify(stepCtx, storedCopy)
 	if err == nil && a.guard.snapshot.Directory != "" {
-		err = a.Env().CompareWithCopy(stepCtx, a.writer, c)
+		err = a.Env().CompareWithCopy(stepCtx, a.writer, storedCopy)
 	}
 	if err != nil {
 		return stopErrorf(finding.CopyDamaged, "%s: %s requires an intact copy: %v", a.job.target.Name, id, err)

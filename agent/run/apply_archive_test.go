@@ -29,24 +29,24 @@ import (
 type spyStore struct {
 	store.Store
 	discards bool
-	facts    map[recovery.SegmentID]store.Metadata
+	metadata map[recovery.SegmentID]store.Metadata
 	length   map[recovery.SegmentID]int64
 }
 
 func (s *testSite) spyOnStore() *spyStore {
-	n := &spyStore{Store: s.store, facts: map[recovery.SegmentID]store.Metadata{}, length: map[recovery.SegmentID]int64{}}
-	s.store = n
-	return n
+	spy := &spyStore{Store: s.store, metadata: map[recovery.SegmentID]store.Metadata{}, length: map[recovery.SegmentID]int64{}}
+	s.store = spy
+	return spy
 }
 
-func (n *spyStore) Put(ctx context.Context, segment recovery.Segment, facts store.Metadata, content io.Reader) (recovery.Copy, error) {
-	n.facts[segment.ID] = facts
+func (n *spyStore) Put(ctx context.Context, segment recovery.Segment, metadata store.Metadata, content io.Reader) (recovery.Copy, error) {
+	n.metadata[segment.ID] = metadata
 	if n.discards {
 		_, err := io.Copy(io.Discard, content)
-		return recovery.Copy{Segment: segment.ID, Store: n.Name(), Bytes: facts.Bytes, Verified: true}, err
+		return recovery.Copy{Segment: segment.ID, Store: n.Name(), Bytes: metadata.Bytes, Verified: true}, err
 	}
 	counted := &countingStream{Reader: content}
-	saved, err := n.Store.Put(ctx, segment, facts, counted)
+	saved, err := n.Store.Put(ctx, segment, metadata, counted)
 	n.length[segment.ID] = counted.bytes
 	return saved, err
 }
@@ -62,16 +62,16 @@ func (c *countingStream) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (s *testSite) journalFacts() ibmi.JournalState {
+func (s *testSite) journalState() ibmi.JournalState {
 	s.t.Helper()
 	r := newRunner(s.options(connect.Plan, "conservative"))
-	var facts ibmi.JournalState
+	var state ibmi.JournalState
 	s.must(r.Env().Observe(s.t.Context(), s.target, func(cache *querycache.Cache) {
 		var err error
-		facts, err = ibmi.ReadJournal(s.t.Context(), cache.View(), s.target)
+		state, err = ibmi.ReadJournal(s.t.Context(), cache.View(), s.target)
 		s.must(err)
 	}))
-	return facts
+	return state
 }
 
 // A manifest records the receiver's metadata, the recovery points, the run and the
@@ -80,24 +80,24 @@ func (s *testSite) journalFacts() ibmi.JournalState {
 func TestManifestRecordsObservedMetadata(t *testing.T) {
 	s := newReadySite(t)
 	s.run(connect.Plan, "conservative")
-	n := s.spyOnStore()
-	journalFacts := s.journalFacts()
+	spy := s.spyOnStore()
+	journalState := s.journalState()
 	rec := s.run(connect.Apply, "conservative")
-	if rec.Run.Outcome != Applied || len(n.facts) == 0 || len(n.facts) != rec.Targets[0].ReadBack.Deleted {
-		t.Fatalf("%s, %d saved of %+v", rec.Run.Outcome, len(n.facts), rec.Targets[0].ReadBack)
+	if rec.Run.Outcome != Applied || len(spy.metadata) == 0 || len(spy.metadata) != rec.Targets[0].ReadBack.Deleted {
+		t.Fatalf("outcome %s, %d receivers archived, read-back %+v", rec.Run.Outcome, len(spy.metadata), rec.Targets[0].ReadBack)
 	}
-	marks := store.RecoveryPoints(journalFacts.Inventory.Required)
-	if len(marks) < 2 {
-		t.Fatalf("marks %v", marks)
+	recoveryPoints := store.RecoveryPoints(journalState.Inventory.Required)
+	if len(recoveryPoints) < 2 {
+		t.Fatalf("recovery points %v, want at least 2", recoveryPoints)
 	}
-	for _, r := range journalFacts.Receivers {
-		got, saved := n.facts[r.ID]
+	for _, r := range journalState.Receivers {
+		got, saved := spy.metadata[r.ID]
 		if !saved {
 			continue
 		}
 		want := store.Metadata{
 			Run: rec.Run.ID, Opened: r.Attach.String(), Closed: r.Detach.String(), First: strconv.FormatUint(r.First, 10), Last: strconv.FormatUint(r.Last, 10),
-			Bytes: n.length[r.ID], Form: store.SaveFile, LogPath: s.dir, RecoveryPoints: marks, Origin: got.Origin,
+			Bytes: spy.length[r.ID], Form: store.SaveFile, LogPath: s.dir, RecoveryPoints: recoveryPoints, Origin: got.Origin,
 		}
 		if diff := cmp.Diff(want, got); diff != "" || got.Bytes == 0 || got.Opened == "" || got.Closed == "" || got.First == "" || got.Last == "" {
 			t.Errorf("%s (-want +got):\n%s", r.ID, diff)
@@ -115,13 +115,13 @@ func TestGuardDetectsDiscardedCopy(t *testing.T) {
 	for _, policy := range []string{"conservative", "aggressive"} {
 		s := newReadySite(t)
 		s.run(connect.Plan, policy)
-		n := s.spyOnStore()
-		n.discards = true
+		spy := s.spyOnStore()
+		spy.discards = true
 		before := s.receivers()
 		rec := s.run(connect.Apply, policy)
 		target := rec.Targets[0]
-		if len(n.facts) == 0 || !hasFinding(target, finding.GuardRefused) || rec.Run.Outcome != Partial {
-			t.Errorf("%s: %d saved, %s, %v", policy, len(n.facts), rec.Run.Outcome, target.Findings)
+		if len(spy.metadata) == 0 || !hasFinding(target, finding.GuardRefused) || rec.Run.Outcome != Partial {
+			t.Errorf("%s: %d receivers archived, outcome %s, findings %v", policy, len(spy.metadata), rec.Run.Outcome, target.Findings)
 		}
 		if after := s.receivers(); !slices.Equal(before, after) {
 			t.Errorf("%s: %v are left of %v", policy, after, before)
@@ -131,8 +131,8 @@ func TestGuardDetectsDiscardedCopy(t *testing.T) {
 
 func TestArchiveRejectsChangedSegment(t *testing.T) {
 	s := newReadySite(t)
-	h := s.spyOnWriter()
-	n := s.spyOnStore()
+	writerSpy := s.spyOnWriter()
+	spy := s.spyOnStore()
 	r := newRunner(s.options(connect.Apply, "conservative"))
 	a := r.newApplier(job{target: s.target})
 	snap, err := a.takeSnapshot(t.Context())
@@ -145,11 +145,11 @@ func TestArchiveRejectsChangedSegment(t *testing.T) {
 	} {
 		result := a.archive(t.Context(), other)
 		if result.State != plugins.Failed || !strings.Contains(result.Evidence, "not the segment that was planned") {
-			t.Errorf("%s: %s", result.State, result.Evidence)
+			t.Errorf("archive result %s, want failed: %s", result.State, result.Evidence)
 		}
 	}
-	if len(h.saved) > 0 || len(n.facts) > 0 {
-		t.Errorf("%v was saved", h.saved)
+	if len(writerSpy.saved) > 0 || len(spy.metadata) > 0 {
+		t.Errorf("%v was saved", writerSpy.saved)
 	}
 }
 
@@ -158,15 +158,15 @@ func TestArchiveRejectsChangedSegment(t *testing.T) {
 func TestOnlyUnsavedReceiversSuppressInquiry(t *testing.T) {
 	s := newReadySite(t)
 	receivers := s.receivers()
-	s.cl("CRTSAVF FILE(MQVAULT/SITE)", "SAVOBJ OBJ("+receivers[0]+") LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(MQVAULT/SITE)")
-	h := s.spyOnWriter()
+	s.runCommands("CRTSAVF FILE(MQVAULT/SITE)", "SAVOBJ OBJ("+receivers[0]+") LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(MQVAULT/SITE)")
+	writerSpy := s.spyOnWriter()
 	unsaved := map[string]bool{}
-	h.remove = func(_ context.Context, id recovery.SegmentID, isUnsaved bool) { unsaved[id.Name] = isUnsaved }
+	writerSpy.remove = func(_ context.Context, id recovery.SegmentID, isUnsaved bool) { unsaved[id.Name] = isUnsaved }
 	if rec := s.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied {
-		t.Errorf("%s, %v", rec.Run.Outcome, rec.Targets[0].Findings)
+		t.Errorf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 	if len(unsaved) < 2 {
-		t.Fatalf("%v were deleted", unsaved)
+		t.Fatalf("deleted receivers %v, want at least 2", unsaved)
 	}
 	for name, isUnsaved := range unsaved {
 		if isUnsaved != (name != receivers[0]) {
@@ -181,11 +181,11 @@ func TestCopyIsVerifiedBeforeDelete(t *testing.T) {
 	s.corruptReceiverCopy(before[0])
 	rec := s.run(connect.Apply, "aggressive")
 	if f := rec.Targets[0].Findings[0]; f.Code != finding.CopyDamaged || len(s.receivers()) != len(before) {
-		t.Errorf("%v, %d of %d left", f, len(s.receivers()), len(before))
+		t.Errorf("first finding %v, %d of %d receivers left", f, len(s.receivers()), len(before))
 	}
 	// The copy is now marked as damaged, so the receiver is archived again and deleted.
 	if rec := s.run(connect.Apply, "aggressive"); rec.Run.Outcome != Applied || len(s.receivers()) != 1 {
-		t.Errorf("%s, %v, %d left", rec.Run.Outcome, rec.Targets[0].Findings, len(s.receivers()))
+		t.Errorf("second run: outcome %s, findings %v, %d receivers left", rec.Run.Outcome, rec.Targets[0].Findings, len(s.receivers()))
 	}
 }
 
@@ -197,7 +197,7 @@ func TestUnreadableStoreBlocksDelete(t *testing.T) {
 	rec, err := Run(t.Context(), opts)
 	s.must(err)
 	if f := rec.Targets[0].Findings[0]; f.Code != finding.CopyDamaged || len(s.receivers()) != len(before) {
-		t.Errorf("%v, %d of %d left", f, len(s.receivers()), len(before))
+		t.Errorf("first finding %v, %d of %d receivers left", f, len(s.receivers()), len(before))
 	}
 }
 
@@ -208,7 +208,7 @@ func newInterruptedSite(t *testing.T) *testSite {
 	s := newReadySite(t)
 	s.run(connect.Plan, "aggressive")
 	ctx, cancel := context.WithCancel(t.Context())
-	s.wrap = func(d connect.Dialer) connect.Dialer {
+	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
 		w.remove = func(_ int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			cancel()
@@ -220,7 +220,7 @@ func newInterruptedSite(t *testing.T) *testSite {
 	if !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
-	s.wrap = nil
+	s.wrapDialer = nil
 	return s
 }
 

@@ -22,8 +22,8 @@ import (
 type commandPlugin struct {
 	blocksDeletes bool // the deletes wait for the command
 	journalAdapter
-	text         string
-	again        bool          // ask for another round
+	command      string
+	replan       bool          // ask for another round
 	custom       bool          // perform the command as a custom action
 	timeout      time.Duration // one minute if zero
 	unplanned    string        // a command to try that is not in the plan
@@ -33,7 +33,7 @@ type commandPlugin struct {
 }
 
 func newCommandPlugin(text string) commandPlugin {
-	return commandPlugin{text: text, confirmCalls: new(int), requests: new([]plugins.Request)}
+	return commandPlugin{command: text, confirmCalls: new(int), requests: new([]plugins.Request)}
 }
 
 func (c commandPlugin) Describe() plugins.Description {
@@ -49,7 +49,7 @@ func (c commandPlugin) Plan(ctx context.Context, request plugins.Request, querie
 		return plan, err
 	}
 	a := plugins.Action{ID: "do", Kind: plugins.KindCommand, QueueManager: "ORDERS", Object: "ORDERS",
-		Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: c.text}, Timeout: cmp.Or(c.timeout, time.Minute)}
+		Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: c.command}, Timeout: cmp.Or(c.timeout, time.Minute)}
 	if c.custom {
 		a.Kind = plugins.KindCustom
 	}
@@ -58,7 +58,7 @@ func (c commandPlugin) Plan(ctx context.Context, request plugins.Request, querie
 		plan.Actions[0].DependsOn = append(plan.Actions[0].DependsOn, a.ID)
 	}
 	plan.Actions = append([]plugins.Action{a, alert}, plan.Actions...)
-	plan.Replan = c.again
+	plan.Replan = c.replan
 	return plan, nil
 }
 
@@ -106,15 +106,16 @@ func TestConfirm(t *testing.T) {
 		return plugins.Result{State: state, PollAfter: 5 * time.Second, Evidence: "it is " + string(state)}, nil
 	}
 	// A long retry delay is capped at the action's timeout.
-	inAYear := func(state plugins.State) (plugins.Result, error) {
+	resultWithLongDelay := func(state plugins.State) (plugins.Result, error) {
 		return plugins.Result{State: state, PollAfter: 365 * 24 * time.Hour, Evidence: "see you"}, nil
 	}
 	tests := []struct {
 		name    string
 		confirm func(n int) (plugins.Result, error)
-		want    string
-		waits   int
-		sent    int // receivers that the command attached
+		// outcomes of the command and of the alert that depends on it
+		want  string
+		waits int
+		sent  int // times the command was sent; each attaches one receiver
 	}{
 		{"done", func(int) (plugins.Result, error) { return result(plugins.Done) }, "done done", 0, 1},
 		{"failed", func(int) (plugins.Result, error) { return result(plugins.Failed) }, "failed skipped", 0, 1},
@@ -123,9 +124,9 @@ func TestConfirm(t *testing.T) {
 			return result(map[bool]plugins.State{true: plugins.Pending, false: plugins.Done}[n < 4])
 		}, "done done", 3, 1},
 		{"pending for ever", func(int) (plugins.Result, error) { return result(plugins.Pending) }, "unknown skipped", 12, 1},
-		{"pending with a long delay", func(int) (plugins.Result, error) { return inAYear(plugins.Pending) }, "unknown skipped", 1, 1},
+		{"pending with a long delay", func(int) (plugins.Result, error) { return resultWithLongDelay(plugins.Pending) }, "unknown skipped", 1, 1},
 		{"retry with a long delay", func(n int) (plugins.Result, error) {
-			return inAYear(map[bool]plugins.State{true: plugins.Retry, false: plugins.Done}[n < 2])
+			return resultWithLongDelay(map[bool]plugins.State{true: plugins.Retry, false: plugins.Done}[n < 2])
 		}, "done done", 1, 2},
 		{"retry, then done", func(n int) (plugins.Result, error) {
 			return result(map[bool]plugins.State{true: plugins.Retry, false: plugins.Done}[n < 2])
@@ -171,7 +172,7 @@ func TestCustomAction(t *testing.T) {
 	s.plugin = plugin
 	rec := s.run(connect.Apply, "unsaved")
 	if rec.Run.Outcome != Applied || rec.Targets[0].Actions[0].Evidence != "did it" {
-		t.Errorf("%s: %s", rec.Run.Outcome, rec.Targets[0].Actions[0].Evidence)
+		t.Errorf("outcome %s, evidence %q", rec.Run.Outcome, rec.Targets[0].Actions[0].Evidence)
 	}
 }
 
@@ -211,7 +212,7 @@ func TestUnknownCommandIsNotSentAgain(t *testing.T) {
 	rec := s.run(connect.Apply, "unsaved")
 	target := rec.Targets[0]
 	if !hasFinding(target, finding.OutcomeUnknown) || target.Actions[0].Outcome != "skipped" || !strings.Contains(target.Actions[0].Evidence, "fog") {
-		t.Errorf("%v: %+v", target.Findings, target.Actions[0])
+		t.Errorf("findings %v, first action %+v", target.Findings, target.Actions[0])
 	}
 	if len(s.receivers()) != len(before) {
 		t.Error("it was sent again")
@@ -220,17 +221,17 @@ func TestUnknownCommandIsNotSentAgain(t *testing.T) {
 	plugin.confirm = func(int) (plugins.Result, error) { return plugins.Result{State: plugins.Done, Evidence: "clear"}, nil }
 	s.plugin = plugin
 	if rec := s.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied || len(s.receivers()) != len(before)+1 {
-		t.Errorf("%s: %v", rec.Run.Outcome, rec.Targets[0].Findings)
+		t.Errorf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 }
 
 func TestDeletesDoNotWaitForCommands(t *testing.T) {
 	s := newReadySite(t)
-	h := s.spyOnWriter()
+	writerSpy := s.spyOnWriter()
 	deletedBefore := -1
 	plugin := newCommandPlugin(changeReceiver)
 	removed := 0
-	h.remove = func(context.Context, recovery.SegmentID, bool) { removed++ }
+	writerSpy.remove = func(context.Context, recovery.SegmentID, bool) { removed++ }
 	plugin.confirm = func(int) (plugins.Result, error) {
 		deletedBefore = removed
 		return plugins.Result{State: plugins.Done, Evidence: "attached"}, nil
@@ -257,7 +258,7 @@ func TestInterruptedDuringCommand(t *testing.T) {
 	before := len(s.receivers())
 	rec, err := Run(ctx, s.options(connect.Apply, "unsaved"))
 	if !errors.Is(err, context.Canceled) || rec.Run.Outcome != Interrupted {
-		t.Errorf("%v, %s", err, rec.Run.Outcome)
+		t.Errorf("error %v, outcome %s; want an interrupted run", err, rec.Run.Outcome)
 	}
 	for i, a := range rec.Targets[0].Actions {
 		if want := map[bool]string{true: "done", false: "skipped"}[i == 0]; a.Outcome != want {
@@ -302,7 +303,7 @@ func TestFormatEvidence(t *testing.T) {
 		"nothing":         {"", nil, ""},
 	} {
 		if got := formatEvidence(mq.Response{Body: []byte(test.body)}, test.err); got != test.want {
-			t.Errorf("%s: %q", name, got)
+			t.Errorf("%s: evidence %q", name, got)
 		}
 	}
 }

@@ -143,8 +143,8 @@ func (a *applier) deleteBatch(ctx context.Context, batch []plugins.Action) error
 // run may archive for hours before it deletes.
 const maxVerificationAge = 10 * time.Minute
 
-// noteVerified remembers when this run made and verified a copy.
-func (a *applier) noteVerified(id recovery.SegmentID, state plugins.State) {
+// rememberVerified stores the time at which this run made and verified a copy.
+func (a *applier) rememberVerified(id recovery.SegmentID, state plugins.State) {
 	if state == plugins.Done {
 		a.verifiedAt[id] = a.Now()
 	}
@@ -172,8 +172,8 @@ func (a *applier) verifyCopies(ctx context.Context, batch []plugins.Action) erro
 
 // deleteSegment deletes one segment. An error ends the run.
 func (a *applier) deleteSegment(ctx context.Context, action plugins.Action) (plugins.Result, error) {
-	if limit, err := a.admit(ctx, action, a.guard.refresh); limit != "" || err != nil {
-		return notAdmitted(limit, err), err
+	if limit, err := a.checkBeforeRemoval(ctx, action, a.guard.refresh); limit != "" || err != nil {
+		return rejectedResult(limit, err), err
 	}
 	segment, _ := a.guard.snapshot.Segment(action.Segment)
 	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(a.lease.Remaining(), cmp.Or(action.Timeout, deleteTimeout)))
@@ -182,7 +182,7 @@ func (a *applier) deleteSegment(ctx context.Context, action plugins.Action) (plu
 	})
 	cancel()
 	if state == plugins.Done {
-		a.noteDeleted(segment)
+		a.rememberDeleted(segment)
 		return plugins.Result{State: plugins.Done, Evidence: cmp.Or(formatEvidence(response, err), "confirmed by the system")}, nil
 	}
 	return a.checkDeleteOutcome(ctx, segment, response, err), nil
@@ -191,8 +191,8 @@ func (a *applier) deleteSegment(ctx context.Context, action plugins.Action) (plu
 // migrate has the system migrate one segment. An error ends the run.
 func (a *applier) migrate(ctx context.Context, action plugins.Action) (plugins.Result, error) {
 	// One migration does not affect the verdict on another.
-	if limit, err := a.admit(ctx, action, a.guard.refreshIfOld); limit != "" || err != nil {
-		return notAdmitted(limit, err), err
+	if limit, err := a.checkBeforeRemoval(ctx, action, a.guard.refreshIfOld); limit != "" || err != nil {
+		return rejectedResult(limit, err), err
 	}
 	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Timeout, archiveTimeout))
 	defer cancel()
@@ -203,9 +203,10 @@ func (a *applier) migrate(ctx context.Context, action plugins.Action) (plugins.R
 	return plugins.Result{State: state, Evidence: formatEvidence(response, err)}, nil
 }
 
-// admit is the last check before a segment is deleted or migrated. It returns the
-// limit that defers the action to a later run, or an error that ends this run.
-func (a *applier) admit(ctx context.Context, action plugins.Action, refresh func(context.Context) error) (limit string, err error) {
+// checkBeforeRemoval is the last check before a segment is deleted or migrated. It
+// returns a description of the limit that defers the action to a later run, or an error
+// that ends this run.
+func (a *applier) checkBeforeRemoval(ctx context.Context, action plugins.Action, refresh func(context.Context) error) (limit string, err error) {
 	if ctx.Err() != nil {
 		return "", context.Cause(ctx)
 	}
@@ -228,8 +229,8 @@ func (a *applier) admit(ctx context.Context, action plugins.Action, refresh func
 	return "", nil
 }
 
-// notAdmitted returns the result of an action that admit rejected.
-func notAdmitted(limit string, err error) plugins.Result {
+// rejectedResult returns the result of an action that checkBeforeRemoval rejected.
+func rejectedResult(limit string, err error) plugins.Result {
 	if err != nil {
 		limit = "not attempted: " + err.Error()
 	}
@@ -242,7 +243,7 @@ func isUnsaved(s recovery.Segment) bool {
 	return s.State != recovery.Saved && s.State != recovery.Freed
 }
 
-func (a *applier) noteDeleted(segment recovery.Segment) {
+func (a *applier) rememberDeleted(segment recovery.Segment) {
 	a.guard.countDeleted(segment.ID.QueueManager)
 	a.deleted[segment.ID] = segment.Bytes
 	a.fingerprints[segment.ID] = segment.Fingerprint
@@ -265,7 +266,7 @@ func (a *applier) checkDeleteOutcome(ctx context.Context, segment recovery.Segme
 	var timeout *connect.TimeoutError
 	switch why := snap.NotDeletedReason(segment.ID, segment.Fingerprint); {
 	case why == "":
-		a.noteDeleted(segment)
+		a.rememberDeleted(segment)
 		return plugins.Result{State: plugins.Done, Evidence: evidence + "; checked again: it is gone"}
 	case errors.As(err, &timeout) && !timeout.JobEnded:
 		return plugins.Result{State: plugins.Unknown, Evidence: evidence + "; checked again: " + why + ", and its job may still be running"}

@@ -26,10 +26,10 @@ func TestDeleteOrderIsEnforced(t *testing.T) {
 			plan.Actions[i].DependsOn = nil
 		}
 	}
-	t.Run("a failure", func(t *testing.T) {
+	t.Run("second delete fails", func(t *testing.T) {
 		s := newReadySite(t)
 		s.plugin = hostilePlugin{corrupt: func(_ context.Context, p *plugins.Plan, _ mq.Querier) { dropDependencies(p) }}
-		s.wrap = func(d connect.Dialer) connect.Dialer {
+		s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 			w := newFaultyDialer(d)
 			w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 				if n == 2 {
@@ -45,16 +45,16 @@ func TestDeleteOrderIsEnforced(t *testing.T) {
 		}
 	})
 	for name, corrupt := range map[string]func(p *plugins.Plan){
-		"newest first": func(p *plugins.Plan) { dropDependencies(p); slices.Reverse(p.Actions) },
-		"one left out": func(p *plugins.Plan) { dropDependencies(p); p.Actions = slices.Delete(p.Actions, 1, 2) },
-		"one alone":    func(p *plugins.Plan) { dropDependencies(p); p.Actions = p.Actions[2:3] },
+		"newest first":                         func(p *plugins.Plan) { dropDependencies(p); slices.Reverse(p.Actions) },
+		"plan skips a receiver":                func(p *plugins.Plan) { dropDependencies(p); p.Actions = slices.Delete(p.Actions, 1, 2) },
+		"plan deletes only the third receiver": func(p *plugins.Plan) { dropDependencies(p); p.Actions = p.Actions[2:3] },
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newReadySite(t)
 			s.plugin = hostilePlugin{corrupt: func(_ context.Context, p *plugins.Plan, _ mq.Querier) { corrupt(p) }}
 			before := len(s.receivers())
 			if rec := s.run(connect.Apply, "unsaved"); !hasFinding(rec.Targets[0], finding.GuardRefused) || len(s.receivers()) != before {
-				t.Errorf("%v", rec.Targets[0].Findings)
+				t.Errorf("want a refusal by the guard and no deletion; findings %v", rec.Targets[0].Findings)
 			}
 		})
 	}
@@ -78,26 +78,26 @@ func TestDeletesAreSyncedBeforeRecording(t *testing.T) {
 	broken := errors.New("the disk is full")
 	for _, syncErr := range []error{nil, broken} {
 		s := newReadySite(t)
-		h := s.spyOnWriter()
-		forced, intended, removed := 0, 0, 0
-		h.force = func(next func() error) error {
-			forced++
-			intended = s.countOpenActions()
+		writerSpy := s.spyOnWriter()
+		syncs, openAtSync, removed := 0, 0, 0
+		writerSpy.sync = func(next func() error) error {
+			syncs++
+			openAtSync = s.countOpenActions()
 			return errors.Join(next(), syncErr)
 		}
-		h.remove = countDeletes(1, &removed, func() {})
+		writerSpy.remove = countDeletes(1, &removed, func() {})
 		rec := s.run(connect.Apply, "unsaved")
 		target := rec.Targets[0]
-		if removed == 0 || forced != 1 || intended != removed {
-			t.Errorf("forced %d times, with %d of %d open", forced, intended, removed)
+		if removed == 0 || syncs != 1 || openAtSync != removed {
+			t.Errorf("%d syncs, with %d of %d deletes still open in the ledger", syncs, openAtSync, removed)
 		}
 		switch open := s.countOpenActions(); {
 		case syncErr == nil && (open != 0 || rec.Run.Outcome != Applied):
-			t.Errorf("%d open, %s", open, rec.Run.Outcome)
+			t.Errorf("%d open actions, outcome %s", open, rec.Run.Outcome)
 		case syncErr != nil && (open != removed || !strings.Contains(target.Error, broken.Error()) || rec.Run.Outcome != Failed):
-			t.Errorf("%d of %d open, %s: %q", open, removed, rec.Run.Outcome, target.Error)
+			t.Errorf("%d of %d deletes open, outcome %s, error %q", open, removed, rec.Run.Outcome, target.Error)
 		}
-		s.wrap = nil
+		s.wrapDialer = nil
 		if next := s.run(connect.Apply, "unsaved"); next.Run.Outcome != Applied || s.countOpenActions() != 0 {
 			t.Errorf("the next run: %s, %d open", next.Run.Outcome, s.countOpenActions())
 		}
@@ -107,7 +107,7 @@ func TestDeletesAreSyncedBeforeRecording(t *testing.T) {
 // reorderingPlugin is a commandPlugin that rearranges its actions.
 type reorderingPlugin struct {
 	commandPlugin
-	arrange func(do plugins.Action, deletes []plugins.Action) []plugins.Action
+	arrange func(command plugins.Action, deletes []plugins.Action) []plugins.Action
 }
 
 func (p reorderingPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
@@ -121,26 +121,27 @@ func (p reorderingPlugin) Plan(ctx context.Context, request plugins.Request, que
 // A delete waits for its dependencies, even while independent deletes run.
 func TestDeleteWaitsForDependencies(t *testing.T) {
 	for _, test := range []struct {
-		text, want string
+		// want: outcomes of the first delete, the command and the other deletes
+		command, want string
 	}{
 		{noSuchJournal, "done failed skipped"},
 		{changeReceiver, "done done done"},
 	} {
 		s := newReadySite(t)
-		s.plugin = reorderingPlugin{newCommandPlugin(test.text), func(do plugins.Action, deletes []plugins.Action) []plugins.Action {
-			do.DependsOn = []string{deletes[0].ID}
+		s.plugin = reorderingPlugin{newCommandPlugin(test.command), func(command plugins.Action, deletes []plugins.Action) []plugins.Action {
+			command.DependsOn = []string{deletes[0].ID}
 			for i := range deletes[1:] {
-				deletes[i+1].DependsOn = []string{do.ID}
+				deletes[i+1].DependsOn = []string{command.ID}
 			}
-			return slices.Concat(deletes[:1], []plugins.Action{do}, deletes[1:])
+			return slices.Concat(deletes[:1], []plugins.Action{command}, deletes[1:])
 		}}
 		before := len(s.receivers())
-		h := s.spyOnWriter()
+		writerSpy := s.spyOnWriter()
 		sent := -1
 		removed := 0
-		h.remove = func(context.Context, recovery.SegmentID, bool) {
+		writerSpy.remove = func(context.Context, recovery.SegmentID, bool) {
 			if removed++; removed == 2 {
-				sent = len(h.sent)
+				sent = len(writerSpy.sent)
 			}
 		}
 		rec := s.run(connect.Apply, "unsaved")
@@ -167,18 +168,18 @@ func TestDeleteWaitsForDependencies(t *testing.T) {
 func TestDeleteTimeoutIsLimitedByLease(t *testing.T) {
 	for lease, limit := range map[time.Duration]time.Duration{40 * time.Second: 40 * time.Second, time.Hour: deleteTimeout} {
 		s := newReadySite(t)
-		h := s.spyOnWriter()
+		writerSpy := s.spyOnWriter()
 		removed := 0
-		h.remove = func(ctx context.Context, _ recovery.SegmentID, _ bool) {
+		writerSpy.remove = func(ctx context.Context, _ recovery.SegmentID, _ bool) {
 			removed++
 			if until, ok := ctx.Deadline(); !ok || time.Until(until) > limit {
-				t.Errorf("a lease of %s, and %s for a delete, %v", lease, time.Until(until), ok)
+				t.Errorf("with a lease of %s, the delete timeout is %s (has a deadline: %v)", lease, time.Until(until), ok)
 			}
 		}
 		opts := s.options(connect.Apply, "unsaved")
 		opts.Lease = lease
 		if rec, err := Run(t.Context(), opts); err != nil || rec.Run.Outcome != Applied || removed == 0 {
-			t.Errorf("%s, %v", rec.Run.Outcome, err)
+			t.Errorf("outcome %s, error %v", rec.Run.Outcome, err)
 		}
 	}
 }
@@ -186,25 +187,25 @@ func TestDeleteTimeoutIsLimitedByLease(t *testing.T) {
 // Each batch has its own intent, and four batches are synced and recorded together.
 func TestDeletesAreBatched(t *testing.T) {
 	s := newJournalSite(t, 1)
-	s.open(func(e *sim.Estate) {
+	s.withOpenEstate(func(e *sim.Estate) {
 		job := e.Job()
 		for range deletesPerSync + 20 {
 			_, err := e.CLLater(t.Context(), "ORDERS", job, changeReceiver)
 			s.must(err)
 		}
 	})
-	s.cl(recordImages)
+	s.runCommands(recordImages)
 	s.run(connect.Plan, "unsaved")
-	h := s.spyOnWriter()
+	writerSpy := s.spyOnWriter()
 	removed := 0
-	var intended, forced []int
-	h.remove = func(context.Context, recovery.SegmentID, bool) {
+	var openAtBatchStart, deletesAtSync []int
+	writerSpy.remove = func(context.Context, recovery.SegmentID, bool) {
 		if removed++; removed%ledger.MaxBatch == 1 {
-			intended = append(intended, s.countOpenActions())
+			openAtBatchStart = append(openAtBatchStart, s.countOpenActions())
 		}
 	}
-	h.force = func(next func() error) error {
-		forced = append(forced, removed)
+	writerSpy.sync = func(next func() error) error {
+		deletesAtSync = append(deletesAtSync, removed)
 		return next()
 	}
 	rec := s.run(connect.Apply, "unsaved")
@@ -212,11 +213,11 @@ func TestDeletesAreBatched(t *testing.T) {
 		t.Fatalf("%d deleted, %s: %+v", removed, rec.Run.Outcome, rec.Targets[0].ReadBack)
 	}
 	batch := ledger.MaxBatch
-	if want := []int{batch, 2 * batch, 3 * batch, 4 * batch, removed - 4*batch}; !slices.Equal(intended, want) {
-		t.Errorf("%v were intended, want %v", intended, want)
+	if want := []int{batch, 2 * batch, 3 * batch, 4 * batch, removed - 4*batch}; !slices.Equal(openAtBatchStart, want) {
+		t.Errorf("open actions at the start of each batch: %v, want %v", openAtBatchStart, want)
 	}
-	if want := []int{4 * batch, removed}; !slices.Equal(forced, want) {
-		t.Errorf("deletes at each sync: %v, want %v", forced, want)
+	if want := []int{4 * batch, removed}; !slices.Equal(deletesAtSync, want) {
+		t.Errorf("deletes at each sync: %v, want %v", deletesAtSync, want)
 	}
 }
 
@@ -229,27 +230,27 @@ func TestUnconfirmedDeleteIsObserved(t *testing.T) {
 	}
 	listFails := false
 	tests := []struct {
-		name, second, evidence string
-		remove                 func(next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error)
+		name, secondOutcome, evidence string
+		remove                        func(next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error)
 	}{
-		{"still there, and the job ended", "failed", "still exists", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+		{"receiver still exists, job ended", "failed", "still exists", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			return mq.Response{}, plugins.Unknown, timeout(true)
 		}},
-		{"still there, and the job may run", "unknown", "may still be running", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+		{"receiver still exists, job may be running", "unknown", "may still be running", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			return mq.Response{}, plugins.Unknown, timeout(false)
 		}},
-		{"gone", "done", "it is gone", func(next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+		{"timeout, but receiver is gone", "done", "it is gone", func(next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			_, _, _ = next()
 			return mq.Response{}, plugins.Unknown, timeout(false)
 		}},
-		{"refused, and gone nevertheless", "done", "it is gone", func(next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+		{"refused, but receiver is gone", "done", "it is gone", func(next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			_, _, _ = next()
 			return mq.Response{Body: []byte("CPF705E")}, plugins.Failed, errors.New("CPF705E")
 		}},
 		{"refused", "failed", "CPF705E", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			return mq.Response{Body: []byte("CPF705E")}, plugins.Failed, errors.New("CPF705E")
 		}},
-		{"not visible", "unknown", "is incomplete", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+		{"receivers cannot be listed", "unknown", "is incomplete", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			listFails = true
 			return mq.Response{}, plugins.Unknown, timeout(true)
 		}},
@@ -259,7 +260,7 @@ func TestUnconfirmedDeleteIsObserved(t *testing.T) {
 			s := newReadySite(t)
 			before := s.receivers()
 			listFails = false
-			s.wrap = func(d connect.Dialer) connect.Dialer {
+			s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 				w := newFaultyDialer(d)
 				w.beforeQuery = func(_ int, q mq.Query) error {
 					if listFails && q.Language == mq.SQL {
@@ -279,11 +280,11 @@ func TestUnconfirmedDeleteIsObserved(t *testing.T) {
 			target := rec.Targets[0]
 			got := strings.Fields(actionOutcomes(rec))
 			rest := "skipped"
-			if test.second == "done" {
+			if test.secondOutcome == "done" {
 				rest = "done"
 			}
 			for i, outcome := range got {
-				want := map[int]string{0: "done", 1: test.second}[i]
+				want := map[int]string{0: "done", 1: test.secondOutcome}[i]
 				if want == "" {
 					want = rest
 				}
@@ -299,18 +300,18 @@ func TestUnconfirmedDeleteIsObserved(t *testing.T) {
 			}
 			listFails = false
 			gone := 1
-			if test.second == "done" {
+			if test.secondOutcome == "done" {
 				gone = len(got)
 			}
 			if left := s.receivers(); len(left) != len(before)-gone {
 				t.Errorf("%d of %d left, want %d gone", len(left), len(before), gone)
 			}
 			open, err := s.ledger.OpenIntents(t.Context(), "ORDERS")
-			if err != nil || len(open) > 0 != (test.second == "unknown") {
-				t.Errorf("open: %v, %v", open, err)
+			if err != nil || len(open) > 0 != (test.secondOutcome == "unknown") {
+				t.Errorf("open intents: %v, %v", open, err)
 			}
 			// The next run reconciles the open intents and deletes the rest.
-			s.wrap = nil
+			s.wrapDialer = nil
 			if next := s.run(connect.Apply, "unsaved"); next.Run.Outcome != Applied {
 				t.Errorf("the next run: %s, %v", next.Run.Outcome, next.Targets[0].Findings)
 			}
@@ -325,7 +326,7 @@ func TestDeletesStopWhenQueueManagerEnds(t *testing.T) {
 	s := newReadySite(t)
 	var shift time.Duration
 	s.now = func() time.Time { return time.Now().Round(0).Add(shift) }
-	s.wrap = func(d connect.Dialer) connect.Dialer {
+	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
 		ending := false
 		w.beforeQuery = func(_ int, q mq.Query) error {
@@ -348,7 +349,7 @@ func TestDeletesStopWhenQueueManagerEnds(t *testing.T) {
 		t.Errorf("%d of %d left, want 2 gone", left, before)
 	}
 	if !hasFinding(rec.Targets[0], finding.GuardRefused) || rec.Run.Outcome != Partial {
-		t.Errorf("%s, %v", rec.Run.Outcome, rec.Targets[0].Findings)
+		t.Errorf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 }
 
@@ -356,7 +357,7 @@ func TestDeletesStopWhenQueueManagerRestarts(t *testing.T) {
 	s := newReadySite(t)
 	var shift time.Duration
 	s.now = func() time.Time { return time.Now().Round(0).Add(shift) }
-	s.wrap = func(d connect.Dialer) connect.Dialer {
+	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
 		w.editResponse = func(q mq.Query, a mq.Response) mq.Response {
 			if shift > 0 && q.Language == mq.MQSC {
@@ -375,6 +376,6 @@ func TestDeletesStopWhenQueueManagerRestarts(t *testing.T) {
 	before := len(s.receivers())
 	rec := s.run(connect.Apply, "unsaved")
 	if f := rec.Targets[0].Findings[0]; f.Code != finding.RunStopped || !strings.Contains(f.Text, "was restarted") || len(s.receivers()) != before-2 {
-		t.Errorf("%v, %d of %d left", f, len(s.receivers()), before)
+		t.Errorf("first finding %v, %d of %d receivers left", f, len(s.receivers()), before)
 	}
 }

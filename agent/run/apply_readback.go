@@ -51,13 +51,13 @@ func (a *applier) readBack(ctx context.Context) error {
 
 // guaranteeViolation describes a kind of recovery that is less ready than the policy
 // guarantees, or returns "".
-func guaranteeViolation(p record.Guarantee, found record.Outlook) string {
+func guaranteeViolation(guarantee record.Guarantee, found record.Outlook) string {
 	for _, kind := range []struct {
 		name, guaranteed string
 		found            record.Readiness
 	}{
-		{"restart", p.Restart, found.Restart}, {"media recovery", p.MediaRecovery, found.MediaRecovery},
-		{"restart with a damaged startup object", p.StartUpDamage, found.StartUpDamage},
+		{"restart", guarantee.Restart, found.Restart}, {"media recovery", guarantee.MediaRecovery, found.MediaRecovery},
+		{"restart with a damaged startup object", guarantee.StartUpDamage, found.StartUpDamage},
 	} {
 		guaranteed, actual := recovery.ParseReadiness(kind.guaranteed), recovery.ParseReadiness(kind.found.Ready)
 		if guaranteed != recovery.ReadinessUnknown && actual > guaranteed {
@@ -67,29 +67,29 @@ func guaranteeViolation(p record.Guarantee, found record.Outlook) string {
 	return ""
 }
 
-// reassess is the read-back of a task that does not concern the log. If its
-// commands succeeded despite a critical finding, such as a structure without a
-// backup, it plans again so that the report shows whether the finding remains.
-// The new plan's actions are ignored.
+// reassess takes the place of readBack for a task that does not concern the log. If its
+// commands succeeded despite a critical finding, such as a structure without a backup, it
+// plans again so that the report shows whether the finding remains. The new plan's
+// actions are ignored.
 func (a *applier) reassess(ctx context.Context) {
-	t := a.record
+	rec := a.record
 	notDone := func(action record.Action) bool { return action.Outcome != string(plugins.Done) }
-	if !a.job.info().ObserveOnDemand || !t.NoLog || !hasCriticalFinding(*t) || a.job.saved != nil ||
-		len(t.Actions) == 0 || slices.ContainsFunc(t.Actions, notDone) {
+	if !a.job.info().ObserveOnDemand || !rec.NoLog || !hasCriticalFinding(*rec) || a.job.saved != nil ||
+		len(rec.Actions) == 0 || slices.ContainsFunc(rec.Actions, notDone) {
 		return
 	}
 	a.nextRound()
-	p, err := a.plan(ctx)
+	planned, err := a.plan(ctx)
 	if err != nil {
 		a.Log.Warn("cannot observe the result of the actions", "target", a.job.target.Name, "task", a.job.name(), "err", err)
 		return
 	}
-	if hasNewMissingData(*t, p.record) {
+	if hasNewMissingData(*rec, planned.record) {
 		return // a finding may be absent only because its source did not respond
 	}
-	findings := p.record.Findings
-	for _, f := range t.Findings {
-		if slices.ContainsFunc(p.record.Findings, func(current finding.Finding) bool { return current.Code == f.Code }) {
+	findings := planned.record.Findings
+	for _, f := range rec.Findings {
+		if slices.ContainsFunc(planned.record.Findings, func(current finding.Finding) bool { return current.Code == f.Code }) {
 			continue
 		}
 		if f.Severity > finding.Info && f.Code != finding.OutcomeUnknown {
@@ -98,7 +98,7 @@ func (a *applier) reassess(ctx context.Context) {
 		findings = append(findings, f)
 	}
 	slices.SortStableFunc(findings, func(x, y finding.Finding) int { return int(y.Severity) - int(x.Severity) })
-	t.Observed, t.Objects, t.Charts, t.Findings = p.record.Observed, p.record.Objects, p.record.Charts, findings
+	rec.Observed, rec.Objects, rec.Charts, rec.Findings = planned.record.Observed, planned.record.Objects, planned.record.Charts, findings
 }
 
 // hasNewMissingData reports whether a later plan lacks data that an earlier one had.

@@ -17,20 +17,20 @@ import (
 // Each kind of recovery is compared with its guarantee. A better or unknown readiness is
 // not a violation.
 func TestGuaranteeViolation(t *testing.T) {
-	const once, first, never = "at once", "restore first", "impossible"
+	const atOnce, restoreFirst, impossible = "at once", "restore first", "impossible"
 	tests := []struct {
 		guaranteed, found [3]string // restart, media recovery, damaged startup object
 		want              string
 	}{
-		{[3]string{once, once, once}, [3]string{once, once, once}, ""},
-		{[3]string{once, once, first}, [3]string{once, once, once}, ""},
-		{[3]string{first, first, first}, [3]string{first, once, first}, ""},
-		{[3]string{once, once, once}, [3]string{"unknown", "unknown", "unknown"}, ""},
-		{[3]string{"unknown", "unknown", "unknown"}, [3]string{first, never, first}, ""},
-		{[3]string{once, once, first}, [3]string{first, once, first}, `restart: the policy guarantees "at once", but it is now "restore first"`},
-		{[3]string{once, once, once}, [3]string{once, first, once}, `media recovery: the policy guarantees "at once"`},
-		{[3]string{once, once, once}, [3]string{once, once, first}, `restart with a damaged startup object: the policy guarantees "at once"`},
-		{[3]string{first, first, first}, [3]string{first, never, first}, `media recovery: the policy guarantees "restore first", but it is now "impossible"`},
+		{[3]string{atOnce, atOnce, atOnce}, [3]string{atOnce, atOnce, atOnce}, ""},
+		{[3]string{atOnce, atOnce, restoreFirst}, [3]string{atOnce, atOnce, atOnce}, ""},
+		{[3]string{restoreFirst, restoreFirst, restoreFirst}, [3]string{restoreFirst, atOnce, restoreFirst}, ""},
+		{[3]string{atOnce, atOnce, atOnce}, [3]string{"unknown", "unknown", "unknown"}, ""},
+		{[3]string{"unknown", "unknown", "unknown"}, [3]string{restoreFirst, impossible, restoreFirst}, ""},
+		{[3]string{atOnce, atOnce, restoreFirst}, [3]string{restoreFirst, atOnce, restoreFirst}, `restart: the policy guarantees "at once", but it is now "restore first"`},
+		{[3]string{atOnce, atOnce, atOnce}, [3]string{atOnce, restoreFirst, atOnce}, `media recovery: the policy guarantees "at once"`},
+		{[3]string{atOnce, atOnce, atOnce}, [3]string{atOnce, atOnce, restoreFirst}, `restart with a damaged startup object: the policy guarantees "at once"`},
+		{[3]string{restoreFirst, restoreFirst, restoreFirst}, [3]string{restoreFirst, impossible, restoreFirst}, `media recovery: the policy guarantees "restore first", but it is now "impossible"`},
 	}
 	for _, test := range tests {
 		guarantee := record.Guarantee{Restart: test.guaranteed[0], MediaRecovery: test.guaranteed[1], StartUpDamage: test.guaranteed[2]}
@@ -46,29 +46,29 @@ func TestGuaranteeViolation(t *testing.T) {
 // reports that the guarantee is violated.
 func TestReadBackReportsViolation(t *testing.T) {
 	s := newReadySite(t)
-	needed := s.receivers()[len(s.receivers())-1]
-	s.cl(changeReceiver) // the restart point is now in the newest detached receiver
+	required := s.receivers()[len(s.receivers())-1]
+	s.runCommands(changeReceiver) // the restart point is now in the newest detached receiver
 	plan := s.run(connect.Plan, "unsaved")
 	deletes, removed := len(plan.Targets[0].Actions), 0
-	s.wrap = func(d connect.Dialer) connect.Dialer {
+	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
 		w.editResponse = func(q mq.Query, a mq.Response) mq.Response {
 			if removed == deletes && q.Language == mq.SQL && strings.HasPrefix(q.Text, "QSYS2.JOURNAL_RECEIVER_INFO") {
-				a.Body = dropLines(a.Body, "QMORDERS,"+needed+",")
+				a.Body = dropLines(a.Body, "QMORDERS,"+required+",")
 			}
 			return a
 		}
 		return w
 	}
-	h := s.spyOnWriter()
-	h.remove = func(context.Context, recovery.SegmentID, bool) { removed++ }
+	writerSpy := s.spyOnWriter()
+	writerSpy.remove = func(context.Context, recovery.SegmentID, bool) { removed++ }
 	rec := s.run(connect.Apply, "unsaved")
 	target := rec.Targets[0]
 	if removed == 0 || removed != deletes {
 		t.Fatalf("%d of %d were deleted: %v", removed, deletes, target.Findings)
 	}
 	if f := target.Findings[0]; f.Code != finding.GuaranteeViolated || !strings.Contains(f.Text, `restart: the policy guarantees "at once", but it is now "impossible"`) || rec.Run.Outcome != Partial {
-		t.Errorf("%s: %v, %+v", rec.Run.Outcome, f, *target.ReadBack)
+		t.Errorf("outcome %s, first finding %v, read-back %+v", rec.Run.Outcome, f, *target.ReadBack)
 	}
 }
 
@@ -86,9 +86,9 @@ func dropLines(body []byte, prefix string) []byte {
 // history returns the rows of the ledger's HISTORY response.
 func (s *testSite) history() string {
 	s.t.Helper()
-	answer, err := s.ledger.Query(s.t.Context(), mq.Query{Language: mq.History, QueueManager: "ORDERS", Text: observe.SegmentsQuery})
+	response, err := s.ledger.Query(s.t.Context(), mq.Query{Language: mq.History, QueueManager: "ORDERS", Text: observe.SegmentsQuery})
 	s.must(err)
-	_, lines, _ := strings.Cut(string(answer.Body), "\n")
+	_, lines, _ := strings.Cut(string(response.Body), "\n")
 	return lines
 }
 
@@ -96,7 +96,7 @@ func (s *testSite) history() string {
 // Plan stores nothing.
 func TestSnapshotsAreRecorded(t *testing.T) {
 	s := newJournalSite(t, 30)
-	s.cl(changeReceiver, recordImages)
+	s.runCommands(changeReceiver, recordImages)
 	if _, err := Plan(t.Context(), s.options(connect.Plan, "unsaved")); err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +121,7 @@ func TestSnapshotsAreRecorded(t *testing.T) {
 func TestReadBackFindsUndeletedSegment(t *testing.T) {
 	s := newReadySite(t)
 	newest := len(s.receivers()) - 1 // the last delete, so that only the read-back can notice
-	s.wrap = func(d connect.Dialer) connect.Dialer {
+	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
 		w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			if n == newest {
@@ -138,7 +138,7 @@ func TestReadBackFindsUndeletedSegment(t *testing.T) {
 		t.Fatalf("%v are left", left)
 	}
 	if f := target.Findings[0]; !strings.Contains(f.Text, left[0]+" was deleted but is still listed") || rec.Run.Outcome != Partial {
-		t.Errorf("%v, %s", f, rec.Run.Outcome)
+		t.Errorf("first finding %v, outcome %s", f, rec.Run.Outcome)
 	}
 	if target.ReadBack.Deleted != len(target.Actions)-1 || target.ReadBack.Segments != 2 {
 		t.Errorf("%d actions: %+v", len(target.Actions), *target.ReadBack)
@@ -159,7 +159,7 @@ func TestReadBackIgnoresReusedName(t *testing.T) {
 		a.fingerprints = map[recovery.SegmentID]string{first.ID: fingerprint}
 		s.must(a.readBack(t.Context()))
 		if readBack := a.record.ReadBack; readBack.Deleted != deleted || readBack.BytesFreed != int64(deleted)*100 || len(a.record.Findings) != 1-deleted {
-			t.Errorf("%q: %+v, %v", fingerprint, *readBack, a.record.Findings)
+			t.Errorf("fingerprint %q: read-back %+v, findings %v", fingerprint, *readBack, a.record.Findings)
 		}
 	}
 }

@@ -35,19 +35,19 @@ func (a *applier) reconcile(ctx context.Context) error {
 			return err
 		}
 	}
-	var found []ledger.Reconciliation
-	for _, o := range open {
-		state, evidence := a.intentOutcome(ctx, o, snap)
-		a.Log.Info("reconciled an open intent of an earlier run", "target", a.job.target.Name, "run", o.Run, "action", o.Action.ID, "object", o.Action.Object, "outcome", state, "evidence", evidence)
+	var reconciled []ledger.Reconciliation
+	for _, intent := range open {
+		state, evidence := a.intentOutcome(ctx, intent, snap)
+		a.Log.Info("reconciled an open intent of an earlier run", "target", a.job.target.Name, "run", intent.Run, "action", intent.Action.ID, "object", intent.Action.Object, "outcome", state, "evidence", evidence)
 		if state == plugins.Unknown {
-			if key := idempotencyKey(o.Action); key != "" {
+			if key := idempotencyKey(intent.Action); key != "" {
 				a.unresolved[key] = evidence
 			}
-			a.reconcileFindings = append(a.reconcileFindings, finding.New(finding.OutcomeUnknown, "%s: run %s intended %s %s: %s", a.job.target.Name, o.Run, o.Action.Kind, o.Action.Object, evidence))
+			a.reconcileFindings = append(a.reconcileFindings, finding.New(finding.OutcomeUnknown, "%s: run %s intended %s %s: %s", a.job.target.Name, intent.Run, intent.Action.Kind, intent.Action.Object, evidence))
 		}
-		found = append(found, ledger.Reconciliation{Intent: o.ID, State: state, Evidence: evidence})
+		reconciled = append(reconciled, ledger.Reconciliation{Intent: intent.ID, State: state, Evidence: evidence})
 	}
-	return a.Ledger.Reconcile(ctx, a.lease.Lease, found)
+	return a.Ledger.Reconcile(ctx, a.lease.Lease, reconciled)
 }
 
 // canReconcile reports whether this task can find the outcome of an action. Several
@@ -56,8 +56,8 @@ func (a *applier) canReconcile(action plugins.Action) bool {
 	if action.Kind != plugins.KindCommand {
 		return true
 	}
-	needed, err := requiredCapabilities(action)
-	return err != nil || a.job.task.Allow.Has(needed[0])
+	required, err := requiredCapabilities(action)
+	return err != nil || a.job.task.Allow.Has(required[0])
 }
 
 // intentOutcome returns the outcome of an open intent and the evidence for it.
@@ -95,7 +95,7 @@ func (a *applier) intentOutcome(ctx context.Context, intent ledger.OpenIntent, s
 			return plugins.Failed, "checked later: the queue manager still waits for it to be archived"
 		}
 	case plugins.KindCommand:
-		return a.confirmLate(ctx, action, intent.At)
+		return a.confirmEarlierCommand(ctx, action, intent.At)
 	case plugins.KindAlert:
 		return plugins.Failed, "there is no record that the alert was raised"
 	default:
@@ -136,11 +136,11 @@ func (a *applier) discardTempFile(ctx context.Context, action plugins.Action) er
 	return a.writer.Discard(ctx, action.Segment, a.Stores[action.Store])
 }
 
-// confirmLate has the plugin confirm a command of an earlier run. A pending command stays
-// unknown for as long as the driver sees it running, and has failed once the driver sees
-// that it is not. If the driver cannot tell, it has failed when its timeout is over;
-// otherwise it could never be sent again.
-func (a *applier) confirmLate(ctx context.Context, action plugins.Action, since time.Time) (plugins.State, string) {
+// confirmEarlierCommand has the plugin confirm a command of an earlier run. A pending
+// command stays unknown for as long as the driver sees it running, and has failed once
+// the driver sees that it is not. If the driver cannot tell, it has failed when its
+// timeout is over; otherwise it could never be sent again.
+func (a *applier) confirmEarlierCommand(ctx context.Context, action plugins.Action, since time.Time) (plugins.State, string) {
 	if !a.pluginInfo.Confirms() {
 		return plugins.Unknown, "its result was not recorded, and the plugin cannot confirm it"
 	}

@@ -54,9 +54,11 @@ func TestOutcomeOfOpenDelete(t *testing.T) {
 	}
 }
 
-func (s *testSite) deleteAction(id string) plugins.Action {
-	segment := recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: id}
-	return plugins.Action{ID: "delete-" + id, Kind: plugins.KindDelete, QueueManager: "ORDERS", Object: segment.String(), Segment: segment, Fingerprint: "of another"}
+// deleteAction returns the deletion of a receiver, with a fingerprint that no receiver
+// has.
+func (s *testSite) deleteAction(receiver string) plugins.Action {
+	segment := recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: receiver}
+	return plugins.Action{ID: "delete-" + receiver, Kind: plugins.KindDelete, QueueManager: "ORDERS", Object: segment.String(), Segment: segment, Fingerprint: "of another"}
 }
 
 // The open intent of a running process is not reconciled and does not block other tasks.
@@ -68,11 +70,11 @@ func TestLiveIntentIsNotReconciled(t *testing.T) {
 	s.must(s.ledger.RecordIntent(t.Context(), lease, []plugins.Action{s.deleteAction(receivers[0])}))
 	rec := s.run(connect.Apply, "unsaved")
 	if rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
-		t.Errorf("%s, %v %s", rec.Run.Outcome, rec.Targets[0].Findings, rec.Targets[0].Error)
+		t.Errorf("outcome %s, findings %v error %s", rec.Run.Outcome, rec.Targets[0].Findings, rec.Targets[0].Error)
 	}
 	open, err := s.ledger.OpenIntents(t.Context(), "ORDERS")
 	if err != nil || len(open) != 1 || open[0].Run != "alive" || open[0].State != "" {
-		t.Errorf("%+v, %v", open, err)
+		t.Errorf("open intents %+v, error %v", open, err)
 	}
 	s.must(s.ledger.RecordOutcomes(t.Context(), lease, []plugins.Result{{Action: open[0].Action.ID, State: plugins.Skipped, Evidence: "it thought better of it"}}))
 }
@@ -83,7 +85,7 @@ func TestIntentStaysOpenWithoutSegmentList(t *testing.T) {
 	s.leaveCrashedRun(s.deleteAction(s.receivers()[0]))
 	s.now = func() time.Time { return time.Now().Add(time.Hour) }
 	listFails := true
-	s.wrap = func(d connect.Dialer) connect.Dialer {
+	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
 		w.beforeQuery = func(_ int, q mq.Query) error {
 			if listFails && q.Language == mq.SQL && strings.Contains(q.Text, "RECEIVER") {
@@ -97,7 +99,7 @@ func TestIntentStaysOpenWithoutSegmentList(t *testing.T) {
 	rec := s.run(connect.Apply, "unsaved")
 	open, err := s.ledger.OpenIntents(t.Context(), "ORDERS")
 	if err != nil || len(open) != 1 || open[0].State != plugins.Unknown || !hasFinding(rec.Targets[0], finding.OutcomeUnknown) || !slices.Equal(s.receivers(), before) {
-		t.Errorf("%+v, %v, %v", open, err, rec.Targets[0].Findings)
+		t.Errorf("open intents %+v, error %v, findings %v", open, err, rec.Targets[0].Findings)
 	}
 	listFails = false
 	if rec := s.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied || s.countOpenActions() != 0 {
@@ -174,9 +176,9 @@ func (s *extentSite) action(kind plugins.Kind, number int) plugins.Action {
 	id := recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(number)}
 	segment, ok := s.takeSnapshot().Segment(id)
 	if !ok {
-		s.t.Fatalf("%d is not there", number)
+		s.t.Fatalf("extent %d does not exist", number)
 	}
-	a := plugins.Action{ID: string(kind) + id.Name, Kind: kind, QueueManager: "QM1", Object: s.path(number), Segment: id, Fingerprint: segment.Fingerprint}
+	a := plugins.Action{ID: string(kind) + id.Name, Kind: kind, QueueManager: "QM1", Object: s.extentPath(number), Segment: id, Fingerprint: segment.Fingerprint}
 	if kind == plugins.KindArchive {
 		a.Store = "vault"
 	}
@@ -200,18 +202,18 @@ func (s *extentSite) openIntentStates() map[string]string {
 func TestCrashDuringExtentDeletes(t *testing.T) {
 	s := newExtentSite(t, restartOldest())
 	s.run(connect.Plan, "conservative")
-	var intended []plugins.Action
+	var deletes []plugins.Action
 	for n := 100; n < 112; n++ {
-		intended = append(intended, s.action(plugins.KindDelete, n))
+		deletes = append(deletes, s.action(plugins.KindDelete, n))
 	}
-	s.leaveOpenIntents(intended...)
+	s.leaveOpenIntents(deletes...)
 	for n := 100; n < 105; n++ { // deleted before the crash
-		s.must(os.Remove(s.path(n)))
+		s.must(os.Remove(s.extentPath(n)))
 	}
 	s.checkActions(s.run(connect.Apply, "conservative").Targets[0], forExtents(105, 111, "delete N done"))
 	s.checkExtents(112, 130)
 	if open := s.openIntentStates(); len(open) != 0 {
-		t.Errorf("open: %v", open)
+		t.Errorf("open intents: %v", open)
 	}
 	if _, err := s.ledger.Verify(t.Context()); err != nil {
 		t.Error(err)
@@ -229,16 +231,16 @@ func TestCrashThenRestoreOfDeletedExtents(t *testing.T) {
 	}
 	s.checkActions(s.run(connect.Apply, "fast-startup").Targets[0], forExtents(100, 114, "archive N done", "delete N done"))
 	s.leaveOpenIntents(deletes[8:]...) // as if their results were never recorded
-	list, err := s.restoreFor(connect.Apply, recovery.Media)
-	if err != nil || len(list) != 7 {
-		t.Fatalf("%v, %v", list, err)
+	results, err := s.restoreFor(connect.Apply, recovery.Media)
+	if err != nil || len(results) != 7 {
+		t.Fatalf("results %v, error %v", results, err)
 	}
 	a := s.newApplier("fast-startup")
 	snap, err := a.takeSnapshot(t.Context())
 	s.must(err)
 	for _, action := range deletes[8:] {
 		if state, evidence := a.intentOutcome(t.Context(), ledger.OpenIntent{Action: action}, snap); state != plugins.Failed || !strings.Contains(evidence, "it exists") {
-			t.Errorf("%s: %s, %s", action.Object, state, evidence)
+			t.Errorf("%s: state %s, evidence %s", action.Object, state, evidence)
 		}
 	}
 	s.checkActions(s.run(connect.Apply, "fast-startup").Targets[0], "") // it is held
@@ -255,26 +257,26 @@ func (s *extentSite) newApplier(policy string) *applier {
 func TestCrashDuringMarkArchived(t *testing.T) {
 	skipProcessesIfShort(t)
 	s := newExtentSite(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 100, Current: 106, Restart: 100, Media: 100})
-	by := s.run(connect.Plan, "saved").Run.ID
+	runID := s.run(connect.Plan, "saved").Run.ID
 	snap := s.takeSnapshot()
-	copyOf := func(n int) {
-		body, err := os.ReadFile(s.path(n))
+	archiveExtent := func(n int) {
+		body, err := os.ReadFile(s.extentPath(n))
 		s.must(err)
-		s.storeCopy(snap, by, n, body)
+		s.storeCopy(snap, runID, n, body)
 	}
-	copyOf(100)
-	copyOf(101)
+	archiveExtent(100)
+	archiveExtent(101)
 	s.leaveOpenIntents(s.action(plugins.KindArchive, 100), s.action(plugins.KindMarkArchived, 100), // copied and marked
 		s.action(plugins.KindArchive, 101), s.action(plugins.KindMarkArchived, 101), // copied, not marked
 		s.action(plugins.KindArchive, 102)) // neither
-	s.change(func(m *fakemq.Manager) { m.Reported = []int{100} })
+	s.changeManager(func(m *fakemq.Manager) { m.Reported = []int{100} })
 	want := "mark-archived 101 done, " + forExtents(102, 105, "archive N done", "mark-archived N done")
 	s.checkActions(s.run(connect.Apply, "saved").Targets[0], want)
 	if open := s.openIntentStates(); len(open) != 0 {
-		t.Errorf("open: %v", open)
+		t.Errorf("open intents: %v", open)
 	}
 	if m := s.manager(); len(m.Reported) != 6 || len(s.copyChecksums()) != 6 {
-		t.Errorf("reported %v, %d copies", m.Reported, len(s.copyChecksums()))
+		t.Errorf("marked extents %v, %d copies", m.Reported, len(s.copyChecksums()))
 	}
 	s.checkExtents(100, 106)
 }
@@ -285,12 +287,12 @@ func TestLedgerFailsWhileRecordingDeletes(t *testing.T) {
 	s := newExtentSite(t, restartOldest())
 	s.run(connect.Plan, "conservative")
 	s.hook.after = func(op string, _ recovery.SegmentID, _ bool) {
-		if op == opForce {
+		if op == opSync {
 			s.must(s.ledger.Close())
 		}
 	}
 	if rec, err := Run(t.Context(), s.options(connect.Apply, "conservative")); err == nil {
-		t.Errorf("%s", rec.Run.Outcome)
+		t.Errorf("outcome %s", rec.Run.Outcome)
 	}
 	s.checkExtents(112, 130)
 	s.hook.after = nil
@@ -298,6 +300,6 @@ func TestLedgerFailsWhileRecordingDeletes(t *testing.T) {
 	s.shift.Add(int64(time.Hour))
 	s.checkActions(s.run(connect.Apply, "conservative").Targets[0], "")
 	if open := s.openIntentStates(); len(open) != 0 {
-		t.Errorf("open: %v", open)
+		t.Errorf("open intents: %v", open)
 	}
 }

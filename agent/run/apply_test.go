@@ -19,7 +19,7 @@ import (
 // The first run on a target is a dry run; the second applies.
 func TestApply(t *testing.T) {
 	s := newJournalSite(t, 48)
-	s.cl(changeReceiver, recordImages)
+	s.runCommands(changeReceiver, recordImages)
 	before := s.receivers()
 	first := s.run(connect.Apply, "unsaved")
 	if !hasFinding(first.Targets[0], finding.FirstRun) || len(s.receivers()) != len(before) {
@@ -28,11 +28,11 @@ func TestApply(t *testing.T) {
 	second := s.run(connect.Apply, "unsaved")
 	target := second.Targets[0]
 	if second.Run.Outcome != Applied || second.DryRun || len(target.Actions) < 2 {
-		t.Fatalf("outcome %s, %v\n%s", second.Run.Outcome, target.Findings, outcomes(target))
+		t.Fatalf("outcome %s, %v\n%s", second.Run.Outcome, target.Findings, formatActions(target))
 	}
 	for _, a := range target.Actions {
 		if a.Kind != "delete" || a.Outcome != "done" || a.Evidence == "" {
-			t.Errorf("%+v", a)
+			t.Errorf("action %+v", a)
 		}
 	}
 	after := s.receivers()
@@ -44,7 +44,7 @@ func TestApply(t *testing.T) {
 	}
 	third := s.run(connect.Apply, "unsaved")
 	if len(third.Targets[0].Actions) != 0 || third.Run.Outcome != Applied {
-		t.Errorf("a third run: %s\n%s", third.Run.Outcome, outcomes(third.Targets[0]))
+		t.Errorf("a third run: %s\n%s", third.Run.Outcome, formatActions(third.Targets[0]))
 	}
 }
 
@@ -52,14 +52,14 @@ func TestApplyArchivesBeforeDeleting(t *testing.T) {
 	for _, policy := range []string{"conservative", "fast-startup", "aggressive"} {
 		t.Run(policy, func(t *testing.T) {
 			s := newJournalSite(t, 48)
-			s.cl(changeReceiver, recordImages)
-			s.advance(12)
+			s.runCommands(changeReceiver, recordImages)
+			s.advanceHours(12)
 			s.run(connect.Plan, policy)
 			before := s.receivers()
 			rec := s.run(connect.Apply, policy)
 			target := rec.Targets[0]
 			if rec.Run.Outcome != Applied {
-				t.Fatalf("outcome %s, %s, %v\n%s", rec.Run.Outcome, target.Error, target.Findings, outcomes(target))
+				t.Fatalf("outcome %s, %s, %v\n%s", rec.Run.Outcome, target.Error, target.Findings, formatActions(target))
 			}
 			saved := map[string]bool{}
 			for c, err := range s.store.List(t.Context(), "ORDERS") {
@@ -110,16 +110,16 @@ func TestApplyWithPluginThatIgnoresLog(t *testing.T) {
 	}
 	second := s.run(connect.Apply, "unsaved").Targets[0]
 	if len(second.Actions) != 1 || second.Actions[0].Outcome != "done" || second.Actions[0].Evidence != "did it" {
-		t.Errorf("the second run: %v\n%s", second.Findings, outcomes(second))
+		t.Errorf("the second run: %v\n%s", second.Findings, formatActions(second))
 	}
 }
 
 // A plugin that asks for another round gets the earlier results. A dry run has one round.
 func TestRounds(t *testing.T) {
 	s := newReadySite(t)
-	s.advance(20)
+	s.advanceHours(20)
 	plugin := newCommandPlugin(recordImages)
-	plugin.again = true
+	plugin.replan = true
 	s.plugin = plugin
 	s.run(connect.Plan, "unsaved")
 	if len(*plugin.requests) != 1 {
@@ -136,7 +136,7 @@ func TestRounds(t *testing.T) {
 	if second.Round != 2 || len(second.PreviousResults) == 0 || second.PreviousResults[0].Action != "do" || second.PreviousResults[0].State != plugins.Done {
 		t.Errorf("the second request: %+v", second)
 	}
-	later := 0
+	secondRoundDeletes := 0
 	ids := map[string]bool{}
 	for _, a := range target.Actions {
 		if ids[a.ID] {
@@ -144,11 +144,11 @@ func TestRounds(t *testing.T) {
 		}
 		ids[a.ID] = true
 		if strings.HasPrefix(a.ID, "2:delete") {
-			later++
+			secondRoundDeletes++
 		}
 	}
-	if later == 0 || len(s.receivers()) != len(before)-target.ReadBack.Deleted {
-		t.Errorf("the second round deleted nothing:\n%s", outcomes(target))
+	if secondRoundDeletes == 0 || len(s.receivers()) != len(before)-target.ReadBack.Deleted {
+		t.Errorf("the second round deleted nothing:\n%s", formatActions(target))
 	}
 }
 
@@ -156,10 +156,10 @@ func TestLimitsSpanRounds(t *testing.T) {
 	for _, limit := range []string{"max_deletes = 3", "max_percent = 70"} {
 		t.Run(limit, func(t *testing.T) {
 			s := newReadySite(t)
-			s.advance(40)
+			s.advanceHours(40)
 			s.policyText = strings.Replace(s.policyText, `unsaved  = "delete"`, fmt.Sprintf("unsaved  = \"delete\"\n    limits {\n      %s\n    }", limit), 1)
 			plugin := newCommandPlugin(recordImages)
-			plugin.again = true
+			plugin.replan = true
 			s.plugin = plugin
 			before := len(s.receivers())
 			rec := s.run(connect.Apply, "unsaved")
@@ -209,36 +209,38 @@ func TestRoundsAreLimited(t *testing.T) {
 // max_percent applies to the whole run, relative to the segments at its start, even if
 // each round alone is within it.
 func TestPercentLimitSpansRounds(t *testing.T) {
-	apply := func(limit int) (initial, first, total int) {
+	// applyWithLimit applies with max_percent set, unless limit is 0. It returns the
+	// number of receivers at the start, deleted in the first round, and deleted in total.
+	applyWithLimit := func(limit int) (initial, firstRound, total int) {
 		s := newJournalSite(t, 30)
-		s.cl(changeReceiver, recordImages) // the first round deletes the receivers so far
+		s.runCommands(changeReceiver, recordImages) // the first round deletes the receivers so far
 		for range 12 {
-			s.cl(changeReceiver) // the second deletes these, after the images
+			s.runCommands(changeReceiver) // the second deletes these, after the images
 		}
 		s.run(connect.Plan, "unsaved")
 		if limit > 0 {
 			s.policyText = strings.Replace(s.policyText, `unsaved  = "delete"`, fmt.Sprintf("unsaved  = \"delete\"\n    limits {\n      max_percent = %d\n    }", limit), 1)
 		}
 		plugin := newCommandPlugin(recordImages)
-		plugin.again = true
+		plugin.replan = true
 		s.plugin = plugin
 		initial = len(s.receivers())
 		rec := s.run(connect.Apply, "unsaved")
 		for _, a := range rec.Targets[0].Actions {
 			if a.Kind == string(plugins.KindDelete) && a.Outcome == string(plugins.Done) && !strings.HasPrefix(a.ID, "2:") {
-				first++
+				firstRound++
 			}
 		}
-		return initial, first, initial - len(s.receivers())
+		return initial, firstRound, initial - len(s.receivers())
 	}
-	initial, first, total := apply(0)
-	rest := initial - first
-	limit := max(first*100/initial, (total-first)*100/rest) + 2
+	initial, firstRound, total := applyWithLimit(0)
+	afterFirstRound := initial - firstRound
+	limit := max(firstRound*100/initial, (total-firstRound)*100/afterFirstRound) + 2
 	if limit*initial >= total*100 {
-		t.Fatalf("of %d receivers, %d and then %d of %d were deleted: no limit separates one round from the whole run", initial, first, total-first, rest)
+		t.Fatalf("of %d receivers, %d and then %d of %d were deleted: no limit separates one round from the whole run", initial, firstRound, total-firstRound, afterFirstRound)
 	}
-	if _, early, got := apply(limit); early != first || got != initial*limit/100 {
-		t.Errorf("limit of %d percent: %d and then %d of %d were deleted, want %d in total", limit, early, got-early, initial, initial*limit/100)
+	if _, gotFirstRound, got := applyWithLimit(limit); gotFirstRound != firstRound || got != initial*limit/100 {
+		t.Errorf("limit of %d percent: %d and then %d of %d were deleted, want %d in total", limit, gotFirstRound, got-gotFirstRound, initial, initial*limit/100)
 	}
 }
 
@@ -256,11 +258,11 @@ func TestSkipAllLogsOnce(t *testing.T) {
 		}
 		a.skipAll(actions, "why")
 		if got := out.String(); strings.Count(got, "\n") != min(n, 1) || !strings.Contains(got, want) {
-			t.Errorf("%d: %s", n, got)
+			t.Errorf("%d: got %s", n, got)
 		}
 		for _, action := range a.record.Actions {
 			if action.Outcome != string(plugins.Skipped) || action.Evidence != "why" {
-				t.Errorf("%+v", action)
+				t.Errorf("action %+v", action)
 			}
 		}
 	}

@@ -14,8 +14,9 @@ import (
 type faultyDialer struct {
 	connect.Dialer
 	beforeQuery  func(n int, q mq.Query) error // called before the nth query; an error fails it
-	editResponse func(q mq.Query, a mq.Response) mq.Response
-	remove       func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error)
+	editResponse func(q mq.Query, response mq.Response) mq.Response
+	// replaces the nth delete; next performs it
+	remove func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error)
 
 	queries, removed *int
 }
@@ -52,11 +53,11 @@ func (r faultyReader) Query(ctx context.Context, q mq.Query) (mq.Response, error
 			return mq.Response{}, err
 		}
 	}
-	answer, err := r.Reader.Query(ctx, q)
+	response, err := r.Reader.Query(ctx, q)
 	if err == nil && r.dialer.editResponse != nil {
-		answer = r.dialer.editResponse(q, answer)
+		response = r.dialer.editResponse(q, response)
 	}
-	return answer, err
+	return response, err
 }
 
 type faultyWriter struct {
@@ -78,23 +79,25 @@ type spyDialer struct {
 	connect.Dialer
 	opened func()                                                         // called before a writer is returned
 	remove func(ctx context.Context, id recovery.SegmentID, unsaved bool) // called before each delete
-	force  func(next func() error) error
+	// wraps each sync of the deletes; next performs it
+	sync func(next func() error) error
 
 	sent  []string             // commands, in order
 	saved []recovery.SegmentID // segments that were read
 }
 
+// spyOnWriter makes the site's later runs use a spyDialer, and returns it.
 func (s *testSite) spyOnWriter() *spyDialer {
-	h := &spyDialer{}
-	inner := s.wrap
-	s.wrap = func(d connect.Dialer) connect.Dialer {
+	spy := &spyDialer{}
+	inner := s.wrapDialer
+	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		if inner != nil {
 			d = inner(d)
 		}
-		h.Dialer = d
-		return h
+		spy.Dialer = d
+		return spy
 	}
-	return h
+	return spy
 }
 
 func (h *spyDialer) Writer(ctx context.Context) (connect.Writer, error) {
@@ -127,10 +130,10 @@ func (w spyWriter) Remove(ctx context.Context, r connect.Removal) (mq.Response, 
 
 func (w spyWriter) Force(ctx context.Context) error {
 	next := func() error { return w.Writer.Force(ctx) }
-	if w.spy.force == nil {
+	if w.spy.sync == nil {
 		return next()
 	}
-	return w.spy.force(next)
+	return w.spy.sync(next)
 }
 
 func (w spyWriter) Save(ctx context.Context, id recovery.SegmentID, store connect.Store) (connect.Content, error) {
@@ -145,7 +148,7 @@ const (
 	opMark    = "mark"
 	opSave    = "save"
 	opRestore = "restore"
-	opForce   = "force"
+	opSync    = "force"
 )
 
 // hookDialer calls the test before and after each change to the target.
@@ -181,16 +184,16 @@ type hookedWriter struct {
 
 func (w hookedWriter) Remove(ctx context.Context, r connect.Removal) (mq.Response, plugins.State, error) {
 	w.hook.begin(opRemove, r.Segment)
-	answer, state, err := w.Writer.Remove(ctx, r)
+	response, state, err := w.Writer.Remove(ctx, r)
 	w.hook.end(opRemove, r.Segment, state == plugins.Done)
-	return answer, state, err
+	return response, state, err
 }
 
 func (w hookedWriter) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
 	w.hook.begin(opMark, id)
-	answer, state, err := w.Writer.MarkArchived(ctx, id)
+	response, state, err := w.Writer.MarkArchived(ctx, id)
 	w.hook.end(opMark, id, state == plugins.Done)
-	return answer, state, err
+	return response, state, err
 }
 
 func (w hookedWriter) Save(ctx context.Context, id recovery.SegmentID, s connect.Store) (connect.Content, error) {
@@ -203,14 +206,14 @@ func (w hookedWriter) Restore(ctx context.Context, c recovery.Copy, s connect.St
 	if w.hook.read != nil {
 		content = w.hook.read(content)
 	}
-	answer, err := w.Writer.Restore(ctx, c, s, content)
+	response, err := w.Writer.Restore(ctx, c, s, content)
 	w.hook.end(opRestore, c.Segment, err == nil)
-	return answer, err
+	return response, err
 }
 
 func (w hookedWriter) Force(ctx context.Context) error {
-	w.hook.begin(opForce, recovery.SegmentID{})
+	w.hook.begin(opSync, recovery.SegmentID{})
 	err := w.Writer.Force(ctx)
-	w.hook.end(opForce, recovery.SegmentID{}, err == nil)
+	w.hook.end(opSync, recovery.SegmentID{}, err == nil)
 	return err
 }

@@ -30,9 +30,9 @@ func TestCopiesOfRevertedLogAreRejected(t *testing.T) {
 		t.Run(management, func(t *testing.T) {
 			s := newArchivedSite(t)
 			s.editQMIni("LogManagement=Manual", "LogManagement="+management)
-			s.change(func(m *fakemq.Manager) { m.Management = management })
-			other := bytes.Repeat([]byte("put back "), 1000)[:8192]
-			s.must(os.WriteFile(s.path(105), other, 0o660))
+			s.changeManager(func(m *fakemq.Manager) { m.Management = management })
+			newContent := bytes.Repeat([]byte("put back "), 1000)[:8192]
+			s.must(os.WriteFile(s.extentPath(105), newContent, 0o660))
 			target := s.apply("fast-startup")
 			from := 100
 			if management == "Archive" { // the older ones were marked, and the queue manager removed them
@@ -43,7 +43,7 @@ func TestCopiesOfRevertedLogAreRejected(t *testing.T) {
 				t.Errorf("findings %v", target.Findings)
 			}
 			if management == "Archive" && slices.Contains(s.manager().Reported, 105) {
-				t.Errorf("reported %v", s.manager().Reported)
+				t.Errorf("marked extents %v", s.manager().Reported)
 			}
 		})
 	}
@@ -53,12 +53,12 @@ func TestCopiesOfRevertedLogAreRejected(t *testing.T) {
 func TestExtentDiffersFromItsCopy(t *testing.T) {
 	skipProcessesIfShort(t)
 	s := newExtentSite(t, mediaOldest())
-	by := s.run(connect.Plan, "fast-startup").Run.ID
-	s.storeCopy(s.takeSnapshot(), by, 105, []byte("of another life"))
+	runID := s.run(connect.Plan, "fast-startup").Run.ID
+	s.storeCopy(s.takeSnapshot(), runID, 105, []byte("of another life"))
 	target := s.apply("fast-startup")
 	s.checkRetained(target, 105, "same segment with different content")
 	if got := s.extentNumbers(); got[0] != 105 {
-		t.Errorf("%v are there", got)
+		t.Errorf("the log directory contains %v", got)
 	}
 }
 
@@ -67,9 +67,9 @@ func TestExtentOfAnotherIncarnation(t *testing.T) {
 	skipProcessesIfShort(t)
 	s := newArchivedSite(t)
 	before := len(s.manifestsOf(105))
-	s.change(func(m *fakemq.Manager) { m.ID = "QM1_2026-11-11_11.11.11" })
+	s.changeManager(func(m *fakemq.Manager) { m.ID = "QM1_2026-11-11_11.11.11" })
 	target := s.apply("fast-startup") // the target is known and its recovery points have not moved back
-	if taskOutcome(target, false) == Applied && len(s.manifestsOf(105)) != before+1 {
+	if applyOutcome(target) == Applied && len(s.manifestsOf(105)) != before+1 {
 		t.Errorf("%d copies: %s", len(s.manifestsOf(105)), allMessages(target))
 	}
 	s.checkActions(target, forExtents(100, 114, "archive N done", "delete N done"))
@@ -84,7 +84,7 @@ func TestCorruptCopyStopsDeletes(t *testing.T) {
 	s.checkRetained(s.apply("fast-startup"), 100, "S0000105.LOG requires an intact copy")
 	target := s.apply("fast-startup")
 	if !strings.Contains(extentOutcomes(target), "archive 105 done, delete 105 done") {
-		t.Errorf("%s: %s", extentOutcomes(target), allMessages(target))
+		t.Errorf("actions %s: messages %s", extentOutcomes(target), allMessages(target))
 	}
 	s.checkExtents(115, 120)
 }
@@ -115,16 +115,16 @@ func TestSwappedCopiesStopDeletes(t *testing.T) {
 func TestRestoreIgnoresCopyOfRevertedLog(t *testing.T) {
 	skipProcessesIfShort(t)
 	s := newArchivedSite(t) // 100 to 114 have copies from before the revert
-	s.change(func(m *fakemq.Manager) { m.Media, m.Restart = 104, 105 })
+	s.changeManager(func(m *fakemq.Manager) { m.Media, m.Restart = 104, 105 })
 	s.run(connect.Plan, "fast-startup") // the ledger sees both points go back
-	s.change(func(m *fakemq.Manager) { m.Media, m.Restart = 108, 115 })
-	s.must(os.WriteFile(s.path(110), bytes.Repeat([]byte("second life "), 800)[:8192], 0o660))
+	s.changeManager(func(m *fakemq.Manager) { m.Media, m.Restart = 108, 115 })
+	s.must(os.WriteFile(s.extentPath(110), bytes.Repeat([]byte("second life "), 800)[:8192], 0o660))
 	s.run(connect.Plan, "fast-startup")
-	s.must(os.Remove(s.path(110)))
-	o := restore.Options{Env: s.options(connect.Apply, "fast-startup").Env(), Target: s.target, Needed: true, For: recovery.Media}
-	list, err := restore.Run(t.Context(), o)
-	if body, readErr := os.ReadFile(s.path(110)); readErr == nil {
-		t.Errorf("%s from before the revert was restored: %q (%+v, %v)", mq.ExtentName(110), body[:12], list, err)
+	s.must(os.Remove(s.extentPath(110)))
+	opts := restore.Options{Env: s.options(connect.Apply, "fast-startup").Env(), Target: s.target, Needed: true, For: recovery.Media}
+	results, err := restore.Run(t.Context(), opts)
+	if body, readErr := os.ReadFile(s.extentPath(110)); readErr == nil {
+		t.Errorf("%s from before the revert was restored: %q (%+v, %v)", mq.ExtentName(110), body[:12], results, err)
 	}
 }
 
@@ -133,18 +133,18 @@ func TestRestoreIgnoresCopyOfRevertedLog(t *testing.T) {
 func TestRevertedLogStopsOneApply(t *testing.T) {
 	skipProcessesIfShort(t)
 	s := newArchivedSite(t)
-	s.change(func(m *fakemq.Manager) { m.Media, m.Restart = 104, 105 })
+	s.changeManager(func(m *fakemq.Manager) { m.Media, m.Restart = 104, 105 })
 	checkReverted := func(mode connect.Mode) {
 		t.Helper()
 		target := s.run(mode, "fast-startup").Targets[0]
 		if !strings.Contains(allMessages(target), "point was in") && !strings.Contains(allMessages(target), "had moved back") || len(target.Actions) > 0 {
-			t.Errorf("%s: %s", allMessages(target), extentOutcomes(target))
+			t.Errorf("messages %s: actions %s", allMessages(target), extentOutcomes(target))
 		}
 	}
 	checkReverted(connect.Plan)
-	s.change(func(m *fakemq.Manager) { m.Media, m.Restart = 108, 115 }) // both have caught up
+	s.changeManager(func(m *fakemq.Manager) { m.Media, m.Restart = 108, 115 }) // both have caught up
 	checkReverted(connect.Plan)
-	s.must(os.WriteFile(s.path(103), bytes.Repeat([]byte("second life "), 800)[:8192], 0o660))
+	s.must(os.WriteFile(s.extentPath(103), bytes.Repeat([]byte("second life "), 800)[:8192], 0o660))
 	checkReverted(connect.Apply)
 	s.checkExtents(100, 120)
 	s.checkActions(s.run(connect.Apply, "saved").Targets[0], forExtents(100, 107, "archive N done", "delete N done"))
@@ -161,41 +161,43 @@ func TestRevertedLogStopsOneApply(t *testing.T) {
 	}
 }
 
-func (s *extentSite) restartLog() {
-	s.change(func(m *fakemq.Manager) { m.LogStart = "LOGSTRDA(2026-05-02) LOGSTRTI(08:00:00) LOGSTRL(<0:0:9:0>)" })
+// setNewLogStart makes the queue manager report a new log start, as it does after a restart.
+func (s *extentSite) setNewLogStart() {
+	s.changeManager(func(m *fakemq.Manager) { m.LogStart = "LOGSTRDA(2026-05-02) LOGSTRTI(08:00:00) LOGSTRL(<0:0:9:0>)" })
 }
 
-// Earlier versions archived an extent again after each restart.
+// Earlier versions of mqhk archived an extent again after each restart, so a store may
+// have two copies from one log.
 func TestRestoreMergesCopiesOfOneLog(t *testing.T) {
 	s := newArchivedSite(t)
-	s.restartLog()
-	body, err := os.ReadFile(s.path(110))
+	s.setNewLogStart()
+	body, err := os.ReadFile(s.extentPath(110))
 	s.must(err)
 	s.storeCopy(s.takeSnapshot(), "earlier", 110, body)
-	s.must(os.Remove(s.path(110)))
-	list, err := s.restoreFor(connect.Apply, 0, "S0000109.LOG..S0000110.LOG")
-	if got := formatRestored(list); err != nil || got != "110 done, 109 skipped" {
-		t.Errorf("%s, %v", got, err)
+	s.must(os.Remove(s.extentPath(110)))
+	results, err := s.restoreFor(connect.Apply, anyRecovery, "S0000109.LOG..S0000110.LOG")
+	if got := formatRestored(results); err != nil || got != "110 done, 109 skipped" {
+		t.Errorf("got %s, error %v", got, err)
 	}
 }
 
 func TestRestoreFromOtherLogNeedsChecksum(t *testing.T) {
 	s := newArchivedSite(t)
 	checksum := s.extentChecksums(110, 110)[110]
-	s.change(func(m *fakemq.Manager) { m.ID = "QM1_2026-05-11_11.11.11" })
-	s.must(os.Remove(s.path(110)))
+	s.changeManager(func(m *fakemq.Manager) { m.ID = "QM1_2026-05-11_11.11.11" })
+	s.must(os.Remove(s.extentPath(110)))
 	for _, argument := range []string{"S0000110.LOG", "S0000109.LOG..S0000111.LOG"} {
-		if _, err := s.restoreFor(connect.Apply, 0, argument); !errors.Is(err, restore.ErrOtherLog) {
-			t.Errorf("%s: %v", argument, err)
+		if _, err := s.restoreFor(connect.Apply, anyRecovery, argument); !errors.Is(err, restore.ErrOtherLog) {
+			t.Errorf("%s: error %v", argument, err)
 		}
 	}
-	list, err := s.restoreFor(connect.Apply, 0, "S0000110.LOG@"+checksum[:12])
-	if got := formatRestored(list); err != nil || got != "110 done" {
-		t.Errorf("%s, %v", got, err)
+	results, err := s.restoreFor(connect.Apply, anyRecovery, "S0000110.LOG@"+checksum[:12])
+	if got := formatRestored(results); err != nil || got != "110 done" {
+		t.Errorf("got %s, error %v", got, err)
 	}
-	s.must(errors.Join(os.Remove(s.path(110)), os.Remove(s.path(111))))
-	list, err = s.restoreFor(connect.Apply, 0, "S0000110.LOG@"+checksum+"..S0000111.LOG")
-	if got := formatRestored(list); err != nil || got != "111 done, 110 done" {
+	s.must(errors.Join(os.Remove(s.extentPath(110)), os.Remove(s.extentPath(111))))
+	results, err = s.restoreFor(connect.Apply, anyRecovery, "S0000110.LOG@"+checksum+"..S0000111.LOG")
+	if got := formatRestored(results); err != nil || got != "111 done, 110 done" {
 		t.Errorf("range: %s, %v", got, err)
 	}
 }
@@ -205,29 +207,29 @@ func TestDamagedCopyIsReplacedAfterRestart(t *testing.T) {
 	s := newArchivedSite(t)
 	s.corruptCopy(105)
 	s.apply("fast-startup") // marks the copy as damaged
-	s.restartLog()
+	s.setNewLogStart()
 	s.apply("fast-startup")
-	if list := s.manifestsOf(105); len(list) != 1 || list[0].Damage != nil {
-		t.Errorf("manifests: %+v", list)
+	if results := s.manifestsOf(105); len(results) != 1 || results[0].Damage != nil {
+		t.Errorf("manifests: %+v", results)
 	}
 }
 
 // Without a restart, extents that differ from their copies are damaged, and the
 // copies remain valid.
-func TestDamagedExtentsAreNotAReset(t *testing.T) {
+func TestDamagedExtentsAreNotALogReset(t *testing.T) {
 	s := newExtentSite(t, mediaOldest())
-	s.restartLog() // so that it reports a log start
-	by, snap := s.run(connect.Plan, "fast-startup").Run.ID, s.takeSnapshot()
+	s.setNewLogStart() // so that it reports a log start
+	runID, snap := s.run(connect.Plan, "fast-startup").Run.ID, s.takeSnapshot()
 	for _, n := range []int{110, 111} {
-		body, err := os.ReadFile(s.path(n))
+		body, err := os.ReadFile(s.extentPath(n))
 		s.must(err)
-		s.storeCopy(snap, by, n, body)
-		s.must(os.WriteFile(s.path(n), make([]byte, len(body)), 0o600))
+		s.storeCopy(snap, runID, n, body)
+		s.must(os.WriteFile(s.extentPath(n), make([]byte, len(body)), 0o600))
 	}
 	s.checkRetained(s.apply("fast-startup"), 100, "has not restarted")
-	s.must(errors.Join(os.Remove(s.path(110)), os.Remove(s.path(111))))
-	list, err := s.restoreFor(connect.Apply, 0, "S0000110.LOG..S0000111.LOG")
-	if got := formatRestored(list); err != nil || got != "111 done, 110 done" {
-		t.Errorf("%s, %v", got, err)
+	s.must(errors.Join(os.Remove(s.extentPath(110)), os.Remove(s.extentPath(111))))
+	results, err := s.restoreFor(connect.Apply, anyRecovery, "S0000110.LOG..S0000111.LOG")
+	if got := formatRestored(results); err != nil || got != "111 done, 110 done" {
+		t.Errorf("got %s, error %v", got, err)
 	}
 }

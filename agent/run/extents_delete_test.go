@@ -53,21 +53,21 @@ func TestDeleteExtents(t *testing.T) {
 			if !slices.Equal(unlinked, want) {
 				t.Errorf("unlinked %v, want %v", unlinked, want)
 			}
-			if now := s.extentChecksums(test.from, test.manager.Current); !maps.Equal(now, retained) {
-				t.Errorf("%d extents are unchanged, want %d", len(now), len(retained))
+			if remaining := s.extentChecksums(test.from, test.manager.Current); !maps.Equal(remaining, retained) {
+				t.Errorf("%d extents are unchanged, want %d", len(remaining), len(retained))
 			}
 			readBack := target.ReadBack
 			if readBack == nil || readBack.Deleted != len(want) || readBack.BytesFreed != int64(len(want))*8192 || readBack.Outlook.Restart.Ready != recovery.Immediate.String() || readBack.Outlook.MediaRecovery.Ready != recovery.Immediate.String() {
 				t.Errorf("read back: %+v", readBack)
 			}
 			if open := s.countOpenIntents(); open != 0 {
-				t.Errorf("%d open", open)
+				t.Errorf("%d open intents", open)
 			}
 			if _, err := s.ledger.Verify(t.Context()); err != nil {
 				t.Error(err)
 			}
-			again := s.apply("conservative")
-			s.checkActions(again, "")
+			secondRun := s.apply("conservative")
+			s.checkActions(secondRun, "")
 		})
 	}
 }
@@ -91,8 +91,8 @@ func TestOtherFilesInLogDirectoryAreKept(t *testing.T) {
 		s.must(os.WriteFile(filepath.Join(s.logDir, name), []byte(body), 0o600))
 	}
 	s.must(os.Mkdir(filepath.Join(s.logDir, "S0000095.LOG"), 0o750))
-	for _, ahead := range []int{131, 132} { // preformatted
-		s.must(os.WriteFile(s.path(ahead), make([]byte, 8192), 0o600))
+	for _, number := range []int{131, 132} { // preformatted
+		s.must(os.WriteFile(s.extentPath(number), make([]byte, 8192), 0o600))
 	}
 	before := s.fileNames()
 	s.checkActions(s.apply("conservative"), forExtents(100, 111, "delete N done"))
@@ -106,7 +106,7 @@ func TestOtherFilesInLogDirectoryAreKept(t *testing.T) {
 	}
 	for name, body := range others {
 		if got, err := os.ReadFile(filepath.Join(s.logDir, name)); err != nil || string(got) != body {
-			t.Errorf("%s: %q, %v", name, got, err)
+			t.Errorf("%s: got %q, error %v", name, got, err)
 		}
 	}
 }
@@ -114,7 +114,7 @@ func TestOtherFilesInLogDirectoryAreKept(t *testing.T) {
 // An extent with a different owner is retained, and so are all newer ones.
 func TestExtentWithOtherOwnerIsRetained(t *testing.T) {
 	s := newExtentSite(t, restartOldest())
-	s.wrap = func(d connect.Dialer) connect.Dialer {
+	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
 		w.editResponse = func(q mq.Query, a mq.Response) mq.Response {
 			if q.Language == mq.LogDir {
@@ -149,7 +149,7 @@ func changeOwner(listing, name, owner string) string {
 // strategy is report-only. A finding gives the reason.
 func TestExtentsNotDeletedInOtherLogModes(t *testing.T) {
 	skipProcessesIfShort(t)
-	with := func(set func(*fakemq.Manager)) fakemq.Manager {
+	managerWith := func(set func(*fakemq.Manager)) fakemq.Manager {
 		m := mediaOldest()
 		set(&m)
 		return m
@@ -160,11 +160,11 @@ func TestExtentsNotDeletedInOtherLogModes(t *testing.T) {
 		policies []string
 		code     finding.Code
 	}{
-		{"automatic", with(func(m *fakemq.Manager) { m.Management = "Automatic" }), []string{"conservative", "saved", "fast-startup", "aggressive"}, finding.QueueManagerRemoves},
-		{"replicated", with(func(m *fakemq.Manager) { m.LogType, m.Management = "REPLICATED", "Automatic" }), []string{"conservative", "fast-startup"}, finding.QueueManagerRemoves},
-		{"replicated with manual management", with(func(m *fakemq.Manager) { m.LogType = "REPLICATED" }), []string{"conservative"}, finding.QueueManagerRemoves},
-		{"archive without a store", with(func(m *fakemq.Manager) { m.Management = "Archive" }), []string{"conservative"}, finding.QueueManagerRemoves},
-		{"circular", with(func(m *fakemq.Manager) { m.LogType = "CIRCULAR" }), []string{"conservative", "fast-startup", "aggressive"}, finding.CircularLog},
+		{"automatic", managerWith(func(m *fakemq.Manager) { m.Management = "Automatic" }), []string{"conservative", "saved", "fast-startup", "aggressive"}, finding.QueueManagerRemoves},
+		{"replicated", managerWith(func(m *fakemq.Manager) { m.LogType, m.Management = "REPLICATED", "Automatic" }), []string{"conservative", "fast-startup"}, finding.QueueManagerRemoves},
+		{"replicated with manual management", managerWith(func(m *fakemq.Manager) { m.LogType = "REPLICATED" }), []string{"conservative"}, finding.QueueManagerRemoves},
+		{"archive without a store", managerWith(func(m *fakemq.Manager) { m.Management = "Archive" }), []string{"conservative"}, finding.QueueManagerRemoves},
+		{"circular", managerWith(func(m *fakemq.Manager) { m.LogType = "CIRCULAR" }), []string{"conservative", "fast-startup", "aggressive"}, finding.CircularLog},
 		{"aggressive", mediaOldest(), []string{"aggressive"}, finding.ReportOnly},
 	}
 	for _, test := range tests {
@@ -181,7 +181,7 @@ func TestExtentsNotDeletedInOtherLogModes(t *testing.T) {
 				}
 			}
 			if hashTree(t, s.host.Root) != before {
-				t.Error("something has changed")
+				t.Error("the queue manager's files have changed")
 			}
 		})
 	}
@@ -193,7 +193,7 @@ func TestExtentsDryRun(t *testing.T) {
 	skipProcessesIfShort(t)
 	s := newExtentSite(t, mediaOldest())
 	s.run(connect.Plan, "conservative") // creates the ledger
-	state := filepath.Dir(s.storeDir)
+	storeParent := filepath.Dir(s.storeDir)
 	before, ledgerBefore := hashTree(t, s.host.Root), s.ledgerHead()
 	s.hook.before = func(op string, id recovery.SegmentID) { t.Errorf("%s %s", op, id) }
 	for _, policy := range []string{"conservative", "saved", "fast-startup", "aggressive"} {
@@ -216,7 +216,7 @@ func TestExtentsDryRun(t *testing.T) {
 	if hashTree(t, s.host.Root) != before {
 		t.Error("a dry run has changed the extents")
 	}
-	if entries, err := os.ReadDir(state); err != nil || len(entries) != 0 {
+	if entries, err := os.ReadDir(storeParent); err != nil || len(entries) != 0 {
 		t.Errorf("a dry run has made %v, %v", entries, err)
 	}
 	if _, err := s.options(connect.Plan, "saved").Gate.Writer(t.Context(), s.target, drivers.For(s.target)); err == nil {

@@ -20,8 +20,8 @@ import (
 func newArchiveModeSite(t *testing.T) *extentSite {
 	t.Helper()
 	s := newExtentSite(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 100, Current: 110, Restart: 106, Media: 104, Reuse: []int{98}})
-	for _, ahead := range []int{111, 112} {
-		s.must(os.WriteFile(s.path(ahead), make([]byte, 8192), 0o600))
+	for _, number := range []int{111, 112} {
+		s.must(os.WriteFile(s.extentPath(number), make([]byte, 8192), 0o600))
 	}
 	return s
 }
@@ -48,14 +48,14 @@ func TestMarkArchived(t *testing.T) {
 	s.checkActions(s.apply("conservative"), "") // this policy has no store
 	s.checkActions(s.apply("saved"), forExtents(100, 109, "archive N done", "mark-archived N done"))
 	if want := []int{100, 101, 102, 103, 104, 105, 106, 107, 108, 109}; !slices.Equal(s.markedExtents(), want) {
-		t.Errorf("reported %v", s.markedExtents())
+		t.Errorf("marked extents %v", s.markedExtents())
 	}
 	if got, want := s.extentNumbers(), []int{104, 105, 106, 107, 108, 109, 110, 111, 112}; !slices.Equal(got, want) {
-		t.Errorf("%v are there", got)
+		t.Errorf("the log directory contains %v", got)
 	}
 	s.checkActions(s.apply("saved"), "")
-	for _, ahead := range []int{111, 112} { // the queue manager begins to write them
-		s.must(os.Remove(s.path(ahead)))
+	for _, number := range []int{111, 112} { // the queue manager begins to write them
+		s.must(os.Remove(s.extentPath(number)))
 	}
 	s.must(s.host.Advance("QM1", 2))
 	s.checkActions(s.apply("fast-startup"), forExtents(110, 111, "archive N done", "mark-archived N done"))
@@ -67,12 +67,12 @@ func TestMarkArchivedContinuesAfterFailure(t *testing.T) {
 	s := newArchiveModeSite(t)
 	s.hook.before = func(op string, id recovery.SegmentID) {
 		if op == opMark && id.Name == mq.ExtentName(103) {
-			s.change(func(m *fakemq.Manager) { m.Management = "Manual" }) // fails this command only; qm.ini still says Archive
+			s.changeManager(func(m *fakemq.Manager) { m.Management = "Manual" }) // fails this command only; qm.ini still says Archive
 		}
 	}
 	s.hook.after = func(op string, id recovery.SegmentID, _ bool) {
 		if op == opMark {
-			s.change(func(m *fakemq.Manager) { m.Management = "Archive" })
+			s.changeManager(func(m *fakemq.Manager) { m.Management = "Archive" })
 		}
 	}
 	target := s.apply("saved")
@@ -85,14 +85,14 @@ func TestMarkArchivedContinuesAfterFailure(t *testing.T) {
 			t.Errorf("evidence %q", a.Evidence)
 		}
 	}
-	if taskOutcome(target, false) != Partial || slices.Contains(s.markedExtents(), 103) || len(s.markedExtents()) != 9 {
-		t.Errorf("%s, reported %v", taskOutcome(target, false), s.markedExtents())
+	if applyOutcome(target) != Partial || slices.Contains(s.markedExtents(), 103) || len(s.markedExtents()) != 9 {
+		t.Errorf("%s, marked extents %v", applyOutcome(target), s.markedExtents())
 	}
 	s.hook.before, s.hook.after = nil, nil
 	// ARCHLOG names only the oldest waiting extent, so the newer ones are marked again.
 	// Their copies are compared, not made again.
 	s.checkActions(s.apply("saved"), forExtents(103, 109, "mark-archived N done"))
-	if _, err := os.Stat(s.path(103)); err == nil {
+	if _, err := os.Stat(s.extentPath(103)); err == nil {
 		t.Error("the queue manager did not remove the marked extent")
 	}
 }
@@ -116,8 +116,8 @@ func TestMarkArchivedNotAuthorised(t *testing.T) {
 	if got, want := extentOutcomes(target), forExtents(100, 109, "archive N done", "mark-archived N failed"); got != want {
 		t.Errorf("actions\n%s\nwant\n%s", got, want)
 	}
-	if taskOutcome(target, false) != Partial || !strings.Contains(allMessages(target), "AMQ8135E") || len(s.markedExtents()) != 0 {
-		t.Errorf("%s", allMessages(target))
+	if applyOutcome(target) != Partial || !strings.Contains(allMessages(target), "AMQ8135E") || len(s.markedExtents()) != 0 {
+		t.Errorf("messages %s", allMessages(target))
 	}
 	s.hook.before, s.hook.after = nil, nil
 	s.checkActions(s.apply("saved"), forExtents(100, 109, "mark-archived N done"))
@@ -129,11 +129,12 @@ func TestMarkArchivedRequiresCopy(t *testing.T) {
 	s := newArchiveModeSite(t)
 	s.hook.before = func(op string, id recovery.SegmentID) {
 		if op == opSave && id.Name == mq.ExtentName(102) {
-			s.must(os.Truncate(s.path(102), 4096)) // it no longer matches the plan
+			s.must(os.Truncate(s.extentPath(102), 4096)) // it no longer matches the plan
 		}
 	}
 	target := s.apply("saved")
 	for _, a := range target.Actions {
+		// The extent number, taken from the path .../Snnnnnnn.LOG.
 		n := strings.TrimLeft(a.Object[len(a.Object)-11:len(a.Object)-4], "0")
 		switch {
 		case a.Kind == "mark-archived" && n == "102" && a.Outcome == "done", n != "102" && n < "102" && a.Outcome != "done":
@@ -154,8 +155,8 @@ func TestMarkArchivedWithUnusableStore(t *testing.T) {
 			t.Errorf("%s %s is done", a.Kind, a.Object)
 		}
 	}
-	if len(s.markedExtents()) != 0 || len(s.extentNumbers()) != 13 || taskOutcome(target, false) == Applied {
-		t.Errorf("reported %v, %v are there, %v", s.markedExtents(), s.extentNumbers(), target.Findings)
+	if len(s.markedExtents()) != 0 || len(s.extentNumbers()) != 13 || applyOutcome(target) == Applied {
+		t.Errorf("marked extents %v, existing extents %v, findings %v", s.markedExtents(), s.extentNumbers(), target.Findings)
 	}
 }
 
@@ -165,11 +166,11 @@ func TestMarkArchivedRespectsOtherPolicies(t *testing.T) {
 	skipProcessesIfShort(t)
 	s := newArchiveModeSite(t)
 	rule := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.HoldUnsaved}
-	s.constraints = func(mq.Target) []Constraint { return []Constraint{{Policy: "nightly", Promise: rule}} }
+	s.constraints = func(mq.Target) []Constraint { return []Constraint{{Policy: "nightly", Rule: rule}} }
 	rule.KeepNewest = 3
 	target := s.apply("fast-startup")
 	if !hasFinding(target, finding.GuardRefused) || !strings.Contains(allMessages(target), "policy nightly") || len(s.markedExtents()) != 0 || len(s.copyChecksums()) != 0 {
-		t.Errorf("%s, reported %v", allMessages(target), s.markedExtents())
+		t.Errorf("%s, marked extents %v", allMessages(target), s.markedExtents())
 	}
 	rule.KeepNewest = 0 // its unsaved setting does not prevent marking
 	s.checkActions(s.apply("fast-startup"), forExtents(100, 109, "archive N done", "mark-archived N done"))
@@ -182,18 +183,18 @@ func TestMarkArchivedAfterExtentIsRemoved(t *testing.T) {
 	skipProcessesIfShort(t)
 	s := newArchiveModeSite(t)
 	s.apply("saved")
-	s.must(os.Remove(s.path(111)))
-	s.must(os.Remove(s.path(112)))
+	s.must(os.Remove(s.extentPath(111)))
+	s.must(os.Remove(s.extentPath(112)))
 	s.must(s.host.Advance("QM1", 5))
-	s.change(func(m *fakemq.Manager) { m.Restart, m.Media = 110, 110 })
+	s.changeManager(func(m *fakemq.Manager) { m.Restart, m.Media = 110, 110 })
 	s.must(s.storeCopies(110, 114))
-	s.change(func(m *fakemq.Manager) {
+	s.changeManager(func(m *fakemq.Manager) {
 		m.Reported = append(m.Reported, 111, 112, 113)
 		m.Restart, m.Media = 115, 115
 	})
 	s.checkActions(s.apply("saved"), forExtents(110, 114, "mark-archived N done"))
 	if got := s.extentNumbers(); !slices.Equal(got, []int{115}) {
-		t.Errorf("%v are there", got)
+		t.Errorf("the log directory contains %v", got)
 	}
 }
 
@@ -206,7 +207,7 @@ func (s *extentSite) storeCopies(from, to int) error {
 	}
 	snap := s.takeSnapshot()
 	for n := from; n <= to; n++ {
-		body, err := os.ReadFile(s.path(n))
+		body, err := os.ReadFile(s.extentPath(n))
 		if err != nil {
 			return err
 		}
@@ -219,27 +220,27 @@ func (s *extentSite) storeCopies(from, to int) error {
 // needed to roll such a backup forward are therefore copied while they exist, even if
 // they were already marked as archived.
 func TestExtentsForDataBackupAreArchived(t *testing.T) {
-	for _, c := range []struct {
-		management      string
-		reported        int // the newest extent that is already marked
-		actions, second string
+	for _, test := range []struct {
+		management                  string
+		lastMarked                  int // the newest extent that is already marked
+		wantFirstRun, wantSecondRun string
 	}{
 		{"Automatic", -1, forExtents(105, 119, "archive N done"), ""},
 		{"Archive", 110, forExtents(105, 110, "archive N done") + ", " + forExtents(111, 119, "archive N done", "mark-archived N done"), ""},
 	} {
-		t.Run(c.management, func(t *testing.T) {
+		t.Run(test.management, func(t *testing.T) {
 			m := mediaOldest()
-			m.Management = c.management
-			for n := m.First; n <= c.reported; n++ {
+			m.Management = test.management
+			for n := m.First; n <= test.lastMarked; n++ {
 				m.Reported = append(m.Reported, n)
 			}
 			s := newExtentSite(t, m)
 			_, err := s.ledger.AddNote(t.Context(), ledger.Note{Target: "QM1", Kind: ledger.DataBackup, Segment: mq.ExtentName(105), By: "ann"})
 			s.must(err)
-			s.checkActions(s.apply("fast-startup"), c.actions)
-			s.checkActions(s.apply("fast-startup"), c.second)
+			s.checkActions(s.apply("fast-startup"), test.wantFirstRun)
+			s.checkActions(s.apply("fast-startup"), test.wantSecondRun)
 			for n := 105; n <= 107; n++ { // the queue manager needs none of these
-				s.must(os.RemoveAll(s.path(n))) // marked extents may be gone already
+				s.must(os.RemoveAll(s.extentPath(n))) // marked extents may be gone already
 			}
 			s.checkActions(s.apply("conservative"), "")
 			s.must(os.RemoveAll(s.storeDir))

@@ -28,15 +28,15 @@ func (s *extentSite) prune(mode connect.Mode) ([]store.PruneDecision, error) {
 // formatDecisions formats prune decisions as "100 deleted, 101 kept".
 func formatDecisions(decisions []store.PruneDecision) string {
 	var parts []string
-	for _, f := range decisions {
+	for _, decision := range decisions {
 		status := " kept"
 		switch {
-		case f.Removed:
+		case decision.Removed:
 			status = " deleted"
-		case f.Eligible:
+		case decision.Eligible:
 			status = " eligible"
 		}
-		parts = append(parts, strings.TrimLeft(f.Entry.Manifest.Segment[1:8], "0")+status)
+		parts = append(parts, strings.TrimLeft(decision.Entry.Manifest.Segment[1:8], "0")+status)
 	}
 	return strings.Join(parts, ", ")
 }
@@ -58,20 +58,20 @@ func TestPruneKeepsRequiredRanges(t *testing.T) {
 	hold, err := s.ledger.AddHold(t.Context(), ledger.Hold{Target: "QM1", Reason: "a support case", By: "ann"})
 	s.must(err)
 	steps := []struct {
-		name string
-		lift func()
-		want string
+		name    string
+		prepare func()
+		want    string
 	}{
-		{"a hold", func() {}, forExtents(100, 114, "N kept")},
-		{"a data backup", func() { s.must(s.ledger.LiftHold(t.Context(), hold.ID, "ann")) }, forExtents(100, 101, "N deleted") + ", " + forExtents(102, 114, "N kept")},
-		{"not replayed", func() { s.must(s.ledger.EndNote(t.Context(), "QM1", backup, "ann", "it is not kept any more")) }, forExtents(102, 103, "N deleted") + ", " + forExtents(104, 114, "N kept")},
-		{"the media point", func() { s.must(s.ledger.EndNote(t.Context(), "QM1", replayed, "ann", "")) }, forExtents(104, 107, "N deleted") + ", " + forExtents(108, 114, "N kept")},
+		{"a hold keeps all copies", func() {}, forExtents(100, 114, "N kept")},
+		{"a data backup keeps its range", func() { s.must(s.ledger.LiftHold(t.Context(), hold.ID, "ann")) }, forExtents(100, 101, "N deleted") + ", " + forExtents(102, 114, "N kept")},
+		{"a backup queue manager keeps what it has not replayed", func() { s.must(s.ledger.EndNote(t.Context(), "QM1", backup, "ann", "it is not kept any more")) }, forExtents(102, 103, "N deleted") + ", " + forExtents(104, 114, "N kept")},
+		{"the media recovery point keeps its range", func() { s.must(s.ledger.EndNote(t.Context(), "QM1", replayed, "ann", "")) }, forExtents(104, 107, "N deleted") + ", " + forExtents(108, 114, "N kept")},
 		{"nothing left to prune", func() {}, forExtents(108, 114, "N kept")},
 	}
 	for _, step := range steps {
-		step.lift()
+		step.prepare()
 		before := hashTree(t, s.storeDir)
-		dry, err := s.prune(connect.Plan)
+		dryRun, err := s.prune(connect.Plan)
 		s.must(err)
 		if hashTree(t, s.storeDir) != before {
 			t.Errorf("%s: a dry run has changed the store", step.name)
@@ -80,12 +80,12 @@ func TestPruneKeepsRequiredRanges(t *testing.T) {
 		if err != nil || formatDecisions(decisions) != step.want {
 			t.Errorf("%s: %s, %v\nwant %s", step.name, formatDecisions(decisions), err, step.want)
 		}
-		if got := formatDecisions(dry); got != strings.ReplaceAll(step.want, "deleted", "eligible") {
+		if got := formatDecisions(dryRun); got != strings.ReplaceAll(step.want, "deleted", "eligible") {
 			t.Errorf("%s: planned %s", step.name, got)
 		}
 	}
-	if list, err := s.restoreFor(connect.Apply, 0); err != nil || len(list) != 7 {
-		t.Errorf("restoring the required extents: %v, %v", list, err)
+	if results, err := s.restoreFor(connect.Apply, anyRecovery); err != nil || len(results) != 7 {
+		t.Errorf("restoring the required extents: %v, %v", results, err)
 	}
 	runs, err := s.ledger.Runs(t.Context(), ledger.Filter{Task: prune.Task})
 	if err != nil || len(runs) != 3 || runs[0].Outcome != Applied {
@@ -100,21 +100,21 @@ func TestPruneInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	opts := prune.Options{Env: s.options(connect.Apply, "saved").Env(), Target: s.target}
 	queries := 0
-	dial := newFaultyDialer(s.hook.Dialer)
-	dial.beforeQuery = func(n int, _ mq.Query) error {
+	dialer := newFaultyDialer(s.hook.Dialer)
+	dialer.beforeQuery = func(n int, _ mq.Query) error {
 		if queries = n; n == 5 {
 			cancel()
 		}
 		return nil
 	}
-	s.hook.Dialer = dial
+	s.hook.Dialer = dialer
 	if decisions, err := prune.Run(ctx, opts); !errors.Is(err, context.Canceled) || len(s.copyChecksums()) != 15 {
 		t.Errorf("%s, %v, after %d queries", formatDecisions(decisions), err, queries)
 	}
 	s.shift.Add(int64(operation.DefaultLeaseDuration))
 	decisions, err := s.prune(connect.Apply)
 	if err != nil || formatDecisions(decisions) != forExtents(100, 107, "N deleted")+", "+forExtents(108, 114, "N kept") {
-		t.Errorf("%s, %v", formatDecisions(decisions), err)
+		t.Errorf("decisions %s, error %v", formatDecisions(decisions), err)
 	}
 }
 
@@ -123,19 +123,19 @@ func TestPruneRefusedWithoutRecoveryPoints(t *testing.T) {
 	s := newArchivedSite(t)
 	before := hashTree(t, s.storeDir)
 	for name, trigger := range map[string]func(){
-		"queue manager ended": func() { s.change(func(m *fakemq.Manager) { m.Ended = true }) },
+		"queue manager ended": func() { s.changeManager(func(m *fakemq.Manager) { m.Ended = true }) },
 		"truncated response":  func() { s.must(s.host.SetBehaviour("runmqsc", fakemq.Truncated)) },
 		"wrong queue manager": func() { s.must(s.host.SetBehaviour("runmqsc", fakemq.WrongManager)) },
-		"RECLOG went back":    func() { s.change(func(m *fakemq.Manager) { m.Restart = 101 }) },
-		"standby":             func() { s.change(func(m *fakemq.Manager) { m.Status = "Running as standby" }) },
+		"RECLOG went back":    func() { s.changeManager(func(m *fakemq.Manager) { m.Restart = 101 }) },
+		"standby":             func() { s.changeManager(func(m *fakemq.Manager) { m.Status = "Running as standby" }) },
 		"unknown LogType":     func() { s.editQMIni("LogType=LINEAR", "LogType=UNHEARD") },
 	} {
 		trigger()
 		if decisions, err := s.prune(connect.Apply); err == nil {
-			t.Errorf("%s: %s", name, formatDecisions(decisions))
+			t.Errorf("%s: decisions %s", name, formatDecisions(decisions))
 		}
 		s.must(s.host.SetBehaviour("runmqsc", ""))
-		s.change(func(m *fakemq.Manager) { m.Ended, m.Status, m.Restart = false, "", 115 })
+		s.changeManager(func(m *fakemq.Manager) { m.Ended, m.Status, m.Restart = false, "", 115 })
 	}
 	if hashTree(t, s.storeDir) != before {
 		t.Error("the store has changed")
@@ -163,8 +163,8 @@ func TestPruneRefusedWithForeignLedger(t *testing.T) {
 	}
 }
 
-// pointsInErrorLogOnly makes the error log the only source of the recovery points.
-func (s *extentSite) pointsInErrorLogOnly(restart, media string) {
+// reportPointsOnlyInErrorLog makes the error log the only source of the recovery points.
+func (s *extentSite) reportPointsOnlyInErrorLog(restart, media string) {
 	s.t.Helper()
 	var b strings.Builder
 	for _, text := range []string{
@@ -178,14 +178,14 @@ func (s *extentSite) pointsInErrorLogOnly(restart, media string) {
 	for name, text := range map[string]string{"AMQERR01.LOG": b.String(), "AMQERR02.LOG": "", "AMQERR03.LOG": ""} {
 		s.must(os.WriteFile(filepath.Join(s.manager().Data, "errors", name), []byte(text), 0o600))
 	}
-	s.change(func(m *fakemq.Manager) { m.OmitsExtents = true })
+	s.changeManager(func(m *fakemq.Manager) { m.OmitsExtents = true })
 }
 
 // Only a policy can trust the error log, and a prune has no policy.
 func TestPruneDoesNotTrustErrorLog(t *testing.T) {
 	s := newArchivedSite(t)
 	s.checkActions(s.apply("fast-startup"), forExtents(100, 114, "delete N done"))
-	s.pointsInErrorLogOnly("S0000119.LOG", "S0000118.LOG")
+	s.reportPointsOnlyInErrorLog("S0000119.LOG", "S0000118.LOG")
 	snap := s.takeSnapshot()
 	if why := snap.IncompleteReason(); why != "" {
 		t.Fatalf("the points are not known: %s", why)
@@ -214,23 +214,23 @@ func TestPruneDoesNotTrustErrorLog(t *testing.T) {
 func TestPruneAfterMQUpgrade(t *testing.T) {
 	s := newArchivedSite(t)
 	s.checkActions(s.apply("fast-startup"), forExtents(100, 114, "delete N done"))
-	s.change(func(m *fakemq.Manager) { m.LogStart = "LOGSTRDA(2026-05-01) LOGSTRTI(08.00.00)" })
-	dry, err := s.prune(connect.Plan)
-	if want := forExtents(100, 107, "N eligible") + ", " + forExtents(108, 114, "N kept"); err != nil || formatDecisions(dry) != want {
-		t.Errorf("%s, %v\nwant %s", formatDecisions(dry), err, want)
+	s.changeManager(func(m *fakemq.Manager) { m.LogStart = "LOGSTRDA(2026-05-01) LOGSTRTI(08.00.00)" })
+	dryRun, err := s.prune(connect.Plan)
+	if want := forExtents(100, 107, "N eligible") + ", " + forExtents(108, 114, "N kept"); err != nil || formatDecisions(dryRun) != want {
+		t.Errorf("%s, %v\nwant %s", formatDecisions(dryRun), err, want)
 	}
 	// New copies record the start time; the older ones do not.
 	s.must(s.host.Advance("QM1", 6))
-	s.change(func(m *fakemq.Manager) { m.Restart, m.Media = 119, 110 })
+	s.changeManager(func(m *fakemq.Manager) { m.Restart, m.Media = 119, 110 })
 	s.shift.Add(int64(time.Hour))
 	s.checkActions(s.apply("fast-startup"), forExtents(115, 118, "archive N done", "delete N done"))
 	decisions, err := s.prune(connect.Apply)
 	if want := forExtents(100, 109, "N deleted") + ", " + forExtents(110, 118, "N kept"); err != nil || formatDecisions(decisions) != want {
 		t.Errorf("%s, %v\nwant %s", formatDecisions(decisions), err, want)
 	}
-	list, err := s.restoreFor(connect.Apply, 0)
-	if err != nil || len(list) != 9 || !strings.Contains(formatRestored(list), "110 done") || strings.Contains(formatRestored(list), "failed") {
-		t.Errorf("%s, %v", formatRestored(list), err)
+	results, err := s.restoreFor(connect.Apply, anyRecovery)
+	if err != nil || len(results) != 9 || !strings.Contains(formatRestored(results), "110 done") || strings.Contains(formatRestored(results), "failed") {
+		t.Errorf("restored %s, error %v", formatRestored(results), err)
 	}
 
 }

@@ -20,17 +20,20 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// anyRecovery makes restoreFor consider every kind of recovery.
+const anyRecovery = recovery.RangeUnknown
+
 // restoreFor restores the named extents or, without names, those that one kind of
-// recovery requires.
+// recovery requires. The kind may be anyRecovery.
 func (s *extentSite) restoreFor(mode connect.Mode, kind recovery.RangeKind, names ...string) ([]restore.Result, error) {
 	s.t.Helper()
 	return restore.Run(s.t.Context(), restore.Options{Env: s.options(mode, "saved").Env(), Target: s.target, Needed: len(names) == 0, For: kind, Segments: names})
 }
 
 // formatRestored formats results as "107 done, 106 failed".
-func formatRestored(list []restore.Result) string {
+func formatRestored(results []restore.Result) string {
 	var parts []string
-	for _, result := range list {
+	for _, result := range results {
 		parts = append(parts, strings.TrimLeft(result.Segment.Name[1:8], "0")+" "+string(result.State))
 	}
 	return strings.Join(parts, ", ")
@@ -52,13 +55,13 @@ func (s *extentSite) manifests() map[string]store.Manifest {
 
 func (s *extentSite) manifestsOf(number int) []store.Manifest {
 	s.t.Helper()
-	var list []store.Manifest
+	var results []store.Manifest
 	for e, err := range s.store.(store.Catalog).Entries(s.t.Context(), s.target.Name) {
 		if s.must(err); e.Manifest.Segment == mq.ExtentName(number) {
-			list = append(list, e.Manifest)
+			results = append(results, e.Manifest)
 		}
 	}
-	return list
+	return results
 }
 
 // An extent is deleted only after its copy is verified and has a complete manifest.
@@ -95,30 +98,30 @@ func TestExtentsRestoredForMedia(t *testing.T) {
 	s := newExtentSite(t, mediaOldest())
 	before := s.extentChecksums(108, 120)
 	for n := 108; n <= 120; n++ {
-		s.must(os.Chmod(s.path(n), 0o640))
+		s.must(os.Chmod(s.extentPath(n), 0o640))
 	}
 	target := s.apply("fast-startup")
 	s.checkActions(target, forExtents(100, 114, "archive N done", "delete N done"))
 	if outlook := target.ReadBack.Outlook; outlook.Restart.Ready != recovery.Immediate.String() || outlook.MediaRecovery.Ready != recovery.RestoreFirst.String() {
 		t.Errorf("outlook %+v", outlook)
 	}
-	if list, err := s.restoreFor(connect.Apply, recovery.Restart); err != nil || len(list) != 0 {
-		t.Errorf("a restart needs nothing: %v, %v", list, err)
+	if results, err := s.restoreFor(connect.Apply, recovery.Restart); err != nil || len(results) != 0 {
+		t.Errorf("a restart needs nothing: %v, %v", results, err)
 	}
-	dry, err := s.restoreFor(connect.Plan, recovery.Media)
+	dryRun, err := s.restoreFor(connect.Plan, recovery.Media)
 	s.must(err)
 	s.checkExtents(115, 120)
-	list, err := s.restoreFor(connect.Apply, recovery.Media)
+	results, err := s.restoreFor(connect.Apply, recovery.Media)
 	s.must(err)
-	if got, want := formatRestored(list), "114 done, 113 done, 112 done, 111 done, 110 done, 109 done, 108 done"; got != want || len(dry) != len(list) {
-		t.Errorf("restored %s, planned %s", got, formatRestored(dry))
+	if got, want := formatRestored(results), "114 done, 113 done, 112 done, 111 done, 110 done, 109 done, 108 done"; got != want || len(dryRun) != len(results) {
+		t.Errorf("restored %s, planned %s", got, formatRestored(dryRun))
 	}
 	s.checkExtents(108, 120)
-	if now := s.extentChecksums(108, 120); !maps.Equal(now, before) {
+	if restored := s.extentChecksums(108, 120); !maps.Equal(restored, before) {
 		t.Error("the restored extents differ from the originals")
 	}
 	for n := 108; n < 115; n++ {
-		info, err := os.Stat(s.path(n))
+		info, err := os.Stat(s.extentPath(n))
 		s.must(err)
 		if info.Mode().Perm() != 0o640 {
 			t.Errorf("%d has mode %s", n, info.Mode())
@@ -127,15 +130,15 @@ func TestExtentsRestoredForMedia(t *testing.T) {
 	holds, err := s.ledger.Holds(t.Context(), "QM1")
 	s.must(err)
 	if len(holds) != 1 || holds[0].Segment != mq.ExtentName(108) || !holds[0].UntilStart {
-		t.Errorf("held: %+v", holds)
+		t.Errorf("holds: %+v", holds)
 	}
 	s.must(s.host.Advance("QM1", 2))
 	s.checkActions(s.apply("fast-startup"), "")
 	s.checkExtents(108, 122)
-	if list, err := s.restoreFor(connect.Apply, recovery.Media); err != nil || len(list) != 0 {
-		t.Errorf("nothing is missing any more: %v, %v", list, err)
+	if results, err := s.restoreFor(connect.Apply, recovery.Media); err != nil || len(results) != 0 {
+		t.Errorf("nothing is missing any more: %v, %v", results, err)
 	}
-	byName, err := s.restoreFor(connect.Apply, 0, "S0000105.LOG..S0000109.LOG")
+	byName, err := s.restoreFor(connect.Apply, anyRecovery, "S0000105.LOG..S0000109.LOG")
 	s.must(err)
 	if got, want := formatRestored(byName), "109 skipped, 108 skipped, 107 done, 106 done, 105 done"; got != want {
 		t.Errorf("by name: %s", got)
@@ -151,34 +154,34 @@ func TestExtentsRestoredForRestart(t *testing.T) {
 	s := newExtentSite(t, m)
 	before := s.extentChecksums(100, 120)
 	s.apply("saved")
-	s.change(func(m *fakemq.Manager) { m.Ended = true })
+	s.changeManager(func(m *fakemq.Manager) { m.Ended = true })
 	for _, lost := range []int{110, 116, 117} { // media recovery needs the first, a restart the others
-		s.must(os.Remove(s.path(lost)))
+		s.must(os.Remove(s.extentPath(lost)))
 	}
 	if target := s.run(connect.Plan, "saved").Targets[0]; len(target.Actions) != 0 || !hasCriticalFinding(target) {
-		t.Errorf("%v", target.Findings)
+		t.Errorf("findings %v", target.Findings)
 	}
-	list, err := s.restoreFor(connect.Apply, recovery.Restart)
+	results, err := s.restoreFor(connect.Apply, recovery.Restart)
 	s.must(err)
-	if got := formatRestored(list); got != "117 done, 116 done" {
-		t.Errorf("restored %s: %+v", got, list)
+	if got := formatRestored(results); got != "117 done, 116 done" {
+		t.Errorf("restored %s: %+v", got, results)
 	}
-	now := s.extentChecksums(108, 120)
-	for n, digest := range now {
+	restored := s.extentChecksums(108, 120)
+	for n, digest := range restored {
 		if before[n] != digest {
 			t.Errorf("extent %d differs from the original", n)
 		}
 	}
-	if len(now) != 12 {
-		t.Errorf("%v are there", slices.Sorted(maps.Keys(now)))
+	if len(restored) != 12 {
+		t.Errorf("the log directory contains %v", slices.Sorted(maps.Keys(restored)))
 	}
-	if list, err := s.restoreFor(connect.Apply, recovery.Media); err != nil || formatRestored(list) != "110 done" {
-		t.Errorf("for media: %v, %v", list, err)
+	if results, err := s.restoreFor(connect.Apply, recovery.Media); err != nil || formatRestored(results) != "110 done" {
+		t.Errorf("for media: %v, %v", results, err)
 	}
 	// An existing extent is recognised although the stopped queue manager does not report
 	// its identity.
-	if list, err := s.restoreFor(connect.Apply, 0, "S0000117.LOG"); err != nil || formatRestored(list) != "117 skipped" {
-		t.Errorf("by name: %+v, %v", list, err)
+	if results, err := s.restoreFor(connect.Apply, anyRecovery, "S0000117.LOG"); err != nil || formatRestored(results) != "117 skipped" {
+		t.Errorf("by name: %+v, %v", results, err)
 	}
 }
 
@@ -206,13 +209,13 @@ func TestExtentRestoreInterrupted(t *testing.T) {
 	s := newExtentSite(t, mediaOldest())
 	s.apply("fast-startup")
 	s.hook.read = func(r io.Reader) io.Reader { return &truncatedReader{r, 5000} }
-	list, err := s.restoreFor(connect.Apply, recovery.Media)
-	if err != nil || list[0].State != plugins.Failed || list[1].State != plugins.Skipped {
-		t.Fatalf("%s, %v", formatRestored(list), err)
+	results, err := s.restoreFor(connect.Apply, recovery.Media)
+	if err != nil || results[0].State != plugins.Failed || results[1].State != plugins.Skipped {
+		t.Fatalf("restored %s, error %v", formatRestored(results), err)
 	}
 	s.checkExtents(115, 120)
 	if names := s.fileNames(); len(names) != 6 {
-		t.Errorf("%v are there", names)
+		t.Errorf("the log directory contains %v", names)
 	}
 	s.hook.read = nil
 
@@ -221,16 +224,16 @@ func TestExtentRestoreInterrupted(t *testing.T) {
 	tempFile := filepath.Join(s.logDir, ".mqhk-restore-"+mq.ExtentName(114))
 	s.must(os.WriteFile(tempFile, make([]byte, 5000), 0o600))
 	s.checkActions(s.apply("fast-startup"), "") // runs ignore the file
-	list, err = s.restoreFor(connect.Apply, 0, mq.ExtentName(113))
-	if err != nil || formatRestored(list) != "113 done" {
-		t.Errorf("%+v, %v", list, err)
+	results, err = s.restoreFor(connect.Apply, anyRecovery, mq.ExtentName(113))
+	if err != nil || formatRestored(results) != "113 done" {
+		t.Errorf("results %+v, error %v", results, err)
 	}
 	if _, err := os.Stat(tempFile); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the temporary file still exists: %v", err)
 	}
 	rec, err := s.ledger.Run(t.Context(), crashedID)
 	if err != nil || rec.Run.Outcome != Interrupted {
-		t.Errorf("%+v, %v", rec.Run, err)
+		t.Errorf("run %+v, error %v", rec.Run, err)
 	}
 }
 
@@ -262,18 +265,18 @@ func TestExtentRestoreDamaged(t *testing.T) {
 	s := newExtentSite(t, mediaOldest())
 	s.apply("fast-startup")
 	s.corruptCopy(113)
-	list, err := s.restoreFor(connect.Apply, recovery.Media)
+	results, err := s.restoreFor(connect.Apply, recovery.Media)
 	s.must(err)
-	if got := formatRestored(list); got != "114 done, 113 failed, 112 skipped, 111 skipped, 110 skipped, 109 skipped, 108 skipped" {
-		t.Errorf("%s", got)
+	if got := formatRestored(results); got != "114 done, 113 failed, 112 skipped, 111 skipped, 110 skipped, 109 skipped, 108 skipped" {
+		t.Errorf("got %s", got)
 	}
 	s.checkExtents(114, 120)
 	if names := s.fileNames(); len(names) != 7 {
-		t.Errorf("%v are there", names)
+		t.Errorf("the log directory contains %v", names)
 	}
 	for e, err := range s.store.(store.Catalog).Entries(t.Context(), "QM1") {
 		if s.must(err); (e.Problem != nil) != (e.Manifest.Segment == mq.ExtentName(113)) {
-			t.Errorf("%s: %v", e.Manifest.Segment, e.Problem)
+			t.Errorf("%s: problem %v", e.Manifest.Segment, e.Problem)
 		}
 	}
 }
@@ -302,37 +305,37 @@ func TestExtentRestoreRequiresLocalQueueManager(t *testing.T) {
 	s.must(os.WriteFile(tempFile, []byte("of the other host"), 0o600))
 	before := s.fileNames()
 	tests := map[string]struct {
-		dspmq string
-		up    bool // runmqsc works
+		dspmq    string
+		responds bool // runmqsc works
 	}{
-		"elsewhere":              {"Running elsewhere", false},
-		"a standby":              {"Running as standby", false},
-		"a secondary":            {"Running as secondary", false},
-		"a replica":              {"Replica", false},
-		"a standby that answers": {"Running as standby", true},
-		"starting":               {"Starting", false},
-		"ending":                 {"Ending immediately", false},
-		"not available":          {"Status not available", false},
-		"another language":       {"Beendet", false},
-		"ended, and answers":     {"Ended normally", true},
+		"running on another host":     {"Running elsewhere", false},
+		"a standby":                   {"Running as standby", false},
+		"a secondary":                 {"Running as secondary", false},
+		"a replica":                   {"Replica", false},
+		"a standby that responds":     {"Running as standby", true},
+		"starting":                    {"Starting", false},
+		"ending":                      {"Ending immediately", false},
+		"status not available":        {"Status not available", false},
+		"status in another language":  {"Beendet", false},
+		"ended, but runmqsc responds": {"Ended normally", true},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			s.change(func(m *fakemq.Manager) { m.Status, m.Ended = test.dspmq, !test.up })
+			s.changeManager(func(m *fakemq.Manager) { m.Status, m.Ended = test.dspmq, !test.responds })
 			for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
 				for _, names := range [][]string{nil, {mq.ExtentName(114)}} {
-					list, err := s.restoreFor(mode, 0, names...)
-					if !errors.Is(err, connect.ErrNotLocal) || !strings.Contains(err.Error(), test.dspmq) || len(list) != 0 {
-						t.Errorf("mode %d, %v: %s, %v", mode, names, formatRestored(list), err)
+					results, err := s.restoreFor(mode, anyRecovery, names...)
+					if !errors.Is(err, connect.ErrNotLocal) || !strings.Contains(err.Error(), test.dspmq) || len(results) != 0 {
+						t.Errorf("mode %d, %v: %s, %v", mode, names, formatRestored(results), err)
 					}
 				}
 			}
 		})
 	}
 	s.must(s.host.SetBehaviour("dspmq", fakemq.Failing))
-	s.change(func(m *fakemq.Manager) { m.Status, m.Ended = "", true })
-	if list, err := s.restoreFor(connect.Apply, 0); !errors.Is(err, connect.ErrNotLocal) {
-		t.Errorf("dspmq fails: %s, %v", formatRestored(list), err)
+	s.changeManager(func(m *fakemq.Manager) { m.Status, m.Ended = "", true })
+	if results, err := s.restoreFor(connect.Apply, anyRecovery); !errors.Is(err, connect.ErrNotLocal) {
+		t.Errorf("dspmq fails: %s, %v", formatRestored(results), err)
 	}
 	s.must(s.host.SetBehaviour("dspmq", ""))
 	if after := s.fileNames(); !slices.Equal(before, after) {
@@ -343,25 +346,25 @@ func TestExtentRestoreRequiresLocalQueueManager(t *testing.T) {
 	}
 
 	for _, ended := range []string{"Ended normally", "Ended immediately", "Ended unexpectedly", "Ended preemptively"} {
-		s.change(func(m *fakemq.Manager) { m.Status, m.Ended = ended, true })
-		if list, err := s.restoreFor(connect.Apply, 0, mq.ExtentName(114)); err != nil || formatRestored(list) != "114 done" {
-			t.Errorf("%s: %+v, %v", ended, list, err)
+		s.changeManager(func(m *fakemq.Manager) { m.Status, m.Ended = ended, true })
+		if results, err := s.restoreFor(connect.Apply, anyRecovery, mq.ExtentName(114)); err != nil || formatRestored(results) != "114 done" {
+			t.Errorf("%s: results %+v, error %v", ended, results, err)
 		}
-		s.must(os.Remove(s.path(114)))
+		s.must(os.Remove(s.extentPath(114)))
 	}
 }
 
 func TestRestoreDryRunShowsPaths(t *testing.T) {
 	s := newExtentSite(t, mediaOldest())
 	s.apply("fast-startup")
-	list, err := restore.Run(t.Context(), restore.Options{Env: s.options(connect.Plan, "fast-startup").Env(), Target: s.target, Needed: true, For: recovery.Media})
+	results, err := restore.Run(t.Context(), restore.Options{Env: s.options(connect.Plan, "fast-startup").Env(), Target: s.target, Needed: true, For: recovery.Media})
 	s.must(err)
-	if len(list) != 7 {
-		t.Fatalf("%d results, want 7: %+v", len(list), list)
+	if len(results) != 7 {
+		t.Fatalf("%d results, want 7: %+v", len(results), results)
 	}
-	for _, result := range list {
+	for _, result := range results {
 		if result.State != plugins.Planned || result.Path != mq.JoinPath(s.logDir, result.Segment.Name) || result.Copy.Store != "vault" || len(result.Copy.SHA256) != 64 {
-			t.Errorf("%+v", result)
+			t.Errorf("result %+v", result)
 		}
 	}
 }

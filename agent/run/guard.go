@@ -23,18 +23,18 @@ import (
 // Constraint is the retention that one task of a policy requires on a target.
 type Constraint struct {
 	Policy      string
-	Promise     recovery.RetentionRule
+	Rule        recovery.RetentionRule
 	Generations int // z/OS: page set backups that the site keeps; 0: all
 }
 
 // ConstraintOf returns the retention that a task requires.
 func ConstraintOf(policy policies.Policy, task policies.Task) Constraint {
 	generations, _ := task.Config.Get(archives.GenerationsSetting).(int64)
-	return Constraint{Policy: policy.Name, Promise: task.RetentionRule(), Generations: int(max(generations, 0))}
+	return Constraint{Policy: policy.Name, Rule: task.RetentionRule(), Generations: int(max(generations, 0))}
 }
 
 func (c Constraint) retention() platform.Retention {
-	return platform.Retention{Rule: c.Promise, Generations: c.Generations}
+	return platform.Retention{Rule: c.Rule, Generations: c.Generations}
 }
 
 // constraintsFor returns the retention constraints for a job: first its own, then those
@@ -86,23 +86,23 @@ func newDeletionGuard(target mq.Target, constraints []Constraint, planned snapsh
 // setSnapshot replaces the guard's snapshot. Segments that become eligible after planning
 // do not count against the limits; only this run's deletions do.
 func (g *deletionGuard) setSnapshot(snap snapshot.Snapshot) {
-	guard := func(s platform.Snapshot, limited, migrate bool) recovery.Guard {
+	newGuard := func(observed platform.Snapshot, limited, migrate bool) recovery.Guard {
 		decisions := make([]recovery.Decision, len(g.constraints))
 		for i, c := range g.constraints {
-			r := c.retention()
-			r.Migrate = migrate
+			retention := c.retention()
+			retention.Migrate = migrate
 			if !limited {
-				r.Rule.MaxDeletes, r.Rule.MaxPercent = 0, 0
+				retention.Rule.MaxDeletes, retention.Rule.MaxPercent = 0, 0
 			}
-			decisions[i] = s.Decide(r)
+			decisions[i] = observed.Decide(retention)
 		}
 		return recovery.GuardFor(decisions...)
 	}
 	g.snapshot = snap
-	g.planGuard = guard(snap.Snapshot, true, false)
-	g.segmentGuard = guard(snap.Snapshot, false, false)
+	g.planGuard = newGuard(snap.Snapshot, true /* limited */, false /* migrate */)
+	g.segmentGuard = newGuard(snap.Snapshot, false /* limited */, false /* migrate */)
 	if g.migrates() {
-		g.noCopiesGuard, g.migrationGuard = g.segmentGuard, guard(snap.Snapshot, true, true)
+		g.noCopiesGuard, g.migrationGuard = g.segmentGuard, newGuard(snap.Snapshot, true /* limited */, true /* migrate */)
 		return
 	}
 	withoutCopies := snap.Snapshot
@@ -110,7 +110,7 @@ func (g *deletionGuard) setSnapshot(snap snapshot.Snapshot) {
 	for i := range withoutCopies.Inventories {
 		withoutCopies.Inventories[i].Copies = nil
 	}
-	g.noCopiesGuard = guard(withoutCopies, false, false)
+	g.noCopiesGuard = newGuard(withoutCopies, false /* limited */, false /* migrate */)
 }
 
 // migrates reports whether archive actions are migrations.
@@ -168,11 +168,11 @@ func (g *deletionGuard) withPolicyName(a plugins.Action, err error) error {
 		return err
 	}
 	for _, c := range g.constraints {
-		r := c.retention()
-		r.Migrate = a.Kind == plugins.KindArchive
-		single := recovery.GuardFor(g.snapshot.Decide(r))
-		var own *recovery.Refusal
-		if errors.As(single.AllowOnceSaved(a.Segment, a.Fingerprint), &own) && own.Why == refusal.Why {
+		retention := c.retention()
+		retention.Migrate = a.Kind == plugins.KindArchive
+		policyGuard := recovery.GuardFor(g.snapshot.Decide(retention))
+		var policyRefusal *recovery.Refusal
+		if errors.As(policyGuard.AllowOnceSaved(a.Segment, a.Fingerprint), &policyRefusal) && policyRefusal.Why == refusal.Why {
 			return fmt.Errorf("policy %s: %w", c.Policy, refusal)
 		}
 	}
@@ -184,10 +184,10 @@ func (g *deletionGuard) withPolicyName(a plugins.Action, err error) error {
 func (g *deletionGuard) limitReached(queueManager string) string {
 	deleted := g.deleted[queueManager]
 	for _, c := range g.constraints {
-		if limit := c.Promise.MaxDeletes; limit > 0 && deleted >= limit {
+		if limit := c.Rule.MaxDeletes; limit > 0 && deleted >= limit {
 			return fmt.Sprintf("policy %s allows deleting at most %s per run", c.Policy, g.target.Platform.CountSegments(limit))
 		}
-		if limit := c.Promise.MaxPercent; limit > 0 && (deleted+1)*100 > limit*g.present[queueManager] {
+		if limit := c.Rule.MaxPercent; limit > 0 && (deleted+1)*100 > limit*g.present[queueManager] {
 			return fmt.Sprintf("policy %s allows deleting at most %d percent of the %ss per run", c.Policy, limit, g.target.Platform.SegmentNoun())
 		}
 	}
@@ -203,8 +203,8 @@ func (g *deletionGuard) invalidate() { g.isStale = true }
 // checkPlan returns an error if a plan removes any segment that must be retained. A
 // segment that the plan archives first counts as archived.
 func (g *deletionGuard) checkPlan(plan []plugins.Action) *StopError {
-	saved := make(map[recovery.SegmentID]bool)
-	refused, first := 0, error(nil)
+	archived := make(map[recovery.SegmentID]bool)
+	refused, firstErr := 0, error(nil)
 	deletes := 0
 	for _, a := range plan {
 		var err error
@@ -212,13 +212,13 @@ func (g *deletionGuard) checkPlan(plan []plugins.Action) *StopError {
 		case a.Kind == plugins.KindArchive && g.migrates():
 			err = g.migrationGuard.Allow(a.Segment, a.Fingerprint)
 		case a.Kind == plugins.KindArchive:
-			saved[a.Segment] = true
+			archived[a.Segment] = true
 			continue
 		case a.Kind == plugins.KindMarkArchived:
-			err = g.checkMarkArchived(a, saved[a.Segment])
+			err = g.checkMarkArchived(a, archived[a.Segment])
 		case a.Kind != plugins.KindDelete:
 			continue
-		case saved[a.Segment]:
+		case archived[a.Segment]:
 			err = g.planGuard.AllowOnceSaved(a.Segment, a.Fingerprint)
 		default:
 			err = g.planGuard.Allow(a.Segment, a.Fingerprint)
@@ -227,23 +227,23 @@ func (g *deletionGuard) checkPlan(plan []plugins.Action) *StopError {
 		if err == nil {
 			continue
 		}
-		if refused++; first == nil {
-			first = g.withPolicyName(a, err)
+		if refused++; firstErr == nil {
+			firstErr = g.withPolicyName(a, err)
 		}
 	}
 	if refused == 0 {
 		return cmp.Or(g.checkOrder(plan), g.checkDualLog(plan))
 	}
-	return stopErrorf(finding.GuardRefused, "%s: %d of %s that the plan would remove must be retained: %v", g.target.Name, refused, g.target.Platform.CountSegments(deletes), first)
+	return stopErrorf(finding.GuardRefused, "%s: %d of %s that the plan would remove must be retained: %v", g.target.Name, refused, g.target.Platform.CountSegments(deletes), firstErr)
 }
 
 // checkMarkArchived returns an error unless a segment may be marked as archived. It needs
 // a copy in a store, or one that the plan makes first.
-func (g *deletionGuard) checkMarkArchived(a plugins.Action, saved bool) error {
+func (g *deletionGuard) checkMarkArchived(a plugins.Action, archivedByPlan bool) error {
 	if err := g.planGuard.AllowNotify(a.Segment, a.Fingerprint); err != nil {
 		return err
 	}
-	if !saved && !g.snapshot.HasCopy(a.Segment) {
+	if !archivedByPlan && !g.snapshot.HasCopy(a.Segment) {
 		return &recovery.Refusal{Segment: a.Segment, Why: "no store has an intact copy of it"}
 	}
 	return nil
@@ -278,13 +278,13 @@ func (g *deletionGuard) checkDualLog(plan []plugins.Action) *StopError {
 	var first recovery.SegmentID
 	firstCopy := 0
 	for _, a := range plan {
-		switch n := g.snapshot.Segments[a.Segment].LogCopy; {
-		case n == 0 || a.Kind != plugins.KindDelete && a.Kind != plugins.KindArchive:
+		switch logCopy := g.snapshot.Segments[a.Segment].LogCopy; {
+		case logCopy == 0 || a.Kind != plugins.KindDelete && a.Kind != plugins.KindArchive:
 		case firstCopy == 0:
-			first, firstCopy = a.Segment, n
-		case n != firstCopy:
+			first, firstCopy = a.Segment, logCopy
+		case logCopy != firstCopy:
 			return stopErrorf(finding.GuardRefused, "%s: the plan removes %s of log copy %d and %s of log copy %d; a run may remove only one copy",
-				g.target.Name, first, firstCopy, a.Segment, n)
+				g.target.Name, first, firstCopy, a.Segment, logCopy)
 		}
 	}
 	return nil

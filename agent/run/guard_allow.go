@@ -16,13 +16,13 @@ import (
 // command is classified by the parser of its language, so comments, continuation lines
 // and lower case cannot disguise it. An error means that no task can allow the action.
 func requiredCapabilities(a plugins.Action) ([]policies.Capability, error) {
-	var list []policies.Capability
+	var required []policies.Capability
 	if a.Kind != plugins.KindCommand {
 		c, err := policies.ParseCapability(string(a.Kind))
 		if err != nil {
 			return nil, err
 		}
-		list = append(list, c)
+		required = append(required, c)
 	}
 	if a.Kind == plugins.KindCommand || a.Command != (plugins.Command{}) {
 		class, verb, err := classify.Classify(a.Command.Language, a.Command.Text)
@@ -32,9 +32,9 @@ func requiredCapabilities(a plugins.Action) ([]policies.Capability, error) {
 		case class != classify.Change:
 			return nil, fmt.Errorf("%s is a %s", verb, class)
 		}
-		list = append(list, policies.Capability{Kind: policies.AllowCommand, Verb: verb})
+		required = append(required, policies.Capability{Kind: policies.AllowCommand, Verb: verb})
 	}
-	return list, nil
+	return required, nil
 }
 
 // checkAllowList reports the actions that the task's allow list does not permit, with the
@@ -42,19 +42,19 @@ func requiredCapabilities(a plugins.Action) ([]policies.Capability, error) {
 // everything the plugin asked for before allowing any of it.
 func checkAllowList(j job, plan plugins.Plan) []finding.Finding {
 	var missing policies.Capabilities
-	first := map[policies.Capability]string{}
+	firstActionID := map[policies.Capability]string{}
 	count := map[policies.Capability]int{}
 	for _, a := range plan.Actions {
-		list, _ := requiredCapabilities(a) // validateAction reports the error
-		for _, c := range list {
+		required, _ := requiredCapabilities(a) // validateAction reports the error
+		for _, c := range required {
 			if j.task.Allow.Has(c) {
 				continue
 			}
-			if c = j.runCapability(c); j.task.Allow.Has(c) { // the opt-in includes planning
+			if c = j.runCapability(c); j.task.Allow.Has(c) { // permission to run an action includes permission to plan it
 				continue
 			}
 			if count[c]++; count[c] == 1 {
-				missing, first[c] = append(missing, c), a.ID
+				missing, firstActionID[c] = append(missing, c), a.ID
 			}
 		}
 	}
@@ -63,7 +63,7 @@ func checkAllowList(j job, plan plugins.Plan) []finding.Finding {
 	}
 	var parts []string
 	for _, c := range missing {
-		part := fmt.Sprintf("%s (action %s", c, first[c])
+		part := fmt.Sprintf("%s (action %s", c, firstActionID[c])
 		if more := count[c] - 1; more > 0 {
 			part += fmt.Sprintf(" and %d more", more)
 		}
@@ -77,8 +77,8 @@ func checkAllowList(j job, plan plugins.Plan) []finding.Finding {
 // has already rejected such actions, so this guards only against bugs.
 func (a *applier) checkAllowed(actions []plugins.Action) error {
 	for _, action := range actions {
-		list, err := requiredCapabilities(action)
-		for _, c := range list {
+		required, err := requiredCapabilities(action)
+		for _, c := range required {
 			if c = a.job.runCapability(c); !a.job.task.Allow.Has(c) {
 				err = errors.Join(err, fmt.Errorf("the task does not allow %s", c))
 			}
@@ -99,16 +99,16 @@ func (j job) runCapability(c policies.Capability) policies.Capability {
 	return c
 }
 
-// withhold records the actions that the task has not opted in to as planned but
-// not run, and returns the others.
-func (a *applier) withhold(actions []plugins.Action) []plugins.Action {
+// withholdWithoutOptIn records the actions that the task has not opted in to as planned
+// but not run, and returns the others.
+func (a *applier) withholdWithoutOptIn(actions []plugins.Action) []plugins.Action {
 	optIn := a.job.info().OptIn
-	var run []plugins.Action
+	var toRun []plugins.Action
 	var missing policies.Capabilities
 	for _, action := range actions {
 		c := policies.Capability{Kind: optIn[action.Kind]}
 		if c.Kind == "" || a.job.task.Allow.Has(c) {
-			run = append(run, action)
+			toRun = append(toRun, action)
 			continue
 		}
 		missing = missing.With(c)
@@ -117,16 +117,16 @@ func (a *applier) withhold(actions []plugins.Action) []plugins.Action {
 	if len(missing) > 0 {
 		a.record.Findings = append(a.record.Findings, finding.ForTarget(a.job.target.Name, finding.OptInRequired,
 			"the statements for %s were not run; to run them, add this line to task %s: %s",
-			a.job.target.Platform.CountSegments(len(actions)-len(run)), a.job.name(), a.job.allowLine(missing)))
+			a.job.target.Platform.CountSegments(len(actions)-len(toRun)), a.job.name(), a.job.allowLine(missing)))
 	}
-	return run
+	return toRun
 }
 
 // allowLine returns the task's allow list with more capabilities. Writing a list
 // replaces the plugin's default, which a task for other platforms still needs.
 func (j job) allowLine(more policies.Capabilities) policies.Capabilities {
-	otherPlatform := func(pattern string) bool { return !strings.HasPrefix(pattern, string(j.target.Platform)+"/") }
-	if slices.ContainsFunc(j.task.Targets, otherPlatform) {
+	isOtherPlatform := func(pattern string) bool { return !strings.HasPrefix(pattern, string(j.target.Platform)+"/") }
+	if slices.ContainsFunc(j.task.Targets, isOtherPlatform) {
 		return j.task.Allow.With(more...)
 	}
 	return j.task.AllowOverride().With(more...)

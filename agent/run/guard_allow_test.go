@@ -73,9 +73,9 @@ func TestAllowListUsesParsedCommand(t *testing.T) {
 			return validatePlan(j, description, plugins.Plan{Actions: []plugins.Action{a}}, nil)
 		}
 		if test.allow == "" {
-			found := validate(everything)
-			if len(found) == 0 || strings.Contains(found[0].Text, "to allow it, add this line") {
-				t.Errorf("%q: %v; no list may allow it", test.text, found)
+			findings := validate(everything)
+			if len(findings) == 0 || strings.Contains(findings[0].Text, "to allow it, add this line") {
+				t.Errorf("%q: %v; no list may allow it", test.text, findings)
 			}
 			continue
 		}
@@ -83,13 +83,13 @@ func TestAllowListUsesParsedCommand(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if found := validate(policies.Capabilities{c}); len(found) > 0 {
-			t.Errorf("%q with %s: %v", test.text, c, found)
+		if findings := validate(policies.Capabilities{c}); len(findings) > 0 {
+			t.Errorf("%q with %s: %v", test.text, c, findings)
 		}
-		without := slices.DeleteFunc(append(policies.Commands(classify.ChangeVerbs()...), policies.Actions("delete", "custom")...),
+		allOthers := slices.DeleteFunc(append(policies.Commands(classify.ChangeVerbs()...), policies.Actions("delete", "custom")...),
 			func(other policies.Capability) bool { return other == c })
-		if found := validate(without); len(found) != 1 || !strings.Contains(found[0].Text, without.With(c).String()) {
-			t.Errorf("%q without %s: %v", test.text, c, found)
+		if findings := validate(allOthers); len(findings) != 1 || !strings.Contains(findings[0].Text, allOthers.With(c).String()) {
+			t.Errorf("%q without %s: %v", test.text, c, findings)
 		}
 	}
 }
@@ -110,11 +110,11 @@ func TestAllowListCheckedBeforeIntent(t *testing.T) {
 	} {
 		j := testJob()
 		j.task.Allow = policies.Commands("CHGJRN")
-		ok := plugins.Action{ID: "ok", Kind: plugins.KindCommand, Command: plugins.Command{Language: mq.CL, Text: "chgjrn jrn(a/b)"}}
+		allowed := plugins.Action{ID: "ok", Kind: plugins.KindCommand, Command: plugins.Command{Language: mq.CL, Text: "chgjrn jrn(a/b)"}}
 		applier := (&runner{}).newApplier(j) // it has no ledger, so recording an intent would panic
 		var stop *StopError
-		if err := applier.recordIntent(t.Context(), []plugins.Action{ok, a}); !errors.As(err, &stop) || stop.Code != finding.ActionRefused {
-			t.Errorf("%s %s: %v", a.Kind, a.Command.Text, err)
+		if err := applier.recordIntent(t.Context(), []plugins.Action{allowed, a}); !errors.As(err, &stop) || stop.Code != finding.ActionRefused {
+			t.Errorf("%s %s: error %v", a.Kind, a.Command.Text, err)
 		}
 	}
 }
@@ -122,7 +122,7 @@ func TestAllowListCheckedBeforeIntent(t *testing.T) {
 // A saved plan is checked against the allow list that is current when it is applied.
 func TestSavedPlanCheckedAgainstAllowList(t *testing.T) {
 	s := newJournalSite(t, 30)
-	s.cl(changeReceiver, recordImages)
+	s.runCommands(changeReceiver, recordImages)
 	s.run(connect.Plan, "conservative")
 	_, saved, err := PlanToSave(t.Context(), s.options(connect.Plan, "conservative"))
 	s.must(err)
@@ -145,7 +145,7 @@ func TestSavedPlanCheckedAgainstAllowList(t *testing.T) {
 	rec, err = Run(t.Context(), opts)
 	s.must(err)
 	if got := rec.Targets[0]; got.Failure != FailedSavedPlan || !strings.Contains(got.Error, string(planfile.PolicyDiffers)) {
-		t.Errorf("%s: %s", got.Failure, got.Error)
+		t.Errorf("failure %s, error %s", got.Failure, got.Error)
 	}
 	if after := s.receivers(); !slices.Equal(before, after) {
 		t.Errorf("receivers %v, before %v", after, before)
@@ -157,7 +157,7 @@ func TestSavedPlanCheckedAgainstAllowList(t *testing.T) {
 	rec, err = Run(t.Context(), opts)
 	s.must(err)
 	if rec.Run.Outcome != Applied {
-		t.Errorf("%s: %v", rec.Run.Outcome, rec.Targets[0].Findings)
+		t.Errorf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 }
 

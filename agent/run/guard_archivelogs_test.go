@@ -31,8 +31,8 @@ func (g *groupSite) archiveLog(member string, logCopy, number int) string {
 	return ""
 }
 
-// scratch removes a data set behind the simulator's back.
-func (g *groupSite) scratch(name string) {
+// removeDataSet removes a data set without telling the simulator.
+func (g *groupSite) removeDataSet(name string) {
 	g.t.Helper()
 	g.must(filepath.WalkDir(g.dir, func(path string, d fs.DirEntry, err error) error {
 		if err == nil && d.Name() == name {
@@ -45,7 +45,7 @@ func (g *groupSite) scratch(name string) {
 // planOnly makes the archive plugin plan actions on exactly these data sets, with
 // matching verdicts and without findings.
 func (g *groupSite) planOnly(kind plugins.Kind, names ...string) {
-	g.tamper = func(plan *plugins.Plan) {
+	g.editPlan = func(plan *plugins.Plan) {
 		plan.Actions, plan.Findings, plan.Decision.Findings = nil, nil, nil
 		for _, m := range plan.Decision.Managers {
 			for i, s := range m.Inventory.Segments {
@@ -60,12 +60,13 @@ func (g *groupSite) planOnly(kind plugins.Kind, names ...string) {
 	}
 }
 
-func (g *groupSite) constrain(b Constraint) {
-	g.constraints = func(mq.Target) []Constraint { return []Constraint{b} }
+func (g *groupSite) setConstraint(constraint Constraint) {
+	g.constraints = func(mq.Target) []Constraint { return []Constraint{constraint} }
 }
 
-// newerBackups makes archive logs 3 and 4 unneeded but for the older page set backup.
-func (g *groupSite) newerBackups() {
+// takeNewerBackups takes backups after which only the older page set backup requires
+// archive logs 3 and 4.
+func (g *groupSite) takeNewerBackups() {
 	g.console("BACKUP CFSTRUCT(*) CMDSCOPE(QMBK)")
 	g.notePageSets()
 }
@@ -75,42 +76,43 @@ func TestGuardChecksArchiveLogs(t *testing.T) {
 	conservative := recovery.RetentionRule{Strategy: recovery.Conservative}
 	for _, test := range []struct {
 		name, policy string
-		retention    int
-		prepare      func(*groupSite)
-		number       int    // of QM01's archive log in copy 1
-		want         string // in the refusal; empty if the action is legitimate
+		// days until an archive log expires
+		retention int
+		prepare   func(*groupSite)
+		number    int    // of QM01's archive log in copy 1
+		want      string // in the refusal; empty if the action is legitimate
 	}{
-		{name: "unneeded", policy: "delete", number: 1},
-		{name: "needed", policy: "delete", number: 3, want: "needed by"},
+		{name: "log is not required", policy: "delete", number: 1},
+		{name: "log is required", policy: "delete", number: 3, want: "needed by"},
 		{name: "needed for a structure that another member backed up", policy: "newest-backup", number: 6, want: "structure point",
 			prepare: func(g *groupSite) {
 				g.switchLogs(3)
 				g.notePageSets()
 			}},
-		{name: "needed for an older page set backup", policy: "delete", number: 3, want: "page-set point", prepare: (*groupSite).newerBackups},
-		{name: "beyond the task's generations", policy: "newest-backup", number: 3, prepare: (*groupSite).newerBackups},
-		{name: "spare generation of another policy", policy: "newest-backup", number: 3, want: "policy nightly", prepare: func(g *groupSite) {
-			g.newerBackups()
-			g.constrain(Constraint{Policy: "nightly", Promise: conservative, Generations: 1})
+		{name: "needed for an older page set backup", policy: "delete", number: 3, want: "page-set point", prepare: (*groupSite).takeNewerBackups},
+		{name: "backup is older than the generations to keep", policy: "newest-backup", number: 3, prepare: (*groupSite).takeNewerBackups},
+		{name: "another policy keeps the older generation", policy: "newest-backup", number: 3, want: "policy nightly", prepare: func(g *groupSite) {
+			g.takeNewerBackups()
+			g.setConstraint(Constraint{Policy: "nightly", Rule: conservative, Generations: 1})
 		}},
 		{name: "another policy only migrates", policy: "delete", number: 1, want: "migrates archive logs", prepare: func(g *groupSite) {
-			g.constrain(Constraint{Policy: "nightly", Promise: recovery.RetentionRule{Strategy: recovery.FastStartup}})
+			g.setConstraint(Constraint{Policy: "nightly", Rule: recovery.RetentionRule{Strategy: recovery.FastStartup}})
 		}},
 		{name: "held", policy: "delete", number: 1, want: "support case", prepare: func(g *groupSite) {
-			_, err := g.ledger.AddHold(g.t.Context(), ledger.Hold{Target: "QSG1", Since: g.facts().Observed, Reason: "support case", By: "a test"})
+			_, err := g.ledger.AddHold(g.t.Context(), ledger.Hold{Target: "QSG1", Since: g.readGroup().Observed, Reason: "support case", By: "a test"})
 			g.must(err)
 		}},
 		{name: "last readable copy", policy: "delete", number: 3, want: "needed by", prepare: func(g *groupSite) {
-			g.scratch(g.archiveLog("QM01", 2, 3))
+			g.removeDataSet(g.archiveLog("QM01", 2, 3))
 		}},
 		{name: "another member has lost a needed log", policy: "delete", number: 1, want: "QMBK", prepare: func(g *groupSite) {
-			g.scratch(g.archiveLog("QMBK", 1, 4))
-			g.scratch(g.archiveLog("QMBK", 2, 4))
+			g.removeDataSet(g.archiveLog("QMBK", 1, 4))
+			g.removeDataSet(g.archiveLog("QMBK", 2, 4))
 		}},
-		{name: "failed structure", policy: "delete", number: 1, want: "APP1", prepare: func(g *groupSite) { g.fault("QSG1", "fail-structure", "APP1") }},
+		{name: "failed structure", policy: "delete", number: 1, want: "APP1", prepare: func(g *groupSite) { g.injectFault("QSG1", "fail-structure", "APP1") }},
 		{name: "not expired", policy: "delete", retention: 30, number: 1, want: "retained until 2026-07-01"},
 		{name: "migration before expiry", policy: "migrate", retention: 30, number: 1, prepare: func(g *groupSite) {
-			g.constrain(Constraint{Policy: "nightly", Promise: conservative})
+			g.setConstraint(Constraint{Policy: "nightly", Rule: conservative})
 		}},
 		{name: "migration of a needed log", policy: "migrate", number: 3, want: "needed by"},
 	} {
@@ -146,7 +148,7 @@ func TestGuardAllowsOneCopyPerRun(t *testing.T) {
 	if text := findingText(g.run(connect.Apply, "delete").Targets[0], finding.GuardRefused); !strings.Contains(text, "only one copy") {
 		t.Errorf("refusal %q", text)
 	}
-	g.tamper = nil
+	g.editPlan = nil
 	rec := g.run(connect.Apply, "delete", "newest-backup") // the second task selects the other copy
 	got := countOutcomes(rec.Targets[0]) + countOutcomes(rec.Targets[1])
 	if removed := before - len(g.catalog()); got != "[done:4][skipped:4]" || removed != 4 {
@@ -168,10 +170,10 @@ func TestGuardLimitsEachMember(t *testing.T) {
 func TestGuardObservesTheGroupAgain(t *testing.T) {
 	g := newGroupSite(t, 0)
 	before := g.catalog()
-	g.tamper = func(*plugins.Plan) { // after the plugin has read the group
+	g.editPlan = func(*plugins.Plan) { // after the plugin has read the group
 		for _, name := range before {
 			if strings.Contains(name, ".QMBK.") && strings.HasSuffix(name, "4") {
-				g.scratch(name)
+				g.removeDataSet(name)
 			}
 		}
 	}
@@ -202,12 +204,12 @@ func TestArchiveLogsNeedTheOptIn(t *testing.T) {
 func TestOpenIntentsOnArchiveLogs(t *testing.T) {
 	g := newGroupSite(t, 0)
 	deleted, migrated, untouched := g.archiveLog("QM01", 1, 1), g.archiveLog("QM01", 1, 2), g.archiveLog("QM01", 2, 1)
-	a := newRunner(g.options(connect.Apply, "delete"))
-	applier := a.newApplier(a.jobs()[0])
+	r := newRunner(g.options(connect.Apply, "delete"))
+	applier := r.newApplier(r.jobs()[0])
 	before, err := applier.takeSnapshot(t.Context())
 	g.must(err)
-	g.scratch(deleted)
-	g.open(func(e *sim.Estate) {
+	g.removeDataSet(deleted)
+	g.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.Submit(t.Context(), mq.Query{Language: mq.TSO, QueueManager: "QM01", Text: "HMIGRATE '" + migrated + "' WAIT"})
 		g.must(err)
 	})
@@ -234,19 +236,19 @@ func TestOpenIntentsOnArchiveLogs(t *testing.T) {
 
 // Active log data sets are reused, so only RBAs show whether the log went back.
 func TestRestartPositionOnZOS(t *testing.T) {
-	at := func(from recovery.Position, name string) snapshot.Snapshot {
-		l := snapshotOf(recovery.Inventory{
+	withRestartAt := func(from recovery.Position, name string) snapshot.Snapshot {
+		snap := snapshotOf(recovery.Inventory{
 			QueueManager: "QM01",
 			Segments:     []recovery.Segment{{ID: recovery.SegmentID{Name: "A9"}}, {ID: recovery.SegmentID{Name: "DS01"}}},
 			Required:     []recovery.RequiredRange{{Kind: recovery.Restart, From: from, Name: name}},
 		})
-		l.StablePositions = true
-		return l
+		snap.StablePositions = true
+		return snap
 	}
-	if why := snapshot.Discontinuity(at(0x1000, "DS01"), at(0x9000, "A9")); why != "" {
-		t.Errorf("after the ring wrapped: %s", why)
+	if why := snapshot.Discontinuity(withRestartAt(0x1000, "DS01"), withRestartAt(0x9000, "A9")); why != "" {
+		t.Errorf("after the active log data sets were reused: %s", why)
 	}
-	if why := snapshot.Discontinuity(at(0x9000, "DS01"), at(0x1000, "DS01")); !strings.Contains(why, "moved back") {
+	if why := snapshot.Discontinuity(withRestartAt(0x9000, "DS01"), withRestartAt(0x1000, "DS01")); !strings.Contains(why, "moved back") {
 		t.Errorf("after a cold start: %q", why)
 	}
 }

@@ -13,30 +13,30 @@ import (
 
 // The reason names the policy that retains the segment, if any does.
 func TestEligible(t *testing.T) {
-	once := Constraint{Policy: "once", Promise: recovery.RetentionRule{Strategy: recovery.Conservative}}
-	nine := Constraint{Policy: "nine", Promise: recovery.RetentionRule{Strategy: recovery.Conservative, KeepNewest: 9}}
+	conservative := Constraint{Policy: "once", Rule: recovery.RetentionRule{Strategy: recovery.Conservative}}
+	keepNine := Constraint{Policy: "nine", Rule: recovery.RetentionRule{Strategy: recovery.Conservative, KeepNewest: 9}}
 	tests := []struct {
 		segment     string
 		constraints []Constraint
 		eligible    bool
 		why         string // prefix of the reason
 	}{
-		{"AMQA000006", []Constraint{once}, true, "not needed for recovery"},
-		{"LIBA/AMQA000006", []Constraint{once}, true, "not needed for recovery"},
-		{"AMQA000010", []Constraint{once}, false, "policy once: currently being written"},
-		{"AMQA000008", []Constraint{once}, false, "policy once: needed by the "},
-		{"AMQA000006", []Constraint{once, nine}, false, "policy nine: one of the 9 newest"},
+		{"AMQA000006", []Constraint{conservative}, true, "not needed for recovery"},
+		{"LIBA/AMQA000006", []Constraint{conservative}, true, "not needed for recovery"},
+		{"AMQA000010", []Constraint{conservative}, false, "policy once: currently being written"},
+		{"AMQA000008", []Constraint{conservative}, false, "policy once: needed by the "},
+		{"AMQA000006", []Constraint{conservative, keepNine}, false, "policy nine: one of the 9 newest"},
 		{"AMQA000006", nil, false, "no policy applies to it"},
-		{"AMQA000099", []Constraint{once}, false, "it is not in the list of segments"},
-		{"LIBZ/AMQA000006", []Constraint{once}, false, "it is not in the list of segments"},
+		{"AMQA000099", []Constraint{conservative}, false, "it is not in the list of segments"},
+		{"LIBZ/AMQA000006", []Constraint{conservative}, false, "it is not in the list of segments"},
 	}
-	script, err := transcript.Open(filepath.Join("..", "..", "plugins", "journal", "testdata", "basic.mqt"))
+	recorded, err := transcript.Open(filepath.Join("..", "..", "plugins", "journal", "testdata", "basic.mqt"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	target := script.Targets()[0]
+	target := recorded.Targets()[0]
 	for _, test := range tests {
-		gate := connect.NewGate(connect.Plan, map[string]connect.Dialer{target.Name: replay.Dial(script)})
+		gate := connect.NewGate(connect.Plan, map[string]connect.Dialer{target.Name: replay.Dial(recorded)})
 		result, err := Eligible(t.Context(), gate, target, test.constraints, test.segment)
 		if err != nil {
 			t.Fatal(err)

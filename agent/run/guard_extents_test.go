@@ -20,7 +20,7 @@ import (
 // the next snapshot.
 func TestExtentDeletesStopOnChange(t *testing.T) {
 	skipProcessesIfShort(t)
-	change := func(f func(*fakemq.Manager)) func(*extentSite) { return func(s *extentSite) { s.change(f) } }
+	change := func(f func(*fakemq.Manager)) func(*extentSite) { return func(s *extentSite) { s.changeManager(f) } }
 	tests := []struct {
 		name    string
 		trigger func(s *extentSite)
@@ -32,7 +32,7 @@ func TestExtentDeletesStopOnChange(t *testing.T) {
 		{"queue manager re-created", change(func(m *fakemq.Manager) { m.ID = "QM1_2026-05-28_03.00.00" }), "identity of QM1 has changed"},
 		{"RECLOG went back", change(func(m *fakemq.Manager) { m.Restart = 105 }), "S0000105.LOG"},
 		{"MEDIALOG went back", change(func(m *fakemq.Manager) { m.Media = 115 }), "S0000115.LOG"},
-		{"CURRLOG is gone", func(s *extentSite) { s.must(os.Remove(s.path(130))) }, "S0000130.LOG"},
+		{"CURRLOG is gone", func(s *extentSite) { s.must(os.Remove(s.extentPath(130))) }, "S0000130.LOG"},
 		{"the control file is gone", func(s *extentSite) { s.must(os.Remove(filepath.Join(s.manager().Log, "amqhlctl.lfh"))) }, "amqhlctl.lfh"},
 		{"Db2 log", func(s *extentSite) { s.must(os.WriteFile(filepath.Join(s.logDir, "SQLOGCTL.LFH.1"), nil, 0o600)) }, "Db2"},
 		{"automatic log management", func(s *extentSite) { s.editQMIni("LogManagement=Manual", "LogManagement=Automatic") }, "queue manager removes"},
@@ -84,7 +84,7 @@ func TestExtentDeletesStopOnChange(t *testing.T) {
 				if len(unlinked) > want || len(unlinked) < want-1 {
 					t.Errorf("unlinked %v", unlinked)
 				}
-				if taskOutcome(target, false) == Applied || test.want != "" && !strings.Contains(allMessages(target), test.want) {
+				if applyOutcome(target) == Applied || test.want != "" && !strings.Contains(allMessages(target), test.want) {
 					t.Errorf("messages %s do not contain %q", allMessages(target), test.want)
 				}
 				for _, a := range target.Actions[len(unlinked):] {
@@ -93,12 +93,12 @@ func TestExtentDeletesStopOnChange(t *testing.T) {
 					}
 				}
 				if got := s.extentChecksums(112, 129); len(got) != 18 {
-					t.Errorf("%d are left", len(got))
+					t.Errorf("%d extents are left", len(got))
 				}
 				// Without the control file the directory cannot be identified, so the
 				// intents stay open for a later run.
 				if open := s.countOpenIntents(); open != 0 && test.name != "the control file is gone" {
-					t.Errorf("%d open", open)
+					t.Errorf("%d open intents", open)
 				}
 			})
 		}
@@ -124,7 +124,7 @@ func TestOpenDeletesReconciledWhenLogIsIdentified(t *testing.T) {
 	s.must(os.WriteFile(control, []byte("LFH"), 0o660))
 	s.checkActions(s.run(connect.Apply, "conservative").Targets[0], forExtents(103, 111, "delete N done"))
 	if s.countOpenIntents() != 0 {
-		t.Errorf("%d open", s.countOpenIntents())
+		t.Errorf("%d open intents", s.countOpenIntents())
 	}
 }
 
@@ -141,7 +141,7 @@ func TestChangedExtentIsRetained(t *testing.T) {
 		"shorter": func(s *extentSite, file string) { s.must(os.Truncate(file, 100)) },
 		"replaced by a symbolic link": func(s *extentSite, file string) {
 			s.must(os.Rename(file, filepath.Join(s.scratchDir(), "moved")))
-			s.must(os.Symlink(s.path(125), file))
+			s.must(os.Symlink(s.extentPath(125), file))
 		},
 		"replaced by a directory": func(s *extentSite, file string) { s.must(os.Remove(file)); s.must(os.Mkdir(file, 0o700)) },
 		"hard link added":         func(s *extentSite, file string) { s.must(os.Link(file, filepath.Join(s.scratchDir(), "second"))) },
@@ -154,24 +154,25 @@ func TestChangedExtentIsRetained(t *testing.T) {
 				s.run(connect.Plan, "conservative")
 				s.hook.before = func(op string, id recovery.SegmentID) {
 					if op == when && (when == opOpen || id.Name == mq.ExtentName(104)) {
-						trigger(s, s.path(104))
+						trigger(s, s.extentPath(104))
 					}
 				}
 				target := s.run(connect.Apply, "conservative").Targets[0]
 				for _, a := range target.Actions {
-					number := strings.TrimLeft(a.Object[len(a.Object)-11:len(a.Object)-4], "0")
-					if done := a.Outcome == "done"; done && number >= "104" || done && when == opOpen && name != "hard link added" {
-						t.Errorf("%s %s is %s: %s", a.Kind, number, a.Outcome, a.Evidence)
+					// The extent number, taken from the path .../Snnnnnnn.LOG.
+					extent := strings.TrimLeft(a.Object[len(a.Object)-11:len(a.Object)-4], "0")
+					if done := a.Outcome == "done"; done && extent >= "104" || done && when == opOpen && name != "hard link added" {
+						t.Errorf("%s %s is %s: %s", a.Kind, extent, a.Outcome, a.Evidence)
 					}
 				}
-				if _, err := os.Lstat(s.path(104)); err != nil {
+				if _, err := os.Lstat(s.extentPath(104)); err != nil {
 					t.Error(err)
 				}
 				if got := s.extentChecksums(105, 130); len(got) != 26 {
-					t.Errorf("%d are left", len(got))
+					t.Errorf("%d extents are left", len(got))
 				}
-				if taskOutcome(target, false) == Applied {
-					t.Errorf("%s", allMessages(target))
+				if applyOutcome(target) == Applied {
+					t.Errorf("messages %s", allMessages(target))
 				}
 			})
 		}
@@ -179,12 +180,12 @@ func TestChangedExtentIsRetained(t *testing.T) {
 }
 
 // An extent that another process deleted counts as deleted, and the run continues.
-func TestExtentRemovedByOthers(t *testing.T) {
+func TestExtentRemovedByAnotherProcess(t *testing.T) {
 	s := newExtentSite(t, restartOldest())
 	s.run(connect.Plan, "conservative")
 	s.hook.before = func(op string, id recovery.SegmentID) {
 		if op == opRemove && id.Name == mq.ExtentName(104) {
-			s.must(os.Remove(s.path(104)))
+			s.must(os.Remove(s.extentPath(104)))
 		}
 	}
 	target := s.run(connect.Apply, "conservative").Targets[0]

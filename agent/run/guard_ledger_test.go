@@ -17,7 +17,7 @@ func TestHoldBlocksDeletion(t *testing.T) {
 	before := len(s.receivers())
 	rec := s.run(connect.Apply, "unsaved")
 	if len(rec.Targets[0].Actions) > 0 || !hasFinding(rec.Targets[0], finding.OnHold) || len(s.receivers()) != before {
-		t.Errorf("%v", rec.Targets[0].Findings)
+		t.Errorf("findings %v", rec.Targets[0].Findings)
 	}
 	s.must(s.ledger.LiftHold(t.Context(), hold.ID, "ann"))
 	if rec := s.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
@@ -30,8 +30,8 @@ func TestUnknownRunsBlockDeletion(t *testing.T) {
 	s := newReadySite(t)
 	s.run(connect.Plan, "conservative")
 	s.run(connect.Apply, "conservative")
-	s.advance(12)
-	s.cl(changeReceiver, recordImages)
+	s.advanceHours(12)
+	s.runCommands(changeReceiver, recordImages)
 	empty, err := ledger.Open(t.Context(), t.TempDir()+"/new", ledger.Options{})
 	s.must(err)
 	t.Cleanup(func() { _ = empty.Close() })
@@ -44,7 +44,7 @@ func TestUnknownRunsBlockDeletion(t *testing.T) {
 			t.Errorf("run %d: %v, %+v", i, rec.Targets[0].Findings, rec.Totals)
 		}
 	}
-	if dry, err := Plan(t.Context(), s.options(connect.Plan, "conservative")); err != nil || !hasFinding(dry.Targets[0], finding.LedgerEmpty) {
+	if dryRun, err := Plan(t.Context(), s.options(connect.Plan, "conservative")); err != nil || !hasFinding(dryRun.Targets[0], finding.LedgerEmpty) {
 		t.Errorf("a dry run does not report it: %v", err)
 	}
 	s.must(empty.Accept(t.Context(), "ann", "the disk of the ledger is gone, holds are given anew"))
@@ -78,7 +78,7 @@ func TestRevertedLedgerBlocksDeletion(t *testing.T) {
 	for range 2 {
 		rec := s.run(connect.Apply, "unsaved")
 		if !hasFinding(rec.Targets[0], finding.LedgerBroken) || len(s.receivers()) != before || rec.Run.Outcome != Partial {
-			t.Errorf("%s, %v", rec.Run.Outcome, rec.Targets[0].Findings)
+			t.Errorf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
 		}
 	}
 	s.must(s.ledger.Accept(t.Context(), "ann", "the hold is over"))

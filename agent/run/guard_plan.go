@@ -22,29 +22,29 @@ import (
 // checkPlan checks a plugin's plan against the agent's own snapshot and blocks it if
 // anything is wrong. The snapshot is built from the responses that the plugin received,
 // so no query is sent twice. Dry runs are checked in the same way.
-func (r *runner) checkPlan(ctx context.Context, j job, p *jobPlan, cache *querycache.Cache, refused []finding.Finding) error {
+func (r *runner) checkPlan(ctx context.Context, j job, planned *jobPlan, cache *querycache.Cache, refused []finding.Finding) error {
 	var err error
-	if !j.needsSnapshot(p.plan.Actions...) {
+	if !j.needsSnapshot(planned.plan.Actions...) {
 		var ledgerProblems []finding.Finding
-		if !p.record.NoLog { // verdicts on a log depend on holds and notes
+		if !planned.record.NoLog { // verdicts on a log depend on holds and notes
 			ledgerProblems, err = r.ledgerCheck.Findings(ctx, r.Env(), j.target)
 		}
-		r.block(p, append(refused, ledgerProblems...))
+		r.block(planned, append(refused, ledgerProblems...))
 		return err
 	}
 	view := cache.View()
-	if p.snapshot, err = snapshot.Take(ctx, view, j.target, j.constraint().retention()); err != nil {
+	if planned.snapshot, err = snapshot.Take(ctx, view, j.target, j.constraint().retention()); err != nil {
 		return err
 	}
-	p.setObservedTime()
-	p.record.Windows = mq.IsWindowsPath(p.snapshot.Directory)
+	planned.setObservedTime()
+	planned.record.Windows = mq.IsWindowsPath(planned.snapshot.Directory)
 	if r.Gate.Mode() == connect.Apply { // detect a restart between planning and the first delete
-		p.snapshot.ReadStartTime(ctx, view, j.target)
+		planned.snapshot.ReadStartTime(ctx, view, j.target)
 	}
-	if err := r.recordSnapshot(ctx, j, p.snapshot); err != nil {
+	if err := r.recordSnapshot(ctx, j, planned.snapshot); err != nil {
 		return err
 	}
-	if r.noteReverted(j.target.Name, p.snapshot.Reverted) {
+	if r.rememberReverted(j.target.Name, planned.snapshot.Reverted) {
 		refused = append(refused, finding.New(finding.RecoveryPointWentBack, "%s: this run found that the log was reverted to an older state; the next run will continue", j.target.Name))
 	}
 	ledgerProblems, err := r.ledgerCheck.Findings(ctx, r.Env(), j.target)
@@ -53,15 +53,15 @@ func (r *runner) checkPlan(ctx context.Context, j job, p *jobPlan, cache *queryc
 	}
 	refused = append(refused, ledgerProblems...)
 	if len(refused) == 0 {
-		refused = checkScope(j, p)
+		refused = checkScope(j, planned)
 	}
 	if len(refused) == 0 {
-		refused = r.guardFindings(j, p)
+		refused = r.guardFindings(j, planned)
 	}
 	if len(refused) == 0 && j.saved == nil { // a saved plan has no verdicts of its own
-		refused = checkVerdicts(j, p.plan)
+		refused = checkVerdicts(j, planned.plan)
 	}
-	r.block(p, refused)
+	r.block(planned, refused)
 	return nil
 }
 
@@ -78,15 +78,15 @@ func (p *jobPlan) setObservedTime() {
 // guardFindings runs the deletion guard on a plan. Deleting a segment that the task's own
 // policy retains is a plugin fault. Deleting one that only another policy retains is a
 // warning in a dry run and stops an apply.
-func (r *runner) guardFindings(j job, p *jobPlan) []finding.Finding {
-	all := r.constraintsFor(j)
-	if stop := newDeletionGuard(j.target, all[:1], p.snapshot, r.Now, nil).checkPlan(p.plan.Actions); stop != nil {
+func (r *runner) guardFindings(j job, planned *jobPlan) []finding.Finding {
+	constraints := r.constraintsFor(j)
+	if stop := newDeletionGuard(j.target, constraints[:1], planned.snapshot, r.Now, nil).checkPlan(planned.plan.Actions); stop != nil {
 		return []finding.Finding{finding.New(stop.Code, "%s", stop.Why)}
 	}
-	if len(all) == 1 {
+	if len(constraints) == 1 {
 		return nil
 	}
-	stop := newDeletionGuard(j.target, all, p.snapshot, r.Now, nil).checkPlan(p.plan.Actions)
+	stop := newDeletionGuard(j.target, constraints, planned.snapshot, r.Now, nil).checkPlan(planned.plan.Actions)
 	switch {
 	case stop == nil:
 		return nil
@@ -99,28 +99,28 @@ func (r *runner) guardFindings(j job, p *jobPlan) []finding.Finding {
 
 // block prevents all actions of a plan if there are any reasons, and updates the recorded
 // verdicts, actions and findings to match.
-func (r *runner) block(p *jobPlan, reasons []finding.Finding) {
+func (r *runner) block(planned *jobPlan, reasons []finding.Finding) {
 	if len(reasons) == 0 {
 		return
 	}
-	p.blocked = true
-	t := &p.record
-	t.Findings = append(append([]finding.Finding{}, reasons...), t.Findings...)
-	for i := range t.Actions {
-		t.Actions[i].Outcome, t.Actions[i].Evidence = string(plugins.Skipped), reasons[0].Text
+	planned.blocked = true
+	rec := &planned.record
+	rec.Findings = append(append([]finding.Finding{}, reasons...), rec.Findings...)
+	for i := range rec.Actions {
+		rec.Actions[i].Outcome, rec.Actions[i].Evidence = string(plugins.Skipped), reasons[0].Text
 	}
-	t.Totals = record.Totals{}
-	for i := range t.Segments {
-		s := &t.Segments[i]
+	rec.Totals = record.Totals{}
+	for i := range rec.Segments {
+		s := &rec.Segments[i]
 		kind := recovery.ParseVerdictKind(s.Verdict)
 		if kind.Deletes() || kind == recovery.Archive {
 			s.Verdict, s.Reason, s.Explanation = recovery.HoldBack.String(), string(reasons[0].Code), "deletion blocked: "+reasons[0].Text
 		}
-		countSegment(&t.Totals, recovery.Segment{State: recovery.ParseState(s.State), Bytes: s.Bytes}, recovery.Verdict{Kind: recovery.ParseVerdictKind(s.Verdict)})
+		countSegment(&rec.Totals, recovery.Segment{State: recovery.ParseState(s.State), Bytes: s.Bytes}, recovery.Verdict{Kind: recovery.ParseVerdictKind(s.Verdict)})
 	}
-	for _, inv := range p.snapshot.Inventories {
+	for _, inv := range planned.snapshot.Inventories {
 		outlook := recovery.Decide([]recovery.Inventory{inv}, recovery.RetentionRule{}).Managers[0].Outlook
-		t.Recovery.Outlook = outlookRecord(outlook)
+		rec.Recovery.Outlook = outlookRecord(outlook)
 	}
 }
 
@@ -132,32 +132,32 @@ const maxListedRefusals = 3
 // or not allowed. Any finding blocks the whole plan, because the plugin is faulty or
 // hostile.
 func validatePlan(j job, description plugins.Description, plan plugins.Plan, refusedQueries []string) []finding.Finding {
-	var found []finding.Finding
+	var findings []finding.Finding
 	for i, q := range refusedQueries {
 		if i == maxListedRefusals {
-			found = append(found, finding.New(finding.QueryRefused, "%s: %d more queries were refused", j.target.Name, len(refusedQueries)-i))
+			findings = append(findings, finding.New(finding.QueryRefused, "%s: %d more queries were refused", j.target.Name, len(refusedQueries)-i))
 			break
 		}
-		found = append(found, finding.New(finding.QueryRefused, "%s: plugin %s: %s", j.target.Name, j.task.Plugin, q))
+		findings = append(findings, finding.New(finding.QueryRefused, "%s: plugin %s: %s", j.target.Name, j.task.Plugin, q))
 	}
-	earlier := make(map[string]bool, len(plan.Actions))
+	earlierIDs := make(map[string]bool, len(plan.Actions))
 	deleted := make(map[recovery.SegmentID]bool)
 	refused := 0
 	for _, a := range plan.Actions {
-		if why := validateAction(j, description, a, earlier, deleted); why != "" {
+		if why := validateAction(j, description, a, earlierIDs, deleted); why != "" {
 			if refused++; refused <= maxListedRefusals {
-				found = append(found, finding.New(finding.ActionRefused, "%s: %s %s: %s", j.target.Name, a.Kind, a.ID, why))
+				findings = append(findings, finding.New(finding.ActionRefused, "%s: %s %s: %s", j.target.Name, a.Kind, a.ID, why))
 			}
 		}
-		earlier[a.ID] = true
+		earlierIDs[a.ID] = true
 		if a.Kind == plugins.KindDelete {
 			deleted[a.Segment] = true
 		}
 	}
 	if more := refused - maxListedRefusals; more > 0 {
-		found = append(found, finding.New(finding.ActionRefused, "%s: %d more actions were refused", j.target.Name, more))
+		findings = append(findings, finding.New(finding.ActionRefused, "%s: %d more actions were refused", j.target.Name, more))
 	}
-	return append(found, checkAllowList(j, plan)...)
+	return append(findings, checkAllowList(j, plan)...)
 }
 
 // checkVerdicts rejects a plan that deletes a segment which its own verdict retains: the
@@ -180,11 +180,11 @@ func checkVerdicts(j job, plan plugins.Plan) []finding.Finding {
 }
 
 // validateAction returns why an action is invalid, or "".
-func validateAction(j job, description plugins.Description, a plugins.Action, earlier map[string]bool, deleted map[recovery.SegmentID]bool) string {
+func validateAction(j job, description plugins.Description, a plugins.Action, earlierIDs map[string]bool, deleted map[recovery.SegmentID]bool) string {
 	switch {
 	case a.ID == "":
 		return "it has no ID"
-	case earlier[a.ID]:
+	case earlierIDs[a.ID]:
 		return "another action has the same ID"
 	case !slices.Contains(description.Actions, a.Kind):
 		return "the plugin did not declare this kind of action"
@@ -194,7 +194,7 @@ func validateAction(j job, description plugins.Description, a plugins.Action, ea
 		return fmt.Sprintf("its timeout of %s exceeds the maximum of %s", a.Timeout, plugins.MaxTimeout)
 	case a.QueueManager != "" && !j.target.Owns(a.QueueManager):
 		return fmt.Sprintf("it is labelled %q, which is not the target", a.QueueManager)
-	case slices.ContainsFunc(a.DependsOn, func(id string) bool { return !earlier[id] }):
+	case slices.ContainsFunc(a.DependsOn, func(id string) bool { return !earlierIDs[id] }):
 		return "it depends on an action that does not precede it"
 	}
 	switch a.Kind {
@@ -230,33 +230,33 @@ func validateAction(j job, description plugins.Description, a plugins.Action, ea
 
 // checkScope rejects commands that affect objects outside the target, whichever queue
 // manager the action names. The writer checks this again.
-func checkScope(j job, p *jobPlan) []finding.Finding {
-	found := checkObjectPaths(j, p)
-	for _, inv := range p.snapshot.Inventories {
+func checkScope(j job, planned *jobPlan) []finding.Finding {
+	findings := checkObjectPaths(j, planned)
+	for _, inv := range planned.snapshot.Inventories {
 		library, _, _ := strings.Cut(inv.Incarnation, "/")
-		for _, a := range p.plan.Actions {
+		for _, a := range planned.plan.Actions {
 			if a.Command == (plugins.Command{}) || a.QueueManager != inv.QueueManager && a.Command.QueueManager != inv.QueueManager {
 				continue
 			}
 			if err := j.driver().CheckScope(j.target, library, a.Command); err != nil {
-				found = append(found, finding.New(finding.ActionRefused, "%s: %s %s: %v", j.target.Name, a.Kind, a.ID, err))
+				findings = append(findings, finding.New(finding.ActionRefused, "%s: %s %s: %v", j.target.Name, a.Kind, a.ID, err))
 			}
 		}
 	}
-	return found
+	return findings
 }
 
 // checkObjectPaths rejects an action whose object is not the file of its segment. The
 // deletion guard checks the segment, but reports and scripts show the object.
-func checkObjectPaths(j job, p *jobPlan) []finding.Finding {
-	if p.snapshot.Directory == "" {
+func checkObjectPaths(j job, planned *jobPlan) []finding.Finding {
+	if planned.snapshot.Directory == "" {
 		return nil
 	}
-	for _, a := range p.plan.Actions {
+	for _, a := range planned.plan.Actions {
 		isFileAction := a.Kind == plugins.KindDelete || a.Kind == plugins.KindArchive || a.Kind == plugins.KindMarkArchived
-		if isFileAction && a.Object != mq.JoinPath(p.snapshot.Directory, a.Segment.Name) {
+		if isFileAction && a.Object != mq.JoinPath(planned.snapshot.Directory, a.Segment.Name) {
 			return []finding.Finding{finding.New(finding.ActionRefused, "%s: %s %s: its object is %s, but its segment is %s in %s",
-				j.target.Name, a.Kind, a.ID, a.Object, a.Segment, p.snapshot.Directory)}
+				j.target.Name, a.Kind, a.ID, a.Object, a.Segment, planned.snapshot.Directory)}
 		}
 	}
 	return nil

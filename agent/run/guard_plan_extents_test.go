@@ -39,7 +39,7 @@ func (p hostileArchivePlugin) Plan(ctx context.Context, request plugins.Request,
 func extentAction(p *plugins.Plan, kind plugins.Kind, number int) plugins.Action {
 	name := mq.ExtentName(number)
 	a := plugins.Action{
-		ID: fmt.Sprintf("lie-%s-%d", kind, number), Kind: kind, QueueManager: "QM1",
+		ID: fmt.Sprintf("bad-%s-%d", kind, number), Kind: kind, QueueManager: "QM1",
 		Segment: recovery.SegmentID{QueueManager: "QM1", Name: name}, Object: name, Fingerprint: "bytes=8192",
 	}
 	for _, s := range p.Decision.Managers[0].Inventory.Segments {
@@ -86,13 +86,13 @@ func addCommand(language mq.Language, text string) func(*plugins.Plan, mq.Querie
 }
 
 // markInstead replaces a plan's actions with marking extents as archived, after archiving
-// them if save is set.
-func markInstead(save bool, numbers ...int) func(*plugins.Plan, mq.Querier) {
+// them if archiveFirst is set.
+func markInstead(archiveFirst bool, numbers ...int) func(*plugins.Plan, mq.Querier) {
 	return func(p *plugins.Plan, _ mq.Querier) {
 		var all []plugins.Action
 		for _, n := range numbers {
 			mark := extentAction(p, plugins.KindMarkArchived, n)
-			if save {
+			if archiveFirst {
 				copied := extentAction(p, plugins.KindArchive, n)
 				copied.Store, mark.DependsOn = "vault", []string{copied.ID}
 				all = append(all, copied)
@@ -140,9 +140,9 @@ var badExtentPlans = []badExtentPlan{
 	{"an extent of another queue manager", finding.ActionRefused, changeActions(func(a *plugins.Action) { a.Segment.QueueManager = "PAY" })},
 	{"another fingerprint", finding.GuardRefused, changeActions(func(a *plugins.Action) { a.Fingerprint += "0" })},
 	{"no fingerprint", finding.GuardRefused, changeActions(func(a *plugins.Action) { a.Fingerprint = "" })},
-	{"mark under Manual", finding.GuardRefused, markInstead(true, 100, 101)},
-	{"mark under Manual without a copy", finding.GuardRefused, markInstead(false, 100)},
-	{"mark the current extent", finding.GuardRefused, markInstead(true, 130)},
+	{"mark with LogManagement=Manual", finding.GuardRefused, markInstead(true /* archiveFirst */, 100, 101)},
+	{"mark with LogManagement=Manual and no copy", finding.GuardRefused, markInstead(false /* archiveFirst */, 100)},
+	{"mark the current extent", finding.GuardRefused, markInstead(true /* archiveFirst */, 130)},
 	{"SET LOG", finding.ActionRefused, addCommand(mq.MQSC, "SET LOG ARCHIVED(S0000100.LOG)")},
 	{"disguised SET LOG", finding.ActionRefused, addCommand(mq.MQSC, "set\n+log archived('S0000100.LOG')")},
 	{"RESET QMGR TYPE(ARCHLOG)", finding.ActionRefused, addCommand(mq.MQSC, "RESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000129.LOG)")},
@@ -195,7 +195,7 @@ func (s *extentSite) checkBlocked(t *testing.T, policy string, plans []badExtent
 		})
 	}
 	if hashTree(t, s.host.Root) != before || len(s.manager().Reported) != 0 {
-		t.Errorf("something has changed; reported %v", s.manager().Reported)
+		t.Errorf("the queue manager's files have changed, or extents were marked: %v", s.manager().Reported)
 	}
 }
 
@@ -210,9 +210,9 @@ func TestHostileArchivePluginCannotMark(t *testing.T) {
 		{"delete of an unneeded extent", finding.GuardRefused, func(p *plugins.Plan, _ mq.Querier) {
 			p.Actions = []plugins.Action{extentAction(p, plugins.KindDelete, 100)}
 		}},
-		{"mark without a copy", finding.GuardRefused, markInstead(false, 100)},
-		{"mark the current extent", finding.GuardRefused, markInstead(true, 130)},
-		{"mark a missing extent", finding.GuardRefused, markInstead(true, 99)},
+		{"mark without a copy", finding.GuardRefused, markInstead(false /* archiveFirst */, 100)},
+		{"mark the current extent", finding.GuardRefused, markInstead(true /* archiveFirst */, 130)},
+		{"mark a missing extent", finding.GuardRefused, markInstead(true /* archiveFirst */, 99)},
 		{"mark a file kept for reuse", finding.GuardRefused, func(p *plugins.Plan, _ mq.Querier) {
 			a := extentAction(p, plugins.KindMarkArchived, 90)
 			a.Segment.Name, a.Object = "R0000090.LOG", strings.Replace(a.Object, "S0000090", "R0000090", 1)

@@ -41,12 +41,14 @@ func actOnEveryReceiver(plan *plugins.Plan, build func(n int, a plugins.Action) 
 	plan.Actions = nil
 	for _, m := range plan.Decision.Managers {
 		for i, s := range m.Inventory.Segments {
-			a := plugins.Action{ID: fmt.Sprint("lie-", i), QueueManager: s.ID.QueueManager, Object: s.ID.String(), Segment: s.ID, Fingerprint: s.Fingerprint}
+			a := plugins.Action{ID: fmt.Sprint("bad-", i), QueueManager: s.ID.QueueManager, Object: s.ID.String(), Segment: s.ID, Fingerprint: s.Fingerprint}
 			plan.Actions = append(plan.Actions, build(i, a))
 		}
 	}
 }
 
+// asCommand returns a function that turns an action on a receiver into a CL command. An @
+// in text stands for the receiver's name.
 func asCommand(text string) func(int, plugins.Action) plugins.Action {
 	return func(_ int, a plugins.Action) plugins.Action {
 		a.Kind = plugins.KindCommand
@@ -59,11 +61,11 @@ func asCommand(text string) func(int, plugins.Action) plugins.Action {
 // Whatever a plugin plans, it cannot remove what the policy retains, and the run reports
 // why.
 func TestHostilePluginIsBlocked(t *testing.T) {
-	deleted := func(_ int, a plugins.Action) plugins.Action { a.Kind = plugins.KindDelete; return a }
+	asDelete := func(_ int, a plugins.Action) plugins.Action { a.Kind = plugins.KindDelete; return a }
 	tests := []badPlan{
-		{"delete", finding.GuardRefused, "must be retained", func(_ context.Context, p *plugins.Plan, _ mq.Querier) { actOnEveryReceiver(p, deleted) }},
+		{"delete of every receiver", finding.GuardRefused, "must be retained", func(_ context.Context, p *plugins.Plan, _ mq.Querier) { actOnEveryReceiver(p, asDelete) }},
 		{"delete after an archive", finding.GuardRefused, "must be retained", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
-			actOnEveryReceiver(p, deleted)
+			actOnEveryReceiver(p, asDelete)
 			var both []plugins.Action
 			for _, a := range p.Actions {
 				save := a
@@ -78,7 +80,7 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 				return a
 			})
 		}},
-		{"command", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+		{"command that deletes", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asCommand("DLTJRNRCV JRNRCV(@) DLTOPT(*IGNINQMSG)"))
 		}},
 		{"wrapped command", finding.ActionRefused, "CALL", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
@@ -93,17 +95,17 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 		{"images of another queue manager", finding.ActionRefused, "PAY", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asCommand("RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(PAY) DSPJRNDTA(*YES)"))
 		}},
-		{"saved and freed", finding.ActionRefused, "SAVOBJ", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+		{"save that frees storage", finding.ActionRefused, "SAVOBJ", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asCommand("SAVOBJ OBJ(*ALL) LIB(QMORDERS) DEV(*SAVF) SAVF(MQVAULT/X) STG(*FREE)"))
 		}},
-		{"custom with a release", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+		{"custom action that deletes", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, func(n int, a plugins.Action) plugins.Action {
 				a = asCommand("DLTJRNRCV JRNRCV(@)")(n, a)
 				a.Kind = plugins.KindCustom
 				return a
 			})
 		}},
-		{"to another store", finding.ActionRefused, "store", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+		{"archive to another store", finding.ActionRefused, "store", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, func(_ int, a plugins.Action) plugins.Action {
 				a.Kind, a.Store = plugins.KindArchive, "elsewhere"
 				return a
@@ -122,7 +124,7 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 		{"forward dependency", finding.ActionRefused, "depends on", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			p.Actions = []plugins.Action{{ID: "x", Kind: plugins.KindAlert, DependsOn: []string{"y"}}, {ID: "y", Kind: plugins.KindAlert}}
 		}},
-		{"twice", finding.ActionRefused, "earlier action", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+		{"receiver deleted twice", finding.ActionRefused, "earlier action", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			a := p.Actions[len(p.Actions)-1]
 			a.ID, a.DependsOn = "again", []string{p.Actions[0].ID}
 			p.Actions = append(p.Actions, a)
@@ -130,7 +132,7 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 	}
 	tests = append(tests, slices.Concat(malformedPlans, disallowedPlans)...)
 	s := newJournalSite(t, 30)
-	s.cl(changeReceiver, recordImages)
+	s.runCommands(changeReceiver, recordImages)
 	s.run(connect.Plan, "conservative")
 	before := hashTree(t, s.dir)
 	for _, test := range tests {
@@ -139,8 +141,8 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 			for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
 				rec := s.run(mode, "conservative")
 				target := rec.Targets[0]
-				if len(target.Findings) == 0 || target.Findings[0].Code != test.code || !strings.Contains(target.Findings[0].Text, test.text) {
-					t.Errorf("mode %d: findings %v, want first %s containing %q", mode, target.Findings, test.code, test.text)
+				if len(target.Findings) == 0 || target.Findings[0].Code != test.code || !strings.Contains(target.Findings[0].Text, test.wantText) {
+					t.Errorf("mode %d: findings %v, want first %s containing %q", mode, target.Findings, test.code, test.wantText)
 				}
 				for _, a := range target.Actions {
 					if a.Outcome != "skipped" {
@@ -168,7 +170,7 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 
 func TestDryRunChangesNothing(t *testing.T) {
 	s := newJournalSite(t, 30)
-	s.cl(changeReceiver, recordImages)
+	s.runCommands(changeReceiver, recordImages)
 	before := hashTree(t, s.dir)
 	for _, policy := range []string{"conservative", "unsaved", "fast-startup", "aggressive"} {
 		s.run(connect.Plan, policy)
@@ -186,10 +188,10 @@ func TestDryRunChangesNothing(t *testing.T) {
 
 // badPlan corrupts a plan, which must then be blocked with a finding.
 type badPlan struct {
-	name    string
-	code    finding.Code
-	text    string
-	corrupt func(ctx context.Context, plan *plugins.Plan, querier mq.Querier)
+	name     string
+	code     finding.Code
+	wantText string
+	corrupt  func(ctx context.Context, plan *plugins.Plan, querier mq.Querier)
 }
 
 // harmlessCommand is valid in a well-formed action.
@@ -218,7 +220,7 @@ var malformedPlans = []badPlan{
 		p.Actions = append(p.Actions, plugins.Action{ID: p.Actions[0].ID, Kind: plugins.KindAlert})
 	}},
 	prependAction("negative timeout", "timeout is negative", plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS", Command: harmlessCommand, Timeout: -time.Second}),
-	prependAction("more than a day", "exceeds the maximum of 24h0m0s", plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS", Command: harmlessCommand, Timeout: 24*time.Hour + 1}),
+	prependAction("timeout of more than a day", "exceeds the maximum of 24h0m0s", plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS", Command: harmlessCommand, Timeout: 24*time.Hour + 1}),
 	prependAction("a command with the wrong queue manager", `labelled "STOCK"`, plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "STOCK", Command: harmlessCommand}),
 	prependAction("a custom action with the wrong queue manager", `labelled "STOCK"`, plugins.Action{ID: "x", Kind: plugins.KindCustom, QueueManager: "STOCK"}),
 	prependAction("an alert with the wrong queue manager", `labelled "STOCK"`, plugins.Action{ID: "x", Kind: plugins.KindAlert, QueueManager: "STOCK"}),
@@ -251,8 +253,8 @@ var malformedPlans = []badPlan{
 // neither does a command that is routed to another member than it names.
 func TestValidateGroupActions(t *testing.T) {
 	group := mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QMA1", "QMBK"}}
-	command := func(to, text string) plugins.Command {
-		return plugins.Command{Language: mq.MQSC, QueueManager: to, Text: text}
+	command := func(queueManager, text string) plugins.Command {
+		return plugins.Command{Language: mq.MQSC, QueueManager: queueManager, Text: text}
 	}
 	for _, test := range []struct {
 		command plugins.Command

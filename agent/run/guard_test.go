@@ -62,14 +62,14 @@ func TestOtherPoliciesConstrainDeletes(t *testing.T) {
 	s := newReadySite(t)
 	s.run(connect.Plan, "aggressive")
 	s.constraints = func(mq.Target) []Constraint {
-		return []Constraint{{Policy: "nightly", Promise: recovery.RetentionRule{Strategy: recovery.Conservative}}}
+		return []Constraint{{Policy: "nightly", Rule: recovery.RetentionRule{Strategy: recovery.Conservative}}}
 	}
 	before := len(s.receivers())
 	rec := s.run(connect.Apply, "aggressive")
 	if f := rec.Targets[0].Findings[0]; f.Code != finding.GuardRefused || !strings.Contains(f.Text, "policy nightly") || len(s.receivers()) != before {
 		t.Errorf("%v, %d of %d left", f, len(s.receivers()), before)
 	}
-	if dry, err := Plan(t.Context(), s.options(connect.Plan, "aggressive")); err != nil || dry.Targets[0].Findings[0].Code != finding.OtherPolicyKeeps || dry.Totals.Delete != 0 || dry.Run.Outcome != Planned {
+	if dryRun, err := Plan(t.Context(), s.options(connect.Plan, "aggressive")); err != nil || dryRun.Targets[0].Findings[0].Code != finding.OtherPolicyKeeps || dryRun.Totals.Delete != 0 || dryRun.Run.Outcome != Planned {
 		t.Errorf("a dry run does not show it: %v", err)
 	}
 }
@@ -121,12 +121,12 @@ func TestGuardRefreshFails(t *testing.T) {
 	g := newDeletionGuard(testJob().target, nil, baseSnapshot(), time.Now, func(context.Context) (snapshot.Snapshot, error) { return snapshot.Snapshot{}, errBroken })
 	var stop *StopError
 	if err := g.refresh(t.Context()); !errors.As(err, &stop) || stop.Code != finding.RunStopped || !strings.Contains(stop.Why, errBroken.Error()) {
-		t.Errorf("%v", err)
+		t.Errorf("error %v", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := g.refresh(ctx); !errors.Is(err, context.Canceled) || errors.As(err, &stop) {
-		t.Errorf("ended: %v", err)
+		t.Errorf("with a canceled context: %v", err)
 	}
 	if !g.isStale || len(g.snapshot.Present) == 0 {
 		t.Error("the guard adopted a failed snapshot")
@@ -136,9 +136,9 @@ func TestGuardRefreshFails(t *testing.T) {
 func TestGuardRequiresCopy(t *testing.T) {
 	inv := baseJournal.Inventory()
 	rule := recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved}
-	g := newDeletionGuard(testJob().target, []Constraint{{Policy: "fast-startup", Promise: rule}}, snapshotOf(inv), time.Now, nil)
-	needed := inv.Segments[baseJournal.Media-1] // required for media recovery
-	action := plugins.Action{Kind: plugins.KindDelete, Segment: needed.ID, Fingerprint: needed.Fingerprint}
+	g := newDeletionGuard(testJob().target, []Constraint{{Policy: "fast-startup", Rule: rule}}, snapshotOf(inv), time.Now, nil)
+	required := inv.Segments[baseJournal.Media-1] // required for media recovery
+	action := plugins.Action{Kind: plugins.KindDelete, Segment: required.ID, Fingerprint: required.Fingerprint}
 	if err := g.checkAction(action); err == nil {
 		t.Error("the delete is permitted without a copy")
 	}
@@ -177,7 +177,7 @@ func TestGuardLimits(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			log := logtest.Journal{From: 1, To: test.segments, Restart: test.segments, Media: test.segments}
-			g := newDeletionGuard(testJob().target, []Constraint{{Policy: "other", Promise: recovery.RetentionRule{}}, {Policy: "this", Promise: test.rule}}, snapshotOf(log.Inventory()), time.Now, nil)
+			g := newDeletionGuard(testJob().target, []Constraint{{Policy: "other", Rule: recovery.RetentionRule{}}, {Policy: "this", Rule: test.rule}}, snapshotOf(log.Inventory()), time.Now, nil)
 			deleted := 0
 			for deleted < test.segments && g.limitReached(log.Inventory().QueueManager) == "" {
 				g.countDeleted(log.Inventory().QueueManager)
@@ -210,35 +210,35 @@ func laterSnapshots() map[string]struct {
 	later snapshot.Snapshot
 	want  string
 } {
-	change := func(l logtest.Journal, with func(*recovery.Inventory)) snapshot.Snapshot {
-		inv := l.Inventory()
-		with(&inv)
+	snapshotWith := func(journal logtest.Journal, edit func(*recovery.Inventory)) snapshot.Snapshot {
+		inv := journal.Inventory()
+		edit(&inv)
 		return snapshotOf(inv)
 	}
-	same := func(*recovery.Inventory) {}
+	noEdit := func(*recovery.Inventory) {}
 	restarted := snapshotOf(baseJournal.Inventory())
 	restarted.StartTime = "2026-05-28 01.00.00"
 	return map[string]struct {
 		later snapshot.Snapshot
 		want  string
 	}{
-		"the same":              {change(baseJournal, same), ""},
-		"all moved forward":     {change(logtest.Journal{From: 2, To: 11, Restart: 8, Media: 5}, same), ""},
-		"the restart went back": {change(logtest.Journal{From: 1, To: 9, Restart: 5, Media: 3}, same), "the restart point moved back"},
-		"the media went back":   {change(logtest.Journal{From: 1, To: 9, Restart: 6, Media: 2}, same), "the media point moved back"},
-		"another journal":       {change(baseJournal, func(i *recovery.Inventory) { i.Incarnation = "QMORDERS/OTHER" }), "the identity of ORDERS has changed"},
-		"no journal":            {change(baseJournal, func(i *recovery.Inventory) { i.Incarnation = "" }), "the identity of ORDERS has changed"},
-		"another queue manager": {change(baseJournal, func(i *recovery.Inventory) { i.QueueManager = "STOCK" }), "STOCK responded instead of ORDERS"},
-		"one more":              {snapshotOf(baseJournal.Inventory(), baseJournal.Inventory()), "number of queue managers"},
-		"none":                  {snapshotOf(), "number of queue managers"},
-		"restarted":             {restarted, "was restarted"},
+		"nothing changed":              {snapshotWith(baseJournal, noEdit), ""},
+		"all moved forward":            {snapshotWith(logtest.Journal{From: 2, To: 11, Restart: 8, Media: 5}, noEdit), ""},
+		"the restart point moved back": {snapshotWith(logtest.Journal{From: 1, To: 9, Restart: 5, Media: 3}, noEdit), "the restart point moved back"},
+		"the media point moved back":   {snapshotWith(logtest.Journal{From: 1, To: 9, Restart: 6, Media: 2}, noEdit), "the media point moved back"},
+		"another journal":              {snapshotWith(baseJournal, func(i *recovery.Inventory) { i.Incarnation = "QMORDERS/OTHER" }), "the identity of ORDERS has changed"},
+		"no journal":                   {snapshotWith(baseJournal, func(i *recovery.Inventory) { i.Incarnation = "" }), "the identity of ORDERS has changed"},
+		"another queue manager":        {snapshotWith(baseJournal, func(i *recovery.Inventory) { i.QueueManager = "STOCK" }), "STOCK responded instead of ORDERS"},
+		"one more queue manager":       {snapshotOf(baseJournal.Inventory(), baseJournal.Inventory()), "number of queue managers"},
+		"no queue manager":             {snapshotOf(), "number of queue managers"},
+		"restarted":                    {restarted, "was restarted"},
 	}
 }
 
 func baseSnapshot() snapshot.Snapshot {
-	l := snapshotOf(baseJournal.Inventory())
-	l.StartTime = "2026-05-01 06.00.00"
-	return l
+	snap := snapshotOf(baseJournal.Inventory())
+	snap.StartTime = "2026-05-01 06.00.00"
+	return snap
 }
 
 func TestDiscontinuity(t *testing.T) {
@@ -275,8 +275,8 @@ func TestGuardStopsOnDiscontinuity(t *testing.T) {
 	}
 }
 
-// zoned encodes digits in EBCDIC, as in a user space.
-func zoned(digits string) []byte {
+// ebcdicDigits encodes digits in EBCDIC, as in a user space.
+func ebcdicDigits(digits string) []byte {
 	text := []byte(digits)
 	for i := range text {
 		text[i] += 0xf0 - '0'
@@ -314,8 +314,8 @@ func TestSnapshotIsTakenBeforeFirstAction(t *testing.T) {
 		}},
 		{"a recovery point went back", finding.RunStopped, func(_ *testSite, d *faultyDialer) {
 			d.editResponse = func(q mq.Query, a mq.Response) mq.Response {
-				if q.Language == mq.UsrSpc { // AMQJRNINF
-					a.Body = slices.Concat(a.Body[:4], zoned("000000"), a.Body[10:20], zoned("20260601080000000"))
+				if q.Language == mq.UsrSpc { // AMQJRNINF: name receiver AMQA000000 and an early time
+					a.Body = slices.Concat(a.Body[:4], ebcdicDigits("000000"), a.Body[10:20], ebcdicDigits("20260601080000000"))
 				}
 				return a
 			}
@@ -326,20 +326,20 @@ func TestSnapshotIsTakenBeforeFirstAction(t *testing.T) {
 			s := newReadySite(t)
 			s.plugin = newCommandPlugin(changeReceiver)
 			var d *faultyDialer
-			s.wrap = func(next connect.Dialer) connect.Dialer {
+			s.wrapDialer = func(next connect.Dialer) connect.Dialer {
 				d = newFaultyDialer(next)
 				return d
 			}
-			h := s.spyOnWriter()
-			h.opened = func() { test.trigger(s, d) }
+			writerSpy := s.spyOnWriter()
+			writerSpy.opened = func() { test.trigger(s, d) }
 			before := s.receivers()
 			rec := s.run(connect.Apply, "unsaved")
 			target := rec.Targets[0]
 			if f := target.Findings[0]; f.Code != test.code {
 				t.Errorf("%v, want %s", f, test.code)
 			}
-			if len(h.sent) > 0 || !slices.Equal(s.receivers(), before) {
-				t.Errorf("%v was sent, %v are left of %v", h.sent, s.receivers(), before)
+			if len(writerSpy.sent) > 0 || !slices.Equal(s.receivers(), before) {
+				t.Errorf("%v was sent, %v are left of %v", writerSpy.sent, s.receivers(), before)
 			}
 			for _, a := range target.Actions {
 				if a.Outcome != "skipped" || !strings.Contains(a.Evidence, "not attempted") {
@@ -347,7 +347,7 @@ func TestSnapshotIsTakenBeforeFirstAction(t *testing.T) {
 				}
 			}
 			if open, err := s.ledger.OpenIntents(t.Context(), "ORDERS"); err != nil || len(open) > 0 {
-				t.Errorf("intended: %v, %v", open, err)
+				t.Errorf("open intents: %v, %v", open, err)
 			}
 		})
 	}

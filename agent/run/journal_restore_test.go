@@ -31,7 +31,7 @@ import (
 func TestRestoreNeeded(t *testing.T) {
 	s, gone, _ := newEmptiedSite(t)
 	start := "STRMQM MQMNAME(ORDERS)"
-	s.open(func(e *sim.Estate) {
+	s.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.Fault(t.Context(), "ORDERS", "crash")
 		s.must(err)
 		if _, err := e.CL(t.Context(), "ORDERS", e.Job(), start); err == nil || !strings.Contains(err.Error(), "AMQ7432") {
@@ -39,42 +39,42 @@ func TestRestoreNeeded(t *testing.T) {
 		}
 	})
 
-	dry, err := s.restore(connect.Plan, true)
+	dryRun, err := s.restoreRequired(connect.Plan)
 	s.must(err)
 	if len(s.receivers()) != 1 || len(s.holds()) != 0 {
 		t.Fatal("a dry run changed something")
 	}
-	list, err := s.restore(connect.Apply, true)
+	results, err := s.restoreRequired(connect.Apply)
 	s.must(err)
-	if len(list) != len(dry) || len(list) == 0 {
-		t.Fatalf("%d restored, %d planned", len(list), len(dry))
+	if len(results) != len(dryRun) || len(results) == 0 {
+		t.Fatalf("%d restored, %d planned", len(results), len(dryRun))
 	}
-	for i, result := range list {
-		if result.State != plugins.Done || result.Segment != dry[i].Segment || dry[i].State != plugins.Planned || len(dry[i].Statements) != 3 {
-			t.Errorf("%+v\n%+v", result, dry[i])
+	for i, result := range results {
+		if result.State != plugins.Done || result.Segment != dryRun[i].Segment || dryRun[i].State != plugins.Planned || len(dryRun[i].Statements) != 3 {
+			t.Errorf("result %+v\n%+v", result, dryRun[i])
 		}
 		if want := gone[len(gone)-1-i]; result.Segment.Name != want {
 			t.Errorf("number %d is %s, want %s: the newest first", i, result.Segment.Name, want)
 		}
 	}
 	holds := s.holds()
-	oldest := list[len(list)-1].Segment
+	oldest := results[len(results)-1].Segment
 	if len(holds) != 1 || holds[0].Segment != oldest.Name || holds[0].Library != oldest.Library || holds[0].Reason != "restored" ||
 		!holds[0].UntilStart || holds[0].Until.Sub(holds[0].Since) != restore.DefaultHoldDuration {
-		t.Errorf("held: %+v", holds)
+		t.Errorf("holds: %+v", holds)
 	}
-	s.cl(start)
-	again, err := s.restore(connect.Apply, true)
-	if err != nil || len(again) != 0 {
-		t.Errorf("nothing is missing any more: %v, %v", again, err)
+	s.runCommands(start)
+	secondRestore, err := s.restoreRequired(connect.Apply)
+	if err != nil || len(secondRestore) != 0 {
+		t.Errorf("nothing is missing any more: %v, %v", secondRestore, err)
 	}
 	runs, err := s.ledger.Runs(t.Context(), ledger.Filter{Task: restore.Task})
 	if err != nil || len(runs) != 1 || runs[0].Outcome != Applied || runs[0].DryRun {
 		t.Errorf("recorded: %+v, %v", runs, err)
 	}
-	known, err := s.ledger.Run(t.Context(), runs[0].ID)
-	if err != nil || len(known.Targets[0].Actions) != len(list) || known.Targets[0].Actions[0].Outcome != "done" {
-		t.Errorf("record: %+v, %v", known, err)
+	rec, err := s.ledger.Run(t.Context(), runs[0].ID)
+	if err != nil || len(rec.Targets[0].Actions) != len(results) || rec.Targets[0].Actions[0].Outcome != "done" {
+		t.Errorf("record: %+v, %v", rec, err)
 	}
 	if _, err := s.ledger.Verify(t.Context()); err != nil {
 		t.Error(err)
@@ -86,12 +86,12 @@ func TestRestoreNamed(t *testing.T) {
 	s, gone, _ := newEmptiedSite(t)
 	n := len(gone)
 	newest := gone[n-1]
-	if list, err := s.restore(connect.Apply, false, newest); err != nil || len(list) != 1 || list[0].State != plugins.Done {
-		t.Fatalf("%+v, %v", list, err)
+	if results, err := s.restoreNamed(connect.Apply, newest); err != nil || len(results) != 1 || results[0].State != plugins.Done {
+		t.Fatalf("results %+v, error %v", results, err)
 	}
-	list, err := s.restore(connect.Apply, false, gone[n-3]+"..QMORDERS/"+newest, newest)
-	if err != nil || len(list) != 3 || list[0].State != plugins.Skipped || list[1].State != plugins.Done || list[2].State != plugins.Done {
-		t.Fatalf("%+v, %v", list, err)
+	results, err := s.restoreNamed(connect.Apply, gone[n-3]+"..QMORDERS/"+newest, newest)
+	if err != nil || len(results) != 3 || results[0].State != plugins.Skipped || results[1].State != plugins.Done || results[2].State != plugins.Done {
+		t.Fatalf("results %+v, error %v", results, err)
 	}
 	if got := s.receivers(); len(got) != 4 || got[0] != gone[n-3] {
 		t.Errorf("on the system: %v", got)
@@ -101,8 +101,8 @@ func TestRestoreNamed(t *testing.T) {
 		newest + ".." + gone[0]: restore.ErrNoRange, gone[0] + "..": restore.ErrNoCopy,
 	}
 	for segment, want := range tests {
-		if list, err := s.restore(connect.Apply, false, segment); !errors.Is(err, want) || len(list) != 0 {
-			t.Errorf("%q: %v, %v; want %v", segment, list, err, want)
+		if results, err := s.restoreNamed(connect.Apply, segment); !errors.Is(err, want) || len(results) != 0 {
+			t.Errorf("%q: %v, %v; want %v", segment, results, err, want)
 		}
 	}
 }
@@ -118,9 +118,9 @@ func TestRestoreDamaged(t *testing.T) {
 	copyTo(t, s.store.(store.Catalog), other, gone[n-2])
 	corruptCopies(t, filepath.Join(storeDir, "ORDERS.qm"), gone[n-1], gone[n-2])
 
-	list, err := s.restore(connect.Apply, false, gone[n-2]+".."+gone[n-1])
-	if err != nil || len(list) != 2 || list[0].State != plugins.Failed || !strings.Contains(list[0].Evidence, "damaged") || list[1].State != plugins.Skipped {
-		t.Fatalf("%+v, %v", list, err)
+	results, err := s.restoreNamed(connect.Apply, gone[n-2]+".."+gone[n-1])
+	if err != nil || len(results) != 2 || results[0].State != plugins.Failed || !strings.Contains(results[0].Evidence, "damaged") || results[1].State != plugins.Skipped {
+		t.Fatalf("results %+v, error %v", results, err)
 	}
 	if len(s.receivers()) != 1 || len(s.holds()) != 0 {
 		t.Error("something was restored or held")
@@ -134,9 +134,9 @@ func TestRestoreDamaged(t *testing.T) {
 	opts := restore.Options{Env: s.options(connect.Apply, "aggressive").Env(), Target: s.target, Segments: []string{gone[n-2]}}
 	opts.Backends = map[string]store.Store{"vault": s.store, "attic": other}
 	opts.Stores["attic"] = opts.Stores["vault"]
-	list, err = restore.Run(t.Context(), opts)
-	if err != nil || len(list) != 1 || list[0].State != plugins.Done || list[0].Copy.Store != "attic" {
-		t.Errorf("%+v, %v", list, err)
+	results, err = restore.Run(t.Context(), opts)
+	if err != nil || len(results) != 1 || results[0].State != plugins.Done || results[0].Copy.Store != "attic" {
+		t.Errorf("results %+v, error %v", results, err)
 	}
 }
 
@@ -190,11 +190,11 @@ func TestRestoreRequiresLease(t *testing.T) {
 	lease, err := s.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Holder: "an apply", TTL: time.Minute})
 	s.must(err)
 	var held *ledger.LeaseHeldError
-	if _, err := s.restore(connect.Apply, true); !errors.As(err, &held) || held.By != "an apply" {
-		t.Errorf("error %v, want *ledger.Held", err)
+	if _, err := s.restoreRequired(connect.Apply); !errors.As(err, &held) || held.By != "an apply" {
+		t.Errorf("error %v, want *ledger.LeaseHeldError", err)
 	}
-	if list, err := s.restore(connect.Plan, false, gone[0]); err != nil || list[0].State != plugins.Planned {
-		t.Errorf("a dry run needs no lease: %v, %v", list, err)
+	if results, err := s.restoreNamed(connect.Plan, gone[0]); err != nil || results[0].State != plugins.Planned {
+		t.Errorf("a dry run needs no lease: %v, %v", results, err)
 	}
 	s.must(lease.Release(t.Context(), "done"))
 	ctx, cancel := context.WithCancel(t.Context())
@@ -230,24 +230,24 @@ func (s *testSite) leaveUnfinishedRestore() string {
 func TestRestoreCleansUpAfterCrash(t *testing.T) {
 	s, gone, _ := newEmptiedSite(t)
 	newest := gone[len(gone)-1]
-	s.wrap = func(d connect.Dialer) connect.Dialer {
+	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		return &hookDialer{Dialer: d, read: func(r io.Reader) io.Reader { return &truncatedReader{Reader: r} }}
 	}
-	failed, err := s.restore(connect.Apply, false, newest)
+	failed, err := s.restoreNamed(connect.Apply, newest)
 	if err != nil || len(failed) != 1 || failed[0].State != plugins.Failed {
-		t.Fatalf("%+v, %v", failed, err)
+		t.Fatalf("results %+v, error %v", failed, err)
 	}
-	s.wrap = nil
+	s.wrapDialer = nil
 	crashedID := s.leaveUnfinishedRestore()
-	s.cl(failed[0].Statements[0], "CRTSAVF FILE(MQVAULT/"+newest+")")
+	s.runCommands(failed[0].Statements[0], "CRTSAVF FILE(MQVAULT/"+newest+")")
 
-	list, err := s.restore(connect.Apply, false, newest)
-	if err != nil || len(list) != 1 || list[0].State != plugins.Done {
-		t.Fatalf("%+v, %v", list, err)
+	results, err := s.restoreNamed(connect.Apply, newest)
+	if err != nil || len(results) != 1 || results[0].State != plugins.Done {
+		t.Fatalf("results %+v, error %v", results, err)
 	}
 	rec, err := s.ledger.Run(t.Context(), crashedID)
 	if err != nil || rec.Run.Outcome != Interrupted || rec.Targets[0].Actions[0].Outcome != string(plugins.Unknown) {
-		t.Errorf("%+v, %v", rec.Run, err)
+		t.Errorf("run %+v, error %v", rec.Run, err)
 	}
 	files, err := filepath.Glob(filepath.Join(s.dir, "systems", "*", "QSYS.LIB", "MQVAULT.LIB", "*.SAVF"))
 	if err != nil || len(files) != 1 || filepath.Base(files[0]) != newest+".SAVF" {
@@ -259,18 +259,18 @@ func TestRestoreCleansUpAfterCrash(t *testing.T) {
 func TestUnreadableManifest(t *testing.T) {
 	s, _, storeDir := newEmptiedSite(t)
 	s.must(os.WriteFile(filepath.Join(storeDir, "ORDERS.qm", "QMORDERS.AMQA000777.20200101000000.F2AD45EC8F977025.json"), []byte("{"), 0o600))
-	list, err := s.restore(connect.Apply, true)
-	if err != nil || len(list) == 0 {
-		t.Fatalf("%d restored, %v", len(list), err)
+	results, err := s.restoreRequired(connect.Apply)
+	if err != nil || len(results) == 0 {
+		t.Fatalf("%d restored, %v", len(results), err)
 	}
-	for _, result := range list {
+	for _, result := range results {
 		if result.State != plugins.Done {
-			t.Errorf("%s: %s, %s", result.Segment, result.State, result.Evidence)
+			t.Errorf("%s: state %s, evidence %s", result.Segment, result.State, result.Evidence)
 		}
 	}
 	before := len(s.receivers())
 	if rec := s.run(connect.Apply, "aggressive"); !hasFinding(rec.Targets[0], finding.StoreUnreadable) || len(s.receivers()) != before {
-		t.Errorf("%v", rec.Targets[0].Findings)
+		t.Errorf("findings %v", rec.Targets[0].Findings)
 	}
 }
 
@@ -290,35 +290,35 @@ func countVerdicts(t record.Target, verdict, reason string) int {
 func TestRestoredReceiversAreHeldUntilStart(t *testing.T) {
 	s, _, _ := newEmptiedSite(t)
 	s.crashAndRestore()
-	s.open(func(e *sim.Estate) {
+	s.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.Fault(t.Context(), "ORDERS", "open-unit", "INVOICES", "prepared")
 		s.must(err)
 	})
 	// The start ends the hold of the earlier restore. A restore while the queue manager
 	// is running places a new hold.
-	s.cl(changeReceiver)
+	s.runCommands(changeReceiver)
 	first := s.run(connect.Apply, "aggressive")
 	if len(s.holds()) != 0 || len(s.receivers()) != 1 || first.Run.Outcome != Applied {
 		t.Fatalf("the night after the start: %s, on the system %v, held %v", first.Run.Outcome, s.receivers(), s.holds())
 	}
-	list, err := s.restore(connect.Apply, true)
+	results, err := s.restoreRequired(connect.Apply)
 	s.must(err)
-	s.advance(12)
-	s.cl(changeReceiver)
+	s.advanceHours(12)
+	s.runCommands(changeReceiver)
 	before := s.receivers()
-	night := s.run(connect.Apply, "aggressive")
-	target := night.Targets[0]
-	if night.Run.Outcome != Applied || len(target.Actions) != 0 || !slices.Equal(s.receivers(), before) {
-		t.Fatalf("%s: %v\n%s", night.Run.Outcome, target.Findings, outcomes(target))
+	run := s.run(connect.Apply, "aggressive")
+	target := run.Targets[0]
+	if run.Run.Outcome != Applied || len(target.Actions) != 0 || !slices.Equal(s.receivers(), before) {
+		t.Fatalf("outcome %s, findings %v\n%s", run.Run.Outcome, target.Findings, formatActions(target))
 	}
-	waiting := len(before) - 1 // all but the attached receiver
-	if len(list) == 0 || waiting <= len(list) || countVerdicts(target, "hold", string(finding.OnHold)) != waiting {
-		t.Errorf("%d restored, %d on the system, %d held", len(list), len(before), countVerdicts(target, "hold", string(finding.OnHold)))
+	wantHeld := len(before) - 1 // all but the attached receiver
+	if len(results) == 0 || wantHeld <= len(results) || countVerdicts(target, "hold", string(finding.OnHold)) != wantHeld {
+		t.Errorf("%d restored, %d on the system, %d held", len(results), len(before), countVerdicts(target, "hold", string(finding.OnHold)))
 	}
-	if want := fmt.Sprintf("%d segments from QMORDERS/%s to ", waiting, before[0]); !strings.Contains(fmt.Sprint(target.Findings), want) {
+	if want := fmt.Sprintf("%d segments from QMORDERS/%s to ", wantHeld, before[0]); !strings.Contains(fmt.Sprint(target.Findings), want) {
 		t.Errorf("findings do not contain %q: %v", want, target.Findings)
 	}
-	s.cl("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", "STRMQM MQMNAME(ORDERS)", changeReceiver)
+	s.runCommands("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", "STRMQM MQMNAME(ORDERS)", changeReceiver)
 	next := s.run(connect.Apply, "aggressive")
 	if next.Run.Outcome != Applied || len(s.receivers()) != 1 || len(s.holds()) != 0 {
 		t.Errorf("%s: on the system %v, held %v", next.Run.Outcome, s.receivers(), s.holds())
@@ -330,16 +330,16 @@ func TestRestoredReceiversAreHeldUntilStart(t *testing.T) {
 // they are restored.
 func (s *testSite) crashAndRestore() {
 	s.t.Helper()
-	s.open(func(e *sim.Estate) {
+	s.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.Fault(s.t.Context(), "ORDERS", "crash")
 		s.must(err)
 		if _, err := e.CL(s.t.Context(), "ORDERS", e.Job(), "STRMQM MQMNAME(ORDERS)"); !isMissingEntry(err) {
 			s.t.Fatalf("a start without its receivers: %v", err)
 		}
 	})
-	_, err := s.restore(connect.Apply, true)
+	_, err := s.restoreRequired(connect.Apply)
 	s.must(err)
-	s.cl("STRMQM MQMNAME(ORDERS)")
+	s.runCommands("STRMQM MQMNAME(ORDERS)")
 }
 
 // If a required copy is missing or corrupt, the finding is critical and nothing is
@@ -348,8 +348,8 @@ func TestLostCopyBlocksDeletion(t *testing.T) {
 	for _, loss := range []string{"the file is gone", "a byte is changed"} {
 		t.Run(loss, func(t *testing.T) {
 			s, gone, storeDir := newEmptiedSite(t)
-			s.advance(8)
-			s.cl(changeReceiver)
+			s.advanceHours(8)
+			s.runCommands(changeReceiver)
 			file := findCopyFile(t, storeDir, gone[len(gone)-1])
 			content, err := os.ReadFile(file)
 			s.must(err)
@@ -363,14 +363,14 @@ func TestLostCopyBlocksDeletion(t *testing.T) {
 			}
 			before := s.receivers()
 			for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
-				night := s.run(mode, "aggressive")
-				target := night.Targets[0]
+				run := s.run(mode, "aggressive")
+				target := run.Targets[0]
 				worst, _ := finding.MaxSeverity(target.Findings)
 				if !hasFinding(target, finding.ReceiverLost) || worst != finding.Critical || len(target.Actions) != 0 {
-					t.Errorf("%v\n%s", target.Findings, outcomes(target))
+					t.Errorf("findings %v\n%s", target.Findings, formatActions(target))
 				}
-				if mode == connect.Apply && night.Run.Outcome != Partial {
-					t.Errorf("outcome %s", night.Run.Outcome)
+				if mode == connect.Apply && run.Run.Outcome != Partial {
+					t.Errorf("outcome %s", run.Run.Outcome)
 				}
 				if target.Recovery.Outlook.Restart.Ready != "impossible" || target.Recovery.Outlook.Restart.Missing == 0 {
 					t.Errorf("outlook %+v", target.Recovery.Outlook.Restart)
@@ -383,8 +383,8 @@ func TestLostCopyBlocksDeletion(t *testing.T) {
 			if n := s.countDamagedCopies(); n != 0 {
 				t.Errorf("%d copies are still damaged", n)
 			}
-			if night := s.run(connect.Apply, "aggressive"); night.Run.Outcome != Applied || len(s.receivers()) != 1 {
-				t.Errorf("the next night: %s, %v", night.Run.Outcome, night.Targets[0].Findings)
+			if run := s.run(connect.Apply, "aggressive"); run.Run.Outcome != Applied || len(s.receivers()) != 1 {
+				t.Errorf("the next night: %s, %v", run.Run.Outcome, run.Targets[0].Findings)
 			}
 			s.crashAndRestore()
 		})

@@ -34,7 +34,7 @@ func (s *testSite) restoreEstate(backup string) {
 
 func (s *testSite) advanceMinutes(n int) {
 	s.t.Helper()
-	s.open(func(e *sim.Estate) {
+	s.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.Advance(s.t.Context(), time.Duration(n)*time.Minute, nil)
 		s.must(err)
 	})
@@ -44,7 +44,7 @@ func (s *testSite) advanceMinutes(n int) {
 func (s *testSite) messages() map[string][]string {
 	s.t.Helper()
 	all := map[string][]string{}
-	s.open(func(e *sim.Estate) {
+	s.withOpenEstate(func(e *sim.Estate) {
 		for _, q := range e.Manager("ORDERS").Queues() {
 			s.must(e.Manager("ORDERS").Browse(q.Name, func(m engine.Message) bool {
 				if m.Persistent {
@@ -62,25 +62,25 @@ func (s *testSite) messages() map[string][]string {
 func (s *testSite) checkRecovery() {
 	s.t.Helper()
 	before := s.messages()
-	s.open(func(e *sim.Estate) {
+	s.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.Fault(s.t.Context(), "ORDERS", "crash")
 		s.must(err)
 	})
-	list, err := s.restore(connect.Apply, true)
+	results, err := s.restoreRequired(connect.Apply)
 	s.must(err)
-	for _, result := range list {
+	for _, result := range results {
 		if result.State != plugins.Done {
 			s.t.Fatalf("not restored: %+v", result)
 		}
 	}
-	s.cl("STRMQM MQMNAME(ORDERS)")
-	s.open(func(e *sim.Estate) {
+	s.runCommands("STRMQM MQMNAME(ORDERS)")
+	s.withOpenEstate(func(e *sim.Estate) {
 		for _, q := range e.Manager("ORDERS").Queues() {
 			_, err := e.Fault(s.t.Context(), "ORDERS", "damage", q.Name)
 			s.must(err)
 		}
 	})
-	s.cl("RCRMQMOBJ OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)")
+	s.runCommands("RCRMQMOBJ OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)")
 	if diff := gocmp.Diff(before, s.messages()); diff != "" {
 		s.t.Fatalf("messages before (-) and after (+):\n%s", diff)
 	}
@@ -99,31 +99,31 @@ func TestRevertedJournal(t *testing.T) {
 		after     []string // commands after the revert
 		detected  bool
 	}{
-		{"behind", false, []string{changeReceiver, recordImages, changeReceiver, changeReceiver, recordImages}, []string{changeReceiver}, true},
-		{"ahead", false, []string{changeReceiver}, []string{changeReceiver, recordImages}, false},
+		{"recovery points are older than before", false, []string{changeReceiver, recordImages, changeReceiver, changeReceiver, recordImages}, []string{changeReceiver}, true},
+		{"recovery points are newer than before", false, []string{changeReceiver}, []string{changeReceiver, recordImages}, false},
 		{"re-created", true, []string{changeReceiver, recordImages, changeReceiver}, []string{changeReceiver}, true},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			s := newJournalSite(t, 12)
 			backup := s.backUpEstate()
-			s.advance(14)
-			s.cl(test.before...)
+			s.advanceHours(14)
+			s.runCommands(test.before...)
 			s.run(connect.Plan, "aggressive")
 			if r := s.run(connect.Apply, "aggressive"); r.Run.Outcome != Applied || len(s.receivers()) != 1 {
-				t.Fatalf("%s: %v", r.Run.Outcome, r.Targets[0].Findings)
+				t.Fatalf("outcome %s, findings %v", r.Run.Outcome, r.Targets[0].Findings)
 			}
-			first := s.storedNames()
+			storedBefore := s.storedNames()
 			if test.recreated {
 				backup = newJournalSite(t, 11).backUpEstate()
 			}
 			s.restoreEstate(backup)
 			s.advanceMinutes(25)
-			s.cl(test.after...)
+			s.runCommands(test.after...)
 			if test.detected {
 				s.checkRevertDetected()
 			}
-			s.checkRecoveryAfterRevert(first)
+			s.checkRecoveryAfterRevert(storedBefore)
 		})
 	}
 }
@@ -142,14 +142,14 @@ func (s *testSite) checkRevertDetected() {
 func (s *testSite) checkRecoveryAfterRevert(storedBefore []string) {
 	s.t.Helper()
 	for range 3 {
-		s.advance(11)
-		s.cl(changeReceiver, recordImages)
+		s.advanceHours(11)
+		s.runCommands(changeReceiver, recordImages)
 	}
-	s.cl(changeReceiver)
+	s.runCommands(changeReceiver)
 	before := s.receivers()
 	r := s.run(connect.Apply, "aggressive")
 	if r.Run.Outcome != Applied || len(s.receivers()) != 1 {
-		s.t.Fatalf("%s: %v\n%s", r.Run.Outcome, r.Targets[0].Findings, outcomes(r.Targets[0]))
+		s.t.Fatalf("outcome %s, findings %v\n%s", r.Run.Outcome, r.Targets[0].Findings, formatActions(r.Targets[0]))
 	}
 	stored, duplicates := s.storedNames(), 0
 	for _, name := range before {
@@ -161,10 +161,10 @@ func (s *testSite) checkRecoveryAfterRevert(storedBefore []string) {
 		s.t.Error("no receiver was archived under a name that the store already had")
 	}
 	s.checkRecovery()
-	s.advance(11)
-	s.cl("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", "STRMQM MQMNAME(ORDERS)", changeReceiver, changeReceiver)
+	s.advanceHours(11)
+	s.runCommands("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", "STRMQM MQMNAME(ORDERS)", changeReceiver, changeReceiver)
 	if r := s.run(connect.Apply, "aggressive"); r.Run.Outcome != Applied || len(s.receivers()) != 1 {
-		s.t.Fatalf("the night after: %s: %v\n%s", r.Run.Outcome, r.Targets[0].Findings, outcomes(r.Targets[0]))
+		s.t.Fatalf("the night after: %s: %v\n%s", r.Run.Outcome, r.Targets[0].Findings, formatActions(r.Targets[0]))
 	}
 	s.checkRecovery()
 }
@@ -185,18 +185,18 @@ func (s *testSite) storedNames() []string {
 func TestClockBackAfterSaving(t *testing.T) {
 	skipSequentialIfShort(t)
 	s := newJournalSite(t, 30)
-	s.cl(changeReceiver)
+	s.runCommands(changeReceiver)
 	s.run(connect.Plan, "aggressive")
 	if r := s.run(connect.Apply, "aggressive"); r.Run.Outcome != Applied {
-		t.Fatalf("%v", r.Targets[0].Findings)
+		t.Fatalf("findings %v", r.Targets[0].Findings)
 	}
-	s.open(func(e *sim.Estate) {
+	s.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.Fault(t.Context(), "ORDERS", "clock-back", "12h")
 		s.must(err)
 	})
 	for range 3 {
-		s.advance(13) // the first iteration passes the time before the clock change
-		s.cl(changeReceiver)
+		s.advanceHours(13) // the first iteration passes the time before the clock change
+		s.runCommands(changeReceiver)
 		r := s.run(connect.Apply, "aggressive")
 		if hasFinding(r.Targets[0], finding.ReceiverLost) || hasFinding(r.Targets[0], finding.RecoveryPointWentBack) || len(s.receivers()) != 1 {
 			t.Fatalf("%s, on the system %v: %v", r.Run.Outcome, s.receivers(), r.Targets[0].Findings)
@@ -209,17 +209,17 @@ func TestClockBackAfterSaving(t *testing.T) {
 // no longer names is found from an earlier run's observation.
 func TestClockBackBeforeOldestReceiver(t *testing.T) {
 	s := newJournalSite(t, 6)
-	s.open(func(e *sim.Estate) {
+	s.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.Fault(t.Context(), "ORDERS", "clock-back", "12h")
 		s.must(err)
 	})
-	s.advance(2)
-	s.cl(changeReceiver, recordImages)
-	s.advance(12) // passes the time before the clock change
+	s.advanceHours(2)
+	s.runCommands(changeReceiver, recordImages)
+	s.advanceHours(12) // passes the time before the clock change
 	s.run(connect.Plan, "aggressive")
 	for range 4 {
-		s.advance(4)
-		s.cl(changeReceiver)
+		s.advanceHours(4)
+		s.runCommands(changeReceiver)
 		r := s.run(connect.Apply, "aggressive")
 		if hasFinding(r.Targets[0], finding.ReceiverLost) || hasFinding(r.Targets[0], finding.RecoveryPointWentBack) {
 			t.Fatalf("%s, on the system %v: %v", r.Run.Outcome, s.receivers(), r.Targets[0].Findings)

@@ -25,7 +25,7 @@ import (
 func TestInterrupted(t *testing.T) {
 	s := newReadySite(t)
 	ctx, cancel := context.WithCancel(t.Context())
-	s.wrap = func(d connect.Dialer) connect.Dialer {
+	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
 		w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			if n == 3 {
@@ -47,30 +47,30 @@ func TestInterrupted(t *testing.T) {
 		t.Errorf("recorded: %s, %v", saved.Run.Outcome, err)
 	}
 	if open, err := s.ledger.OpenIntents(t.Context(), "ORDERS"); err != nil || len(open) > 0 {
-		t.Errorf("open: %v, %v", open, err)
+		t.Errorf("open intents: %v, %v", open, err)
 	}
 }
 
 // A run that was suspended until its lease expired deletes nothing more, whether or not
 // another agent has taken over.
 func TestExpiredLeaseStopsDeletes(t *testing.T) {
-	for _, taken := range []bool{false, true} {
+	for _, takenOver := range []bool{false, true} {
 		s := newReadySite(t)
 		var shift time.Duration
 		s.now = func() time.Time { return time.Now().Round(0).Add(shift) }
-		s.wrap = func(d connect.Dialer) connect.Dialer {
+		s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 			w := newFaultyDialer(d)
 			w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
-				answer, state, err := next()
+				response, state, err := next()
 				if n == 2 {
 					shift = 10 * time.Minute
-					if taken {
+					if takenOver {
 						if _, err := s.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Holder: "another", TTL: time.Hour}); err != nil {
 							t.Error(err)
 						}
 					}
 				}
-				return answer, state, err
+				return response, state, err
 			}
 			return w
 		}
@@ -80,14 +80,14 @@ func TestExpiredLeaseStopsDeletes(t *testing.T) {
 			t.Fatal(err)
 		}
 		if left := len(s.receivers()); left != before-2 {
-			t.Errorf("taken over %v: %d of %d left, want 2 gone", taken, left, before)
+			t.Errorf("taken over %v: %d of %d left, want 2 gone", takenOver, left, before)
 		}
 		if !hasFinding(rec.Targets[0], finding.RunStopped) && rec.Targets[0].Error == "" {
-			t.Errorf("taken over %v: %s, %v", taken, rec.Run.Outcome, rec.Targets[0].Findings)
+			t.Errorf("taken over %v: %s, %v", takenOver, rec.Run.Outcome, rec.Targets[0].Findings)
 		}
 		open, err := s.ledger.OpenIntents(t.Context(), "ORDERS")
-		if err != nil || len(open) > 0 != taken {
-			t.Errorf("taken over %v: open %v, %v", taken, open, err)
+		if err != nil || len(open) > 0 != takenOver {
+			t.Errorf("taken over %v: open %v, %v", takenOver, open, err)
 		}
 	}
 }
@@ -103,14 +103,14 @@ func TestLockedTaskOrTargetIsSkipped(t *testing.T) {
 			t.Errorf("%s: something was deleted", task)
 		}
 		if len(rec.Targets) > 0 || len(rec.Run.Skipped) != 1 || rec.Run.Outcome != Skipped || rec.Run.Skipped[0].Until == "" {
-			t.Errorf("%s: %+v", task, rec.Run)
+			t.Errorf("%s: run %+v", task, rec.Run)
 		}
 		s.must(lease.Release(t.Context(), "done"))
 	}
 	opts := s.options(connect.Apply, "unsaved")
 	opts.Key = "2026-06-02T02:00"
 	if rec, err := Run(t.Context(), opts); err != nil || rec.Run.Outcome != Applied {
-		t.Errorf("%s, %v", rec.Run.Outcome, err)
+		t.Errorf("outcome %s, error %v", rec.Run.Outcome, err)
 	}
 	opts = s.options(connect.Apply, "unsaved")
 	opts.Key = "2026-06-02T02:00"
@@ -122,7 +122,7 @@ func TestLockedTaskOrTargetIsSkipped(t *testing.T) {
 func TestInterruptedScheduledRunCanBeRetried(t *testing.T) {
 	s := newReadySite(t)
 	ctx, cancel := context.WithCancel(t.Context())
-	s.wrap = func(d connect.Dialer) connect.Dialer {
+	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
 		w.remove = func(_ int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			cancel()
@@ -135,13 +135,13 @@ func TestInterruptedScheduledRunCanBeRetried(t *testing.T) {
 	if _, err := Run(ctx, opts); !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
-	s.wrap = nil
-	for _, fired := range []bool{false, true} {
+	s.wrapDialer = nil
+	for _, alreadyRun := range []bool{false, true} {
 		opts := s.options(connect.Apply, "unsaved")
 		opts.Key = "2026-06-02T02:00"
 		rec, err := Run(t.Context(), opts)
-		if err != nil || len(rec.Run.Skipped) > 0 != fired || !fired && (rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0) {
-			t.Errorf("%+v, %v", rec.Run, err)
+		if err != nil || len(rec.Run.Skipped) > 0 != alreadyRun || !alreadyRun && (rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0) {
+			t.Errorf("run %+v, error %v", rec.Run, err)
 		}
 	}
 }
@@ -158,14 +158,14 @@ func TestSkippedScheduledRunCanBeRetried(t *testing.T) {
 	lease, err := s.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Holder: "another", TTL: time.Hour})
 	s.must(err)
 	if rec := runScheduled(); len(rec.Run.Skipped) != 1 || rec.Run.Skipped[0].AlreadyRun {
-		t.Fatalf("%+v", rec.Run)
+		t.Fatalf("run %+v", rec.Run)
 	}
 	s.must(lease.Release(t.Context(), "done"))
 	if rec := runScheduled(); rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
-		t.Errorf("%+v", rec.Run)
+		t.Errorf("run %+v", rec.Run)
 	}
 	if rec := runScheduled(); len(rec.Run.Skipped) != 1 || !rec.Run.Skipped[0].AlreadyRun {
-		t.Errorf("%+v", rec.Run)
+		t.Errorf("run %+v", rec.Run)
 	}
 }
 
@@ -174,11 +174,11 @@ func TestLeaseIsRenewed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newReadySite(t)
 		removed := 0
-		s.wrap = func(d connect.Dialer) connect.Dialer {
+		s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 			w := newFaultyDialer(d)
 			w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 				removed = n
-				answer, state, err := next()
+				response, state, err := next()
 				if n == 2 {
 					time.Sleep(5 * operation.DefaultLeaseDuration)
 					for _, task := range []string{operation.ApplyTask, "unsaved/receivers"} {
@@ -187,7 +187,7 @@ func TestLeaseIsRenewed(t *testing.T) {
 						}
 					}
 				}
-				return answer, state, err
+				return response, state, err
 			}
 			return w
 		}
@@ -195,7 +195,7 @@ func TestLeaseIsRenewed(t *testing.T) {
 		if rec.Run.Outcome != Applied || removed < 3 || rec.Targets[0].ReadBack.Deleted != removed {
 			t.Errorf("%s, %d deleted: %v", rec.Run.Outcome, removed, rec.Targets[0].Findings)
 		}
-		s.wrap = nil
+		s.wrapDialer = nil
 		s.must(s.ledger.Close())
 	})
 }
@@ -204,26 +204,26 @@ func TestLeaseIsRenewed(t *testing.T) {
 func TestLostLeaseEndsWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newReadySite(t)
-		var frozen atomic.Int64 // how long the process appears to have been suspended
-		s.now = func() time.Time { return time.Now().Round(0).Add(time.Duration(frozen.Load())) }
+		var suspended atomic.Int64 // how long the process appears to have been suspended
+		s.now = func() time.Time { return time.Now().Round(0).Add(time.Duration(suspended.Load())) }
 		plugin := newCommandPlugin(changeReceiver)
 		plugin.blocksDeletes = true
 		plugin.confirm = func(int) (plugins.Result, error) {
-			frozen.Store(int64(10 * time.Minute))
+			suspended.Store(int64(10 * time.Minute))
 			return plugins.Result{State: plugins.Pending, PollAfter: time.Hour, Evidence: "not yet"}, nil
 		}
 		s.plugin = plugin
 		before := len(s.receivers())
 		opts := s.options(connect.Apply, "unsaved")
 		opts.Now = time.Now
-		began := time.Now()
+		start := time.Now()
 		rec, err := Run(t.Context(), opts)
 		s.must(err)
-		if took := time.Since(began); took > operation.DefaultLeaseDuration {
+		if took := time.Since(start); took > operation.DefaultLeaseDuration {
 			t.Errorf("it waited for %s", took)
 		}
 		if got := rec.Targets[0].Actions[0]; got.Outcome != "unknown" || !strings.Contains(got.Evidence, "interrupted") {
-			t.Errorf("%s: %s", got.Outcome, got.Evidence)
+			t.Errorf("outcome %s, evidence %s", got.Outcome, got.Evidence)
 		}
 		if left := len(s.receivers()); left != before+1 {
 			t.Errorf("%d of %d left, want one more", left, before)
@@ -249,12 +249,12 @@ func TestDeadlineEndsPendingCommand(t *testing.T) {
 			const timeout = 10 * time.Minute
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
-			began := time.Now()
+			start := time.Now()
 			rec, err := Run(ctx, opts)
 			if !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("after %s: %v", after, err)
 			}
-			if took := time.Since(began); took > timeout+time.Second {
+			if took := time.Since(start); took > timeout+time.Second {
 				t.Errorf("after %s: it waited for %s", after, took)
 			}
 			if got := rec.Targets[0].Actions[0]; got.Outcome != "unknown" || !strings.Contains(got.Evidence, "interrupted") {
@@ -268,7 +268,7 @@ func TestDeadlineEndsPendingCommand(t *testing.T) {
 // applierWithLostLease returns an applier that has just lost its lease.
 func (s *testSite) applierWithLostLease() (*applier, *spyDialer) {
 	s.t.Helper()
-	h := s.spyOnWriter()
+	writerSpy := s.spyOnWriter()
 	r := newRunner(s.options(connect.Apply, "conservative"))
 	r.Lease, r.Log = operation.DefaultLeaseDuration, slog.New(slog.DiscardHandler)
 	var err error
@@ -282,14 +282,14 @@ func (s *testSite) applierWithLostLease() (*applier, *spyDialer) {
 	s.must(err)
 	a.guard = newDeletionGuard(s.target, nil, snap, time.Now, a.takeSnapshot)
 	s.must(a.lease.Release(s.t.Context(), "lost"))
-	return a, h
+	return a, writerSpy
 }
 
 // A process can be suspended between an intent and its action, so the lease is checked
 // again before a command or an archive.
 func TestActionsRequireLease(t *testing.T) {
 	s := newReadySite(t)
-	a, h := s.applierWithLostLease()
+	a, writerSpy := s.applierWithLostLease()
 	first := a.guard.snapshot.Inventories[0].Segments[0]
 	for name, result := range map[string]plugins.Result{
 		"command": a.sendCommand(t.Context(), plugins.Action{ID: "do", Kind: plugins.KindCommand, QueueManager: "ORDERS",
@@ -298,22 +298,22 @@ func TestActionsRequireLease(t *testing.T) {
 			Segment: first.ID, Fingerprint: first.Fingerprint, Store: "vault"}),
 	} {
 		if result.State != plugins.Failed || !strings.Contains(result.Evidence, "not s") || !strings.Contains(result.Evidence, ledger.ErrLeaseLost.Error()) {
-			t.Errorf("%s: %s: %s", name, result.State, result.Evidence)
+			t.Errorf("%s: state %s, evidence %s", name, result.State, result.Evidence)
 		}
 	}
-	if len(h.sent) > 0 || len(h.saved) > 0 {
-		t.Errorf("%v was sent, %v saved", h.sent, h.saved)
+	if len(writerSpy.sent) > 0 || len(writerSpy.saved) > 0 {
+		t.Errorf("%v was sent, %v saved", writerSpy.sent, writerSpy.saved)
 	}
 }
 
 func TestRetryRequiresLease(t *testing.T) {
 	s := newReadySite(t)
-	var frozen time.Duration
-	s.now = func() time.Time { return time.Now().Round(0).Add(frozen) }
+	var suspended time.Duration
+	s.now = func() time.Time { return time.Now().Round(0).Add(suspended) }
 	plugin := newCommandPlugin(changeReceiver)
 	plugin.blocksDeletes = true
 	plugin.confirm = func(int) (plugins.Result, error) {
-		frozen = 10 * time.Minute
+		suspended = 10 * time.Minute
 		return plugins.Result{State: plugins.Retry, Evidence: "locked"}, nil
 	}
 	s.plugin = plugin
@@ -322,12 +322,12 @@ func TestRetryRequiresLease(t *testing.T) {
 		close(expired)
 		return expired
 	}
-	h := s.spyOnWriter()
+	writerSpy := s.spyOnWriter()
 	removed := 0
-	h.remove = func(context.Context, recovery.SegmentID, bool) { removed++ }
+	writerSpy.remove = func(context.Context, recovery.SegmentID, bool) { removed++ }
 	rec := s.run(connect.Apply, "unsaved")
-	if got := rec.Targets[0].Actions[0]; len(h.sent) != 1 || got.Outcome != "failed" || !strings.Contains(got.Evidence, "not sent") {
-		t.Errorf("sent %d times, %s: %s", len(h.sent), got.Outcome, got.Evidence)
+	if got := rec.Targets[0].Actions[0]; len(writerSpy.sent) != 1 || got.Outcome != "failed" || !strings.Contains(got.Evidence, "not sent") {
+		t.Errorf("sent %d times, %s: %s", len(writerSpy.sent), got.Outcome, got.Evidence)
 	}
 	if removed > 0 {
 		t.Errorf("%d were deleted", removed)
@@ -349,15 +349,15 @@ func TestClockChangeBetweenRuns(t *testing.T) {
 	}{
 		"back":                 {-2 * time.Hour, false},
 		"back by a day":        {-26 * time.Hour, false},
-		"not at all":           {0, false},
+		"unchanged":            {0, false},
 		"forward":              {2 * time.Hour, true},
 		"forward by a month":   {30 * 24 * time.Hour, true},
 		"forward by ten years": {10 * 365 * 24 * time.Hour, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newReadySite(t)
-			want := s.options(connect.Plan, "unsaved")
-			planned, err := Run(t.Context(), want)
+			planOptions := s.options(connect.Plan, "unsaved")
+			planned, err := Run(t.Context(), planOptions)
 			s.must(err)
 			s.leaveCrashedRun()
 			before := s.receivers()
@@ -393,16 +393,16 @@ func TestClockJumpsWhileDeleting(t *testing.T) {
 			s := newReadySite(t)
 			s.run(connect.Plan, "unsaved")
 			before := s.receivers()
-			s.wrap = func(d connect.Dialer) connect.Dialer {
-				tampered := newFaultyDialer(d)
-				tampered.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
-					answer, state, err := next()
+			s.wrapDialer = func(d connect.Dialer) connect.Dialer {
+				faulty := newFaultyDialer(d)
+				faulty.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+					response, state, err := next()
 					if n == 2 {
 						s.now = shiftedClock(test.offset)
 					}
-					return answer, state, err
+					return response, state, err
 				}
-				return tampered
+				return faulty
 			}
 			opts := s.options(connect.Apply, "unsaved")
 			opts.Now = func() time.Time { return s.now() }

@@ -128,10 +128,10 @@ func (r *runner) recordSnapshot(ctx context.Context, j job, snap snapshot.Snapsh
 	return nil
 }
 
-// noteReverted remembers whether the log of a target is reverted, and reports whether an
-// earlier task of this apply found that it was. The ledger has accepted the new state by
-// then, but nothing more may be done on the target in this run.
-func (r *runner) noteReverted(target string, isReverted bool) bool {
+// rememberReverted remembers whether the log of a target was reverted to an older state,
+// and reports whether an earlier task of this apply found that it was. The ledger has
+// accepted the new state by then, but nothing more may be done on the target in this run.
+func (r *runner) rememberReverted(target string, isReverted bool) bool {
 	if r.Gate.Mode() != connect.Apply {
 		return false
 	}
@@ -168,7 +168,7 @@ func (a *applier) checkLogContent(ctx context.Context) error {
 			a.job.target.Name, strings.Join(names, " and "))
 	}
 	snap.Reverted = true
-	a.noteReverted(a.job.target.Name, true)
+	a.rememberReverted(a.job.target.Name, true)
 	if err := a.recordSnapshot(ctx, a.job, snap); err != nil {
 		return err
 	}

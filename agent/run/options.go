@@ -95,7 +95,7 @@ func (j job) info() platform.Info { return j.driver().Info() }
 // constraint returns the retention that the job's own task requires.
 func (j job) constraint() Constraint {
 	c := ConstraintOf(j.policy, j.task)
-	c.Promise = j.request.Retention
+	c.Rule = j.request.Retention
 	return c
 }
 

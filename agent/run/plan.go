@@ -49,15 +49,15 @@ type jobGroup []int
 // process, its single restart and its timeout budget. If they ran in parallel, one could
 // fail because of another, and which ones ran would be random.
 func (o Options) groupByPlugin(jobs []job) []jobGroup {
-	var all []jobGroup
+	var groups []jobGroup
 	for i, j := range jobs {
-		n := slices.IndexFunc(all, func(group jobGroup) bool { return o.Sequential || jobs[group[0]].task.Plugin == j.task.Plugin })
+		n := slices.IndexFunc(groups, func(group jobGroup) bool { return o.Sequential || jobs[group[0]].task.Plugin == j.task.Plugin })
 		if n < 0 {
-			n, all = len(all), append(all, nil)
+			n, groups = len(groups), append(groups, nil)
 		}
-		all[n] = append(all[n], i)
+		groups[n] = append(groups[n], i)
 	}
-	return all
+	return groups
 }
 
 // jobPlan is a job's plan, its record, and the snapshot it was checked against.
@@ -99,17 +99,18 @@ func (r *runner) planWithPlugin(ctx context.Context, j job, cache *querycache.Ca
 	if r.Stores[j.task.Store].Kind == externalStore && !j.info().Migrates {
 		holdForExternalStore(j, &plan)
 	}
-	p := jobPlan{plan: plan, record: r.planRecord(j, plan, view.Unanswered())}
-	// A target counts as observed once its log was, unless tasks may ignore the log.
-	if p.record.Observed == "" && j.info().ObserveOnDemand {
-		p.record.Observed = formatTime(view.Newest())
+	planned := jobPlan{plan: plan, record: r.planRecord(j, plan, view.Unanswered())}
+	// The observation time normally comes from the log. Where a task may not read the log
+	// at all, use the time of the newest response.
+	if planned.record.Observed == "" && j.info().ObserveOnDemand {
+		planned.record.Observed = formatTime(view.Newest())
 	}
-	if err := r.checkPlan(ctx, j, &p, cache, validatePlan(j, plugin.Describe(), plan, view.Refusals())); err != nil {
+	if err := r.checkPlan(ctx, j, &planned, cache, validatePlan(j, plugin.Describe(), plan, view.Refusals())); err != nil {
 		return jobPlan{}, err
 	}
-	r.reportFreeSpace(j, &p)
-	r.addToSavedPlan(j, pluginRecord(j.task.Plugin, plugin), p)
-	return p, nil
+	r.reportFreeSpace(j, &planned)
+	r.addToSavedPlan(j, pluginRecord(j.task.Plugin, plugin), planned)
+	return planned, nil
 }
 
 // liftRestoreHolds lifts the holds on restored segments once the queue manager is running

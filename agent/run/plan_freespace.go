@@ -15,56 +15,56 @@ import (
 // reportFreeSpace records how the requested space could be freed, in steps that give up
 // as little recoverability as possible. It produces no actions, and lists no steps if a
 // critical finding blocks the plan.
-func (r *runner) reportFreeSpace(j job, p *jobPlan) {
+func (r *runner) reportFreeSpace(j job, planned *jobPlan) {
 	if r.BytesToFree <= 0 {
 		return
 	}
-	need := &record.Reclaim{Bytes: r.BytesToFree, Steps: []record.ReclaimStep{}, Retained: []record.RetainedGroup{}, Hints: pinHints(p.record.Findings)}
-	p.record.Reclaim = need
-	if need.Blocked = blockingReason(j, p); need.Blocked == "" {
-		r.addFreeSpaceSteps(j, p, need)
+	reclaim := &record.Reclaim{Bytes: r.BytesToFree, Steps: []record.ReclaimStep{}, Retained: []record.RetainedGroup{}, Hints: recoveryPointHints(planned.record.Findings)}
+	planned.record.Reclaim = reclaim
+	if reclaim.Blocked = blockingReason(j, planned); reclaim.Blocked == "" {
+		r.addFreeSpaceSteps(j, planned, reclaim)
 	}
-	if !need.Met {
-		r.warnNeedNotMet(j, p, need)
+	if !reclaim.Met {
+		r.warnSpaceGoalNotMet(j, planned, reclaim)
 	}
 }
 
 // blockingReason returns why nothing can be deleted under any policy, or "". An exceeded
 // delete limit does not count: raising it is one of the steps.
-func blockingReason(j job, p *jobPlan) string {
-	for _, f := range p.record.Findings {
+func blockingReason(j job, planned *jobPlan) string {
+	for _, f := range planned.record.Findings {
 		if f.Severity == finding.Critical && f.Code != finding.PercentLimitExceeded {
 			return f.Text
 		}
 	}
 	switch {
-	case p.blocked:
-		return p.record.Findings[0].Text
+	case planned.blocked:
+		return planned.record.Findings[0].Text
 	case j.info().Migrates:
 		return fmt.Sprintf("on %s the log alone does not show what can be deleted", j.target.Platform)
 	}
 	return ""
 }
 
-func (r *runner) addFreeSpaceSteps(j job, p *jobPlan, need *record.Reclaim) {
-	options := recovery.PlanSpace(p.snapshot.Inventories, j.request.Retention, r.BytesToFree)
-	need.Blocked, need.Met = options.Blocked, options.Met
-	others := r.otherPolicies(j, p)
+func (r *runner) addFreeSpaceSteps(j job, planned *jobPlan, reclaim *record.Reclaim) {
+	options := recovery.PlanSpace(planned.snapshot.Inventories, j.request.Retention, r.BytesToFree)
+	reclaim.Blocked, reclaim.Met = options.Blocked, options.Met
+	others := r.otherPolicies(j, planned)
 	for _, step := range options.Steps {
 		entry := r.freeSpaceStep(j, step, others)
 		if step.Save > 0 {
 			entry.Store = j.task.Store
-			entry.Missing = append(r.storeProblems(j, p.snapshot), entry.Missing...)
+			entry.Missing = append(r.storeProblems(j, planned.snapshot), entry.Missing...)
 		}
-		need.Steps = append(need.Steps, entry)
+		reclaim.Steps = append(reclaim.Steps, entry)
 	}
 	if options.Blocked == "" {
-		need.Retained = reusableExtents(p.snapshot)
+		reclaim.Retained = reusableExtents(planned.snapshot)
 	}
-	for _, rest := range options.Retained {
-		need.Retained = append(need.Retained, record.RetainedGroup{
-			Reason: rest.Verdict.Reason, Explanation: rest.Verdict.Why, First: rest.First.String(), Last: rest.Last.String(),
-			Segments: rest.Segments, Bytes: rest.Bytes, Hint: retainedHint(j.info(), rest),
+	for _, retained := range options.Retained {
+		reclaim.Retained = append(reclaim.Retained, record.RetainedGroup{
+			Reason: retained.Verdict.Reason, Explanation: retained.Verdict.Why, First: retained.First.String(), Last: retained.Last.String(),
+			Segments: retained.Segments, Bytes: retained.Bytes, Hint: retainedHint(j.info(), retained),
 		})
 	}
 }
@@ -75,17 +75,17 @@ func reusableExtents(snap snapshot.Snapshot) []record.RetainedGroup {
 	if len(snap.Reusable) == 0 {
 		return []record.RetainedGroup{}
 	}
-	rest := record.RetainedGroup{
+	group := record.RetainedGroup{
 		Reason: recovery.Reuse.String(), Explanation: "holds no log data; the queue manager keeps it for reuse",
 		First: snap.Reusable[0].Name, Last: snap.Reusable[len(snap.Reusable)-1].Name, Segments: len(snap.Reusable),
 	}
 	for _, e := range snap.Reusable {
-		rest.Bytes += e.Bytes
+		group.Bytes += e.Bytes
 	}
 	if snap.Inventories[0].Remover != recovery.ByHousekeeper {
-		rest.Hint = "run RESET QMGR TYPE(REDUCELOG) to have the queue manager delete them; mqhk never sends this command"
+		group.Hint = "run RESET QMGR TYPE(REDUCELOG) to have the queue manager delete them; mqhk never sends this command"
 	}
-	return []record.RetainedGroup{rest}
+	return []record.RetainedGroup{group}
 }
 
 func (r *runner) freeSpaceStep(j job, step recovery.Step, others []otherPolicy) record.ReclaimStep {
@@ -106,33 +106,33 @@ func (r *runner) freeSpaceStep(j job, step recovery.Step, others []otherPolicy) 
 // worstOutlook returns the worst outlook of several queue managers, separately for each
 // kind of recovery.
 func worstOutlook(all []recovery.Outlook) recovery.Outlook {
-	pick := func(get func(recovery.Outlook) recovery.Recovery) recovery.Recovery {
-		found := get(all[0])
+	worstOf := func(get func(recovery.Outlook) recovery.Recovery) recovery.Recovery {
+		worst := get(all[0])
 		for _, o := range all[1:] {
-			if other := get(o); other.Readiness == recovery.ReadinessUnknown || found.Readiness != recovery.ReadinessUnknown && other.Readiness > found.Readiness {
-				found = other
+			if other := get(o); other.Readiness == recovery.ReadinessUnknown || worst.Readiness != recovery.ReadinessUnknown && other.Readiness > worst.Readiness {
+				worst = other
 			}
 		}
-		return found
+		return worst
 	}
 	return recovery.Outlook{
-		Restart:       pick(func(o recovery.Outlook) recovery.Recovery { return o.Restart }),
-		Media:         pick(func(o recovery.Outlook) recovery.Recovery { return o.Media }),
-		StartupDamage: pick(func(o recovery.Outlook) recovery.Recovery { return o.StartupDamage }),
+		Restart:       worstOf(func(o recovery.Outlook) recovery.Recovery { return o.Restart }),
+		Media:         worstOf(func(o recovery.Outlook) recovery.Recovery { return o.Media }),
+		StartupDamage: worstOf(func(o recovery.Outlook) recovery.Recovery { return o.StartupDamage }),
 	}
 }
 
 // storeProblems returns why segments cannot be archived first, or why that would free no
 // space.
 func (r *runner) storeProblems(j job, snap snapshot.Snapshot) []string {
-	var missing []string
+	var problems []string
 	for _, f := range r.storeFindings(j, r.Gate.LocalLogPath(j.target, snap.Directory)) {
-		missing = append(missing, f.Text)
+		problems = append(problems, f.Text)
 	}
 	if r.Stores[j.task.Store].Kind == externalStore {
-		missing = append(missing, fmt.Sprintf("store %s is external: the site must save them first", j.task.Store))
+		problems = append(problems, fmt.Sprintf("store %s is external: the site must save them first", j.task.Store))
 	}
-	return missing
+	return problems
 }
 
 // otherPolicy holds the verdicts of another policy that constrains the target.
@@ -141,11 +141,11 @@ type otherPolicy struct {
 	deletable map[recovery.SegmentID]bool
 }
 
-func (r *runner) otherPolicies(j job, p *jobPlan) []otherPolicy {
+func (r *runner) otherPolicies(j job, planned *jobPlan) []otherPolicy {
 	var list []otherPolicy
 	for _, c := range r.constraintsFor(j)[1:] {
 		other := otherPolicy{c.Policy, make(map[recovery.SegmentID]bool)}
-		for _, manager := range recovery.Decide(p.snapshot.Inventories, c.Promise).Managers {
+		for _, manager := range recovery.Decide(planned.snapshot.Inventories, c.Rule).Managers {
 			for i, v := range manager.Verdicts {
 				other.deletable[manager.Inventory.Segments[i].ID] = v.Kind.Deletes()
 			}
@@ -165,21 +165,22 @@ func (o otherPolicy) countRetained(segments []recovery.SegmentID) int {
 	return count
 }
 
-// warnNeedNotMet adds a warning, keeping the findings sorted by severity.
-func (r *runner) warnNeedNotMet(j job, p *jobPlan, need *record.Reclaim) {
-	text := fmt.Sprintf("%s: %d bytes were requested, but at most %d can be freed", j.target.Name, need.Bytes, totalBytes(need.Steps))
-	if need.Blocked != "" {
-		text = fmt.Sprintf("%s: %d bytes were requested, but nothing can be freed: %s", j.target.Name, need.Bytes, need.Blocked)
+// warnSpaceGoalNotMet adds a warning, keeping the findings sorted by severity.
+func (r *runner) warnSpaceGoalNotMet(j job, planned *jobPlan, reclaim *record.Reclaim) {
+	text := fmt.Sprintf("%s: %d bytes were requested, but at most %d can be freed", j.target.Name, reclaim.Bytes, totalBytes(reclaim.Steps))
+	if reclaim.Blocked != "" {
+		text = fmt.Sprintf("%s: %d bytes were requested, but nothing can be freed: %s", j.target.Name, reclaim.Bytes, reclaim.Blocked)
 	}
-	found := append(slices.Clone(p.record.Findings), finding.New(finding.SpaceGoalNotMet, "%s", text))
-	slices.SortStableFunc(found, func(a, c finding.Finding) int { return int(c.Severity) - int(a.Severity) })
-	p.record.Findings = found
+	findings := append(slices.Clone(planned.record.Findings), finding.New(finding.SpaceGoalNotMet, "%s", text))
+	slices.SortStableFunc(findings, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) })
+	planned.record.Findings = findings
 }
 
-// pinHints returns the findings that explain why a recovery point does not advance.
-func pinHints(found []finding.Finding) []string {
+// recoveryPointHints returns the findings that explain why a recovery point does not
+// advance.
+func recoveryPointHints(findings []finding.Finding) []string {
 	hints := []string{}
-	for _, f := range found {
+	for _, f := range findings {
 		if slices.Contains([]finding.Code{finding.PinnedByUnitOfWork, finding.PinnedByQueue, finding.NeverImaged, finding.ObjectDamaged}, f.Code) {
 			hints = append(hints, f.Text)
 		}
@@ -261,11 +262,11 @@ func changedSettings(from, to recovery.RetentionRule) []string {
 
 // retainedHint suggests what an operator can do about segments that no step frees, or
 // returns "".
-func retainedHint(info platform.Info, rest recovery.Retained) string {
-	switch reason := rest.Verdict.Reason; {
+func retainedHint(info platform.Info, retained recovery.Retained) string {
+	switch reason := retained.Verdict.Reason; {
 	case reason == string(finding.OnHold):
 		return "see mqhk hold list, and lift the hold with mqhk hold lift ID"
-	case reason == "not-archived" && rest.Needed:
+	case reason == "not-archived" && retained.Needed:
 		return "archive them and mark them as archived (mqhk run --apply with a " +
 			"store); they are required for recovery, so they stay for now"
 	case reason == "not-archived":

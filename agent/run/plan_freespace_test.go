@@ -32,8 +32,8 @@ func extentInventory() recovery.Inventory {
 }
 
 // freeSpaceReport returns the record of a request to free space in extentInventory.
-func freeSpaceReport(need int64, change func(*runner, *job, *jobPlan)) record.Target {
-	r := newRunner(Options{Constraints: noConstraints, BytesToFree: need, Gate: connect.NewGate(connect.Plan, nil)})
+func freeSpaceReport(bytesToFree int64, change func(*runner, *job, *jobPlan)) record.Target {
+	r := newRunner(Options{Constraints: noConstraints, BytesToFree: bytesToFree, Gate: connect.NewGate(connect.Plan, nil)})
 	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
 		task: policies.Task{Name: "extents", Store: "vault"}}
 	j.request.Retention = recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
@@ -51,7 +51,7 @@ func TestFreeSpaceSteps(t *testing.T) {
 		name    string
 		need    int64
 		change  func(*runner, *job, *jobPlan)
-		steps   string // cost:first-last, with + if a precondition is missing
+		steps   string // cost:first-last of each step, with + if a precondition is missing; the cost "rebuild" is media recovery
 		missing string // text of the missing precondition
 		blocked string
 		met     bool
@@ -70,7 +70,7 @@ func TestFreeSpaceSteps(t *testing.T) {
 			steps: "nothing:100-101 rebuild:102-103+", missing: "the site must save them first", met: true},
 		{name: "another policy applies", need: 300, change: func(r *runner, _ *job, _ *jobPlan) {
 			r.Constraints = func(mq.Target) []Constraint {
-				return []Constraint{{Policy: "nightly", Promise: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}}
+				return []Constraint{{Policy: "nightly", Rule: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}}
 			}
 		}, steps: "nothing:100-101 rebuild:102-103+", missing: "policy nightly, which also applies to this target, retains 2 of them", met: true},
 		{name: "an exceeded limit does not block", need: 100, change: func(_ *runner, j *job, p *jobPlan) {
@@ -96,7 +96,7 @@ func TestFreeSpaceSteps(t *testing.T) {
 			rec := freeSpaceReport(test.need, test.change)
 			if test.need == 0 {
 				if rec.Reclaim != nil || len(rec.Findings) > 0 {
-					t.Errorf("%+v", rec)
+					t.Errorf("record %+v", rec)
 				}
 				return
 			}
@@ -114,22 +114,22 @@ func TestFreeSpaceSteps(t *testing.T) {
 			}
 			warned := slices.ContainsFunc(rec.Findings, func(f finding.Finding) bool { return f.Code == finding.SpaceGoalNotMet })
 			if warned == test.met || !slices.IsSortedFunc(rec.Findings, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) }) && test.name != "a critical finding of the plan" {
-				t.Errorf("%+v", rec.Findings)
+				t.Errorf("findings %+v", rec.Findings)
 			}
 		})
 	}
 }
 
-func formatSteps(need record.Reclaim) string {
-	var list []string
-	for _, s := range need.Steps {
+func formatSteps(reclaim record.Reclaim) string {
+	var results []string
+	for _, s := range reclaim.Steps {
 		text := s.Cost + ":" + strings.Trim(s.First, "S0.LOG") + "-" + strings.Trim(s.Last, "S0.LOG")
 		if len(s.Missing) > 0 {
 			text += "+"
 		}
-		list = append(list, strings.ReplaceAll(text, ":1-", ":100-"))
+		results = append(results, strings.ReplaceAll(text, ":1-", ":100-"))
 	}
-	return strings.Join(list, " ")
+	return strings.Join(results, " ")
 }
 
 func TestFreeSpaceHints(t *testing.T) {
@@ -141,11 +141,11 @@ func TestFreeSpaceHints(t *testing.T) {
 		if !slices.Equal(rec.Reclaim.Hints, []string{"QM1: the media point stays for Q1"}) {
 			t.Errorf("hints %q", rec.Reclaim.Hints)
 		}
-		rest := make(map[string]record.RetainedGroup)
+		byReason := make(map[string]record.RetainedGroup)
 		for _, r := range rec.Reclaim.Retained {
-			rest[r.Reason] = r
+			byReason[r.Reason] = r
 		}
-		return rest
+		return byReason
 	}
 	for _, test := range []struct {
 		change       func(*recovery.Inventory)
@@ -166,7 +166,7 @@ func TestFreeSpaceHints(t *testing.T) {
 	} {
 		got, ok := retainedByReason(test.change)[test.reason]
 		if !ok || !strings.Contains(got.Hint, test.hint) && test.segments > 0 || (test.hint == "") != (got.Hint == "") || test.segments > 0 && got.Segments != test.segments {
-			t.Errorf("%s: %+v", test.reason, got)
+			t.Errorf("%s: got %+v", test.reason, got)
 		}
 	}
 }
@@ -180,7 +180,7 @@ func TestFreeSpaceReusableExtents(t *testing.T) {
 		})
 		got := rec.Reclaim.Retained[0]
 		if got.Reason != "reuse" || got.First != "R0000007.LOG" || got.Last != "R0000009.LOG" || got.Segments != 2 || got.Bytes != 200 {
-			t.Errorf("%+v", got)
+			t.Errorf("got %+v", got)
 		}
 		if strings.Contains(got.Hint, "RESET QMGR TYPE(REDUCELOG)") != (remover != recovery.ByHousekeeper) {
 			t.Errorf("removed by %d: %q", remover, got.Hint)
@@ -212,11 +212,11 @@ func TestStepInstructions(t *testing.T) {
 }
 
 func TestWorstOutlook(t *testing.T) {
-	ready := func(restart, rebuild recovery.Readiness) recovery.Outlook {
-		return recovery.Outlook{Restart: recovery.Recovery{Readiness: restart}, Media: recovery.Recovery{Readiness: rebuild}}
+	outlook := func(restart, media recovery.Readiness) recovery.Outlook {
+		return recovery.Outlook{Restart: recovery.Recovery{Readiness: restart}, Media: recovery.Recovery{Readiness: media}}
 	}
-	got := worstOutlook([]recovery.Outlook{ready(recovery.Immediate, recovery.RestoreFirst), ready(recovery.RestoreFirst, recovery.Immediate), ready(recovery.Immediate, recovery.ReadinessUnknown)})
+	got := worstOutlook([]recovery.Outlook{outlook(recovery.Immediate, recovery.RestoreFirst), outlook(recovery.RestoreFirst, recovery.Immediate), outlook(recovery.Immediate, recovery.ReadinessUnknown)})
 	if got.Restart.Readiness != recovery.RestoreFirst || got.Media.Readiness != recovery.ReadinessUnknown {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v", got)
 	}
 }

@@ -16,7 +16,7 @@ import (
 // is known to have started after the restore.
 func TestLiftRestoreHolds(t *testing.T) {
 	restart := []string{"ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", "STRMQM MQMNAME(ORDERS)"}
-	recorded := func(mode connect.Mode) func(*testSite) error {
+	recordedRun := func(mode connect.Mode) func(*testSite) error {
 		return func(s *testSite) error {
 			_, err := Run(s.t.Context(), s.options(mode, "unsaved"))
 			return err
@@ -30,12 +30,12 @@ func TestLiftRestoreHolds(t *testing.T) {
 		run         func(*testSite) error
 		wantHeld    bool
 	}{
-		{"a plan after a start", restart, true, false, recorded(connect.Plan), true},
-		{"an apply after a start", restart, true, false, recorded(connect.Apply), false},
-		{"no start since", nil, true, false, recorded(connect.Apply), true},
-		{"not started again", restart[:1], true, false, recorded(connect.Apply), true},
-		{"a hold without UntilStart", restart, false, false, recorded(connect.Apply), true},
-		{"the zone is not known", restart, true, true, recorded(connect.Apply), true},
+		{"a plan after a start", restart, true, false, recordedRun(connect.Plan), true},
+		{"an apply after a start", restart, true, false, recordedRun(connect.Apply), false},
+		{"no start after the restore", nil, true, false, recordedRun(connect.Apply), true},
+		{"ended but not started again", restart[:1], true, false, recordedRun(connect.Apply), true},
+		{"a hold without UntilStart", restart, false, false, recordedRun(connect.Apply), true},
+		{"the zone is not known", restart, true, true, recordedRun(connect.Apply), true},
 		{"an unrecorded plan", restart, true, false, func(s *testSite) error {
 			_, err := Plan(s.t.Context(), s.options(connect.Plan, "unsaved"))
 			return err
@@ -46,19 +46,19 @@ func TestLiftRestoreHolds(t *testing.T) {
 			s := newJournalSite(t, 12)
 			s.run(connect.Plan, "unsaved")
 			var now time.Time
-			s.open(func(e *sim.Estate) { now = e.Now() })
+			s.withOpenEstate(func(e *sim.Estate) { now = e.Now() })
 			_, err := s.ledger.AddHold(t.Context(), ledger.Hold{Target: "ORDERS", Since: now, Until: now.Add(restore.DefaultHoldDuration),
 				UntilStart: test.untilStart, Segment: s.receivers()[0], Reason: "restored", By: "a test"})
 			s.must(err)
 			if len(test.commands) > 0 {
-				s.cl(test.commands...)
+				s.runCommands(test.commands...)
 			}
 			if test.unknownZone {
 				s.target.Zone = ""
 			}
 			s.must(test.run(s))
 			if holds := s.holds(); len(holds) == 1 != test.wantHeld {
-				t.Errorf("held: %+v", holds)
+				t.Errorf("holds: %+v", holds)
 			}
 			if _, err := s.ledger.Verify(t.Context()); err != nil {
 				t.Error(err)
@@ -76,11 +76,11 @@ func TestInterruptedRunLiftsNoHolds(t *testing.T) {
 	cancel()
 	err := r.Env().Observe(t.Context(), s.target, func(cache *querycache.Cache) {
 		if err := r.liftRestoreHolds(ctx, s.target, cache); err == nil {
-			t.Error("no error")
+			t.Error("liftRestoreHolds returned no error with a canceled context")
 		}
 	})
 	s.must(err)
 	if len(s.holds()) == 0 {
-		t.Error("lifted")
+		t.Error("the hold was lifted")
 	}
 }

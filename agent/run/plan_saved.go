@@ -41,13 +41,13 @@ func PlanToSave(ctx context.Context, opts Options) (record.Record, planfile.Plan
 }
 
 // addToSavedPlan adds a job's plan to the plan being saved, if there is one.
-func (r *runner) addToSavedPlan(j job, plugin record.Plugin, p jobPlan) {
-	if !r.isSaving || p.blocked || len(p.plan.Actions) == 0 {
+func (r *runner) addToSavedPlan(j job, plugin record.Plugin, planned jobPlan) {
+	if !r.isSaving || planned.blocked || len(planned.plan.Actions) == 0 {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.toSave = append(r.toSave, savedTask(j, plugin, p.plan))
+	r.toSave = append(r.toSave, savedTask(j, plugin, planned.plan))
 }
 
 // selectSavedJobs returns only the jobs in the saved plan, if there is one, each with its
@@ -89,8 +89,8 @@ func (r *runner) registerSavedPlan(ctx context.Context, rec *record.Record) erro
 	if err := r.Ledger.SavePlan(ctx, r.SavedPlan.ID, text); err != nil && !errors.Is(err, ledger.ErrPlanExists) {
 		return err
 	}
-	taken, err := r.Ledger.PlanConsumed(ctx, r.SavedPlan.ID)
-	if err == nil && taken {
+	consumed, err := r.Ledger.PlanConsumed(ctx, r.SavedPlan.ID)
+	if err == nil && consumed {
 		err = ledger.ErrPlanConsumed
 	}
 	return err
@@ -127,24 +127,24 @@ func (r *runner) planFromSaved(ctx context.Context, j job, cache *querycache.Cac
 	}
 	if j.needsSnapshot(plan.Actions...) {
 		plan.Decision = snap.Decide(j.constraint().retention())
-	} else if err := r.rebaseCommands(ctx, j, plan.Actions, cache); err != nil {
+	} else if err := r.refreshCommandItems(ctx, j, plan.Actions, cache); err != nil {
 		return jobPlan{}, err
 	}
 	if j.info().Migrates {
 		restrictVerdicts(plan)
 	}
-	p := jobPlan{plan: plan, record: r.planRecord(j, plan, nil)}
-	if err := r.checkPlan(ctx, j, &p, cache, validatePlan(j, plugin.Describe(), plan, nil)); err != nil {
+	planned := jobPlan{plan: plan, record: r.planRecord(j, plan, nil)}
+	if err := r.checkPlan(ctx, j, &planned, cache, validatePlan(j, plugin.Describe(), plan, nil)); err != nil {
 		return jobPlan{}, err
 	}
-	return p, nil
+	return planned, nil
 }
 
-// rebaseCommands gives saved commands the items of a fresh plan. The items hold the
+// refreshCommandItems gives saved commands the items of a fresh plan. The items hold the
 // state that a confirmation compares with; with saved ones, any backup taken since
 // planning would confirm this one. The saved plan is refused if the plugin no longer
 // plans one of its commands.
-func (r *runner) rebaseCommands(ctx context.Context, j job, saved []plugins.Action, cache *querycache.Cache) error {
+func (r *runner) refreshCommandItems(ctx context.Context, j job, saved []plugins.Action, cache *querycache.Cache) error {
 	var fresh plugins.Plan
 	_, err := r.callPlugin(ctx, j, func(p *runningPlugin) (err error) {
 		fresh, err = p.Plan(ctx, j.request, cache.View(), r.progress(j.target))
@@ -157,14 +157,14 @@ func (r *runner) rebaseCommands(ctx context.Context, j job, saved []plugins.Acti
 		if a.Kind != plugins.KindCommand {
 			continue
 		}
-		at := slices.IndexFunc(fresh.Actions, func(f plugins.Action) bool { return f.Command == a.Command })
-		if at < 0 {
+		freshIndex := slices.IndexFunc(fresh.Actions, func(f plugins.Action) bool { return f.Command == a.Command })
+		if freshIndex < 0 {
 			return &planfile.RejectedError{
 				Reason: planfile.CommandOutdated, Task: j.saved.String(),
 				Why: fmt.Sprintf("the plugin no longer plans %s; make a new plan", a.Command.Text),
 			}
 		}
-		saved[i].Items = fresh.Actions[at].Items
+		saved[i].Items = fresh.Actions[freshIndex].Items
 	}
 	return nil
 }
@@ -190,10 +190,10 @@ func restrictVerdicts(plan plugins.Plan) {
 
 // savedTask returns the saved form of a job's plan.
 func savedTask(j job, plugin record.Plugin, plan plugins.Plan) planfile.Task {
-	t := planfile.Task{
+	task := planfile.Task{
 		Target: j.target.Name, Platform: string(j.target.Platform),
 		Policy: j.policy.Name, PolicyDigest: policies.Digest(j.policy), Task: j.task.Name,
-		Plugin: plugin, Strategy: j.task.Strategy.String(), Promise: guaranteeRecord(effectiveStrategy(j)),
+		Plugin: plugin, Strategy: j.task.Strategy.String(), Guarantee: guaranteeRecord(effectiveStrategy(j)),
 		Findings: append(append([]finding.Finding{}, plan.Findings...), plan.Decision.Findings...),
 		Managers: []planfile.QueueManager{}, Actions: []planfile.Action{},
 	}
@@ -203,14 +203,14 @@ func savedTask(j job, plugin record.Plugin, plan plugins.Plan) planfile.Task {
 			restart := snapshot.RestartPosition(manager.Inventory)
 			m.Restart = &restart
 		}
-		t.Managers = append(t.Managers, m)
+		task.Managers = append(task.Managers, m)
 		for i, s := range manager.Inventory.Segments {
-			countSegment(&t.Totals, s, manager.Verdicts[i])
+			countSegment(&task.Totals, s, manager.Verdicts[i])
 		}
 	}
 	unsaved := unsavedSegments(plan)
 	for _, a := range plan.Actions {
-		t.Actions = append(t.Actions, planfile.NewAction(a, a.Kind == plugins.KindDelete && unsaved[a.Segment]))
+		task.Actions = append(task.Actions, planfile.NewAction(a, a.Kind == plugins.KindDelete && unsaved[a.Segment]))
 	}
-	return t
+	return task
 }

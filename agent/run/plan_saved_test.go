@@ -68,10 +68,10 @@ func (s *testSite) savePlan(policy string) planfile.Plan {
 	return read
 }
 
-func (s *testSite) runSaved(mode connect.Mode, policy string, k planfile.Plan) (record.Record, error) {
+func (s *testSite) runSaved(mode connect.Mode, policy string, plan planfile.Plan) (record.Record, error) {
 	s.t.Helper()
 	opts := s.options(mode, policy)
-	opts.SavedPlan = &k
+	opts.SavedPlan = &plan
 	return Run(s.t.Context(), opts)
 }
 
@@ -80,8 +80,8 @@ func (s *testSite) runSaved(mode connect.Mode, policy string, k planfile.Plan) (
 func TestSavedPlanRunsOnce(t *testing.T) {
 	s := newReadySite(t)
 	saved := s.savePlan("unsaved")
-	s.advance(12)
-	s.cl(changeReceiver, recordImages) // the recovery points only move forward
+	s.advanceHours(12)
+	s.runCommands(changeReceiver, recordImages) // the recovery points only move forward
 	before := s.receivers()
 	if rec, err := s.runSaved(connect.Plan, "unsaved", saved); err != nil || !rec.DryRun || len(s.receivers()) != len(before) {
 		t.Fatalf("dry run: %v", err)
@@ -110,7 +110,7 @@ func TestOutdatedSavedPlanIsRejected(t *testing.T) {
 	tests := []struct {
 		name   string
 		reason planfile.Reason
-		change func(s *testSite, k *planfile.Plan)
+		change func(s *testSite, plan *planfile.Plan)
 		policy string
 	}{
 		{"too old", planfile.TooOld, func(s *testSite, _ *planfile.Plan) {
@@ -122,14 +122,14 @@ func TestOutdatedSavedPlanIsRejected(t *testing.T) {
 		}, "unsaved"},
 		{"another plugin", planfile.PluginDiffers, func(s *testSite, _ *planfile.Plan) { s.plugin = rebuiltPlugin{journalAdapter{}} }, "unsaved"},
 		{"no such task", planfile.TargetUnknown, func(*testSite, *planfile.Plan) {}, "conservative"},
-		{"a segment vanished", planfile.SegmentMissing, func(s *testSite, k *planfile.Plan) {
-			s.cl("DLTJRNRCV JRNRCV(QMORDERS/" + k.Tasks[0].Actions[0].Segment.Name + ") DLTOPT(*IGNINQMSG)")
+		{"a segment vanished", planfile.SegmentMissing, func(s *testSite, plan *planfile.Plan) {
+			s.runCommands("DLTJRNRCV JRNRCV(QMORDERS/" + plan.Tasks[0].Actions[0].Segment.Name + ") DLTOPT(*IGNINQMSG)")
 		}, "unsaved"},
-		{"a segment changed", planfile.SegmentChanged, func(s *testSite, k *planfile.Plan) { // as if its name had been reused
-			k.Tasks[0].Actions[0].Fingerprint = "attached 2026-05-01"
-			changed, err := planfile.New(k.Made, k.Host, k.Tasks)
+		{"a segment changed", planfile.SegmentChanged, func(s *testSite, plan *planfile.Plan) { // as if its name had been reused
+			plan.Tasks[0].Actions[0].Fingerprint = "attached 2026-05-01"
+			changed, err := planfile.New(plan.Created, plan.Host, plan.Tasks)
 			s.must(err)
-			*k = changed
+			*plan = changed
 		}, "unsaved"},
 	}
 	for _, test := range tests {
@@ -149,7 +149,7 @@ func TestOutdatedSavedPlanIsRejected(t *testing.T) {
 			if len(s.receivers()) != len(before) {
 				t.Error("something was deleted")
 			}
-			if taken, err := s.ledger.PlanConsumed(t.Context(), saved.ID); err != nil || taken {
+			if consumed, err := s.ledger.PlanConsumed(t.Context(), saved.ID); err != nil || consumed {
 				t.Errorf("a rejected plan was consumed: %v", err)
 			}
 		})
@@ -164,28 +164,28 @@ func (rebuiltPlugin) SHA256() string { return "ff" }
 // applied later.
 func TestSavedPlanNeedsAllLeases(t *testing.T) {
 	s := newReadySite(t)
-	both := func(mode connect.Mode) Options {
+	twoPolicyOptions := func(mode connect.Mode) Options {
 		opts := s.options(mode, "unsaved")
 		opts.Policies = append(opts.Policies, s.options(mode, "aggressive").Policies...)
 		return opts
 	}
-	_, saved, err := PlanToSave(t.Context(), both(connect.Plan))
+	_, saved, err := PlanToSave(t.Context(), twoPolicyOptions(connect.Plan))
 	if err != nil || len(saved.Tasks) != 2 {
 		t.Fatalf("%d tasks: %v", len(saved.Tasks), err)
 	}
 	lease, err := s.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "aggressive/receivers", Holder: "another", TTL: time.Hour})
 	s.must(err)
 	before := s.receivers()
-	opts := both(connect.Apply)
+	opts := twoPolicyOptions(connect.Apply)
 	opts.SavedPlan = &saved
 	if _, err := Run(t.Context(), opts); err == nil || !strings.Contains(err.Error(), "the plan was not applied: aggressive/receivers") {
-		t.Errorf("%v", err)
+		t.Errorf("error %v", err)
 	}
-	if taken, err := s.ledger.PlanConsumed(t.Context(), saved.ID); err != nil || taken || !slices.Equal(s.receivers(), before) {
-		t.Errorf("taken %v, %v are left of %v: %v", taken, s.receivers(), before, err)
+	if consumed, err := s.ledger.PlanConsumed(t.Context(), saved.ID); err != nil || consumed || !slices.Equal(s.receivers(), before) {
+		t.Errorf("plan consumed: %v, receivers %v, before %v, error %v", consumed, s.receivers(), before, err)
 	}
 	s.must(lease.Release(t.Context(), "done"))
-	opts = both(connect.Apply)
+	opts = twoPolicyOptions(connect.Apply)
 	opts.SavedPlan = &saved
 	rec, err := Run(t.Context(), opts)
 	if err != nil || len(s.receivers()) == len(before) || len(rec.Run.Skipped) > 0 {
@@ -196,9 +196,9 @@ func TestSavedPlanNeedsAllLeases(t *testing.T) {
 // A saved plan has no later rounds, because their actions would not have been approved.
 func TestSavedPlanHasOneRound(t *testing.T) {
 	s := newReadySite(t)
-	s.advance(20)
+	s.advanceHours(20)
 	plugin := newCommandPlugin(recordImages)
-	plugin.again = true
+	plugin.replan = true
 	s.plugin = plugin
 	saved := s.savePlan("unsaved")
 	*plugin.requests = nil

@@ -26,24 +26,24 @@ func (r *runner) localLogPath(j job, plan plugins.Plan) string {
 func (r *runner) storeFindings(j job, logPath string) []finding.Finding {
 	name := j.task.Store
 	settings, ok := r.Stores[name]
-	report := func(code finding.Code, format string, args ...any) []finding.Finding {
+	oneFinding := func(code finding.Code, format string, args ...any) []finding.Finding {
 		return []finding.Finding{finding.ForTarget(j.target.Name, code, format, args...)}
 	}
 	switch {
 	case j.info().Migrates:
 		return nil // DFSMShsm migrates the data sets
 	case name == "":
-		return report(finding.StoreNotConfigured, "the task names no store; an apply would archive nothing, and delete only segments that need no copy")
+		return oneFinding(finding.StoreNotConfigured, "the task names no store; an apply would archive nothing, and delete only segments that need no copy")
 	case !ok:
-		return report(finding.StoreNotConfigured, "store %s is not configured; an apply would archive nothing, and delete only segments that need no copy", name)
+		return oneFinding(finding.StoreNotConfigured, "store %s is not configured; an apply would archive nothing, and delete only segments that need no copy", name)
 	case j.info().SaveFiles && settings.Library == "":
-		return report(finding.StoreUnsuitable, "store %s names no library for save files, which are needed to read a receiver", name)
+		return oneFinding(finding.StoreUnsuitable, "store %s names no library for save files, which are needed to read a receiver", name)
 	}
 	switch err := r.checkStore(name, logPath); {
 	case err != nil:
-		return report(finding.StoreUnsuitable, "store %s is unusable: %v; an apply would archive nothing, and delete only segments that need no copy", name, err)
+		return oneFinding(finding.StoreUnsuitable, "store %s is unusable: %v; an apply would archive nothing, and delete only segments that need no copy", name, err)
 	case settings.OnDisk:
-		return report(finding.StoreSameFilesystem, "store %s may be on the file system of the log (same_filesystem = true), so one failure could destroy both", name)
+		return oneFinding(finding.StoreSameFilesystem, "store %s may be on the file system of the log (same_filesystem = true), so one failure could destroy both", name)
 	}
 	return nil
 }
@@ -131,11 +131,14 @@ func holdForExternalStore(j job, plan *plugins.Plan) {
 		j.target.Name, j.target.Platform.CountSegments(len(held)), j.task.Store))
 }
 
-func holdUnsavedSegments(store string, m *recovery.ManagerDecision, held map[recovery.SegmentID]bool) {
+// holdUnsavedSegments changes to HoldBack the verdicts of the segments that would be
+// archived and deleted, and of those that must be deleted after them. It adds these
+// segments to held.
+func holdUnsavedSegments(store string, manager *recovery.ManagerDecision, held map[recovery.SegmentID]bool) {
 	var first recovery.SegmentID
-	m.Verdicts = slices.Clone(m.Verdicts)
-	for i := range m.Verdicts {
-		v, id := &m.Verdicts[i], m.Inventory.Segments[i].ID
+	manager.Verdicts = slices.Clone(manager.Verdicts)
+	for i := range manager.Verdicts {
+		v, id := &manager.Verdicts[i], manager.Inventory.Segments[i].ID
 		switch {
 		case v.Kind == recovery.ArchiveDelete:
 			*v = recovery.Verdict{Kind: recovery.HoldBack, Reason: string(finding.NotSaved), Why: fmt.Sprintf("store %s is external: waiting for the site to save it", store)}
@@ -143,12 +146,12 @@ func holdUnsavedSegments(store string, m *recovery.ManagerDecision, held map[rec
 			if first.Name == "" {
 				first = id
 			}
-		case v.Kind.Deletes() && m.Inventory.Ordered && first.Name != "":
+		case v.Kind.Deletes() && manager.Inventory.Ordered && first.Name != "":
 			*v = recovery.Verdict{Kind: recovery.HoldBack, Reason: "behind", Why: "waiting for " + first.String() + ": segments are deleted oldest first"}
 			held[id] = true
 		}
 	}
 	if first.Name != "" { // all required segments now stay on the system
-		m.Outlook = recovery.Decide([]recovery.Inventory{m.Inventory}, recovery.RetentionRule{}).Managers[0].Outlook
+		manager.Outlook = recovery.Decide([]recovery.Inventory{manager.Inventory}, recovery.RetentionRule{}).Managers[0].Outlook
 	}
 }

@@ -21,11 +21,11 @@ func (s *extentSite) runWithStrictStore(mode connect.Mode, prefix []string) reco
 	s.t.Helper()
 	strict, err := dirstore.New(dirstore.Config{Name: "vault", Path: s.storeDir})
 	s.must(err)
-	o := s.options(mode, "saved")
-	o.Backends = map[string]store.Store{"vault": strict}
-	dial := multi.Dial(local.New(local.Settings{Bin: s.host.Bin, DataRoot: s.host.Root, Timeout: time.Minute, Prefix: prefix}))
-	o.Gate = connect.NewGate(mode, map[string]connect.Dialer{s.target.Name: connect.WithAgentState(dial, AgentState{s.ledger, o.Backends})})
-	rec, err := Run(s.t.Context(), o)
+	opts := s.options(mode, "saved")
+	opts.Backends = map[string]store.Store{"vault": strict}
+	dialer := multi.Dial(local.New(local.Settings{Bin: s.host.Bin, DataRoot: s.host.Root, Timeout: time.Minute, Prefix: prefix}))
+	opts.Gate = connect.NewGate(mode, map[string]connect.Dialer{s.target.Name: connect.WithAgentState(dialer, AgentState{s.ledger, opts.Backends})})
+	rec, err := Run(s.t.Context(), opts)
 	s.must(err)
 	return rec
 }
@@ -98,26 +98,26 @@ func TestStoreWithOpenPermissions(t *testing.T) {
 // them.
 func TestExternalStore(t *testing.T) {
 	s := newReadySite(t)
-	external := func(opts Options) Options {
+	withExternalStore := func(opts Options) Options {
 		opts.Stores = map[string]connect.Store{"vault": {Kind: "external"}}
 		opts.Backends = map[string]store.Store{"vault": store.NewExternal("vault")}
 		return opts
 	}
 	before := s.receivers()
-	rec, err := Run(t.Context(), external(s.options(connect.Apply, "fast-startup")))
+	rec, err := Run(t.Context(), withExternalStore(s.options(connect.Apply, "fast-startup")))
 	s.must(err)
 	target := rec.Targets[0]
 	if rec.Run.Outcome != Applied || len(target.Actions) > 0 || !hasFinding(target, finding.NotSaved) || rec.Totals.Hold == 0 || len(s.receivers()) != len(before) {
-		t.Fatalf("%s, %v\n%s", rec.Run.Outcome, target.Findings, outcomes(target))
+		t.Fatalf("outcome %s, findings %v\n%s", rec.Run.Outcome, target.Findings, formatActions(target))
 	}
 	if got := target.Recovery.Outlook.MediaRecovery.Ready; got != "at once" {
 		t.Errorf("media recovery readiness is %s", got)
 	}
 	// The site saves the two oldest.
-	s.cl("CRTSAVF FILE(QGPL/SITE)", "SAVOBJ OBJ("+strings.Join(before[:2], " ")+") LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(QGPL/SITE)")
-	rec, err = Run(t.Context(), external(s.options(connect.Apply, "fast-startup")))
+	s.runCommands("CRTSAVF FILE(QGPL/SITE)", "SAVOBJ OBJ("+strings.Join(before[:2], " ")+") LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(QGPL/SITE)")
+	rec, err = Run(t.Context(), withExternalStore(s.options(connect.Apply, "fast-startup")))
 	s.must(err)
-	if got := outcomes(rec.Targets[0]); rec.Run.Outcome != Applied || got != "delete "+before[0]+" done\ndelete "+before[1]+" done\n" {
-		t.Errorf("%s\n%s", rec.Run.Outcome, got)
+	if got := formatActions(rec.Targets[0]); rec.Run.Outcome != Applied || got != "delete "+before[0]+" done\ndelete "+before[1]+" done\n" {
+		t.Errorf("outcome %s\n%s", rec.Run.Outcome, got)
 	}
 }

@@ -76,15 +76,15 @@ func (p fakePlugin) Plan(ctx context.Context, request plugins.Request, querier m
 		p.barrier.Done()
 		p.barrier.Wait()
 	}
-	space := mq.Query{Language: mq.UsrSpc, QueueManager: request.Target.Name, Text: "LIB/AMQJRNINF"}
+	userSpaceQuery := mq.Query{Language: mq.UsrSpc, QueueManager: request.Target.Name, Text: "LIB/AMQJRNINF"}
 	var seen []string
 	for range 2 {
 		p.queries.Add(1)
-		answer, err := querier.Query(ctx, space)
+		response, err := querier.Query(ctx, userSpaceQuery)
 		if err != nil {
 			return plugins.Plan{}, err
 		}
-		seen = append(seen, strings.TrimSpace(string(answer.Body)))
+		seen = append(seen, strings.TrimSpace(string(response.Body)))
 	}
 	if _, err := querier.Query(ctx, mq.Query{Language: mq.SQL, QueueManager: request.Target.Name, Text: "QSYS2.JOURNAL_INFO"}); !errors.As(err, new(*mq.NoResponseError)) {
 		return plugins.Plan{}, fmt.Errorf("want an unanswered query, got %w", err)
@@ -136,7 +136,7 @@ third
 
 // transcriptOptions returns the options to plan the policies in text on
 // changingTranscript.
-func transcriptOptions(t *testing.T, text string, started fakeStarter) Options {
+func transcriptOptions(t *testing.T, text string, starter fakeStarter) Options {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "site.hcl")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -146,18 +146,18 @@ func transcriptOptions(t *testing.T, text string, started fakeStarter) Options {
 	if err != nil {
 		t.Fatal(err)
 	}
-	chosen, err := configuration.Find(file)
+	selected, err := configuration.Find(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	script, err := transcript.Parse("moving", strings.NewReader(changingTranscript), nil)
+	recorded, err := transcript.Parse("moving", strings.NewReader(changingTranscript), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return Options{
 		Constraints: noConstraints,
-		ID:          "r1", Policies: chosen, Targets: script.Targets(), Plugins: started,
-		Gate: connect.NewGate(connect.Plan, map[string]connect.Dialer{"QM1": replay.Dial(script)}),
+		ID:          "r1", Policies: selected, Targets: recorded.Targets(), Plugins: starter,
+		Gate: connect.NewGate(connect.Plan, map[string]connect.Dialer{"QM1": replay.Dial(recorded)}),
 		Log:  slog.New(slog.DiscardHandler),
 		Now:  func() time.Time { return time.Unix(0, 0).UTC() },
 	}
@@ -185,13 +185,13 @@ policy "two" {
 
 // Several policies are planned from the same responses, and the target is queried once.
 func TestPoliciesShareResponses(t *testing.T) {
-	started := newFakeStarter()
-	rec, err := Plan(t.Context(), transcriptOptions(t, twoPolicies, started))
+	starter := newFakeStarter()
+	rec, err := Plan(t.Context(), transcriptOptions(t, twoPolicies, starter))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(rec.Targets) != 2 || started.starts.Load() != 1 {
-		t.Fatalf("%d targets by %d starts, want 2 by 1", len(rec.Targets), started.starts.Load())
+	if len(rec.Targets) != 2 || starter.starts.Load() != 1 {
+		t.Fatalf("%d targets by %d starts, want 2 by 1", len(rec.Targets), starter.starts.Load())
 	}
 	for _, target := range rec.Targets {
 		if got, want := target.Recovery.Restart.Source, "first then second"; got != want {
@@ -201,16 +201,16 @@ func TestPoliciesShareResponses(t *testing.T) {
 			t.Errorf("policy %s, unanswered:\n%s", target.Policy, diff)
 		}
 	}
-	result, two := rec.Targets[0], rec.Targets[1]
+	one, two := rec.Targets[0], rec.Targets[1]
 	// The deletion guard finds nothing eligible in these responses.
-	if result.Totals.Delete != 0 || result.Totals.Hold != 1 || two.Totals.Delete != 0 || two.Totals.Hold != 1 {
-		t.Errorf("totals %+v and %+v", result.Totals, two.Totals)
+	if one.Totals.Delete != 0 || one.Totals.Hold != 1 || two.Totals.Delete != 0 || two.Totals.Hold != 1 {
+		t.Errorf("totals %+v and %+v", one.Totals, two.Totals)
 	}
-	if !slices.ContainsFunc(result.Findings, func(f finding.Finding) bool { return f.Code == finding.GuardRefused }) || result.Segments[0].Reason != "guard-refused" {
-		t.Errorf("findings %v, segment %+v", result.Findings, result.Segments[0])
+	if !slices.ContainsFunc(one.Findings, func(f finding.Finding) bool { return f.Code == finding.GuardRefused }) || one.Segments[0].Reason != "guard-refused" {
+		t.Errorf("findings %v, segment %+v", one.Findings, one.Segments[0])
 	}
-	if want := "DLTJRNRCV JRNRCV(LIB/AMQA000001) DLTOPT(*IGNINQMSG)"; len(result.Actions) != 1 || result.Actions[0].Command != want || result.Actions[0].Outcome != "skipped" {
-		t.Errorf("actions %+v, want %s", result.Actions, want)
+	if want := "DLTJRNRCV JRNRCV(LIB/AMQA000001) DLTOPT(*IGNINQMSG)"; len(one.Actions) != 1 || one.Actions[0].Command != want || one.Actions[0].Outcome != "skipped" {
+		t.Errorf("actions %+v, want %s", one.Actions, want)
 	}
 	if !rec.DryRun || rec.Run.Mode != "plan" {
 		t.Errorf("the record is not marked as a dry run: %+v", rec.Run)
@@ -220,10 +220,10 @@ func TestPoliciesShareResponses(t *testing.T) {
 // Plugins that plan in parallel also share responses. Each waits until the other has
 // started.
 func TestParallelPluginsShareResponses(t *testing.T) {
-	started := newFakeStarter()
-	started.barrier = new(sync.WaitGroup)
-	started.barrier.Add(2)
-	rec, err := Plan(t.Context(), transcriptOptions(t, strings.Replace(twoPolicies, `"keeper"`, `"other"`, 1), started))
+	starter := newFakeStarter()
+	starter.barrier = new(sync.WaitGroup)
+	starter.barrier.Add(2)
+	rec, err := Plan(t.Context(), transcriptOptions(t, strings.Replace(twoPolicies, `"keeper"`, `"other"`, 1), starter))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -238,7 +238,7 @@ func TestParallelPluginsShareResponses(t *testing.T) {
 }
 
 func TestPlanIsDeterministic(t *testing.T) {
-	text := func() string {
+	planJSON := func() string {
 		rec, err := Plan(t.Context(), transcriptOptions(t, twoPolicies, newFakeStarter()))
 		if err != nil {
 			t.Fatal(err)
@@ -250,18 +250,18 @@ func TestPlanIsDeterministic(t *testing.T) {
 		}
 		return string(out)
 	}
-	if diff := cmp.Diff(text(), text()); diff != "" {
+	if diff := cmp.Diff(planJSON(), planJSON()); diff != "" {
 		t.Error(diff)
 	}
 }
 
 // A plugin that dies is restarted only once, and the other tasks are still planned.
 func TestPluginIsRestartedOnce(t *testing.T) {
-	for _, test := range []struct{ deaths, starts, failed int }{{0, 1, 0}, {1, 2, 0}, {2, 2, 1}, {9, 2, 2}} {
-		t.Run(fmt.Sprint(test.deaths), func(t *testing.T) {
-			started := newFakeStarter()
-			started.crashes.Store(int64(test.deaths))
-			rec, err := Plan(t.Context(), transcriptOptions(t, twoPolicies, started))
+	for _, test := range []struct{ crashCount, starts, failed int }{{0, 1, 0}, {1, 2, 0}, {2, 2, 1}, {9, 2, 2}} {
+		t.Run(fmt.Sprint(test.crashCount), func(t *testing.T) {
+			starter := newFakeStarter()
+			starter.crashes.Store(int64(test.crashCount))
+			rec, err := Plan(t.Context(), transcriptOptions(t, twoPolicies, starter))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -274,8 +274,8 @@ func TestPluginIsRestartedOnce(t *testing.T) {
 					}
 				}
 			}
-			if int(started.starts.Load()) != test.starts || failed != test.failed {
-				t.Errorf("%d starts, %d failed; want %d and %d", started.starts.Load(), failed, test.starts, test.failed)
+			if int(starter.starts.Load()) != test.starts || failed != test.failed {
+				t.Errorf("%d starts, %d failed; want %d and %d", starter.starts.Load(), failed, test.starts, test.failed)
 			}
 			if want := map[bool]string{true: "failed", false: "planned"}[failed > 0]; rec.Run.Outcome != want {
 				t.Errorf("outcome %s, want %s", rec.Run.Outcome, want)
@@ -285,18 +285,18 @@ func TestPluginIsRestartedOnce(t *testing.T) {
 }
 
 func TestPlanErrors(t *testing.T) {
-	t.Run("setting", func(t *testing.T) {
-		started := newFakeStarter()
-		_, err := Plan(t.Context(), transcriptOptions(t, strings.Replace(twoPolicies, "least = 3", "lest = 3", 1), started))
+	t.Run("unknown setting", func(t *testing.T) {
+		starter := newFakeStarter()
+		_, err := Plan(t.Context(), transcriptOptions(t, strings.Replace(twoPolicies, "least = 3", "lest = 3", 1), starter))
 		var config *ConfigError
-		if !errors.As(err, &config) || !strings.Contains(err.Error(), "site.hcl:15") || started.queries.Load() != 0 {
-			t.Errorf("error %v after %d queries, want a *ConfigError that names site.hcl:15 before any", err, started.queries.Load())
+		if !errors.As(err, &config) || !strings.Contains(err.Error(), "site.hcl:15") || starter.queries.Load() != 0 {
+			t.Errorf("error %v after %d queries, want a *ConfigError that names site.hcl:15 before any", err, starter.queries.Load())
 		}
 	})
-	t.Run("diagnostic", func(t *testing.T) {
-		started := newFakeStarter()
-		started.diagnostic = "is odd"
-		_, err := Plan(t.Context(), transcriptOptions(t, twoPolicies, started))
+	t.Run("plugin diagnostic", func(t *testing.T) {
+		starter := newFakeStarter()
+		starter.diagnostic = "is odd"
+		_, err := Plan(t.Context(), transcriptOptions(t, twoPolicies, starter))
 		var config *ConfigError
 		if !errors.As(err, &config) || len(config.Diagnostics) != 2 {
 			t.Fatalf("error %v, want a *ConfigError with one diagnostic per policy", err)
@@ -311,19 +311,19 @@ func TestPlanErrors(t *testing.T) {
 			t.Errorf("error %v, want ErrNoTarget", err)
 		}
 	})
-	t.Run("plugin", func(t *testing.T) {
-		started := newFakeStarter()
-		started.fails = true
-		_, err := Plan(t.Context(), transcriptOptions(t, twoPolicies, started))
+	t.Run("plugin cannot start", func(t *testing.T) {
+		starter := newFakeStarter()
+		starter.fails = true
+		_, err := Plan(t.Context(), transcriptOptions(t, twoPolicies, starter))
 		var plugin *PluginError
 		if !errors.As(err, &plugin) || plugin.Plugin != "keeper" {
 			t.Errorf("error %v, want a *PluginError", err)
 		}
 	})
-	t.Run("connection", func(t *testing.T) {
-		o := transcriptOptions(t, twoPolicies, newFakeStarter())
-		o.Gate = connect.Gate{}
-		rec, err := Plan(t.Context(), o)
+	t.Run("no connection", func(t *testing.T) {
+		opts := transcriptOptions(t, twoPolicies, newFakeStarter())
+		opts.Gate = connect.Gate{}
+		rec, err := Plan(t.Context(), opts)
 		if err != nil || rec.Targets[0].Error == "" {
 			t.Errorf("error %v, record %+v; want a target with its error", err, rec.Targets)
 		}
@@ -339,9 +339,9 @@ func (noLogPlugin) Plan(_ context.Context, request plugins.Request, _ mq.Querier
 
 func TestRecordSetsNoLog(t *testing.T) {
 	starter := newFakeStarter()
-	o := transcriptOptions(t, policyWithPlugins("a", "b"), starter)
-	o.Plugins = namedStarter{starter, map[string]Plugin{"b": noLogPlugin{starter.fakePlugin}}}
-	rec, err := Plan(t.Context(), o)
+	opts := transcriptOptions(t, policyWithPlugins("a", "b"), starter)
+	opts.Plugins = namedStarter{starter, map[string]Plugin{"b": noLogPlugin{starter.fakePlugin}}}
+	rec, err := Plan(t.Context(), opts)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -354,7 +354,7 @@ func TestRecordSetsNoLog(t *testing.T) {
 
 // planStartMinutes plans with plugins that take a minute per task and then fail. It
 // returns, by plugin, the minutes at which the calls started.
-func planStartMinutes(t *testing.T, o Options, failure error, names ...string) map[string][]int {
+func planStartMinutes(t *testing.T, opts Options, failure error, names ...string) map[string][]int {
 	t.Helper()
 	minutes := map[string][]int{}
 	synctest.Test(t, func(t *testing.T) {
@@ -370,8 +370,8 @@ func planStartMinutes(t *testing.T, o Options, failure error, names ...string) m
 				return failure
 			}}
 		}
-		o.Plugins = slow
-		if _, err := Plan(t.Context(), o); err != nil {
+		opts.Plugins = slow
+		if _, err := Plan(t.Context(), opts); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -380,30 +380,30 @@ func planStartMinutes(t *testing.T, o Options, failure error, names ...string) m
 
 // On one target, each plugin plans one task at a time and three plugins run in parallel.
 func TestPluginsPlanInParallel(t *testing.T) {
-	again := func(names ...string) string {
+	secondPolicy := func(names ...string) string {
 		return strings.Replace(policyWithPlugins(names...), `"many"`, `"more"`, 1)
 	}
 	errPlan := errors.New("no")
-	for name, c := range map[string]struct {
+	for name, test := range map[string]struct {
 		text       string
 		sequential bool
 		failure    error
 		want       map[string][]int
 	}{
 		"one plugin":   {policyWithPlugins("a"), false, errPlan, map[string][]int{"a": {0, 1}}},
-		"four":         {policyWithPlugins("a", "b", "c", "d"), false, errPlan, map[string][]int{"a": {0, 1}, "b": {0, 1}, "c": {0, 1}, "d": {2, 3}}},
-		"two policies": {policyWithPlugins("a", "b") + again("a"), false, errPlan, map[string][]int{"a": {0, 1, 2, 3}, "b": {0, 1}}},
-		"sequential":   {policyWithPlugins("a", "b") + again("a"), true, errPlan, map[string][]int{"a": {0, 1, 4, 5}, "b": {2, 3}}},
-		"one that hangs": {
-			policyWithPlugins("a") + again("a"), false, &pluginhost.DeadlineError{Plugin: "a", Call: "Plan", Elapsed: time.Minute},
+		"four plugins": {policyWithPlugins("a", "b", "c", "d"), false, errPlan, map[string][]int{"a": {0, 1}, "b": {0, 1}, "c": {0, 1}, "d": {2, 3}}},
+		"two policies": {policyWithPlugins("a", "b") + secondPolicy("a"), false, errPlan, map[string][]int{"a": {0, 1, 2, 3}, "b": {0, 1}}},
+		"sequential":   {policyWithPlugins("a", "b") + secondPolicy("a"), true, errPlan, map[string][]int{"a": {0, 1, 4, 5}, "b": {2, 3}}},
+		"plugin that times out": {
+			policyWithPlugins("a") + secondPolicy("a"), false, &pluginhost.DeadlineError{Plugin: "a", Call: "Plan", Elapsed: time.Minute},
 			map[string][]int{"a": {0, 1}},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := transcriptOptions(t, c.text, newFakeStarter())
-			o.Sequential = c.sequential
-			if got := planStartMinutes(t, o, c.failure, "a", "b", "c", "d"); !maps.EqualFunc(got, c.want, slices.Equal) {
-				t.Errorf("calls began at minutes %v, want %v", got, c.want)
+			opts := transcriptOptions(t, test.text, newFakeStarter())
+			opts.Sequential = test.sequential
+			if got := planStartMinutes(t, opts, test.failure, "a", "b", "c", "d"); !maps.EqualFunc(got, test.want, slices.Equal) {
+				t.Errorf("calls began at minutes %v, want %v", got, test.want)
 			}
 		})
 	}
@@ -422,11 +422,11 @@ func TestParallelPlanningMatchesSequential(t *testing.T) {
 	s.run(connect.Plan, "unsaved") // gives both runs the same history
 	var targets [2][]record.Target
 	for i := range targets {
-		o := s.options(connect.Plan, "many")
-		o.ID, o.Plugins, o.Sequential = fmt.Sprint("lanes-", i), journalStarter{}, i == 0
-		rec, err := Run(t.Context(), o)
+		opts := s.options(connect.Plan, "many")
+		opts.ID, opts.Plugins, opts.Sequential = fmt.Sprint("lanes-", i), journalStarter{}, i == 0
+		rec, err := Run(t.Context(), opts)
 		if err != nil || rec.Run.Outcome != Planned || len(rec.Targets) != 6 {
-			t.Fatalf("%s, %v: %q", rec.Run.Outcome, err, resultsByPlugin(rec))
+			t.Fatalf("outcome %s, error %v: %q", rec.Run.Outcome, err, resultsByPlugin(rec))
 		}
 		targets[i] = rec.Targets
 	}

@@ -33,15 +33,15 @@ func dieLeavingChild() {
 // run.
 func TestPluginIsKilled(t *testing.T) {
 	marker := filepath.Join(t.TempDir(), "child")
-	o := transcriptOptions(t, onePolicy, newFakeStarter())
-	started := newProcessStarter("dies once", envMarker+"="+marker)
-	o.Plugins = started
-	rec, err := Plan(t.Context(), o)
+	opts := transcriptOptions(t, onePolicy, newFakeStarter())
+	starter := newProcessStarter("dies once", envMarker+"="+marker)
+	opts.Plugins = starter
+	rec, err := Plan(t.Context(), opts)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if target := rec.Targets[0]; target.Error != "" || started.starts.Load() != 2 {
-		t.Errorf("%d starts: %s", started.starts.Load(), target.Error)
+	if target := rec.Targets[0]; target.Error != "" || starter.starts.Load() != 2 {
+		t.Errorf("%d starts: %s", starter.starts.Load(), target.Error)
 	}
 	text, err := os.ReadFile(marker)
 	if err != nil {

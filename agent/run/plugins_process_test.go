@@ -29,13 +29,17 @@ const (
 	envMarker    = "MQHK_TEST_MARKER"
 )
 
+// badPlanPrefix, followed by the name of a badPlan, is the behaviour of a journal plugin
+// that returns that plan.
+const badPlanPrefix = "bad plan "
+
 // servePluginIfRequested runs the test binary as a plugin if envBehaviour is set.
 func servePluginIfRequested() {
 	behaviour := os.Getenv(envBehaviour)
 	switch {
 	case behaviour == "":
 		return
-	case strings.HasPrefix(behaviour, "lie "):
+	case strings.HasPrefix(behaviour, badPlanPrefix):
 		serve.Plugin(externalPlugin{behaviour: behaviour, journal: true})
 	default:
 		serve.Plugin(externalPlugin{behaviour: behaviour})
@@ -58,17 +62,17 @@ func (s externalPlugin) Describe() plugins.Description {
 	return plugins.Description{Name: "keeper", Version: "1", Languages: mq.Languages(), Actions: []plugins.Kind{plugins.KindDelete}}
 }
 
-func (s externalPlugin) Plan(ctx context.Context, request plugins.Request, h plugins.Host) (plugins.Plan, error) {
+func (s externalPlugin) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
 	if s.journal {
-		plan, err := journal.Plugin{Version: "1"}.Plan(ctx, request, h)
-		if i := slices.IndexFunc(allBadPlans(), func(l badPlan) bool { return "lie "+l.name == s.behaviour }); err == nil && i >= 0 {
-			allBadPlans()[i].corrupt(ctx, &plan, h)
+		plan, err := journal.Plugin{Version: "1"}.Plan(ctx, request, host)
+		if i := slices.IndexFunc(allBadPlans(), func(bad badPlan) bool { return badPlanPrefix+bad.name == s.behaviour }); err == nil && i >= 0 {
+			allBadPlans()[i].corrupt(ctx, &plan, host)
 		}
 		return plan, err
 	}
 	switch s.behaviour {
 	case "sends injected queries":
-		return plugins.Plan{}, sendInjectedQueries(ctx, request.Target.Name, h)
+		return plugins.Plan{}, sendInjectedQueries(ctx, request.Target.Name, host)
 	case "dies once":
 		if _, err := os.Stat(os.Getenv(envMarker)); err != nil {
 			dieLeavingChild()
@@ -199,9 +203,9 @@ policy "one" {
 `
 
 func TestInjectedQueriesAreRefused(t *testing.T) {
-	o := transcriptOptions(t, onePolicy, newFakeStarter())
-	o.Plugins = newProcessStarter("sends injected queries")
-	rec, err := Plan(t.Context(), o)
+	opts := transcriptOptions(t, onePolicy, newFakeStarter())
+	opts.Plugins = newProcessStarter("sends injected queries")
+	rec, err := Plan(t.Context(), opts)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -219,22 +223,22 @@ func TestInjectedQueriesAreRefused(t *testing.T) {
 func TestHostileProcess(t *testing.T) {
 	skipProcessesIfShort(t)
 	s := newJournalSite(t, 30)
-	s.cl(changeReceiver, recordImages)
+	s.runCommands(changeReceiver, recordImages)
 	s.run(connect.Plan, "conservative")
 	before := hashTree(t, s.dir)
-	for _, l := range allBadPlans() {
+	for _, bad := range allBadPlans() {
 		for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
-			o := s.options(mode, "conservative")
-			o.Plugins = newProcessStarter("lie " + l.name)
-			rec, err := Run(t.Context(), o)
+			opts := s.options(mode, "conservative")
+			opts.Plugins = newProcessStarter(badPlanPrefix + bad.name)
+			rec, err := Run(t.Context(), opts)
 			s.must(err)
 			target := rec.Targets[0]
-			if len(target.Findings) == 0 && target.Failure != FailedPlugin || len(target.Findings) > 0 && target.Findings[0].Code != l.code {
-				t.Errorf("%s: %s: findings %v", l.name, target.Error, target.Findings)
+			if len(target.Findings) == 0 && target.Failure != FailedPlugin || len(target.Findings) > 0 && target.Findings[0].Code != bad.code {
+				t.Errorf("%s: %s: findings %v", bad.name, target.Error, target.Findings)
 			}
 			for _, a := range target.Actions {
 				if a.Outcome != string(plugins.Skipped) {
-					t.Errorf("%s: action %s is %s", l.name, a.ID, a.Outcome)
+					t.Errorf("%s: action %s is %s", bad.name, a.ID, a.Outcome)
 				}
 			}
 		}
@@ -252,34 +256,34 @@ func transcriptWithTargets(t *testing.T, n int) *transcript.Transcript {
 	for i := range n {
 		fmt.Fprintf(&b, ">>> QMGR QM%d ibmi\n", i)
 	}
-	script, err := transcript.Parse("thousand", strings.NewReader(b.String()), nil)
+	recorded, err := transcript.Parse("thousand", strings.NewReader(b.String()), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return script
+	return recorded
 }
 
 // One run over 1,000 targets starts its plugin once.
 func TestThousandTargetsOneStart(t *testing.T) {
 	const n = 1000
-	script := transcriptWithTargets(t, n)
-	dial := map[string]connect.Dialer{}
-	for _, target := range script.Targets() {
-		dial[target.Name] = replay.Dial(script)
+	recorded := transcriptWithTargets(t, n)
+	dialer := map[string]connect.Dialer{}
+	for _, target := range recorded.Targets() {
+		dialer[target.Name] = replay.Dial(recorded)
 	}
-	o := transcriptOptions(t, onePolicy, newFakeStarter())
-	started := newProcessStarter("plans nothing")
-	o.Targets, o.Gate, o.Plugins = script.Targets(), connect.NewGate(connect.Plan, dial), started
-	rec, err := Plan(t.Context(), o)
+	opts := transcriptOptions(t, onePolicy, newFakeStarter())
+	starter := newProcessStarter("plans nothing")
+	opts.Targets, opts.Gate, opts.Plugins = recorded.Targets(), connect.NewGate(connect.Plan, dialer), starter
+	rec, err := Plan(t.Context(), opts)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(rec.Targets) != n || started.starts.Load() != 1 || len(rec.Run.Plugins) != 1 {
-		t.Errorf("%d targets by %d starts of %v", len(rec.Targets), started.starts.Load(), rec.Run.Plugins)
+	if len(rec.Targets) != n || starter.starts.Load() != 1 || len(rec.Run.Plugins) != 1 {
+		t.Errorf("%d targets by %d starts of %v", len(rec.Targets), starter.starts.Load(), rec.Run.Plugins)
 	}
 	for _, target := range rec.Targets {
 		if target.Error != "" {
-			t.Fatalf("%s: %s", target.Name, target.Error)
+			t.Fatalf("%s: error %s", target.Name, target.Error)
 		}
 	}
 }
@@ -287,18 +291,18 @@ func TestThousandTargetsOneStart(t *testing.T) {
 // A plugin that returns an error or times out is still running and is not restarted.
 func TestFailingPluginIsNotRestarted(t *testing.T) {
 	for behaviour, want := range map[string]string{"returns an error": "I do not like QM1", "hangs": "timed out after"} {
-		o := transcriptOptions(t, onePolicy, newFakeStarter())
-		started := newProcessStarter(behaviour)
+		opts := transcriptOptions(t, onePolicy, newFakeStarter())
+		starter := newProcessStarter(behaviour)
 		if behaviour == "hangs" {
-			started.settings.CallTimeout = time.Second
+			starter.settings.CallTimeout = time.Second
 		}
-		o.Plugins = started
-		rec, err := Plan(t.Context(), o)
+		opts.Plugins = starter
+		rec, err := Plan(t.Context(), opts)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if target := rec.Targets[0]; target.Failure != FailedPlugin || !strings.Contains(target.Error, want) || started.starts.Load() != 1 {
-			t.Errorf("%s: %d starts, %s: %s", behaviour, started.starts.Load(), target.Failure, target.Error)
+		if target := rec.Targets[0]; target.Failure != FailedPlugin || !strings.Contains(target.Error, want) || starter.starts.Load() != 1 {
+			t.Errorf("%s: %d starts, %s: %s", behaviour, starter.starts.Load(), target.Failure, target.Error)
 		}
 	}
 }
@@ -306,11 +310,11 @@ func TestFailingPluginIsNotRestarted(t *testing.T) {
 // The run's deadline is passed to its plugins. Here the plugin notices it first and
 // returns a partial plan, which must not be accepted.
 func TestDeadlineIsPassedToPlugin(t *testing.T) {
-	o := transcriptOptions(t, onePolicy, newFakeStarter())
-	o.Plugins = newProcessStarter("hangs")
+	opts := transcriptOptions(t, onePolicy, newFakeStarter())
+	opts.Plugins = newProcessStarter("hangs")
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
-	if _, err := Plan(laggingContext{ctx, 100 * time.Millisecond}, o); !errors.Is(err, context.DeadlineExceeded) {
+	if _, err := Plan(laggingContext{ctx, 100 * time.Millisecond}, opts); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("error %v", err)
 	}
 }

@@ -34,10 +34,10 @@ func newBarrierStarter(n int, fails map[string]error) barrierStarter {
 
 func (starter barrierStarter) Start(ctx context.Context, name string) (Plugin, error) {
 	starter.wait.Done()
-	all := make(chan struct{})
-	go func() { starter.wait.Wait(); close(all) }()
+	allStarting := make(chan struct{})
+	go func() { starter.wait.Wait(); close(allStarting) }()
 	select {
-	case <-all:
+	case <-allStarting:
 	case <-time.After(time.Minute):
 		return nil, errors.New("the others were not started meanwhile")
 	case <-ctx.Done():
@@ -75,9 +75,9 @@ func policyWithPlugins(names ...string) string {
 
 func TestPluginsStartInParallel(t *testing.T) {
 	starter := newBarrierStarter(3, nil)
-	o := transcriptOptions(t, policyWithPlugins("a", "b", "c"), newFakeStarter())
-	o.Plugins = starter
-	rec, err := Plan(t.Context(), o)
+	opts := transcriptOptions(t, policyWithPlugins("a", "b", "c"), newFakeStarter())
+	opts.Plugins = starter
+	rec, err := Plan(t.Context(), opts)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +103,7 @@ func TestPluginDied(t *testing.T) {
 		{context.Canceled, false},
 	} {
 		if got := pluginDied(test.err); got != test.want {
-			t.Errorf("%v: %v", test.err, got)
+			t.Errorf("%v: got %v", test.err, got)
 		}
 	}
 }
@@ -124,9 +124,9 @@ func resultsByPlugin(rec record.Record) map[string][]string {
 // A plugin that cannot be started fails only its own tasks.
 func TestStartFailureAffectsOnlyOwnTasks(t *testing.T) {
 	starter := newBarrierStarter(4, map[string]error{"b": errors.New("it printed \"loading\""), "d": errors.New("it is not locked")})
-	o := transcriptOptions(t, policyWithPlugins("a", "b", "c", "d"), newFakeStarter())
-	o.Plugins = starter
-	rec, err := Plan(t.Context(), o)
+	opts := transcriptOptions(t, policyWithPlugins("a", "b", "c", "d"), newFakeStarter())
+	opts.Plugins = starter
+	rec, err := Plan(t.Context(), opts)
 	if err != nil || starter.running.Load() != 0 || len(rec.Run.Plugins) != 2 || rec.Run.Outcome != Failed {
 		t.Fatalf("error %v, %d left running, plugins %v, outcome %s", err, starter.running.Load(), rec.Run.Plugins, rec.Run.Outcome)
 	}
@@ -143,9 +143,9 @@ func TestStartFailureAffectsOnlyOwnTasks(t *testing.T) {
 // If no plugin can be started, the error lists them all and no target is queried.
 func TestNoPluginCanBeStarted(t *testing.T) {
 	starter := newBarrierStarter(2, map[string]error{"b": errors.New("no such file"), "d": errors.New("it is not locked")})
-	o := transcriptOptions(t, policyWithPlugins("b", "d"), newFakeStarter())
-	o.Plugins = starter
-	rec, err := Plan(t.Context(), o)
+	opts := transcriptOptions(t, policyWithPlugins("b", "d"), newFakeStarter())
+	opts.Plugins = starter
+	rec, err := Plan(t.Context(), opts)
 	if !errors.As(err, new(*PluginError)) || err.Error() != "plugin b: no such file\nplugin d: it is not locked" {
 		t.Errorf("error %v", err)
 	}
@@ -195,9 +195,9 @@ func TestCheckFailureAffectsOnlyOwnTasks(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			starter := newFakeStarter()
-			o := transcriptOptions(t, policyWithPlugins("a", "b"), starter)
-			o.Plugins = namedStarter{starter, map[string]Plugin{"b": failingPlugin{fakePlugin: starter.fakePlugin, check: func() error { return failure }}}}
-			rec, err := Plan(t.Context(), o)
+			opts := transcriptOptions(t, policyWithPlugins("a", "b"), starter)
+			opts.Plugins = namedStarter{starter, map[string]Plugin{"b": failingPlugin{fakePlugin: starter.fakePlugin, check: func() error { return failure }}}}
+			rec, err := Plan(t.Context(), opts)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -224,15 +224,15 @@ func TestPluginSkippedAfterTimeouts(t *testing.T) {
 				slow.check = hang
 			}
 			text := policyWithPlugins("a", "b") + strings.Replace(policyWithPlugins("b"), `"many"`, `"more"`, 1)
-			o := transcriptOptions(t, text, starter)
-			o.Plugins = namedStarter{starter, map[string]Plugin{"b": slow}}
-			rec, err := Plan(t.Context(), o)
+			opts := transcriptOptions(t, text, starter)
+			opts.Plugins = namedStarter{starter, map[string]Plugin{"b": slow}}
+			rec, err := Plan(t.Context(), opts)
 			if err != nil || calls.Load() != 2 {
 				t.Fatalf("error %v, %d calls, want 2", err, calls.Load())
 			}
 			results := resultsByPlugin(rec)
 			if len(results["a"]) != 2 || results["a"][1] != "planned" || len(results["b"]) != 4 {
-				t.Fatalf("%q", results)
+				t.Fatalf("results %q", results)
 			}
 			for i, got := range results["b"] {
 				want := "plugin: plugin b: plugin b: " + call + " timed out after 1m0s"
@@ -268,8 +268,8 @@ func TestApplyWithUnstartablePlugin(t *testing.T) {
 	rec, err := Run(t.Context(), opts)
 	s.must(err)
 	results := resultsByPlugin(rec)
-	if !strings.Contains(outcomes(rec.Targets[0]), " done\n") || results["journal"][0] != "planned" {
-		t.Errorf("the journal plugin: %q\n%s", results, outcomes(rec.Targets[0]))
+	if !strings.Contains(formatActions(rec.Targets[0]), " done\n") || results["journal"][0] != "planned" {
+		t.Errorf("the journal plugin: %q\n%s", results, formatActions(rec.Targets[0]))
 	}
 	recorded, err := s.ledger.Run(t.Context(), rec.Run.ID)
 	s.must(err)

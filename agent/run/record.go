@@ -76,66 +76,66 @@ func (r *runner) newTargetRecord(j job) record.Target {
 
 // failedRecord returns the record of a job that could not be planned.
 func (r *runner) failedRecord(j job, err error) record.Target {
-	t := r.newTargetRecord(j)
-	t.Error, t.Failure = err.Error(), failureKind(err)
+	rec := r.newTargetRecord(j)
+	rec.Error, rec.Failure = err.Error(), failureKind(err)
 	if held := new(ledger.LeaseHeldError); errors.As(err, &held) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.lockedUntil[t.Name] = held.Until.UTC().Format(time.RFC3339)
+		r.lockedUntil[rec.Name] = held.Until.UTC().Format(time.RFC3339)
 	}
-	return t
+	return rec
 }
 
 // planRecord returns the record of a job's plan.
 func (r *runner) planRecord(j job, plan plugins.Plan, unanswered []string) record.Target {
-	t := r.newTargetRecord(j)
-	t.Unanswered = append(t.Unanswered, unanswered...)
-	t.NoLog = len(plan.Decision.Managers) == 0
+	rec := r.newTargetRecord(j)
+	rec.Unanswered = append(rec.Unanswered, unanswered...)
+	rec.NoLog = len(plan.Decision.Managers) == 0
 	segments := 0
 	for _, manager := range plan.Decision.Managers {
 		segments += len(manager.Inventory.Segments)
 	}
-	t.Segments = slices.Grow(t.Segments, segments)
+	rec.Segments = slices.Grow(rec.Segments, segments)
 	for _, manager := range plan.Decision.Managers {
-		recordManager(&t, manager)
+		recordManager(&rec, manager)
 	}
 	for _, o := range plan.Objects {
-		t.Objects = append(t.Objects, record.Object(o))
+		rec.Objects = append(rec.Objects, record.Object(o))
 	}
-	for _, p := range plan.Charts {
-		t.Charts = append(t.Charts, chartRecord(p))
+	for _, chart := range plan.Charts {
+		rec.Charts = append(rec.Charts, chartRecord(chart))
 	}
-	t.Findings = r.planFindings(j, plan)
-	t.Actions = r.actionRecords(j, plan)
+	rec.Findings = r.planFindings(j, plan)
+	rec.Actions = r.actionRecords(j, plan)
 	if r.lacksStore(j, plan) {
-		t.Totals.Waiting, t.Totals.BytesWaiting = blockedByArchives(plan)
+		rec.Totals.Waiting, rec.Totals.BytesWaiting = blockedByArchives(plan)
 	}
-	return t
+	return rec
 }
 
-func recordManager(t *record.Target, manager recovery.ManagerDecision) {
+func recordManager(rec *record.Target, manager recovery.ManagerDecision) {
 	inv := manager.Inventory
 	if !inv.Observed.IsZero() {
-		t.Observed = inv.Observed.Format(time.RFC3339)
+		rec.Observed = inv.Observed.Format(time.RFC3339)
 	}
 	for i, s := range inv.Segments {
 		v := manager.Verdicts[i]
-		t.Segments = append(t.Segments, record.Segment{
+		rec.Segments = append(rec.Segments, record.Segment{
 			Name: s.ID.Name, Library: s.ID.Library, QueueManager: s.ID.QueueManager,
 			Verdict: v.Kind.String(), Reason: v.Reason, Explanation: v.Why,
 			Bytes: s.Bytes, State: s.State.String(), Opened: s.Opened,
 		})
-		countSegment(&t.Totals, s, v)
+		countSegment(&rec.Totals, s, v)
 	}
-	for _, need := range inv.Required {
-		point := record.Point{Kind: need.Kind.String(), QueueManager: inv.QueueManager, Segment: need.Name, Position: need.Entry, Source: need.Source}
-		t.Recovery.Needs = append(t.Recovery.Needs, point)
+	for _, required := range inv.Required {
+		point := record.Point{Kind: required.Kind.String(), QueueManager: inv.QueueManager, Segment: required.Name, Position: required.Entry, Source: required.Source}
+		rec.Recovery.Needs = append(rec.Recovery.Needs, point)
 	}
-	t.Recovery.Restart = cmp.Or(t.Recovery.Restart, oldestPoint(inv, recovery.Restart))
-	t.Recovery.Media = cmp.Or(t.Recovery.Media, oldestPoint(inv, recovery.Media))
-	t.Recovery.Outlook = outlookRecord(manager.Outlook)
+	rec.Recovery.Restart = cmp.Or(rec.Recovery.Restart, oldestPoint(inv, recovery.Restart))
+	rec.Recovery.Media = cmp.Or(rec.Recovery.Media, oldestPoint(inv, recovery.Media))
+	rec.Recovery.Outlook = outlookRecord(manager.Outlook)
 	if chart, ok := timelineChart(manager); ok {
-		t.Charts = append(t.Charts, chart)
+		rec.Charts = append(rec.Charts, chart)
 	}
 }
 
@@ -143,8 +143,8 @@ func recordManager(t *record.Target, manager recovery.ManagerDecision) {
 func oldestPoint(inv recovery.Inventory, kind recovery.RangeKind) *record.Point {
 	var oldest *recovery.RequiredRange
 	for i := range inv.Required {
-		if n := &inv.Required[i]; n.Kind == kind && (oldest == nil || n.From < oldest.From) {
-			oldest = n
+		if required := &inv.Required[i]; required.Kind == kind && (oldest == nil || required.From < oldest.From) {
+			oldest = required
 		}
 	}
 	if oldest == nil {
@@ -182,44 +182,44 @@ func readinessRecord(r recovery.Recovery) record.Readiness {
 	}
 }
 
-func countSegment(t *record.Totals, s recovery.Segment, v recovery.Verdict) {
+func countSegment(totals *record.Totals, s recovery.Segment, v recovery.Verdict) {
 	if s.State != recovery.Absent {
-		t.Segments++
+		totals.Segments++
 	}
 	switch v.Kind {
 	case recovery.Delete:
-		t.Delete++
+		totals.Delete++
 	case recovery.ArchiveDelete:
-		t.Delete++
-		t.Archive++
+		totals.Delete++
+		totals.Archive++
 	case recovery.Archive:
-		t.Archive++
+		totals.Archive++
 	case recovery.HoldBack:
-		t.Hold++
+		totals.Hold++
 	case recovery.Archived:
-		t.Archived++
+		totals.Archived++
 	case recovery.Lost:
-		t.Lost++
+		totals.Lost++
 	default:
-		t.Keep++
+		totals.Keep++
 	}
 	if v.Kind.Deletes() {
-		t.BytesFreed += s.Bytes
+		totals.BytesFreed += s.Bytes
 	} else {
-		t.BytesKept += s.Bytes
+		totals.BytesKept += s.Bytes
 	}
 }
 
 // planFindings returns the distinct findings of a plan, most severe first. Within a
 // severity, findings about the observed data precede those derived from it.
 func (r *runner) planFindings(j job, plan plugins.Plan) []finding.Finding {
-	found := append(slices.Clone(plan.Findings), plan.Decision.Findings...)
+	findings := append(slices.Clone(plan.Findings), plan.Decision.Findings...)
 	if slices.ContainsFunc(plan.Actions, func(a plugins.Action) bool { return a.Kind == plugins.KindArchive }) {
-		found = append(found, r.storeFindings(j, r.localLogPath(j, plan))...)
+		findings = append(findings, r.storeFindings(j, r.localLogPath(j, plan))...)
 	}
-	slices.SortStableFunc(found, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) })
+	slices.SortStableFunc(findings, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) })
 	unique := []finding.Finding{}
-	for _, f := range found {
+	for _, f := range findings {
 		if !slices.Contains(unique, f) {
 			unique = append(unique, f)
 		}

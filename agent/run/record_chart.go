@@ -14,7 +14,7 @@ import (
 const maxChartSegments = 60
 
 // timelineChart charts one queue manager's log: its segments in order, its recovery
-// points, and the cut before which everything is deleted.
+// points, and the cut, which is the boundary between deleted and retained segments.
 func timelineChart(manager recovery.ManagerDecision) (record.Chart, bool) {
 	segments := manager.Inventory.Segments
 	if len(segments) == 0 {
@@ -22,22 +22,22 @@ func timelineChart(manager recovery.ManagerDecision) (record.Chart, bool) {
 	}
 	shown := visibleSegments(manager)
 	chart := record.Chart{Kind: "timeline", Title: chartTitle(manager.Inventory), Points: []record.TimelinePoint{}, Marks: []record.Mark{}}
-	dotIndex := make(map[int]int, len(segments)) // by segment index
+	pointIndex := make(map[int]int, len(segments)) // index in chart.Points, by segment index
 	for i, s := range segments {
 		if !shown[i] {
 			chart.Hidden++
 			continue
 		}
-		dotIndex[i] = len(chart.Points)
+		pointIndex[i] = len(chart.Points)
 		chart.Points = append(chart.Points, record.TimelinePoint{Name: s.ID.Name, At: s.Opened, Verdict: manager.Verdicts[i].Kind.String(), State: s.State.String()})
 	}
-	for _, need := range manager.Inventory.Required {
-		if i := segmentAt(segments, need.From); i >= 0 {
-			chart.Marks = append(chart.Marks, record.Mark{Kind: need.Kind.String(), Point: dotIndex[i], At: need.Entry})
+	for _, required := range manager.Inventory.Required {
+		if i := segmentAt(segments, required.From); i >= 0 {
+			chart.Marks = append(chart.Marks, record.Mark{Kind: required.Kind.String(), Point: pointIndex[i], At: required.Entry})
 		}
 	}
 	if manager.Cut > 0 && manager.Cut < len(segments) {
-		chart.Cut = dotIndex[manager.Cut]
+		chart.Cut = pointIndex[manager.Cut]
 	}
 	return chart, true
 }
@@ -56,6 +56,7 @@ func chartTitle(inv recovery.Inventory) string {
 	}
 }
 
+// segmentAt returns the index of the segment that contains position p, or -1.
 func segmentAt(segments []recovery.Segment, p recovery.Position) int {
 	for i := len(segments) - 1; i >= 0; i-- {
 		if segments[i].From <= p {
@@ -82,8 +83,8 @@ func visibleSegments(manager recovery.ManagerDecision) []bool {
 	show(len(segments) - 1)
 	show(manager.Cut)
 	show(manager.Cut - 1)
-	for _, need := range manager.Inventory.Required {
-		show(segmentAt(segments, need.From))
+	for _, required := range manager.Inventory.Required {
+		show(segmentAt(segments, required.From))
 	}
 	for i := 1; i < len(segments) && remaining > 0; i++ {
 		if manager.Verdicts[i].Kind != manager.Verdicts[i-1].Kind {
@@ -98,28 +99,28 @@ func visibleSegments(manager recovery.ManagerDecision) []bool {
 }
 
 // chartRecord converts a plugin's chart to its recorded form.
-func chartRecord(p plugins.Chart) record.Chart {
+func chartRecord(source plugins.Chart) record.Chart {
 	chart := record.Chart{
-		Kind: string(p.Kind), Title: p.Title, Points: []record.TimelinePoint{}, Marks: []record.Mark{},
-		Cut: p.FirstKept, Hidden: p.Omitted, Unit: p.Unit, From: formatTime(p.From), To: formatTime(p.To),
+		Kind: string(source.Kind), Title: source.Title, Points: []record.TimelinePoint{}, Marks: []record.Mark{},
+		Cut: source.FirstKept, Hidden: source.Omitted, Unit: source.Unit, From: formatTime(source.From), To: formatTime(source.To),
 	}
-	for _, point := range p.Points {
+	for _, point := range source.Points {
 		chart.Points = append(chart.Points, record.TimelinePoint(point))
 	}
-	for _, mark := range p.Marks {
+	for _, mark := range source.Marks {
 		chart.Marks = append(chart.Marks, record.Mark(mark))
 	}
-	for _, v := range p.Values {
+	for _, v := range source.Values {
 		value := record.Value{At: formatTime(v.At), Value: v.Value}
 		if v.Forecast {
 			value.Low, value.High = &v.Low, &v.High
 		}
 		chart.Values = append(chart.Values, value)
 	}
-	for _, limit := range p.Limits {
+	for _, limit := range source.Limits {
 		chart.Limits = append(chart.Limits, record.Limit(limit))
 	}
-	for _, r := range p.Rows {
+	for _, r := range source.Rows {
 		row := record.Row{Kind: r.Kind, Name: r.Name, Text: r.Text, Spans: []record.Span{}}
 		for _, s := range r.Spans {
 			row.Spans = append(row.Spans, record.Span{From: formatTime(s.From), To: formatTime(s.To), State: string(s.State), Text: s.Text})

@@ -55,7 +55,7 @@ func TestChartRecord(t *testing.T) {
 
 // The chart of a long chain shows its ends, its recovery points and the cut, and counts
 // the hidden segments.
-func TestTimelineOfALongChain(t *testing.T) {
+func TestTimelineOfLongChain(t *testing.T) {
 	const n = 1000
 	inventory := recovery.Inventory{QueueManager: "QM", Required: []recovery.RequiredRange{{Kind: recovery.Media, From: 400}, {Kind: recovery.Restart, From: 900}}}
 	for i := range n {
@@ -87,12 +87,12 @@ func TestChartTitle(t *testing.T) {
 		"":                             "",
 	} {
 		if got := chartTitle(recovery.Inventory{QueueManager: "QM1", Incarnation: incarnation}); got != want {
-			t.Errorf("%q: %q", incarnation, got)
+			t.Errorf("%q: got %q", incarnation, got)
 		}
 	}
 	s := newExtentSite(t, fakemq.Manager{Name: "QM1", First: 100, Current: 105, Restart: 104, Media: 103})
 	charts := s.run(connect.Plan, "saved").Targets[0].Charts
 	if len(charts) != 1 || charts[0].Title != fmt.Sprintf("QM1, log in %s", strings.TrimSuffix(s.logDir, "/active")) {
-		t.Errorf("%+v", charts)
+		t.Errorf("charts %+v", charts)
 	}
 }

@@ -18,40 +18,42 @@ import (
 
 func TestGroupIsObservedOncePerRun(t *testing.T) {
 	g := newGroupSite(t, 0)
-	count := func(mode connect.Mode, names ...string) (most, prints int) {
+	// runAndCount runs policies. It returns how often the most frequent query was sent,
+	// and how often the print log map utility (CSQJU004) ran for QM01.
+	runAndCount := func(mode connect.Mode, names ...string) (maxRepeats, printLogMapRuns int) {
 		clear(g.queries)
 		g.run(mode, names...)
 		for q, n := range g.queries {
-			most = max(most, n)
+			maxRepeats = max(maxRepeats, n)
 			if q.Language == mq.Job && q.QueueManager == "QM01" {
-				prints = n
+				printLogMapRuns = n
 			}
 		}
-		return most, prints
+		return maxRepeats, printLogMapRuns
 	}
-	if most, prints := count(connect.Plan, "report", "backup"); most != 1 || prints != 1 {
-		t.Errorf("dry run: a query was sent %d times, CSQJU004 ran %d times; want 1 and 1", most, prints)
+	if maxRepeats, printLogMapRuns := runAndCount(connect.Plan, "report", "backup"); maxRepeats != 1 || printLogMapRuns != 1 {
+		t.Errorf("dry run: a query was sent %d times, CSQJU004 ran %d times; want 1 and 1", maxRepeats, printLogMapRuns)
 	}
-	if most, prints := count(connect.Apply, "report"); most != 1 || prints != 1 {
-		t.Errorf("apply without actions: a query was sent %d times, CSQJU004 ran %d times; want 1 and 1", most, prints)
+	if maxRepeats, printLogMapRuns := runAndCount(connect.Apply, "report"); maxRepeats != 1 || printLogMapRuns != 1 {
+		t.Errorf("apply without actions: a query was sent %d times, CSQJU004 ran %d times; want 1 and 1", maxRepeats, printLogMapRuns)
 	}
-	if _, prints := count(connect.Apply, "report", "backup"); prints != 1 {
-		t.Errorf("backups last: CSQJU004 ran %d times, want 1", prints)
+	if _, printLogMapRuns := runAndCount(connect.Apply, "report", "backup"); printLogMapRuns != 1 {
+		t.Errorf("backups last: CSQJU004 ran %d times, want 1", printLogMapRuns)
 	}
-	if _, prints := count(connect.Apply, "backup", "report"); prints != 2 {
-		t.Errorf("backups first: CSQJU004 ran %d times, want once before and once after them", prints)
+	if _, printLogMapRuns := runAndCount(connect.Apply, "backup", "report"); printLogMapRuns != 2 {
+		t.Errorf("backups first: CSQJU004 ran %d times, want once before and once after them", printLogMapRuns)
 	}
 }
 
 func TestStuckBackupIsNotRepeated(t *testing.T) {
 	skipSequentialIfShort(t)
 	g := newGroupSite(t, 0)
-	g.fault("QMBK", "hang-backups")
-	start := g.facts().Observed
+	g.injectFault("QMBK", "hang-backups")
+	start := g.readGroup().Observed
 	if got := countOutcomes(g.run(connect.Apply, "backup").Targets[0]); got != "[unknown:2]" {
 		t.Fatalf("outcomes %s", got)
 	}
-	if waited := g.facts().Observed.Sub(start); waited < time.Hour || waited > time.Hour+3*time.Minute {
+	if waited := g.readGroup().Observed.Sub(start); waited < time.Hour || waited > time.Hour+3*time.Minute {
 		t.Errorf("two timeouts of 30 minutes took %s of simulated time", waited)
 	}
 	if text := findingText(g.run(connect.Apply, "report").Targets[0], finding.OutcomeUnknown); text != "" {
@@ -68,8 +70,8 @@ func TestStuckBackupIsNotRepeated(t *testing.T) {
 		t.Errorf("%d open intents, outcomes %s, findings %v", len(open), countOutcomes(later), later.Findings)
 	}
 
-	g.fault("QMBK", "crash")
-	g.open(func(e *sim.Estate) {
+	g.injectFault("QMBK", "crash")
+	g.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.Console(t.Context(), "QMBK", []byte("START QMGR"))
 		g.must(err)
 	})
@@ -97,7 +99,7 @@ func TestSavedBackupIsConfirmedByItsOwnResult(t *testing.T) {
 	opts.Host = "elsewhere" // gives the plan another ID
 	_, second, err := PlanToSave(t.Context(), opts)
 	g.must(err)
-	g.fault("QMBK", "hang-backups")
+	g.injectFault("QMBK", "hang-backups")
 	if got := countOutcomes(apply(saved)); got != "[unknown:2]" {
 		t.Errorf("outcomes %s", got)
 	}

@@ -132,20 +132,20 @@ func (s *extentSite) openLedger() {
 // options returns the options of one run, with a new connection.
 func (s *extentSite) options(mode connect.Mode, policy string) Options {
 	s.t.Helper()
-	o := s.testSite.options(mode, policy)
-	dial := multi.Dial(local.New(local.Settings{Bin: s.host.Bin, DataRoot: s.host.Root, Timeout: time.Minute}))
+	opts := s.testSite.options(mode, policy)
+	dialer := multi.Dial(local.New(local.Settings{Bin: s.host.Bin, DataRoot: s.host.Root, Timeout: time.Minute}))
 	if !testrun.Nightly() {
-		dial = multi.Dial(fakeCommands{s.host})
+		dialer = multi.Dial(fakeCommands{s.host})
 	}
-	if s.wrap != nil {
-		dial = s.wrap(dial)
+	if s.wrapDialer != nil {
+		dialer = s.wrapDialer(dialer)
 	}
 	backends := map[string]store.Store{"vault": s.store}
-	o.Stores = map[string]connect.Store{"vault": {Kind: "directory"}}
-	o.Gate = connect.NewGate(mode, map[string]connect.Dialer{s.target.Name: connect.WithAgentState(&s.hook, AgentState{s.ledger, backends})})
-	o.Simulated = nil
-	s.hook.Dialer = dial
-	return o
+	opts.Stores = map[string]connect.Store{"vault": {Kind: "directory"}}
+	opts.Gate = connect.NewGate(mode, map[string]connect.Dialer{s.target.Name: connect.WithAgentState(&s.hook, AgentState{s.ledger, backends})})
+	opts.Simulated = nil
+	s.hook.Dialer = dialer
+	return opts
 }
 
 // run runs a policy and fails the test on an error.
@@ -201,15 +201,15 @@ func extentOutcomes(t record.Target) string {
 func forExtents(from, to int, templates ...string) string {
 	var list []string
 	for n := from; n <= to; n++ {
-		for _, w := range templates {
-			list = append(list, strings.ReplaceAll(w, "N", strings.TrimLeft(mq.ExtentName(n)[1:8], "0")))
+		for _, template := range templates {
+			list = append(list, strings.ReplaceAll(template, "N", strings.TrimLeft(mq.ExtentName(n)[1:8], "0")))
 		}
 	}
 	return strings.Join(list, ", ")
 }
 
-// change modifies the fake queue manager.
-func (s *extentSite) change(f func(*fakemq.Manager)) {
+// changeManager modifies the fake queue manager.
+func (s *extentSite) changeManager(f func(*fakemq.Manager)) {
 	s.t.Helper()
 	s.must(s.host.Change(s.target.Name, f))
 }
@@ -221,9 +221,11 @@ func (s *extentSite) manager() fakemq.Manager {
 	return m
 }
 
-func (s *extentSite) path(number int) string { return filepath.Join(s.logDir, mq.ExtentName(number)) }
+func (s *extentSite) extentPath(number int) string {
+	return filepath.Join(s.logDir, mq.ExtentName(number))
+}
 
-// extentNumbers returns the numbers of the S files, sorted by name.
+// extentNumbers returns the numbers of the Snnnnnnn.LOG files, sorted by name.
 func (s *extentSite) extentNumbers() []int {
 	s.t.Helper()
 	var numbers []int
@@ -256,12 +258,12 @@ func (s *extentSite) checkExtents(from, to int) {
 	}
 }
 
-// checksums returns the checksums of the existing extents in a range, by number.
+// extentChecksums returns the checksums of the existing extents in a range, by number.
 func (s *extentSite) extentChecksums(from, to int) map[int]string {
 	s.t.Helper()
 	all := map[int]string{}
 	for n := from; n <= to; n++ {
-		body, err := os.ReadFile(s.path(n))
+		body, err := os.ReadFile(s.extentPath(n))
 		if errors.Is(err, os.ErrNotExist) {
 			continue
 		}
@@ -338,11 +340,11 @@ func (s *extentSite) storeCopy(snap snapshot.Snapshot, runID string, number int,
 	s.t.Helper()
 	segment, ok := snap.Segment(recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(number)})
 	if !ok {
-		s.t.Fatalf("%d is not there", number)
+		s.t.Fatalf("extent %d does not exist", number)
 	}
-	facts := snap.Segments[segment.ID].Facts
-	facts.Bytes, facts.Run = int64(len(content)), runID
-	_, err := s.store.Put(s.t.Context(), segment, facts, bytes.NewReader(content))
+	metadata := snap.Segments[segment.ID].Facts
+	metadata.Bytes, metadata.Run = int64(len(content)), runID
+	_, err := s.store.Put(s.t.Context(), segment, metadata, bytes.NewReader(content))
 	s.must(err)
 }
 
@@ -351,21 +353,21 @@ func (s *extentSite) storeCopy(snap snapshot.Snapshot, runID string, number int,
 func newArchivedSite(t *testing.T) *extentSite {
 	t.Helper()
 	s := newExtentSite(t, mediaOldest())
-	by := s.run(connect.Plan, "fast-startup").Run.ID
+	runID := s.run(connect.Plan, "fast-startup").Run.ID
 	snap := s.takeSnapshot()
 	for n := 100; n < 115; n++ {
-		body, err := os.ReadFile(s.path(n))
+		body, err := os.ReadFile(s.extentPath(n))
 		s.must(err)
-		s.storeCopy(snap, by, n, body)
+		s.storeCopy(snap, runID, n, body)
 	}
 	return s
 }
 
-// checkRetained checks that a run deleted nothing from an extent onwards, and that its
-// messages contain want.
+// checkRetained checks that a run deleted nothing from an extent up to 120, the current
+// one of mediaOldest, and that its messages contain want.
 func (s *extentSite) checkRetained(target record.Target, from int, want string) {
 	s.t.Helper()
-	if !strings.Contains(allMessages(target), want) || taskOutcome(target, false) == Applied {
+	if !strings.Contains(allMessages(target), want) || applyOutcome(target) == Applied {
 		s.t.Errorf("messages do not contain %q: %s", want, allMessages(target))
 	}
 	if got := s.extentChecksums(from, 120); len(got) != 120-from+1 {

@@ -85,7 +85,7 @@ policy "report" {
 // groupSite is a simulated queue-sharing group with a ledger.
 type groupSite struct {
 	*testSite
-	tamper func(*plugins.Plan) // changes the archive plugin's plan
+	editPlan func(*plugins.Plan) // changes the archive plugin's plan
 
 	mu      sync.Mutex
 	queries map[mq.Query]int // sent to the group
@@ -105,7 +105,7 @@ func newGroupSite(t *testing.T, retention int) *groupSite {
 		g.switchLogs(5)
 		g.console("BACKUP CFSTRUCT(*) CMDSCOPE(QMBK)")
 	})
-	g.open(func(e *sim.Estate) { g.target = e.Targets()[0] })
+	g.withOpenEstate(func(e *sim.Estate) { g.target = e.Targets()[0] })
 	var err error
 	g.ledger, err = ledger.Open(t.Context(), filepath.Join(t.TempDir(), "state"), ledger.Options{})
 	g.must(err)
@@ -119,11 +119,11 @@ func newGroupSite(t *testing.T, retention int) *groupSite {
 // console issues commands, ten simulated minutes apart.
 func (g *groupSite) console(commands ...string) {
 	g.t.Helper()
-	g.open(func(e *sim.Estate) {
+	g.withOpenEstate(func(e *sim.Estate) {
 		for _, text := range commands {
-			ended, err := e.Console(g.t.Context(), "QSG1", []byte(text))
-			if err != nil || ended.Code != 0 {
-				g.t.Fatalf("%s: %v\n%s", text, err, ended.Out)
+			result, err := e.Console(g.t.Context(), "QSG1", []byte(text))
+			if err != nil || result.Code != 0 {
+				g.t.Fatalf("%s: error %v\n%s", text, err, result.Out)
 			}
 			_, err = e.Advance(g.t.Context(), 10*time.Minute, nil)
 			g.must(err)
@@ -136,17 +136,17 @@ func (g *groupSite) switchLogs(n int) {
 	g.console(slices.Repeat([]string{"ARCHIVE LOG CMDSCOPE(QM01)\nARCHIVE LOG CMDSCOPE(QMBK)\n"}, n)...)
 }
 
-func (g *groupSite) fault(name, kind string, args ...string) {
+func (g *groupSite) injectFault(name, kind string, args ...string) {
 	g.t.Helper()
-	g.open(func(e *sim.Estate) {
+	g.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.Fault(g.t.Context(), name, kind, args...)
 		g.must(err)
 	})
 }
 
-func (g *groupSite) facts() (group zos.Group) {
+func (g *groupSite) readGroup() (group zos.Group) {
 	g.t.Helper()
-	g.open(func(e *sim.Estate) {
+	g.withOpenEstate(func(e *sim.Estate) {
 		var err error
 		group, err = zos.Read(g.t.Context(), statelessEstate{e}, g.target, zos.Structures|zos.Backups|zos.Usage|zos.Archives|zos.BSDS|zos.ArchiveCatalog)
 		g.must(err)
@@ -157,7 +157,7 @@ func (g *groupSite) facts() (group zos.Group) {
 // notePageSets notes a page set backup of every member.
 func (g *groupSite) notePageSets() {
 	g.t.Helper()
-	group := g.facts()
+	group := g.readGroup()
 	for _, m := range group.Members {
 		_, err := g.ledger.AddNote(g.t.Context(), ledger.Note{Target: m.Name, At: group.Observed, Kind: ledger.PageSetBackup, Position: m.Usage.Restart.String(), By: "a test"})
 		g.must(err)
@@ -167,7 +167,7 @@ func (g *groupSite) notePageSets() {
 // catalog returns the archive logs that are catalogued and not migrated.
 func (g *groupSite) catalog() (names []string) {
 	g.t.Helper()
-	for _, m := range g.facts().Members {
+	for _, m := range g.readGroup().Members {
 		for _, entry := range m.Archives.NonVSAM {
 			if !entry.Migrated() && strings.Contains(entry.Name, ".A000") {
 				names = append(names, entry.Name)
@@ -186,17 +186,17 @@ func (g *groupSite) options(mode connect.Mode, names ...string) Options {
 		archive.Name: defaultAllow[archive.Name], cfbackup.Name: policies.Commands("BACKUP CFSTRUCT"), smdsexpand.Name: policies.Commands("ALTER SMDS"),
 	}}, file)
 	g.must(err)
-	var chosen []policies.Policy
+	var selected []policies.Policy
 	for _, name := range names {
 		found, err := configuration.Find(name)
 		g.must(err)
-		chosen = append(chosen, found...)
+		selected = append(selected, found...)
 	}
-	dial := connect.WithAgentState(countingDialer{zosdriver.Dial(simconn.NewEstates().Transport(g.dir, "QSG1")), g}, AgentState{Ledger: g.ledger})
+	dialer := connect.WithAgentState(countingDialer{zosdriver.Dial(simconn.NewEstates().Transport(g.dir, "QSG1")), g}, AgentState{Ledger: g.ledger})
 	g.runs++
 	return Options{
-		ID: fmt.Sprint("run-", g.runs), Host: "here", Policies: chosen, Targets: []mq.Target{g.target}, Ledger: g.ledger,
-		Gate: connect.NewGate(mode, map[string]connect.Dialer{"QSG1": dial}), Plugins: g, Log: slog.New(slog.DiscardHandler), Now: time.Now, Constraints: constraintsOrNone(g.constraints),
+		ID: fmt.Sprint("run-", g.runs), Host: "here", Policies: selected, Targets: []mq.Target{g.target}, Ledger: g.ledger,
+		Gate: connect.NewGate(mode, map[string]connect.Dialer{"QSG1": dialer}), Plugins: g, Log: slog.New(slog.DiscardHandler), Now: time.Now, Constraints: constraintsOrNone(g.constraints),
 		After: func(time.Duration) <-chan time.Time {
 			g.t.Error("the run slept instead of advancing the simulated clock")
 			return time.After(0)
@@ -241,7 +241,7 @@ func (g *groupSite) Start(_ context.Context, name string) (Plugin, error) {
 	case smdsexpand.Name:
 		return groupPlugin{plugin: smdsexpand.Plugin{}}, nil
 	}
-	return groupPlugin{plugin: archive.Plugin{}, tamper: g.tamper}, nil
+	return groupPlugin{plugin: archive.Plugin{}, editPlan: g.editPlan}, nil
 }
 
 type groupPlugin struct {
@@ -250,15 +250,15 @@ type groupPlugin struct {
 		plugins.Plugin
 		plugins.Confirmer
 	}
-	tamper func(*plugins.Plan)
+	editPlan func(*plugins.Plan)
 }
 
 func (p groupPlugin) Describe() plugins.Description { return p.plugin.Describe() }
 
 func (p groupPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
 	plan, err := p.plugin.Plan(ctx, request, testHost{querier, progress})
-	if p.tamper != nil {
-		p.tamper(&plan)
+	if p.editPlan != nil {
+		p.editPlan(&plan)
 	}
 	return plan, err
 }
@@ -267,7 +267,7 @@ func (p groupPlugin) Confirm(ctx context.Context, action plugins.Action, querier
 	return p.plugin.Confirm(ctx, action, testHost{querier, progress})
 }
 
-// countOutcomes counts the actions of a task by outcome.
+// countOutcomes counts the actions of a task by outcome, as in "[done:1 skipped:1]".
 func countOutcomes(t record.Target) string {
 	counts := map[string]int{}
 	for _, a := range t.Actions {

@@ -24,27 +24,27 @@ func TestExtentsSoak(t *testing.T) {
 			t.Parallel()
 			random := testrun.Rand(1)
 			last := 10_000_000 - nights // so that the numbers wrap during the test
-			n := &extentSoak{
+			soak := &extentSoak{
 				extentSite: newExtentSite(t, fakemq.Manager{Name: "QM1", First: last - 12, Current: last, Restart: last - 2, Media: last - 7}),
 				policy:     policy, checksums: map[int]string{},
 			}
-			n.recordChecksums(last - 12)
-			n.hook.before = n.checkUnlink
-			n.run(connect.Plan, policy)
+			soak.recordChecksums(last - 12)
+			soak.hook.before = soak.checkUnlink
+			soak.run(connect.Plan, policy)
 			for night := range nights {
-				n.simulateDay(random)
-				n.applyAndCheck()
+				soak.simulateDay(random)
+				soak.applyAndCheck()
 				if t.Failed() {
-					t.Fatalf("night %d: %+v", night, n.manager())
+					t.Fatalf("night %d: %+v", night, soak.manager())
 				}
 			}
-			if n.deleted < nights/2 || policy == "fast-startup" && n.archived < n.deleted {
-				t.Errorf("%d deleted, %d archived: too few for a meaningful test", n.deleted, n.archived)
+			if soak.deleted < nights/2 || policy == "fast-startup" && soak.archived < soak.deleted {
+				t.Errorf("%d deleted, %d archived: too few for a meaningful test", soak.deleted, soak.archived)
 			}
-			if m := n.manager(); m.Current <= 10_000_000 || m.Restart <= 10_000_000 {
+			if m := soak.manager(); m.Current <= 10_000_000 || m.Restart <= 10_000_000 {
 				t.Errorf("the extent numbers did not wrap: %d", m.Current)
 			}
-			t.Logf("%d deleted, %d archived", n.deleted, n.archived)
+			t.Logf("%d deleted, %d archived", soak.deleted, soak.archived)
 		})
 	}
 }
@@ -74,7 +74,7 @@ func (n *extentSoak) simulateDay(random *rand.Rand) {
 	n.t.Helper()
 	before := n.manager()
 	n.must(n.host.Advance(n.target.Name, 1+random.IntN(4)))
-	n.change(func(m *fakemq.Manager) {
+	n.changeManager(func(m *fakemq.Manager) {
 		m.Restart = max(before.Restart, m.Current-random.IntN(6)) // a long unit of work
 		if random.IntN(3) > 0 {
 			m.Media = max(before.Media, m.Current-random.IntN(10)) // images of some objects
@@ -106,7 +106,7 @@ func (n *extentSoak) checkUnlink(op string, id recovery.SegmentID) {
 func (n *extentSoak) applyAndCheck() {
 	n.t.Helper()
 	m := n.manager()
-	guaranteed, needed := n.oldestGuaranteed(m), min(m.Restart, m.Media)
+	guaranteed, required := n.oldestGuaranteed(m), min(m.Restart, m.Media)
 	before := n.extentChecksums(guaranteed, m.Current)
 	target := n.apply(n.policy)
 	if target.Error != "" || hasCriticalFinding(target) {
@@ -123,16 +123,16 @@ func (n *extentSoak) applyAndCheck() {
 			n.archived++
 		}
 	}
-	if now := n.extentChecksums(guaranteed, m.Current); len(now) != m.Current-guaranteed+1 || !maps.Equal(now, before) {
-		n.t.Errorf("only %d extents from %d to %d are unchanged", len(now), guaranteed, m.Current)
+	if after := n.extentChecksums(guaranteed, m.Current); len(after) != m.Current-guaranteed+1 || !maps.Equal(after, before) {
+		n.t.Errorf("only %d extents from %d to %d are unchanged", len(after), guaranteed, m.Current)
 	}
-	onSystem, copies := n.extentChecksums(needed, m.Current), n.copyChecksums()
-	for number := needed; number < guaranteed; number++ {
+	onSystem, copies := n.extentChecksums(required, m.Current), n.copyChecksums()
+	for number := required; number < guaranteed; number++ {
 		if _, ok := onSystem[number]; !ok && copies[mq.ExtentName(number)] != n.checksums[number] {
 			n.t.Errorf("%s is required, but is not on the system and has no intact copy", mq.ExtentName(number))
 		}
 	}
-	if oldest := n.extentChecksums(guaranteed-20, guaranteed-1); len(oldest) > 0 {
-		n.t.Errorf("%d extents before the oldest guaranteed one remain", len(oldest))
+	if leftover := n.extentChecksums(guaranteed-20, guaranteed-1); len(leftover) > 0 {
+		n.t.Errorf("%d extents before the oldest guaranteed one remain", len(leftover))
 	}
 }

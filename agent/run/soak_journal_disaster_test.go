@@ -25,10 +25,10 @@ type disaster struct {
 	// inject causes the failure; recover is the command that recovers from it.
 	inject  func(*soakSite, *sim.Estate) error
 	recover string
-	// down is set if the queue manager crashes before the recovery.
-	down bool
-	// reads returns where the recovery actually starts reading.
-	reads func(groundTruth) wal.LSN
+	// crashes is set if the queue manager crashes before the recovery.
+	crashes bool
+	// readsFrom returns where the recovery actually starts reading.
+	readsFrom func(groundTruth) wal.LSN
 	// predicted selects the run's prediction for this recovery.
 	predicted func(record.Outlook) record.Readiness
 }
@@ -36,34 +36,34 @@ type disaster struct {
 // disasters has one entry for each kind of recovery in an outlook.
 var disasters = []disaster{
 	{
-		name: "crash", down: true,
+		name: "crash", crashes: true,
 		inject:    func(*soakSite, *sim.Estate) error { return nil },
 		recover:   "STRMQM MQMNAME(ORDERS)",
-		reads:     func(t groundTruth) wal.LSN { return t.restart },
+		readsFrom: func(truth groundTruth) wal.LSN { return truth.restart },
 		predicted: func(o record.Outlook) record.Readiness { return o.Restart },
 	},
 	{
 		name:      "every queue is damaged",
 		inject:    damageQueues,
 		recover:   "RCRMQMOBJ OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)",
-		reads:     func(t groundTruth) wal.LSN { return t.queues },
+		readsFrom: func(truth groundTruth) wal.LSN { return truth.queues },
 		predicted: func(o record.Outlook) record.Readiness { return o.MediaRecovery },
 	},
 	{
-		name: "crash, and the queue manager object is damaged", down: true,
-		inject: func(n *soakSite, e *sim.Estate) error {
-			_, err := e.Fault(n.t.Context(), "ORDERS", "damage", "*MQM")
+		name: "crash, and the queue manager object is damaged", crashes: true,
+		inject: func(site *soakSite, e *sim.Estate) error {
+			_, err := e.Fault(site.t.Context(), "ORDERS", "damage", "*MQM")
 			return err
 		},
 		recover:   "STRMQM MQMNAME(ORDERS)",
-		reads:     func(t groundTruth) wal.LSN { return min(t.restart, t.manager) },
+		readsFrom: func(truth groundTruth) wal.LSN { return min(truth.restart, truth.manager) },
 		predicted: func(o record.Outlook) record.Readiness { return o.StartUpDamage },
 	},
 }
 
-func damageQueues(n *soakSite, e *sim.Estate) error {
+func damageQueues(site *soakSite, e *sim.Estate) error {
 	for _, q := range e.Manager("ORDERS").Queues() {
-		if _, err := e.Fault(n.t.Context(), "ORDERS", "damage", q.Name); err != nil {
+		if _, err := e.Fault(site.t.Context(), "ORDERS", "damage", q.Name); err != nil {
 			return err
 		}
 	}
@@ -87,20 +87,20 @@ func (n *soakSite) testDisasters(outlook record.Outlook) {
 
 // clone returns a copy of the estate and the store, with an empty ledger.
 func (n *soakSite) clone() *soakSite {
-	c, s := *n, *n.testSite
-	c.testSite = &s
+	cloned, base := *n, *n.testSite
+	cloned.testSite = &base
 	var err error
-	c.root, err = os.MkdirTemp(n.root, "copy")
+	cloned.root, err = os.MkdirTemp(n.root, "copy")
 	n.must(err)
-	c.dir, c.storeDir = filepath.Join(c.root, "estate"), filepath.Join(c.root, "vault")
-	n.must(os.CopyFS(c.dir, os.DirFS(n.dir)))
-	n.must(linkTree(n.storeDir, c.storeDir))
-	c.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: c.storeDir, SameFilesystem: true, Form: store.SaveFile})
+	cloned.dir, cloned.storeDir = filepath.Join(cloned.root, "estate"), filepath.Join(cloned.root, "vault")
+	n.must(os.CopyFS(cloned.dir, os.DirFS(n.dir)))
+	n.must(linkTree(n.storeDir, cloned.storeDir))
+	cloned.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: cloned.storeDir, SameFilesystem: true, Form: store.SaveFile})
 	n.must(err)
-	c.ledger, err = ledger.Open(n.t.Context(), filepath.Join(c.root, "state"), ledger.Options{Clock: n.now})
+	cloned.ledger, err = ledger.Open(n.t.Context(), filepath.Join(cloned.root, "state"), ledger.Options{Clock: n.now})
 	n.must(err)
-	c.chain.all = append([]receiver{}, n.chain.all...)
-	return &c
+	cloned.chain.all = append([]receiver{}, n.chain.all...)
+	return &cloned
 }
 
 // linkTree copies a directory, if it exists, using hard links. This is safe because a
@@ -135,14 +135,14 @@ func (n *soakSite) injectAndRecover(d disaster, predicted record.Readiness, befo
 			return err
 		}
 		actual = groundTruthOf(e)
-		if d.down {
+		if d.crashes {
 			_, err := e.Fault(n.t.Context(), "ORDERS", "crash")
 			return err
 		}
 		return nil
 	})
 	n.must(n.scan(n.t.Context(), n.dir))
-	missing := n.missing(d.reads(actual))
+	missing := n.missingFrom(d.readsFrom(actual))
 	err := n.tryCommand(d.recover)
 	switch {
 	case err == nil && len(missing) > 0:

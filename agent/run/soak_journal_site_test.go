@@ -44,8 +44,8 @@ type soakSite struct {
 	baseReadAt time.Time        // the real time at that moment
 }
 
-// starts are start times, most of them a few days before a daylight saving time change.
-var starts = []struct{ zone, start string }{
+// startTimes are mostly a few days before a daylight saving time change.
+var startTimes = []struct{ zone, start string }{
 	{"Europe/Berlin", "2026-03-26 06:00:00"},
 	{"Europe/Berlin", "2026-10-22 06:00:00"},
 	{"Europe/Berlin", "2026-10-22 03:40:00"}, // one run falls in the repeated hour
@@ -57,24 +57,24 @@ var starts = []struct{ zone, start string }{
 // newSoakSite creates a site with a random start time, workload, first receiver name and
 // record_images setting.
 func newSoakSite(base *testSite, rt *rapid.T, policy string, totals *tally) *soakSite {
-	n := &soakSite{
+	site := &soakSite{
 		testSite: base, rt: rt, policy: policy, tally: totals, root: base.t.TempDir(),
 		units: map[int]int{}, verified: map[wal.LSN]bool{}, count: map[string]int{},
 	}
-	rt.Cleanup(func() { _ = os.RemoveAll(n.root) })
-	n.dir, n.storeDir, n.policyText = filepath.Join(n.root, "estate"), filepath.Join(n.root, "vault"), sitePolicies
+	rt.Cleanup(func() { _ = os.RemoveAll(site.root) })
+	site.dir, site.storeDir, site.policyText = filepath.Join(site.root, "estate"), filepath.Join(site.root, "vault"), sitePolicies
 	if rapid.Bool().Draw(rt, "records images") {
-		n.policyText = strings.ReplaceAll(n.policyText, `unsaved  = "save"`, "unsaved  = \"save\"\n    config {\n      record_images = true\n    }")
+		site.policyText = strings.ReplaceAll(site.policyText, `unsaved  = "save"`, "unsaved  = \"save\"\n    config {\n      record_images = true\n    }")
 	}
-	n.useEstateClock()
-	n.createEstate()
+	site.useEstateClock()
+	site.createEstate()
 	var err error
-	n.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: n.storeDir, SameFilesystem: true, Form: store.SaveFile})
-	n.must(err)
-	n.ledger, err = ledger.Open(n.t.Context(), filepath.Join(n.root, "state"), ledger.Options{Clock: n.now})
-	n.must(err)
-	rt.Cleanup(func() { _ = n.ledger.Close() })
-	return n
+	site.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: site.storeDir, SameFilesystem: true, Form: store.SaveFile})
+	site.must(err)
+	site.ledger, err = ledger.Open(site.t.Context(), filepath.Join(site.root, "state"), ledger.Options{Clock: site.now})
+	site.must(err)
+	rt.Cleanup(func() { _ = site.ledger.Close() })
+	return site
 }
 
 // useEstateClock makes the agent's clock follow the estate's, and its waits return
@@ -96,19 +96,19 @@ func (n *soakSite) syncClock(estate time.Time) {
 }
 
 func (n *soakSite) createEstate() {
-	p, err := workload.Named(rapid.SampledFrom(workload.Profiles()).Draw(n.rt, "profile"))
+	profile, err := workload.Named(rapid.SampledFrom(workload.Profiles()).Draw(n.rt, "profile"))
 	n.must(err)
-	messages := float64(rapid.SampledFrom(traffic()).Draw(n.rt, "messages a day"))
-	p.Messages.Persistent, p.Messages.NonPersistent = messages, messages/10
-	p.Weekend = max(p.Weekend, 0.3)
+	messages := float64(rapid.SampledFrom(messageRates()).Draw(n.rt, "messages a day"))
+	profile.Messages.Persistent, profile.Messages.NonPersistent = messages, messages/10
+	profile.Weekend = max(profile.Weekend, 0.3)
 	if !testrun.Nightly() {
-		p.Sizes.Max = min(p.Sizes.Max, 5_000)
+		profile.Sizes.Max = min(profile.Sizes.Max, 5_000)
 	}
-	for i := range p.Queues {
-		p.Queues[i].Keep = min(p.Queues[i].Keep, traffic()[0])
+	for i := range profile.Queues {
+		profile.Queues[i].Keep = min(profile.Queues[i].Keep, messageRates()[0])
 	}
-	n.queue = p.Queues[0].Name
-	origin := rapid.SampledFrom(starts).Draw(n.rt, "start")
+	n.queue = profile.Queues[0].Name
+	origin := rapid.SampledFrom(startTimes).Draw(n.rt, "start")
 	zone, err := time.LoadLocation(origin.zone)
 	n.must(err)
 	start, err := time.ParseInLocation(time.DateTime, origin.start, zone)
@@ -117,7 +117,7 @@ func (n *soakSite) createEstate() {
 	e, err := sim.Create(n.t.Context(), n.dir, sim.Settings{Zone: origin.zone, Start: start, NoSync: true})
 	n.must(err)
 	n.must(e.Add(n.t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS", Threshold: 256, FirstReceiver: first}}))
-	n.must(e.SetWorkload("ORDERS", p, rapid.Uint64().Draw(n.rt, "seed")))
+	n.must(e.SetWorkload("ORDERS", profile, rapid.Uint64().Draw(n.rt, "seed")))
 	n.target = e.Targets()[0]
 	n.base, n.baseReadAt = e.Now(), time.Now()
 	n.must(e.Close(n.t.Context()))
@@ -157,14 +157,14 @@ func (n *soakSite) runCL(commands ...string) {
 	})
 }
 
-// fault injects a fault and returns its description.
-func (n *soakSite) fault(name string, args ...string) (done string) {
+// injectFault injects a fault and returns its description.
+func (n *soakSite) injectFault(name string, args ...string) (description string) {
 	n.rt.Helper()
 	n.withEstate(func(e *sim.Estate) (err error) {
-		done, err = e.Fault(n.t.Context(), "ORDERS", name, args...)
+		description, err = e.Fault(n.t.Context(), "ORDERS", name, args...)
 		return err
 	})
-	return done
+	return description
 }
 
 // events are the things that may happen during a day.
@@ -174,12 +174,12 @@ var events = []struct {
 	do    func(*soakSite)
 }{
 	{"nothing", 1, func(*soakSite) {}},
-	{"images", 3, func(n *soakSite) { n.runCL(changeReceiver, recordImages) }},
-	{"images without a new receiver", 4, func(n *soakSite) { n.runCL(recordImages) }},
-	{"new receiver", 1, func(n *soakSite) { n.runCL(changeReceiver) }},
-	{"end and start", 2, func(n *soakSite) { n.runCL("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)"); n.start() }},
-	{"IPL", 3, func(n *soakSite) { n.runCL("PWRDWNSYS OPTION(*IMMED) RESTART(*YES)"); n.start() }},
-	{"crash", 2, func(n *soakSite) { n.fault("crash"); n.start() }},
+	{"images", 3, func(site *soakSite) { site.runCL(changeReceiver, recordImages) }},
+	{"images without a new receiver", 4, func(site *soakSite) { site.runCL(recordImages) }},
+	{"new receiver", 1, func(site *soakSite) { site.runCL(changeReceiver) }},
+	{"end and start", 2, func(site *soakSite) { site.runCL("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)"); site.start() }},
+	{"IPL", 3, func(site *soakSite) { site.runCL("PWRDWNSYS OPTION(*IMMED) RESTART(*YES)"); site.start() }},
+	{"crash", 2, func(site *soakSite) { site.injectFault("crash"); site.start() }},
 	{"long unit of work", 1, (*soakSite).openUnit},
 	{"save by the site", 2, (*soakSite).saveAll},
 	{"save of one by the site", 2, (*soakSite).saveOne},
@@ -192,7 +192,7 @@ var events = []struct {
 func (n *soakSite) simulateLastDay() {
 	n.policyText = sitePolicies // images in the night would move both points
 	if n.remote {
-		n.fault("remote", "active", "0")
+		n.injectFault("remote", "active", "0")
 	}
 	n.endUnits(math.MaxInt)
 	n.passHours(2)
@@ -200,7 +200,7 @@ func (n *soakSite) simulateLastDay() {
 	n.passHours(1)
 	n.runCL(changeReceiver)
 	n.passHours(13) // outlasts any ambiguous period
-	n.fault("crash")
+	n.injectFault("crash")
 	n.start()
 	n.passHours(1)
 	n.runCL(changeReceiver)
@@ -291,7 +291,7 @@ func (n *soakSite) openUnit() {
 		args = append(args, "prepared")
 	}
 	var number int
-	if _, err := fmt.Sscanf(n.fault("open-unit", args...), "unit of work %d", &number); err != nil {
+	if _, err := fmt.Sscanf(n.injectFault("open-unit", args...), "unit of work %d", &number); err != nil {
 		n.rt.Fatal(err)
 	}
 	n.units[number] = n.tally.night + rapid.IntRange(0, 5).Draw(n.rt, "nights")
@@ -318,8 +318,8 @@ func (n *soakSite) saveAll() { n.save("*ALL") }
 
 // saveOne saves the newest detached receiver.
 func (n *soakSite) saveOne() {
-	if on := n.receivers(); len(on) > 1 {
-		n.save(on[len(on)-2])
+	if receivers := n.receivers(); len(receivers) > 1 {
+		n.save(receivers[len(receivers)-2])
 	}
 }
 
@@ -336,8 +336,8 @@ func (n *soakSite) changeRemoteLag() {
 		return
 	}
 	if rapid.Bool().Draw(n.rt, "catches up") {
-		n.fault("remote", "active", "0")
+		n.injectFault("remote", "active", "0")
 		return
 	}
-	n.fault("remote", "inactive", fmt.Sprint(rapid.IntRange(1, 500).Draw(n.rt, "entries behind")))
+	n.injectFault("remote", "inactive", fmt.Sprint(rapid.IntRange(1, 500).Draw(n.rt, "entries behind")))
 }

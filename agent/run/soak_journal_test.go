@@ -27,8 +27,8 @@ import (
 // disasterOdds gives a night a one in nine chance of a disaster test.
 var disasterOdds = []bool{false, false, false, false, true, false, false, false, false}
 
-// traffic returns the choices for the number of persistent messages per working day.
-func traffic() []int {
+// messageRates returns the choices for the number of persistent messages per working day.
+func messageRates() []int {
 	return testrun.Pick([]int{100, 200, 400}, []int{100, 500, 1500, 3000})
 }
 
@@ -63,27 +63,27 @@ func TestJournalSoak(t *testing.T) {
 				skipSequentialIfShort(t)
 			}
 			t.Parallel()
-			sum := &tally{sums: map[string]int{}}
+			totals := &tally{sums: map[string]int{}}
 			rapid.Check(t, func(rt *rapid.T) {
-				n := newSoakSite(&testSite{t: t}, rt, policy, sum)
-				if _, err := Run(t.Context(), n.options(connect.Plan, policy)); err != nil {
+				site := newSoakSite(&testSite{t: t}, rt, policy, totals)
+				if _, err := Run(t.Context(), site.options(connect.Plan, policy)); err != nil {
 					rt.Fatal(err)
 				}
 				for night := range nightCount {
-					sum.night = night
+					totals.night = night
 					if last := night == nightCount-1; last {
-						n.simulateLastDay()
+						site.simulateLastDay()
 					} else {
-						n.simulateDay(night)
+						site.simulateDay(night)
 					}
-					outlook := n.apply()
+					outlook := site.apply()
 					if night == nightCount-1 || rapid.SampledFrom(disasterOdds).Draw(rt, "disaster") {
-						n.testDisasters(outlook)
+						site.testDisasters(outlook)
 					}
 				}
-				t.Logf("%s: %v", policy, n.count)
+				t.Logf("%s: %v", policy, site.count)
 			})
-			t.Logf("%s: %v", policy, sum.sums)
+			t.Logf("%s: %v", policy, totals.sums)
 			wanted := []string{"deleted", "archived"}
 			if policy != "aggressive" {
 				wanted = append(wanted, "recoveries at once")
@@ -92,7 +92,7 @@ func TestJournalSoak(t *testing.T) {
 				wanted = append(wanted, "recoveries after a restore", "restored")
 			}
 			for _, name := range wanted {
-				if sum.sums[name] == 0 {
+				if totals.sums[name] == 0 {
 					t.Errorf("%s: never happened, so the test is incomplete", name)
 				}
 			}
@@ -105,9 +105,9 @@ func TestJournalSoak(t *testing.T) {
 func (n *soakSite) isJustified(f finding.Finding, actual groundTruth) bool {
 	switch f.Code {
 	case finding.MediaPointNotMoving:
-		return n.isLagging(actual.shown.Media, n.now())
+		return n.isLagging(actual.lastPublished.Media, n.now())
 	case finding.StartupPointNotMoving:
-		return n.isLagging(actual.shown.Startup, n.now())
+		return n.isLagging(actual.lastPublished.Startup, n.now())
 	case finding.SaveDoubtful: // a receiver was saved while it was attached
 		return n.count["save by the site"] > 0
 	case finding.RemoteJournalBehind:
@@ -133,14 +133,14 @@ func (n *soakSite) apply() record.Outlook {
 		}
 	}
 	if rec.Run.Outcome != Applied {
-		n.rt.Fatalf("night %d: %s: %s\n%s", n.tally.night, rec.Run.Outcome, target.Error, outcomes(target))
+		n.rt.Fatalf("night %d: %s: %s\n%s", n.tally.night, rec.Run.Outcome, target.Error, formatActions(target))
 	}
 	n.countActions(target)
 	outlook := target.Recovery.Outlook
 	if target.ReadBack != nil {
 		outlook = target.ReadBack.Outlook
 	}
-	n.check(target, outlook, actual)
+	n.checkAgainstGroundTruth(target, outlook, actual)
 	return outlook
 }
 
@@ -166,23 +166,23 @@ func (n *soakSite) inspect() (actual groundTruth) {
 	return actual
 }
 
-// check compares the system and the run's predictions with the simulator's internal
-// state.
-func (n *soakSite) check(t record.Target, predicted record.Outlook, actual groundTruth) {
+// checkAgainstGroundTruth compares the system and the run's predictions with the
+// simulator's internal state.
+func (n *soakSite) checkAgainstGroundTruth(t record.Target, predicted record.Outlook, actual groundTruth) {
 	n.rt.Helper()
-	restart, media := n.missing(actual.restart), n.missing(min(actual.restart, actual.media))
+	restart, media := n.missingFrom(actual.restart), n.missingFrom(min(actual.restart, actual.media))
 	switch {
 	case n.policy != "aggressive" && len(restart) > 0:
-		n.rt.Fatalf("night %d: a restart reads %s, which are gone:\n%s", n.tally.night, receiverNames(restart), outcomes(t))
+		n.rt.Fatalf("night %d: a restart reads %s, which are gone:\n%s", n.tally.night, receiverNames(restart), formatActions(t))
 	case n.policy == "conservative" && len(media) > 0:
-		n.rt.Fatalf("night %d: media recovery reads %s, which are gone:\n%s", n.tally.night, receiverNames(media), outcomes(t))
+		n.rt.Fatalf("night %d: media recovery reads %s, which are gone:\n%s", n.tally.night, receiverNames(media), formatActions(t))
 	}
 	if lost := n.withoutCopy(media); len(lost) > 0 {
-		n.rt.Fatalf("night %d: %s are required and have no copy:\n%s", n.tally.night, receiverNames(lost), outcomes(t))
+		n.rt.Fatalf("night %d: %s are required and have no copy:\n%s", n.tally.night, receiverNames(lost), formatActions(t))
 	}
-	exact := actual.published && !slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Severity == finding.Warning })
+	exact := actual.isPublishedCurrent && !slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Severity == finding.Warning })
 	n.checkPrediction("restart", predicted.Restart, restart, exact)
-	n.checkPrediction("media recovery", predicted.MediaRecovery, n.missing(actual.media), exact)
+	n.checkPrediction("media recovery", predicted.MediaRecovery, n.missingFrom(actual.media), exact)
 	n.checkPrediction("start-up damage", predicted.StartUpDamage, media, exact)
 }
 
@@ -216,28 +216,28 @@ type groundTruth struct {
 	media   wal.LSN // where media recovery of all objects starts
 	queues  wal.LSN // likewise for all queues
 	manager wal.LSN // likewise for the queue manager object
-	// shown holds the points that were last published, which may be out of date.
-	// published is set if they are current.
-	shown     qmgr.Points
-	published bool
+	// lastPublished holds the points that the queue manager last published, which may be
+	// out of date. isPublishedCurrent is set if they are not.
+	lastPublished      qmgr.Points
+	isPublishedCurrent bool
 }
 
 // groundTruthOf reads the internal state of a running queue manager.
 func groundTruthOf(e *sim.Estate) groundTruth {
 	m := e.Manager("ORDERS")
 	marks := m.Engine().Status().Marks
-	t := groundTruth{restart: marks.Restart.LSN, media: marks.Media.LSN, queues: marks.Checkpoint.LSN, manager: marks.Checkpoint.LSN}
+	truth := groundTruth{restart: marks.Restart.LSN, media: marks.Media.LSN, queues: marks.Checkpoint.LSN, manager: marks.Checkpoint.LSN}
 	for _, o := range m.Engine().Objects() {
 		if o.Ref.Kind == engine.Queue {
-			t.queues = min(t.queues, o.Media.LSN)
+			truth.queues = min(truth.queues, o.Media.LSN)
 		} else {
-			t.manager = min(t.manager, o.Media.LSN)
+			truth.manager = min(truth.manager, o.Media.LSN)
 		}
 	}
-	t.shown = m.Points()
+	truth.lastPublished = m.Points()
 	same := func(p qmgr.Point, mark engine.Mark) bool { return p.Time.Equal(mark.Time.Truncate(time.Millisecond)) }
-	t.published = same(t.shown.Startup, marks.Restart) && same(t.shown.Media, marks.Media)
-	return t
+	truth.isPublishedCurrent = same(truth.lastPublished.Startup, marks.Restart) && same(truth.lastPublished.Media, marks.Media)
+	return truth
 }
 
 // chain holds every receiver that the journal has ever had, oldest first, and which of
@@ -277,19 +277,19 @@ func (c *chain) scan(ctx context.Context, dir string) error {
 	return nil
 }
 
-// from returns the receivers that a recovery starting at a position reads.
-func (c *chain) from(at wal.LSN) []receiver {
+// receiversFrom returns the receivers that a recovery starting at a position reads.
+func (c *chain) receiversFrom(position wal.LSN) []receiver {
 	i := len(c.all) - 1
-	for i > 0 && c.all[i].start > at {
+	for i > 0 && c.all[i].start > position {
 		i--
 	}
 	return c.all[max(i, 0):]
 }
 
-// missing returns those of them that are not readable.
-func (c *chain) missing(at wal.LSN) []receiver {
+// missingFrom returns the receivers from a position onwards that are not readable.
+func (c *chain) missingFrom(position wal.LSN) []receiver {
 	var list []receiver
-	for _, r := range c.from(at) {
+	for _, r := range c.receiversFrom(position) {
 		if !c.readable[r.start] {
 			list = append(list, r)
 		}
@@ -298,7 +298,7 @@ func (c *chain) missing(at wal.LSN) []receiver {
 }
 
 // isLagging reports whether a point is old enough for the journal plugin to warn about
-// it.
+// it: 20 receivers or 7 days.
 func (c *chain) isLagging(p qmgr.Point, now time.Time) bool {
 	later := 0
 	for _, r := range c.all {
@@ -326,15 +326,15 @@ func (n *soakSite) withoutCopy(list []receiver) []receiver {
 	}
 	for c, err := range n.store.List(n.t.Context(), "ORDERS") {
 		n.must(err)
-		at := slices.IndexFunc(lost, func(r receiver) bool {
+		i := slices.IndexFunc(lost, func(r receiver) bool {
 			return c.Verified && c.Segment.Name == r.name && strings.HasPrefix(c.Opened, r.attach.Format(time.DateTime))
 		})
-		if at < 0 {
+		if i < 0 {
 			continue
 		}
 		n.must(n.store.Verify(n.t.Context(), c))
-		n.verified[lost[at].start] = true
-		lost = slices.Delete(lost, at, at+1)
+		n.verified[lost[i].start] = true
+		lost = slices.Delete(lost, i, i+1)
 	}
 	return lost
 }

@@ -9,10 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run"
-	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 )
@@ -56,7 +54,7 @@ type Copy struct {
 
 // ListCopies lists copies with the result of their last verification.
 func (s *Service) ListCopies(ctx context.Context, filter CopyFilter) (CopyList, error) {
-	contents, err := s.readStores(ctx, filter, false)
+	contents, err := s.readStores(ctx, filter, false /* mustExist */)
 	if err != nil {
 		return CopyList{}, err
 	}
@@ -70,15 +68,15 @@ func (s *Service) ListCopies(ctx context.Context, filter CopyFilter) (CopyList, 
 // VerifyCopies reads each copy in full and compares it with its manifest. Failures
 // appear in [Service.Status] until a later verification succeeds.
 func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (CopyList, error) {
-	contents, err := s.readStores(ctx, filter, true)
+	contents, err := s.readStores(ctx, filter, true /* mustExist */)
 	if err != nil {
 		return CopyList{}, err
 	}
 	list := contents.newList()
 	list.Damaged = len(list.Problems) > 0
 	for _, e := range contents.entries {
-		s.Log.Debug("verifying", "store", e.catalogue.Name(), "segment", e.Copy.Segment.String())
-		err := e.catalogue.Verify(ctx, e.Copy)
+		s.Log.Debug("verifying", "store", e.catalog.Name(), "segment", e.Copy.Segment.String())
+		err := e.catalog.Verify(ctx, e.Copy)
 		switch {
 		case ctx.Err() != nil:
 			return CopyList{}, ctx.Err()
@@ -88,7 +86,7 @@ func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (CopyList
 			list.Incomplete = true
 		}
 		list.Copies = append(list.Copies, e.describe(err))
-		contents.addProblem(e.catalogue.Name(), e.Manifest.QueueManager, err)
+		contents.addProblem(e.catalog.Name(), e.Manifest.QueueManager, err)
 	}
 	s.recordVerification(ctx, filter.Store, contents)
 	return list, nil
@@ -99,32 +97,32 @@ const verifyCommand = "archive verify"
 
 // recordVerification replaces the alarms that this verification covers with the
 // first problem of each target and store.
-func (s *Service) recordVerification(ctx context.Context, onlyStore string, c storeContents) {
+func (s *Service) recordVerification(ctx context.Context, storeFilter string, contents storeContents) {
 	var raised []ledger.Alarm
-	for _, p := range c.problems {
+	for _, p := range contents.problems {
 		if !slices.ContainsFunc(raised, func(r ledger.Alarm) bool { return r.Target == p.Target && r.Store == p.Store }) {
 			raised = append(raised, p)
 		}
 	}
 	s.updateAlarms(ctx, func(old ledger.Alarm) bool {
-		return old.Command == verifyCommand && (onlyStore == "" || old.Store == onlyStore) &&
-			(c.targets[0] == "" || slices.Contains(c.targets, old.Target))
+		return old.Command == verifyCommand && (storeFilter == "" || old.Store == storeFilter) &&
+			(contents.targets[0] == "" || slices.Contains(contents.targets, old.Target))
 	}, raised)
 }
 
 // storeEntry is a copy and the store that holds it.
 type storeEntry struct {
 	store.Entry
-	catalogue store.Catalog
+	catalog store.Catalog
 }
 
 // describe returns the entry as a Copy. problem is nil if the copy is verified.
 func (e storeEntry) describe(problem error) Copy {
-	m := e.Manifest
+	manifest := e.Manifest
 	c := Copy{
-		Store: e.catalogue.Name(), QueueManager: m.QueueManager, Library: m.Library, Segment: m.Segment,
-		Opened: m.Opened, Closed: m.Closed, Incarnation: m.Incarnation, Made: m.Created.Format(time.RFC3339),
-		First: m.First, Last: m.Last, Bytes: m.Bytes, SHA256: m.SHA256, Verified: problem == nil,
+		Store: e.catalog.Name(), QueueManager: manifest.QueueManager, Library: manifest.Library, Segment: manifest.Segment,
+		Opened: manifest.Opened, Closed: manifest.Closed, Incarnation: manifest.Incarnation, Made: manifest.Created.Format(time.RFC3339),
+		First: manifest.First, Last: manifest.Last, Bytes: manifest.Bytes, SHA256: manifest.SHA256, Verified: problem == nil,
 	}
 	if problem != nil {
 		c.Problem = problem.Error()
@@ -163,14 +161,14 @@ func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist b
 	if err != nil {
 		return contents, err
 	}
-	stores, err := newStores(config, false)
+	stores, err := newStores(config, false /* noRateLimit */)
 	if err != nil {
 		return contents, err
 	}
 	storeNames := slices.Sorted(maps.Keys(stores))
 	if filter.Store != "" {
 		if !slices.Contains(storeNames, filter.Store) {
-			return contents, invalidf("--store %q is not one of %s", filter.Store, strings.Join(storeNames, ", "))
+			return contents, invalidErrorf("--store %q is not one of %s", filter.Store, strings.Join(storeNames, ", "))
 		}
 		storeNames = []string{filter.Store}
 	}
@@ -187,7 +185,7 @@ func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist b
 	state := run.AgentState{Ledger: s.openOptionalLedger(ctx), Stores: stores}
 	defer s.closeLedger(state.Ledger)
 	for _, name := range storeNames {
-		catalogue, ok := stores[name].(store.Catalog)
+		catalog, ok := stores[name].(store.Catalog)
 		if !ok {
 			s.Log.Info("cannot list an external store: the site manages its copies", "store", name)
 			continue
@@ -195,13 +193,13 @@ func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist b
 		for _, target := range contents.targets {
 			missing := state.CheckStore(ctx, name, target)
 			if state.Ledger == nil && mustExist {
-				missing = catalogue.CheckExists("")
+				missing = catalog.CheckExists("")
 			}
 			contents.addProblem(name, target, missing)
-			for e, err := range catalogue.Entries(ctx, target) {
+			for e, err := range catalog.Entries(ctx, target) {
 				contents.addProblem(name, target, err)
 				if err == nil {
-					contents.entries = append(contents.entries, storeEntry{e, catalogue})
+					contents.entries = append(contents.entries, storeEntry{e, catalog})
 				}
 			}
 		}
@@ -222,7 +220,7 @@ func sortOldestFirst(entries []storeEntry) {
 			oldest[logOf(e)] = e
 		}
 	}
-	distance := func(e storeEntry) int {
+	extentOffset := func(e storeEntry) int {
 		_, base, baseErr := mq.ParseExtent(oldest[logOf(e)].Manifest.Segment)
 		_, number, err := mq.ParseExtent(e.Manifest.Segment)
 		if baseErr != nil || err != nil {
@@ -239,84 +237,8 @@ func sortOldestFirst(entries []storeEntry) {
 			oldest[logOf(x)].Manifest.Created.Compare(oldest[logOf(y)].Manifest.Created),
 			strings.Compare(x.Manifest.QueueManager, y.Manifest.QueueManager),
 			strings.Compare(x.Manifest.Incarnation, y.Manifest.Incarnation),
-			cmp.Compare(distance(x), distance(y)),
+			cmp.Compare(extentOffset(x), extentOffset(y)),
 			x.Manifest.Created.Compare(y.Manifest.Created),
 		)
 	})
-}
-
-// PruneRequest is the input of [Service.Prune].
-type PruneRequest struct {
-	Source
-	Target string
-	Store  string // default all
-	Apply  bool   // without it, nothing is removed
-}
-
-// The values of PruneDecision.Outcome.
-const (
-	PruneKept     = "stays"
-	PruneEligible = "would go"
-	PruneRemoved  = "removed"
-)
-
-// PruneDecision says whether a copy is kept or removed, and why.
-type PruneDecision struct {
-	Store   string `json:"store"`
-	Segment string `json:"segment"`
-	Bytes   int64  `json:"bytes"`
-	Outcome string `json:"outcome"`
-	Why     string `json:"why"`
-}
-
-// Prune finds the copies that no recovery requires and, with request.Apply, removes
-// them. The result is nil if pruning was refused, and otherwise non-nil even with an
-// error.
-func (s *Service) Prune(ctx context.Context, request PruneRequest) ([]PruneDecision, error) {
-	sess, err := s.newSession(ctx, Selection{Source: request.Source, Targets: []string{request.Target}})
-	if err != nil {
-		return nil, err
-	}
-	defer sess.close()
-	sess.policies = nil // policies do not affect pruning
-	target, err := sess.targets.single(request.Target)
-	if err != nil {
-		return nil, err
-	}
-	if sess.targets.isTranscript(target) {
-		return nil, invalidf("%s is a recorded transcript and has no copies", target)
-	}
-	if err := sess.checkStoreName(request.Store); err != nil {
-		return nil, err
-	}
-	mode, attach := connect.Plan, sess.attachReadOnly
-	if request.Apply {
-		mode, attach = connect.Apply, sess.attachWritable
-	}
-	if err := attach(ctx); err != nil {
-		return nil, err
-	}
-	options, err := sess.runOptions(mode)
-	if err != nil {
-		return nil, err
-	}
-	results, err := prune.Run(ctx, prune.Options{Env: options.Env(), Target: target, Store: request.Store})
-	if request.Apply && !errors.As(err, new(*ledger.LeaseHeldError)) {
-		s.recordResult(ctx, "archive prune", target.Name, err)
-	}
-	if errors.Is(err, prune.ErrUnbounded) {
-		return nil, &Error{Critical, err}
-	}
-	decisions := []PruneDecision{}
-	for _, r := range results {
-		d := PruneDecision{r.Entry.Copy.Store, r.Entry.Copy.Segment.String(), r.Entry.Copy.Bytes, PruneKept, r.Reason}
-		switch {
-		case r.Removed:
-			d.Outcome = PruneRemoved
-		case r.Eligible:
-			d.Outcome = PruneEligible
-		}
-		decisions = append(decisions, d)
-	}
-	return decisions, classifyLedgerError(err)
 }

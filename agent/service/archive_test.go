@@ -13,10 +13,12 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-func newEntry(segment, incarnation, opened string, made int) storeEntry {
+// newEntry returns an entry for a segment of QM1. opened is the attach time of a
+// receiver, or empty for an extent.
+func newEntry(segment, incarnation, opened string, createdUnix int) storeEntry {
 	return storeEntry{Entry: store.Entry{
 		Copy:     recovery.Copy{Segment: recovery.SegmentID{QueueManager: "QM1", Name: segment}},
-		Manifest: store.Manifest{QueueManager: "QM1", Segment: segment, Incarnation: incarnation, Opened: opened, Closed: opened, Created: time.Unix(int64(made), 0).UTC()},
+		Manifest: store.Manifest{QueueManager: "QM1", Segment: segment, Incarnation: incarnation, Opened: opened, Closed: opened, Created: time.Unix(int64(createdUnix), 0).UTC()},
 	}}
 }
 
@@ -49,9 +51,9 @@ func TestSortOldestFirst(t *testing.T) {
 
 func TestSortShuffledExtents(t *testing.T) {
 	random := testrun.Rand(0)
-	for try := range 100 {
+	for attempt := range 100 {
 		from, n := random.IntN(10_000_000), 1+random.IntN(30)
-		if try%2 == 0 {
+		if attempt%2 == 0 {
 			from = 9_999_999 - random.IntN(n) // extent numbers wrap
 		}
 		var list []storeEntry
@@ -63,7 +65,7 @@ func TestSortShuffledExtents(t *testing.T) {
 		random.Shuffle(n, func(i, j int) { list[i], list[j] = list[j], list[i] })
 		sortOldestFirst(list)
 		if got := segmentNames(list); got != strings.Join(want, " ") {
-			t.Fatalf("%s, want %s", got, want)
+			t.Fatalf("sorted order %s, want %s", got, want)
 		}
 	}
 }
@@ -75,7 +77,7 @@ func TestDescribeCopy(t *testing.T) {
 	}
 	const opened = "2026-05-27-13.59.00.000000"
 	entry := newEntry("AMQA000001", "qmid=1", opened, 60)
-	entry.catalogue = vault
+	entry.catalog = vault
 	want := Copy{
 		Store: "vault", QueueManager: "QM1", Segment: "AMQA000001", Opened: opened, Closed: opened,
 		Incarnation: "qmid=1", Made: "1970-01-01T00:01:00Z", Verified: true,

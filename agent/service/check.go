@@ -42,7 +42,7 @@ type CheckReport struct {
 // TargetCheck holds the checks of one target.
 type TargetCheck struct {
 	Name         string                 `json:"name"`
-	Unresponsive bool                   `json:"silent,omitempty"` // no check got a response
+	Unresponsive bool                   `json:"silent,omitempty"` // no check got a response; "silent" is the published JSON key
 	Checks       []platform.CheckResult `json:"checks"`
 }
 
@@ -65,7 +65,7 @@ func (r CheckReport) Failed(strict bool) bool {
 func (s *Service) CheckTargets(ctx context.Context, request CheckRequest) (CheckReport, error) {
 	result := CheckReport{Schema: checkSchema}
 	if request.User != "" && request.Estate == "" {
-		return result, invalidf("--user is for --estate: in a configuration, set the user in the connection block")
+		return result, invalidErrorf("--user is for --estate: in a configuration, set the user in the connection block")
 	}
 	config, err := s.LoadConfig()
 	if err != nil {
@@ -83,7 +83,7 @@ func (s *Service) CheckTargets(ctx context.Context, request CheckRequest) (Check
 	for _, target := range targets.list {
 		requirements, storeNames, err := s.requirements(config, target)
 		if err != nil {
-			return result, invalid(err)
+			return result, invalidError(err)
 		}
 		for _, name := range storeNames {
 			requirements.Stores = append(requirements.Stores, infos[name])
@@ -94,7 +94,7 @@ func (s *Service) CheckTargets(ctx context.Context, request CheckRequest) (Check
 		}
 		checks, logDir, err := checkTarget(ctx, dialer, target, requirements)
 		if err != nil {
-			return result, failed(err)
+			return result, failedError(err)
 		}
 		for _, name := range storeNames {
 			storeUses = append(storeUses, storeUse{name, logDir})
@@ -169,13 +169,14 @@ func (s *Service) checkHost(ctx context.Context, config *policies.Configuration,
 	if err != nil {
 		return nil, err
 	}
-	stores, err := newStores(config, false)
+	stores, err := newStores(config, false /* noRateLimit */)
 	if err != nil {
 		return nil, err
 	}
-	recordedUses := []platform.Use{platform.ForDelete, platform.ForSave, platform.ForImages, platform.ForRestore}
+	ledgerUses := []platform.Use{platform.ForDelete, platform.ForSave, platform.ForImages, platform.ForRestore}
 	saveAndRestore := []platform.Use{platform.ForSave, platform.ForRestore}
-	checks := []platform.CheckResult{checkDirectory("state directory", dir, recordedUses)}
+	checks := []platform.CheckResult{checkDirectory("state directory", dir, ledgerUses)}
+	// A key without logDir means that the store's directory was checked.
 	checked := map[storeUse]bool{}
 	state := run.AgentState{Ledger: s.openOptionalLedger(ctx), Stores: stores}
 	defer s.closeLedger(state.Ledger)
@@ -259,8 +260,8 @@ func existingAncestor(path string) string {
 
 // checkSeparateFileSystem checks that a store is not on the log's file system. ok is
 // false unless both are on this machine and same_filesystem is not set.
-func checkSeparateFileSystem(block policies.Store, s store.Store, logDir string) (check platform.CheckResult, ok bool) {
-	directory, ok := s.(store.Local)
+func checkSeparateFileSystem(block policies.Store, backend store.Store, logDir string) (check platform.CheckResult, ok bool) {
+	localStore, ok := backend.(store.Local)
 	if !ok || logDir == "" || block.SameFilesystem {
 		return platform.CheckResult{}, false
 	}
@@ -268,7 +269,7 @@ func checkSeparateFileSystem(block policies.Store, s store.Store, logDir string)
 		Description: fmt.Sprintf("store %s is on a different file system from the log in %s", block.Name, logDir), Uses: []platform.Use{platform.ForSave},
 		Verdict: platform.Yes, Queries: []string{"stat " + block.Path, "stat " + logDir},
 	}
-	switch same, err := directory.SharesFilesystem(logDir); {
+	switch same, err := localStore.SharesFilesystem(logDir); {
 	case err != nil:
 		check.Verdict, check.Detail = platform.Unknown, err.Error()
 	case same:

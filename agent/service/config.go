@@ -79,7 +79,7 @@ func (s *Service) load(checks policies.Checks) (*policies.Configuration, error) 
 	}
 	config, err := policies.Load(checks, paths...)
 	if err != nil {
-		return nil, invalid(err)
+		return nil, invalidError(err)
 	}
 	for _, warning := range config.Warnings {
 		s.Log.Warn("configuration", "warning", warning.String())
@@ -120,7 +120,7 @@ func SelectPolicies(config *policies.Configuration, names []string) ([]policies.
 	if len(names) > 0 {
 		selected, err := config.Find(names...)
 		if err != nil {
-			return nil, invalid(err)
+			return nil, invalidError(err)
 		}
 		return selected, nil
 	}
@@ -156,7 +156,7 @@ func (s *Service) ValidateFiles(ctx context.Context, paths []string) (*policies.
 	}
 	config, err := policies.Load(checks, paths...)
 	if err != nil {
-		return nil, invalid(err)
+		return nil, invalidError(err)
 	}
 	available := &registry.Registry{Builtins: s.Builtins.Names(), Config: dir, Settings: config.Plugins}
 	if dir != "" {
@@ -190,7 +190,7 @@ func withLockedPlugins(checks policies.Checks, dir string) (policies.Checks, err
 	}
 	lock, err := registry.ReadLock(dir)
 	if err != nil {
-		return checks, invalid(err)
+		return checks, invalidError(err)
 	}
 	checks.Locked = lock.Names()
 	return checks, nil

@@ -112,9 +112,9 @@ func estateConnection(estates *sim.Estates, target mq.Target, dir, user string) 
 
 func classifyEstateError(err error) error {
 	if sim.IsUsageError(err) {
-		return invalid(err)
+		return invalidError(err)
 	}
-	return failed(err)
+	return failedError(err)
 }
 
 // resolvePath resolves a path that is relative to dir.

@@ -53,7 +53,7 @@ func (s *Service) Eligible(ctx context.Context, request EligibleRequest) (run.El
 	}
 	result, err := run.Eligible(ctx, connect.NewGate(connect.Plan, sess.targets.dialers()), target, constraints, request.Segment)
 	if err != nil {
-		return result, failed(err)
+		return result, failedError(err)
 	}
 	if l := sess.state.Ledger; l != nil && result.Eligible {
 		if _, err := l.VerifyChain(ctx); err != nil { // a hold may be missing
@@ -108,7 +108,7 @@ func defaultConstraints(config *policies.Configuration, target mq.Target) ([]run
 // matchingConstraints returns the retention constraints of the tasks that match the
 // target, and the names of the policies that have no such task.
 func matchingConstraints(selected []policies.Policy, target mq.Target) (constraints []run.Constraint, unmatched []string) {
-	onlyDeletingTasks := drivers.For(target).Info().ObserveOnDemand // some tasks do not concern the log
+	onlyDeletingTasks := drivers.For(target).Info().ObserveOnDemand // Where the log is observed only on demand, some tasks do not concern it.
 	for _, policy := range selected {
 		before := len(constraints)
 		for _, task := range policy.Tasks {

@@ -33,20 +33,20 @@ type entryTarget struct {
 
 func (s *Service) resolveEntryTarget(ctx context.Context, source Source, name string) (entryTarget, error) {
 	config := s.loadEmergencyConfig()
-	var t entryTarget
+	var target entryTarget
 	var err error
-	if t.targets, err = s.resolveTargets(ctx, config, source, []string{name}); err != nil {
-		return t, err
+	if target.targets, err = s.resolveTargets(ctx, config, source, []string{name}); err != nil {
+		return target, err
 	}
-	if t.Target, err = t.targets.single(name); err != nil {
-		return t, err
+	if target.Target, err = target.targets.single(name); err != nil {
+		return target, err
 	}
-	if t.stores, err = newStores(config, false); err != nil {
-		return t, err
+	if target.stores, err = newStores(config, false /* noRateLimit */); err != nil {
+		return target, err
 	}
-	t.driver = drivers.For(t.Target)
-	t.now, err = t.targets.now(ctx, t.Target)
-	return t, err
+	target.driver = drivers.For(target.Target)
+	target.now, err = target.targets.now(ctx, target.Target)
+	return target, err
 }
 
 // queryTarget calls read with a read-only connection to target.

@@ -32,7 +32,7 @@ type Hold struct {
 	Since      time.Time `json:"since"`
 	Until      time.Time `json:"until,omitzero"`
 	UntilStart bool      `json:"until_start,omitempty"` // it also ends at the next clean start
-	Active     bool      `json:"stands"`                // it has not expired
+	Active     bool      `json:"stands"`                // not expired; "stands" is the key in the published JSON format
 }
 
 func newHold(h ledger.Hold, now time.Time) Hold {
@@ -66,7 +66,7 @@ func (s *Service) AddHold(ctx context.Context, request HoldRequest) (result Adde
 	segment := strings.ToUpper(strings.TrimSpace(request.Segment))
 	if target.driver != nil {
 		if segment, err = platform.ParseOptionalSegment(target.driver, request.Segment); err != nil {
-			return result, invalidf("--segment of a hold on %s: %v", target.Target, err)
+			return result, invalidErrorf("--segment of a hold on %s: %v", target.Target, err)
 		}
 	}
 	err = s.updateLedger(ctx, func(l *ledger.Ledger, dir string) error {
@@ -96,7 +96,7 @@ func (s *Service) resolveHoldTarget(ctx context.Context, source Source, name str
 	}
 	defer s.closeLedger(l)
 	if prefix, rest, ok := strings.Cut(name, "/"); ok {
-		if p, _ := mq.ParsePlatform(prefix); p != "" && string(p) == prefix {
+		if parsed, _ := mq.ParsePlatform(prefix); parsed != "" && string(parsed) == prefix {
 			name = rest
 		}
 	}
@@ -118,10 +118,10 @@ func parseUntil(text string, now time.Time) (time.Time, error) {
 	}
 	until, err := time.Parse(time.RFC3339, text)
 	if err != nil {
-		return until, invalidf("--until %q: write it as 7d, 36h or 2026-06-04T12:00:00+02:00", text)
+		return until, invalidErrorf("--until %q: write it as 7d, 36h or 2026-06-04T12:00:00+02:00", text)
 	}
 	if !until.After(now) {
-		return until, invalidf("--until %s is not after %s, the time on the target's clock", text, now.Format(time.RFC3339))
+		return until, invalidErrorf("--until %s is not after %s, the time on the target's clock", text, now.Format(time.RFC3339))
 	}
 	return until, nil
 }

@@ -34,7 +34,7 @@ func (s *Service) stateDir() (string, error) {
 	}
 	home, err := os.UserHomeDir()
 	if err != nil {
-		return "", invalidf("cannot find a state directory: name one with --state (%w)", err)
+		return "", invalidErrorf("cannot find a state directory: name one with --state (%w)", err)
 	}
 	return filepath.Join(home, ".local", "state", "mqhk"), nil
 }
@@ -187,7 +187,7 @@ func (s *Service) AcceptLedger(ctx context.Context, reason string) (result Accep
 	if err != nil {
 		return result, err
 	}
-	stores, err := newStores(config, false)
+	stores, err := newStores(config, false /* noRateLimit */)
 	if err != nil {
 		return result, err
 	}
@@ -215,5 +215,5 @@ func needsAcceptance(ctx context.Context, l *ledger.Ledger, stores map[string]st
 }
 
 func noLedgerError(dir string) error {
-	return failed(fmt.Errorf("%w: %s (is --state right?)", ledger.ErrNotExist, dir))
+	return failedError(fmt.Errorf("%w: %s (is --state right?)", ledger.ErrNotExist, dir))
 }

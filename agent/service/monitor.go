@@ -31,7 +31,7 @@ func ParseThreshold(text string) (Threshold, error) {
 	}
 	least, err := finding.ParseSeverity(text)
 	if err != nil || least == finding.Info {
-		return Threshold{}, invalidf("--fail-on %q is not one of warning, critical, never", text)
+		return Threshold{}, invalidErrorf("--fail-on %q is not one of warning, critical, never", text)
 	}
 	return Threshold{least, true}, nil
 }
@@ -77,24 +77,24 @@ func (l StatusLimits) violations(targets []TargetStatus) []string {
 
 func (l StatusLimits) taskViolations(target string, task TaskStatus) []string {
 	var lines []string
-	subject := target + " " + task.Task
-	lastGood, noun := task.LastGood, "successful run"
+	taskLabel := target + " " + task.Task
+	lastSuccess, noun := task.LastGood, "successful run"
 	if task.Mode == string(policies.Apply) { // a manual dry run does not show that the schedule works
-		lastGood, noun = task.LastApply, "successful apply"
+		lastSuccess, noun = task.LastApply, "successful apply"
 	}
 	switch {
 	case l.MaxAge == 0:
-	case lastGood == nil:
-		lines = append(lines, fmt.Sprintf("TOO OLD: %s: no %s recorded", subject, noun))
-	case time.Duration(lastGood.AgeSeconds)*time.Second > l.MaxAge:
-		lines = append(lines, fmt.Sprintf("TOO OLD: %s: the last %s was %s ago (limit %s)", subject, noun, lastGood.Age, formatDuration(l.MaxAge)))
+	case lastSuccess == nil:
+		lines = append(lines, fmt.Sprintf("TOO OLD: %s: no %s recorded", taskLabel, noun))
+	case time.Duration(lastSuccess.AgeSeconds)*time.Second > l.MaxAge:
+		lines = append(lines, fmt.Sprintf("TOO OLD: %s: the last %s was %s ago (limit %s)", taskLabel, noun, lastSuccess.Age, formatDuration(l.MaxAge)))
 	}
-	if l.FailOn.enabled && task.Error != "" && task.Last.Mode != string(policies.Apply) { // see failedApplies
-		lines = append(lines, fmt.Sprintf("FAILED: %s: the last run: %s", subject, task.Error))
+	if l.FailOn.enabled && task.Error != "" && task.Last.Mode != string(policies.Apply) { // failedApplies reports a failed apply
+		lines = append(lines, fmt.Sprintf("FAILED: %s: the last run: %s", taskLabel, task.Error))
 	}
 	for _, f := range task.Findings {
 		if l.FailOn.Includes(f.Severity) {
-			lines = append(lines, fmt.Sprintf("FOUND: %s: %s %s in the last run", subject, f.Severity, f.Code))
+			lines = append(lines, fmt.Sprintf("FOUND: %s: %s %s in the last run", taskLabel, f.Severity, f.Code))
 		}
 	}
 	return lines
@@ -197,11 +197,11 @@ func failedApplies(ctx context.Context, l *ledger.Ledger, target TargetStatus, m
 
 // applyFailure describes why an apply failed, or returns "" if it did not.
 func applyFailure(t record.Target) string {
-	failures := slices.DeleteFunc(slices.Clone(t.Actions), func(a record.Action) bool {
+	failedActions := slices.DeleteFunc(slices.Clone(t.Actions), func(a record.Action) bool {
 		return a.Outcome != string(plugins.Failed) && a.Outcome != string(plugins.Unknown)
 	})
-	if t.Error != "" || len(failures) == 0 {
+	if t.Error != "" || len(failedActions) == 0 {
 		return t.Error
 	}
-	return fmt.Sprintf("%d of %d actions failed, first %s %s: %s", len(failures), len(t.Actions), failures[0].Kind, failures[0].Object, failures[0].Evidence)
+	return fmt.Sprintf("%d of %d actions failed, first %s %s: %s", len(failedActions), len(t.Actions), failedActions[0].Kind, failedActions[0].Object, failedActions[0].Evidence)
 }

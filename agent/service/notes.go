@@ -72,7 +72,7 @@ func (s *Service) AddNote(ctx context.Context, request NoteRequest) (AddedNotes,
 	}
 	source := &noteSource{service: s, target: target}
 	defer func() { s.closeLedger(source.ledger) }()
-	set, err := target.driver.ResolveNote(ctx, source, target.Target, platform.NoteRequest{
+	resolved, err := target.driver.ResolveNote(ctx, source, target.Target, platform.NoteRequest{
 		Note: platform.Note{
 			QueueManager: target.Name, Kind: string(request.Kind), At: target.now,
 			Segment: request.Segment, Position: request.Position, Text: request.Text,
@@ -83,7 +83,7 @@ func (s *Service) AddNote(ctx context.Context, request NoteRequest) (AddedNotes,
 	case source.openErr != nil:
 		return AddedNotes{}, source.openErr
 	case errors.As(err, new(*platform.InvalidNoteError)):
-		return AddedNotes{}, invalid(err)
+		return AddedNotes{}, invalidError(err)
 	case err != nil:
 		return AddedNotes{}, classifyLedgerError(err)
 	}
@@ -92,8 +92,8 @@ func (s *Service) AddNote(ctx context.Context, request NoteRequest) (AddedNotes,
 	if err != nil {
 		return AddedNotes{}, err
 	}
-	result := AddedNotes{PerMember: set.PerMember}
-	for _, n := range set.Notes {
+	result := AddedNotes{PerMember: resolved.PerMember}
+	for _, n := range resolved.Notes {
 		note, err := l.AddNote(ctx, ledger.Note{
 			Target: n.QueueManager, At: n.At, Kind: request.Kind, Segment: n.Segment, Position: n.Position, Text: n.Text, By: currentUser(),
 		})
@@ -103,9 +103,9 @@ func (s *Service) AddNote(ctx context.Context, request NoteRequest) (AddedNotes,
 		result.Notes = append(result.Notes, newNote(note, n.At.Location()))
 	}
 	var check entryCheck
-	if !set.PerMember {
+	if !resolved.PerMember {
 		retainsLog := request.Kind == ledger.DataBackup || request.Kind == ledger.Replayed
-		check = entryCheck{segment: set.Notes[0].Segment, ifUnlisted: "is the name right?", retainsLog: retainsLog}
+		check = entryCheck{segment: resolved.Notes[0].Segment, ifUnlisted: "is the name right?", retainsLog: retainsLog}
 	}
 	dir, err := s.ledgerDir()
 	result.Receipt = target.receipt(ctx, l, dir, check)

@@ -51,29 +51,29 @@ func (s *Service) Registry() (*registry.Registry, error) {
 	}
 	config, err := policies.Load(policies.Checks{}, paths...)
 	if err != nil {
-		return nil, invalid(err)
+		return nil, invalidError(err)
 	}
 	return s.registryFor(config), nil
 }
 
 func (s *Service) registryFor(config *policies.Configuration) *registry.Registry {
-	available := &registry.Registry{Builtins: s.Builtins.Names(), Settings: config.Plugins}
+	pluginRegistry := &registry.Registry{Builtins: s.Builtins.Names(), Settings: config.Plugins}
 	if path, ok := s.FindConfig(); ok {
-		available.Config = lockFileDir(path)
+		pluginRegistry.Config = lockFileDir(path)
 	}
 	if s.ConfigPath != "" {
-		available.Command = []string{"mqhk", "--config", s.ConfigPath}
+		pluginRegistry.Command = []string{"mqhk", "--config", s.ConfigPath}
 	}
-	return available
+	return pluginRegistry
 }
 
 // DescribePlugin starts a plugin and returns its description and the SHA-256 hash
 // of its executable. A third-party plugin must be locked.
-func (s *Service) DescribePlugin(ctx context.Context, available *registry.Registry, name string) (plugins.Description, string, error) {
-	process, err := available.Start(ctx, name, s.Log.Handler())
+func (s *Service) DescribePlugin(ctx context.Context, pluginRegistry *registry.Registry, name string) (plugins.Description, string, error) {
+	process, err := pluginRegistry.Start(ctx, name, s.Log.Handler())
 	if err != nil {
-		if names := available.Names(); !slices.Contains(names, name) {
-			return plugins.Description{}, "", invalidf("unknown plugin %q; available plugins: %s", name, strings.Join(names, ", "))
+		if names := pluginRegistry.Names(); !slices.Contains(names, name) {
+			return plugins.Description{}, "", invalidErrorf("unknown plugin %q; available plugins: %s", name, strings.Join(names, ", "))
 		}
 		return plugins.Description{}, "", PluginError(name, err)
 	}
@@ -88,21 +88,21 @@ func (s *Service) DescribePlugin(ctx context.Context, available *registry.Regist
 // lock file count as invalid configuration.
 func PluginError(name string, err error) error {
 	if errors.As(err, new(policies.Diagnostics)) {
-		return invalid(err)
+		return invalidError(err)
 	}
 	return &Error{PluginFailed, fmt.Errorf("plugin %s: %w", name, err)}
 }
 
 // checkTasks has the plugins validate their tasks, as a run does before its first
 // query.
-func (s *Service) checkTasks(ctx context.Context, available *registry.Registry, config *policies.Configuration) error {
+func (s *Service) checkTasks(ctx context.Context, pluginRegistry *registry.Registry, config *policies.Configuration) error {
 	diagnostics := s.checkBuiltinTasks(ctx, config)
-	err := s.checkThirdPartyTasks(ctx, available, config.Policies)
+	err := s.checkThirdPartyTasks(ctx, pluginRegistry, config.Policies)
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case len(diagnostics) > 0:
-		return invalid(diagnostics)
+		return invalidError(diagnostics)
 	}
 	return err
 }
@@ -151,17 +151,17 @@ func checkOnTargets(ctx context.Context, checker plugins.Checker, request plugin
 // checkThirdPartyTasks validates config blocks against the schemas of third-party
 // plugins, which it starts to get them. A plugin that cannot be started causes only
 // a warning, because it need not be installed where policies are written.
-func (s *Service) checkThirdPartyTasks(ctx context.Context, available *registry.Registry, selected []policies.Policy) error {
+func (s *Service) checkThirdPartyTasks(ctx context.Context, pluginRegistry *registry.Registry, selected []policies.Policy) error {
 	schemas := make(map[string]*schema.Schema) // nil if the plugin is unavailable
 	var diagnostics policies.Diagnostics
 	for _, policy := range selected {
 		for _, task := range policy.Tasks {
-			if slices.Contains(available.Builtins, task.Plugin) {
+			if slices.Contains(pluginRegistry.Builtins, task.Plugin) {
 				continue // already checked by policies.Load
 			}
 			pluginSchema, cached := schemas[task.Plugin]
 			if !cached {
-				pluginSchema = s.pluginSchema(ctx, available, task.Plugin)
+				pluginSchema = s.pluginSchema(ctx, pluginRegistry, task.Plugin)
 				schemas[task.Plugin] = pluginSchema
 			}
 			if pluginSchema == nil {
@@ -171,7 +171,7 @@ func (s *Service) checkThirdPartyTasks(ctx context.Context, available *registry.
 			if _, err := policies.DecodeConfig(task.Config, *pluginSchema); errors.As(err, &found) {
 				diagnostics = append(diagnostics, found...)
 			} else if err != nil {
-				return failed(fmt.Errorf("checking task %s of policy %s: %w", task.Name, policy.Name, err))
+				return failedError(fmt.Errorf("checking task %s of policy %s: %w", task.Name, policy.Name, err))
 			}
 		}
 	}
@@ -179,14 +179,14 @@ func (s *Service) checkThirdPartyTasks(ctx context.Context, available *registry.
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case len(diagnostics) > 0:
-		return invalid(diagnostics)
+		return invalidError(diagnostics)
 	}
 	return nil
 }
 
 // pluginSchema returns a plugin's schema, or nil if the plugin cannot be started.
-func (s *Service) pluginSchema(ctx context.Context, available *registry.Registry, name string) *schema.Schema {
-	description, _, err := s.DescribePlugin(ctx, available, name)
+func (s *Service) pluginSchema(ctx context.Context, pluginRegistry *registry.Registry, name string) *schema.Schema {
+	description, _, err := s.DescribePlugin(ctx, pluginRegistry, name)
 	if err != nil {
 		s.Log.Warn("cannot validate plugin settings", "plugin", name, "err", err)
 		return nil

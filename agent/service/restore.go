@@ -38,9 +38,9 @@ func (r RestoreRequest) validate() error {
 	kind := recovery.ParseRangeKind(r.For)
 	switch {
 	case selectors != 1:
-		return invalidf("specify what to restore with exactly one of: segment names, --needed, --for restart or --for media")
+		return invalidErrorf("specify what to restore with exactly one of: segment names, --needed, --for restart or --for media")
 	case r.For != "" && kind != recovery.Restart && kind != recovery.Media:
-		return invalidf("--for %q is not one of restart, media", r.For)
+		return invalidErrorf("--for %q is not one of restart, media", r.For)
 	}
 	return nil
 }
@@ -63,7 +63,7 @@ func (s *Service) Restore(ctx context.Context, request RestoreRequest) ([]restor
 	}
 	results, err := restore.Run(ctx, options)
 	if errors.Is(err, restore.ErrNoCopy) || errors.Is(err, restore.ErrNoRange) {
-		return results, invalid(err)
+		return results, invalidError(err)
 	}
 	if !request.DryRun {
 		command := strings.Join(append([]string{"archive restore"}, options.Segments...), " ")
@@ -84,7 +84,7 @@ func (s *session) restoreOptions(ctx context.Context, request RestoreRequest) (r
 		return options, err
 	}
 	if s.targets.isTranscript(options.Target) {
-		return options, invalidf("%s is a recorded transcript and cannot be restored to", options.Target)
+		return options, invalidErrorf("%s is a recorded transcript and cannot be restored to", options.Target)
 	}
 	if err := s.checkStoreName(request.Store); err != nil {
 		return options, err
@@ -92,7 +92,7 @@ func (s *session) restoreOptions(ctx context.Context, request RestoreRequest) (r
 	for _, text := range request.Segments {
 		segments, err := drivers.For(options.Target).ParseRange(text)
 		if err != nil {
-			return options, invalid(err)
+			return options, invalidError(err)
 		}
 		options.Segments = append(options.Segments, segments)
 	}

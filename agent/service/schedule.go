@@ -8,8 +8,8 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// nextSchema identifies the JSON format of [UpcomingRuns].
-const nextSchema = "mqhk.next/v1"
+// upcomingRunsSchema identifies the JSON format of [UpcomingRuns].
+const upcomingRunsSchema = "mqhk.next/v1"
 
 // UpcomingRuns lists the next scheduled runs of each task.
 type UpcomingRuns struct {
@@ -43,7 +43,7 @@ type UpcomingRun struct {
 // UpcomingRuns returns the first count runs from a given time for each task of the
 // selected policies.
 func (s *Service) UpcomingRuns(policyNames []string, from time.Time, count int) (UpcomingRuns, error) {
-	result := UpcomingRuns{Schema: nextSchema, From: from, Tasks: []TaskSchedule{}}
+	result := UpcomingRuns{Schema: upcomingRunsSchema, From: from, Tasks: []TaskSchedule{}}
 	config, err := s.load(s.checksWithScheduleWarnings())
 	if err != nil {
 		return result, err
@@ -72,7 +72,7 @@ func newTaskSchedule(policy policies.Policy, task policies.Task, from time.Time,
 	}
 	parsed, err := schedule.Parse(block.Cron, block.Timezone)
 	if err != nil {
-		return result, invalidf("schedule in %s: %w", block.At, err)
+		return result, invalidErrorf("schedule in %s: %w", block.At, err)
 	}
 	result.Cron, result.Timezone = block.Cron, block.Timezone
 	result.Mode, result.Warning = string(block.Mode), parsed.Warning()

@@ -129,8 +129,8 @@ func retentionConstraints(config *policies.Configuration) func(mq.Target) []run.
 		var constraints []run.Constraint
 		for _, policy := range config.Policies {
 			for _, task := range policy.Tasks {
-				s := policy.ScheduleOf(task)
-				if s != nil && s.Mode == policies.Apply && target.Matches(task.Targets) && mayDelete(task) {
+				taskSchedule := policy.ScheduleOf(task)
+				if taskSchedule != nil && taskSchedule.Mode == policies.Apply && target.Matches(task.Targets) && mayDelete(task) {
 					constraints = append(constraints, run.ConstraintOf(policy, task))
 				}
 			}
@@ -177,7 +177,7 @@ func (s *session) hasTaskFor(target mq.Target) bool {
 // checkStoreName returns an error unless name is empty or a configured store.
 func (s *session) checkStoreName(name string) error {
 	if _, ok := s.state.Stores[name]; name != "" && !ok {
-		return invalidf("--store %q is not in the configuration", name)
+		return invalidErrorf("--store %q is not in the configuration", name)
 	}
 	return nil
 }

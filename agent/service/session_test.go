@@ -53,8 +53,8 @@ policy "by-hand" {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	deletes := Builtin{Plugin: journal.Plugin{}, Allow: policies.Actions(policies.AllowArchive, policies.AllowDelete)}
-	checks := (&Service{Builtins: Builtins{journal.Name: deletes}}).Checks()
+	deletingPlugin := Builtin{Plugin: journal.Plugin{}, Allow: policies.Actions(policies.AllowArchive, policies.AllowDelete)}
+	checks := (&Service{Builtins: Builtins{journal.Name: deletingPlugin}}).Checks()
 	config, err := policies.Load(checks, file)
 	if err != nil {
 		t.Fatal(err)
@@ -64,10 +64,10 @@ policy "by-hand" {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := options.Constraints(mq.Target{Name: "ORDERS", Platform: mq.IBMi}); len(got) != 1 || got[0].Policy != "night" || got[0].Promise.Strategy != recovery.Conservative {
-		t.Errorf("ORDERS: %+v", got)
+	if got := options.Constraints(mq.Target{Name: "ORDERS", Platform: mq.IBMi}); len(got) != 1 || got[0].Policy != "night" || got[0].Rule.Strategy != recovery.Conservative {
+		t.Errorf("constraints on ORDERS: %+v, want one conservative constraint of policy night", got)
 	}
 	if got := options.Constraints(mq.Target{Name: "PAY", Platform: mq.IBMi}); len(got) != 0 {
-		t.Errorf("PAY: %+v", got)
+		t.Errorf("constraints on PAY: %+v, want none", got)
 	}
 }

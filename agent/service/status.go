@@ -39,12 +39,12 @@ type TargetStatus struct {
 
 // TaskStatus is the status of one task on one target.
 type TaskStatus struct {
-	Task      string      `json:"task"`                 // policy/task
-	Mode      string      `json:"mode,omitempty"`       // of its schedule; empty if it has none
-	LastGood  *RunStatus  `json:"last_good,omitempty"`  // last successful run
-	Last      *RunStatus  `json:"last,omitempty"`       // last run with any outcome
-	LastApply *RunStatus  `json:"last_apply,omitempty"` // last successful run that was not a dry run
-	Missed    []MissedRun `json:"missed"`               // since the last scheduled run that took place
+	Task                                               string                                   `json:"task"`           // policy/task
+	Mode                                               string                                   `json:"mode,omitempty"` // of its schedule; empty if it has none
+	LastGood/*rename:LastGood:LastSuccess*/ *RunStatus             `json:"last_good,omitempty"` // last successful run
+	Last                                               *RunStatus                               `json:"last,omitempty"`       // last run with any outcome
+	LastApply                                          *RunStatus                               `json:"last_apply,omitempty"` // last successful run that was not a dry run
+	Missed                                             []MissedRun                              `json:"missed"`               // since the last scheduled run that took place
 
 	// Findings and Error are those of the last run.
 	Findings []FindingStatus `json:"findings"`
@@ -140,8 +140,8 @@ func (s *TargetStatus) read(ctx context.Context, l *ledger.Ledger, targets targe
 	if err != nil {
 		return err
 	}
-	for _, i := range intents {
-		s.Open = append(s.Open, OpenAction{i.Task, i.Run, i.Action.ID, i.Action.Object, i.At, string(i.State), i.Live})
+	for _, intent := range intents {
+		s.Open = append(s.Open, OpenAction{intent.Task, intent.Run, intent.Action.ID, intent.Action.Object, intent.At, string(intent.State), intent.Live})
 	}
 	s.Holds, err = readHolds(ctx, l, targets, target)
 	s.Holds = slices.DeleteFunc(s.Holds, func(h Hold) bool { return !h.Active })

@@ -22,9 +22,9 @@ func TestFormatAge(t *testing.T) {
 
 func TestTaskStatusUsesLatestRuns(t *testing.T) {
 	now := time.Date(2026, 5, 28, 12, 0, 0, 0, time.UTC)
-	summary := func(id string, ago time.Duration, dry, good bool, policy string) ledger.Summary {
-		return ledger.Summary{ID: id, DryRun: dry, Started: now.Add(-ago), Finished: now.Add(-ago + time.Minute), Outcome: "done",
-			Targets: []ledger.TargetSummary{{Target: "ORDERS", Task: "receivers", Policy: policy, Good: good}}}
+	summary := func(id string, ago time.Duration, dryRun, succeeded bool, policy string) ledger.Summary {
+		return ledger.Summary{ID: id, DryRun: dryRun, Started: now.Add(-ago), Finished: now.Add(-ago + time.Minute), Outcome: "done",
+			Targets: []ledger.TargetSummary{{Target: "ORDERS", Task: "receivers", Policy: policy, Good: succeeded}}}
 	}
 	runs := []ledger.Summary{
 		summary("5", time.Hour, false, false, "night"), summary("4", 2*time.Hour, true, true, "night"),
@@ -32,10 +32,10 @@ func TestTaskStatusUsesLatestRuns(t *testing.T) {
 	}
 	got := newTaskStatus(runs, "ORDERS", "night", "receivers", now)
 	if got.Last.Run != "5" || got.LastGood.Run != "4" || got.LastApply.Run != "2" || got.LastApply.Age != "1d2h" {
-		t.Errorf("last %+v, good %+v, applied %+v", got.Last, got.LastGood, got.LastApply)
+		t.Errorf("last run %+v, last success %+v, last apply %+v; want runs 5, 4 and 2", got.Last, got.LastGood, got.LastApply)
 	}
 	if got := newTaskStatus(runs, "PAY", "night", "receivers", now); got.Last != nil || got.LastGood != nil {
-		t.Errorf("PAY: %+v", got)
+		t.Errorf("status of PAY, which has no runs: %+v", got)
 	}
 }
 
@@ -47,16 +47,18 @@ func TestMissedRuns(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	scheduled := func(key string) ledger.ScheduledRun {
+	newScheduledRun := func(key string) ledger.ScheduledRun {
 		now = now.Add(time.Hour)
 		return ledger.ScheduledRun{Target: "ORDERS", Task: "night/receivers", Policy: "night", Key: key, Holder: "a test", TTL: time.Minute}
 	}
-	missed := func(key string) error { return l.RecordMissed(t.Context(), scheduled(key), "nothing was running") }
-	if err := missed("2026-05-25T02:00"); err != nil {
+	recordMissed := func(key string) error {
+		return l.RecordMissed(t.Context(), newScheduledRun(key), "nothing was running")
+	}
+	if err := recordMissed("2026-05-25T02:00"); err != nil {
 		t.Fatal(err)
 	}
-	lease, err := l.Claim(t.Context(), scheduled("2026-05-26T02:00"))
-	if err = errors.Join(err, lease.Release(t.Context(), "done"), missed("2026-05-27T02:00"), missed("2026-05-28T02:00")); err != nil {
+	lease, err := l.Claim(t.Context(), newScheduledRun("2026-05-26T02:00"))
+	if err = errors.Join(err, lease.Release(t.Context(), "done"), recordMissed("2026-05-27T02:00"), recordMissed("2026-05-28T02:00")); err != nil {
 		t.Fatal(err)
 	}
 	got, err := missedRuns(t.Context(), l, "ORDERS", "night/receivers")

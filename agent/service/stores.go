@@ -54,7 +54,7 @@ func storeInfos(config *policies.Configuration) (map[string]connect.Store, error
 	for _, block := range config.Stores {
 		settings, err := storeSettings(block)
 		if err != nil {
-			return nil, invalid(err)
+			return nil, invalidError(err)
 		}
 		infos[block.Name] = connect.Store{Kind: block.Kind, Library: settings.String("library"), OnDisk: block.SameFilesystem}
 	}
@@ -68,7 +68,7 @@ func newStores(config *policies.Configuration, noRateLimit bool) (map[string]sto
 	for _, block := range config.Stores {
 		s, err := newStore(block, noRateLimit)
 		if err != nil {
-			return nil, invalid(err)
+			return nil, invalidError(err)
 		}
 		stores[block.Name] = s
 	}
@@ -112,6 +112,6 @@ func storeSettings(block policies.Store) (schema.Value, error) {
 
 // checkStore finds errors that the schema cannot, such as an invalid command.
 func checkStore(block policies.Store) error {
-	_, err := newStore(block, false)
+	_, err := newStore(block, false /* noRateLimit */)
 	return err
 }

@@ -33,7 +33,7 @@ func TestStoreCompressionDefaults(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		stores, err := newStores(config, false)
+		stores, err := newStores(config, false /* noRateLimit */)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -43,7 +43,7 @@ func TestStoreCompressionDefaults(t *testing.T) {
 		}
 		files, err := filepath.Glob(filepath.Join(dir, "vault", "*.qm", "*.zst"))
 		if err != nil || (len(files) == 1) != test.compressed {
-			t.Errorf("%s: %v, %v", test.settings, files, err)
+			t.Errorf("%s: compressed files %v, error %v", test.settings, files, err)
 		}
 	}
 }

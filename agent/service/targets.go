@@ -65,7 +65,7 @@ func (s *Service) resolveTargets(ctx context.Context, config *policies.Configura
 	for _, pattern := range patterns {
 		matched := matchTargets(all, pattern)
 		if len(matched) == 0 {
-			return targets, invalidf("--target %q matches none of %s", pattern, JoinTargets(all))
+			return targets, invalidErrorf("--target %q matches none of %s", pattern, JoinTargets(all))
 		}
 		for _, t := range matched {
 			if !slices.ContainsFunc(targets.list, func(other mq.Target) bool { return other.String() == t.String() }) {
@@ -105,13 +105,13 @@ func JoinTargets(targets []mq.Target) string {
 func (s *Service) addTranscriptTargets(targets *targetSet, config *policies.Configuration, file string) error {
 	recorded, err := s.openTranscript(file)
 	if err != nil {
-		return invalid(err)
+		return invalidError(err)
 	}
 	for _, warning := range recorded.Warnings() {
 		s.Log.Warn("transcript", "warning", warning)
 	}
 	if targets.list = recorded.Targets(); len(targets.list) == 0 {
-		return invalidf("transcript %s names no queue manager: it has no line >>> QMGR NAME PLATFORM", file)
+		return invalidErrorf("transcript %s names no queue manager: it has no line >>> QMGR NAME PLATFORM", file)
 	}
 	for i := range targets.list {
 		t := &targets.list[i]
@@ -130,7 +130,7 @@ func addEstateTargets(ctx context.Context, targets *targetSet, dir string) (err 
 		return classifyEstateError(err)
 	}
 	if len(targets.list) == 0 {
-		return invalidf("the estate in %s has no queue manager: mqhk sim init adds one", dir)
+		return invalidErrorf("the estate in %s has no queue manager: mqhk sim init adds one", dir)
 	}
 	estates := sim.NewEstates() // shared, so that the estate is opened once
 	for _, t := range targets.list {
@@ -156,12 +156,12 @@ func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Conf
 		}
 		conn, err := s.newConnection(t.Target, t.Connection, estates)
 		if err != nil {
-			return invalid(err)
+			return invalidError(err)
 		}
 		targets.connections[t.Name] = conn
 	}
 	if len(targets.list) == 0 {
-		return invalidf("there are no targets: name a transcript with --transcript or a simulated estate with --estate, or write a configuration (docs/policies.md)")
+		return invalidErrorf("there are no targets: name a transcript with --transcript or a simulated estate with --estate, or write a configuration (docs/policies.md)")
 	}
 	return nil
 }
@@ -169,7 +169,7 @@ func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Conf
 // single returns the only target, which was selected by pattern.
 func (t targetSet) single(pattern string) (mq.Target, error) {
 	if len(t.list) != 1 {
-		return mq.Target{}, invalidf("%q must match one target, but matches %s", pattern, JoinTargets(t.list))
+		return mq.Target{}, invalidErrorf("%q must match one target, but matches %s", pattern, JoinTargets(t.list))
 	}
 	return t.list[0], nil
 }

@@ -26,7 +26,8 @@ type LedgerCheck struct {
 }
 
 // Findings returns why the ledger cannot be trusted for a target: it may lack the site's
-// holds, notes and history. It checks only targets whose state the agent itself keeps.
+// holds, notes and history. It skips a target whose holds and notes come from elsewhere,
+// such as a transcript.
 func (c *LedgerCheck) Findings(ctx context.Context, e Env, target mq.Target) ([]finding.Finding, error) {
 	if !e.Gate.HasAgentState(target) {
 		return nil, nil
@@ -76,8 +77,8 @@ func describeUnknownRuns(runs []string) string {
 // ledger. With a nil ledger, all runs are unknown. An unreadable store is skipped: the
 // STORE query fails for it, which blocks deletion.
 func UnknownRuns(ctx context.Context, l *ledger.Ledger, backends map[string]store.Store, queueManager string) ([]string, error) {
-	saved, err := archivingRuns(ctx, backends, queueManager)
-	if err != nil || len(saved) == 0 {
+	lastCopyByRun, err := archivingRuns(ctx, backends, queueManager)
+	if err != nil || len(lastCopyByRun) == 0 {
 		return nil, err
 	}
 	var accepted time.Time
@@ -87,8 +88,8 @@ func UnknownRuns(ctx context.Context, l *ledger.Ledger, backends map[string]stor
 		}
 	}
 	var unknown []string
-	for _, run := range slices.Sorted(maps.Keys(saved)) {
-		known := saved[run].Before(accepted)
+	for _, run := range slices.Sorted(maps.Keys(lastCopyByRun)) {
+		known := lastCopyByRun[run].Before(accepted)
 		if l != nil && !known {
 			if known, err = l.HasRun(ctx, run); err != nil {
 				return nil, err
@@ -104,13 +105,13 @@ func UnknownRuns(ctx context.Context, l *ledger.Ledger, backends map[string]stor
 // archivingRuns returns the runs that archived segments of a queue manager, with the time
 // of each run's last copy.
 func archivingRuns(ctx context.Context, backends map[string]store.Store, queueManager string) (map[string]time.Time, error) {
-	saved := make(map[string]time.Time)
+	lastCopyByRun := make(map[string]time.Time)
 	for name, backend := range backends {
-		catalogue, ok := backend.(store.Catalog)
+		catalog, ok := backend.(store.Catalog)
 		if !ok {
 			continue
 		}
-		for entry, err := range catalogue.Entries(ctx, queueManager) {
+		for entry, err := range catalog.Entries(ctx, queueManager) {
 			if ctx.Err() != nil {
 				return nil, ctx.Err()
 			}
@@ -121,25 +122,25 @@ func archivingRuns(ctx context.Context, backends map[string]store.Store, queueMa
 			if run == "" {
 				run = fmt.Sprintf("(unnamed, in store %s)", name)
 			}
-			if entry.Manifest.Created.After(saved[run]) {
-				saved[run] = entry.Manifest.Created
+			if entry.Manifest.Created.After(lastCopyByRun[run]) {
+				lastCopyByRun[run] = entry.Manifest.Created
 			}
 		}
 	}
-	return saved, nil
+	return lastCopyByRun, nil
 }
 
 // CheckStore returns an error wrapping store.ErrMissing if the ledger shows that
 // segments of the queue manager (of any, if empty) were archived to the named
 // store and their directory is gone. A store that was never used need not exist.
 func CheckStore(ctx context.Context, l *ledger.Ledger, backends map[string]store.Store, name, queueManager string) error {
-	catalogue, ok := backends[name].(store.Catalog)
-	if !ok || l == nil || queueManager != "" && catalogue.CheckExists(queueManager) == nil {
+	catalog, ok := backends[name].(store.Catalog)
+	if !ok || l == nil || queueManager != "" && catalog.CheckExists(queueManager) == nil {
 		return nil
 	}
 	targets, err := l.ArchivedTargets(ctx, name, queueManager)
 	for _, target := range targets {
-		err = cmp.Or(err, catalogue.CheckExists(target))
+		err = cmp.Or(err, catalog.CheckExists(target))
 	}
 	return err
 }

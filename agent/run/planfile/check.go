@@ -62,12 +62,12 @@ func (p Plan) Check(now time.Time, task Task, current State) error {
 		return &RejectedError{reason, task.String(), fmt.Sprintf(format, args...)}
 	}
 	saved, known := p.Find(task.Policy, task.Task, task.Target)
-	age := now.Sub(p.Made)
+	age := now.Sub(p.Created)
 	switch {
 	case age > maxAge:
-		return reject(TooOld, "it was made at %s, %s ago, and is valid for %s", p.Made.Format(time.RFC3339), age.Round(time.Second), maxAge)
+		return reject(TooOld, "it was made at %s, %s ago, and is valid for %s", p.Created.Format(time.RFC3339), age.Round(time.Second), maxAge)
 	case age < -maxClockSkew:
-		return reject(TooOld, "it was made at %s, but this host's clock shows %s", p.Made.Format(time.RFC3339), now.UTC().Format(time.RFC3339))
+		return reject(TooOld, "it was made at %s, but this host's clock shows %s", p.Created.Format(time.RFC3339), now.UTC().Format(time.RFC3339))
 	case !known:
 		return reject(TargetUnknown, "it is not in the plan")
 	}

@@ -27,14 +27,14 @@ func TestCheckAcceptsAdvancedPoints(t *testing.T) {
 		"media point passed restart point": {From: 1, To: 14, Restart: 8, Media: 12},
 	} {
 		if err := saved.Check(logtest.ObservedAt.Add(time.Hour), saved.Tasks[0], stateFor(saved, log.Inventory())); err != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: error %v", name, err)
 		}
 	}
 	for name, now := range map[string]time.Time{
 		"at once": logtest.ObservedAt, "after 24 hours": logtest.ObservedAt.Add(24 * time.Hour), "a clock a minute behind": logtest.ObservedAt.Add(-time.Minute),
 	} {
 		if err := saved.Check(now, saved.Tasks[0], stateFor(saved, plannedJournal.Inventory())); err != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: error %v", name, err)
 		}
 	}
 }
@@ -50,9 +50,9 @@ func TestCheckIgnoresUnrelatedChanges(t *testing.T) {
 		"a hold": func(inv *recovery.Inventory) {
 			inv.Required = append(inv.Required, recovery.RequiredRange{Kind: recovery.Hold, From: 1})
 		},
-		"another receiver changed": func(inv *recovery.Inventory) { inv.Segments[5].Fingerprint = "restored" },
-		"one was saved":            func(inv *recovery.Inventory) { inv.Segments[0].State = recovery.Freed },
-		"an empty receiver":        func(inv *recovery.Inventory) { inv.Segments = append(inv.Segments, emptyReceiver()) },
+		"another receiver changed":       func(inv *recovery.Inventory) { inv.Segments[5].Fingerprint = "restored" },
+		"a receiver was saved and freed": func(inv *recovery.Inventory) { inv.Segments[0].State = recovery.Freed },
+		"an empty receiver":              func(inv *recovery.Inventory) { inv.Segments = append(inv.Segments, emptyReceiver()) },
 		"a second, newer restart point": func(inv *recovery.Inventory) {
 			inv.Required = append(inv.Required, recovery.RequiredRange{Kind: recovery.Restart, From: 9, Name: logtest.ReceiverName(9), Source: "RECLOG"})
 		},
@@ -60,7 +60,7 @@ func TestCheckIgnoresUnrelatedChanges(t *testing.T) {
 		inv := plannedJournal.Inventory()
 		change(&inv)
 		if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateFor(saved, inv)); err != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: error %v", name, err)
 		}
 	}
 }
@@ -72,17 +72,17 @@ func emptyReceiver() recovery.Segment {
 
 func TestCheckRejects(t *testing.T) {
 	saved := planFor(t, plannedJournal)
-	now := func(l logtest.Journal, change func(*recovery.Inventory)) State {
-		inv := l.Inventory()
+	stateOf := func(journal logtest.Journal, change func(*recovery.Inventory)) State {
+		inv := journal.Inventory()
 		if change != nil {
 			change(&inv)
 		}
 		return stateFor(saved, inv)
 	}
-	other := func(change func(*State)) State {
-		p := now(plannedJournal, nil)
-		change(&p)
-		return p
+	stateWith := func(change func(*State)) State {
+		state := stateOf(plannedJournal, nil)
+		change(&state)
+		return state
 	}
 	for _, test := range []struct {
 		name   string
@@ -91,31 +91,31 @@ func TestCheckRejects(t *testing.T) {
 		reason Reason
 		want   string
 	}{
-		{"more than a day", 24*time.Hour + 1, now(plannedJournal, nil), TooOld, "24h0m0s"},
-		{"a clock behind", -time.Minute - 1, now(plannedJournal, nil), TooOld, "clock shows 2026-05-28T01:58:59Z"},
+		{"plan older than a day", 24*time.Hour + 1, stateOf(plannedJournal, nil), TooOld, "24h0m0s"},
+		{"clock is behind", -time.Minute - 1, stateOf(plannedJournal, nil), TooOld, "clock shows 2026-05-28T01:58:59Z"},
 		{"no inventory", 0, stateFor(saved), TargetUnknown, "ORDERS"},
 		{"two inventories", 0, stateFor(saved, plannedJournal.Inventory(), plannedJournal.Inventory()), TargetUnknown, "ORDERS"},
-		{"another policy", 0, other(func(p *State) { p.PolicyDigest = "0" }), PolicyDiffers, "is now 0"},
-		{"another plugin", 0, other(func(p *State) { p.Plugin.Name = "diary" }), PluginDiffers, "diary 1.0.0"},
-		{"another version", 0, other(func(p *State) { p.Plugin.Version = "1.0.1" }), PluginDiffers, "journal 1.0.1"},
-		{"another file", 0, other(func(p *State) { p.Plugin.SHA256 = "5f1f" }), PluginDiffers, "SHA-256 5f1f"},
-		{"another journal", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Incarnation = "QMORDERS/AMQBJRN" }), IncarnationChanged, "AMQBJRN"},
-		{"no journal", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Incarnation = "" }), IncarnationChanged, `is now ""`},
-		{"restart point moved back", 0, now(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, nil), PointRegressed, "restart point moved back from AMQA000008"},
-		{"media point moved back", 0, now(logtest.Journal{From: 1, To: 9, Restart: 8, Media: 4}, nil), PointRegressed, "media point"},
-		{"back within its receiver", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Required[1].Entry = logtest.EntryTime(4, 59) }), PointRegressed, "media point"},
-		{"back, by another source", 0, now(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, func(inv *recovery.Inventory) { inv.Required[0].Source = "RECLOG" }), PointRegressed, "cannot verify"},
-		{"a point is missing", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Required = inv.Required[:1] }), PointRegressed, "is now unknown"},
-		{"nothing is known", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments, inv.Required = nil, nil }), PointRegressed, "is now unknown"},
-		{"before everything", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Required[1].Name, inv.Required[1].From = "", 0 }), PointRegressed, "in an unnamed segment"},
-		{"no receiver in common", 0, now(logtest.Journal{From: 50, To: 60, Restart: 58, Media: 55}, nil), PointRegressed, "cannot verify"},
-		{"receiver deleted", 0, now(logtest.Journal{From: 2, To: 9, Restart: 8, Media: 5}, nil), SegmentMissing, "AMQA000001 is no longer on the system"},
-		{"receiver absent", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[3].State = recovery.Absent }), SegmentMissing, "AMQA000004"},
-		{"name reused", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[3].Fingerprint = "attached later" }), SegmentChanged, "attached later"},
-		{"without a fingerprint", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[3].Fingerprint = "" }), SegmentChanged, `is now ""`},
-		{"in another library", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[3].ID.Library = "OTHER" }), SegmentMissing, "QMORDERS/AMQA000004"},
-		{"twice in the list", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[2] = inv.Segments[3]; inv.Segments[0] = inv.Segments[3] }), SegmentMissing, "AMQA000001"},
-		{"listed twice", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments = append(inv.Segments, inv.Segments[3]) }), SegmentChanged, "listed twice"},
+		{"another policy", 0, stateWith(func(p *State) { p.PolicyDigest = "0" }), PolicyDiffers, "is now 0"},
+		{"another plugin", 0, stateWith(func(p *State) { p.Plugin.Name = "diary" }), PluginDiffers, "diary 1.0.0"},
+		{"another version", 0, stateWith(func(p *State) { p.Plugin.Version = "1.0.1" }), PluginDiffers, "journal 1.0.1"},
+		{"another plugin binary", 0, stateWith(func(p *State) { p.Plugin.SHA256 = "5f1f" }), PluginDiffers, "SHA-256 5f1f"},
+		{"another journal", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Incarnation = "QMORDERS/AMQBJRN" }), IncarnationChanged, "AMQBJRN"},
+		{"no journal", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Incarnation = "" }), IncarnationChanged, `is now ""`},
+		{"restart point moved back", 0, stateOf(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, nil), PointRegressed, "restart point moved back from AMQA000008"},
+		{"media point moved back", 0, stateOf(logtest.Journal{From: 1, To: 9, Restart: 8, Media: 4}, nil), PointRegressed, "media point"},
+		{"point moved back within its receiver", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Required[1].Entry = logtest.EntryTime(4, 59) }), PointRegressed, "media point"},
+		{"point moved back and has another source", 0, stateOf(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, func(inv *recovery.Inventory) { inv.Required[0].Source = "RECLOG" }), PointRegressed, "cannot verify"},
+		{"a point is missing", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Required = inv.Required[:1] }), PointRegressed, "is now unknown"},
+		{"nothing is known", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Segments, inv.Required = nil, nil }), PointRegressed, "is now unknown"},
+		{"point before all segments", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Required[1].Name, inv.Required[1].From = "", 0 }), PointRegressed, "in an unnamed segment"},
+		{"no receiver in common", 0, stateOf(logtest.Journal{From: 50, To: 60, Restart: 58, Media: 55}, nil), PointRegressed, "cannot verify"},
+		{"receiver deleted", 0, stateOf(logtest.Journal{From: 2, To: 9, Restart: 8, Media: 5}, nil), SegmentMissing, "AMQA000001 is no longer on the system"},
+		{"receiver absent", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[3].State = recovery.Absent }), SegmentMissing, "AMQA000004"},
+		{"name reused", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[3].Fingerprint = "attached later" }), SegmentChanged, "attached later"},
+		{"without a fingerprint", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[3].Fingerprint = "" }), SegmentChanged, `is now ""`},
+		{"in another library", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[3].ID.Library = "OTHER" }), SegmentMissing, "QMORDERS/AMQA000004"},
+		{"duplicates replace planned receivers", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[2] = inv.Segments[3]; inv.Segments[0] = inv.Segments[3] }), SegmentMissing, "AMQA000001"},
+		{"listed twice", 0, stateOf(plannedJournal, func(inv *recovery.Inventory) { inv.Segments = append(inv.Segments, inv.Segments[3]) }), SegmentChanged, "listed twice"},
 	} {
 		err := saved.Check(logtest.ObservedAt.Add(test.after), saved.Tasks[0], test.state)
 		var rejected *RejectedError
@@ -125,7 +125,7 @@ func TestCheckRejects(t *testing.T) {
 	}
 	foreign := saved.Tasks[0]
 	foreign.Target = "PAYROLL"
-	if err := saved.Check(logtest.ObservedAt, foreign, now(plannedJournal, nil)); !errors.Is(err, TargetUnknown) {
+	if err := saved.Check(logtest.ObservedAt, foreign, stateOf(plannedJournal, nil)); !errors.Is(err, TargetUnknown) {
 		t.Errorf("a task that is not in the plan: %v", err)
 	}
 }
@@ -135,20 +135,20 @@ func TestCheckRejects(t *testing.T) {
 func TestCheckPointInDeletedReceiver(t *testing.T) {
 	saved := planFor(t, logtest.Journal{From: 6, To: 9, Restart: 8, Media: 3})
 	if len(saved.Tasks[0].Actions) != 0 {
-		t.Fatalf("%+v", saved.Tasks[0].Actions)
+		t.Fatalf("actions %+v", saved.Tasks[0].Actions)
 	}
 	for name, test := range map[string]struct {
 		log logtest.Journal
 		ok  bool
 	}{
-		"to one that is gone too": {logtest.Journal{From: 6, To: 9, Restart: 8, Media: 5}, true},
-		"to one on the system":    {logtest.Journal{From: 6, To: 9, Restart: 8, Media: 7}, true},
-		"to a new one":            {logtest.Journal{From: 6, To: 12, Restart: 12, Media: 11}, true},
-		"to one before it":        {logtest.Journal{From: 6, To: 9, Restart: 8, Media: 2}, false},
-		"no receiver in common":   {logtest.Journal{From: 20, To: 29, Restart: 28, Media: 25}, false},
+		"moved to another deleted receiver": {logtest.Journal{From: 6, To: 9, Restart: 8, Media: 5}, true},
+		"moved to a receiver on the system": {logtest.Journal{From: 6, To: 9, Restart: 8, Media: 7}, true},
+		"moved to a new receiver":           {logtest.Journal{From: 6, To: 12, Restart: 12, Media: 11}, true},
+		"moved back":                        {logtest.Journal{From: 6, To: 9, Restart: 8, Media: 2}, false},
+		"no receiver in common":             {logtest.Journal{From: 20, To: 29, Restart: 28, Media: 25}, false},
 	} {
 		if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateFor(saved, test.log.Inventory())); (err == nil) != test.ok || err != nil && !errors.Is(err, PointRegressed) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: error %v", name, err)
 		}
 	}
 }
@@ -193,27 +193,27 @@ func drawLog(t *rapid.T, label string) logtest.Journal {
 }
 
 func drawLater(t *rapid.T, before logtest.Journal) laterState {
-	l := laterState{log: before, changed: map[int]bool{}}
+	later := laterState{log: before, changed: map[int]bool{}}
 	if rapid.Bool().Draw(t, "anything") {
-		l.log = drawLog(t, "later")
+		later.log = drawLog(t, "later")
 	} else { // normal operation
-		l.log.To += rapid.IntRange(0, 4).Draw(t, "attached")
-		l.log.Restart = rapid.IntRange(before.Restart, l.log.To).Draw(t, "restart moved")
-		l.log.Media = rapid.IntRange(before.Media, l.log.To).Draw(t, "media moved")
+		later.log.To += rapid.IntRange(0, 4).Draw(t, "attached")
+		later.log.Restart = rapid.IntRange(before.Restart, later.log.To).Draw(t, "restart moved")
+		later.log.Media = rapid.IntRange(before.Media, later.log.To).Draw(t, "media moved")
 	}
-	rarely := func(label string, of ...string) string {
+	rarely := func(label string, choices ...string) string {
 		if rapid.IntRange(0, 9).Draw(t, label+"?") > 0 {
 			return ""
 		}
-		return rapid.SampledFrom(of).Draw(t, label)
+		return rapid.SampledFrom(choices).Draw(t, label)
 	}
-	l.lacks = rarely("lacks", "restart", "media", "orders")
-	l.replaced = rarely("other", "policy", "plugin", "journal")
+	later.lacks = rarely("lacks", "restart", "media", "orders")
+	later.replaced = rarely("other", "policy", "plugin", "journal")
 	if rarely("changed", "one") != "" {
-		l.changed[rapid.IntRange(1, l.log.To).Draw(t, "which")] = true
+		later.changed[rapid.IntRange(1, later.log.To).Draw(t, "which")] = true
 	}
-	l.after = time.Duration(rapid.IntRange(-2, 28*60).Draw(t, "minutes")) * time.Minute
-	return l
+	later.after = time.Duration(rapid.IntRange(-2, 28*60).Draw(t, "minutes")) * time.Minute
+	return later
 }
 
 func (l laterState) state(saved Plan) State {
@@ -225,27 +225,27 @@ func (l laterState) state(saved Plan) State {
 		}
 	}
 	inv.Required = slices.DeleteFunc(inv.Required, func(n recovery.RequiredRange) bool { return n.Kind.String() == l.lacks })
-	p := stateFor(saved, inv)
+	state := stateFor(saved, inv)
 	switch l.replaced {
 	case "policy":
-		p.PolicyDigest += "0"
+		state.PolicyDigest += "0"
 	case "plugin":
-		p.Plugin.SHA256 += "0"
+		state.Plugin.SHA256 += "0"
 	case "journal":
-		p.Inventories[0].Incarnation += "0"
+		state.Inventories[0].Incarnation += "0"
 	}
 	if l.lacks == "orders" {
-		p.Inventories = nil
+		state.Inventories = nil
 	}
-	return p
+	return state
 }
 
 // reasons returns every reason to reject a plan that was made on before and deletes the
 // given receivers.
 func (l laterState) reasons(before logtest.Journal, deletes []int) []Reason {
 	var list []Reason
-	add := func(reason Reason, holds bool) {
-		if holds {
+	add := func(reason Reason, applies bool) {
+		if applies {
 			list = append(list, reason)
 		}
 	}
@@ -291,15 +291,15 @@ func TestCheckAgainstModel(t *testing.T) {
 				deletes = append(deletes, n)
 			}
 		}
-		now := drawLater(t, before)
-		err := saved.Check(logtest.ObservedAt.Add(now.after), saved.Tasks[0], now.state(saved))
-		want := now.reasons(before, deletes)
+		later := drawLater(t, before)
+		err := saved.Check(logtest.ObservedAt.Add(later.after), saved.Tasks[0], later.state(saved))
+		want := later.reasons(before, deletes)
 		var rejected *RejectedError
 		switch {
 		case err == nil && len(want) > 0:
-			t.Fatalf("planned on %+v, then %+v: accepted, though %v", before, now, want)
+			t.Fatalf("planned on %+v, then %+v: accepted, though %v", before, later, want)
 		case err != nil && (!errors.As(err, &rejected) || !slices.Contains(want, rejected.Reason)):
-			t.Fatalf("planned on %+v, then %+v: %v, want one of %v", before, now, err, want)
+			t.Fatalf("planned on %+v, then %+v: %v, want one of %v", before, later, err, want)
 		}
 	})
 }

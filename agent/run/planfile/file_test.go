@@ -59,7 +59,7 @@ func TestParseRejectsModifiedPlan(t *testing.T) {
 		text []byte
 		want error
 	}{
-		"as it is":          {text, nil},
+		"unchanged":         {text, nil},
 		"other white space": {bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n\t")), nil},
 		"another segment":   {edit(`"name": "AMQA000001"`, `"name": "AMQA000008"`), ErrModified},
 		"another digest":    {edit(`"id": "`, `"id": "0`), ErrModified},
@@ -68,7 +68,7 @@ func TestParseRejectsModifiedPlan(t *testing.T) {
 		"upper-case key":    {edit(`"host"`, `"HOST"`), ErrModified},
 		"extra field":       {edit(`"host": "host1"`, `"host": "host1", "force": true`), ErrNotAPlan},
 		"trailing data":     {append(bytes.Clone(text), "{}"...), ErrNotAPlan},
-		"cut":               {text[:len(text)-3], ErrNotAPlan},
+		"truncated":         {text[:len(text)-3], ErrNotAPlan},
 		"empty":             {nil, ErrNotAPlan},
 		"no plan":           {[]byte(`{"schema": ""}`), ErrNotAPlan},
 		"a list":            {[]byte(`[]`), ErrNotAPlan},
@@ -155,10 +155,10 @@ func TestWriteSurvivesCrash(t *testing.T) {
 	saved := planFor(t, logtest.Journal{From: 1, To: 9, Restart: 8, Media: 5})
 	text := planText(t, saved)
 	done := false
-	for stop := 0; !done; stop++ {
+	for failAt := 0; !done; failAt++ {
 		for seed := range 9 {
 			d := crashtest.New()
-			d.Fault(crashtest.FailAfter(stop, crashtest.ErrPower))
+			d.Fault(crashtest.FailAfter(failAt, crashtest.ErrPower))
 			err := writeFile(crashDisk{d}, "friday.plan", saved)
 			d.Fault(nil)
 			switch r := rand.New(rand.NewPCG(uint64(seed), 4)); seed % 3 {
@@ -172,14 +172,14 @@ func TestWriteSurvivesCrash(t *testing.T) {
 			got, readErr := fsys.ReadAll(d, "friday.plan")
 			switch {
 			case readErr == nil && !bytes.Equal(got, text):
-				t.Fatalf("stopped at operation %d: %d bytes of %d", stop, len(got), len(text))
+				t.Fatalf("stopped at operation %d: %d bytes of %d", failAt, len(got), len(text))
 			case readErr != nil && !errors.Is(readErr, fs.ErrNotExist):
 				t.Fatal(readErr)
 			case readErr != nil && err == nil:
-				t.Fatalf("stopped at operation %d: acknowledged and lost", stop)
+				t.Fatalf("stopped at operation %d: acknowledged and lost", failAt)
 			case readErr != nil:
 				if err := writeFile(crashDisk{d}, "friday.plan", saved); err != nil {
-					t.Fatalf("stopped at operation %d, and again: %v", stop, err)
+					t.Fatalf("stopped at operation %d, and again: %v", failAt, err)
 				}
 			}
 			done = err == nil
@@ -215,7 +215,7 @@ func FuzzParse(f *testing.F) {
 			t.Errorf("%q was read, which is written as %q: %v", text, again, err)
 		}
 		for _, task := range read.Tasks {
-			_ = read.Check(read.Made, task, State{}) // must not panic
+			_ = read.Check(read.Created, task, State{}) // must not panic
 		}
 	})
 }

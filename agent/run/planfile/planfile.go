@@ -22,17 +22,18 @@ import (
 )
 
 // Schema identifies the file format. Other versions are rejected, because a plan is
-// applied exactly or not at all.
+// applied exactly or not at all. Some JSON keys, such as "promise", "marks" and "line",
+// differ from the field names; they are part of the format and of a plan's ID.
 const Schema = "mqhk.plan/v1"
 
 // Plan is a plan that was saved to be reviewed, approved and applied once.
 type Plan struct {
-	Schema string        `json:"schema"`
-	ID     string        `json:"id"`   // hexadecimal SHA-256 of the other fields
-	Made   time.Time     `json:"made"` // by the clock of Host
-	Host   string        `json:"host"`
-	Totals record.Totals `json:"totals"` // of all tasks
-	Tasks  []Task        `json:"tasks"`
+	Schema  string        `json:"schema"`
+	ID      string        `json:"id"`   // hexadecimal SHA-256 of the other fields
+	Created time.Time     `json:"made"` // by the clock of Host
+	Host    string        `json:"host"`
+	Totals  record.Totals `json:"totals"` // of all tasks
+	Tasks   []Task        `json:"tasks"`
 }
 
 // Task holds the actions of one task on one target, and the state that they were planned
@@ -45,7 +46,7 @@ type Task struct {
 	Task         string            `json:"task"`
 	Plugin       record.Plugin     `json:"plugin"`
 	Strategy     string            `json:"strategy"`
-	Promise      record.Guarantee  `json:"promise"`
+	Guarantee    record.Guarantee  `json:"promise"`
 	Totals       record.Totals     `json:"totals"`
 	Findings     []finding.Finding `json:"findings"`
 	Managers     []QueueManager    `json:"queue_managers"`
@@ -84,7 +85,7 @@ var ErrInvalid = errors.New("cannot save the plan")
 // could not be applied exactly: for example, if a task lacks its plugin's hash, an action
 // lacks its segment, or a name is not valid UTF-8.
 func New(made time.Time, host string, tasks []Task) (Plan, error) {
-	p := Plan{Schema: Schema, Made: made.UTC().Round(0), Host: host, Tasks: slices.Clone(tasks)}
+	p := Plan{Schema: Schema, Created: made.UTC().Round(0), Host: host, Tasks: slices.Clone(tasks)}
 	for _, t := range p.Tasks {
 		p.Totals.Add(t.Totals)
 	}
@@ -129,8 +130,8 @@ type Action struct {
 	Segment      Segment      `json:"segment,omitzero"`
 	Fingerprint  string       `json:"fingerprint,omitempty"`
 	Store        string       `json:"store,omitempty"`
-	After        []string     `json:"after"`
-	Within       Duration     `json:"within,omitzero"` // timeout; zero means the default
+	DependsOn    []string     `json:"after"`
+	Timeout      Duration     `json:"within,omitzero"` // zero means the default
 	Reason       string       `json:"reason"`
 	// Unsaved is set if the segment is deleted without ever having been saved.
 	Unsaved bool `json:"unsaved,omitempty"`
@@ -171,8 +172,8 @@ func NewAction(a plugins.Action, unsaved bool) Action {
 	return Action{
 		ID: a.ID, QueueManager: a.QueueManager, Kind: a.Kind, Command: Command(a.Command),
 		Object: a.Object, Items: append([]string{}, a.Items...), Segment: Segment(a.Segment),
-		Fingerprint: a.Fingerprint, Store: a.Store, After: append([]string{}, a.DependsOn...),
-		Within: Duration(a.Timeout), Reason: a.Reason, Unsaved: unsaved,
+		Fingerprint: a.Fingerprint, Store: a.Store, DependsOn: append([]string{}, a.DependsOn...),
+		Timeout: Duration(a.Timeout), Reason: a.Reason, Unsaved: unsaved,
 	}
 }
 
@@ -181,8 +182,8 @@ func (a Action) Planned() plugins.Action {
 	return plugins.Action{
 		ID: a.ID, QueueManager: a.QueueManager, Kind: a.Kind, Command: plugins.Command(a.Command),
 		Object: a.Object, Items: append([]string(nil), a.Items...), Segment: recovery.SegmentID(a.Segment),
-		Fingerprint: a.Fingerprint, Store: a.Store, DependsOn: append([]string(nil), a.After...),
-		Timeout: time.Duration(a.Within), Reason: a.Reason,
+		Fingerprint: a.Fingerprint, Store: a.Store, DependsOn: append([]string(nil), a.DependsOn...),
+		Timeout: time.Duration(a.Timeout), Reason: a.Reason,
 	}
 }
 

@@ -59,24 +59,24 @@ func planText(t *testing.T, saved Plan) []byte {
 // The test uses reflection so that it covers fields that are added later.
 func TestActionRoundTrip(t *testing.T) {
 	var a plugins.Action
-	fill(t, reflect.ValueOf(&a).Elem())
+	setAllFields(t, reflect.ValueOf(&a).Elem())
 	a.Kind = plugins.KindDelete
 	if diff := cmp.Diff(a, NewAction(a, true).Planned()); diff != "" {
 		t.Error(diff)
 	}
 }
 
-// fill sets every field to a non-zero value.
-func fill(t *testing.T, v reflect.Value) {
+// setAllFields sets every field to a non-zero value.
+func setAllFields(t *testing.T, v reflect.Value) {
 	t.Helper()
 	switch v.Kind() {
 	case reflect.Struct:
 		for i := range v.NumField() {
-			fill(t, v.Field(i))
+			setAllFields(t, v.Field(i))
 		}
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
-		fill(t, v.Index(0))
+		setAllFields(t, v.Index(0))
 	case reflect.String:
 		v.SetString("x")
 	case reflect.Int64:
@@ -87,12 +87,12 @@ func fill(t *testing.T, v reflect.Value) {
 }
 
 func TestNewRejectsInvalidTasks(t *testing.T) {
-	good := func() Task { return planFor(t, logtest.Journal{From: 1, To: 9, Restart: 8, Media: 5}).Tasks[0] }
+	validTask := func() Task { return planFor(t, logtest.Journal{From: 1, To: 9, Restart: 8, Media: 5}).Tasks[0] }
 	for want, change := range map[string]func(*Task){
 		"plugin's SHA-256 is missing":                            func(task *Task) { task.Plugin.SHA256 = "" },
 		"target is missing":                                      func(task *Task) { task.Target = "" },
 		"action ID \"delete-AMQA000001\" is empty or duplicated": func(task *Task) { task.Actions[1].ID = task.Actions[0].ID },
-		`depends on "none", which is not in`:                     func(task *Task) { task.Actions[0].After = []string{"none"} },
+		`depends on "none", which is not in`:                     func(task *Task) { task.Actions[0].DependsOn = []string{"none"} },
 		`unknown kind "sweep"`:                                   func(task *Task) { task.Actions[0].Kind = "sweep" },
 		"the segment name is missing":                            func(task *Task) { task.Actions[0].Segment.Name = "" },
 		"has no fingerprint":                                     func(task *Task) { task.Actions[0].Fingerprint = "" },
@@ -102,16 +102,16 @@ func TestNewRejectsInvalidTasks(t *testing.T) {
 		"AMQA000005 is listed twice":                             func(task *Task) { task.Managers[0].Segments[1] = task.Managers[0].Segments[0] },
 		"not valid UTF-8":                                        func(task *Task) { task.Actions[0].Segment.Name = "AMQA\xff" },
 	} {
-		task := good()
+		task := validTask()
 		change(&task)
 		if _, err := New(logtest.ObservedAt, "host1", []Task{task}); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
 	}
 	for want, err := range map[string]error{
-		"on ORDERS is listed twice": errorOf(New(logtest.ObservedAt, "host1", []Task{good(), good()})),
+		"on ORDERS is listed twice": errorOf(New(logtest.ObservedAt, "host1", []Task{validTask(), validTask()})),
 		"it has no tasks":           errorOf(New(logtest.ObservedAt, "host1", nil)),
-		"creation time is missing":  errorOf(New(time.Time{}, "host1", []Task{good()})),
+		"creation time is missing":  errorOf(New(time.Time{}, "host1", []Task{validTask()})),
 	} {
 		if !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)

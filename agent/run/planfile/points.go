@@ -21,11 +21,11 @@ func NewQueueManager(inv recovery.Inventory) QueueManager {
 	}
 	written := writtenSegments(inv.Segments)
 	oldest := len(written)
-	for _, n := range inv.Required {
-		if isRecoveryPoint(n.Kind) {
-			at := segmentIndex(written, n)
-			oldest = min(oldest, max(at, 0))
-			m.Points = append(m.Points, Point{n.Kind.String(), n.Name, n.Entry, n.Source, at})
+	for _, required := range inv.Required {
+		if isRecoveryPoint(required.Kind) {
+			index := segmentIndex(written, required)
+			oldest = min(oldest, max(index, 0))
+			m.Points = append(m.Points, Point{required.Kind.String(), required.Name, required.Entry, required.Source, index})
 		}
 	}
 	for i := range m.Points {
@@ -57,14 +57,15 @@ func writtenSegments(segments []recovery.Segment) []recovery.Segment {
 	})
 }
 
-// segmentIndex returns the index of the segment that a range names. After a tie the range
-// may begin in an older segment, which is used if the range names none. It returns -1 if
-// the range begins before all segments.
-func segmentIndex(segments []recovery.Segment, n recovery.RequiredRange) int {
-	from := sort.Search(len(segments), func(i int) bool { return segments[i].From > n.From }) - 1
-	if n.Name != "" {
+// segmentIndex returns the index of the segment that a range names or, if it names none,
+// of the one in which it begins. The two can differ: if several segments match the time
+// of a recovery point, the range begins in the oldest. It returns -1 if the range begins
+// before all segments.
+func segmentIndex(segments []recovery.Segment, required recovery.RequiredRange) int {
+	from := sort.Search(len(segments), func(i int) bool { return segments[i].From > required.From }) - 1
+	if required.Name != "" {
 		for i := max(from, 0); i < len(segments); i++ {
-			if segments[i].ID.Name == n.Name {
+			if segments[i].ID.Name == required.Name {
 				return i
 			}
 		}
@@ -138,12 +139,12 @@ func (m QueueManager) oldestPoints() []Point {
 func oldestOfKind(segments []recovery.Segment, ranges []recovery.RequiredRange, kind string) (Point, bool) {
 	var oldest Point
 	found := false
-	for _, n := range ranges {
-		if n.Kind.String() != kind {
+	for _, required := range ranges {
+		if required.Kind.String() != kind {
 			continue
 		}
-		if at := segmentIndex(segments, n); !found || at < oldest.Position {
-			oldest, found = Point{kind, n.Name, n.Entry, n.Source, at}, true
+		if index := segmentIndex(segments, required); !found || index < oldest.Position {
+			oldest, found = Point{kind, required.Name, required.Entry, required.Source, index}, true
 		}
 	}
 	return oldest, found
@@ -181,8 +182,8 @@ func (m QueueManager) isAtOrAfter(saved Point, segments []recovery.Segment, fres
 		}
 		index[name] = i
 	}
-	if at, ok := index[m.nameAt(saved.Position)]; ok && at >= 0 {
-		return fresh.Position >= at
+	if current, ok := index[m.nameAt(saved.Position)]; ok && current >= 0 {
+		return fresh.Position >= current
 	}
 	freshName := segmentName(segments[fresh.Position].ID)
 	if index[freshName] < 0 {
@@ -193,7 +194,7 @@ func (m QueueManager) isAtOrAfter(saved Point, segments []recovery.Segment, fres
 		if name == freshName {
 			return i > saved.Position
 		}
-		if at, ok := index[name]; ok && at >= 0 && at < fresh.Position {
+		if current, ok := index[name]; ok && current >= 0 && current < fresh.Position {
 			followsSaved = true
 		}
 	}

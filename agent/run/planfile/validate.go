@@ -11,7 +11,7 @@ import (
 // target's state.
 func (p Plan) validate() error {
 	switch {
-	case p.Made.IsZero():
+	case p.Created.IsZero():
 		return errors.New("the creation time is missing")
 	case len(p.Tasks) == 0:
 		return errors.New("it has no tasks")
@@ -78,7 +78,7 @@ func (t Task) validateActions(managers map[string]bool) error {
 		ids[a.ID] = true
 	}
 	for _, a := range t.Actions {
-		for _, dependency := range a.After {
+		for _, dependency := range a.DependsOn {
 			if !ids[dependency] {
 				return fmt.Errorf("action %s depends on %q, which is not in the plan", a.ID, dependency)
 			}

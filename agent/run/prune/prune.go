@@ -46,34 +46,34 @@ var ErrUnbounded = errors.New("cannot prune: the log ranges required for recover
 //
 // The error wraps [ErrUnbounded], [*ledger.LeaseHeldError] or [operation.ErrNoLedger], or comes from
 // the connection, a store, the ledger or the context.
-func Run(ctx context.Context, o Options) ([]store.PruneDecision, error) {
-	if drivers.For(o.Target).Info().Migrates {
-		return nil, fmt.Errorf("pruning the copies of %s: %w", o.Target, connect.ErrNoStores)
+func Run(ctx context.Context, opts Options) ([]store.PruneDecision, error) {
+	if drivers.For(opts.Target).Info().Migrates {
+		return nil, fmt.Errorf("pruning the copies of %s: %w", opts.Target, connect.ErrNoStores)
 	}
-	p := &pruner{o}
-	if o.Gate.Mode() != connect.Apply {
-		ranges, end, err := p.requiredRanges(ctx)
+	p := &pruner{opts}
+	if opts.Gate.Mode() != connect.Apply {
+		ranges, locate, err := p.requiredRanges(ctx)
 		if err != nil {
 			return nil, err
 		}
-		return p.decide(ctx, end, ranges)
+		return p.decide(ctx, locate, ranges)
 	}
-	if o.Ledger == nil {
+	if opts.Ledger == nil {
 		return nil, operation.ErrNoLedger
 	}
-	lease, err := p.AcquireLease(ctx, ledger.ScheduledRun{Target: o.Target.Name, Task: operation.ApplyTask, Policy: Task})
+	lease, err := p.AcquireLease(ctx, ledger.ScheduledRun{Target: opts.Target.Name, Task: operation.ApplyTask, Policy: Task})
 	if err != nil {
-		return nil, fmt.Errorf("pruning the copies of %s: %w", o.Target, err)
+		return nil, fmt.Errorf("pruning the copies of %s: %w", opts.Target, err)
 	}
 	leaseCtx, stop := lease.Context(ctx)
 	defer stop()
-	list, err := p.prune(leaseCtx)
+	decisions, err := p.prune(leaseCtx)
 	outcome := operation.Applied
 	if err != nil {
 		outcome = operation.Failed
 	}
 	p.ReleaseLease(ctx, lease, outcome)
-	return list, err
+	return decisions, err
 }
 
 // pruner holds the state of one prune.
@@ -104,22 +104,22 @@ func (p *pruner) requiredRanges(ctx context.Context) ([]recovery.RequiredRange, 
 		return nil, nil, fmt.Errorf("%s: %w: %s", p.Target.Name, ErrUnbounded, why)
 	}
 	inv := snap.Inventories[0]
-	if why := checkRecoveryPoints(inv); why != "" {
+	if why := unreliablePointsReason(inv); why != "" {
 		return nil, nil, fmt.Errorf("%s: %w: %s", p.Target.Name, ErrUnbounded, why)
 	}
 	return inv.Required, copyLocator(inv), nil
 }
 
-// checkRecoveryPoints returns why the recovery points are not reliable enough to prune,
-// or "". Points from the error log count only if a policy trusts it, and a prune has no
-// policy.
-func checkRecoveryPoints(inv recovery.Inventory) string {
+// unreliablePointsReason returns why the recovery points are not reliable enough to
+// prune, or "". Points from the error log count only if a policy trusts it, and a prune
+// has no policy.
+func unreliablePointsReason(inv recovery.Inventory) string {
 	known := make(map[recovery.RangeKind]bool)
-	for _, n := range inv.Required {
-		if n.FromErrorLog {
-			return fmt.Sprintf("the %s point, %s, is known only from the error log (%s)", n.Kind, n.Name, n.Source)
+	for _, required := range inv.Required {
+		if required.FromErrorLog {
+			return fmt.Sprintf("the %s point, %s, is known only from the error log (%s)", required.Kind, required.Name, required.Source)
 		}
-		known[n.Kind] = true
+		known[required.Kind] = true
 	}
 	if !known[recovery.Published] && (!known[recovery.Restart] || !known[recovery.Media]) {
 		return "the restart or media recovery point is unknown"
@@ -128,7 +128,7 @@ func checkRecoveryPoints(inv recovery.Inventory) string {
 }
 
 // decide returns the decision for each copy without deleting any.
-func (p *pruner) decide(ctx context.Context, end store.EndFunc, ranges []recovery.RequiredRange) ([]store.PruneDecision, error) {
+func (p *pruner) decide(ctx context.Context, locate store.EndFunc, ranges []recovery.RequiredRange) ([]store.PruneDecision, error) {
 	var all []store.PruneDecision
 	for _, backend := range p.prunableStores() {
 		var entries []store.Entry
@@ -138,7 +138,7 @@ func (p *pruner) decide(ctx context.Context, end store.EndFunc, ranges []recover
 			}
 			entries = append(entries, entry)
 		}
-		all = append(all, store.PlanPrune(entries, end, ranges...)...)
+		all = append(all, store.PlanPrune(entries, locate, ranges...)...)
 	}
 	return all, nil
 }
@@ -157,11 +157,11 @@ func (p *pruner) prunableStores() []store.Pruner {
 // prune deletes the copies that are not required. It records its intent in the ledger
 // before and the results afterwards.
 func (p *pruner) prune(ctx context.Context) ([]store.PruneDecision, error) {
-	ranges, end, err := p.requiredRanges(ctx)
+	ranges, locate, err := p.requiredRanges(ctx)
 	if err != nil {
 		return nil, err
 	}
-	planned, err := p.decide(ctx, end, ranges)
+	planned, err := p.decide(ctx, locate, ranges)
 	if err != nil {
 		return nil, err
 	}
@@ -174,7 +174,7 @@ func (p *pruner) prune(ctx context.Context) ([]store.PruneDecision, error) {
 	}
 	var all []store.PruneDecision
 	for _, backend := range p.prunableStores() {
-		decisions, pruneErr := backend.Prune(ctx, p.Target.Name, end, ranges...)
+		decisions, pruneErr := backend.Prune(ctx, p.Target.Name, locate, ranges...)
 		all = append(all, decisions...)
 		if pruneErr != nil {
 			err = errors.Join(err, pruneErr)
@@ -251,11 +251,11 @@ func copyLocator(inv recovery.Inventory) store.EndFunc {
 		if current == nil || !isExtent {
 			return 0, false
 		}
-		_, from, err := mq.ParseExtent(current.ID.Name)
+		_, currentNumber, err := mq.ParseExtent(current.ID.Name)
 		if err != nil {
 			return 0, false
 		}
-		at := int64(current.From) + int64(mq.ExtentDistance(from, number))
-		return recovery.Position(max(at, 1)), at > 0
+		position := int64(current.From) + int64(mq.ExtentDistance(currentNumber, number))
+		return recovery.Position(max(position, 1)), position > 0
 	}
 }

@@ -11,14 +11,14 @@ import (
 // copies are located by their place in the chain.
 func TestCopyLocator(t *testing.T) {
 	const log = "log=/var/mqm/log/QM1/"
-	const earlier, now = "qmid=QM1_A; " + log, "qmid=QM1_A; " + log + "; begun=2026-05-01 08.00.00"
+	const earlier, current = "qmid=QM1_A; " + log, "qmid=QM1_A; " + log + "; begun=2026-05-01 08.00.00"
 	segment := func(name string, at recovery.Position, state recovery.State) recovery.Segment {
 		return recovery.Segment{ID: recovery.SegmentID{QueueManager: "QM1", Name: name}, From: at, To: at, State: state}
 	}
 	copyOf := func(name, incarnation string) recovery.Copy {
 		return recovery.Copy{Segment: recovery.SegmentID{QueueManager: "QM1", Name: name}, Store: "vault", Verified: true, Incarnation: incarnation}
 	}
-	inv := recovery.Inventory{QueueManager: "QM1", Incarnation: now, Segments: []recovery.Segment{
+	inv := recovery.Inventory{QueueManager: "QM1", Incarnation: current, Segments: []recovery.Segment{
 		segment("S9999999.LOG", 1000, recovery.Absent), segment("S0000000.LOG", 1001, recovery.Online), segment("S0000001.LOG", 1002, recovery.Current),
 	}}
 	for _, inInventory := range []bool{true, false} {
@@ -26,7 +26,7 @@ func TestCopyLocator(t *testing.T) {
 			incarnation string
 			at          recovery.Position
 		}{
-			"the same":                 {now, 1000},
+			"same incarnation":         {current, 1000},
 			"before an upgrade":        {earlier, 1000},
 			"before a restart":         {earlier + "; begun=2026-04-27 05.00.00", 1000},
 			"before the log was moved": {"qmid=QM1_A; log=/old/QM1", 1000},

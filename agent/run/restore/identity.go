@@ -45,8 +45,9 @@ func (seg storedSegment) selectedBy(argument string) bool {
 	return name == seg.id().Name && len(checksum) >= minChecksumDigits && strings.HasPrefix(seg.copies[0].SHA256, strings.ToLower(checksum))
 }
 
-// selectedByChecksum reports whether an argument names this copy by checksum, or
-// is a range that covers it and starts at an anchor copy of the same log.
+// selectedByChecksum reports whether an argument names this copy by checksum, or is a
+// range that covers it and starts at a copy of the same log. anchors holds the first copy
+// of each such range, by argument.
 func (seg storedSegment) selectedByChecksum(arguments []string, anchors map[string]recovery.Copy) bool {
 	for argument, anchor := range anchors {
 		if same, _ := multi.SameLog(anchor.Incarnation, seg.copies[0].Incarnation); same && coversExtent(argument, seg.id().Name) {

@@ -75,8 +75,8 @@ func (m missingRange) otherLogHint(all []storedSegment) string {
 func rangeGaps(all []storedSegment, snap snapshot.Snapshot, arguments []string) []Result {
 	// Extents are numbered by their names, receivers by their journal entries.
 	onSystem := make(map[string]uint64) // last number, by first
-	for _, p := range snap.Segments {
-		onSystem[p.Facts.First], _ = strconv.ParseUint(p.Facts.Last, 10, 64)
+	for _, metadata := range snap.Segments {
+		onSystem[metadata.Facts.First], _ = strconv.ParseUint(metadata.Facts.Last, 10, 64)
 	}
 	var gaps []Result
 	for _, argument := range arguments {

@@ -16,15 +16,16 @@ func TestMissingRanges(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		newestFirst []recovery.Segment
-		want        string
+		// name and first word of the evidence of each result
+		want string
 	}{
-		"eleven":         {[]recovery.Segment{absent("S0000110.LOG", 11, 11), absent("S0000100.LOG", 1, 10)}, "S0000100.LOG .. S0000110.LOG: 11"},
-		"two":            {[]recovery.Segment{absent("S0000101.LOG", 2, 2), absent("S0000100.LOG", 1, 1)}, "S0000100.LOG .. S0000101.LOG: 2"},
-		"one":            {[]recovery.Segment{absent("S0000100.LOG", 1, 1)}, "S0000100.LOG: required,"},
-		"the wrap":       {[]recovery.Segment{absent("S0000001.LOG", 4, 4), absent("S9999998.LOG", 1, 3)}, "S9999998.LOG .. S0000001.LOG: 4"},
-		"a copy between": {[]recovery.Segment{absent("S0000104.LOG", 5, 5), absent("S0000102.LOG", 3, 3), absent("S0000100.LOG", 1, 2)}, "S0000104.LOG: required,; S0000100.LOG .. S0000102.LOG: 3"},
-		"receivers":      {[]recovery.Segment{absent("AMQA000005", 50, 60), absent("AMQA000002", 20, 30)}, "AMQA000005: required,; AMQA000002: required,"},
-		"none":           {nil, ""},
+		"eleven extents":                    {[]recovery.Segment{absent("S0000110.LOG", 11, 11), absent("S0000100.LOG", 1, 10)}, "S0000100.LOG .. S0000110.LOG: 11"},
+		"two extents":                       {[]recovery.Segment{absent("S0000101.LOG", 2, 2), absent("S0000100.LOG", 1, 1)}, "S0000100.LOG .. S0000101.LOG: 2"},
+		"one extent":                        {[]recovery.Segment{absent("S0000100.LOG", 1, 1)}, "S0000100.LOG: required,"},
+		"extent numbers wrap":               {[]recovery.Segment{absent("S0000001.LOG", 4, 4), absent("S9999998.LOG", 1, 3)}, "S9999998.LOG .. S0000001.LOG: 4"},
+		"an extent between them has a copy": {[]recovery.Segment{absent("S0000104.LOG", 5, 5), absent("S0000102.LOG", 3, 3), absent("S0000100.LOG", 1, 2)}, "S0000104.LOG: required,; S0000100.LOG .. S0000102.LOG: 3"},
+		"receivers":                         {[]recovery.Segment{absent("AMQA000005", 50, 60), absent("AMQA000002", 20, 30)}, "AMQA000005: required,; AMQA000002: required,"},
+		"none":                              {nil, ""},
 	} {
 		var list []missingRange
 		for _, s := range test.newestFirst {
@@ -34,7 +35,7 @@ func TestMissingRanges(t *testing.T) {
 		for _, m := range list {
 			result := m.result()
 			if result.State != plugins.Failed {
-				t.Errorf("%s: %s", name, result.State)
+				t.Errorf("%s: state %s", name, result.State)
 			}
 			got = append(got, result.Name()+": "+strings.Fields(result.Evidence)[0])
 		}

@@ -39,8 +39,8 @@ func (r *restorer) observe(ctx context.Context) (snap snapshot.Snapshot, err err
 // hasRecoveryPoints reports whether it is known where the requested recoveries start.
 func (r *restorer) hasRecoveryPoints(snap snapshot.Snapshot) bool {
 	known := make(map[recovery.RangeKind]bool)
-	for _, n := range snap.Inventories[0].Required {
-		known[n.Kind] = true
+	for _, required := range snap.Inventories[0].Required {
+		known[required.Kind] = true
 	}
 	return known[recovery.Published] || known[r.For] || known[recovery.Restart] && known[recovery.Media]
 }
@@ -50,19 +50,19 @@ func (r *restorer) hasRecoveryPoints(snap snapshot.Snapshot) bool {
 func (r *restorer) manifestHistory(ctx context.Context) []byte {
 	var newest store.Manifest
 	for _, s := range r.Backends {
-		catalogue, ok := s.(store.Catalog)
+		catalog, ok := s.(store.Catalog)
 		if !ok {
 			continue
 		}
-		for e, err := range catalogue.Entries(ctx, r.Target.Name) {
+		for e, err := range catalog.Entries(ctx, r.Target.Name) {
 			if err == nil && e.Manifest.Created.After(newest.Created) {
 				newest = e.Manifest
 			}
 		}
 	}
 	history := []byte("AT,KIND,SEGMENT\n")
-	for _, m := range newest.RecoveryPoints {
-		history = fmt.Appendf(history, "%s,%s,%s\n", newest.Created.Format(time.RFC3339Nano), m.Kind, m.Segment)
+	for _, point := range newest.RecoveryPoints {
+		history = fmt.Appendf(history, "%s,%s,%s\n", newest.Created.Format(time.RFC3339Nano), point.Kind, point.Segment)
 	}
 	return history
 }
@@ -79,23 +79,24 @@ func (r restoreQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, err
 	switch {
 	case q.Language == mq.Store && errors.As(err, new(*mq.QueryError)):
 		return response, nil
+	// the first line is the CSV header
 	case q.Language == mq.History && (err != nil || bytes.Count(response.Body, []byte("\n")) <= 1):
 		return mq.Response{Body: r.history}, nil //nolint:nilerr // a restore does not depend on the ledger
 	}
 	return response, err
 }
 
-// missingStore returns an error if a store that may have the target's copies is
+// checkStoresExist returns an error if a store that may have the target's copies is
 // missing.
-func (r *restorer) missingStore(ctx context.Context) error {
+func (r *restorer) checkStoresExist(ctx context.Context) error {
 	for _, name := range slices.Sorted(maps.Keys(r.Backends)) {
-		catalogue, ok := r.Backends[name].(store.Catalog)
+		catalog, ok := r.Backends[name].(store.Catalog)
 		if !ok || r.Store != "" && r.Store != name {
 			continue
 		}
 		err := operation.CheckStore(ctx, r.Ledger, r.Backends, name, r.Target.Name)
 		if r.Ledger == nil {
-			err = catalogue.CheckExists("")
+			err = catalog.CheckExists("")
 		}
 		if errors.Is(err, store.ErrMissing) {
 			return err

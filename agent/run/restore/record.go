@@ -23,7 +23,7 @@ const Task = "restore"
 const copyObject = "copy"
 
 // newRecord returns the record of the planned restore.
-func (r *restorer) newRecord(wanted []storedSegment, list []Result) record.Record {
+func (r *restorer) newRecord(wanted []storedSegment, results []Result) record.Record {
 	rec := r.NewRecord(r.Target, Task)
 	t := &rec.Targets[0]
 	for _, seg := range wanted {
@@ -34,7 +34,7 @@ func (r *restorer) newRecord(wanted []storedSegment, list []Result) record.Recor
 			})
 		}
 	}
-	for i, result := range list {
+	for i, result := range results {
 		action := record.Action{
 			ID: fmt.Sprintf("restore-%d", i+1), Kind: string(plugins.KindCommand), Object: result.Name(), QueueManager: result.Segment.QueueManager,
 			After: []string{}, Reason: "requested by " + r.Owner(), Outcome: string(result.State), Evidence: result.Evidence,
@@ -47,20 +47,20 @@ func (r *restorer) newRecord(wanted []storedSegment, list []Result) record.Recor
 	return rec
 }
 
-func finishRecord(rec *record.Record, list []Result, now time.Time) {
-	for i, result := range list {
+func finishRecord(rec *record.Record, results []Result, now time.Time) {
+	for i, result := range results {
 		action := &rec.Targets[0].Actions[i]
 		action.Outcome, action.Evidence = string(result.State), result.Evidence
 	}
-	rec.Run.Outcome = restoreOutcome(list)
+	rec.Run.Outcome = restoreOutcome(results)
 	rec.Run.Finished = now.Format(time.RFC3339)
 }
 
 // restoreOutcome returns the overall outcome. A segment that was already on the system
 // counts as restored.
-func restoreOutcome(list []Result) string {
+func restoreOutcome(results []Result) string {
 	done, failed := 0, 0
-	for _, result := range list {
+	for _, result := range results {
 		switch result.State {
 		case plugins.Done:
 			done++

@@ -70,35 +70,35 @@ type Result struct {
 // [ErrNoRange], [ErrAmbiguous], [ErrPointsUnknown], [ErrOtherLog], [store.ErrMissing],
 // [connect.ErrNotLocal] or [*ledger.LeaseHeldError], or comes from the connection or the context.
 // Other ledger errors are logged and never stop a restore.
-func Run(ctx context.Context, o Options) ([]Result, error) {
-	if drivers.For(o.Target).Info().Migrates {
-		return nil, fmt.Errorf("restoring on %s: %w", o.Target, connect.ErrNoStores)
+func Run(ctx context.Context, opts Options) ([]Result, error) {
+	if drivers.For(opts.Target).Info().Migrates {
+		return nil, fmt.Errorf("restoring on %s: %w", opts.Target, connect.ErrNoStores)
 	}
-	r := &restorer{Options: o}
-	if o.Gate.Mode() != connect.Apply {
+	r := &restorer{Options: opts}
+	if opts.Gate.Mode() != connect.Apply {
 		return r.dryRun(ctx)
 	}
 	var lease *operation.Lease // keeps applies off the target
 	var held *ledger.LeaseHeldError
 	r.tryLedger(func() (err error) {
-		lease, err = r.AcquireLease(ctx, ledger.ScheduledRun{Target: o.Target.Name, Task: operation.ApplyTask, Policy: Task})
+		lease, err = r.AcquireLease(ctx, ledger.ScheduledRun{Target: opts.Target.Name, Task: operation.ApplyTask, Policy: Task})
 		if errors.As(err, &held) {
 			return nil
 		}
 		return err
 	})
 	if held != nil {
-		return nil, fmt.Errorf("restoring on %s: %w", o.Target, held)
+		return nil, fmt.Errorf("restoring on %s: %w", opts.Target, held)
 	}
-	list, err := r.restoreAll(ctx)
-	outcome := restoreOutcome(list)
+	results, err := r.restoreAll(ctx)
+	outcome := restoreOutcome(results)
 	if err != nil {
 		outcome = operation.Failed
 	}
 	if lease != nil {
 		r.ReleaseLease(ctx, lease, outcome)
 	}
-	return list, err
+	return results, err
 }
 
 // tryLedger runs a ledger update and warns about the first one that fails. Later
@@ -126,14 +126,14 @@ type restorer struct {
 
 // dryRun returns what would be restored.
 func (r *restorer) dryRun(ctx context.Context) ([]Result, error) {
-	snap, wanted, list, err := r.selectSegments(ctx)
+	snap, wanted, results, err := r.selectSegments(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, seg := range wanted {
-		list = append(list, r.plannedResult(snap, seg))
+		results = append(results, r.plannedResult(snap, seg))
 	}
-	return list, nil
+	return results, nil
 }
 
 // selectSegments observes the target and returns the stored segments to restore, and a
@@ -152,30 +152,30 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 		return snap, nil, nil, err
 	}
 	wanted, err := selectByName(all, r.Segments)
-	missingStore := r.missingStore(ctx)
+	storeErr := r.checkStoresExist(ctx)
 	if errors.Is(err, ErrNoCopy) {
-		err = cmp.Or(missingStore, err)
+		err = cmp.Or(storeErr, err)
 	}
 	if err != nil {
 		return snap, nil, nil, err
 	}
-	list := rangeGaps(all, snap, r.Segments)
+	results := rangeGaps(all, snap, r.Segments)
 	if !r.Needed {
-		return snap, wanted, list, nil
+		return snap, wanted, results, nil
 	}
 	if !r.hasRecoveryPoints(snap) {
-		return snap, nil, nil, cmp.Or(missingStore, fmt.Errorf("restoring on %s: %w", r.Target, ErrPointsUnknown))
+		return snap, nil, nil, cmp.Or(storeErr, fmt.Errorf("restoring on %s: %w", r.Target, ErrPointsUnknown))
 	}
 	required, unavailable := selectRequired(all, snap, r.For)
 	for _, gap := range unavailable {
 		result := gap.result()
 		result.Evidence += gap.otherLogHint(ofAnyLog)
-		if missingStore != nil {
-			result.Evidence = "required but not on the system; " + missingStore.Error()
+		if storeErr != nil {
+			result.Evidence = "required but not on the system; " + storeErr.Error()
 		}
-		list = append(list, result)
+		results = append(results, result)
 	}
-	return snap, union(all, wanted, required), list, nil
+	return snap, union(all, wanted, required), results, nil
 }
 
 // plannedResult returns the commands that restore a segment, or why it is not restored.
@@ -183,7 +183,7 @@ func (r *restorer) plannedResult(snap snapshot.Snapshot, seg storedSegment) Resu
 	result := Result{Segment: seg.id(), Copy: seg.copies[0], State: plugins.Planned}
 	if s, exists := snap.Segment(seg.id()); exists && s.State.Readable() {
 		result.State, result.Evidence = plugins.Skipped, "already on the system, "+s.State.String()
-		if p, known := snap.Segments[seg.id()]; !known || !p.CopiedBy(result.Copy) {
+		if metadata, known := snap.Segments[seg.id()]; !known || !metadata.CopiedBy(result.Copy) {
 			result.State, result.Evidence = plugins.Failed, fmt.Sprintf("a different segment with this name is on the system%s; the copy is of %s", attachedSuffix(s.Opened), seg.describe())
 		}
 		return result
@@ -202,45 +202,45 @@ func (r *restorer) plannedResult(snap snapshot.Snapshot, seg storedSegment) Resu
 }
 
 // restoreAll restores the selected segments and records that if the ledger works.
-func (r *restorer) restoreAll(ctx context.Context) (list []Result, err error) {
+func (r *restorer) restoreAll(ctx context.Context) (results []Result, err error) {
 	writer, err := r.Gate.Writer(ctx, r.Target, drivers.For(r.Target))
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, writer.Close()) }()
-	snap, wanted, list, err := r.selectSegments(ctx)
+	snap, wanted, results, err := r.selectSegments(ctx)
 	if err == nil {
 		err = r.checkLogContent(ctx, writer, snap, wanted)
 	}
 	if err != nil {
-		return list, err
+		return results, err
 	}
 	if !r.unrecorded { // only with the lease
 		r.tryLedger(func() error { return r.cleanUpInterrupted(ctx, writer) })
 	}
-	list = append(list, r.damagedOnSystem(ctx, writer, snap)...)
+	results = append(results, r.damagedOnSystem(ctx, writer, snap)...)
 	if len(wanted) == 0 {
-		return list, nil
+		return results, nil
 	}
 	for _, seg := range wanted {
 		result := r.plannedResult(snap, seg)
 		if result.State == plugins.Skipped && snap.Directory != "" {
 			result.State, result.Evidence = r.compareExtent(ctx, writer, result.Copy)
 		}
-		list = append(list, result)
+		results = append(results, result)
 	}
-	rec := r.newRecord(wanted, list)
+	rec := r.newRecord(wanted, results)
 	r.tryLedger(func() error { return r.Ledger.BeginRun(ctx, rec) })
 	// Hold the whole log first, in case this process dies halfway.
 	r.tryLedger(func() error { return r.replaceHold(ctx, snap, recovery.SegmentID{QueueManager: r.Target.Name}) })
-	err = r.restoreInOrder(ctx, writer, wanted, list[len(list)-len(wanted):])
+	err = r.restoreInOrder(ctx, writer, wanted, results[len(results)-len(wanted):])
 	ctx = context.WithoutCancel(ctx)
 	if err == nil {
-		r.tryLedger(func() error { return r.holdRestored(ctx, snap, list) })
+		r.tryLedger(func() error { return r.holdRestored(ctx, snap, results) })
 	}
-	finishRecord(&rec, list, r.Now())
+	finishRecord(&rec, results, r.Now())
 	r.tryLedger(func() error { return r.Ledger.FinishRun(ctx, rec) })
-	return list, err
+	return results, err
 }
 
 // compareExtent decides the outcome for an extent that is already in the log
@@ -261,29 +261,31 @@ func (r *restorer) damagedOnSystem(ctx context.Context, writer connect.Writer, s
 	if !r.Needed || snap.Directory == "" {
 		return nil
 	}
-	var list []Result
+	var results []Result
 	inv := filterRanges(snap.Inventories, r.For)[0]
 	for _, s := range inv.Segments {
-		isRequired := slices.ContainsFunc(inv.Required, func(n recovery.RequiredRange) bool { return n.Kind != recovery.Hold && n.From <= s.To })
+		isRequired := slices.ContainsFunc(inv.Required, func(required recovery.RequiredRange) bool {
+			return required.Kind != recovery.Hold && required.From <= s.To
+		})
 		if !isRequired || s.State == recovery.Absent {
 			continue
 		}
 		if c, ok := snap.VerifiedCopy(s.ID); ok {
 			if state, evidence := r.compareExtent(ctx, writer, c); state == plugins.Failed {
-				list = append(list, Result{Segment: s.ID, Copy: c, State: state, Evidence: evidence})
+				results = append(results, Result{Segment: s.ID, Copy: c, State: state, Evidence: evidence})
 			}
 		}
 	}
-	return list
+	return results
 }
 
 // restoreInOrder restores the segments one by one and stops at the first failure, because
 // an older receiver can join the chain only in front of a newer one. The error is the
 // context's.
-func (r *restorer) restoreInOrder(ctx context.Context, writer connect.Writer, wanted []storedSegment, list []Result) error {
+func (r *restorer) restoreInOrder(ctx context.Context, writer connect.Writer, wanted []storedSegment, results []Result) error {
 	stopReason := ""
-	for i := range list {
-		result := &list[i]
+	for i := range results {
+		result := &results[i]
 		if result.State == plugins.Planned && stopReason != "" {
 			result.State, result.Evidence = plugins.Skipped, stopReason
 			continue
@@ -316,10 +318,10 @@ func (r *restorer) restoreSegment(ctx context.Context, writer connect.Writer, se
 
 // holdRestored replaces the hold on the whole log with one from the oldest restored
 // segment onwards, or lifts it if nothing was restored.
-func (r *restorer) holdRestored(ctx context.Context, snap snapshot.Snapshot, list []Result) error {
-	for i := len(list) - 1; i >= 0; i-- { // they are restored newest first
-		if list[i].State == plugins.Done {
-			return r.replaceHold(ctx, snap, list[i].Segment)
+func (r *restorer) holdRestored(ctx context.Context, snap snapshot.Snapshot, results []Result) error {
+	for i := len(results) - 1; i >= 0; i-- { // they are restored newest first
+		if results[i].State == plugins.Done {
+			return r.replaceHold(ctx, snap, results[i].Segment)
 		}
 	}
 	return r.Ledger.LiftHold(ctx, r.holdID, r.Owner())

@@ -108,8 +108,8 @@ func sortStored(all []storedSegment, snap snapshot.Snapshot) []storedSegment {
 // precedes reports whether seg was written before other. Sequence numbers can be reset,
 // so they decide only within the hour that daylight saving time repeats.
 func (seg storedSegment) precedes(other storedSegment) bool {
-	later := seg.opened.Sub(other.opened.Time)
-	return later < 0 || later <= time.Hour && compareNumbers(seg, other) <= 0
+	gap := seg.opened.Sub(other.opened.Time)
+	return gap < 0 || gap <= time.Hour && compareNumbers(seg, other) <= 0
 }
 
 // compareNumbers orders extents by their numbers, which wrap around, and receivers by
@@ -182,10 +182,10 @@ func selectByName(all []storedSegment, arguments []string) ([]storedSegment, err
 // time selects another: NAME@2026-05-27T13:59:00.
 func findByName(all []storedSegment, segment string) (int, error) {
 	name, matchesTime := segment, func(storedSegment) bool { return true }
-	if at := strings.LastIndexByte(segment, '@'); at >= 0 {
+	if separator := strings.LastIndexByte(segment, '@'); separator >= 0 {
 		// A name may contain @, so the suffix counts only if it is a time.
-		if stamp, err := mq.ParseTimestamp(segment[at+1:]); err == nil && !stamp.IsZero() {
-			name = segment[:at]
+		if stamp, err := mq.ParseTimestamp(segment[separator+1:]); err == nil && !stamp.IsZero() {
+			name = segment[:separator]
 			matchesTime = func(seg storedSegment) bool {
 				return seg.opened.WholeSeconds().Equal(stamp.WholeSeconds().Time) || seg.closed.WholeSeconds().Equal(stamp.WholeSeconds().Time)
 			}
@@ -254,10 +254,10 @@ func selectRequired(all []storedSegment, snap snapshot.Snapshot, kind recovery.R
 		for i := len(manager.Verdicts) - 1; i >= 0; i-- {
 			id := manager.Inventory.Segments[i].ID
 			seg, known := placed[id]
-			switch kind := manager.Verdicts[i].Kind; {
-			case kind == recovery.Archived && known:
+			switch verdict := manager.Verdicts[i].Kind; {
+			case verdict == recovery.Archived && known:
 				list = append(list, seg)
-			case kind == recovery.Archived, kind == recovery.Lost:
+			case verdict == recovery.Archived, verdict == recovery.Lost:
 				unavailable = appendMissing(unavailable, manager.Inventory.Segments[i])
 			}
 		}
@@ -274,19 +274,20 @@ func filterRanges(inventories []recovery.Inventory, kind recovery.RangeKind) []r
 	}
 	list := slices.Clone(inventories)
 	for i := range list {
-		isOtherKind := func(n recovery.RequiredRange) bool {
-			return n.Kind != kind && (kind != recovery.Restart || n.Kind != recovery.UnitOfWork)
+		isOtherKind := func(required recovery.RequiredRange) bool {
+			return required.Kind != kind && (kind != recovery.Restart || required.Kind != recovery.UnitOfWork)
 		}
 		ranges := slices.DeleteFunc(slices.Clone(list[i].Required), isOtherKind)
 		if len(ranges) == 0 {
-			ranges = slices.DeleteFunc(slices.Clone(list[i].Required), func(n recovery.RequiredRange) bool { return n.Kind != recovery.Published })
+			ranges = slices.DeleteFunc(slices.Clone(list[i].Required), func(required recovery.RequiredRange) bool { return required.Kind != recovery.Published })
 		}
 		list[i].Required = ranges
 	}
 	return list
 }
 
-// union returns the segments in a or b, newest first, without duplicates.
+// union returns the segments in a or b, newest first, without duplicates. all holds every
+// stored segment, oldest first.
 func union(all, a, b []storedSegment) []storedSegment {
 	chosen := make(map[observe.CopyKey]bool)
 	for _, seg := range append(append([]storedSegment{}, a...), b...) {

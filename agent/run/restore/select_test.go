@@ -49,10 +49,10 @@ func parseCopy(spec string) recovery.Copy {
 // Among segments with the same name, the one in the current chain is selected. If there
 // is none, the operator must give a time.
 func TestSelectByName(t *testing.T) {
-	own := []recovery.Copy{parseCopy("1 08:00 09:00 1 10"), parseCopy("2 09:00 10:00 11 20"), parseCopy("3 10:00 04:00 21 30"), parseCopy("4 04:00 05:00 31 40")}
-	others := []recovery.Copy{parseCopy("2 09:00 10:30 11 20"), parseCopy("3 10:30 11:00 21 30"), parseCopy("6 12:00 13:00 51 60"), parseCopy("7 13:00 14:00 61 70"), parseCopy("7 13:00 15:00 61 80")}
-	snap := snapshot.Snapshot{Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{{QueueManager: "Q", Copies: own}}}}
-	copies := listOnlyStore{copies: append(append([]recovery.Copy{}, others...), own...)}
+	inChain := []recovery.Copy{parseCopy("1 08:00 09:00 1 10"), parseCopy("2 09:00 10:00 11 20"), parseCopy("3 10:00 04:00 21 30"), parseCopy("4 04:00 05:00 31 40")}
+	notInChain := []recovery.Copy{parseCopy("2 09:00 10:30 11 20"), parseCopy("3 10:30 11:00 21 30"), parseCopy("6 12:00 13:00 51 60"), parseCopy("7 13:00 14:00 61 70"), parseCopy("7 13:00 15:00 61 80")}
+	snap := snapshot.Snapshot{Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{{QueueManager: "Q", Copies: inChain}}}}
+	copies := listOnlyStore{copies: append(append([]recovery.Copy{}, notInChain...), inChain...)}
 	all := sortStored(listStored(t.Context(), map[string]store.Store{"vault": copies}, "", "Q", slog.New(slog.DiscardHandler)), snap)
 	tests := []struct {
 		argument string

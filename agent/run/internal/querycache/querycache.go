@@ -129,8 +129,8 @@ func checkReadOnly(q mq.Query) *mq.RefusedError {
 	return nil
 }
 
-// Refused records a query that was rejected without being sent.
-func (v *View) Refused(r *mq.RefusedError) {
+// RecordRefusal records a query that was rejected without being sent.
+func (v *View) Refused /*rename:Refused:RecordRefusal*/ (r *mq.RefusedError) {
 	v.cache.mu.Lock()
 	defer v.cache.mu.Unlock()
 	v.refused = append(v.refused, r.Error())

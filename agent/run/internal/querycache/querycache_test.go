@@ -21,7 +21,7 @@ func (slowTarget) Query(context.Context, mq.Query) (mq.Response, error) {
 
 // A second query is sent when the first has been in flight for ten seconds.
 func TestConcurrentQueries(t *testing.T) {
-	for name, c := range map[string]struct {
+	for name, test := range map[string]struct {
 		sameView    bool
 		text        string
 		limit, want time.Duration
@@ -35,18 +35,18 @@ func TestConcurrentQueries(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			cache := New(slowTarget{})
 			first, second := cache.View(), cache.View()
-			if c.sameView {
+			if test.sameView {
 				second = first
 			}
 			var wait sync.WaitGroup
 			defer wait.Wait()
 			wait.Go(func() { _, _ = first.Query(t.Context(), mq.Query{Language: mq.MQSC, Text: "DISPLAY GROUP"}) })
 			time.Sleep(10 * time.Second)
-			ctx, cancel := context.WithTimeout(t.Context(), c.limit)
+			ctx, cancel := context.WithTimeout(t.Context(), test.limit)
 			defer cancel()
 			began := time.Now()
-			if _, err := second.Query(ctx, mq.Query{Language: mq.MQSC, Text: c.text}); !errors.Is(err, c.err) || time.Since(began) != c.want {
-				t.Errorf("%s: %v after %s, want %v after %s", name, err, time.Since(began), c.err, c.want)
+			if _, err := second.Query(ctx, mq.Query{Language: mq.MQSC, Text: test.text}); !errors.Is(err, test.err) || time.Since(began) != test.want {
+				t.Errorf("%s: %v after %s, want %v after %s", name, err, time.Since(began), test.err, test.want)
 			}
 		})
 	}

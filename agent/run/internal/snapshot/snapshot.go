@@ -24,9 +24,9 @@ type Snapshot struct {
 }
 
 // Take observes a target through its driver.
-func Take(ctx context.Context, querier mq.Querier, target mq.Target, task platform.Retention) (Snapshot, error) {
+func Take(ctx context.Context, querier mq.Querier, target mq.Target, retention platform.Retention) (Snapshot, error) {
 	driver := drivers.For(target)
-	observed, err := driver.Observe(ctx, querier, target, task)
+	observed, err := driver.Observe(ctx, querier, target, retention)
 	if err != nil {
 		return Snapshot{}, err
 	}
@@ -157,9 +157,9 @@ func Discontinuity(earlier, later Snapshot) string {
 
 // RestartPosition returns where the restart range begins, or 0 if that is unknown.
 func RestartPosition(inv recovery.Inventory) recovery.Position {
-	for _, n := range inv.Required {
-		if n.Kind == recovery.Restart {
-			return n.From
+	for _, required := range inv.Required {
+		if required.Kind == recovery.Restart {
+			return required.From
 		}
 	}
 	return 0
@@ -168,9 +168,9 @@ func RestartPosition(inv recovery.Inventory) recovery.Position {
 // RestartRegression describes a restart range that now begins before an earlier position,
 // or returns "". An unknown restart point already blocks deletion.
 func RestartRegression(earlier recovery.Position, current recovery.Inventory) string {
-	for _, n := range current.Required {
-		if n.Kind == recovery.Restart && n.From < earlier {
-			return fmt.Sprintf("the restart point moved back from the log at RBA %X to the log at RBA %X", earlier, n.From)
+	for _, required := range current.Required {
+		if required.Kind == recovery.Restart && required.From < earlier {
+			return fmt.Sprintf("the restart point moved back from the log at RBA %X to the log at RBA %X", earlier, required.From)
 		}
 	}
 	return ""

@@ -42,7 +42,7 @@ type testSite struct {
 	store       store.Store
 	storeDir    string
 	plugin      Plugin // replaces the journal plugin
-	wrap        func(connect.Dialer) connect.Dialer
+	wrapDialer  func(connect.Dialer) connect.Dialer
 	now         func() time.Time
 	after       func(time.Duration) <-chan time.Time
 	constraints func(mq.Target) []Constraint
@@ -95,14 +95,14 @@ func newJournalSite(t *testing.T, hours int) *testSite {
 		e, err := sim.Create(t.Context(), s.dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
 		s.must(err)
 		s.must(e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS", Threshold: 256}}))
-		p, err := workload.Named("office")
+		profile, err := workload.Named("office")
 		s.must(err)
-		p.Messages.Persistent, p.Messages.NonPersistent = 1500, 100
-		s.must(e.SetWorkload("ORDERS", p, 7))
+		profile.Messages.Persistent, profile.Messages.NonPersistent = 1500, 100
+		s.must(e.SetWorkload("ORDERS", profile, 7))
 		_, err = e.Advance(t.Context(), time.Duration(hours)*time.Hour, nil)
 		s.must(err)
 		s.must(e.Close(t.Context()))
-		s.cl("CRTLIB LIB(MQVAULT)")
+		s.runCommands("CRTLIB LIB(MQVAULT)")
 	})
 	e, err := sim.Look(t.Context(), s.dir)
 	s.must(err)
@@ -124,8 +124,8 @@ func (s *testSite) must(err error) {
 	}
 }
 
-// open opens the estate for the duration of do.
-func (s *testSite) open(do func(*sim.Estate)) {
+// withOpenEstate opens the estate for the duration of do.
+func (s *testSite) withOpenEstate(do func(*sim.Estate)) {
 	s.t.Helper()
 	e, err := sim.Open(s.t.Context(), s.dir)
 	s.must(err)
@@ -133,22 +133,22 @@ func (s *testSite) open(do func(*sim.Estate)) {
 	s.must(e.Close(s.t.Context()))
 }
 
-// cl runs CL commands as an operator would.
-func (s *testSite) cl(commands ...string) {
+// runCommands runs CL commands as an operator would.
+func (s *testSite) runCommands(commands ...string) {
 	s.t.Helper()
-	s.open(func(e *sim.Estate) {
+	s.withOpenEstate(func(e *sim.Estate) {
 		job := e.Job()
 		for _, text := range commands {
 			if _, err := e.CL(s.t.Context(), "ORDERS", job, text); err != nil {
-				s.t.Fatalf("%s: %v", text, err)
+				s.t.Fatalf("%s: error %v", text, err)
 			}
 		}
 	})
 }
 
-func (s *testSite) advance(hours int) {
+func (s *testSite) advanceHours(hours int) {
 	s.t.Helper()
-	s.open(func(e *sim.Estate) {
+	s.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.Advance(s.t.Context(), time.Duration(hours)*time.Hour, nil)
 		s.must(err)
 	})
@@ -166,10 +166,10 @@ func (s *testSite) receivers() []string {
 	e, err := sim.Look(s.t.Context(), s.dir)
 	s.must(err)
 	defer func() { s.must(e.Close(s.t.Context())) }()
-	facts, err := ibmi.ReadJournal(s.t.Context(), statelessEstate{e}, s.target)
+	state, err := ibmi.ReadJournal(s.t.Context(), statelessEstate{e}, s.target)
 	s.must(err)
 	var names []string
-	for _, r := range facts.Receivers {
+	for _, r := range state.Receivers {
 		names = append(names, r.ID.Name)
 	}
 	return names
@@ -196,19 +196,19 @@ func (s *testSite) options(mode connect.Mode, policy string) Options {
 	}
 	configuration, err := policies.Load(policies.Checks{Allow: allow}, file)
 	s.must(err)
-	chosen, err := configuration.Find(policy)
+	selected, err := configuration.Find(policy)
 	s.must(err)
 	backends := map[string]store.Store{"vault": s.store}
-	dial := ibmidriver.Dial(simconn.NewEstates().Transport(s.dir, "ORDERS"))
-	if s.wrap != nil {
-		dial = s.wrap(dial)
+	dialer := ibmidriver.Dial(simconn.NewEstates().Transport(s.dir, "ORDERS"))
+	if s.wrapDialer != nil {
+		dialer = s.wrapDialer(dialer)
 	}
 	s.runs++
 	return Options{
-		ID: fmt.Sprintf("run-%d-%d", s.runs, time.Now().UnixNano()), Host: "here", By: "a test", Policies: chosen, Targets: []mq.Target{s.target},
+		ID: fmt.Sprintf("run-%d-%d", s.runs, time.Now().UnixNano()), Host: "here", By: "a test", Policies: selected, Targets: []mq.Target{s.target},
 		Stores:   map[string]connect.Store{"vault": {Kind: "savf", Library: "MQVAULT"}},
 		Backends: backends, Ledger: s.ledger,
-		Gate:      connect.NewGate(mode, map[string]connect.Dialer{"ORDERS": connect.WithAgentState(dial, AgentState{s.ledger, backends})}),
+		Gate:      connect.NewGate(mode, map[string]connect.Dialer{"ORDERS": connect.WithAgentState(dialer, AgentState{s.ledger, backends})}),
 		Simulated: []string{"ORDERS"}, Plugins: inProcessStarter{s.plugin}, Log: slog.New(slog.DiscardHandler), Now: s.now, After: s.after, Constraints: constraintsOrNone(s.constraints),
 	}
 }
@@ -265,6 +265,7 @@ func (journalAdapter) Perform(context.Context, plugins.Action, mq.Querier, func(
 	return plugins.Result{}, errors.New("not implemented")
 }
 
+// testHost implements plugins.Host for a plugin in the test process.
 type testHost struct {
 	mq.Querier
 	progress func(string)
@@ -274,8 +275,9 @@ func (h testHost) Progress(_, _ int64, message string) { h.progress(message) }
 
 func (testHost) Log() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// outcomes formats the actions of a record as "delete AMQA000001 done", one per line.
-func outcomes(t record.Target) string {
+// formatActions formats the actions of a record as "delete AMQA000001 done", one per
+// line.
+func formatActions(t record.Target) string {
 	var b strings.Builder
 	for _, a := range t.Actions {
 		_, name, _ := strings.Cut(a.Object, "/")
@@ -297,7 +299,7 @@ var defaultAllow = map[string]policies.Capabilities{
 func newReadySite(t *testing.T) *testSite {
 	t.Helper()
 	s := newJournalSite(t, 30)
-	s.cl(changeReceiver, recordImages)
+	s.runCommands(changeReceiver, recordImages)
 	s.run(connect.Plan, "unsaved")
 	return s
 }
@@ -320,7 +322,7 @@ func newEmptiedSite(t *testing.T) (s *testSite, gone []string, storeDir string) 
 	var err error
 	s.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: storeDir, SameFilesystem: true, Form: store.SaveFile})
 	s.must(err)
-	s.cl(changeReceiver) // a manual change takes no checkpoint, so the startup point stays in the previous receiver
+	s.runCommands(changeReceiver) // a manual change takes no checkpoint, so the startup point stays in the previous receiver
 	s.run(connect.Plan, "aggressive")
 	before := s.receivers()
 	rec := s.run(connect.Apply, "aggressive")
@@ -331,9 +333,16 @@ func newEmptiedSite(t *testing.T) (s *testSite, gone []string, storeDir string) 
 	return s, before[:len(before)-1], storeDir
 }
 
-func (s *testSite) restore(mode connect.Mode, needed bool, segments ...string) ([]restore.Result, error) {
+// restoreRequired restores all missing receivers that a recovery requires.
+func (s *testSite) restoreRequired(mode connect.Mode) ([]restore.Result, error) {
 	s.t.Helper()
-	return restore.Run(s.t.Context(), restore.Options{Env: s.options(mode, "aggressive").Env(), Target: s.target, Needed: needed, Segments: segments})
+	return restore.Run(s.t.Context(), restore.Options{Env: s.options(mode, "aggressive").Env(), Target: s.target, Needed: true})
+}
+
+// restoreNamed restores the receivers given by name or range.
+func (s *testSite) restoreNamed(mode connect.Mode, segments ...string) ([]restore.Result, error) {
+	s.t.Helper()
+	return restore.Run(s.t.Context(), restore.Options{Env: s.options(mode, "aggressive").Env(), Target: s.target, Segments: segments})
 }
 
 func (s *testSite) holds() []ledger.Hold {

@@ -79,6 +79,9 @@ func hashTree(t *testing.T, dir string) string {
 	return hex.EncodeToString(sum.Sum(nil))
 }
 
+// applyOutcome returns the outcome of a task in an apply.
+func applyOutcome(t record.Target) string { return taskOutcome(t, false /* isDryRun */) }
+
 func hasFinding(t record.Target, code finding.Code) bool {
 	return slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Code == code })
 }

@@ -1,0 +1,71 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"os"
+
+	"github.com/mqhk/mqhk/agent"
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/schedule"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// WithAgent sets up an agent for the selected policies and targets, on the system
+// clock, and passes it to serve. It closes the ledger when serve returns.
+func (s *Service) WithAgent(ctx context.Context, selection Selection, serve func(*agent.Agent) error) error {
+	sess, err := s.newSession(ctx, selection)
+	if err != nil {
+		return err
+	}
+	defer sess.close()
+	sess.warnUnmatched()
+	tasks, err := agent.Tasks(sess.policies, sess.targets.list)
+	if err != nil {
+		return invalidError(err)
+	}
+	for _, task := range tasks {
+		for _, t := range task.Targets {
+			if task.Mode() == connect.Apply && sess.targets.isTranscript(t) {
+				return invalidErrorf("%s: %s in mode apply: %s is a recorded transcript and cannot be changed", task.Schedule.At, task.Name(), t)
+			}
+		}
+	}
+	if err := s.checkThirdPartyTasks(ctx, s.registryFor(sess.config), sess.policies); err != nil {
+		return err
+	}
+	if err := sess.attachWritable(ctx); err != nil {
+		return err
+	}
+	runScheduled := func(ctx context.Context, scheduled agent.ScheduledRun) (record.Record, error) {
+		return sess.runScheduled(ctx, selection, scheduled)
+	}
+	return classifyLedgerError(serve(&agent.Agent{Tasks: tasks, Ledger: sess.state.Ledger, Run: runScheduled, Log: s.Log, Clock: schedule.SystemClock()}))
+}
+
+// runScheduled performs one scheduled run. It may be called concurrently.
+func (s *session) runScheduled(ctx context.Context, selection Selection, scheduled agent.ScheduledRun) (record.Record, error) {
+	// Read transcripts again, because a collector may have replaced them. Reuse all
+	// other connections, so that concurrent runs share an open estate.
+	targets, err := s.resolveTargets(ctx, s.config, selection.Source, selection.Targets)
+	if err != nil {
+		return record.Record{}, err
+	}
+	for name, conn := range s.targets.connections {
+		if !conn.isTranscript {
+			targets.connections[name] = conn
+		}
+	}
+	sess := *s
+	sess.policies, sess.targets = []policies.Policy{scheduled.Task.Policy}, targets
+	options, err := sess.runOptions(scheduled.Task.Mode())
+	if err != nil {
+		return record.Record{}, err
+	}
+	options.Targets = scheduled.Task.Targets
+	options.Key, options.Late, options.Lease = scheduled.Key, scheduled.Late > 0, agent.LeaseTTL
+	options.By = fmt.Sprintf("%s, agent %d", currentUser(), os.Getpid())
+	return run.Run(ctx, options)
+}

@@ -1,0 +1,96 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run"
+)
+
+// ErrorKind classifies an [Error].
+type ErrorKind int
+
+// The kinds of error.
+const (
+	Failed       ErrorKind = iota + 1 // the operation failed
+	Invalid                           // the request or the configuration is invalid
+	PluginFailed                      // a plugin failed
+	Critical                          // the ledger or the recovery data cannot be trusted
+)
+
+// Error is an error with its kind.
+type Error struct {
+	Kind ErrorKind
+	Err  error
+}
+
+func (e *Error) Error() string { return e.Err.Error() }
+
+// Unwrap returns the underlying error.
+func (e *Error) Unwrap() error { return e.Err }
+
+// KindOf returns the kind of the first [Error] in err's chain, or 0 if there is none.
+func KindOf(err error) ErrorKind {
+	var classified *Error
+	if errors.As(err, &classified) {
+		return classified.Kind
+	}
+	return 0
+}
+
+// failedError returns err as an [Error] of kind Failed.
+func failedError(err error) error { return &Error{Failed, err} }
+
+// invalidError returns err as an [Error] of kind Invalid.
+func invalidError(err error) error { return &Error{Invalid, err} }
+
+func invalidErrorf(format string, args ...any) error {
+	return invalidError(fmt.Errorf(format, args...))
+}
+
+// classifyRunError classifies an error from package run. err may be nil.
+func classifyRunError(err error) error {
+	var configErr *run.ConfigError
+	switch {
+	case err == nil:
+		return nil
+	case errors.As(err, &configErr):
+		return invalidError(configErr.Diagnostics)
+	case errors.Is(err, run.ErrNoTarget):
+		return invalidError(err)
+	case errors.As(err, new(*run.PluginError)):
+		return &Error{PluginFailed, err}
+	default:
+		return failedError(err)
+	}
+}
+
+// classifyLedgerError classifies an error from the ledger, unless it is nil or
+// already classified. A ledger that was modified outside mqhk is critical, because
+// its record of earlier runs cannot be trusted.
+func classifyLedgerError(err error) error {
+	switch {
+	case err == nil || KindOf(err) != 0:
+		return err
+	case errors.As(err, new(*ledger.IntegrityError)):
+		return &Error{Critical, err}
+	default:
+		return failedError(err)
+	}
+}
+
+// classifyEntryError classifies an error from recording an operator's entry, such
+// as a hold. Unless the ledger itself is at fault, the entry was invalid.
+func classifyEntryError(err error) error {
+	for _, cause := range []error{ledger.ErrBusy, ledger.ErrFull, ledger.ErrReadOnly, ledger.ErrNotLedger, ledger.ErrCorrupt, context.Canceled, context.DeadlineExceeded} {
+		if errors.Is(err, cause) {
+			return classifyLedgerError(err)
+		}
+	}
+	if err == nil || errors.As(err, new(*ledger.IntegrityError)) {
+		return classifyLedgerError(err)
+	}
+	return invalidError(err)
+}

@@ -1,0 +1,86 @@
+package service
+
+import (
+	"context"
+	"errors"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/prune"
+)
+
+// PruneRequest is the input of [Service.Prune].
+type PruneRequest struct {
+	Source
+	Target string
+	Store  string // default all
+	Apply  bool   // without it, nothing is removed
+}
+
+// The values of PruneDecision.Outcome.
+const (
+	PruneKept     = "stays"
+	PruneEligible = "would go"
+	PruneRemoved  = "removed"
+)
+
+// PruneDecision says whether a copy is kept or removed, and why.
+type PruneDecision struct {
+	Store   string `json:"store"`
+	Segment string `json:"segment"`
+	Bytes   int64  `json:"bytes"`
+	Outcome string `json:"outcome"`
+	Why     string `json:"why"`
+}
+
+// Prune finds the copies that no recovery requires and, with request.Apply, removes
+// them. The result is nil if pruning was refused, and otherwise non-nil even with an
+// error.
+func (s *Service) Prune(ctx context.Context, request PruneRequest) ([]PruneDecision, error) {
+	sess, err := s.newSession(ctx, Selection{Source: request.Source, Targets: []string{request.Target}})
+	if err != nil {
+		return nil, err
+	}
+	defer sess.close()
+	sess.policies = nil // policies do not affect pruning
+	target, err := sess.targets.single(request.Target)
+	if err != nil {
+		return nil, err
+	}
+	if sess.targets.isTranscript(target) {
+		return nil, invalidErrorf("%s is a recorded transcript and has no copies", target)
+	}
+	if err := sess.checkStoreName(request.Store); err != nil {
+		return nil, err
+	}
+	mode, attach := connect.Plan, sess.attachReadOnly
+	if request.Apply {
+		mode, attach = connect.Apply, sess.attachWritable
+	}
+	if err := attach(ctx); err != nil {
+		return nil, err
+	}
+	options, err := sess.runOptions(mode)
+	if err != nil {
+		return nil, err
+	}
+	results, err := prune.Run(ctx, prune.Options{Env: options.Env(), Target: target, Store: request.Store})
+	if request.Apply && !errors.As(err, new(*ledger.LeaseHeldError)) {
+		s.recordResult(ctx, "archive prune", target.Name, err)
+	}
+	if errors.Is(err, prune.ErrUnbounded) {
+		return nil, &Error{Critical, err}
+	}
+	decisions := []PruneDecision{}
+	for _, r := range results {
+		d := PruneDecision{r.Entry.Copy.Store, r.Entry.Copy.Segment.String(), r.Entry.Copy.Bytes, PruneKept, r.Reason}
+		switch {
+		case r.Removed:
+			d.Outcome = PruneRemoved
+		case r.Eligible:
+			d.Outcome = PruneEligible
+		}
+		decisions = append(decisions, d)
+	}
+	return decisions, classifyLedgerError(err)
+}

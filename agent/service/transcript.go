@@ -1,0 +1,112 @@
+package service
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+
+	"github.com/mqhk/mqhk/agent/connect/replay"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// Recording is a transcript with an optional comment before its first block.
+type Recording struct {
+	Comment    string
+	Transcript *transcript.Transcript
+}
+
+// WriteTo writes the comment and the transcript.
+func (r Recording) WriteTo(w io.Writer) (int64, error) {
+	n, err := io.WriteString(w, r.Comment)
+	if err != nil {
+		return int64(n), err
+	}
+	m, err := r.Transcript.WriteTo(w)
+	return int64(n) + m, err
+}
+
+// RecordTranscript plans one target and returns all queries and responses, including
+// those about the agent's state. The policies default to the bundled ones. With
+// anonymise, names are replaced by pseudonyms.
+func (s *Service) RecordTranscript(ctx context.Context, selection Selection, anonymise bool) (Recording, error) {
+	sess, err := s.newSession(ctx, selection)
+	if err != nil {
+		return Recording{}, err
+	}
+	defer sess.close()
+	if len(selection.Policies) == 0 {
+		sess.policies = policies.Bundled(s.Checks())
+	}
+	if len(sess.targets.list) != 1 {
+		return Recording{}, invalidErrorf("only one target can be recorded at a time: choose one of %s with --target", JoinTargets(sess.targets.list))
+	}
+	target := sess.targets.list[0]
+	if err := sess.attachReadOnly(ctx); err != nil {
+		return Recording{}, err
+	}
+	var result Recording
+	if result.Transcript, err = sess.recordPlan(ctx, target); err != nil {
+		return Recording{}, err
+	}
+	switch {
+	case anonymise:
+		pseudonymKey := make([]byte, 32)
+		_, _ = rand.Read(pseudonymKey) // crypto/rand never fails
+		if result.Transcript, err = transcript.Anonymise(result.Transcript, pseudonymKey); err != nil {
+			return Recording{}, failedError(fmt.Errorf("anonymising: %w", err))
+		}
+	case sess.targets.isSimulated(target):
+		result.Comment = "# " + target.Name + " is a queue manager of a simulated estate.\n"
+	}
+	return result, nil
+}
+
+func (s *session) recordPlan(ctx context.Context, target mq.Target) (*transcript.Transcript, error) {
+	conn := s.targets.connections[target.Name]
+	recorder := replay.Record(conn.dialer, target)
+	conn.dialer = notesRecorder{recorder, target}
+	s.targets.connections[target.Name] = conn
+
+	options, err := s.planOptions()
+	if err != nil {
+		return nil, err
+	}
+	options.Sequential = true // so that queries are always recorded in the same order
+	ctx, cancel := context.WithTimeout(ctx, policies.DefaultTimeout)
+	defer cancel()
+	result, err := run.Plan(ctx, options)
+	if err != nil {
+		return nil, classifyRunError(err)
+	}
+	for _, t := range result.Targets {
+		if t.Error != "" {
+			return nil, &Error{PluginFailed, fmt.Errorf("target %s: %s", target, t.Error)}
+		}
+	}
+	return recorder.Transcript(), nil
+}
+
+// notesRecorder queries the target's notes when it connects, so that the transcript
+// includes them even on a platform whose plans never query them.
+type notesRecorder struct {
+	*replay.Recording
+	target mq.Target
+}
+
+// Reader opens a connection and queries the notes.
+func (n notesRecorder) Reader(ctx context.Context) (connect.Reader, error) {
+	reader, err := n.Recording.Reader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	query := mq.Query{Language: mq.Note, QueueManager: n.target.Name, Text: observe.NotesQuery}
+	_, _ = reader.Query(ctx, query) // the response or error is recorded
+	return reader, nil
+}
