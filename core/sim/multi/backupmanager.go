@@ -37,13 +37,13 @@ func (h *Host) setBackupState(m *qmgr.Manager, state string) error {
 	return h.replaceFile(path.Join(m.DataDir(), backupFile), []byte(state+"\n"))
 }
 
-// runBackup implements strmqm -r and strmqm -a. With -r it reads the copied log and marks
-// the queue manager as a backup, which cannot start. With -a it activates the backup,
-// which can then start but no longer be updated.
+// runBackupManager implements strmqm -r and strmqm -a. With -r it reads the copied log
+// and marks the queue manager as a backup, which cannot start. With -a it activates the
+// backup, which can then start but no longer be updated.
 //
 // Unlike a real backup queue manager, it does not apply the log to its data until it
 // starts, so all copied extents must be kept. The state after takeover is the same.
-func (c *invocation) runBackup(m *qmgr.Manager) int {
+func (c *invocation) runBackupManager(m *qmgr.Manager) int {
 	state, err := c.backupState(m)
 	switch {
 	case err != nil:
@@ -53,17 +53,17 @@ func (c *invocation) runBackup(m *qmgr.Manager) int {
 	case c.flags.has("a"):
 		return c.activate(m, state)
 	case state == stateActivated:
-		fmt.Fprintf(&c.err, "Queue manager '%s' has been activated and can no longer be updated.\n", m.Name())
+		fmt.Fprintf(&c.stderr, "Queue manager '%s' has been activated and can no longer be updated.\n", m.Name())
 		return exitUnexpected
 	}
-	set := m.LogSettings()
-	if set.Kind != extents.Linear || set.Management == extents.Automatic {
-		fmt.Fprintln(&c.err, "A backup queue manager requires a linear log without automatic log management.")
+	settings := m.LogSettings()
+	if settings.Kind != extents.Linear || settings.Management == extents.Automatic {
+		fmt.Fprintln(&c.stderr, "A backup queue manager requires a linear log without automatic log management.")
 		return exitUnexpected
 	}
-	records, err := c.countLogRecords(m, set)
+	records, err := c.countLogRecords(m, settings)
 	if err != nil {
-		defer fmt.Fprintf(&c.err, "   %v\n", err)
+		defer fmt.Fprintf(&c.stderr, "   %v\n", err)
 		return c.fail(exitLogNotAvailable, "AMQ7017", amqerr.Inserts{})
 	}
 	if err := c.setBackupState(m, stateBackup); err != nil {
@@ -77,7 +77,7 @@ func (c *invocation) runBackup(m *qmgr.Manager) int {
 // activate implements strmqm -a.
 func (c *invocation) activate(m *qmgr.Manager, state string) int {
 	if state != stateBackup {
-		fmt.Fprintf(&c.err, "Queue manager '%s' is not a backup queue manager.\n", m.Name())
+		fmt.Fprintf(&c.stderr, "Queue manager '%s' is not a backup queue manager.\n", m.Name())
 		return exitUnexpected
 	}
 	if err := c.setBackupState(m, stateActivated); err != nil {
@@ -88,8 +88,8 @@ func (c *invocation) activate(m *qmgr.Manager, state string) int {
 }
 
 // countLogRecords reads the log from the restart point to its end, as a restart would.
-func (c *invocation) countLogRecords(m *qmgr.Manager, set extents.Settings) (records int64, err error) {
-	log, err := extents.Open(fsys.ReadOnly(c.disk), m.LogDir(), set)
+func (c *invocation) countLogRecords(m *qmgr.Manager, settings extents.Settings) (records int64, err error) {
+	log, err := extents.Open(fsys.ReadOnly(c.disk), m.LogDir(), settings)
 	if err != nil {
 		return 0, err
 	}

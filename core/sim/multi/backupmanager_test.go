@@ -20,7 +20,7 @@ func TestBackupQueueManager(t *testing.T) {
 	}
 	copyTo("var/mqm/qmgrs/QM1")
 	copyTo("var/mqm/log/QM1")
-	backup.edit("var/mqm/qmgrs/QM1/qm.ini", primary.root, backup.root)
+	backup.editFile("var/mqm/qmgrs/QM1/qm.ini", primary.root, backup.root)
 	backup.mustRun("strmqm", "-r", "QM1")
 	backup.mustFail(exitUnexpected, "activated", "strmqm", "QM1")
 
@@ -38,7 +38,7 @@ func TestBackupQueueManager(t *testing.T) {
 			}
 		}
 		if out := backup.mustRun("strmqm", "-r", "QM1"); !strings.Contains(out, "log records accessed on queue manager 'QM1' during the log replay phase.") {
-			t.Error(out)
+			t.Errorf("unexpected output:\n%s", out)
 		}
 	}
 	primary.put("Q", "lost with the machine")

@@ -45,7 +45,7 @@ const (
 	exitBadLogLocation     = 100
 	exitBadDefault         = 111
 	exitBadLogSize         = 115
-	exitNotAuthorised      = 119
+	exitNotAuthorized      = 119
 	exitCommandNotFound    = 127 // as in a shell
 	exitNothingProcessed   = 128
 	exitResourceProblem    = 131
@@ -62,8 +62,8 @@ type invocation struct {
 	flags    flags
 	operands []string
 	stdin    []byte
-	out      bytes.Buffer
-	err      bytes.Buffer
+	stdout   bytes.Buffer
+	stderr   bytes.Buffer
 	info     bytes.Buffer // informational output for standard error, which -z does not suppress
 }
 
@@ -85,10 +85,10 @@ type command struct {
 
 func (c *command) flagNames() []string { return slices.Concat(c.supported, c.ignored, c.unsupported) }
 
-// firstUnsupported returns the first unsupported flag in given, or "".
-func (c *command) firstUnsupported(given flags) string {
+// firstUnsupported returns the first unsupported flag in parsed, or "".
+func (c *command) firstUnsupported(parsed flags) string {
 	for _, name := range c.unsupported {
-		if name = strings.TrimSuffix(name, "="); given.has(name) {
+		if name = strings.TrimSuffix(name, "="); parsed.has(name) {
 			return name
 		}
 	}
@@ -117,9 +117,9 @@ func (h *Host) Run(ctx context.Context, argv []string, stdin []byte) Result {
 	}
 	c := &invocation{Host: h, command: cmd, ctx: ctx, stdin: stdin}
 	var code int
-	given, operands, err := parseArguments(argv[1:], cmd.flagNames())
-	c.flags, c.operands = given, operands
-	switch unsupported := cmd.firstUnsupported(given); {
+	parsed, operands, err := parseArguments(argv[1:], cmd.flagNames())
+	c.flags, c.operands = parsed, operands
+	switch unsupported := cmd.firstUnsupported(parsed); {
 	case err != nil:
 		code = c.usageError("%v", err)
 	case unsupported != "":
@@ -128,29 +128,31 @@ func (h *Host) Run(ctx context.Context, argv []string, stdin []byte) Result {
 		code = cmd.run(c)
 	}
 	if c.flags.has("z") { // -z suppresses error messages
-		c.err.Reset()
+		c.stderr.Reset()
 	}
-	return Result{Out: c.out.Bytes(), Err: append(c.err.Bytes(), c.info.Bytes()...), Code: code}
+	return Result{Out: c.stdout.Bytes(), Err: append(c.stderr.Bytes(), c.info.Bytes()...), Code: code}
 }
 
 // usageError prints a message and the usage text, and returns the exit code.
 func (c *invocation) usageError(format string, args ...any) int {
-	fmt.Fprintf(&c.err, format+"\nUsage: %s\n", append(args, c.usage)...)
+	fmt.Fprintf(&c.stderr, format+"\nUsage: %s\n", append(args, c.usage)...)
 	return c.usageCode
 }
 
 // fail prints an AMQ message to standard error and returns code.
 func (c *invocation) fail(code int, id string, inserts amqerr.Inserts) int {
-	fmt.Fprintln(&c.err, amqerr.Say(c.level, id, inserts))
+	fmt.Fprintln(&c.stderr, amqerr.Say(c.level, id, inserts))
 	return code
 }
 
 // printMessage prints an AMQ message without its ID, as control commands do on success.
 func (c *invocation) printMessage(id string, inserts amqerr.Inserts) {
-	fmt.Fprintln(&c.out, amqerr.FormatWithoutID(c.level, id, inserts))
+	fmt.Fprintln(&c.stdout, amqerr.FormatWithoutID(c.level, id, inserts))
 }
 
-func (c *invocation) printLine(format string, args ...any) { fmt.Fprintf(&c.out, format+"\n", args...) }
+func (c *invocation) printLine(format string, args ...any) {
+	fmt.Fprintf(&c.stdout, format+"\n", args...)
+}
 
 func (c *invocation) product() string { return c.level.Product() }
 
@@ -162,10 +164,10 @@ func (c *invocation) reportError(err error) int {
 	}
 	var mqErr *qmgr.Error
 	if errors.As(err, &mqErr) && amqerr.Known(mqErr.ID) {
-		fmt.Fprintln(&c.err, amqerr.Say(c.level, mqErr.ID, mqErr.Inserts))
+		fmt.Fprintln(&c.stderr, amqerr.Say(c.level, mqErr.ID, mqErr.Inserts))
 		return exitUnexpected
 	}
-	fmt.Fprintln(&c.err, amqerr.Say(c.level, "AMQ6119", amqerr.Inserts{C1: err.Error()}))
+	fmt.Fprintln(&c.stderr, amqerr.Say(c.level, "AMQ6119", amqerr.Inserts{C1: err.Error()}))
 	return exitUnexpected
 }
 
@@ -177,12 +179,12 @@ func (c *invocation) reportCommonError(err error) (code int, known bool) {
 	case errors.Is(err, qmgr.ErrRunning):
 		return c.fail(exitRunning, "AMQ7005", amqerr.Inserts{}), true
 	case errors.Is(err, qmgr.ErrAccess):
-		fmt.Fprintln(&c.err, err) // names the file
-		return c.fail(exitNotAuthorised, "AMQ7077", amqerr.Inserts{}), true
+		fmt.Fprintln(&c.stderr, err) // names the file
+		return c.fail(exitNotAuthorized, "AMQ7077", amqerr.Inserts{}), true
 	case errors.Is(err, fsys.ErrReadOnly):
-		fmt.Fprintln(&c.err, err)
-		return c.fail(exitNotAuthorised, "AMQ7077", amqerr.Inserts{}), true
-	case isFull(err):
+		fmt.Fprintln(&c.stderr, err)
+		return c.fail(exitNotAuthorized, "AMQ7077", amqerr.Inserts{}), true
+	case isDiskOrLogFull(err):
 		return c.fail(exitNoStorage, "AMQ7083", amqerr.Inserts{}), true
 	}
 	return 0, false
@@ -194,7 +196,7 @@ func (c *invocation) queueManager(name, id string, code int) (*qmgr.Manager, int
 	if name == "" {
 		ini, err := c.readIni()
 		if err != nil {
-			fmt.Fprintln(&c.err, err)
+			fmt.Fprintln(&c.stderr, err)
 			return nil, exitUnexpected
 		}
 		if name = ini.defaultManager(); name == "" {
@@ -204,8 +206,8 @@ func (c *invocation) queueManager(name, id string, code int) (*qmgr.Manager, int
 	if m := c.Manager(name); m != nil {
 		return m, exitOK
 	}
-	if l := c.findUnreadable(name); l != nil {
-		return nil, c.reportUnreadable(l)
+	if unreadable := c.findUnreadable(name); unreadable != nil {
+		return nil, c.reportUnreadable(unreadable)
 	}
 	return nil, c.fail(code, id, amqerr.Inserts{C1: name})
 }
@@ -244,7 +246,7 @@ func (f flags) present(names ...string) []string {
 // have several letters and cannot be combined: -ll is one flag. A value is either
 // attached to its flag or is the next argument.
 func parseArguments(args, known []string) (flags, []string, error) {
-	given := flags{}
+	parsed := flags{}
 	var operands []string
 	for i := 0; i < len(args); i++ {
 		arg := args[i]
@@ -257,15 +259,15 @@ func parseArguments(args, known []string) (flags, []string, error) {
 		case err != nil:
 			return nil, nil, err
 		case attached != "" || slices.Contains(known, name):
-			given[name] = append(given[name], attached)
+			parsed[name] = append(parsed[name], attached)
 		case i+1 == len(args):
 			return nil, nil, fmt.Errorf("-%s requires a value", name)
 		default:
 			i++
-			given[name] = append(given[name], args[i])
+			parsed[name] = append(parsed[name], args[i])
 		}
 	}
-	return given, operands, nil
+	return parsed, operands, nil
 }
 
 // matchFlag returns the longest known flag that word starts with, and the value attached
@@ -274,9 +276,9 @@ func matchFlag(word string, known []string) (name, attached string, err error) {
 	if slices.Contains(known, word) || slices.Contains(known, word+"=") {
 		return word, "", nil
 	}
-	for _, k := range known {
-		stem, takes := strings.CutSuffix(k, "=")
-		if takes && strings.HasPrefix(word, stem) && len(stem) > len(name) {
+	for _, flag := range known {
+		stem, takesValue := strings.CutSuffix(flag, "=")
+		if takesValue && strings.HasPrefix(word, stem) && len(stem) > len(name) {
 			name, attached = stem, word[len(stem):]
 		}
 	}

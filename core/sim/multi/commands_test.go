@@ -26,8 +26,8 @@ type failureCase struct {
 }
 
 func TestErrorsWithoutQueueManager(t *testing.T) {
-	m := newTestHost(t, Settings{})
-	for _, r := range []failureCase{
+	host := newTestHost(t, Settings{})
+	for _, tc := range []failureCase{
 		{"crtmqm", exitBadParameter, "Usage: crtmqm"},
 		{"crtmqm -lc -ll QM1", exitBadParameter, "only one of"},
 		{"crtmqm -lr here QM1", exitBadParameter, "not simulated"},
@@ -48,6 +48,7 @@ func TestErrorsWithoutQueueManager(t *testing.T) {
 		{"dspmq -m QM1", exitNameError, "AMQ7048E"},
 		{"dspmq QM1", exitBadArguments, "Usage: dspmq"},
 		{"dspmqinf QM1", exitNameError, "AMQ7048E"},
+		// 20 is the exit code of runmqsc when it cannot run
 		{"runmqsc QM1", 20, ""},
 		{"runmqsc", 20, "AMQ7069S"},
 		{"rcdmqimg -m QM1 -t all *", exitNameError, "AMQ7048E"},
@@ -56,133 +57,133 @@ func TestErrorsWithoutQueueManager(t *testing.T) {
 		{"dspmqtrn -m QM1", exitNameError, "AMQ7048E"},
 		{"rm -rf /", exitCommandNotFound, "rm: command not found"},
 	} {
-		m.mustFail(r.code, r.stderr, strings.Fields(r.argv)...)
+		host.mustFail(tc.code, tc.stderr, strings.Fields(tc.argv)...)
 	}
-	if out := m.mustRun("dspmq"); out != "" {
-		t.Errorf("%q", out)
+	if out := host.mustRun("dspmq"); out != "" {
+		t.Errorf("unexpected output:\n%q", out)
 	}
 	for _, dir := range []string{"qmgrs", "log"} {
-		if entries, err := os.ReadDir(filepath.Join(m.root, "var/mqm", dir)); err != nil || len(entries) != 0 {
-			t.Errorf("%s: %v, %v", dir, entries, err)
+		if entries, err := os.ReadDir(filepath.Join(host.root, "var/mqm", dir)); err != nil || len(entries) != 0 {
+			t.Errorf("%s: unexpected entries %v, error %v", dir, entries, err)
 		}
 	}
 }
 
 func TestQueueManagerLifecycle(t *testing.T) {
-	m := newTestHost(t, Settings{})
-	out := m.mustRun("/opt/mqm/bin/crtmqm", "-q", "-u", "DEAD", "-d", "XMIT", "-c", "our first", "-ll", "-lf", "64", "QM1")
+	host := newTestHost(t, Settings{})
+	out := host.mustRun("/opt/mqm/bin/crtmqm", "-q", "-u", "DEAD", "-d", "XMIT", "-c", "our first", "-ll", "-lf", "64", "QM1")
 	for _, want := range []string{
-		"IBM MQ queue manager 'QM1' created.\n", "Directory '" + m.root + "/var/mqm/qmgrs/QM1' created.\n",
+		"IBM MQ queue manager 'QM1' created.\n", "Directory '" + host.root + "/var/mqm/qmgrs/QM1' created.\n",
 		"The queue manager is associated with installation 'Installation1'.\n", " created. 0 replaced. 0 failed.\n", "Setup completed.\n",
 	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q is not in\n%s", want, out)
 		}
 	}
-	m.wantState("Ended normally")
-	m.mustFail(exitExists, "AMQ8110S", "crtmqm", "QM1")
-	m.mustFail(exitNotAvailable, "AMQ8146E", "endmqm", "QM1")
-	m.mustFail(exitNotAvailable, "AMQ8146E", "rcdmqimg", "-m", "QM1", "-t", "all", "*")
-	m.mustRun("strmqm") // the default queue manager
-	m.wantState("Running")
-	m.mustFail(exitRunning, "AMQ7005E", "strmqm", "QM1")
-	m.mustFail(exitRunning, "AMQ7005E", "dltmqm", "QM1")
-	if out := m.mqsc("DISPLAY QMGR DEADQ DEFXMITQ DESCR"); !strings.Contains(out, "DEADQ(DEAD)") || !strings.Contains(out, "DEFXMITQ(XMIT)") || !strings.Contains(out, "DESCR(our first)") {
-		t.Error(out)
+	host.wantState("Ended normally")
+	host.mustFail(exitExists, "AMQ8110S", "crtmqm", "QM1")
+	host.mustFail(exitNotAvailable, "AMQ8146E", "endmqm", "QM1")
+	host.mustFail(exitNotAvailable, "AMQ8146E", "rcdmqimg", "-m", "QM1", "-t", "all", "*")
+	host.mustRun("strmqm") // the default queue manager
+	host.wantState("Running")
+	host.mustFail(exitRunning, "AMQ7005E", "strmqm", "QM1")
+	host.mustFail(exitRunning, "AMQ7005E", "dltmqm", "QM1")
+	if out := host.mqsc("DISPLAY QMGR DEADQ DEFXMITQ DESCR"); !strings.Contains(out, "DEADQ(DEAD)") || !strings.Contains(out, "DEFXMITQ(XMIT)") || !strings.Contains(out, "DESCR(our first)") {
+		t.Errorf("unexpected output:\n%s", out)
 	}
 	for _, end := range []struct{ flag, state string }{
 		{"-c", "Ended normally"}, {"-w", "Ended normally"}, {"-i", "Ended immediately"}, {"-p", "Ended preemptively"},
 	} {
-		m.mustRun("endmqm", end.flag, "QM1")
-		m.wantState(end.state)
-		m.mustRun("strmqm", "QM1")
+		host.mustRun("endmqm", end.flag, "QM1")
+		host.wantState(end.state)
+		host.mustRun("strmqm", "QM1")
 	}
-	m.mustFail(exitBadParameter, "one of -c", "endmqm", "-i", "-p", "QM1")
-	m.mustRun("endmqm", "-i", "QM1")
-	m.mustRun("dltmqm", "QM1")
-	if out := m.mustRun("dspmq"); out != "" {
-		t.Error(out)
+	host.mustFail(exitBadParameter, "one of -c", "endmqm", "-i", "-p", "QM1")
+	host.mustRun("endmqm", "-i", "QM1")
+	host.mustRun("dltmqm", "QM1")
+	if out := host.mustRun("dspmq"); out != "" {
+		t.Errorf("unexpected output:\n%s", out)
 	}
 	for _, dir := range []string{"qmgrs/QM1", "log/QM1"} {
-		if _, err := os.Stat(filepath.Join(m.root, "var/mqm", dir)); !os.IsNotExist(err) {
-			t.Errorf("%s: %v", dir, err)
+		if _, err := os.Stat(filepath.Join(host.root, "var/mqm", dir)); !os.IsNotExist(err) {
+			t.Errorf("%s: unexpected error: %v", dir, err)
 		}
 	}
-	m.mustFail(exitNameError, "AMQ7069S", "strmqm")
+	host.mustFail(exitNameError, "AMQ7069S", "strmqm")
 }
 
 // A controlled shutdown waits for open units of work, even across a suspend and resume.
 func TestQuiesce(t *testing.T) {
-	m := newRunningHost(t, extents.Linear)
-	number := m.begin("Q", "late", false)
-	m.mustFail(exitStopping, "units of work are open", "endmqm", "-w", "QM1")
-	m.wantState("Quiescing")
-	m.withHost(func(h *Host) { m.must(h.Tick(t.Context())) })
-	m.wantState("Quiescing")
-	m.mustFail(exitStopping, "is ending", "strmqm", "QM1")
-	m.withManager(func(q *qmgr.Manager) error {
-		u, err := q.Unit(number)
+	host := newRunningHost(t, extents.Linear)
+	number := host.beginActive("Q", "late")
+	host.mustFail(exitStopping, "units of work are open", "endmqm", "-w", "QM1")
+	host.wantState("Quiescing")
+	host.withHost(func(h *Host) { host.must(h.Tick(t.Context())) })
+	host.wantState("Quiescing")
+	host.mustFail(exitStopping, "is ending", "strmqm", "QM1")
+	host.withManager(func(manager *qmgr.Manager) error {
+		u, err := manager.Unit(number)
 		if err != nil {
 			return err
 		}
 		return u.Commit(t.Context())
 	})
-	m.withHost(func(h *Host) { m.must(h.Tick(t.Context())) })
-	m.wantState("Ended normally")
-	m.mustRun("strmqm", "QM1")
-	m.wantMessages("Q", "kept", "late")
+	host.withHost(func(h *Host) { host.must(h.Tick(t.Context())) })
+	host.wantState("Ended normally")
+	host.mustRun("strmqm", "QM1")
+	host.wantMessages("Q", "kept", "late")
 	// An immediate shutdown overrides quiescing.
-	m.begin("Q", "never", false)
-	m.mustRun("endmqm", "QM1")
-	m.mustRun("endmqm", "-i", "QM1")
-	m.wantState("Ended immediately")
-	m.mustRun("strmqm", "QM1")
-	m.wantMessages("Q", "kept", "late")
+	host.beginActive("Q", "never")
+	host.mustRun("endmqm", "QM1")
+	host.mustRun("endmqm", "-i", "QM1")
+	host.wantState("Ended immediately")
+	host.mustRun("strmqm", "QM1")
+	host.wantMessages("Q", "kept", "late")
 }
 
 func TestDisplayCommands(t *testing.T) {
-	m := newTestHost(t, Settings{Release: "9.3.0.1"})
-	m.mustRun("crtmqm", "-lc", "-lf", "64", "A.B/C")
-	m.mustRun("crtmqm", "-q", "-lf", "64", "QM1")
-	m.mustRun("strmqm", "QM1")
+	host := newTestHost(t, Settings{Release: "9.3.0.1"})
+	host.mustRun("crtmqm", "-lc", "-lf", "64", "A.B/C")
+	host.mustRun("crtmqm", "-q", "-lf", "64", "QM1")
+	host.mustRun("strmqm", "QM1")
 	wantOutput := func(want string, argv ...string) {
 		t.Helper()
-		if got := m.mustRun(argv...); got != want {
+		if got := host.mustRun(argv...); got != want {
 			t.Errorf("%q:\n%s\nwant\n%s", argv, got, want)
 		}
 	}
-	column := func(name string) string { return "QMNAME(" + name + ")" + strings.Repeat(" ", 50-len(name)) }
-	wantOutput(column("A.B/C")+"STATUS(Ended normally)\n"+column("QM1")+"STATUS(Running)\n", "dspmq")
-	wantOutput(column("QM1")+"STATUS(Running)\n    INSTANCE(lnx1) MODE(Active)\n", "dspmq", "-m", "QM1", "-o", "status", "-x")
-	wantOutput(column("QM1")+"STATUS(Running) DEFAULT(yes) STANDBY(Not permitted) INSTNAME(Installation1) INSTPATH("+m.root+"/opt/mqm) INSTVER(9.3.0.1)\n",
+	nameColumn := func(name string) string { return "QMNAME(" + name + ")" + strings.Repeat(" ", 50-len(name)) }
+	wantOutput(nameColumn("A.B/C")+"STATUS(Ended normally)\n"+nameColumn("QM1")+"STATUS(Running)\n", "dspmq")
+	wantOutput(nameColumn("QM1")+"STATUS(Running)\n    INSTANCE(lnx1) MODE(Active)\n", "dspmq", "-m", "QM1", "-o", "status", "-x")
+	wantOutput(nameColumn("QM1")+"STATUS(Running) DEFAULT(yes) STANDBY(Not permitted) INSTNAME(Installation1) INSTPATH("+host.root+"/opt/mqm) INSTVER(9.3.0.1)\n",
 		"dspmq", "-mQM1", "-o", "all")
-	stanza := "QueueManager:\n   Name=A.B/C\n   Prefix=" + m.root + "/var/mqm\n   Directory=A!B&C\n   InstallationName=Installation1\n"
+	stanza := "QueueManager:\n   Name=A.B/C\n   Prefix=" + host.root + "/var/mqm\n   Directory=A!B&C\n   InstallationName=Installation1\n"
 	wantOutput(stanza, "dspmqinf", "A.B/C")
 	wantOutput(stanza, "dspmqinf", "-o", "stanza", "A.B/C")
-	wantOutput("addmqinf -s QueueManager -v Name=A.B/C -v Prefix="+m.root+"/var/mqm -v Directory=A!B&C\n", "dspmqinf", "-o", "command", "A.B/C")
-	version := m.mustRun("dspmqver")
-	for _, want := range []string{"Name:        IBM MQ\n", "Version:     9.3.0.1\n", "InstName:    Installation1\n", "DataPath:    " + m.root + "/var/mqm\n", "MaxCmdLevel: 930\n"} {
+	wantOutput("addmqinf -s QueueManager -v Name=A.B/C -v Prefix="+host.root+"/var/mqm -v Directory=A!B&C\n", "dspmqinf", "-o", "command", "A.B/C")
+	version := host.mustRun("dspmqver")
+	for _, want := range []string{"Name:        IBM MQ\n", "Version:     9.3.0.1\n", "InstName:    Installation1\n", "DataPath:    " + host.root + "/var/mqm\n", "MaxCmdLevel: 930\n"} {
 		if !strings.Contains(version, want) {
 			t.Errorf("%q is not in\n%s", want, version)
 		}
 	}
 	wantOutput("9.3.0.1\n", "dspmqver", "-b", "-f", "2")
-	m.mqsc("DEFINE QLOCAL(QL.A)")
-	files := m.mustRun("dspmqfls", "-m", "QM1", "-t", "queue", "QL.*")
-	if want := m.root + "/var/mqm/qmgrs/QM1/queues/QL!A/q\n"; !strings.Contains(files, want) || !strings.Contains(files, "QLOCAL") {
-		t.Error(files)
+	host.mqsc("DEFINE QLOCAL(QL.A)")
+	files := host.mustRun("dspmqfls", "-m", "QM1", "-t", "queue", "QL.*")
+	if want := host.root + "/var/mqm/qmgrs/QM1/queues/QL!A/q\n"; !strings.Contains(files, want) || !strings.Contains(files, "QLOCAL") {
+		t.Errorf("unexpected output:\n%s", files)
 	}
-	m.mustFail(exitNothingProcessed, "AMQ7085E", "dspmqfls", "-m", "QM1", "-t", "queue", "NONE")
+	host.mustFail(exitNothingProcessed, "AMQ7085E", "dspmqfls", "-m", "QM1", "-t", "queue", "NONE")
 	// The output of dspmqinf parses as mqs.ini.
 	if found, err := mqini.FindManager(mqini.Parse([]byte(stanza)), "A.B/C"); err != nil || found.Directory != "A!B&C" {
-		t.Errorf("%+v, %v", found, err)
+		t.Errorf("unexpected queue manager %+v, error %v", found, err)
 	}
 }
 
 func TestMediaCommands(t *testing.T) {
-	m := newRunningHost(t, extents.Linear)
-	m.mqsc("DEFINE PROCESS(P)", "DEFINE CHANNEL(CH) CHLTYPE(SVRCONN)", "DEFINE QLOCAL(NOIMAGE) IMGRCOVQ(NO)")
-	for _, r := range []failureCase{
+	host := newRunningHost(t, extents.Linear)
+	host.mqsc("DEFINE PROCESS(P)", "DEFINE CHANNEL(CH) CHLTYPE(SVRCONN)", "DEFINE QLOCAL(NOIMAGE) IMGRCOVQ(NO)")
+	for _, tc := range []failureCase{
 		{"rcdmqimg -m QM1", exitBadArguments, "unknown object type"},
 		{"rcdmqimg -m QM1 -t nothing *", exitBadArguments, "-t nothing"},
 		{"rcdmqimg -m QM1 -t all", exitBadArguments, "missing"},
@@ -194,49 +195,49 @@ func TestMediaCommands(t *testing.T) {
 		{"rcrmqobj -m QM1 -t qlocal Q", exitNothingProcessed, "AMQ7082E: Object Q, type qlocal is not damaged."},
 		{"rcrmqobj -m QM1 -t all *", exitNothingProcessed, "AMQ7080E"},
 	} {
-		m.mustFail(r.code, r.stderr, strings.Fields(r.argv)...)
+		host.mustFail(tc.code, tc.stderr, strings.Fields(tc.argv)...)
 	}
 	// A temporary dynamic queue is not logged. Only applications can create one.
-	m.withManager(func(q *qmgr.Manager) error {
+	host.withManager(func(manager *qmgr.Manager) error {
 		ref := engine.Ref{Kind: engine.Queue, Name: "AMQ.REPLY"}
-		return q.DefineObject(t.Context(), ref, map[string]string{"DEFTYPE": "TEMPDYN"})
+		return manager.DefineObject(t.Context(), ref, map[string]string{"DEFTYPE": "TEMPDYN"})
 	})
-	m.mustFail(135, "AMQ7087", "rcdmqimg", "-m", "QM1", "-t", "qlocal", "AMQ.REPLY")
-	m.mustRun("rcdmqimg", "-m", "QM1", "-t", "qlocal", "*")
-	if out := m.mustRun("rcdmqimg", "-m", "QM1", "-t", "ql", "Q"); out != "Media image for object Q, type qlocal recorded.\n" {
-		t.Error(out)
+	host.mustFail(135, "AMQ7087", "rcdmqimg", "-m", "QM1", "-t", "qlocal", "AMQ.REPLY")
+	host.mustRun("rcdmqimg", "-m", "QM1", "-t", "qlocal", "*")
+	if out := host.mustRun("rcdmqimg", "-m", "QM1", "-t", "ql", "Q"); out != "Media image for object Q, type qlocal recorded.\n" {
+		t.Errorf("unexpected output:\n%s", out)
 	}
 	for _, args := range []string{"qmgr", "syncfile", "ctlg", "prcs P", "process *", "q *", "* *"} {
-		m.mustRun(append([]string{"rcdmqimg", "-m", "QM1", "-t"}, strings.Fields(args)...)...)
+		host.mustRun(append([]string{"rcdmqimg", "-m", "QM1", "-t"}, strings.Fields(args)...)...)
 	}
-	m.put("Q", numberedMessages(0, 60)...)
-	seen := len(m.loggedIDs(0))
-	r := m.run("", "rcdmqimg", "-m", "QM1", "-l", "-t", "all", "*")
-	restart, media := m.oldestRequired()
-	if r.Code != 0 || !strings.Contains(string(r.Err), "AMQ7467I: The oldest log file required to start queue manager QM1 is "+restart) ||
-		!strings.Contains(string(r.Err), "AMQ7468I: The oldest log file required to perform media recovery of queue manager QM1 is "+media) {
-		t.Errorf("%d %s", r.Code, r.Err)
+	host.put("Q", numberedMessages(0, 60)...)
+	loggedBefore := len(host.loggedIDs(0))
+	result := host.run("", "rcdmqimg", "-m", "QM1", "-l", "-t", "all", "*")
+	restart, media := host.oldestRequired()
+	if result.Code != 0 || !strings.Contains(string(result.Err), "AMQ7467I: The oldest log file required to start queue manager QM1 is "+restart) ||
+		!strings.Contains(string(result.Err), "AMQ7468I: The oldest log file required to perform media recovery of queue manager QM1 is "+media) {
+		t.Errorf("unexpected exit code %d, stderr %s", result.Code, result.Err)
 	}
-	if restart == "S0000000.LOG" || media == "S0000000.LOG" || strings.Contains(string(r.Out), "CH, type") {
-		t.Errorf("%s, %s\n%s", restart, media, r.Out)
+	if restart == "S0000000.LOG" || media == "S0000000.LOG" || strings.Contains(string(result.Out), "CH, type") {
+		t.Errorf("unexpected restart %s, media %s, stdout:\n%s", restart, media, result.Out)
 	}
-	m.wantLogged(seen, "AMQ7467")
-	m.wantLogged(seen, "AMQ7468")
-	m.checkpoint()
-	m.corrupt(m.dataPath("queues/NOIMAGE/q"))
-	m.run("DISPLAY QLOCAL(NOIMAGE)\n", "runmqsc", "QM1")
-	m.mustFail(exitNotRecoverable, "for object NOIMAGE of type qlocal", "rcrmqobj", "-m", "QM1", "-t", "all", "*")
-	m.mustFail(exitObjectDamaged, "AMQ7084E: Object NOIMAGE", "rcdmqimg", "-m", "QM1", "-t", "all", "*")
+	host.wantLogged(loggedBefore, "AMQ7467")
+	host.wantLogged(loggedBefore, "AMQ7468")
+	host.checkpoint()
+	host.corrupt(host.dataPath("queues/NOIMAGE/q"))
+	host.run("DISPLAY QLOCAL(NOIMAGE)\n", "runmqsc", "QM1")
+	host.mustFail(exitNotRecoverable, "for object NOIMAGE of type qlocal", "rcrmqobj", "-m", "QM1", "-t", "all", "*")
+	host.mustFail(exitObjectDamaged, "AMQ7084E: Object NOIMAGE", "rcdmqimg", "-m", "QM1", "-t", "all", "*")
 }
 
 // A circular log has no media images, but rcrmqobj can regenerate two files.
 func TestMediaCommandsCircularLog(t *testing.T) {
-	m := newRunningHost(t, extents.Circular)
-	m.mustFail(exitNoMediaRecovery, "AMQ7044E", "rcdmqimg", "-m", "QM1", "-t", "all", "*")
-	m.mustFail(exitNoMediaRecovery, "AMQ7044E", "rcrmqobj", "-m", "QM1", "-t", "all", "*")
+	host := newRunningHost(t, extents.Circular)
+	host.mustFail(exitNoMediaRecovery, "AMQ7044E", "rcdmqimg", "-m", "QM1", "-t", "all", "*")
+	host.mustFail(exitNoMediaRecovery, "AMQ7044E", "rcrmqobj", "-m", "QM1", "-t", "all", "*")
 	for _, kind := range []string{"syncfile", "clchltab"} {
-		if out := m.mustRun("rcrmqobj", "-m", "QM1", "-t", kind); !strings.Contains(out, "type "+kind+" recreated.") {
-			t.Error(out)
+		if out := host.mustRun("rcrmqobj", "-m", "QM1", "-t", kind); !strings.Contains(out, "type "+kind+" recreated.") {
+			t.Errorf("unexpected output:\n%s", out)
 		}
 	}
 }
@@ -246,77 +247,77 @@ func TestMediaCommandsCircularLog(t *testing.T) {
 // on either log type.
 func TestClientChannelTable(t *testing.T) {
 	const table = "@ipcc/AMQCLCHL.TAB"
-	forEachLogKind(t, func(m *testHost, _ extents.Kind) {
+	forEachLogKind(t, func(host *testHost, _ extents.Kind) {
 		wantTable := func(want, absent string) {
 			t.Helper()
-			content, err := os.ReadFile(m.dataPath(table))
+			content, err := os.ReadFile(host.dataPath(table))
 			if err != nil || !bytes.Contains(content, []byte(want)) || absent != "" && bytes.Contains(content, []byte(absent)) {
 				t.Errorf("%q, %v: want %s and not %s", content, err, want, absent)
 			}
 		}
 		wantTable("SYSTEM.DEF.CLNTCONN", "TO.QM1")
-		m.mqsc("DEFINE CHANNEL(TO.QM1) CHLTYPE(CLNTCONN) CONNAME('first(1414)')")
+		host.mqsc("DEFINE CHANNEL(TO.QM1) CHLTYPE(CLNTCONN) CONNAME('first(1414)')")
 		wantTable("first(1414)", "")
-		m.mqsc("ALTER CHANNEL(TO.QM1) CHLTYPE(CLNTCONN) CONNAME('second(1414)')", "DEFINE CHANNEL(OTHER) CHLTYPE(CLNTCONN) CONNAME('third(1414)')")
-		m.mustRun("endmqm", "-i", "QM1") // compacts the file
-		m.mustRun("strmqm", "QM1")
+		host.mqsc("ALTER CHANNEL(TO.QM1) CHLTYPE(CLNTCONN) CONNAME('second(1414)')", "DEFINE CHANNEL(OTHER) CHLTYPE(CLNTCONN) CONNAME('third(1414)')")
+		host.mustRun("endmqm", "-i", "QM1") // compacts the file
+		host.mustRun("strmqm", "QM1")
 		for _, damage := range []func(){
-			func() { m.corrupt(m.dataPath(table)) },
-			func() { m.must(os.Remove(m.dataPath(table))) },
-			func() { m.must(os.WriteFile(m.dataPath(table), []byte("DEFINE CHANNEL(X)"), 0o600)) },
+			func() { host.corrupt(host.dataPath(table)) },
+			func() { host.must(os.Remove(host.dataPath(table))) },
+			func() { host.must(os.WriteFile(host.dataPath(table), []byte("DEFINE CHANNEL(X)"), 0o600)) },
 		} {
-			seen := len(m.loggedIDs(0))
+			loggedBefore := len(host.loggedIDs(0))
 			damage()
-			m.mustRun("endmqm", "-i", "QM1")
-			m.mustRun("strmqm", "QM1")
-			m.wantLogged(seen, "AMQ7472")
-			if out := m.mustRun("rcrmqobj", "-m", "QM1", "-t", "clchltab"); out != "Object AMQCLCHL.TAB, type clchltab recreated.\n" {
-				t.Error(out)
+			host.mustRun("endmqm", "-i", "QM1")
+			host.mustRun("strmqm", "QM1")
+			host.wantLogged(loggedBefore, "AMQ7472")
+			if out := host.mustRun("rcrmqobj", "-m", "QM1", "-t", "clchltab"); out != "Object AMQCLCHL.TAB, type clchltab recreated.\n" {
+				t.Errorf("unexpected output:\n%s", out)
 			}
 			wantTable("TO.QM1", "first(1414)")
 			wantTable("second(1414)", "")
 			wantTable("third(1414)", "")
-			seen = len(m.loggedIDs(0))
-			m.crash()
-			m.mustRun("strmqm", "QM1")
-			m.mustRun("endmqm", "-i", "QM1")
-			m.mustRun("strmqm", "QM1")
-			if slices.Contains(m.loggedIDs(seen), "AMQ7472") {
+			loggedBefore = len(host.loggedIDs(0))
+			host.crash()
+			host.mustRun("strmqm", "QM1")
+			host.mustRun("endmqm", "-i", "QM1")
+			host.mustRun("strmqm", "QM1")
+			if slices.Contains(host.loggedIDs(loggedBefore), "AMQ7472") {
 				t.Error("table is damaged again after restart")
 			}
 		}
 		// rcrmqobj also rewrites an undamaged table, which drops deleted channels.
-		m.mqsc("DELETE CHANNEL(OTHER) CHLTABLE(CLNTTAB)")
-		m.mustRun("rcrmqobj", "-m", "QM1", "-t", "clchltab")
+		host.mqsc("DELETE CHANNEL(OTHER) CHLTABLE(CLNTTAB)")
+		host.mustRun("rcrmqobj", "-m", "QM1", "-t", "clchltab")
 		wantTable("TO.QM1", "third(1414)")
 	})
 }
 
 func TestTransactions(t *testing.T) {
-	m := newRunningHost(t, extents.Linear)
-	if out := m.mustRun("dspmqtrn", "-m", "QM1", "-a"); strings.Contains(out, "AMQ7056") {
-		t.Error(out)
+	host := newRunningHost(t, extents.Linear)
+	if out := host.mustRun("dspmqtrn", "-m", "QM1", "-a"); strings.Contains(out, "AMQ7056") {
+		t.Errorf("unexpected output:\n%s", out)
 	}
-	active, inDoubt := m.begin("Q", "active", false), m.begin("Q", "in doubt", true)
-	all := m.mustRun("dspmqtrn", "-a", "-m", "QM1")
+	active, inDoubt := host.beginActive("Q", "active"), host.beginInDoubt("Q", "in doubt")
+	all := host.mustRun("dspmqtrn", "-a", "-m", "QM1")
 	for _, want := range []string{"AMQ7056I: Transaction number " + formatTransactionNumber(active), "Status(ACTIVE) ApplTag(APP)", "UOWLog(S0000000.LOG)", "Status(PREPARED)"} {
 		if !strings.Contains(all, want) {
 			t.Errorf("%q is not in\n%s", want, all)
 		}
 	}
-	if out := m.mustRun("dspmqtrn", "-e", "-m", "QM1"); strings.Contains(out, "ACTIVE") || !strings.Contains(out, "XID(786964)") {
-		t.Error(out)
+	if out := host.mustRun("dspmqtrn", "-e", "-m", "QM1"); strings.Contains(out, "ACTIVE") || !strings.Contains(out, "XID(786964)") {
+		t.Errorf("unexpected output:\n%s", out)
 	}
-	if out := m.mustRun("dspmqtrn", "-i", "-m", "QM1"); strings.Contains(out, "AMQ7056") {
-		t.Error(out)
+	if out := host.mustRun("dspmqtrn", "-i", "-m", "QM1"); strings.Contains(out, "AMQ7056") {
+		t.Errorf("unexpected output:\n%s", out)
 	}
-	m.mustFail(exitUnknownTransaction, "", "rsvmqtrn", "-m", "QM1", "-c", formatTransactionNumber(active))
-	m.mustFail(exitUnknownTransaction, "", "rsvmqtrn", "-m", "QM1", "-b", "0,999")
-	m.mustFail(exitBadArguments, "one of", "rsvmqtrn", "-m", "QM1")
-	m.mustFail(exitBadArguments, "invalid transaction number", "rsvmqtrn", "-m", "QM1", "-b", "x")
-	m.mustRun("rsvmqtrn", "-m", "QM1", "-a") // there are no internally coordinated transactions
-	m.mustRun("rsvmqtrn", "-m", "QM1", "-b", formatTransactionNumber(inDoubt))
-	m.wantMessages("Q", "kept")
+	host.mustFail(exitUnknownTransaction, "", "rsvmqtrn", "-m", "QM1", "-c", formatTransactionNumber(active))
+	host.mustFail(exitUnknownTransaction, "", "rsvmqtrn", "-m", "QM1", "-b", "0,999")
+	host.mustFail(exitBadArguments, "one of", "rsvmqtrn", "-m", "QM1")
+	host.mustFail(exitBadArguments, "invalid transaction number", "rsvmqtrn", "-m", "QM1", "-b", "x")
+	host.mustRun("rsvmqtrn", "-m", "QM1", "-a") // there are no internally coordinated transactions
+	host.mustRun("rsvmqtrn", "-m", "QM1", "-b", formatTransactionNumber(inDoubt))
+	host.wantMessages("Q", "kept")
 }
 
 // flakyResource is a resource manager that can be unavailable.
@@ -335,61 +336,62 @@ func (a *flakyResource) Commit(ctx context.Context, xid []byte) error {
 // A transaction whose outcome has not reached a resource manager is listed, across
 // restarts, until rsvmqtrn -a delivers it.
 func TestTransactionsOfResourceManagers(t *testing.T) {
-	m := newRunningHost(t, extents.Linear)
-	m.mustRun("endmqm", "-i", "QM1")
-	m.edit("var/mqm/qmgrs/QM1/qm.ini", "Service:\n   Name=AuthorizationService",
+	host := newRunningHost(t, extents.Linear)
+	host.mustRun("endmqm", "-i", "QM1")
+	host.editFile("var/mqm/qmgrs/QM1/qm.ini", "Service:\n   Name=AuthorizationService",
 		"XAResourceManager:\n   Name=BANK\n   SwitchFile=bank.so\nService:\n   Name=AuthorizationService")
-	m.mustRun("strmqm", "QM1")
-	withBank := func(unavailable bool, do func(*Host, *qmgr.Manager, *flakyResource)) {
+	host.mustRun("strmqm", "QM1")
+	withBank := func(unavailable bool, fn func(*Host, *qmgr.Manager, *flakyResource)) {
 		t.Helper()
-		m.withHost(func(h *Host) {
-			ledger, err := xarm.Open(fsys.At(m.root), "bank.json", "BANK")
-			m.must(err)
+		host.withHost(func(h *Host) {
+			ledger, err := xarm.Open(fsys.At(host.root), "bank.json", "BANK")
+			host.must(err)
 			bank := &flakyResource{ledger, unavailable}
-			m.must(h.Manager("QM1").Connect(t.Context(), bank))
-			do(h, h.Manager("QM1"), bank)
+			host.must(h.Manager("QM1").Connect(t.Context(), bank))
+			fn(h, h.Manager("QM1"), bank)
 		})
 	}
-	withBank(true, func(_ *Host, q *qmgr.Manager, bank *flakyResource) {
-		u, err := q.BeginGlobal(t.Context(), "PAY", "BANK")
-		m.must(err)
+	withBank(true, func(_ *Host, manager *qmgr.Manager, bank *flakyResource) {
+		u, err := manager.BeginGlobal(t.Context(), "PAY", "BANK")
+		host.must(err)
 		_, err = u.Put(t.Context(), "Q", engine.Message{Persistent: true, Body: []byte("paid")})
-		m.must(err)
-		m.must(bank.Add(u.XID(), "A", 10))
-		m.must(u.Commit(t.Context()))
+		host.must(err)
+		host.must(bank.Add(u.XID(), "A", 10))
+		host.must(u.Commit(t.Context()))
 	})
 	for range 2 {
-		if out := m.mustRun("dspmqtrn", "-i", "-m", "QM1"); !strings.Contains(out, "AMQ7104S: Resource manager 1 has prepared. RMName(BANK)") {
-			t.Error(out)
+		if out := host.mustRun("dspmqtrn", "-i", "-m", "QM1"); !strings.Contains(out, "AMQ7104S: Resource manager 1 has prepared. RMName(BANK)") {
+			t.Errorf("unexpected output:\n%s", out)
 		}
-		m.mustFail(exitUnresolved, "1 transactions", "rsvmqtrn", "-m", "QM1", "-a")
-		m.mustRun("endmqm", "-i", "QM1")
-		m.mustRun("strmqm", "QM1")
+		host.mustFail(exitUnresolved, "1 transactions", "rsvmqtrn", "-m", "QM1", "-a")
+		host.mustRun("endmqm", "-i", "QM1")
+		host.mustRun("strmqm", "QM1")
 	}
 	withBank(false, func(h *Host, _ *qmgr.Manager, bank *flakyResource) {
-		if r := h.Run(t.Context(), []string{"rsvmqtrn", "-m", "QM1", "-a"}, nil); r.Code != exitOK || bank.Balance("A") != 10 {
-			t.Errorf("%d %s: %d", r.Code, r.Err, bank.Balance("A"))
+		if result := h.Run(t.Context(), []string{"rsvmqtrn", "-m", "QM1", "-a"}, nil); result.Code != exitOK || bank.Balance("A") != 10 {
+			t.Errorf("%d %s: %d", result.Code, result.Err, bank.Balance("A"))
 		}
 	})
-	if out := m.mustRun("dspmqtrn", "-m", "QM1"); strings.Contains(out, "BANK") {
-		t.Error(out)
+	if out := host.mustRun("dspmqtrn", "-m", "QM1"); strings.Contains(out, "BANK") {
+		t.Errorf("unexpected output:\n%s", out)
 	}
-	m.wantMessages("Q", "kept", "paid")
+	host.wantMessages("Q", "kept", "paid")
 }
 
 // Messages around a dump follow the release: older ones have no severity letter.
 func TestDumpLogByRelease(t *testing.T) {
-	for release, letter := range map[string][2]string{"8.0.0.4": {"", ""}, "9.4.0.0": {"I", "E"}} {
-		m := newTestHost(t, Settings{Release: release})
-		m.mustRun("crtmqm", "-lf", "64", "QM1")
-		out := m.mustRun("dmpmqlog", "-m", "QM1")
-		if !strings.HasPrefix(out, "AMQ7701"+letter[0]+": ") || !strings.Contains(out, "\nAMQ7702"+letter[0]+": ") {
-			t.Errorf("%s:\n%s", release, out)
+	// For each release: the severity letters of the success and failure messages.
+	for release, severity := range map[string][2]string{"8.0.0.4": {"", ""}, "9.4.0.0": {"I", "E"}} {
+		host := newTestHost(t, Settings{Release: release})
+		host.mustRun("crtmqm", "-lf", "64", "QM1")
+		out := host.mustRun("dmpmqlog", "-m", "QM1")
+		if !strings.HasPrefix(out, "AMQ7701"+severity[0]+": ") || !strings.Contains(out, "\nAMQ7702"+severity[0]+": ") {
+			t.Errorf("%s: unexpected output:\n%s", release, out)
 		}
-		m.mustRun("strmqm", "QM1")
-		r := m.run("", "dmpmqlog", "-m", "QM1")
-		if out := string(r.Out); !strings.HasPrefix(out, "AMQ7701"+letter[0]+": ") || !strings.Contains(out, "\nAMQ7716"+letter[1]+": ") {
-			t.Errorf("%s:\n%s", release, out)
+		host.mustRun("strmqm", "QM1")
+		result := host.run("", "dmpmqlog", "-m", "QM1")
+		if out := string(result.Out); !strings.HasPrefix(out, "AMQ7701"+severity[0]+": ") || !strings.Contains(out, "\nAMQ7716"+severity[1]+": ") {
+			t.Errorf("%s: unexpected output:\n%s", release, out)
 		}
 	}
 }
@@ -397,36 +399,36 @@ func TestDumpLogByRelease(t *testing.T) {
 // dmpmqlog rejects a running queue manager. Otherwise it dumps from the head, the base,
 // an LSN or an extent.
 func TestDumpLog(t *testing.T) {
-	forEachLogKind(t, func(m *testHost, kind extents.Kind) {
-		r := m.run("", "dmpmqlog", "-m", "QM1")
-		if r.Code == 0 || !bytes.Contains(r.Out, []byte("AMQ7701")) || !bytes.Contains(r.Out, []byte("AMQ7716")) || !bytes.Contains(r.Err, []byte("AMQ7005")) {
-			t.Errorf("%d\n%s%s", r.Code, r.Out, r.Err)
+	forEachLogKind(t, func(host *testHost, kind extents.Kind) {
+		result := host.run("", "dmpmqlog", "-m", "QM1")
+		if result.Code == 0 || !bytes.Contains(result.Out, []byte("AMQ7701")) || !bytes.Contains(result.Out, []byte("AMQ7716")) || !bytes.Contains(result.Err, []byte("AMQ7005")) {
+			t.Errorf("exit code %d, stdout:\n%s, stderr %s", result.Code, result.Out, result.Err)
 		}
-		m.put("Q", "seen in the dump")
-		m.mustRun("endmqm", "-i", "QM1")
-		before := m.extents()
-		head := m.mustRun("dmpmqlog", "-m", "QM1")
-		base := m.mustRun("dmpmqlog", "-b", "-m", "QM1")
+		host.put("Q", "seen in the dump")
+		host.mustRun("endmqm", "-i", "QM1")
+		before := host.extents()
+		head := host.mustRun("dmpmqlog", "-m", "QM1")
+		base := host.mustRun("dmpmqlog", "-b", "-m", "QM1")
 		if !strings.Contains(head, "AMQ7702") || !strings.Contains(head, "LOG FILE HEADER") || len(base) <= len(head) || strings.Contains(head, "Put Message") || !strings.Contains(base, "Put Message") {
-			t.Errorf("%s", head)
+			t.Errorf("unexpected head: %s", head)
 		}
 		_, after, _ := strings.Cut(head, "LOG RECORD - LSN <")
 		lsn, _, _ := strings.Cut(after, ">")
-		if again := m.mustRun("dmpmqlog", "-s", lsn, "-m", "QM1"); again != head {
+		if again := host.mustRun("dmpmqlog", "-s", lsn, "-m", "QM1"); again != head {
 			t.Errorf("from %s:\n%s", lsn, again)
 		}
-		dir := m.root + "/var/mqm/log/QM1"
-		if again := m.mustRun("dmpmqlog", "-b", "-f", dir, "-m", "QM1"); again != base {
+		dir := host.root + "/var/mqm/log/QM1"
+		if again := host.mustRun("dmpmqlog", "-b", "-f", dir, "-m", "QM1"); again != base {
 			t.Error("dump with -f differs")
 		}
-		m.mustFail(exitBadArguments, "invalid LSN", "dmpmqlog", "-s", "1:2", "-m", "QM1")
-		m.mustFail(exitBadArguments, "one of", "dmpmqlog", "-b", "-n", "0", "-m", "QM1")
+		host.mustFail(exitBadArguments, "invalid LSN", "dmpmqlog", "-s", "1:2", "-m", "QM1")
+		host.mustFail(exitBadArguments, "one of", "dmpmqlog", "-b", "-n", "0", "-m", "QM1")
 		if kind == extents.Circular {
-			m.mustFail(exitBadArguments, "circular", "dmpmqlog", "-n", "0", "-m", "QM1")
-		} else if out := m.mustRun("dmpmqlog", "-n", "0", "-m", "QM1"); !strings.Contains(out, "Create Object") {
+			host.mustFail(exitBadArguments, "circular", "dmpmqlog", "-n", "0", "-m", "QM1")
+		} else if out := host.mustRun("dmpmqlog", "-n", "0", "-m", "QM1"); !strings.Contains(out, "Create Object") {
 			t.Error("dump of the first extent has no Create Object record")
 		}
-		if !slices.Equal(before, m.extents()) {
+		if !slices.Equal(before, host.extents()) {
 			t.Error("dmpmqlog changed the log")
 		}
 	})

@@ -89,12 +89,13 @@ func crtmqm(c *invocation) int {
 		return c.usageError("specify only one of -lc, -ll, -lla and -lln")
 	}
 	for _, kind := range kinds {
+		// -lla and -lln were added in 9.0.2.
 		if len(kind) == 3 && !c.level.AtLeast(9, 0, 2) {
 			return c.usageError("unknown flag -%s", kind)
 		}
 		spec.Log = logFlags[kind]
 	}
-	for flag, to := range map[string]*int{"lf": &spec.Log.FilePages, "lp": &spec.Log.Primary, "ls": &spec.Log.Secondary} {
+	for flag, field := range map[string]*int{"lf": &spec.Log.FilePages, "lp": &spec.Log.Primary, "ls": &spec.Log.Secondary} {
 		if !c.flags.has(flag) {
 			continue
 		}
@@ -102,11 +103,11 @@ func crtmqm(c *invocation) int {
 		if err != nil || n <= 0 {
 			return c.usageError("invalid -%s %s: must be a positive number", flag, c.flags.value(flag))
 		}
-		*to = n
+		*field = n
 	}
 	parents, err := c.parseParentDirs()
 	if err != nil {
-		fmt.Fprintln(&c.err, err)
+		fmt.Fprintln(&c.stderr, err)
 		return exitBadLogLocation
 	}
 	return c.createAndReport(spec, parents)
@@ -117,26 +118,26 @@ var managerFlags = map[string]string{"c": "DESCR", "d": "DEFXMITQ", "h": "MAXHAN
 
 // managerAttributes validates and returns the attributes set by flags.
 func (c *invocation) managerAttributes() (map[string]string, error) {
-	all := map[string]string{}
+	attributes := map[string]string{}
 	for flag, name := range managerFlags {
-		a, known := objects.Of(objects.QueueManager).Attribute(c.level, name)
+		attr, known := objects.Of(objects.QueueManager).Attribute(c.level, name)
 		if !c.flags.has(flag) || !known {
 			continue
 		}
-		value, err := a.Check([]string{c.flags.value(flag)})
+		value, err := attr.Check([]string{c.flags.value(flag)})
 		if err != nil {
 			return nil, fmt.Errorf("-%s: %w", flag, err)
 		}
-		all[name] = value
+		attributes[name] = value
 	}
-	return all, nil
+	return attributes, nil
 }
 
 // parseParentDirs parses -md and -ld.
 func (c *invocation) parseParentDirs() (dirs parentDirs, err error) {
-	for flag, to := range map[string]*string{"md": &dirs.data, "ld": &dirs.log} {
+	for flag, field := range map[string]*string{"md": &dirs.data, "ld": &dirs.log} {
 		if err == nil && c.flags.has(flag) {
-			*to, err = c.diskName(c.flags.value(flag))
+			*field, err = c.diskName(c.flags.value(flag))
 		}
 	}
 	return dirs, err
@@ -150,7 +151,7 @@ func (c *invocation) createAndReport(spec qmgr.Spec, parents parentDirs) int {
 	case errors.Is(err, qmgr.ErrExists), errors.Is(err, ErrNameInUse):
 		return c.fail(exitExists, "AMQ8110", amqerr.Inserts{C1: spec.Name})
 	case errors.Is(err, extents.ErrSettings):
-		fmt.Fprintln(&c.err, err)
+		fmt.Fprintln(&c.stderr, err)
 		return exitBadLogSize
 	case err != nil:
 		return c.reportError(err)
@@ -166,7 +167,7 @@ func (c *invocation) createAndReport(spec qmgr.Spec, parents parentDirs) int {
 		return exitOK
 	}
 	if err := c.setDefault(m.Name()); err != nil {
-		fmt.Fprintln(&c.err, err)
+		fmt.Fprintln(&c.stderr, err)
 		return exitBadDefault
 	}
 	return exitOK

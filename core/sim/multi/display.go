@@ -64,14 +64,14 @@ func dspmq(c *invocation) int {
 	if len(c.operands) > 0 {
 		return c.usageError("dspmq accepts no operands; name the queue manager with -m")
 	}
-	wanted := c.flags["o"]
-	for _, w := range wanted {
+	selectors := c.flags["o"]
+	for _, w := range selectors {
 		if !slices.Contains([]string{"all", "default", "installation", "standby", "status"}, strings.ToLower(w)) {
 			return c.usageError("invalid -o %s", w)
 		}
 	}
-	if len(wanted) == 0 || c.flags.has("s") {
-		wanted = append(slices.Clone(wanted), "status")
+	if len(selectors) == 0 || c.flags.has("s") {
+		selectors = append(slices.Clone(selectors), "status")
 	}
 	if c.flags.has("m") && c.findUnreadable(c.flags.value("m")) != nil {
 		c.printUnavailable(c.flags.value("m"))
@@ -87,7 +87,7 @@ func dspmq(c *invocation) int {
 	}
 	ini, err := c.readIni()
 	if err != nil {
-		fmt.Fprintln(&c.err, err)
+		fmt.Fprintln(&c.stderr, err)
 		return exitUnexpected
 	}
 	for _, m := range shown {
@@ -96,7 +96,7 @@ func dspmq(c *invocation) int {
 		}
 		var fields []string
 		for _, f := range queueManagerFields {
-			if slices.ContainsFunc(wanted, func(w string) bool { return slices.Contains(f.selectors, strings.ToLower(w)) }) {
+			if slices.ContainsFunc(selectors, func(w string) bool { return slices.Contains(f.selectors, strings.ToLower(w)) }) {
 				fields = append(fields, f.text(c, m, ini.defaultManager()))
 			}
 		}
@@ -106,8 +106,8 @@ func dspmq(c *invocation) int {
 		}
 	}
 	if !c.flags.has("m") && !c.flags.has("a") {
-		for _, l := range c.unreadable {
-			c.printUnavailable(l.name)
+		for _, unreadable := range c.unreadable {
+			c.printUnavailable(unreadable.name)
 		}
 	}
 	return exitOK
@@ -120,18 +120,18 @@ func (c *invocation) printUnavailable(name string) {
 // dspmqinf shows a queue manager's mqs.ini entry, as a stanza or as an addmqinf command.
 func dspmqinf(c *invocation) int {
 	name, ok := c.optionalOperand()
-	form := c.flags.value("o")
+	format := c.flags.value("o")
 	kind := c.flags.value("s")
-	if !ok || name == "" || form != "" && form != "stanza" && form != "command" || kind != "" && !strings.EqualFold(kind, "QueueManager") {
+	if !ok || name == "" || format != "" && format != "stanza" && format != "command" || kind != "" && !strings.EqualFold(kind, "QueueManager") {
 		return c.usageError("dspmqinf requires a queue manager name and accepts -o stanza or -o command")
 	}
 	m, code := c.queueManager(name, "AMQ7048", exitNameError)
 	if m == nil {
 		return code
 	}
-	stanza := c.stanza(m)
-	if form != "command" {
-		fmt.Fprint(&c.out, stanza)
+	stanza := c.formatStanza(m)
+	if format != "command" {
+		fmt.Fprint(&c.stdout, stanza)
 		return exitOK
 	}
 	cmdline := "addmqinf -s QueueManager"
@@ -170,17 +170,17 @@ var versionFields = []struct {
 
 // dspmqver shows the installation.
 func dspmqver(c *invocation) int {
-	wanted := 1<<len(versionFields) - 1
+	mask := 1<<len(versionFields) - 1
 	if text := c.flags.value("f"); text != "" {
 		n, err := strconv.Atoi(text)
-		if err != nil || n < 1 || n > wanted {
+		if err != nil || n < 1 || n > mask {
 			return c.usageError("invalid -f %s: must be a sum of field numbers", text)
 		}
-		wanted = n
+		mask = n
 	}
 	for i, f := range versionFields {
 		switch {
-		case wanted&(1<<i) == 0:
+		case mask&(1<<i) == 0:
 		case c.flags.has("b"):
 			c.printLine("%s", f.value(c))
 		default:

@@ -38,9 +38,9 @@ func (c *invocation) kindFilter() (func(engine.Kind) bool, bool) {
 // it. Read-only attributes appear as comments. Without -a, attributes with default values
 // are omitted.
 func dmpmqcfg(c *invocation) int {
-	wanted, known := c.kindFilter()
-	form := cmp.Or(c.flags.value("o"), "mqsc")
-	if len(c.operands) > 0 || !known || form != "mqsc" && form != "1line" && form != "2line" {
+	includesKind, known := c.kindFilter()
+	format := cmp.Or(c.flags.value("o"), "mqsc")
+	if len(c.operands) > 0 || !known || format != "mqsc" && format != "1line" && format != "2line" {
 		return c.usageError("invalid dmpmqcfg arguments")
 	}
 	m, code := c.runningManager()
@@ -51,15 +51,15 @@ func dmpmqcfg(c *invocation) int {
 	c.printConfigHeader(m)
 	all := m.Objects()
 	for _, o := range sortForDump(all) {
-		named := o.Ref.Kind == objects.QueueManager || objects.Fits(names, o.Ref.Name)
-		if o.Damaged || !named || !wanted(o.Ref.Kind) {
+		nameMatches := o.Ref.Kind == objects.QueueManager || objects.Fits(names, o.Ref.Name)
+		if o.Damaged || !nameMatches || !includesKind(o.Ref.Kind) {
 			continue
 		}
 		text := formatDefinition(c.level, o, inheritedAttributes(o, all), c.flags.has("a"))
-		if form != "mqsc" {
+		if format != "mqsc" {
 			text = joinLines(text)
 		}
-		c.out.WriteString(text)
+		c.stdout.WriteString(text)
 	}
 	return exitOK
 }
@@ -95,8 +95,8 @@ func sortForDump(all []engine.Object) []engine.Object {
 // inheritedAttributes returns the attributes of the default object that o inherits from,
 // or nil.
 func inheritedAttributes(o engine.Object, all []engine.Object) map[string]string {
-	c := objects.Of(o.Ref.Kind)
-	name := c.Default[o.Attributes[c.Selector]]
+	class := objects.Of(o.Ref.Kind)
+	name := class.Default[o.Attributes[class.Selector]]
 	for _, other := range all {
 		if other.Ref == (engine.Ref{Kind: o.Ref.Kind, Name: name}) && other.Ref != o.Ref {
 			return other.Attributes
@@ -106,30 +106,30 @@ func inheritedAttributes(o engine.Object, all []engine.Object) map[string]string
 }
 
 // formatDefinition returns the command that defines o. Attributes with default values are
-// omitted unless all is set or the default object overrides them.
-func formatDefinition(l mqversion.Level, o engine.Object, inherited map[string]string, all bool) string {
-	c := objects.Of(o.Ref.Kind)
-	lines := []string{"DEFINE " + c.MQSC + "(" + quote(o.Ref.Name) + ")"}
+// omitted unless includeDefaults is set or the default object overrides them.
+func formatDefinition(level mqversion.Level, o engine.Object, inherited map[string]string, includeDefaults bool) string {
+	class := objects.Of(o.Ref.Kind)
+	lines := []string{"DEFINE " + class.MQSC + "(" + quote(o.Ref.Name) + ")"}
 	switch o.Ref.Kind {
 	case objects.QueueManager:
 		lines = []string{"ALTER QMGR"}
 	case objects.ClientChannel: // defined as a CHANNEL
 		lines = []string{"DEFINE CHANNEL(" + quote(o.Ref.Name) + ")", "   CHLTYPE(CLNTCONN)"}
 	}
-	if c.Selector != "" && o.Attributes[c.Selector] != "" {
-		lines = append(lines, "   "+c.Selector+"("+o.Attributes[c.Selector]+")")
+	if class.Selector != "" && o.Attributes[class.Selector] != "" {
+		lines = append(lines, "   "+class.Selector+"("+o.Attributes[class.Selector]+")")
 	}
-	for _, a := range c.Showing(l, o.Attributes) {
-		value := c.Value(a, o.Attributes)
-		_, set := o.Attributes[a.Name]
-		_, overridden := inherited[a.Name]
+	for _, attr := range class.Showing(level, o.Attributes) {
+		value := class.Value(attr, o.Attributes)
+		_, isSet := o.Attributes[attr.Name]
+		_, overridden := inherited[attr.Name]
 		switch {
-		case a.Name == c.Selector:
-		case a.Fixed && set:
-			lines = append(lines, "*  "+a.Name+"("+value+")")
-		case a.Fixed, !set && !all && !overridden, a.Made && o.Ref.Kind == objects.QueueManager:
+		case attr.Name == class.Selector:
+		case attr.Fixed && isSet:
+			lines = append(lines, "*  "+attr.Name+"("+value+")")
+		case attr.Fixed, !isSet && !includeDefaults && !overridden, attr.Made && o.Ref.Kind == objects.QueueManager:
 		default:
-			lines = append(lines, "   "+formatParameter(a, value))
+			lines = append(lines, "   "+formatParameter(attr, value))
 		}
 	}
 	last := "   REPLACE"

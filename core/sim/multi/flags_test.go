@@ -36,8 +36,8 @@ func TestIgnoredFlagsAreDocumented(t *testing.T) {
 }
 
 func TestUnsupportedFlags(t *testing.T) {
-	m := newRunningHost(t, extents.Linear)
-	for _, r := range []failureCase{
+	host := newRunningHost(t, extents.Linear)
+	for _, tc := range []failureCase{
 		{"crtmqm -p 1414 QM2", exitBadParameter, "-p is not simulated"},
 		{"crtmqm -oa nobody QM2", exitBadParameter, "-oa nobody"},
 		{"crtmqm -ss QM2", exitBadParameter, "unknown flag -ss"}, // Windows only
@@ -56,35 +56,37 @@ func TestUnsupportedFlags(t *testing.T) {
 		{"dspmqver -p 2", exitBadArguments, "-p is not simulated"},
 		{"dspmq -f status", exitBadArguments, "-f is not simulated"},
 	} {
-		m.mustFail(r.code, r.stderr, strings.Fields(r.argv)...)
+		host.mustFail(tc.code, tc.stderr, strings.Fields(tc.argv)...)
 	}
-	m.wantState("Running")
+	host.wantState("Running")
 }
 
 // -z suppresses errors but not the output of rcdmqimg -l. strmqm -d sets the verbosity.
 func TestQuietFlags(t *testing.T) {
-	m := newRunningHost(t, extents.Linear)
-	for _, r := range []failureCase{
+	host := newRunningHost(t, extents.Linear)
+	for _, tc := range []failureCase{
 		{"crtmqm -z QM1", exitExists, ""}, {"strmqm -z QM1", exitRunning, ""}, {"endmqm -z QM2", exitNoManager, ""},
 		{"dltmqm -z QM1", exitRunning, ""}, {"rcdmqimg -z -m QM1 -t qlocal NONE", exitNothingProcessed, ""},
 		{"rcrmqobj -z -m QM1 -t qlocal Q", exitNothingProcessed, ""}, {"strmqm -z -d much QM1", exitBadParameter, ""},
 	} {
-		if got := m.run("", strings.Fields(r.argv)...); got.Code != r.code || len(got.Err) > 0 {
-			t.Errorf("%s: %d %q", r.argv, got.Code, got.Err)
+		if got := host.run("", strings.Fields(tc.argv)...); got.Code != tc.code || len(got.Err) > 0 {
+			t.Errorf("%s: unexpected exit code %d, stderr %q", tc.argv, got.Code, got.Err)
 		}
 	}
-	if r := m.run("", "rcdmqimg", "-z", "-l", "-m", "QM1", "-t", "all", "*"); r.Code != exitOK || !strings.Contains(string(r.Err), "AMQ7468I") {
-		t.Errorf("%d %q", r.Code, r.Err)
+	if result := host.run("", "rcdmqimg", "-z", "-l", "-m", "QM1", "-t", "all", "*"); result.Code != exitOK || !strings.Contains(string(result.Err), "AMQ7468I") {
+		t.Errorf("unexpected exit code %d, stderr %q", result.Code, result.Err)
 	}
+	// For each verbosity: whether the "started" message and the restart summary are
+	// printed.
 	for verbosity, want := range map[string][2]bool{"none": {false, false}, "minimal": {true, false}, "all": {true, true}} {
-		m.mustRun("endmqm", "-i", "QM1")
-		out := m.mustRun("strmqm", "-d", verbosity, "-ns", "QM1")
+		host.mustRun("endmqm", "-i", "QM1")
+		out := host.mustRun("strmqm", "-d", verbosity, "-ns", "QM1")
 		if strings.Contains(out, "started") != want[0] || strings.Contains(out, "log records accessed") != want[1] || want[0] != (out != "") {
 			t.Errorf("-d %s:\n%s", verbosity, out)
 		}
 	}
-	m.mustRun("crtmqm", "-g", "mqapps", "-oa", "user", "QM2")
-	if out := m.mustRun("dspmq", "-a", "-s", "-n"); !strings.Contains(out, "QMNAME(QM1)") || strings.Contains(out, "QM2") || !strings.Contains(out, "STATUS(Running)") {
-		t.Error(out)
+	host.mustRun("crtmqm", "-g", "mqapps", "-oa", "user", "QM2")
+	if out := host.mustRun("dspmq", "-a", "-s", "-n"); !strings.Contains(out, "QMNAME(QM1)") || strings.Contains(out, "QM2") || !strings.Contains(out, "STATUS(Running)") {
+		t.Errorf("unexpected output:\n%s", out)
 	}
 }

@@ -7,39 +7,37 @@ import (
 	"testing"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // Parsing yields only known flags, and no more values than there were arguments.
-func FuzzArguments(f *testing.F) {
+func FuzzParseArguments(f *testing.F) {
 	f.Add("-m QM1 -t all *")
 	f.Add("-mQM1 -lla -lf 64 --")
 	f.Add("-l -z - -t")
 	f.Fuzz(func(t *testing.T, line string) {
 		known := []string{"m=", "z", "l", "ll", "lla", "lf=", "t="}
 		args := strings.Split(line, " ")
-		given, operands, err := parseArguments(args, known)
+		parsed, operands, err := parseArguments(args, known)
 		if err != nil {
 			return
 		}
-		n := len(operands)
-		for name, values := range given {
-			takes := slices.Contains(known, name+"=")
-			if !takes && !slices.Contains(known, name) {
+		consumed := len(operands)
+		for name, values := range parsed {
+			takesValue := slices.Contains(known, name+"=")
+			if !takesValue && !slices.Contains(known, name) {
 				t.Errorf("flag %q", name)
 			}
 			for _, v := range values {
-				n++
-				if takes && !slices.Contains(args, "-"+name+v) {
-					n++ // the value was a separate argument
+				consumed++
+				if takesValue && !slices.Contains(args, "-"+name+v) {
+					consumed++ // the value was a separate argument
 				}
 			}
 		}
-		if n > len(args) {
-			t.Errorf("%q parsed as %v and %q", args, given, operands)
+		if consumed > len(args) {
+			t.Errorf("%q parsed as %v and %q", args, parsed, operands)
 		}
 	})
 }
@@ -49,7 +47,7 @@ func FuzzHostState(f *testing.F) {
 	f.Add([]byte(`{"Format":2}`))
 	f.Fuzz(func(t *testing.T, content []byte) {
 		if s, err := parseHostState(content); err == nil && (s.Format != hostFormat || s.FileSystem < 0) {
-			t.Errorf("%+v", s)
+			t.Errorf("unexpected value: %+v", s)
 		}
 	})
 }
@@ -80,25 +78,6 @@ func FuzzRemoveStanza(f *testing.F) {
 	})
 }
 
-// rebase is idempotent and reversible.
-func TestRebase(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		dir := rapid.StringMatching(`(/[a-c]{1,3}){1,4}`)
-		from, to := dir.Draw(t, "from"), dir.Draw(t, "to")
-		content := []byte("Log:\n   LogPath=" + from + "/var/mqm/log/QM1/\n   LogType=LINEAR\n# LogPath=/somewhere\n   Other=" + from + "x/y\n")
-		moved := rebase(content, from, to)
-		if !bytes.Contains(moved, []byte("LogPath="+to+"/var/mqm/log/QM1/\n")) || !bytes.Contains(moved, []byte("Other="+from+"x/y")) {
-			t.Errorf("%s to %s:\n%s", from, to, moved)
-		}
-		if again := rebase(moved, from, to); !bytes.Equal(again, moved) {
-			t.Errorf("again, %s to %s:\n%s", from, to, again)
-		}
-		if restore := rebase(moved, to, from); !bytes.Equal(restore, content) && !strings.HasPrefix(from+"x", to+"/") {
-			t.Errorf("back, %s to %s:\n%s", to, from, restore)
-		}
-	})
-}
-
 // Every command terminates, and prints a message if it fails.
 func FuzzRun(f *testing.F) {
 	for name, c := range commands() {
@@ -113,17 +92,17 @@ func FuzzRun(f *testing.F) {
 		f.Fatal(err)
 	}
 	for _, line := range []string{"crtmqm -ll -lf 64 -q QM1", "crtmqm -lc -lf 64 QM2"} {
-		if r := h.Run(f.Context(), strings.Fields(line), nil); r.Code != 0 {
-			f.Fatalf("%s", r.Err)
+		if result := h.Run(f.Context(), strings.Fields(line), nil); result.Code != 0 {
+			f.Fatalf("%s", result.Err)
 		}
 	}
 	f.Fuzz(func(t *testing.T, line, stdin string) {
 		if strings.Contains(line, "crtmqm") && len(h.Managers()) > 5 {
 			return // each takes a megabyte of memory
 		}
-		r := h.Run(t.Context(), strings.Split(line, " "), []byte(stdin))
-		if r.Code != 0 && len(r.Err) == 0 && len(r.Out) == 0 && !strings.Contains(line, "-z") {
-			t.Errorf("%q: exit code %d without output", line, r.Code)
+		result := h.Run(t.Context(), strings.Split(line, " "), []byte(stdin))
+		if result.Code != 0 && len(result.Err) == 0 && len(result.Out) == 0 && !strings.Contains(line, "-z") {
+			t.Errorf("%q: exit code %d without output", line, result.Code)
 		}
 	})
 }

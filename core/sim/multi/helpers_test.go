@@ -19,114 +19,115 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// testHost is a host on real files. As in an estate, it is suspended between commands.
+// testHost is a host on real files. Like the simulator command, it suspends the host
+// between commands.
 type testHost struct {
 	*testing.T
 	root string
 	now  time.Time
 }
 
-func newTestHost(t *testing.T, set Settings) *testHost {
+func newTestHost(t *testing.T, settings Settings) *testHost {
 	t.Helper()
-	m := &testHost{T: t, root: filepath.ToSlash(t.TempDir()), now: time.Date(2026, 3, 10, 22, 0, 0, 0, time.FixedZone("CET", 3600))}
-	if set.Name == "" {
-		set.Name = "lnx1"
+	host := &testHost{T: t, root: filepath.ToSlash(t.TempDir()), now: time.Date(2026, 3, 10, 22, 0, 0, 0, time.FixedZone("CET", 3600))}
+	if settings.Name == "" {
+		settings.Name = "lnx1"
 	}
-	if _, err := Create(m.options(), set); err != nil {
+	if _, err := Create(host.options(), settings); err != nil {
 		t.Fatal(err)
 	}
-	return m
+	return host
 }
 
-func (m *testHost) options() Options {
-	return Options{Disk: fsys.NoSync(fsys.At(m.root)), Root: m.root, Now: m.tick, NoSync: true}
+func (host *testHost) options() Options {
+	return Options{Disk: fsys.NoSync(fsys.At(host.root)), Root: host.root, Now: host.tick, NoSync: true}
 }
 
 // tick advances the clock by a millisecond and returns the time.
-func (m *testHost) tick() time.Time {
-	m.now = m.now.Add(time.Millisecond)
-	return m.now
+func (host *testHost) tick() time.Time {
+	host.now = host.now.Add(time.Millisecond)
+	return host.now
 }
 
-// withHost resumes the host, calls do and suspends the host again.
-func (m *testHost) withHost(do func(*Host)) {
-	m.Helper()
-	h, err := Open(m.options())
+// withHost resumes the host, calls fn and suspends the host again.
+func (host *testHost) withHost(fn func(*Host)) {
+	host.Helper()
+	h, err := Open(host.options())
 	if err != nil {
-		m.Fatal(err)
+		host.Fatal(err)
 	}
-	for _, q := range h.Managers() {
-		if !q.Suspended() {
+	for _, manager := range h.Managers() {
+		if !manager.Suspended() {
 			continue
 		}
-		if err := q.Resume(m.Context()); err != nil {
-			m.Logf("resume failed: %v", err)
-			if q.Suspended() {
-				m.must(q.Crash())
+		if err := manager.Resume(host.Context()); err != nil {
+			host.Logf("resume failed: %v", err)
+			if manager.Suspended() {
+				host.must(manager.Crash())
 			}
 		}
 	}
-	do(h)
-	m.must(h.Suspend(m.Context()))
+	fn(h)
+	host.must(h.Suspend(host.Context()))
 }
 
-func (m *testHost) must(err error) {
-	m.Helper()
+func (host *testHost) must(err error) {
+	host.Helper()
 	if err != nil {
-		m.Fatal(err)
+		host.Fatal(err)
 	}
 }
 
-func (m *testHost) run(stdin string, argv ...string) (result Result) {
-	m.Helper()
-	m.withHost(func(h *Host) { result = h.Run(m.Context(), argv, []byte(stdin)) })
+func (host *testHost) run(stdin string, argv ...string) (result Result) {
+	host.Helper()
+	host.withHost(func(h *Host) { result = h.Run(host.Context(), argv, []byte(stdin)) })
 	return result
 }
 
 // mustRun runs a command that must succeed and returns its output.
-func (m *testHost) mustRun(argv ...string) string {
-	m.Helper()
-	r := m.run("", argv...)
-	if r.Code != 0 {
-		m.Fatalf("%q: exit code %d\n%s%s", argv, r.Code, r.Out, r.Err)
+func (host *testHost) mustRun(argv ...string) string {
+	host.Helper()
+	result := host.run("", argv...)
+	if result.Code != 0 {
+		host.Fatalf("%q: exit code %d\n%s%s", argv, result.Code, result.Out, result.Err)
 	}
-	return string(r.Out)
+	return string(result.Out)
 }
 
 // mustFail runs a command that must exit with code and print message to standard error.
-func (m *testHost) mustFail(code int, message string, argv ...string) {
-	m.Helper()
-	r := m.run("", argv...)
-	if r.Code != code || !strings.Contains(string(r.Err), message) {
-		m.Fatalf("%q: exit code %d, want %d and %s\n%s%s", argv, r.Code, code, message, r.Out, r.Err)
+func (host *testHost) mustFail(code int, message string, argv ...string) {
+	host.Helper()
+	result := host.run("", argv...)
+	if result.Code != code || !strings.Contains(string(result.Err), message) {
+		host.Fatalf("%q: exit code %d, want %d and %s\n%s%s", argv, result.Code, code, message, result.Out, result.Err)
 	}
 }
 
 // mqsc runs MQSC commands that must succeed.
-func (m *testHost) mqsc(script ...string) string {
-	m.Helper()
-	r := m.run(strings.Join(script, "\n")+"\n", "runmqsc", "QM1")
-	if r.Code != 0 {
-		m.Fatalf("%q: exit code %d\n%s%s", script, r.Code, r.Out, r.Err)
+func (host *testHost) mqsc(script ...string) string {
+	host.Helper()
+	result := host.run(strings.Join(script, "\n")+"\n", "runmqsc", "QM1")
+	if result.Code != 0 {
+		host.Fatalf("%q: exit code %d\n%s%s", script, result.Code, result.Out, result.Err)
 	}
-	return string(r.Out)
+	return string(result.Out)
 }
 
-// withManager calls do with QM1.
-func (m *testHost) withManager(do func(*qmgr.Manager) error) {
-	m.Helper()
-	m.withHost(func(h *Host) {
-		m.Helper()
-		m.must(do(h.Manager("QM1")))
+// withManager calls fn with QM1.
+func (host *testHost) withManager(fn func(*qmgr.Manager) error) {
+	host.Helper()
+	host.withHost(func(h *Host) {
+		host.Helper()
+		host.must(fn(h.Manager("QM1")))
 	})
 }
 
 // put puts persistent messages.
-func (m *testHost) put(queue string, bodies ...string) {
-	m.Helper()
-	m.withManager(func(q *qmgr.Manager) error {
+func (host *testHost) put(queue string, bodies ...string) {
+	host.Helper()
+	host.withManager(func(manager *qmgr.Manager) error {
 		for _, body := range bodies {
-			if _, err := q.Put(m.Context(), queue, engine.Message{Persistent: true, Body: []byte(body)}); err != nil {
+			if _, err := manager.Put(host.Context(), queue, engine.Message{Persistent: true, Body: []byte(body)}); err != nil {
 				return fmt.Errorf("putting on %s: %w", queue, err)
 			}
 		}
@@ -135,11 +136,11 @@ func (m *testHost) put(queue string, bodies ...string) {
 }
 
 // bodies returns the bodies of the messages on a queue.
-func (m *testHost) bodies(queue string) []string {
-	m.Helper()
+func (host *testHost) bodies(queue string) []string {
+	host.Helper()
 	all := []string{}
-	m.withManager(func(q *qmgr.Manager) error {
-		return q.Browse(queue, func(msg engine.Message) bool {
+	host.withManager(func(manager *qmgr.Manager) error {
+		return manager.Browse(queue, func(msg engine.Message) bool {
 			all = append(all, string(msg.Body))
 			return true
 		})
@@ -147,10 +148,10 @@ func (m *testHost) bodies(queue string) []string {
 	return all
 }
 
-func (m *testHost) wantMessages(queue string, want ...string) {
-	m.Helper()
-	if got := m.bodies(queue); !slices.Equal(got, want) {
-		m.Fatalf("%s holds %d messages %.60q, want %d %.60q", queue, len(got), got, len(want), want)
+func (host *testHost) wantMessages(queue string, want ...string) {
+	host.Helper()
+	if got := host.bodies(queue); !slices.Equal(got, want) {
+		host.Fatalf("%s holds %d messages %.60q, want %d %.60q", queue, len(got), got, len(want), want)
 	}
 }
 
@@ -164,33 +165,33 @@ func numberedMessages(from, to int) []string {
 }
 
 // state returns the status of QM1 according to dspmq.
-func (m *testHost) state() string {
-	m.Helper()
-	out := m.mustRun("dspmq", "-m", "QM1", "-o", "status")
+func (host *testHost) state() string {
+	host.Helper()
+	out := host.mustRun("dspmq", "-m", "QM1", "-o", "status")
 	return attributeValue(out, "STATUS")
 }
 
-func (m *testHost) wantState(state string) {
-	m.Helper()
-	if got := m.state(); got != state {
-		m.Fatalf("state is %s, want %s", got, state)
+func (host *testHost) wantState(state string) {
+	host.Helper()
+	if got := host.state(); got != state {
+		host.Fatalf("state is %s, want %s", got, state)
 	}
 }
 
 // dataPath returns the absolute path of a file in the data directory of QM1.
-func (m *testHost) dataPath(name string) string {
-	return filepath.Join(m.root, "var/mqm/qmgrs/QM1", filepath.FromSlash(name))
+func (host *testHost) dataPath(name string) string {
+	return filepath.Join(host.root, "var/mqm/qmgrs/QM1", filepath.FromSlash(name))
 }
 
-func (m *testHost) extentPath(name string) string {
-	return filepath.Join(m.root, "var/mqm/log/QM1/active", name)
+func (host *testHost) extentPath(name string) string {
+	return filepath.Join(host.root, "var/mqm/log/QM1/active", name)
 }
 
 // extents lists the log's active directory.
-func (m *testHost) extents() []string {
-	m.Helper()
-	entries, err := os.ReadDir(filepath.Join(m.root, "var/mqm/log/QM1/active"))
-	m.must(err)
+func (host *testHost) extents() []string {
+	host.Helper()
+	entries, err := os.ReadDir(filepath.Join(host.root, "var/mqm/log/QM1/active"))
+	host.must(err)
 	var names []string
 	for _, e := range entries {
 		names = append(names, e.Name())
@@ -199,48 +200,48 @@ func (m *testHost) extents() []string {
 }
 
 // corrupt overwrites a file with garbage.
-func (m *testHost) corrupt(name string) { m.must(os.WriteFile(name, []byte("rubbish"), 0o600)) }
+func (host *testHost) corrupt(name string) { host.must(os.WriteFile(name, []byte("rubbish"), 0o600)) }
 
 // hideFile deletes a file and returns a function that restores it.
-func (m *testHost) hideFile(name string) (restore func()) {
-	m.Helper()
+func (host *testHost) hideFile(name string) (restore func()) {
+	host.Helper()
 	content, err := os.ReadFile(name)
-	m.must(err)
+	host.must(err)
 	info, err := os.Stat(name)
-	m.must(err)
-	m.must(os.Remove(name))
+	host.must(err)
+	host.must(os.Remove(name))
 	return func() {
-		m.Helper()
-		m.must(os.WriteFile(name, content, info.Mode().Perm()))
+		host.Helper()
+		host.must(os.WriteFile(name, content, info.Mode().Perm()))
 	}
 }
 
-// loggedIDs returns the message IDs in the error log from index from on, without severity
-// letters.
-func (m *testHost) loggedIDs(from int) []string {
-	m.Helper()
-	log, err := os.Open(m.dataPath("errors/AMQERR01.LOG"))
-	m.must(err)
+// loggedIDs returns the message IDs in the error log, without severity letters and
+// without the first skip entries.
+func (host *testHost) loggedIDs(skip int) []string {
+	host.Helper()
+	log, err := os.Open(host.dataPath("errors/AMQERR01.LOG"))
+	host.must(err)
 	defer func() { _ = log.Close() }()
 	ids := []string{}
-	for r, err := range errlog.Scan(log) {
-		m.must(err)
-		ids = append(ids, r.ID[:7])
+	for result, err := range errlog.Scan(log) {
+		host.must(err)
+		ids = append(ids, result.ID[:7])
 	}
-	return ids[min(from, len(ids)):]
+	return ids[min(skip, len(ids)):]
 }
 
-func (m *testHost) wantLogged(from int, id string) {
-	m.Helper()
-	if ids := m.loggedIDs(from); !slices.Contains(ids, id) {
-		m.Errorf("%s is not in the error log: %v", id, ids)
+func (host *testHost) wantLogged(skip int, id string) {
+	host.Helper()
+	if ids := host.loggedIDs(skip); !slices.Contains(ids, id) {
+		host.Errorf("%s is not in the error log: %v", id, ids)
 	}
 }
 
 // oldestRequired returns RECLOG and MEDIALOG.
-func (m *testHost) oldestRequired() (restart, media string) {
-	m.Helper()
-	out := m.mqsc("DISPLAY QMSTATUS RECLOG MEDIALOG")
+func (host *testHost) oldestRequired() (restart, media string) {
+	host.Helper()
+	out := host.mqsc("DISPLAY QMSTATUS RECLOG MEDIALOG")
 	return attributeValue(out, "RECLOG"), attributeValue(out, "MEDIALOG")
 }
 
@@ -260,24 +261,24 @@ func forEachLogKind(t *testing.T, test func(*testHost, extents.Kind)) {
 	}
 }
 
-// newRunningHost returns a host with a running queue manager QM1 whose queue Q holds one
-// message. Its extents are 256 KiB.
+// newRunningHost returns a host with a running queue manager QM1 whose queue Q holds the
+// message "kept". Its extents are 256 KiB.
 func newRunningHost(t *testing.T, kind extents.Kind) *testHost {
 	t.Helper()
-	m := newTestHost(t, Settings{})
+	host := newTestHost(t, Settings{})
 	flag := map[extents.Kind]string{extents.Circular: "-lc", extents.Linear: "-ll"}[kind]
-	m.mustRun("crtmqm", flag, "-lf", "64", "-lp", "3", "-ls", "2", "QM1")
-	m.mustRun("strmqm", "QM1")
-	m.mqsc("DEFINE QLOCAL(Q) MAXDEPTH(100000)")
-	m.put("Q", "kept")
-	return m
+	host.mustRun("crtmqm", flag, "-lf", "64", "-lp", "3", "-ls", "2", "QM1")
+	host.mustRun("strmqm", "QM1")
+	host.mqsc("DEFINE QLOCAL(Q) MAXDEPTH(100000)")
+	host.put("Q", "kept")
+	return host
 }
 
 // copyTree copies a directory like tar -p, preserving empty directories, permissions and,
 // if allowed, ownership.
 func copyTree(t *testing.T, from, to string) {
 	t.Helper()
-	var after []func() error
+	var permissionUpdates []func() error
 	err := filepath.WalkDir(from, func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -291,7 +292,7 @@ func copyTree(t *testing.T, from, to string) {
 			return err
 		}
 		target := filepath.Join(to, rel)
-		after = append(after, func() error { return copyPermissions(target, info) })
+		permissionUpdates = append(permissionUpdates, func() error { return copyPermissions(target, info) })
 		if entry.IsDir() {
 			return os.MkdirAll(target, 0o700)
 		}
@@ -301,8 +302,8 @@ func copyTree(t *testing.T, from, to string) {
 		}
 		return os.WriteFile(target, content, 0o600)
 	})
-	for _, do := range slices.Backward(after) {
-		err = errors.Join(err, do())
+	for _, update := range slices.Backward(permissionUpdates) {
+		err = errors.Join(err, update())
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -310,42 +311,45 @@ func copyTree(t *testing.T, from, to string) {
 }
 
 // restoreTree replaces a directory with a copy.
-func restoreTree(t *testing.T, copied, to string) {
+func restoreTree(t *testing.T, backup, to string) {
 	t.Helper()
 	if err := os.RemoveAll(to); err != nil {
 		t.Fatal(err)
 	}
-	copyTree(t, copied, to)
+	copyTree(t, backup, to)
 }
 
 // backup copies the data and log of QM1.
-func (m *testHost) backup() (data, log string) {
-	m.Helper()
-	dir := m.TempDir()
+func (host *testHost) backup() (data, log string) {
+	host.Helper()
+	dir := host.TempDir()
 	data, log = filepath.Join(dir, "data"), filepath.Join(dir, "log")
-	copyTree(m.T, m.dataPath("."), data)
-	copyTree(m.T, filepath.Join(m.root, "var/mqm/log/QM1"), log)
+	copyTree(host.T, host.dataPath("."), data)
+	copyTree(host.T, filepath.Join(host.root, "var/mqm/log/QM1"), log)
 	return data, log
 }
 
-func (m *testHost) restoreData(data string) { m.Helper(); restoreTree(m.T, data, m.dataPath(".")) }
-func (m *testHost) restoreLog(log string) {
-	m.Helper()
-	restoreTree(m.T, log, filepath.Join(m.root, "var/mqm/log/QM1"))
+func (host *testHost) restoreData(data string) {
+	host.Helper()
+	restoreTree(host.T, data, host.dataPath("."))
+}
+func (host *testHost) restoreLog(log string) {
+	host.Helper()
+	restoreTree(host.T, log, filepath.Join(host.root, "var/mqm/log/QM1"))
 }
 
 // begin starts a unit of work that puts one message and stays open, or in doubt if
 // prepared is set.
-func (m *testHost) begin(queue, body string, prepared bool) (number uint64) {
-	m.Helper()
-	m.withManager(func(q *qmgr.Manager) error {
-		u, err := q.Begin("APP")
+func (host *testHost) begin(queue, body string, prepared bool) (number uint64) {
+	host.Helper()
+	host.withManager(func(manager *qmgr.Manager) error {
+		u, err := manager.Begin("APP")
 		if err != nil {
 			return err
 		}
 		number = u.Number()
-		if _, err = u.Put(m.Context(), queue, engine.Message{Persistent: true, Body: []byte(body)}); err == nil && prepared {
-			err = u.Prepare(m.Context(), []byte("xid"))
+		if _, err = u.Put(host.Context(), queue, engine.Message{Persistent: true, Body: []byte(body)}); err == nil && prepared {
+			err = u.Prepare(host.Context(), []byte("xid"))
 		}
 		return err
 	})
@@ -353,12 +357,36 @@ func (m *testHost) begin(queue, body string, prepared bool) (number uint64) {
 }
 
 // crash kills the queue manager.
-func (m *testHost) crash() {
-	m.Helper()
-	m.withManager(func(q *qmgr.Manager) error { return q.Crash() })
+func (host *testHost) crash() {
+	host.Helper()
+	host.withManager(func(manager *qmgr.Manager) error { return manager.Crash() })
 }
 
-func (m *testHost) checkpoint() {
-	m.Helper()
-	m.withManager(func(q *qmgr.Manager) error { return q.Checkpoint(context.WithoutCancel(m.Context())) })
+func (host *testHost) checkpoint() {
+	host.Helper()
+	host.withManager(func(manager *qmgr.Manager) error { return manager.Checkpoint(context.WithoutCancel(host.Context())) })
+}
+
+// beginActive starts a unit of work that puts one message and stays open.
+func (host *testHost) beginActive(queue, body string) (number uint64) {
+	host.Helper()
+	return host.begin(queue, body, false)
+}
+
+// beginInDoubt starts a unit of work that puts one message and is then prepared.
+func (host *testHost) beginInDoubt(queue, body string) (number uint64) {
+	host.Helper()
+	return host.begin(queue, body, true)
+}
+
+// editFile replaces text in a configuration file.
+func (host *testHost) editFile(name, from, to string) {
+	host.Helper()
+	file := filepath.Join(host.root, name)
+	content, err := os.ReadFile(file)
+	host.must(err)
+	if !strings.Contains(string(content), from) {
+		host.Fatalf("%s is not in %s\n%s", from, name, content)
+	}
+	host.must(os.WriteFile(file, []byte(strings.ReplaceAll(string(content), from, to)), 0o600))
 }

@@ -71,8 +71,8 @@ var Modes = fsys.Modes{File: 0o660, Folder: fs.ModeSetgid | 0o770}
 var ErrNameInUse = errors.New("name is used by a queue manager on another host")
 
 // Create creates a host without queue managers on an empty disk.
-func Create(o Options, s Settings) (*Host, error) {
-	h := newHost(o, hostState{Format: hostFormat, Settings: s.withDefaults(), Root: o.Root})
+func Create(opts Options, settings Settings) (*Host, error) {
+	h := newHost(opts, hostState{Format: hostFormat, Settings: settings.withDefaults(), Root: opts.Root})
 	err := h.setLevel()
 	for _, dir := range []string{"qmgrs", "log", "errors", "trace", "exits", "exits64", "sockets"} {
 		if err == nil {
@@ -104,10 +104,10 @@ func (s Settings) withDefaults() Settings {
 // Open opens an existing host and the queue managers in its mqs.ini. It writes only if
 // the host's directory was moved, to update the absolute paths in the configuration
 // files. On a read-only disk these updates are applied in memory.
-func Open(o Options) (*Host, error) {
-	h := newHost(o, hostState{})
+func Open(opts Options) (*Host, error) {
+	h := newHost(opts, hostState{})
 	if err := h.open(); err != nil {
-		return nil, fmt.Errorf("opening the host in %s: %w", o.Root, err)
+		return nil, fmt.Errorf("opening the host in %s: %w", opts.Root, err)
 	}
 	return h, nil
 }
@@ -129,22 +129,22 @@ func (h *Host) open() error {
 	if err != nil {
 		return err
 	}
-	for _, p := range dirs {
-		if m, err := qmgr.Open(h.site(), p.name, p.dir); err == nil {
+	for _, entry := range dirs {
+		if m, err := qmgr.Open(h.site(), entry.name, entry.dir); err == nil {
 			h.managers = append(h.managers, m)
 		} else { // its files are missing, but may be restored later
-			h.unreadable = append(h.unreadable, unreadableManager{p, err})
+			h.unreadable = append(h.unreadable, unreadableManager{entry, err})
 		}
 	}
 	return nil
 }
 
-func newHost(o Options, s hostState) *Host {
-	if o.Now == nil {
-		o.Now = time.Now
+func newHost(opts Options, state hostState) *Host {
+	if opts.Now == nil {
+		opts.Now = time.Now
 	}
-	h := &Host{opts: o, state: s}
-	h.disk = h.withQuota(o.Disk)
+	h := &Host{opts: opts, state: state}
+	h.disk = h.withQuota(opts.Disk)
 	return h
 }
 
@@ -227,7 +227,7 @@ func (h *Host) create(ctx context.Context, spec qmgr.Spec, parents parentDirs) (
 	}
 	m, err := qmgr.Create(ctx, h.site(), spec)
 	if err == nil {
-		err = h.replaceFile(mqsIni, ini.appendStanza(h.stanza(m)))
+		err = h.replaceFile(mqsIni, ini.appendStanza(h.formatStanza(m)))
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("creating queue manager %s: %w", spec.Name, err), h.removeTree(spec.LogDir), h.removeTree(spec.DataDir))

@@ -77,14 +77,14 @@ func (f killedFile) Truncate(n int64) error {
 
 // runKilled runs a command that is killed after the given number of changes, and reports
 // whether it got that far.
-func (m *testHost) runKilled(after int, argv ...string) bool {
-	m.Helper()
-	opts := m.options()
-	opts.Disk = killedFS{opts.Disk, &after}
+func (host *testHost) runKilled(changes int, argv ...string) bool {
+	host.Helper()
+	opts := host.options()
+	opts.Disk = killedFS{opts.Disk, &changes}
 	h, err := Open(opts)
-	m.must(err)
-	_ = h.Run(m.Context(), argv, nil)
-	return after < 0
+	host.must(err)
+	_ = h.Run(host.Context(), argv, nil)
+	return changes < 0
 }
 
 // A killed crtmqm or dltmqm leaves mqs.ini with either a complete queue manager or none,
@@ -92,29 +92,29 @@ func (m *testHost) runKilled(after int, argv ...string) bool {
 func TestKilledWhileCreatingOrDeleting(t *testing.T) {
 	create := []string{"crtmqm", "-lf", "64", "-ll", "QM1"}
 	for n := 0; ; n += 1 + n/2 { // every step at first, then increasingly sparse
-		m := newTestHost(t, Settings{})
-		if !m.runKilled(n, create...) {
+		host := newTestHost(t, Settings{})
+		if !host.runKilled(n, create...) {
 			break
 		}
-		if out := m.mustRun("dspmq"); strings.Contains(out, "QM1") {
+		if out := host.mustRun("dspmq"); strings.Contains(out, "QM1") {
 			if !strings.Contains(out, "Ended normally") {
 				t.Fatalf("after %d changes: %s", n, out)
 			}
 		} else {
-			m.mustRun(create...)
+			host.mustRun(create...)
 		}
-		m.mustRun("strmqm", "QM1")
-		m.mqsc("DEFINE QLOCAL(Q)")
+		host.mustRun("strmqm", "QM1")
+		host.mqsc("DEFINE QLOCAL(Q)")
 	}
 	for n := 0; ; n += 1 + n/2 {
-		m := newTestHost(t, Settings{})
-		m.mustRun(create...)
-		if !m.runKilled(n, "dltmqm", "QM1") {
+		host := newTestHost(t, Settings{})
+		host.mustRun(create...)
+		if !host.runKilled(n, "dltmqm", "QM1") {
 			break
 		}
-		if out := m.mustRun("dspmq"); !strings.Contains(out, "QM1") {
-			m.mustRun(create...)
+		if out := host.mustRun("dspmq"); !strings.Contains(out, "QM1") {
+			host.mustRun(create...)
 		}
-		m.mustRun("strmqm", "QM1")
+		host.mustRun("strmqm", "QM1")
 	}
 }

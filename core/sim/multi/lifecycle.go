@@ -47,29 +47,29 @@ func strmqm(c *invocation) int {
 		return c.usageError("invalid -d %s: use none, minimal or all", verbosity)
 	}
 	if verbosity == "none" {
-		defer c.out.Reset()
+		defer c.stdout.Reset()
 	}
 	m, code := c.queueManager(name, "AMQ8118", exitNoManager)
 	switch {
 	case m == nil:
 		return code
 	case len(c.flags.present("a", "r")) > 0:
-		return c.runBackup(m)
+		return c.runBackupManager(m)
 	}
 	if code := c.checkCanStart(m); code != exitOK {
 		return code
 	}
 	c.printLine("%s queue manager '%s' starting.", c.product(), m.Name())
 	c.printLine("The queue manager is associated with installation '%s'.", installation)
-	started, err := m.Start(c.ctx)
+	restarted, err := m.Start(c.ctx)
 	if err != nil {
 		return c.reportStartError(m, err)
 	}
 	if err := c.setQuiescing(m.Name(), false); err != nil {
-		fmt.Fprintln(&c.err, err)
+		fmt.Fprintln(&c.stderr, err)
 	}
 	if verbosity == "all" {
-		c.printRestartSummary(m, started)
+		c.printRestartSummary(m, restarted)
 	}
 	c.printMessage("AMQ8003", amqerr.Inserts{C1: m.Name(), C2: c.level.String()})
 	if c.flags.has("c") {
@@ -82,24 +82,24 @@ func strmqm(c *invocation) int {
 // been activated.
 func (c *invocation) checkCanStart(m *qmgr.Manager) int {
 	if m.State() == qmgr.Running && slices.Contains(c.state.Quiescing, m.Name()) {
-		fmt.Fprintf(&c.err, "%s queue manager '%s' is ending.\n", c.product(), m.Name())
+		fmt.Fprintf(&c.stderr, "%s queue manager '%s' is ending.\n", c.product(), m.Name())
 		return exitStopping
 	}
 	if state, err := c.backupState(m); err != nil || state == stateBackup {
-		fmt.Fprintf(&c.err, "Queue manager '%s' is a backup queue manager that was not activated (strmqm -a).\n", m.Name())
+		fmt.Fprintf(&c.stderr, "Queue manager '%s' is a backup queue manager that was not activated (strmqm -a).\n", m.Name())
 		return exitUnexpected
 	}
 	return exitOK
 }
 
-func (c *invocation) printRestartSummary(m *qmgr.Manager, started engine.Restarted) {
-	units := len(started.BackedOut) + len(started.InDoubt)
-	c.printMessage("AMQ7229", amqerr.Inserts{A1: int64(started.Records), C1: m.Name()})
+func (c *invocation) printRestartSummary(m *qmgr.Manager, restarted engine.Restarted) {
+	units := len(restarted.BackedOut) + len(restarted.InDoubt)
+	c.printMessage("AMQ7229", amqerr.Inserts{A1: int64(restarted.Records), C1: m.Name()})
 	c.printMessage("AMQ7230", amqerr.Inserts{C1: m.Name()})
-	c.printMessage("AMQ7231", amqerr.Inserts{A1: int64(started.Undone), C1: m.Name()})
+	c.printMessage("AMQ7231", amqerr.Inserts{A1: int64(restarted.Undone), C1: m.Name()})
 	c.printMessage("AMQ7232", amqerr.Inserts{C1: m.Name()})
 	if units > 0 {
-		c.printMessage("AMQ7233", amqerr.Inserts{A1: int64(len(started.BackedOut)), A2: int64(units), C1: m.Name()})
+		c.printMessage("AMQ7233", amqerr.Inserts{A1: int64(len(restarted.BackedOut)), A2: int64(units), C1: m.Name()})
 	}
 }
 
@@ -107,27 +107,27 @@ func (c *invocation) printRestartSummary(m *qmgr.Manager, started engine.Restart
 // and ends the queue manager.
 func (c *invocation) recreateDefaultObjects(m *qmgr.Manager) int {
 	c.printLine("Creating or replacing default objects for queue manager '%s'.", m.Name())
-	created, replaced, errs := 0, 0, 0
-	for _, d := range objects.System(c.level) {
+	created, replaced, failed := 0, 0, 0
+	for _, def := range objects.System(c.level) {
 		count := &replaced
-		o, err := m.Object(d.Ref)
+		o, err := m.Object(def.Ref)
 		switch {
 		case errors.Is(err, engine.ErrNoObject):
-			count, err = &created, m.DefineObject(c.ctx, d.Ref, d.Attributes)
+			count, err = &created, m.DefineObject(c.ctx, def.Ref, def.Attributes)
 		case err == nil && o.Damaged:
-			if err = m.DeleteObject(c.ctx, d.Ref, true); err == nil {
-				err = m.DefineObject(c.ctx, d.Ref, d.Attributes)
+			if err = m.DeleteObject(c.ctx, def.Ref, true); err == nil {
+				err = m.DefineObject(c.ctx, def.Ref, def.Attributes)
 			}
 		case err == nil:
-			err = m.AlterObject(c.ctx, d.Ref, d.Attributes)
+			err = m.AlterObject(c.ctx, def.Ref, def.Attributes)
 		}
 		if err != nil {
-			fmt.Fprintf(&c.err, "%s: %v\n", d.Ref, err)
-			count = &errs
+			fmt.Fprintf(&c.stderr, "%s: %v\n", def.Ref, err)
+			count = &failed
 		}
 		*count++
 	}
-	c.printLine("Default objects statistics : %d created. %d replaced. %d failed.", created, replaced, errs)
+	c.printLine("Default objects statistics : %d created. %d replaced. %d failed.", created, replaced, failed)
 	if err := m.End(c.ctx, qmgr.EndOptions{Immediate: true}); err != nil {
 		return c.reportError(err)
 	}
@@ -141,7 +141,7 @@ func (c *invocation) reportStartError(m *qmgr.Manager, err error) int {
 	var missing *engine.FileError
 	switch {
 	case errors.As(err, &mqErr) && (mqErr.ID == "AMQ7017" || mqErr.ID == "AMQ6767"):
-		defer fmt.Fprintf(&c.err, "   %v\n", mqErr.Err) // names the file
+		defer fmt.Fprintf(&c.stderr, "   %v\n", mqErr.Err) // names the file
 		return c.fail(exitLogNotAvailable, mqErr.ID, mqErr.Inserts)
 	case errors.As(err, &missing):
 		return c.fail(exitUnexpected, "AMQ7018", amqerr.Inserts{C1: c.absPath(path.Join(m.DataDir(), missing.Name))})
@@ -186,7 +186,7 @@ func endmqm(c *invocation) int {
 		return c.reportError(err)
 	}
 	if err := c.setQuiescing(name, false); err != nil {
-		fmt.Fprintln(&c.err, err)
+		fmt.Fprintln(&c.stderr, err)
 	}
 	if !quiesce || wait {
 		c.printMessage("AMQ8004", amqerr.Inserts{C1: name})
@@ -201,7 +201,7 @@ func (c *invocation) startQuiescing(m *qmgr.Manager, wait bool) int {
 		return c.reportError(err)
 	}
 	if wait {
-		fmt.Fprintf(&c.err, "%s queue manager '%s' is still ending: units of work are open.\n", c.product(), m.Name())
+		fmt.Fprintf(&c.stderr, "%s queue manager '%s' is still ending: units of work are open.\n", c.product(), m.Name())
 		return exitStopping
 	}
 	return exitOK
@@ -233,8 +233,8 @@ func dltmqm(c *invocation) int {
 	if !ok || name == "" {
 		return c.usageError("dltmqm requires a queue manager name")
 	}
-	if l := c.findUnreadable(name); l != nil {
-		return c.deleteUnreadable(l)
+	if unreadable := c.findUnreadable(name); unreadable != nil {
+		return c.deleteUnreadable(unreadable)
 	}
 	m, code := c.queueManager(name, "AMQ8118", exitNoManager)
 	if m == nil {
@@ -248,7 +248,7 @@ func dltmqm(c *invocation) int {
 	}
 	c.managers = slices.DeleteFunc(c.managers, func(other *qmgr.Manager) bool { return other == m })
 	if err := errors.Join(c.removeTree(m.LogDir()), c.removeTree(m.DataDir())); err != nil {
-		fmt.Fprintln(&c.err, err)
+		fmt.Fprintln(&c.stderr, err)
 		return exitDirNotRemoved
 	}
 	c.printMessage("AMQ8002", amqerr.Inserts{C1: name})
@@ -285,7 +285,7 @@ func (h *Host) removeTree(name string) error {
 	return nil
 }
 
-// isFull reports whether err means that the disk or the log is full.
-func isFull(err error) bool {
+// isDiskOrLogFull reports whether err means that the disk or the log is full.
+func isDiskOrLogFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, extents.ErrFull)
 }

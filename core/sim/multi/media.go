@@ -20,51 +20,51 @@ var mediaCommands = map[string]command{
 
 // parseSelection parses -t and the object name.
 func (c *invocation) parseSelection() (qmgr.Selection, error) {
-	s := qmgr.Selection{Type: strings.ToLower(c.flags.value("t"))}
+	selection := qmgr.Selection{Type: strings.ToLower(c.flags.value("t"))}
 	var ok bool
-	if s.Name, ok = c.optionalOperand(); !ok {
+	if selection.Name, ok = c.optionalOperand(); !ok {
 		// The shell expands an unquoted * to a list of files.
-		return s, fmt.Errorf("expected one object name, got %d: put '*' in quotes", len(c.operands))
+		return selection, fmt.Errorf("expected one object name, got %d: put '*' in quotes", len(c.operands))
 	}
-	kinds, known := objects.ByWord(s.Type)
+	kinds, known := objects.ByWord(selection.Type)
 	switch {
 	case !known:
-		return s, fmt.Errorf("invalid -t %s: unknown object type", c.flags.value("t"))
-	case s.Name == "" && (len(kinds) > 1 || !objects.Once(kinds[0])):
-		return s, errors.New("missing object name")
+		return selection, fmt.Errorf("invalid -t %s: unknown object type", c.flags.value("t"))
+	case selection.Name == "" && (len(kinds) > 1 || !objects.Once(kinds[0])):
+		return selection, errors.New("missing object name")
 	}
-	return s, nil
+	return selection, nil
 }
 
 // parseMediaArgs returns the running queue manager and the selected objects for rcdmqimg
 // and rcrmqobj.
-func (c *invocation) parseMediaArgs() (m *qmgr.Manager, s qmgr.Selection, code int) {
-	s, err := c.parseSelection()
+func (c *invocation) parseMediaArgs() (m *qmgr.Manager, selection qmgr.Selection, code int) {
+	selection, err := c.parseSelection()
 	if err != nil {
-		return nil, s, c.usageError("%v", err)
+		return nil, selection, c.usageError("%v", err)
 	}
 	m, code = c.runningManager()
-	return m, s, code
+	return m, selection, code
 }
 
 // rcdmqimg records media images. It exits with the worst code of any object.
 func rcdmqimg(c *invocation) int {
-	m, s, code := c.parseMediaArgs()
+	m, selection, code := c.parseMediaArgs()
 	if m == nil {
 		return code
 	}
-	all, err := m.Image(c.ctx, s)
-	for _, image := range all {
+	results, err := m.Image(c.ctx, selection)
+	for _, image := range results {
 		hasNoImage := image.Outcome == qmgr.NotRecoverable || image.Outcome == qmgr.Temporary
-		if hasNoImage && strings.HasSuffix(s.Name, "*") {
+		if hasNoImage && strings.HasSuffix(selection.Name, "*") {
 			continue // a generic name skips objects that cannot have an image
 		}
 		code = worseCode(code, c.reportOutcome(image.Ref, image.Outcome))
 	}
 	switch {
 	case err != nil:
-		return c.reportMediaError(s, err)
-	case code == exitOK && !slices.ContainsFunc(all, func(i qmgr.Imaged) bool { return i.Outcome == qmgr.Recorded }):
+		return c.reportMediaError(selection, err)
+	case code == exitOK && !slices.ContainsFunc(results, func(i qmgr.Imaged) bool { return i.Outcome == qmgr.Recorded }):
 		return c.fail(exitNothingProcessed, "AMQ7080", amqerr.Inserts{})
 	case c.flags.has("l"):
 		c.printOldestExtents(m)
@@ -82,12 +82,12 @@ func (c *invocation) printOldestExtents(m *qmgr.Manager) {
 
 // rcrmqobj re-creates damaged objects from their media images.
 func rcrmqobj(c *invocation) int {
-	m, s, code := c.parseMediaArgs()
+	m, selection, code := c.parseMediaArgs()
 	if m == nil {
 		return code
 	}
-	all, err := m.Recreate(c.ctx, s)
-	for _, r := range all {
+	results, err := m.Recreate(c.ctx, selection)
+	for _, r := range results {
 		code = worseCode(code, c.reportOutcome(r.Ref, r.Outcome))
 	}
 	var logErr *engine.LogError
@@ -99,8 +99,8 @@ func rcrmqobj(c *invocation) int {
 		}
 		return c.fail(exitNoMediaImage, "AMQ7042", amqerr.Inserts{C1: logErr.Object.Name, C2: objects.WordOf(logErr.Object.Kind)})
 	case err != nil:
-		return c.reportMediaError(s, err)
-	case len(all) == 0:
+		return c.reportMediaError(selection, err)
+	case len(results) == 0:
 		return c.fail(exitNothingProcessed, "AMQ7080", amqerr.Inserts{})
 	}
 	return code
@@ -124,19 +124,19 @@ var outcomes = map[qmgr.Outcome]struct {
 
 // reportOutcome prints the result for an object and returns its exit code.
 func (c *invocation) reportOutcome(ref engine.Ref, outcome qmgr.Outcome) int {
-	o, known := outcomes[outcome]
+	report, known := outcomes[outcome]
 	if !known {
 		return c.reportError(fmt.Errorf("%s: %s", ref, outcome))
 	}
 	inserts := amqerr.Inserts{C1: ref.Name, C2: objects.WordOf(ref.Kind)}
 	switch {
-	case o.code == exitOK:
-		c.printMessage(o.id, inserts)
+	case report.code == exitOK:
+		c.printMessage(report.id, inserts)
 		return exitOK
 	case outcome == qmgr.NoImage: // reported by the caller, with the error
 		return exitOK
 	}
-	return c.fail(o.code, o.id, inserts)
+	return c.fail(report.code, report.id, inserts)
 }
 
 // worseCode returns the more severe exit code. Damage outranks other failures.
@@ -149,18 +149,18 @@ func worseCode(a, b int) int {
 
 // reportMediaError reports an error that stopped rcdmqimg or rcrmqobj and returns the
 // exit code.
-func (c *invocation) reportMediaError(s qmgr.Selection, err error) int {
+func (c *invocation) reportMediaError(selection qmgr.Selection, err error) int {
 	var mqErr *qmgr.Error
 	switch {
 	case errors.Is(err, qmgr.ErrLogType):
 		return c.fail(exitNoMediaRecovery, "AMQ7044", amqerr.Inserts{})
-	case errors.Is(err, engine.ErrNoObject) && strings.HasSuffix(s.Name, "*"):
+	case errors.Is(err, engine.ErrNoObject) && strings.HasSuffix(selection.Name, "*"):
 		return c.fail(exitNothingProcessed, "AMQ7080", amqerr.Inserts{})
 	case errors.Is(err, engine.ErrNoObject):
-		return c.fail(exitNothingProcessed, "AMQ7085", amqerr.Inserts{C1: s.Name, C2: s.Type})
+		return c.fail(exitNothingProcessed, "AMQ7085", amqerr.Inserts{C1: selection.Name, C2: selection.Type})
 	case errors.Is(err, syscall.ENOSPC):
 		return c.fail(exitNoStorage, "AMQ7083", amqerr.Inserts{})
-	case isFull(err), errors.As(err, &mqErr) && mqErr.Reason == qmgr.ResourceProblem:
+	case isDiskOrLogFull(err), errors.As(err, &mqErr) && mqErr.Reason == qmgr.ResourceProblem:
 		return c.fail(exitResourceProblem, "AMQ7083", amqerr.Inserts{})
 	}
 	return c.reportError(err)

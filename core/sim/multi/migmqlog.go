@@ -41,14 +41,15 @@ func migmqlog(c *invocation) int {
 	current := m.LogSettings()
 	target := current
 	for _, kind := range kinds {
+		// -lla and -lln were added in 9.0.2.
 		if len(kind) == 3 && !c.level.AtLeast(9, 0, 2) {
 			return c.usageError("unknown flag -%s", kind)
 		}
 		target.Kind, target.Management = logFlags[kind].Kind, logFlags[kind].Management
 	}
-	to, err := c.migrationDir(m)
+	newDir, err := c.migrationDir(m)
 	if err != nil {
-		fmt.Fprintln(&c.err, err)
+		fmt.Fprintln(&c.stderr, err)
 		return exitBadLogLocation
 	}
 	ini := path.Join(m.DataDir(), "qm.ini")
@@ -58,16 +59,16 @@ func migmqlog(c *invocation) int {
 		if !c.level.AtLeast(9, 0, 2) {
 			iniSettings.Management = "" // older releases have no LogManagement attribute
 		}
-		content, err = updateLogStanza(content, iniSettings, c.absPath(to)+"/")
+		content, err = updateLogStanza(content, iniSettings, c.absPath(newDir)+"/")
 	}
 	if err != nil {
 		return c.reportError(err)
 	}
 	updateIni := func() error { return c.replaceFile(ini, content) }
-	if to == m.LogDir() {
-		err = extents.MigrateInPlace(c.disk, to, current, target, updateIni)
+	if newDir == m.LogDir() {
+		err = extents.MigrateInPlace(c.disk, newDir, current, target, updateIni)
 	} else {
-		err = extents.Migrate(c.disk, m.LogDir(), to, current, target, updateIni)
+		err = extents.Migrate(c.disk, m.LogDir(), newDir, current, target, updateIni)
 	}
 	return c.finishMigration(m, err)
 }
@@ -87,19 +88,19 @@ func (c *invocation) migrationDir(m *qmgr.Manager) (string, error) {
 
 // finishMigration reports the result of a migration and reopens the queue manager.
 func (c *invocation) finishMigration(m *qmgr.Manager, err error) int {
-	var control *extents.ControlError
+	var controlErr *extents.ControlError
 	switch {
-	case errors.As(err, &control), errors.Is(err, extents.ErrForeign):
-		fmt.Fprintln(&c.err, err)
+	case errors.As(err, &controlErr), errors.Is(err, extents.ErrForeign):
+		fmt.Fprintln(&c.stderr, err)
 		return c.fail(exitLogNotAvailable, "AMQ7017", amqerr.Inserts{})
 	case errors.Is(err, fs.ErrNotExist): // an extent
-		fmt.Fprintln(&c.err, err)
+		fmt.Fprintln(&c.stderr, err)
 		return c.fail(exitLogNotAvailable, "AMQ7017", amqerr.Inserts{})
 	case errors.Is(err, extents.ErrFull), errors.Is(err, extents.ErrSettings):
-		fmt.Fprintln(&c.err, err)
+		fmt.Fprintln(&c.stderr, err)
 		return exitBadLogSize
 	case errors.Is(err, fs.ErrExist):
-		fmt.Fprintln(&c.err, err)
+		fmt.Fprintln(&c.stderr, err)
 		return exitBadLogLocation
 	case err != nil:
 		return c.reportError(err)
@@ -118,21 +119,21 @@ func updateLogStanza(content []byte, log extents.Settings, logPath string) ([]by
 	if !ok {
 		return nil, errors.New("qm.ini has no Log stanza")
 	}
-	want := []struct{ name, value string }{
+	updates := []struct{ name, value string }{
 		{"LogType", string(log.Kind)}, {"LogPath", logPath}, {"LogManagement", string(log.Management)},
 	}
-	for _, w := range want {
-		i := slices.IndexFunc(stanza.Attributes, func(a mqini.Attribute) bool { return strings.EqualFold(a.Name, w.name) })
-		line := "   " + w.name + "=" + w.value + "\n"
-		if w.value == "" {
+	for _, update := range updates {
+		i := slices.IndexFunc(stanza.Attributes, func(a mqini.Attribute) bool { return strings.EqualFold(a.Name, update.name) })
+		line := "   " + update.name + "=" + update.value + "\n"
+		if update.value == "" {
 			line = ""
 		}
 		switch {
 		case i >= 0:
 			lines[stanza.Attributes[i].Line-1] = line
 		case line != "": // insert after the first attribute
-			at := stanza.Attributes[0].Line - 1
-			lines[at] = strings.TrimSuffix(lines[at], "\n") + "\n" + line
+			first := stanza.Attributes[0].Line - 1
+			lines[first] = strings.TrimSuffix(lines[first], "\n") + "\n" + line
 		}
 	}
 	return []byte(strings.Join(lines, "")), nil

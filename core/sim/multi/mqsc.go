@@ -49,7 +49,7 @@ func runScript(c *invocation) int {
 			script, err = fsys.ReadAll(c.disk, file)
 		}
 		if err != nil {
-			fmt.Fprintln(&c.err, err)
+			fmt.Fprintln(&c.stderr, err)
 			return runmqsc.ExitNotRun
 		}
 	}
@@ -66,7 +66,7 @@ func runScript(c *invocation) int {
 	}
 	opts := runmqsc.Options{NoEcho: c.flags.has("e"), Verify: c.flags.has("v")}
 	out, code := opts.Run(c.ctx, manager, name, script)
-	c.out.Write(out)
+	c.stdout.Write(out)
 	return code
 }
 
@@ -78,9 +78,9 @@ func dumpLog(c *invocation) int {
 		FormatMessage: func(id string) string { return amqerr.Say(c.level, id, amqerr.Inserts{}) + "\n" },
 	}
 	var err error
-	for flag, to := range map[string]*wal.LSN{"s": &opts.Start, "e": &opts.End} {
+	for flag, field := range map[string]*wal.LSN{"s": &opts.Start, "e": &opts.End} {
 		if err == nil && c.flags.has(flag) {
-			*to, err = logformat.ParseLSN(c.flags.value(flag))
+			*field, err = logformat.ParseLSN(c.flags.value(flag))
 		}
 	}
 	switch {
@@ -95,7 +95,7 @@ func dumpLog(c *invocation) int {
 	}
 	log, err := extents.Open(fsys.ReadOnly(c.disk), dir, settings)
 	if err != nil {
-		fmt.Fprintln(&c.err, err)
+		fmt.Fprintln(&c.stderr, err)
 		return c.failDump(exitLogNotAvailable, "AMQ7017")
 	}
 	set := log.Settings()
@@ -122,7 +122,7 @@ func (c *invocation) findLog() (dir string, settings extents.Settings, code int)
 	}
 	dir, err := c.diskName(c.flags.value("f"))
 	if err != nil {
-		fmt.Fprintln(&c.err, err)
+		fmt.Fprintln(&c.stderr, err)
 		return "", settings, c.failDump(exitBadLogLocation, "")
 	}
 	return strings.TrimSuffix(dir, "/"+extents.ActiveName), m.LogSettings(), exitOK
@@ -139,15 +139,15 @@ func (c *invocation) failDump(code int, id string) int {
 }
 
 func (c *invocation) dump(source dmpmqlog.Source, opts dmpmqlog.Options) int {
-	var to io.Writer = &c.out
-	err := dmpmqlog.Dump(c.ctx, to, source, opts)
+	var w io.Writer = &c.stdout
+	err := dmpmqlog.Dump(c.ctx, w, source, opts)
 	switch {
 	case err == nil:
 		return exitOK
 	case errors.Is(err, dmpmqlog.ErrOptions), errors.Is(err, dmpmqlog.ErrCircular), errors.Is(err, dmpmqlog.ErrExtent), errors.Is(err, dmpmqlog.ErrStart):
-		fmt.Fprintln(&c.err, err)
+		fmt.Fprintln(&c.stderr, err)
 		return exitBadArguments
 	}
-	fmt.Fprintln(&c.err, err)
+	fmt.Fprintln(&c.stderr, err)
 	return exitUnexpected
 }

@@ -15,10 +15,10 @@ import (
 // The output of dmpmqcfg reproduces the configuration on another queue manager, and
 // changes nothing when run on the same one.
 func TestConfigurationRoundTrip(t *testing.T) {
-	m := newRunningHost(t, extents.Linear)
-	m.mustRun("crtmqm", "-lf", "64", "QM2")
-	m.mustRun("strmqm", "QM2")
-	m.mqsc(
+	host := newRunningHost(t, extents.Linear)
+	host.mustRun("crtmqm", "-lf", "64", "QM2")
+	host.mustRun("strmqm", "QM2")
+	host.mqsc(
 		"ALTER QMGR DESCR('it''s ours') DEADQ(DEAD) IMGSCHED(AUTO) IMGINTVL(OFF)", "ALTER QLOCAL(SYSTEM.DEFAULT.LOCAL.QUEUE) MAXDEPTH(77)",
 		"DEFINE QLOCAL(USUAL)", "DEFINE QLOCAL(DEEP) MAXDEPTH(5000) DESCR('a, (b) + -') IMGRCOVQ(NO) NOSHARE",
 		"DEFINE QALIAS('lower.case') TARGET(DEEP)", "DEFINE QREMOTE(R) RNAME(X) RQMNAME(QM9) XMITQ(DEEP)", "DEFINE QMODEL(MODEL) DEFTYPE(PERMDYN)",
@@ -28,42 +28,42 @@ func TestConfigurationRoundTrip(t *testing.T) {
 		"DEFINE AUTHINFO(AI) AUTHTYPE(OCSP) OCSPURL('http://h')",
 	)
 	for _, flags := range [][]string{nil, {"-a"}, {"-a", "-o", "1line"}} {
-		script := m.mustRun(append([]string{"dmpmqcfg", "-m", "QM1"}, flags...)...)
+		script := host.mustRun(append([]string{"dmpmqcfg", "-m", "QM1"}, flags...)...)
 		for statement, err := range mqsc.Script([]byte(script)) {
 			if err != nil {
 				t.Fatalf("%v: line %d: %v\n%s", flags, statement.Line, err, script)
 			}
 		}
-		before := m.definitions("QM1")
+		before := host.definitions("QM1")
 		for _, name := range []string{"QM1", "QM2"} {
-			if r := m.run(script, "runmqsc", "-e", name); r.Code != 0 {
-				t.Fatalf("%v on %s: %d\n%s", flags, name, r.Code, r.Out)
+			if result := host.run(script, "runmqsc", "-e", name); result.Code != 0 {
+				t.Fatalf("%v on %s: %d\n%s", flags, name, result.Code, result.Out)
 			}
-			if got := m.definitions(name); !slices.Equal(before, got) {
+			if got := host.definitions(name); !slices.Equal(before, got) {
 				t.Errorf("%v: %s differs:\n%s", flags, name, diffLines(before, got))
 			}
 		}
 	}
 	for _, flags := range [][]string{{"-x", "nothing"}, {"-x", "queue"}, {"-t", "nonsense"}, {"-t", "syncfile"}, {"-o", "xml"}, {"-c"}} {
-		m.mustFail(exitBadArguments, "", append([]string{"dmpmqcfg", "-m", "QM1"}, flags...)...)
+		host.mustFail(exitBadArguments, "", append([]string{"dmpmqcfg", "-m", "QM1"}, flags...)...)
 	}
-	if out := m.mustRun("dmpmqcfg", "-m", "QM1", "-x", "authrec", "-a"); strings.Contains(out, "DEFINE") || strings.Contains(out, "ALTER") {
+	if out := host.mustRun("dmpmqcfg", "-m", "QM1", "-x", "authrec", "-a"); strings.Contains(out, "DEFINE") || strings.Contains(out, "ALTER") {
 		t.Errorf("-x authrec printed definitions:\n%s", out)
 	}
-	if out := m.mustRun("dmpmqcfg", "-m", "QM1", "-t", "clntconn", "-n", "C*"); !strings.Contains(out, "CLNTCONN") || strings.Contains(out, "SVRCONN") {
-		t.Errorf("\n%s", out)
+	if out := host.mustRun("dmpmqcfg", "-m", "QM1", "-t", "clntconn", "-n", "C*"); !strings.Contains(out, "CLNTCONN") || strings.Contains(out, "SVRCONN") {
+		t.Errorf("unexpected output:\n%s", out)
 	}
-	if out := m.mustRun("dmpmqcfg", "-m", "QM1", "-x", "object", "-t", "queue", "-n", "DE*"); !strings.Contains(out, "QLOCAL('DEEP')") || strings.Contains(out, "USUAL") || strings.Contains(out, "CHANNEL") {
-		t.Error(out)
+	if out := host.mustRun("dmpmqcfg", "-m", "QM1", "-x", "object", "-t", "queue", "-n", "DE*"); !strings.Contains(out, "QLOCAL('DEEP')") || strings.Contains(out, "USUAL") || strings.Contains(out, "CHANNEL") {
+		t.Errorf("unexpected output:\n%s", out)
 	}
 }
 
 // definitions returns the objects of a queue manager, without its name, ID and
 // timestamps.
-func (m *testHost) definitions(name string) []string {
-	m.Helper()
+func (host *testHost) definitions(name string) []string {
+	host.Helper()
 	var all []string
-	m.withHost(func(h *Host) {
+	host.withHost(func(h *Host) {
 		for _, o := range h.Manager(name).Objects() {
 			text := o.Ref.String()
 			if o.Ref.Name == name {
@@ -103,58 +103,58 @@ func diffLines(a, b []string) string {
 }
 
 func TestRunmqscFlags(t *testing.T) {
-	m := newRunningHost(t, extents.Linear)
+	host := newRunningHost(t, extents.Linear)
 	script := "DEFINE QLOCAL(NEW)\nDISPLAY QLOCAL(Q) CURDEPTH\nend\n"
-	r := m.run(script, "runmqsc", "-v", "QM1")
-	if r.Code != 0 {
-		t.Errorf("%d\n%s", r.Code, r.Out)
+	result := host.run(script, "runmqsc", "-v", "QM1")
+	if result.Code != 0 {
+		t.Errorf("exit code %d, stdout:\n%s", result.Code, result.Out)
 	}
-	if r := m.run("DISPLAY QLOCAL(NEW)\n", "runmqsc", "QM1"); !bytes.Contains(r.Out, []byte("AMQ8147")) || r.Code != 10 {
-		t.Errorf("-v defined the queue: %d\n%s", r.Code, r.Out)
+	if result := host.run("DISPLAY QLOCAL(NEW)\n", "runmqsc", "QM1"); !bytes.Contains(result.Out, []byte("AMQ8147")) || result.Code != 10 {
+		t.Errorf("-v defined the queue: %d\n%s", result.Code, result.Out)
 	}
-	r = m.run(script, "runmqsc", "-e", "QM1")
-	if r.Code != 0 || bytes.Contains(r.Out, []byte("1 : ")) || !bytes.Contains(r.Out, []byte("CURDEPTH(1)")) {
-		t.Errorf("-e: %d\n%s", r.Code, r.Out)
+	result = host.run(script, "runmqsc", "-e", "QM1")
+	if result.Code != 0 || bytes.Contains(result.Out, []byte("1 : ")) || !bytes.Contains(result.Out, []byte("CURDEPTH(1)")) {
+		t.Errorf("-e: %d\n%s", result.Code, result.Out)
 	}
-	m.must(os.WriteFile(filepath.Join(m.root, "script.mqsc"), []byte("DEFINE QLOCAL(FROMFILE)\n"), 0o600))
-	m.mustRun("runmqsc", "-f", m.root+"/script.mqsc", "QM1")
-	m.mqsc("DISPLAY QLOCAL(FROMFILE)")
+	host.must(os.WriteFile(filepath.Join(host.root, "script.mqsc"), []byte("DEFINE QLOCAL(FROMFILE)\n"), 0o600))
+	host.mustRun("runmqsc", "-f", host.root+"/script.mqsc", "QM1")
+	host.mqsc("DISPLAY QLOCAL(FROMFILE)")
 	for _, flags := range [][]string{{"-n"}, {"-c"}, {"-w", "5"}, {"-u", "me"}, {"-m", "OTHER"}, {"-f", "/etc/passwd"}} {
-		if r := m.run("", append(append([]string{"runmqsc"}, flags...), "QM1")...); r.Code != 20 || len(r.Err) == 0 {
-			t.Errorf("%v: %d %s", flags, r.Code, r.Err)
+		if result := host.run("", append(append([]string{"runmqsc"}, flags...), "QM1")...); result.Code != 20 || len(result.Err) == 0 {
+			t.Errorf("%v: unexpected exit code %d, stderr %s", flags, result.Code, result.Err)
 		}
 	}
-	m.mustRun("endmqm", "-i", "QM1")
-	if r := m.run(script, "runmqsc", "QM1"); r.Code != 20 || !bytes.Contains(r.Out, []byte("AMQ8146E")) {
-		t.Errorf("%d\n%s", r.Code, r.Out)
+	host.mustRun("endmqm", "-i", "QM1")
+	if result := host.run(script, "runmqsc", "QM1"); result.Code != 20 || !bytes.Contains(result.Out, []byte("AMQ8146E")) {
+		t.Errorf("exit code %d, stdout:\n%s", result.Code, result.Out)
 	}
-	if r := m.run(script, "runmqsc", "NONE"); r.Code != 20 || !bytes.Contains(r.Out, []byte("AMQ8118E")) {
-		t.Errorf("%d\n%s", r.Code, r.Out)
+	if result := host.run(script, "runmqsc", "NONE"); result.Code != 20 || !bytes.Contains(result.Out, []byte("AMQ8118E")) {
+		t.Errorf("exit code %d, stdout:\n%s", result.Code, result.Out)
 	}
 }
 
 // Older releases have another product name, no severity letters and no log management.
 func TestOlderRelease(t *testing.T) {
-	m := newTestHost(t, Settings{Release: "7.5.0.9"})
-	m.mustFail(exitBadParameter, "unknown flag -lla", "crtmqm", "-lla", "QM1")
-	if out := m.mustRun("crtmqm", "-ll", "-lf", "64", "QM1"); !strings.Contains(out, "WebSphere MQ queue manager 'QM1' created.") {
-		t.Error(out)
+	host := newTestHost(t, Settings{Release: "7.5.0.9"})
+	host.mustFail(exitBadParameter, "unknown flag -lla", "crtmqm", "-lla", "QM1")
+	if out := host.mustRun("crtmqm", "-ll", "-lf", "64", "QM1"); !strings.Contains(out, "WebSphere MQ queue manager 'QM1' created.") {
+		t.Errorf("unexpected output:\n%s", out)
 	}
-	if out := m.mustRun("strmqm", "QM1"); !strings.Contains(out, "WebSphere MQ queue manager 'QM1' started using V7.5.0.9.") {
-		t.Error(out)
+	if out := host.mustRun("strmqm", "QM1"); !strings.Contains(out, "WebSphere MQ queue manager 'QM1' started using V7.5.0.9.") {
+		t.Errorf("unexpected output:\n%s", out)
 	}
-	m.mqsc("DEFINE QLOCAL(Q)", "DISPLAY QMSTATUS LOG")
-	m.put("Q", "kept")
-	m.mustFail(exitRunning, "AMQ7005: The queue manager is running.", "strmqm", "QM1")
-	m.mustFail(exitNothingProcessed, "AMQ7085: Object NONE, type qlocal not found.", "rcdmqimg", "-m", "QM1", "-t", "qlocal", "NONE")
-	m.mustRun("rcdmqimg", "-m", "QM1", "-t", "all", "*")
-	m.crash()
-	m.mustRun("strmqm", "QM1")
-	m.wantMessages("Q", "kept")
-	if ini := readFile(t, m.dataPath("qm.ini")); strings.Contains(ini, "LogManagement") {
-		t.Error(ini)
+	host.mqsc("DEFINE QLOCAL(Q)", "DISPLAY QMSTATUS LOG")
+	host.put("Q", "kept")
+	host.mustFail(exitRunning, "AMQ7005: The queue manager is running.", "strmqm", "QM1")
+	host.mustFail(exitNothingProcessed, "AMQ7085: Object NONE, type qlocal not found.", "rcdmqimg", "-m", "QM1", "-t", "qlocal", "NONE")
+	host.mustRun("rcdmqimg", "-m", "QM1", "-t", "all", "*")
+	host.crash()
+	host.mustRun("strmqm", "QM1")
+	host.wantMessages("Q", "kept")
+	if ini := readFile(t, host.dataPath("qm.ini")); strings.Contains(ini, "LogManagement") {
+		t.Errorf("unexpected LogManagement in qm.ini: %+v", ini)
 	}
-	if out := m.mustRun("dmpmqcfg", "-m", "QM1", "-a"); strings.Contains(out, "IMGSCHED") || !strings.Contains(out, "command level: (750/750)") {
+	if out := host.mustRun("dmpmqcfg", "-m", "QM1", "-a"); strings.Contains(out, "IMGSCHED") || !strings.Contains(out, "command level: (750/750)") {
 		t.Error("dump has attributes of later releases")
 	}
 }

@@ -54,9 +54,10 @@ func (h *Host) readIni() (machineIni, error) {
 	return machineIni{content, mqini.Parse(content)}, nil
 }
 
-// stanza returns the QueueManager stanza of m, as dspmqinf shows it. DataPath is present
-// only if crtmqm -md was used ("QueueManager stanza of the mqs.ini file").
-func (h *Host) stanza(m *qmgr.Manager) string {
+// formatStanza returns the QueueManager stanza of m, as dspmqinf shows it. DataPath is
+// present only if crtmqm -md was used; see the IBM topic "QueueManager stanza of the
+// mqs.ini file".
+func (h *Host) formatStanza(m *qmgr.Manager) string {
 	location := fmt.Sprintf("   Prefix=%s\n   Directory=%s\n", h.absPath(dataDir), path.Base(m.DataDir()))
 	if path.Dir(m.DataDir()) != dataDir+"/qmgrs" {
 		location += fmt.Sprintf("   DataPath=%s\n", m.DataPath())
@@ -127,14 +128,14 @@ func (i machineIni) defaultManager() string {
 // remain unset get the defaults of the release later.
 func (i machineIni) applyLogDefaults(log *extents.Settings) {
 	s, _ := i.file.Get("LogDefaults")
-	number := func(name string, to *int) {
-		if text, ok := s.Get(name); ok && *to == 0 {
-			*to, _ = strconv.Atoi(text) // an invalid number selects the release's default
+	setIfZero := func(name string, field *int) {
+		if text, ok := s.Get(name); ok && *field == 0 {
+			*field, _ = strconv.Atoi(text) // an invalid number selects the release's default
 		}
 	}
-	number("LogPrimaryFiles", &log.Primary)
-	number("LogSecondaryFiles", &log.Secondary)
-	number("LogFilePages", &log.FilePages)
+	setIfZero("LogPrimaryFiles", &log.Primary)
+	setIfZero("LogSecondaryFiles", &log.Secondary)
+	setIfZero("LogFilePages", &log.FilePages)
 	if kind, ok := s.Get("LogType"); ok && log.Kind == "" {
 		log.Kind = extents.Kind(strings.ToUpper(kind))
 	}
@@ -144,8 +145,8 @@ func (i machineIni) applyLogDefaults(log *extents.Settings) {
 }
 
 // logDefaultPath returns the default parent directory of logs on the disk.
-func (h *Host) logDefaultPath(i machineIni) (string, error) {
-	s, _ := i.file.Get("LogDefaults")
+func (h *Host) logDefaultPath(ini machineIni) (string, error) {
+	s, _ := ini.file.Get("LogDefaults")
 	text, ok := s.Get("LogDefaultPath")
 	if !ok {
 		return dataDir + "/log", nil
@@ -171,7 +172,7 @@ func (h *Host) managerDirs() ([]managerDir, error) {
 	if err != nil {
 		return nil, err
 	}
-	var all []managerDir
+	var dirs []managerDir
 	for _, m := range mqini.Managers(ini.file) {
 		dir, ok := m.DataDir()
 		if !ok || m.Name == "" {
@@ -181,7 +182,7 @@ func (h *Host) managerDirs() ([]managerDir, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s, line %d: %w", h.absPath(mqsIni), m.Line, err)
 		}
-		all = append(all, managerDir{m.Name, name})
+		dirs = append(dirs, managerDir{m.Name, name})
 	}
-	return all, nil
+	return dirs, nil
 }

@@ -23,44 +23,46 @@ import (
 // and reads its files.
 type hostQuerier struct{ *testHost }
 
-func (a hostQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	if q.Language.ServedByAgent() {
+func (a hostQuerier) Query(ctx context.Context, query mq.Query) (mq.Response, error) {
+	if query.Language.ServedByAgent() {
 		return mq.Response{}, nil
 	}
-	body, err := a.respond(ctx, q)
+	body, err := a.respond(ctx, query)
 	if errors.Is(err, fs.ErrNotExist) {
-		return mq.Response{}, &mq.NoResponseError{Query: q}
+		return mq.Response{}, &mq.NoResponseError{Query: query}
 	}
 	if err != nil {
-		return mq.Response{}, &mq.QueryError{Query: q, Body: []byte(err.Error())}
+		return mq.Response{}, &mq.QueryError{Query: query, Body: []byte(err.Error())}
 	}
 	return mq.Response{Body: body, At: a.now}, nil
 }
 
-func (a hostQuerier) respond(_ context.Context, q mq.Query) ([]byte, error) {
-	argv, stdin := []string{"runmqsc", q.QueueManager}, q.Text+"\nend\n"
-	switch q.Language {
+func (a hostQuerier) respond(_ context.Context, query mq.Query) ([]byte, error) {
+	argv, stdin := []string{"runmqsc", query.QueueManager}, query.Text+"\nend\n"
+	switch query.Language {
 	case mq.MQSC:
 	case mq.CTL:
-		args, err := classify.ControlArgs(q.Text)
+		args, err := classify.ControlArgs(query.Text)
 		if err != nil {
 			return nil, err
 		}
 		argv, stdin = args, ""
 	case mq.File:
-		return os.ReadFile(strings.Replace(q.Text, "/var/mqm/mqs.ini", a.root+"/var/mqm/mqs.ini", 1))
+		return os.ReadFile(strings.Replace(query.Text, "/var/mqm/mqs.ini", a.root+"/var/mqm/mqs.ini", 1))
 	case mq.LogDir:
-		return listDir(q.Text)
+		return listDir(query.Text)
 	default:
 		return nil, fs.ErrNotExist
 	}
-	r := a.run(stdin, argv...)
-	if r.Code != 0 && r.Code != 10 {
-		return nil, fmt.Errorf("exit code %d: %s%s", r.Code, r.Out, r.Err)
+	result := a.run(stdin, argv...)
+	// Exit code 10 means that runmqsc ran but an MQSC command failed.
+	if result.Code != 0 && result.Code != 10 {
+		return nil, fmt.Errorf("exit code %d: %s%s", result.Code, result.Out, result.Err)
 	}
-	return r.Out, nil
+	return result.Out, nil
 }
 
+// listDir returns a directory listing in the format of an mq.LogDir response.
 func listDir(dir string) ([]byte, error) {
 	entries, err := os.ReadDir(dir)
 	var b strings.Builder
@@ -78,37 +80,37 @@ func listDir(dir string) ([]byte, error) {
 // and oldest required extents.
 func TestReadExtents(t *testing.T) {
 	for flag, want := range map[string]multi.LogManagement{"-ll": multi.Manual, "-lla": multi.Automatic, "-lln": multi.Archiving} {
-		m := newTestHost(t, Settings{})
-		m.mustRun("crtmqm", flag, "-lf", "64", "-lp", "8", "QM1")
-		m.mustRun("strmqm", "QM1")
-		m.mqsc("DEFINE QLOCAL(Q)")
-		m.put("Q", numberedMessages(0, 100)...)
-		m.mustRun("rcdmqimg", "-m", "QM1", "-t", "all", "*")
-		m.put("Q", numberedMessages(100, 150)...)
-		observed, err := multi.ReadExtents(t.Context(), hostQuerier{m}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: "Europe/Berlin"})
-		m.must(err)
-		restart, media := m.oldestRequired()
+		host := newTestHost(t, Settings{})
+		host.mustRun("crtmqm", flag, "-lf", "64", "-lp", "8", "QM1")
+		host.mustRun("strmqm", "QM1")
+		host.mqsc("DEFINE QLOCAL(Q)")
+		host.put("Q", numberedMessages(0, 100)...)
+		host.mustRun("rcdmqimg", "-m", "QM1", "-t", "all", "*")
+		host.put("Q", numberedMessages(100, 150)...)
+		observed, err := multi.ReadExtents(t.Context(), hostQuerier{host}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: "Europe/Berlin"})
+		host.must(err)
+		restart, media := host.oldestRequired()
 		log := observed.Log
 		if log.Type != multi.Linear || log.Management != want || log.Host != multi.HostRunning || log.NotRunningReason != "" ||
-			log.Restart != restart || log.Media != media || log.Primary != 8 || log.Directory != path.Dir(filepath.ToSlash(m.extentPath("x"))) {
+			log.Restart != restart || log.Media != media || log.Primary != 8 || log.Directory != path.Dir(filepath.ToSlash(host.extentPath("x"))) {
 			t.Errorf("%s: %+v, want %s and %s", flag, log, restart, media)
 		}
 		for _, f := range observed.Inventory.Findings {
 			if f.Severity == finding.Critical && (want == multi.Manual) {
-				t.Errorf("%s: %s %s", flag, f.Code, f.Text)
+				t.Errorf("%s: unexpected finding %s: %s", flag, f.Code, f.Text)
 			}
 		}
 		if len(observed.Inventory.Segments) < 4 {
 			t.Errorf("%s: %d segments", flag, len(observed.Inventory.Segments))
 		}
-		m.mustRun("endmqm", "-i", "QM1")
-		if observed, err = multi.ReadExtents(t.Context(), hostQuerier{m}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: "Europe/Berlin"}); err != nil || observed.Log.Host != multi.HostEnded {
+		host.mustRun("endmqm", "-i", "QM1")
+		if observed, err = multi.ReadExtents(t.Context(), hostQuerier{host}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: "Europe/Berlin"}); err != nil || observed.Log.Host != multi.HostEnded {
 			t.Errorf("ended: %v, %v", observed.Log.Host, err)
 		}
 	}
 	circular := newRunningHost(t, extents.Circular)
 	observed, err := multi.ReadExtents(t.Context(), hostQuerier{circular}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: "Europe/Berlin"})
 	if err != nil || observed.Log.Type != multi.Circular || len(observed.Inventory.Segments) != 0 {
-		t.Errorf("%+v, %v", observed.Log, err)
+		t.Errorf("unexpected observed.Log %+v, error %v", observed.Log, err)
 	}
 }

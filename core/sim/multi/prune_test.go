@@ -15,9 +15,9 @@ import (
 // as soon as QMSTATUS allows, and whose queue files get damaged at random.
 type pruneScenario struct {
 	*testHost
-	rng  *rand.Rand
-	want map[string][]string
-	next int
+	rng         *rand.Rand
+	want        map[string][]string
+	nextMessage int
 	// removed counts deleted extents.
 	removed int
 }
@@ -28,13 +28,13 @@ func TestManualPruningLosesNothing(t *testing.T) {
 	removed := 0
 	for seed := range testrun.Pick[uint64](2, 20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			p := &pruneScenario{testHost: newRunningHost(t, extents.Linear), rng: rand.New(rand.NewPCG(seed, 42)), want: map[string][]string{"Q": {"kept"}, "R": {}}}
-			p.mqsc("DEFINE QLOCAL(R) MAXDEPTH(100000)")
+			scenario := &pruneScenario{testHost: newRunningHost(t, extents.Linear), rng: rand.New(rand.NewPCG(seed, 42)), want: map[string][]string{"Q": {"kept"}, "R": {}}}
+			scenario.mqsc("DEFINE QLOCAL(R) MAXDEPTH(100000)")
 			for range 30 {
-				p.step()
+				scenario.step()
 			}
-			p.recoverQueues()
-			removed += p.removed
+			scenario.recoverQueues()
+			removed += scenario.removed
 		})
 	}
 	if removed < 5 {
@@ -48,14 +48,14 @@ func (p *pruneScenario) step() {
 	switch p.rng.IntN(8) {
 	case 0, 1, 2:
 		queue := []string{"Q", "R"}[p.rng.IntN(2)]
-		more := numberedMessages(p.next, p.next+1+p.rng.IntN(30))
-		p.next += len(more)
+		more := numberedMessages(p.nextMessage, p.nextMessage+1+p.rng.IntN(30))
+		p.nextMessage += len(more)
 		p.put(queue, more...)
 		p.want[queue] = append(p.want[queue], more...)
 	case 3:
 		// The image of a deep queue may not fit in this small log.
-		if r := p.run("", "rcdmqimg", "-m", "QM1", "-t", "all", "*"); r.Code != exitOK && r.Code != exitResourceProblem {
-			p.Fatalf("rcdmqimg: %d\n%s", r.Code, r.Err)
+		if result := p.run("", "rcdmqimg", "-m", "QM1", "-t", "all", "*"); result.Code != exitOK && result.Code != exitResourceProblem {
+			p.Fatalf("rcdmqimg: %d\n%s", result.Code, result.Err)
 		}
 	case 4:
 		p.checkpoint()
@@ -65,7 +65,7 @@ func (p *pruneScenario) step() {
 		p.mustRun("strmqm", "QM1")
 		p.recoverQueues()
 	case 6:
-		p.begin("Q", "uncommitted", false)
+		p.beginActive("Q", "uncommitted")
 		p.crash()
 		p.damageQueues()
 		p.mustRun("strmqm", "QM1")
@@ -109,8 +109,8 @@ func (p *pruneScenario) damageQueues() {
 func (p *pruneScenario) recoverQueues() {
 	p.Helper()
 	p.run("DISPLAY QLOCAL(*) CURDEPTH\n", "runmqsc", "QM1") // finds the damage
-	if r := p.run("", "rcrmqobj", "-m", "QM1", "-t", "all", "*"); !slices.Contains([]int{exitOK, exitNothingProcessed}, r.Code) {
-		p.Fatalf("rcrmqobj: %d\n%s%s", r.Code, r.Out, r.Err)
+	if result := p.run("", "rcrmqobj", "-m", "QM1", "-t", "all", "*"); !slices.Contains([]int{exitOK, exitNothingProcessed}, result.Code) {
+		p.Fatalf("rcrmqobj: %d\n%s%s", result.Code, result.Out, result.Err)
 	}
 	for queue, want := range p.want {
 		p.wantMessages(queue, want...)

@@ -22,16 +22,16 @@ func (h *Host) relocate() error {
 	if err := h.rebaseFile(mqsIni, files); err != nil {
 		return err
 	}
-	before := h.disk
+	realDisk := h.disk
 	h.disk = h.withQuota(overlayFS{h.opts.Disk, files})
 	dirs, err := h.managerDirs()
 	if err != nil {
 		return err
 	}
-	for _, p := range dirs {
-		_ = h.rebaseFile(path.Join(p.dir, "qm.ini"), files) // opening the queue manager reports the error
+	for _, entry := range dirs {
+		_ = h.rebaseFile(path.Join(entry.dir, "qm.ini"), files) // opening the queue manager reports the error
 	}
-	h.disk = before
+	h.disk = realDisk
 	if err := h.saveRelocated(files); !errors.Is(err, fsys.ErrReadOnly) {
 		return err
 	}
@@ -58,13 +58,13 @@ func (h *Host) rebaseFile(name string, files map[string][]byte) error {
 
 // previousRoots returns the host's previous directories, newest first.
 func (h *Host) previousRoots() []string {
-	var all []string
+	var roots []string
 	for _, root := range append([]string{h.state.Root}, h.state.Earlier...) {
-		if root != h.opts.Root && !slices.Contains(all, root) {
-			all = append(all, root)
+		if root != h.opts.Root && !slices.Contains(roots, root) {
+			roots = append(roots, root)
 		}
 	}
-	return all
+	return roots
 }
 
 // saveRelocated writes the files and then the new root, so that relocation is repeated

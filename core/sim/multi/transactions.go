@@ -26,14 +26,14 @@ var transactionCommands = map[string]command{
 // runningManager returns the queue manager named by -m if it is running, or else nil and
 // an exit code.
 func (c *invocation) runningManager() (*qmgr.Manager, int) {
-	m, code := c.queueManager(c.flags.value("m"), "AMQ7048", exitNameError)
-	if m == nil {
+	manager, code := c.queueManager(c.flags.value("m"), "AMQ7048", exitNameError)
+	if manager == nil {
 		return nil, code
 	}
-	if m.State() != qmgr.Running {
-		return nil, c.fail(exitNotAvailable, "AMQ8146", amqerr.Inserts{C1: m.Name()})
+	if manager.State() != qmgr.Running {
+		return nil, c.fail(exitNotAvailable, "AMQ8146", amqerr.Inserts{C1: manager.Name()})
 	}
-	return m, exitOK
+	return manager, exitOK
 }
 
 // dspmqtrn shows in-doubt units of work: externally coordinated ones with -e, internally
@@ -43,8 +43,8 @@ func dspmqtrn(c *invocation) int {
 	if len(c.operands) > 0 {
 		return c.usageError("dspmqtrn accepts no operands; name the queue manager with -m")
 	}
-	m, code := c.runningManager()
-	if m == nil {
+	manager, code := c.runningManager()
+	if manager == nil {
 		return code
 	}
 	all := c.flags.has("a")
@@ -53,14 +53,14 @@ func dspmqtrn(c *invocation) int {
 		internal, external = true, true
 	}
 	shown := 0
-	for _, t := range m.Transactions() {
+	for _, t := range manager.Transactions() {
 		if all || t.Prepared && (t.Ours && internal || !t.Ours && external) {
 			shown++
 			c.printTransaction(t)
 		}
 	}
 	if all || internal {
-		pending, err := m.Undelivered()
+		pending, err := manager.Undelivered()
 		if err != nil && !errors.Is(err, qmgr.ErrNotRunning) {
 			return c.reportError(err)
 		}
@@ -68,7 +68,7 @@ func dspmqtrn(c *invocation) int {
 		c.printUndelivered(pending)
 	}
 	if shown == 0 {
-		c.printLine("There are no such transactions on queue manager '%s'.", m.Name())
+		c.printLine("There are no such transactions on queue manager '%s'.", manager.Name())
 	}
 	return exitOK
 }
@@ -94,8 +94,8 @@ func (c *invocation) printUndelivered(all []qmgr.Undelivered) {
 	for _, u := range all {
 		c.printLine("XID(%X)", u.XID)
 		c.printLine("%s", amqerr.Say(c.level, "AMQ7107", amqerr.Inserts{A1: 0}))
-		for _, r := range u.Resources {
-			c.printLine("%s RMName(%s)", amqerr.Say(c.level, "AMQ7104", amqerr.Inserts{A1: int64(r.RMID)}), r.Name)
+		for _, result := range u.Resources {
+			c.printLine("%s RMName(%s)", amqerr.Say(c.level, "AMQ7104", amqerr.Inserts{A1: int64(result.RMID)}), result.Name)
 		}
 	}
 }
@@ -111,12 +111,12 @@ func parseTransactionNumber(text string) (uint64, error) {
 	if !hasHigh {
 		high, low = "0", text
 	}
-	h, err := strconv.ParseUint(high, 10, 32)
-	l, lowErr := strconv.ParseUint(low, 10, 32)
+	highBits, err := strconv.ParseUint(high, 10, 32)
+	lowBits, lowErr := strconv.ParseUint(low, 10, 32)
 	if err := errors.Join(err, lowErr); err != nil {
 		return 0, fmt.Errorf("invalid transaction number %q", text)
 	}
-	return h<<32 | l, nil
+	return highBits<<32 | lowBits, nil
 }
 
 // rsvmqtrn resolves in-doubt units of work. -c commits and -b backs out an externally
@@ -127,20 +127,20 @@ func rsvmqtrn(c *invocation) int {
 	if len(c.operands) > 0 || len(modes) != 1 || !c.flags.has("m") {
 		return c.usageError("rsvmqtrn requires -m and one of -a, -b and -c")
 	}
-	m, code := c.runningManager()
-	if m == nil {
+	manager, code := c.runningManager()
+	if manager == nil {
 		return code
 	}
 	if modes[0] == "a" {
-		return c.resolveAll(m)
+		return c.resolveAll(manager)
 	}
 	number, err := parseTransactionNumber(c.flags.value(modes[0]))
 	if err != nil {
 		return c.usageError("%v", err)
 	}
-	switch err := m.Resolve(c.ctx, number, modes[0] == "c"); {
+	switch err := manager.Resolve(c.ctx, number, modes[0] == "c"); {
 	case errors.Is(err, engine.ErrEnded), errors.Is(err, qmgr.ErrNotInDoubt):
-		fmt.Fprintf(&c.err, "Transaction %s is not known to be in doubt.\n", formatTransactionNumber(number))
+		fmt.Fprintf(&c.stderr, "Transaction %s is not known to be in doubt.\n", formatTransactionNumber(number))
 		return exitUnknownTransaction
 	case err != nil:
 		return c.reportError(err)
@@ -149,17 +149,17 @@ func rsvmqtrn(c *invocation) int {
 }
 
 // resolveAll retries delivering outcomes to the resource managers.
-func (c *invocation) resolveAll(m *qmgr.Manager) int {
-	err := m.ResolveOurs(c.ctx)
+func (c *invocation) resolveAll(manager *qmgr.Manager) int {
+	err := manager.ResolveOurs(c.ctx)
 	var pending []qmgr.Undelivered
 	if err == nil {
-		pending, err = m.Undelivered()
+		pending, err = manager.Undelivered()
 	}
 	switch {
 	case err != nil:
 		return c.reportError(err)
 	case len(pending) > 0:
-		fmt.Fprintf(&c.err, "%d transactions could not be resolved.\n", len(pending))
+		fmt.Fprintf(&c.stderr, "%d transactions could not be resolved.\n", len(pending))
 		return exitUnresolved
 	}
 	return exitOK

@@ -29,30 +29,30 @@ func (h *Host) findUnreadable(name string) *unreadableManager {
 // Unreadable returns the queue managers in mqs.ini whose files cannot be read, with the
 // errors. After restoring the files, call [Host.Reopen].
 func (h *Host) Lost /*rename:Lost:Unreadable*/ () map[string]error {
-	all := map[string]error{}
-	for _, l := range h.unreadable {
-		all[l.name] = l.err
+	errs := map[string]error{}
+	for _, unreadable := range h.unreadable {
+		errs[unreadable.name] = unreadable.err
 	}
-	return all
+	return errs
 }
 
 // Reopen rereads a stopped queue manager, for example after its files were restored.
 func (h *Host) Reopen(name string) error {
-	for i, m := range h.managers {
-		if m.Name() != name {
+	for i, manager := range h.managers {
+		if manager.Name() != name {
 			continue
 		}
-		if m.Engine() != nil {
+		if manager.Engine() != nil {
 			return fmt.Errorf("reopening queue manager %s: %w", name, qmgr.ErrRunning)
 		}
-		reopened, err := qmgr.Open(h.site(), name, m.DataDir())
+		reopened, err := qmgr.Open(h.site(), name, manager.DataDir())
 		if err == nil {
 			h.managers[i] = reopened
 		}
 		return err
 	}
-	if l := h.findUnreadable(name); l != nil {
-		reopened, err := qmgr.Open(h.site(), name, l.dir)
+	if unreadable := h.findUnreadable(name); unreadable != nil {
+		reopened, err := qmgr.Open(h.site(), name, unreadable.dir)
 		if err != nil {
 			return err
 		}
@@ -65,24 +65,24 @@ func (h *Host) Reopen(name string) error {
 
 var errNoManager = errors.New("no such queue manager on this host")
 
-func (c *invocation) reportUnreadable(l *unreadableManager) int {
-	code := c.fail(exitUnexpected, "AMQ7018", amqerr.Inserts{C1: c.absPath(l.dir)})
-	fmt.Fprintf(&c.err, "   %v\n", l.err)
+func (c *invocation) reportUnreadable(unreadable *unreadableManager) int {
+	code := c.fail(exitUnexpected, "AMQ7018", amqerr.Inserts{C1: c.absPath(unreadable.dir)})
+	fmt.Fprintf(&c.stderr, "   %v\n", unreadable.err)
 	return code
 }
 
 // deleteUnreadable deletes the stanza and remaining data of an unreadable queue manager.
 // Its log is left behind, because its location is unknown.
-func (c *invocation) deleteUnreadable(l *unreadableManager) int {
-	err := c.removeFromIni(l.name)
+func (c *invocation) deleteUnreadable(unreadable *unreadableManager) int {
+	err := c.removeFromIni(unreadable.name)
 	if err == nil {
-		err = c.removeTree(l.dir)
+		err = c.removeTree(unreadable.dir)
 	}
 	if err != nil {
 		return c.reportError(err)
 	}
-	fmt.Fprintf(&c.err, "The log location of queue manager '%s' is unknown; check %s.\n", l.name, c.absPath(path.Join(dataDir, "log")))
-	c.printMessage("AMQ8002", amqerr.Inserts{C1: l.name})
-	c.unreadable = slices.DeleteFunc(c.unreadable, func(other unreadableManager) bool { return other.name == l.name })
+	fmt.Fprintf(&c.stderr, "The log location of queue manager '%s' is unknown; check %s.\n", unreadable.name, c.absPath(path.Join(dataDir, "log")))
+	c.printMessage("AMQ8002", amqerr.Inserts{C1: unreadable.name})
+	c.unreadable = slices.DeleteFunc(c.unreadable, func(other unreadableManager) bool { return other.name == unreadable.name })
 	return exitOK
 }

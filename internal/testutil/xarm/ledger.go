@@ -27,9 +27,9 @@ type Ledger struct {
 	file string
 	name string
 
-	mu    sync.Mutex
-	state state
-	open  map[string]amounts // transactions not yet prepared, by XID in hexadecimal
+	mu     sync.Mutex
+	state  state
+	active map[string]amounts // transactions not yet prepared, by XID in hexadecimal
 }
 
 // amounts maps account names to balances or to changes in balance.
@@ -46,7 +46,7 @@ const formatVersion = 1
 
 // Open opens the ledger stored in file. A missing file yields an empty ledger.
 func Open(d fsys.FS, file, name string) (*Ledger, error) {
-	l := &Ledger{disk: d, file: file, name: name, open: map[string]amounts{}}
+	l := &Ledger{disk: d, file: file, name: name, active: map[string]amounts{}}
 	content, err := fsys.ReadAll(d, file)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -94,10 +94,10 @@ func (l *Ledger) Add(xid []byte, account string, amount int64) error {
 	if _, prepared := l.state.Prepared[key]; prepared {
 		return fmt.Errorf("changing account %s: %w", account, ErrPrepared)
 	}
-	if l.open[key] == nil {
-		l.open[key] = amounts{}
+	if l.active[key] == nil {
+		l.active[key] = amounts{}
 	}
-	l.open[key][account] += amount
+	l.active[key][account] += amount
 	return nil
 }
 
@@ -112,7 +112,7 @@ func (l *Ledger) Balance(account string) int64 {
 func (l *Ledger) Prepare(_ context.Context, xid []byte) error {
 	key := hex.EncodeToString(xid)
 	return l.update("preparing", key, func(s *state) {
-		s.Prepared[key] = l.open[key]
+		s.Prepared[key] = l.active[key]
 	})
 }
 
@@ -138,19 +138,19 @@ func (l *Ledger) Rollback(_ context.Context, xid []byte) error {
 func (l *Ledger) Recover(context.Context) ([][]byte, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var all [][]byte
+	var xids [][]byte
 	for _, key := range slices.Sorted(maps.Keys(l.state.Prepared)) {
 		xid, err := hex.DecodeString(key)
 		if err != nil {
 			return nil, fmt.Errorf("recovering ledger %s: %w", l.name, err)
 		}
-		all = append(all, xid)
+		xids = append(xids, xid)
 	}
-	return all, nil
+	return xids, nil
 }
 
 // update applies fn to a copy of the state, saves it atomically and removes the
-// transaction from the open set. If saving fails, nothing changes.
+// transaction from the active set. If saving fails, nothing changes.
 func (l *Ledger) update(op, key string, fn func(*state)) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -164,6 +164,6 @@ func (l *Ledger) update(op, key string, fn func(*state)) error {
 		return fmt.Errorf("%s transaction %s in ledger %s: %w", op, key, l.name, err)
 	}
 	l.state = next
-	delete(l.open, key)
+	delete(l.active, key)
 	return nil
 }

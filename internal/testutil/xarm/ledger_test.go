@@ -16,43 +16,43 @@ func must(t *testing.T, err error) {
 
 func TestTransactions(t *testing.T) {
 	d := crashtest.New()
-	l, err := Open(d, "bank", "BANK")
+	ledger, err := Open(d, "bank", "BANK")
 	must(t, err)
-	one, two := []byte("one"), []byte("two")
-	must(t, l.Add(one, "A", 5))
-	must(t, l.Add(two, "A", 100))
-	must(t, l.Prepare(t.Context(), one))
-	if err := l.Add(one, "A", 1); !errors.Is(err, ErrPrepared) {
-		t.Error(err)
+	xid1, xid2 := []byte("one"), []byte("two")
+	must(t, ledger.Add(xid1, "A", 5))
+	must(t, ledger.Add(xid2, "A", 100))
+	must(t, ledger.Prepare(t.Context(), xid1))
+	if err := ledger.Add(xid1, "A", 1); !errors.Is(err, ErrPrepared) {
+		t.Errorf("got error %v, want ErrPrepared", err)
 	}
-	if l.Balance("A") != 0 {
-		t.Error(l.Balance("A"))
+	if ledger.Balance("A") != 0 {
+		t.Errorf("unexpected balance: %+v", ledger.Balance("A"))
 	}
 
 	d.Crash() // only prepared transactions survive
-	l, err = Open(d, "bank", "BANK")
+	ledger, err = Open(d, "bank", "BANK")
 	must(t, err)
-	if prepared, err := l.Recover(t.Context()); err != nil || len(prepared) != 1 || string(prepared[0]) != "one" {
-		t.Error(prepared, err)
+	if prepared, err := ledger.Recover(t.Context()); err != nil || len(prepared) != 1 || string(prepared[0]) != "one" {
+		t.Errorf("unexpected prepared %v, error %v", prepared, err)
 	}
-	must(t, l.Prepare(t.Context(), two)) // its changes were lost in the crash
-	must(t, l.Commit(t.Context(), two))
-	must(t, l.Commit(t.Context(), one))
-	must(t, l.Commit(t.Context(), one)) // repeated commit
-	if l.Balance("A") != 5 {
-		t.Error(l.Balance("A"))
+	must(t, ledger.Prepare(t.Context(), xid2)) // its changes were lost in the crash
+	must(t, ledger.Commit(t.Context(), xid2))
+	must(t, ledger.Commit(t.Context(), xid1))
+	must(t, ledger.Commit(t.Context(), xid1)) // repeated commit
+	if ledger.Balance("A") != 5 {
+		t.Errorf("unexpected balance: %+v", ledger.Balance("A"))
 	}
 
-	must(t, l.Add(one, "A", 7))
-	must(t, l.Prepare(t.Context(), one))
-	must(t, l.Rollback(t.Context(), one))
-	must(t, l.Rollback(t.Context(), one))
-	must(t, l.Commit(t.Context(), one))
+	must(t, ledger.Add(xid1, "A", 7))
+	must(t, ledger.Prepare(t.Context(), xid1))
+	must(t, ledger.Rollback(t.Context(), xid1))
+	must(t, ledger.Rollback(t.Context(), xid1))
+	must(t, ledger.Commit(t.Context(), xid1))
 	d.Crash()
-	l, err = Open(d, "bank", "BANK")
+	ledger, err = Open(d, "bank", "BANK")
 	must(t, err)
-	if prepared, _ := l.Recover(t.Context()); l.Balance("A") != 5 || prepared != nil {
-		t.Error(l.Balance("A"), prepared)
+	if prepared, _ := ledger.Recover(t.Context()); ledger.Balance("A") != 5 || prepared != nil {
+		t.Errorf("unexpected balance %v, prepared %v", ledger.Balance("A"), prepared)
 	}
 }
 
@@ -71,17 +71,17 @@ func FuzzParse(f *testing.F) {
 	f.Fuzz(func(t *testing.T, content []byte) {
 		d := crashtest.New()
 		d.Put("bank", content)
-		l, err := Open(d, "bank", "BANK")
+		ledger, err := Open(d, "bank", "BANK")
 		if err != nil {
 			return
 		}
-		prepared, err := l.Recover(t.Context())
+		prepared, err := ledger.Recover(t.Context())
 		must(t, err)
 		for _, xid := range prepared {
-			must(t, l.Commit(t.Context(), xid))
+			must(t, ledger.Commit(t.Context(), xid))
 		}
-		if prepared, _ := l.Recover(t.Context()); prepared != nil {
-			t.Error(prepared)
+		if prepared, _ := ledger.Recover(t.Context()); prepared != nil {
+			t.Errorf("unexpected prepared: %+v", prepared)
 		}
 	})
 }

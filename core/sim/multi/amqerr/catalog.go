@@ -125,8 +125,9 @@ var logMessages = []Template{
 	{ID: "AMQ7716", Severity: 'E', Text: "DMPMQLOG command has finished unsuccessfully.", Source: "published sources"},
 }
 
-// Catalog holds all messages, sorted by ID. Entries without a published source are marked
-// "from memory" or "wording ours"; correct them when a source is found.
+// Catalog holds all messages, sorted by ID. In Source, "from memory" marks an entry
+// without a published source, and "wording ours" a text that is not IBM's. Correct them
+// when a source is found.
 var Catalog = slices.Concat(logMessages, commandMessages)
 
 // commandMessages are the messages of runmqsc and of the queue manager lifecycle.

@@ -22,16 +22,16 @@ func TestCatalog(t *testing.T) {
 	if !slices.IsSortedFunc(Catalog, func(a, b Template) int { return strings.Compare(a.ID, b.ID) }) {
 		t.Error("the table is not sorted by id")
 	}
-	for i, row := range Catalog {
-		if i > 0 && Catalog[i-1].ID == row.ID {
-			t.Errorf("duplicate ID %s", row.ID)
+	for i, template := range Catalog {
+		if i > 0 && Catalog[i-1].ID == template.ID {
+			t.Errorf("duplicate ID %s", template.ID)
 		}
-		if !idPattern.MatchString(row.ID) || row.Text == "" || row.Source == "" || logLevels[row.Severity] == "" {
-			t.Errorf("%+v", row)
+		if !idPattern.MatchString(template.ID) || template.Text == "" || template.Source == "" || logLevels[template.Severity] == "" {
+			t.Errorf("invalid catalog entry: %+v", template)
 		}
-		for _, found := range insertPattern.FindAllString(row.Text+row.Explanation+row.Action, -1) {
+		for _, found := range insertPattern.FindAllString(template.Text+template.Explanation+template.Action, -1) {
 			if !slices.Contains([]string{"{A1}", "{A2}", "{C1}", "{C2}", "{C3}", "{P}"}, found) {
-				t.Errorf("%s uses unknown insert %s", row.ID, found)
+				t.Errorf("%s uses unknown insert %s", template.ID, found)
 			}
 		}
 	}
@@ -54,9 +54,9 @@ func TestEveryMessageIsUsed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, row := range Catalog {
-		if !strings.Contains(source.String(), `"`+row.ID+`"`) {
-			t.Errorf("%s is unused", row.ID)
+	for _, template := range Catalog {
+		if !strings.Contains(source.String(), `"`+template.ID+`"`) {
+			t.Errorf("%s is unused", template.ID)
 		}
 	}
 }
@@ -66,23 +66,23 @@ func TestFormat(t *testing.T) {
 	for release, want := range map[string]string{
 		"9.4.0": "AMQ8005I: IBM MQ queue manager changed.", "9.0.0": "AMQ8005: IBM MQ queue manager changed.", "7.5.0": "AMQ8005: WebSphere MQ queue manager changed.",
 	} {
-		l, err := mqversion.Parse(release)
+		level, err := mqversion.Parse(release)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := Say(l, "AMQ8005", Inserts{}); got != want {
-			t.Errorf("%s: %s", release, got)
+		if got := Say(level, "AMQ8005", Inserts{}); got != want {
+			t.Errorf("%s: Format returned %s", release, got)
 		}
 	}
-	l := mqversion.Level{Version: 7, Release: 5}
-	if got := FormatWithoutID(l, "AMQ7086", Inserts{C1: "QL.A", C2: "qlocal"}); got != "Media image for object QL.A, type qlocal recorded." {
-		t.Error(got)
+	level := mqversion.Level{Version: 7, Release: 5}
+	if got := FormatWithoutID(level, "AMQ7086", Inserts{C1: "QL.A", C2: "qlocal"}); got != "Media image for object QL.A, type qlocal recorded." {
+		t.Errorf("FormatWithoutID returned %+v", got)
 	}
 }
 
 // The log messages match published output.
 func TestLogMessageTexts(t *testing.T) {
-	l := mqversion.Level{Version: 9, Release: 4}
+	level := mqversion.Level{Version: 9, Release: 4}
 	for _, test := range []struct {
 		id      string
 		inserts Inserts
@@ -94,8 +94,8 @@ func TestLogMessageTexts(t *testing.T) {
 		{"AMQ7472", Inserts{C1: "QL.A", C2: "qlocal"}, "AMQ7472E: Object QL.A, type qlocal damaged."},
 		{"AMQ5782", Inserts{Percent: 14.49, A2: 512, C1: "/var/mqm/log"}, "AMQ5782I: The file system containing '/var/mqm/log' is 14.49% used, with 512 MB free."},
 	} {
-		if got := Say(l, test.id, test.inserts); got != test.want {
-			t.Error(got)
+		if got := Say(level, test.id, test.inserts); got != test.want {
+			t.Errorf("Format returned %+v", got)
 		}
 	}
 }

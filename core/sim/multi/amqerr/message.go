@@ -22,7 +22,8 @@ type Template struct {
 	Source string
 }
 
-// Inserts are the variables of a message.
+// Inserts are the variables of a message. IBM calls A1 and A2 arithmetic inserts, and C1
+// to C3 comment inserts.
 type Inserts struct {
 	A1, A2     int64
 	C1, C2, C3 string
@@ -30,28 +31,28 @@ type Inserts struct {
 	Percent float64
 }
 
-// arith returns the formatted arithmetic inserts, with "" for unused ones.
-func (i Inserts) arith() [2]string {
+// arithInserts returns the formatted arithmetic inserts, with "" for unused ones.
+func (i Inserts) arithInserts() [2]string {
 	var texts [2]string
 	for n, value := range []int64{i.A1, i.A2} {
 		if value != 0 {
 			texts[n] = fmt.Sprint(value)
 		}
 	}
-	if percent := i.percent(); percent != "" {
+	if percent := i.formatPercent(); percent != "" {
 		texts[0] = percent
 	}
 	return texts
 }
 
-func (i Inserts) percent() string {
+func (i Inserts) formatPercent() string {
 	if i.Percent > 0 && i.Percent <= 100 {
 		return fmt.Sprintf("%.2f", i.Percent)
 	}
 	return ""
 }
 
-func (i Inserts) comment() [3]string { return [3]string{i.C1, i.C2, i.C3} }
+func (i Inserts) commentInserts() [3]string { return [3]string{i.C1, i.C2, i.C3} }
 
 // Lookup returns the template for id. It panics if there is none, because IDs are
 // constants in the program.
@@ -70,32 +71,32 @@ func Known(id string) bool {
 }
 
 // expand substitutes the inserts into text.
-func expand(text string, l mqversion.Level, i Inserts) string {
-	first := i.percent()
+func expand(text string, level mqversion.Level, inserts Inserts) string {
+	first := inserts.formatPercent()
 	if first == "" {
-		first = fmt.Sprint(i.A1)
+		first = fmt.Sprint(inserts.A1)
 	}
 	return strings.NewReplacer(
-		"{A1}", first, "{A2}", fmt.Sprint(i.A2), "{C1}", i.C1, "{C2}", i.C2, "{C3}", i.C3, "{P}", l.Product(),
+		"{A1}", first, "{A2}", fmt.Sprint(inserts.A2), "{C1}", inserts.C1, "{C2}", inserts.C2, "{C3}", inserts.C3, "{P}", level.Product(),
 	).Replace(text)
 }
 
-// Format returns a message as a command of release l prints it, such as "AMQ8005I: IBM MQ
+// Format returns a message as a command of that release prints it, such as "AMQ8005I: IBM MQ
 // queue manager changed."
-func Say /*rename:Say:Format*/ (l mqversion.Level, id string, i Inserts) string {
+func Say /*rename:Say:Format*/ (level mqversion.Level, id string, inserts Inserts) string {
 	t := Of(id)
-	return t.prefix(l) + expand(t.Text, l, i)
+	return t.prefix(level) + expand(t.Text, level, inserts)
 }
 
 // FormatWithoutID returns only the text of a message, such as "Object QL.A, type qlocal
 // recreated."
-func FormatWithoutID(l mqversion.Level, id string, i Inserts) string {
-	return expand(Of(id).Text, l, i)
+func FormatWithoutID(level mqversion.Level, id string, inserts Inserts) string {
+	return expand(Of(id).Text, level, inserts)
 }
 
 // prefix returns the start of a message, such as "AMQ8005I: ".
-func (t Template) prefix(l mqversion.Level) string {
-	if l.Severity() {
+func (t Template) prefix(level mqversion.Level) string {
+	if level.Severity() {
 		return t.ID + string(rune(t.Severity)) + ": "
 	}
 	return t.ID + ": "

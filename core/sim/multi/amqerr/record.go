@@ -24,11 +24,12 @@ const indent = "                    "
 // normalize sets defaults and sanitizes the inserts.
 func (m *Message) normalize() {
 	if m.Process == 0 {
+		// an arbitrary process ID
 		m.Process = 2272
 	}
 	if m.origin == (origin{}) {
 		m.origin = originOf(m.ID)
-		m.Process += m.origin.process
+		m.Process += m.origin.pidOffset
 	}
 	for _, c := range []*string{&m.C1, &m.C2, &m.C3} {
 		*c = sanitize(*c)
@@ -55,16 +56,16 @@ func (s Settings) formatText(m Message) []byte {
 	lines = append(lines, wrap(expand(cmp.Or(t.Explanation, "The simulated queue manager wrote this message."), s.Release, m.Inserts))...)
 	lines = append(lines, "ACTION:")
 	lines = append(lines, wrap(expand(cmp.Or(t.Action, "None."), s.Release, m.Inserts))...)
-	closing := fmt.Sprintf("----- %s : %d ", m.origin.module(), m.origin.line)
-	lines = append(lines, closing+strings.Repeat("-", max(3, lineWidth-len(closing))), "")
+	separator := fmt.Sprintf("----- %s : %d ", m.origin.module(), m.origin.line)
+	lines = append(lines, separator+strings.Repeat("-", max(3, lineWidth-len(separator))), "")
 	return []byte(strings.Join(lines, "\n"))
 }
 
 // header returns the lines that precede the message.
 func (s Settings) header(m Message) []string {
 	lines := []string{fmt.Sprintf("%s - Process(%d.%d) User(%s) Program(%s)", m.At.Format(dateLayout), m.Process, threadID, s.User, m.origin.program)}
-	form := layoutOf(s.Release)
-	if form == layout70 {
+	recordLayout := layoutOf(s.Release)
+	if recordLayout == layout70 {
 		return lines
 	}
 	version := indent + "VRMF(" + s.Release.String() + ")"
@@ -72,7 +73,7 @@ func (s Settings) header(m Message) []string {
 		version += " QMgr(" + s.QueueManager + ")"
 	}
 	lines = append(lines, indent+"Host("+s.Host+") Installation("+s.Installation+")", version)
-	if form >= layout91 {
+	if recordLayout >= layout91 {
 		lines = append(lines, indent+"Time("+utcTimestamp(m)+")")
 		lines = append(lines, insertLines(m)...)
 	}
@@ -85,7 +86,7 @@ func utcTimestamp(m Message) string { return m.At.UTC().Format("2006-01-02T15:04
 // one for each text.
 func insertLines(m Message) []string {
 	var lines, numbers []string
-	for i, value := range m.arith() {
+	for i, value := range m.arithInserts() {
 		if value != "" {
 			numbers = append(numbers, fmt.Sprintf("ArithInsert%d(%s)", i+1, value))
 		}
@@ -93,7 +94,7 @@ func insertLines(m Message) []string {
 	if numbers != nil {
 		lines = append(lines, indent+strings.Join(numbers, " "))
 	}
-	for i, value := range m.comment() {
+	for i, value := range m.commentInserts() {
 		if value != "" {
 			lines = append(lines, fmt.Sprintf("%sCommentInsert%d(%s)", indent, i+1, value))
 		}
@@ -105,20 +106,20 @@ func insertLines(m Message) []string {
 // gets its own line.
 func wrap(text string) []string {
 	var lines []string
-	row, length := "", 0
+	line, length := "", 0
 	for word := range strings.FieldsSeq(text) {
 		n := utf8.RuneCountInString(word)
 		switch {
-		case row == "":
-			row, length = word, n
+		case line == "":
+			line, length = word, n
 		case length+1+n <= lineWidth:
-			row, length = row+" "+word, length+1+n
+			line, length = line+" "+word, length+1+n
 		default:
-			lines = append(lines, row)
-			row, length = word, n
+			lines = append(lines, line)
+			line, length = word, n
 		}
 	}
-	return append(lines, row)
+	return append(lines, line)
 }
 
 // logLevels maps severities to JSON loglevel values.
@@ -155,7 +156,7 @@ type jsonRecord struct {
 func (s Settings) formatJSON(m Message, sequence time.Time) []byte {
 	t := Of(m.ID)
 	id := t.ID + string(rune(t.Severity))
-	arith := m.arith()
+	arith := m.arithInserts()
 	for i, value := range arith {
 		if value == "" {
 			arith[i] = "0"
@@ -181,9 +182,9 @@ func (s Settings) formatJSON(m Message, sequence time.Time) []byte {
 
 // origin is the queue manager process that writes a message.
 type origin struct {
-	program string
-	process int // offset from the first process ID
-	line    int // source line number
+	program   string
+	pidOffset int // offset from the first process ID
+	line      int // source line number
 }
 
 // threadID is the thread of every message.
@@ -197,20 +198,20 @@ var origins = []struct {
 	ids []string
 }{
 	{origin{program: "amqzxma0"}, []string{"AMQ6184", "AMQ6767", "AMQ7017", "AMQ7229", "AMQ7230", "AMQ7231", "AMQ7232", "AMQ7233", "AMQ7374", "AMQ8003", "AMQ8004"}},
-	{origin{program: "amqzlaa0", process: 9}, []string{"AMQ6709", "AMQ7081", "AMQ7086", "AMQ7472"}},
-	{origin{program: "amqzmuc0", process: 4}, nil},
+	{origin{program: "amqzlaa0", pidOffset: 9}, []string{"AMQ6709", "AMQ7081", "AMQ7086", "AMQ7472"}},
+	{origin{program: "amqzmuc0", pidOffset: 4}, nil},
 }
 
 // originOf returns the origin of a message. The line number is fictitious but stable.
 func originOf(id string) origin {
-	from := origins[len(origins)-1].origin
+	result := origins[len(origins)-1].origin
 	for _, o := range origins {
 		if slices.Contains(o.ids, id) {
-			from = o.origin
+			result = o.origin
 		}
 	}
-	from.line = 100 + int(crc32.ChecksumIEEE([]byte(id))%2000)
-	return from
+	result.line = 100 + int(crc32.ChecksumIEEE([]byte(id))%2000)
+	return result
 }
 
 func (o origin) module() string { return o.program + ".c" }

@@ -27,26 +27,26 @@ func readWatermarks(tb testing.TB, d fsys.FS, exts ...string) errlog.Marks {
 			files = append(files, errlog.File{Name: errorDir + "/" + name, Log: strings.NewReader(readLog(tb, d, name))})
 		}
 	}
-	read, err := errlog.Watermarks("QM1", files...)
+	marks, err := errlog.Watermarks("QM1", files...)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return read
+	return marks
 }
 
 // After several rotations no file exceeds ErrorLogSize, the messages are in order, and
 // the newest watermarks are found.
 func TestRotation(t *testing.T) {
-	for name, s := range layouts {
+	for name, s := range settingsByLayout {
 		t.Run(name, func(t *testing.T) {
 			s.Size = minSize
 			d := crashtest.New()
-			w := open(t, d, s)
+			w := mustOpen(t, d, s)
 			const pairs = 150
 			for i := range pairs {
 				when := testTime.Add(time.Duration(i) * time.Hour)
-				write(t, w, extentMessage("AMQ7467", fmt.Sprintf("S%07d.LOG", i+20), when))
-				write(t, w, extentMessage("AMQ7468", fmt.Sprintf("S%07d.LOG", i), when))
+				mustWrite(t, w, extentMessage("AMQ7467", fmt.Sprintf("S%07d.LOG", i+20), when))
+				mustWrite(t, w, extentMessage("AMQ7468", fmt.Sprintf("S%07d.LOG", i), when))
 			}
 			exts := []string{".LOG"}
 			if s.JSON {
@@ -64,12 +64,12 @@ func TestRotation(t *testing.T) {
 				if next != 2*pairs {
 					t.Errorf("%s ends with message %d", ext, next)
 				}
-				m := readWatermarks(t, d, ext)
-				if m.Restart == nil || m.Media == nil || m.Restart.Extent != "S0000169.LOG" || m.Media.Extent != "S0000149.LOG" {
-					t.Errorf("%s: restart %+v, media %+v", ext, m.Restart, m.Media)
+				marks := readWatermarks(t, d, ext)
+				if marks.Restart == nil || marks.Media == nil || marks.Restart.Extent != "S0000169.LOG" || marks.Media.Extent != "S0000149.LOG" {
+					t.Errorf("%s: restart %+v, media %+v", ext, marks.Restart, marks.Media)
 				}
-				if m.Damages != 0 || m.Unfinished || len(m.Gaps) > 0 || m.Complete {
-					t.Errorf("%s: %+v", ext, m)
+				if marks.Damages != 0 || marks.Unfinished || len(marks.Gaps) > 0 || marks.Complete {
+					t.Errorf("%s: unexpected marks: %+v", ext, marks)
 				}
 			}
 		})
@@ -91,6 +91,8 @@ func checkOrder(tb testing.TB, log string, next int) int {
 		if _, err := fmt.Sscanf(extent, "S%07d.LOG", &number); err != nil {
 			tb.Fatal(err)
 		}
+		// Pair i consists of AMQ7467 with extent i+20 (message 2i) and AMQ7468 with
+		// extent i (message 2i+1).
 		number *= 2
 		if r.ID == "AMQ7468" {
 			number++
@@ -107,41 +109,41 @@ func checkOrder(tb testing.TB, log string, next int) int {
 
 // The default size is 2 MB before 9.0.4 and 32 MB since. Sizes out of range are rejected.
 func TestSizes(t *testing.T) {
-	if w := open(t, fsys.At(t.TempDir()), settings("7.5")); w.settings.Size != 2<<20 {
-		t.Error(w.settings.Size)
+	if w := mustOpen(t, fsys.At(t.TempDir()), testSettings("7.5")); w.settings.Size != 2<<20 {
+		t.Errorf("unexpected default size: %+v", w.settings.Size)
 	}
-	if w := open(t, fsys.At(t.TempDir()), settings("9.4")); w.settings.Size != 32<<20 {
-		t.Error(w.settings.Size)
+	if w := mustOpen(t, fsys.At(t.TempDir()), testSettings("9.4")); w.settings.Size != 32<<20 {
+		t.Errorf("unexpected default size: %+v", w.settings.Size)
 	}
-	s := settings("9.4")
+	s := testSettings("9.4")
 	for _, s.Size = range []int64{1, 32767, 2147483649, -1} {
 		if _, err := Open(fsys.At(t.TempDir()), errorDir, s); !errors.Is(err, ErrSize) {
-			t.Errorf("%d: %v", s.Size, err)
+			t.Errorf("%d: unexpected error: %v", s.Size, err)
 		}
 	}
 }
 
 // Records written after a torn record can still be read.
 func TestTornRecord(t *testing.T) {
-	for name, s := range layouts {
+	for name, s := range settingsByLayout {
 		t.Run(name, func(t *testing.T) {
 			for cut := 1; cut < 400; cut += 7 {
 				d := crashtest.New()
-				write(t, open(t, d, s), extentMessage("AMQ7467", "S0000001.LOG", testTime))
+				mustWrite(t, mustOpen(t, d, s), extentMessage("AMQ7467", "S0000001.LOG", testTime))
 				truncate(t, d, "AMQERR01.LOG", cut)
 				if s.JSON {
 					truncate(t, d, "AMQERR01.json", cut)
 				}
-				w := open(t, d, s)
-				write(t, w, extentMessage("AMQ7467", "S0000002.LOG", testTime.Add(time.Hour)))
-				write(t, w, extentMessage("AMQ7468", "S0000001.LOG", testTime.Add(time.Hour)))
-				m := readWatermarks(t, d, ".LOG")
-				if m.Restart == nil || m.Restart.Extent != "S0000002.LOG" || m.Media == nil || m.Restart.Damaged || m.Unfinished {
-					t.Fatalf("cut by %d: %+v", cut, m)
+				w := mustOpen(t, d, s)
+				mustWrite(t, w, extentMessage("AMQ7467", "S0000002.LOG", testTime.Add(time.Hour)))
+				mustWrite(t, w, extentMessage("AMQ7468", "S0000001.LOG", testTime.Add(time.Hour)))
+				marks := readWatermarks(t, d, ".LOG")
+				if marks.Restart == nil || marks.Restart.Extent != "S0000002.LOG" || marks.Media == nil || marks.Restart.Damaged || marks.Unfinished {
+					t.Fatalf("cut by %d: %+v", cut, marks)
 				}
 				if s.JSON {
-					if m := readWatermarks(t, d, ".json"); m.Restart == nil || m.Restart.Extent != "S0000002.LOG" || m.Media == nil {
-						t.Fatalf("cut by %d: %+v", cut, m)
+					if marks := readWatermarks(t, d, ".json"); marks.Restart == nil || marks.Restart.Extent != "S0000002.LOG" || marks.Media == nil {
+						t.Fatalf("cut by %d: %+v", cut, marks)
 					}
 				}
 			}
@@ -170,7 +172,7 @@ func TestCrashWhileRotating(t *testing.T) {
 	testrun.Checks(t, 30, 300)
 	rapid.Check(t, func(t *rapid.T) {
 		d := crashtest.New()
-		s := json94()
+		s := settings94WithJSON()
 		s.Size, s.NoSync = minSize, false
 		for round := range 3 {
 			w, err := Open(d, errorDir, s)
@@ -204,22 +206,22 @@ func TestCrashWhileRotating(t *testing.T) {
 			}
 			files = append(files, errlog.File{Name: name, Log: bytes.NewReader(body)})
 		}
-		m, err := errlog.Watermarks("QM1", files...)
-		if err != nil || m.Restart == nil || m.Restart.Extent != "S0000777.LOG" {
-			t.Fatalf("%v, %+v", err, m.Restart)
+		marks, err := errlog.Watermarks("QM1", files...)
+		if err != nil || marks.Restart == nil || marks.Restart.Extent != "S0000777.LOG" {
+			t.Fatalf("unexpected error %v, marks.Restart %+v", err, marks.Restart)
 		}
 	})
 }
 
 func TestDeletedLogIsRecreated(t *testing.T) {
 	d := fsys.At(t.TempDir())
-	w := open(t, d, settings("9.4"))
-	write(t, w, extentMessage("AMQ7467", "S0000001.LOG", testTime))
+	w := mustOpen(t, d, testSettings("9.4"))
+	mustWrite(t, w, extentMessage("AMQ7467", "S0000001.LOG", testTime))
 	if err := d.Remove(errorDir + "/AMQERR01.LOG"); err != nil {
 		t.Fatal(err)
 	}
-	write(t, w, extentMessage("AMQ7467", "S0000002.LOG", testTime))
-	if m := readWatermarks(t, d, ".LOG"); m.Restart.Extent != "S0000002.LOG" || m.Records != 1 {
-		t.Errorf("%+v", m)
+	mustWrite(t, w, extentMessage("AMQ7467", "S0000002.LOG", testTime))
+	if marks := readWatermarks(t, d, ".LOG"); marks.Restart.Extent != "S0000002.LOG" || marks.Records != 1 {
+		t.Errorf("unexpected marks: %+v", marks)
 	}
 }

@@ -67,7 +67,7 @@ type Writer struct {
 	last time.Time // time of the last record; keeps sequence numbers unique
 }
 
-// Limits and defaults of ErrorLogSize ("QMErrorLog stanza").
+// Limits and defaults of ErrorLogSize; see the IBM topic "QMErrorLog stanza".
 const (
 	minSize        = 32768
 	maxSize        = 2147483648
@@ -92,7 +92,7 @@ func Open(d fsys.FS, dir string, s Settings) (*Writer, error) {
 	}
 	for _, ext := range w.extensions() {
 		for n := 1; n <= fileCount; n++ {
-			if err := w.ensure(n, ext); err != nil {
+			if err := w.ensureFile(n, ext); err != nil {
 				return nil, err
 			}
 		}
@@ -121,11 +121,11 @@ func (s Settings) withDefaults() (Settings, error) {
 
 // layoutOf returns the layout of a release. The first release of each layout is
 // unverified.
-func layoutOf(l mqversion.Level) layout {
+func layoutOf(level mqversion.Level) layout {
 	switch {
-	case l.AtLeast(9, 0, 0):
+	case level.AtLeast(9, 0, 0):
 		return layout91
-	case l.AtLeast(7, 1, 0):
+	case level.AtLeast(7, 1, 0):
 		return layout75
 	}
 	return layout70
@@ -149,13 +149,13 @@ func (w *Writer) extensions() []string {
 	return []string{textExt}
 }
 
-func (w *Writer) name(n int, ext string) string {
+func (w *Writer) fileName(n int, ext string) string {
 	return path.Join(w.dir, fmt.Sprintf("%s%02d%s", w.settings.Prefix, n, ext))
 }
 
-// ensure creates an empty file if it does not exist.
-func (w *Writer) ensure(n int, ext string) error {
-	f, err := w.disk.Create(w.name(n, ext))
+// ensureFile creates an empty file if it does not exist.
+func (w *Writer) ensureFile(n int, ext string) error {
+	f, err := w.disk.Create(w.fileName(n, ext))
 	if errors.Is(err, fs.ErrExist) {
 		return nil
 	}
@@ -176,11 +176,11 @@ func (w *Writer) Write(m Message) error {
 	m.normalize()
 	var err error
 	for _, ext := range w.extensions() {
-		record := w.settings.formatText
+		format := w.settings.formatText
 		if ext == jsonExt {
-			record = func(m Message) []byte { return w.settings.formatJSON(m, w.sequence(m.At)) }
+			format = func(m Message) []byte { return w.settings.formatJSON(m, w.nextSequence(m.At)) }
 		}
-		err = errors.Join(err, w.appendRecord(ext, record(m)))
+		err = errors.Join(err, w.appendRecord(ext, format(m)))
 	}
 	if err != nil {
 		return fmt.Errorf("writing %s: %w", m.ID, err)
@@ -188,8 +188,8 @@ func (w *Writer) Write(m Message) error {
 	return nil
 }
 
-// sequence returns at, adjusted to be later than all previous records.
-func (w *Writer) sequence(at time.Time) time.Time {
+// nextSequence returns at, adjusted to be later than all previous records.
+func (w *Writer) nextSequence(at time.Time) time.Time {
 	if !at.After(w.last) {
 		at = w.last.Add(1)
 	}
@@ -217,7 +217,7 @@ func (w *Writer) appendRecord(ext string, record []byte) (err error) {
 
 // openNewest opens or creates AMQERR01 and returns its size.
 func (w *Writer) openNewest(ext string) (fsys.File, int64, error) {
-	name := w.name(1, ext)
+	name := w.fileName(1, ext)
 	f, err := w.disk.OpenWrite(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		f, err = w.disk.Create(name)
@@ -236,13 +236,13 @@ func (w *Writer) openNewest(ext string) (fsys.File, int64, error) {
 // leaves one file missing, which the next Open creates.
 func (w *Writer) rotate(ext string) error {
 	for n := fileCount - 1; n >= 1; n-- {
-		err := w.disk.Rename(w.name(n, ext), w.name(n+1, ext))
+		err := w.disk.Rename(w.fileName(n, ext), w.fileName(n+1, ext))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("rotating: %w", err)
 		}
 	}
 	if w.settings.NoSync {
-		return w.ensure(1, ext)
+		return w.ensureFile(1, ext)
 	}
-	return errors.Join(w.ensure(1, ext), w.disk.SyncDir(w.dir))
+	return errors.Join(w.ensureFile(1, ext), w.disk.SyncDir(w.dir))
 }

@@ -19,18 +19,18 @@ const errorDir = "var/mqm/qmgrs/QM1/errors"
 
 var testTime = time.Date(2026, 5, 28, 2, 0, 0, 123_000_000, time.FixedZone("CEST", 7200))
 
-func settings(release string) Settings {
-	l, err := mqversion.Parse(release)
+func testSettings(release string) Settings {
+	level, err := mqversion.Parse(release)
 	if err != nil {
 		panic(err)
 	}
 	return Settings{
-		Release: l, Host: "h1", Installation: "Installation1", InstallationPath: "/opt/mqm",
+		Release: level, Host: "h1", Installation: "Installation1", InstallationPath: "/opt/mqm",
 		QueueManager: "QM1", QMID: "QM1_2026-05-01_08.00.00", NoSync: true,
 	}
 }
 
-func open(tb testing.TB, d fsys.FS, s Settings) *Writer {
+func mustOpen(tb testing.TB, d fsys.FS, s Settings) *Writer {
 	tb.Helper()
 	w, err := Open(d, errorDir, s)
 	if err != nil {
@@ -39,7 +39,7 @@ func open(tb testing.TB, d fsys.FS, s Settings) *Writer {
 	return w
 }
 
-func write(tb testing.TB, w *Writer, m Message) {
+func mustWrite(tb testing.TB, w *Writer, m Message) {
 	tb.Helper()
 	if err := w.Write(m); err != nil {
 		tb.Fatal(err)
@@ -62,10 +62,10 @@ func extentMessage(id, extent string, at time.Time) Message {
 // The 9.1 layout, byte for byte.
 func TestLayout91(t *testing.T) {
 	d := fsys.At(t.TempDir())
-	w := open(t, d, settings("9.1.0.0"))
+	w := mustOpen(t, d, testSettings("9.1.0.0"))
 	m := extentMessage("AMQ7467", "S0000112.LOG", testTime)
 	m.origin, m.Process = origin{program: "amqzmuc0", line: 439}, 14223
-	write(t, w, m)
+	mustWrite(t, w, m)
 	got := readLog(t, d, "AMQERR01.LOG")
 	want := strings.Join([]string{
 		"05/28/2026 02:00:00 AM - Process(14223.1) User(mqm) Program(amqzmuc0)",
@@ -85,19 +85,19 @@ func TestLayout91(t *testing.T) {
 	}
 	lines := strings.Split(strings.TrimSuffix(got, "\n"), "\n")
 	if last := lines[len(lines)-1]; last != "----- amqzmuc0.c : 439 "+strings.Repeat("-", 56) || len(last) != 79 {
-		t.Error(last)
+		t.Errorf("unexpected separator line: %+v", last)
 	}
 }
 
 // Wrapping moves the extent name. In the second line of AMQ7467 it is the first token for
 // a short queue manager name and the third for a long one; in AMQ7468 it is the fourth.
 func TestWrapping(t *testing.T) {
-	l := mqversion.Level{Version: 9, Release: 4}
+	level := mqversion.Level{Version: 9, Release: 4}
 	for _, test := range []struct {
 		id, manager string
 		token       int
 	}{{"AMQ7467", "QM1", 1}, {"AMQ7467", "PROD.PAYMENTS.QM01", 3}, {"AMQ7468", "QM1", 4}, {"AMQ7468", "PROD.PAYMENTS.QM01", 4}} {
-		lines := wrap(Say(l, test.id, Inserts{C1: test.manager, C2: "S0000112.LOG"}))
+		lines := wrap(Say(level, test.id, Inserts{C1: test.manager, C2: "S0000112.LOG"}))
 		if len(lines) != 2 {
 			t.Errorf("%s %s: %q", test.id, test.manager, lines)
 			continue
@@ -108,31 +108,31 @@ func TestWrapping(t *testing.T) {
 	}
 }
 
-var layouts = map[string]Settings{"7.0": settings("7.0.1"), "7.5": settings("7.5.0.9"), "9.1": settings("9.1.0.0"), "9.4, JSON": json94()}
+var settingsByLayout = map[string]Settings{"7.0": testSettings("7.0.1"), "7.5": testSettings("7.5.0.9"), "9.1": testSettings("9.1.0.0"), "9.4, JSON": settings94WithJSON()}
 
-func json94() Settings {
-	s := settings("9.4.2.0")
+func settings94WithJSON() Settings {
+	s := testSettings("9.4.2.0")
 	s.JSON = true
 	return s
 }
 
 // Every catalog message can be parsed in every layout.
 func TestReadBack(t *testing.T) {
-	for name, s := range layouts {
+	for name, s := range settingsByLayout {
 		t.Run(name, func(t *testing.T) {
 			d := crashtest.New()
-			w := open(t, d, s)
-			var sent []Message
-			for i, row := range Catalog {
-				m := Message{ID: row.ID, At: testTime.Add(time.Duration(i) * time.Minute), Inserts: Inserts{
+			w := mustOpen(t, d, s)
+			var written []Message
+			for i, template := range Catalog {
+				m := Message{ID: template.ID, At: testTime.Add(time.Duration(i) * time.Minute), Inserts: Inserts{
 					A1: int64(i), A2: 8, C1: "QM1", C2: "S0000112.LOG", C3: "a long text (with brackets) that takes more than a line of the log, and more",
 				}}
-				sent = append(sent, m)
-				write(t, w, m)
+				written = append(written, m)
+				mustWrite(t, w, m)
 			}
-			checkRecords(t, s, sent, readLog(t, d, "AMQERR01.LOG"), errlog.Text)
+			checkRecords(t, s, written, readLog(t, d, "AMQERR01.LOG"), errlog.Text)
 			if s.JSON {
-				checkRecords(t, s, sent, readLog(t, d, "AMQERR01.json"), errlog.JSON)
+				checkRecords(t, s, written, readLog(t, d, "AMQERR01.json"), errlog.JSON)
 			}
 		})
 	}
@@ -142,23 +142,23 @@ func TestReadBack(t *testing.T) {
 func checkRecords(t interface {
 	Fatalf(string, ...any)
 	Fatal(...any)
-}, s Settings, sent []Message, log string, layout errlog.Layout) {
+}, s Settings, written []Message, log string, layout errlog.Layout) {
 	i := 0
 	for r, err := range errlog.Scan(strings.NewReader(log)) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if i == len(sent) {
+		if i == len(written) {
 			t.Fatalf("unexpected extra record: %+v", r)
 		}
-		want := expectedRecord(s, sent[i], r, layout)
+		want := expectedRecord(s, written[i], r, layout)
 		if diff := cmp.Diff(want, r); diff != "" {
 			t.Fatal(diff)
 		}
 		i++
 	}
-	if i != len(sent) {
-		t.Fatalf("%d of %d messages", i, len(sent))
+	if i != len(written) {
+		t.Fatalf("%d of %d messages", i, len(written))
 	}
 }
 
@@ -167,30 +167,30 @@ func checkRecords(t interface {
 func expectedRecord(s Settings, m Message, got errlog.Record, layout errlog.Layout) errlog.Record {
 	m.normalize()
 	text := strings.Join(strings.Fields(Say(s.Release, m.ID, m.Inserts)), " ")
-	row := Of(m.ID)
+	template := Of(m.ID)
 	want := errlog.Record{
-		ID: m.ID, Severity: errlog.Severity(row.Severity), Time: m.At.UTC().Truncate(time.Millisecond), Clock: errlog.UTC,
+		ID: m.ID, Severity: errlog.Severity(template.Severity), Time: m.At.UTC().Truncate(time.Millisecond), Clock: errlog.UTC,
 		QueueManager: "QM1", Host: "h1", Process: fmt.Sprint(m.Process), Program: m.origin.program, Version: s.Release.String(),
-		Arith: m.arith(), Comment: m.comment(), Text: text, Layout: layout, Line: got.Line, Offset: got.Offset,
+		Arith: m.arithInserts(), Comment: m.commentInserts(), Text: text, Layout: layout, Line: got.Line, Offset: got.Offset,
 	}
 	if layout == errlog.JSON {
 		want.Module = fmt.Sprintf("%s:%d", m.origin.module(), m.origin.line)
-		want.Text = row.ID + string(rune(row.Severity)) + ": " + expand(row.Text, s.Release, m.Inserts)
+		want.Text = template.ID + string(rune(template.Severity)) + ": " + expand(template.Text, s.Release, m.Inserts)
 		return want
 	}
 	want.Date = m.At.Format("01/02/2006 03:04:05 PM")
 	if !s.Release.Severity() {
 		want.Severity = 0
 	}
-	form := layoutOf(s.Release)
-	if form < layout91 {
+	recordLayout := layoutOf(s.Release)
+	if recordLayout < layout91 {
 		// Only local time is logged, and the order of day and month is ambiguous.
 		want.Arith, want.Comment, want.Time, want.Clock = [2]string{}, [3]string{}, got.Time, got.Clock
 		if want.Clock == errlog.Local && !got.Time.Equal(wallClock(m.At)) {
 			want.Time = wallClock(m.At)
 		}
 	}
-	if form == layout70 {
+	if recordLayout == layout70 {
 		want.Host, want.Version, want.QueueManager = "", "", ""
 	}
 	return want
@@ -203,7 +203,7 @@ func wallClock(at time.Time) time.Time {
 
 // Messages with arbitrary inserts can be parsed.
 func TestAnyInserts(t *testing.T) {
-	s, _ := json94().withDefaults()
+	s, _ := settings94WithJSON().withDefaults()
 	ids := []string{"AMQ7467", "AMQ7472", "AMQ6767", "AMQ7490", "AMQ8003"}
 	rapid.Check(t, func(t *rapid.T) {
 		value := rapid.StringMatching(`[!-'*-~äöü日本 ]{0,90}`)
@@ -219,7 +219,7 @@ func TestAnyInserts(t *testing.T) {
 
 // Line breaks and invalid UTF-8 in inserts do not split a record.
 func TestControlCharacters(t *testing.T) {
-	s, _ := json94().withDefaults()
+	s, _ := settings94WithJSON().withDefaults()
 	m := Message{ID: "AMQ7472", At: testTime, Inserts: Inserts{C1: "A\n05/28/2026 - Process(1.1)\x00\xff", C2: "q\r\nlocal\u2028"}}
 	m.normalize()
 	checkRecords(t, s, []Message{m}, string(s.formatText(m)), errlog.Text)
@@ -230,19 +230,19 @@ func TestControlCharacters(t *testing.T) {
 // only if the message names one.
 func TestSystemLog(t *testing.T) {
 	d := crashtest.New()
-	s := json94()
+	s := settings94WithJSON()
 	s.QueueManager, s.QMID = "", ""
-	w := open(t, d, s)
-	write(t, w, extentMessage("AMQ7017", "", testTime))
-	write(t, w, extentMessage("AMQ7467", "S0000112.LOG", testTime))
+	w := mustOpen(t, d, s)
+	mustWrite(t, w, extentMessage("AMQ7017", "", testTime))
+	mustWrite(t, w, extentMessage("AMQ7467", "S0000112.LOG", testTime))
 	for _, ext := range []string{".LOG", ".json"} {
 		log := readLog(t, d, "AMQERR01"+ext)
 		if strings.Contains(log, "QMgr(") || strings.Contains(log, "ibm_serverName") {
-			t.Error(log)
+			t.Errorf("unexpected log: %+v", log)
 		}
-		m, err := errlog.Watermarks("QM1", errlog.File{Name: "AMQERR01" + ext, Log: strings.NewReader(log), Shared: true})
-		if err != nil || m.Restart == nil || m.Restart.Extent != "S0000112.LOG" {
-			t.Errorf("%v, %+v", err, m)
+		marks, err := errlog.Watermarks("QM1", errlog.File{Name: "AMQERR01" + ext, Log: strings.NewReader(log), Shared: true})
+		if err != nil || marks.Restart == nil || marks.Restart.Extent != "S0000112.LOG" {
+			t.Errorf("unexpected error %v, marks %+v", err, marks)
 		}
 	}
 }

@@ -20,24 +20,24 @@ func BenchmarkDump(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	r := &fixture{t: b, owner: &logOwner{l, b}}
+	fx := &fixture{t: b, owner: &logOwner{l, b}}
 	opts := engine.Options{Disk: d, Folder: "qm", Costs: &costs, Part: 15_700, ImagePart: 60_000, Detail: true}
-	r.e, err = engine.Create(b.Context(), r.owner, opts, l.ID())
-	r.must(err)
-	r.must(r.e.Define(b.Context(), engine.Ref{Kind: engine.Queue, Name: "QL.A"}, nil))
-	for r.e.Status().Log.Bytes < 256<<20 {
-		u, err := r.e.Begin()
-		r.must(err)
+	fx.engine, err = engine.Create(b.Context(), fx.owner, opts, l.ID())
+	fx.must(err)
+	fx.must(fx.engine.Define(b.Context(), engine.Ref{Kind: engine.Queue, Name: "QL.A"}, nil))
+	for fx.engine.Status().Log.Bytes < 256<<20 {
+		u, err := fx.engine.Begin()
+		fx.must(err)
 		for range 200 {
 			_, err := u.Put(b.Context(), "QL.A", engine.Message{Persistent: true, Body: make([]byte, 1000)})
-			r.must(err)
+			fx.must(err)
 			_, err = u.Get(b.Context(), "QL.A")
-			r.must(err)
+			fx.must(err)
 		}
-		r.must(u.Commit(b.Context()))
+		fx.must(u.Commit(b.Context()))
 	}
-	log := r.end()
-	bytes := float64(r.e.Status().End - wal.First)
+	log := fx.end()
+	bytes := float64(fx.engine.Status().End - wal.First)
 	var speeds []float64
 	for b.Loop() {
 		for range 5 {

@@ -25,22 +25,22 @@ const (
 // error. After an error, the partial output ends with a failure message.
 func Dump(ctx context.Context, w io.Writer, log Source, o Options) error {
 	p := newPrinter(w, &o)
-	p.message("AMQ7701", msgStarting)
+	p.printMessage("AMQ7701", msgStarting)
 	err := p.dump(ctx, &log)
 	if err == nil {
-		p.message("AMQ7702", msgFinished)
+		p.printMessage("AMQ7702", msgFinished)
 	} else {
-		p.message("AMQ7716", msgFailed)
+		p.printMessage("AMQ7716", msgFailed)
 	}
 	return errors.Join(err, p.flush())
 }
 
-// message prints the message id, using text unless the options override it.
-func (p *printer) message(id, text string) {
+// printMessage prints the message id, using text unless the options override it.
+func (p *printer) printMessage(id, text string) {
 	if p.opts.FormatMessage != nil {
 		text = p.opts.FormatMessage(id)
 	}
-	p.text(text)
+	p.write(text)
 }
 
 func (p *printer) dump(ctx context.Context, log *Source) error {
@@ -52,7 +52,7 @@ func (p *printer) dump(ctx context.Context, log *Source) error {
 	if err != nil {
 		return err
 	}
-	p.header(log, bounds)
+	p.printHeader(log, bounds)
 	if from == bounds.next {
 		return nil // no new records
 	}
@@ -66,7 +66,7 @@ func (p *printer) dump(ctx context.Context, log *Source) error {
 		if p.opts.End != 0 && e.LSN > p.opts.End {
 			return nil
 		}
-		p.record(&e)
+		p.printRecord(&e)
 		if p.err != nil {
 			return nil // flush returns the error
 		}
@@ -83,26 +83,26 @@ func classifyReadError(err error, from wal.LSN, first bool) error {
 	return fmt.Errorf("reading the log: %w", err)
 }
 
-// header prints the log file header.
-func (p *printer) header(log *Source, bounds logBounds) {
-	p.text("LOG FILE HEADER\n***************\n\n")
-	p.numberField("logactive  . . . : ", uint64(log.Primary))
-	p.numberField("loginactive  . . : ", uint64(log.Secondary))
-	p.numberField("logsize  . . . . : ", uint64(log.FilePages))
-	p.lsnField("baselsn  . . . . : ", bounds.base)
-	p.lsnField("nextlsn  . . . . : ", bounds.next)
-	p.lsnField("headlsn  . . . . : ", log.Head)
-	p.lsnField("tailsn . . . . . : ", bounds.next-1)
+// printHeader prints the log file header.
+func (p *printer) printHeader(log *Source, bounds logBounds) {
+	p.write("LOG FILE HEADER\n***************\n\n")
+	p.printNumberField("logactive  . . . : ", uint64(log.Primary))
+	p.printNumberField("loginactive  . . : ", uint64(log.Secondary))
+	p.printNumberField("logsize  . . . . : ", uint64(log.FilePages))
+	p.printLSNField("baselsn  . . . . : ", bounds.base)
+	p.printLSNField("nextlsn  . . . . : ", bounds.next)
+	p.printLSNField("headlsn  . . . . : ", log.Head)
+	p.printLSNField("tailsn . . . . . : ", bounds.next-1)
 	if log.Circular {
-		p.field("hflag1 . . . . . : ", "0\n  -> CIRCULAR")
+		p.printField("hflag1 . . . . . : ", "0\n  -> CIRCULAR")
 	} else {
-		p.field("hflag1 . . . . . : ", "1\n  -> LOG RETAIN")
+		p.printField("hflag1 . . . . . : ", "1\n  -> LOG RETAIN")
 	}
 	_, number, err := mq.ParseExtent(bounds.head)
 	if err == nil {
-		p.numberField("HeadExtentID . . : ", uint64(number))
+		p.printNumberField("HeadExtentID . . : ", uint64(number))
 	}
-	p.text("\n")
+	p.write("\n")
 }
 
 // printer buffers the output. After a write error it discards further text.
@@ -137,27 +137,27 @@ func (p *printer) flush() error {
 	return p.err
 }
 
-func (p *printer) text(text string) { p.buf = append(p.buf, text...) }
+func (p *printer) write(text string) { p.buf = append(p.buf, text...) }
 
-func (p *printer) bytes(text []byte) { p.buf = append(p.buf, text...) }
+func (p *printer) writeBytes(text []byte) { p.buf = append(p.buf, text...) }
 
-func (p *printer) number(n uint64) { p.buf = strconv.AppendUint(p.buf, n, 10) }
+func (p *printer) writeNumber(n uint64) { p.buf = strconv.AppendUint(p.buf, n, 10) }
 
-func (p *printer) lsn(l wal.LSN) { p.buf = logformat.AppendLSN(p.buf, l) }
+func (p *printer) writeLSN(l wal.LSN) { p.buf = logformat.AppendLSN(p.buf, l) }
 
-// field prints one line. The label includes its dots and colon.
-func (p *printer) field(label, value string) {
+// printField prints one line. The label includes its dots and colon.
+func (p *printer) printField(label, value string) {
 	p.buf = append(append(append(p.buf, label...), value...), '\n')
 }
 
-func (p *printer) numberField(label string, n uint64) {
-	p.text(label)
-	p.number(n)
+func (p *printer) printNumberField(label string, n uint64) {
+	p.write(label)
+	p.writeNumber(n)
 	p.buf = append(p.buf, '\n')
 }
 
-func (p *printer) lsnField(label string, l wal.LSN) {
-	p.text(label)
-	p.lsn(l)
+func (p *printer) printLSNField(label string, l wal.LSN) {
+	p.write(label)
+	p.writeLSN(l)
 	p.buf = append(p.buf, '\n')
 }

@@ -25,38 +25,38 @@ func TestLSNFormat(t *testing.T) {
 func newFixtureWithAllRecords(t *testing.T) *fixture {
 	t.Helper()
 	ctx := t.Context()
-	r := newFixture(t, extents.Linear)
-	a := engine.Ref{Kind: engine.Queue, Name: "QL.A"}
-	r.must(r.e.Note(ctx, "started", nil))
-	u, err := r.e.Begin()
-	r.must(err)
+	fx := newFixture(t, extents.Linear)
+	queue := engine.Ref{Kind: engine.Queue, Name: "QL.A"}
+	fx.must(fx.engine.Note(ctx, "started", nil))
+	u, err := fx.engine.Begin()
+	fx.must(err)
 	_, err = u.Put(ctx, "QL.A", engine.Message{Persistent: true, Priority: 7, Body: []byte(strings.Repeat("body", 5000))})
-	r.must(err)
+	fx.must(err)
 	_, err = u.Get(ctx, "QL.A")
-	r.must(err)
-	r.must(u.Commit(ctx))
-	r.must(r.e.Keep(ctx, "participant 1", []byte(`{"Name":"DB2","SwitchFile":"db2swit","OpenString":"SAMPLE","CloseString":"NONE"}`)))
-	g, err := r.e.BeginGlobal([]byte{0xCA, 0xFE})
-	r.must(err)
-	_, err = g.Put(ctx, "QL.A", engine.Message{Persistent: true, Body: []byte("global")})
-	r.must(err)
-	r.must(g.Prepare(ctx, []byte{0xCA, 0xFE}))
-	_, err = r.e.Checkpoint(ctx)
-	r.must(err)
-	r.must(r.e.Keep(ctx, "prepared cafe", []byte(`[0,1]`)))
-	r.must(g.Commit(ctx))
-	r.must(r.e.Drop(ctx, "prepared cafe"))
-	b, err := r.e.Begin()
-	r.must(err)
-	_, err = b.Get(ctx, "QL.A")
-	r.must(err)
-	r.must(b.Backout(ctx))
-	r.must(r.e.Alter(ctx, a, map[string]string{"GET": "DISABLED"}))
-	r.must(r.e.Clear(ctx, "QL.A"))
-	r.must(r.e.Image(ctx, a))
-	r.must(r.e.Delete(ctx, a, false))
-	r.must(r.e.Note(ctx, "stopped", []byte("Quiesce")))
-	return r
+	fx.must(err)
+	fx.must(u.Commit(ctx))
+	fx.must(fx.engine.Keep(ctx, "participant 1", []byte(`{"Name":"DB2","SwitchFile":"db2swit","OpenString":"SAMPLE","CloseString":"NONE"}`)))
+	global, err := fx.engine.BeginGlobal([]byte{0xCA, 0xFE})
+	fx.must(err)
+	_, err = global.Put(ctx, "QL.A", engine.Message{Persistent: true, Body: []byte("global")})
+	fx.must(err)
+	fx.must(global.Prepare(ctx, []byte{0xCA, 0xFE}))
+	_, err = fx.engine.Checkpoint(ctx)
+	fx.must(err)
+	fx.must(fx.engine.Keep(ctx, "prepared cafe", []byte(`[0,1]`)))
+	fx.must(global.Commit(ctx))
+	fx.must(fx.engine.Drop(ctx, "prepared cafe"))
+	backedOut, err := fx.engine.Begin()
+	fx.must(err)
+	_, err = backedOut.Get(ctx, "QL.A")
+	fx.must(err)
+	fx.must(backedOut.Backout(ctx))
+	fx.must(fx.engine.Alter(ctx, queue, map[string]string{"GET": "DISABLED"}))
+	fx.must(fx.engine.Clear(ctx, "QL.A"))
+	fx.must(fx.engine.Image(ctx, queue))
+	fx.must(fx.engine.Delete(ctx, queue, false))
+	fx.must(fx.engine.Note(ctx, "stopped", []byte("Quiesce")))
+	return fx
 }
 
 // Every record type is printed in order with its fields.
@@ -64,8 +64,8 @@ func TestRecordTypes(t *testing.T) {
 	log := newFixtureWithAllRecords(t).end()
 	_, records := parseDump(t, mustDump(t, log, Options{Base: true}))
 	var kinds []string
-	for _, p := range records {
-		kinds = append(kinds, strings.TrimSpace(strings.Split(p.kind, "(")[0]))
+	for _, record := range records {
+		kinds = append(kinds, strings.TrimSpace(strings.Split(record.kind, "(")[0]))
 	}
 	want := []string{
 		"ALM Start Checkpoint", "Transaction Table", "ALM End Checkpoint",
@@ -83,6 +83,7 @@ func TestRecordTypes(t *testing.T) {
 		t.Fatalf("records %s", got)
 	}
 	const mqi1, xa = "TranType: MQI    TranNum{High 0, Low 1}", "TranType: XA    XID{CAFE}"
+	// Expected field values, by index of the record in want.
 	for i, wants := range map[int]map[string][]string{
 		3: {"ObjName": {"QL.A"}, "UserId": {"mqm"}, "XTranid": {"TranType: NULL"}},
 		4: {"StartDate": {"20260528"}, "StartTime": {"02.15.30"}, "QueueName": {"NULL"}},
@@ -120,23 +121,24 @@ func TestData(t *testing.T) {
 	log := newFixtureWithAllRecords(t).end()
 	text := mustDump(t, log, Options{Base: true, Data: true})
 	_, records := parseDump(t, text)
-	var all string
-	for _, p := range records[6:8] {
-		_, hex, ok := strings.Cut(p.text, "Data . . . . . . :\n")
+	var data string
+	for _, record := range records[6:8] {
+		_, hex, ok := strings.Cut(record.text, "Data . . . . . . :\n")
 		if !ok {
-			t.Fatalf("no data: %s", p.text)
+			t.Fatalf("no data: %s", record.text)
 		}
 		for line := range strings.Lines(hex) {
+			// The text column of a hex dump line starts at byte 57.
 			if len(line) > 58 {
-				all += strings.TrimSuffix(line[57:], "\n")
+				data += strings.TrimSuffix(line[57:], "\n")
 			}
 		}
 	}
-	if !strings.HasPrefix(all, "MD  ") || !strings.HasSuffix(all, strings.Repeat("body", 5000)) || len(all) != mdBytes+20_000 {
-		t.Errorf("%d bytes, %.20q", len(all), all)
+	if !strings.HasPrefix(data, "MD  ") || !strings.HasSuffix(data, strings.Repeat("body", 5000)) || len(data) != mdSize+20_000 {
+		t.Errorf("%d bytes, %.20q", len(data), data)
 	}
 	if !strings.Contains(records[6].text, "00000:  4D 44 20 20 01 00 00 00") {
-		t.Errorf("%.600s", records[6].text)
+		t.Errorf("unexpected hex dump: %.600s", records[6].text)
 	}
 	if without := mustDump(t, log, Options{Base: true}); strings.Contains(without, "body") || strings.Contains(without, "Data . .") {
 		t.Error("message data printed without the Data option")
@@ -145,14 +147,14 @@ func TestData(t *testing.T) {
 
 func TestHeader(t *testing.T) {
 	for kind, flag := range map[extents.Kind]string{extents.Circular: "CIRCULAR", extents.Linear: "LOG RETAIN"} {
-		r := newFixture(t, kind)
+		fx := newFixture(t, kind)
 		for range 40 {
-			r.put(20_000)
+			fx.put(20_000)
 		}
-		log := r.end()
+		log := fx.end()
 		text := mustDump(t, log, Options{})
-		h, records := parseDump(t, text)
-		end := r.e.Status().End
+		header, records := parseDump(t, text)
+		end := fx.engine.Status().End
 		var base wal.LSN
 		head := ""
 		for _, s := range log.Segments {
@@ -168,12 +170,12 @@ func TestHeader(t *testing.T) {
 			"logactive": "4", "loginactive": "3", "logsize": "64", "baselsn": logformat.LSN(base), "nextlsn": logformat.LSN(end),
 			"headlsn": logformat.LSN(log.Head), "tailsn": logformat.LSN(end - 1), "HeadExtentID": number,
 		} {
-			if got := fmt.Sprint(h[name]); got != "["+want+"]" {
+			if got := fmt.Sprint(header[name]); got != "["+want+"]" {
 				t.Errorf("%s: %s is %s, want %s", kind, name, got, want)
 			}
 		}
 		if !strings.Contains(text, "  -> "+flag+"\n") || records[0].lsn != log.Head || base == log.Head {
-			t.Errorf("%s: %.600s", kind, text)
+			t.Errorf("%s: unexpected text: %.600s", kind, text)
 		}
 		if _, records = parseDump(t, mustDump(t, log, Options{Base: true})); records[0].lsn != base {
 			t.Errorf("%s: the base is %s, and the dump begins at %s", kind, base, records[0].lsn)
@@ -184,45 +186,45 @@ func TestHeader(t *testing.T) {
 // With every start and end option, the record sizes add up to the difference between the
 // LSNs.
 func TestRanges(t *testing.T) {
-	r := newFixture(t, extents.Linear)
+	fx := newFixture(t, extents.Linear)
 	for range 40 {
-		r.put(20_000)
+		fx.put(20_000)
 	}
-	log := r.end()
-	h, all := parseDump(t, mustDump(t, log, Options{Extent: "0"}))
-	next := headerLSN(t, h, "nextlsn")
+	log := fx.end()
+	header, all := parseDump(t, mustDump(t, log, Options{Extent: "0"}))
+	next := headerLSN(t, header, "nextlsn")
 	if all[0].lsn != log.Segments[0].Start || len(log.Segments) < 4 {
 		t.Fatalf("begins at %s, %d extents", all[0].lsn, len(log.Segments))
 	}
 	index := map[wal.LSN]int{next: len(all)}
-	for i, p := range all {
-		index[p.lsn] = i
+	for i, record := range all {
+		index[record.lsn] = i
 	}
-	for _, c := range []struct {
+	for _, tc := range []struct {
 		name     string
 		opts     Options
 		from, to wal.LSN
 	}{
 		{"-n", Options{Extent: "2"}, log.Segments[2].Start, next},
 		{"-n with zeros", Options{Extent: "0000002"}, log.Segments[2].Start, next},
-		{"-b", Options{Base: true}, headerLSN(t, h, "baselsn"), next},
-		{"nothing", Options{}, log.Head, next},
+		{"-b", Options{Base: true}, headerLSN(t, header, "baselsn"), next},
+		{"no options", Options{}, log.Head, next},
 		{"-s", Options{Start: all[7].lsn}, all[7].lsn, next},
 		{"-s and -e", Options{Start: all[7].lsn, End: all[9].lsn}, all[7].lsn, all[10].lsn},
 		{"-s and -e within a record", Options{Start: all[7].lsn, End: all[9].lsn + 5}, all[7].lsn, all[10].lsn},
 		{"-n and -e", Options{Extent: "1", End: all[len(all)-3].lsn}, log.Segments[1].Start, all[len(all)-2].lsn},
 		{"-e before the head", Options{End: all[2].lsn}, log.Head, log.Head},
 	} {
-		_, got := parseDump(t, mustDump(t, log, c.opts))
+		_, got := parseDump(t, mustDump(t, log, tc.opts))
 		var sum int64
-		for _, p := range got {
-			sum += p.bytes
+		for _, record := range got {
+			sum += record.bytes
 		}
-		if sum != int64(c.to-c.from) || len(got) != index[c.to]-index[c.from] {
-			t.Errorf("%s: %d records with %d bytes, want from %s to %s", c.name, len(got), sum, c.from, c.to)
+		if sum != int64(tc.to-tc.from) || len(got) != index[tc.to]-index[tc.from] {
+			t.Errorf("%s: %d records with %d bytes, want from %s to %s", tc.name, len(got), sum, tc.from, tc.to)
 		}
-		if len(got) > 0 && got[0].lsn != c.from {
-			t.Errorf("%s: begins at %s, want %s", c.name, got[0].lsn, c.from)
+		if len(got) > 0 && got[0].lsn != tc.from {
+			t.Errorf("%s: begins at %s, want %s", tc.name, got[0].lsn, tc.from)
 		}
 	}
 }
@@ -230,31 +232,31 @@ func TestRanges(t *testing.T) {
 // A dump that starts at the previous dump's nextlsn has exactly the records written
 // since, possibly none.
 func TestIncrementalDumps(t *testing.T) {
-	r := newFixture(t, extents.Linear)
+	fx := newFixture(t, extents.Linear)
 	var from wal.LSN
 	var all, parts []wal.LSN
 	for round := range 6 {
 		for range 5 * round {
-			r.put(20_000)
+			fx.put(20_000)
 		}
-		_, err := r.e.Checkpoint(t.Context())
-		r.must(err)
+		_, err := fx.engine.Checkpoint(t.Context())
+		fx.must(err)
 		opts := Options{Start: from}
 		if from == 0 {
 			opts = Options{Extent: "0"}
 		}
-		h, records := parseDump(t, mustDump(t, r.source(), opts))
-		for _, p := range records {
-			parts = append(parts, p.lsn)
+		header, records := parseDump(t, mustDump(t, fx.source(), opts))
+		for _, record := range records {
+			parts = append(parts, record.lsn)
 		}
-		from = headerLSN(t, h, "nextlsn")
-		if _, records = parseDump(t, mustDump(t, r.source(), Options{Start: from})); len(records) != 0 {
+		from = headerLSN(t, header, "nextlsn")
+		if _, records = parseDump(t, mustDump(t, fx.source(), Options{Start: from})); len(records) != 0 {
 			t.Errorf("round %d: %d records, want none", round, len(records))
 		}
 	}
-	_, records := parseDump(t, mustDump(t, r.source(), Options{Extent: "0"}))
-	for _, p := range records {
-		all = append(all, p.lsn)
+	_, records := parseDump(t, mustDump(t, fx.source(), Options{Extent: "0"}))
+	for _, record := range records {
+		all = append(all, record.lsn)
 	}
 	if fmt.Sprint(all) != fmt.Sprint(parts) {
 		t.Errorf("%d records in parts, %d in one dump", len(parts), len(all))
@@ -263,46 +265,46 @@ func TestIncrementalDumps(t *testing.T) {
 
 func TestDumpErrors(t *testing.T) {
 	linear, circular := newFixture(t, extents.Linear), newFixture(t, extents.Circular)
-	for _, r := range []*fixture{linear, circular} {
+	for _, fx := range []*fixture{linear, circular} {
 		for range 40 {
-			r.put(20_000)
-			_, err := r.e.Checkpoint(t.Context())
-			r.must(err)
+			fx.put(20_000)
+			_, err := fx.engine.Checkpoint(t.Context())
+			fx.must(err)
 		}
 	}
-	l, c := linear.end(), circular.end()
-	record := l.Segments[1].Start
-	for name, f := range map[string]struct {
+	linearLog, circularLog := linear.end(), circular.end()
+	record := linearLog.Segments[1].Start
+	for name, tc := range map[string]struct {
 		log  Source
 		opts Options
 		want error
 	}{
-		"two starts":               {l, Options{Base: true, Start: record}, ErrOptions},
-		"no number":                {l, Options{Extent: "S0000001"}, ErrOptions},
-		"extent of a circular log": {c, Options{Extent: "1"}, ErrCircular},
-		"before the base":          {c, Options{Start: c.Segments[0].Start}, ErrCircular},
-		"no extent":                {l, Options{Extent: "77"}, ErrExtent},
-		"no record":                {l, Options{Start: record + 16}, ErrStart},
-		"unaligned":                {l, Options{Start: record + 1}, ErrStart},
-		"after the end":            {l, Options{Start: linear.e.Status().End + 16}, ErrStart},
-		"before the first extent":  {Source{Segments: l.Segments[1:], Open: l.Open, Head: l.Head}, Options{Start: l.Segments[0].Start}, ErrStart},
+		"two start options":        {linearLog, Options{Base: true, Start: record}, ErrOptions},
+		"extent is not a number":   {linearLog, Options{Extent: "S0000001"}, ErrOptions},
+		"extent of a circular log": {circularLog, Options{Extent: "1"}, ErrCircular},
+		"before the base":          {circularLog, Options{Start: circularLog.Segments[0].Start}, ErrCircular},
+		"unknown extent":           {linearLog, Options{Extent: "77"}, ErrExtent},
+		"no record at the LSN":     {linearLog, Options{Start: record + 16}, ErrStart},
+		"unaligned LSN":            {linearLog, Options{Start: record + 1}, ErrStart},
+		"after the end":            {linearLog, Options{Start: linear.engine.Status().End + 16}, ErrStart},
+		"before the first extent":  {Source{Segments: linearLog.Segments[1:], Open: linearLog.Open, Head: linearLog.Head}, Options{Start: linearLog.Segments[0].Start}, ErrStart},
 	} {
-		text, err := dump(t, f.log, f.opts)
-		if !errors.Is(err, f.want) || !strings.HasSuffix(text, msgFailed) {
-			t.Errorf("%s: %v", name, err)
+		text, err := dump(t, tc.log, tc.opts)
+		if !errors.Is(err, tc.want) || !strings.HasSuffix(text, msgFailed) {
+			t.Errorf("%s: unexpected error: %v", name, err)
 		}
 	}
 	// With an extent missing, the dump prints the earlier records and then fails.
-	linear.must(linear.disk.Remove(l.Segments[2].Name))
-	text, err := dump(t, l, Options{Extent: "0"})
+	linear.must(linear.disk.Remove(linearLog.Segments[2].Name))
+	text, err := dump(t, linearLog, Options{Extent: "0"})
 	var damage *wal.Damage
-	if !errors.As(err, &damage) || damage.Segment != l.Segments[2].Name || !strings.HasSuffix(text, msgFailed) {
-		t.Errorf("%v", err)
+	if !errors.As(err, &damage) || damage.Segment != linearLog.Segments[2].Name || !strings.HasSuffix(text, msgFailed) {
+		t.Errorf("unexpected error: %v", err)
 	}
 	if _, records := parseDump(t, text); len(records) == 0 {
 		t.Error("no records printed before the missing extent")
 	}
-	if _, err := dump(t, l, Options{Extent: "3"}); err != nil {
+	if _, err := dump(t, linearLog, Options{Extent: "3"}); err != nil {
 		t.Errorf("dump after the missing extent: %v", err)
 	}
 }
@@ -312,12 +314,12 @@ func TestFormatMessageOption(t *testing.T) {
 	opts := Options{FormatMessage: func(id string) string { return id + " custom text\n" }}
 	text, err := dump(t, log, opts)
 	if err != nil || !strings.HasPrefix(text, "AMQ7701 custom text\n") || !strings.HasSuffix(text, "\nAMQ7702 custom text\n") {
-		t.Errorf("%.60q, %v", text, err)
+		t.Errorf("unexpected text %.60q, error %v", text, err)
 	}
 	opts.Extent = "none"
 	text, err = dump(t, log, opts)
 	if err == nil || !strings.HasSuffix(text, "AMQ7716 custom text\n") {
-		t.Errorf("%.60q, %v", text, err)
+		t.Errorf("unexpected text %.60q, error %v", text, err)
 	}
 }
 
@@ -325,7 +327,7 @@ func TestWriterFails(t *testing.T) {
 	log := newFixtureWithAllRecords(t).end()
 	broken := errors.New("the pipe broke")
 	if err := Dump(t.Context(), failingWriter{broken}, log, Options{Base: true}); !errors.Is(err, broken) {
-		t.Errorf("%v", err)
+		t.Errorf("unexpected error: %v", err)
 	}
 }
 

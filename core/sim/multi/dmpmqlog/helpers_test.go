@@ -39,25 +39,25 @@ func (o *logOwner) Checkpointed(m engine.Marks) {
 
 // fixture is an engine with a log.
 type fixture struct {
-	t     testing.TB
-	disk  *crashtest.Disk
-	owner *logOwner
-	e     *engine.Engine
+	t      testing.TB
+	disk   *crashtest.Disk
+	owner  *logOwner
+	engine *engine.Engine
 }
 
 const logDir = "var/mqm/log/QM1"
 
 func newFixture(tb testing.TB, kind extents.Kind) *fixture {
 	tb.Helper()
-	r := &fixture{t: tb, disk: crashtest.New()}
-	l, err := extents.Create(r.disk, logDir, extents.Settings{Kind: kind, Primary: 4, Secondary: 3, FilePages: 64})
-	r.must(err)
-	r.owner = &logOwner{l, tb}
-	opts := engine.Options{Disk: r.disk, Folder: "qm", Costs: &costs, Part: 15_700, ImagePart: 60_000, Detail: true}
-	r.e, err = engine.Create(tb.Context(), r.owner, opts, l.ID())
-	r.must(err)
-	r.must(r.e.Define(tb.Context(), engine.Ref{Kind: engine.Queue, Name: "QL.A"}, map[string]string{"DESCR": "a queue", "GET": "ENABLED"}))
-	return r
+	fx := &fixture{t: tb, disk: crashtest.New()}
+	l, err := extents.Create(fx.disk, logDir, extents.Settings{Kind: kind, Primary: 4, Secondary: 3, FilePages: 64})
+	fx.must(err)
+	fx.owner = &logOwner{l, tb}
+	opts := engine.Options{Disk: fx.disk, Folder: "qm", Costs: &costs, Part: 15_700, ImagePart: 60_000, Detail: true}
+	fx.engine, err = engine.Create(tb.Context(), fx.owner, opts, l.ID())
+	fx.must(err)
+	fx.must(fx.engine.Define(tb.Context(), engine.Ref{Kind: engine.Queue, Name: "QL.A"}, map[string]string{"DESCR": "a queue", "GET": "ENABLED"}))
+	return fx
 }
 
 func (r *fixture) must(err error) {
@@ -70,7 +70,7 @@ func (r *fixture) must(err error) {
 // end ends the queue manager and returns its log.
 func (r *fixture) end() Source {
 	r.t.Helper()
-	r.must(r.e.End(r.t.Context()))
+	r.must(r.engine.End(r.t.Context()))
 	return r.source()
 }
 
@@ -86,7 +86,7 @@ func (r *fixture) source() Source {
 // put puts a message outside a unit of work.
 func (r *fixture) put(bytes int) {
 	r.t.Helper()
-	_, err := r.e.Put(r.t.Context(), "QL.A", engine.Message{Persistent: true, Priority: 4, Body: make([]byte, bytes)})
+	_, err := r.engine.Put(r.t.Context(), "QL.A", engine.Message{Persistent: true, Priority: 4, Body: make([]byte, bytes)})
 	r.must(err)
 }
 
@@ -133,7 +133,7 @@ var (
 	sizeText  = regexp.MustCompile(`lrecsize (\d+)`)
 )
 
-func fields(text string) map[string][]string {
+func parseFields(text string) map[string][]string {
 	all := map[string][]string{}
 	for _, m := range fieldLine.FindAllStringSubmatch(text, -1) {
 		all[m[1]] = append(all[m[1]], m[2])
@@ -146,23 +146,23 @@ func parseDump(t *testing.T, text string) (header map[string][]string, records [
 	parts := strings.Split(text, "LOG RECORD - LSN ")
 	for _, part := range parts[1:] {
 		first, _, _ := strings.Cut(part, "\n")
-		p := dumpedRecord{lsn: lsnOf(t, first), fields: fields(part), text: part}
+		record := dumpedRecord{lsn: parseLSN(t, first), fields: parseFields(part), text: part}
 		size, err := strconv.ParseInt(sizeText.FindStringSubmatch(part)[1], 10, 64)
 		if err != nil {
 			t.Fatal(err)
 		}
-		p.bytes = size
-		p.kind = p.field(t, "LogRecdType")
-		records = append(records, p)
+		record.bytes = size
+		record.kind = record.field(t, "LogRecdType")
+		records = append(records, record)
 	}
-	return fields(parts[0]), records
+	return parseFields(parts[0]), records
 }
 
-func lsnOf(t *testing.T, text string) wal.LSN {
+func parseLSN(t *testing.T, text string) wal.LSN {
 	t.Helper()
 	var a, b, c, d uint64
 	if _, err := fmt.Sscanf(text, "<%d:%d:%d:%d>", &a, &b, &c, &d); err != nil {
-		t.Fatalf("%q: %v", text, err)
+		t.Fatalf("%q: unexpected error: %v", text, err)
 	}
 	return wal.LSN(a<<48 | b<<32 | c<<16 | d)
 }
@@ -170,7 +170,7 @@ func lsnOf(t *testing.T, text string) wal.LSN {
 func headerLSN(t *testing.T, header map[string][]string, name string) wal.LSN {
 	t.Helper()
 	if len(header[name]) != 1 {
-		t.Fatalf("%s: %q", name, header[name])
+		t.Fatalf("%s: unexpected header values: %q", name, header[name])
 	}
-	return lsnOf(t, header[name][0])
+	return parseLSN(t, header[name][0])
 }

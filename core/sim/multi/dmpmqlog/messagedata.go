@@ -6,26 +6,26 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-func (p *printer) put(e *engine.Entry) {
-	p.numberField("SpcIndex . . . . : ", e.Sequence)
+func (p *printer) printPut(e *engine.Entry) {
+	p.printNumberField("SpcIndex . . . . : ", e.Sequence)
 	if !p.opts.Data {
 		return
 	}
-	p.text("Data . . . . . . :\n")
-	p.hexDump(0, p.descriptor(e), e.Body)
+	p.write("Data . . . . . . :\n")
+	p.printHexDump(0, p.messageDescriptor(e), e.Body)
 }
 
-func (p *printer) putPart(e *engine.Entry) {
+func (p *printer) printPutPart(e *engine.Entry) {
 	if !p.opts.Data {
 		return
 	}
-	p.text("Data . . . . . . :\n")
-	p.hexDump(0, e.Body)
+	p.write("Data . . . . . . :\n")
+	p.printHexDump(0, e.Body)
 }
 
 // Size of a version 1 MQMD, and the offsets of the fields that are filled in.
 const (
-	mdBytes       = 324
+	mdSize        = 324
 	mdVersion     = 4
 	mdMsgType     = 12
 	mdExpiry      = 16
@@ -34,7 +34,7 @@ const (
 	mdFormat      = 32
 	mdPriority    = 40
 	mdPersistence = 44
-	mdText        = 100 // ReplyToQ and what follows
+	mdReplyToQ    = 100
 	mdAccounting  = 208
 	mdIdentity    = 240
 	mdPutApplType = 272
@@ -43,16 +43,16 @@ const (
 	mdPutTime     = 312
 )
 
-// descriptor builds the MQMD that precedes the message data. Only the priority and put
-// time vary.
-func (p *printer) descriptor(e *engine.Entry) []byte {
-	md := make([]byte, mdBytes)
+// messageDescriptor builds the MQMD that precedes the message data. Only the priority and
+// put time vary.
+func (p *printer) messageDescriptor(e *engine.Entry) []byte {
+	md := make([]byte, mdSize)
 	blank := func(from, to int) {
 		for i := from; i < to; i++ {
 			md[i] = ' '
 		}
 	}
-	set := func(at int, value int32) { binary.LittleEndian.PutUint32(md[at:], uint32(value)) }
+	set := func(offset int, value int32) { binary.LittleEndian.PutUint32(md[offset:], uint32(value)) }
 	copy(md, "MD  ")
 	set(mdVersion, 1)
 	set(mdMsgType, 8)    // a datagram
@@ -62,28 +62,29 @@ func (p *printer) descriptor(e *engine.Entry) []byte {
 	copy(md[mdFormat:], "MQSTR   ")
 	set(mdPriority, int32(e.Priority))
 	set(mdPersistence, 1)
-	blank(mdText, mdAccounting)
+	blank(mdReplyToQ, mdAccounting)
 	blank(mdIdentity, mdPutApplType)
 	set(mdPutApplType, 6) // UNIX
-	blank(mdPutApplName, mdBytes)
-	at := e.Time.UTC() // put time, to a hundredth of a second
-	copy(md[mdPutDate:], at.Format(dateLayout))
-	hundredths := at.Format("150405.00")
+	blank(mdPutApplName, mdSize)
+	putTime := e.Time.UTC() // put time, to a hundredth of a second
+	copy(md[mdPutDate:], putTime.Format(dateLayout))
+	hundredths := putTime.Format("150405.00")
 	copy(md[mdPutTime:], hundredths[:6]+hundredths[7:])
 	return md
 }
 
 const hexDigits = "0123456789ABCDEF"
 
-// hex prints bytes without spaces.
-func (p *printer) hex(b []byte) {
+// writeHex writes bytes in hexadecimal, without spaces.
+func (p *printer) writeHex(b []byte) {
 	for _, c := range b {
 		p.buf = append(p.buf, hexDigits[c>>4], hexDigits[c&15])
 	}
 }
 
-// hexDump prints the concatenated chunks in hexadecimal and as text, 16 bytes per line.
-func (p *printer) hexDump(offset int, chunks ...[]byte) {
+// printHexDump prints the concatenated chunks in hexadecimal and as text, 16 bytes per
+// line.
+func (p *printer) printHexDump(offset int, chunks ...[]byte) {
 	var line [16]byte
 	n := 0
 	for _, chunk := range chunks {
@@ -91,20 +92,20 @@ func (p *printer) hexDump(offset int, chunks ...[]byte) {
 			copied := copy(line[n:], chunk)
 			chunk, n = chunk[copied:], n+copied
 			if n == len(line) {
-				p.hexLine(offset, line[:])
+				p.printHexLine(offset, line[:])
 				offset, n = offset+n, 0
 			}
 		}
 	}
 	if n > 0 {
-		p.hexLine(offset, line[:n])
+		p.printHexLine(offset, line[:n])
 	}
 }
 
-func (p *printer) hexLine(offset int, b []byte) {
+func (p *printer) printHexLine(offset int, b []byte) {
 	const width = 5 // minimum digits of the offset
 	from := len(p.buf)
-	p.number(uint64(offset))
+	p.writeNumber(uint64(offset))
 	for pad := width - (len(p.buf) - from); pad > 0; pad-- {
 		p.buf = append(p.buf, '0')
 		copy(p.buf[from+1:], p.buf[from:])

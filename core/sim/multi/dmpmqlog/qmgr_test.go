@@ -51,9 +51,9 @@ func TestQueueManagerLog(t *testing.T) {
 	_, records := parseDump(t, mustDump(t, log, Options{Extent: "0"}))
 	found := map[string][]dumpedRecord{}
 	objects := 0
-	for _, p := range records {
-		found[p.kind] = append(found[p.kind], p)
-		if p.kind == "Create Object" {
+	for _, record := range records {
+		found[record.kind] = append(found[record.kind], record)
+		if record.kind == "Create Object" {
 			objects++
 		}
 	}
@@ -76,8 +76,8 @@ func TestQueueManagerLog(t *testing.T) {
 				t.Errorf("%s: %s is %q, want %q", kind, name, got, value)
 			}
 		}
-		if x := last.field(t, "XTranid"); kind == "Transaction Prepared" && !strings.HasPrefix(x, "TranType: XA") {
-			t.Errorf("%s: %s", kind, x)
+		if xtranid := last.field(t, "XTranid"); kind == "Transaction Prepared" && !strings.HasPrefix(xtranid, "TranType: XA") {
+			t.Errorf("%s: unexpected xtranid: %s", kind, xtranid)
 		}
 	}
 	if objects < 20 {

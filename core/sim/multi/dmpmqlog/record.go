@@ -16,196 +16,201 @@ import (
 // recordType describes how a type of record is printed.
 type recordType struct {
 	name string
-	// body prints the fields specific to this type. It may be nil.
-	body func(*printer, *engine.Entry)
+	// printBody prints the fields specific to this type. It may be nil.
+	printBody func(*printer, *engine.Entry)
 }
 
-// recordTypes maps engine records to IBM's record types. The last group has no IBM
-// equivalent. Type numbers and component prefixes are included where they are known.
+// recordTypes maps the kinds of engine records to IBM's record types. Where known, a name
+// includes IBM's type number and the prefix of the component that writes it (ALM: log
+// manager, AQM: queue manager kernel). The last group has no IBM equivalent.
 var recordTypes = map[engine.EntryKind]recordType{
 	engine.EntryCheckpoint:      {"ALM Start Checkpoint (1025)", nil},
-	engine.EntryCheckpointEnd:   {"ALM End Checkpoint", (*printer).checkpointEnd},
-	engine.EntryCheckpointTable: {"Transaction Table", (*printer).table},
-	engine.EntryPut:             {"AQM Put Message (257)", (*printer).put},
-	engine.EntryPutPart:         {"AQM Put Part", (*printer).putPart},
-	engine.EntryGet:             {"AQM Get Message", (*printer).get},
+	engine.EntryCheckpointEnd:   {"ALM End Checkpoint", (*printer).printCheckpointEnd},
+	engine.EntryCheckpointTable: {"Transaction Table", (*printer).printTransactionTable},
+	engine.EntryPut:             {"AQM Put Message (257)", (*printer).printPut},
+	engine.EntryPutPart:         {"AQM Put Part", (*printer).printPutPart},
+	engine.EntryGet:             {"AQM Get Message", (*printer).printGet},
 	engine.EntryClear:           {"AQM Purge Queue", nil},
 	engine.EntryBegin:           {"Start Transaction", nil},
 	engine.EntryPrepare:         {"Prepare Transaction", nil},
 	engine.EntryCommit:          {"Commit Transaction", nil},
 	engine.EntryBackout:         {"Rollback Transaction", nil},
 	engine.EntryEnd:             {"End Transaction", nil},
-	engine.EntryDefine:          {"Create Object", (*printer).define},
-	engine.EntryDelete:          {"Delete Object", (*printer).object},
-	engine.EntryAlter:           {"Object Attributes", (*printer).attributes},
+	engine.EntryDefine:          {"Create Object", (*printer).printCreateObject},
+	engine.EntryDelete:          {"Delete Object", (*printer).printObject},
+	engine.EntryAlter:           {"Object Attributes", (*printer).printAlterObject},
 
-	engine.EntryDamage:    {"Object Damaged", (*printer).object},
-	engine.EntryImage:     {"Start Media Image", (*printer).object},
+	engine.EntryDamage:    {"Object Damaged", (*printer).printObject},
+	engine.EntryImage:     {"Start Media Image", (*printer).printObject},
 	engine.EntryImagePart: {"Media Image", nil},
-	engine.EntryImageEnd:  {"End Media Image", (*printer).imageEnd},
+	engine.EntryImageEnd:  {"End Media Image", (*printer).printImageEnd},
 	engine.EntryNote:      {"Note", nil},
 	engine.EntryKeep:      {"Keep", nil},
 	engine.EntryDrop:      {"Drop", nil},
 }
 
-// typeOf returns the type of a record, which may depend on its content.
-func typeOf(e *engine.Entry) recordType {
+// recordTypeOf returns the type of a record, which may depend on its content.
+func recordTypeOf(e *engine.Entry) recordType {
 	switch e.Kind {
 	case engine.EntryAlter:
 		if e.Ref.Kind == engine.Queue {
-			return recordType{"AQM Queue Attributes", (*printer).attributes}
+			return recordType{"AQM Queue Attributes", (*printer).printAlterObject}
 		}
 	case engine.EntryNote:
-		if t, ok := noteType(e); ok {
+		if t, ok := lifecycleRecordType(e); ok {
 			return t
 		}
 	case engine.EntryKeep, engine.EntryDrop:
-		if t, ok := globalType(e); ok {
+		if t, ok := xaRecordType(e); ok {
 			return t
 		}
 	}
 	return recordTypes[e.Kind]
 }
 
-func (p *printer) record(e *engine.Entry) {
-	t := typeOf(e)
-	p.text("LOG RECORD - LSN ")
-	p.lsn(e.LSN)
-	p.text("\n**********\n\nHLG Header: lrecsize ")
-	p.number(uint64(e.Bytes))
-	p.text(", version 1, rmid 0, eyecatcher HLRH\n\n")
-	p.field("LogRecdType  . . : ", t.name)
-	p.transaction(e)
-	p.queue(e)
-	p.lsnField("PrevLSN  . . . . : ", e.Prev)
-	p.text("\n")
-	if t.body != nil {
-		t.body(p, e)
-		p.text("\n")
+func (p *printer) printRecord(e *engine.Entry) {
+	t := recordTypeOf(e)
+	p.write("LOG RECORD - LSN ")
+	p.writeLSN(e.LSN)
+	p.write("\n**********\n\nHLG Header: lrecsize ")
+	p.writeNumber(uint64(e.Bytes))
+	p.write(", version 1, rmid 0, eyecatcher HLRH\n\n")
+	p.printField("LogRecdType  . . : ", t.name)
+	p.printTransaction(e)
+	p.printQueue(e)
+	p.printLSNField("PrevLSN  . . . . : ", e.Prev)
+	p.write("\n")
+	if t.printBody != nil {
+		t.printBody(p, e)
+		p.write("\n")
 	}
 	if len(p.buf) >= flushSize {
 		_ = p.flush() // the error is kept in p.err
 	}
 }
 
-// transaction prints the unit of work that a record belongs to.
-func (p *printer) transaction(e *engine.Entry) {
-	p.text("XTranid  . . . . : ")
-	p.xtranid(e.Unit, p.xidOf(e))
-	p.text("\n")
+// printTransaction prints the unit of work that a record belongs to.
+func (p *printer) printTransaction(e *engine.Entry) {
+	p.write("XTranid  . . . . : ")
+	p.writeTransactionID(e.Unit, p.xidOf(e))
+	p.write("\n")
 }
 
 // xidOf returns the XID of the record's global unit of work, or nil.
 func (p *printer) xidOf(e *engine.Entry) []byte {
 	if e.Unit == 0 {
-		return globalXID(e)
+		return xidFromKey(e)
 	}
 	return p.xids[e.Unit]
 }
 
-// xtranid prints the XID of a global unit of work, the number of a local one, or NULL.
-func (p *printer) xtranid(unit uint64, xid []byte) {
+// writeTransactionID writes the value of an XTranid field: the XID of a global unit of
+// work, the number of a local one, or NULL.
+func (p *printer) writeTransactionID(unit uint64, xid []byte) {
 	switch {
 	case len(xid) > 0:
-		p.text("TranType: XA    XID{")
-		p.hex(xid)
-		p.text("}")
+		p.write("TranType: XA    XID{")
+		p.writeHex(xid)
+		p.write("}")
 	case unit != 0:
-		p.text("TranType: MQI    TranNum{High ")
-		p.number(unit >> 32)
-		p.text(", Low ")
-		p.number(unit & 0xFFFFFFFF)
-		p.text("}")
+		p.write("TranType: MQI    TranNum{High ")
+		p.writeNumber(unit >> 32)
+		p.write(", Low ")
+		p.writeNumber(unit & 0xFFFFFFFF)
+		p.write("}")
 	default:
-		p.text("TranType: NULL")
+		p.write("TranType: NULL")
 	}
 }
 
-// queue prints the queue that a record refers to.
-func (p *printer) queue(e *engine.Entry) {
+// printQueue prints the name and ID of the queue that a record refers to. The lines are
+// cached for each queue.
+func (p *printer) printQueue(e *engine.Entry) {
 	if e.Object == 0 || e.Ref.Kind != engine.Queue {
-		p.text("QueueName  . . . : NULL\nQid  . . . . . . : {NULL_QID}\n")
+		p.write("QueueName  . . . : NULL\nQid  . . . . . . : {NULL_QID}\n")
 		return
 	}
 	lines := p.queues[e.Object]
 	if lines == nil {
 		hash := fnv.New32a()
 		_, _ = hash.Write([]byte(e.Ref.Name)) // never fails
-		from := len(p.buf)
-		p.field("QueueName  . . . : ", e.Ref.Name)
-		p.text("Qid  . . . . . . : {Hash ")
-		p.number(uint64(hash.Sum32()))
-		p.text(", Counter: ")
-		p.number(e.Object)
-		p.text("}\n")
-		p.queues[e.Object] = slices.Clone(p.buf[from:])
+		start := len(p.buf)
+		p.printField("QueueName  . . . : ", e.Ref.Name)
+		p.write("Qid  . . . . . . : {Hash ")
+		p.writeNumber(uint64(hash.Sum32()))
+		p.write(", Counter: ")
+		p.writeNumber(e.Object)
+		p.write("}\n")
+		p.queues[e.Object] = slices.Clone(p.buf[start:])
 		return
 	}
-	p.bytes(lines)
+	p.writeBytes(lines)
 }
 
-func (p *printer) checkpointEnd(e *engine.Entry) { p.lsnField("ChkPtLSN . . . . : ", e.Begin) }
+func (p *printer) printCheckpointEnd(e *engine.Entry) {
+	p.printLSNField("ChkPtLSN . . . . : ", e.Begin)
+}
 
-func (p *printer) imageEnd(e *engine.Entry) { p.lsnField("ImageLSN . . . . : ", e.Begin) }
+func (p *printer) printImageEnd(e *engine.Entry) { p.printLSNField("ImageLSN . . . . : ", e.Begin) }
 
-// table prints the units of work in a checkpoint.
-func (p *printer) table(e *engine.Entry) {
-	p.numberField("TranCount  . . . : ", uint64(len(e.Units)))
+// printTransactionTable prints the units of work in a checkpoint.
+func (p *printer) printTransactionTable(e *engine.Entry) {
+	p.printNumberField("TranCount  . . . : ", uint64(len(e.Units)))
 	for i := range e.Units {
 		u := &e.Units[i]
-		p.text("XTranid  . . . . : ")
-		p.xtranid(u.ID, p.xids[u.ID])
+		p.write("XTranid  . . . . : ")
+		p.writeTransactionID(u.ID, p.xids[u.ID])
 		if u.Prepared {
-			p.text("    PREPARED")
+			p.write("    PREPARED")
 		}
-		p.text("\n")
-		p.lsnField("FirstLSN . . . . : ", u.First)
-		p.lsnField("LastLSN  . . . . : ", u.Last)
+		p.write("\n")
+		p.printLSNField("FirstLSN . . . . : ", u.First)
+		p.printLSNField("LastLSN  . . . . : ", u.Last)
 	}
 }
 
-func (p *printer) get(e *engine.Entry) {
-	p.numberField("SpcIndex . . . . : ", e.Sequence)
-	p.numberField("QPriority  . . . : ", uint64(e.Priority))
+func (p *printer) printGet(e *engine.Entry) {
+	p.printNumberField("SpcIndex . . . . : ", e.Sequence)
+	p.printNumberField("QPriority  . . . : ", uint64(e.Priority))
 }
 
-// user is the creator of every object; the simulator has no other users.
-const user = "mqm"
+// objectCreator is the user who creates every object; the simulator has no other users.
+const objectCreator = "mqm"
 
-// define prints the creation of an object with its initial attributes.
-func (p *printer) define(e *engine.Entry) {
-	p.object(e)
-	p.field("UserId . . . . . : ", user)
-	p.values(e.Attributes)
+// printCreateObject prints the creation of an object with its initial attributes.
+func (p *printer) printCreateObject(e *engine.Entry) {
+	p.printObject(e)
+	p.printField("UserId . . . . . : ", objectCreator)
+	p.printAttributes(e.Attributes)
 }
 
-func (p *printer) object(e *engine.Entry) {
-	p.field("ObjName  . . . . : ", e.Ref.Name)
-	p.field("ObjType  . . . . : ", string(e.Ref.Kind))
+func (p *printer) printObject(e *engine.Entry) {
+	p.printField("ObjName  . . . . : ", e.Ref.Name)
+	p.printField("ObjType  . . . . : ", string(e.Ref.Kind))
 }
 
-func (p *printer) attributes(e *engine.Entry) {
-	p.object(e)
-	p.values(e.Attributes)
+func (p *printer) printAlterObject(e *engine.Entry) {
+	p.printObject(e)
+	p.printAttributes(e.Attributes)
 }
 
-func (p *printer) values(attributes map[string]string) {
+func (p *printer) printAttributes(attributes map[string]string) {
 	for _, name := range slices.Sorted(maps.Keys(attributes)) {
-		p.text("  ")
-		p.text(name)
-		p.text("(")
-		p.text(attributes[name])
-		p.text(")\n")
+		p.write("  ")
+		p.write(name)
+		p.write("(")
+		p.write(attributes[name])
+		p.write(")\n")
 	}
 }
 
-// noteType returns the type of a queue manager start or stop record.
-func noteType(e *engine.Entry) (recordType, bool) {
+// lifecycleRecordType returns the type of a queue manager start or stop record.
+func lifecycleRecordType(e *engine.Entry) (recordType, bool) {
 	switch e.Key {
 	case logformat.Started:
-		return recordType{"Start Queue Manager", (*printer).started}, true
+		return recordType{"Start Queue Manager", (*printer).printStart}, true
 	case logformat.Stopped:
-		return recordType{"Stop Queue Manager", (*printer).stopped}, true
+		return recordType{"Stop Queue Manager", (*printer).printStop}, true
 	}
 	return recordType{}, false
 }
@@ -215,35 +220,36 @@ const (
 	timeLayout = "15.04.05"
 )
 
-func (p *printer) started(e *engine.Entry) {
-	at := e.Time.In(p.opts.Zone)
-	p.field("StartDate  . . . : ", at.Format(dateLayout))
-	p.field("StartTime  . . . : ", at.Format(timeLayout))
+func (p *printer) printStart(e *engine.Entry) {
+	local := e.Time.In(p.opts.Zone)
+	p.printField("StartDate  . . . : ", local.Format(dateLayout))
+	p.printField("StartTime  . . . : ", local.Format(timeLayout))
 }
 
-func (p *printer) stopped(e *engine.Entry) {
-	at := e.Time.In(p.opts.Zone)
-	p.field("StopDate . . . . : ", at.Format(dateLayout))
-	p.field("StopTime . . . . : ", at.Format(timeLayout))
-	p.field("ForceFlag  . . . : ", string(e.Value))
+func (p *printer) printStop(e *engine.Entry) {
+	local := e.Time.In(p.opts.Zone)
+	p.printField("StopDate . . . . : ", local.Format(dateLayout))
+	p.printField("StopTime . . . . : ", local.Format(timeLayout))
+	p.printField("ForceFlag  . . . : ", string(e.Value))
 }
 
-// globalType returns the type of an XA transaction manager record.
-func globalType(e *engine.Entry) (recordType, bool) {
-	participant, prepared := strings.HasPrefix(e.Key, logformat.Participant), strings.HasPrefix(e.Key, logformat.Prepared)
+// xaRecordType returns the type of an XA transaction manager record.
+func xaRecordType(e *engine.Entry) (recordType, bool) {
+	isParticipant, isPrepared := strings.HasPrefix(e.Key, logformat.Participant), strings.HasPrefix(e.Key, logformat.Prepared)
 	switch {
-	case participant && e.Kind == engine.EntryKeep:
-		return recordType{"Transaction Participants", (*printer).participant}, true
-	case prepared && e.Kind == engine.EntryKeep:
-		return recordType{"Transaction Prepared", (*printer).prepared}, true
-	case prepared && e.Kind == engine.EntryDrop:
+	case isParticipant && e.Kind == engine.EntryKeep:
+		return recordType{"Transaction Participants", (*printer).printParticipant}, true
+	case isPrepared && e.Kind == engine.EntryKeep:
+		return recordType{"Transaction Prepared", (*printer).printPrepared}, true
+	case isPrepared && e.Kind == engine.EntryDrop:
 		return recordType{"Transaction Forget", nil}, true
 	}
 	return recordType{}, false
 }
 
-// globalXID returns the XID in the key of a prepared record, or nil.
-func globalXID(e *engine.Entry) []byte {
+// xidFromKey returns the XID in the key of a Transaction Prepared or Transaction Forget
+// record, or nil.
+func xidFromKey(e *engine.Entry) []byte {
 	text, ok := strings.CutPrefix(e.Key, logformat.Prepared)
 	if !ok {
 		return nil
@@ -255,24 +261,24 @@ func globalXID(e *engine.Entry) []byte {
 	return xid
 }
 
-// participant prints a participating resource manager. A value that cannot be parsed is
-// printed verbatim.
-func (p *printer) participant(e *engine.Entry) {
+// printParticipant prints a participating resource manager. A value that cannot be parsed
+// is printed verbatim.
+func (p *printer) printParticipant(e *engine.Entry) {
 	var r logformat.Resource
 	if err := json.Unmarshal(e.Value, &r); err != nil {
 		r.Name = string(e.Value)
 	}
-	p.field("RMName . . . . . : ", r.Name)
-	p.field("RMID . . . . . . : ", strings.TrimPrefix(e.Key, logformat.Participant))
-	p.field("SwitchFile . . . : ", r.SwitchFile)
-	p.field("XAOpenString . . : ", r.OpenString)
-	p.field("XACloseString  . : ", r.CloseString)
+	p.printField("RMName . . . . . : ", r.Name)
+	p.printField("RMID . . . . . . : ", strings.TrimPrefix(e.Key, logformat.Participant))
+	p.printField("SwitchFile . . . : ", r.SwitchFile)
+	p.printField("XAOpenString . . : ", r.OpenString)
+	p.printField("XACloseString  . : ", r.CloseString)
 }
 
-// prepared prints the resource managers that must be told to commit. 0 is the queue
-// manager.
-func (p *printer) prepared(e *engine.Entry) {
+// printPrepared prints the IDs of the resource managers that must commit. ID 0 is the
+// queue manager.
+func (p *printer) printPrepared(e *engine.Entry) {
 	for id := range bytes.SplitSeq(bytes.Trim(e.Value, "[] \n"), []byte(",")) {
-		p.field("RMID . . . . . . : ", string(bytes.TrimSpace(id)))
+		p.printField("RMID . . . . . . : ", string(bytes.TrimSpace(id)))
 	}
 }

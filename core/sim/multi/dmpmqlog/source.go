@@ -115,7 +115,7 @@ func (s *Source) startLSN(o *Options, bounds logBounds) (wal.LSN, error) {
 	case o.Base:
 		return bounds.base, nil
 	case o.Extent != "":
-		return s.startOf(o.Extent)
+		return s.extentStartLSN(o.Extent)
 	case o.Start == 0:
 		return s.Head, nil
 	case s.Circular && o.Start < bounds.base:
@@ -126,8 +126,8 @@ func (s *Source) startLSN(o *Options, bounds logBounds) (wal.LSN, error) {
 	return o.Start, nil
 }
 
-// startOf returns the first LSN of an extent.
-func (s *Source) startOf(extent string) (wal.LSN, error) {
+// extentStartLSN returns the first LSN of the extent with the given number.
+func (s *Source) extentStartLSN(extent string) (wal.LSN, error) {
 	number, err := strconv.ParseUint(extent, 10, 32)
 	if err != nil || len(extent) > 7 {
 		return 0, fmt.Errorf("%w: -n %s", ErrOptions, extent)

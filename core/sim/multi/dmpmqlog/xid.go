@@ -13,7 +13,7 @@ import (
 // coordinator's XID is only logged at prepare. Read errors are left for the second pass
 // to report.
 func (p *printer) collectXIDs(ctx context.Context, log *Source, from wal.LSN) {
-	begun := map[uint64]bool{} // units that began before from
+	searched := map[uint64]bool{} // units that began before from and were already searched
 	for e, err := range engine.Entries(ctx, log.Open, log.Segments, from, 0) {
 		if err != nil {
 			break
@@ -27,8 +27,8 @@ func (p *printer) collectXIDs(ctx context.Context, log *Source, from wal.LSN) {
 		case e.Unit == 0:
 		case len(e.XID) > 0:
 			p.rememberXID(e.Unit, e.XID)
-		case e.Prev != 0 && e.Prev < from && !begun[e.Unit]:
-			begun[e.Unit] = true
+		case e.Prev != 0 && e.Prev < from && !searched[e.Unit]:
+			searched[e.Unit] = true
 			p.findEarlierXID(ctx, log, &e)
 		}
 	}
@@ -43,9 +43,9 @@ func (p *printer) rememberXID(unit uint64, xid []byte) {
 // findEarlierXID follows a unit of work's records backward until one has its XID. If an
 // extent is missing, the XID stays unknown.
 func (p *printer) findEarlierXID(ctx context.Context, log *Source, e *engine.Entry) {
-	for at := e.Prev; at != 0; {
-		before := wal.LSN(0)
-		for e, err := range engine.Entries(ctx, log.Open, log.Segments, at, 0) {
+	for lsn := e.Prev; lsn != 0; {
+		prev := wal.LSN(0)
+		for e, err := range engine.Entries(ctx, log.Open, log.Segments, lsn, 0) {
 			if err != nil {
 				return
 			}
@@ -53,9 +53,9 @@ func (p *printer) findEarlierXID(ctx context.Context, log *Source, e *engine.Ent
 				p.rememberXID(e.Unit, e.XID)
 				return
 			}
-			before = e.Prev
+			prev = e.Prev
 			break
 		}
-		at = before
+		lsn = prev
 	}
 }

@@ -13,42 +13,42 @@ import (
 func TestXTranidIsConsistent(t *testing.T) {
 	const xa, mqi = "TranType: XA    XID{CAFE}", "TranType: MQI    TranNum{High 0, Low 2}"
 	for _, commit := range []bool{true, false} {
-		r := newFixture(t, extents.Linear)
+		fx := newFixture(t, extents.Linear)
 		ctx := t.Context()
-		u, err := r.e.Begin()
-		r.must(err)
-		other, err := r.e.Begin()
-		r.must(err)
+		u, err := fx.engine.Begin()
+		fx.must(err)
+		other, err := fx.engine.Begin()
+		fx.must(err)
 		for _, u := range []*engine.Unit{u, other, u} {
 			_, err := u.Put(ctx, "QL.A", engine.Message{Persistent: true, Body: make([]byte, 20_000)})
-			r.must(err)
+			fx.must(err)
 		}
-		r.must(other.Commit(ctx))
-		r.must(u.Prepare(ctx, []byte{0xCA, 0xFE}))
+		fx.must(other.Commit(ctx))
+		fx.must(u.Prepare(ctx, []byte{0xCA, 0xFE}))
 		if commit {
-			r.must(u.Commit(ctx))
+			fx.must(u.Commit(ctx))
 		} else {
-			r.must(u.Backout(ctx))
+			fx.must(u.Backout(ctx))
 		}
-		log := r.end()
+		log := fx.end()
 		_, all := parseDump(t, mustDump(t, log, Options{Base: true}))
 		global := 0
-		for i, p := range all {
-			if p.fields["XTranid"][0] == xa {
+		for i, record := range all {
+			if record.fields["XTranid"][0] == xa {
 				global++
 			}
-			_, rest := parseDump(t, mustDump(t, log, Options{Start: p.lsn}))
+			_, rest := parseDump(t, mustDump(t, log, Options{Start: record.lsn}))
 			for j, same := range rest {
 				if want, got := all[i+j].fields["XTranid"], same.fields["XTranid"]; !slices.Equal(want, got) {
-					t.Errorf("from %s: %s at %s has %q, not %q", p.kind, same.kind, same.lsn, got, want)
+					t.Errorf("from %s: %s at %s has %q, not %q", record.kind, same.kind, same.lsn, got, want)
 				}
 			}
-			_, upTo := parseDump(t, mustDump(t, log, Options{Base: true, End: p.lsn}))
-			if last := upTo[len(upTo)-1]; !slices.Equal(last.fields["XTranid"], p.fields["XTranid"]) {
-				t.Errorf("up to %s: it has %q", p.kind, last.fields["XTranid"])
+			_, upTo := parseDump(t, mustDump(t, log, Options{Base: true, End: record.lsn}))
+			if last := upTo[len(upTo)-1]; !slices.Equal(last.fields["XTranid"], record.fields["XTranid"]) {
+				t.Errorf("up to %s: it has %q", record.kind, last.fields["XTranid"])
 			}
-			if x := p.fields["XTranid"][0]; x != xa && x != mqi && x != "TranType: NULL" {
-				t.Errorf("%s has %s", p.kind, x)
+			if xtranid := record.fields["XTranid"][0]; xtranid != xa && xtranid != mqi && xtranid != "TranType: NULL" {
+				t.Errorf("%s has %s", record.kind, xtranid)
 			}
 		}
 		// Start, two messages of two records each, prepare, and commit or backout.

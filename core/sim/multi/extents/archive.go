@@ -18,7 +18,7 @@ func (l *Log) Archived /*rename:Archived:MarkArchived*/ (name string) error {
 	if err != nil {
 		return fmt.Errorf("marking log extent %s as archived: %w", name, err)
 	}
-	if l.state.list[i].archived {
+	if l.state.extents[i].archived {
 		return nil
 	}
 	return l.markRange(i, i)
@@ -39,12 +39,12 @@ func (l *Log) ArchivedUpTo /*rename:ArchivedUpTo:MarkArchivedUpTo*/ (name string
 // markRange marks list entries from through to as archived and releases the extents that
 // were only waiting for that.
 func (l *Log) markRange(from, to int) error {
-	before := slices.Clone(l.state.list)
+	before := slices.Clone(l.state.extents)
 	for i := from; i <= to; i++ {
-		l.state.list[i].archived = true
+		l.state.extents[i].archived = true
 	}
 	if err := l.save(); err != nil {
-		l.state.list = before
+		l.state.extents = before
 		return err
 	}
 	if !l.hasCheckpoint {
@@ -66,7 +66,7 @@ func (l *Log) findArchivable(name string) (int, error) {
 	case kind == mq.ReuseExtent:
 		return 0, ErrReuse
 	}
-	for i, e := range l.state.list {
+	for i, e := range l.state.extents {
 		switch {
 		case e.number != number:
 		case i >= l.currentIndex():
@@ -80,8 +80,8 @@ func (l *Log) findArchivable(name string) (int, error) {
 
 // currentIndex returns the list index of the extent being written, or -1.
 func (l *Log) currentIndex() int {
-	i := len(l.state.list) - 1
-	if i > 0 && l.state.list[i].start == 0 {
+	i := len(l.state.extents) - 1
+	if i > 0 && l.state.extents[i].start == 0 {
 		i--
 	}
 	return i

@@ -12,11 +12,11 @@ import (
 // the next primary file that restart does not need, or else a secondary file. The file's
 // old entry and all older ones are dropped from the list first.
 func (l *Log) prepareNextCircular() (int, error) {
-	needed := map[int]bool{}
-	for _, e := range l.state.list[l.indexOf(l.state.restart):] {
-		needed[e.number] = true
+	required := map[int]bool{}
+	for _, e := range l.state.extents[l.indexOf(l.state.restart):] {
+		required[e.number] = true
 	}
-	number, err := l.nextUsable(needed)
+	number, err := l.nextUsable(required)
 	if err != nil {
 		return 0, err
 	}
@@ -38,10 +38,10 @@ func (l *Log) prepareNextCircular() (int, error) {
 
 // nextUsable returns the next file that is not needed, skipping names occupied by foreign
 // files.
-func (l *Log) nextUsable(needed map[int]bool) (int, error) {
+func (l *Log) nextUsable(required map[int]bool) (int, error) {
 	var occupiedErr error
 	for {
-		number := l.nextFree(needed)
+		number := l.nextFree(required)
 		if occupiedErr != nil && number >= l.settings.maxActive() {
 			return 0, occupiedErr
 		}
@@ -52,26 +52,26 @@ func (l *Log) nextUsable(needed map[int]bool) (int, error) {
 		if !errors.Is(err, ErrOccupied) {
 			return 0, err
 		}
-		occupiedErr, needed[number] = errors.Join(occupiedErr, err), true
+		occupiedErr, required[number] = errors.Join(occupiedErr, err), true
 	}
 }
 
 // nextFree returns the next primary file that is not needed, or else the first such
 // secondary file.
-func (l *Log) nextFree(needed map[int]bool) int {
+func (l *Log) nextFree(required map[int]bool) int {
 	last := -1
-	for _, e := range l.state.list {
+	for _, e := range l.state.extents {
 		if e.number < l.settings.Primary {
 			last = e.number
 		}
 	}
 	for i := range l.settings.Primary {
-		if n := (last + 1 + i) % l.settings.Primary; !needed[n] {
+		if n := (last + 1 + i) % l.settings.Primary; !required[n] {
 			return n
 		}
 	}
 	n := l.settings.Primary
-	for needed[n] {
+	for required[n] {
 		n++
 	}
 	return n
@@ -79,14 +79,14 @@ func (l *Log) nextFree(needed map[int]bool) int {
 
 // unlistThrough durably drops an extent and all older ones from the list.
 func (l *Log) unlistThrough(number int) error {
-	i := slices.IndexFunc(l.state.list, func(e entry) bool { return e.number == number })
+	i := slices.IndexFunc(l.state.extents, func(e entry) bool { return e.number == number })
 	if i < 0 {
 		return nil
 	}
-	before := l.state.list
-	l.state.list = slices.Clone(l.state.list[i+1:])
+	before := l.state.extents
+	l.state.extents = slices.Clone(l.state.extents[i+1:])
 	if err := l.save(); err != nil {
-		l.state.list = before
+		l.state.extents = before
 		return err
 	}
 	return nil
@@ -101,13 +101,13 @@ func (l *Log) dropSecondaries(keep int) (int, error) {
 		return 0, err
 	}
 	existing = slices.DeleteFunc(existing, func(n int) bool { return n < l.settings.Primary })
-	needed := l.state.list[l.indexOf(l.state.restart):]
+	required := l.state.extents[l.indexOf(l.state.restart):]
 	dropped := 0
 	for _, n := range slices.Backward(existing) {
 		if n < l.settings.maxActive() && len(existing)-dropped <= keep {
 			break
 		}
-		if slices.ContainsFunc(needed, func(e entry) bool { return e.number == n }) {
+		if slices.ContainsFunc(required, func(e entry) bool { return e.number == n }) {
 			continue
 		}
 		if l.checkUsable(mq.ExtentName(n), true) != nil {
@@ -137,7 +137,7 @@ func (l *Log) createMissingPrimaries() error {
 		return err
 	}
 	for n := range l.settings.Primary {
-		if slices.Contains(existing, n) || slices.ContainsFunc(l.state.list, func(e entry) bool { return e.number == n }) {
+		if slices.Contains(existing, n) || slices.ContainsFunc(l.state.extents, func(e entry) bool { return e.number == n }) {
 			continue // present, or lost, which restart reports
 		}
 		if err := l.prepare(mq.ExtentName(n), false); err != nil {

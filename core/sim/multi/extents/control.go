@@ -22,7 +22,7 @@ type controlState struct {
 	created time.Time // when logging started
 
 	restart, media wal.LSN // restart and media recovery points of the last checkpoint
-	list           []entry // oldest first; the last may not be started yet
+	extents        []entry // oldest first; the last may not be started yet
 	// released are the extents that the last checkpoint released. If a crash prevented
 	// their removal, Open lists them again and they keep their archived flag.
 	released []entry
@@ -39,12 +39,25 @@ func (e entry) name() string { return mq.ExtentName(e.number) }
 
 const (
 	controlMagic      = "mqhklfh\x01"
-	entryBytes        = 13
+	entrySize         = 13
 	controlHeaderSize = 8 + 16 + 1 + 4 + 4 + 8 + 8 + 8 + 4 + 4
 )
 
 var littleEndian = binary.LittleEndian
 
+// encode returns the state in its binary form, little-endian (offset, length):
+//
+//	 0   8  magic
+//	 8  16  log ID
+//	24   1  1 for a linear log
+//	25   4  pages per extent
+//	29   4  number of the first extent
+//	33   8  creation time in Unix nanoseconds, or 0
+//	41   8  restart LSN
+//	49   8  media recovery LSN
+//	57   4  number of listed extents
+//	61   4  number of released extents
+//	65      entries: number (4), start LSN (8), archived flag (1)
 func (c *controlState) encode() []byte {
 	b := append([]byte(controlMagic), c.id[:]...)
 	linear := byte(0)
@@ -54,16 +67,16 @@ func (c *controlState) encode() []byte {
 	b = append(b, linear)
 	b = littleEndian.AppendUint32(b, uint32(c.pages))
 	b = littleEndian.AppendUint32(b, uint32(c.first))
-	began := int64(0)
+	created := int64(0)
 	if !c.created.IsZero() {
-		began = c.created.UnixNano()
+		created = c.created.UnixNano()
 	}
-	b = littleEndian.AppendUint64(b, uint64(began))
+	b = littleEndian.AppendUint64(b, uint64(created))
 	b = littleEndian.AppendUint64(b, uint64(c.restart))
 	b = littleEndian.AppendUint64(b, uint64(c.media))
-	b = littleEndian.AppendUint32(b, uint32(len(c.list)))
+	b = littleEndian.AppendUint32(b, uint32(len(c.extents)))
 	b = littleEndian.AppendUint32(b, uint32(len(c.released)))
-	return appendEntries(appendEntries(b, c.list), c.released)
+	return appendEntries(appendEntries(b, c.extents), c.released)
 }
 
 func appendEntries(b []byte, list []entry) []byte {
@@ -91,24 +104,24 @@ func decodeControl(b []byte) (*controlState, error) {
 	if b[24] == 1 {
 		c.kind = Linear
 	}
-	if began := int64(littleEndian.Uint64(b[33:])); began != 0 {
-		c.created = time.Unix(0, began).UTC()
+	if created := int64(littleEndian.Uint64(b[33:])); created != 0 {
+		c.created = time.Unix(0, created).UTC()
 	}
 	listed, released := int64(littleEndian.Uint32(b[57:])), int64(littleEndian.Uint32(b[61:]))
-	if int64(len(b)-controlHeaderSize) != (listed+released)*entryBytes || b[24] > 1 {
+	if int64(len(b)-controlHeaderSize) != (listed+released)*entrySize || b[24] > 1 {
 		return nil, fmt.Errorf("%w: inconsistent lengths", ErrTorn)
 	}
 	all, err := readEntries(b[controlHeaderSize:])
 	if err != nil {
 		return nil, err
 	}
-	c.list, c.released = all[:listed:listed], all[listed:]
+	c.extents, c.released = all[:listed:listed], all[listed:]
 	return c, c.validate()
 }
 
 func readEntries(b []byte) ([]entry, error) {
-	list := make([]entry, 0, len(b)/entryBytes)
-	for ; len(b) > 0; b = b[entryBytes:] {
+	list := make([]entry, 0, len(b)/entrySize)
+	for ; len(b) > 0; b = b[entrySize:] {
 		if b[12] > 1 {
 			return nil, fmt.Errorf("%w: invalid archived flag", ErrTorn)
 		}
@@ -120,12 +133,12 @@ func readEntries(b []byte) ([]entry, error) {
 // validate checks that the list is in log order and that only the last entry lacks a
 // start.
 func (c *controlState) validate() error {
-	for i, e := range c.list {
+	for i, e := range c.extents {
 		switch {
 		case e.number != mq.WrapExtentNumber(e.number),
-			e.start == 0 && i < len(c.list)-1,
-			i > 0 && e.start != 0 && e.start < c.list[i-1].start,
-			i > 0 && c.kind == Linear && e.number != mq.WrapExtentNumber(c.list[i-1].number+1):
+			e.start == 0 && i < len(c.extents)-1,
+			i > 0 && e.start != 0 && e.start < c.extents[i-1].start,
+			i > 0 && c.kind == Linear && e.number != mq.WrapExtentNumber(c.extents[i-1].number+1):
 			return fmt.Errorf("%w: extent %d is invalid at list position %d", ErrTorn, e.number, i+1)
 		}
 	}
@@ -216,8 +229,8 @@ func encodeSlot(generation uint64, state []byte) []byte {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-func slotChecksum(head, state []byte) uint32 {
-	return crc32.Update(crc32.Checksum(head, castagnoli), castagnoli, state)
+func slotChecksum(header, state []byte) uint32 {
+	return crc32.Update(crc32.Checksum(header, castagnoli), castagnoli, state)
 }
 
 // openControl reads the newest state. The error is a *[ControlError].
@@ -228,14 +241,14 @@ func openControl(d fsys.FS, dir string) (*controlFile, *controlState, error) {
 func readControl(d fsys.FS, name string) (*controlFile, *controlState, error) {
 	f := &controlFile{disk: d, name: name}
 	content, err := fsys.ReadAll(d, f.name)
-	var c *controlState
+	var state *controlState
 	if err == nil {
-		c, err = f.decode(content)
+		state, err = f.decode(content)
 	}
 	if err != nil {
 		return nil, nil, &ControlError{Name: f.name, Err: err}
 	}
-	return f, c, nil
+	return f, state, nil
 }
 
 // decode returns the newest valid state in content.

@@ -13,62 +13,62 @@ import (
 )
 
 func TestControlFileRoundTrip(t *testing.T) {
-	set := linear(Archive, 3, 2)
-	set.Began = time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC)
-	r := newFixture(t, set)
-	r.fill(t, 4)
-	must(t, r.log.ArchivedUpTo("S0000001.LOG"))
-	l, err := Open(r.disk, dir, set)
+	settings := linearSettings(Archive, 3, 2)
+	settings.Began = time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC)
+	fx := newFixture(t, settings)
+	fx.fillExtents(t, 4)
+	must(t, fx.log.ArchivedUpTo("S0000001.LOG"))
+	l, err := Open(fx.disk, logDir, settings)
 	must(t, err)
-	if !bytes.Equal(l.state.encode(), r.log.state.encode()) {
-		t.Errorf("read\n%+v, written\n%+v", l.state, r.log.state)
+	if !bytes.Equal(l.state.encode(), fx.log.state.encode()) {
+		t.Errorf("read\n%+v, written\n%+v", l.state, fx.log.state)
 	}
-	if s := l.Status(r.w.End()); !s.Started.Equal(set.Began) || s.StartedLSN != wal.First {
+	if s := l.Status(fx.writer.End()); !s.Started.Equal(settings.Began) || s.StartedLSN != wal.First {
 		t.Errorf("logging started at %v, %v", s.Started, s.StartedLSN)
 	}
 }
 
 // Open rejects a missing, torn or foreign control file.
 func TestUnusableControlFile(t *testing.T) {
-	for name, c := range map[string]struct {
-		damage func(t *testing.T, r *fixture)
+	for name, tc := range map[string]struct {
+		damage func(t *testing.T, fx *fixture)
 		want   error
 	}{
-		"missing": {func(t *testing.T, r *fixture) { must(t, r.disk.Remove(r.log.file.name)) }, fs.ErrNotExist},
-		"empty":   {func(_ *testing.T, r *fixture) { writeControlFile(r, nil) }, ErrTorn},
-		"zeros":   {func(_ *testing.T, r *fixture) { writeControlFile(r, make([]byte, 2*minSlotSize)) }, ErrTorn},
-		"both states are torn": {func(t *testing.T, r *fixture) {
-			b := readControlFile(t, r)
+		"missing": {func(t *testing.T, fx *fixture) { must(t, fx.disk.Remove(fx.log.file.name)) }, fs.ErrNotExist},
+		"empty":   {func(_ *testing.T, fx *fixture) { writeControlFile(fx, nil) }, ErrTorn},
+		"zeros":   {func(_ *testing.T, fx *fixture) { writeControlFile(fx, make([]byte, 2*minSlotSize)) }, ErrTorn},
+		"both states are torn": {func(t *testing.T, fx *fixture) {
+			b := readControlFile(t, fx)
 			b[slotHeaderSize+20]++
 			b[minSlotSize+slotHeaderSize+20]++
-			writeControlFile(r, b)
+			writeControlFile(fx, b)
 		}, ErrTorn},
-		"foreign": {func(t *testing.T, r *fixture) {
-			other := newFixture(t, r.set)
-			other.fill(t, 2)
-			writeControlFile(r, readControlFile(t, other))
+		"foreign": {func(t *testing.T, fx *fixture) {
+			other := newFixture(t, fx.settings)
+			other.fillExtents(t, 2)
+			writeControlFile(fx, readControlFile(t, other))
 		}, ErrForeign},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newFixture(t, linear(Manual, 3, 2))
-			r.fill(t, 2)
-			c.damage(t, r)
-			_, err := Open(r.disk, dir, r.set)
-			var control *ControlError
-			if !errors.As(err, &control) || control.Name != dir+"/amqhlctl.lfh" || !errors.Is(err, c.want) {
-				t.Errorf("%v, want %v", err, c.want)
+			fx := newFixture(t, linearSettings(Manual, 3, 2))
+			fx.fillExtents(t, 2)
+			tc.damage(t, fx)
+			_, err := Open(fx.disk, logDir, fx.settings)
+			var controlErr *ControlError
+			if !errors.As(err, &controlErr) || controlErr.Name != logDir+"/amqhlctl.lfh" || !errors.Is(err, tc.want) {
+				t.Errorf("%v, want %v", err, tc.want)
 			}
 		})
 	}
 }
 
-func writeControlFile(r *fixture, content []byte) {
-	r.disk.(*crashtest.Disk).Put(r.log.file.name, content)
+func writeControlFile(fx *fixture, content []byte) {
+	fx.disk.(*crashtest.Disk).Put(fx.log.file.name, content)
 }
 
-func readControlFile(t *testing.T, r *fixture) []byte {
+func readControlFile(t *testing.T, fx *fixture) []byte {
 	t.Helper()
-	b, err := r.disk.(*crashtest.Disk).Contents(r.log.file.name)
+	b, err := fx.disk.(*crashtest.Disk).Contents(fx.log.file.name)
 	must(t, err)
 	return b
 }
@@ -76,32 +76,32 @@ func readControlFile(t *testing.T, r *fixture) []byte {
 // If the newest slot is torn, the previous state is used and the newer extents are found
 // by scanning.
 func TestOneSlotTorn(t *testing.T) {
-	r := newFixture(t, linear(Manual, 3, 2))
-	r.fill(t, 3)
-	b := readControlFile(t, r)
-	b[int64(r.log.file.newest)*r.log.file.slotSize+slotHeaderSize+3]++
-	writeControlFile(r, b)
-	must(t, r.reopen())
-	r.wantListed(t, "S0000000", "S0000001", "S0000002", "S0000003")
+	fx := newFixture(t, linearSettings(Manual, 3, 2))
+	fx.fillExtents(t, 3)
+	b := readControlFile(t, fx)
+	b[int64(fx.log.file.newest)*fx.log.file.slotSize+slotHeaderSize+3]++
+	writeControlFile(fx, b)
+	must(t, fx.reopen())
+	fx.wantListed(t, "S0000000", "S0000001", "S0000002", "S0000003")
 }
 
 func TestOpenDoesNotWrite(t *testing.T) {
-	r := newFixture(t, linear(Automatic, 3, 2))
-	r.fill(t, 3)
-	d := r.disk.(*crashtest.Disk)
+	fx := newFixture(t, linearSettings(Automatic, 3, 2))
+	fx.fillExtents(t, 3)
+	d := fx.disk.(*crashtest.Disk)
 	d.Fault(func(op crashtest.Op) error {
 		if op.Kind != crashtest.Open && op.Kind != crashtest.Read {
-			t.Errorf("%s %s", op.Kind, op.Name)
+			t.Errorf("Open modified the disk: %s %s", op.Kind, op.Name)
 		}
 		return nil
 	})
-	_, err := Open(d, dir, linear(Automatic, 5, 3))
+	_, err := Open(d, logDir, linearSettings(Automatic, 5, 3))
 	must(t, err)
 }
 
 func TestCreateOverExistingLog(t *testing.T) {
-	r := newFixture(t, circular(3, 2))
-	if _, err := Create(r.disk, dir, r.set); !errors.Is(err, fs.ErrExist) {
+	fx := newFixture(t, circularSettings(3, 2))
+	if _, err := Create(fx.disk, logDir, fx.settings); !errors.Is(err, fs.ErrExist) {
 		t.Errorf("second Create: %v", err)
 	}
 }
@@ -110,10 +110,10 @@ func TestCreateOverExistingLog(t *testing.T) {
 func TestCreateOnFullDisk(t *testing.T) {
 	d := crashtest.New()
 	d.Limit(20000)
-	if _, err := Create(d, dir, circular(3, 2)); err == nil {
+	if _, err := Create(d, logDir, circularSettings(3, 2)); err == nil {
 		t.Fatal("Create succeeded on a full disk")
 	}
-	if names, err := d.List(dir + "/active"); err != nil || len(names) != 0 {
+	if names, err := d.List(logDir + "/active"); err != nil || len(names) != 0 {
 		t.Errorf("leftover files: %v, %v", names, err)
 	}
 }
@@ -122,16 +122,16 @@ func TestInvalidSettings(t *testing.T) {
 	for _, s := range []Settings{
 		{}, {Kind: "REPLICATED"}, {Kind: Linear, Management: "Some"}, {Kind: Circular, Primary: 1}, {Kind: Circular, Primary: 510, Secondary: 2},
 	} {
-		if _, err := Create(crashtest.New(), dir, s); !errors.Is(err, ErrSettings) {
-			t.Errorf("%+v: %v", s, err)
+		if _, err := Create(crashtest.New(), logDir, s); !errors.Is(err, ErrSettings) {
+			t.Errorf("%+v: unexpected error: %v", s, err)
 		}
 	}
 	// Open ignores a changed log type and extent size.
-	r := newFixture(t, circular(3, 2))
-	l, err := Open(r.disk, dir, Settings{Kind: Linear, FilePages: 77, Limits: tinyLimits})
+	fx := newFixture(t, circularSettings(3, 2))
+	l, err := Open(fx.disk, logDir, Settings{Kind: Linear, FilePages: 77, Limits: tinyLimits})
 	must(t, err)
 	if s := l.Settings(); s.Kind != Circular || s.FilePages != 1 {
-		t.Errorf("%+v", s)
+		t.Errorf("unexpected value: %+v", s)
 	}
 }
 
@@ -139,9 +139,9 @@ func TestInvalidSettings(t *testing.T) {
 func TestFileLength(t *testing.T) {
 	for pages, want := range map[int]int{64: 270336, 1024: 4202496} {
 		d := crashtest.New()
-		_, err := Create(d, dir, Settings{Kind: Circular, Primary: 2, Secondary: 1, FilePages: pages})
+		_, err := Create(d, logDir, Settings{Kind: Circular, Primary: 2, Secondary: 1, FilePages: pages})
 		must(t, err)
-		b, err := d.Contents(dir + "/active/S0000001.LOG")
+		b, err := d.Contents(logDir + "/active/S0000001.LOG")
 		if err != nil || len(b) != want {
 			t.Errorf("%d pages: %d bytes, %v; want %d", pages, len(b), err, want)
 		}
@@ -151,9 +151,9 @@ func TestFileLength(t *testing.T) {
 // Any content is either rejected as torn or decodes to a state that encodes to the same
 // bytes.
 func FuzzControlFile(f *testing.F) {
-	r := newFixture(f, linear(Archive, 3, 2))
-	r.fill(f, 3)
-	content, err := r.disk.(*crashtest.Disk).Contents(r.log.file.name)
+	fx := newFixture(f, linearSettings(Archive, 3, 2))
+	fx.fillExtents(f, 3)
+	content, err := fx.disk.(*crashtest.Disk).Contents(fx.log.file.name)
 	must(f, err)
 	f.Add(content)
 	f.Add(content[:5000])
@@ -174,13 +174,13 @@ func FuzzControlFile(f *testing.F) {
 }
 
 // Any state that decodes also encodes to the same bytes.
-func FuzzControl(f *testing.F) {
-	r := newFixture(f, linear(Archive, 3, 2))
-	r.fill(f, 3)
-	f.Add(r.log.state.encode())
+func FuzzDecodeControl(f *testing.F) {
+	fx := newFixture(f, linearSettings(Archive, 3, 2))
+	fx.fillExtents(f, 3)
+	f.Add(fx.log.state.encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if c, err := decodeControl(b); err == nil && !bytes.Equal(c.encode(), b) {
-			t.Errorf("decoded %+v from % x", c, b)
+		if state, err := decodeControl(b); err == nil && !bytes.Equal(state.encode(), b) {
+			t.Errorf("decoded %+v from % x", state, b)
 		}
 	})
 }
@@ -188,39 +188,39 @@ func FuzzControl(f *testing.F) {
 // After a failed sync of the control file, the previous state stays valid and the next
 // write succeeds.
 func TestControlFileSyncFails(t *testing.T) {
-	r := newFixture(t, linear(Automatic, 3, 9))
-	r.fill(t, 2)
-	d := r.disk.(*crashtest.Disk)
+	fx := newFixture(t, linearSettings(Automatic, 3, 9))
+	fx.fillExtents(t, 2)
+	d := fx.disk.(*crashtest.Disk)
 	for range 3 {
 		failed := false
 		d.Fault(func(op crashtest.Op) error {
-			if op.Kind == crashtest.Sync && op.Name == r.log.file.name && !failed {
+			if op.Kind == crashtest.Sync && op.Name == fx.log.file.name && !failed {
 				failed = true
 				return syscall.EIO
 			}
 			return nil
 		})
-		if err := r.rotate(); !errors.Is(err, syscall.EIO) {
+		if err := fx.rotate(); !errors.Is(err, syscall.EIO) {
 			t.Fatalf("a failed sync: %v", err)
 		}
 		d.Fault(nil)
-		must(t, r.rotate())
-		must(t, r.put(100))
+		must(t, fx.rotate())
+		must(t, fx.writeRecord(100))
 	}
 	d.Crash()
-	must(t, r.reopen())
-	checkListedExtents(t, r.log)
+	must(t, fx.reopen())
+	checkListedExtents(t, fx.log)
 }
 
 func TestExtentOfLSN(t *testing.T) {
-	r := newFixture(t, linear(Manual, 3, 2))
-	if r.log.Oldest() != "S0000000.LOG" || r.log.Current() != "S0000000.LOG" {
-		t.Errorf("oldest %s, current %s", r.log.Oldest(), r.log.Current())
+	fx := newFixture(t, linearSettings(Manual, 3, 2))
+	if fx.log.Oldest() != "S0000000.LOG" || fx.log.Current() != "S0000000.LOG" {
+		t.Errorf("oldest %s, current %s", fx.log.Oldest(), fx.log.Current())
 	}
-	r.fill(t, 2)
-	segments := r.log.Segments()
-	for _, c := range []struct {
-		at   wal.LSN
+	fx.fillExtents(t, 2)
+	segments := fx.log.Segments()
+	for _, tc := range []struct {
+		lsn  wal.LSN
 		want string
 		ok   bool
 	}{
@@ -228,10 +228,10 @@ func TestExtentOfLSN(t *testing.T) {
 		{segments[0].Start, "S0000000.LOG", true},
 		{segments[1].Start - wal.Align, "S0000000.LOG", true},
 		{segments[1].Start, "S0000001.LOG", true},
-		{r.w.End(), "S0000002.LOG", true},
+		{fx.writer.End(), "S0000002.LOG", true},
 	} {
-		if got, ok := r.log.Extent(c.at); got != c.want || ok != c.ok {
-			t.Errorf("%s: %s, %v; want %s, %v", c.at, got, ok, c.want, c.ok)
+		if got, ok := fx.log.Extent(tc.lsn); got != tc.want || ok != tc.ok {
+			t.Errorf("%s: %s, %v; want %s, %v", tc.lsn, got, ok, tc.want, tc.ok)
 		}
 	}
 }

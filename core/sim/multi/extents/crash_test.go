@@ -10,25 +10,25 @@ import (
 )
 
 // runWorkload exercises a log with writes, archiving, checkpoints and a reduction.
-func runWorkload(r *fixture) error {
+func runWorkload(fx *fixture) error {
 	for step := range 8 {
-		if err := r.put(3000); err != nil {
+		if err := fx.writeRecord(3000); err != nil {
 			return err
 		}
-		if r.set.Management == Archive {
-			if name := r.listed()[0]; name != r.log.Current() {
-				if err := r.log.Archived(name); err != nil {
+		if fx.settings.Management == Archive {
+			if name := fx.listed()[0]; name != fx.log.Current() {
+				if err := fx.log.Archived(name); err != nil {
 					return err
 				}
 			}
 		}
 		if step%2 == 1 {
-			if _, err := r.checkpoint(1, 2); err != nil {
+			if _, err := fx.checkpoint(1, 2); err != nil {
 				return err
 			}
 		}
 		if step == 6 {
-			if _, err := r.log.Reduce(ReduceOne); err != nil && !errors.Is(err, ErrNotReduced) && !errors.Is(err, ErrLogType) {
+			if _, err := fx.log.Reduce(ReduceOne); err != nil && !errors.Is(err, ErrNotReduced) && !errors.Is(err, ErrLogType) {
 				return err
 			}
 		}
@@ -54,32 +54,32 @@ func checkListedExtents(t *testing.T, l *Log) {
 // After a power failure at any operation, all listed extents exist, and the log can be
 // read from the restart point and extended.
 func TestCrashAtEveryStep(t *testing.T) {
-	sets := map[string]Settings{
-		"circular":  circular(2, 4),
-		"manual":    linear(Manual, 2, 4),
-		"automatic": linear(Automatic, 3, 4),
-		"archive":   linear(Archive, 2, 4),
+	tests := map[string]Settings{
+		"circular":  circularSettings(2, 4),
+		"manual":    linearSettings(Manual, 2, 4),
+		"automatic": linearSettings(Automatic, 3, 4),
+		"archive":   linearSettings(Archive, 2, 4),
 	}
-	wrapped := linear(Archive, 2, 4)
+	wrapped := linearSettings(Archive, 2, 4)
 	wrapped.First = 9_999_998
-	sets["archive with wraparound"] = wrapped
-	for name, set := range sets {
+	tests["archive with wraparound"] = wrapped
+	for name, settings := range tests {
 		t.Run(name, func(t *testing.T) {
-			for stop := 0; ; stop++ {
+			for failAt := 0; ; failAt++ {
 				d := crashtest.New()
-				d.Fault(crashtest.FailAfter(stop, crashtest.ErrPower))
-				r, err := createFixture(d, set)
+				d.Fault(crashtest.FailAfter(failAt, crashtest.ErrPower))
+				fx, err := createFixture(d, settings)
 				if err == nil {
-					err = runWorkload(r)
+					err = runWorkload(fx)
 				}
 				if err == nil {
 					return // every operation has been tested
 				}
 				if !errors.Is(err, crashtest.ErrPower) {
-					t.Fatalf("operation %d: %v", stop, err)
+					t.Fatalf("operation %d: %v", failAt, err)
 				}
-				crash(d, stop)
-				recoverAndContinue(t, r, stop)
+				crash(d, failAt)
+				recoverAndContinue(t, fx, failAt)
 			}
 		})
 	}
@@ -99,44 +99,44 @@ func crash(d *crashtest.Disk, n int) {
 }
 
 // recoverAndContinue reopens a log after a crash, runs the workload and reopens it again.
-func recoverAndContinue(t *testing.T, r *fixture, stop int) {
+func recoverAndContinue(t *testing.T, fx *fixture, failAt int) {
 	t.Helper()
-	if len(r.acked) == 0 { // creation did not finish, so repeat it
-		again, err := createFixture(resetDisk(t, r), r.set)
+	if len(fx.acked) == 0 { // creation did not finish, so repeat it
+		again, err := createFixture(resetDisk(t, fx), fx.settings)
 		if err != nil {
-			t.Fatalf("operation %d: re-creating: %v", stop, err)
+			t.Fatalf("operation %d: re-creating: %v", failAt, err)
 		}
-		*r = *again
-	} else if err := r.reopen(); err != nil {
-		t.Fatalf("operation %d: starting: %v", stop, err)
+		*fx = *again
+	} else if err := fx.reopen(); err != nil {
+		t.Fatalf("operation %d: starting: %v", failAt, err)
 	}
-	checkListedExtents(t, r.log)
-	if _, err := r.checkpoint(1, 2); err != nil {
-		t.Fatalf("operation %d: the first checkpoint: %v", stop, err)
+	checkListedExtents(t, fx.log)
+	if _, err := fx.checkpoint(1, 2); err != nil {
+		t.Fatalf("operation %d: the first checkpoint: %v", failAt, err)
 	}
-	if err := runWorkload(r); err != nil {
-		t.Fatalf("operation %d: workload after recovery: %v", stop, err)
+	if err := runWorkload(fx); err != nil {
+		t.Fatalf("operation %d: workload after recovery: %v", failAt, err)
 	}
-	must(t, r.w.Close())
-	if err := r.reopen(); err != nil {
-		t.Fatalf("operation %d: starting again: %v", stop, err)
+	must(t, fx.writer.Close())
+	if err := fx.reopen(); err != nil {
+		t.Fatalf("operation %d: starting again: %v", failAt, err)
 	}
-	checkListedExtents(t, r.log)
-	for i, e := range r.log.state.list[1:] {
-		if before := r.log.state.list[i]; r.set.Kind == Linear && mq.ExtentDistance(before.number, e.number) != 1 {
-			t.Fatalf("operation %d: %d follows %d", stop, e.number, before.number)
+	checkListedExtents(t, fx.log)
+	for i, e := range fx.log.state.extents[1:] {
+		if before := fx.log.state.extents[i]; fx.settings.Kind == Linear && mq.ExtentDistance(before.number, e.number) != 1 {
+			t.Fatalf("operation %d: %d follows %d", failAt, e.number, before.number)
 		}
 	}
 }
 
 // resetDisk deletes a partly created log if it has a control file, and returns the disk.
-func resetDisk(t *testing.T, r *fixture) *crashtest.Disk {
-	d := r.disk.(*crashtest.Disk)
-	if _, _, err := openControl(d, dir); err == nil {
-		for _, name := range r.activeFiles(t) {
-			must(t, d.Remove(dir+"/active/"+name))
+func resetDisk(t *testing.T, fx *fixture) *crashtest.Disk {
+	d := fx.disk.(*crashtest.Disk)
+	if _, _, err := openControl(d, logDir); err == nil {
+		for _, name := range fx.activeFiles(t) {
+			must(t, d.Remove(logDir+"/active/"+name))
 		}
-		must(t, d.Remove(dir+"/"+ControlName))
+		must(t, d.Remove(logDir+"/"+ControlName))
 	}
 	return d
 }

@@ -14,11 +14,11 @@ type freeSpacer interface {
 
 // fileCounts caches the counts of files in active/ until they change.
 type fileCounts struct {
-	valid                        bool
-	logs, preallocated, reusable int   // S files, preallocated S files, R files
-	occupied                     int   // circular: names used by foreign files
-	firstOccupied                int   // linear: distance to the first such name, or 0
-	occupiedErr                  error // the error for such a name
+	valid                               bool
+	extentFiles, preallocated, reusable int   // S files, preallocated S files, R files
+	occupied                            int   // circular: names used by foreign files
+	firstOccupied                       int   // linear: distance to the first such name, or 0
+	occupiedErr                         error // the error for such a name
 }
 
 // FreeSpace returns how many bytes of records fit before the log is full, given the
@@ -28,16 +28,16 @@ type fileCounts struct {
 func (l *Log) Room /*rename:Room:FreeSpace*/ (restart, end wal.LSN) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	n := len(l.state.list)
+	n := len(l.state.extents)
 	if n == 0 {
 		return 0
 	}
 	rest := int64(0)
-	if current := l.state.list[l.currentIndex()]; current.start != 0 {
+	if current := l.state.extents[l.currentIndex()]; current.start != 0 {
 		rest = max(0, l.settings.extentCapacity()-int64(end-min(end, current.start)))
 	}
 	available, _ := l.availableExtents(restart)
-	if n > 1 && l.state.list[n-1].start == 0 {
+	if n > 1 && l.state.extents[n-1].start == 0 {
 		available++ // listed but still empty
 	}
 	return rest + int64(available)*l.settings.extentCapacity()
@@ -48,7 +48,7 @@ func (l *Log) Room /*rename:Room:FreeSpace*/ (restart, end wal.LSN) int64 {
 func (l *Log) Limited /*rename:Limited:LimitedByDisk*/ (restart wal.LSN) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.state.list) == 0 {
+	if len(l.state.extents) == 0 {
 		return false
 	}
 	_, limited := l.availableExtents(restart)
@@ -60,7 +60,7 @@ func (l *Log) Limited /*rename:Limited:LimitedByDisk*/ (restart wal.LSN) bool {
 func (l *Log) Taken /*rename:Taken:OccupiedErr*/ () error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.state.list) == 0 {
+	if len(l.state.extents) == 0 {
 		return nil
 	}
 	if !l.counts.valid {
@@ -100,7 +100,7 @@ func (f fileCounts) unoccupied(n int) int {
 // spareFiles returns the number of existing files that can become extents.
 func (l *Log) spareFiles(restart wal.LSN) int {
 	if l.settings.Kind == Circular {
-		return max(0, l.counts.logs-l.extentsFrom(restart))
+		return max(0, l.counts.extentFiles-l.extentsFrom(restart))
 	}
 	return l.counts.preallocated + l.counts.reusable
 }
@@ -109,7 +109,7 @@ func (l *Log) spareFiles(restart wal.LSN) int {
 // empty.
 func (l *Log) countFiles() {
 	l.counts = fileCounts{valid: true}
-	logs, err := l.listNumbers(mq.LogExtent)
+	extentNumbers, err := l.listNumbers(mq.LogExtent)
 	if err != nil {
 		return
 	}
@@ -117,13 +117,13 @@ func (l *Log) countFiles() {
 	if err != nil {
 		return
 	}
-	l.counts.logs, l.counts.reusable = len(logs), len(waiting)
+	l.counts.extentFiles, l.counts.reusable = len(extentNumbers), len(waiting)
 	if l.settings.Kind == Circular {
-		l.countOccupied(logs)
+		l.countOccupied(extentNumbers)
 		return
 	}
-	last := l.state.list[len(l.state.list)-1].number
-	for _, n := range logs {
+	last := l.state.extents[len(l.state.extents)-1].number
+	for _, n := range extentNumbers {
 		ahead := mq.ExtentDistance(last, n)
 		switch {
 		case ahead <= 0:
@@ -141,7 +141,7 @@ func (l *Log) countFiles() {
 // countOccupied counts the foreign files that have names of the ring.
 func (l *Log) countOccupied(existing []int) {
 	for _, n := range existing {
-		if n >= l.settings.maxActive() || slices.ContainsFunc(l.state.list, func(e entry) bool { return e.number == n }) {
+		if n >= l.settings.maxActive() || slices.ContainsFunc(l.state.extents, func(e entry) bool { return e.number == n }) {
 			continue
 		}
 		if err := l.checkUsable(mq.ExtentName(n), true); err != nil {
@@ -149,5 +149,5 @@ func (l *Log) countOccupied(existing []int) {
 			l.counts.occupiedErr = err
 		}
 	}
-	l.counts.logs -= l.counts.occupied
+	l.counts.extentFiles -= l.counts.occupied
 }

@@ -22,31 +22,31 @@ var tinyLimits = logsize.Limits{
 	MinPages: 1, MaxPages: 65535, Primary: 3, Secondary: 2, Pages: 1,
 }
 
-func circular(primary, secondary int) Settings {
+func circularSettings(primary, secondary int) Settings {
 	return Settings{Kind: Circular, Primary: primary, Secondary: secondary, FilePages: 1, Limits: tinyLimits}
 }
 
-func linear(m Management, primary, secondary int) Settings {
-	return Settings{Kind: Linear, Management: m, Primary: primary, Secondary: secondary, FilePages: 1, Limits: tinyLimits}
+func linearSettings(management Management, primary, secondary int) Settings {
+	return Settings{Kind: Linear, Management: management, Primary: primary, Secondary: secondary, FilePages: 1, Limits: tinyLimits}
 }
 
-const dir = "var/mqm/log/QM1"
+const logDir = "var/mqm/log/QM1"
 
 // fixture is a log with records. Like a queue manager, it stores the recovery points
 // separately, before passing them to the log.
 type fixture struct {
-	disk    fsys.FS
-	set     Settings
-	log     *Log
-	w       *wal.Writer
-	restart wal.LSN
-	media   wal.LSN
-	acked   []ackedRecord
+	disk     fsys.FS
+	settings Settings
+	log      *Log
+	writer   *wal.Writer
+	restart  wal.LSN
+	media    wal.LSN
+	acked    []ackedRecord
 }
 
 // ackedRecord is a record that was forced to disk.
 type ackedRecord struct {
-	at      wal.LSN
+	lsn     wal.LSN
 	payload []byte
 }
 
@@ -59,121 +59,122 @@ func must(tb testing.TB, err error) {
 
 // createFixture creates a log with one record.
 func createFixture(d fsys.FS, s Settings) (*fixture, error) {
-	r := &fixture{disk: d, set: s}
+	fx := &fixture{disk: d, settings: s}
 	var err error
-	if r.log, err = Create(d, dir, s); err != nil {
-		return r, err
+	if fx.log, err = Create(d, logDir, s); err != nil {
+		return fx, err
 	}
-	first, err := r.log.Next(context.Background())
+	first, err := fx.log.Next(context.Background())
 	if err != nil {
-		return r, err
+		return fx, err
 	}
-	if r.w, err = wal.Create(d, first, r.log.ID(), 0, wal.Options{}); err != nil {
-		return r, err
+	if fx.writer, err = wal.Create(d, first, fx.log.ID(), 0, wal.Options{}); err != nil {
+		return fx, err
 	}
-	if err := r.recordStart(); err != nil {
-		return r, err
+	if err := fx.recordStart(); err != nil {
+		return fx, err
 	}
-	if err := r.put(1500); err != nil {
-		return r, err
+	if err := fx.writeRecord(1500); err != nil {
+		return fx, err
 	}
-	_, err = r.checkpoint(0, 0)
-	return r, err
+	_, err = fx.checkpoint(0, 0)
+	return fx, err
 }
 
 func newFixture(tb testing.TB, s Settings) *fixture {
 	tb.Helper()
-	r, err := createFixture(crashtest.New(), s)
+	fx, err := createFixture(crashtest.New(), s)
 	must(tb, err)
-	return r
+	return fx
 }
 
-func (r *fixture) recordStart() error {
-	s, _ := r.w.Current()
-	return r.log.Begun(s)
+func (fx *fixture) recordStart() error {
+	s, _ := fx.writer.Current()
+	return fx.log.Begun(s)
 }
 
 // rotate starts the next extent.
-func (r *fixture) rotate() error {
-	next, err := r.log.Next(context.Background())
+func (fx *fixture) rotate() error {
+	next, err := fx.log.Next(context.Background())
 	if err != nil {
 		return err
 	}
-	if err := r.w.Rotate(context.Background(), next); err != nil {
+	if err := fx.writer.Rotate(context.Background(), next); err != nil {
 		return err
 	}
-	return r.recordStart()
+	return fx.recordStart()
 }
 
-// put writes and forces a record of n bytes.
-func (r *fixture) put(n int) error {
-	payload := bytes.Repeat([]byte(fmt.Sprintf("%04d", len(r.acked))), (n+3)/4)[:n]
-	at, err := r.w.Append(payload)
+// writeRecord writes and forces a record of n bytes.
+func (fx *fixture) writeRecord(n int) error {
+	payload := bytes.Repeat([]byte(fmt.Sprintf("%04d", len(fx.acked))), (n+3)/4)[:n]
+	lsn, err := fx.writer.Append(payload)
 	if errors.Is(err, wal.ErrFull) {
-		if err := r.rotate(); err != nil {
+		if err := fx.rotate(); err != nil {
 			return err
 		}
-		at, err = r.w.Append(payload)
+		lsn, err = fx.writer.Append(payload)
 	}
 	if err != nil {
 		return err
 	}
-	if err := r.w.Force(context.Background(), at); err != nil {
+	if err := fx.writer.Force(context.Background(), lsn); err != nil {
 		return err
 	}
-	r.acked = append(r.acked, ackedRecord{at, payload})
+	fx.acked = append(fx.acked, ackedRecord{lsn, payload})
 	return nil
 }
 
-// checkpoint moves the restart and media recovery points to the given numbers of records
-// before the last.
-func (r *fixture) checkpoint(restart, media int) (Pass, error) {
-	r.restart = max(r.restart, r.lsnFromEnd(restart))
-	r.media = max(r.media, r.lsnFromEnd(media))
-	return r.log.Passed(r.restart, r.media)
+// checkpoint sets the restart and media recovery points to restartBack and mediaBack
+// records before the last one. The points never move back.
+func (fx *fixture) checkpoint(restartBack, mediaBack int) (Pass, error) {
+	fx.restart = max(fx.restart, fx.lsnFromEnd(restartBack))
+	fx.media = max(fx.media, fx.lsnFromEnd(mediaBack))
+	return fx.log.Passed(fx.restart, fx.media)
 }
 
-func (r *fixture) lsnFromEnd(n int) wal.LSN { return r.acked[max(0, len(r.acked)-1-n)].at }
+func (fx *fixture) lsnFromEnd(n int) wal.LSN { return fx.acked[max(0, len(fx.acked)-1-n)].lsn }
 
-// fill writes one large record per extent.
-func (r *fixture) fill(tb testing.TB, extents int) {
+// fillExtents writes one large record per extent, so that each record starts a new
+// extent.
+func (fx *fixture) fillExtents(tb testing.TB, extents int) {
 	tb.Helper()
 	for range extents {
-		must(tb, r.put(3000))
+		must(tb, fx.writeRecord(3000))
 	}
 }
 
 // reopen simulates a restart: it reads from the restart point, checks that all
 // acknowledged records are present, and resumes writing.
-func (r *fixture) reopen() error {
+func (fx *fixture) reopen() error {
 	var err error
-	if r.log, err = Open(r.disk, dir, r.set); err != nil {
+	if fx.log, err = Open(fx.disk, logDir, fx.settings); err != nil {
 		return err
 	}
-	tail, err := r.read(r.restart)
+	tail, err := fx.read(fx.restart)
 	if err != nil {
 		return err
 	}
-	if r.w, err = wal.Resume(r.disk, tail, wal.Options{}); err != nil {
+	if fx.writer, err = wal.Resume(fx.disk, tail, wal.Options{}); err != nil {
 		return err
 	}
-	current, _ := r.w.Current()
-	if list := r.log.Segments(); list[len(list)-1].Name == current.Name && list[len(list)-1].Start == 0 {
-		return r.recordStart()
+	current, _ := fx.writer.Current()
+	if list := fx.log.Segments(); list[len(list)-1].Name == current.Name && list[len(list)-1].Start == 0 {
+		return fx.recordStart()
 	}
 	return nil
 }
 
 // read reads the log from an LSN and checks the acknowledged records.
-func (r *fixture) read(from wal.LSN) (wal.Tail, error) {
-	reader, err := wal.NewReader(r.log.Open, r.log.Segments(), wal.ReadOptions{ID: r.log.ID(), Durable: r.restart})
+func (fx *fixture) read(from wal.LSN) (wal.Tail, error) {
+	reader, err := wal.NewReader(fx.log.Open, fx.log.Segments(), wal.ReadOptions{ID: fx.log.ID(), Durable: fx.restart})
 	if err != nil {
 		return wal.Tail{}, err
 	}
 	if err := reader.Seek(from); err != nil {
 		return wal.Tail{}, err
 	}
-	want := r.acked[slices.IndexFunc(r.acked, func(k ackedRecord) bool { return k.at >= from }):]
+	want := fx.acked[slices.IndexFunc(fx.acked, func(rec ackedRecord) bool { return rec.lsn >= from }):]
 	for {
 		rec, err := reader.Next()
 		if errors.Is(err, io.EOF) {
@@ -182,59 +183,59 @@ func (r *fixture) read(from wal.LSN) (wal.Tail, error) {
 		if err != nil {
 			return wal.Tail{}, err
 		}
-		if len(want) == 0 || rec.LSN < want[0].at {
+		if len(want) == 0 || rec.LSN < want[0].lsn {
 			continue // written but not acknowledged
 		}
-		if rec.LSN != want[0].at || !bytes.Equal(rec.Payload, want[0].payload) {
-			return wal.Tail{}, fmt.Errorf("record at %s does not match the acknowledged record at %s", rec.LSN, want[0].at)
+		if rec.LSN != want[0].lsn || !bytes.Equal(rec.Payload, want[0].payload) {
+			return wal.Tail{}, fmt.Errorf("record at %s does not match the acknowledged record at %s", rec.LSN, want[0].lsn)
 		}
 		want = want[1:]
 	}
 	if len(want) > 0 {
-		return wal.Tail{}, fmt.Errorf("%d acknowledged records are lost, from %s on", len(want), want[0].at)
+		return wal.Tail{}, fmt.Errorf("%d acknowledged records are lost, from %s on", len(want), want[0].lsn)
 	}
 	tail, _ := reader.Tail()
 	return tail, nil
 }
 
 // activeFiles lists the files in active/.
-func (r *fixture) activeFiles(tb testing.TB) []string {
+func (fx *fixture) activeFiles(tb testing.TB) []string {
 	tb.Helper()
-	names, err := r.disk.List(dir + "/active")
+	names, err := fx.disk.List(logDir + "/active")
 	must(tb, err)
 	return names
 }
 
 // listed returns the names of the listed extents.
-func (r *fixture) listed() []string {
+func (fx *fixture) listed() []string {
 	var names []string
-	for _, s := range r.log.Segments() {
+	for _, s := range fx.log.Segments() {
 		names = append(names, path.Base(s.Name))
 	}
 	return names
 }
 
-func (r *fixture) wantFiles(tb testing.TB, want ...string) {
+func (fx *fixture) wantFiles(tb testing.TB, want ...string) {
 	tb.Helper()
 	for i, name := range want {
 		want[i] = name + ".LOG"
 	}
-	if got := r.activeFiles(tb); !slices.Equal(got, want) {
+	if got := fx.activeFiles(tb); !slices.Equal(got, want) {
 		tb.Errorf("active/ has %v, want %v", got, want)
 	}
 }
 
-func (r *fixture) wantListed(tb testing.TB, want ...string) {
+func (fx *fixture) wantListed(tb testing.TB, want ...string) {
 	tb.Helper()
 	for i, name := range want {
 		want[i] = name + ".LOG"
 	}
-	if got := r.listed(); !slices.Equal(got, want) {
+	if got := fx.listed(); !slices.Equal(got, want) {
 		tb.Errorf("the log lists %v, want %v", got, want)
 	}
 }
 
-func (r *fixture) remove(tb testing.TB, name string) {
+func (fx *fixture) remove(tb testing.TB, name string) {
 	tb.Helper()
-	must(tb, r.disk.Remove(dir+"/active/"+name+".LOG"))
+	must(tb, fx.disk.Remove(logDir+"/active/"+name+".LOG"))
 }

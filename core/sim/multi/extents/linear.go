@@ -21,8 +21,8 @@ func ignoreNoSpace(err error) error {
 // uses a preallocated file, a file waiting for reuse or a new file, in that order.
 func (l *Log) prepareNextLinear() (int, error) {
 	number := l.state.first
-	if n := len(l.state.list); n > 0 {
-		number = mq.WrapExtentNumber(l.state.list[n-1].number + 1)
+	if n := len(l.state.extents); n > 0 {
+		number = mq.WrapExtentNumber(l.state.extents[n-1].number + 1)
 	}
 	name := mq.ExtentName(number)
 	switch err := l.checkUsable(name, false); {
@@ -61,11 +61,11 @@ func (l *Log) reuse(name string) (bool, error) {
 	return true, l.disk.SyncDir(l.ActiveDir())
 }
 
-// superfluous returns how many of the oldest extents neither restart nor media recovery
-// needs.
-func (l *Log) superfluous() int {
+// superfluousCount returns how many of the oldest extents neither restart nor media
+// recovery needs ("superfluous extents" in IBM's documentation).
+func (l *Log) superfluousCount() int {
 	keep, n := min(l.state.restart, l.state.media), 0
-	for n+1 < len(l.state.list) && l.state.list[n+1].start != 0 && l.state.list[n+1].start <= keep {
+	for n+1 < len(l.state.extents) && l.state.extents[n+1].start != 0 && l.state.extents[n+1].start <= keep {
 		n++
 	}
 	return n
@@ -83,11 +83,11 @@ func (l *Log) release() error {
 	for _, n := range existing {
 		present[n] = true
 	}
-	last := l.superfluous()
+	superfluous := l.superfluousCount()
 	n := 0
 	var released []entry
-	for ; n < last; n++ {
-		e := l.state.list[n]
+	for ; n < superfluous; n++ {
+		e := l.state.extents[n]
 		switch {
 		case !present[e.number]: // deleted by the administrator
 			continue
@@ -98,9 +98,9 @@ func (l *Log) release() error {
 		break
 	}
 	before := l.state
-	l.state.list, l.state.released = l.state.list[n:], released
+	l.state.extents, l.state.released = l.state.extents[n:], released
 	if err := l.save(); err != nil {
-		l.state.list, l.state.released = before.list, before.released
+		l.state.extents, l.state.released = before.extents, before.released
 		return err
 	}
 	return l.recycle(released)

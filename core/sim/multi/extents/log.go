@@ -39,12 +39,12 @@ type Pass /*rename:Pass:FileStats*/ struct{ Created, Reused, Deleted int }
 // Create creates a log in dir, with its control file and all primary files. If a log
 // exists there, the error wraps fs.ErrExist.
 func Create(d fsys.FS, dir string, s Settings) (*Log, error) {
-	set, err := s.normalize()
+	settings, err := s.normalize()
 	if err != nil {
 		return nil, err
 	}
-	l := &Log{disk: d, dir: dir, settings: set, file: &controlFile{disk: d, name: path.Join(dir, ControlName)}}
-	l.state = controlState{kind: set.Kind, pages: set.FilePages, first: mq.WrapExtentNumber(set.First), created: set.Began}
+	l := &Log{disk: d, dir: dir, settings: settings, file: &controlFile{disk: d, name: path.Join(dir, ControlName)}}
+	l.state = controlState{kind: settings.Kind, pages: settings.FilePages, first: mq.WrapExtentNumber(settings.First), created: settings.Began}
 	if _, err := rand.Read(l.state.id[:]); err != nil {
 		return nil, fmt.Errorf("creating a log in %s: %w", dir, err)
 	}
@@ -78,7 +78,7 @@ func (l *Log) allocate() error {
 		}
 		if err != nil {
 			for _, name := range created {
-				if head, headErr := l.readHeader(name); headErr == nil && head.Start == 0 {
+				if header, headErr := l.readHeader(name); headErr == nil && header.Start == 0 {
 					err = errors.Join(err, l.remove(name))
 				}
 			}
@@ -92,16 +92,16 @@ func (l *Log) allocate() error {
 // Open opens an existing log without writing to it. If the control file is unusable, the
 // error is a *[ControlError].
 func Open(d fsys.FS, dir string, s Settings) (*Log, error) {
-	file, c, err := openControl(d, dir)
+	file, state, err := openControl(d, dir)
 	if err != nil {
 		return nil, err
 	}
-	s.Kind, s.FilePages, s.First, s.Began = c.kind, c.pages, c.first, c.created
-	set, err := s.normalize()
+	s.Kind, s.FilePages, s.First, s.Began = state.kind, state.pages, state.first, state.created
+	settings, err := s.normalize()
 	if err != nil {
 		return nil, err
 	}
-	l := &Log{disk: d, dir: dir, file: file, settings: set, state: *c}
+	l := &Log{disk: d, dir: dir, file: file, settings: settings, state: *state}
 	if err := l.checkLogID(); err != nil {
 		return nil, &ControlError{Name: file.name, Err: err}
 	}
@@ -132,8 +132,8 @@ func (l *Log) save() error { return l.file.write(l.state.encode()) }
 func (l *Log) Segments() []wal.Segment {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	list := make([]wal.Segment, 0, len(l.state.list))
-	for _, e := range l.state.list {
+	list := make([]wal.Segment, 0, len(l.state.extents))
+	for _, e := range l.state.extents {
 		list = append(list, wal.Segment{Name: l.path(e.name()), Start: e.start})
 	}
 	return list
@@ -151,16 +151,16 @@ func (l *Log) Next(ctx context.Context) (wal.Layout, error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if n := len(l.state.list); n > 0 && l.state.list[n-1].start == 0 {
-		return l.layout(l.state.list[n-1].name(), false), nil
+	if n := len(l.state.extents); n > 0 && l.state.extents[n-1].start == 0 {
+		return l.layout(l.state.extents[n-1].name(), false), nil
 	}
 	number, err := l.prepareNext()
 	if err != nil {
 		return wal.Layout{}, fmt.Errorf("starting the next log extent: %w", err)
 	}
-	l.state.list = append(l.state.list, entry{number: number})
+	l.state.extents = append(l.state.extents, entry{number: number})
 	if err := l.save(); err != nil {
-		l.state.list = l.state.list[:len(l.state.list)-1]
+		l.state.extents = l.state.extents[:len(l.state.extents)-1]
 		return wal.Layout{}, fmt.Errorf("starting the next log extent: %w", err)
 	}
 	return l.layout(mq.ExtentName(number), false), nil
@@ -183,11 +183,11 @@ func (l *Log) prepareNext() (int, error) {
 func (l *Log) Begun /*rename:Begun:RecordStart*/ (s wal.Segment) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	n := len(l.state.list)
-	if n == 0 || l.path(l.state.list[n-1].name()) != s.Name {
+	n := len(l.state.extents)
+	if n == 0 || l.path(l.state.extents[n-1].name()) != s.Name {
 		return fmt.Errorf("recording the start of log extent %s: not the last listed extent", s.Name)
 	}
-	l.state.list[n-1].start = s.Start
+	l.state.extents[n-1].start = s.Start
 	l.started++
 	l.counts.valid = false
 	return l.save()
@@ -197,13 +197,15 @@ func (l *Log) layout(name string, reuse bool) wal.Layout {
 	return wal.Layout{Name: l.path(name), Size: l.settings.extentCapacity(), Reuse: reuse}
 }
 
-// prepare allocates or clears the file of an extent.
+// prepare allocates the file of an extent. With reuse set, it may clear a file that holds
+// old records.
 func (l *Log) prepare(name string, reuse bool) error {
 	return wal.Prepare(l.disk, l.layout(name, reuse))
 }
 
-// checkUsable checks that an existing file may be used as an extent. Other programs can
-// write to active/ too; their files cause [ErrOccupied].
+// checkUsable checks that an existing file may be used as an extent. With reuse set, it
+// may hold old records of this log. Other programs can write to active/ too; their files
+// cause [ErrOccupied].
 func (l *Log) checkUsable(name string, reuse bool) error {
 	err := wal.Vacant(l.openNoFollow, l.layout(name, reuse), l.state.id)
 	if errors.Is(err, ErrOccupied) {
@@ -234,16 +236,16 @@ func (l *Log) remove(name string) error {
 
 // indexOf returns the list index of the last extent that starts at or before an LSN, or
 // 0.
-func (l *Log) indexOf(at wal.LSN) int {
-	i := len(l.state.list) - 1
-	for i > 0 && (l.state.list[i].start == 0 || l.state.list[i].start > at) {
+func (l *Log) indexOf(lsn wal.LSN) int {
+	i := len(l.state.extents) - 1
+	for i > 0 && (l.state.extents[i].start == 0 || l.state.extents[i].start > lsn) {
 		i--
 	}
 	return max(0, i)
 }
 
 // extentsFrom returns the number of extents from an LSN to the end of the log.
-func (l *Log) extentsFrom(restart wal.LSN) int { return len(l.state.list) - l.indexOf(restart) }
+func (l *Log) extentsFrom(restart wal.LSN) int { return len(l.state.extents) - l.indexOf(restart) }
 
 // listNumbers returns the sorted numbers of the S or R files in active/.
 func (l *Log) listNumbers(kind mq.ExtentKind) ([]int, error) {

@@ -29,7 +29,7 @@ const markerName = "migmqlog.part"
 // fs.ErrExist.
 func Migrate(d fsys.FS, from, to string, current, target Settings, commit func() error) error {
 	marker := path.Join(to, markerName)
-	l, err := migrate(d, from, to, current, target, func(l *Log) error {
+	newLog, err := migrate(d, from, to, current, target, func(l *Log) error {
 		if err := l.checkTargetEmpty(); err != nil {
 			return err
 		}
@@ -42,7 +42,7 @@ func Migrate(d fsys.FS, from, to string, current, target Settings, commit func()
 		err = commit()
 	}
 	if err == nil {
-		err = errors.Join(d.Remove(marker), d.SyncDir(l.dir))
+		err = errors.Join(d.Remove(marker), d.SyncDir(newLog.dir))
 	}
 	if err != nil {
 		return fmt.Errorf("migrating the log in %s to %s: %w", from, to, err)
@@ -72,67 +72,69 @@ func (l *Log) checkTargetEmpty() error {
 	return nil
 }
 
-func migrate(d fsys.FS, from, to string, current, target Settings, claim func(*Log) error) (*Log, error) {
+// migrate builds the new log in the directory to. It calls claimTarget before it changes
+// anything there.
+func migrate(d fsys.FS, from, to string, current, target Settings, claimTarget func(*Log) error) (*Log, error) {
 	old, err := Open(d, from, current)
 	if err != nil {
 		return nil, err
 	}
-	l, list, err := old.planMigration(to, target)
+	newLog, list, err := old.planMigration(to, target)
 	if err != nil {
 		return nil, err
 	}
-	if err := claim(l); err != nil {
+	if err := claimTarget(newLog); err != nil {
 		return nil, err
 	}
-	if err := l.clearTarget(); err != nil {
+	if err := newLog.clearTarget(); err != nil {
 		return nil, err
 	}
 	for i, e := range list {
-		if err := copyExtent(d, old.path(e.name()), l.path(l.state.list[i].name())); err != nil {
+		if err := copyExtent(d, old.path(e.name()), newLog.path(newLog.state.extents[i].name())); err != nil {
 			return nil, err
 		}
 	}
-	if l.settings.Kind == Circular {
-		if err := l.createMissingPrimaries(); err != nil {
+	if newLog.settings.Kind == Circular {
+		if err := newLog.createMissingPrimaries(); err != nil {
 			return nil, err
 		}
 	}
-	if err := d.SyncDir(l.ActiveDir()); err != nil {
+	if err := d.SyncDir(newLog.ActiveDir()); err != nil {
 		return nil, err
 	}
-	return l, l.save()
+	return newLog, newLog.save()
 }
 
 // planMigration returns the new log and the old extents to copy into it. Extent numbers
 // are kept if the log type stays the same.
 func (l *Log) planMigration(to string, target Settings) (*Log, []entry, error) {
-	list := l.state.list
+	list := l.state.extents
 	if n := len(list); n > 0 && list[n-1].start == 0 {
 		list = list[:n-1] // not written yet
 	}
 	target.FilePages, target.First, target.Began = l.state.pages, l.state.first, l.state.created
-	set, err := target.normalize()
+	settings, err := target.normalize()
 	if err != nil {
 		return nil, nil, err
 	}
-	if set.Kind == Circular && len(list) > 0 {
+	if settings.Kind == Circular && len(list) > 0 {
 		list = list[min(l.indexOf(l.state.restart), len(list)-1):]
 	}
-	if set.Kind == Circular && len(list) > set.maxActive() {
-		return nil, nil, fmt.Errorf("%w: restart needs %d extents, but the limit is %d primary and %d secondary", ErrFull, len(list), set.Primary, set.Secondary)
+	if settings.Kind == Circular && len(list) > settings.maxActive() {
+		return nil, nil, fmt.Errorf("%w: restart needs %d extents, but the limit is %d primary and %d secondary", ErrFull, len(list), settings.Primary, settings.Secondary)
 	}
-	n := &Log{disk: l.disk, dir: to, settings: set, state: l.state, file: &controlFile{disk: l.disk, name: path.Join(to, ControlName)}}
-	n.state.kind, n.state.first, n.state.list, n.state.released = set.Kind, set.First, nil, nil
+	newLog := &Log{disk: l.disk, dir: to, settings: settings, state: l.state, file: &controlFile{disk: l.disk, name: path.Join(to, ControlName)}}
+	newLog.state.kind, newLog.state.first, newLog.state.extents, newLog.state.released = settings.Kind, settings.First, nil, nil
 	for i, e := range list {
-		if set.Kind != l.state.kind {
-			e = entry{number: mq.WrapExtentNumber(set.First + i), start: e.start}
+		if settings.Kind != l.state.kind {
+			e = entry{number: mq.WrapExtentNumber(settings.First + i), start: e.start}
 		}
-		n.state.list = append(n.state.list, e)
+		newLog.state.extents = append(newLog.state.extents, e)
 	}
-	if set.Kind != l.state.kind && len(list) > 0 {
-		n.state.media = list[0].start // no media image is older
+	if settings.Kind != l.state.kind && len(list) > 0 {
+		newLog.state.media = list[0].start // no media image is older
 	}
-	return n, list, nil
+	return newLog, list, nil
 }
 
 // clearTarget creates the new log's directory and removes leftovers of an earlier
@@ -174,13 +176,13 @@ func copyExtent(d fsys.FS, from, to string) error {
 		return err
 	}
 	buf := make([]byte, min(size, 1<<20))
-	for at := int64(0); at < size && err == nil; at += int64(len(buf)) {
-		buf = buf[:min(int64(len(buf)), size-at)]
-		if _, err = source.ReadAt(buf, at); errors.Is(err, io.EOF) {
+	for offset := int64(0); offset < size && err == nil; offset += int64(len(buf)) {
+		buf = buf[:min(int64(len(buf)), size-offset)]
+		if _, err = source.ReadAt(buf, offset); errors.Is(err, io.EOF) {
 			err = nil
 		}
 		if err == nil {
-			_, err = target.WriteAt(buf, at)
+			_, err = target.WriteAt(buf, offset)
 		}
 	}
 	if err == nil {
@@ -210,13 +212,13 @@ func MigrateInPlace(d fsys.FS, dir string, current, target Settings, commit func
 	case errors.Is(err, fs.ErrNotExist):
 		err = checkInterrupted(d, dir, staging, target.Kind)
 	case err == nil:
-		err = retire(d, dir, staging, current, target)
+		err = stageAndRetire(d, dir, staging, current, target)
 	}
 	if err == nil {
 		err = commit()
 	}
 	if err == nil {
-		err = moveIn(d, staging, dir)
+		err = installStaged(d, staging, dir)
 	}
 	if err != nil {
 		return fmt.Errorf("migrating the log in %s: %w", dir, err)
@@ -231,20 +233,20 @@ func checkInterrupted(d fsys.FS, dir, staging string, kind Kind) error {
 	if err != nil {
 		return &ControlError{Name: path.Join(dir, ControlName), Err: fs.ErrNotExist}
 	}
-	_, c, err := openControl(d, staging)
+	_, staged, err := openControl(d, staging)
 	switch {
 	case err != nil:
 		return err
-	case c.id != retired.id:
+	case staged.id != retired.id:
 		return &ControlError{Name: path.Join(dir, ControlName), Err: fs.ErrNotExist}
-	case c.kind != kind:
-		return fmt.Errorf("%w: finish the interrupted migration to %s first", ErrSettings, c.kind)
+	case staged.kind != kind:
+		return fmt.Errorf("%w: finish the interrupted migration to %s first", ErrSettings, staged.kind)
 	}
 	return nil
 }
 
-// retire builds the new log in staging and moves the old control file there.
-func retire(d fsys.FS, dir, staging string, current, target Settings) error {
+// stageAndRetire builds the new log in staging and moves the old control file there.
+func stageAndRetire(d fsys.FS, dir, staging string, current, target Settings) error {
 	control, retired := path.Join(dir, ControlName), path.Join(staging, retiredName)
 	// A stale retired file would make a lost control file look like an interrupted
 	// migration.
@@ -266,15 +268,15 @@ func retire(d fsys.FS, dir, staging string, current, target Settings) error {
 	return errors.Join(d.SyncDir(staging), d.SyncDir(dir))
 }
 
-// moveIn replaces the retired log with the staged one. It can be repeated after an
+// installStaged replaces the retired log with the staged one. It can be repeated after an
 // interruption, because the control file moves last.
-func moveIn(d fsys.FS, staging, dir string) error {
-	_, c, err := openControl(d, staging)
+func installStaged(d fsys.FS, staging, dir string) error {
+	_, state, err := openControl(d, staging)
 	if err != nil {
 		return err
 	}
 	keep := map[string]bool{}
-	for _, e := range c.list {
+	for _, e := range state.extents {
 		keep[e.name()] = true
 	}
 	l := Log{disk: d, dir: dir}

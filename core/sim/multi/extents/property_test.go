@@ -24,34 +24,34 @@ type stateMachine struct {
 // The log never reuses, overwrites or deletes an extent that restart or media recovery
 // needs. After every step, all acknowledged records from the older recovery point on are
 // readable.
-func TestNothingNeededIsLost(t *testing.T) {
+func TestRequiredExtentsAreNeverLost(t *testing.T) {
 	testrun.Checks(t, 15, 300)
-	for name, set := range map[string]Settings{
-		"circular": circular(3, 3), "manual": linear(Manual, 3, 3), "automatic": linear(Automatic, 3, 3), "archive": linear(Archive, 3, 3),
+	for name, settings := range map[string]Settings{
+		"circular": circularSettings(3, 3), "manual": linearSettings(Manual, 3, 3), "automatic": linearSettings(Automatic, 3, 3), "archive": linearSettings(Archive, 3, 3),
 	} {
 		t.Run(name, func(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {
-				set := set
+				set := settings
 				if set.Kind == Linear {
 					set.First = rapid.SampledFrom([]int{0, 9_999_995}).Draw(t, "first")
 				}
 				d := crashtest.New()
-				r, err := createFixture(d, set)
+				fx, err := createFixture(d, set)
 				if err != nil {
 					t.Fatal(err)
 				}
-				m := &stateMachine{fixture: r, disk: d, deleted: map[string][]byte{}}
+				m := &stateMachine{fixture: fx, disk: d, deleted: map[string][]byte{}}
 				t.Repeat(map[string]func(*rapid.T){
-					"put":     func(t *rapid.T) { m.must(t, m.write(t)) },
-					"rotate":  func(t *rapid.T) { m.must(t, ignoreFull(m.rotate())) },
-					"pass":    func(t *rapid.T) { m.must(t, m.randomCheckpoint(t)) },
-					"archive": func(t *rapid.T) { m.must(t, m.archive(t)) },
-					"reduce":  func(t *rapid.T) { m.must(t, m.reduce(t)) },
-					"remove":  m.deleteExtent,
-					"restore": func(*rapid.T) { m.restoreDeleted() },
-					"crash":   m.crash,
-					"restart": m.restartWithNewCounts,
-					"":        m.check,
+					"put":        func(t *rapid.T) { m.must(t, m.write(t)) },
+					"rotate":     func(t *rapid.T) { m.must(t, ignoreFull(m.rotate())) },
+					"checkpoint": func(t *rapid.T) { m.must(t, m.randomCheckpoint(t)) },
+					"archive":    func(t *rapid.T) { m.must(t, m.archive(t)) },
+					"reduce":     func(t *rapid.T) { m.must(t, m.reduce(t)) },
+					"remove":     m.deleteExtent,
+					"restore":    func(*rapid.T) { m.restoreDeleted() },
+					"crash":      m.crash,
+					"restart":    m.restartWithNewCounts,
+					"":           m.check,
 				})
 			})
 		})
@@ -74,7 +74,7 @@ func ignoreFull(err error) error {
 }
 
 func (m *stateMachine) write(t *rapid.T) error {
-	return ignoreFull(m.put(rapid.IntRange(1, 3800).Draw(t, "bytes")))
+	return ignoreFull(m.writeRecord(rapid.IntRange(1, 3800).Draw(t, "bytes")))
 }
 
 func (m *stateMachine) randomCheckpoint(t *rapid.T) error {
@@ -155,9 +155,9 @@ func (m *stateMachine) crash(t *rapid.T) {
 // restartWithNewCounts restarts the queue manager with different file counts.
 func (m *stateMachine) restartWithNewCounts(t *rapid.T) {
 	m.restoreDeleted()
-	m.set.Primary = rapid.IntRange(2, 5).Draw(t, "primary")
-	m.set.Secondary = rapid.IntRange(1, 4).Draw(t, "secondary")
-	m.must(t, m.w.Close())
+	m.settings.Primary = rapid.IntRange(2, 5).Draw(t, "primary")
+	m.settings.Secondary = rapid.IntRange(1, 4).Draw(t, "secondary")
+	m.must(t, m.writer.Close())
 	m.must(t, m.reopen())
 	m.must(t, m.randomCheckpoint(t))
 }
@@ -166,7 +166,7 @@ func (m *stateMachine) restartWithNewCounts(t *rapid.T) {
 // file.
 func (m *stateMachine) check(t *rapid.T) {
 	from := m.restart
-	if m.set.Kind == Linear {
+	if m.settings.Kind == Linear {
 		from = min(from, m.media)
 	}
 	_, err := m.read(from)
@@ -177,7 +177,7 @@ func (m *stateMachine) check(t *rapid.T) {
 	if err != nil {
 		t.Fatalf("reading from %s: %v (listed %v, deleted %v)", from, err, m.listed(), m.deletedNames())
 	}
-	if n := m.log.extentsFrom(m.restart); n > m.set.Primary+m.set.Secondary && m.log.hasCheckpoint && m.hasStartedExtent() {
+	if n := m.log.extentsFrom(m.restart); n > m.settings.Primary+m.settings.Secondary && m.log.hasCheckpoint && m.hasStartedExtent() {
 		t.Fatalf("%d extents for a restart", n)
 	}
 }

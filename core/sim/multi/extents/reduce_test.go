@@ -6,67 +6,67 @@ import (
 )
 
 func TestReduceCircular(t *testing.T) {
-	full := func(t *testing.T) *fixture {
-		r := newFixture(t, circular(2, 5))
-		r.fill(t, 5) // S0..S5, of which four are secondary
-		return r
+	newFullLog := func(t *testing.T) *fixture {
+		fx := newFixture(t, circularSettings(2, 5))
+		fx.fillExtents(t, 5) // S0..S5, of which four are secondary
+		return fx
 	}
-	for _, c := range []struct {
-		name       string
-		amount     Reduction
-		back       int // records before the last one that restart needs
-		want       int
-		notReduced bool
+	for _, tc := range []struct {
+		name        string
+		amount      Reduction
+		restartBack int // records before the last one that restart needs
+		want        int
+		notReduced  bool
 	}{
-		{"one", ReduceOne, 0, 1, false},
-		{"two", 2, 0, 2, false},
-		{"all", ReduceMax, 0, 3, false}, // S5 is current
-		{"more than there are", 7, 0, 3, true},
-		{"needed ones stay", ReduceMax, 2, 1, false},
-		{"all are needed", ReduceOne, 100, 0, true},
+		{"remove one", ReduceOne, 0, 1, false},
+		{"remove two", 2, 0, 2, false},
+		{"remove all", ReduceMax, 0, 3, false}, // S5 is current
+		{"remove more than exist", 7, 0, 3, true},
+		{"required files are kept", ReduceMax, 2, 1, false},
+		{"all files are required", ReduceOne, 100, 0, true},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			r := full(t)
-			if c.back < 100 {
-				_, err := r.checkpoint(c.back, 0)
+		t.Run(tc.name, func(t *testing.T) {
+			fx := newFullLog(t)
+			if tc.restartBack < 100 {
+				_, err := fx.checkpoint(tc.restartBack, 0)
 				must(t, err)
 			}
-			before := len(r.activeFiles(t))
-			got, err := r.log.Reduce(c.amount)
-			if got != c.want || errors.Is(err, ErrNotReduced) != c.notReduced || !c.notReduced && err != nil {
-				t.Errorf("%d removed, %v; want %d", got, err, c.want)
+			before := len(fx.activeFiles(t))
+			got, err := fx.log.Reduce(tc.amount)
+			if got != tc.want || errors.Is(err, ErrNotReduced) != tc.notReduced || !tc.notReduced && err != nil {
+				t.Errorf("%d removed, %v; want %d", got, err, tc.want)
 			}
-			if len(r.activeFiles(t)) != before-c.want {
-				t.Errorf("%v are left of %d", r.activeFiles(t), before)
+			if len(fx.activeFiles(t)) != before-tc.want {
+				t.Errorf("%v are left of %d", fx.activeFiles(t), before)
 			}
-			must(t, r.reopen())
+			must(t, fx.reopen())
 		})
 	}
 }
 
 func TestReduceLinear(t *testing.T) {
-	for _, c := range []struct {
-		name    string
-		m       Management
-		amount  Reduction
-		want    int
-		wantErr error
+	for _, tc := range []struct {
+		name       string
+		management Management
+		amount     Reduction
+		want       int
+		wantErr    error
 	}{
-		{"manual", Manual, ReduceOne, 0, ErrLogType},
-		{"one", Automatic, ReduceOne, 1, nil},
-		{"all", Automatic, ReduceMax, 3, nil},
-		{"auto", Archive, ReduceAuto, 2, nil},
-		{"more than there are", Archive, 4, 3, ErrNotReduced},
-		{"none", Automatic, 0, 0, ErrNotReduced},
+		{"manual management", Manual, ReduceOne, 0, ErrLogType},
+		{"remove one", Automatic, ReduceOne, 1, nil},
+		{"remove all", Automatic, ReduceMax, 3, nil},
+		{"automatic amount", Archive, ReduceAuto, 2, nil},
+		{"remove more than exist", Archive, 4, 3, ErrNotReduced},
+		{"remove none", Automatic, 0, 0, ErrNotReduced},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			r := newFixture(t, linear(c.m, 4, 2)) // three for reuse
-			got, err := r.log.Reduce(c.amount)
-			if got != c.want || !errors.Is(err, c.wantErr) {
-				t.Errorf("%d removed, %v; want %d, %v", got, err, c.want, c.wantErr)
+		t.Run(tc.name, func(t *testing.T) {
+			fx := newFixture(t, linearSettings(tc.management, 4, 2)) // three for reuse
+			got, err := fx.log.Reduce(tc.amount)
+			if got != tc.want || !errors.Is(err, tc.wantErr) {
+				t.Errorf("%d removed, %v; want %d, %v", got, err, tc.want, tc.wantErr)
 			}
-			must(t, r.reopen())
-			r.fill(t, 3)
+			must(t, fx.reopen())
+			fx.fillExtents(t, 3)
 		})
 	}
 }

@@ -12,13 +12,13 @@ import (
 // checkLogID checks that the newest extent belongs to the same log as the control file. A
 // missing or unreadable extent is left for restart to report.
 func (l *Log) checkLogID() error {
-	for i := len(l.state.list) - 1; i >= 0; i-- {
-		e := l.state.list[i]
+	for i := len(l.state.extents) - 1; i >= 0; i-- {
+		e := l.state.extents[i]
 		if e.start == 0 {
 			continue
 		}
-		if head, err := l.readHeader(e.name()); err == nil && head.Start != 0 && head.ID != l.state.id {
-			return fmt.Errorf("%w: extent %s has log ID %s, the control file has %s", ErrForeign, e.name(), head.ID, l.state.id)
+		if header, err := l.readHeader(e.name()); err == nil && header.Start != 0 && header.ID != l.state.id {
+			return fmt.Errorf("%w: extent %s has log ID %s, the control file has %s", ErrForeign, e.name(), header.ID, l.state.id)
 		}
 		return nil
 	}
@@ -44,8 +44,8 @@ func (l *Log) rescan() error {
 // were acknowledged, so starting without it would silently lose messages.
 func (l *Log) checkNoNewerExtents() error {
 	next := l.state.first
-	if n := len(l.state.list); n > 0 {
-		next = l.state.list[n-1].number
+	if n := len(l.state.extents); n > 0 {
+		next = l.state.extents[n-1].number
 		if last, err := l.headerOrZero(next); err != nil {
 			return err
 		} else if last.Start != 0 {
@@ -60,11 +60,11 @@ func (l *Log) checkNoNewerExtents() error {
 		if mq.ExtentDistance(next, number) < 0 {
 			continue
 		}
-		head, err := l.headerOrZero(number)
+		header, err := l.headerOrZero(number)
 		if err != nil {
 			return err
 		}
-		if head.Start == 0 || head.ID != l.state.id {
+		if header.Start == 0 || header.ID != l.state.id {
 			continue
 		}
 		if number == next {
@@ -81,58 +81,60 @@ func (l *Log) gapError(format string, args ...any) error {
 	return &ControlError{Name: l.file.name, Err: fmt.Errorf("%w: the file is older than the log: "+format, append([]any{ErrGap}, args...)...)}
 }
 
+// rescanOlder prepends the extents that precede the list.
 func (l *Log) rescanOlder() error {
-	if len(l.state.list) == 0 {
+	if len(l.state.extents) == 0 {
 		return nil
 	}
-	next, err := l.headerOrZero(l.state.list[0].number)
+	next, err := l.headerOrZero(l.state.extents[0].number)
 	var older []entry
 	for err == nil && next.Start != 0 && next.ID == l.state.id {
-		number := mq.WrapExtentNumber(l.state.list[0].number - 1 - len(older))
-		head, headErr := l.headerOrZero(number)
-		if headErr != nil || !next.Follows(head) {
+		number := mq.WrapExtentNumber(l.state.extents[0].number - 1 - len(older))
+		header, headErr := l.headerOrZero(number)
+		if headErr != nil || !next.Follows(header) {
 			err = headErr
 			break
 		}
-		older = append(older, entry{number: number, start: head.Start, archived: l.wasArchived(number, head.Start)})
-		next = head
+		older = append(older, entry{number: number, start: header.Start, archived: l.wasArchived(number, header.Start)})
+		next = header
 	}
 	slices.Reverse(older)
-	l.state.list = append(older, l.state.list...)
+	l.state.extents = append(older, l.state.extents...)
 	return err
 }
 
+// rescanNewer appends the extents that follow the list.
 func (l *Log) rescanNewer() error {
 	for {
-		n := len(l.state.list)
+		n := len(l.state.extents)
 		if n == 0 {
 			return nil
 		}
-		last, err := l.headerOrZero(l.state.list[n-1].number)
+		last, err := l.headerOrZero(l.state.extents[n-1].number)
 		if err != nil || last.Start == 0 || last.ID != l.state.id {
 			return err
 		}
-		number := mq.WrapExtentNumber(l.state.list[n-1].number + 1)
-		head, err := l.headerOrZero(number)
-		if err != nil || !head.Follows(last) {
+		number := mq.WrapExtentNumber(l.state.extents[n-1].number + 1)
+		header, err := l.headerOrZero(number)
+		if err != nil || !header.Follows(last) {
 			return err
 		}
-		if l.state.list[n-1].start == 0 {
-			l.state.list[n-1].start = last.Start
+		if l.state.extents[n-1].start == 0 {
+			l.state.extents[n-1].start = last.Start
 		}
-		l.state.list = append(l.state.list, entry{number: number, start: head.Start})
+		l.state.extents = append(l.state.extents, entry{number: number, start: header.Start})
 	}
 }
 
 // headerOrZero returns the header of an extent, or a zero header if the extent is missing
 // or invalid.
 func (l *Log) headerOrZero(number int) (wal.Head, error) {
-	head, err := l.readHeader(mq.ExtentName(number))
+	header, err := l.readHeader(mq.ExtentName(number))
 	var damage *wal.Damage
 	if errors.As(err, &damage) {
 		return wal.Head{}, nil
 	}
-	return head, err
+	return header, err
 }
 
 // wasArchived reports whether an extent released by the last checkpoint had been
@@ -156,32 +158,32 @@ func (l *Log) rescanRing() error {
 	if err != nil || len(chain) == 0 {
 		return err
 	}
-	list := l.state.list
-	begun := len(list)
-	for begun > 0 && list[begun-1].start == 0 {
-		begun--
+	list := l.state.extents
+	startedCount := len(list)
+	for startedCount > 0 && list[startedCount-1].start == 0 {
+		startedCount--
 	}
-	if begun == 0 {
-		l.state.list = chain
+	if startedCount == 0 {
+		l.state.extents = chain
 		return nil
 	}
-	last, newest := list[begun-1], chain[len(chain)-1]
+	last, newest := list[startedCount-1], chain[len(chain)-1]
 	if i := slices.Index(chain, last); i >= 0 {
-		if since := chain[i+1:]; len(since) > 0 {
-			l.state.list = append(dropOverwritten(list[:begun], since), since...)
+		if newer := chain[i+1:]; len(newer) > 0 {
+			l.state.extents = append(dropOverwritten(list[:startedCount], newer), newer...)
 		}
 		return nil
 	}
-	head, err := l.headerOrZero(last.number)
+	header, err := l.headerOrZero(last.number)
 	switch {
 	case err != nil:
 		return err
-	case newest.start <= last.start, head.Start == 0 || head.ID != l.state.id:
+	case newest.start <= last.start, header.Start == 0 || header.ID != l.state.id:
 		return nil // restart reports the missing or damaged extent
-	case head.Start == last.start:
+	case header.Start == last.start:
 		return l.gapError("newer extent %s exists, but its predecessor is missing", newest.name())
 	}
-	l.state.list = chain
+	l.state.extents = chain
 	return nil
 }
 
@@ -203,28 +205,28 @@ func (l *Log) newestChain() ([]entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	heads := map[uint64]wal.Head{} // by sequence number
+	headers := map[uint64]wal.Head{} // by sequence number
 	numbers := map[uint64]int{}
 	newest := uint64(0)
 	for _, number := range existing {
-		head, err := l.headerOrZero(number)
+		header, err := l.headerOrZero(number)
 		if err != nil {
 			return nil, err
 		}
-		if head.Start == 0 || head.ID != l.state.id {
+		if header.Start == 0 || header.ID != l.state.id {
 			continue
 		}
-		heads[head.Sequence], numbers[head.Sequence] = head, number
-		newest = max(newest, head.Sequence)
+		headers[header.Sequence], numbers[header.Sequence] = header, number
+		newest = max(newest, header.Sequence)
 	}
 	var chain []entry
-	for at := newest; ; at-- {
-		head, ok := heads[at]
-		if !ok || at < newest && !heads[at+1].Follows(head) {
+	for seq := newest; ; seq-- {
+		header, ok := headers[seq]
+		if !ok || seq < newest && !headers[seq+1].Follows(header) {
 			break
 		}
-		chain = append(chain, entry{number: numbers[at], start: head.Start})
-		if at == 0 {
+		chain = append(chain, entry{number: numbers[seq], start: header.Start})
+		if seq == 0 {
 			break
 		}
 	}

@@ -11,71 +11,71 @@ import (
 // or mismatched header.
 func TestOlderExtentsAreListedAgain(t *testing.T) {
 	setup := func(t *testing.T) (*fixture, [][]byte) {
-		r := newFixture(t, linear(Manual, 3, 4))
-		r.fill(t, 6)
+		fx := newFixture(t, linearSettings(Manual, 3, 4))
+		fx.fillExtents(t, 6)
 		var saved [][]byte
 		for i := range 4 {
-			content, err := r.disk.(*crashtest.Disk).Contents(fmt.Sprintf("%s/active/S000000%d.LOG", dir, i))
+			content, err := fx.disk.(*crashtest.Disk).Contents(fmt.Sprintf("%s/active/S000000%d.LOG", logDir, i))
 			must(t, err)
 			saved = append(saved, content)
-			r.remove(t, fmt.Sprintf("S000000%d", i))
+			fx.remove(t, fmt.Sprintf("S000000%d", i))
 		}
-		_, err := r.checkpoint(1, 1)
+		_, err := fx.checkpoint(1, 1)
 		must(t, err)
-		r.wantListed(t, "S0000004", "S0000005", "S0000006")
-		return r, saved
+		fx.wantListed(t, "S0000004", "S0000005", "S0000006")
+		return fx, saved
 	}
 	foreignExtent := func(t *testing.T) []byte {
-		r, err := createFixture(crashtest.New(), linear(Manual, 3, 4))
+		fx, err := createFixture(crashtest.New(), linearSettings(Manual, 3, 4))
 		must(t, err)
-		r.fill(t, 6)
-		content, err := r.disk.(*crashtest.Disk).Contents(dir + "/active/S0000003.LOG")
+		fx.fillExtents(t, 6)
+		content, err := fx.disk.(*crashtest.Disk).Contents(logDir + "/active/S0000003.LOG")
 		must(t, err)
 		return content
 	}
-	for name, c := range map[string]struct {
+	for name, tc := range map[string]struct {
 		restored func(t *testing.T, saved [][]byte) map[int][]byte
 		want     []string
 	}{
-		"all": {func(_ *testing.T, k [][]byte) map[int][]byte {
-			return map[int][]byte{0: k[0], 1: k[1], 2: k[2], 3: k[3]}
+		"all restored": {func(_ *testing.T, saved [][]byte) map[int][]byte {
+			return map[int][]byte{0: saved[0], 1: saved[1], 2: saved[2], 3: saved[3]}
 		}, []string{"S0000000", "S0000001", "S0000002", "S0000003"}},
-		"a gap": {func(_ *testing.T, k [][]byte) map[int][]byte {
-			return map[int][]byte{0: k[0], 1: k[1], 3: k[3]}
+		"one not restored": {func(_ *testing.T, saved [][]byte) map[int][]byte {
+			return map[int][]byte{0: saved[0], 1: saved[1], 3: saved[3]}
 		}, []string{"S0000003"}},
-		"foreign extent": {func(t *testing.T, k [][]byte) map[int][]byte {
-			return map[int][]byte{2: k[2], 3: foreignExtent(t)}
+		"foreign extent": {func(t *testing.T, saved [][]byte) map[int][]byte {
+			return map[int][]byte{2: saved[2], 3: foreignExtent(t)}
 		}, nil},
-		"under a wrong name": {func(_ *testing.T, k [][]byte) map[int][]byte {
-			return map[int][]byte{3: k[2]}
+		"restored under the wrong name": {func(_ *testing.T, saved [][]byte) map[int][]byte {
+			return map[int][]byte{3: saved[2]}
 		}, nil},
-		"truncated": {func(_ *testing.T, k [][]byte) map[int][]byte {
-			return map[int][]byte{3: k[3][:8192]}
+		"truncated extent": {func(_ *testing.T, saved [][]byte) map[int][]byte {
+			return map[int][]byte{3: saved[3][:8192]}
 		}, nil},
-		"zeros": {func(_ *testing.T, k [][]byte) map[int][]byte {
-			return map[int][]byte{3: make([]byte, len(k[3]))}
+		"zeroed extent": {func(_ *testing.T, saved [][]byte) map[int][]byte {
+			return map[int][]byte{3: make([]byte, len(saved[3]))}
 		}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r, saved := setup(t)
-			for i, content := range c.restored(t, saved) {
-				r.disk.(*crashtest.Disk).Put(fmt.Sprintf("%s/active/S000000%d.LOG", dir, i), content)
+			fx, saved := setup(t)
+			for i, content := range tc.restored(t, saved) {
+				fx.disk.(*crashtest.Disk).Put(fmt.Sprintf("%s/active/S000000%d.LOG", logDir, i), content)
 			}
-			must(t, r.reopen())
-			r.wantListed(t, append(c.want, "S0000004", "S0000005", "S0000006")...)
+			must(t, fx.reopen())
+			fx.wantListed(t, append(tc.want, "S0000004", "S0000005", "S0000006")...)
 		})
 	}
 }
 
 // With an out-of-date control file, the newer extents are found by scanning.
 func TestOutdatedControlFile(t *testing.T) {
-	r := newFixture(t, linear(Manual, 3, 4))
-	r.fill(t, 2)
-	d := r.disk.(*crashtest.Disk)
-	old, err := d.Contents(dir + "/" + ControlName)
+	fx := newFixture(t, linearSettings(Manual, 3, 4))
+	fx.fillExtents(t, 2)
+	d := fx.disk.(*crashtest.Disk)
+	old, err := d.Contents(logDir + "/" + ControlName)
 	must(t, err)
-	r.fill(t, 3)
-	d.Put(dir+"/"+ControlName, old)
-	must(t, r.reopen())
-	r.wantListed(t, "S0000000", "S0000001", "S0000002", "S0000003", "S0000004", "S0000005")
+	fx.fillExtents(t, 3)
+	d.Put(logDir+"/"+ControlName, old)
+	must(t, fx.reopen())
+	fx.wantListed(t, "S0000000", "S0000001", "S0000002", "S0000003", "S0000004", "S0000005")
 }

@@ -15,7 +15,7 @@ import (
 const dataDir = "var/mqm/qmgrs/QM1"
 
 // snapshot returns the files in dir and in its active subdirectory.
-func (m *manager) snapshot(t *testing.T, dir string) map[string][]byte {
+func (m *testManager) snapshot(t *testing.T, dir string) map[string][]byte {
 	t.Helper()
 	files := map[string][]byte{}
 	for _, dir := range []string{dir, dir + "/active"} {
@@ -31,7 +31,7 @@ func (m *manager) snapshot(t *testing.T, dir string) map[string][]byte {
 }
 
 // restore replaces the files in dir with a snapshot.
-func (m *manager) restore(t *testing.T, dir string, files map[string][]byte) {
+func (m *testManager) restore(t *testing.T, dir string, files map[string][]byte) {
 	t.Helper()
 	for name := range m.snapshot(t, dir) {
 		must(t, m.disk.Remove(name))
@@ -48,41 +48,41 @@ func smallSettings(kind extents.Kind, management extents.Management) extents.Set
 }
 
 // workAndEnd runs a workload and ends the queue manager.
-func (m *manager) workAndEnd(t *testing.T, r *rand.Rand) {
+func (m *testManager) workAndEnd(t *testing.T, rng *rand.Rand) {
 	t.Helper()
 	for range 60 {
 		m.checkpointIfNearlyFull(t)
-		must(t, m.work(t.Context(), r))
+		must(t, m.runUnitOfWork(t.Context(), rng))
 	}
-	must(t, m.e.End(t.Context()))
+	must(t, m.engine.End(t.Context()))
 }
 
 // tryStart starts the queue manager and returns any error.
-func (m *manager) tryStart(t *testing.T) error {
+func (m *testManager) tryStart(t *testing.T) error {
 	t.Helper()
-	l, err := extents.Open(m.disk, logDir, m.set)
+	l, err := extents.Open(m.disk, logDir, m.settings)
 	if err != nil {
 		return err
 	}
 	m.owner = &logOwner{Log: l}
-	m.e, _, err = engine.Start(t.Context(), m.owner, m.options())
+	m.engine, _, err = engine.Start(t.Context(), m.owner, m.options())
 	return err
 }
 
 // Old data rolls forward over the current linear log if no extent is missing. Current
 // data with an old log is rejected.
 func TestDataAndLogOfDifferentAges(t *testing.T) {
-	r := rand.New(rand.NewPCG(3, 3))
+	rng := rand.New(rand.NewPCG(3, 3))
 	m := newManager(t, smallSettings(extents.Linear, extents.Manual))
-	m.workAndEnd(t, r)
-	data, logs, before := m.snapshot(t, dataDir), m.snapshot(t, logDir), maps.Clone(m.want)
+	m.workAndEnd(t, rng)
+	data, logs, before := m.snapshot(t, dataDir), m.snapshot(t, logDir), maps.Clone(m.wantBodies)
 	m.start(t)
-	m.workAndEnd(t, r)
+	m.workAndEnd(t, rng)
 	newData, newLogs := m.snapshot(t, dataDir), m.snapshot(t, logDir)
 
 	m.restore(t, dataDir, data)
 	m.start(t) // recovers all current messages
-	must(t, m.e.End(t.Context()))
+	must(t, m.engine.End(t.Context()))
 
 	m.restore(t, logDir, logs)
 	m.restore(t, dataDir, newData)
@@ -92,9 +92,9 @@ func TestDataAndLogOfDifferentAges(t *testing.T) {
 	}
 
 	m.restore(t, dataDir, data)
-	m.want = before
+	m.wantBodies = before
 	m.start(t) // old data and old log
-	must(t, m.e.End(t.Context()))
+	must(t, m.engine.End(t.Context()))
 
 	// A missing extent prevents the start.
 	m.restore(t, dataDir, data)
@@ -108,22 +108,22 @@ func TestDataAndLogOfDifferentAges(t *testing.T) {
 
 // Restored extents are listed again, so that old data can roll forward over them.
 func TestRollForwardOverRestoredExtents(t *testing.T) {
-	r := rand.New(rand.NewPCG(5, 5))
+	rng := rand.New(rand.NewPCG(5, 5))
 	m := newManager(t, smallSettings(extents.Linear, extents.Manual))
-	m.workAndEnd(t, r)
+	m.workAndEnd(t, rng)
 	data := m.snapshot(t, dataDir)
 	for range 3 {
 		m.start(t)
-		must(t, m.e.Image(t.Context(), queue))
-		m.workAndEnd(t, r)
+		must(t, m.engine.Image(t.Context(), queue))
+		m.workAndEnd(t, rng)
 	}
 	archive := m.snapshot(t, logDir)
 	m.start(t)
-	must(t, m.e.Image(t.Context(), queue))
-	_, err := m.e.Checkpoint(t.Context())
+	must(t, m.engine.Image(t.Context(), queue))
+	_, err := m.engine.Checkpoint(t.Context())
 	must(t, err)
 	m.prune(t)
-	must(t, m.e.End(t.Context()))
+	must(t, m.engine.End(t.Context()))
 	restored := 0
 	current := m.snapshot(t, logDir)
 	m.restore(t, dataDir, data)
@@ -145,21 +145,21 @@ func TestRollForwardOverRestoredExtents(t *testing.T) {
 // Another queue manager's control file, extents or whole log are rejected.
 func TestForeignLog(t *testing.T) {
 	for _, kind := range []extents.Kind{extents.Circular, extents.Linear} {
-		r := rand.New(rand.NewPCG(9, 9))
+		rng := rand.New(rand.NewPCG(9, 9))
 		m, other := newManager(t, smallSettings(kind, "")), newManager(t, smallSettings(kind, ""))
-		m.workAndEnd(t, r)
-		other.workAndEnd(t, r)
+		m.workAndEnd(t, rng)
+		other.workAndEnd(t, rng)
 		own, foreign := m.snapshot(t, logDir), other.snapshot(t, logDir)
-		control := path.Join(logDir, extents.ControlName)
+		controlErr := path.Join(logDir, extents.ControlName)
 
 		mixed := maps.Clone(own)
-		mixed[control] = foreign[control]
+		mixed[controlErr] = foreign[controlErr]
 		m.restore(t, logDir, mixed)
 		if err := m.tryStart(t); !errors.Is(err, extents.ErrForeign) {
 			t.Errorf("%s: foreign control file: %v", kind, err)
 		}
 		mixed = maps.Clone(foreign)
-		mixed[control] = own[control]
+		mixed[controlErr] = own[controlErr]
 		m.restore(t, logDir, mixed)
 		if err := m.tryStart(t); err == nil {
 			t.Errorf("%s: started with foreign extents", kind)
@@ -175,18 +175,18 @@ func TestForeignLog(t *testing.T) {
 
 // After a change from Manual to Automatic, the log releases the existing extents.
 func TestManagementChanges(t *testing.T) {
-	r := rand.New(rand.NewPCG(4, 4))
+	rng := rand.New(rand.NewPCG(4, 4))
 	m := newManager(t, smallSettings(extents.Linear, extents.Manual))
-	m.workAndEnd(t, r)
+	m.workAndEnd(t, rng)
 	m.start(t)
-	must(t, m.e.Image(t.Context(), queue))
+	must(t, m.engine.Image(t.Context(), queue))
 	before := len(m.owner.Segments())
-	must(t, m.e.End(t.Context()))
-	m.set.Management = extents.Automatic
+	must(t, m.engine.End(t.Context()))
+	m.settings.Management = extents.Automatic
 	m.start(t)
 	if after := len(m.owner.Segments()); after >= before {
 		t.Errorf("still %d extents, want fewer", after)
 	}
-	m.workAndEnd(t, r)
+	m.workAndEnd(t, rng)
 	m.start(t)
 }

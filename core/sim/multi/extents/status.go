@@ -52,11 +52,11 @@ func (l *Log) Status(end wal.LSN) Status {
 		Started: l.state.created, StartedLSN: wal.First,
 	}
 	s.SystemSize, s.SystemUsed, _ = l.space()
-	if len(l.state.list) == 0 {
+	if len(l.state.extents) == 0 {
 		return s
 	}
-	primary := int64(l.settings.Primary) * l.settings.extentCapacity()
-	s.InUse = int(100 * int64(end-min(end, l.state.restart)) / primary)
+	primaryBytes := int64(l.settings.Primary) * l.settings.extentCapacity()
+	s.InUse = int(100 * int64(end-min(end, l.state.restart)) / primaryBytes)
 	s.Utilised = max(s.InUse, 100*slices.Max(append([]int{l.extentsFrom(l.state.restart)}, l.demand...))/l.settings.Primary)
 	s.RestartSize = l.megabytes(l.extentsFrom(l.state.restart))
 	if l.settings.Kind == Linear {
@@ -66,9 +66,9 @@ func (l *Log) Status(end wal.LSN) Status {
 }
 
 func (l *Log) addLinearStatus(s *Status) {
-	s.Current = l.state.list[l.currentIndex()].name()
-	s.Restart = l.state.list[l.indexOf(l.state.restart)].name()
-	s.Media = l.state.list[l.indexOf(l.state.media)].name()
+	s.Current = l.state.extents[l.currentIndex()].name()
+	s.Restart = l.state.extents[l.indexOf(l.state.restart)].name()
+	s.Media = l.state.extents[l.indexOf(l.state.media)].name()
 	s.MediaSize = l.megabytes(l.extentsFrom(l.state.media))
 	if waiting, err := l.listReusable(); err == nil {
 		s.ReuseSize = l.megabytes(len(waiting))
@@ -77,11 +77,11 @@ func (l *Log) addLinearStatus(s *Status) {
 		return
 	}
 	isUnarchived := func(e entry) bool { return !e.archived }
-	if i := slices.IndexFunc(l.state.list[:l.currentIndex()], isUnarchived); i >= 0 {
-		s.Archived = l.state.list[i].name()
+	if i := slices.IndexFunc(l.state.extents[:l.currentIndex()], isUnarchived); i >= 0 {
+		s.Archived = l.state.extents[i].name()
 	}
 	unarchived := 0
-	for _, e := range l.state.list[:l.superfluous()] {
+	for _, e := range l.state.extents[:l.superfluousCount()] {
 		if isUnarchived(e) {
 			unarchived++
 		}
@@ -103,13 +103,13 @@ func (l *Log) space() (size, used int64, limited bool) {
 
 // Extent returns the name of the extent that contains an LSN, or false if the log starts
 // after it.
-func (l *Log) Extent(at wal.LSN) (string, bool) {
+func (l *Log) Extent(lsn wal.LSN) (string, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.state.list) == 0 || l.state.list[0].start > at {
+	if len(l.state.extents) == 0 || l.state.extents[0].start > lsn {
 		return "", false
 	}
-	return l.state.list[l.indexOf(at)].name(), true
+	return l.state.extents[l.indexOf(lsn)].name(), true
 }
 
 // Current returns the name of the extent being written, or "".
@@ -117,7 +117,7 @@ func (l *Log) Current() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if i := l.currentIndex(); i >= 0 {
-		return l.state.list[i].name()
+		return l.state.extents[i].name()
 	}
 	return ""
 }
@@ -126,10 +126,10 @@ func (l *Log) Current() string {
 func (l *Log) Oldest() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.state.list) == 0 {
+	if len(l.state.extents) == 0 {
 		return ""
 	}
-	return l.state.list[0].name()
+	return l.state.extents[0].name()
 }
 
 // RecoveryPoints returns the restart and media recovery LSNs of the last checkpoint.

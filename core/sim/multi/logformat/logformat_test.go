@@ -10,11 +10,11 @@ import (
 
 func TestLSN(t *testing.T) {
 	if got := LSN(0x8fe70); got != "<0:0:8:65136>" {
-		t.Error(got)
+		t.Errorf("unexpected LSN: %+v", got)
 	}
 	for _, text := range []string{"<0:0:8:65136>", "0:0:8:65136"} {
 		if got, err := ParseLSN(text); got != 0x8fe70 || err != nil {
-			t.Errorf("%s: %s, %v", text, got, err)
+			t.Errorf("%s: ParseLSN returned %s, error %v", text, got, err)
 		}
 	}
 	for _, text := range []string{"", "1:2", "0:0:0:65536", "0:0:0:x", "0:0:0:0:0", "-1:0:0:0", "0:0:0:"} {
@@ -28,7 +28,7 @@ func TestLSNRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		lsn := wal.LSN(rapid.Uint64().Draw(t, "position"))
 		if got, err := ParseLSN(LSN(lsn)); got != lsn || err != nil {
-			t.Fatalf("%s: %s, %v", lsn, got, err)
+			t.Fatalf("%s: ParseLSN returned %s, error %v", lsn, got, err)
 		}
 	})
 }

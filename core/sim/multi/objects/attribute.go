@@ -44,8 +44,8 @@ type Attribute struct {
 	Fixed /*rename:Fixed:ReadOnly*/, Made/*rename:Made:DefineOnly*/ bool
 }
 
-func (a *Attribute) existsAt(l mqversion.Level) bool {
-	return l.AtLeast(a.Since.Version, a.Since.Release, a.Since.Modification)
+func (a *Attribute) existsAt(level mqversion.Level) bool {
+	return level.AtLeast(a.Since.Version, a.Since.Release, a.Since.Modification)
 }
 
 func (a *Attribute) defaultFor(subtype string) string {
@@ -105,6 +105,7 @@ func (a *Attribute) checkList(values []string) (string, error) {
 	return strings.Join(valid, ","), nil
 }
 
+// text describes a string attribute of up to length characters.
 func text(name string, length int) Attribute {
 	return Attribute{Name: name, Form: Text, Length: length}
 }
@@ -113,13 +114,13 @@ func text(name string, length int) Attribute {
 func objectName(name string) Attribute { return text(name, 48) }
 
 // number describes an attribute that is a number in a range or one of the keywords.
-func number(name string, defaultValue, lowest, highest int64, words ...string) Attribute {
-	return Attribute{Name: name, Form: Number, Default: strconv.FormatInt(defaultValue, 10), Least: lowest, Most: highest, Words: words}
+func number(name string, defaultValue, lowest, highest int64, keywords ...string) Attribute {
+	return Attribute{Name: name, Form: Number, Default: strconv.FormatInt(defaultValue, 10), Least: lowest, Most: highest, Words: keywords}
 }
 
 // enum describes an attribute that is one of the keywords. The first is the default.
-func enum(name string, words ...string) Attribute {
-	return Attribute{Name: name, Form: Enum, Default: words[0], Words: words}
+func enum(name string, keywords ...string) Attribute {
+	return Attribute{Name: name, Form: Enum, Default: keywords[0], Words: keywords}
 }
 
 // flag describes a pair of keywords. The first is the default.
@@ -155,11 +156,13 @@ func (a Attribute) withDefaultFor(subtype, defaultValue string) Attribute {
 	return a
 }
 
-func (a Attribute) only(subtype ...string) Attribute {
+// onlyFor restricts the attribute to objects with one of the given selector values.
+func (a Attribute) onlyFor(subtype ...string) Attribute {
 	a.Subtypes = subtype
 	return a
 }
 
+// since sets the first release that has the attribute.
 func (a Attribute) since(version, release, modification int) Attribute {
 	a.Since = mqversion.Level{Version: version, Release: release, Modification: modification}
 	return a

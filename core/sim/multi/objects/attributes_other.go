@@ -1,5 +1,8 @@
 package objects
 
+// The tables in this file list the attributes of objects other than queues, channels and
+// the queue manager, in display order. The helpers that build them are in attribute.go.
+
 var processAttributes = []Attribute{
 	readOnly("ALTDATE", ""), readOnly("ALTTIME", ""), text("APPLICID", 256),
 	number("APPLTYPE", 0, 0, maxNumber, "UNIX", "WINDOWS", "WINDOWSNT", "OS400", "OS2", "DOS", "CICS", "DEF", "NOTESAGENT").withDefault("UNIX"),
@@ -50,17 +53,17 @@ var subscriptionAttributes = []Attribute{
 var AuthTypes = []string{"CRLLDAP", "OCSP", "IDPWOS", "IDPWLDAP"}
 
 var authInfoAttributes = []Attribute{
-	enum("ADOPTCTX", "YES", "NO").only("IDPWOS", "IDPWLDAP"), text("DESCR", 64),
-	text("CONNAME", 264).only("CRLLDAP", "IDPWLDAP"),
-	enum("CHCKCLNT", "REQDADM", "REQUIRED", "OPTIONAL", "NONE", "ASQMGR").withDefaultFor("IDPWLDAP", "REQUIRED").only("IDPWOS", "IDPWLDAP"),
-	enum("CHCKLOCL", "OPTIONAL", "REQUIRED", "REQDADM", "NONE").only("IDPWOS", "IDPWLDAP"),
-	text("CLASSGRP", 128).only("IDPWLDAP"), text("CLASSUSR", 128).only("IDPWLDAP"), enum("AUTHENMD", "OS", "PAM").only("IDPWOS"),
-	enum("AUTHORMD", "OS", "SEARCHGRP", "SEARCHUSR", "SRCHGRPSN").only("IDPWLDAP"),
-	text("BASEDNG", 1024).only("IDPWLDAP"), text("BASEDNU", 1024).only("IDPWLDAP"),
-	number("FAILDLAY", 1, 0, 60).only("IDPWOS", "IDPWLDAP"), text("FINDGRP", 128).only("IDPWLDAP"), text("GRPFIELD", 128).only("IDPWLDAP"),
-	text("LDAPUSER", 1024).only("CRLLDAP", "IDPWLDAP"), text("LDAPPWD", 32).only("CRLLDAP", "IDPWLDAP"),
-	enum("NESTGRP", "NO", "YES").only("IDPWLDAP"), text("OCSPURL", 256).only("OCSP"), enum("SECCOMM", "NO", "YES", "ANON").only("IDPWLDAP"),
-	text("SHORTUSR", 128).only("IDPWLDAP"), text("USRFIELD", 128).only("IDPWLDAP"), readOnly("ALTDATE", ""), readOnly("ALTTIME", ""),
+	enum("ADOPTCTX", "YES", "NO").onlyFor("IDPWOS", "IDPWLDAP"), text("DESCR", 64),
+	text("CONNAME", 264).onlyFor("CRLLDAP", "IDPWLDAP"),
+	enum("CHCKCLNT", "REQDADM", "REQUIRED", "OPTIONAL", "NONE", "ASQMGR").withDefaultFor("IDPWLDAP", "REQUIRED").onlyFor("IDPWOS", "IDPWLDAP"),
+	enum("CHCKLOCL", "OPTIONAL", "REQUIRED", "REQDADM", "NONE").onlyFor("IDPWOS", "IDPWLDAP"),
+	text("CLASSGRP", 128).onlyFor("IDPWLDAP"), text("CLASSUSR", 128).onlyFor("IDPWLDAP"), enum("AUTHENMD", "OS", "PAM").onlyFor("IDPWOS"),
+	enum("AUTHORMD", "OS", "SEARCHGRP", "SEARCHUSR", "SRCHGRPSN").onlyFor("IDPWLDAP"),
+	text("BASEDNG", 1024).onlyFor("IDPWLDAP"), text("BASEDNU", 1024).onlyFor("IDPWLDAP"),
+	number("FAILDLAY", 1, 0, 60).onlyFor("IDPWOS", "IDPWLDAP"), text("FINDGRP", 128).onlyFor("IDPWLDAP"), text("GRPFIELD", 128).onlyFor("IDPWLDAP"),
+	text("LDAPUSER", 1024).onlyFor("CRLLDAP", "IDPWLDAP"), text("LDAPPWD", 32).onlyFor("CRLLDAP", "IDPWLDAP"),
+	enum("NESTGRP", "NO", "YES").onlyFor("IDPWLDAP"), text("OCSPURL", 256).onlyFor("OCSP"), enum("SECCOMM", "NO", "YES", "ANON").onlyFor("IDPWLDAP"),
+	text("SHORTUSR", 128).onlyFor("IDPWLDAP"), text("USRFIELD", 128).onlyFor("IDPWLDAP"), readOnly("ALTDATE", ""), readOnly("ALTTIME", ""),
 }
 
 var commInfoAttributes = []Attribute{

@@ -110,29 +110,29 @@ func FamilyOf(kind engine.Kind) []engine.Kind {
 	return kinds
 }
 
-// Attribute returns the named attribute if it exists at release l. A flag is found by
-// either of its keywords.
-func (c *Class) Attribute(l mqversion.Level, name string) (*Attribute, bool) {
+// Attribute returns the named attribute if it exists at the given release. A flag is
+// found by either of its keywords.
+func (c *Class) Attribute(level mqversion.Level, name string) (*Attribute, bool) {
 	for i := range c.Attributes {
 		a := &c.Attributes[i]
-		if (a.Name == name || a.Negation == name) && a.existsAt(l) {
+		if (a.Name == name || a.Negation == name) && a.existsAt(level) {
 			return a, true
 		}
 	}
 	return nil, false
 }
 
-// Has reports whether an object with the given attributes has a at release l. For a
-// channel, that depends on CHLTYPE.
-func (c *Class) Has(l mqversion.Level, a *Attribute, attributes map[string]string) bool {
-	return a.existsAt(l) && (a.Subtypes == nil || slices.Contains(a.Subtypes, attributes[c.Selector]))
+// Has reports whether an object with the given attributes has attribute a at the given
+// release. For a channel, that depends on CHLTYPE.
+func (c *Class) Has(level mqversion.Level, a *Attribute, attributes map[string]string) bool {
+	return a.existsAt(level) && (a.Subtypes == nil || slices.Contains(a.Subtypes, attributes[c.Selector]))
 }
 
 // DisplayAttributes returns the attributes that an object has, in display order.
-func (c *Class) Showing /*rename:Showing:DisplayAttributes*/ (l mqversion.Level, attributes map[string]string) []*Attribute {
+func (c *Class) Showing /*rename:Showing:DisplayAttributes*/ (level mqversion.Level, attributes map[string]string) []*Attribute {
 	var shown []*Attribute
 	for i := range c.Attributes {
-		if a := &c.Attributes[i]; c.Has(l, a, attributes) {
+		if a := &c.Attributes[i]; c.Has(level, a, attributes) {
 			shown = append(shown, a)
 		}
 	}
@@ -162,8 +162,8 @@ func (c *Class) Differences /*rename:Differences:WithoutDefaults*/ (attributes m
 
 // DefaultValue returns the default value of an attribute, or "" if the attribute is
 // unknown.
-func DefaultValue(kind engine.Kind, l mqversion.Level, name string) string {
-	if a, ok := Of(kind).Attribute(l, name); ok {
+func DefaultValue(kind engine.Kind, level mqversion.Level, name string) string {
+	if a, ok := Of(kind).Attribute(level, name); ok {
 		return a.defaultFor("")
 	}
 	return ""

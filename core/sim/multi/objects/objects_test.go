@@ -65,7 +65,7 @@ func TestSystemObjects(t *testing.T) {
 		for _, o := range all {
 			c := Of(o.Ref.Kind)
 			if seen[o.Ref] || !strings.HasPrefix(o.Ref.Name, "SYSTEM.") || len(o.Ref.Name) > c.Longest {
-				t.Errorf("%s: %s", test.level, o.Ref)
+				t.Errorf("%s: duplicate or invalid object: %s", test.level, o.Ref)
 			}
 			seen[o.Ref] = true
 			for name, value := range o.Attributes {
@@ -84,7 +84,7 @@ func TestSystemObjects(t *testing.T) {
 					continue
 				}
 				if _, err := a.Check(strings.Split(value, ",")); err != nil {
-					t.Errorf("%s: %v", o.Ref, err)
+					t.Errorf("%s: unexpected error: %v", o.Ref, err)
 				}
 			}
 		}
@@ -107,13 +107,13 @@ func TestLocalQueueOrder(t *testing.T) {
 		CUSTOM DEFBIND DEFPRTY DEFPSIST DEFPRESP DEFREADA DEFSOPT DEFTYPE DESCR DISTL GET HARDENBO INITQ IPPROCS MAXDEPTH MAXMSGL MONQ
 		MSGDLVSQ TRIGGER NPMCLASS OPPROCS PROCESS PUT PROPCTL QDEPTHHI QDEPTHLO QDPHIEV QDPLOEV QDPMAXEV QSVCIEV QSVCINT RETINTVL SCOPE
 		SHARE STATQ TRIGDATA TRIGDPTH TRIGMPRI TRIGTYPE USAGE`)
-	if got := names(Of(Queue).Showing(mq75, nil)); !slices.Equal(got, want) {
-		t.Error(got)
+	if got := attributeNames(Of(Queue).Showing(mq75, nil)); !slices.Equal(got, want) {
+		t.Errorf("unexpected attribute names: %+v", got)
 	}
-	got := names(Of(Queue).Showing(mq94, nil))
+	got := attributeNames(Of(Queue).Showing(mq94, nil))
 	for _, name := range []string{"CAPEXPRY", "IMGRCOVQ", "MAXFSIZE", "STREAMQ", "STRMQOS"} {
 		if !slices.Contains(got, name) || slices.Contains(want, name) {
-			t.Error(name)
+			t.Errorf("new attribute missing in 9.4 or present in 7.5: %+v", name)
 		}
 	}
 }
@@ -131,18 +131,18 @@ func TestChannelTypes(t *testing.T) {
 			PROPCTL RCVDATA RCVEXIT RESETSEQ SCYDATA SCYEXIT SENDDATA SENDEXIT SEQWRAP SHORTRTY SHORTTMR SSLCIPH SSLPEER STATCHL TPNAME TRPTYPE
 			USEDLQ USERID`,
 	} {
-		if got := names(Of(Channel).Showing(mq94, map[string]string{"CHLTYPE": kind})); !slices.Equal(got, strings.Fields(want)) {
-			t.Errorf("%s: %v", kind, got)
+		if got := attributeNames(Of(Channel).Showing(mq94, map[string]string{"CHLTYPE": kind})); !slices.Equal(got, strings.Fields(want)) {
+			t.Errorf("%s: unexpected attribute names: %v", kind, got)
 		}
 	}
 	c := Of(Channel)
 	discint, _ := c.Attribute(mq94, "DISCINT")
 	if server, sender := c.Value(discint, map[string]string{"CHLTYPE": "SVRCONN"}), c.Value(discint, map[string]string{"CHLTYPE": "SDR"}); server != "0" || sender != "6000" {
-		t.Error(server, sender)
+		t.Errorf("unexpected DISCINT defaults: SVRCONN %v, SDR %v", server, sender)
 	}
 }
 
-func names(attributes []*Attribute) []string {
+func attributeNames(attributes []*Attribute) []string {
 	var all []string
 	for _, a := range attributes {
 		all = append(all, a.Name)
@@ -166,7 +166,7 @@ func TestCheck(t *testing.T) {
 	} {
 		a, ok := c.Attribute(mq94, test.name)
 		if !ok {
-			t.Fatal(test.name)
+			t.Fatalf("unknown attribute: %+v", test.name)
 		}
 		if got, err := a.Check(test.values); got != test.want || (err != nil) != test.wantErr {
 			t.Errorf("%s%q: %q, %v", test.name, test.values, got, err)
@@ -174,14 +174,14 @@ func TestCheck(t *testing.T) {
 	}
 	list, _ := Of(Namelist).Attribute(mq94, "NAMES")
 	if got, err := list.Check([]string{"A", " ", "B.C"}); err != nil || got != "A,B.C" {
-		t.Error(got, err)
+		t.Errorf("list.Check returned %v, error %v", got, err)
 	}
 	if _, err := list.Check([]string{strings.Repeat("x", 49)}); err == nil {
 		t.Error("a name of 49 characters was accepted")
 	}
 	conname, _ := Of(Channel).Attribute(mq94, "CONNAME")
 	if got, err := conname.Check([]string{"A(1414)", "B(1415)"}); err != nil || got != "A(1414),B(1415)" {
-		t.Error(got, err)
+		t.Errorf("conname.Check returned %v, error %v", got, err)
 	}
 }
 
@@ -189,26 +189,26 @@ func TestCheck(t *testing.T) {
 func TestWithoutDefaults(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := rapid.SampledFrom(Classes()).Draw(t, "class")
-		given := map[string]string{}
+		attributes := map[string]string{}
 		if c.Selector != "" {
 			var types []string
 			for subtype := range c.Default {
 				types = append(types, subtype)
 			}
 			slices.Sort(types)
-			given[c.Selector] = rapid.SampledFrom(types).Draw(t, "type")
+			attributes[c.Selector] = rapid.SampledFrom(types).Draw(t, "type")
 		}
-		for _, a := range c.Showing(mq94, given) {
+		for _, a := range c.Showing(mq94, attributes) {
 			if a.Words != nil && !a.Fixed && rapid.Bool().Draw(t, "given") {
-				given[a.Name] = rapid.SampledFrom(a.Words).Draw(t, a.Name)
+				attributes[a.Name] = rapid.SampledFrom(a.Words).Draw(t, a.Name)
 			}
 		}
-		stored := c.Differences(given)
-		for _, a := range c.Showing(mq94, given) {
-			if before, after := c.Value(a, given), c.Value(a, stored); before != after {
+		stored := c.Differences(attributes)
+		for _, a := range c.Showing(mq94, attributes) {
+			if before, after := c.Value(a, attributes), c.Value(a, stored); before != after {
 				t.Fatalf("%s %s: %q, then %q", c.Kind, a.Name, before, after)
 			}
-			if value, ok := stored[a.Name]; ok && value == a.defaultFor(given[c.Selector]) {
+			if value, ok := stored[a.Name]; ok && value == a.defaultFor(attributes[c.Selector]) {
 				t.Fatalf("%s(%s) is stored although it is the default", a.Name, value)
 			}
 		}
@@ -223,17 +223,17 @@ func TestByTypeName(t *testing.T) {
 		"authinfo": {AuthInfo}, "comminfo": {CommInfo}, "syncfile": {SyncFile}, "clchltab": {ClientChannelTable}, "ctlg": {Catalogue}, "catalog": {Catalogue},
 	} {
 		if got, ok := ByWord(typeName); !ok || !slices.Equal(got, want) {
-			t.Errorf("%s: %v", typeName, got)
+			t.Errorf("%s: ByTypeName returned %v", typeName, got)
 		}
 	}
 	if all, ok := ByWord("all"); !ok || len(all) != len(classes) {
-		t.Error(all)
+		t.Errorf("unexpected kinds for all: %+v", all)
 	}
 	if got, ok := ByWord("colour"); ok {
-		t.Error(got)
+		t.Errorf("ByTypeName returned %+v", got)
 	}
 	if WordOf(Queue) != "qlocal" || WordOf(Catalogue) != "catalog" || WordOf(QueueManager) != "qmgr" {
-		t.Error(WordOf(Queue), WordOf(Catalogue))
+		t.Errorf("unexpected type names %v and %v", WordOf(Queue), WordOf(Catalogue))
 	}
 }
 
@@ -262,7 +262,7 @@ func TestMatchName(t *testing.T) {
 		want          bool
 	}{{"*", "A", true}, {"A*", "A", true}, {"A.*", "A", false}, {"A", "A", true}, {"A", "AB", false}, {"", "A", false}} {
 		if Fits(test.pattern, test.name) != test.want {
-			t.Error(test)
+			t.Errorf("wrong result for case %+v", test)
 		}
 	}
 }

@@ -80,9 +80,9 @@ func Recoverable(ref engine.Ref, attributes, manager map[string]string) bool {
 
 // MatchName reports whether name matches pattern, in which a trailing "*" matches any
 // suffix.
-func Fits /*rename:Fits:MatchName*/ (wanted, name string) bool {
-	if stem, generic := strings.CutSuffix(wanted, "*"); generic {
+func Fits /*rename:Fits:MatchName*/ (pattern, name string) bool {
+	if stem, generic := strings.CutSuffix(pattern, "*"); generic {
 		return strings.HasPrefix(name, stem)
 	}
-	return wanted == name
+	return pattern == name
 }

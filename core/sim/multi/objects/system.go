@@ -23,10 +23,10 @@ type systemObject struct {
 
 // System returns the default objects that crtmqm creates at a release, excluding the
 // queue manager object.
-func System(l mqversion.Level) []Definition {
+func System(level mqversion.Level) []Definition {
 	var all []Definition
 	for _, o := range systemObjects {
-		if l.AtLeast(o.since.Version, o.since.Release, o.since.Modification) {
+		if level.AtLeast(o.since.Version, o.since.Release, o.since.Modification) {
 			all = append(all, Definition{engine.Ref{Kind: o.kind, Name: o.name}, maps.Clone(o.attributes)})
 		}
 	}
@@ -56,7 +56,7 @@ var systemQueues = map[mqversion.Level][]string{
 
 // systemObjects lists the objects that crtmqm creates. Not all releases in it have been
 // checked against IBM's documentation.
-var systemObjects = append(plainQueues(), []systemObject{
+var systemObjects = append(defaultQueues(), []systemObject{
 	{Queue, "SYSTEM.ADMIN.COMMAND.QUEUE", attrs{"MAXDEPTH": "3000", "MAXMSGL": "104857600"}, mqversion.Level{}},
 	{Queue, "SYSTEM.CLUSTER.REPOSITORY.QUEUE", attrs{"MAXDEPTH": "999999999", "DEFPSIST": "YES"}, mqversion.Level{}},
 	{Queue, "SYSTEM.CLUSTER.TRANSMIT.QUEUE", attrs{"USAGE": "XMITQ", "MAXDEPTH": "999999999", "PROPCTL": "ALL"}, mqversion.Level{}},
@@ -109,12 +109,12 @@ var baseTopic = attrs{
 	"SUB": "ENABLED", "SUBSCOPE": "ALL", "USEDLQ": "YES", "CAPEXPRY": "NOLIMIT", "DESCR": "Base topic for resolving attributes",
 }
 
-// plainQueues returns the table rows for systemQueues, in release order.
-func plainQueues() []systemObject {
+// defaultQueues returns the table rows for systemQueues, in release order.
+func defaultQueues() []systemObject {
 	var all []systemObject
-	for _, l := range []mqversion.Level{{}, {Version: 7, Release: 1}, {Version: 7, Release: 5}, {Version: 8}} {
-		for _, name := range systemQueues[l] {
-			all = append(all, systemObject{Queue, name, nil, l})
+	for _, level := range []mqversion.Level{{}, {Version: 7, Release: 1}, {Version: 7, Release: 5}, {Version: 8}} {
+		for _, name := range systemQueues[level] {
+			all = append(all, systemObject{Queue, name, nil, level})
 		}
 	}
 	return all

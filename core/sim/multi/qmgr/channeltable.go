@@ -40,11 +40,11 @@ func (m *Manager) updateChannelTable(ctx context.Context, e *engine.Engine) erro
 	m.channelTableMu.Lock()
 	defer m.channelTableMu.Unlock()
 	want := channelTableEntries(e.Objects())
-	o, err := e.Object(channelTable)
+	object, err := e.Object(channelTable)
 	switch {
 	case errors.Is(err, engine.ErrNoObject): // a crash interrupted rcrmqobj
 		err = e.Define(ctx, channelTable, want)
-	case err == nil && !o.Damaged && !maps.Equal(o.Attributes, want):
+	case err == nil && !object.Damaged && !maps.Equal(object.Attributes, want):
 		err = e.Alter(ctx, channelTable, want)
 	}
 	if err == nil {
@@ -62,20 +62,20 @@ func (m *Manager) updateChannelTable(ctx context.Context, e *engine.Engine) erro
 
 // channelTableEntries maps the name of each client-connection channel to its attributes
 // in MQSC syntax. Clients do not need ALTDATE and ALTTIME.
-func channelTableEntries(all []engine.Object) map[string]string {
+func channelTableEntries(defined []engine.Object) map[string]string {
 	table := map[string]string{}
-	for _, o := range all {
-		if o.Ref.Kind != objects.ClientChannel || o.Damaged {
+	for _, object := range defined {
+		if object.Ref.Kind != objects.ClientChannel || object.Damaged {
 			continue
 		}
 		var clauses []string
-		for _, name := range slices.Sorted(maps.Keys(o.Attributes)) {
+		for _, name := range slices.Sorted(maps.Keys(object.Attributes)) {
 			if name == "ALTDATE" || name == "ALTTIME" {
 				continue
 			}
-			clauses = append(clauses, name+"('"+strings.ReplaceAll(o.Attributes[name], "'", "''")+"')")
+			clauses = append(clauses, name+"('"+strings.ReplaceAll(object.Attributes[name], "'", "''")+"')")
 		}
-		table[o.Ref.Name] = strings.Join(clauses, " ")
+		table[object.Ref.Name] = strings.Join(clauses, " ")
 	}
 	return table
 }

@@ -53,8 +53,8 @@ func (m *Manager) checkpointIfDue(ctx context.Context, e *engine.Engine) error {
 // isCheckpointDue reports whether a checkpoint is due. Only persistent puts and gets
 // count as operations.
 func (m *Manager) isCheckpointDue(e *engine.Engine) bool {
-	last, _ := m.logOwner.published()
-	return m.isLogFilling(e) || engine.CheckpointDue(uint64(m.operations.Load()), last.Published, m.site.Now()) != engine.TriggerNone
+	points, _ := m.logOwner.published()
+	return m.isLogFilling(e) || engine.CheckpointDue(uint64(m.operations.Load()), points.Published, m.site.Now()) != engine.TriggerNone
 }
 
 // isLogFilling reports whether a new extent was started, less than half of the log is
@@ -90,7 +90,7 @@ func (m *Manager) Checkpoint(ctx context.Context) error {
 
 // LSN formats a log position as MQ does: four decimal 16-bit words, such as
 // <0:0:8:65136>.
-func LSN(at wal.LSN) string { return logformat.LSN(at) }
+func LSN(lsn wal.LSN) string { return logformat.LSN(lsn) }
 
 // formatTime formats t for use in a message.
 func formatTime(t time.Time) string { return t.Format("Mon Jan 2 15:04:05 2006") }

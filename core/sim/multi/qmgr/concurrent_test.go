@@ -16,21 +16,21 @@ import (
 func TestConcurrentApplications(t *testing.T) {
 	for _, kind := range logKinds {
 		t.Run(string(kind), func(t *testing.T) {
-			s := newMemoryFixture(t, Spec{Log: smallLog(kind, extents.Automatic)})
-			s.start()
-			s.define("Q")
+			fx := newMemoryFixture(t, Spec{Log: smallLog(kind, extents.Automatic)})
+			fx.start()
+			fx.define("Q")
 			var mu sync.Mutex
 			want := []string{}
-			fail := func(err error) {
+			checkErr := func(err error) {
 				if err != nil && !errors.Is(err, engine.ErrBackedOut) && Reason(err) != ResourceProblem {
 					t.Error(err)
 				}
 			}
 			var wg sync.WaitGroup
-			for a := range 6 {
+			for app := range 6 {
 				wg.Go(func() {
-					for n := range 12 {
-						bodies := s.runTransaction(a, n, fail)
+					for step := range 12 {
+						bodies := fx.runTransaction(app, step, checkErr)
 						mu.Lock()
 						want = append(want, bodies...)
 						mu.Unlock()
@@ -40,26 +40,26 @@ func TestConcurrentApplications(t *testing.T) {
 			wg.Go(func() {
 				for range 5 {
 					if kind == extents.Linear {
-						_, err := s.m.Image(s.ctx, Selection{"queue", "Q"})
-						fail(err)
+						_, err := fx.manager.Image(fx.ctx, Selection{"queue", "Q"})
+						checkErr(err)
 					}
-					fail(s.m.Checkpoint(s.ctx))
-					fail(s.m.Tick(s.ctx))
-					s.m.Status()
-					s.m.Connections()
-					s.m.QueueStatus()
+					checkErr(fx.manager.Checkpoint(fx.ctx))
+					checkErr(fx.manager.Tick(fx.ctx))
+					fx.manager.Status()
+					fx.manager.Connections()
+					fx.manager.QueueStatus()
 				}
 			})
 			wg.Wait()
-			got := s.bodies("Q")
+			got := fx.bodies("Q")
 			slices.Sort(got)
 			slices.Sort(want)
 			if !slices.Equal(got, want) {
 				t.Errorf("%d messages, want %d", len(got), len(want))
 			}
-			s.must(s.m.Crash())
-			s.start()
-			recovered := s.bodies("Q")
+			fx.must(fx.manager.Crash())
+			fx.start()
+			recovered := fx.bodies("Q")
 			slices.Sort(recovered)
 			if !slices.Equal(recovered, want) {
 				t.Errorf("after a crash %d messages, want %d", len(recovered), len(want))
@@ -68,37 +68,37 @@ func TestConcurrentApplications(t *testing.T) {
 	}
 }
 
-// runTransaction runs step n of application a, either a unit of work or a single put, and
+// runTransaction runs one step of an application, either a unit of work or a single put, and
 // returns the committed messages.
-func (s *fixture) runTransaction(a, n int, fail func(error)) []string {
-	body := func(i int) string { return fmt.Sprintf("%d.%d.%d:%s", a, n, i, payload(6000)) }
-	if n%3 == 0 {
-		if _, err := s.m.Put(s.ctx, "Q", persistent(body(0))); err != nil {
-			fail(err)
+func (fx *fixture) runTransaction(app, step int, checkErr func(error)) []string {
+	body := func(i int) string { return fmt.Sprintf("%d.%d.%d:%s", app, step, i, payload(6000)) }
+	if step%3 == 0 {
+		if _, err := fx.manager.Put(fx.ctx, "Q", persistent(body(0))); err != nil {
+			checkErr(err)
 			return nil
 		}
 		return []string{body(0)}
 	}
-	u, err := s.m.Begin("APP")
+	u, err := fx.manager.Begin("APP")
 	if err != nil {
-		fail(err)
+		checkErr(err)
 		return nil
 	}
 	var bodies []string
 	for i := range 4 {
-		if _, err := u.Put(s.ctx, "Q", persistent(body(i))); err != nil {
-			fail(err)
-			fail(u.Backout(s.ctx))
+		if _, err := u.Put(fx.ctx, "Q", persistent(body(i))); err != nil {
+			checkErr(err)
+			checkErr(u.Backout(fx.ctx))
 			return nil
 		}
 		bodies = append(bodies, body(i))
 	}
-	if n%3 == 1 {
-		fail(u.Backout(s.ctx))
+	if step%3 == 1 {
+		checkErr(u.Backout(fx.ctx))
 		return nil
 	}
-	if err := u.Commit(s.ctx); err != nil {
-		fail(err)
+	if err := u.Commit(fx.ctx); err != nil {
+		checkErr(err)
 		return nil
 	}
 	return bodies

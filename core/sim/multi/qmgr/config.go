@@ -20,9 +20,9 @@ type stanza struct {
 type attribute struct{ name, value string }
 
 // formatINI formats stanzas as crtmqm does, indenting attributes by three spaces.
-func formatINI(all []stanza) []byte {
+func formatINI(stanzas []stanza) []byte {
 	var b strings.Builder
-	for _, s := range all {
+	for _, s := range stanzas {
 		fmt.Fprintf(&b, "%s:\n", s.name)
 		for _, a := range s.attributes {
 			fmt.Fprintf(&b, "   %s=%s\n", a.name, a.value)
@@ -39,13 +39,13 @@ func (m *Manager) initialINI(spec Spec) []byte {
 		{"LogFilePages", fmt.Sprint(spec.Log.FilePages)},
 		{"LogType", string(spec.Log.Kind)},
 		{"LogBufferPages", "0"},
-		{"LogPath", m.site.Path(m.conf().logDir) + "/"},
+		{"LogPath", m.site.Path(m.currentConfig().logDir) + "/"},
 		{"LogWriteIntegrity", string(mqini.TripleWrite)},
 	}
 	if spec.Log.Kind == extents.Linear && hasLogManagement(m.level) {
 		log = append(log, attribute{"LogManagement", string(spec.Log.Management)})
 	}
-	all := []stanza{
+	stanzas := []stanza{
 		{"ExitPath", []attribute{
 			{"ExitsDefaultPath", m.site.Path(m.site.Data) + "/exits/"},
 			{"ExitsDefaultPath64", m.site.Path(m.site.Data) + "/exits64/"},
@@ -58,20 +58,20 @@ func (m *Manager) initialINI(spec Spec) []byte {
 		}},
 	}
 	if spec.ErrorLogSize > 0 {
-		all = append(all, stanza{"QMErrorLog", []attribute{{"ErrorLogSize", fmt.Sprint(spec.ErrorLogSize)}}})
+		stanzas = append(stanzas, stanza{"QMErrorLog", []attribute{{"ErrorLogSize", fmt.Sprint(spec.ErrorLogSize)}}})
 	}
 	if spec.JSON {
-		all = append(all, stanza{"DiagnosticMessages", []attribute{
+		stanzas = append(stanzas, stanza{"DiagnosticMessages", []attribute{
 			{"Name", "JSONLogs"}, {"Service", "File"}, {"Format", "json"}, {"FilePrefix", "AMQERR"},
 		}})
 	}
 	for _, r := range spec.Resources {
-		all = append(all, stanza{"XAResourceManager", []attribute{
+		stanzas = append(stanzas, stanza{"XAResourceManager", []attribute{
 			{"Name", r.Name}, {"SwitchFile", r.SwitchFile},
 			{"XAOpenString", r.OpenString}, {"XACloseString", r.CloseString},
 		}})
 	}
-	return formatINI(all)
+	return formatINI(stanzas)
 }
 
 // config holds the settings from qm.ini.
@@ -108,12 +108,12 @@ func (s Site) parseConfig(content []byte) (config, error) {
 			return config{}, fmt.Errorf("invalid %s stanza: %v", service.Stanza, service.Problems)
 		}
 	}
-	for _, x := range f.All("XAResourceManager") {
+	for _, section := range f.All("XAResourceManager") {
 		var r Resource
 		for name, field := range map[string]*string{
 			"Name": &r.Name, "SwitchFile": &r.SwitchFile, "XAOpenString": &r.OpenString, "XACloseString": &r.CloseString,
 		} {
-			*field, _ = x.Get(name)
+			*field, _ = section.Get(name)
 		}
 		if r.Name == "" {
 			return config{}, errors.New("an XAResourceManager stanza has no Name")

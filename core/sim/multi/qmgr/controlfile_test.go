@@ -11,15 +11,15 @@ import (
 )
 
 // runLoad advances the log and the clock. Each round leaves one more message on Q.
-func (s *fixture) runLoad(rounds int) {
-	s.Helper()
+func (fx *fixture) runLoad(rounds int) {
+	fx.Helper()
 	for range rounds {
-		s.put("Q", payload(60_000))
-		s.put("LOAD", payload(60_000))
-		_, err := s.m.Get(s.ctx, "LOAD")
-		s.must(err)
-		s.clock.advance(time.Minute)
-		s.must(s.m.Tick(s.ctx))
+		fx.put("Q", payload(60_000))
+		fx.put("LOAD", payload(60_000))
+		_, err := fx.manager.Get(fx.ctx, "LOAD")
+		fx.must(err)
+		fx.clock.advance(time.Minute)
+		fx.must(fx.manager.Tick(fx.ctx))
 	}
 }
 
@@ -29,26 +29,26 @@ func TestStaleControlFile(t *testing.T) {
 	for _, kind := range logKinds {
 		for _, rounds := range []int{1, 4, 8, 12, 16, 40} {
 			settings := extents.Settings{Kind: kind, Primary: 6, Secondary: 4, FilePages: 64}
-			s := newMemoryFixture(t, Spec{Log: settings})
-			s.start()
-			s.define("Q", "LOAD")
-			s.runLoad(5)
-			control := s.m.LogDir() + "/" + extents.ControlName
-			old, err := s.crashDisk.Contents(control)
-			s.must(err)
-			s.runLoad(rounds)
-			s.must(s.m.Crash())
-			s.crashDisk.Put(control, old)
-			s.reopen()
-			s.start()
-			if depth, err := s.m.Depth("Q"); err != nil || depth != 5+rounds {
+			fx := newMemoryFixture(t, Spec{Log: settings})
+			fx.start()
+			fx.define("Q", "LOAD")
+			fx.runLoad(5)
+			control := fx.manager.LogDir() + "/" + extents.ControlName
+			staleControl, err := fx.crashDisk.Contents(control)
+			fx.must(err)
+			fx.runLoad(rounds)
+			fx.must(fx.manager.Crash())
+			fx.crashDisk.Put(control, staleControl)
+			fx.reopen()
+			fx.start()
+			if depth, err := fx.manager.Depth("Q"); err != nil || depth != 5+rounds {
 				t.Errorf("%s, %d rounds: %d messages of %d, %v", kind, rounds, depth, 5+rounds, err)
 			}
-			s.runLoad(12) // must not overwrite records that the next start needs
-			s.must(s.m.Crash())
-			s.reopen()
-			s.start()
-			if depth, err := s.m.Depth("Q"); err != nil || depth != 17+rounds {
+			fx.runLoad(12) // must not overwrite records that the next start needs
+			fx.must(fx.manager.Crash())
+			fx.reopen()
+			fx.start()
+			if depth, err := fx.manager.Depth("Q"); err != nil || depth != 17+rounds {
 				t.Errorf("%s, %d rounds: %d messages of %d at the next start, %v", kind, rounds, depth, 17+rounds, err)
 			}
 		}
@@ -59,39 +59,39 @@ func TestStaleControlFile(t *testing.T) {
 // it. Once it is restored, the start recovers all messages.
 func TestStaleControlFileWithMissingExtent(t *testing.T) {
 	for _, kind := range logKinds {
-		s := newMemoryFixture(t, Spec{Log: extents.Settings{Kind: kind, Primary: 20, Secondary: 4, FilePages: 64}})
-		s.start()
-		s.define("Q", "LOAD")
-		s.runLoad(5)
-		control := s.m.LogDir() + "/" + extents.ControlName
-		old, err := s.crashDisk.Contents(control)
-		s.must(err)
-		listed := s.m.logOwner.log.Current()
-		u, err := s.m.Begin("LONG") // holds back the restart point
-		s.must(err)
-		_, err = u.Put(s.ctx, "Q", persistent("uncommitted"))
-		s.must(err)
-		s.runLoad(8)
-		all := s.m.logOwner.log.Segments()
-		missing := all[len(all)-2].Name
+		fx := newMemoryFixture(t, Spec{Log: extents.Settings{Kind: kind, Primary: 20, Secondary: 4, FilePages: 64}})
+		fx.start()
+		fx.define("Q", "LOAD")
+		fx.runLoad(5)
+		control := fx.manager.LogDir() + "/" + extents.ControlName
+		staleControl, err := fx.crashDisk.Contents(control)
+		fx.must(err)
+		listed := fx.manager.logOwner.log.Current()
+		u, err := fx.manager.Begin("LONG") // holds back the restart point
+		fx.must(err)
+		_, err = u.Put(fx.ctx, "Q", persistent("uncommitted"))
+		fx.must(err)
+		fx.runLoad(8)
+		segments := fx.manager.logOwner.log.Segments()
+		missing := segments[len(segments)-2].Name
 		if strings.HasSuffix(missing, listed) {
 			t.Fatal("the log did not advance")
 		}
-		s.must(s.m.Crash())
-		content, err := s.crashDisk.Contents(missing)
-		s.must(err)
-		s.must(s.crashDisk.Remove(missing))
-		s.crashDisk.Put(control, old)
-		s.reopen()
-		_, err = s.m.Start(s.ctx)
-		s.wantMessageID(err, "AMQ7017")
+		fx.must(fx.manager.Crash())
+		content, err := fx.crashDisk.Contents(missing)
+		fx.must(err)
+		fx.must(fx.crashDisk.Remove(missing))
+		fx.crashDisk.Put(control, staleControl)
+		fx.reopen()
+		_, err = fx.manager.Start(fx.ctx)
+		fx.wantMessageID(err, "AMQ7017")
 		if kind == extents.Linear && !strings.Contains(err.Error(), missing[strings.LastIndex(missing, "/")+1:]) {
 			t.Errorf("%v does not name %s", err, missing)
 		}
-		s.crashDisk.Put(missing, content)
-		s.reopen()
-		s.start()
-		if depth, err := s.m.Depth("Q"); err != nil || depth != 13 {
+		fx.crashDisk.Put(missing, content)
+		fx.reopen()
+		fx.start()
+		if depth, err := fx.manager.Depth("Q"); err != nil || depth != 13 {
 			t.Errorf("%s: %d messages, %v", kind, depth, err)
 		}
 	}
@@ -102,44 +102,44 @@ func TestStaleControlFileWithMissingExtent(t *testing.T) {
 // succeed. Work resumes when the file is removed.
 func TestNextExtentNameTaken(t *testing.T) {
 	for name, content := range map[string]string{"note": "some note", "long": strings.Repeat("junk", 1300)} {
-		s := newMemoryFixture(t, Spec{Log: extents.Settings{Kind: extents.Linear, Primary: 3, Secondary: 20, FilePages: 64}})
-		s.start()
-		s.define("Q")
-		taken := s.m.LogDir() + "/active/S0000004.LOG"
-		s.crashDisk.Put(taken, []byte(content))
-		n := len(s.loggedIDs(0))
+		fx := newMemoryFixture(t, Spec{Log: extents.Settings{Kind: extents.Linear, Primary: 3, Secondary: 20, FilePages: 64}})
+		fx.start()
+		fx.define("Q")
+		taken := fx.manager.LogDir() + "/active/S0000004.LOG"
+		fx.crashDisk.Put(taken, []byte(content))
+		loggedBefore := len(fx.loggedIDs(0))
 		var err error
 		for range 40 {
-			if _, err = s.m.Put(s.ctx, "Q", persistent(payload(60_000))); err != nil {
+			if _, err = fx.manager.Put(fx.ctx, "Q", persistent(payload(60_000))); err != nil {
 				break
 			}
 		}
-		s.wantReason(err, ResourceProblem)
-		s.wantMessageID(err, "AMQ6767")
-		s.clock.advance(time.Hour)
-		s.must(s.m.Tick(s.ctx))
-		_, err = s.m.Put(s.ctx, "Q", persistent(payload(60_000)))
-		s.wantReason(err, ResourceProblem)
-		if logged := strings.Join(s.loggedIDs(n), " "); strings.Count(logged, "AMQ6767") != 1 {
+		fx.wantReason(err, ResourceProblem)
+		fx.wantMessageID(err, "AMQ6767")
+		fx.clock.advance(time.Hour)
+		fx.must(fx.manager.Tick(fx.ctx))
+		_, err = fx.manager.Put(fx.ctx, "Q", persistent(payload(60_000)))
+		fx.wantReason(err, ResourceProblem)
+		if logged := strings.Join(fx.loggedIDs(loggedBefore), " "); strings.Count(logged, "AMQ6767") != 1 {
 			t.Errorf("%s: logged %s", name, logged)
 		}
-		depth, err := s.m.Depth("Q")
-		s.must(err)
-		s.end()
-		if got, err := s.crashDisk.Contents(taken); err != nil || string(got) != content {
+		depth, err := fx.manager.Depth("Q")
+		fx.must(err)
+		fx.end()
+		if got, err := fx.crashDisk.Contents(taken); err != nil || string(got) != content {
 			t.Errorf("%s: %d bytes, %v", name, len(got), err)
 		}
-		s.reopen()
-		s.start()
-		s.must(s.crashDisk.Remove(taken))
-		s.must(s.m.Checkpoint(s.ctx))
+		fx.reopen()
+		fx.start()
+		fx.must(fx.crashDisk.Remove(taken))
+		fx.must(fx.manager.Checkpoint(fx.ctx))
 		for range 10 {
-			s.put("Q", payload(60_000))
+			fx.put("Q", payload(60_000))
 		}
-		if newDepth, err := s.m.Depth("Q"); err != nil || newDepth != depth+10 {
+		if newDepth, err := fx.manager.Depth("Q"); err != nil || newDepth != depth+10 {
 			t.Errorf("%s: %d messages, %v", name, newDepth, err)
 		}
-		if _, err := s.crashDisk.Contents(taken); errors.Is(err, fs.ErrNotExist) {
+		if _, err := fx.crashDisk.Contents(taken); errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("%s: the log did not advance", name)
 		}
 	}

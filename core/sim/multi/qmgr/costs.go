@@ -20,19 +20,19 @@ func (m *Manager) putCost(msg engine.Message) int64 {
 	return m.withBoundaryWaste(int64(m.costs.Put+len(msg.Body)+m.costs.Part*parts), min(len(msg.Body), part))
 }
 
-// withBoundaryWaste adds to need the space that records of partSize bytes may leave
+// withBoundaryWaste adds to size the space that records of partSize bytes may leave
 // unused at the end of each extent. In the worst case, with concurrent writers, that is
 // one whole record per extent. If the worst case exceeds the size of the log, it assumes
 // no concurrent writers, so that a message that fits is not rejected.
-func (m *Manager) withBoundaryWaste(need int64, partSize int) int64 {
+func (m *Manager) withBoundaryWaste(size int64, partSize int) int64 {
 	extent, waste := m.extentBytes(), int64(partSize+m.costs.Put)
-	worstCase := need + (need/max(1, extent-waste)+1)*waste
+	worstCase := size + (size/max(1, extent-waste)+1)*waste
 	if worstCase <= m.logCapacity()-safetyMargin || int64(partSize)+maxPartOverhead > extent {
 		return worstCase
 	}
 	record := int64(partSize) + maxPartOverhead
 	waste = extent % record
-	return min(worstCase, need+(need/(extent-waste)+1)*waste+record)
+	return min(worstCase, size+(size/(extent-waste)+1)*waste+record)
 }
 
 // attributesCost returns the cost of a record that holds attributes and has a fixed
@@ -45,20 +45,20 @@ func attributesCost(base int, attributes map[string]string) int64 {
 	return int64(n)
 }
 
-// imageCost returns the cost of an image of o. The image of a queue includes all its
+// imageCost returns the cost of an image of object. The image of a queue includes all its
 // messages.
-func (m *Manager) imageCost(e *engine.Engine, o engine.Object) (int64, error) {
-	need := attributesCost(m.costs.Image+m.costs.ImagePart, o.Attributes)
-	if o.Ref.Kind != engine.Queue {
-		return need, nil
+func (m *Manager) imageCost(e *engine.Engine, object engine.Object) (int64, error) {
+	size := attributesCost(m.costs.Image+m.costs.ImagePart, object.Attributes)
+	if object.Ref.Kind != engine.Queue {
+		return size, nil
 	}
-	bytes, err := e.ImageBytes(o.Ref)
+	bytes, err := e.ImageBytes(object.Ref)
 	if err != nil {
 		return 0, err
 	}
 	partSize := int64(m.imagePartSize())
-	need += bytes + (bytes/partSize+1)*int64(m.costs.ImagePart)
-	return m.withBoundaryWaste(need, int(min(bytes, partSize))), nil
+	size += bytes + (bytes/partSize+1)*int64(m.costs.ImagePart)
+	return m.withBoundaryWaste(size, int(min(bytes, partSize))), nil
 }
 
 // Log overhead in bytes of operations that package logsize does not need.
@@ -70,13 +70,13 @@ const (
 
 // costsOf converts the log overhead of a release to engine costs. All published figures
 // are approximate.
-func costsOf(o logsize.Overhead) engine.Costs {
+func costsOf(object logsize.Overhead) engine.Costs {
 	return engine.Costs{
-		Put: int(o.Put), Part: int(o.PutSegment), Get: int(o.Get),
-		Commit: int(o.Commit), Backout: int(o.Backout), BackoutEach: int(o.BackoutEach),
+		Put: int(object.Put), Part: int(object.PutSegment), Get: int(object.Get),
+		Commit: int(object.Commit), Backout: int(object.Backout), BackoutEach: int(object.BackoutEach),
 		Define: defineCost, Delete: deleteCost, Alter: alterCost,
-		Image: int(o.Image), ImagePart: int(o.ImageSegment),
-		Checkpoint: int(o.Checkpoint), CheckpointUnit: int(o.ActiveUnit),
+		Image: int(object.Image), ImagePart: int(object.ImageSegment),
+		Checkpoint: int(object.Checkpoint), CheckpointUnit: int(object.ActiveUnit),
 	}
 }
 
@@ -93,7 +93,9 @@ func (m *Manager) quarterExtent() int64 { return m.extentBytes()/4 - maxPartOver
 const maxPartOverhead = 1 << 10
 
 // extentBytes returns the record capacity of an extent.
-func (m *Manager) extentBytes() int64 { return int64(m.conf().log.FilePages) * logsize.PageSize }
+func (m *Manager) extentBytes() int64 {
+	return int64(m.currentConfig().log.FilePages) * logsize.PageSize
+}
 
 // hasLogManagement reports whether a release supports LogManagement.
 func hasLogManagement(l mqversion.Level) bool { return l.AtLeast(9, 0, 2) }

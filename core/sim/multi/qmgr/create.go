@@ -42,13 +42,13 @@ func create(ctx context.Context, site Site, spec Spec) (*Manager, error) {
 	if err := m.disk().MkdirAll(m.dataDir); err != nil {
 		return nil, err
 	}
-	log, err := extents.Create(m.disk(), m.conf().logDir, spec.Log)
+	log, err := extents.Create(m.disk(), m.currentConfig().logDir, spec.Log)
 	if err != nil {
 		return nil, err
 	}
 	spec.Log = log.Settings()
-	configuration := m.initialINI(spec)
-	c, err := m.site.parseConfig(configuration)
+	ini := m.initialINI(spec)
+	c, err := m.site.parseConfig(ini)
 	if err != nil {
 		return nil, err
 	}
@@ -58,28 +58,29 @@ func create(ctx context.Context, site Site, spec Spec) (*Manager, error) {
 		return nil, err
 	}
 	m.state = savedState{Format: stateFormat, State: EndedNormally, Owner: m.dataDirOwner(), Root: m.site.Root}
+	// Write the initial state file.
 	if err := m.updateState(func(*savedState) {}); err != nil {
 		return nil, err
 	}
-	return m, m.replaceFile(m.path(configFile), configuration)
+	return m, m.replaceFile(m.path(configFile), ini)
 }
 
 // chooseDirs sets the data and log directories, using defaults where spec has none.
 func (m *Manager) chooseDirs(spec *Spec) error {
-	isTaken := func(directory string) bool {
-		return m.fileExists(path.Join(m.site.Data, "qmgrs", directory, configFile)) ||
-			m.fileExists(path.Join(m.site.Data, "log", directory, extents.ControlName))
+	isTaken := func(dirName string) bool {
+		return m.fileExists(path.Join(m.site.Data, "qmgrs", dirName, configFile)) ||
+			m.fileExists(path.Join(m.site.Data, "log", dirName, extents.ControlName))
 	}
-	directory, err := DirectoryFor(spec.Name, isTaken)
+	dirName, err := DirectoryFor(spec.Name, isTaken)
 	if err != nil && (spec.DataDir == "" || spec.LogDir == "") {
 		return err
 	}
 	if m.dataDir = spec.DataDir; m.dataDir == "" {
-		m.dataDir = path.Join(m.site.Data, "qmgrs", directory)
+		m.dataDir = path.Join(m.site.Data, "qmgrs", dirName)
 	}
 	logDir := spec.LogDir
 	if logDir == "" {
-		logDir = path.Join(m.site.Data, "log", directory)
+		logDir = path.Join(m.site.Data, "log", dirName)
 	}
 	m.config.Store(&config{logDir: logDir})
 	if m.fileExists(m.path(configFile)) {
@@ -102,8 +103,8 @@ func (m *Manager) fileExists(name string) bool {
 // createObjects defines the queue manager object and the SYSTEM objects in the new log
 // and ends the engine. The definitions serve as the first media images.
 func (m *Manager) createObjects(ctx context.Context, log *extents.Log, spec Spec) error {
-	o := m.newLogOwner(log)
-	o.quiet = true // crtmqm writes no error log messages
+	owner := m.newLogOwner(log)
+	owner.quiet = true // crtmqm writes no error log messages
 	now := m.site.Now()
 	attributes := map[string]string{
 		"QMID":   m.name + "_" + now.Format("2006-01-02_15.04.05"),
@@ -114,16 +115,16 @@ func (m *Manager) createObjects(ctx context.Context, log *extents.Log, spec Spec
 		attributes["DEADQ"] = spec.DeadQ
 	}
 	m.attributes.Store(&attributes)
-	e, err := engine.Create(ctx, o, m.engineOptions(), log.ID())
+	e, err := engine.Create(ctx, owner, m.engineOptions(), log.ID())
 	if err != nil {
 		return err
 	}
 	builtin := []objects.Definition{
 		{Ref: m.managerRef(), Attributes: attributes}, {Ref: catalogue}, {Ref: syncFile},
 	}
-	for _, s := range append(builtin, objects.System(m.level)...) {
+	for _, def := range append(builtin, objects.System(m.level)...) {
 		if err == nil {
-			err = e.Define(ctx, s.Ref, s.Attributes)
+			err = e.Define(ctx, def.Ref, def.Attributes)
 		}
 	}
 	if err == nil {
@@ -132,7 +133,7 @@ func (m *Manager) createObjects(ctx context.Context, log *extents.Log, spec Spec
 	if err != nil {
 		return errors.Join(err, e.Crash())
 	}
-	return errors.Join(e.End(ctx), o.takeError())
+	return errors.Join(e.End(ctx), owner.takeError())
 }
 
 // Files that exist once per queue manager and that control commands treat as objects.

@@ -12,12 +12,12 @@ import (
 // If the queue manager object is damaged, it also marks the queue manager for a
 // pre-emptive end.
 func (m *Manager) reportNewDamage(e *engine.Engine) {
-	for _, o := range e.Objects() {
-		if !o.Damaged || m.markDamageReported(o.Ref) {
+	for _, object := range e.Objects() {
+		if !object.Damaged || m.markDamageReported(object.Ref) {
 			continue
 		}
-		m.logOwner.deferError(m.logDamage(o.Ref))
-		if o.Ref.Kind == objects.QueueManager {
+		m.logOwner.deferError(m.logDamage(object.Ref))
+		if object.Ref.Kind == objects.QueueManager {
 			m.mustEnd.Store(true)
 		}
 	}

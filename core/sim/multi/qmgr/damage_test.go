@@ -26,65 +26,65 @@ func queueRef(name string) engine.Ref { return engine.Ref{Kind: engine.Queue, Na
 func TestManagerObjectDamagedRunning(t *testing.T) {
 	for _, kind := range logKinds {
 		for _, deleted := range []bool{false, true} {
-			s := startWithMessage(t, kind)
-			if err := os.WriteFile(s.dataPath("qmanager/QMANAGER"), []byte("rubbish"), 0o600); err != nil {
+			fx := startWithMessage(t, kind)
+			if err := os.WriteFile(fx.dataPath("qmanager/QMANAGER"), []byte("rubbish"), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			s.wantError(s.m.Verify(s.ctx, s.m.managerRef()), engine.ErrDamaged)
-			if s.m.State() != EndedPreemptively || s.m.Engine() != nil {
-				t.Fatal(kind, s.m.State())
+			fx.wantError(fx.manager.Verify(fx.ctx, fx.manager.managerRef()), engine.ErrDamaged)
+			if fx.manager.State() != EndedPreemptively || fx.manager.Engine() != nil {
+				t.Fatalf("%s: unexpected State %v", kind, fx.manager.State())
 			}
-			if !slices.Contains(s.loggedIDs(0), "AMQ7472") {
-				t.Error(s.loggedIDs(0))
+			if !slices.Contains(fx.loggedIDs(0), "AMQ7472") {
+				t.Errorf("unexpected logged message IDs: %+v", fx.loggedIDs(0))
 			}
 			if deleted {
-				s.must(os.Remove(s.dataPath("qmanager/QMANAGER")))
+				fx.must(os.Remove(fx.dataPath("qmanager/QMANAGER")))
 			}
-			s.reopen()
-			done, err := s.m.Start(s.ctx)
+			fx.reopen()
+			restarted, err := fx.manager.Start(fx.ctx)
 			if kind == extents.Circular {
-				s.wantError(err, engine.ErrNotRecoverable)
-				s.wantMessageID(err, "AMQ7472")
+				fx.wantError(err, engine.ErrNotRecoverable)
+				fx.wantMessageID(err, "AMQ7472")
 				continue
 			}
-			s.must(err)
-			if !slices.Contains(done.Rebuilt, s.m.managerRef()) {
-				t.Error(done.Rebuilt)
+			fx.must(err)
+			if !slices.Contains(restarted.Rebuilt, fx.manager.managerRef()) {
+				t.Errorf("unexpected recreated objects: %+v", restarted.Rebuilt)
 			}
-			s.wantQueue("Q", "kept")
-			s.end()
+			fx.wantQueue("Q", "kept")
+			fx.end()
 		}
 	}
 }
 
 func TestManagerObjectDamagedAtCheckpoint(t *testing.T) {
-	s := startWithMessage(t, extents.Linear)
-	s.must(s.m.AlterManager(s.ctx, map[string]string{"DESCR": "changed"}))
-	s.must(os.Remove(s.dataPath("qmanager/QMANAGER")))
-	_ = s.m.Checkpoint(s.ctx) // only the resulting state matters
-	if s.m.State() != EndedPreemptively {
-		t.Fatal(s.m.State())
+	fx := startWithMessage(t, extents.Linear)
+	fx.must(fx.manager.AlterManager(fx.ctx, map[string]string{"DESCR": "changed"}))
+	fx.must(os.Remove(fx.dataPath("qmanager/QMANAGER")))
+	_ = fx.manager.Checkpoint(fx.ctx) // only the resulting state matters
+	if fx.manager.State() != EndedPreemptively {
+		t.Fatalf("unexpected state: %+v", fx.manager.State())
 	}
-	s.start()
-	if got := s.m.Attributes()["DESCR"]; got != "changed" {
-		t.Error(got)
+	fx.start()
+	if got := fx.manager.Attributes()["DESCR"]; got != "changed" {
+		t.Errorf("unexpected DESCR: %+v", got)
 	}
 }
 
 func TestManagerObjectDamagedAtStart(t *testing.T) {
 	for _, kind := range logKinds {
-		s := startWithMessage(t, kind)
-		s.end()
-		s.must(os.Remove(s.dataPath("qmanager/QMANAGER")))
-		_, err := s.m.Start(s.ctx)
+		fx := startWithMessage(t, kind)
+		fx.end()
+		fx.must(os.Remove(fx.dataPath("qmanager/QMANAGER")))
+		_, err := fx.manager.Start(fx.ctx)
 		if kind == extents.Circular {
 			if err == nil {
 				t.Error("Start succeeded")
 			}
 			continue
 		}
-		s.must(err)
-		s.wantQueue("Q", "kept")
+		fx.must(err)
+		fx.wantQueue("Q", "kept")
 	}
 }
 
@@ -93,82 +93,82 @@ func TestManagerObjectDamagedAtStart(t *testing.T) {
 // work is ignored.
 func TestQueueWithWorkDamagedAtStart(t *testing.T) {
 	for _, kind := range logKinds {
-		s := startWithMessage(t, kind)
-		u, err := s.m.Begin("APP")
-		s.must(err)
-		_, err = u.Put(s.ctx, "Q", persistent("uncommitted"))
-		s.must(err)
-		s.must(s.m.Force(s.ctx))
-		s.must(s.m.Checkpoint(s.ctx))
-		s.must(s.m.Crash())
-		s.must(os.WriteFile(s.dataPath("queues/Q/q"), []byte("rubbish"), 0o600))
-		n := len(s.loggedIDs(0))
-		done := s.start()
-		if !slices.Contains(s.loggedIDs(n), "AMQ7472") {
-			t.Error(kind, s.loggedIDs(n))
+		fx := startWithMessage(t, kind)
+		u, err := fx.manager.Begin("APP")
+		fx.must(err)
+		_, err = u.Put(fx.ctx, "Q", persistent("uncommitted"))
+		fx.must(err)
+		fx.must(fx.manager.Force(fx.ctx))
+		fx.must(fx.manager.Checkpoint(fx.ctx))
+		fx.must(fx.manager.Crash())
+		fx.must(os.WriteFile(fx.dataPath("queues/Q/q"), []byte("rubbish"), 0o600))
+		loggedBefore := len(fx.loggedIDs(0))
+		restarted := fx.start()
+		if !slices.Contains(fx.loggedIDs(loggedBefore), "AMQ7472") {
+			t.Errorf("%s: unexpected logged message IDs %v", kind, fx.loggedIDs(loggedBefore))
 		}
 		if kind == extents.Linear {
-			if !slices.Equal(done.Rebuilt, []engine.Ref{queueRef("Q")}) {
-				t.Error(done)
+			if !slices.Equal(restarted.Rebuilt, []engine.Ref{queueRef("Q")}) {
+				t.Errorf("unexpected restart result: %+v", restarted)
 			}
-			s.wantQueue("Q", "kept")
+			fx.wantQueue("Q", "kept")
 			continue
 		}
-		if !slices.Equal(done.Damaged, []engine.Ref{queueRef("Q")}) {
-			t.Error(done)
+		if !slices.Equal(restarted.Damaged, []engine.Ref{queueRef("Q")}) {
+			t.Errorf("unexpected restart result: %+v", restarted)
 		}
-		_, err = s.m.Get(s.ctx, "Q")
-		s.wantReason(err, ObjectDamaged)
-		s.must(s.m.DeleteObject(s.ctx, queueRef("Q"), true))
-		s.define("Q")
-		s.put("Q", "new")
-		s.end()
+		_, err = fx.manager.Get(fx.ctx, "Q")
+		fx.wantReason(err, ObjectDamaged)
+		fx.must(fx.manager.DeleteObject(fx.ctx, queueRef("Q"), true))
+		fx.define("Q")
+		fx.put("Q", "new")
+		fx.end()
 	}
 }
 
 // The queue manager keeps running when the file of one object is damaged or deleted. The
 // remedy is rcrmqobj for a linear log, and DELETE and DEFINE for a circular log.
 func TestSingleObjectDamagedRunning(t *testing.T) {
-	breaks := map[string]func(*fixture){
-		"flipped bytes": func(s *fixture) { s.must(os.WriteFile(s.dataPath("queues/Q/q"), []byte("rubbish"), 0o600)) },
-		"rm":            func(s *fixture) { s.must(os.Remove(s.dataPath("queues/Q/q"))) },
-		"directory": func(s *fixture) {
-			s.must(os.Remove(s.dataPath("queues/Q/q")))
-			s.must(os.Mkdir(s.dataPath("queues/Q/q"), 0o700))
+	damages := map[string]func(*fixture){
+		"flipped bytes": func(fx *fixture) { fx.must(os.WriteFile(fx.dataPath("queues/Q/q"), []byte("rubbish"), 0o600)) },
+		"rm":            func(fx *fixture) { fx.must(os.Remove(fx.dataPath("queues/Q/q"))) },
+		"directory": func(fx *fixture) {
+			fx.must(os.Remove(fx.dataPath("queues/Q/q")))
+			fx.must(os.Mkdir(fx.dataPath("queues/Q/q"), 0o700))
 		},
 	}
-	for name, damage := range breaks {
+	for name, damage := range damages {
 		for _, kind := range logKinds {
 			t.Run(name+string(kind), func(t *testing.T) {
-				s := startWithMessage(t, kind)
-				s.must(s.m.Checkpoint(s.ctx))
-				damage(s)
-				s.put("Q", "later") // the damage is not detected yet
-				err := s.m.Verify(s.ctx, queueRef("Q"))
-				s.wantError(err, engine.ErrDamaged)
-				_, err = s.m.Put(s.ctx, "Q", persistent("x"))
-				s.wantReason(err, ObjectDamaged)
-				if s.m.State() != Running || !slices.Contains(s.loggedIDs(0), "AMQ7472") {
-					t.Error(s.m.State(), s.loggedIDs(0))
+				fx := startWithMessage(t, kind)
+				fx.must(fx.manager.Checkpoint(fx.ctx))
+				damage(fx)
+				fx.put("Q", "later") // the damage is not detected yet
+				err := fx.manager.Verify(fx.ctx, queueRef("Q"))
+				fx.wantError(err, engine.ErrDamaged)
+				_, err = fx.manager.Put(fx.ctx, "Q", persistent("x"))
+				fx.wantReason(err, ObjectDamaged)
+				if fx.manager.State() != Running || !slices.Contains(fx.loggedIDs(0), "AMQ7472") {
+					t.Errorf("unexpected State %v, logged message IDs %v", fx.manager.State(), fx.loggedIDs(0))
 				}
 				if name == "directory" {
-					s.must(os.Remove(s.dataPath("queues/Q/q"))) // the administrator must remove the directory
+					fx.must(os.Remove(fx.dataPath("queues/Q/q"))) // the administrator must remove the directory
 				}
-				got, err := s.m.Recreate(s.ctx, Selection{"queue", "Q"})
+				got, err := fx.manager.Recreate(fx.ctx, Selection{"queue", "Q"})
 				if kind == extents.Circular {
-					s.wantMessageID(err, "AMQ7044")
-					s.must(s.m.DeleteObject(s.ctx, queueRef("Q"), true))
-					s.define("Q")
+					fx.wantMessageID(err, "AMQ7044")
+					fx.must(fx.manager.DeleteObject(fx.ctx, queueRef("Q"), true))
+					fx.define("Q")
 					return
 				}
-				s.must(err)
+				fx.must(err)
 				if len(got) != 1 || got[0].Outcome != Recreated || got[0].Err != nil {
-					t.Errorf("%+v", got)
+					t.Errorf("unexpected result: %+v", got)
 				}
-				s.wantQueue("Q", "kept", "later")
-				s.end()
-				s.start()
-				s.wantQueue("Q", "kept", "later")
+				fx.wantQueue("Q", "kept", "later")
+				fx.end()
+				fx.start()
+				fx.wantQueue("Q", "kept", "later")
 			})
 		}
 	}
@@ -177,81 +177,81 @@ func TestSingleObjectDamagedRunning(t *testing.T) {
 // Media recovery fails with AMQ6767 if an extent is missing, and succeeds once it is
 // restored.
 func TestExtentMissingForMediaRecovery(t *testing.T) {
-	s := startWithMessage(t, extents.Linear)
+	fx := startWithMessage(t, extents.Linear)
 	for range 100 {
-		s.put("Q", payload(10_000))
+		fx.put("Q", payload(10_000))
 	}
-	s.must(s.m.Checkpoint(s.ctx))
-	restart, media := s.watermarks()
+	fx.must(fx.manager.Checkpoint(fx.ctx))
+	restart, media := fx.loggedRecoveryPoints()
 	if restart == media {
-		t.Fatal(restart, media)
+		t.Fatalf("unexpected restart %v, media %v", restart, media)
 	}
-	content, err := os.ReadFile(s.extentPath(media))
-	s.must(err)
-	s.must(os.Remove(s.extentPath(media)))
-	s.must(s.m.Damage(s.ctx, queueRef("Q")))
-	got, err := s.m.Recreate(s.ctx, Selection{"all", "*"})
-	s.wantMessageID(err, "AMQ6767")
-	s.wantError(err, ErrNoImage)
+	content, err := os.ReadFile(fx.extentPath(media))
+	fx.must(err)
+	fx.must(os.Remove(fx.extentPath(media)))
+	fx.must(fx.manager.Damage(fx.ctx, queueRef("Q")))
+	got, err := fx.manager.Recreate(fx.ctx, Selection{"all", "*"})
+	fx.wantMessageID(err, "AMQ6767")
+	fx.wantError(err, ErrNoImage)
 	if len(got) != 1 || got[0].Outcome != NoImage {
-		t.Errorf("%+v", got)
+		t.Errorf("Recreate returned %+v", got)
 	}
-	if last := s.errorLog(); !strings.Contains(last[len(last)-1], media) {
-		t.Error(last[len(last)-1])
+	if last := fx.errorLog(); !strings.Contains(last[len(last)-1], media) {
+		t.Errorf("unexpected last message: %+v", last[len(last)-1])
 	}
-	s.must(os.WriteFile(s.extentPath(media), content, 0o600))
-	if _, err = s.m.Recreate(s.ctx, Selection{"all", "*"}); err != nil {
+	fx.must(os.WriteFile(fx.extentPath(media), content, 0o600))
+	if _, err = fx.manager.Recreate(fx.ctx, Selection{"all", "*"}); err != nil {
 		t.Fatal(err)
 	}
-	if depth, err := s.m.Depth("Q"); err != nil || depth != 101 {
-		t.Error(depth, err)
+	if depth, err := fx.manager.Depth("Q"); err != nil || depth != 101 {
+		t.Errorf("unexpected depth %v, error %v", depth, err)
 	}
 }
 
 // If a needed extent is deleted, the queue manager keeps running and ends cleanly, but
 // does not start again. Once the extent is restored, it starts with all messages.
-func TestNeededExtentDeletedRunning(t *testing.T) {
+func TestRequiredExtentDeletedRunning(t *testing.T) {
 	for _, kind := range logKinds {
 		t.Run(string(kind), func(t *testing.T) {
-			s := startWithMessage(t, kind)
-			u, err := s.m.Begin("APP")
-			s.must(err)
-			_, err = u.Put(s.ctx, "Q", persistent("in doubt"))
-			s.must(err)
-			s.must(u.Prepare(s.ctx, []byte("x")))
+			fx := startWithMessage(t, kind)
+			u, err := fx.manager.Begin("APP")
+			fx.must(err)
+			_, err = u.Put(fx.ctx, "Q", persistent("in doubt"))
+			fx.must(err)
+			fx.must(u.Prepare(fx.ctx, []byte("x")))
 			for range 40 {
-				s.put("Q", payload(10_000))
+				fx.put("Q", payload(10_000))
 			}
-			s.must(s.m.Checkpoint(s.ctx))
+			fx.must(fx.manager.Checkpoint(fx.ctx))
 			// The first extent is needed for the prepared unit of work.
 			first := "S0000000.LOG"
-			content, err := os.ReadFile(s.extentPath(first))
-			s.must(err)
-			s.must(os.Remove(s.extentPath(first)))
-			s.put("Q", "after the deletion")
-			s.end()
-			if s.m.State() != EndedImmediately {
-				t.Error(s.m.State())
+			content, err := os.ReadFile(fx.extentPath(first))
+			fx.must(err)
+			fx.must(os.Remove(fx.extentPath(first)))
+			fx.put("Q", "after the deletion")
+			fx.end()
+			if fx.manager.State() != EndedImmediately {
+				t.Errorf("unexpected state: %+v", fx.manager.State())
 			}
-			s.reopen()
-			_, err = s.m.Start(s.ctx)
-			s.wantMessageID(err, "AMQ7017")
+			fx.reopen()
+			_, err = fx.manager.Start(fx.ctx)
+			fx.wantMessageID(err, "AMQ7017")
 			// The failed start must not create a replacement extent (APAR IT24871).
-			if _, err := os.Stat(s.extentPath(first)); !errors.Is(err, fs.ErrNotExist) {
-				t.Error(err)
+			if _, err := os.Stat(fx.extentPath(first)); !errors.Is(err, fs.ErrNotExist) {
+				t.Errorf("got error %v, want fs.ErrNotExist", err)
 			}
-			_, err = s.m.Start(s.ctx)
-			s.wantMessageID(err, "AMQ7017")
-			if !slices.Contains(s.loggedIDs(0), "AMQ7017") {
-				t.Error(s.loggedIDs(0))
+			_, err = fx.manager.Start(fx.ctx)
+			fx.wantMessageID(err, "AMQ7017")
+			if !slices.Contains(fx.loggedIDs(0), "AMQ7017") {
+				t.Errorf("unexpected logged message IDs: %+v", fx.loggedIDs(0))
 			}
-			s.must(os.WriteFile(s.extentPath(first), content, 0o600))
-			done := s.start()
-			if len(done.InDoubt) != 1 {
-				t.Error(done)
+			fx.must(os.WriteFile(fx.extentPath(first), content, 0o600))
+			restarted := fx.start()
+			if len(restarted.InDoubt) != 1 {
+				t.Errorf("unexpected restart result: %+v", restarted)
 			}
-			if depth, err := s.m.Depth("Q"); err != nil || depth != 42 {
-				t.Error(depth, err)
+			if depth, err := fx.manager.Depth("Q"); err != nil || depth != 42 {
+				t.Errorf("unexpected depth %v, error %v", depth, err)
 			}
 		})
 	}
@@ -260,23 +260,23 @@ func TestNeededExtentDeletedRunning(t *testing.T) {
 // Corruption in an extent needed for restart prevents the start.
 func TestRestartExtentDamaged(t *testing.T) {
 	for _, kind := range logKinds {
-		s := startWithMessage(t, kind)
+		fx := startWithMessage(t, kind)
 		for range 10 {
-			s.put("Q", payload(10_000))
+			fx.put("Q", payload(10_000))
 		}
-		s.must(s.m.Crash())
-		name := s.extentPath("S0000000.LOG")
+		fx.must(fx.manager.Crash())
+		name := fx.extentPath("S0000000.LOG")
 		content, err := os.ReadFile(name)
-		s.must(err)
+		fx.must(err)
 		broken := slices.Clone(content)
 		broken[bytes.Index(broken, []byte(payload(100)))+5000] ^= 0x40
-		s.must(os.WriteFile(name, broken, 0o600))
-		_, err = s.m.Start(s.ctx)
-		s.wantMessageID(err, "AMQ7017")
-		s.must(os.WriteFile(name, content, 0o600))
-		s.start()
-		if depth, err := s.m.Depth("Q"); err != nil || depth != 11 {
-			t.Error(depth, err)
+		fx.must(os.WriteFile(name, broken, 0o600))
+		_, err = fx.manager.Start(fx.ctx)
+		fx.wantMessageID(err, "AMQ7017")
+		fx.must(os.WriteFile(name, content, 0o600))
+		fx.start()
+		if depth, err := fx.manager.Depth("Q"); err != nil || depth != 11 {
+			t.Errorf("unexpected depth %v, error %v", depth, err)
 		}
 	}
 }
@@ -284,54 +284,54 @@ func TestRestartExtentDamaged(t *testing.T) {
 // The start fails if automatic media recovery does. Restoring a backup of data and log
 // together fixes it.
 func TestAutomaticMediaRecoveryFails(t *testing.T) {
-	s := startWithMessage(t, extents.Linear)
-	s.end()
+	fx := startWithMessage(t, extents.Linear)
+	fx.end()
 	backup := t.TempDir()
-	copyTree(t, filepath.Join(s.root, "var"), filepath.Join(backup, "var"))
-	s.start()
+	copyTree(t, filepath.Join(fx.root, "var"), filepath.Join(backup, "var"))
+	fx.start()
 	for range 100 {
-		s.put("Q", payload(10_000))
+		fx.put("Q", payload(10_000))
 	}
-	u, err := s.m.Begin("APP")
-	s.must(err)
-	_, err = u.Put(s.ctx, "Q", persistent("uncommitted"))
-	s.must(err)
-	s.must(s.m.Checkpoint(s.ctx))
-	s.must(s.m.Crash())
-	_, media := s.watermarks()
-	s.must(os.Remove(s.extentPath(media)))
-	s.must(os.Remove(s.dataPath("queues/Q/q")))
-	_, err = s.m.Start(s.ctx)
-	s.wantMessageID(err, "AMQ6767")
-	restoreTree(t, filepath.Join(backup, "var"), filepath.Join(s.root, "var"))
-	s.reopen()
-	s.start()
-	s.wantQueue("Q", "kept")
+	u, err := fx.manager.Begin("APP")
+	fx.must(err)
+	_, err = u.Put(fx.ctx, "Q", persistent("uncommitted"))
+	fx.must(err)
+	fx.must(fx.manager.Checkpoint(fx.ctx))
+	fx.must(fx.manager.Crash())
+	_, media := fx.loggedRecoveryPoints()
+	fx.must(os.Remove(fx.extentPath(media)))
+	fx.must(os.Remove(fx.dataPath("queues/Q/q")))
+	_, err = fx.manager.Start(fx.ctx)
+	fx.wantMessageID(err, "AMQ6767")
+	restoreTree(t, filepath.Join(backup, "var"), filepath.Join(fx.root, "var"))
+	fx.reopen()
+	fx.start()
+	fx.wantQueue("Q", "kept")
 }
 
 // A missing directory prevents the start and is named in the error. Restoring a full
 // backup fixes it.
 func TestDirectoryStructureBroken(t *testing.T) {
 	for _, kind := range logKinds {
-		s := startWithMessage(t, kind)
-		s.end()
+		fx := startWithMessage(t, kind)
+		fx.end()
 		backup := t.TempDir()
-		copyTree(t, filepath.Join(s.root, "var"), filepath.Join(backup, "var"))
+		copyTree(t, filepath.Join(fx.root, "var"), filepath.Join(backup, "var"))
 		// Even an empty directory is required.
-		s.must(os.RemoveAll(s.dataPath("startprm")))
-		_, err := s.m.Start(s.ctx)
+		fx.must(os.RemoveAll(fx.dataPath("startprm")))
+		_, err := fx.manager.Start(fx.ctx)
 		var missing *engine.FileError
 		if !errors.As(err, &missing) || !strings.Contains(missing.Name, "startprm") || !errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("%v", err)
+			t.Errorf("unexpected error: %v", err)
 		}
-		s.must(os.RemoveAll(filepath.Join(s.root, s.m.LogDir())))
-		s.must(os.Mkdir(s.dataPath("startprm"), 0o700))
-		_, err = s.m.Start(s.ctx)
-		s.wantMessageID(err, "AMQ7017")
-		restoreTree(t, filepath.Join(backup, "var"), filepath.Join(s.root, "var"))
-		s.reopen()
-		s.start()
-		s.wantQueue("Q", "kept")
+		fx.must(os.RemoveAll(filepath.Join(fx.root, fx.manager.LogDir())))
+		fx.must(os.Mkdir(fx.dataPath("startprm"), 0o700))
+		_, err = fx.manager.Start(fx.ctx)
+		fx.wantMessageID(err, "AMQ7017")
+		restoreTree(t, filepath.Join(backup, "var"), filepath.Join(fx.root, "var"))
+		fx.reopen()
+		fx.start()
+		fx.wantQueue("Q", "kept")
 	}
 }
 
@@ -339,119 +339,119 @@ func TestDirectoryStructureBroken(t *testing.T) {
 // linear log the queue manager starts, and rcrmqobj recreates everything except channels.
 func TestDataLost(t *testing.T) {
 	for _, kind := range logKinds {
-		s := startWithMessage(t, kind)
-		s.must(s.m.DefineObject(s.ctx, engine.Ref{Kind: objects.Channel, Name: "TO.B"}, map[string]string{"CHLTYPE": "SDR"}))
-		s.must(s.m.DefineObject(s.ctx, engine.Ref{Kind: objects.Process, Name: "P"}, nil))
-		s.must(s.m.Checkpoint(s.ctx))
-		s.must(s.m.Crash())
+		fx := startWithMessage(t, kind)
+		fx.must(fx.manager.DefineObject(fx.ctx, engine.Ref{Kind: objects.Channel, Name: "TO.B"}, map[string]string{"CHLTYPE": "SDR"}))
+		fx.must(fx.manager.DefineObject(fx.ctx, engine.Ref{Kind: objects.Process, Name: "P"}, nil))
+		fx.must(fx.manager.Checkpoint(fx.ctx))
+		fx.must(fx.manager.Crash())
 		for _, dir := range []string{"queues", "procdef", "channel", "namelist", "qmanager", "topic"} {
-			s.must(os.RemoveAll(s.dataPath(dir)))
-			s.must(os.Mkdir(s.dataPath(dir), 0o700))
+			fx.must(os.RemoveAll(fx.dataPath(dir)))
+			fx.must(os.Mkdir(fx.dataPath(dir), 0o700))
 		}
-		_, err := s.m.Start(s.ctx)
+		_, err := fx.manager.Start(fx.ctx)
 		if kind == extents.Circular {
 			if err == nil {
 				t.Error("Start succeeded without the queue manager object")
 			}
 			continue
 		}
-		s.must(err)
-		got, err := s.m.Recreate(s.ctx, Selection{"all", "*"})
-		s.must(err)
+		fx.must(err)
+		got, err := fx.manager.Recreate(fx.ctx, Selection{"all", "*"})
+		fx.must(err)
 		if len(got) < 60 {
-			t.Error(len(got))
+			t.Errorf("unexpected number of results: %+v", len(got))
 		}
-		s.wantQueue("Q", "kept")
-		channel, err := s.m.Object(engine.Ref{Kind: objects.Channel, Name: "TO.B"})
+		fx.wantQueue("Q", "kept")
+		channel, err := fx.manager.Object(engine.Ref{Kind: objects.Channel, Name: "TO.B"})
 		if err != nil || !channel.Damaged {
-			t.Error(channel, err)
+			t.Errorf("unexpected channel %v, error %v", channel, err)
 		}
-		if one, err := s.m.Recreate(s.ctx, Selection{"channel", "TO.B"}); err != nil || one[0].Outcome != NotRecoverable {
-			t.Error(one, err)
+		if one, err := fx.manager.Recreate(fx.ctx, Selection{"channel", "TO.B"}); err != nil || one[0].Outcome != NotRecoverable {
+			t.Errorf("Recreate returned %v, error %v", one, err)
 		}
-		s.end()
+		fx.end()
 	}
 }
 
 // If the data is restored from a backup and the current linear log is kept, the start
 // rolls forward to the latest state.
 func TestDataRestoredLogsKept(t *testing.T) {
-	s := startWithMessage(t, extents.Linear)
-	s.define("GONE")
-	s.end()
-	backupRestart, _ := s.watermarks() // the oldest extent that the backup needs
+	fx := startWithMessage(t, extents.Linear)
+	fx.define("GONE")
+	fx.end()
+	backupRestart, _ := fx.loggedRecoveryPoints() // the oldest extent that the backup needs
 	backup := t.TempDir()
-	copyTree(t, filepath.Join(s.root, s.m.DataDir()), filepath.Join(backup, "data"))
+	copyTree(t, filepath.Join(fx.root, fx.manager.DataDir()), filepath.Join(backup, "data"))
 	for round := range 3 {
-		s.start()
+		fx.start()
 		for range 30 {
-			s.put("Q", payload(10_000))
+			fx.put("Q", payload(10_000))
 		}
-		s.define("NEW" + string(rune('A'+round)))
-		s.put("NEW"+string(rune('A'+round)), "new")
+		fx.define("NEW" + string(rune('A'+round)))
+		fx.put("NEW"+string(rune('A'+round)), "new")
 		if round == 1 {
-			s.must(s.m.DeleteObject(s.ctx, queueRef("GONE"), true))
+			fx.must(fx.manager.DeleteObject(fx.ctx, queueRef("GONE"), true))
 		}
-		s.must(s.m.Checkpoint(s.ctx))
-		s.end()
+		fx.must(fx.manager.Checkpoint(fx.ctx))
+		fx.end()
 	}
-	restoreTree(t, filepath.Join(backup, "data"), filepath.Join(s.root, s.m.DataDir()))
-	s.reopen()
-	done := s.start()
-	if extent, _ := s.m.logOwner.log.Extent(done.From.LSN); extent != backupRestart {
+	restoreTree(t, filepath.Join(backup, "data"), filepath.Join(fx.root, fx.manager.DataDir()))
+	fx.reopen()
+	restarted := fx.start()
+	if extent, _ := fx.manager.logOwner.log.Extent(restarted.From.LSN); extent != backupRestart {
 		t.Errorf("replay began in %s, want %s", extent, backupRestart)
 	}
-	if depth, err := s.m.Depth("Q"); err != nil || depth != 91 {
-		t.Error(depth, err)
+	if depth, err := fx.manager.Depth("Q"); err != nil || depth != 91 {
+		t.Errorf("unexpected depth %v, error %v", depth, err)
 	}
 	for _, name := range []string{"NEWA", "NEWB", "NEWC"} {
-		s.wantQueue(name, "new")
+		fx.wantQueue(name, "new")
 	}
-	if _, err := s.m.Object(queueRef("GONE")); !errors.Is(err, engine.ErrNoObject) {
-		t.Error(err)
+	if _, err := fx.manager.Object(queueRef("GONE")); !errors.Is(err, engine.ErrNoObject) {
+		t.Errorf("got error %v, want engine.ErrNoObject", err)
 	}
-	s.end()
+	fx.end()
 
 	// The start fails without the oldest extent that the backup needs.
-	restoreTree(t, filepath.Join(backup, "data"), filepath.Join(s.root, s.m.DataDir()))
-	s.must(os.Remove(s.extentPath(backupRestart)))
-	s.reopen()
-	_, err := s.m.Start(s.ctx)
-	s.wantMessageID(err, "AMQ7017")
+	restoreTree(t, filepath.Join(backup, "data"), filepath.Join(fx.root, fx.manager.DataDir()))
+	fx.must(os.Remove(fx.extentPath(backupRestart)))
+	fx.reopen()
+	_, err := fx.manager.Start(fx.ctx)
+	fx.wantMessageID(err, "AMQ7017")
 }
 
 // The start fails if the data is newer than the log, or if it is older and a circular log
 // has overwritten the records it needs.
 func TestDataAndLogAgeMismatch(t *testing.T) {
 	for _, kind := range logKinds {
-		s := startWithMessage(t, kind)
-		s.end()
+		fx := startWithMessage(t, kind)
+		fx.end()
 		backup := t.TempDir()
-		copyTree(t, filepath.Join(s.root, s.m.DataDir()), filepath.Join(backup, "data"))
-		copyTree(t, filepath.Join(s.root, s.m.LogDir()), filepath.Join(backup, "log"))
-		s.start()
+		copyTree(t, filepath.Join(fx.root, fx.manager.DataDir()), filepath.Join(backup, "data"))
+		copyTree(t, filepath.Join(fx.root, fx.manager.LogDir()), filepath.Join(backup, "log"))
+		fx.start()
 		for range 300 {
-			s.put("Q", payload(10_000))
+			fx.put("Q", payload(10_000))
 		}
-		s.end()
+		fx.end()
 		newer := t.TempDir()
-		copyTree(t, filepath.Join(s.root, s.m.LogDir()), filepath.Join(newer, "log"))
-		restoreTree(t, filepath.Join(backup, "log"), filepath.Join(s.root, s.m.LogDir()))
-		s.reopen()
-		_, err := s.m.Start(s.ctx)
-		s.wantMessageID(err, "AMQ7017")
+		copyTree(t, filepath.Join(fx.root, fx.manager.LogDir()), filepath.Join(newer, "log"))
+		restoreTree(t, filepath.Join(backup, "log"), filepath.Join(fx.root, fx.manager.LogDir()))
+		fx.reopen()
+		_, err := fx.manager.Start(fx.ctx)
+		fx.wantMessageID(err, "AMQ7017")
 		if kind == extents.Circular {
-			restoreTree(t, filepath.Join(newer, "log"), filepath.Join(s.root, s.m.LogDir()))
-			restoreTree(t, filepath.Join(backup, "data"), filepath.Join(s.root, s.m.DataDir()))
-			s.reopen()
-			_, err = s.m.Start(s.ctx)
-			s.wantMessageID(err, "AMQ7017")
+			restoreTree(t, filepath.Join(newer, "log"), filepath.Join(fx.root, fx.manager.LogDir()))
+			restoreTree(t, filepath.Join(backup, "data"), filepath.Join(fx.root, fx.manager.DataDir()))
+			fx.reopen()
+			_, err = fx.manager.Start(fx.ctx)
+			fx.wantMessageID(err, "AMQ7017")
 		}
 		// Data and log from the same backup start.
-		restoreTree(t, filepath.Join(backup, "log"), filepath.Join(s.root, s.m.LogDir()))
-		restoreTree(t, filepath.Join(backup, "data"), filepath.Join(s.root, s.m.DataDir()))
-		s.reopen()
-		s.start()
-		s.wantQueue("Q", "kept")
+		restoreTree(t, filepath.Join(backup, "log"), filepath.Join(fx.root, fx.manager.LogDir()))
+		restoreTree(t, filepath.Join(backup, "data"), filepath.Join(fx.root, fx.manager.DataDir()))
+		fx.reopen()
+		fx.start()
+		fx.wantQueue("Q", "kept")
 	}
 }

@@ -15,89 +15,89 @@ import (
 // When the file system of a linear log is full, puts fail with AMQ6708 but commits and a
 // clean end succeed. Work resumes when space is added.
 func TestLogFileSystemFull(t *testing.T) {
-	s := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
-	s.site = siteAt(s.root, s.clock, "")
-	disk := quota.New(fsys.NoSync(fsys.At(s.root)), "var/mqm/log", 0)
-	s.site.Disk = disk
-	s.create(Spec{Log: extents.Settings{Kind: extents.Linear, Primary: 10, Secondary: 10, FilePages: 64}})
-	t.Cleanup(s.close)
-	s.start()
-	s.define("Q", "FILL")
-	s.fill(11) // the primary extents are used up
+	fx := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
+	fx.site = siteAt(fx.root, fx.clock, "")
+	disk := quota.New(fsys.NoSync(fsys.At(fx.root)), "var/mqm/log", 0)
+	fx.site.Disk = disk
+	fx.create(Spec{Log: extents.Settings{Kind: extents.Linear, Primary: 10, Secondary: 10, FilePages: 64}})
+	t.Cleanup(fx.close)
+	fx.start()
+	fx.define("Q", "FILL")
+	fx.advanceLog(11) // the primary extents are used up
 	disk.Resize(disk.Used() + 600_000)
-	u, err := s.m.Begin("APP")
-	s.must(err)
-	_, err = u.Put(s.ctx, "Q", persistent("of a unit of work"))
-	s.must(err)
-	put := 0
-	for ; put < 1000; put++ {
-		if _, err = s.m.Put(s.ctx, "Q", persistent(payload(9_000))); err != nil {
+	u, err := fx.manager.Begin("APP")
+	fx.must(err)
+	_, err = u.Put(fx.ctx, "Q", persistent("of a unit of work"))
+	fx.must(err)
+	putCount := 0
+	for ; putCount < 1000; putCount++ {
+		if _, err = fx.manager.Put(fx.ctx, "Q", persistent(payload(9_000))); err != nil {
 			break
 		}
 	}
-	s.wantReason(err, ResourceProblem)
-	s.wantMessageID(err, "AMQ6708")
-	s.wantError(err, syscall.ENOSPC)
-	if put < 20 || put > 110 {
-		t.Errorf("%d messages fit", put)
+	fx.wantReason(err, ResourceProblem)
+	fx.wantMessageID(err, "AMQ6708")
+	fx.wantError(err, syscall.ENOSPC)
+	if putCount < 20 || putCount > 110 {
+		t.Errorf("%d messages fit", putCount)
 	}
-	logged := s.loggedIDs(0)
+	logged := fx.loggedIDs(0)
 	if !slices.Contains(logged, "AMQ6708") || slices.Contains(logged, "AMQ7469") {
-		t.Error(logged)
+		t.Errorf("unexpected logged messages: %+v", logged)
 	}
-	s.must(u.Commit(s.ctx))
-	if s := s.m.Status(); s.Log.SystemSize == 0 || s.Log.SystemUsed == 0 {
-		t.Errorf("%+v", s.Log)
+	fx.must(u.Commit(fx.ctx))
+	if status := fx.manager.Status(); status.Log.SystemSize == 0 || status.Log.SystemUsed == 0 {
+		t.Errorf("unexpected status.Log: %+v", status.Log)
 	}
 	// The queue manager ends and starts on the full file system.
-	s.end()
-	s.start()
-	if depth, err := s.m.Depth("Q"); err != nil || depth != put+1 {
-		t.Error(depth, err)
+	fx.end()
+	fx.start()
+	if depth, err := fx.manager.Depth("Q"); err != nil || depth != putCount+1 {
+		t.Errorf("unexpected depth %v, error %v", depth, err)
 	}
-	if _, err = s.m.Put(s.ctx, "Q", persistent(payload(200_000))); err == nil {
-		_, err = s.m.Put(s.ctx, "Q", persistent(payload(200_000)))
+	if _, err = fx.manager.Put(fx.ctx, "Q", persistent(payload(200_000))); err == nil {
+		_, err = fx.manager.Put(fx.ctx, "Q", persistent(payload(200_000)))
 	}
-	s.wantError(err, syscall.ENOSPC)
+	fx.wantError(err, syscall.ENOSPC)
 	disk.Resize(disk.Used() + 50<<20)
 	for range 60 {
-		s.put("Q", payload(9_000))
+		fx.put("Q", payload(9_000))
 	}
-	s.end()
+	fx.end()
 }
 
 // AMQ5782 reports file system usage at startup and when it changes.
 func TestFileSystemUsageMessages(t *testing.T) {
-	s := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
-	s.site = siteAt(s.root, s.clock, "")
-	disk := quota.New(fsys.NoSync(fsys.At(s.root)), "var/mqm", 100<<20)
-	s.site.Disk = disk
-	s.create(Spec{Log: smallLog(extents.Linear, extents.Manual)})
-	t.Cleanup(s.close)
-	s.start()
-	count := func() int {
+	fx := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
+	fx.site = siteAt(fx.root, fx.clock, "")
+	disk := quota.New(fsys.NoSync(fsys.At(fx.root)), "var/mqm", 100<<20)
+	fx.site.Disk = disk
+	fx.create(Spec{Log: smallLog(extents.Linear, extents.Manual)})
+	t.Cleanup(fx.close)
+	fx.start()
+	countUsageMessages := func() int {
 		n := 0
-		for _, id := range s.loggedIDs(0) {
+		for _, id := range fx.loggedIDs(0) {
 			if id == "AMQ5782" {
 				n++
 			}
 		}
 		return n
 	}
-	if got := count(); got != 2 { // data and log
+	if got := countUsageMessages(); got != 2 { // data and log
 		t.Errorf("AMQ5782 logged %d times, want 2", got)
 	}
-	s.must(s.m.Tick(s.ctx))
-	if got := count(); got != 2 {
+	fx.must(fx.manager.Tick(fx.ctx))
+	if got := countUsageMessages(); got != 2 {
 		t.Errorf("AMQ5782 logged %d times with unchanged usage, want 2", got)
 	}
 	disk.Resize(5 << 20)
-	s.must(s.m.Tick(s.ctx))
-	if got := count(); got != 4 {
+	fx.must(fx.manager.Tick(fx.ctx))
+	if got := countUsageMessages(); got != 4 {
 		t.Errorf("AMQ5782 logged %d times, want 4", got)
 	}
-	if s := s.m.Status(); s.DataSize != 5<<20 || s.DataUsed == 0 {
-		t.Errorf("%d of %d", s.DataUsed, s.DataSize)
+	if status := fx.manager.Status(); status.DataSize != 5<<20 || status.DataUsed == 0 {
+		t.Errorf("%d of %d", status.DataUsed, status.DataSize)
 	}
 }
 
@@ -107,7 +107,7 @@ func TestCreateOnFullFileSystem(t *testing.T) {
 	site.Disk = quota.New(site.Disk, "var/mqm", 500_000)
 	_, err := Create(t.Context(), site, Spec{Name: "QM1", Log: smallLog(extents.Linear, extents.Manual)})
 	if !errors.Is(err, syscall.ENOSPC) {
-		t.Fatal(err)
+		t.Fatalf("got error %v, want syscall.ENOSPC", err)
 	}
 	if _, err := Open(site, "QM1", "var/mqm/qmgrs/QM1"); err == nil {
 		t.Error("Open succeeded after a failed Create")
@@ -118,27 +118,27 @@ func TestCreateOnFullFileSystem(t *testing.T) {
 // Space wasted at the ends of extents must not be mistaken for a full file system.
 func TestLogFullWithFreeDiskSpace(t *testing.T) {
 	for _, kind := range logKinds {
-		s := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
-		s.site = siteAt(s.root, s.clock, "")
-		s.site.Disk = quota.New(s.site.Disk, "var/mqm", 1<<30)
-		s.create(Spec{Log: extents.Settings{Kind: kind, Primary: 3, Secondary: 3, FilePages: 64}})
-		t.Cleanup(s.close)
-		s.start()
-		s.define("Q", "OLD", "FILL")
-		s.fill(1)
-		s.must(s.m.Checkpoint(s.ctx))
-		u, err := s.m.Begin("APP")
-		s.must(err)
-		_, err = u.Put(s.ctx, "OLD", persistent("old"))
-		s.must(err)
+		fx := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
+		fx.site = siteAt(fx.root, fx.clock, "")
+		fx.site.Disk = quota.New(fx.site.Disk, "var/mqm", 1<<30)
+		fx.create(Spec{Log: extents.Settings{Kind: kind, Primary: 3, Secondary: 3, FilePages: 64}})
+		t.Cleanup(fx.close)
+		fx.start()
+		fx.define("Q", "OLD", "FILL")
+		fx.advanceLog(1)
+		fx.must(fx.manager.Checkpoint(fx.ctx))
+		u, err := fx.manager.Begin("APP")
+		fx.must(err)
+		_, err = u.Put(fx.ctx, "OLD", persistent("old"))
+		fx.must(err)
 		for range 200 { // five fit in an extent
-			s.put("Q", payload(50_000))
+			fx.put("Q", payload(50_000))
 		}
-		_, err = u.Put(s.ctx, "OLD", persistent("more"))
-		s.wantReason(err, BackedOut)
-		logged := s.loggedIDs(0)
+		_, err = u.Put(fx.ctx, "OLD", persistent("more"))
+		fx.wantReason(err, BackedOut)
+		logged := fx.loggedIDs(0)
 		if slices.Contains(logged, "AMQ6708") || !slices.Contains(logged, "AMQ7469") {
-			t.Error(kind, logged)
+			t.Errorf("%s: unexpected logged messages %v", kind, logged)
 		}
 	}
 }
@@ -146,58 +146,58 @@ func TestLogFullWithFreeDiskSpace(t *testing.T) {
 // A tick does not fail when the error log cannot be written, and work resumes when space
 // is added.
 func TestNoSpaceForErrorLog(t *testing.T) {
-	s := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
-	s.site = siteAt(s.root, s.clock, "")
-	disk := quota.New(fsys.NoSync(fsys.At(s.root)), "var/mqm", 0)
-	s.site.Disk = disk
-	s.create(Spec{Log: smallLog(extents.Linear, extents.Manual)})
-	t.Cleanup(s.close)
-	s.start()
-	s.define("Q")
+	fx := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
+	fx.site = siteAt(fx.root, fx.clock, "")
+	disk := quota.New(fsys.NoSync(fsys.At(fx.root)), "var/mqm", 0)
+	fx.site.Disk = disk
+	fx.create(Spec{Log: smallLog(extents.Linear, extents.Manual)})
+	t.Cleanup(fx.close)
+	fx.start()
+	fx.define("Q")
 	for range 6 {
-		s.put("Q", payload(60_000))
+		fx.put("Q", payload(60_000))
 	}
 	disk.Resize(disk.Used())
 	for range 3 {
-		s.clock.advance(time.Hour)
-		s.must(s.m.Tick(s.ctx))
+		fx.clock.advance(time.Hour)
+		fx.must(fx.manager.Tick(fx.ctx))
 	}
 	var err error
 	for range 40 {
-		if _, err = s.m.Put(s.ctx, "Q", persistent(payload(60_000))); err != nil {
+		if _, err = fx.manager.Put(fx.ctx, "Q", persistent(payload(60_000))); err != nil {
 			break
 		}
 	}
-	s.wantReason(err, ResourceProblem)
-	s.wantError(err, syscall.ENOSPC)
+	fx.wantReason(err, ResourceProblem)
+	fx.wantError(err, syscall.ENOSPC)
 	disk.Resize(disk.Used() + 50<<20)
-	s.put("Q", "there is room")
-	s.end()
+	fx.put("Q", "there is room")
+	fx.end()
 }
 
 // On a full file system the queue manager still ends and saves its state. Once space is
 // added, it starts with all messages.
 func TestEndOnFullFileSystem(t *testing.T) {
-	s := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
-	s.site = siteAt(s.root, s.clock, "")
-	disk := quota.New(fsys.NoSync(fsys.At(s.root)), "var/mqm", 0)
-	s.site.Disk = disk
-	s.create(Spec{Log: smallLog(extents.Linear, extents.Manual)})
-	t.Cleanup(s.close)
-	s.start()
-	s.define("Q")
-	s.put("Q", payload(60_000))
+	fx := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
+	fx.site = siteAt(fx.root, fx.clock, "")
+	disk := quota.New(fsys.NoSync(fsys.At(fx.root)), "var/mqm", 0)
+	fx.site.Disk = disk
+	fx.create(Spec{Log: smallLog(extents.Linear, extents.Manual)})
+	t.Cleanup(fx.close)
+	fx.start()
+	fx.define("Q")
+	fx.put("Q", payload(60_000))
 	disk.Resize(disk.Used())
-	s.clock.advance(time.Hour)
-	s.must(s.m.Tick(s.ctx))
-	s.end()
-	s.reopen()
-	if state := s.m.State(); state != EndedImmediately {
-		t.Error(state)
+	fx.clock.advance(time.Hour)
+	fx.must(fx.manager.Tick(fx.ctx))
+	fx.end()
+	fx.reopen()
+	if state := fx.manager.State(); state != EndedImmediately {
+		t.Errorf("unexpected state: %+v", state)
 	}
-	_, err := s.m.Start(s.ctx)
-	s.wantMessageID(err, "AMQ6708")
+	_, err := fx.manager.Start(fx.ctx)
+	fx.wantMessageID(err, "AMQ6708")
 	disk.Resize(disk.Used() + 50<<20)
-	s.start()
-	s.wantQueue("Q", payload(60_000))
+	fx.start()
+	fx.wantQueue("Q", payload(60_000))
 }

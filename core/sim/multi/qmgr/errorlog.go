@@ -16,7 +16,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Inserts holds the variable parts of a message.
+// Inserts holds the variable parts of a message: A1 and A2 are numbers, C1 to C3 are
+// text.
 type Inserts = amqerr.Inserts
 
 // errorLog writes messages to the queue manager's error log, which cannot be disabled,
@@ -59,7 +60,7 @@ func (l *errorLog) open() error {
 	}
 	m := l.manager
 	var services []*messageService
-	for i, config := range m.conf().services {
+	for i, config := range m.currentConfig().services {
 		files, ok := config.Files(m.DataPath(), m.site.Path(m.site.Data))
 		if !ok || len(files) == 0 {
 			continue
@@ -76,6 +77,7 @@ func (l *errorLog) open() error {
 		if err != nil {
 			return err
 		}
+		// The first service is the queue manager's own error log.
 		if i == 0 {
 			config = restrictToHideable(config)
 		}
@@ -90,6 +92,8 @@ func (l *errorLog) open() error {
 // hidden.
 var hideableMessages = []string{"7163", "7234", "8245", "9001", "9002", "9202"}
 
+// restrictToHideable removes the messages that cannot be hidden from the exclude and
+// suppress lists.
 func restrictToHideable(config mqini.MessageService) mqini.MessageService {
 	notHideable := func(number string) bool { return !slices.Contains(hideableMessages, number) }
 	config.Exclude, config.Suppress = slices.DeleteFunc(slices.Clone(config.Exclude), notHideable), slices.DeleteFunc(slices.Clone(config.Suppress), notHideable)
@@ -155,7 +159,7 @@ type probe struct {
 	id        string
 	component string
 	program   string
-	major     string
+	majorCode string
 	message   string // message ID
 }
 
@@ -204,7 +208,7 @@ func (m *Manager) logSystemMessage(dir, id string, inserts Inserts) error {
 
 // formatFDC returns the text of a report. The layout has not been checked against a real
 // report.
-func (m *Manager) formatFDC(p probe, inserts Inserts, number int) string {
+func (m *Manager) formatFDC(p probe, inserts Inserts, sequence int) string {
 	lines := []string{"", m.level.Product() + " First Failure Symptom Report", strings.Repeat("=", len(m.level.Product())+29), ""}
 	for _, field := range [][2]string{
 		{"Date/Time", m.site.Now().Format("Mon January 02 2006 15:04:05 MST")},
@@ -212,8 +216,8 @@ func (m *Manager) formatFDC(p probe, inserts Inserts, number int) string {
 		{"Installation Path", m.site.installationPath()}, {"Installation Name", m.site.Installation},
 		{"Probe Id", p.id}, {"Application Name", "MQM"}, {"Component", p.component}, {"Program Name", p.program},
 		{"Process", fmt.Sprint(m.pid(0))}, {"QueueManager", m.name},
-		{"Major Errorcode", p.major}, {"Minor Errorcode", "OK"}, {"Probe Type", "MSG" + p.message}, {"Probe Severity", "2"},
-		{"Probe Description", amqerr.Say(m.level, p.message, inserts)}, {"FDCSequenceNumber", fmt.Sprint(number)},
+		{"Major Errorcode", p.majorCode}, {"Minor Errorcode", "OK"}, {"Probe Type", "MSG" + p.message}, {"Probe Severity", "2"},
+		{"Probe Description", amqerr.Say(m.level, p.message, inserts)}, {"FDCSequenceNumber", fmt.Sprint(sequence)},
 	} {
 		lines = append(lines, fmt.Sprintf("%-17s :- %s", field[0], field[1]))
 	}
@@ -261,7 +265,7 @@ func (m *Manager) diskUsage(name string) (size, used int64) {
 // usage has changed by five percentage points.
 func (m *Manager) logDiskUsage(always bool) error {
 	var errs error
-	for _, dir := range []string{m.dataDir, m.conf().logDir} {
+	for _, dir := range []string{m.dataDir, m.currentConfig().logDir} {
 		size, used := m.diskUsage(dir)
 		if size == 0 {
 			continue
@@ -281,9 +285,9 @@ func (m *Manager) logDiskUsage(always bool) error {
 }
 
 // withEntry returns a copy of a map with one entry set.
-func withEntry(all map[string]int, name string, value int) map[string]int {
+func withEntry(entries map[string]int, name string, value int) map[string]int {
 	next := map[string]int{name: value}
-	for n, v := range all {
+	for n, v := range entries {
 		if n != name {
 			next[n] = v
 		}

@@ -14,15 +14,17 @@ const loggerEventQueue = "SYSTEM.ADMIN.LOGGER.EVENT"
 // PCF constants for a logger event. The header constants and MQCA_Q_MGR_NAME have not
 // been checked against IBM's documentation.
 const (
-	pcfEvent        = 7  // MQCFT_EVENT
-	pcfString       = 4  // MQCFT_STRING
-	pcfLast         = 1  // MQCFC_LAST
-	pcfWarning      = 1  // MQCC_WARNING
-	pcfHeader       = 36 // bytes of MQCFH
-	pcfStringHeader = 20 // bytes of MQCFST before the string
-	loggerEvent     = 91 // MQCMD_LOGGER_EVENT
-	loggerStatus    = 2411
-	utf8            = 1208
+	pcfEvent            = 7  // MQCFT_EVENT
+	pcfString           = 4  // MQCFT_STRING
+	pcfLast             = 1  // MQCFC_LAST
+	pcfWarning          = 1  // MQCC_WARNING
+	pcfHeaderSize       = 36 // bytes of MQCFH
+	pcfStringHeaderSize = 20 // bytes of MQCFST before the string
+	loggerEvent         = 91 // MQCMD_LOGGER_EVENT
+	// MQRC_LOGGER_STATUS
+	loggerStatus = 2411
+	// coded character set ID of UTF-8
+	ccsidUTF8 = 1208
 )
 
 const (
@@ -57,12 +59,12 @@ func (m *Manager) putLoggerEvent(ctx context.Context, e *engine.Engine) {
 		_, _ = e.Put(ctx, loggerEventQueue, msg)
 		return
 	}
-	need := m.putCost(msg)
-	ok, wasFull := m.tryReserveSpace(e, need)
+	size := m.putCost(msg)
+	ok, wasFull := m.tryReserveSpace(e, size)
 	if !ok {
 		return // no log space, and an event never causes a rollback
 	}
-	defer m.releaseSpace(need)
+	defer m.releaseSpace(size)
 	if wasFull {
 		m.logOwner.deferError(m.logMessage("AMQ7464", Inserts{C1: m.name}))
 	}
@@ -79,31 +81,33 @@ func (m *Manager) putPendingEvent(ctx context.Context, e *engine.Engine) {
 
 func (m *Manager) loggerEventParameters(e *engine.Engine) []pcfParameter {
 	log := m.logOwner.log.Status(e.Position())
-	current, _ := m.logOwner.published()
-	all := []pcfParameter{
+	points, _ := m.logOwner.published()
+	params := []pcfParameter{
 		{pcfManager, m.name}, {pcfCurrentLog, log.Current},
-		{pcfRestartLog, current.Restart.Extent}, {pcfMediaLog, current.Media.Extent}, {pcfLogPath, m.LogPath()},
+		{pcfRestartLog, points.Restart.Extent}, {pcfMediaLog, points.Media.Extent}, {pcfLogPath, m.LogPath()},
 	}
 	if log.Management == extents.Archive {
-		all = append(all, pcfParameter{pcfArchiveLog, log.Archived})
+		params = append(params, pcfParameter{pcfArchiveLog, log.Archived})
 	}
-	return all
+	return params
 }
 
 // encodeEvent returns an event message: an MQCFH followed by one MQCFST per parameter,
 // little-endian, each padded to a multiple of four bytes.
 func encodeEvent(parameters []pcfParameter) []byte {
-	b := appendUint32s(nil, pcfEvent, pcfHeader, 1, loggerEvent, 1, pcfLast, pcfWarning, loggerStatus, uint32(len(parameters)))
+	// Type, StrucLength, Version, Command, MsgSeqNumber, Control, CompCode, Reason,
+	// ParameterCount.
+	b := appendUint32s(nil, pcfEvent, pcfHeaderSize, 1, loggerEvent, 1, pcfLast, pcfWarning, loggerStatus, uint32(len(parameters)))
 	for _, p := range parameters {
 		padding := (4 - len(p.value)%4) % 4
-		b = appendUint32s(b, pcfString, uint32(pcfStringHeader+len(p.value)+padding), p.id, utf8, uint32(len(p.value)))
+		b = appendUint32s(b, pcfString, uint32(pcfStringHeaderSize+len(p.value)+padding), p.id, ccsidUTF8, uint32(len(p.value)))
 		b = append(append(b, p.value...), strings.Repeat("\x00", padding)...)
 	}
 	return b
 }
 
-func appendUint32s(b []byte, all ...uint32) []byte {
-	for _, n := range all {
+func appendUint32s(b []byte, values ...uint32) []byte {
+	for _, n := range values {
 		b = binary.LittleEndian.AppendUint32(b, n)
 	}
 	return b

@@ -9,54 +9,61 @@ import (
 
 // loggerEvents drains the logger event queue and decodes each PCF message using its
 // length fields.
-func (s *fixture) loggerEvents() []map[uint32]string {
-	s.Helper()
-	var all []map[uint32]string
+func (fx *fixture) loggerEvents() []map[uint32]string {
+	fx.Helper()
+	var events []map[uint32]string
 	for {
-		msg, err := s.m.Get(s.ctx, loggerEventQueue)
+		msg, err := fx.manager.Get(fx.ctx, loggerEventQueue)
 		if Reason(err) == NoMessage {
-			return all
+			return events
 		}
-		s.must(err)
-		number := func(at int) uint32 { return binary.LittleEndian.Uint32(msg.Body[at:]) }
-		if number(0) != 7 || number(4) != 36 || number(12) != 91 || number(24) != 1 || number(28) != 2411 {
-			s.Fatalf("not a logger event: % x", msg.Body[:36])
+		fx.must(err)
+		uint32At := func(offset int) uint32 { return binary.LittleEndian.Uint32(msg.Body[offset:]) }
+		// MQCFH fields: Type (MQCFT_EVENT), StrucLength, Command (MQCMD_LOGGER_EVENT),
+		// CompCode (warning) and Reason (MQRC_LOGGER_STATUS). ParameterCount is at offset
+		// 32.
+		if uint32At(0) != 7 || uint32At(4) != 36 || uint32At(12) != 91 || uint32At(24) != 1 || uint32At(28) != 2411 {
+			fx.Fatalf("not a logger event: % x", msg.Body[:36])
 		}
-		fields, at := map[uint32]string{}, 36
-		for range number(32) {
-			if number(at) != 4 || number(at+4)%4 != 0 {
-				s.Fatalf("no MQCFST at offset %d: % x", at, msg.Body)
+		fields, offset := map[uint32]string{}, 36
+		for range uint32At(32) {
+			// MQCFST fields: Type at 0, StrucLength at 4, Parameter at 8, StringLength at
+			// 16 and String at 20.
+			if uint32At(offset) != 4 || uint32At(offset+4)%4 != 0 {
+				fx.Fatalf("no MQCFST at offset %d: % x", offset, msg.Body)
 			}
-			fields[number(at+8)] = string(msg.Body[at+20 : at+20+int(number(at+16))])
-			at += int(number(at + 4))
+			fields[uint32At(offset+8)] = string(msg.Body[offset+20 : offset+20+int(uint32At(offset+16))])
+			offset += int(uint32At(offset + 4))
 		}
-		if at != len(msg.Body) {
-			s.Fatalf("%d trailing bytes after the event", len(msg.Body)-at)
+		if offset != len(msg.Body) {
+			fx.Fatalf("%d trailing bytes after the event", len(msg.Body)-offset)
 		}
-		all = append(all, fields)
+		events = append(events, fields)
 	}
 }
 
 func TestLoggerEvents(t *testing.T) {
 	for _, management := range []extents.Management{extents.Manual, extents.Archive} {
-		s := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, management)})
-		s.start()
-		s.define("FILL")
-		s.must(s.m.AdvanceLog(s.ctx))
+		fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, management)})
+		fx.start()
+		fx.define("FILL")
+		fx.must(fx.manager.AdvanceLog(fx.ctx))
 		wantNoEvent := func(step string) {
 			t.Helper()
-			if got := s.loggerEvents(); len(got) != 0 {
-				t.Errorf("%s: %v", step, got)
+			if got := fx.loggerEvents(); len(got) != 0 {
+				t.Errorf("%s: unexpected logger events: %v", step, got)
 			}
 		}
 		wantOneEvent := func(step string) {
 			t.Helper()
-			status := s.m.Status()
+			status := fx.manager.Status()
+			// The keys are PCF parameter IDs; see events.go.
 			want := map[uint32]string{2015: "QM1", 3071: status.CurrLog, 3072: status.RecLog, 3073: status.MediaLog, 3074: status.LogPath}
-			got := s.loggerEvents()
+			got := fx.loggerEvents()
 			if len(got) != 1 {
 				t.Fatalf("%s: %d events", step, len(got))
 			}
+			// 3208 is MQCACF_ARCHIVE_LOG_EXTENT_NAME.
 			archive, hasArchive := got[0][3208]
 			delete(got[0], 3208)
 			for id, value := range want {
@@ -65,29 +72,29 @@ func TestLoggerEvents(t *testing.T) {
 				}
 			}
 			if hasArchive != (management == extents.Archive) || archive != status.Log.Archived || len(got[0]) != len(want) {
-				t.Errorf("%s: %v", step, got)
+				t.Errorf("%s: unexpected result: %v", step, got)
 			}
 		}
 		wantNoEvent("disabled by default")
-		alterManager("LOGGEREV", "ENABLED")(s)
+		alterManager("LOGGEREV", "ENABLED")(fx)
 		wantOneEvent("switched on")
-		alterManager("DESCR", "x")(s)
-		s.put("FILL", "x")
+		alterManager("DESCR", "x")(fx)
+		fx.put("FILL", "x")
 		wantNoEvent("no log change")
-		s.must(s.m.AdvanceLog(s.ctx))
+		fx.must(fx.manager.AdvanceLog(fx.ctx))
 		wantOneEvent("a new extent")
-		_, err := s.m.Image(s.ctx, Selection{"all", "*"})
-		s.must(err)
+		_, err := fx.manager.Image(fx.ctx, Selection{"all", "*"})
+		fx.must(err)
 		wantOneEvent("media images")
-		s.must(s.m.Crash())
-		s.start()
+		fx.must(fx.manager.Crash())
+		fx.start()
 		wantOneEvent("a start")
-		s.fill(1)
-		if got := len(s.loggerEvents()); got == 0 {
+		fx.advanceLog(1)
+		if got := len(fx.loggerEvents()); got == 0 {
 			t.Error("no event while messages fill an extent")
 		}
-		alterManager("LOGGEREV", "DISABLED")(s)
-		s.must(s.m.AdvanceLog(s.ctx))
+		alterManager("LOGGEREV", "DISABLED")(fx)
+		fx.must(fx.manager.AdvanceLog(fx.ctx))
 		wantNoEvent("switched off")
 	}
 }
@@ -95,31 +102,31 @@ func TestLoggerEvents(t *testing.T) {
 // Applications are unaffected when an event cannot be put. Persistent events survive a
 // crash.
 func TestLoggerEventQueueUnavailable(t *testing.T) {
-	s := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
-	s.start()
-	alterManager("LOGGEREV", "ENABLED")(s)
-	s.loggerEvents()
+	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
+	fx.start()
+	alterManager("LOGGEREV", "ENABLED")(fx)
+	fx.loggerEvents()
 	alterEventQueue := func(attributes ...string) {
-		s.must(s.m.AlterObject(s.ctx, queueRef(loggerEventQueue), withAttributes(nil, attributes...)))
+		fx.must(fx.manager.AlterObject(fx.ctx, queueRef(loggerEventQueue), withAttributes(nil, attributes...)))
 	}
 	alterEventQueue("PUT", "DISABLED")
-	s.must(s.m.AdvanceLog(s.ctx))
+	fx.must(fx.manager.AdvanceLog(fx.ctx))
 	alterEventQueue("MAXDEPTH", "0")
-	s.must(s.m.AdvanceLog(s.ctx))
+	fx.must(fx.manager.AdvanceLog(fx.ctx))
 	alterEventQueue("DEFPSIST", "YES")
-	s.must(s.m.AdvanceLog(s.ctx))
-	s.must(s.m.DeleteObject(s.ctx, queueRef("SYSTEM.ADMIN.QMGR.EVENT"), true))
-	s.must(s.m.Crash())
-	s.start()
-	if got := s.loggerEvents(); len(got) != 2 { // one for the last extent, one for the start
+	fx.must(fx.manager.AdvanceLog(fx.ctx))
+	fx.must(fx.manager.DeleteObject(fx.ctx, queueRef("SYSTEM.ADMIN.QMGR.EVENT"), true))
+	fx.must(fx.manager.Crash())
+	fx.start()
+	if got := fx.loggerEvents(); len(got) != 2 { // one for the last extent, one for the start
 		t.Errorf("%d events", len(got))
 	}
-	s.must(s.m.DeleteObject(s.ctx, queueRef(loggerEventQueue), true))
-	s.must(s.m.AdvanceLog(s.ctx))
+	fx.must(fx.manager.DeleteObject(fx.ctx, queueRef(loggerEventQueue), true))
+	fx.must(fx.manager.AdvanceLog(fx.ctx))
 	circular := newMemoryFixture(t, Spec{Log: smallLog(extents.Circular, "")})
 	circular.start()
 	alterManager("LOGGEREV", "ENABLED")(circular)
 	if got := circular.loggerEvents(); got != nil {
-		t.Errorf("%v", got)
+		t.Errorf("unexpected logger events: %v", got)
 	}
 }

@@ -57,7 +57,7 @@ type fixture struct {
 	ctx       context.Context
 	clock     *clock
 	site      Site
-	m         *Manager
+	manager   *Manager
 	crashDisk *crashtest.Disk // nil when using real files
 	root      string          // set when using real files
 }
@@ -71,128 +71,128 @@ func smallLog(kind extents.Kind, management extents.Management) extents.Settings
 func newDiskFixture(t *testing.T, spec Spec) *fixture {
 	t.Helper()
 	root := t.TempDir()
-	s := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: root}
-	s.site = siteAt(root, s.clock, "")
-	s.create(spec)
-	t.Cleanup(func() { s.close() })
-	return s
+	fx := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: root}
+	fx.site = siteAt(root, fx.clock, "")
+	fx.create(spec)
+	t.Cleanup(func() { fx.close() })
+	return fx
 }
 
 // newMemoryFixture creates a queue manager on an in-memory disk, which is much faster
 // than real files.
 func newMemoryFixture(t *testing.T, spec Spec) *fixture {
 	t.Helper()
-	s := newCrashFixture(t.Context(), t, spec)
-	t.Cleanup(s.close)
-	return s
+	fx := newCrashFixture(t.Context(), t, spec)
+	t.Cleanup(fx.close)
+	return fx
 }
 
 // newCrashFixture is like newMemoryFixture, but the caller must call close.
 func newCrashFixture(ctx context.Context, t tester, spec Spec) *fixture {
 	t.Helper()
 	d := crashtest.New()
-	s := &fixture{tester: t, ctx: ctx, clock: newClock(), crashDisk: d}
-	s.site = Site{Disk: d, Now: s.clock.read, Host: "lnx1"}
-	s.create(spec)
-	return s
+	fx := &fixture{tester: t, ctx: ctx, clock: newClock(), crashDisk: d}
+	fx.site = Site{Disk: d, Now: fx.clock.read, Host: "lnx1"}
+	fx.create(spec)
+	return fx
 }
 
-func (s *fixture) create(spec Spec) {
-	s.Helper()
+func (fx *fixture) create(spec Spec) {
+	fx.Helper()
 	if spec.Name == "" {
 		spec.Name = "QM1"
 	}
-	m, err := Create(s.ctx, s.site, spec)
-	s.must(err)
-	s.m = m
+	m, err := Create(fx.ctx, fx.site, spec)
+	fx.must(err)
+	fx.manager = m
 }
 
-func (s *fixture) must(err error) {
-	s.Helper()
+func (fx *fixture) must(err error) {
+	fx.Helper()
 	if err != nil {
-		s.Fatal(err)
+		fx.Fatal(err)
 	}
 }
 
-func (s *fixture) wantError(err, want error) {
-	s.Helper()
+func (fx *fixture) wantError(err, want error) {
+	fx.Helper()
 	if !errors.Is(err, want) {
-		s.Fatalf("got error %v, want %v", err, want)
+		fx.Fatalf("got error %v, want %v", err, want)
 	}
 }
 
-func (s *fixture) wantReason(err error, want int) {
-	s.Helper()
+func (fx *fixture) wantReason(err error, want int) {
+	fx.Helper()
 	if Reason(err) != want {
-		s.Fatalf("error %v has reason %d, want %d", err, Reason(err), want)
+		fx.Fatalf("error %v has reason %d, want %d", err, Reason(err), want)
 	}
 }
 
-func (s *fixture) wantMessageID(err error, id string) {
-	s.Helper()
+func (fx *fixture) wantMessageID(err error, id string) {
+	fx.Helper()
 	var e *Error
 	if !errors.As(err, &e) || e.ID != id {
-		s.Fatalf("error %v, want %s", err, id)
+		fx.Fatalf("error %v, want %s", err, id)
 	}
 }
 
-func (s *fixture) start() engine.Restarted {
-	s.Helper()
-	done, err := s.m.Start(s.ctx)
-	s.must(err)
-	return done
+func (fx *fixture) start() engine.Restarted {
+	fx.Helper()
+	restarted, err := fx.manager.Start(fx.ctx)
+	fx.must(err)
+	return restarted
 }
 
-func (s *fixture) end() {
-	s.Helper()
-	s.must(s.m.End(s.ctx, EndOptions{Immediate: true}))
+func (fx *fixture) end() {
+	fx.Helper()
+	fx.must(fx.manager.End(fx.ctx, EndOptions{Immediate: true}))
 }
 
 // close stops the queue manager if it is still running.
-func (s *fixture) close() {
-	if s.m != nil && s.m.Engine() != nil {
-		_ = s.m.Crash()
+func (fx *fixture) close() {
+	if fx.manager != nil && fx.manager.Engine() != nil {
+		_ = fx.manager.Crash()
 	}
 }
 
 // reopen opens the queue manager again, as a new process would.
-func (s *fixture) reopen() {
-	s.Helper()
-	m, err := Open(s.site, s.m.Name(), s.m.DataDir())
-	s.must(err)
-	s.m = m
+func (fx *fixture) reopen() {
+	fx.Helper()
+	m, err := Open(fx.site, fx.manager.Name(), fx.manager.DataDir())
+	fx.must(err)
+	fx.manager = m
 }
 
-func (s *fixture) define(queues ...string) {
-	s.Helper()
+func (fx *fixture) define(queues ...string) {
+	fx.Helper()
 	for _, q := range queues {
-		s.must(s.m.Define(s.ctx, q))
+		fx.must(fx.manager.Define(fx.ctx, q))
 	}
 }
 
-func (s *fixture) put(queue string, bodies ...string) {
-	s.Helper()
+func (fx *fixture) put(queue string, bodies ...string) {
+	fx.Helper()
 	for _, body := range bodies {
-		_, err := s.m.Put(s.ctx, queue, persistent(body))
-		s.must(err)
+		_, err := fx.manager.Put(fx.ctx, queue, persistent(body))
+		fx.must(err)
 	}
 }
 
 // bodies returns the messages on a queue without removing them.
-func (s *fixture) bodies(queue string) []string {
-	s.Helper()
+func (fx *fixture) bodies(queue string) []string {
+	fx.Helper()
 	all := []string{}
-	s.must(s.m.Browse(queue, func(msg engine.Message) bool {
+	fx.must(fx.manager.Browse(queue, func(msg engine.Message) bool {
 		all = append(all, string(msg.Body))
 		return true
 	}))
 	return all
 }
 
-func (s *fixture) wantQueue(queue string, want ...string) {
-	s.Helper()
-	if got := s.bodies(queue); !slices.Equal(got, want) {
-		s.Fatalf("%s holds %d messages %.80q, want %d %.80q", queue, len(got), got, len(want), want)
+func (fx *fixture) wantQueue(queue string, want ...string) {
+	fx.Helper()
+	if got := fx.bodies(queue); !slices.Equal(got, want) {
+		fx.Fatalf("%s holds %d messages %.80q, want %d %.80q", queue, len(got), got, len(want), want)
 	}
 }
 
@@ -202,23 +202,23 @@ func persistent(body string) engine.Message {
 
 func payload(n int) string { return strings.Repeat("x", n) }
 
-// loggedIDs returns the message IDs in the error log, skipping the first from entries.
-func (s *fixture) loggedIDs(from int) []string {
-	s.Helper()
+// loggedIDs returns the message IDs in the error log, without the first skip entries.
+func (fx *fixture) loggedIDs(skip int) []string {
+	fx.Helper()
 	ids := []string{}
-	for _, line := range s.errorLog() {
+	for _, line := range fx.errorLog() {
 		ids = append(ids, line[:7])
 	}
-	return ids[min(from, len(ids)):]
+	return ids[min(skip, len(ids)):]
 }
 
 var messagePattern = regexp.MustCompile(`(?m)^AMQ\d{4}[IWEST]?: .*(\n.+)*`)
 
 // errorLog returns the messages in AMQERR01.LOG, each joined into one line.
-func (s *fixture) errorLog() []string {
-	s.Helper()
-	content, err := fsys.ReadAll(s.site.Disk, s.m.path("errors/AMQERR01.LOG"))
-	s.must(err)
+func (fx *fixture) errorLog() []string {
+	fx.Helper()
+	content, err := fsys.ReadAll(fx.site.Disk, fx.manager.path("errors/AMQERR01.LOG"))
+	fx.must(err)
 	var all []string
 	for _, m := range messagePattern.FindAllString(string(content), -1) {
 		all = append(all, strings.Join(strings.Fields(m), " "))
@@ -226,10 +226,11 @@ func (s *fixture) errorLog() []string {
 	return all
 }
 
-// watermarks returns the extents named by the last AMQ7467 and AMQ7468.
-func (s *fixture) watermarks() (restart, media string) {
-	s.Helper()
-	for _, line := range slices.Backward(s.errorLog()) {
+// loggedRecoveryPoints returns the extents named by the last AMQ7467 (restart) and
+// AMQ7468 (media recovery).
+func (fx *fixture) loggedRecoveryPoints() (restart, media string) {
+	fx.Helper()
+	for _, line := range slices.Backward(fx.errorLog()) {
 		name := extentNamePattern.FindString(line)
 		switch {
 		case strings.HasPrefix(line, "AMQ7467") && restart == "":
@@ -244,18 +245,18 @@ func (s *fixture) watermarks() (restart, media string) {
 var extentNamePattern = regexp.MustCompile(`S\d{7}\.LOG`)
 
 // dataPath returns the real path of a file in the data directory.
-func (s *fixture) dataPath(name string) string { return filepath.Join(s.root, s.m.path(name)) }
+func (fx *fixture) dataPath(name string) string { return filepath.Join(fx.root, fx.manager.path(name)) }
 
 // extentPath returns the real path of an extent.
-func (s *fixture) extentPath(name string) string {
-	return filepath.Join(s.root, s.m.LogDir(), "active", name)
+func (fx *fixture) extentPath(name string) string {
+	return filepath.Join(fx.root, fx.manager.LogDir(), "active", name)
 }
 
 // extentNames lists the extent directory.
-func (s *fixture) extentNames() []string {
-	s.Helper()
-	names, err := s.site.Disk.List(path.Join(s.m.LogDir(), "active"))
-	s.must(err)
+func (fx *fixture) extentNames() []string {
+	fx.Helper()
+	names, err := fx.site.Disk.List(path.Join(fx.manager.LogDir(), "active"))
+	fx.must(err)
 	return names
 }
 
@@ -294,15 +295,15 @@ func restoreTree(t *testing.T, backup, to string) {
 	copyTree(t, backup, to)
 }
 
-// failAfter returns a fault that cuts the power after n modifying operations. It clears
-// *done when it does.
-func failAfter(n int, count *int, done *bool) func(crashtest.Op) error {
+// failAfter returns a fault that cuts the power after n modifying operations. It counts
+// them in *count and clears *completed when it cuts the power.
+func failAfter(n int, count *int, completed *bool) func(crashtest.Op) error {
 	return func(op crashtest.Op) error {
 		if op.Kind == crashtest.Open || op.Kind == crashtest.Read {
 			return nil
 		}
 		if *count++; *count > n {
-			*done = false
+			*completed = false
 			return crashtest.ErrPower
 		}
 		return nil
@@ -315,28 +316,30 @@ func siteAt(root string, c *clock, release string) Site {
 }
 
 // editINI edits the qm.ini of an ended queue manager.
-func (s *fixture) editINI(change func(string) string) {
-	s.Helper()
-	content, err := fsys.ReadAll(s.site.Disk, s.m.path(configFile))
-	s.must(err)
-	s.must(fsys.Replace(s.site.Disk, s.m.path(configFile), []byte(change(string(content)))))
+func (fx *fixture) editINI(change func(string) string) {
+	fx.Helper()
+	content, err := fsys.ReadAll(fx.site.Disk, fx.manager.path(configFile))
+	fx.must(err)
+	fx.must(fsys.Replace(fx.site.Disk, fx.manager.path(configFile), []byte(change(string(content)))))
 }
 
-// fill writes about n extents of 256 KiB and leaves no messages behind.
-func (s *fixture) fill(n int) {
-	s.Helper()
+// advanceLog writes about n extents of 256 KiB by putting and getting messages on the
+// queue FILL, which must exist.
+func (fx *fixture) advanceLog(n int) {
+	fx.Helper()
 	for range 26 * n {
-		s.put("FILL", payload(9_000))
-		_, err := s.m.Get(s.ctx, "FILL")
-		s.must(err)
+		fx.put("FILL", payload(9_000))
+		_, err := fx.manager.Get(fx.ctx, "FILL")
+		fx.must(err)
 	}
 }
 
-// startWithMessage returns a running queue manager whose queue Q holds one message.
+// startWithMessage returns a running queue manager whose queue Q holds the message
+// "kept".
 func startWithMessage(t *testing.T, kind extents.Kind) *fixture {
-	s := newDiskFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
-	s.start()
-	s.define("Q")
-	s.put("Q", "kept")
-	return s
+	fx := newDiskFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
+	fx.start()
+	fx.define("Q")
+	fx.put("Q", "kept")
+	return fx
 }

@@ -17,61 +17,61 @@ import (
 // followed or blocked on. The queue manager can end and start, and work resumes when the
 // file is removed.
 func TestForeignFileAtNextExtent(t *testing.T) {
-	for name, put := range map[string]func(s *fixture, at, outside string) error{
-		"pipe":          func(_ *fixture, at, _ string) error { return syscall.Mkfifo(at, 0o600) },
-		"directory":     func(_ *fixture, at, _ string) error { return os.Mkdir(at, 0o700) },
-		"link":          func(_ *fixture, at, outside string) error { return os.Symlink(outside, at) },
-		"dangling link": func(_ *fixture, at, outside string) error { return os.Symlink(outside+".none", at) },
-		"link to an empty file of the right length": func(_ *fixture, at, outside string) error {
+	for name, create := range map[string]func(fx *fixture, path, outside string) error{
+		"pipe":          func(_ *fixture, name, _ string) error { return syscall.Mkfifo(name, 0o600) },
+		"directory":     func(_ *fixture, name, _ string) error { return os.Mkdir(name, 0o700) },
+		"link":          func(_ *fixture, name, outside string) error { return os.Symlink(outside, name) },
+		"dangling link": func(_ *fixture, name, outside string) error { return os.Symlink(outside+".none", name) },
+		"link to an empty file of the right length": func(_ *fixture, name, outside string) error {
 			if err := os.Truncate(outside, 66*4096); err != nil {
 				return err
 			}
 			if err := os.WriteFile(outside, make([]byte, 66*4096), 0o600); err != nil {
 				return err
 			}
-			return os.Symlink(outside, at)
+			return os.Symlink(outside, name)
 		},
-		"extent of another log": func(_ *fixture, at, _ string) error {
+		"extent of another log": func(_ *fixture, name, _ string) error {
 			other := newDiskFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
 			other.start()
 			content, err := os.ReadFile(other.extentPath("S0000000.LOG"))
 			other.must(err)
-			return os.WriteFile(at, content, 0o600)
+			return os.WriteFile(name, content, 0o600)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newDiskFixture(t, Spec{Log: extents.Settings{Kind: extents.Linear, Primary: 3, Secondary: 20, FilePages: 64}})
-			s.start()
-			s.define("Q")
+			fx := newDiskFixture(t, Spec{Log: extents.Settings{Kind: extents.Linear, Primary: 3, Secondary: 20, FilePages: 64}})
+			fx.start()
+			fx.define("Q")
 			outside := filepath.Join(t.TempDir(), "p")
-			s.must(os.WriteFile(outside, []byte("somebody's"), 0o600))
-			at := s.extentPath("S0000004.LOG")
-			s.must(put(s, at, outside))
+			fx.must(os.WriteFile(outside, []byte("somebody's"), 0o600))
+			foreign := fx.extentPath("S0000004.LOG")
+			fx.must(create(fx, foreign, outside))
 			before, err := os.ReadFile(outside)
-			s.must(err)
-			info, err := os.Lstat(at)
-			s.must(err)
+			fx.must(err)
+			info, err := os.Lstat(foreign)
+			fx.must(err)
 			for range 40 {
-				if _, err = s.m.Put(s.ctx, "Q", persistent(payload(60_000))); err != nil {
+				if _, err = fx.manager.Put(fx.ctx, "Q", persistent(payload(60_000))); err != nil {
 					break
 				}
 			}
-			s.wantReason(err, ResourceProblem)
-			s.clock.advance(time.Hour)
-			s.must(s.m.Tick(s.ctx))
-			s.end()
-			s.reopen()
-			s.start()
+			fx.wantReason(err, ResourceProblem)
+			fx.clock.advance(time.Hour)
+			fx.must(fx.manager.Tick(fx.ctx))
+			fx.end()
+			fx.reopen()
+			fx.start()
 			if after, err := os.ReadFile(outside); err != nil || string(after) != string(before) {
 				t.Errorf("the link target was modified: %d bytes, %v", len(after), err)
 			}
-			if after, err := os.Lstat(at); err != nil || !os.SameFile(after, info) || after.ModTime() != info.ModTime() {
+			if after, err := os.Lstat(foreign); err != nil || !os.SameFile(after, info) || after.ModTime() != info.ModTime() {
 				t.Errorf("the foreign file was replaced or modified: %v", err)
 			}
-			s.must(os.RemoveAll(at))
-			s.must(s.m.Checkpoint(s.ctx))
+			fx.must(os.RemoveAll(foreign))
+			fx.must(fx.manager.Checkpoint(fx.ctx))
 			for range 10 {
-				s.put("Q", payload(60_000))
+				fx.put("Q", payload(60_000))
 			}
 		})
 	}
@@ -79,19 +79,19 @@ func TestForeignFileAtNextExtent(t *testing.T) {
 
 // A start ignores foreign files in the log directories.
 func TestForeignFilesInLogDirectories(t *testing.T) {
-	s := newDiskFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
-	for _, dir := range []string{s.extentPath(""), filepath.Dir(s.extentPath(""))} {
+	fx := newDiskFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
+	for _, dir := range []string{fx.extentPath(""), filepath.Dir(fx.extentPath(""))} {
 		dir = strings.TrimSuffix(dir, "/")
-		s.must(os.Symlink("/nowhere/at/all", filepath.Join(dir, "link")))
-		s.must(os.WriteFile(filepath.Join(dir, "notes"), nil, 0))
-		s.must(syscall.Mkfifo(filepath.Join(dir, "pipe"), 0))
+		fx.must(os.Symlink("/nowhere/at/all", filepath.Join(dir, "link")))
+		fx.must(os.WriteFile(filepath.Join(dir, "notes"), nil, 0))
+		fx.must(syscall.Mkfifo(filepath.Join(dir, "pipe"), 0))
 	}
-	s.must(os.Symlink("/nowhere/at/all", s.extentPath("S0000500.LOG")))
-	s.must(os.Symlink("/nowhere/at/all", s.dataPath("link")))
-	s.start()
-	s.define("Q")
-	s.put("Q", "kept")
-	s.end()
-	s.start()
-	s.wantQueue("Q", "kept")
+	fx.must(os.Symlink("/nowhere/at/all", fx.extentPath("S0000500.LOG")))
+	fx.must(os.Symlink("/nowhere/at/all", fx.dataPath("link")))
+	fx.start()
+	fx.define("Q")
+	fx.put("Q", "kept")
+	fx.end()
+	fx.start()
+	fx.wantQueue("Q", "kept")
 }

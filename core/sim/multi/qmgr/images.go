@@ -18,17 +18,17 @@ import (
 // checkpoint, which publishes the recovery points. It returns an outcome for each object;
 // an object that cannot be recorded does not stop the others. The error is [ErrLogType]
 // for a circular log and [engine.ErrNoObject] if nothing matches.
-func (m *Manager) Image(ctx context.Context, s Selection) ([]Imaged, error) {
-	var all []Imaged
+func (m *Manager) Image(ctx context.Context, selection Selection) ([]Imaged, error) {
+	var results []Imaged
 	err := m.withEngine("recording media images", func(e *engine.Engine) error {
 		if !m.isLinear() {
 			return &Error{ID: "AMQ7044", Err: ErrLogType}
 		}
-		found, err := s.find(e)
+		found, err := selection.find(e)
 		if err != nil {
 			return err
 		}
-		if all, err = m.imageEach(ctx, e, found); err != nil {
+		if results, err = m.imageEach(ctx, e, found); err != nil {
 			return err
 		}
 		m.checkpointMu.Lock()
@@ -41,38 +41,39 @@ func (m *Manager) Image(ctx context.Context, s Selection) ([]Imaged, error) {
 		return nil
 	})
 	m.endIfDamaged(ctx)
-	return all, err
+	return results, err
 }
 
-func (m *Manager) isLinear() bool { return m.conf().log.Kind == extents.Linear }
+func (m *Manager) isLinear() bool { return m.currentConfig().log.Kind == extents.Linear }
 
 // imageEach records an image of each object, stopping at the first error.
 func (m *Manager) imageEach(ctx context.Context, e *engine.Engine, found []engine.Object) ([]Imaged, error) {
-	var all []Imaged
-	for _, o := range found {
-		outcome, err := m.imageOne(ctx, e, o)
+	var results []Imaged
+	for _, object := range found {
+		outcome, err := m.imageOne(ctx, e, object)
 		if err != nil {
-			return all, err
+			return results, err
 		}
 		if outcome != "" {
-			all = append(all, Imaged{Ref: o.Ref, Outcome: outcome})
+			results = append(results, Imaged{Ref: object.Ref, Outcome: outcome})
 		}
 	}
-	return all, nil
+	return results, nil
 }
 
-// imageOne records an image of o. The outcome is empty if o was deleted in the meantime.
-func (m *Manager) imageOne(ctx context.Context, e *engine.Engine, o engine.Object) (Outcome, error) {
-	if o.Damaged {
+// imageOne records an image of one object. The outcome is empty if the object was deleted
+// in the meantime.
+func (m *Manager) imageOne(ctx context.Context, e *engine.Engine, object engine.Object) (Outcome, error) {
+	if object.Damaged {
 		return IsDamaged, nil
 	}
-	if isTemporary(o.Attributes) {
+	if isTemporary(object.Attributes) {
 		return Temporary, nil
 	}
-	if !o.Recoverable {
+	if !object.Recoverable {
 		return NotRecoverable, nil
 	}
-	switch err := m.recordImage(ctx, e, o, e.Image); {
+	switch err := m.recordImage(ctx, e, object, e.Image); {
 	case err == nil:
 		return Recorded, nil
 	case errors.Is(err, engine.ErrDamaged):
@@ -93,29 +94,29 @@ func (m *Manager) imageAtEnd(ctx context.Context, e *engine.Engine) error {
 		return nil
 	}
 	var selected []engine.Object
-	for _, o := range e.Objects() {
-		if !o.Damaged && isImagedAtEnd(o) {
-			selected = append(selected, o)
+	for _, object := range e.Objects() {
+		if !object.Damaged && isImagedAtEnd(object) {
+			selected = append(selected, object)
 		}
 	}
 	_, err := m.imageEach(ctx, e, selected)
 	return err
 }
 
-func isImagedAtEnd(o engine.Object) bool {
-	switch o.Ref.Kind {
+func isImagedAtEnd(object engine.Object) bool {
+	switch object.Ref.Kind {
 	case objects.Process, objects.RemoteQueue, objects.AliasQueue, objects.ModelQueue:
 		return true
 	case engine.Queue:
-		return o.Depth == 0 && o.Uncommitted == 0
+		return object.Depth == 0 && object.Uncommitted == 0
 	}
 	return false
 }
 
 // cacheAttributes caches the attributes of the queue manager object.
 func (m *Manager) cacheAttributes(e *engine.Engine) {
-	if o, err := e.Object(m.managerRef()); err == nil && !o.Damaged {
-		m.attributes.Store(&o.Attributes)
+	if object, err := e.Object(m.managerRef()); err == nil && !object.Damaged {
+		m.attributes.Store(&object.Attributes)
 	}
 }
 
@@ -153,9 +154,9 @@ func (m *Manager) imageAutomatically(ctx context.Context, e *engine.Engine) erro
 	}
 	status := e.Status()
 	var due []engine.Object
-	for _, o := range e.Objects() {
-		if !o.Damaged && o.Recoverable && m.isImageDue(o, status) {
-			due = append(due, o)
+	for _, object := range e.Objects() {
+		if !object.Damaged && object.Recoverable && m.isImageDue(object, status) {
+			due = append(due, object)
 		}
 	}
 	if len(due) == 0 {
@@ -165,15 +166,15 @@ func (m *Manager) imageAutomatically(ctx context.Context, e *engine.Engine) erro
 	// can fill.
 	slices.SortStableFunc(due, func(a, b engine.Object) int { return a.Depth - b.Depth })
 	recorded := 0
-	for _, o := range due {
-		fits, err := m.imageFits(ctx, e, o)
+	for _, object := range due {
+		fits, err := m.imageFits(ctx, e, object)
 		if err != nil {
 			return err
 		}
 		if !fits {
 			continue
 		}
-		if _, err := m.imageEach(ctx, e, []engine.Object{o}); err != nil && !isLogFull(err) {
+		if _, err := m.imageEach(ctx, e, []engine.Object{object}); err != nil && !isLogFull(err) {
 			return err
 		}
 		recorded++
@@ -187,35 +188,35 @@ func (m *Manager) imageAutomatically(ctx context.Context, e *engine.Engine) erro
 	return m.checkpoint(ctx, e)
 }
 
-// imageFits reports whether the log has space for an image of o, taking a checkpoint if
+// imageFits reports whether the log has space for an image of object, taking a checkpoint if
 // that would help. If not, it writes the log-full messages.
-func (m *Manager) imageFits(ctx context.Context, e *engine.Engine, o engine.Object) (bool, error) {
-	need, err := m.imageCost(e, o)
+func (m *Manager) imageFits(ctx context.Context, e *engine.Engine, object engine.Object) (bool, error) {
+	size, err := m.imageCost(e, object)
 	if err != nil {
 		return false, nil // damaged or deleted in the meantime
 	}
 	m.checkpointMu.Lock()
 	defer m.checkpointMu.Unlock()
-	if m.hasSpace(e, need) {
+	if m.hasSpace(e, size) {
 		return true, nil
 	}
 	if m.checkpointWouldFree(e) {
-		if err := ignoreLogFull(m.checkpoint(ctx, e)); err != nil || m.hasSpace(e, need) {
+		if err := ignoreLogFull(m.checkpoint(ctx, e)); err != nil || m.hasSpace(e, size) {
 			return err == nil, err
 		}
 	}
 	return false, m.reportLogFull(nil)
 }
 
-// isImageDue reports whether an automatic image of o is due.
-func (m *Manager) isImageDue(o engine.Object, s engine.Status) bool {
+// isImageDue reports whether an automatic image of object is due.
+func (m *Manager) isImageDue(object engine.Object, status engine.Status) bool {
 	if minutes, err := strconv.Atoi(m.attribute("IMGINTVL")); err == nil {
-		if m.site.Now().Sub(o.Media.Time) >= time.Duration(minutes)*time.Minute {
+		if m.site.Now().Sub(object.Media.Time) >= time.Duration(minutes)*time.Minute {
 			return true
 		}
 	}
 	if megabytes, err := strconv.Atoi(m.attribute("IMGLOGLN")); err == nil {
-		return int64(s.End-o.Media.LSN) >= int64(megabytes)<<20
+		return int64(status.End-object.Media.LSN) >= int64(megabytes)<<20
 	}
 	return false
 }
@@ -235,11 +236,11 @@ const (
 	Recorded                                      Outcome         = "recorded"
 	Recreated                                     Outcome         = "recreated"
 	Sound/*rename:Sound:NotDamaged*/ Outcome      = "not damaged" // AMQ7082
-	NotRecoverable                                Outcome         = "not media recoverable" // 28
-	IsDamaged/*rename:IsDamaged:Damaged*/ Outcome = "damaged"     // 132
-	NoImage                                       Outcome         = "media image missing" // 66
-	Busy                                          Outcome         = "in use"              // 136
-	Temporary                                     Outcome         = "temporary"           // 135
+	NotRecoverable                                Outcome         = "not media recoverable" // exit code 28
+	IsDamaged/*rename:IsDamaged:Damaged*/ Outcome = "damaged"     // exit code 132
+	NoImage                                       Outcome         = "media image missing" // exit code 66
+	Busy                                          Outcome         = "in use"              // exit code 136
+	Temporary                                     Outcome         = "temporary"           // exit code 135
 )
 
 // ImageResult is the result of rcdmqimg for one object.
@@ -264,13 +265,13 @@ func (s Selection) find(e *engine.Engine) ([]engine.Object, error) {
 	}
 	if len(kinds) > 1 && slices.Contains(kinds, objects.QueueManager) {
 		// "all" selects only the kinds that have images, which excludes channels.
-		kinds = slices.DeleteFunc(kinds, func(state engine.Kind) bool { return !objects.Of(state).HasImage })
+		kinds = slices.DeleteFunc(kinds, func(kind engine.Kind) bool { return !objects.Of(kind).HasImage })
 		kinds = append(kinds, objects.Catalogue, objects.SyncFile)
 	}
 	var found []engine.Object
-	for _, o := range e.Objects() {
-		if slices.Contains(kinds, o.Ref.Kind) && s.matchesName(o.Ref) {
-			found = append(found, o)
+	for _, object := range e.Objects() {
+		if slices.Contains(kinds, object.Ref.Kind) && s.matchesName(object.Ref) {
+			found = append(found, object)
 		}
 	}
 	if len(found) == 0 {
@@ -298,29 +299,29 @@ func (s Selection) isGeneric() bool { return strings.HasSuffix(s.Name, "*") }
 // AMQ6767 that wraps the [*engine.LogError]. It succeeds once that extent and all later
 // ones are restored. For a circular log it returns [ErrLogType], unless the selection is
 // a derived file, which needs no image.
-func (m *Manager) Recreate(ctx context.Context, s Selection) ([]RecreateResult, error) {
-	var all []RecreateResult
+func (m *Manager) Recreate(ctx context.Context, selection Selection) ([]RecreateResult, error) {
+	var results []RecreateResult
 	err := m.withLogSpace(ctx, "recreating objects", int64(m.costs.Define+m.costs.Delete), func(e *engine.Engine) error {
-		found, err := s.find(e)
+		found, err := selection.find(e)
 		if errors.Is(err, ErrObjectType) || err != nil && m.isLinear() {
 			return err
 		}
 		if !m.isLinear() && (err != nil || !isDerived(found[0].Ref.Kind)) {
 			return &Error{ID: "AMQ7044", Err: ErrLogType}
 		}
-		for _, o := range found {
-			if s.isGeneric() && !o.Damaged {
+		for _, object := range found {
+			if selection.isGeneric() && !object.Damaged {
 				continue // a generic name selects only damaged objects
 			}
-			r := m.recreateOne(ctx, e, o)
-			all = append(all, r)
-			if r.Err != nil && r.Outcome == NoImage {
-				return r.Err
+			result := m.recreateOne(ctx, e, object)
+			results = append(results, result)
+			if result.Err != nil && result.Outcome == NoImage {
+				return result.Err
 			}
 		}
 		return nil
 	})
-	return all, err
+	return results, err
 }
 
 // isDerived reports whether a file is recreated from the queue manager's other data
@@ -329,25 +330,25 @@ func isDerived(kind engine.Kind) bool {
 	return kind == objects.SyncFile || kind == objects.ClientChannelTable
 }
 
-func (m *Manager) recreateOne(ctx context.Context, e *engine.Engine, o engine.Object) RecreateResult {
-	r := RecreateResult{Ref: o.Ref}
-	recreated, err := m.recreateObject(ctx, e, o.Ref)
+func (m *Manager) recreateOne(ctx context.Context, e *engine.Engine, object engine.Object) RecreateResult {
+	result := RecreateResult{Ref: object.Ref}
+	recreated, err := m.recreateObject(ctx, e, object.Ref)
 	var logErr *engine.LogError
 	switch {
 	case err == nil && recreated:
-		m.clearDamageReported(o.Ref)
-		r.Outcome, r.Err = Recreated, m.logMessage("AMQ7081", objectInserts(o.Ref))
+		m.clearDamageReported(object.Ref)
+		result.Outcome, result.Err = Recreated, m.logMessage("AMQ7081", objectInserts(object.Ref))
 	case err == nil:
-		r.Outcome = Sound
+		result.Outcome = Sound
 	case errors.Is(err, engine.ErrNotRecoverable):
-		r.Outcome, r.Err = NotRecoverable, err
+		result.Outcome, result.Err = NotRecoverable, err
 	case errors.As(err, &logErr):
 		mqErr := m.missingExtentError(logErr, fmt.Errorf("%w: %w", ErrNoImage, err))
-		r.Outcome, r.Err = NoImage, errors.Join(mqErr, m.logMessage(mqErr.ID, mqErr.Inserts))
+		result.Outcome, result.Err = NoImage, errors.Join(mqErr, m.logMessage(mqErr.ID, mqErr.Inserts))
 	default:
-		r.Outcome, r.Err = IsDamaged, err
+		result.Outcome, result.Err = IsDamaged, err
 	}
-	return r
+	return result
 }
 
 func (m *Manager) recreateObject(ctx context.Context, e *engine.Engine, ref engine.Ref) (bool, error) {

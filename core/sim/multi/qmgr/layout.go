@@ -84,15 +84,15 @@ func (fileLayout) Control() string { return checkpointFile }
 
 // Folders returns the directories that must exist.
 func (fileLayout) Folders() []string {
-	all := append([]string{}, otherDirs...)
+	dirs := append([]string{}, otherDirs...)
 	seen := map[string]bool{}
 	for _, kind := range kindsWithDirs {
-		if f := objectDirs[kind]; !seen[f] {
-			seen[f] = true
-			all = append(all, f)
+		if dir := objectDirs[kind]; !seen[dir] {
+			seen[dir] = true
+			dirs = append(dirs, dir)
 		}
 	}
-	return all
+	return dirs
 }
 
 // kindsWithDirs lists the kinds in the order in which crtmqm creates their directories.
@@ -147,33 +147,34 @@ type ObjectFile struct {
 // ObjectFiles returns the files of the selected objects. For an ended queue manager it
 // lists the files on disk, always including that of the queue manager object. It returns
 // [ErrObjectType] for an unknown type.
-func (m *Manager) ObjectFiles(s Selection) ([]ObjectFile, error) {
-	kinds, ok := objects.ByWord(s.Type)
+func (m *Manager) ObjectFiles(selection Selection) ([]ObjectFile, error) {
+	kinds, ok := objects.ByWord(selection.Type)
 	if !ok {
-		return nil, fmt.Errorf("%w: %q", ErrObjectType, s.Type)
+		return nil, fmt.Errorf("%w: %q", ErrObjectType, selection.Type)
 	}
-	if v := m.snapshot(); v != nil {
-		var all []ObjectFile
-		for _, o := range v.Objects {
-			if slices.Contains(kinds, o.Ref.Kind) && s.matchesName(o.Ref) {
-				all = append(all, ObjectFile{o.Ref, fileLayout{}.Object(o.Ref)})
+	if snap := m.snapshot(); snap != nil {
+		var files []ObjectFile
+		for _, object := range snap.Objects {
+			if slices.Contains(kinds, object.Ref.Kind) && selection.matchesName(object.Ref) {
+				files = append(files, ObjectFile{object.Ref, fileLayout{}.Object(object.Ref)})
 			}
 		}
-		return all, nil
+		return files, nil
 	}
-	return m.listObjectFiles(kinds, s)
+	return m.listObjectFiles(kinds, selection)
 }
 
 // listObjectFiles lists the matching files in the directories of the given kinds.
-func (m *Manager) listObjectFiles(kinds []engine.Kind, s Selection) ([]ObjectFile, error) {
-	var all []ObjectFile
+func (m *Manager) listObjectFiles(kinds []engine.Kind, selection Selection) ([]ObjectFile, error) {
+	var files []ObjectFile
 	for _, kind := range kinds {
 		if kind == objects.QueueManager {
-			if ref := m.managerRef(); s.matchesName(ref) {
-				all = append(all, ObjectFile{ref, fileLayout{}.Object(ref)})
+			if ref := m.managerRef(); selection.matchesName(ref) {
+				files = append(files, ObjectFile{ref, fileLayout{}.Object(ref)})
 			}
 			continue
 		}
+		// Any object name yields the directory.
 		dir := path.Dir(fileLayout{}.Object(engine.Ref{Kind: kind, Name: "X"}))
 		if objectDirs[kind] == "queues" {
 			dir = "queues"
@@ -184,10 +185,10 @@ func (m *Manager) listObjectFiles(kinds []engine.Kind, s Selection) ([]ObjectFil
 		}
 		for _, name := range names {
 			ref := engine.Ref{Kind: kind, Name: strings.NewReplacer("!", ".", "&", "/").Replace(name)}
-			if file := (fileLayout{}).Object(ref); s.matchesName(ref) && m.fileExists(m.path(file)) {
-				all = append(all, ObjectFile{ref, file})
+			if file := (fileLayout{}).Object(ref); selection.matchesName(ref) && m.fileExists(m.path(file)) {
+				files = append(files, ObjectFile{ref, file})
 			}
 		}
 	}
-	return all, nil
+	return files, nil
 }

@@ -32,11 +32,11 @@ func TestDirectoryNames(t *testing.T) {
 			return false
 		})
 		if err != nil || got != test.want {
-			t.Errorf("%s: %s, %v", test.name, got, err)
+			t.Errorf("%s: unexpected result %s, error %v", test.name, got, err)
 		}
 	}
 	if _, err := DirectoryFor("QM1", func(string) bool { return true }); !errors.Is(err, ErrExists) {
-		t.Error(err)
+		t.Errorf("got error %v, want ErrExists", err)
 	}
 }
 
@@ -46,30 +46,30 @@ func TestQueueManagerNames(t *testing.T) {
 		"": false, strings.Repeat("Q", 49): false, "QM 1": false, "QM!": false, "Ü": false, "QM-1": false,
 	} {
 		if err := checkName(name); (err == nil) != want {
-			t.Errorf("%q: %v", name, err)
+			t.Errorf("%q: unexpected error: %v", name, err)
 		}
 	}
 }
 
 func TestCreateDirectoryCollision(t *testing.T) {
-	s := newDiskFixture(t, Spec{Name: "QM1", Log: smallLog(extents.Circular, extents.Manual)})
-	second, err := Create(s.ctx, s.site, Spec{Name: "QM1", Log: smallLog(extents.Linear, extents.Manual)})
-	s.must(err) // duplicate names are detected by the caller, using mqs.ini
+	fx := newDiskFixture(t, Spec{Name: "QM1", Log: smallLog(extents.Circular, extents.Manual)})
+	second, err := Create(fx.ctx, fx.site, Spec{Name: "QM1", Log: smallLog(extents.Linear, extents.Manual)})
+	fx.must(err) // duplicate names are detected by the caller, using mqs.ini
 	if got := second.DataDir() + " " + second.LogDir(); got != "var/mqm/qmgrs/QM1.000 var/mqm/log/QM1.000" {
-		t.Error(got)
+		t.Errorf("unexpected data and log directories: %+v", got)
 	}
-	_, err = Create(s.ctx, s.site, Spec{Name: "QM1", DataDir: "var/mqm/qmgrs/QM1", Log: smallLog(extents.Linear, extents.Manual)})
-	s.wantError(err, ErrExists)
-	_, err = Create(s.ctx, s.site, Spec{Name: "NOT GOOD", Log: smallLog(extents.Linear, extents.Manual)})
-	s.wantError(err, ErrName)
-	other, err := Create(s.ctx, s.site, Spec{Name: "QM2", DataDir: "data/two", LogDir: "logs/two", Log: smallLog(extents.Linear, extents.Manual)})
-	s.must(err)
-	_, err = other.Start(s.ctx)
-	s.must(err)
-	if other.LogPath() != s.root+"/logs/two/active/" || other.DataPath() != s.root+"/data/two" {
-		t.Error(other.LogPath(), other.DataPath())
+	_, err = Create(fx.ctx, fx.site, Spec{Name: "QM1", DataDir: "var/mqm/qmgrs/QM1", Log: smallLog(extents.Linear, extents.Manual)})
+	fx.wantError(err, ErrExists)
+	_, err = Create(fx.ctx, fx.site, Spec{Name: "NOT GOOD", Log: smallLog(extents.Linear, extents.Manual)})
+	fx.wantError(err, ErrName)
+	other, err := Create(fx.ctx, fx.site, Spec{Name: "QM2", DataDir: "data/two", LogDir: "logs/two", Log: smallLog(extents.Linear, extents.Manual)})
+	fx.must(err)
+	_, err = other.Start(fx.ctx)
+	fx.must(err)
+	if other.LogPath() != fx.root+"/logs/two/active/" || other.DataPath() != fx.root+"/data/two" {
+		t.Errorf("unexpected LogPath %v, DataPath %v", other.LogPath(), other.DataPath())
 	}
-	s.must(other.End(s.ctx, EndOptions{}))
+	fx.must(other.End(fx.ctx, EndOptions{}))
 }
 
 // See the IBM topic "Directory structure on AIX and Linux systems".
@@ -89,7 +89,7 @@ func TestFileLayout(t *testing.T) {
 		{Kind: objects.AliasQueue, Name: "QL.A"}:       "queues/QL!A/alias-queue",
 	} {
 		if got := (fileLayout{}).Object(ref); got != want {
-			t.Errorf("%s: %s", ref, got)
+			t.Errorf("%s: object file = %s", ref, got)
 		}
 	}
 	dirs := strings.Join(fileLayout{}.Folders(), " ") + " "

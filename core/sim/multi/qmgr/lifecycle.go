@@ -39,11 +39,11 @@ func (m *Manager) start(ctx context.Context) (engine.Restarted, error) {
 	if err := m.checkAccess(); err != nil {
 		return engine.Restarted{}, err
 	}
-	o, e, restarted, err := m.startEngine(ctx)
+	owner, e, restarted, err := m.startEngine(ctx)
 	if err != nil {
 		return restarted, m.reportStartFailure(err)
 	}
-	if err := m.finishStart(ctx, o, e, restarted); err != nil {
+	if err := m.finishStart(ctx, owner, e, restarted); err != nil {
 		return restarted, errors.Join(err, e.Crash(), m.saveEndState(EndedUnexpectedly))
 	}
 	return restarted, nil
@@ -58,30 +58,30 @@ const maxExtraExtents = 16
 // can resolve the unit. So if less than the reserve is free, startEngine retries with one
 // more extent than qm.ini allows. This is specific to the simulator; MQ has other
 // mechanisms, such as the soft log.
-func (m *Manager) startEngine(ctx context.Context) (o *logOwner, e *engine.Engine, first engine.Restarted, err error) {
+func (m *Manager) startEngine(ctx context.Context) (owner *logOwner, e *engine.Engine, firstAttempt engine.Restarted, err error) {
 	maxExtra := maxExtraExtents
 	for extra := 0; ; extra++ {
-		if o, err = m.openLog(extra); extra > 0 && errors.Is(err, extents.ErrSettings) {
+		if owner, err = m.openLog(extra); extra > 0 && errors.Is(err, extents.ErrSettings) {
 			maxExtra = extra - 1 // the release allows no more
-			o, err = m.openLog(maxExtra)
+			owner, err = m.openLog(maxExtra)
 		}
 		if err != nil {
-			return nil, nil, first, err
+			return nil, nil, firstAttempt, err
 		}
-		o.quiet = true
+		owner.quiet = true
 		var restarted engine.Restarted
-		e, restarted, err = engine.Start(ctx, o, m.engineOptions())
+		e, restarted, err = engine.Start(ctx, owner, m.engineOptions())
 		if extra == 0 || e == nil {
-			first = restarted // later attempts have nothing left to recover
+			firstAttempt = restarted // later attempts have nothing left to recover
 		}
 		switch {
 		case extra >= maxExtra, err != nil && !errors.Is(err, extents.ErrFull):
-			return o, e, first, err
-		case err == nil && o.freeSpace(e) >= m.minFreeSpace(e), err == nil && o.isDiskLimited():
-			return o, e, first, nil
+			return owner, e, firstAttempt, err
+		case err == nil && owner.freeSpace(e) >= m.minFreeSpace(e), err == nil && owner.isDiskLimited():
+			return owner, e, firstAttempt, nil
 		case err == nil:
 			if err := e.Crash(); err != nil {
-				return nil, nil, first, err
+				return nil, nil, firstAttempt, err
 			}
 		}
 	}
@@ -104,12 +104,12 @@ func (m *Manager) reloadConfig() error {
 // the log are returned unchanged.
 func (m *Manager) reportStartFailure(err error) error {
 	var logErr *engine.LogError
-	var control *extents.ControlError
+	var controlErr *extents.ControlError
 	var mqErr *Error
 	switch {
 	case errors.As(err, &logErr) && logErr.Purpose == engine.ForRebuild:
 		mqErr = m.missingExtentError(logErr, err)
-	case errors.As(err, &logErr), errors.As(err, &control), errors.Is(err, extents.ErrForeign):
+	case errors.As(err, &logErr), errors.As(err, &controlErr), errors.Is(err, extents.ErrForeign):
 		mqErr = &Error{ID: "AMQ7017", Err: err}
 	case errors.Is(err, engine.ErrNotRecoverable):
 		mqErr = &Error{ID: "AMQ7472", Inserts: objectInserts(m.managerRef()), Err: err}
@@ -131,14 +131,14 @@ func (m *Manager) missingExtentError(logErr *engine.LogError, err error) *Error 
 }
 
 // finishStart completes a start once the engine is running.
-func (m *Manager) finishStart(ctx context.Context, o *logOwner, e *engine.Engine, restarted engine.Restarted) error {
-	m.engine, m.logOwner = e, o
+func (m *Manager) finishStart(ctx context.Context, owner *logOwner, e *engine.Engine, restarted engine.Restarted) error {
+	m.engine, m.logOwner = e, owner
 	m.mustEnd.Store(false)
 	m.operations.Store(0)
 	m.logSpace.reset()
 	m.resetUnits(restarted.InDoubt)
 	m.cacheAttributes(e)
-	err := m.logReplay(o, restarted)
+	err := m.logReplay(owner, restarted)
 	if tableErr := m.updateChannelTable(ctx, e); errors.Is(tableErr, engine.ErrStopped) {
 		err = errors.Join(err, tableErr) // after other errors, such as a full log, the next change updates the table
 	}
@@ -159,9 +159,9 @@ func (m *Manager) finishStart(ctx context.Context, o *logOwner, e *engine.Engine
 	}
 	if err == nil {
 		// MQ writes AMQ7467 and AMQ7468 before AMQ8003 (docs/evidence.md).
-		o.quiet = false
-		err = errors.Join(o.publish(), m.logStarted(), o.takeError())
-		o.eventPending.Store(false)
+		owner.quiet = false
+		err = errors.Join(owner.publish(), m.logStarted(), owner.takeError())
+		owner.eventPending.Store(false)
 		m.putLoggerEvent(ctx, e)
 	}
 	if err != nil {
@@ -177,8 +177,8 @@ const (
 )
 
 // logReplay writes the messages that describe restart recovery.
-func (m *Manager) logReplay(o *logOwner, restarted engine.Restarted) error {
-	from := o.pointAt(restarted.From)
+func (m *Manager) logReplay(owner *logOwner, restarted engine.Restarted) error {
+	from := owner.pointAt(restarted.From)
 	units := len(restarted.BackedOut) + len(restarted.InDoubt)
 	return errors.Join(
 		m.logMessage("AMQ7374", Inserts{A2: int64(from.LSN), C1: LSN(from.LSN), C2: formatTime(m.localTime(from.Time)), C3: from.Extent}),

@@ -11,59 +11,59 @@ import (
 func TestLifecycle(t *testing.T) {
 	for _, kind := range []extents.Kind{extents.Circular, extents.Linear} {
 		t.Run(string(kind), func(t *testing.T) {
-			s := newMemoryFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
-			if s.m.State() != EndedNormally {
-				t.Error(s.m.State())
+			fx := newMemoryFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
+			if fx.manager.State() != EndedNormally {
+				t.Errorf("unexpected state: %+v", fx.manager.State())
 			}
-			done := s.start()
-			if len(done.Damaged)+len(done.Rebuilt) != 0 {
-				t.Error(done)
+			restarted := fx.start()
+			if len(restarted.Damaged)+len(restarted.Rebuilt) != 0 {
+				t.Errorf("unexpected restart result: %+v", restarted)
 			}
-			s.define("Q")
-			s.put("Q", "one", "two")
-			s.end()
-			if s.m.State() != EndedImmediately {
-				t.Error(s.m.State())
+			fx.define("Q")
+			fx.put("Q", "one", "two")
+			fx.end()
+			if fx.manager.State() != EndedImmediately {
+				t.Errorf("unexpected state: %+v", fx.manager.State())
 			}
-			s.reopen()
-			s.start()
-			s.wantQueue("Q", "one", "two")
-			s.must(s.m.Crash())
-			s.reopen()
-			if s.m.State() != EndedUnexpectedly {
-				t.Error(s.m.State())
+			fx.reopen()
+			fx.start()
+			fx.wantQueue("Q", "one", "two")
+			fx.must(fx.manager.Crash())
+			fx.reopen()
+			if fx.manager.State() != EndedUnexpectedly {
+				t.Errorf("unexpected state: %+v", fx.manager.State())
 			}
-			s.start()
-			s.wantQueue("Q", "one", "two")
-			s.must(s.m.End(s.ctx, EndOptions{}))
-			if s.m.State() != EndedNormally {
-				t.Error(s.m.State())
+			fx.start()
+			fx.wantQueue("Q", "one", "two")
+			fx.must(fx.manager.End(fx.ctx, EndOptions{}))
+			if fx.manager.State() != EndedNormally {
+				t.Errorf("unexpected state: %+v", fx.manager.State())
 			}
-			_, err := s.m.Put(s.ctx, "Q", persistent("x"))
-			s.wantError(err, ErrNotRunning)
+			_, err := fx.manager.Put(fx.ctx, "Q", persistent("x"))
+			fx.wantError(err, ErrNotRunning)
 		})
 	}
 }
 
 func TestStartAndEndMessages(t *testing.T) {
-	s := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Automatic)})
-	s.start()
+	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Automatic)})
+	fx.start()
 	want := []string{
 		"AMQ7374", "AMQ7229", "AMQ7230", "AMQ7231", "AMQ7232", "AMQ7233",
 		"AMQ7467", "AMQ7468", "AMQ7490", // from the checkpoint taken at startup
 		"AMQ8003",
 	}
-	if got := s.loggedIDs(0); !slices.Equal(got, want) {
-		t.Errorf("%q", got)
+	if got := fx.loggedIDs(0); !slices.Equal(got, want) {
+		t.Errorf("unexpected logged message IDs: %q", got)
 	}
-	n := len(s.loggedIDs(0))
-	s.end()
-	if got := s.loggedIDs(n); !slices.Equal(got, []string{"AMQ7467", "AMQ7468", "AMQ7490", "AMQ8004"}) {
-		t.Errorf("%q", got)
+	loggedBefore := len(fx.loggedIDs(0))
+	fx.end()
+	if got := fx.loggedIDs(loggedBefore); !slices.Equal(got, []string{"AMQ7467", "AMQ7468", "AMQ7490", "AMQ8004"}) {
+		t.Errorf("unexpected logged message IDs: %q", got)
 	}
-	restart, media := s.watermarks()
+	restart, media := fx.loggedRecoveryPoints()
 	if restart != "S0000000.LOG" || media != "S0000000.LOG" {
-		t.Error(restart, media)
+		t.Errorf("unexpected restart %v, media %v", restart, media)
 	}
 }
 
@@ -71,118 +71,118 @@ func TestStartAndEndMessages(t *testing.T) {
 // checkpoint and records no images.
 func TestEndModes(t *testing.T) {
 	for _, kind := range logKinds {
-		s := startWithMessage(t, kind)
-		u, err := s.m.Begin("APP")
-		s.must(err)
-		_, err = u.Put(s.ctx, "Q", persistent("uncommitted"))
-		s.must(err)
-		s.wantError(s.m.End(s.ctx, EndOptions{}), ErrUnits)
-		if s.m.State() != Running {
-			t.Error(s.m.State())
+		fx := startWithMessage(t, kind)
+		u, err := fx.manager.Begin("APP")
+		fx.must(err)
+		_, err = u.Put(fx.ctx, "Q", persistent("uncommitted"))
+		fx.must(err)
+		fx.wantError(fx.manager.End(fx.ctx, EndOptions{}), ErrUnits)
+		if fx.manager.State() != Running {
+			t.Errorf("unexpected state: %+v", fx.manager.State())
 		}
-		n := len(s.loggedIDs(0))
-		s.must(s.m.End(s.ctx, EndOptions{Preemptive: true}))
-		if got := s.loggedIDs(n); s.m.State() != EndedPreemptively || !slices.Equal(got, []string{"AMQ8004"}) {
-			t.Error(s.m.State(), got)
+		loggedBefore := len(fx.loggedIDs(0))
+		fx.must(fx.manager.End(fx.ctx, EndOptions{Preemptive: true}))
+		if got := fx.loggedIDs(loggedBefore); fx.manager.State() != EndedPreemptively || !slices.Equal(got, []string{"AMQ8004"}) {
+			t.Errorf("unexpected State %v, logged message IDs %v", fx.manager.State(), got)
 		}
-		done := s.start()
-		if len(done.BackedOut) != 1 {
-			t.Errorf("%+v", done)
+		restarted := fx.start()
+		if len(restarted.BackedOut) != 1 {
+			t.Errorf("unexpected restart result: %+v", restarted)
 		}
-		s.wantQueue("Q", "kept")
-		u, err = s.m.Begin("APP")
-		s.must(err)
-		_, err = u.Put(s.ctx, "Q", persistent("committed"))
-		s.must(err)
-		s.must(u.Commit(s.ctx))
-		s.must(s.m.End(s.ctx, EndOptions{}))
-		s.wantError(s.m.End(s.ctx, EndOptions{}), ErrNotRunning)
-		s.wantError(s.m.Crash(), ErrNotRunning)
-		s.start()
-		_, err = s.m.Start(s.ctx)
-		s.wantError(err, ErrRunning)
-		s.wantQueue("Q", "kept", "committed")
+		fx.wantQueue("Q", "kept")
+		u, err = fx.manager.Begin("APP")
+		fx.must(err)
+		_, err = u.Put(fx.ctx, "Q", persistent("committed"))
+		fx.must(err)
+		fx.must(u.Commit(fx.ctx))
+		fx.must(fx.manager.End(fx.ctx, EndOptions{}))
+		fx.wantError(fx.manager.End(fx.ctx, EndOptions{}), ErrNotRunning)
+		fx.wantError(fx.manager.Crash(), ErrNotRunning)
+		fx.start()
+		_, err = fx.manager.Start(fx.ctx)
+		fx.wantError(err, ErrRunning)
+		fx.wantQueue("Q", "kept", "committed")
 	}
 }
 
 func TestReasonCodes(t *testing.T) {
-	s := startWithMessage(t, extents.Linear)
-	_, err := s.m.Put(s.ctx, "NOBODY", persistent("x"))
-	s.wantReason(err, UnknownObject)
-	_, err = s.m.Get(s.ctx, "Q")
-	s.must(err)
-	_, err = s.m.Get(s.ctx, "Q")
-	s.wantReason(err, NoMessage)
-	s.put("Q", "x")
-	s.wantReason(s.m.DeleteObject(s.ctx, queueRef("Q"), false), NotEmpty)
-	u, err := s.m.Begin("APP")
-	s.must(err)
-	_, err = u.Get(s.ctx, "Q")
-	s.must(err)
-	s.wantReason(s.m.ClearQueue(s.ctx, "Q"), ObjectInUse)
-	s.must(u.Backout(s.ctx))
-	s.must(s.m.ClearQueue(s.ctx, "Q"))
-	s.wantQueue("Q")
-	s.must(s.m.Damage(s.ctx, queueRef("Q")))
-	_, err = s.m.Depth("Q")
-	s.wantReason(err, ObjectDamaged)
-	s.end()
-	_, err = s.m.Get(s.ctx, "Q")
-	s.wantReason(err, Stopping)
+	fx := startWithMessage(t, extents.Linear)
+	_, err := fx.manager.Put(fx.ctx, "NOBODY", persistent("x"))
+	fx.wantReason(err, UnknownObject)
+	_, err = fx.manager.Get(fx.ctx, "Q")
+	fx.must(err)
+	_, err = fx.manager.Get(fx.ctx, "Q")
+	fx.wantReason(err, NoMessage)
+	fx.put("Q", "x")
+	fx.wantReason(fx.manager.DeleteObject(fx.ctx, queueRef("Q"), false), NotEmpty)
+	u, err := fx.manager.Begin("APP")
+	fx.must(err)
+	_, err = u.Get(fx.ctx, "Q")
+	fx.must(err)
+	fx.wantReason(fx.manager.ClearQueue(fx.ctx, "Q"), ObjectInUse)
+	fx.must(u.Backout(fx.ctx))
+	fx.must(fx.manager.ClearQueue(fx.ctx, "Q"))
+	fx.wantQueue("Q")
+	fx.must(fx.manager.Damage(fx.ctx, queueRef("Q")))
+	_, err = fx.manager.Depth("Q")
+	fx.wantReason(err, ObjectDamaged)
+	fx.end()
+	_, err = fx.manager.Get(fx.ctx, "Q")
+	fx.wantReason(err, Stopping)
 }
 
 // After Force, a unit committed with CommitLater survives a system crash. Before that, it
 // survives completely or not at all.
 func TestCommitLater(t *testing.T) {
 	for _, forced := range []bool{false, true} {
-		s := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
-		s.start()
-		s.define("Q")
-		s.must(s.m.Checkpoint(s.ctx))
-		u, err := s.m.Begin("APP")
-		s.must(err)
+		fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
+		fx.start()
+		fx.define("Q")
+		fx.must(fx.manager.Checkpoint(fx.ctx))
+		u, err := fx.manager.Begin("APP")
+		fx.must(err)
 		for range 3 {
-			_, err = u.Put(s.ctx, "Q", persistent("x"))
-			s.must(err)
+			_, err = u.Put(fx.ctx, "Q", persistent("x"))
+			fx.must(err)
 		}
-		s.must(u.CommitLater(s.ctx))
+		fx.must(u.CommitLater(fx.ctx))
 		if forced {
-			s.must(s.m.Force(s.ctx))
+			fx.must(fx.manager.Force(fx.ctx))
 		}
-		s.must(s.m.Crash())
-		s.crashDisk.Crash()
-		s.reopen()
-		s.start()
-		if depth, err := s.m.Depth("Q"); err != nil || depth != 0 && depth != 3 || forced && depth != 3 {
-			t.Error(forced, depth, err)
+		fx.must(fx.manager.Crash())
+		fx.crashDisk.Crash()
+		fx.reopen()
+		fx.start()
+		if depth, err := fx.manager.Depth("Q"); err != nil || depth != 0 && depth != 3 || forced && depth != 3 {
+			t.Errorf("forced=%v: unexpected depth %v, error %v", forced, depth, err)
 		}
 	}
 }
 
 func TestManagerAttributesAndStatus(t *testing.T) {
-	s := newMemoryFixture(t, Spec{Name: "QM.1", DeadQ: "DLQ", Log: smallLog(extents.Linear, extents.Manual)})
-	if s.m.Attributes() != nil || len(s.m.Connections())+len(s.m.Transactions())+len(s.m.QueueStatus()) != 0 {
+	fx := newMemoryFixture(t, Spec{Name: "QM.1", DeadQ: "DLQ", Log: smallLog(extents.Linear, extents.Manual)})
+	if fx.manager.Attributes() != nil || len(fx.manager.Connections())+len(fx.manager.Transactions())+len(fx.manager.QueueStatus()) != 0 {
 		t.Error("an ended queue manager returned attributes or status entries")
 	}
-	s.start()
-	attributes := s.m.Attributes()
+	fx.start()
+	attributes := fx.manager.Attributes()
 	if attributes["DEADQ"] != "DLQ" || !strings.HasPrefix(attributes["QMID"], "QM.1_2026-07-14_") {
-		t.Error(attributes)
+		t.Errorf("unexpected attributes: %+v", attributes)
 	}
 	attributes["DESCR"] = "changed"
-	s.must(s.m.AlterObject(s.ctx, s.m.managerRef(), attributes))
-	s.must(s.m.Crash())
-	s.reopen()
-	s.start()
-	if got := s.m.Attributes(); got["DESCR"] != "changed" || got["DEADQ"] != "DLQ" {
-		t.Error(got)
+	fx.must(fx.manager.AlterObject(fx.ctx, fx.manager.managerRef(), attributes))
+	fx.must(fx.manager.Crash())
+	fx.reopen()
+	fx.start()
+	if got := fx.manager.Attributes(); got["DESCR"] != "changed" || got["DEADQ"] != "DLQ" {
+		t.Errorf("unexpected Attributes: %+v", got)
 	}
-	status := s.m.Status()
+	status := fx.manager.Status()
 	if status.State != Running || status.Name != "QM.1" || status.Host != "lnx1" || status.LogPath != "/var/mqm/log/QM!1/active/" ||
 		status.CurrLog != "S0000000.LOG" || status.Release != "9.4.0.0" || status.Started.IsZero() {
-		t.Errorf("%+v", status)
+		t.Errorf("unexpected status: %+v", status)
 	}
-	if set := s.m.LogSettings(); set.Primary != 3 || set.Secondary != 2 {
-		t.Errorf("%+v", set)
+	if settings := fx.manager.LogSettings(); settings.Primary != 3 || settings.Secondary != 2 {
+		t.Errorf("unexpected settings: %+v", settings)
 	}
 }

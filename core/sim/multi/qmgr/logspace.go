@@ -30,43 +30,43 @@ func (r *logSpace) reset() {
 }
 
 // releaseSpace releases a reservation.
-func (m *Manager) releaseSpace(need int64) {
+func (m *Manager) releaseSpace(size int64) {
 	m.logSpace.mu.Lock()
 	defer m.logSpace.mu.Unlock()
-	m.logSpace.reserved -= need
+	m.logSpace.reserved -= size
 }
 
-// reserveSpace reserves need bytes of log space, freeing space if necessary: first by a
+// reserveSpace reserves size bytes of log space, freeing space if necessary: first by a
 // checkpoint, then by rolling back the oldest unit of work. If neither helps, it fails
 // with reason 2102 (and AMQ6708 if the file system is full). Commits and backouts pass 0
 // because minFreeSpace covers them.
-func (m *Manager) reserveSpace(ctx context.Context, e *engine.Engine, need int64) error {
-	if need == 0 {
+func (m *Manager) reserveSpace(ctx context.Context, e *engine.Engine, size int64) error {
+	if size == 0 {
 		return nil
 	}
 	for {
-		ok, wasFull := m.tryReserveSpace(e, need)
+		ok, wasFull := m.tryReserveSpace(e, size)
 		if ok {
 			if wasFull {
 				return m.logMessage("AMQ7464", Inserts{C1: m.name})
 			}
 			return nil
 		}
-		if err := m.reclaimSpace(ctx, e, need); err != nil {
+		if err := m.reclaimSpace(ctx, e, size); err != nil {
 			return err
 		}
 	}
 }
 
-// tryReserveSpace reserves need bytes if they are available, and also reports whether the
+// tryReserveSpace reserves size bytes if they are available, and also reports whether the
 // log had been full.
-func (m *Manager) tryReserveSpace(e *engine.Engine, need int64) (ok, wasFull bool) {
+func (m *Manager) tryReserveSpace(e *engine.Engine, size int64) (ok, wasFull bool) {
 	m.logSpace.mu.Lock()
 	defer m.logSpace.mu.Unlock()
-	if m.availableSpace(e) < need {
+	if m.availableSpace(e) < size {
 		return false, false
 	}
-	m.logSpace.reserved += need
+	m.logSpace.reserved += size
 	wasFull, m.logSpace.fullLogged, m.logSpace.rejectionLogged = m.logSpace.fullLogged, false, false
 	return true, wasFull
 }
@@ -78,17 +78,19 @@ func (m *Manager) availableSpace(e *engine.Engine) int64 {
 }
 
 // freeSpace returns the bytes that can still be written to the log.
-func (o *logOwner) freeSpace(e *engine.Engine) int64 {
-	return o.log.Room(wal.LSN(o.restartLSN.Load()), e.Position())
+func (owner *logOwner) freeSpace(e *engine.Engine) int64 {
+	return owner.log.Room(wal.LSN(owner.restartLSN.Load()), e.Position())
 }
 
 // isDiskLimited reports whether the file system, not the number of extents, limits the
 // log.
-func (o *logOwner) isDiskLimited() bool { return o.log.Limited(wal.LSN(o.restartLSN.Load())) }
+func (owner *logOwner) isDiskLimited() bool {
+	return owner.log.Limited(wal.LSN(owner.restartLSN.Load()))
+}
 
 // logCapacity returns the record capacity of all primary and secondary extents.
 func (m *Manager) logCapacity() int64 {
-	return int64(m.conf().log.Primary+m.conf().log.Secondary) * m.extentBytes()
+	return int64(m.currentConfig().log.Primary+m.currentConfig().log.Secondary) * m.extentBytes()
 }
 
 // safetyMargin covers space that cannot be predicted: gaps at the end of extents, and a
@@ -101,34 +103,34 @@ const decisionBytes = 2048
 // minFreeSpace returns the log space that must stay free: enough to commit or back out
 // every unit of work and to take two checkpoints.
 func (m *Manager) minFreeSpace(e *engine.Engine) int64 {
-	c := m.costs
+	costs := m.costs
 	units := e.Units()
-	var ends int64
+	var endCosts int64
 	for _, u := range units {
-		ends += int64(max(c.Commit, c.Backout+c.BackoutEach*u.Changes)) + wal.Align
+		endCosts += int64(max(costs.Commit, costs.Backout+costs.BackoutEach*u.Changes)) + wal.Align
 		if len(u.XID) > 0 {
-			ends += int64(2*c.Commit) + decisionBytes // the first phase, and the decision
+			endCosts += int64(2*costs.Commit) + decisionBytes // the first phase, and the decision
 		}
 	}
-	checkpoint := int64(c.Checkpoint + c.CheckpointUnit*len(units))
-	return ends + 2*checkpoint + safetyMargin
+	checkpoint := int64(costs.Checkpoint + costs.CheckpointUnit*len(units))
+	return endCosts + 2*checkpoint + safetyMargin
 }
 
-// hasSpace reports whether need bytes can be reserved.
-func (m *Manager) hasSpace(e *engine.Engine, need int64) bool {
+// hasSpace reports whether size bytes can be reserved.
+func (m *Manager) hasSpace(e *engine.Engine, size int64) bool {
 	m.logSpace.mu.Lock()
 	defer m.logSpace.mu.Unlock()
-	return m.availableSpace(e) >= need
+	return m.availableSpace(e) >= size
 }
 
 // reclaimSpace frees part of the log, or returns why it cannot.
-func (m *Manager) reclaimSpace(ctx context.Context, e *engine.Engine, need int64) error {
+func (m *Manager) reclaimSpace(ctx context.Context, e *engine.Engine, size int64) error {
 	m.checkpointMu.Lock()
 	defer m.checkpointMu.Unlock()
-	if m.hasSpace(e, need) {
+	if m.hasSpace(e, size) {
 		return nil // another goroutine freed space
 	}
-	if need > m.logCapacity()-safetyMargin {
+	if size > m.logCapacity()-safetyMargin {
 		// The operation can never fit, so a rollback would not help.
 		return m.logFullError(extents.ErrFull)
 	}
@@ -183,10 +185,10 @@ func (m *Manager) rollBackOldest(ctx context.Context, e *engine.Engine) error {
 	return m.logMessage("AMQ7469", Inserts{C1: m.name})
 }
 
-// longRunning is the age at which a unit of work is blamed for a full log (AMQ7465).
+// longRunningAge is the age at which a unit of work is blamed for a full log (AMQ7465).
 // Below it, the log is reported as too small (AMQ7466). IBM does not document the
 // threshold.
-const longRunning = time.Minute
+const longRunningAge = time.Minute
 
 // reportLogFull writes AMQ7463 and its cause, once each time the log fills. The oldest
 // unit of work is nil if there is none.
@@ -199,7 +201,7 @@ func (m *Manager) reportLogFull(oldest *engine.UnitInfo) error {
 		return nil
 	}
 	inserts, causeID := Inserts{C1: m.name}, "AMQ7466"
-	if oldest != nil && m.site.Now().Sub(oldest.First.Time) >= longRunning {
+	if oldest != nil && m.site.Now().Sub(oldest.First.Time) >= longRunningAge {
 		causeID = "AMQ7465"
 	}
 	err := errors.Join(m.logMessage("AMQ7463", inserts), m.logMessage(causeID, inserts))

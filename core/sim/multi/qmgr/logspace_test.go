@@ -22,47 +22,47 @@ var logKinds = []extents.Kind{extents.Circular, extents.Linear}
 func TestLogFullRollsBackOldestUnit(t *testing.T) {
 	for kind, causeID := range map[extents.Kind]string{extents.Circular: "AMQ7465", extents.Linear: "AMQ7466"} {
 		t.Run(string(kind), func(t *testing.T) {
-			s := newMemoryFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
-			s.start()
-			s.define("OLD", "YOUNG", "Q")
-			n := len(s.loggedIDs(0))
-			old, err := s.m.Begin("OLDAPP")
-			s.must(err)
-			_, err = old.Put(s.ctx, "OLD", persistent("never committed"))
-			s.must(err)
+			fx := newMemoryFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
+			fx.start()
+			fx.define("OLD", "YOUNG", "Q")
+			loggedBefore := len(fx.loggedIDs(0))
+			old, err := fx.manager.Begin("OLDAPP")
+			fx.must(err)
+			_, err = old.Put(fx.ctx, "OLD", persistent("never committed"))
+			fx.must(err)
 			if causeID == "AMQ7465" { // long-running unit; otherwise the log is reported as too small
-				s.clock.advance(time.Hour)
+				fx.clock.advance(time.Hour)
 			}
-			young, err := s.m.Begin("YOUNGAPP")
-			s.must(err)
+			young, err := fx.manager.Begin("YOUNGAPP")
+			fx.must(err)
 			// 200 messages of 10 kB exceed five extents of 256 KiB.
 			for range 200 {
-				s.put("Q", payload(10_000))
+				fx.put("Q", payload(10_000))
 			}
-			_, err = young.Put(s.ctx, "YOUNG", persistent("young"))
-			s.must(err)
+			_, err = young.Put(fx.ctx, "YOUNG", persistent("young"))
+			fx.must(err)
 
-			_, err = old.Put(s.ctx, "OLD", persistent("more"))
-			s.wantReason(err, BackedOut)
-			s.wantError(err, engine.ErrBackedOut)
-			s.wantReason(old.Commit(s.ctx), BackedOut)
-			s.must(young.Commit(s.ctx))
-			s.wantQueue("OLD")
-			s.wantQueue("YOUNG", "young")
+			_, err = old.Put(fx.ctx, "OLD", persistent("more"))
+			fx.wantReason(err, BackedOut)
+			fx.wantError(err, engine.ErrBackedOut)
+			fx.wantReason(old.Commit(fx.ctx), BackedOut)
+			fx.must(young.Commit(fx.ctx))
+			fx.wantQueue("OLD")
+			fx.wantQueue("YOUNG", "young")
 
-			logged := slices.DeleteFunc(s.loggedIDs(n), func(id string) bool { return id == "AMQ7467" || id == "AMQ7468" })
+			logged := slices.DeleteFunc(fx.loggedIDs(loggedBefore), func(id string) bool { return id == "AMQ7467" || id == "AMQ7468" })
 			if want := []string{"AMQ7463", causeID, "AMQ7486", "AMQ7487", "AMQ7469", "AMQ7464"}; !slices.Equal(logged, want) {
 				t.Errorf("%q, want %q", logged, want)
 			}
-			if depth, err := s.m.Depth("Q"); err != nil || depth != 200 {
-				t.Error(depth, err)
+			if depth, err := fx.manager.Depth("Q"); err != nil || depth != 200 {
+				t.Errorf("unexpected depth %v, error %v", depth, err)
 			}
-			s.must(s.m.Crash())
-			s.start()
-			if depth, err := s.m.Depth("Q"); err != nil || depth != 200 {
-				t.Error(depth, err)
+			fx.must(fx.manager.Crash())
+			fx.start()
+			if depth, err := fx.manager.Depth("Q"); err != nil || depth != 200 {
+				t.Errorf("unexpected depth %v, error %v", depth, err)
 			}
-			s.wantQueue("OLD")
+			fx.wantQueue("OLD")
 		})
 	}
 }
@@ -70,21 +70,21 @@ func TestLogFullRollsBackOldestUnit(t *testing.T) {
 // Without open units of work, checkpoints keep the log from filling.
 func TestLogDoesNotFillWithoutUnits(t *testing.T) {
 	for _, kind := range logKinds {
-		s := newMemoryFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
-		s.start()
-		s.define("Q")
-		n := len(s.loggedIDs(0))
+		fx := newMemoryFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
+		fx.start()
+		fx.define("Q")
+		loggedBefore := len(fx.loggedIDs(0))
 		for range 600 {
-			s.put("Q", payload(10_000))
-			_, err := s.m.Get(s.ctx, "Q")
-			s.must(err)
+			fx.put("Q", payload(10_000))
+			_, err := fx.manager.Get(fx.ctx, "Q")
+			fx.must(err)
 		}
-		for _, id := range s.loggedIDs(n) {
+		for _, id := range fx.loggedIDs(loggedBefore) {
 			if id != "AMQ7467" && id != "AMQ7468" {
-				t.Errorf("%s: %s", kind, id)
+				t.Errorf("%s: unexpected message %s", kind, id)
 			}
 		}
-		s.end()
+		fx.end()
 	}
 }
 
@@ -94,63 +94,63 @@ func TestLogDoesNotFillWithoutUnits(t *testing.T) {
 func TestLogFullWithPreparedUnit(t *testing.T) {
 	for _, kind := range logKinds {
 		t.Run(string(kind), func(t *testing.T) {
-			s := newMemoryFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
-			s.start()
-			s.define("DOUBT", "Q", "U")
-			inDoubt, err := s.m.Begin("XAAPP")
-			s.must(err)
-			_, err = inDoubt.Put(s.ctx, "DOUBT", persistent("in doubt"))
-			s.must(err)
-			s.must(inDoubt.Prepare(s.ctx, []byte("of another coordinator")))
-			s.clock.advance(time.Hour)
+			fx := newMemoryFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
+			fx.start()
+			fx.define("DOUBT", "Q", "U")
+			inDoubt, err := fx.manager.Begin("XAAPP")
+			fx.must(err)
+			_, err = inDoubt.Put(fx.ctx, "DOUBT", persistent("in doubt"))
+			fx.must(err)
+			fx.must(inDoubt.Prepare(fx.ctx, []byte("of another coordinator")))
+			fx.clock.advance(time.Hour)
 			units := make([]*Unit, 20)
 			for i := range units {
-				units[i], err = s.m.Begin("APP")
-				s.must(err)
-				_, err = units[i].Put(s.ctx, "U", persistent("u"))
-				s.must(err)
+				units[i], err = fx.manager.Begin("APP")
+				fx.must(err)
+				_, err = units[i].Put(fx.ctx, "U", persistent("u"))
+				fx.must(err)
 			}
-			put := 0
-			for ; put < 1000; put++ {
-				if _, err = s.m.Put(s.ctx, "Q", persistent(payload(5000))); err != nil {
+			putCount := 0
+			for ; putCount < 1000; putCount++ {
+				if _, err = fx.manager.Put(fx.ctx, "Q", persistent(payload(5000))); err != nil {
 					break
 				}
 			}
-			s.wantReason(err, ResourceProblem)
-			s.wantError(err, extents.ErrFull)
+			fx.wantReason(err, ResourceProblem)
+			fx.wantError(err, extents.ErrFull)
 			// The log spans five extents of 262144 bytes, and a message uses 5750.
-			if put < 150 || put > 227 {
-				t.Errorf("%d messages fit", put)
+			if putCount < 150 || putCount > 227 {
+				t.Errorf("%d messages fit", putCount)
 			}
 			for i, u := range units {
 				if i%2 == 0 {
-					s.must(u.Commit(s.ctx))
+					fx.must(u.Commit(fx.ctx))
 				} else {
-					s.must(u.Backout(s.ctx))
+					fx.must(u.Backout(fx.ctx))
 				}
 			}
-			s.must(s.m.Checkpoint(s.ctx))
-			if tr := s.m.Transactions(); len(tr) != 1 || !tr[0].Prepared || tr[0].Application != "XAAPP" || tr[0].Ours {
-				t.Errorf("%+v", tr)
+			fx.must(fx.manager.Checkpoint(fx.ctx))
+			if transactions := fx.manager.Transactions(); len(transactions) != 1 || !transactions[0].Prepared || transactions[0].Application != "XAAPP" || transactions[0].Ours {
+				t.Errorf("unexpected transactions: %+v", transactions)
 			}
-			s.must(s.m.Resolve(s.ctx, s.m.Transactions()[0].Number, true))
-			s.put("Q", payload(5000))
-			s.wantQueue("DOUBT", "in doubt")
-			if depth, err := s.m.Depth("U"); err != nil || depth != 10 {
-				t.Error(depth, err)
+			fx.must(fx.manager.Resolve(fx.ctx, fx.manager.Transactions()[0].Number, true))
+			fx.put("Q", payload(5000))
+			fx.wantQueue("DOUBT", "in doubt")
+			if depth, err := fx.manager.Depth("U"); err != nil || depth != 10 {
+				t.Errorf("unexpected depth %v, error %v", depth, err)
 			}
-			report, err := fsys.ReadAll(s.site.Disk, fmt.Sprintf("var/mqm/errors/AMQ%05d.0.FDC", s.m.pid(0)))
+			report, err := fsys.ReadAll(fx.site.Disk, fmt.Sprintf("var/mqm/errors/AMQ%05d.0.FDC", fx.manager.pid(0)))
 			if err != nil || strings.Count(string(report), "Probe Id          :- HL010004") != 1 || !strings.Contains(string(report), "hrcE_LOG_FULL") {
-				t.Errorf("%s, %v", report, err)
+				t.Errorf("unexpected report %s, error %v", report, err)
 			}
-			if all := strings.Join(s.loggedIDs(0), " "); strings.Count(all, "AMQ6709") != 1 || !strings.Contains(all, "AMQ7463 AMQ7465") || !strings.Contains(all, "AMQ7464") ||
-				strings.Contains(all, "AMQ7469") {
-				t.Error(all)
+			if logged := strings.Join(fx.loggedIDs(0), " "); strings.Count(logged, "AMQ6709") != 1 || !strings.Contains(logged, "AMQ7463 AMQ7465") || !strings.Contains(logged, "AMQ7464") ||
+				strings.Contains(logged, "AMQ7469") {
+				t.Errorf("unexpected logged messages: %+v", logged)
 			}
-			s.must(s.m.Crash())
-			s.start()
-			if depth, err := s.m.Depth("Q"); err != nil || depth != put+1 {
-				t.Error(depth, put, err)
+			fx.must(fx.manager.Crash())
+			fx.start()
+			if depth, err := fx.manager.Depth("Q"); err != nil || depth != putCount+1 {
+				t.Errorf("unexpected depth %v, putCount %v, error %v", depth, putCount, err)
 			}
 		})
 	}
@@ -159,40 +159,40 @@ func TestLogFullWithPreparedUnit(t *testing.T) {
 // A unit of work that is larger than the log is itself rolled back with reason 2003.
 func TestUnitLargerThanLog(t *testing.T) {
 	for _, kind := range logKinds {
-		s := newMemoryFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
-		s.start()
-		s.define("Q")
-		u, err := s.m.Begin("BATCH")
-		s.must(err)
+		fx := newMemoryFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
+		fx.start()
+		fx.define("Q")
+		u, err := fx.manager.Begin("BATCH")
+		fx.must(err)
 		for range 1000 {
-			if _, err = u.Put(s.ctx, "Q", persistent(payload(8000))); err != nil {
+			if _, err = u.Put(fx.ctx, "Q", persistent(payload(8000))); err != nil {
 				break
 			}
 		}
-		s.wantReason(err, BackedOut)
-		s.must(u.Backout(s.ctx))
-		s.put("Q", "small")
-		s.wantQueue("Q", "small")
+		fx.wantReason(err, BackedOut)
+		fx.must(u.Backout(fx.ctx))
+		fx.put("Q", "small")
+		fx.wantQueue("Q", "small")
 	}
 }
 
 func TestMessageLargerThanLog(t *testing.T) {
-	s := newMemoryFixture(t, Spec{Log: smallLog(extents.Circular, extents.Manual)})
-	s.start()
-	s.define("Q")
-	other, err := s.m.Begin("OTHER")
-	s.must(err)
-	_, err = other.Put(s.ctx, "Q", persistent("of another"))
-	s.must(err)
-	_, err = s.m.Put(s.ctx, "Q", persistent(payload(2<<20)))
-	s.wantReason(err, ResourceProblem)
-	s.wantError(err, extents.ErrFull)
-	s.must(other.Backout(s.ctx)) // the other unit was not rolled back
-	s.put("Q", payload(600_000)) // split across three extents
-	s.must(s.m.Crash())
-	s.start()
-	if got := s.bodies("Q"); len(got) != 1 || len(got[0]) != 600_000 {
-		t.Error(len(got))
+	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Circular, extents.Manual)})
+	fx.start()
+	fx.define("Q")
+	other, err := fx.manager.Begin("OTHER")
+	fx.must(err)
+	_, err = other.Put(fx.ctx, "Q", persistent("of another"))
+	fx.must(err)
+	_, err = fx.manager.Put(fx.ctx, "Q", persistent(payload(2<<20)))
+	fx.wantReason(err, ResourceProblem)
+	fx.wantError(err, extents.ErrFull)
+	fx.must(other.Backout(fx.ctx)) // the other unit was not rolled back
+	fx.put("Q", payload(600_000))  // split across three extents
+	fx.must(fx.manager.Crash())
+	fx.start()
+	if got := fx.bodies("Q"); len(got) != 1 || len(got[0]) != 600_000 {
+		t.Errorf("unexpected number of results: %+v", len(got))
 	}
 }
 
@@ -200,152 +200,152 @@ func TestMessageLargerThanLog(t *testing.T) {
 // restarts. The unit can still be resolved and no message is lost.
 func TestFullLogSurvivesRestarts(t *testing.T) {
 	for _, kind := range logKinds {
-		s := newMemoryFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
-		s.start()
-		s.define("DOUBT", "Q")
-		inDoubt, err := s.m.Begin("XAAPP")
-		s.must(err)
-		_, err = inDoubt.Put(s.ctx, "DOUBT", persistent("in doubt"))
-		s.must(err)
-		s.must(inDoubt.Prepare(s.ctx, []byte("of another coordinator")))
-		put := 0
+		fx := newMemoryFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
+		fx.start()
+		fx.define("DOUBT", "Q")
+		inDoubt, err := fx.manager.Begin("XAAPP")
+		fx.must(err)
+		_, err = inDoubt.Put(fx.ctx, "DOUBT", persistent("in doubt"))
+		fx.must(err)
+		fx.must(inDoubt.Prepare(fx.ctx, []byte("of another coordinator")))
+		putCount := 0
 		for err == nil {
-			if _, err = s.m.Put(s.ctx, "Q", persistent(payload(3000))); err == nil {
-				put++
+			if _, err = fx.manager.Put(fx.ctx, "Q", persistent(payload(3000))); err == nil {
+				putCount++
 			}
 		}
-		s.wantReason(err, ResourceProblem)
-		for n := 0; n < 300 && (n < 10 || s.m.logOwner.extraExtents == 0); n++ {
+		fx.wantReason(err, ResourceProblem)
+		for n := 0; n < 300 && (n < 10 || fx.manager.logOwner.extraExtents == 0); n++ {
 			if n%2 == 0 {
-				s.must(s.m.Crash())
-			} else if err := s.m.End(s.ctx, EndOptions{Immediate: true}); err != nil && !errors.Is(err, extents.ErrFull) {
+				fx.must(fx.manager.Crash())
+			} else if err := fx.manager.End(fx.ctx, EndOptions{Immediate: true}); err != nil && !errors.Is(err, extents.ErrFull) {
 				t.Fatal(err)
 			}
-			s.reopen()
-			s.start()
-			s.must(s.m.Suspend(s.ctx))
-			s.reopen()
-			s.must(s.m.Resume(s.ctx))
+			fx.reopen()
+			fx.start()
+			fx.must(fx.manager.Suspend(fx.ctx))
+			fx.reopen()
+			fx.must(fx.manager.Resume(fx.ctx))
 		}
-		if s.m.logOwner.extraExtents == 0 {
+		if fx.manager.logOwner.extraExtents == 0 {
 			t.Error("the log never needed an extra extent")
 		}
-		s.must(s.m.Resolve(s.ctx, s.m.Transactions()[0].Number, true))
-		s.must(s.m.Checkpoint(s.ctx))
-		s.put("Q", "goes on")
-		s.wantQueue("DOUBT", "in doubt")
-		if depth, err := s.m.Depth("Q"); err != nil || depth != put+1 {
-			t.Error(kind, depth, put, err)
+		fx.must(fx.manager.Resolve(fx.ctx, fx.manager.Transactions()[0].Number, true))
+		fx.must(fx.manager.Checkpoint(fx.ctx))
+		fx.put("Q", "goes on")
+		fx.wantQueue("DOUBT", "in doubt")
+		if depth, err := fx.manager.Depth("Q"); err != nil || depth != putCount+1 {
+			t.Errorf("%s: unexpected depth %v, putCount %v, error %v", kind, depth, putCount, err)
 		}
-		s.end()
+		fx.end()
 	}
 }
 
 // An image that does not fit is rejected before it is written, which preserves the
 // reserve for commits.
 func TestNoLogSpaceForImage(t *testing.T) {
-	s := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
-	s.start()
-	s.define("Q", "DEEP")
+	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
+	fx.start()
+	fx.define("Q", "DEEP")
 	for range 110 {
-		s.put("DEEP", payload(10_000))
+		fx.put("DEEP", payload(10_000))
 	}
-	s.must(s.m.Checkpoint(s.ctx))
-	inDoubt, err := s.m.Begin("XAAPP")
-	s.must(err)
-	_, err = inDoubt.Put(s.ctx, "Q", persistent("in doubt"))
-	s.must(err)
-	s.must(inDoubt.Prepare(s.ctx, []byte("of another coordinator")))
-	u, err := s.m.Begin("APP")
-	s.must(err)
-	_, err = u.Put(s.ctx, "Q", persistent("x"))
-	s.must(err)
-	n := 0
+	fx.must(fx.manager.Checkpoint(fx.ctx))
+	inDoubt, err := fx.manager.Begin("XAAPP")
+	fx.must(err)
+	_, err = inDoubt.Put(fx.ctx, "Q", persistent("in doubt"))
+	fx.must(err)
+	fx.must(inDoubt.Prepare(fx.ctx, []byte("of another coordinator")))
+	u, err := fx.manager.Begin("APP")
+	fx.must(err)
+	_, err = u.Put(fx.ctx, "Q", persistent("x"))
+	fx.must(err)
+	attempts := 0
 	for err == nil { // the image takes 1.1 MB of 1.3 MB
-		_, err = s.m.Image(s.ctx, Selection{"queue", "DEEP"})
-		n++
+		_, err = fx.manager.Image(fx.ctx, Selection{"queue", "DEEP"})
+		attempts++
 	}
-	s.wantReason(err, ResourceProblem)
-	if n > 2 {
-		t.Errorf("%d images fit", n-1)
+	fx.wantReason(err, ResourceProblem)
+	if attempts > 2 {
+		t.Errorf("%d images fit", attempts-1)
 	}
-	s.must(u.Commit(s.ctx))
-	s.must(inDoubt.Commit(s.ctx))
-	s.wantQueue("Q", "in doubt", "x")
-	s.must(s.m.Crash())
-	s.start()
-	s.wantQueue("Q", "in doubt", "x")
+	fx.must(u.Commit(fx.ctx))
+	fx.must(inDoubt.Commit(fx.ctx))
+	fx.wantQueue("Q", "in doubt", "x")
+	fx.must(fx.manager.Crash())
+	fx.start()
+	fx.wantQueue("Q", "in doubt", "x")
 }
 
 // An automatic image that does not fit is postponed. The error log reports a full log,
 // ticks succeed, and no unit of work is rolled back.
 func TestAutomaticImageWaitsForSpace(t *testing.T) {
-	s := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
-	s.start()
-	s.must(s.m.AlterManager(s.ctx, map[string]string{"IMGSCHED": "AUTO", "IMGINTVL": "60"}))
-	s.define("BIG", "Q")
+	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
+	fx.start()
+	fx.must(fx.manager.AlterManager(fx.ctx, map[string]string{"IMGSCHED": "AUTO", "IMGINTVL": "60"}))
+	fx.define("BIG", "Q")
 	for range 30 { // more than the five extents hold
-		s.put("BIG", payload(60_000))
+		fx.put("BIG", payload(60_000))
 	}
-	u, err := s.m.Begin("APP")
-	s.must(err)
-	_, err = u.Put(s.ctx, "Q", persistent("of a unit of work"))
-	s.must(err)
-	n := len(s.loggedIDs(0))
+	u, err := fx.manager.Begin("APP")
+	fx.must(err)
+	_, err = u.Put(fx.ctx, "Q", persistent("of a unit of work"))
+	fx.must(err)
+	loggedBefore := len(fx.loggedIDs(0))
 	for range 3 {
-		s.clock.advance(time.Hour)
-		s.must(s.m.Tick(s.ctx))
+		fx.clock.advance(time.Hour)
+		fx.must(fx.manager.Tick(fx.ctx))
 	}
-	logged := s.loggedIDs(n)
+	logged := fx.loggedIDs(loggedBefore)
 	if !slices.Contains(logged, "AMQ7463") || slices.Contains(logged, "AMQ7469") {
-		t.Error(logged)
+		t.Errorf("unexpected logged messages: %+v", logged)
 	}
-	s.must(u.Commit(s.ctx))
-	s.wantQueue("Q", "of a unit of work")
-	s.put("Q", "and the next")
-	s.end()
+	fx.must(u.Commit(fx.ctx))
+	fx.wantQueue("Q", "of a unit of work")
+	fx.put("Q", "and the next")
+	fx.end()
 }
 
 // Queues that together exceed the log are recorded one by one, with checkpoints between
 // them. A single queue that exceeds it is rejected, and the error log gives the reason.
 func TestImagesLargerThanLog(t *testing.T) {
-	s := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
-	s.start()
+	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
+	fx.start()
 	queues := []string{"Q1", "Q2", "Q3", "Q4"}
-	s.define(queues...)
+	fx.define(queues...)
 	for range 9 { // 540 kB per queue; the log holds 1.3 MB
 		for _, q := range queues {
-			s.put(q, payload(60_000))
+			fx.put(q, payload(60_000))
 		}
 	}
-	all, err := s.m.Image(s.ctx, Selection{Type: "queue", Name: "Q*"})
-	s.must(err)
-	if len(all) != 4 || slices.ContainsFunc(all, func(i Imaged) bool { return i.Outcome != Recorded }) {
-		t.Errorf("%+v", all)
+	results, err := fx.manager.Image(fx.ctx, Selection{Type: "queue", Name: "Q*"})
+	fx.must(err)
+	if len(results) != 4 || slices.ContainsFunc(results, func(i Imaged) bool { return i.Outcome != Recorded }) {
+		t.Errorf("unexpected results: %+v", results)
 	}
-	n := len(s.loggedIDs(0))
+	loggedBefore := len(fx.loggedIDs(0))
 	for range 20 {
-		s.put("Q1", payload(60_000))
+		fx.put("Q1", payload(60_000))
 	}
-	_, err = s.m.Image(s.ctx, Selection{Type: "queue", Name: "Q1"})
-	s.wantError(err, extents.ErrFull)
-	if logged := strings.Join(s.loggedIDs(n), " "); !strings.Contains(logged, "AMQ7463 AMQ7466") {
-		t.Error(logged)
+	_, err = fx.manager.Image(fx.ctx, Selection{Type: "queue", Name: "Q1"})
+	fx.wantError(err, extents.ErrFull)
+	if logged := strings.Join(fx.loggedIDs(loggedBefore), " "); !strings.Contains(logged, "AMQ7463 AMQ7466") {
+		t.Errorf("unexpected logged messages: %+v", logged)
 	}
 }
 
 // A message that takes three quarters of the log is accepted, because its parts fill the
 // extents.
 func TestLongMessageInManySmallExtents(t *testing.T) {
-	s := newMemoryFixture(t, Spec{Log: extents.Settings{Kind: extents.Linear, Primary: 40, Secondary: 10, FilePages: 64}})
-	s.start()
-	s.must(s.m.DefineObject(s.ctx, engine.Ref{Kind: engine.Queue, Name: "Q"}, map[string]string{"MAXMSGL": "104857600"}))
-	s.must(s.m.AlterManager(s.ctx, map[string]string{"MAXMSGL": "104857600"}))
-	s.put("Q", payload(10_485_760))
-	s.must(s.m.Crash())
-	s.reopen()
-	s.start()
-	if got := s.bodies("Q"); len(got) != 1 || len(got[0]) != 10_485_760 {
+	fx := newMemoryFixture(t, Spec{Log: extents.Settings{Kind: extents.Linear, Primary: 40, Secondary: 10, FilePages: 64}})
+	fx.start()
+	fx.must(fx.manager.DefineObject(fx.ctx, engine.Ref{Kind: engine.Queue, Name: "Q"}, map[string]string{"MAXMSGL": "104857600"}))
+	fx.must(fx.manager.AlterManager(fx.ctx, map[string]string{"MAXMSGL": "104857600"}))
+	fx.put("Q", payload(10_485_760))
+	fx.must(fx.manager.Crash())
+	fx.reopen()
+	fx.start()
+	if got := fx.bodies("Q"); len(got) != 1 || len(got[0]) != 10_485_760 {
 		t.Errorf("%d messages", len(got))
 	}
 }

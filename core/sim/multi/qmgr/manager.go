@@ -62,15 +62,15 @@ type Manager struct {
 
 func newManager(site Site, name, dataDir string) (*Manager, error) {
 	site = site.withDefaults()
-	l, err := site.level()
+	level, err := site.level()
 	if err != nil {
 		return nil, err
 	}
 	m := &Manager{
-		site: site, level: l, name: name, dataDir: dataDir,
+		site: site, level: level, name: name, dataDir: dataDir,
 		applications: engine.NewApplicationTable(nil), damageReported: map[engine.Ref]bool{}, resources: map[string]ResourceManager{}, globals: map[uint64]*globalUnit{},
 	}
-	m.overhead = logsize.OverheadOf(l.String())
+	m.overhead = logsize.OverheadOf(level.String())
 	m.costs = costsOf(m.overhead)
 	m.errlog.manager = m
 	m.config.Store(&config{})
@@ -85,17 +85,17 @@ func (m *Manager) DataDir() string { return m.dataDir }
 
 // LogDir returns the log directory, relative to [Site.Disk]. It holds the control file
 // and the subdirectory "active".
-func (m *Manager) LogDir() string { return m.conf().logDir }
+func (m *Manager) LogDir() string { return m.currentConfig().logDir }
 
 // LogSettings returns the log settings in qm.ini as of the last start.
-func (m *Manager) LogSettings() extents.Settings { return m.conf().log }
+func (m *Manager) LogSettings() extents.Settings { return m.currentConfig().log }
 
 // DataPath returns the absolute path of the data directory.
 func (m *Manager) DataPath() string { return m.site.Path(m.dataDir) }
 
 // LogPath returns the absolute path of the extent directory, as in LOGPATH of DISPLAY
 // QMSTATUS.
-func (m *Manager) LogPath() string { return m.site.Path(m.conf().logDir) + "/active/" }
+func (m *Manager) LogPath() string { return m.site.Path(m.currentConfig().logDir) + "/active/" }
 
 // Now returns the current time in the system's time zone.
 func (m *Manager) Now() time.Time { return m.site.Now() }
@@ -103,7 +103,7 @@ func (m *Manager) Now() time.Time { return m.site.Now() }
 // path returns the disk name of a file in the data directory.
 func (m *Manager) path(name string) string { return path.Join(m.dataDir, name) }
 
-func (m *Manager) conf() *config { return m.config.Load() }
+func (m *Manager) currentConfig() *config { return m.config.Load() }
 
 func (m *Manager) disk() fsys.FS { return m.site.Disk }
 
@@ -134,16 +134,16 @@ func (m *Manager) withEngine(op string, fn func(*engine.Engine) error) error {
 	return fn(m.engine)
 }
 
-// withLogSpace reserves need bytes of log space, calls fn, and then takes any checkpoint
+// withLogSpace reserves size bytes of log space, calls fn, and then takes any checkpoint
 // and writes any event that has become due. A failed checkpoint does not fail the
 // operation; the next operation retries it.
-func (m *Manager) withLogSpace(ctx context.Context, op string, need int64, fn func(*engine.Engine) error) error {
+func (m *Manager) withLogSpace(ctx context.Context, op string, size int64, fn func(*engine.Engine) error) error {
 	err := m.withEngine(op, func(e *engine.Engine) error {
-		if err := m.reserveSpace(ctx, e, need); err != nil {
+		if err := m.reserveSpace(ctx, e, size); err != nil {
 			return fmt.Errorf("%s: %w", op, err)
 		}
 		err := fn(e)
-		m.releaseSpace(need)
+		m.releaseSpace(size)
 		if err := m.translateError(e, err); err != nil {
 			return err
 		}

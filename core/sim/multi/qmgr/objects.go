@@ -14,21 +14,21 @@ import (
 // Objects returns all objects in definition order. It returns the snapshot for a
 // suspended queue manager and nil for an ended one.
 func (m *Manager) Objects() []engine.Object {
-	if v := m.snapshot(); v != nil {
-		return v.Objects
+	if snap := m.snapshot(); snap != nil {
+		return snap.Objects
 	}
 	return nil
 }
 
 // Object returns an object, even if it is damaged, or [engine.ErrNoObject].
 func (m *Manager) Object(ref engine.Ref) (engine.Object, error) {
-	v := m.snapshot()
-	if v == nil {
+	snap := m.snapshot()
+	if snap == nil {
 		return engine.Object{}, fmt.Errorf("%s: %w", ref, ErrNotRunning)
 	}
-	for _, o := range v.Objects {
-		if o.Ref == ref {
-			return o, nil
+	for _, object := range snap.Objects {
+		if object.Ref == ref {
+			return object, nil
 		}
 	}
 	return engine.Object{}, fmt.Errorf("%s: %w", ref, engine.ErrNoObject)
@@ -36,8 +36,8 @@ func (m *Manager) Object(ref engine.Ref) (engine.Object, error) {
 
 // DefineObject creates an object. The attributes are stored verbatim.
 func (m *Manager) DefineObject(ctx context.Context, ref engine.Ref, attributes map[string]string) error {
-	need := attributesCost(m.costs.Define, attributes) + m.channelTableCost(ref, attributes)
-	return m.withLogSpace(ctx, "defining "+ref.String(), need, func(e *engine.Engine) error {
+	size := attributesCost(m.costs.Define, attributes) + m.channelTableCost(ref, attributes)
+	return m.withLogSpace(ctx, "defining "+ref.String(), size, func(e *engine.Engine) error {
 		if err := e.Define(ctx, ref, attributes); err != nil {
 			return err
 		}
@@ -49,8 +49,8 @@ func (m *Manager) DefineObject(ctx context.Context, ref engine.Ref, attributes m
 // for a queue with messages unless purge is set, and [engine.ErrInUse] for a queue with
 // uncommitted changes.
 func (m *Manager) DeleteObject(ctx context.Context, ref engine.Ref, purge bool) error {
-	need := int64(m.costs.Delete) + m.channelTableCost(ref, nil)
-	return m.withLogSpace(ctx, "deleting "+ref.String(), need, func(e *engine.Engine) error {
+	size := int64(m.costs.Delete) + m.channelTableCost(ref, nil)
+	return m.withLogSpace(ctx, "deleting "+ref.String(), size, func(e *engine.Engine) error {
 		if err := e.Delete(ctx, ref, purge); err != nil {
 			return err
 		}
@@ -69,11 +69,11 @@ func (m *Manager) ClearQueue(ctx context.Context, name string) error {
 // Attributes returns the attributes of the queue manager object, or nil if the queue
 // manager has ended or the object is damaged.
 func (m *Manager) Attributes() map[string]string {
-	o, err := m.Object(m.managerRef())
+	object, err := m.Object(m.managerRef())
 	if err != nil {
 		return nil
 	}
-	return maps.Clone(o.Attributes)
+	return maps.Clone(object.Attributes)
 }
 
 // Define creates a local queue for a workload, with the maximum MAXDEPTH and MAXMSGL. It
@@ -90,11 +90,11 @@ func (m *Manager) Define(ctx context.Context, queue string) error {
 func (m *Manager) Depth(queue string) (int, error) {
 	depth := 0
 	err := m.withEngine("querying the depth of "+queue, func(e *engine.Engine) error {
-		o, err := e.Object(engine.Ref{Kind: engine.Queue, Name: queue})
-		if err == nil && o.Damaged {
-			err = fmt.Errorf("%s: %w", o.Ref, engine.ErrDamaged)
+		object, err := e.Object(engine.Ref{Kind: engine.Queue, Name: queue})
+		if err == nil && object.Damaged {
+			err = fmt.Errorf("%s: %w", object.Ref, engine.ErrDamaged)
 		}
-		depth = o.Depth
+		depth = object.Depth
 		return m.translateError(e, err)
 	})
 	return depth, err
@@ -153,8 +153,8 @@ func (m *Manager) AlterObject(ctx context.Context, ref engine.Ref, attributes ma
 		m.endIfDamaged(ctx)
 		return err
 	}
-	need := attributesCost(m.costs.Alter, attributes) + m.channelTableCost(ref, attributes)
-	return m.withLogSpace(ctx, "altering "+ref.String(), need, func(e *engine.Engine) error {
+	size := attributesCost(m.costs.Alter, attributes) + m.channelTableCost(ref, attributes)
+	return m.withLogSpace(ctx, "altering "+ref.String(), size, func(e *engine.Engine) error {
 		if err := e.Alter(ctx, ref, attributes); err != nil {
 			e.Forgo()
 			return err
@@ -170,8 +170,8 @@ func (m *Manager) AlterObject(ctx context.Context, ref engine.Ref, attributes ma
 // imageNewlyRecoverable records an image of each object that the new attributes make
 // recoverable. It skips objects that were damaged or deleted in the meantime.
 func (m *Manager) imageNewlyRecoverable(ctx context.Context, e *engine.Engine, ref engine.Ref, attributes map[string]string) error {
-	for _, o := range e.Becoming(ref, attributes) {
-		err := m.recordImage(ctx, e, o, e.ImageAhead)
+	for _, object := range e.Becoming(ref, attributes) {
+		err := m.recordImage(ctx, e, object, e.ImageAhead)
 		if err != nil && !errors.Is(err, engine.ErrDamaged) && !errors.Is(err, engine.ErrNoObject) {
 			return m.translateError(e, err)
 		}
@@ -179,21 +179,22 @@ func (m *Manager) imageNewlyRecoverable(ctx context.Context, e *engine.Engine, r
 	return nil
 }
 
-// recordImage reserves log space for an image of o and calls image.
-func (m *Manager) recordImage(ctx context.Context, e *engine.Engine, o engine.Object, image func(context.Context, ...engine.Ref) error) error {
-	need, err := m.imageCost(e, o)
+// recordImage reserves log space for an image of object and calls image.
+func (m *Manager) recordImage(ctx context.Context, e *engine.Engine, object engine.Object, image func(context.Context, ...engine.Ref) error) error {
+	size, err := m.imageCost(e, object)
 	if err != nil {
 		return err
 	}
-	if err := m.reserveSpace(ctx, e, need); err != nil {
+	if err := m.reserveSpace(ctx, e, size); err != nil {
 		return err
 	}
-	defer m.releaseSpace(need)
-	return image(ctx, o.Ref)
+	defer m.releaseSpace(size)
+	return image(ctx, object.Ref)
 }
 
 // rules returns the limits that the attributes of a local queue or of the queue manager
-// impose on applications. Other attributes have no effect (see docs/limits.md).
+// impose on applications; -1 means no limit. Other attributes have no effect (see
+// docs/limits.md).
 func (m *Manager) rules(ref engine.Ref, attributes map[string]string) engine.Rules {
 	value := func(name string) string {
 		if set, ok := attributes[name]; ok {

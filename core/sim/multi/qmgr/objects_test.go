@@ -11,60 +11,62 @@ import (
 // Queue and queue manager attributes are enforced with the reason codes of MQPUT and
 // MQGET.
 func TestAttributeLimits(t *testing.T) {
-	s := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
-	s.start()
+	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
+	fx.start()
 	define := func(name string, attributes ...string) {
-		s.must(s.m.DefineObject(s.ctx, queueRef(name), withAttributes(nil, attributes...)))
+		fx.must(fx.manager.DefineObject(fx.ctx, queueRef(name), withAttributes(nil, attributes...)))
 	}
-	put := func(queue string, msg engine.Message) error { _, err := s.m.Put(s.ctx, queue, msg); return err }
+	put := func(queue string, msg engine.Message) error { _, err := fx.manager.Put(fx.ctx, queue, msg); return err }
 	define("NONE", "MAXDEPTH", "0")
-	s.wantReason(put("NONE", persistent("x")), QueueFull)
+	fx.wantReason(put("NONE", persistent("x")), QueueFull)
 	define("TWO", "MAXDEPTH", "2")
-	u, err := s.m.Begin("app")
-	s.must(err)
+	u, err := fx.manager.Begin("app")
+	fx.must(err)
 	for range 2 {
-		_, err = u.Put(s.ctx, "TWO", persistent("x"))
-		s.must(err)
+		_, err = u.Put(fx.ctx, "TWO", persistent("x"))
+		fx.must(err)
 	}
-	s.wantReason(put("TWO", persistent("x")), QueueFull)
-	s.must(u.Commit(s.ctx))
+	fx.wantReason(put("TWO", persistent("x")), QueueFull)
+	fx.must(u.Commit(fx.ctx))
 	define("CLOSED", "PUT", "DISABLED", "GET", "DISABLED")
-	s.wantReason(put("CLOSED", persistent("x")), PutInhibited)
-	_, err = s.m.Get(s.ctx, "CLOSED")
-	s.wantReason(err, GetInhibited)
+	fx.wantReason(put("CLOSED", persistent("x")), PutInhibited)
+	_, err = fx.manager.Get(fx.ctx, "CLOSED")
+	fx.wantReason(err, GetInhibited)
 	define("SHORT", "MAXMSGL", "10")
-	s.must(put("SHORT", persistent("0123456789")))
-	s.wantReason(put("SHORT", persistent("0123456789a")), TooBigForQueue)
-	s.must(s.m.AlterManager(s.ctx, withAttributes(s.m.Attributes(), "MAXMSGL", "32768", "MAXUMSGS", "3")))
+	fx.must(put("SHORT", persistent("0123456789")))
+	fx.wantReason(put("SHORT", persistent("0123456789a")), TooBigForQueue)
+	fx.must(fx.manager.AlterManager(fx.ctx, withAttributes(fx.manager.Attributes(), "MAXMSGL", "32768", "MAXUMSGS", "3")))
 	define("LONG", "MAXMSGL", "104857600")
-	s.wantReason(put("LONG", persistent(payload(32769))), TooBigForManager)
-	s.wantReason(put("LONG", engine.Message{Priority: 10}), PriorityError)
-	if u, err = s.m.Begin("app"); err == nil {
+	fx.wantReason(put("LONG", persistent(payload(32769))), TooBigForManager)
+	fx.wantReason(put("LONG", engine.Message{Priority: 10}), PriorityError)
+	if u, err = fx.manager.Begin("app"); err == nil {
 		for range 3 {
-			_, err = u.Put(s.ctx, "LONG", persistent("x"))
-			s.must(err)
+			_, err = u.Put(fx.ctx, "LONG", persistent("x"))
+			fx.must(err)
 		}
-		_, err = u.Put(s.ctx, "LONG", persistent("x"))
+		_, err = u.Put(fx.ctx, "LONG", persistent("x"))
 	}
-	s.wantReason(err, SyncpointLimit)
-	s.must(u.Commit(s.ctx))
+	fx.wantReason(err, SyncpointLimit)
+	fx.must(u.Commit(fx.ctx))
 
 	define("FIFO", "MSGDLVSQ", "FIFO", "DEFPRTY", "4")
 	define("PRIORITY", "DEFPRTY", "4", "DEFPSIST", "YES")
 	for _, q := range []string{"FIFO", "PRIORITY"} {
+		// Each body is the byte 'a'+priority: "b" for 1, "`" for the queue's default
+		// (-1), and "i" for 8.
 		for _, p := range []int{1, engine.PriorityAsQueue, 8} {
-			s.must(put(q, engine.Message{AsQueue: true, Priority: p, Body: []byte{byte('a' + p)}}))
+			fx.must(put(q, engine.Message{AsQueue: true, Priority: p, Body: []byte{byte('a' + p)}}))
 		}
 	}
-	if got := strings.Join(s.bodies("FIFO"), ""); got != "b`i" {
+	if got := strings.Join(fx.bodies("FIFO"), ""); got != "b`i" {
 		t.Errorf("FIFO: %s", got)
 	}
-	if got := strings.Join(s.bodies("PRIORITY"), ""); got != "i`b" {
+	if got := strings.Join(fx.bodies("PRIORITY"), ""); got != "i`b" {
 		t.Errorf("PRIORITY: %s", got)
 	}
-	s.must(s.m.Crash())
-	s.start()
-	if got := strings.Join(s.bodies("PRIORITY"), "") + strings.Join(s.bodies("FIFO"), ""); got != "i`b" {
+	fx.must(fx.manager.Crash())
+	fx.start()
+	if got := strings.Join(fx.bodies("PRIORITY"), "") + strings.Join(fx.bodies("FIFO"), ""); got != "i`b" {
 		t.Errorf("after a restart: %s", got)
 	}
 }

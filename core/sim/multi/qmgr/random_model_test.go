@@ -32,17 +32,17 @@ func (m *model) clone() *model {
 func (m *model) end(unit uint64, commit bool) {
 	for name, items := range m.queues {
 		kept := items[:0:0]
-		for _, i := range items {
+		for _, msg := range items {
 			switch {
-			case i.gotBy == unit && commit, i.putBy == unit && !commit:
+			case msg.gotBy == unit && commit, msg.putBy == unit && !commit:
 				continue
-			case i.gotBy == unit:
-				i.gotBy = 0
+			case msg.gotBy == unit:
+				msg.gotBy = 0
 			}
-			if i.putBy == unit {
-				i.putBy = 0
+			if msg.putBy == unit {
+				msg.putBy = 0
 			}
-			kept = append(kept, i)
+			kept = append(kept, msg)
 		}
 		m.queues[name] = kept
 	}
@@ -52,8 +52,8 @@ func (m *model) end(unit uint64, commit bool) {
 // crash backs out all units of work that are not prepared.
 func (m *model) crash() {
 	for _, items := range m.queues {
-		for _, i := range items {
-			for _, unit := range []uint64{i.putBy, i.gotBy} {
+		for _, msg := range items {
+			for _, unit := range []uint64{msg.putBy, msg.gotBy} {
 				if unit != 0 && !m.prepared[unit] {
 					m.end(unit, false)
 				}
@@ -65,9 +65,9 @@ func (m *model) crash() {
 // visible returns the messages that a browse should find.
 func (m *model) visible(queue string) []string {
 	all := []string{}
-	for _, i := range m.queues[queue] {
-		if i.putBy == 0 && i.gotBy == 0 {
-			all = append(all, i.body)
+	for _, msg := range m.queues[queue] {
+		if msg.putBy == 0 && msg.gotBy == 0 {
+			all = append(all, msg.body)
 		}
 	}
 	return all
@@ -76,8 +76,8 @@ func (m *model) visible(queue string) []string {
 // isEmptyUnit reports whether a unit of work has no changes.
 func (m *model) isEmptyUnit(id uint64) bool {
 	for _, items := range m.queues {
-		for _, i := range items {
-			if i.putBy == id || i.gotBy == id {
+		for _, msg := range items {
+			if msg.putBy == id || msg.gotBy == id {
 				return false
 			}
 		}

@@ -21,8 +21,8 @@ import (
 // history applies random operations to a queue manager and to its model.
 type history struct {
 	*fixture
-	r     *rapid.T
-	model *model
+	rapidT *rapid.T
+	model  *model
 	// before is the model before the current step.
 	before *model
 	prune  bool // delete extents older than both recovery points
@@ -40,7 +40,7 @@ func (h *history) setUp() {
 // drawBody draws a message body, which may be longer than one log record.
 func (h *history) drawBody() string {
 	h.model.messageCount++
-	n := rapid.SampledFrom([]int{10, 3000, 20_000, 70_000}).Draw(h.r, "bytes")
+	n := rapid.SampledFrom([]int{10, 3000, 20_000, 70_000}).Draw(h.rapidT, "bytes")
 	return fmt.Sprintf("%d:%s", h.model.messageCount, strings.Repeat("m", n))
 }
 
@@ -59,18 +59,18 @@ func (h *history) openUnits() []uint64 {
 // drawUnit returns an open unit of work, a new one, or 0 for none.
 func (h *history) drawUnit() uint64 {
 	ids := h.openUnits()
-	switch n := rapid.IntRange(0, 4).Draw(h.r, "unit"); {
+	switch n := rapid.IntRange(0, 4).Draw(h.rapidT, "unit"); {
 	case n < 2:
 		return 0
 	case n == 2 && len(ids) < 3 || len(ids) == 0:
-		u, err := h.m.Begin("APP")
+		u, err := h.manager.Begin("APP")
 		if err != nil {
 			return 0
 		}
 		h.model.units[u.Number()] = u
 		return u.Number()
 	}
-	return rapid.SampledFrom(ids).Draw(h.r, "which")
+	return rapid.SampledFrom(ids).Draw(h.rapidT, "which")
 }
 
 // handleBackedOut reports whether err is reason 2003 and, if so, ends the unit of work in
@@ -86,18 +86,18 @@ func (h *history) handleBackedOut(unit uint64, err error) bool {
 }
 
 func (h *history) put() error {
-	queue, unit, body := rapid.SampledFrom(historyQueues).Draw(h.r, "queue"), h.drawUnit(), h.drawBody()
+	queue, unit, body := rapid.SampledFrom(historyQueues).Draw(h.rapidT, "queue"), h.drawUnit(), h.drawBody()
 	var err error
-	i := modelMessage{body: body, putBy: unit}
-	h.model.queues[queue] = append(h.model.queues[queue], i)
+	msg := modelMessage{body: body, putBy: unit}
+	h.model.queues[queue] = append(h.model.queues[queue], msg)
 	if unit == 0 {
-		_, err = h.m.Put(h.ctx, queue, persistent(body))
+		_, err = h.manager.Put(h.ctx, queue, persistent(body))
 	} else {
 		_, err = h.model.units[unit].Put(h.ctx, queue, persistent(body))
 	}
 	h.syncRollbacks()
 	if err != nil && (h.handleBackedOut(unit, err) || Reason(err) == ResourceProblem) {
-		h.model.queues[queue] = slices.DeleteFunc(h.model.queues[queue], func(i modelMessage) bool { return i.body == body })
+		h.model.queues[queue] = slices.DeleteFunc(h.model.queues[queue], func(msg modelMessage) bool { return msg.body == body })
 		return nil
 	}
 	return err
@@ -106,7 +106,7 @@ func (h *history) put() error {
 // syncRollbacks updates the model for units of work that a full log rolled back but whose
 // applications have not yet seen the error.
 func (h *history) syncRollbacks() {
-	e := h.m.Engine()
+	e := h.manager.Engine()
 	if e == nil {
 		return
 	}
@@ -122,29 +122,29 @@ func (h *history) syncRollbacks() {
 }
 
 func (h *history) get() error {
-	queue, unit := rapid.SampledFrom(historyQueues).Draw(h.r, "queue"), h.drawUnit()
+	queue, unit := rapid.SampledFrom(historyQueues).Draw(h.rapidT, "queue"), h.drawUnit()
 	var msg engine.Message
 	var err error
 	if unit == 0 {
-		msg, err = h.m.Get(h.ctx, queue)
+		msg, err = h.manager.Get(h.ctx, queue)
 	} else {
 		msg, err = h.model.units[unit].Get(h.ctx, queue)
 	}
 	h.syncRollbacks()
 	items := h.model.queues[queue]
-	at := slices.IndexFunc(items, func(i modelMessage) bool { return i.gotBy == 0 && (i.putBy == 0 || i.putBy == unit) })
+	index := slices.IndexFunc(items, func(msg modelMessage) bool { return msg.gotBy == 0 && (msg.putBy == 0 || msg.putBy == unit) })
 	switch {
 	case h.handleBackedOut(unit, err), Reason(err) == ResourceProblem:
 		return nil
-	case errors.Is(err, engine.ErrNoMessage) && at < 0, at < 0 && err != nil:
+	case errors.Is(err, engine.ErrNoMessage) && index < 0, index < 0 && err != nil:
 		return ignore(err, engine.ErrNoMessage)
-	case err == nil && (at < 0 || string(msg.Body) != items[at].body):
-		h.Fatalf("got %.20q, want message %d of %.20q", msg.Body, at, messageIDs(h.model.visible(queue)))
+	case err == nil && (index < 0 || string(msg.Body) != items[index].body):
+		h.Fatalf("got %.20q, want message %d of %.20q", msg.Body, index, messageIDs(h.model.visible(queue)))
 	}
 	if unit == 0 {
-		h.model.queues[queue] = slices.Delete(slices.Clone(items), at, at+1)
+		h.model.queues[queue] = slices.Delete(slices.Clone(items), index, index+1)
 	} else {
-		items[at].gotBy = unit
+		items[index].gotBy = unit
 	}
 	return err
 }
@@ -169,9 +169,9 @@ func (h *history) finishUnit() error {
 	if len(ids) == 0 {
 		return nil
 	}
-	id := rapid.SampledFrom(ids).Draw(h.r, "which")
+	id := rapid.SampledFrom(ids).Draw(h.rapidT, "which")
 	u := h.model.units[id]
-	action := rapid.IntRange(0, 3).Draw(h.r, "how")
+	action := rapid.IntRange(0, 3).Draw(h.rapidT, "how")
 	if action == 3 && !h.model.prepared[id] && len(h.model.prepared) == 0 {
 		h.model.prepared[id] = true
 		err := u.Prepare(h.ctx, fmt.Appendf(nil, "other %d", id))
@@ -208,14 +208,14 @@ func (h *history) finishUnit() error {
 func (h *history) housekeep() error {
 	h.clock.advance(40 * 60e9)
 	var err error
-	switch rapid.IntRange(0, 2).Draw(h.r, "housekeeping action") {
+	switch rapid.IntRange(0, 2).Draw(h.rapidT, "housekeeping action") {
 	case 0:
-		err = h.m.Tick(h.ctx)
+		err = h.manager.Tick(h.ctx)
 	case 1:
-		err = h.m.Checkpoint(h.ctx)
+		err = h.manager.Checkpoint(h.ctx)
 	default:
 		if h.kind == extents.Linear {
-			_, err = h.m.Image(h.ctx, Selection{"queue", "*"})
+			_, err = h.manager.Image(h.ctx, Selection{"queue", "*"})
 		}
 	}
 	h.syncRollbacks()
@@ -231,26 +231,26 @@ func (h *history) housekeep() error {
 // pruneExtents deletes the extents older than both recovery points, or marks them
 // archived.
 func (h *history) pruneExtents() error {
-	s := h.m.Status()
-	_, keep, err := mq.ParseExtent(s.RecLog)
+	status := h.manager.Status()
+	_, oldestRequired, err := mq.ParseExtent(status.RecLog)
 	if err != nil {
-		return fmt.Errorf("%+v, points %+v: %w", s, h.m.snapshot(), err)
+		return fmt.Errorf("%+v, points %+v: %w", status, h.manager.snapshot(), err)
 	}
-	if _, media, err := mq.ParseExtent(s.MediaLog); err == nil && mq.ExtentDistance(media, keep) > 0 {
-		keep = media
+	if _, media, err := mq.ParseExtent(status.MediaLog); err == nil && mq.ExtentDistance(media, oldestRequired) > 0 {
+		oldestRequired = media
 	}
 	for _, name := range h.extentNames() {
 		kind, number, err := mq.ParseExtent(name)
-		if err != nil || kind != mq.LogExtent || mq.ExtentDistance(number, keep) <= 0 {
+		if err != nil || kind != mq.LogExtent || mq.ExtentDistance(number, oldestRequired) <= 0 {
 			continue
 		}
-		if h.m.conf().log.Management == extents.Archive {
-			err = h.m.SetArchived(name)
+		if h.manager.currentConfig().log.Management == extents.Archive {
+			err = h.manager.SetArchived(name)
 			if errors.Is(err, extents.ErrNotFound) {
 				err = nil
 			}
-		} else if h.m.conf().log.Management == extents.Manual {
-			err = h.site.Disk.Remove(path.Join(h.m.LogDir(), "active", name))
+		} else if h.manager.currentConfig().log.Management == extents.Manual {
+			err = h.site.Disk.Remove(path.Join(h.manager.LogDir(), "active", name))
 		}
 		if err != nil {
 			return err
@@ -262,7 +262,7 @@ func (h *history) pruneExtents() error {
 // step performs one random operation. It fails if the disk loses power.
 func (h *history) step() error {
 	h.before = h.model.clone()
-	switch n := rapid.IntRange(0, 19).Draw(h.r, "step"); {
+	switch n := rapid.IntRange(0, 19).Draw(h.rapidT, "step"); {
 	case n < 9:
 		return h.put()
 	case n < 13:
@@ -277,15 +277,15 @@ func (h *history) step() error {
 
 // restartOrSuspend either ends and starts the queue manager, or suspends and resumes it.
 func (h *history) restartOrSuspend() error {
-	if rapid.Bool().Draw(h.r, "suspend") {
-		if err := h.m.Suspend(h.ctx); err != nil {
+	if rapid.Bool().Draw(h.rapidT, "suspend") {
+		if err := h.manager.Suspend(h.ctx); err != nil {
 			return err
 		}
-		if err := h.m.Resume(h.ctx); err != nil {
+		if err := h.manager.Resume(h.ctx); err != nil {
 			return err
 		}
 		for id := range h.model.units {
-			u, err := h.m.Unit(id)
+			u, err := h.manager.Unit(id)
 			if err != nil {
 				h.Fatalf("unit of work %d after a suspension: %v", id, err)
 			}
@@ -293,17 +293,17 @@ func (h *history) restartOrSuspend() error {
 		}
 		return nil
 	}
-	err := h.m.End(h.ctx, EndOptions{Immediate: true})
+	err := h.manager.End(h.ctx, EndOptions{Immediate: true})
 	if err != nil && !errors.Is(err, extents.ErrFull) {
 		return err
 	}
 	h.model.crash()
 	h.model.units = map[uint64]*Unit{}
-	if _, err = h.m.Start(h.ctx); err != nil {
+	if _, err = h.manager.Start(h.ctx); err != nil {
 		return err
 	}
 	for id := range h.model.prepared {
-		h.model.units[id], _ = h.m.Unit(id)
+		h.model.units[id], _ = h.manager.Unit(id)
 	}
 	return nil
 }
@@ -312,8 +312,8 @@ func (h *history) restartOrSuspend() error {
 // the model.
 func (h *history) powerCycle(seed uint64) {
 	h.crashDisk.Fault(nil)
-	if h.m.Engine() != nil {
-		_ = h.m.Crash()
+	if h.manager.Engine() != nil {
+		_ = h.manager.Crash()
 	}
 	h.crashDisk.CrashScattered(rand.New(rand.NewPCG(seed, 1)))
 	h.restartAfterCrash()
@@ -330,23 +330,23 @@ func (h *history) powerCycle(seed uint64) {
 		h.model = h.before
 	}
 	for id := range h.model.prepared {
-		h.model.units[id], _ = h.m.Unit(id) // a unit without changes may be gone
+		h.model.units[id], _ = h.manager.Unit(id) // a unit without changes may be gone
 	}
 }
 
 // restartAfterCrash starts the queue manager. The power may fail again during the start.
 func (h *history) restartAfterCrash() {
-	for powerFailsAfter := rapid.IntRange(-100, 100).Draw(h.r, "disk operations before the start fails"); ; powerFailsAfter = -1 {
+	for powerFailsAfter := rapid.IntRange(-100, 100).Draw(h.rapidT, "disk operations before the start fails"); ; powerFailsAfter = -1 {
 		h.reopen()
-		if h.m.Suspended() {
-			h.must(h.m.Crash())
+		if h.manager.Suspended() {
+			h.must(h.manager.Crash())
 		}
 		if powerFailsAfter < 0 {
 			h.start()
 			return
 		}
 		h.crashDisk.Fault(crashtest.FailAfter(powerFailsAfter, crashtest.ErrPower))
-		_, err := h.m.Start(h.ctx)
+		_, err := h.manager.Start(h.ctx)
 		h.crashDisk.Fault(nil)
 		if err == nil {
 			return
@@ -360,7 +360,7 @@ func (h *history) restartAfterCrash() {
 // without changes is optional.
 func (h *history) matchesPrepared(m *model) bool {
 	inDoubt := map[uint64]bool{}
-	for _, tr := range h.m.Transactions() {
+	for _, tr := range h.manager.Transactions() {
 		inDoubt[tr.Number] = true
 		if !m.prepared[tr.Number] {
 			return false
@@ -377,13 +377,14 @@ func (h *history) matchesPrepared(m *model) bool {
 	return true
 }
 
-func messageIDs(all []string) []string {
-	var h []string
-	for _, body := range all {
+// messageIDs returns the number that drawBody put at the start of each message body.
+func messageIDs(bodies []string) []string {
+	var ids []string
+	for _, body := range bodies {
 		head, _, _ := strings.Cut(body, ":")
-		h = append(h, head)
+		ids = append(ids, head)
 	}
-	return h
+	return ids
 }
 
 func (h *history) matchesQueues(m *model) bool {
@@ -406,7 +407,7 @@ func TestRandomHistories(t *testing.T) {
 	for name, settings := range tests {
 		t.Run(name, func(t *testing.T) {
 			rapid.Check(t, func(r *rapid.T) {
-				h := &history{fixture: newCrashFixture(t.Context(), r, Spec{Log: settings}), r: r, kind: settings.Kind}
+				h := &history{fixture: newCrashFixture(t.Context(), r, Spec{Log: settings}), rapidT: r, kind: settings.Kind}
 				h.prune = settings.Kind == extents.Linear
 				h.setUp()
 				defer h.close()

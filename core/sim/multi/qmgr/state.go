@@ -47,7 +47,7 @@ type savedState struct {
 	// Owner is the owner of the queue manager's files. It cannot use files that belong to
 	// another user.
 	Owner fileOwner
-	// Root is the location of the estate when Owner was recorded.
+	// Root is the value of Site.Root when Owner was recorded.
 	Root string
 	// Applications names the application of each open unit of work.
 	Applications map[uint64]string `json:",omitempty"`
@@ -56,7 +56,8 @@ type savedState struct {
 	// Operations counts the operations between the last checkpoint and the suspension.
 	Operations int64 `json:",omitempty"`
 	// ExtraExtents is the number of extents that a suspended queue manager may use beyond
-	// the limit in qm.ini.
+	// the limit in qm.ini. The JSON keys of this field and the next keep their former
+	// names, so that existing files can be read.
 	ExtraExtents int `json:"Beyond,omitempty"`
 	// LoggedUsage is the percentage last reported by AMQ5782I for each file system.
 	LoggedUsage map[string]int `json:"ToldUsed,omitempty"`

@@ -131,27 +131,27 @@ func (m *Manager) EngineStatus() (engine.Status, error) {
 // running.
 func (m *Manager) Status() Status {
 	state := m.currentState()
-	s := Status{
+	status := Status{
 		Name: m.name, State: state.State, Release: m.level.String(), Started: m.localTime(state.Started),
 		Host: m.site.Host, Installation: m.site.Installation, InstallationPath: m.site.installationPath(),
 		LogPath: m.LogPath(), DataPath: m.DataPath(),
 	}
-	s.DataSize, s.DataUsed = m.diskUsage(m.dataDir)
-	v := m.snapshot()
-	if v == nil {
-		return s
+	status.DataSize, status.DataUsed = m.diskUsage(m.dataDir)
+	snap := m.snapshot()
+	if snap == nil {
+		return status
 	}
-	s.Connections = len(m.connections(v))
-	s.Log = v.Log
+	status.Connections = len(m.connections(snap))
+	status.Log = snap.Log
 	if m.isLinear() {
-		s.CurrLog, s.RecLog, s.MediaLog = v.Log.Current, v.Points.Restart.Extent, v.Points.Media.Extent
+		status.CurrLog, status.RecLog, status.MediaLog = snap.Log.Current, snap.Points.Restart.Extent, snap.Points.Media.Extent
 	}
-	s.DiskLSN, s.LogStart, s.LogStartTime = v.Durable, v.Log.StartedLSN, m.localTime(v.Log.Started)
+	status.DiskLSN, status.LogStart, status.LogStartTime = snap.Durable, snap.Log.StartedLSN, m.localTime(snap.Log.Started)
 	if state.LogStart != 0 { // not recorded in older estates
-		s.LogStart, s.LogStartTime = wal.LSN(state.LogStart), m.localTime(state.LogStartTime)
+		status.LogStart, status.LogStartTime = wal.LSN(state.LogStart), m.localTime(state.LogStartTime)
 	}
-	s.Checkpoints, s.CheckpointOperations, s.CheckpointBytes = v.Checkpoints, v.Operations, v.Bytes
-	return s
+	status.Checkpoints, status.CheckpointOperations, status.CheckpointBytes = snap.Checkpoints, snap.Operations, snap.Bytes
+	return status
 }
 
 // Suspended reports whether the queue manager is waiting for [Manager.Resume].
@@ -163,19 +163,19 @@ func (m *Manager) State() State { return m.currentState().State }
 // Connections returns the applications that have a unit of work, oldest first. Any
 // application that holds back RECLOG is among them.
 func (m *Manager) Connections() []Connection {
-	v := m.snapshot()
-	if v == nil {
+	snap := m.snapshot()
+	if snap == nil {
 		return nil
 	}
-	return m.connections(v)
+	return m.connections(snap)
 }
 
-func (m *Manager) connections(v *snapshot) []Connection {
-	all := make([]Connection, 0, len(v.Units))
-	for _, u := range v.Units {
+func (m *Manager) connections(snap *snapshot) []Connection {
+	conns := make([]Connection, 0, len(snap.Units))
+	for _, u := range snap.Units {
 		c := Connection{
 			ID:          fmt.Sprintf("%08X%08X", crc32.ChecksumIEEE([]byte(m.name)), uint32(u.ID)),
-			Application: v.Applications[u.ID], User: "app",
+			Application: snap.Applications[u.ID], User: "app",
 			PID: m.pid(u.ID), TID: 1,
 			Unit: u.ID, UnitState: unitState(u), URType: "QMGR", QMURID: fmt.Sprintf("0.%d", u.ID),
 			XID: u.XID, Changes: u.Changes,
@@ -185,11 +185,11 @@ func (m *Manager) connections(v *snapshot) []Connection {
 		}
 		if u.First.LSN != 0 {
 			c.Since, c.UOWLogTime = m.localTime(u.First.Time), m.localTime(u.First.Time)
-			c.UOWLog = v.Extents[u.First.LSN]
+			c.UOWLog = snap.Extents[u.First.LSN]
 		}
-		all = append(all, c)
+		conns = append(conns, c)
 	}
-	return all
+	return conns
 }
 
 func unitState(u engine.UnitInfo) string {
@@ -205,21 +205,21 @@ func unitState(u engine.UnitInfo) string {
 // Transactions returns the open units of work that have written to the log, oldest first:
 // dspmqtrn -a.
 func (m *Manager) Transactions() []Transaction {
-	v := m.snapshot()
-	if v == nil {
+	snap := m.snapshot()
+	if snap == nil {
 		return nil
 	}
-	var all []Transaction
-	for _, u := range v.Units {
+	var transactions []Transaction
+	for _, u := range snap.Units {
 		if u.First.LSN == 0 {
 			continue
 		}
-		all = append(all, Transaction{
-			Number: u.ID, Prepared: u.Prepared, Application: v.Applications[u.ID], XID: u.XID,
-			Ours: m.isOwnXID(u.XID), Started: m.localTime(u.First.Time), UOWLog: v.Extents[u.First.LSN], Changes: u.Changes,
+		transactions = append(transactions, Transaction{
+			Number: u.ID, Prepared: u.Prepared, Application: snap.Applications[u.ID], XID: u.XID,
+			Ours: m.isOwnXID(u.XID), Started: m.localTime(u.First.Time), UOWLog: snap.Extents[u.First.LSN], Changes: u.Changes,
 		})
 	}
-	return all
+	return transactions
 }
 
 // maxFileMB returns the maximum size of a queue file in MB. The default has not been
@@ -234,25 +234,25 @@ func maxFileMB(attributes map[string]string) int64 {
 // QueueStatus returns the status of the local queues, sorted by name: DISPLAY QSTATUS
 // TYPE(QUEUE).
 func (m *Manager) QueueStatus() []QueueStatus {
-	v := m.snapshot()
-	if v == nil {
+	snap := m.snapshot()
+	if snap == nil {
 		return nil
 	}
-	var all []QueueStatus
-	for _, o := range v.Objects {
-		if o.Ref.Kind != engine.Queue {
+	var queues []QueueStatus
+	for _, object := range snap.Objects {
+		if object.Ref.Kind != engine.Queue {
 			continue
 		}
-		s := QueueStatus{
-			Name: o.Ref.Name, Depth: o.Depth, Current: o.Current, FileBytes: o.FileBytes, MaxFile: maxFileMB(o.Attributes),
-			Putting: v.Users[o.Ref.Name].Putting, Getting: v.Users[o.Ref.Name].Getting, Uncommitted: o.Uncommitted, Damaged: o.Damaged,
-			MediaRecoverable: o.Recoverable,
+		status := QueueStatus{
+			Name: object.Ref.Name, Depth: object.Depth, Current: object.Current, FileBytes: object.FileBytes, MaxFile: maxFileMB(object.Attributes),
+			Putting: snap.Users[object.Ref.Name].Putting, Getting: snap.Users[object.Ref.Name].Getting, Uncommitted: object.Uncommitted, Damaged: object.Damaged,
+			MediaRecoverable: object.Recoverable,
 		}
-		if s.MediaRecoverable {
-			s.MediaLog, s.MediaTime = v.Extents[o.Media.LSN], m.localTime(o.Media.Time)
+		if status.MediaRecoverable {
+			status.MediaLog, status.MediaTime = snap.Extents[object.Media.LSN], m.localTime(object.Media.Time)
 		}
-		all = append(all, s)
+		queues = append(queues, status)
 	}
-	slices.SortFunc(all, func(a, b QueueStatus) int { return cmp.Compare(a.Name, b.Name) })
-	return all
+	slices.SortFunc(queues, func(a, b QueueStatus) int { return cmp.Compare(a.Name, b.Name) })
+	return queues
 }

@@ -29,8 +29,8 @@ func (m *Manager) Suspend(ctx context.Context) error {
 }
 
 func (m *Manager) suspend(ctx context.Context) error {
-	v := m.snapshotLocked()
-	if err := m.saveJSON(suspendedStateFile, v); err != nil {
+	snap := m.snapshotLocked()
+	if err := m.saveJSON(suspendedStateFile, snap); err != nil {
 		return err
 	}
 	operations, extra := m.operations.Load(), m.logOwner.extraExtents
@@ -41,7 +41,7 @@ func (m *Manager) suspend(ctx context.Context) error {
 		m.engine, m.logOwner = nil, nil
 		return errors.Join(err, m.saveEndState(EndedUnexpectedly))
 	}
-	m.engine, m.logOwner, m.suspendedSnapshot = nil, nil, v
+	m.engine, m.logOwner, m.suspendedSnapshot = nil, nil, snap
 	return m.updateState(func(state *savedState) {
 		state.Suspended, state.Operations, state.ExtraExtents = true, operations, extra
 	})
@@ -52,14 +52,14 @@ func (m *Manager) suspend(ctx context.Context) error {
 // ([engine.ErrNotSuspended]), the queue manager is treated as crashed. After any other
 // error the call can be retried.
 func (m *Manager) Resume(ctx context.Context) error {
-	if err := m.resumeLocked(ctx); err != nil {
+	if err := m.lockAndResume(ctx); err != nil {
 		return fmt.Errorf("resuming queue manager %s: %w", m.name, err)
 	}
 	m.endIfDamaged(ctx) // the queue manager object may have been damaged while suspended
 	return nil
 }
 
-func (m *Manager) resumeLocked(ctx context.Context) error {
+func (m *Manager) lockAndResume(ctx context.Context) error {
 	m.lifecycleMu.Lock()
 	defer m.lifecycleMu.Unlock()
 	if !m.currentState().Suspended {
@@ -69,14 +69,14 @@ func (m *Manager) resumeLocked(ctx context.Context) error {
 }
 
 func (m *Manager) resume(ctx context.Context) error {
-	o, err := m.openLog(m.currentState().ExtraExtents)
+	owner, err := m.openLog(m.currentState().ExtraExtents)
 	if err != nil {
 		return err
 	}
 	if err := m.updateState(func(state *savedState) { state.Suspended = false }); err != nil {
 		return err
 	}
-	e, err := engine.Resume(ctx, o, m.engineOptions())
+	e, err := engine.Resume(ctx, owner, m.engineOptions())
 	if err != nil {
 		update := func(state *savedState) { state.Suspended = true }
 		if errors.Is(err, engine.ErrNotSuspended) {
@@ -86,8 +86,8 @@ func (m *Manager) resume(ctx context.Context) error {
 		return errors.Join(err, m.updateState(update))
 	}
 	marks := e.Status().Marks
-	o.restartLSN.Store(uint64(marks.Restart.LSN))
-	o.restore(m.suspendedSnapshot, marks)
+	owner.restartLSN.Store(uint64(marks.Restart.LSN))
+	owner.restore(m.suspendedSnapshot, marks)
 	if m.suspendedSnapshot != nil {
 		for _, object := range m.suspendedSnapshot.Objects {
 			if object.Damaged {
@@ -95,7 +95,7 @@ func (m *Manager) resume(ctx context.Context) error {
 			}
 		}
 	}
-	m.engine, m.logOwner, m.suspendedSnapshot = e, o, nil
+	m.engine, m.logOwner, m.suspendedSnapshot = e, owner, nil
 	m.operations.Store(m.currentState().Operations)
 	m.logSpace.reset()
 	m.cacheAttributes(e)
@@ -105,14 +105,14 @@ func (m *Manager) resume(ctx context.Context) error {
 }
 
 // restore restores the recovery points that were published before a suspension.
-func (o *logOwner) restore(v *snapshot, marks engine.Marks) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if v != nil {
-		o.points, o.checkpoints = v.Points, v.Checkpoints
+func (owner *logOwner) restore(snap *snapshot, marks engine.Marks) {
+	owner.mu.Lock()
+	defer owner.mu.Unlock()
+	if snap != nil {
+		owner.points, owner.checkpoints = snap.Points, snap.Checkpoints
 		return
 	}
-	o.points = recoveryPoints{Restart: o.pointAt(marks.Restart), Media: o.pointAt(marks.Media)}
+	owner.points = recoveryPoints{Restart: owner.pointAt(marks.Restart), Media: owner.pointAt(marks.Media)}
 }
 
 // snapshot holds all status data of a running queue manager. It is saved on suspension,
@@ -125,7 +125,8 @@ type snapshot struct {
 	Log          extents.Status
 	Points       recoveryPoints
 	// Extents maps log positions to extent names, for the first record of each unit of
-	// work and the media recovery record of each object.
+	// work and the media recovery record of each object. The JSON key is the field's
+	// former name.
 	Extents           map[wal.LSN]string `json:"Places"`
 	End, Durable      wal.LSN
 	Operations, Bytes int64
@@ -138,24 +139,24 @@ func (m *Manager) snapshotLocked() *snapshot {
 	if m.engine == nil {
 		return m.suspendedSnapshot
 	}
-	e, o := m.engine, m.logOwner
-	s := e.Status()
-	v := &snapshot{
+	e, owner := m.engine, m.logOwner
+	status := e.Status()
+	snap := &snapshot{
 		Objects: e.Objects(), Units: e.Units(), Applications: m.applications.Names(), Extents: map[wal.LSN]string{}, Users: e.Users(),
-		Log: o.log.Status(s.End), End: s.End, Durable: s.Durable,
-		Operations: m.operations.Load(), Bytes: int64(s.End - s.Marks.Checkpoint.LSN),
+		Log: owner.log.Status(status.End), End: status.End, Durable: status.Durable,
+		Operations: m.operations.Load(), Bytes: int64(status.End - status.Marks.Checkpoint.LSN),
 	}
-	v.Points, v.Checkpoints = o.published()
-	if !o.linear {
-		return v
+	snap.Points, snap.Checkpoints = owner.published()
+	if !owner.linear {
+		return snap
 	}
-	for _, u := range v.Units {
-		v.Extents[u.First.LSN] = o.pointAt(u.First).Extent
+	for _, u := range snap.Units {
+		snap.Extents[u.First.LSN] = owner.pointAt(u.First).Extent
 	}
-	for i := range v.Objects {
-		v.Extents[v.Objects[i].Media.LSN] = o.pointAt(v.Objects[i].Media).Extent
+	for i := range snap.Objects {
+		snap.Extents[snap.Objects[i].Media.LSN] = owner.pointAt(snap.Objects[i].Media).Extent
 	}
-	return v
+	return snap
 }
 
 // snapshot is like snapshotLocked but takes the lock.
@@ -171,12 +172,12 @@ func (m *Manager) readSnapshot() (*snapshot, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil //nolint:nilnil // without the file there is no snapshot
 	}
-	var v snapshot
+	var snap snapshot
 	if err == nil {
-		err = json.Unmarshal(content, &v)
+		err = json.Unmarshal(content, &snap)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("reading %s: %w", m.path(suspendedStateFile), err)
 	}
-	return &v, nil
+	return &snap, nil
 }

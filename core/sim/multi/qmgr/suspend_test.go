@@ -16,25 +16,25 @@ import (
 func TestSuspendAndResume(t *testing.T) {
 	for _, kind := range logKinds {
 		t.Run(string(kind), func(t *testing.T) {
-			s := newDiskFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
-			s.start()
-			s.define("Q", "FILL")
-			s.put("Q", "one")
-			_, err := s.m.Put(s.ctx, "Q", engine.Message{Body: []byte("in memory")})
-			s.must(err)
-			u, err := s.m.Begin("APP")
-			s.must(err)
-			_, err = u.Put(s.ctx, "Q", persistent("uncommitted"))
-			s.must(err)
-			s.fill(1)
-			n := len(s.loggedIDs(0))
-			want := []any{s.m.Status(), s.m.Connections(), s.m.Transactions(), s.m.QueueStatus(), s.m.Objects(), s.m.Attributes()}
-			s.must(s.m.Suspend(s.ctx))
+			fx := newDiskFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
+			fx.start()
+			fx.define("Q", "FILL")
+			fx.put("Q", "one")
+			_, err := fx.manager.Put(fx.ctx, "Q", engine.Message{Body: []byte("in memory")})
+			fx.must(err)
+			u, err := fx.manager.Begin("APP")
+			fx.must(err)
+			_, err = u.Put(fx.ctx, "Q", persistent("uncommitted"))
+			fx.must(err)
+			fx.advanceLog(1)
+			loggedBefore := len(fx.loggedIDs(0))
+			want := []any{fx.manager.Status(), fx.manager.Connections(), fx.manager.Transactions(), fx.manager.QueueStatus(), fx.manager.Objects(), fx.manager.Attributes()}
+			fx.must(fx.manager.Suspend(fx.ctx))
 
-			readOnly := s.site
-			readOnly.Disk = fsys.ReadOnly(s.site.Disk)
-			m, err := Open(readOnly, s.m.Name(), s.m.DataDir())
-			s.must(err)
+			readOnly := fx.site
+			readOnly.Disk = fsys.ReadOnly(fx.site.Disk)
+			m, err := Open(readOnly, fx.manager.Name(), fx.manager.DataDir())
+			fx.must(err)
 			got := []any{m.Status(), m.Connections(), m.Transactions(), m.QueueStatus(), m.Objects(), m.Attributes()}
 			for i := range want {
 				if !equalIgnoringZones(got[i], want[i]) {
@@ -42,31 +42,31 @@ func TestSuspendAndResume(t *testing.T) {
 				}
 			}
 			if m.State() != Running {
-				t.Error(m.State())
+				t.Errorf("unexpected state: %+v", m.State())
 			}
-			_, err = m.Put(s.ctx, "Q", persistent("x"))
-			s.wantError(err, ErrNotRunning)
+			_, err = m.Put(fx.ctx, "Q", persistent("x"))
+			fx.wantError(err, ErrNotRunning)
 
-			s.reopen()
-			_, err = s.m.Start(s.ctx)
-			s.wantError(err, ErrRunning)
-			s.must(s.m.Resume(s.ctx))
-			got = []any{s.m.Status(), s.m.Connections(), s.m.Transactions(), s.m.QueueStatus(), s.m.Objects(), s.m.Attributes()}
+			fx.reopen()
+			_, err = fx.manager.Start(fx.ctx)
+			fx.wantError(err, ErrRunning)
+			fx.must(fx.manager.Resume(fx.ctx))
+			got = []any{fx.manager.Status(), fx.manager.Connections(), fx.manager.Transactions(), fx.manager.QueueStatus(), fx.manager.Objects(), fx.manager.Attributes()}
 			for i := range want {
 				if !equalIgnoringZones(got[i], want[i]) {
 					t.Errorf("resumed:\n%+v\nbefore:\n%+v", got[i], want[i])
 				}
 			}
-			s.wantQueue("Q", "one", "in memory")
-			u, err = s.m.Unit(u.Number())
-			s.must(err)
-			s.must(u.Commit(s.ctx))
-			s.wantQueue("Q", "one", "in memory", "uncommitted")
-			if logged := s.loggedIDs(n); len(logged) != 0 {
+			fx.wantQueue("Q", "one", "in memory")
+			u, err = fx.manager.Unit(u.Number())
+			fx.must(err)
+			fx.must(u.Commit(fx.ctx))
+			fx.wantQueue("Q", "one", "in memory", "uncommitted")
+			if logged := fx.loggedIDs(loggedBefore); len(logged) != 0 {
 				t.Errorf("unexpected messages %q", logged)
 			}
-			s.wantError(s.m.Resume(s.ctx), ErrNotSuspended)
-			s.end()
+			fx.wantError(fx.manager.Resume(fx.ctx), ErrNotSuspended)
+			fx.end()
 		})
 	}
 }
@@ -106,41 +106,41 @@ func normalize(v reflect.Value) any {
 }
 
 func TestCrashWhileSuspended(t *testing.T) {
-	s := startWithMessage(t, extents.Linear)
-	s.must(s.m.Suspend(s.ctx))
-	s.must(s.m.Crash())
-	s.reopen()
-	if s.m.State() != EndedUnexpectedly || s.m.Objects() != nil {
-		t.Error(s.m.State())
+	fx := startWithMessage(t, extents.Linear)
+	fx.must(fx.manager.Suspend(fx.ctx))
+	fx.must(fx.manager.Crash())
+	fx.reopen()
+	if fx.manager.State() != EndedUnexpectedly || fx.manager.Objects() != nil {
+		t.Errorf("unexpected state: %+v", fx.manager.State())
 	}
-	s.start()
-	s.wantQueue("Q", "kept")
+	fx.start()
+	fx.wantQueue("Q", "kept")
 }
 
 // Missing suspend files are treated as a crash.
 func TestSuspendFilesLost(t *testing.T) {
-	s := startWithMessage(t, extents.Linear)
-	s.must(s.m.Suspend(s.ctx))
-	s.must(os.Remove(s.dataPath("suspended")))
-	s.must(os.Remove(s.dataPath(suspendedStateFile)))
-	s.reopen()
-	s.wantError(s.m.Resume(s.ctx), engine.ErrNotSuspended)
-	if s.m.State() != EndedUnexpectedly {
-		t.Error(s.m.State())
+	fx := startWithMessage(t, extents.Linear)
+	fx.must(fx.manager.Suspend(fx.ctx))
+	fx.must(os.Remove(fx.dataPath("suspended")))
+	fx.must(os.Remove(fx.dataPath(suspendedStateFile)))
+	fx.reopen()
+	fx.wantError(fx.manager.Resume(fx.ctx), engine.ErrNotSuspended)
+	if fx.manager.State() != EndedUnexpectedly {
+		t.Errorf("unexpected state: %+v", fx.manager.State())
 	}
-	s.start()
-	s.wantQueue("Q", "kept")
+	fx.start()
+	fx.wantQueue("Q", "kept")
 }
 
 func TestOperationCountSurvivesSuspend(t *testing.T) {
-	s := startWithMessage(t, extents.Linear)
-	s.must(s.m.Suspend(s.ctx))
-	s.must(s.m.Resume(s.ctx))
-	if got := s.m.Status().CheckpointOperations; got != 1 {
-		t.Error(got)
+	fx := startWithMessage(t, extents.Linear)
+	fx.must(fx.manager.Suspend(fx.ctx))
+	fx.must(fx.manager.Resume(fx.ctx))
+	if got := fx.manager.Status().CheckpointOperations; got != 1 {
+		t.Errorf("unexpected Status.CheckpointOperations: %+v", got)
 	}
-	s.must(s.m.Checkpoint(s.ctx))
-	if got := s.m.Status().CheckpointOperations; got != 0 {
-		t.Error(got)
+	fx.must(fx.manager.Checkpoint(fx.ctx))
+	if got := fx.manager.Status().CheckpointOperations; got != 0 {
+		t.Errorf("unexpected Status.CheckpointOperations: %+v", got)
 	}
 }

@@ -20,8 +20,8 @@ func (m *Manager) Begin(application string) (*Unit, error) {
 	return m.begin(application, nil, (*engine.Engine).Begin)
 }
 
-// begin starts a unit of work, which is global if g is not nil.
-func (m *Manager) begin(application string, g *globalUnit, start func(*engine.Engine) (*engine.Unit, error)) (*Unit, error) {
+// begin starts a unit of work, which is coordinated by the queue manager if global is not nil.
+func (m *Manager) begin(application string, global *globalUnit, start func(*engine.Engine) (*engine.Unit, error)) (*Unit, error) {
 	var u *engine.Unit
 	err := m.withEngine("beginning a unit of work", func(e *engine.Engine) (err error) {
 		u, err = start(e)
@@ -31,12 +31,12 @@ func (m *Manager) begin(application string, g *globalUnit, start func(*engine.En
 		return nil, err
 	}
 	m.applications.Add(u.ID(), application)
-	if g != nil {
+	if global != nil {
 		m.mu.Lock()
-		m.globals[u.ID()] = g
+		m.globals[u.ID()] = global
 		m.mu.Unlock()
 	}
-	return &Unit{manager: m, unit: u, global: g}, nil
+	return &Unit{manager: m, unit: u, global: global}, nil
 }
 
 // Unit returns the open unit of work with the given number, or [engine.ErrEnded].
@@ -97,6 +97,7 @@ func (u *Unit) Prepare(ctx context.Context, xid []byte) error {
 		if err := u.unit.Prepare(ctx, xid); err != nil {
 			return err
 		}
+		// Saving the state stores the application name.
 		return u.manager.updateState(func(*savedState) {})
 	})
 }

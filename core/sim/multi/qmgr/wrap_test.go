@@ -19,60 +19,60 @@ func TestCrashesWhileLogWraps(t *testing.T) {
 		{Kind: extents.Linear, Management: extents.Automatic, Primary: 3, Secondary: 3, FilePages: 64, First: 9_999_995},
 	} {
 		t.Run(string(settings.Kind)+string(settings.Management), func(t *testing.T) {
-			s := newMemoryFixture(t, Spec{Log: settings})
-			s.start()
-			s.define("FILL", "KEPT")
-			var kept, open []string
+			fx := newMemoryFixture(t, Spec{Log: settings})
+			fx.start()
+			fx.define("FILL", "KEPT")
+			var kept, inDoubt []string
 			seen := map[string]bool{}
 			for round := range 16 {
 				body := fmt.Sprint("message ", round)
-				s.put("KEPT", body)
+				fx.put("KEPT", body)
 				kept = append(kept, body)
-				u, err := s.m.Begin("APP")
-				s.must(err)
-				_, err = u.Put(s.ctx, "KEPT", persistent("open "+body))
-				s.must(err)
-				s.fill(1)
+				u, err := fx.manager.Begin("APP")
+				fx.must(err)
+				_, err = u.Put(fx.ctx, "KEPT", persistent("open "+body))
+				fx.must(err)
+				fx.advanceLog(1)
 				if settings.Kind == extents.Linear {
-					_, err = s.m.Image(s.ctx, Selection{"all", "*"})
-					s.must(err)
-					seen[s.m.Status().CurrLog], seen[s.m.Status().RecLog] = true, true
+					_, err = fx.manager.Image(fx.ctx, Selection{"all", "*"})
+					fx.must(err)
+					seen[fx.manager.Status().CurrLog], seen[fx.manager.Status().RecLog] = true, true
 				}
 				if round == 7 { // stays in doubt for two rounds
-					s.must(u.Prepare(s.ctx, []byte("in doubt")))
-					open = append(open, "open "+body)
+					fx.must(u.Prepare(fx.ctx, []byte("in doubt")))
+					inDoubt = append(inDoubt, "open "+body)
 				}
 				if round == 8 {
-					for _, tr := range s.m.Transactions() {
+					for _, tr := range fx.manager.Transactions() {
 						if tr.Prepared {
-							s.must(s.m.Resolve(s.ctx, tr.Number, true))
-							kept = append(kept, open...)
+							fx.must(fx.manager.Resolve(fx.ctx, tr.Number, true))
+							kept = append(kept, inDoubt...)
 						}
 					}
 				}
-				s.must(s.m.Crash())
-				s.crashDisk.CrashAfter(int64(round * 100))
-				s.reopen()
-				s.start()
-				got := s.bodies("KEPT")
+				fx.must(fx.manager.Crash())
+				fx.crashDisk.CrashAfter(int64(round * 100))
+				fx.reopen()
+				fx.start()
+				got := fx.bodies("KEPT")
 				slices.Sort(got)
 				want := slices.Sorted(slices.Values(kept))
 				if !slices.Equal(got, want) {
 					t.Fatalf("round %d: %q, want %q", round, got, want)
 				}
 			}
-			status, err := s.m.EngineStatus()
-			s.must(err)
-			if ring := wal.LSN(6 * 64 * 4096); status.End < 2*ring {
-				t.Errorf("the log ends at %d, want at least twice its size of %d", status.End, ring)
+			status, err := fx.manager.EngineStatus()
+			fx.must(err)
+			if logSize := wal.LSN(6 * 64 * 4096); status.End < 2*logSize {
+				t.Errorf("the log ends at %d, want at least twice its size of %d", status.End, logSize)
 			}
 			if settings.Kind == extents.Linear && (!seen["S9999999.LOG"] || !seen["S0000000.LOG"] || !seen["S0000001.LOG"]) {
 				t.Errorf("the extents seen are %v", seen)
 			}
 			if settings.Kind == extents.Circular {
-				names := strings.Join(s.extentNames(), " ")
-				if !strings.HasPrefix(names, "S0000000.LOG S0000001.LOG S0000002.LOG") || len(s.extentNames()) > 6 {
-					t.Error(names)
+				names := strings.Join(fx.extentNames(), " ")
+				if !strings.HasPrefix(names, "S0000000.LOG S0000001.LOG S0000002.LOG") || len(fx.extentNames()) > 6 {
+					t.Errorf("unexpected names: %+v", names)
 				}
 			}
 		})

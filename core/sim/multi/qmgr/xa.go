@@ -68,7 +68,7 @@ func (m *Manager) Connect(ctx context.Context, r ResourceManager) error {
 // hasResourceStanza reports whether qm.ini has an XAResourceManager stanza with this
 // name.
 func (m *Manager) hasResourceStanza(name string) bool {
-	return slices.ContainsFunc(m.conf().resources, func(r Resource) bool { return r.Name == name })
+	return slices.ContainsFunc(m.currentConfig().resources, func(r Resource) bool { return r.Name == name })
 }
 
 // BeginGlobal begins a unit of work that the queue manager coordinates with
@@ -82,8 +82,8 @@ func (m *Manager) BeginGlobal(ctx context.Context, application string, resources
 	if err := m.registerParticipants(ctx, resources); err != nil {
 		return nil, err
 	}
-	g := &globalUnit{XID: m.newXID(), Resources: resources}
-	return m.begin(application, g, func(e *engine.Engine) (*engine.Unit, error) { return e.BeginGlobal(g.XID) })
+	global := &globalUnit{XID: m.newXID(), Resources: resources}
+	return m.begin(application, global, func(e *engine.Engine) (*engine.Unit, error) { return e.BeginGlobal(global.XID) })
 }
 
 func (m *Manager) resource(name string) ResourceManager {
@@ -123,7 +123,7 @@ func (m *Manager) registerParticipants(ctx context.Context, resources []string) 
 		if err != nil {
 			return err
 		}
-		for _, r := range m.conf().resources {
+		for _, r := range m.currentConfig().resources {
 			if _, known := ids[r.Name]; known || !slices.Contains(resources, r.Name) {
 				continue
 			}
@@ -166,7 +166,7 @@ func participants(e *engine.Engine) (map[string]int, error) {
 // commitGlobal performs a two-phase commit. A crash before the decision is logged rolls
 // everything back; a crash after it commits everything.
 func (m *Manager) commitGlobal(ctx context.Context, u *Unit) error {
-	g := u.global
+	global := u.global
 	err := m.withLogSpace(ctx, "committing", 0, func(e *engine.Engine) error {
 		if err := m.prepareGlobal(ctx, e, u); err != nil {
 			return errors.Join(err, m.undoGlobal(ctx, u))
@@ -181,17 +181,18 @@ func (m *Manager) commitGlobal(ctx context.Context, u *Unit) error {
 		if err := m.runStepHook("committed"); err != nil {
 			return err
 		}
-		return m.commitResources(ctx, e, g.XID, g.Resources)
+		return m.commitResources(ctx, e, global.XID, global.Resources)
 	})
 	return err
 }
 
 // prepareGlobal performs the first phase and logs the commit decision.
 func (m *Manager) prepareGlobal(ctx context.Context, e *engine.Engine, u *Unit) error {
-	numbers, err := participants(e)
+	rmids, err := participants(e)
 	if err != nil {
 		return err
 	}
+	// RMID 0 is the queue manager itself
 	ids := []int{0}
 	for _, name := range u.global.Resources {
 		r := m.resource(name)
@@ -201,7 +202,7 @@ func (m *Manager) prepareGlobal(ctx context.Context, e *engine.Engine, u *Unit) 
 		if err := r.Prepare(ctx, u.global.XID); err != nil {
 			return fmt.Errorf("preparing resource manager %s: %w", name, err)
 		}
-		ids = append(ids, numbers[name])
+		ids = append(ids, rmids[name])
 		if err := m.runStepHook("prepared " + name); err != nil {
 			return err
 		}
@@ -304,13 +305,13 @@ func (m *Manager) resolveInternal(ctx context.Context, e *engine.Engine) error {
 // decisions returns, for each XID with a logged commit decision, the names of the
 // participating resource managers.
 func decisions(e *engine.Engine) (map[string][]string, error) {
-	numbers, err := participants(e)
+	rmids, err := participants(e)
 	if err != nil {
 		return nil, err
 	}
-	byNumber := map[int]string{}
-	for name, id := range numbers {
-		byNumber[id] = name
+	nameByRMID := map[int]string{}
+	for name, id := range rmids {
+		nameByRMID[id] = name
 	}
 	decided := map[string][]string{}
 	for key, value := range e.Kept() {
@@ -329,7 +330,7 @@ func decisions(e *engine.Engine) (map[string][]string, error) {
 		names := []string{}
 		for _, id := range ids {
 			if id != 0 { // the queue manager itself
-				names = append(names, byNumber[id])
+				names = append(names, nameByRMID[id])
 			}
 		}
 		decided[string(xid)] = names
@@ -357,13 +358,13 @@ func (m *Manager) resolveOne(ctx context.Context, e *engine.Engine, u engine.Uni
 // has prepared but that have no commit decision.
 func (m *Manager) rollBackUndecided(ctx context.Context, decided map[string][]string) error {
 	m.mu.Lock()
-	all := make([]ResourceManager, 0, len(m.resources))
+	resources := make([]ResourceManager, 0, len(m.resources))
 	for _, r := range m.resources {
-		all = append(all, r)
+		resources = append(resources, r)
 	}
 	m.mu.Unlock()
 	var errs error
-	for _, r := range all {
+	for _, r := range resources {
 		prepared, err := r.Recover(ctx)
 		errs = errors.Join(errs, err)
 		for _, xid := range prepared {
@@ -410,7 +411,7 @@ type Participant struct {
 // Undelivered returns the undelivered transactions, for dspmqtrn -i. It returns
 // [ErrNotRunning] if the queue manager is ended or suspended.
 func (m *Manager) Undelivered() ([]Undelivered, error) {
-	var all []Undelivered
+	var undelivered []Undelivered
 	err := m.withEngine("querying transactions", func(e *engine.Engine) error {
 		decided, err := decisions(e)
 		if err != nil {
@@ -424,14 +425,14 @@ func (m *Manager) Undelivered() ([]Undelivered, error) {
 			if m.inProgress([]byte(xid)) {
 				continue
 			}
-			u := Undelivered{XID: []byte(xid)}
+			tx := Undelivered{XID: []byte(xid)}
 			for _, name := range decided[xid] {
-				u.Resources = append(u.Resources, Participant{ids[name], name})
+				tx.Resources = append(tx.Resources, Participant{ids[name], name})
 			}
-			slices.SortFunc(u.Resources, func(a, b Participant) int { return cmp.Compare(a.RMID, b.RMID) })
-			all = append(all, u)
+			slices.SortFunc(tx.Resources, func(a, b Participant) int { return cmp.Compare(a.RMID, b.RMID) })
+			undelivered = append(undelivered, tx)
 		}
 		return nil
 	})
-	return all, err
+	return undelivered, err
 }

@@ -22,90 +22,90 @@ type xaFixture struct {
 }
 
 func newXAFixture(t *testing.T, kind extents.Kind) *xaFixture {
-	s := newCrashFixture(t.Context(), t, Spec{
+	base := newCrashFixture(t.Context(), t, Spec{
 		Log: smallLog(kind, extents.Manual),
 		Resources: []Resource{
 			{Name: "OTHER", SwitchFile: "other.so"},
 			{Name: "BANK", SwitchFile: "bank.so", OpenString: "open", CloseString: "close"},
 		},
 	})
-	t.Cleanup(s.close)
-	b := &xaFixture{fixture: s}
-	b.start()
-	b.define("Q")
-	b.connect()
-	return b
+	t.Cleanup(base.close)
+	fx := &xaFixture{fixture: base}
+	fx.start()
+	fx.define("Q")
+	fx.connect()
+	return fx
 }
 
-func (b *xaFixture) connect() {
-	b.Helper()
+func (fx *xaFixture) connect() {
+	fx.Helper()
 	var err error
-	b.ledger, err = xarm.Open(b.crashDisk, "bank.json", "BANK")
-	b.must(err)
-	b.must(b.m.Connect(b.ctx, b.ledger))
+	fx.ledger, err = xarm.Open(fx.crashDisk, "bank.json", "BANK")
+	fx.must(err)
+	fx.must(fx.manager.Connect(fx.ctx, fx.ledger))
 }
 
 // transfer puts a message and credits an account in one global unit of work.
-func (b *xaFixture) transfer(message string, amount int64) (*Unit, error) {
-	u, err := b.m.BeginGlobal(b.ctx, "PAY", "BANK")
+func (fx *xaFixture) transfer(message string, amount int64) (*Unit, error) {
+	u, err := fx.manager.BeginGlobal(fx.ctx, "PAY", "BANK")
 	if err != nil {
 		return nil, err
 	}
-	if _, err := u.Put(b.ctx, "Q", persistent(message)); err != nil {
+	if _, err := u.Put(fx.ctx, "Q", persistent(message)); err != nil {
 		return nil, err
 	}
-	return u, b.ledger.Add(u.XID(), "A", amount)
+	return u, fx.ledger.Add(u.XID(), "A", amount)
 }
 
 // crashAndRestart crashes and restarts both the queue manager and the resource manager.
-func (b *xaFixture) crashAndRestart() {
-	b.Helper()
-	b.must(b.m.Crash())
-	b.crashDisk.Crash()
-	b.reopen()
-	b.start()
-	b.connect()
+func (fx *xaFixture) crashAndRestart() {
+	fx.Helper()
+	fx.must(fx.manager.Crash())
+	fx.crashDisk.Crash()
+	fx.reopen()
+	fx.start()
+	fx.connect()
 }
 
 // wantTransfers checks that both sides have committed want transfers of 10 and that
 // nothing is in doubt.
-func (b *xaFixture) wantTransfers(want int) {
-	b.Helper()
-	if got := len(b.bodies("Q")); got != want || b.ledger.Balance("A") != int64(10*want) {
-		b.Fatalf("%d messages and a balance of %d, want %d transfers", got, b.ledger.Balance("A"), want)
+func (fx *xaFixture) wantTransfers(want int) {
+	fx.Helper()
+	if got := len(fx.bodies("Q")); got != want || fx.ledger.Balance("A") != int64(10*want) {
+		fx.Fatalf("%d messages and a balance of %d, want %d transfers", got, fx.ledger.Balance("A"), want)
 	}
-	if pending, err := b.ledger.Recover(b.ctx); err != nil || pending != nil {
-		b.Fatalf("the ledger has in-doubt transactions %q, %v", pending, err)
+	if pending, err := fx.ledger.Recover(fx.ctx); err != nil || pending != nil {
+		fx.Fatalf("the ledger has in-doubt transactions %q, %v", pending, err)
 	}
-	if pending := b.m.Transactions(); pending != nil {
-		b.Fatalf("the queue manager has open transactions %+v", pending)
+	if pending := fx.manager.Transactions(); pending != nil {
+		fx.Fatalf("the queue manager has open transactions %+v", pending)
 	}
-	for key := range b.m.Engine().Kept() {
+	for key := range fx.manager.Engine().Kept() {
 		if strings.HasPrefix(key, keyPrepared) {
-			b.Fatalf("decision %s was not dropped", key)
+			fx.Fatalf("decision %s was not dropped", key)
 		}
 	}
 }
 
 func TestGlobalUnits(t *testing.T) {
 	for _, kind := range logKinds {
-		b := newXAFixture(t, kind)
-		u, err := b.transfer("one", 10)
-		b.must(err)
-		b.must(u.Commit(b.ctx))
-		b.wantTransfers(1)
-		u, err = b.transfer("two", 10)
-		b.must(err)
-		b.must(u.Backout(b.ctx))
-		b.wantTransfers(1)
-		b.crashAndRestart()
-		b.wantTransfers(1)
-		if _, err := b.m.BeginGlobal(b.ctx, "PAY", "NOBODY"); !errors.Is(err, ErrResource) {
-			t.Error(err)
+		fx := newXAFixture(t, kind)
+		u, err := fx.transfer("one", 10)
+		fx.must(err)
+		fx.must(u.Commit(fx.ctx))
+		fx.wantTransfers(1)
+		u, err = fx.transfer("two", 10)
+		fx.must(err)
+		fx.must(u.Backout(fx.ctx))
+		fx.wantTransfers(1)
+		fx.crashAndRestart()
+		fx.wantTransfers(1)
+		if _, err := fx.manager.BeginGlobal(fx.ctx, "PAY", "NOBODY"); !errors.Is(err, ErrResource) {
+			t.Errorf("got error %v, want ErrResource", err)
 		}
-		unconfigured, err := xarm.Open(b.crashDisk, "stranger", "STRANGER")
-		b.must(err)
-		b.wantError(b.m.Connect(b.ctx, unconfigured), ErrResource)
+		unconfigured, err := xarm.Open(fx.crashDisk, "stranger", "STRANGER")
+		fx.must(err)
+		fx.wantError(fx.manager.Connect(fx.ctx, unconfigured), ErrResource)
 	}
 }
 
@@ -113,56 +113,56 @@ func TestGlobalUnits(t *testing.T) {
 // decision was not logged, and both commit if it was.
 func TestCrashDuringTwoPhaseCommit(t *testing.T) {
 	var steps []string
-	b := newXAFixture(t, extents.Linear)
-	b.m.stepHook = func(step string) error { steps = append(steps, step); return nil }
-	u, err := b.transfer("one", 10)
-	b.must(err)
-	b.must(u.Commit(b.ctx))
+	fx := newXAFixture(t, extents.Linear)
+	fx.manager.stepHook = func(step string) error { steps = append(steps, step); return nil }
+	u, err := fx.transfer("one", 10)
+	fx.must(err)
+	fx.must(u.Commit(fx.ctx))
 	if want := []string{"prepared BANK", "prepared", "decided", "committed", "committed BANK"}; !slices.Equal(steps, want) {
-		t.Fatalf("%q", steps)
+		t.Fatalf("unexpected steps: %q", steps)
 	}
 	for _, kind := range logKinds {
-		for n, at := range steps {
-			b := newXAFixture(t, kind)
-			b.m.stepHook = func(step string) error {
-				if step == at || step == "undoing" {
+		for n, crashStep := range steps {
+			fx := newXAFixture(t, kind)
+			fx.manager.stepHook = func(step string) error {
+				if step == crashStep || step == "undoing" {
 					return errCrashed
 				}
 				return nil
 			}
-			u, err := b.transfer("one", 10)
-			b.must(err)
-			b.wantError(u.Commit(b.ctx), errCrashed)
-			b.crashAndRestart()
+			u, err := fx.transfer("one", 10)
+			fx.must(err)
+			fx.wantError(u.Commit(fx.ctx), errCrashed)
+			fx.crashAndRestart()
 			want := 0
 			if n >= slices.Index(steps, "decided") {
 				want = 1
 			}
-			b.wantTransfers(want)
-			b.crashAndRestart()
-			b.wantTransfers(want)
+			fx.wantTransfers(want)
+			fx.crashAndRestart()
+			fx.wantTransfers(want)
 		}
 	}
 }
 
 // Both sides agree after a power failure at any disk operation.
 func TestPowerFailureDuringTwoPhaseCommit(t *testing.T) {
-	done := false
-	for n := 0; !done; n++ {
-		b := newXAFixture(t, extents.Linear)
-		u, err := b.transfer("one", 10)
-		b.must(err)
-		done = true
+	completed := false
+	for n := 0; !completed; n++ {
+		fx := newXAFixture(t, extents.Linear)
+		u, err := fx.transfer("one", 10)
+		fx.must(err)
+		completed = true
 		count := 0
-		b.crashDisk.Fault(failAfter(n, &count, &done))
-		committed := u.Commit(b.ctx) == nil
-		b.crashDisk.Fault(nil)
-		b.crashAndRestart()
-		got := len(b.bodies("Q"))
+		fx.crashDisk.Fault(failAfter(n, &count, &completed))
+		committed := u.Commit(fx.ctx) == nil
+		fx.crashDisk.Fault(nil)
+		fx.crashAndRestart()
+		got := len(fx.bodies("Q"))
 		if committed && got != 1 {
 			t.Fatalf("after %d operations: committed, and %d messages", n, got)
 		}
-		b.wantTransfers(got)
+		fx.wantTransfers(got)
 		if n > 1000 {
 			t.Fatal("the commit never completed")
 		}
@@ -172,90 +172,90 @@ func TestPowerFailureDuringTwoPhaseCommit(t *testing.T) {
 // The commit decision for an unavailable resource manager is kept across restarts and
 // delivered later.
 func TestResourceManagerUnavailable(t *testing.T) {
-	b := newXAFixture(t, extents.Linear)
-	failing := &failingLedger{Ledger: b.ledger}
-	b.must(b.m.Connect(b.ctx, failing))
-	u, err := b.transfer("one", 10)
-	b.must(err)
+	fx := newXAFixture(t, extents.Linear)
+	failing := &failingLedger{Ledger: fx.ledger}
+	fx.must(fx.manager.Connect(fx.ctx, failing))
+	u, err := fx.transfer("one", 10)
+	fx.must(err)
 	failing.failCommit = true
-	b.must(u.Commit(b.ctx))
-	b.wantQueue("Q", "one")
-	b.must(b.m.Crash())
-	b.start()
-	b.wantQueue("Q", "one")
-	b.must(b.m.Checkpoint(b.ctx))
-	b.end()
-	b.start()
-	if b.ledger.Balance("A") != 0 {
+	fx.must(u.Commit(fx.ctx))
+	fx.wantQueue("Q", "one")
+	fx.must(fx.manager.Crash())
+	fx.start()
+	fx.wantQueue("Q", "one")
+	fx.must(fx.manager.Checkpoint(fx.ctx))
+	fx.end()
+	fx.start()
+	if fx.ledger.Balance("A") != 0 {
 		t.Error("the unavailable resource manager committed")
 	}
-	b.connect()
-	b.wantTransfers(1)
+	fx.connect()
+	fx.wantTransfers(1)
 }
 
 // If a resource manager cannot prepare, both sides roll back.
 func TestResourceManagerPrepareFails(t *testing.T) {
-	b := newXAFixture(t, extents.Linear)
-	failing := &failingLedger{Ledger: b.ledger, failPrepare: true}
-	b.must(b.m.Connect(b.ctx, failing))
-	u, err := b.transfer("one", 10)
-	b.must(err)
-	if err := u.Commit(b.ctx); err == nil {
+	fx := newXAFixture(t, extents.Linear)
+	failing := &failingLedger{Ledger: fx.ledger, failPrepare: true}
+	fx.must(fx.manager.Connect(fx.ctx, failing))
+	u, err := fx.transfer("one", 10)
+	fx.must(err)
+	if err := u.Commit(fx.ctx); err == nil {
 		t.Error("Commit succeeded")
 	}
-	b.wantTransfers(0)
+	fx.wantTransfers(0)
 }
 
 // Global units of work survive a suspension.
 func TestGlobalUnitSuspended(t *testing.T) {
-	b := newXAFixture(t, extents.Linear)
-	u, err := b.transfer("one", 10)
-	b.must(err)
-	b.must(b.m.Suspend(b.ctx))
-	b.reopen()
-	b.must(b.m.Resume(b.ctx))
-	b.must(b.m.Connect(b.ctx, b.ledger))
-	u, err = b.m.Unit(u.Number())
-	b.must(err)
-	b.must(u.Commit(b.ctx))
-	b.wantTransfers(1)
+	fx := newXAFixture(t, extents.Linear)
+	u, err := fx.transfer("one", 10)
+	fx.must(err)
+	fx.must(fx.manager.Suspend(fx.ctx))
+	fx.reopen()
+	fx.must(fx.manager.Resume(fx.ctx))
+	fx.must(fx.manager.Connect(fx.ctx, fx.ledger))
+	u, err = fx.manager.Unit(u.Number())
+	fx.must(err)
+	fx.must(u.Commit(fx.ctx))
+	fx.wantTransfers(1)
 }
 
 // An externally coordinated unit of work stays in doubt and holds back RECLOG.
 func TestExternalCoordinator(t *testing.T) {
-	b := newXAFixture(t, extents.Linear)
-	u, err := b.m.Begin("CICS")
-	b.must(err)
-	_, err = u.Put(b.ctx, "Q", persistent("in doubt"))
-	b.must(err)
-	b.must(u.Prepare(b.ctx, []byte("CICS 1")))
-	before := b.m.Connections()[0]
+	fx := newXAFixture(t, extents.Linear)
+	u, err := fx.manager.Begin("CICS")
+	fx.must(err)
+	_, err = u.Put(fx.ctx, "Q", persistent("in doubt"))
+	fx.must(err)
+	fx.must(u.Prepare(fx.ctx, []byte("CICS 1")))
+	before := fx.manager.Connections()[0]
 	if before.URType != "XA" || before.UnitState != "PREPARED" || before.UOWLog != "S0000000.LOG" || before.Application != "CICS" {
-		t.Errorf("%+v", before)
+		t.Errorf("unexpected initial value: %+v", before)
 	}
 	for range 60 {
-		b.put("Q", payload(10_000))
+		fx.put("Q", payload(10_000))
 	}
-	b.crashAndRestart()
-	b.must(b.m.Checkpoint(b.ctx))
-	if s := b.m.Status(); s.RecLog != "S0000000.LOG" || s.CurrLog == "S0000000.LOG" {
-		t.Errorf("RECLOG %s, CURRLOG %s", s.RecLog, s.CurrLog)
+	fx.crashAndRestart()
+	fx.must(fx.manager.Checkpoint(fx.ctx))
+	if status := fx.manager.Status(); status.RecLog != "S0000000.LOG" || status.CurrLog == "S0000000.LOG" {
+		t.Errorf("RECLOG %s, CURRLOG %s", status.RecLog, status.CurrLog)
 	}
-	pending := b.m.Transactions()
+	pending := fx.manager.Transactions()
 	if len(pending) != 1 || pending[0].Ours || string(pending[0].XID) != "CICS 1" || pending[0].Application != "CICS" {
-		t.Fatalf("%+v", pending)
+		t.Fatalf("unexpected transactions: %+v", pending)
 	}
-	b.must(b.m.Resolve(b.ctx, pending[0].Number, true))
-	b.must(b.m.Checkpoint(b.ctx))
-	if s := b.m.Status(); s.RecLog == "S0000000.LOG" {
+	fx.must(fx.manager.Resolve(fx.ctx, pending[0].Number, true))
+	fx.must(fx.manager.Checkpoint(fx.ctx))
+	if status := fx.manager.Status(); status.RecLog == "S0000000.LOG" {
 		t.Error("RECLOG did not advance after the unit was resolved")
 	}
-	open, err := b.m.Begin("APP")
-	b.must(err)
-	_, err = open.Put(b.ctx, "Q", persistent("x"))
-	b.must(err)
-	b.wantError(b.m.Resolve(b.ctx, open.Number(), true), ErrNotInDoubt)
-	b.wantError(b.m.Resolve(b.ctx, 999, true), engine.ErrEnded)
+	open, err := fx.manager.Begin("APP")
+	fx.must(err)
+	_, err = open.Put(fx.ctx, "Q", persistent("x"))
+	fx.must(err)
+	fx.wantError(fx.manager.Resolve(fx.ctx, open.Number(), true), ErrNotInDoubt)
+	fx.wantError(fx.manager.Resolve(fx.ctx, 999, true), engine.ErrEnded)
 }
 
 // failingLedger is a ledger whose Commit or Prepare can be made to fail.
@@ -282,28 +282,28 @@ func (a *failingLedger) Commit(ctx context.Context, xid []byte) error {
 // records.
 func TestGlobalUnitsInFullLog(t *testing.T) {
 	for _, kind := range logKinds {
-		b := newXAFixture(t, kind)
-		inDoubt, err := b.m.Begin("CICS")
-		b.must(err)
-		_, err = inDoubt.Put(b.ctx, "SYSTEM.DEFAULT.LOCAL.QUEUE", persistent("in doubt"))
-		b.must(err)
-		b.must(inDoubt.Prepare(b.ctx, []byte("CICS 1")))
+		fx := newXAFixture(t, kind)
+		inDoubt, err := fx.manager.Begin("CICS")
+		fx.must(err)
+		_, err = inDoubt.Put(fx.ctx, "SYSTEM.DEFAULT.LOCAL.QUEUE", persistent("in doubt"))
+		fx.must(err)
+		fx.must(inDoubt.Prepare(fx.ctx, []byte("CICS 1")))
 		var units []*Unit
 		for n := range 10 {
-			u, err := b.transfer(fmt.Sprint("transfer ", n), 10)
-			b.must(err)
+			u, err := fx.transfer(fmt.Sprint("transfer ", n), 10)
+			fx.must(err)
 			units = append(units, u)
 		}
 		for err == nil {
-			_, err = b.m.Put(b.ctx, "SYSTEM.DEFAULT.LOCAL.QUEUE", persistent(payload(700)))
+			_, err = fx.manager.Put(fx.ctx, "SYSTEM.DEFAULT.LOCAL.QUEUE", persistent(payload(700)))
 		}
-		b.wantReason(err, ResourceProblem)
+		fx.wantReason(err, ResourceProblem)
 		for _, u := range units {
-			b.must(u.Commit(b.ctx))
+			fx.must(u.Commit(fx.ctx))
 		}
-		b.must(inDoubt.Backout(b.ctx))
-		b.wantTransfers(10)
-		b.crashAndRestart()
-		b.wantTransfers(10)
+		fx.must(inDoubt.Backout(fx.ctx))
+		fx.wantTransfers(10)
+		fx.crashAndRestart()
+		fx.wantTransfers(10)
 	}
 }

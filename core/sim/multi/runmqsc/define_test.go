@@ -14,7 +14,7 @@ import (
 
 // The steps run in order on one queue manager.
 func TestDefine(t *testing.T) {
-	f := newFakeManager("9.4")
+	fake := newFakeManager("9.4")
 	for _, step := range []struct {
 		command, ids string
 	}{
@@ -48,20 +48,20 @@ func TestDefine(t *testing.T) {
 		{"REFRESH SECURITY TYPE(CONNAUTH)", "AMQ8560I"},
 		{"PING QMGR", "AMQ8415I"},
 	} {
-		if got := run(t, f, step.command); got.ids() != step.ids {
-			t.Errorf("%s: %s\n%s", step.command, got.ids(), got.text)
+		if got := run(t, fake, step.command); got.messageIDs() != step.ids {
+			t.Errorf("%s: unexpected message IDs %s, output:\n%s", step.command, got.messageIDs(), got.text)
 		}
 	}
-	got := run(t, f, "DISPLAY QLOCAL(B)")
+	got := run(t, fake, "DISPLAY QLOCAL(B)")
 	for name, want := range map[string]string{"DESCR": "x", "MAXDEPTH": "20", "PUT": "ENABLED", "CRDATE": "2026-05-28", "CRTIME": "02.00.03"} {
-		if got.get(0, name) != want {
-			t.Errorf("%s(%s), want %s", name, got.get(0, name), want)
+		if got.attribute(0, name) != want {
+			t.Errorf("%s(%s), want %s", name, got.attribute(0, name), want)
 		}
 	}
 	if !strings.Contains(got.text, "NOSHARE") {
 		t.Error("LIKE did not copy NOSHARE")
 	}
-	if o, _ := f.Object(engine.Ref{Kind: engine.Queue, Name: "B"}); len(o.Attributes) != 7 {
+	if o, _ := fake.Object(engine.Ref{Kind: engine.Queue, Name: "B"}); len(o.Attributes) != 7 {
 		t.Errorf("default values were stored: %v", o.Attributes) // want DESCR, MAXDEPTH, SHARE and four dates and times
 	}
 }
@@ -69,65 +69,65 @@ func TestDefine(t *testing.T) {
 // New objects inherit from the default object, and REPLACE resets omitted attributes to
 // it.
 func TestDefaults(t *testing.T) {
-	f := newFakeManager("9.4")
-	run(t, f, "ALTER QLOCAL(SYSTEM.DEFAULT.LOCAL.QUEUE) DEFPSIST(YES)", "DEFINE QLOCAL(A) MAXDEPTH(3)")
-	if got := run(t, f, "DISPLAY QLOCAL(A)"); got.get(0, "DEFPSIST") != "YES" || got.get(0, "MAXDEPTH") != "3" {
-		t.Error(got.text)
+	fake := newFakeManager("9.4")
+	run(t, fake, "ALTER QLOCAL(SYSTEM.DEFAULT.LOCAL.QUEUE) DEFPSIST(YES)", "DEFINE QLOCAL(A) MAXDEPTH(3)")
+	if got := run(t, fake, "DISPLAY QLOCAL(A)"); got.attribute(0, "DEFPSIST") != "YES" || got.attribute(0, "MAXDEPTH") != "3" {
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
-	run(t, f, "DEFINE QLOCAL(A) DESCR('again') REPLACE")
-	if got := run(t, f, "DISPLAY QLOCAL(A)"); got.get(0, "MAXDEPTH") != "5000" || got.get(0, "DESCR") != "again" || got.get(0, "DEFPSIST") != "YES" {
-		t.Error(got.text)
+	run(t, fake, "DEFINE QLOCAL(A) DESCR('again') REPLACE")
+	if got := run(t, fake, "DISPLAY QLOCAL(A)"); got.attribute(0, "MAXDEPTH") != "5000" || got.attribute(0, "DESCR") != "again" || got.attribute(0, "DEFPSIST") != "YES" {
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
-	run(t, f, "DELETE QLOCAL(SYSTEM.DEFAULT.LOCAL.QUEUE)")
-	if got := run(t, f, "DEFINE QLOCAL(B)", "DISPLAY QLOCAL(B) DEFPSIST"); got.get(0, "DEFPSIST") != "NO" || got.code != ExitOK {
-		t.Error(got.text)
+	run(t, fake, "DELETE QLOCAL(SYSTEM.DEFAULT.LOCAL.QUEUE)")
+	if got := run(t, fake, "DEFINE QLOCAL(B)", "DISPLAY QLOCAL(B) DEFPSIST"); got.attribute(0, "DEFPSIST") != "NO" || got.code != ExitOK {
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
 }
 
 func TestDeleteAndClear(t *testing.T) {
-	f := newFakeManager("9.4")
-	queue := func(name string, depth, uncommitted int) {
-		f.objects = append(f.objects, engine.Object{Ref: engine.Ref{Kind: engine.Queue, Name: name}, Depth: depth, Uncommitted: uncommitted})
+	fake := newFakeManager("9.4")
+	addQueue := func(name string, depth, uncommitted int) {
+		fake.objects = append(fake.objects, engine.Object{Ref: engine.Ref{Kind: engine.Queue, Name: name}, Depth: depth, Uncommitted: uncommitted})
 	}
-	queue("FULL", 3, 0)
-	queue("BUSY", 3, 1)
-	queue("DEEP", 3, 0)
+	addQueue("FULL", 3, 0)
+	addQueue("BUSY", 3, 1)
+	addQueue("DEEP", 3, 0)
 	for _, step := range []struct{ command, ids string }{
 		{"DELETE QLOCAL(FULL)", "AMQ8143E"}, {"DELETE QLOCAL(FULL) NOPURGE", "AMQ8143E"}, {"DELETE QLOCAL(BUSY) PURGE", "AMQ8148E"},
 		{"CLEAR QLOCAL(BUSY)", "AMQ8148E"}, {"CLEAR QLOCAL(NONE)", "AMQ8147E"}, {"CLEAR QLOCAL(FULL)", "AMQ8022I"}, {"DELETE QLOCAL(FULL)", "AMQ8007I"},
 		{"DELETE QL(DEEP) PURGE", "AMQ8007I"}, {"DELETE QLOCAL(DEEP)", "AMQ8147E"},
 	} {
-		got := run(t, f, step.command)
-		if good := strings.HasSuffix(step.ids, "I"); got.ids() != step.ids || good != (got.code == ExitOK) {
-			t.Errorf("%s: %s, exit code %d", step.command, got.ids(), got.code)
+		got := run(t, fake, step.command)
+		if wantSuccess := strings.HasSuffix(step.ids, "I"); got.messageIDs() != step.ids || wantSuccess != (got.code == ExitOK) {
+			t.Errorf("%s: %s, exit code %d", step.command, got.messageIDs(), got.code)
 		}
 	}
 }
 
 // ALTER QMGR sets attributes, but rejects logger events on a circular log.
 func TestAlterManager(t *testing.T) {
-	f := newFakeManager("9.4")
-	got := run(t, f, "ALTER QMGR IMGSCHED(AUTO) IMGINTVL(OFF) IMGLOGLN(100) IMGRCOVO(NO) IMGRCOVQ(NO) DEADQ(SYSTEM.DEAD.LETTER.QUEUE) LOGGEREV(ENABLED) FORCE", "DISPLAY QMGR")
+	fake := newFakeManager("9.4")
+	got := run(t, fake, "ALTER QMGR IMGSCHED(AUTO) IMGINTVL(OFF) IMGLOGLN(100) IMGRCOVO(NO) IMGRCOVQ(NO) DEADQ(SYSTEM.DEAD.LETTER.QUEUE) LOGGEREV(ENABLED) FORCE", "DISPLAY QMGR")
 	for name, want := range map[string]string{
 		"IMGSCHED": "AUTO", "IMGINTVL": "OFF", "IMGLOGLN": "100", "IMGRCOVO": "NO", "IMGRCOVQ": "NO", "DEADQ": "SYSTEM.DEAD.LETTER.QUEUE", "LOGGEREV": "ENABLED",
 		"QMID": "QM1_2026-05-01_08.00.00", "ALTDATE": "2026-05-28", "CRDATE": "2026-05-01",
 	} {
-		if got.get(0, name) != want {
-			t.Errorf("%s(%s), want %s", name, got.get(0, name), want)
+		if got.attribute(0, name) != want {
+			t.Errorf("%s(%s), want %s", name, got.attribute(0, name), want)
 		}
 	}
-	f.status.Log.Kind = extents.Circular
-	if got := run(t, f, "ALTER QMGR LOGGEREV(ENABLED) DESCR('x')"); got.ids() != "AMQ8518E" || f.manager["DESCR"] != "" {
-		t.Error(got.text)
+	fake.status.Log.Kind = extents.Circular
+	if got := run(t, fake, "ALTER QMGR LOGGEREV(ENABLED) DESCR('x')"); got.messageIDs() != "AMQ8518E" || fake.managerAttrs["DESCR"] != "" {
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
-	if got := run(t, f, "ALTER QMGR LOGGEREV(DISABLED)"); got.ids() != "AMQ8005I" {
-		t.Error(got.text)
+	if got := run(t, fake, "ALTER QMGR LOGGEREV(DISABLED)"); got.messageIDs() != "AMQ8005I" {
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
 }
 
 // SET LOG and RESET QMGR call the right method and map its errors to messages.
 func TestLogCommands(t *testing.T) {
-	f := newFakeManager("9.4")
+	fake := newFakeManager("9.4")
 	for command, wantCall := range map[string]string{
 		"SET LOG ARCHIVED(S0000100.LOG)":                  "archived S0000100.LOG",
 		"RESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000100.LOG)": "up to S0000100.LOG",
@@ -138,37 +138,37 @@ func TestLogCommands(t *testing.T) {
 		"RESET QMGR TYPE(REDUCELOG) REDUCE(MAX)":          "reduce -2",
 		"RESET QMGR TYPE(REDUCELOG) REDUCE(7)":            "reduce 7",
 	} {
-		f.calls = nil
-		if got := run(t, f, command); got.code != ExitOK || !slices.Equal(f.calls, []string{wantCall}) || len(got.response.Messages) != 1 {
-			t.Errorf("%s: %q\n%s", command, f.calls, got.text)
+		fake.calls = nil
+		if got := run(t, fake, command); got.code != ExitOK || !slices.Equal(fake.calls, []string{wantCall}) || len(got.response.Messages) != 1 {
+			t.Errorf("%s: unexpected calls %q, output:\n%s", command, fake.calls, got.text)
 		}
 	}
 	for err, id := range map[error]string{
 		qmgr.ErrLogType: "AMQ3175E", extents.ErrCurrent: "AMQ3378E", extents.ErrNotFound: "AMQ3379E", extents.ErrNotReduced: "AMQ3380E", extents.ErrReuse: "AMQ3381E",
 		errors.New("no such thing"): "AMQ8404E", &qmgr.Error{Reason: qmgr.ResourceProblem, Err: extents.ErrFull}: "AMQ8101S",
 	} {
-		f.err = err
-		if got := run(t, f, "SET LOG ARCHIVED(S0000100.LOG)"); got.ids() != id || got.code != ExitSomeFailed {
-			t.Errorf("%v: %s", err, got.text)
+		fake.err = err
+		if got := run(t, fake, "SET LOG ARCHIVED(S0000100.LOG)"); got.messageIDs() != id || got.code != ExitSomeFailed {
+			t.Errorf("%v: unexpected output:\n%s", err, got.text)
 		}
 	}
-	f.err = &qmgr.Error{Reason: qmgr.ResourceProblem, Err: extents.ErrFull}
-	if got := run(t, f, "RESET QMGR TYPE(ADVANCELOG)"); !strings.Contains(got.text, "IBM MQ error (836) has occurred.") { // 2102
-		t.Error(got.text)
+	fake.err = &qmgr.Error{Reason: qmgr.ResourceProblem, Err: extents.ErrFull}
+	if got := run(t, fake, "RESET QMGR TYPE(ADVANCELOG)"); !strings.Contains(got.text, "IBM MQ error (836) has occurred.") { // 2102
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
 	// Unsupported commands fail instead of pretending to succeed.
-	f.err = nil
+	fake.err = nil
 	for _, command := range []string{
 		"RESET QMGR TYPE(STATISTICS)", "RESET QMGR TYPE(PUBSUB) CHILD(QM2)", "RESET QMGR TYPE(PUBSUB) PARENT(QM2)", "SET AUTHREC PROFILE(Q) OBJTYPE(QUEUE)",
 	} {
-		f.calls = nil
-		if got := run(t, f, command); got.ids() != "AMQ8404E" || got.code != ExitSomeFailed || !strings.Contains(got.text, "The simulated queue manager ") || len(f.calls) > 0 {
-			t.Errorf("%s: %q\n%s", command, f.calls, got.text)
+		fake.calls = nil
+		if got := run(t, fake, command); got.messageIDs() != "AMQ8404E" || got.code != ExitSomeFailed || !strings.Contains(got.text, "The simulated queue manager ") || len(fake.calls) > 0 {
+			t.Errorf("%s: unexpected calls %q, output:\n%s", command, fake.calls, got.text)
 		}
 	}
 	for _, command := range []string{"RESET QMGR TYPE(STATISTICS) CHILD(A)", "RESET QMGR TYPE(PUBSUB) ARCHIVED(A)", "RESET QMGR TYPE(NONSENSE)"} {
-		if got := run(t, f, command); !got.response.SyntaxError() {
-			t.Errorf("%s:\n%s", command, got.text)
+		if got := run(t, fake, command); !got.response.SyntaxError() {
+			t.Errorf("%s: unexpected output:\n%s", command, got.text)
 		}
 	}
 	old := newFakeManager("9.0.0")
@@ -186,8 +186,8 @@ func TestLoadDmpmqcfgScript(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := newFakeManager("9.4.2")
-	got := run(t, f, string(body))
+	fake := newFakeManager("9.4.2")
+	got := run(t, fake, string(body))
 	var failed []string
 	for _, m := range got.response.Messages {
 		if !strings.HasSuffix(m.ID, "I") || m.Is("AMQ8405") {
@@ -195,15 +195,15 @@ func TestLoadDmpmqcfgScript(t *testing.T) {
 		}
 	}
 	if !slices.Equal(failed, []string{"AMQ8404E", "AMQ8404E"}) { // SET CHLAUTH, SET AUTHREC
-		t.Errorf("%v\n%s", failed, got.text)
+		t.Errorf("%v: unexpected output:\n%s", failed, got.text)
 	}
 	for _, test := range []struct{ command, name, want string }{
 		{"DIS QMGR", "DESCR", "Orders (EU) - don't purge; ask first"}, {"DIS QMGR", "IMGSCHED", "AUTO"},
 		{"DIS QL(ORDERS.IN)", "DESCR", "Auftr+äge; it's +1 (or -1)"}, {"DIS CHANNEL(TO.QM2)", "CONNAME", "10.0.0.42(1414),qm2.example(1414)"},
 		{"DIS NAMELIST(SPLIT)", "DESCR", "a long text that goes on in the next line, and in one more"}, {"DIS SUB(ORDERS.AUDIT)", "SELECTOR", "Country = 'DE' AND (Amount > 100)"},
 	} {
-		if got := run(t, f, test.command); got.get(0, test.name) != test.want {
-			t.Errorf("%s: %s(%s)", test.command, test.name, got.get(0, test.name))
+		if got := run(t, fake, test.command); got.attribute(0, test.name) != test.want {
+			t.Errorf("%s: %s(%s)", test.command, test.name, got.attribute(0, test.name))
 		}
 	}
 }

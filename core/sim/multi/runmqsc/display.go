@@ -24,7 +24,7 @@ func (p *executor) display(command mqsc.Command) (string, error) {
 		return p.displayQueueStatus(command)
 	case "CHSTATUS", "CHS":
 		// Simulated channels never run.
-		return "", &commandError{p.message("AMQ8420", amqerr.Inserts{})}
+		return "", &commandError{p.formatMessage("AMQ8420", amqerr.Inserts{})}
 	case "QUEUE", "Q":
 		return p.displayObjects(command, classesOf(objects.FamilyOf(objects.Queue)...))
 	case "CHANNEL", "CHL":
@@ -45,31 +45,31 @@ type attribute[T any] struct {
 	value func(T) string
 }
 
-// always returns an attribute that exists in every release.
-func always[T any](name string, value func(T) string) attribute[T] {
+// attr returns an attribute that exists in every release.
+func attr[T any](name string, value func(T) string) attribute[T] {
 	return attribute[T]{name: name, value: value}
 }
 
-// since returns an attribute that exists from the given release on.
-func since[T any](version, release, modification int, name string, value func(T) string) attribute[T] {
+// attrSince returns an attribute that exists from the given release on.
+func attrSince[T any](version, release, modification int, name string, value func(T) string) attribute[T] {
 	return attribute[T]{name, mqversion.Level{Version: version, Release: release, Modification: modification}, value}
 }
 
-// availableAt returns the attributes that exist in release l.
-func availableAt[T any](l mqversion.Level, all []attribute[T]) []attribute[T] {
-	var saved []attribute[T]
-	for _, a := range all {
-		if l.AtLeast(a.since.Version, a.since.Release, a.since.Modification) {
-			saved = append(saved, a)
+// availableAt returns the attributes that exist in a release.
+func availableAt[T any](level mqversion.Level, attributes []attribute[T]) []attribute[T] {
+	var available []attribute[T]
+	for _, a := range attributes {
+		if level.AtLeast(a.since.Version, a.since.Release, a.since.Modification) {
+			available = append(available, a)
 		}
 	}
-	return saved
+	return available
 }
 
-// hasAttribute returns a function that reports whether a name is in all.
-func hasAttribute[T any](all []attribute[T]) func(string) bool {
+// hasAttribute returns a function that reports whether a name is in attributes.
+func hasAttribute[T any](attributes []attribute[T]) func(string) bool {
 	return func(name string) bool {
-		for _, a := range all {
+		for _, a := range attributes {
 			if a.name == name {
 				return true
 			}
@@ -79,9 +79,9 @@ func hasAttribute[T any](all []attribute[T]) func(string) bool {
 }
 
 // cells returns the attribute values of item.
-func cells[T any](all []attribute[T], item T) []cell {
-	shown := make([]cell, len(all))
-	for i, a := range all {
+func cells[T any](attributes []attribute[T], item T) []cell {
+	shown := make([]cell, len(attributes))
+	for i, a := range attributes {
 		shown[i] = cell{name: a.name, value: a.value(item)}
 	}
 	return shown
@@ -108,11 +108,11 @@ func constant[T any](value string) func(T) string { return func(T) string { retu
 
 // formatMatching formats each matching item below the message id. It returns "" if none
 // matches.
-func formatMatching[T any](p *executor, q query, id string, all []attribute[T], items []T, matches func(T) bool, identity ...string) string {
+func formatMatching[T any](exec *executor, q query, id string, attributes []attribute[T], items []T, matches func(T) bool, identity ...string) string {
 	var b strings.Builder
-	for _, o := range items {
-		if shown := cells(all, o); matches(o) && q.matchesWhere(shown) {
-			b.WriteString(p.message(id, amqerr.Inserts{}) + q.format(shown, identity...))
+	for _, item := range items {
+		if shown := cells(attributes, item); matches(item) && q.matchesWhere(shown) {
+			b.WriteString(exec.formatMessage(id, amqerr.Inserts{}) + q.format(shown, identity...))
 		}
 	}
 	return b.String()

@@ -30,45 +30,46 @@ var systemConnections = []struct{ program, description string }{
 // connectionAttributes are the attributes of DISPLAY CONN TYPE(CONN), in the order of 8.0
 // and later.
 var connectionAttributes = []attribute[connection]{
-	always("CONN", func(c connection) string { return c.ID }),
-	always("EXTCONN", func(c connection) string { return "414D5143" + fmt.Sprintf("%X", fmt.Sprintf("%-12.12s", c.manager)) }),
-	always("TYPE", constant[connection]("CONN")),
-	always("PID", number(func(c connection) int64 { return int64(c.PID) })),
-	always("TID", number(func(c connection) int64 { return int64(c.TID) })),
-	always("APPLDESC", connectionDescription),
-	always("APPLTAG", func(c connection) string { return c.Application }),
-	always("APPLTYPE", func(c connection) string { return choose(c.isSystem && c.Application != "runmqsc", "SYSTEM", "USER") }),
-	always("ASTATE", constant[connection]("NONE")),
-	always("CHANNEL", constant[connection]("")),
-	always("CONNAME", constant[connection]("")),
-	always("CONNOPTS", constant[connection]("MQCNO_SHARED_BINDING")),
-	always("USERID", func(c connection) string { return c.User }),
-	always("UOWLOG", func(c connection) string { return c.UOWLog }),
-	always("UOWSTDA", func(c connection) string { return formatTime(c.Since, dateLayout) }),
-	always("UOWSTTI", func(c connection) string { return formatTime(c.Since, timeLayout) }),
-	always("UOWLOGDA", func(c connection) string { return formatTime(c.UOWLogTime, dateLayout) }),
-	always("UOWLOGTI", func(c connection) string { return formatTime(c.UOWLogTime, timeLayout) }),
-	always("URTYPE", func(c connection) string { return choose(c.URType == "", "QMGR", c.URType) }),
-	always("EXTURID", func(c connection) string { return formatExternalURID(c.XID) }),
-	always("QMURID", func(c connection) string { return choose(c.QMURID == "", "0.0", c.QMURID) }),
-	always("UOWSTATE", func(c connection) string { return choose(c.UnitState == "", "NONE", c.UnitState) }),
+	attr("CONN", func(c connection) string { return c.ID }),
+	// 414D5143 is "AMQC" in hexadecimal; the padded queue manager name follows.
+	attr("EXTCONN", func(c connection) string { return "414D5143" + fmt.Sprintf("%X", fmt.Sprintf("%-12.12s", c.manager)) }),
+	attr("TYPE", constant[connection]("CONN")),
+	attr("PID", formatNumber(func(c connection) int64 { return int64(c.PID) })),
+	attr("TID", formatNumber(func(c connection) int64 { return int64(c.TID) })),
+	attr("APPLDESC", connectionDescription),
+	attr("APPLTAG", func(c connection) string { return c.Application }),
+	attr("APPLTYPE", func(c connection) string { return choose(c.isSystem && c.Application != "runmqsc", "SYSTEM", "USER") }),
+	attr("ASTATE", constant[connection]("NONE")),
+	attr("CHANNEL", constant[connection]("")),
+	attr("CONNAME", constant[connection]("")),
+	attr("CONNOPTS", constant[connection]("MQCNO_SHARED_BINDING")),
+	attr("USERID", func(c connection) string { return c.User }),
+	attr("UOWLOG", func(c connection) string { return c.UOWLog }),
+	attr("UOWSTDA", func(c connection) string { return formatTime(c.Since, dateLayout) }),
+	attr("UOWSTTI", func(c connection) string { return formatTime(c.Since, timeLayout) }),
+	attr("UOWLOGDA", func(c connection) string { return formatTime(c.UOWLogTime, dateLayout) }),
+	attr("UOWLOGTI", func(c connection) string { return formatTime(c.UOWLogTime, timeLayout) }),
+	attr("URTYPE", func(c connection) string { return choose(c.URType == "", "QMGR", c.URType) }),
+	attr("EXTURID", func(c connection) string { return formatExternalURID(c.XID) }),
+	attr("QMURID", func(c connection) string { return choose(c.QMURID == "", "0.0", c.QMURID) }),
+	attr("UOWSTATE", func(c connection) string { return choose(c.UnitState == "", "NONE", c.UnitState) }),
 }
 
 // displayConnections implements DISPLAY CONN(name) TYPE(CONN), which shows the unit of
 // work that holds back the restart point.
 func (p *executor) displayConnections(command mqsc.Command) (string, error) {
-	all := availableAt(p.level, connectionAttributes)
-	q, err := displaySyntax{takesName: true, isAttribute: hasAttribute(all), options: []string{"TYPE"}}.parse(command)
+	attributes := availableAt(p.level, connectionAttributes)
+	q, err := displaySyntax{takesName: true, isAttribute: hasAttribute(attributes), options: []string{"TYPE"}}.parse(command)
 	if err != nil {
 		return "", err
 	}
-	if kind, at, given := paramValue(command, "TYPE"); given && kind != "CONN" && kind != "ALL" && kind != "*" {
-		return "", &syntaxError{at}
+	if kind, index, present := paramValue(command, "TYPE"); present && kind != "CONN" && kind != "ALL" && kind != "*" {
+		return "", &syntaxError{index}
 	}
 	matches := func(c connection) bool { return objects.Fits(q.name, c.ID) }
-	shown := formatMatching(p, q, "AMQ8276", all, p.connections(), matches, "CONN", "EXTCONN", "TYPE")
+	shown := formatMatching(p, q, "AMQ8276", attributes, p.connections(), matches, "CONN", "EXTCONN", "TYPE")
 	if shown == "" {
-		return "", &commandError{p.message("AMQ8461", amqerr.Inserts{C1: q.name})}
+		return "", &commandError{p.formatMessage("AMQ8461", amqerr.Inserts{C1: q.name})}
 	}
 	return shown, nil
 }
@@ -76,7 +77,7 @@ func (p *executor) displayConnections(command mqsc.Command) (string, error) {
 // connections returns the system and application connections.
 func (p *executor) connections() []connection {
 	var all []connection
-	name := p.m.Name()
+	name := p.manager.Name()
 	sum := crc32.ChecksumIEEE([]byte(name))
 	for i, system := range systemConnections {
 		all = append(all, connection{manager: name, isSystem: true, Connection: qmgr.Connection{
@@ -84,7 +85,7 @@ func (p *executor) connections() []connection {
 			PID: int(2000 + sum%20000 + uint32(i)), TID: 1,
 		}})
 	}
-	for _, c := range p.m.Connections() {
+	for _, c := range p.manager.Connections() {
 		all = append(all, connection{Connection: c, manager: name})
 	}
 	return all
@@ -107,6 +108,7 @@ func formatExternalURID(xid []byte) string {
 	return "XA_FORMATID[00000001] XA_GTRID[" + strings.ToUpper(hex.EncodeToString(xid)) + "] XA_BQUAL[]"
 }
 
+// choose returns value if cond is true, and otherwise the third argument.
 func choose(cond bool, value, otherwise string) string {
 	if cond {
 		return value
@@ -116,44 +118,44 @@ func choose(cond bool, value, otherwise string) string {
 
 // queueStatusAttributes are the attributes of DISPLAY QSTATUS TYPE(QUEUE).
 var queueStatusAttributes = []attribute[qmgr.QueueStatus]{
-	always("QUEUE", func(s qmgr.QueueStatus) string { return s.Name }),
-	always("TYPE", constant[qmgr.QueueStatus]("QUEUE")),
-	always("CURDEPTH", func(s qmgr.QueueStatus) string { return strconv.Itoa(s.Current) }),
-	since(9, 1, 5, "CURFSIZE", number(func(s qmgr.QueueStatus) int64 { return max(1, megabytes(s.FileBytes)) })),
-	since(9, 1, 5, "CURMAXFS", number(func(s qmgr.QueueStatus) int64 { return s.MaxFile })),
-	always("IPPROCS", func(s qmgr.QueueStatus) string { return strconv.Itoa(s.Getting) }),
-	always("LGETDATE", constant[qmgr.QueueStatus]("")),
-	always("LGETTIME", constant[qmgr.QueueStatus]("")),
-	always("LPUTDATE", constant[qmgr.QueueStatus]("")),
-	always("LPUTTIME", constant[qmgr.QueueStatus]("")),
-	always("MEDIALOG", func(s qmgr.QueueStatus) string { return s.MediaLog }),
-	always("MONQ", constant[qmgr.QueueStatus]("OFF")),
-	always("MSGAGE", constant[qmgr.QueueStatus]("")),
-	always("OPPROCS", func(s qmgr.QueueStatus) string { return strconv.Itoa(s.Putting) }),
-	always("QTIME", constant[qmgr.QueueStatus](" , ")),
-	always("UNCOM", func(s qmgr.QueueStatus) string { return choose(s.Uncommitted > 0, "YES", "NO") }),
+	attr("QUEUE", func(s qmgr.QueueStatus) string { return s.Name }),
+	attr("TYPE", constant[qmgr.QueueStatus]("QUEUE")),
+	attr("CURDEPTH", func(s qmgr.QueueStatus) string { return strconv.Itoa(s.Current) }),
+	attrSince(9, 1, 5, "CURFSIZE", formatNumber(func(s qmgr.QueueStatus) int64 { return max(1, megabytes(s.FileBytes)) })),
+	attrSince(9, 1, 5, "CURMAXFS", formatNumber(func(s qmgr.QueueStatus) int64 { return s.MaxFile })),
+	attr("IPPROCS", func(s qmgr.QueueStatus) string { return strconv.Itoa(s.Getting) }),
+	attr("LGETDATE", constant[qmgr.QueueStatus]("")),
+	attr("LGETTIME", constant[qmgr.QueueStatus]("")),
+	attr("LPUTDATE", constant[qmgr.QueueStatus]("")),
+	attr("LPUTTIME", constant[qmgr.QueueStatus]("")),
+	attr("MEDIALOG", func(s qmgr.QueueStatus) string { return s.MediaLog }),
+	attr("MONQ", constant[qmgr.QueueStatus]("OFF")),
+	attr("MSGAGE", constant[qmgr.QueueStatus]("")),
+	attr("OPPROCS", func(s qmgr.QueueStatus) string { return strconv.Itoa(s.Putting) }),
+	attr("QTIME", constant[qmgr.QueueStatus](" , ")),
+	attr("UNCOM", func(s qmgr.QueueStatus) string { return choose(s.Uncommitted > 0, "YES", "NO") }),
 }
 
 // displayQueueStatus implements DISPLAY QSTATUS(name). A generic name skips damaged
 // queues; naming one causes AMQ8149.
 func (p *executor) displayQueueStatus(command mqsc.Command) (string, error) {
-	all := availableAt(p.level, queueStatusAttributes)
-	q, err := displaySyntax{takesName: true, isAttribute: hasAttribute(all), options: []string{"TYPE"}}.parse(command)
+	attributes := availableAt(p.level, queueStatusAttributes)
+	q, err := displaySyntax{takesName: true, isAttribute: hasAttribute(attributes), options: []string{"TYPE"}}.parse(command)
 	if err != nil {
 		return "", err
 	}
-	if kind, at, given := paramValue(command, "TYPE"); given && kind != "QUEUE" {
-		return "", &syntaxError{at}
+	if kind, index, present := paramValue(command, "TYPE"); present && kind != "QUEUE" {
+		return "", &syntaxError{index}
 	}
-	for _, s := range p.m.QueueStatus() {
+	for _, s := range p.manager.QueueStatus() {
 		if s.Name == q.name && s.Damaged {
-			return "", &commandError{p.message("AMQ8149", amqerr.Inserts{}) + damagedLine("QUEUE", q.name)}
+			return "", &commandError{p.formatMessage("AMQ8149", amqerr.Inserts{}) + damagedLine("QUEUE", q.name)}
 		}
 	}
 	matches := func(s qmgr.QueueStatus) bool { return !s.Damaged && objects.Fits(q.name, s.Name) }
-	shown := formatMatching(p, q, "AMQ8450", all, p.m.QueueStatus(), matches, "QUEUE", "TYPE", "CURDEPTH")
+	shown := formatMatching(p, q, "AMQ8450", attributes, p.manager.QueueStatus(), matches, "QUEUE", "TYPE", "CURDEPTH")
 	if shown == "" {
-		return "", &commandError{p.message("AMQ8147", amqerr.Inserts{C1: q.name})}
+		return "", &commandError{p.formatMessage("AMQ8147", amqerr.Inserts{C1: q.name})}
 	}
 	return shown, nil
 }

@@ -30,47 +30,47 @@ var typeKeywords = map[string][]string{
 // displayObjects implements DISPLAY QUEUE, QLOCAL, CHANNEL and so on.
 func (p *executor) displayObjects(command mqsc.Command, classes []*objects.Class) (string, error) {
 	heading := classes[0].Heading
-	known := func(name string) bool {
+	isAttribute := func(name string) bool {
 		return name == heading || slices.ContainsFunc(classes, func(c *objects.Class) bool {
 			a, ok := c.Attribute(p.level, name)
 			return ok && a.Name == name
 		})
 	}
-	q, err := displaySyntax{takesName: true, isAttribute: known, options: typeKeywords[heading]}.parse(command)
+	q, err := displaySyntax{takesName: true, isAttribute: isAttribute, options: typeKeywords[heading]}.parse(command)
 	if err != nil {
 		return "", err
 	}
-	if at, ok := p.checkTypes(command, heading); !ok {
-		return "", &syntaxError{at}
+	if index, ok := p.checkTypes(command, heading); !ok {
+		return "", &syntaxError{index}
 	}
 	var b, damaged strings.Builder
 	for _, o := range p.matchingObjects(q, classes) {
 		if p.isDamaged(o) {
-			damaged.WriteString(p.message("AMQ8149", amqerr.Inserts{}) + damagedLine(heading, o.Ref.Name))
+			damaged.WriteString(p.formatMessage("AMQ8149", amqerr.Inserts{}) + damagedLine(heading, o.Ref.Name))
 			continue
 		}
 		class := objects.Of(o.Ref.Kind)
-		all := p.cells(class, o)
-		if q.matchesWhere(all) && q.matchesType(all) {
-			b.WriteString(p.message(class.Shown, amqerr.Inserts{}) + q.format(all, append([]string{heading}, typeKeywords[heading]...)...))
+		objectCells := p.cells(class, o)
+		if q.matchesWhere(objectCells) && q.matchesType(objectCells) {
+			b.WriteString(p.formatMessage(class.Shown, amqerr.Inserts{}) + q.format(objectCells, append([]string{heading}, typeKeywords[heading]...)...))
 		}
 	}
 	switch {
 	case damaged.Len() > 0:
 		return b.String(), &commandError{damaged.String()}
 	case b.Len() == 0:
-		return "", &commandError{p.message("AMQ8147", amqerr.Inserts{C1: q.name})}
+		return "", &commandError{p.formatMessage("AMQ8147", amqerr.Inserts{C1: q.name})}
 	}
 	return b.String(), nil
 }
 
 // checkTypes reports whether the values of TYPE, CHLTYPE and so on are valid. If not, it
 // returns the index of the invalid parameter.
-func (p *executor) checkTypes(command mqsc.Command, heading string) (at int, ok bool) {
+func (p *executor) checkTypes(command mqsc.Command, heading string) (index int, ok bool) {
 	for _, keyword := range typeKeywords[heading] {
-		value, at, given := paramValue(command, keyword)
-		if given && command.Params[at].Values != nil && !slices.Contains(typeValues(heading), value) {
-			return at, false
+		value, index, present := paramValue(command, keyword)
+		if present && command.Params[index].Values != nil && !slices.Contains(typeValues(heading), value) {
+			return index, false
 		}
 	}
 	return 0, true
@@ -89,9 +89,10 @@ func typeValues(heading string) []string {
 }
 
 // matchesType reports whether an object has the requested type.
-func (q query) matchesType(all []cell) bool {
+func (q query) matchesType(objectCells []cell) bool {
 	for _, value := range q.options {
-		if value != "ALL" && value != all[1].value {
+		// The second cell holds the object's type.
+		if value != "ALL" && value != objectCells[1].value {
 			return false
 		}
 	}
@@ -101,7 +102,7 @@ func (q query) matchesType(all []cell) bool {
 // matchingObjects returns the objects that match the query's name, sorted by name.
 func (p *executor) matchingObjects(q query, classes []*objects.Class) []engine.Object {
 	var found []engine.Object
-	for _, o := range p.m.Objects() {
+	for _, o := range p.manager.Objects() {
 		if slices.ContainsFunc(classes, func(c *objects.Class) bool { return c.Kind == o.Ref.Kind }) && objects.Fits(q.name, o.Ref.Name) {
 			found = append(found, o)
 		}
@@ -116,7 +117,7 @@ func (p *executor) matchingObjects(q query, classes []*objects.Class) []engine.O
 // DISPLAY QUEUE is IBM's documented way to detect damage. A queue manager that is open
 // only for inspection reads no files.
 func (p *executor) isDamaged(o engine.Object) bool {
-	return o.Damaged || errors.Is(p.m.Verify(p.ctx, o.Ref), engine.ErrDamaged)
+	return o.Damaged || errors.Is(p.manager.Verify(p.ctx, o.Ref), engine.ErrDamaged)
 }
 
 // cells returns an object's attributes in display order: name, type if any, then the rest
@@ -165,19 +166,19 @@ func (p *executor) computedValue(name string, o engine.Object) (string, bool) {
 // displayManager implements DISPLAY QMGR.
 func (p *executor) displayManager(command mqsc.Command) (string, error) {
 	class := objects.Of(objects.QueueManager)
-	known := func(name string) bool {
+	isAttribute := func(name string) bool {
 		a, ok := class.Attribute(p.level, name)
 		return ok && a.Name == name || name == class.Heading
 	}
-	q, err := displaySyntax{isAttribute: known, noWhere: true}.parse(command)
+	q, err := displaySyntax{isAttribute: isAttribute, noWhere: true}.parse(command)
 	if err != nil {
 		return "", err
 	}
 	attributes := p.managerAttributes()
 	if attributes == nil {
-		return "", &commandError{p.message("AMQ8149", amqerr.Inserts{}) + damagedLine("QMGR", p.m.Name())}
+		return "", &commandError{p.formatMessage("AMQ8149", amqerr.Inserts{}) + damagedLine("QMGR", p.manager.Name())}
 	}
-	all := []cell{{name: class.Heading, value: p.m.Name()}}
+	all := []cell{{name: class.Heading, value: p.manager.Name()}}
 	for _, a := range class.Showing(p.level, attributes) {
 		value := class.Value(a, attributes)
 		if value == "" {
@@ -185,7 +186,7 @@ func (p *executor) displayManager(command mqsc.Command) (string, error) {
 		}
 		all = append(all, cell{name: a.Name, value: value, bare: a.Form == objects.Flag})
 	}
-	return p.message(class.Shown, amqerr.Inserts{}) + q.format(all, class.Heading), nil
+	return p.formatMessage(class.Shown, amqerr.Inserts{}) + q.format(all, class.Heading), nil
 }
 
 // managerDefault returns the value of an unset queue manager attribute.
@@ -196,9 +197,9 @@ func (p *executor) managerDefault(name string) string {
 	case "VERSION":
 		return p.level.Digits()
 	case "CERTLABL":
-		return "ibmwebspheremq" + strings.ToLower(p.m.Name())
+		return "ibmwebspheremq" + strings.ToLower(p.manager.Name())
 	case "SSLKEYR":
-		return p.m.Status().DataPath + "/ssl/key"
+		return p.manager.Status().DataPath + "/ssl/key"
 	case "ALTDATE", "ALTTIME":
 		return p.managerAttributes()["CR"+strings.TrimPrefix(name, "ALT")]
 	}

@@ -58,13 +58,13 @@ func TestStatusByRelease(t *testing.T) {
 	}
 	levels := []string{"7.5", "8.0", "9.0.2", "9.1", "9.3.2", "9.4"}
 	for i, release := range levels {
-		f := newFakeManager(release)
+		fake := newFakeManager(release)
 		for from, keywords := range since {
 			for _, keyword := range keywords {
-				got := run(t, f, "DISPLAY QMSTATUS "+keyword)
-				has := slices.Index(levels, from) <= i
-				if has != (len(got.response.Objects) == 1 && got.get(0, keyword) != "not shown") || has == got.response.SyntaxError() {
-					t.Errorf("%s: %s\n%s", release, keyword, got.text)
+				got := run(t, fake, "DISPLAY QMSTATUS "+keyword)
+				wantKnown := slices.Index(levels, from) <= i
+				if wantKnown != (len(got.response.Objects) == 1 && got.attribute(0, keyword) != "not shown") || wantKnown == got.response.SyntaxError() {
+					t.Errorf("%s: unexpected keyword %s, output:\n%s", release, keyword, got.text)
 				}
 			}
 		}
@@ -85,37 +85,37 @@ func TestStatusLog(t *testing.T) {
 
 // Values that do not apply are blank, not omitted.
 func TestStatusBlanks(t *testing.T) {
-	f := newFakeManager("9.4")
-	f.status.CurrLog, f.status.RecLog, f.status.MediaLog = "", "", ""
-	f.status.Log.Kind, f.status.Log.Management = extents.Circular, ""
-	got := run(t, f, "DISPLAY QMSTATUS ALL")
+	fake := newFakeManager("9.4")
+	fake.status.CurrLog, fake.status.RecLog, fake.status.MediaLog = "", "", ""
+	fake.status.Log.Kind, fake.status.Log.Management = extents.Circular, ""
+	got := run(t, fake, "DISPLAY QMSTATUS ALL")
 	for _, name := range []string{"CURRLOG", "RECLOG", "MEDIALOG", "ARCHLOG", "ARCHSZ", "MEDIASZ", "RECSZ"} {
-		if value := got.get(0, name); value != "" || !strings.Contains(got.text, name+"( )") {
+		if value := got.attribute(0, name); value != "" || !strings.Contains(got.text, name+"( )") {
 			t.Errorf("%s(%s)", name, value)
 		}
 	}
-	if got.get(0, "LOGTYPE") != "CIRCULAR" {
-		t.Error(got.text)
+	if got.attribute(0, "LOGTYPE") != "CIRCULAR" {
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
-	f = newFakeManager("9.4")
-	f.status.Log.Management, f.status.Log.Archived, f.status.Log.ArchiveSize = extents.Archive, "S0000100.LOG", 64
-	f.status.Log.SystemSize, f.status.Log.SystemUsed = 1000<<20, 250<<20
-	got = run(t, f, "DISPLAY QMSTATUS ARCHLOG ARCHSZ LOGFSSZ LOGFSUSE")
-	if got.get(0, "ARCHLOG") != "S0000100.LOG" || got.get(0, "ARCHSZ") != "64" || got.get(0, "LOGFSSZ") != "1000" || got.get(0, "LOGFSUSE") != "25" {
-		t.Error(got.text)
+	fake = newFakeManager("9.4")
+	fake.status.Log.Management, fake.status.Log.Archived, fake.status.Log.ArchiveSize = extents.Archive, "S0000100.LOG", 64
+	fake.status.Log.SystemSize, fake.status.Log.SystemUsed = 1000<<20, 250<<20
+	got = run(t, fake, "DISPLAY QMSTATUS ARCHLOG ARCHSZ LOGFSSZ LOGFSUSE")
+	if got.attribute(0, "ARCHLOG") != "S0000100.LOG" || got.attribute(0, "ARCHSZ") != "64" || got.attribute(0, "LOGFSSZ") != "1000" || got.attribute(0, "LOGFSUSE") != "25" {
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
 }
 
 // DISPLAY CONN shows the unit of work that holds back the restart point.
 func TestConnections(t *testing.T) {
-	f := newFakeManager("9.4")
-	f.connections = []qmgr.Connection{{
+	fake := newFakeManager("9.4")
+	fake.connections = []qmgr.Connection{{
 		ID: "6147BA6800DD0740", Application: "pay (batch) run", User: "app", PID: 3079, TID: 15, Unit: 7, UnitState: "ACTIVE", URType: "QMGR",
-		QMURID: "0.7", Since: now.Add(-time.Hour), UOWLog: "S0000112.LOG", UOWLogTime: now.Add(-time.Minute),
+		QMURID: "0.7", Since: testTime.Add(-time.Hour), UOWLog: "S0000112.LOG", UOWLogTime: testTime.Add(-time.Minute),
 	}, {ID: "6147BA6800DD0741", Application: "xa", UnitState: "PREPARED", URType: "XA", QMURID: "0.8", XID: []byte{0xAB, 1}}}
-	got := run(t, f, "DISPLAY CONN(*) TYPE(CONN) UOWLOG UOWLOGDA UOWLOGTI UOWSTATE APPLTAG PID")
+	got := run(t, fake, "DISPLAY CONN(*) TYPE(CONN) UOWLOG UOWLOGDA UOWLOGTI UOWSTATE APPLTAG PID")
 	if len(got.response.Objects) != 2+len(systemConnections) || got.code != ExitOK {
-		t.Fatal(got.text)
+		t.Fatalf("unexpected output:\n%s", got.text)
 	}
 	unit := got.response.Objects[len(systemConnections)]
 	for name, want := range map[string]string{
@@ -129,30 +129,30 @@ func TestConnections(t *testing.T) {
 	if _, shown := unit.Get("QMURID"); shown {
 		t.Error("QMURID is shown but was not requested")
 	}
-	if system := got.response.Objects[0]; got.get(0, "UOWLOG") != "" || got.get(0, "UOWSTATE") != "NONE" {
-		t.Error(system)
+	if system := got.response.Objects[0]; got.attribute(0, "UOWLOG") != "" || got.attribute(0, "UOWSTATE") != "NONE" {
+		t.Errorf("unexpected system connection: %+v", system)
 	}
-	if got := run(t, f, "DISPLAY CONN(*) WHERE(UOWSTATE NE NONE)"); len(got.response.Objects) != 2 {
-		t.Error(got.text)
+	if got := run(t, fake, "DISPLAY CONN(*) WHERE(UOWSTATE NE NONE)"); len(got.response.Objects) != 2 {
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
-	if got := run(t, f, "DISPLAY CONN(6147BA6800DD0741) ALL"); got.get(0, "EXTURID") != "XA_FORMATID[00000001] XA_GTRID[AB01] XA_BQUAL[]" || got.get(0, "URTYPE") != "XA" {
-		t.Error(got.text)
+	if got := run(t, fake, "DISPLAY CONN(6147BA6800DD0741) ALL"); got.attribute(0, "EXTURID") != "XA_FORMATID[00000001] XA_GTRID[AB01] XA_BQUAL[]" || got.attribute(0, "URTYPE") != "XA" {
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
-	if got := run(t, f, "DISPLAY CONN(0000)"); got.ids() != "AMQ8461I" || got.code != ExitSomeFailed {
-		t.Error(got.text)
+	if got := run(t, fake, "DISPLAY CONN(0000)"); got.messageIDs() != "AMQ8461I" || got.code != ExitSomeFailed {
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
 }
 
 func TestQueueStatus(t *testing.T) {
-	f := newFakeManager("8.0")
-	*f.define(engine.Queue, "A1", nil) = engine.Object{Ref: engine.Ref{Kind: engine.Queue, Name: "A1"}, Depth: 12, Uncommitted: 1}
-	f.define(engine.Queue, "A2", nil)
-	f.define(engine.Queue, "A3", nil).Damaged = true
-	got := run(t, f, "DISPLAY QSTATUS(A*) TYPE(QUEUE) MEDIALOG UNCOM")
-	if len(got.response.Objects) != 2 || got.get(0, "CURDEPTH") != "12" || got.get(0, "UNCOM") != "YES" || got.get(1, "UNCOM") != "NO" || got.get(0, "MEDIALOG") != "S0000104.LOG" {
-		t.Error(got.text)
+	fake := newFakeManager("8.0")
+	*fake.define(engine.Queue, "A1", nil) = engine.Object{Ref: engine.Ref{Kind: engine.Queue, Name: "A1"}, Depth: 12, Uncommitted: 1}
+	fake.define(engine.Queue, "A2", nil)
+	fake.define(engine.Queue, "A3", nil).Damaged = true
+	got := run(t, fake, "DISPLAY QSTATUS(A*) TYPE(QUEUE) MEDIALOG UNCOM")
+	if len(got.response.Objects) != 2 || got.attribute(0, "CURDEPTH") != "12" || got.attribute(0, "UNCOM") != "YES" || got.attribute(1, "UNCOM") != "NO" || got.attribute(0, "MEDIALOG") != "S0000104.LOG" {
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
-	got = run(t, f, "DIS QSTATUS(A2)")
+	got = run(t, fake, "DIS QSTATUS(A2)")
 	want := `AMQ8450: Display queue status details.
    QUEUE(A2)                               TYPE(QUEUE)
    CURDEPTH(0)                             IPPROCS(0)
@@ -164,46 +164,46 @@ func TestQueueStatus(t *testing.T) {
 	if diff := cmp.Diff(want, got.body()); diff != "" {
 		t.Error(diff)
 	}
-	if got := run(t, f, "DIS QS(A3)"); got.ids() != "AMQ8149" || got.response.Messages[0].Lines[0] != "   [2016, A3]" {
-		t.Errorf("%q", got.response.Messages)
+	if got := run(t, fake, "DIS QS(A3)"); got.messageIDs() != "AMQ8149" || got.response.Messages[0].Lines[0] != "   [2016, A3]" {
+		t.Errorf("unexpected messages: %q", got.response.Messages)
 	}
-	if got := run(t, f, "DIS QS(NONE)"); !got.response.NotFound() || got.code != ExitSomeFailed {
-		t.Error(got.text)
+	if got := run(t, fake, "DIS QS(NONE)"); !got.response.NotFound() || got.code != ExitSomeFailed {
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
 }
 
 // DISPLAY detects a damaged object (AMQ8149) and still shows the others.
 func TestDamaged(t *testing.T) {
-	f := newFakeManager("9.4")
-	f.define(engine.Queue, "X0", nil)
-	f.define(engine.Queue, "X1", nil)
-	f.hiddenDamage[engine.Ref{Kind: engine.Queue, Name: "X0"}] = true
-	got := run(t, f, "DISPLAY QUEUE(X*)")
-	if len(got.response.Objects) != 1 || got.get(0, "QUEUE") != "X1" || got.code != ExitSomeFailed {
-		t.Fatal(got.text)
+	fake := newFakeManager("9.4")
+	fake.define(engine.Queue, "X0", nil)
+	fake.define(engine.Queue, "X1", nil)
+	fake.hiddenDamage[engine.Ref{Kind: engine.Queue, Name: "X0"}] = true
+	got := run(t, fake, "DISPLAY QUEUE(X*)")
+	if len(got.response.Objects) != 1 || got.attribute(0, "QUEUE") != "X1" || got.code != ExitSomeFailed {
+		t.Fatalf("unexpected output:\n%s", got.text)
 	}
 	damaged, found := got.response.Message("AMQ8149")
 	if !found || damaged.ID != "AMQ8149S" || damaged.Text != "IBM MQ object damaged." || damaged.Lines[0] != "   [2016, X0]" {
-		t.Errorf("%+v", damaged)
+		t.Errorf("unexpected AMQ8149 message: %+v", damaged)
 	}
 	for _, command := range []string{"DISPLAY QL(X0)", "ALTER QLOCAL(X0) PUT(DISABLED)", "DEFINE QLOCAL(X0) REPLACE", "CLEAR QLOCAL(X0)", "DEFINE QLOCAL(X2) LIKE(X0)"} {
-		if got := run(t, f, command); got.ids() != "AMQ8149S" || got.code != ExitSomeFailed {
-			t.Errorf("%s\n%s", command, got.text)
+		if got := run(t, fake, command); got.messageIDs() != "AMQ8149S" || got.code != ExitSomeFailed {
+			t.Errorf("%s: unexpected output:\n%s", command, got.text)
 		}
 	}
-	if got := run(t, f, "DELETE QLOCAL(X0)"); got.ids() != "AMQ8007I" { // the only command that works on a damaged object
-		t.Error(got.text)
+	if got := run(t, fake, "DELETE QLOCAL(X0)"); got.messageIDs() != "AMQ8007I" { // the only command that works on a damaged object
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
-	f.manager = nil
-	if got := run(t, f, "DISPLAY QMGR"); got.ids() != "AMQ8149S" || !strings.Contains(got.text, "[2015, QM1]") {
-		t.Error(got.text)
+	fake.managerAttrs = nil
+	if got := run(t, fake, "DISPLAY QMGR"); got.messageIDs() != "AMQ8149S" || !strings.Contains(got.text, "[2015, QM1]") {
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
 }
 
 // DISPLAY QMGR ALL in the order of 9.4.2.
 func TestManagerAll(t *testing.T) {
-	f := newFakeManager("9.4.2.0")
-	got := run(t, f, "DISPLAY QMGR ALL")
+	fake := newFakeManager("9.4.2.0")
+	got := run(t, fake, "DISPLAY QMGR ALL")
 	var shown []string
 	for _, a := range got.response.Objects[0].Attributes {
 		shown = append(shown, a.Name)
@@ -222,26 +222,26 @@ func TestManagerAll(t *testing.T) {
 		"IMGLOGLN": "OFF", "IMGRCOVO": "YES", "IMGRCOVQ": "YES", "CERTLABL": "ibmwebspheremqqm1", "SSLKEYR": "/var/mqm/qmgrs/QM1/ssl/key", "DEADQ": "",
 		"CRDATE": "2026-05-01", "ALTDATE": "2026-05-01",
 	} {
-		if got.get(0, name) != value {
-			t.Errorf("%s(%s), want %s", name, got.get(0, name), value)
+		if got.attribute(0, name) != value {
+			t.Errorf("%s(%s), want %s", name, got.attribute(0, name), value)
 		}
 	}
 	if got := run(t, newFakeManager("8.0"), "DISPLAY QMGR IMGSCHED"); !got.response.SyntaxError() {
-		t.Error(got.text)
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
 }
 
 // DISPLAY selects objects by generic name, TYPE and WHERE.
 func TestObjects(t *testing.T) {
-	f := newFakeManager("9.4")
-	*f.define(engine.Queue, "A.1", nil) = engine.Object{Ref: engine.Ref{Kind: engine.Queue, Name: "A.1"}, Depth: 12, Attributes: map[string]string{"DESCR": "orders (of the day)"}}
-	f.define(engine.Queue, "A.2", map[string]string{"TRIGGER": "TRIGGER"})
-	f.define(objects.AliasQueue, "A.3", map[string]string{"TARGET": "A.1"})
-	f.define(objects.RemoteQueue, "A.4", map[string]string{"RNAME": "X", "RQMNAME": "QM2"})
-	f.define(objects.ModelQueue, "A.5", nil)
-	f.define(objects.Namelist, "NL", map[string]string{"NAMES": "A.1,B"})
-	f.define(objects.Channel, "C.1", map[string]string{"CHLTYPE": "SDR", "CONNAME": "10.0.0.42(1414)"})
-	f.define(objects.ClientChannel, "C.2", map[string]string{"QMNAME": "QM1"})
+	fake := newFakeManager("9.4")
+	*fake.define(engine.Queue, "A.1", nil) = engine.Object{Ref: engine.Ref{Kind: engine.Queue, Name: "A.1"}, Depth: 12, Attributes: map[string]string{"DESCR": "orders (of the day)"}}
+	fake.define(engine.Queue, "A.2", map[string]string{"TRIGGER": "TRIGGER"})
+	fake.define(objects.AliasQueue, "A.3", map[string]string{"TARGET": "A.1"})
+	fake.define(objects.RemoteQueue, "A.4", map[string]string{"RNAME": "X", "RQMNAME": "QM2"})
+	fake.define(objects.ModelQueue, "A.5", nil)
+	fake.define(objects.Namelist, "NL", map[string]string{"NAMES": "A.1,B"})
+	fake.define(objects.Channel, "C.1", map[string]string{"CHLTYPE": "SDR", "CONNAME": "10.0.0.42(1414)"})
+	fake.define(objects.ClientChannel, "C.2", map[string]string{"QMNAME": "QM1"})
 	for _, test := range []struct {
 		command string
 		names   string // objects expected in the reply
@@ -255,25 +255,25 @@ func TestObjects(t *testing.T) {
 		{"DIS SUB(*)", "SYSTEM.DEFAULT.SUB"}, {"DIS TOPIC(SYSTEM.BASE*)", "SYSTEM.BASE.TOPIC"}, {"DIS COMMINFO(*)", "SYSTEM.DEFAULT.COMMINFO.MULTICAST"},
 		{"DIS QL(B*)", ""}, {"DIS QLOCAL(A.3)", ""}, {"DIS QL('a.1')", ""},
 	} {
-		got := run(t, f, test.command)
+		got := run(t, fake, test.command)
 		var names []string
 		for _, o := range got.response.Objects {
 			names = append(names, o.Attributes[0].Value)
 		}
 		if strings.Join(names, " ") != test.names || (test.names == "") != got.response.NotFound() || (got.code == ExitOK) == (test.names == "") {
-			t.Errorf("%s: %v\n%s", test.command, names, got.text)
+			t.Errorf("%s: unexpected names %v, output:\n%s", test.command, names, got.text)
 		}
 	}
-	if got := run(t, f, "DIS CHANNEL(C.1) ALL"); got.get(0, "CONNAME") != "10.0.0.42(1414)" || got.get(0, "CHLTYPE") != "SDR" || got.get(0, "SHARECNV") != "not shown" {
-		t.Error(got.text)
+	if got := run(t, fake, "DIS CHANNEL(C.1) ALL"); got.attribute(0, "CONNAME") != "10.0.0.42(1414)" || got.attribute(0, "CHLTYPE") != "SDR" || got.attribute(0, "SHARECNV") != "not shown" {
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
-	if got := run(t, f, "DIS NAMELIST(NL)"); !slices.Equal(got.response.Objects[0].List("NAMES"), []string{"A.1", "B"}) || got.get(0, "NAMCOUNT") != "2" {
-		t.Error(got.text)
+	if got := run(t, fake, "DIS NAMELIST(NL)"); !slices.Equal(got.response.Objects[0].List("NAMES"), []string{"A.1", "B"}) || got.attribute(0, "NAMCOUNT") != "2" {
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
-	if got := run(t, f, "DIS QL(A.2)"); !strings.Contains(got.text, " TRIGGER") || strings.Contains(got.text, "NOTRIGGER") || !strings.Contains(got.text, "HARDENBO") {
-		t.Error(got.text)
+	if got := run(t, fake, "DIS QL(A.2)"); !strings.Contains(got.text, " TRIGGER") || strings.Contains(got.text, "NOTRIGGER") || !strings.Contains(got.text, "HARDENBO") {
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
-	if got := run(t, f, "DIS QL(SYSTEM.DEAD*) CRDATE ALTTIME"); got.get(0, "CRDATE") != "2026-05-01" || got.get(0, "ALTTIME") != "08.00.00" {
-		t.Error(got.text)
+	if got := run(t, fake, "DIS QL(SYSTEM.DEAD*) CRDATE ALTTIME"); got.attribute(0, "CRDATE") != "2026-05-01" || got.attribute(0, "ALTTIME") != "08.00.00" {
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
 }

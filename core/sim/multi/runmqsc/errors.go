@@ -19,8 +19,8 @@ type syntaxError struct{ index int }
 
 func (e *syntaxError) Error() string { return fmt.Sprintf("syntax error at parameter %d", e.index+1) }
 
-// segment returns the command up to and including the error.
-func (e *syntaxError) segment(command mqsc.Command) string {
+// textUpToError returns the command up to and including the error.
+func (e *syntaxError) textUpToError(command mqsc.Command) string {
 	command.Params = command.Params[:min(e.index+1, len(command.Params))]
 	return command.String()
 }

@@ -15,14 +15,14 @@ import (
 // executor runs one command.
 type executor struct {
 	ctx          context.Context
-	m            Manager
+	manager      Manager
 	level        mqversion.Level
 	managerAttrs map[string]string // cache for [executor.managerAttributes]
 }
 
 func (p *executor) managerAttributes() map[string]string {
 	if p.managerAttrs == nil {
-		p.managerAttrs = p.m.Attributes()
+		p.managerAttrs = p.manager.Attributes()
 	}
 	return p.managerAttrs
 }
@@ -41,7 +41,7 @@ func (p *executor) execute(command mqsc.Command) (string, error) {
 	case "ALTER", "ALT":
 		return p.alter(command)
 	case "DELETE", "DEL":
-		return p.remove(command)
+		return p.deleteObject(command)
 	case "CLEAR":
 		return p.clearQueue(command)
 	case "SET":
@@ -56,16 +56,16 @@ func (p *executor) execute(command mqsc.Command) (string, error) {
 	return "", &syntaxError{-1}
 }
 
-// message returns a formatted message with a newline.
-func (p *executor) message(id string, inserts amqerr.Inserts) string {
+// formatMessage returns a formatted message with a newline.
+func (p *executor) formatMessage(id string, inserts amqerr.Inserts) string {
 	return amqerr.Say(p.level, id, inserts) + "\n"
 }
 
 // classByKeyword returns the object class for an MQSC keyword. CLNTCONN and QMGR are
 // excluded: a client-connection channel is a CHANNEL with CHLTYPE(CLNTCONN), and the
 // queue manager takes no name.
-func classByKeyword(word string) (*objects.Class, bool) {
-	class, ok := objects.ByKeyword(word)
+func classByKeyword(keyword string) (*objects.Class, bool) {
+	class, ok := objects.ByKeyword(keyword)
 	if !ok || class.Kind == objects.ClientChannel || class.Kind == objects.QueueManager {
 		return nil, false
 	}
@@ -84,7 +84,7 @@ func checkKeywords(command mqsc.Command, known ...string) error {
 
 // paramValue returns the single value of a parameter, its index, and whether it is
 // present.
-func paramValue(command mqsc.Command, keyword string) (value string, at int, given bool) {
+func paramValue(command mqsc.Command, keyword string) (value string, index int, present bool) {
 	for i, param := range command.Params {
 		if param.Keyword == keyword {
 			if len(param.Values) == 1 {
@@ -101,7 +101,7 @@ func paramValue(command mqsc.Command, keyword string) (value string, at int, giv
 // are rejected.
 func (p *executor) set(command mqsc.Command) (string, error) {
 	if kind := command.Object(); kind == "AUTHREC" || kind == "CHLAUTH" {
-		return "", p.unsupported("does not support authority records")
+		return "", p.unsupportedError("does not support authority records")
 	}
 	if command.Object() != "LOG" || command.Params[0].Values != nil || !p.level.AtLeast(9, 0, 2) {
 		return "", &syntaxError{0}
@@ -109,19 +109,19 @@ func (p *executor) set(command mqsc.Command) (string, error) {
 	if err := checkKeywords(command, "ARCHIVED"); err != nil {
 		return "", err
 	}
-	name, at, given := paramValue(command, "ARCHIVED")
-	if !given || name == "" {
-		return "", &syntaxError{max(at, 0)}
+	name, index, present := paramValue(command, "ARCHIVED")
+	if !present || name == "" {
+		return "", &syntaxError{max(index, 0)}
 	}
-	if err := p.m.SetArchived(name); err != nil {
+	if err := p.manager.SetArchived(name); err != nil {
 		return "", err
 	}
-	return p.message("AMQ8005", amqerr.Inserts{}), nil
+	return p.formatMessage("AMQ8005", amqerr.Inserts{}), nil
 }
 
-// unsupported returns the error for a feature that is not simulated.
-func (p *executor) unsupported(reason string) error {
-	return &commandError{p.message("AMQ8404", amqerr.Inserts{}) + "   The simulated queue manager " + reason + ".\n"}
+// unsupportedError returns the error for a feature that is not simulated.
+func (p *executor) unsupportedError(reason string) error {
+	return &commandError{p.formatMessage("AMQ8404", amqerr.Inserts{}) + "   The simulated queue manager " + reason + ".\n"}
 }
 
 // reset implements RESET QMGR.
@@ -129,69 +129,69 @@ func (p *executor) reset(command mqsc.Command) (string, error) {
 	if command.Object() != "QMGR" || command.Params[0].Values != nil {
 		return "", &syntaxError{0}
 	}
-	kind, at, given := paramValue(command, "TYPE")
-	if !given {
+	kind, index, present := paramValue(command, "TYPE")
+	if !present {
 		return "", &syntaxError{0}
 	}
 	var err error
 	switch {
 	case kind == "ADVANCELOG":
 		if err = checkKeywords(command, "TYPE"); err == nil {
-			err = p.m.AdvanceLog(p.ctx)
+			err = p.manager.AdvanceLog(p.ctx)
 		}
 	case kind == "STATISTICS":
 		// A real queue manager ends the statistics interval and writes its messages.
 		if err = checkKeywords(command, "TYPE"); err == nil {
-			err = p.unsupported("does not collect statistics")
+			err = p.unsupportedError("does not collect statistics")
 		}
 	case kind == "PUBSUB":
 		if err = checkKeywords(command, "TYPE", "CHILD", "PARENT"); err == nil {
-			err = p.unsupported("does not support publish/subscribe hierarchies")
+			err = p.unsupportedError("does not support publish/subscribe hierarchies")
 		}
 	case kind == "ARCHLOG" && p.level.AtLeast(9, 0, 2):
 		err = p.archiveLog(command)
 	case kind == "REDUCELOG" && p.level.AtLeast(9, 0, 2):
 		err = p.reduceLog(command)
 	default:
-		return "", &syntaxError{at}
+		return "", &syntaxError{index}
 	}
 	if err != nil {
 		return "", err
 	}
-	return p.message("AMQ8005", amqerr.Inserts{}), nil
+	return p.formatMessage("AMQ8005", amqerr.Inserts{}), nil
 }
 
 func (p *executor) archiveLog(command mqsc.Command) error {
 	if err := checkKeywords(command, "TYPE", "ARCHIVED"); err != nil {
 		return err
 	}
-	name, at, given := paramValue(command, "ARCHIVED")
-	if !given || name == "" {
-		return &syntaxError{max(at, 1)}
+	name, index, present := paramValue(command, "ARCHIVED")
+	if !present || name == "" {
+		return &syntaxError{max(index, 1)}
 	}
-	return p.m.ArchiveUpTo(name)
+	return p.manager.ArchiveUpTo(name)
 }
 
 func (p *executor) reduceLog(command mqsc.Command) error {
 	if err := checkKeywords(command, "TYPE", "REDUCE"); err != nil {
 		return err
 	}
-	word, at, given := paramValue(command, "REDUCE")
+	keyword, index, present := paramValue(command, "REDUCE")
 	amount := extents.ReduceAuto
 	switch {
-	case !given || word == "AUTO":
-	case word == "ONE":
+	case !present || keyword == "AUTO":
+	case keyword == "ONE":
 		amount = extents.ReduceOne
-	case word == "MAX":
+	case keyword == "MAX":
 		amount = extents.ReduceMax
 	default:
-		n, err := strconv.Atoi(word)
+		n, err := strconv.Atoi(keyword)
 		if err != nil || n < 1 || n > 999999999 {
-			return &syntaxError{at}
+			return &syntaxError{index}
 		}
 		amount = extents.Reduction(n)
 	}
-	_, err := p.m.ReduceLog(p.ctx, amount)
+	_, err := p.manager.ReduceLog(p.ctx, amount)
 	return err
 }
 
@@ -199,7 +199,7 @@ func (p *executor) ping(command mqsc.Command) (string, error) {
 	if command.Object() != "QMGR" || command.Params[0].Values != nil || len(command.Params) > 1 {
 		return "", &syntaxError{min(1, len(command.Params)-1)}
 	}
-	return p.message("AMQ8415", amqerr.Inserts{}), nil
+	return p.formatMessage("AMQ8415", amqerr.Inserts{}), nil
 }
 
 // refresh implements REFRESH SECURITY, which only checks its syntax.
@@ -211,8 +211,8 @@ func (p *executor) refresh(command mqsc.Command) (string, error) {
 		return "", err
 	}
 	kinds := []string{"AUTHSERV", "SSL", "CONNAUTH", "CLASSES"}
-	if kind, at, given := paramValue(command, "TYPE"); given && !slices.Contains(kinds, kind) {
-		return "", &syntaxError{at}
+	if kind, index, present := paramValue(command, "TYPE"); present && !slices.Contains(kinds, kind) {
+		return "", &syntaxError{index}
 	}
-	return p.message("AMQ8560", amqerr.Inserts{}), nil
+	return p.formatMessage("AMQ8560", amqerr.Inserts{}), nil
 }

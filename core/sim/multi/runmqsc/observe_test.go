@@ -18,34 +18,34 @@ import (
 // simQuerier responds to the agent's queries with runmqsc and the files of a simManager.
 type simQuerier struct{ *simManager }
 
-func (a simQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error) {
+func (a simQuerier) Query(_ context.Context, query mq.Query) (mq.Response, error) {
 	response := mq.Response{At: a.now}
 	var err error
 	switch {
-	case q.Language == mq.MQSC:
-		out, code := Options{}.Run(a.Context(), a.m, "QM1", []byte(q.Text+"\nend\n"))
+	case query.Language == mq.MQSC:
+		out, code := Options{}.Run(a.Context(), a.manager, "QM1", []byte(query.Text+"\nend\n"))
 		if response.Body = out; code != ExitOK {
-			return mq.Response{}, &mq.QueryError{Query: q, Body: out}
+			return mq.Response{}, &mq.QueryError{Query: query, Body: out}
 		}
 		return response, nil
-	case q.Language == mq.CTL && strings.HasPrefix(q.Text, "dspmq "):
+	case query.Language == mq.CTL && strings.HasPrefix(query.Text, "dspmq "):
 		response.Body = []byte("QMNAME(QM1)                                               STATUS(Running)\n    INSTANCE(h1) MODE(Active)\n")
 		return response, nil
-	case q.Language == mq.File && q.Text == "/var/mqm/mqs.ini":
+	case query.Language == mq.File && query.Text == "/var/mqm/mqs.ini":
 		response.Body = []byte("QueueManager:\n   Name=QM1\n   Prefix=" + a.root + "/var/mqm\n   Directory=QM1\n   InstallationName=Installation1\n")
 		return response, nil
-	case q.Language == mq.File:
-		if response.Body, err = os.ReadFile(q.Text); err == nil {
+	case query.Language == mq.File:
+		if response.Body, err = os.ReadFile(query.Text); err == nil {
 			return response, nil
 		}
-	case q.Language == mq.LogDir:
-		if response.Body, err = listDir(q.Text); err == nil {
+	case query.Language == mq.LogDir:
+		if response.Body, err = listDir(query.Text); err == nil {
 			return response, nil
 		}
-	case q.Language.ServedByAgent():
+	case query.Language.ServedByAgent():
 		return response, nil
 	}
-	return mq.Response{}, &mq.NoResponseError{Query: q}
+	return mq.Response{}, &mq.NoResponseError{Query: query}
 }
 
 // listDir lists a directory as if its files belonged to mqm.
@@ -73,25 +73,25 @@ func listDir(dir string) ([]byte, error) {
 // reports no findings, and deletes only extents older than both points.
 func TestReadExtents(t *testing.T) {
 	for _, release := range []string{"9.1.0.0", "9.4.2.0"} {
-		s := newSimManager(t, release, linear(extents.Manual))
-		s.mustRun("DEFINE QLOCAL(A)")
-		s.fill("A", 4)
-		_, err := s.m.Image(t.Context(), qmgr.Selection{Type: "all", Name: "*"})
-		s.must(err)
-		s.must(s.m.Checkpoint(t.Context()))
-		observed, err := multi.ReadExtents(t.Context(), simQuerier{s}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
-		s.must(err)
-		status := s.m.Status()
+		sim := newSimManager(t, release, linearLog(extents.Manual))
+		sim.mustRun("DEFINE QLOCAL(A)")
+		sim.advanceLog("A", 4)
+		_, err := sim.manager.Image(t.Context(), qmgr.Selection{Type: "all", Name: "*"})
+		sim.must(err)
+		sim.must(sim.manager.Checkpoint(t.Context()))
+		observed, err := multi.ReadExtents(t.Context(), simQuerier{sim}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
+		sim.must(err)
+		status := sim.manager.Status()
 		if log := observed.Log; log.Type != multi.Linear || log.Management != multi.Manual || log.Current != status.CurrLog || log.Restart != status.RecLog || log.Media != status.MediaLog {
-			t.Errorf("%s: %+v", release, log)
+			t.Errorf("%s: unexpected log: %+v", release, log)
 		}
 		for _, finding := range observed.Inventory.Findings {
-			t.Errorf("%s: %s: %s", release, finding.Code, finding.Text)
+			t.Errorf("%s: unexpected finding %s: %s", release, finding.Code, finding.Text)
 		}
-		manager := recovery.Decide([]recovery.Inventory{observed.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}).Managers[0]
+		decision := recovery.Decide([]recovery.Inventory{observed.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}).Managers[0]
 		deleted := 0
-		for i, segment := range manager.Inventory.Segments {
-			if manager.Verdicts[i].Kind.Deletes() {
+		for i, segment := range decision.Inventory.Segments {
+			if decision.Verdicts[i].Kind.Deletes() {
 				deleted++
 				if segment.ID.Name >= min(status.RecLog, status.MediaLog) {
 					t.Errorf("%s: required extent %s would be deleted", release, segment.ID.Name)

@@ -11,8 +11,8 @@ import (
 
 // A local queue has the attributes and order of a real 7.5 queue manager.
 func TestLocalQueue75(t *testing.T) {
-	f := newFakeManager("7.5.0.9")
-	f.define(engine.Queue, "TI.LOG", map[string]string{
+	fake := newFakeManager("7.5.0.9")
+	fake.define(engine.Queue, "TI.LOG", map[string]string{
 		"DESCR": "no description", "ALTDATE": "2017-05-09", "ALTTIME": "18.07.00", "CRDATE": "2017-05-09", "CRTIME": "18.07.00",
 	})
 	want := `AMQ8409: Display Queue details.
@@ -44,15 +44,15 @@ func TestLocalQueue75(t *testing.T) {
    STATQ(QMGR)                             TRIGDATA( )
    TRIGDPTH(1)                             TRIGMPRI(0)
    TRIGTYPE(FIRST)                         USAGE(NORMAL)`
-	if diff := cmp.Diff(want, run(t, f, "DISPLAY QUEUE(TI.LOG)").body()); diff != "" {
+	if diff := cmp.Diff(want, run(t, fake, "DISPLAY QUEUE(TI.LOG)").body()); diff != "" {
 		t.Error(diff)
 	}
 }
 
 // A receiver channel, a listener and a namelist match real 9.x output.
 func TestObjects94(t *testing.T) {
-	f := newFakeManager("9.4.2.0")
-	f.define(objects.Listener, "DEV.LISTENER.TCP", map[string]string{"CONTROL": "QMGR", "PORT": "1414", "ALTDATE": "2025-04-22", "ALTTIME": "03.01.08"})
+	fake := newFakeManager("9.4.2.0")
+	fake.define(objects.Listener, "DEV.LISTENER.TCP", map[string]string{"CONTROL": "QMGR", "PORT": "1414", "ALTDATE": "2025-04-22", "ALTTIME": "03.01.08"})
 	for command, want := range map[string]string{
 		"DISPLAY CHANNEL(SYSTEM.DEF.RECEIVER) ALL": `AMQ8414I: Display Channel details.
    CHANNEL(SYSTEM.DEF.RECEIVER)            CHLTYPE(RCVR)
@@ -90,7 +90,7 @@ func TestObjects94(t *testing.T) {
    QMNAME(QM1)                             CHLAUTH(ENABLED)
    CONNAUTH(SYSTEM.DEFAULT.AUTHINFO.IDPWOS)`,
 	} {
-		if diff := cmp.Diff(want, run(t, f, command).body()); diff != "" {
+		if diff := cmp.Diff(want, run(t, fake, command).body()); diff != "" {
 			t.Error(diff)
 		}
 	}

@@ -17,31 +17,31 @@ import (
 // DISPLAY ALL shows every attribute that DEFINE set, and its output defines an identical
 // object.
 func TestRoundTrip(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	rapid.Check(t, func(rt *rapid.T) {
 		classes := slices.DeleteFunc(objects.Classes(), func(c *objects.Class) bool { return c.Kind == objects.QueueManager })
-		class := rapid.SampledFrom(classes).Draw(r, "class")
+		class := rapid.SampledFrom(classes).Draw(rt, "class")
 		kind := ""
 		if class.Selector != "" {
-			kind = rapid.SampledFrom(slices.Sorted(maps.Keys(class.Default))).Draw(r, "type")
+			kind = rapid.SampledFrom(slices.Sorted(maps.Keys(class.Default))).Draw(rt, "type")
 		}
-		f := newFakeManager("9.4.2")
-		command, want := drawDefine(r, class, kind)
-		reply := runAndParse(r, f, definePrefix(class, kind, "A")+command)
+		fake := newFakeManager("9.4.2")
+		command, want := drawDefine(rt, class, kind)
+		reply := runAndParse(rt, fake, definePrefix(class, kind, "A")+command)
 		if len(reply.Messages) != 1 || !reply.Messages[0].Is(class.Created) {
-			r.Fatalf("%s: %v", command, reply.Messages)
+			rt.Fatalf("%s: unexpected messages: %v", command, reply.Messages)
 		}
 		show := "DISPLAY " + class.MQSC
 		if class.Kind == objects.ClientChannel {
 			show = "DISPLAY CHANNEL"
 		}
-		shown := runAndParse(r, f, show+"(A) ALL")
+		shown := runAndParse(rt, fake, show+"(A) ALL")
 		if len(shown.Objects) != 1 {
-			r.Fatalf("%v", shown)
+			rt.Fatalf("unexpected DISPLAY response: %v", shown)
 		}
 		redefinition := ""
 		for _, a := range shown.Objects[0].Attributes[1:] {
 			if value, set := want[a.Name]; set && (value != a.Value && !a.Bare) {
-				r.Fatalf("%s is %q, not %q", a.Name, a.Value, value)
+				rt.Fatalf("%s is %q, not %q", a.Name, a.Value, value)
 			}
 			delete(want, a.Name)
 			attribute, ok := class.Attribute(defaultLevel, a.Name)
@@ -50,15 +50,15 @@ func TestRoundTrip(t *testing.T) {
 			}
 		}
 		if len(want) > 0 {
-			r.Fatalf("not shown: %v", want)
+			rt.Fatalf("not shown: %v", want)
 		}
-		if reply := runAndParse(r, f, definePrefix(class, kind, "B")+redefinition); !reply.Messages[0].Is(class.Created) {
-			r.Fatalf("%s: %v", redefinition, reply.Messages)
+		if reply := runAndParse(rt, fake, definePrefix(class, kind, "B")+redefinition); !reply.Messages[0].Is(class.Created) {
+			rt.Fatalf("%s: unexpected messages: %v", redefinition, reply.Messages)
 		}
-		first, _ := f.Object(engine.Ref{Kind: class.Kind, Name: "A"})
-		second, _ := f.Object(engine.Ref{Kind: class.Kind, Name: "B"})
+		first, _ := fake.Object(engine.Ref{Kind: class.Kind, Name: "A"})
+		second, _ := fake.Object(engine.Ref{Kind: class.Kind, Name: "B"})
 		if diff := cmp.Diff(first.Attributes, second.Attributes); diff != "" {
-			r.Fatal(diff)
+			rt.Fatal(diff)
 		}
 	})
 }
@@ -76,24 +76,24 @@ func definePrefix(class *objects.Class, kind, name string) string {
 
 // drawDefine draws random attributes and returns them as command text and as expected
 // display values.
-func drawDefine(r *rapid.T, class *objects.Class, kind string) (string, map[string]string) {
+func drawDefine(rt *rapid.T, class *objects.Class, kind string) (string, map[string]string) {
 	command, want := "", map[string]string{}
-	text := rapid.StringMatching(`[!-'*-~äß€ ]{0,32}(\([a-z ]{0,9}\))?`)
+	textGen := rapid.StringMatching(`[!-'*-~äß€ ]{0,32}(\([a-z ]{0,9}\))?`)
 	for _, a := range class.Showing(defaultLevel, map[string]string{class.Selector: kind}) {
-		if a.Fixed || !rapid.Bool().Draw(r, a.Name) {
+		if a.Fixed || !rapid.Bool().Draw(rt, a.Name) {
 			continue
 		}
 		value := ""
 		switch {
 		case a.Form == objects.Flag:
-			word := rapid.SampledFrom(a.Words).Draw(r, "word")
+			word := rapid.SampledFrom(a.Words).Draw(rt, "word")
 			want[word] = ""
 			command += " " + word
 			continue
 		case a.Words != nil:
-			value = rapid.SampledFrom(a.Words).Draw(r, "value")
+			value = rapid.SampledFrom(a.Words).Draw(rt, "value")
 		case a.Form == objects.Number:
-			value = rapid.SampledFrom([]string{"20", "7"}).Draw(r, "value")
+			value = rapid.SampledFrom([]string{"20", "7"}).Draw(rt, "value")
 			if a.Least > 7 || a.Most < 20 {
 				continue
 			}
@@ -102,7 +102,7 @@ func drawDefine(r *rapid.T, class *objects.Class, kind string) (string, map[stri
 			command += " " + a.Name + "(A,B)"
 			continue
 		default:
-			value = strings.TrimSpace(text.Draw(r, "text"))
+			value = strings.TrimSpace(textGen.Draw(rt, "text"))
 			// A value enclosed in quotes is indistinguishable from a quoted value.
 			if len([]rune(value)) > a.Length || strings.HasPrefix(value, "'") && strings.HasSuffix(value, "'") {
 				continue
@@ -131,11 +131,11 @@ func formatParam(attribute *objects.Attribute, a mqsc.Attribute) string {
 }
 
 // runAndParse runs one command and parses the reply.
-func runAndParse(r *rapid.T, f *fakeManager, command string) mqsc.Response {
-	out, _ := Options{}.Run(r.Context(), f, "QM1", []byte(command+"\n"))
+func runAndParse(rt *rapid.T, fake *fakeManager, command string) mqsc.Response {
+	out, _ := Options{}.Run(rt.Context(), fake, "QM1", []byte(command+"\n"))
 	response, err := mqsc.ParseResponse(out)
 	if err != nil {
-		r.Fatalf("%v\n%s", err, out)
+		rt.Fatalf("%v: unexpected output:\n%s", err, out)
 	}
 	return response
 }

@@ -36,9 +36,9 @@ type Options struct {
 // Run runs a script on the named queue manager and returns the output and exit code of
 // runmqsc. If there is no such queue manager, m must be a nil interface.
 func (o Options) Run(ctx context.Context, m Manager, name string, script []byte) (out []byte, code int) {
-	s := &session{Options: o, m: m, level: defaultLevel}
+	s := &session{Options: o, manager: m, level: defaultLevel}
 	if m == nil {
-		s.banner(name)
+		s.printBanner(name)
 		s.printMessage("AMQ8118", amqerr.Inserts{})
 		return []byte(s.out.String()), ExitNotRun
 	}
@@ -46,7 +46,7 @@ func (o Options) Run(ctx context.Context, m Manager, name string, script []byte)
 	if l, err := mqversion.Parse(status.Release); err == nil {
 		s.level = l
 	}
-	s.banner(name)
+	s.printBanner(name)
 	if status.State != qmgr.Running {
 		s.printMessage("AMQ8146", amqerr.Inserts{})
 		s.out.WriteString("\n")
@@ -54,7 +54,7 @@ func (o Options) Run(ctx context.Context, m Manager, name string, script []byte)
 		return []byte(s.out.String()), ExitNotRun
 	}
 	if o.Verify {
-		s.m = verifyOnly{m}
+		s.manager = verifyOnly{m}
 	}
 	s.run(ctx, script)
 	s.printSummary()
@@ -65,14 +65,14 @@ func (o Options) Run(ctx context.Context, m Manager, name string, script []byte)
 type session struct {
 	Options
 
-	m     Manager
-	level mqversion.Level
-	out   strings.Builder
-	lines []string
-	next  int // index of the first line not yet echoed
+	manager Manager
+	level   mqversion.Level
+	out     strings.Builder
+	lines   []string
+	next    int // index of the first line not yet echoed
 
-	read, syntaxErrors, failed int // command counts for the summary
-	disconnected               bool
+	commandsRead, syntaxErrors, failed int // command counts for the summary
+	disconnected                       bool
 }
 
 // copyrights are the final copyright years in the banner, by release.
@@ -84,7 +84,7 @@ var copyrights = []struct {
 	{mqversion.Level{Version: 9, Release: 1}, 2018}, {mqversion.Level{Version: 9}, 2016}, {mqversion.Level{Version: 8}, 2014},
 }
 
-func (s *session) banner(name string) {
+func (s *session) printBanner(name string) {
 	year, rights := 2011, "  ALL RIGHTS RESERVED."
 	for _, c := range copyrights {
 		if s.level.AtLeast(c.since.Version, c.since.Release, 0) {
@@ -107,10 +107,10 @@ func (s *session) run(ctx context.Context, script []byte) {
 		if errors.As(err, &parseErr) && parseErr.Text == mqsc.CommandAfterEnd {
 			break
 		}
-		s.read++
+		s.commandsRead++
 		s.echo(statement)
 		if err != nil {
-			s.reportSyntaxError(s.segment(statement, parseErr))
+			s.reportSyntaxError(s.textUpToError(statement, parseErr))
 			continue
 		}
 		if s.execute(ctx, statement.Command); s.disconnected {
@@ -127,14 +127,14 @@ func (s *session) echo(stmt mqsc.Statement) {
 		s.printLine("       : ", s.lines[s.next])
 	}
 	for i := max(stmt.Line-1, 0); i < stmt.Last && i < len(s.lines); i++ {
-		head, text := "       : ", s.lines[i]
+		prefix, text := "       : ", s.lines[i]
 		if i == stmt.Line-1 {
-			head = fmt.Sprintf("%6d : ", s.read)
+			prefix = fmt.Sprintf("%6d : ", s.commandsRead)
 			if i < s.next { // an earlier command started on this line
 				text = fromColumn(text, stmt.Column)
 			}
 		}
-		s.printLine(head, text)
+		s.printLine(prefix, text)
 	}
 	s.next = max(s.next, stmt.Last)
 }
@@ -144,10 +144,10 @@ func (s *session) echo(stmt mqsc.Statement) {
 func (s *session) echoRest() {
 	for ; s.next < len(s.lines); s.next++ {
 		text := strings.TrimSpace(s.lines[s.next])
-		word := strings.TrimRight(strings.ToUpper(text), "; ")
+		keyword := strings.TrimRight(strings.ToUpper(text), "; ")
 		switch {
-		case slices.Contains([]string{"END", "EXIT", "QUIT"}, word):
-			s.printLine(fmt.Sprintf("%6d : ", s.read+1), text)
+		case slices.Contains([]string{"END", "EXIT", "QUIT"}, keyword):
+			s.printLine(fmt.Sprintf("%6d : ", s.commandsRead+1), text)
 			return
 		case text != "" || s.next < len(s.lines)-1:
 			s.printLine("       : ", s.lines[s.next])
@@ -175,9 +175,9 @@ func fromColumn(text string, column int) string {
 	return string(characters[min(max(column-1, 0), len(characters)):])
 }
 
-// segment returns a command up to its syntax error. If the error applies to the whole
-// command, such as a duplicate keyword, it returns all of it.
-func (s *session) segment(stmt mqsc.Statement, parseErr *mqsc.Error) string {
+// textUpToError returns a command up to its syntax error. If the error applies to the
+// whole command, such as a duplicate keyword, it returns all of it.
+func (s *session) textUpToError(stmt mqsc.Statement, parseErr *mqsc.Error) string {
 	if parseErr == nil {
 		return ""
 	}
@@ -213,11 +213,11 @@ func (s *session) reportSyntaxError(segment string) {
 
 // execute runs a command and prints the reply.
 func (s *session) execute(ctx context.Context, command mqsc.Command) {
-	reply, err := (&executor{ctx: ctx, m: s.m, level: s.level}).execute(command)
+	reply, err := (&executor{ctx: ctx, manager: s.manager, level: s.level}).execute(command)
 	var syntaxErr *syntaxError
 	var cmdErr *commandError
 	if errors.As(err, &syntaxErr) {
-		s.reportSyntaxError(syntaxErr.segment(command))
+		s.reportSyntaxError(syntaxErr.textUpToError(command))
 		return
 	}
 	if s.Verify {
@@ -247,18 +247,18 @@ func (s *session) exitCode() int {
 }
 
 func (s *session) printSummary() {
-	s.out.WriteString(countLine(s.read, "No MQSC commands read.", "One MQSC command read.", "%d MQSC commands read."))
+	s.out.WriteString(countLine(s.commandsRead, "No MQSC commands read.", "One MQSC command read.", "%d MQSC commands read."))
 	s.out.WriteString(countLine(s.syntaxErrors, "No commands have a syntax error.", "One command has a syntax error.", "%d commands have a syntax error."))
 	s.out.WriteString(countLine(s.failed, "All valid MQSC commands were processed.",
 		"One valid MQSC command could not be processed.", "%d valid MQSC commands could not be processed."))
 }
 
-func countLine(n int, none, one, more string) string {
+func countLine(n int, none, one, many string) string {
 	switch n {
 	case 0:
 		return none + "\n"
 	case 1:
 		return one + "\n"
 	}
-	return fmt.Sprintf(more+"\n", n)
+	return fmt.Sprintf(many+"\n", n)
 }

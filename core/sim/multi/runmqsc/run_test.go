@@ -13,8 +13,8 @@ import (
 // A session matches runmqsc 9.x: commands are numbered, comments and continuation lines
 // get a colon, and END is numbered but not counted.
 func TestSessionOutput(t *testing.T) {
-	f := newFakeManager("9.4.0.0")
-	out, code := Options{}.Run(t.Context(), f, "QM1", []byte(strings.Join([]string{
+	fake := newFakeManager("9.4.0.0")
+	out, code := Options{}.Run(t.Context(), fake, "QM1", []byte(strings.Join([]string{
 		"* the queues of the day", "DEFINE QLOCAL(A) +", "   DESCR('it''s ours') +", "* no more", "   MAXDEPTH(10)", "",
 		"DIS QL(A) MAXDEPTH; dis ql(B) descr", "DEFINE QLOCAL(B) COLOUR(RED)", "DISPLAY QMSTATUS CURRLOG", "end", "DISPLAY QMGR",
 	}, "\n")))
@@ -56,15 +56,15 @@ One valid MQSC command could not be processed.
 		t.Error(diff)
 	}
 	if code != ExitSomeFailed {
-		t.Error(code)
+		t.Errorf("unexpected exit code: %+v", code)
 	}
 }
 
 // The second column starts at position 44, and a wide cell gets its own line.
 func TestColumns(t *testing.T) {
-	f := newFakeManager("9.4")
-	f.define(engine.Queue, "A.VERY.LONG.NAME.OF.A.QUEUE.THAT.TAKES.A.LINE", nil)
-	got := run(t, f, "DISPLAY QLOCAL(A.VERY*) CURDEPTH DESCR PUT").body()
+	fake := newFakeManager("9.4")
+	fake.define(engine.Queue, "A.VERY.LONG.NAME.OF.A.QUEUE.THAT.TAKES.A.LINE", nil)
+	got := run(t, fake, "DISPLAY QLOCAL(A.VERY*) CURDEPTH DESCR PUT").body()
 	want := "AMQ8409I: Display Queue details.\n   QUEUE(A.VERY.LONG.NAME.OF.A.QUEUE.THAT.TAKES.A.LINE)\n   TYPE(QLOCAL)                            CURDEPTH(0)\n   DESCR( )                                PUT(ENABLED)"
 	if got != want {
 		t.Error(cmp.Diff(want, got))
@@ -92,43 +92,43 @@ func TestSummaryAndExitCode(t *testing.T) {
 }
 
 func TestNotAvailable(t *testing.T) {
-	f := newFakeManager("9.4")
-	f.status.State = qmgr.EndedNormally
-	got := run(t, f, "DISPLAY QMSTATUS ALL")
-	if got.ids() != "AMQ8146E" || got.code != ExitNotRun || len(got.response.Objects) > 0 || !strings.Contains(got.text, "Starting MQSC for queue manager QM1.\n") {
-		t.Error(got.text)
+	fake := newFakeManager("9.4")
+	fake.status.State = qmgr.EndedNormally
+	got := run(t, fake, "DISPLAY QMSTATUS ALL")
+	if got.messageIDs() != "AMQ8146E" || got.code != ExitNotRun || len(got.response.Objects) > 0 || !strings.Contains(got.text, "Starting MQSC for queue manager QM1.\n") {
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
-	if got := run(t, nil, "DISPLAY QMSTATUS ALL"); got.ids() != "AMQ8118E" || got.code != ExitNotRun {
-		t.Error(got.text)
+	if got := run(t, nil, "DISPLAY QMSTATUS ALL"); got.messageIDs() != "AMQ8118E" || got.code != ExitNotRun {
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
 }
 
 // If the queue manager stops, the rest of the script is not run.
 func TestConnectionBroken(t *testing.T) {
-	f := newFakeManager("9.4")
-	f.err = qmgr.ErrNotRunning
-	got := run(t, f, "RESET QMGR TYPE(ADVANCELOG)", "PING QMGR")
-	if got.ids() != "AMQ8145E" || got.code != ExitNotRun || !strings.Contains(got.text, "One MQSC command read.") {
-		t.Error(got.text)
+	fake := newFakeManager("9.4")
+	fake.err = qmgr.ErrNotRunning
+	got := run(t, fake, "RESET QMGR TYPE(ADVANCELOG)", "PING QMGR")
+	if got.messageIDs() != "AMQ8145E" || got.code != ExitNotRun || !strings.Contains(got.text, "One MQSC command read.") {
+		t.Errorf("unexpected output:\n%s", got.text)
 	}
 }
 
 // -v only reports syntax errors, and -e only suppresses the echo.
 func TestOptions(t *testing.T) {
-	f := newFakeManager("9.4")
+	fake := newFakeManager("9.4")
 	script := []byte("* x\nDEFINE QLOCAL(A)\nDEFINE QLOCAL(A) COLOUR(RED)\nRESET QMGR TYPE(ADVANCELOG)\nDISPLAY QLOCAL(A)\nend\n")
-	out, code := Options{Verify: true}.Run(t.Context(), f, "QM1", script)
+	out, code := Options{Verify: true}.Run(t.Context(), fake, "QM1", script)
 	text := string(out)
-	if _, err := f.Object(engine.Ref{Kind: engine.Queue, Name: "A"}); err == nil || len(f.calls) > 0 {
+	if _, err := fake.Object(engine.Ref{Kind: engine.Queue, Name: "A"}); err == nil || len(fake.calls) > 0 {
 		t.Error("-v changed the queue manager")
 	}
 	if code != ExitSomeFailed || !strings.Contains(text, "AMQ8405I") || strings.Contains(text, "AMQ8006I") || strings.Contains(text, "AMQ8147E") || !strings.Contains(text, "One command has a syntax error.") {
-		t.Errorf("%d\n%s", code, text)
+		t.Errorf("exit code %d, text: %s", code, text)
 	}
-	out, _ = Options{NoEcho: true}.Run(t.Context(), f, "QM1", script)
+	out, _ = Options{NoEcho: true}.Run(t.Context(), fake, "QM1", script)
 	want := "AMQ8006I: IBM MQ queue created.\nAMQ8405I: Syntax error detected at or near end of command segment below:-\nDEFINE QLOCAL(A) COLOUR(RED)\n\nAMQ8005I"
 	if text = string(out); !strings.Contains(text, want) || strings.Contains(text, " : ") {
-		t.Error(text)
+		t.Errorf("unexpected output:\n%s", text)
 	}
 }
 
@@ -145,8 +145,8 @@ func TestOlderReleaseOutput(t *testing.T) {
 
 // AMQ8405 shows an invalid command up to the error.
 func TestSyntax(t *testing.T) {
-	f := newFakeManager("9.4")
-	f.define(engine.Queue, "A", nil)
+	fake := newFakeManager("9.4")
+	fake.define(engine.Queue, "A", nil)
 	for _, test := range []struct{ command, segment string }{
 		{"DISPLAY LOG", "DISPLAY LOG"},
 		{"DISPLAY QMGR LOGTYPE", "DISPLAY QMGR LOGTYPE"},
@@ -198,10 +198,10 @@ func TestSyntax(t *testing.T) {
 		{"DEFINE QLOCAL(B) PUT(ENABLED) PUT(ENABLED)", "DEFINE QLOCAL(B) PUT(ENABLED) PUT(ENABLED)"},
 		{"123", "123"},
 	} {
-		got := run(t, f, test.command)
+		got := run(t, fake, test.command)
 		segment := strings.TrimSuffix(strings.TrimPrefix(got.body(), "AMQ8405I: Syntax error detected at or near end of command segment below:-\n"), "\n")
-		if got.ids() != "AMQ8405I" || got.code != ExitSomeFailed || segment != test.segment {
-			t.Errorf("%s: %q\n%s", test.command, segment, got.text)
+		if got.messageIDs() != "AMQ8405I" || got.code != ExitSomeFailed || segment != test.segment {
+			t.Errorf("%s: unexpected segment %q, output:\n%s", test.command, segment, got.text)
 		}
 	}
 }

@@ -4,4 +4,5 @@ package qmgr
 
 import "syscall"
 
+// otherUserStat is the FileInfo.Sys value of a file that belongs to another user.
 var otherUserStat any = &syscall.Stat_t{Uid: 54321, Gid: 54321}

@@ -4,5 +4,5 @@ package qmgr
 
 import "io/fs"
 
-// newLogOwner returns an unknown owner: this platform has no Unix user IDs.
+// ownerOf returns an unknown owner: this platform has no Unix user IDs.
 func ownerOf(fs.FileInfo) fileOwner { return fileOwner{} }

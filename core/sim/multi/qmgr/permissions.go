@@ -27,7 +27,7 @@ func (m *Manager) checkAccess() error {
 	if m.site.Stat == nil {
 		return nil
 	}
-	if err := m.checkTree(m.conf().logDir); err != nil {
+	if err := m.checkTree(m.currentConfig().logDir); err != nil {
 		return err
 	}
 	return m.checkTree(m.dataDir)
@@ -45,11 +45,11 @@ func (m *Manager) checkTree(name string) error {
 	if err != nil {
 		return fmt.Errorf("listing directory %s: %w", m.site.Path(name), err)
 	}
-	for _, n := range names {
-		if m.isForeignLogFile(name, n) {
+	for _, entry := range names {
+		if m.isForeignLogFile(name, entry) {
 			continue
 		}
-		child := path.Join(name, n)
+		child := path.Join(name, entry)
 		info, err := m.site.Stat(child)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // dangling link, or just deleted; reported later if the file is needed
@@ -58,9 +58,9 @@ func (m *Manager) checkTree(name string) error {
 			return fmt.Errorf("checking %s: %w", m.site.Path(child), err)
 		}
 		switch {
-		case info.IsDir() && n != "errors":
+		case info.IsDir() && entry != "errors":
 			err = m.checkTree(child)
-		case !info.IsDir() && !strings.HasPrefix(n, "."):
+		case !info.IsDir() && !strings.HasPrefix(entry, "."):
 			err = m.checkFile(child)
 		}
 		if err != nil {
@@ -74,9 +74,9 @@ func (m *Manager) checkTree(name string) error {
 // log. Tools that copy extents may leave such files, and a start ignores them.
 func (m *Manager) isForeignLogFile(dir, name string) bool {
 	switch dir {
-	case m.conf().logDir:
+	case m.currentConfig().logDir:
 		return name != extents.ControlName && name != extents.ActiveName
-	case path.Join(m.conf().logDir, extents.ActiveName):
+	case path.Join(m.currentConfig().logDir, extents.ActiveName):
 		_, _, err := mq.ParseExtent(name)
 		return err != nil
 	}
@@ -92,11 +92,11 @@ func (m *Manager) checkFile(name string) error {
 	if err != nil {
 		return fmt.Errorf("checking %s: %w", m.site.Path(name), err)
 	}
-	need := fs.FileMode(requiredFileMode)
+	required := fs.FileMode(requiredFileMode)
 	if info.IsDir() {
-		need = requiredDirMode
+		required = requiredDirMode
 	}
-	if info.Mode().Perm()&need != need {
+	if info.Mode().Perm()&required != required {
 		return fmt.Errorf("%w: %s has permissions %04o", ErrAccess, m.site.Path(name), info.Mode().Perm())
 	}
 	owner, want := ownerOf(info), m.currentState().Owner

@@ -1,0 +1,57 @@
+package qmgr
+
+import (
+	"testing"
+
+	"github.com/mqhk/mqhk/core/sim/multi/extents"
+	"github.com/mqhk/mqhk/core/wal"
+)
+
+// Each operation advances the log by its documented overhead.
+func TestOperationCosts(t *testing.T) {
+	for release, segment := range map[string]int{"7.5.0.0": 15_700, "9.4.0.0": 261_844} {
+		fx := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
+		fx.site = siteAt(fx.root, fx.clock, release)
+		fx.create(Spec{Log: extents.Settings{Kind: extents.Linear, Primary: 3, Secondary: 2, FilePages: 1024}})
+		t.Cleanup(fx.close)
+		fx.start()
+		fx.define("Q")
+		logEnd := func() wal.LSN {
+			status, err := fx.manager.EngineStatus()
+			fx.must(err)
+			return status.End
+		}
+		wantCost := func(step string, want int, fn func()) {
+			t.Helper()
+			before := logEnd()
+			fn()
+			if got := int(logEnd() - before); got < want || got >= want+5*wal.Align {
+				t.Errorf("%s: %s takes %d bytes, want %d", release, step, got, want)
+			}
+		}
+		wantCost("put", 750+1000, func() { fx.put("Q", payload(1000)) })
+		segments := 0 // 0 if the message fits in one record
+		if 100_000 > segment {
+			segments = (100_000 + segment - 1) / segment
+		}
+		wantCost("put in segments", 750+100_000+300*segments, func() { fx.put("Q", payload(100_000)) })
+		wantCost("get", 260, func() { _, err := fx.manager.Get(fx.ctx, "Q"); fx.must(err) })
+		wantCost("create", 1500, func() { fx.define("NEW") })
+		wantCost("alter", 1024, func() { fx.must(fx.manager.AlterObject(fx.ctx, queueRef("NEW"), map[string]string{"DESCR": "d"})) })
+		wantCost("delete", 300, func() { fx.must(fx.manager.DeleteObject(fx.ctx, queueRef("NEW"), false)) })
+		runUnit := func(end func(*Unit) error) func() {
+			return func() {
+				u, err := fx.manager.Begin("APP")
+				fx.must(err)
+				for range 3 {
+					_, err = u.Put(fx.ctx, "Q", persistent("x"))
+					fx.must(err)
+				}
+				fx.must(end(u))
+			}
+		}
+		// The cost of ending a unit of work includes that of beginning it.
+		wantCost("backout", 3*751+1000+3*12, runUnit(func(u *Unit) error { return u.Backout(fx.ctx) }))
+		wantCost("commit", 3*751+750, runUnit(func(u *Unit) error { return u.Commit(fx.ctx) }))
+	}
+}

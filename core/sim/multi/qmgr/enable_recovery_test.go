@@ -1,0 +1,209 @@
+package qmgr
+
+import (
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/multi/extents"
+	"github.com/mqhk/mqhk/core/sim/multi/objects"
+)
+
+// withAttributes returns a copy of attributes with the given name-value pairs set.
+func withAttributes(attributes map[string]string, changes ...string) map[string]string {
+	all := maps.Clone(attributes)
+	if all == nil {
+		all = map[string]string{}
+	}
+	for i := 0; i < len(changes); i += 2 {
+		all[changes[i]] = changes[i+1]
+	}
+	return all
+}
+
+// recoverySwitches lists the attributes that turn media recovery of an object off and on.
+var recoverySwitches = map[string]struct {
+	ref               engine.Ref
+	off, on           func(*fixture)
+	isObjectAttribute bool
+}{
+	"IMGRCOVQ of the queue manager": {ref: queueRef("Q"), off: alterManager("IMGRCOVQ", "NO"), on: alterManager("IMGRCOVQ", "YES")},
+	"IMGRCOVO of the queue manager": {ref: engine.Ref{Kind: objects.Process, Name: "P"}, off: alterManager("IMGRCOVO", "NO"), on: alterManager("IMGRCOVO", "YES")},
+	"IMGRCOVQ of the queue":         {ref: queueRef("Q"), off: alterQueue("NO"), on: alterQueue("YES"), isObjectAttribute: true},
+}
+
+func alterManager(name, value string) func(*fixture) {
+	return func(fx *fixture) {
+		fx.Helper()
+		fx.must(fx.manager.AlterManager(fx.ctx, withAttributes(fx.manager.Attributes(), name, value)))
+	}
+}
+
+func alterQueue(value string) func(*fixture) {
+	return func(fx *fixture) {
+		fx.Helper()
+		o, err := fx.manager.Object(queueRef("Q"))
+		fx.must(err)
+		fx.must(fx.manager.AlterObject(fx.ctx, o.Ref, withAttributes(o.Attributes, "IMGRCOVQ", value)))
+	}
+}
+
+// discardHistory turns media recovery off for an object, then advances the log and
+// releases the extents that hold the object's history.
+func discardHistory(fx *fixture, off func(*fixture), management extents.Management) {
+	fx.Helper()
+	fx.start()
+	fx.define("Q", "FILL")
+	fx.must(fx.manager.DefineObject(fx.ctx, engine.Ref{Kind: objects.Process, Name: "P"}, map[string]string{"APPLICID": "p"}))
+	fx.put("Q", "1", "2")
+	off(fx)
+	for range 2 {
+		fx.advanceLog(2)
+		_, err := fx.manager.Image(fx.ctx, Selection{"all", "*"})
+		fx.must(err)
+	}
+	media := fx.manager.Status().MediaLog
+	if media == "S0000000.LOG" || media == "" {
+		fx.Fatalf("MEDIALOG(%s)", media)
+	}
+	restart := fx.manager.Status().RecLog
+	for _, name := range fx.extentNames() { // delete or archive, as mqhk would
+		if name[0] != 'S' || name >= media || name >= restart {
+			continue
+		}
+		switch management {
+		case extents.Manual:
+			fx.must(fx.site.Disk.Remove(fx.manager.LogDir() + "/active/" + name))
+		case extents.Archive:
+			fx.must(fx.manager.SetArchived(name))
+		}
+	}
+}
+
+// An object can be recreated as soon as it becomes recoverable, even after a crash that
+// loses its file and sim.json. MEDIALOG never moves back and is never blank.
+func TestEnableMediaRecovery(t *testing.T) {
+	for name, toggle := range recoverySwitches {
+		for _, management := range []extents.Management{extents.Manual, extents.Automatic, extents.Archive} {
+			for failure, fail := range map[string]func(*fixture){
+				"damaged while running": func(fx *fixture) {
+					fx.must(fx.manager.Damage(fx.ctx, toggle.ref))
+				},
+				"crashed": func(fx *fixture) {
+					u, err := fx.manager.Begin("app")
+					fx.must(err)
+					_, err = u.Put(fx.ctx, "Q", persistent("in doubt"))
+					fx.must(err)
+					fx.must(u.Prepare(fx.ctx, []byte("xid")))
+					fx.must(fx.manager.Crash())
+					fx.must(fx.site.Disk.Remove(fx.manager.path(fileLayout{}.Object(toggle.ref))))
+					fx.must(fx.site.Disk.Remove(fx.manager.path(stateFile)))
+					fx.reopen()
+					fx.start()
+					fx.must(fx.manager.Resolve(fx.ctx, u.Number(), false))
+				},
+			} {
+				t.Run(name+", "+string(management)+", "+failure, func(t *testing.T) {
+					fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, management)})
+					discardHistory(fx, toggle.off, management)
+					before := fx.manager.Status().MediaLog
+					toggle.on(fx)
+					fail(fx)
+					fx.must(fx.manager.Checkpoint(fx.ctx))
+					if _, after := fx.loggedRecoveryPoints(); after == "" || after < before || fx.manager.Status().MediaLog != after {
+						t.Errorf("MEDIALOG went from %s to %s; QMSTATUS shows %s", before, after, fx.manager.Status().MediaLog)
+					}
+					got, err := fx.manager.Recreate(fx.ctx, Selection{"all", "*"})
+					if err != nil {
+						t.Fatal(err)
+					}
+					for _, r := range got {
+						if r.Outcome != Recreated {
+							t.Errorf("unexpected result: %+v", r)
+						}
+					}
+					fx.wantQueue("Q", "1", "2")
+					if o, err := fx.manager.Object(toggle.ref); err != nil || o.Damaged || !o.Recoverable {
+						t.Errorf("unexpected object %+v, error %v", o, err)
+					}
+				})
+			}
+		}
+	}
+}
+
+// After a power failure at any point during the ALTER, the object can either be recreated
+// or is not yet recoverable. The start does not rely on sim.json for this.
+func TestEnableMediaRecoveryPowerFailure(t *testing.T) {
+	for name, toggle := range recoverySwitches {
+		t.Run(name, func(t *testing.T) {
+			for ops := 0; ; ops += 3 {
+				fx := newCrashFixture(t.Context(), t, Spec{Log: smallLog(extents.Linear, extents.Automatic)})
+				discardHistory(fx, toggle.off, extents.Automatic)
+				before := fx.manager.Status().MediaLog
+				opCount, completed := 0, true
+				fx.crashDisk.Fault(failAfter(ops, &opCount, &completed))
+				o, err := fx.manager.Object(toggle.ref)
+				if fx.must(err); toggle.isObjectAttribute {
+					err = fx.manager.AlterObject(fx.ctx, o.Ref, withAttributes(o.Attributes, "IMGRCOVQ", "YES"))
+				} else {
+					err = fx.manager.AlterManager(fx.ctx, withAttributes(fx.manager.Attributes(), "IMGRCOVQ", "YES", "IMGRCOVO", "YES"))
+				}
+				fx.crashDisk.Fault(nil)
+				fx.crashDisk.Crash()
+				_ = fx.manager.Crash()
+				fx.must(fx.site.Disk.Remove(fx.manager.path(fileLayout{}.Object(toggle.ref))))
+				fx.reopen()
+				started := fx.start()
+				if _, media := fx.loggedRecoveryPoints(); media == "" || media < before {
+					t.Fatalf("%d operations: MEDIALOG went from %s to %q", ops, before, media)
+				}
+				after, lookupErr := fx.manager.Object(toggle.ref)
+				fx.must(lookupErr)
+				if !slices.Contains(started.Damaged, toggle.ref) || err == nil && !after.Recoverable {
+					t.Fatalf("%d operations: %+v, %+v", ops, started, after)
+				}
+				want := NotRecoverable
+				if after.Recoverable {
+					want = Recreated
+				}
+				got, recreateErr := fx.manager.Recreate(fx.ctx, Selection{objects.WordOf(toggle.ref.Kind), toggle.ref.Name})
+				if recreateErr != nil || got[0].Outcome != want {
+					t.Fatalf("%d operations: %+v, %v", ops, got, recreateErr)
+				}
+				fx.close()
+				if completed {
+					return // the ALTER completed before the failure
+				}
+			}
+		})
+	}
+}
+
+// If the images do not fit in the log together, checkpoints are taken between them and
+// the earlier images are retained.
+func TestEnableMediaRecoverySmallLog(t *testing.T) {
+	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Automatic)})
+	discardHistory(fx, alterManager("IMGRCOVQ", "NO"), extents.Automatic)
+	queues := []string{"A", "B", "C", "D", "E", "F"}
+	fx.define(queues...)
+	for _, q := range queues {
+		for range 6 {
+			fx.put(q, payload(60_000)) // 360 KB per queue; the log holds 1.25 MB
+		}
+	}
+	alterManager("IMGRCOVQ", "YES")(fx)
+	fx.advanceLog(3)
+	fx.must(fx.manager.Checkpoint(fx.ctx))
+	for _, q := range queues {
+		fx.must(fx.manager.Damage(fx.ctx, queueRef(q)))
+	}
+	got, err := fx.manager.Recreate(fx.ctx, Selection{"all", "*"})
+	if err != nil || len(got) != len(queues) {
+		t.Fatalf("Recreate returned %+v, error %v", got, err)
+	}
+	for _, q := range queues {
+		fx.wantQueue(q, slices.Repeat([]string{payload(60_000)}, 6)...)
+	}
+}

@@ -1,0 +1,103 @@
+package multi
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/sim/multi/extents"
+	"github.com/mqhk/mqhk/internal/fsys"
+)
+
+// rebase is idempotent and reversible.
+func TestRebase(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		dir := rapid.StringMatching(`(/[a-c]{1,3}){1,4}`)
+		from, to := dir.Draw(t, "from"), dir.Draw(t, "to")
+		content := []byte("Log:\n   LogPath=" + from + "/var/mqm/log/QM1/\n   LogType=LINEAR\n# LogPath=/somewhere\n   Other=" + from + "x/y\n")
+		moved := rebase(content, from, to)
+		if !bytes.Contains(moved, []byte("LogPath="+to+"/var/mqm/log/QM1/\n")) || !bytes.Contains(moved, []byte("Other="+from+"x/y")) {
+			t.Errorf("%s to %s:\n%s", from, to, moved)
+		}
+		if again := rebase(moved, from, to); !bytes.Equal(again, moved) {
+			t.Errorf("again, %s to %s:\n%s", from, to, again)
+		}
+		if reverted := rebase(moved, to, from); !bytes.Equal(reverted, content) && !strings.HasPrefix(from+"x", to+"/") {
+			t.Errorf("back, %s to %s:\n%s", to, from, reverted)
+		}
+	})
+}
+
+// Opening a moved host rewrites the absolute paths in its files. A read-only open sees
+// the new paths but writes nothing.
+func TestMovedHost(t *testing.T) {
+	for _, to := range []string{"elsewhere", "elsewhere/below"} {
+		host := newRunningHost(t, extents.Linear)
+		host.mustRun("crtmqm", "-lf", "64", "-ld", host.root+"/logs", "-md", host.root+"/data", "QM2")
+		oldRoot := host.root
+		host.root = filepath.ToSlash(filepath.Join(t.TempDir(), to))
+		host.must(os.MkdirAll(filepath.Dir(host.root), 0o700))
+		host.must(os.Rename(oldRoot, host.root))
+		ini := filepath.Join(host.root, "var/mqm/mqs.ini")
+		before := readFile(t, ini)
+		readOnly := host.options()
+		readOnly.Disk = fsys.ReadOnly(readOnly.Disk)
+		h, err := Open(readOnly)
+		host.must(err)
+		if len(h.Managers()) != 2 || h.Manager("QM2").LogPath() != host.root+"/logs/QM2/active/" || readFile(t, ini) != before {
+			t.Errorf("unexpected queue managers %v or mqs.ini %s", h.Managers(), readFile(t, ini))
+		}
+		if result := h.Run(t.Context(), []string{"dspmqinf", "QM1"}, nil); !bytes.Contains(result.Out, []byte("Prefix="+host.root+"/var/mqm\n")) {
+			t.Errorf("unexpected stdout:\n%s", result.Out)
+		}
+		host.wantState("Running")
+		host.wantMessages("Q", "kept")
+		host.mustRun("endmqm", "-i", "QM1")
+		host.mustRun("strmqm", "QM1")
+		host.mustRun("strmqm", "QM2")
+		host.wantMessages("Q", "kept")
+		for _, name := range []string{"var/mqm/mqs.ini", "var/mqm/qmgrs/QM1/qm.ini", "data/QM2/qm.ini"} {
+			if text := readFile(t, filepath.Join(host.root, name)); strings.Contains(text, oldRoot) || !strings.Contains(text, host.root) {
+				t.Errorf("%s: unexpected text: %s", name, text)
+			}
+		}
+	}
+}
+
+// An unreadable qm.ini does not block the other queue managers of a moved host. When it
+// is restored two moves later, with its old paths, its queue manager works again.
+func TestMovedHostWithUnreadableManager(t *testing.T) {
+	for label, damage := range map[string]func(name string) error{
+		"gone":  os.Remove,
+		"empty": func(name string) error { return os.Truncate(name, 0) },
+		"torn":  func(name string) error { return os.Truncate(name, 20) },
+	} {
+		host := newRunningHost(t, extents.Linear)
+		host.mustRun("crtmqm", "-lf", "64", "QM2")
+		iniPath := func() string { return filepath.Join(host.root, "var/mqm/qmgrs/QM2/qm.ini") }
+		content := readFile(t, iniPath())
+		host.must(damage(iniPath()))
+		for range 2 {
+			oldRoot := host.root
+			host.root = filepath.ToSlash(filepath.Join(t.TempDir(), "elsewhere"))
+			host.must(os.Rename(oldRoot, host.root))
+			h, err := Open(host.options())
+			host.must(err)
+			if len(h.Managers()) != 1 || h.Manager("QM1") == nil || h.Lost()["QM2"] == nil {
+				t.Errorf("%s: managers %v, unreadable %v", label, h.Managers(), h.Lost())
+			}
+		}
+		host.must(os.WriteFile(iniPath(), []byte(content), 0o600))
+		h, err := Open(host.options())
+		host.must(err)
+		if reopened := h.Manager("QM2"); reopened == nil || reopened.LogPath() != host.root+"/var/mqm/log/QM2/active/" {
+			t.Errorf("%s: still unreadable after restore: %v", label, h.Lost())
+		}
+		host.mustRun("strmqm", "QM2")
+		host.wantMessages("Q", "kept")
+	}
+}
