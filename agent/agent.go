@@ -141,9 +141,9 @@ type Ledger interface {
 const lateTolerance = 2 * time.Minute
 
 func (t Task) newScheduledRun(due schedule.Due, now time.Time) ScheduledRun {
-	f := ScheduledRun{Task: t, Key: due.Occurrence.Key, At: due.Occurrence.At, Coalesced: due.Coalesced}
+	scheduled := ScheduledRun{Task: t, Key: due.Occurrence.Key, At: due.Occurrence.At, Coalesced: due.Coalesced}
 	if late := now.Sub(due.Start); late > lateTolerance {
-		f.Late = late.Round(time.Second)
+		scheduled.Late = late.Round(time.Second)
 	}
-	return f
+	return scheduled
 }

@@ -17,6 +17,8 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
+// checkLines compares lines such as those of fakeRunner.runs and ledgerRows, which
+// describe their formats.
 func checkLines(t *testing.T, got []string, want ...string) {
 	t.Helper()
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -30,13 +32,13 @@ func TestOneRunPerNight(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "30 2 * * *"
 timezone = "Europe/Berlin"
 jitter = "10m"`)
-	s := &fakeRunner{duration: time.Minute}
-	withLedger(t, tasks, s, func(t *testing.T, db *ledger.Ledger) {
+	runner := &fakeRunner{duration: time.Minute}
+	withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
 		days := 366
 		if testing.Short() {
 			days = 100 // includes the clock change in March
 		}
-		if err := serve(t, time.Duration(days)*24*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: s.run}); err != nil {
+		if err := serve(t, time.Duration(days)*24*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
 			t.Error(err)
 		}
 		var want []string
@@ -44,8 +46,8 @@ jitter = "10m"`)
 			want = append(want, time.Date(2000, 1, 1+day, 0, 0, 0, 0, time.UTC).Format(time.DateOnly)+"T02:30 done planned")
 		}
 		checkLines(t, ledgerRows(t, db, "ORDERS"), want...)
-		if len(s.runs) != len(want) {
-			t.Errorf("%d runs, want %d", len(s.runs), len(want))
+		if len(runner.runs) != len(want) {
+			t.Errorf("%d runs, want %d", len(runner.runs), len(want))
 		}
 	})
 }
@@ -58,8 +60,8 @@ timezone = "UTC"`, orders, mq.Target{Name: "STOCK", Platform: mq.IBMi})
 	synctest.Test(t, func(t *testing.T) {
 		runners := []*fakeRunner{{name: "a", db: openLedger(t, dir), duration: time.Minute}, {name: "b", db: openLedger(t, dir), duration: 90 * time.Second}}
 		done := make(chan error)
-		for _, s := range runners {
-			go func() { done <- serve(t, 48*time.Hour, &Agent{Tasks: tasks, Ledger: s.db, Run: s.run}) }()
+		for _, runner := range runners {
+			go func() { done <- serve(t, 48*time.Hour, &Agent{Tasks: tasks, Ledger: runner.db, Run: runner.run}) }()
 		}
 		for range runners {
 			if err := <-done; err != nil {
@@ -79,8 +81,8 @@ timezone = "UTC"`, orders, mq.Target{Name: "STOCK", Platform: mq.IBMi})
 				}
 			}
 		}
-		for _, s := range runners {
-			if err := s.db.Close(); err != nil {
+		for _, runner := range runners {
+			if err := runner.db.Close(); err != nil {
 				t.Error(err)
 			}
 		}
@@ -91,7 +93,7 @@ func TestMissedRuns(t *testing.T) {
 	const times = `cron = "0 1,2,3 * * *"
 timezone = "UTC"
 catch_up_within = `
-	for name, c := range map[string]struct {
+	for name, test := range map[string]struct {
 		schedule   string
 		runs, rows []string
 	}{
@@ -108,11 +110,11 @@ catch_up = "skip"`,
 			[]string{"2000-01-01T01:00 done planned", "2000-01-01T02:00 missed missed", "2000-01-01T03:00 missed missed", "2000-01-02T01:00 done planned"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			tasks := nightlyTasks(t, c.schedule)
-			s := &fakeRunner{duration: time.Minute}
-			withLedger(t, tasks, s, func(t *testing.T, db *ledger.Ledger) {
+			tasks := nightlyTasks(t, test.schedule)
+			runner := &fakeRunner{duration: time.Minute}
+			withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
 				serveFor := func(d time.Duration) {
-					if err := serve(t, d, &Agent{Tasks: tasks, Ledger: db, Run: s.run}); err != nil {
+					if err := serve(t, d, &Agent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
 						t.Error(err)
 					}
 				}
@@ -122,8 +124,8 @@ catch_up = "skip"`,
 				serveFor(time.Hour)
 				serveFor(time.Hour) // a restart does not catch up again
 				serveFor(18 * time.Hour)
-				checkLines(t, s.runs, c.runs...)
-				checkLines(t, ledgerRows(t, db, "ORDERS"), c.rows...)
+				checkLines(t, runner.runs, test.runs...)
+				checkLines(t, ledgerRows(t, db, "ORDERS"), test.rows...)
 			})
 		})
 	}
@@ -134,9 +136,9 @@ func TestManyMissed(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "* * * * *"
 timezone = "UTC"
 catch_up_within = "1h"`)
-	s := &fakeRunner{duration: time.Second}
-	withLedger(t, tasks, s, func(t *testing.T, db *ledger.Ledger) {
-		a := &Agent{Tasks: tasks, Ledger: db, Run: s.run}
+	runner := &fakeRunner{duration: time.Second}
+	withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
+		a := &Agent{Tasks: tasks, Ledger: db, Run: runner.run}
 		for range 2 {
 			if err := serve(t, 80*time.Second, a); err != nil {
 				t.Error(err)
@@ -144,6 +146,8 @@ catch_up_within = "1h"`)
 			time.Sleep(24 * time.Hour)
 		}
 		rows := ledgerRows(t, db, "ORDERS")
+		// The rows are the first run, the recorded skips, the catch-up run and the next
+		// regular run.
 		if len(rows) != 1+maxRecordedSkips+1+1 || !strings.HasSuffix(rows[1], "missed missed; earlier runs were skipped too") || !strings.HasSuffix(rows[2], "missed missed") {
 			t.Errorf("%d rows, the first %q", len(rows), rows[:min(3, len(rows))])
 		}
@@ -164,12 +168,12 @@ overlap = `
 	} {
 		t.Run(overlap, func(t *testing.T) {
 			tasks := nightlyTasks(t, times+`"`+overlap+`"`)
-			s := &fakeRunner{duration: 12 * time.Minute}
-			withLedger(t, tasks, s, func(t *testing.T, db *ledger.Ledger) {
-				if err := serve(t, 2*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: s.run}); err != nil {
+			runner := &fakeRunner{duration: 12 * time.Minute}
+			withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
+				if err := serve(t, 2*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
 					t.Error(err)
 				}
-				checkLines(t, s.runs, want.runs...)
+				checkLines(t, runner.runs, want.runs...)
 				checkLines(t, ledgerRows(t, db, "ORDERS"), want.rows...)
 			})
 		})
@@ -181,17 +185,17 @@ overlap = `
 func TestRunRepeatedAfterCrash(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "0 1 * * *"
 timezone = "UTC"`)
-	s := &fakeRunner{name: "old", duration: time.Minute, keepsLeases: true}
-	withLedger(t, tasks, s, func(t *testing.T, db *ledger.Ledger) {
-		if err := serve(t, time.Hour+time.Minute+10*time.Second, &Agent{Tasks: tasks, Ledger: db, Run: s.run}); err != nil {
+	runner := &fakeRunner{name: "old", duration: time.Minute, keepsLeases: true}
+	withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
+		if err := serve(t, time.Hour+time.Minute+10*time.Second, &Agent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
 			t.Error(err)
 		}
 		checkLines(t, ledgerRows(t, db, "ORDERS"), "2000-01-01T01:00 running ")
-		again := &fakeRunner{name: "new", db: db, duration: time.Minute}
-		if err := serve(t, time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: again.run}); err != nil {
+		restarted := &fakeRunner{name: "new", db: db, duration: time.Minute}
+		if err := serve(t, time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: restarted.run}); err != nil {
 			t.Error(err)
 		}
-		checkLines(t, again.runs, "01T01:03:11 2000-01-01T01:00 late 3m11s")
+		checkLines(t, restarted.runs, "01T01:03:11 2000-01-01T01:00 late 3m11s")
 		checkLines(t, ledgerRows(t, db, "ORDERS"), "2000-01-01T01:00 done planned")
 	})
 }
@@ -201,7 +205,7 @@ timezone = "UTC"`)
 func TestTargetLocked(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "0 1 * * *"
 timezone = "UTC"`)
-	for name, c := range map[string]struct {
+	for name, test := range map[string]struct {
 		leaseTTL   time.Duration
 		runs, rows []string
 	}{
@@ -209,19 +213,19 @@ timezone = "UTC"`)
 		"by a live process": {time.Hour, nil, []string{"2000-01-01T01:00 missed overlapped: held by hand until 2000-01-01T01:59:59Z"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := &fakeRunner{}
-			withLedger(t, tasks, s, func(t *testing.T, db *ledger.Ledger) {
+			runner := &fakeRunner{}
+			withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
 				time.AfterFunc(time.Hour-time.Second, func() {
-					_, err := db.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "nightly/receivers", Holder: "hand", TTL: c.leaseTTL})
+					_, err := db.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "nightly/receivers", Holder: "hand", TTL: test.leaseTTL})
 					if err != nil {
 						t.Error(err)
 					}
 				})
-				if err := serve(t, 2*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: s.run}); err != nil {
+				if err := serve(t, 2*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
 					t.Error(err)
 				}
-				checkLines(t, s.runs, c.runs...)
-				checkLines(t, ledgerRows(t, db, "ORDERS"), c.rows...)
+				checkLines(t, runner.runs, test.runs...)
+				checkLines(t, ledgerRows(t, db, "ORDERS"), test.rows...)
 			})
 		})
 	}
@@ -232,17 +236,17 @@ timezone = "UTC"`)
 func TestOneOfTwoTargetsLocked(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "0 1 * * *"
 timezone = "UTC"`, orders, mq.Target{Name: "STOCK", Platform: mq.IBMi})
-	s := &fakeRunner{duration: time.Second}
-	withLedger(t, tasks, s, func(t *testing.T, db *ledger.Ledger) {
+	runner := &fakeRunner{duration: time.Second}
+	withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
 		time.AfterFunc(time.Hour-time.Second, func() {
 			if _, err := db.Claim(t.Context(), ledger.ScheduledRun{Target: "STOCK", Task: "nightly/receivers", Holder: "hand", TTL: LeaseTTL}); err != nil {
 				t.Error(err)
 			}
 		})
-		if err := serve(t, 2*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: s.run}); err != nil {
+		if err := serve(t, 2*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
 			t.Error(err)
 		}
-		checkLines(t, s.runs, "01T01:00:00 2000-01-01T01:00", "01T01:02:02 2000-01-01T01:00 late 2m2s")
+		checkLines(t, runner.runs, "01T01:00:00 2000-01-01T01:00", "01T01:02:02 2000-01-01T01:00 late 2m2s")
 		for _, target := range []string{"ORDERS", "STOCK"} {
 			checkLines(t, ledgerRows(t, db, target), "2000-01-01T01:00 done planned")
 		}
@@ -254,7 +258,7 @@ func TestStop(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "0 1 * * *"
 timezone = "UTC"`)
 	cause := errors.New("terminated")
-	for name, c := range map[string]struct {
+	for name, test := range map[string]struct {
 		duration      time.Duration
 		ignoresCancel bool
 		endTime       string
@@ -267,21 +271,21 @@ timezone = "UTC"`)
 		"ends just in time": {10*time.Minute + 59*time.Second, true, "01:10:59", "<nil>"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := &fakeRunner{duration: c.duration, ignoresCancel: c.ignoresCancel}
-			withLedger(t, tasks, s, func(t *testing.T, db *ledger.Ledger) {
-				var l logBuffer
+			runner := &fakeRunner{duration: test.duration, ignoresCancel: test.ignoresCancel}
+			withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
+				var logs logBuffer
 				ctx, stop := context.WithCancelCause(t.Context())
 				time.AfterFunc(time.Hour+10*time.Minute, func() { stop(cause) })
-				a := &Agent{Tasks: tasks, Ledger: db, Run: s.run, Log: l.logger(), Clock: schedule.SystemClock()}
+				a := &Agent{Tasks: tasks, Ledger: db, Run: runner.run, Log: logs.logger(), Clock: schedule.SystemClock()}
 				err := a.Serve(ctx)
-				if got := time.Now().UTC().Format(time.TimeOnly); got != c.endTime || fmt.Sprint(err) != c.want {
+				if got := time.Now().UTC().Format(time.TimeOnly); got != test.endTime || fmt.Sprint(err) != test.want {
 					t.Errorf("ended at %s with %v", got, err)
 				}
-				if len(l.lines("agent stopping", "why=terminated", `runs="nightly/receivers 2000-01-01T01:00"`)) != 1 {
-					t.Errorf("log: %q", l.lines())
+				if len(logs.lines("agent stopping", "why=terminated", `runs="nightly/receivers 2000-01-01T01:00"`)) != 1 {
+					t.Errorf("log: %q", logs.lines())
 				}
-				if !c.ignoresCancel && len(l.lines("level=WARN", "run stopped", "context canceled: terminated")) != 1 {
-					t.Errorf("log: %q", l.lines())
+				if !test.ignoresCancel && len(logs.lines("level=WARN", "run stopped", "context canceled: terminated")) != 1 {
+					t.Errorf("log: %q", logs.lines())
 				}
 				time.Sleep(3 * time.Hour) // let the stuck run end before the bubble does
 			})
@@ -293,21 +297,21 @@ timezone = "UTC"`)
 func TestPanic(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "0 1,2 * * *"
 timezone = "UTC"`)
-	s := &fakeRunner{}
-	withLedger(t, tasks, s, func(t *testing.T, db *ledger.Ledger) {
-		var l logBuffer
-		a := &Agent{Tasks: tasks, Ledger: db, Log: l.logger(), Run: func(ctx context.Context, f ScheduledRun) (record.Record, error) {
-			if strings.HasSuffix(f.Key, "T01:00") {
+	runner := &fakeRunner{}
+	withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
+		var logs logBuffer
+		a := &Agent{Tasks: tasks, Ledger: db, Log: logs.logger(), Run: func(ctx context.Context, scheduled ScheduledRun) (record.Record, error) {
+			if strings.HasSuffix(scheduled.Key, "T01:00") {
 				panic("no such queue manager")
 			}
-			return s.run(ctx, f)
+			return runner.run(ctx, scheduled)
 		}}
 		if err := serve(t, 3*time.Hour, a); err != nil {
 			t.Error(err)
 		}
-		checkLines(t, s.runs, "01T02:00:00 2000-01-01T02:00")
-		if len(l.lines("level=ERROR", "run panicked", "policy=nightly", "target=ORDERS", "task=receivers", "key=2000-01-01T01:00", "no such queue manager")) != 1 {
-			t.Errorf("log: %q", l.lines())
+		checkLines(t, runner.runs, "01T02:00:00 2000-01-01T02:00")
+		if len(logs.lines("level=ERROR", "run panicked", "policy=nightly", "target=ORDERS", "task=receivers", "key=2000-01-01T01:00", "no such queue manager")) != 1 {
+			t.Errorf("log: %q", logs.lines())
 		}
 	})
 }
@@ -316,14 +320,14 @@ func TestRunTimeout(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "0 1 * * *"
 timezone = "UTC"
 timeout = "20m"`)
-	s := &fakeRunner{duration: time.Hour}
-	withLedger(t, tasks, s, func(t *testing.T, db *ledger.Ledger) {
-		var l logBuffer
-		if err := serve(t, 3*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: s.run, Log: l.logger()}); err != nil {
+	runner := &fakeRunner{duration: time.Hour}
+	withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
+		var logs logBuffer
+		if err := serve(t, 3*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: runner.run, Log: logs.logger()}); err != nil {
 			t.Error(err)
 		}
-		if len(l.lines("level=ERROR", "run failed", "dur=20m1s", "the run exceeded the schedule's timeout of 20m0s")) != 1 {
-			t.Errorf("log: %q", l.lines())
+		if len(logs.lines("level=ERROR", "run failed", "dur=20m1s", "the run exceeded the schedule's timeout of 20m0s")) != 1 {
+			t.Errorf("log: %q", logs.lines())
 		}
 	})
 }
@@ -331,11 +335,11 @@ timeout = "20m"`)
 func TestServeFailsOnUnreadableLedger(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "0 1 * * *"
 timezone = "UTC"`)
-	s := &fakeRunner{db: openLedger(t, t.TempDir())}
-	if err := s.db.Close(); err != nil {
+	runner := &fakeRunner{db: openLedger(t, t.TempDir())}
+	if err := runner.db.Close(); err != nil {
 		t.Fatal(err)
 	}
-	err := serve(t, time.Hour, &Agent{Tasks: tasks, Ledger: s.db, Run: s.run})
+	err := serve(t, time.Hour, &Agent{Tasks: tasks, Ledger: runner.db, Run: runner.run})
 	if err == nil || !strings.Contains(err.Error(), "reading the run history of nightly/receivers on ibmi/ORDERS") {
 		t.Error(err)
 	}
@@ -352,12 +356,12 @@ func TestSimultaneousTasks(t *testing.T) {
 			task.Policy.Name = fmt.Sprint("policy", i)
 			tasks, want = append(tasks, task), append(want, "01T02:"+start+":00 2000-01-01T02:00")
 		}
-		s := &fakeRunner{duration: 10 * time.Minute}
-		withLedger(t, tasks, s, func(t *testing.T, db *ledger.Ledger) {
-			if err := serve(t, 12*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: s.run}); err != nil {
+		runner := &fakeRunner{duration: 10 * time.Minute}
+		withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
+			if err := serve(t, 12*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
 				t.Error(err)
 			}
-			checkLines(t, s.runs, want...)
+			checkLines(t, runner.runs, want...)
 		})
 	}
 }

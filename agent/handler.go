@@ -48,8 +48,8 @@ func (h *handler) activeRuns() []string {
 }
 
 // trackRun marks a run as in progress until untrack is called.
-func (h *handler) trackRun(f ScheduledRun) (untrack func()) {
-	name := f.Task.Name() + " " + f.Key
+func (h *handler) trackRun(scheduled ScheduledRun) (untrack func()) {
+	name := scheduled.Task.Name() + " " + scheduled.Key
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.active = append(h.active, name)
@@ -65,28 +65,28 @@ func (h *handler) trackRun(f ScheduledRun) (untrack func()) {
 // Fire executes a scheduled run. It retries once if a lease that may belong to a dead
 // process blocked it.
 func (h *handler) Fire(ctx context.Context, due schedule.Due) {
-	f := h.tasks[due.Entry].newScheduledRun(due, h.Clock.Now())
-	defer h.trackRun(f)()
+	scheduled := h.tasks[due.Entry].newScheduledRun(due, h.Clock.Now())
+	defer h.trackRun(scheduled)()
 	if !h.waitForSkips(ctx, due.Entry) {
 		return
 	}
-	unlock, err := h.lockTargets(ctx, f.Task)
+	unlock, err := h.lockTargets(ctx, scheduled.Task)
 	if err != nil {
 		return
 	}
 	defer unlock()
-	rec := h.runOnce(ctx, f)
-	if h.shouldRetry(ctx, f, rec) {
-		h.Log.Info("target is locked, possibly by a dead process; retrying when the lease expires", append(f.Task.logAttrs(), "key", f.Key, "dur", LeaseTTL)...)
+	rec := h.runOnce(ctx, scheduled)
+	if h.shouldRetry(ctx, scheduled, rec) {
+		h.Log.Info("target is locked, possibly by a dead process; retrying when the lease expires", append(scheduled.Task.logAttrs(), "key", scheduled.Key, "dur", LeaseTTL)...)
 		select {
 		case <-ctx.Done():
 			return
 		case <-h.Clock.After(LeaseTTL + time.Second):
 		}
-		f = f.Task.newScheduledRun(due, h.Clock.Now())
-		rec = h.runOnce(ctx, f)
+		scheduled = scheduled.Task.newScheduledRun(due, h.Clock.Now())
+		rec = h.runOnce(ctx, scheduled)
 	}
-	h.recordLocked(ctx, f, rec)
+	h.recordLocked(ctx, scheduled, rec)
 }
 
 // lockTargets waits until no other task of this agent applies on the targets of
@@ -120,17 +120,17 @@ func (h *handler) lockTargets(ctx context.Context, t Task) (unlock func(), err e
 }
 
 // runOnce executes a run under the schedule's timeout and logs the result.
-func (h *handler) runOnce(ctx context.Context, f ScheduledRun) record.Record {
-	limit := f.Task.Schedule.Timeout
+func (h *handler) runOnce(ctx context.Context, scheduled ScheduledRun) record.Record {
+	limit := scheduled.Task.Schedule.Timeout
 	runCtx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("the run exceeded the schedule's timeout of %s", limit))
 	defer cancel()
 	start := h.Clock.Now()
-	rec, err := h.Run(runCtx, f)
+	rec, err := h.Run(runCtx, scheduled)
 	elapsed := h.Clock.Now().Sub(start)
 	if runCtx.Err() != nil && errors.Is(err, runCtx.Err()) {
 		err = fmt.Errorf("%w: %w", err, context.Cause(runCtx))
 	}
-	h.logResult(ctx, f, runResult{rec, err, elapsed, ctx.Err() != nil})
+	h.logResult(ctx, scheduled, runResult{rec, err, elapsed, ctx.Err() != nil})
 	return rec
 }
 
@@ -139,17 +139,17 @@ func (h *handler) runOnce(ctx context.Context, f ScheduledRun) record.Record {
 //
 // An on-time run that has appeared in the ledger since startup is not retried: another
 // agent is executing it or has recorded it as missed.
-func (h *handler) shouldRetry(ctx context.Context, f ScheduledRun, rec record.Record) bool {
-	late := f.Late > 0 || slices.Contains(h.unfinished[f.Task.Name()], f.Key)
+func (h *handler) shouldRetry(ctx context.Context, scheduled ScheduledRun, rec record.Record) bool {
+	late := scheduled.Late > 0 || slices.Contains(h.unfinished[scheduled.Task.Name()], scheduled.Key)
 	return ctx.Err() == nil && slices.ContainsFunc(lockedTargets(rec), func(s record.Skipped) bool {
-		return late || !h.isRecorded(ctx, f, s.Target)
+		return late || !h.isRecorded(ctx, scheduled, s.Target)
 	})
 }
 
 // isRecorded reports whether the ledger has the run for a target.
-func (h *handler) isRecorded(ctx context.Context, f ScheduledRun, target string) bool {
-	rows, err := h.Ledger.ScheduledRuns(ctx, target, f.Task.Name(), keySearchLimit)
-	return err == nil && slices.ContainsFunc(rows, func(row ledger.ScheduledRunStatus) bool { return row.Key == f.Key })
+func (h *handler) isRecorded(ctx context.Context, scheduled ScheduledRun, target string) bool {
+	rows, err := h.Ledger.ScheduledRuns(ctx, target, scheduled.Task.Name(), keySearchLimit)
+	return err == nil && slices.ContainsFunc(rows, func(row ledger.ScheduledRunStatus) bool { return row.Key == scheduled.Key })
 }
 
 // OnPanic logs a run that panicked.

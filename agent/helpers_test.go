@@ -82,23 +82,23 @@ type fakeRunner struct {
 	keepsLeases   bool // simulates a crash
 
 	mu   sync.Mutex
-	runs []string // such as "02T01:30:00 KEY late 4h0m0s coalesced"
+	runs []string // one line per run; see recordStart
 }
 
-func (s *fakeRunner) run(ctx context.Context, f ScheduledRun) (record.Record, error) {
+func (s *fakeRunner) run(ctx context.Context, scheduled ScheduledRun) (record.Record, error) {
 	rec := record.Record{Schema: record.Schema}
-	rec.Run.ID, rec.Run.Key, rec.Run.Outcome = s.name+f.Key, f.Key, run.Skipped
+	rec.Run.ID, rec.Run.Key, rec.Run.Outcome = s.name+scheduled.Key, scheduled.Key, run.Skipped
 	var leases []*ledger.Lease
-	for _, target := range f.Task.Targets {
+	for _, target := range scheduled.Task.Targets {
 		lease, err := s.db.Claim(context.WithoutCancel(ctx), ledger.ScheduledRun{
-			Target: target.Name, Task: f.Task.Name(), Policy: f.Task.Policy.Name, Key: f.Key, Holder: cmp.Or(s.name, "test"), TTL: max(LeaseTTL, 2*s.duration),
+			Target: target.Name, Task: scheduled.Task.Name(), Policy: scheduled.Task.Policy.Name, Key: scheduled.Key, Holder: cmp.Or(s.name, "test"), TTL: max(LeaseTTL, 2*s.duration),
 		})
 		var held *ledger.LeaseHeldError
 		switch {
 		case errors.As(err, &held):
-			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: target.Name, Task: f.Task.Name(), Reason: held.Error()})
+			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: target.Name, Task: scheduled.Task.Name(), Reason: held.Error()})
 		case errors.Is(err, ledger.ErrAlreadyRun):
-			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: target.Name, Task: f.Task.Name(), Reason: err.Error(), AlreadyRun: true})
+			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: target.Name, Task: scheduled.Task.Name(), Reason: err.Error(), AlreadyRun: true})
 		case err != nil:
 			return rec, err
 		default:
@@ -110,7 +110,7 @@ func (s *fakeRunner) run(ctx context.Context, f ScheduledRun) (record.Record, er
 		return rec, nil
 	}
 	rec.Run.Outcome = run.Planned
-	s.recordStart(f)
+	s.recordStart(scheduled)
 	err := s.work(ctx)
 	for _, lease := range leases {
 		if s.keepsLeases {
@@ -138,12 +138,15 @@ func (s *fakeRunner) work(ctx context.Context) error {
 	}
 }
 
-func (s *fakeRunner) recordStart(f ScheduledRun) {
-	line := time.Now().UTC().Format("02T15:04:05 ") + f.Key
-	if f.Late > 0 {
-		line += " late " + f.Late.String()
+// recordStart adds a line to runs: the day of the month and time of the start, the run's
+// key and, if applicable, its delay and whether it replaces missed runs. For example:
+// "02T05:30:00 2000-01-02T01:30 late 4h0m0s coalesced".
+func (s *fakeRunner) recordStart(scheduled ScheduledRun) {
+	line := time.Now().UTC().Format("02T15:04:05 ") + scheduled.Key
+	if scheduled.Late > 0 {
+		line += " late " + scheduled.Late.String()
 	}
-	if f.Coalesced > 0 {
+	if scheduled.Coalesced > 0 {
 		line += " coalesced"
 	}
 	s.mu.Lock()
@@ -163,6 +166,7 @@ func (l *logBuffer) Write(p []byte) (int, error) {
 	return l.text.Write(p)
 }
 
+// lines returns the log lines that contain all of parts.
 func (l *logBuffer) lines(parts ...string) []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -199,19 +203,20 @@ func serve(t *testing.T, duration time.Duration, a *Agent) error {
 
 // withLedger calls test in a synctest bubble with a new ledger, which the runner also
 // uses.
-func withLedger(t *testing.T, tasks []Task, s *fakeRunner, test func(*testing.T, *ledger.Ledger)) {
+func withLedger(t *testing.T, tasks []Task, runner *fakeRunner, test func(*testing.T, *ledger.Ledger)) {
 	t.Helper()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		s.db = openLedger(t, dir)
-		test(t, s.db)
-		if err := s.db.Close(); err != nil {
+		runner.db = openLedger(t, dir)
+		test(t, runner.db)
+		if err := runner.db.Close(); err != nil {
 			t.Error(err)
 		}
 	})
 }
 
-// ledgerRows returns the scheduled runs recorded for a target, oldest first.
+// ledgerRows returns the scheduled runs recorded for a target, oldest first, each as "KEY
+// STATE OUTCOME".
 func ledgerRows(t *testing.T, db *ledger.Ledger, target string) []string {
 	t.Helper()
 	rows, err := db.ScheduledRuns(context.Background(), target, "nightly/receivers", 0)

@@ -36,15 +36,15 @@ func (t Task) loadHistory(ctx context.Context, db Ledger, now time.Time) (taskHi
 		if err != nil {
 			return history, fmt.Errorf("reading the run history of %s on %s: %w", t.Name(), target, err)
 		}
-		for _, f := range rows {
-			if f.At.After(now.Add(lateTolerance)) {
+		for _, row := range rows {
+			if row.At.After(now.Add(lateTolerance)) {
 				continue
 			}
-			if handled := handledUntil(t.parsed, f); history.last.IsZero() || handled.Before(history.last) {
+			if handled := handledUntil(t.parsed, row); history.last.IsZero() || handled.Before(history.last) {
 				history.last = handled
 			}
-			if f.State == ledger.StateRunning {
-				history.unfinished = append(history.unfinished, f.Key)
+			if row.State == ledger.StateRunning {
+				history.unfinished = append(history.unfinished, row.Key)
 			}
 			break
 		}
@@ -61,9 +61,9 @@ func (t Task) loadHistory(ctx context.Context, db Ledger, now time.Time) (taskHi
 func handledUntil(sched schedule.Schedule, row ledger.ScheduledRunStatus) time.Time {
 	at := row.At
 	candidates, _ := sched.Missed(time.Time{}, row.At.Add(lateTolerance), keySearchLimit)
-	for _, c := range candidates {
-		if c.Key == row.Key {
-			at = c.At
+	for _, candidate := range candidates {
+		if candidate.Key == row.Key {
+			at = candidate.At
 		}
 	}
 	if row.State == ledger.StateRunning {
@@ -102,13 +102,13 @@ func (h *handler) recordSkipped(t Task, skipped schedule.Skipped) {
 		occurrences = occurrences[max(excess, 0):]
 		suffix = "; earlier runs were skipped too"
 	}
-	for i, f := range occurrences {
+	for i, occurrence := range occurrences {
 		reason := string(skipped.Reason)
 		if i == 0 {
 			reason += suffix
 		}
 		for _, target := range t.Targets {
-			h.recordMissed(context.Background(), t, target.Name, f.Key, reason)
+			h.recordMissed(context.Background(), t, target.Name, occurrence.Key, reason)
 		}
 	}
 }
@@ -143,8 +143,8 @@ func (h *handler) waitForSkips(ctx context.Context, entry string) bool {
 // lock holder executed this same run, the ledger already has it and is unchanged. A run
 // that failed before claiming anything is not recorded as missed, so an agent that starts
 // within catch_up_within retries it.
-func (h *handler) recordLocked(ctx context.Context, f ScheduledRun, rec record.Record) {
+func (h *handler) recordLocked(ctx context.Context, scheduled ScheduledRun, rec record.Record) {
 	for _, s := range lockedTargets(rec) {
-		h.recordMissed(ctx, f.Task, s.Target, f.Key, fmt.Sprintf("%s: %.200s", schedule.Overlapped, s.Reason))
+		h.recordMissed(ctx, scheduled.Task, s.Target, scheduled.Key, fmt.Sprintf("%s: %.200s", schedule.Overlapped, s.Reason))
 	}
 }

@@ -45,18 +45,18 @@ func TestLoadHistory(t *testing.T) {
 		return ledger.ScheduledRunStatus{Key: key, At: at, State: state}
 	}
 	done := row("2000-01-03T01:00", at(3, 1), ledger.StateDone)
-	for name, c := range map[string]struct {
+	for name, test := range map[string]struct {
 		rows       fakeLedger
 		last       time.Time
 		unfinished string
 	}{
-		"no history":       {fakeLedger{"ORDERS": {}, "STOCK": {}}, time.Time{}, ""},
-		"a new target":     {fakeLedger{"ORDERS": {done}, "STOCK": {}}, at(3, 1), ""},
-		"one is behind":    {fakeLedger{"ORDERS": {done}, "STOCK": {row("2000-01-02T01:00", at(2, 5), ledger.StateMissed)}}, at(2, 1), ""},
-		"clock was ahead":  {fakeLedger{"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.StateDone), done}, "STOCK": {}}, at(3, 1), ""},
-		"clock ahead only": {fakeLedger{"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.StateDone)}, "STOCK": {}}, time.Time{}, ""},
-		"other schedule":   {fakeLedger{"ORDERS": {row("2000-01-03T01:17", at(3, 2), ledger.StateDone)}, "STOCK": {}}, at(3, 2), ""},
-		"never ended":      {fakeLedger{"ORDERS": {row("2000-01-03T01:00", at(3, 1), ledger.StateRunning)}, "STOCK": {}}, at(3, 1).Add(-1), "2000-01-03T01:00"},
+		"no history":                {fakeLedger{"ORDERS": {}, "STOCK": {}}, time.Time{}, ""},
+		"a new target":              {fakeLedger{"ORDERS": {done}, "STOCK": {}}, at(3, 1), ""},
+		"one is behind":             {fakeLedger{"ORDERS": {done}, "STOCK": {row("one target is behind", at(2, 5), ledger.StateMissed)}}, at(2, 1), ""},
+		"clock was ahead":           {fakeLedger{"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.StateDone), done}, "STOCK": {}}, at(3, 1), ""},
+		"only rows from the future": {fakeLedger{"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.StateDone)}, "STOCK": {}}, time.Time{}, ""},
+		"schedule has changed":      {fakeLedger{"ORDERS": {row("2000-01-03T01:17", at(3, 2), ledger.StateDone)}, "STOCK": {}}, at(3, 2), ""},
+		"run never ended":           {fakeLedger{"ORDERS": {row("2000-01-03T01:00", at(3, 1), ledger.StateRunning)}, "STOCK": {}}, at(3, 1).Add(-1), "2000-01-03T01:00"},
 	} {
 		sched, err := schedule.Parse("0 1 * * *", "UTC")
 		if err != nil {
@@ -65,13 +65,13 @@ func TestLoadHistory(t *testing.T) {
 		task := Task{Policy: policies.Policy{Name: "p", Tasks: []policies.Task{{Name: "t"}}}, parsed: sched}
 		task.Targets = append(task.Targets, orders, orders)
 		task.Targets[1].Name = "STOCK"
-		p, err := task.loadHistory(t.Context(), c.rows, at(4, 0))
+		history, err := task.loadHistory(t.Context(), test.rows, at(4, 0))
 		unfinished := ""
-		if len(p.unfinished) > 0 {
-			unfinished = p.unfinished[0]
+		if len(history.unfinished) > 0 {
+			unfinished = history.unfinished[0]
 		}
-		if err != nil || !p.last.Equal(c.last) || unfinished != c.unfinished || len(p.unfinished) > 1 {
-			t.Errorf("%s: last %s, unfinished %q, %v", name, p.last, p.unfinished, err)
+		if err != nil || !history.last.Equal(test.last) || unfinished != test.unfinished || len(history.unfinished) > 1 {
+			t.Errorf("%s: last %s, unfinished %q, %v", name, history.last, history.unfinished, err)
 		}
 	}
 }

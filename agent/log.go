@@ -61,35 +61,35 @@ func warningCodes(rec record.Record) string {
 }
 
 // logResult logs the result of a run, followed by the details for each target.
-func (h *handler) logResult(ctx context.Context, f ScheduledRun, result runResult) {
+func (h *handler) logResult(ctx context.Context, scheduled ScheduledRun, result runResult) {
 	level, message := result.logMessage()
-	attrs := append(f.Task.logAttrs(), "run", result.record.Run.ID, "key", f.Key, "mode", f.Task.modeName(),
+	attrs := append(scheduled.Task.logAttrs(), "run", result.record.Run.ID, "key", scheduled.Key, "mode", scheduled.Task.modeName(),
 		"dur", result.elapsed.Round(time.Millisecond), "outcome", result.outcome())
-	if f.Task.Mode() == connect.Apply && len(result.record.Targets) > 0 {
+	if scheduled.Task.Mode() == connect.Apply && len(result.record.Targets) > 0 {
 		summary := Summarize(result.record)
 		attrs = append(attrs, "deleted", summary.Deleted, "saved", summary.Saved, "freed", summary.Freed)
 	}
 	if codes := warningCodes(result.record); result.record.Run.Outcome == run.Partial && codes != "" {
 		attrs = append(attrs, "warnings", codes)
 	}
-	if f.Late > 0 {
-		attrs = append(attrs, "late", f.Late)
+	if scheduled.Late > 0 {
+		attrs = append(attrs, "late", scheduled.Late)
 	}
-	if f.Coalesced > 0 {
-		attrs = append(attrs, "made_up", f.Coalesced)
+	if scheduled.Coalesced > 0 {
+		attrs = append(attrs, "made_up", scheduled.Coalesced)
 	}
 	if result.err != nil {
 		attrs = append(attrs, "err", result.err)
 	}
 	h.Log.Log(ctx, level, message, attrs...) //nolint:sloglint // the message is one of a few constants
-	h.logTargets(f, result.record)
+	h.logTargets(scheduled, result.record)
 }
 
 // logTargets logs skipped and failed targets and critical findings.
-func (h *handler) logTargets(f ScheduledRun, rec record.Record) {
-	task := f.Task.Policy.Tasks[0]
+func (h *handler) logTargets(scheduled ScheduledRun, rec record.Record) {
+	task := scheduled.Task.Policy.Tasks[0]
 	loggerFor := func(target string) *slog.Logger {
-		return h.Log.With("policy", f.Task.Policy.Name, "target", target, "task", task.Name, "plugin", task.Plugin, "run", rec.Run.ID)
+		return h.Log.With("policy", scheduled.Task.Policy.Name, "target", target, "task", task.Name, "plugin", task.Plugin, "run", rec.Run.ID)
 	}
 	for _, s := range rec.Run.Skipped {
 		loggerFor(s.Target).Info("target skipped: locked by another agent", "why", s.Reason)

@@ -55,13 +55,13 @@ policy "late" {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var l logBuffer
+	var logs logBuffer
 	synctest.Test(t, func(t *testing.T) {
-		runs := cannedResults()
-		a := &Agent{Tasks: tasks, Ledger: fakeLedger{"ORDERS": {}, "STOCK": {}}, Log: l.logger(), Run: func(_ context.Context, f ScheduledRun) (record.Record, error) {
-			result := runs[f.Key]
+		results := cannedResults()
+		a := &Agent{Tasks: tasks, Ledger: fakeLedger{"ORDERS": {}, "STOCK": {}}, Log: logs.logger(), Run: func(_ context.Context, scheduled ScheduledRun) (record.Record, error) {
+			result := results[scheduled.Key]
 			time.Sleep(1500 * time.Millisecond)
-			result.record.Run.ID = "run-of-" + f.Key
+			result.record.Run.ID = "run-of-" + scheduled.Key
 			return result.record, result.err
 		}}
 		if err := serve(t, 110*time.Minute, a); err != nil {
@@ -69,7 +69,7 @@ policy "late" {
 		}
 	})
 	dir := filepath.Dir(tasks[0].Schedule.At.File) + string(filepath.Separator)
-	checkGolden(t, "log.txt", strings.ReplaceAll(l.text.String(), dir, ""))
+	checkGolden(t, "log.txt", strings.ReplaceAll(logs.text.String(), dir, ""))
 }
 
 // cannedResults returns one result of each kind, by run key.
@@ -88,8 +88,8 @@ func cannedResults() map[string]runResult {
 		},
 		ReadBack: &record.ReadBack{Deleted: 2, BytesFreed: 2 << 20},
 	}
-	held := rec(run.Skipped)
-	held.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Reason: "held by other@host", AlreadyRun: false}}
+	locked := rec(run.Skipped)
+	locked.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Reason: "held by other@host", AlreadyRun: false}}
 	alreadyRun := rec(run.Skipped)
 	alreadyRun.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Reason: "this firing was run already", AlreadyRun: true}}
 	return map[string]runResult{
@@ -97,7 +97,7 @@ func cannedResults() map[string]runResult {
 		"2000-01-01T00:30:00Z": {record: rec(run.Partial, lost)},
 		"2000-01-01T00:45:00Z": {record: rec(run.Failed, record.Target{Name: "ORDERS", Error: "plugin journal: ended with status 1"})},
 		"2000-01-01T01:00:00Z": {err: errors.New("starting plugin journal: no such file")},
-		"2000-01-01T01:15:00Z": {record: held},
+		"2000-01-01T01:15:00Z": {record: locked},
 		"2000-01-01T01:30:00Z": {record: alreadyRun},
 		// The run succeeded but could not be recorded, so it counts as failed.
 		"2000-01-01T01:45:00Z": {record: rec(run.Applied, record.Target{Name: "ORDERS"}), err: errors.New("recording the run: the disk is full")},

@@ -30,11 +30,11 @@ type Task struct {
 //
 // It returns ErrNoSchedule if there are none and ErrNoTarget if none matches a target.
 // Two tasks with the same name are an error, because runs are claimed by name.
-func Tasks(all []policies.Policy, targets []mq.Target) ([]Task, error) {
+func Tasks(policyList []policies.Policy, targets []mq.Target) ([]Task, error) {
 	var tasks []Task
 	names := make(map[string]policies.Position)
 	matched := false
-	for _, p := range all {
+	for _, p := range policyList {
 		for _, t := range p.Tasks {
 			task, ok, err := newTask(p, t, targets)
 			switch {
@@ -61,17 +61,17 @@ func Tasks(all []policies.Policy, targets []mq.Target) ([]Task, error) {
 }
 
 // newTask returns the Task for t, or false if t has no schedule.
-func newTask(p policies.Policy, t policies.Task, targets []mq.Target) (Task, bool, error) {
-	config := p.ScheduleOf(t)
+func newTask(policy policies.Policy, t policies.Task, targets []mq.Target) (Task, bool, error) {
+	config := policy.ScheduleOf(t)
 	if config == nil {
 		return Task{}, false, nil
 	}
 	sched, err := schedule.Parse(config.Cron, config.Timezone)
 	if err != nil { // normally caught when the configuration is loaded
-		return Task{}, false, fmt.Errorf("%s: schedule of %s: %w", config.At, schedule.Name(p.Name, t.Name), err)
+		return Task{}, false, fmt.Errorf("%s: schedule of %s: %w", config.At, schedule.Name(policy.Name, t.Name), err)
 	}
-	p.Tasks = []policies.Task{t}
-	task := Task{Policy: p, Schedule: *config, parsed: sched}
+	policy.Tasks = []policies.Task{t}
+	task := Task{Policy: policy, Schedule: *config, parsed: sched}
 	for _, target := range targets {
 		if target.Matches(t.Targets) {
 			task.Targets = append(task.Targets, target)

@@ -79,20 +79,20 @@ func TestTasks(t *testing.T) {
 
 func TestTasksErrors(t *testing.T) {
 	found := loadPolicies(t, sitePolicies)
-	for name, c := range map[string]struct {
+	for name, test := range map[string]struct {
 		policies []policies.Policy
 		targets  []mq.Target
 		want     error
 		text     string
 	}{
-		"unscheduled": {found[:1], []mq.Target{orders}, ErrNoSchedule, "docs/policies.md"},
-		"no policy":   {nil, []mq.Target{orders}, ErrNoSchedule, ""},
-		"no target":   {found, nil, ErrNoTarget, ""},
-		"no match":    {found, []mq.Target{{Name: "QM1", Platform: mq.Multiplatforms}}, ErrNoTarget, ""},
-		"twice":       {append(found[1:], found[1:]...), []mq.Target{orders}, nil, "duplicate task site/all, also defined at "},
+		"unscheduled":    {found[:1], []mq.Target{orders}, ErrNoSchedule, "docs/policies.md"},
+		"no policy":      {nil, []mq.Target{orders}, ErrNoSchedule, ""},
+		"no target":      {found, nil, ErrNoTarget, ""},
+		"no match":       {found, []mq.Target{{Name: "QM1", Platform: mq.Multiplatforms}}, ErrNoTarget, ""},
+		"duplicate task": {append(found[1:], found[1:]...), []mq.Target{orders}, nil, "duplicate task site/all, also defined at "},
 	} {
-		_, err := Tasks(c.policies, c.targets)
-		if err == nil || c.want != nil && !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.text) {
+		_, err := Tasks(test.policies, test.targets)
+		if err == nil || test.want != nil && !errors.Is(err, test.want) || !strings.Contains(err.Error(), test.text) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

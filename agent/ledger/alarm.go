@@ -26,9 +26,10 @@ func (l *Ledger) Alarms(ctx context.Context) ([]Alarm, error) {
 	return alarms, nil
 }
 
+// openAlarms returns the alarms that no lift row has cleared.
 func openAlarms(ctx context.Context, q querier) ([]Alarm, error) {
-	const open = "kind = '" + kindAlarm + "' AND seq NOT IN (SELECT about FROM trail WHERE kind = '" + kindLift + "')"
-	return readEntries(ctx, q, "", open, func(a *Alarm, r row) { a.ID, a.At = r.Seq, r.timestamp() })
+	const notCleared = "kind = '" + kindAlarm + "' AND seq NOT IN (SELECT about FROM trail WHERE kind = '" + kindLift + "')"
+	return readEntries(ctx, q, "", notCleared, func(a *Alarm, r row) { a.ID, a.At = r.Seq, r.timestamp() })
 }
 
 // ReplaceAlarms clears the alarms for which rechecked returns true and adds the

@@ -32,14 +32,15 @@ const (
 	kindAccepted    = "accepted" // an operator accepted a mismatched head
 )
 
-// row is a row of the audit log.
+// row is a row of the audit log, which is stored in the SQL table "trail".
 type row struct {
 	Seq                     int64 // consecutive, starting at 1
 	At                      string
 	Kind, Target, Task, Run string // for saved plans, Run is the plan ID
 	About                   int64  // Seq of the row that this one refers to, or 0
 	Body                    []byte
-	Sum                     []byte
+	// hash of this row and the previous row's Sum; see digest
+	Sum []byte
 }
 
 // digest returns the SHA-256 of the row, chained to the previous row's hash. Each field
@@ -69,12 +70,12 @@ type chainTip struct {
 }
 
 func readTip(ctx context.Context, q querier) (chainTip, error) {
-	var e chainTip
-	err := q.QueryRowContext(ctx, "SELECT seq, sum FROM trail ORDER BY seq DESC LIMIT 1").Scan(&e.Seq, &e.Sum)
+	var tip chainTip
+	err := q.QueryRowContext(ctx, "SELECT seq, sum FROM trail ORDER BY seq DESC LIMIT 1").Scan(&tip.Seq, &tip.Sum)
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return chainTip{}, fmt.Errorf("reading the end of the audit log: %w", sqlite.Classify(err))
 	}
-	return e, nil
+	return tip, nil
 }
 
 // appendRow appends a row to the audit log and returns its sequence number.
@@ -141,12 +142,12 @@ func (l *Ledger) addEntry(ctx context.Context, op string, r row, value any) (int
 // readEntries decodes the bodies of a target's rows that match an SQL condition, oldest
 // first. setKeys fills in the fields that come from columns rather than from the body.
 func readEntries[T any](ctx context.Context, q querier, target, condition string, setKeys func(*T, row)) ([]T, error) {
-	found, err := queryAll(ctx, q, scanRow, "SELECT "+rowColumns+" FROM trail WHERE target = ? AND "+condition+" ORDER BY seq", target)
+	rows, err := queryAll(ctx, q, scanRow, "SELECT "+rowColumns+" FROM trail WHERE target = ? AND "+condition+" ORDER BY seq", target)
 	if err != nil {
 		return nil, err
 	}
-	list := make([]T, len(found))
-	for i, r := range found {
+	list := make([]T, len(rows))
+	for i, r := range rows {
 		if err := json.Unmarshal(r.Body, &list[i]); err != nil {
 			return nil, fmt.Errorf("audit log row %d: %w", r.Seq, err)
 		}

@@ -23,7 +23,7 @@ func TestKilledWriter(t *testing.T) {
 	dir := stateDir(t)
 	l := mustOpen(t, dir, Options{})
 	for range kills {
-		ch := startChild(t, "work", dir)
+		writer := startChild(t, "work", dir)
 		acked := map[string]int{} // acknowledged commits by kind
 		var task string
 		count := func(line string) {
@@ -32,13 +32,13 @@ func TestKilledWriter(t *testing.T) {
 			acked[kind]++
 		}
 		for range 1 + random.IntN(40) {
-			count(ch.readLine(t))
+			count(writer.readLine(t))
 		}
-		must(t, ch.cmd.Process.Kill())
-		for ch.out.Scan() { // drain the remaining output
-			count(ch.out.Text())
+		must(t, writer.cmd.Process.Kill())
+		for writer.out.Scan() { // drain the remaining output
+			count(writer.out.Text())
 		}
-		_ = ch.cmd.Wait() // it was killed
+		_ = writer.cmd.Wait() // it was killed
 		checkKilled(t, l, task, acked)
 	}
 	var integrity string
@@ -76,6 +76,7 @@ func checkKilled(t *testing.T, l *Ledger, task string, acked map[string]int) {
 	}
 	want := 0
 	if intents > outcomes { // at most one batch is in flight
+		// the batch size of childWork
 		want = 20
 		for i := range want {
 			if id := fmt.Sprintf("%d.%d", intents-1, i); !open[id] {
@@ -84,7 +85,7 @@ func checkKilled(t *testing.T, l *Ledger, task string, acked map[string]int) {
 		}
 	}
 	if len(open) != want {
-		t.Errorf("%d are open, want %d", len(open), want)
+		t.Errorf("%d intents are open, want %d", len(open), want)
 	}
 }
 
@@ -94,21 +95,21 @@ func TestTwoProcessesClaim(t *testing.T) {
 	mustOpen(t, dir, Options{})
 	children := []*child{startChild(t, "claim", dir), startChild(t, "claim", dir)}
 	for n := range 50 {
-		for _, ch := range children {
-			ch.writeLine(t, fmt.Sprintf("2026-05-%d", n))
+		for _, claimer := range children {
+			claimer.writeLine(t, fmt.Sprintf("2026-05-%d", n))
 		}
 		got := []string{children[0].readLine(t), children[1].readLine(t)}
 		if got[0] != "won" && got[1] != "won" || got[0] != "held" && got[1] != "held" {
-			t.Fatalf("round %d: %v", n, got)
+			t.Fatalf("round %d: got %v, want one won and one held", n, got)
 		}
-		for _, ch := range children {
-			ch.writeLine(t, "")
-			ch.readLine(t)
+		for _, claimer := range children {
+			claimer.writeLine(t, "")
+			claimer.readLine(t)
 		}
 	}
-	for _, ch := range children {
-		must(t, ch.in.Close())
-		must(t, ch.cmd.Wait())
+	for _, claimer := range children {
+		must(t, claimer.in.Close())
+		must(t, claimer.cmd.Wait())
 	}
 }
 
@@ -120,13 +121,13 @@ const (
 
 func TestMain(m *testing.M) {
 	roles := map[string]func(*Ledger) error{"work": childWork, "claim": childClaim}
-	fn, ok := roles[os.Getenv(childRoleEnv)]
+	runRole, ok := roles[os.Getenv(childRoleEnv)]
 	if !ok {
 		os.Exit(m.Run())
 	}
 	l, err := Open(context.Background(), os.Getenv(childDirEnv), Options{})
 	if err == nil {
-		err = fn(l)
+		err = runRole(l)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -134,12 +135,13 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// childWork records intents and outcomes forever and prints a line after each commit.
+// childWork records intents and outcomes forever. After each commit it prints "intended"
+// (for an intent) or "seen" (for its outcomes), the task and the batch number.
 func childWork(l *Ledger) error {
 	ctx := context.Background()
-	f := scheduledRun("")
-	f.TTL, f.Task = time.Hour, "receivers-"+rand.Text() // process IDs are reused
-	lease, err := l.Claim(ctx, f)
+	run := scheduledRun("")
+	run.TTL, run.Task = time.Hour, "receivers-"+rand.Text() // process IDs are reused
+	lease, err := l.Claim(ctx, run)
 	if err != nil {
 		return err
 	}
@@ -154,16 +156,16 @@ func childWork(l *Ledger) error {
 		if err := l.RecordIntent(ctx, lease, actions); err != nil {
 			return err
 		}
-		fmt.Printf("intended %s %d\n", f.Task, n)
+		fmt.Printf("intended %s %d\n", run.Task, n)
 		if err := l.RecordOutcomes(ctx, lease, results); err != nil {
 			return err
 		}
-		fmt.Printf("seen %s %d\n", f.Task, n)
+		fmt.Printf("seen %s %d\n", run.Task, n)
 	}
 }
 
-// childClaim claims each key on standard input and prints the result. An empty line
-// releases the lease.
+// childClaim claims each key on standard input and prints the result: "won", "held" (by
+// another process) or "fired" (already run). An empty line releases the lease.
 func childClaim(l *Ledger) error {
 	ctx := context.Background()
 	input := bufio.NewScanner(os.Stdin)

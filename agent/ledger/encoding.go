@@ -47,6 +47,7 @@ func compress(body []byte) ([]byte, error) {
 	return compressed.Bytes(), nil
 }
 
+// maxBodyBytes limits the decompressed size of a body.
 const maxBodyBytes = 1 << 30
 
 func decompress(compressed []byte) ([]byte, error) {

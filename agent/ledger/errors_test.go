@@ -99,7 +99,7 @@ func TestDatabaseErrors(t *testing.T) {
 			_, err := OpenReadOnly(ctx, dir, Options{})
 			newer := new(sqlite.VersionError)
 			if !errors.As(err, &newer) || newer.Found != 99 || newer.Supported != 2 {
-				t.Errorf("%v", err)
+				t.Errorf("OpenReadOnly returned %v, want a version error", err)
 			}
 			_, err = Open(ctx, dir, Options{})
 			return err
@@ -170,7 +170,7 @@ func TestCancelWhileWaitingForLock(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	if _, err := l.Claim(ctx, scheduledRun("k")); !errors.Is(err, context.Canceled) {
-		t.Errorf("got %v", err)
+		t.Errorf("Claim returned %v, want context.Canceled", err)
 	}
 	close(unlock)
 	must(t, <-done)
@@ -186,9 +186,9 @@ func TestUpdateRollsBackOnError(t *testing.T) {
 		return boom
 	})
 	if !errors.Is(err, boom) || !strings.HasPrefix(err.Error(), "failing: ") {
-		t.Errorf("got %v", err)
+		t.Errorf("update returned %v, want the error with the prefix \"failing: \"", err)
 	}
 	if holds, err := l.Holds(context.Background(), "ORDERS"); err != nil || len(holds) != 0 {
-		t.Errorf("%v, %v", holds, err)
+		t.Errorf("holds after the rollback: %v, %v; want none", holds, err)
 	}
 }

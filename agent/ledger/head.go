@@ -3,6 +3,7 @@ package ledger
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -54,10 +55,10 @@ func parseHead(text []byte) (Head, error) {
 		return Head{}, &IntegrityError{Detail: "the head file has an invalid format"}
 	}
 	count, sum, _ := strings.Cut(lines[1], " ")
-	n, err := strconv.ParseInt(count, 10, 64)
+	rowCount, err := strconv.ParseInt(count, 10, 64)
 	raw, hexErr := hex.DecodeString(sum)
-	recorded := Head{n, sum}
-	if err != nil || hexErr != nil || n < 1 || len(raw) != 32 || !bytes.Equal(recorded.encode(), text) {
+	recorded := Head{rowCount, sum}
+	if err != nil || hexErr != nil || rowCount < 1 || len(raw) != sha256.Size || !bytes.Equal(recorded.encode(), text) {
 		return Head{}, &IntegrityError{Detail: "the head file has an invalid row count or hash"}
 	}
 	return recorded, nil
@@ -93,11 +94,11 @@ func (h headFile) ensure(ctx context.Context, l *Ledger) error {
 // log but never ahead. The write lock keeps it from moving backwards.
 func (l *Ledger) updateHead(ctx context.Context) error {
 	err := l.withWriteLock(ctx, func(tip chainTip, q querier) error {
-		recorded, ok, err := l.head.read()
+		recorded, hasHeadFile, err := l.head.read()
 		if err != nil {
 			return err
 		}
-		if err := checkHead(ctx, q, tip, recorded, ok); err != nil {
+		if err := checkHead(ctx, q, tip, recorded, hasHeadFile); err != nil {
 			return err
 		}
 		return fsys.Replace(l.head.files, l.head.name, tip.head().encode())
@@ -108,10 +109,9 @@ func (l *Ledger) updateHead(ctx context.Context) error {
 	return nil
 }
 
-// checkHead checks that the recorded head is a row of the audit log. ok is false if there
-// is no head file.
-func checkHead(ctx context.Context, q querier, tip chainTip, recorded Head, ok bool) error {
-	if !ok {
+// checkHead checks that the recorded head is a row of the audit log.
+func checkHead(ctx context.Context, q querier, tip chainTip, recorded Head, hasHeadFile bool) error {
+	if !hasHeadFile {
 		if tip.Seq > 1 {
 			return &IntegrityError{Row: tip.Seq, Detail: "the head file is missing; a ledger that was moved or restored must be accepted once"}
 		}
@@ -155,10 +155,10 @@ func (l *Ledger) withWriteLock(ctx context.Context, fn func(chainTip, querier) e
 // Use it after a ledger was restored from a backup or moved without its head file. If
 // rows were changed or deleted, it returns an *IntegrityError.
 func (l *Ledger) Accept(ctx context.Context, by, reason string) error {
-	if err := validateField("by", by, true); err != nil {
+	if err := validateField("by", by, requiredField); err != nil {
 		return err
 	}
-	if err := validateField("reason", reason, true); err != nil {
+	if err := validateField("reason", reason, requiredField); err != nil {
 		return err
 	}
 	if _, err := l.verify(ctx, verifyOptions{indexes: true}); err != nil {

@@ -15,15 +15,15 @@ import (
 )
 
 // crashDisk simulates a reboot. seed selects which unsynced writes survive.
-func crashDisk(files *crashtest.Disk, seed int) {
-	files.Fault(nil)
+func crashDisk(disk *crashtest.Disk, seed int) {
+	disk.Fault(nil)
 	switch r := rand.New(rand.NewPCG(uint64(seed), 3)); seed % 3 {
 	case 0:
-		files.Crash()
+		disk.Crash()
 	case 1:
-		files.CrashAfter(r.Int64N(files.Unsynced() + 1))
+		disk.CrashAfter(r.Int64N(disk.Unsynced() + 1))
 	default:
-		files.CrashScattered(r)
+		disk.CrashScattered(r)
 	}
 }
 
@@ -40,23 +40,23 @@ func TestHeadAfterCrash(t *testing.T) {
 		t.Helper()
 		h, ok, err := l.head.read()
 		if err != nil || !ok {
-			t.Fatalf("operation %d, seed %d: %v, %v", failAt, seed, ok, err)
+			t.Fatalf("operation %d, seed %d: reading the head: exists %v, error %v", failAt, seed, ok, err)
 		}
 		return h
 	}
 	for seed := range 6 {
 		done := false
 		for failAt := 0; !done; failAt++ {
-			files := crashtest.New()
-			l.head = headFile{files, headFileName}
+			disk := crashtest.New()
+			l.head = headFile{disk, headFileName}
 			must(t, l.Accept(ctx, "operator", "a new disk"))
 			before := readHead(failAt, seed)
-			files.Fault(crashtest.FailAfter(failAt, crashtest.ErrPower))
+			disk.Fault(crashtest.FailAfter(failAt, crashtest.ErrPower))
 			err := addHold()
 			if done = err == nil; err != nil && !errors.Is(err, crashtest.ErrPower) {
 				t.Fatal(err)
 			}
-			crashDisk(files, seed)
+			crashDisk(disk, seed)
 			if after := readHead(failAt, seed); done && after.Rows != before.Rows+1 {
 				t.Fatalf("operation %d, seed %d: AddHold succeeded, but the head is %+v after %+v", failAt, seed, after, before)
 			}
@@ -74,15 +74,15 @@ func TestFirstHeadAfterCrash(t *testing.T) {
 	for seed := range 6 {
 		done := false
 		for failAt := 0; !done; failAt++ {
-			files := crashtest.New()
-			l.head = headFile{files, headFileName}
-			files.Fault(crashtest.FailAfter(failAt, crashtest.ErrPower))
+			disk := crashtest.New()
+			l.head = headFile{disk, headFileName}
+			disk.Fault(crashtest.FailAfter(failAt, crashtest.ErrPower))
 			err := l.head.ensure(ctx, l)
 			done = err == nil
-			crashDisk(files, seed)
+			crashDisk(disk, seed)
 			must(t, l.head.ensure(ctx, l)) // as the next Open does
 			if _, ok, err := l.head.read(); !ok || err != nil {
-				t.Fatalf("operation %d, seed %d: %v, %v", failAt, seed, ok, err)
+				t.Fatalf("operation %d, seed %d: reading the head: exists %v, error %v", failAt, seed, ok, err)
 			}
 		}
 	}
@@ -114,14 +114,14 @@ func TestDamagedHeadFile(t *testing.T) {
 			}
 			must(t, l.Close())
 			l = mustOpen(t, dir, Options{})
-			if b := requireIntegrityError(t, l); !strings.Contains(b.Error(), test.wantText) {
-				t.Errorf("%v, want %q", b, test.wantText)
+			if integrityErr := requireIntegrityError(t, l); !strings.Contains(integrityErr.Error(), test.wantText) {
+				t.Errorf("got error %v, want %q", integrityErr, test.wantText)
 			}
 			lease := mustClaim(t, l, scheduledRun("later"))
 			must(t, l.RecordIntent(ctx, lease, deleteBatch(50, 2)))
 			hold, err := l.AddHold(ctx, Hold{Target: "ORDERS", Reason: "later"})
 			if !errors.As(err, new(*IntegrityError)) || hold.ID == 0 {
-				t.Errorf("hold %d: %v", hold.ID, err)
+				t.Errorf("AddHold returned ID %d and error %v, want an ID and an integrity error", hold.ID, err)
 			}
 			must(t, l.Accept(ctx, "operator", "the disk was replaced"))
 			if _, err := l.Verify(ctx); err != nil {

@@ -57,9 +57,9 @@ func scheduledRun(key string) ScheduledRun {
 	return ScheduledRun{Target: "ORDERS", Task: "receivers", Policy: "conservative", Key: key, Run: "run-" + key, Holder: "host1/4711", TTL: time.Minute}
 }
 
-func mustClaim(tb testing.TB, l *Ledger, f ScheduledRun) *Lease {
+func mustClaim(tb testing.TB, l *Ledger, run ScheduledRun) *Lease {
 	tb.Helper()
-	lease, err := l.Claim(context.Background(), f)
+	lease, err := l.Claim(context.Background(), run)
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -13,7 +13,8 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 )
 
-// Summary is the index entry of a run.
+// Summary describes a run without its full record. It is read from the run and run_target
+// tables (see runRow and targetRow), which index the audit log.
 type Summary struct {
 	ID, Mode          string
 	DryRun            bool
@@ -25,10 +26,10 @@ type Summary struct {
 
 // TargetSummary is the result of one task of one policy on one target.
 type TargetSummary struct {
-	Target, Task, Policy string
-	Observed             time.Time // by the target's clock; zero if nothing was observed
-	Good                 bool      // no error, critical finding or incomplete action
-	Totals               record.Totals
+	Target, Task, Policy               string
+	Observed                           time.Time // by the target's clock; zero if nothing was observed
+	Good/*rename:Good:Succeeded*/ bool // no error, critical finding or incomplete action
+	Totals                             record.Totals
 }
 
 // Filter selects runs. The zero value selects all.
@@ -39,76 +40,79 @@ type Filter struct {
 	Limit        int       // maximum number of runs; 0 means no limit
 }
 
-// where returns the filter as an SQL condition on the table alias r.
-func (f Filter) where() (string, []any) {
+// whereClause returns the filter as an SQL condition and its arguments. The query must refer to
+// the run table as r.
+func (f Filter) whereClause() (string, []any) {
 	conditions := []string{"true"}
 	var args []any
-	add := func(wanted bool, condition string, values ...any) {
-		if wanted {
+	addIf := func(isSet bool, condition string, values ...any) {
+		if isSet {
 			conditions, args = append(conditions, condition), append(args, values...)
 		}
 	}
-	add(f.Target != "" || f.Task != "", `EXISTS (SELECT 1 FROM run_target t WHERE t.run = r.id
+	addIf(f.Target != "" || f.Task != "", `EXISTS (SELECT 1 FROM run_target t WHERE t.run = r.id
 		AND (t.target = ? OR ? = '') AND (t.task = ? OR ? = ''))`, f.Target, f.Target, f.Task, f.Task)
-	add(f.Outcome != "", "r.outcome = ?", f.Outcome)
-	add(!f.Since.IsZero(), "r.started >= ?", toNanos(f.Since))
-	add(!f.Until.IsZero(), "r.started < ?", toNanos(f.Until))
+	addIf(f.Outcome != "", "r.outcome = ?", f.Outcome)
+	addIf(!f.Since.IsZero(), "r.started >= ?", toNanos(f.Since))
+	addIf(!f.Until.IsZero(), "r.started < ?", toNanos(f.Until))
 	return strings.Join(conditions, " AND "), args
 }
 
-// Runs returns the runs that match f, most recently started first.
-func (l *Ledger) Runs(ctx context.Context, f Filter) ([]Summary, error) {
-	where, args := f.where()
+// Runs returns the runs that match filter, most recently started first.
+func (l *Ledger) Runs(ctx context.Context, filter Filter) ([]Summary, error) {
+	where, args := filter.whereClause()
 	query := "SELECT " + runColumns + " FROM run r WHERE " + where + " ORDER BY r.begun DESC"
-	if f.Limit > 0 {
-		query += fmt.Sprintf(" LIMIT %d", f.Limit)
+	if filter.Limit > 0 {
+		query += fmt.Sprintf(" LIMIT %d", filter.Limit)
 	}
-	list, err := l.summaries(ctx, query, args...)
+	runs, err := l.querySummaries(ctx, query, args...)
 	if err != nil {
 		return nil, fmt.Errorf("reading the runs: %w", err)
 	}
-	return list, nil
+	return runs, nil
 }
 
-// LastGood returns the latest successful run of a task on a target, which may be a dry
-// run, or ErrNoRun.
-func (l *Ledger) LastGood(ctx context.Context, target, task string) (Summary, error) {
-	list, err := l.summaries(ctx, "SELECT "+runColumns+` FROM run r JOIN run_target t ON t.run = r.id
+// LastSuccessful returns the latest finished run in which a task succeeded on a target,
+// which may be a dry run. It returns ErrNoRun if there is none.
+func (l *Ledger) LastSuccessful(ctx context.Context, target, task string) (Summary, error) {
+	runs, err := l.querySummaries(ctx, "SELECT "+runColumns+` FROM run r JOIN run_target t ON t.run = r.id
 		WHERE t.target = ? AND t.task = ? AND t.good AND r.ended <> 0 ORDER BY r.begun DESC LIMIT 1`, target, task)
-	if err == nil && len(list) == 0 {
+	if err == nil && len(runs) == 0 {
 		err = ErrNoRun
 	}
 	if err != nil {
 		return Summary{}, fmt.Errorf("reading the last good run of %s on %s: %w", task, target, err)
 	}
-	return list[0], nil
+	return runs[0], nil
 }
 
-// HasObserved reports whether a finished run has observed the target. Until one has, runs
-// on the target only plan.
+// HasObserved reports whether a finished run has observed the target. The first run on a
+// target is always a dry run, and this is how it is recognized.
 func (l *Ledger) HasObserved(ctx context.Context, target string) (bool, error) {
-	var known bool
+	var observed bool
 	err := l.db.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM run_target t JOIN run r ON r.id = t.run
-		WHERE t.target = ? AND t.observed <> 0 AND r.ended <> 0)`, target).Scan(&known)
+		WHERE t.target = ? AND t.observed <> 0 AND r.ended <> 0)`, target).Scan(&observed)
 	if err != nil {
 		return false, fmt.Errorf("looking up target %s: %w", target, sqlite.Classify(err))
 	}
-	return known, nil
+	return observed, nil
 }
 
 // HasRun reports whether the ledger contains a run with the given ID.
-func (l *Ledger) HasRun(ctx context.Context, run string) (bool, error) {
-	var begun bool
-	if err := l.db.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM run WHERE id = ?)", run).Scan(&begun); err != nil {
-		return false, fmt.Errorf("looking up run %s: %w", run, sqlite.Classify(err))
+func (l *Ledger) HasRun(ctx context.Context, id string) (bool, error) {
+	var exists bool
+	if err := l.db.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM run WHERE id = ?)", id).Scan(&exists); err != nil {
+		return false, fmt.Errorf("looking up run %s: %w", id, sqlite.Classify(err))
 	}
-	return begun, nil
+	return exists, nil
 }
 
 // Run returns the record of a run, or ErrNoRun. For an unfinished run it returns the
 // record passed to [Ledger.BeginRun].
 func (l *Ledger) Run(ctx context.Context, id string) (record.Record, error) {
 	var body []byte
+	// The record is in the run's last audit log ("trail") row: the finish row if there is
+	// one, otherwise the begin row.
 	err := l.db.QueryRowContext(ctx, "SELECT t.body FROM run r JOIN trail t ON t.seq = max(r.begun, r.ended) WHERE r.id = ?", id).Scan(&body)
 	if errors.Is(err, sql.ErrNoRows) {
 		err = ErrNoRun
@@ -123,32 +127,33 @@ func (l *Ledger) Run(ctx context.Context, id string) (record.Record, error) {
 	return rec, nil
 }
 
-// summaries runs a query for runs and adds their targets.
-func (l *Ledger) summaries(ctx context.Context, query string, args ...any) ([]Summary, error) {
-	found, err := queryAll(ctx, l.db, scanRun, query, args...)
+// querySummaries runs a query that selects runColumns and returns a Summary, including
+// the targets, for each row.
+func (l *Ledger) querySummaries(ctx context.Context, query string, args ...any) ([]Summary, error) {
+	rows, err := queryAll(ctx, l.db, scanRun, query, args...)
 	if err != nil {
 		return nil, err
 	}
-	list := make([]Summary, len(found))
-	for i, r := range found {
-		list[i] = Summary{
+	summaries := make([]Summary, len(rows))
+	for i, r := range rows {
+		summaries[i] = Summary{
 			ID: r.id, Mode: r.mode, DryRun: r.dryRun, Started: fromNanos(r.started), Finished: fromNanos(r.finished),
 			Outcome: r.outcome, Host: r.host,
 		}
-		list[i].Targets, err = queryAll(ctx, l.db, scanTarget, "SELECT "+targetColumns+" FROM run_target t WHERE t.run = ? ORDER BY t.place", r.id)
+		summaries[i].Targets, err = queryAll(ctx, l.db, scanTargetSummary, "SELECT "+targetColumns+" FROM run_target t WHERE t.run = ? ORDER BY t.place", r.id)
 		if err != nil {
 			return nil, err
 		}
 	}
-	return list, nil
+	return summaries, nil
 }
 
-func scanTarget(rows *sql.Rows) (TargetSummary, error) {
+func scanTargetSummary(rows *sql.Rows) (TargetSummary, error) {
 	var t targetRow
 	if err := t.scan(rows); err != nil {
 		return TargetSummary{}, err
 	}
-	summary := TargetSummary{Target: t.target, Task: t.task, Policy: t.policy, Observed: fromNanos(t.observed), Good: t.good}
+	summary := TargetSummary{Target: t.target, Task: t.task, Policy: t.policy, Observed: fromNanos(t.observed), Good: t.succeeded}
 	if err := json.Unmarshal([]byte(t.totals), &summary.Totals); err != nil {
 		return summary, fmt.Errorf("reading the totals of %s: %w", t.target, err)
 	}

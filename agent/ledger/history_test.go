@@ -32,6 +32,7 @@ func ledgerWithRuns(t *testing.T, n int, change func(int, *record.Record)) *Ledg
 	return l
 }
 
+// runIDs returns the run numbers separated by spaces: "2 1" for run-2 and run-1.
 func runIDs(list []Summary) string {
 	var all []string
 	for _, s := range list {
@@ -47,15 +48,15 @@ func TestRecordRoundTrip(t *testing.T) {
 	begun.Run.Finished, begun.Run.Outcome, begun.Targets = "", "", nil
 	must(t, l.BeginRun(ctx, begun))
 	if got, err := l.Run(ctx, "1"); err != nil || !cmp.Equal(got, begun) {
-		t.Errorf("begun: %+v, %v", got, err)
+		t.Errorf("record of an unfinished run: %+v, %v", got, err)
 	}
 	list, err := l.Runs(ctx, Filter{})
 	must(t, err)
 	if len(list) != 1 || list[0].Outcome != Unfinished || !list[0].Finished.IsZero() {
-		t.Errorf("begun: %+v", list)
+		t.Errorf("summary of an unfinished run: %+v", list)
 	}
-	if existing, err := l.HasObserved(ctx, "ORDERS"); err != nil || existing {
-		t.Errorf("HasObserved = %v, %v before any observation", existing, err)
+	if observed, err := l.HasObserved(ctx, "ORDERS"); err != nil || observed {
+		t.Errorf("HasObserved = %v, %v before any observation", observed, err)
 	}
 	r := testRecord("1", firstNight)
 	must(t, l.FinishRun(ctx, r))
@@ -91,7 +92,7 @@ func TestRunErrors(t *testing.T) {
 		t.Errorf("finished twice: %v", err)
 	}
 	if _, err := l.Run(ctx, "2"); !errors.Is(err, ErrNoRun) {
-		t.Errorf("another run: %v", err)
+		t.Errorf("reading an unknown run: %v", err)
 	}
 	for wantText, change := range map[string]func(*record.Record){
 		"ID is missing":       func(r *record.Record) { r.Run.ID = "" },
@@ -102,7 +103,7 @@ func TestRunErrors(t *testing.T) {
 		bad := testRecord("2", firstNight)
 		change(&bad)
 		if err := l.BeginRun(ctx, bad); err == nil || !strings.Contains(err.Error(), wantText) {
-			t.Errorf("%v, want %q", err, wantText)
+			t.Errorf("got error %v, want %q", err, wantText)
 		}
 	}
 	bad := testRecord("2", firstNight)
@@ -148,7 +149,7 @@ func TestRuns(t *testing.T) {
 	}
 }
 
-func TestLastGood(t *testing.T) {
+func TestLastSuccessful(t *testing.T) {
 	for name, damage := range map[string]func(*record.Record){
 		"plugin failed":    func(r *record.Record) { r.Targets[0].Error = "the plugin ended" },
 		"critical finding": func(r *record.Record) { r.Targets[0].Findings = []finding.Finding{{Severity: finding.Critical}} },
@@ -161,16 +162,16 @@ func TestLastGood(t *testing.T) {
 				damage(r)
 			}
 		})
-		if s, err := l.LastGood(context.Background(), "ORDERS", "receivers"); err != nil || s.ID != "run-1" {
+		if s, err := l.LastSuccessful(context.Background(), "ORDERS", "receivers"); err != nil || s.ID != "run-1" {
 			t.Errorf("%s: %s, %v; want run-1", name, s.ID, err)
 		}
-		if _, err := l.LastGood(context.Background(), "ORDERS", "structures"); !errors.Is(err, ErrNoRun) {
+		if _, err := l.LastSuccessful(context.Background(), "ORDERS", "structures"); !errors.Is(err, ErrNoRun) {
 			t.Errorf("another task: %v", err)
 		}
 	}
-	dry := ledgerWithRuns(t, 1, func(_ int, r *record.Record) { r.DryRun, r.Targets[0].Actions[0].Outcome = true, "planned" })
-	if s, err := dry.LastGood(context.Background(), "ORDERS", "receivers"); err != nil || !s.DryRun {
-		t.Errorf("a plan: %+v, %v", s, err)
+	dryRunLedger := ledgerWithRuns(t, 1, func(_ int, r *record.Record) { r.DryRun, r.Targets[0].Actions[0].Outcome = true, "planned" })
+	if s, err := dryRunLedger.LastSuccessful(context.Background(), "ORDERS", "receivers"); err != nil || !s.DryRun {
+		t.Errorf("last successful dry run: %+v, %v", s, err)
 	}
 }
 
@@ -185,7 +186,7 @@ func TestHasObserved(t *testing.T) {
 	})
 	for target, want := range map[string]bool{"ORDERS": true, "BROKEN": false, "SILENT": false, "NEVER": false} {
 		if got, err := l.HasObserved(context.Background(), target); err != nil || got != want {
-			t.Errorf("%s: known %v, %v; want %v", target, got, err, want)
+			t.Errorf("HasObserved(%s) = %v, %v; want %v", target, got, err, want)
 		}
 	}
 }
@@ -206,9 +207,9 @@ func FuzzDecodeRecord(f *testing.F) {
 		if err != nil {
 			return
 		}
-		again, err := encodeRecord(r)
+		reencoded, err := encodeRecord(r)
 		must(t, err)
-		if _, err := decodeRecord(again); err != nil {
+		if _, err := decodeRecord(reencoded); err != nil {
 			t.Error(err)
 		}
 	})

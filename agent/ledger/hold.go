@@ -50,13 +50,13 @@ func (l *Ledger) AddHold(ctx context.Context, h Hold) (Hold, error) {
 }
 
 func (h Hold) validate() error {
-	if err := validateField("target", h.Target, true); err != nil {
+	if err := validateField("target", h.Target, requiredField); err != nil {
 		return err
 	}
-	if err := validateField("reason", h.Reason, true); err != nil {
+	if err := validateField("reason", h.Reason, requiredField); err != nil {
 		return err
 	}
-	if err := validateField("by", h.By, false); err != nil {
+	if err := validateField("by", h.By, optionalField); err != nil {
 		return err
 	}
 	if !h.Until.IsZero() && !h.Since.Before(h.Until) {
@@ -69,7 +69,7 @@ func (h Hold) validate() error {
 // lifted.
 func (l *Ledger) LiftHold(ctx context.Context, id int64, by string) error {
 	op := fmt.Sprintf("lifting hold %d", id)
-	if err := validateField("by", by, false); err != nil {
+	if err := validateField("by", by, optionalField); err != nil {
 		return fmt.Errorf("%s: %w", op, err)
 	}
 	err := l.update(ctx, op, func(w *writeTx) error {
@@ -95,7 +95,7 @@ func (l *Ledger) LiftHold(ctx context.Context, id int64, by string) error {
 // deletion of segments that recovery is still reading.
 func (l *Ledger) LiftHoldsAfterStart(ctx context.Context, target string, started time.Time, by string) ([]Hold, error) {
 	op := "lifting the holds on " + target + " after its start"
-	if err := validateField("by", by, false); err != nil {
+	if err := validateField("by", by, optionalField); err != nil {
 		return nil, fmt.Errorf("%s: %w", op, err)
 	}
 	var lifted []Hold

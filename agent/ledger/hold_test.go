@@ -35,7 +35,7 @@ func TestHolds(t *testing.T) {
 	active, err := l.Holds(ctx, "ORDERS")
 	must(t, err)
 	if len(active) != 1 || active[0] != hold || hold.Reason != "case 4711" || hold.Since.IsZero() {
-		t.Errorf("%+v, want %+v", active, hold)
+		t.Errorf("active holds: %+v, want %+v", active, hold)
 	}
 	if other, err := l.Holds(ctx, "PAYROLL"); err != nil || len(other) != 0 {
 		t.Errorf("another target: %+v, %v", other, err)
@@ -47,7 +47,7 @@ func TestHolds(t *testing.T) {
 		}
 	}
 	if active, err := l.Holds(ctx, "ORDERS"); err != nil || len(active) != 0 {
-		t.Errorf("%+v, %v", active, err)
+		t.Errorf("active holds after lifting: %+v, %v; want none", active, err)
 	}
 }
 
@@ -65,7 +65,7 @@ func TestLiftHoldsAfterStart(t *testing.T) {
 		return added
 	}
 	restored := add(Hold{Target: "ORDERS", Segment: "QMORDERS/AMQA000003", Since: start, Until: start.Add(7 * 24 * time.Hour), UntilStart: true})
-	plain := add(Hold{Target: "ORDERS", Since: start})
+	untilLifted := add(Hold{Target: "ORDERS", Since: start})
 	later := add(Hold{Target: "ORDERS", Segment: "AMQA000004", Since: start.Add(time.Hour), UntilStart: true})
 	other := add(Hold{Target: "PAYROLL", Since: start, UntilStart: true})
 	for _, test := range []struct {
@@ -73,11 +73,11 @@ func TestLiftHoldsAfterStart(t *testing.T) {
 		lifted  []Hold
 		active  []Hold
 	}{
-		{time.Time{}, nil, []Hold{restored, plain, later}},
-		{start, nil, []Hold{restored, plain, later}},
-		{start.Add(time.Minute), []Hold{restored}, []Hold{plain, later}},
-		{start.Add(time.Minute), nil, []Hold{plain, later}},
-		{start.Add(2 * time.Hour), []Hold{later}, []Hold{plain}},
+		{time.Time{}, nil, []Hold{restored, untilLifted, later}},
+		{start, nil, []Hold{restored, untilLifted, later}},
+		{start.Add(time.Minute), []Hold{restored}, []Hold{untilLifted, later}},
+		{start.Add(time.Minute), nil, []Hold{untilLifted, later}},
+		{start.Add(2 * time.Hour), []Hold{later}, []Hold{untilLifted}},
 	} {
 		lifted, err := l.LiftHoldsAfterStart(ctx, "ORDERS", test.started, "run-1")
 		must(t, err)

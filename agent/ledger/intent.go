@@ -33,9 +33,11 @@ type intentRow struct {
 	state        string
 }
 
-// intentID returns the ID of the action at index in the intent row seq.
+// intentID returns the ID of one action of an intent. seq is the intent's audit log row
+// and index is the action's position in it.
 func intentID(seq int64, index int) int64 { return seq*MaxBatch + int64(index) }
 
+// intentSeq returns the audit log row of an ID made by intentID.
 func intentSeq(id int64) int64 { return id / MaxBatch }
 
 // RecordIntent durably records actions that are about to be performed. It must return
@@ -53,7 +55,7 @@ func (l *Ledger) RecordIntent(ctx context.Context, lease *Lease, actions []plugi
 		body.Actions[i] = storedAction(a)
 	}
 	return l.update(ctx, op, func(w *writeTx) error {
-		if err := lease.fence(w.ctx, w.tx, true); err != nil {
+		if err := lease.checkOwnership(w.ctx, w.tx, rejectExpired); err != nil {
 			return err
 		}
 		seq, err := w.appendJSON(row{Kind: kindIntent, Target: run.Target, Task: run.Task, Run: run.Run}, body)
@@ -71,21 +73,21 @@ func (w *writeTx) indexIntent(lease *Lease, seq int64, actions []plugins.Action)
 	for i, a := range actions {
 		ids[i] = a.ID
 	}
-	list, err := json.Marshal(ids)
+	idsJSON, err := json.Marshal(ids)
 	if err != nil {
 		return err
 	}
-	run, first := lease.run, intentID(seq, 0)
+	run, firstID := lease.run, intentID(seq, 0)
 	added, err := w.exec(`INSERT INTO open_intent (id, target, task, epoch, action, state)
 		SELECT ? + key, ?, ?, ?, value, '' FROM json_each(?) WHERE true
-		ON CONFLICT (target, task, epoch, action) DO NOTHING`, first, run.Target, run.Task, lease.epoch, string(list))
+		ON CONFLICT (target, task, epoch, action) DO NOTHING`, firstID, run.Target, run.Task, lease.epoch, string(idsJSON))
 	if err != nil || added == int64(len(actions)) {
 		return err
 	}
 	var duplicate string
 	err = w.tx.QueryRowContext(w.ctx, `SELECT action FROM open_intent
 		WHERE target = ? AND task = ? AND epoch = ? AND id < ? AND action IN (SELECT value FROM json_each(?)) ORDER BY id`,
-		run.Target, run.Task, lease.epoch, first, string(list)).Scan(&duplicate)
+		run.Target, run.Task, lease.epoch, firstID, string(idsJSON)).Scan(&duplicate)
 	if err != nil {
 		return err
 	}
@@ -141,9 +143,9 @@ func (l *Ledger) OpenIntents(ctx context.Context, target string) ([]OpenIntent, 
 
 func (l *Ledger) openIntents(ctx context.Context, target string) ([]OpenIntent, error) {
 	scan := func(rows *sql.Rows) (OpenIntent, error) {
-		var o OpenIntent
-		err := rows.Scan(&o.ID, &o.Target, &o.Task, &o.Epoch, &o.State, &o.Live, &o.Action.ID)
-		return o, err
+		var open OpenIntent
+		err := rows.Scan(&open.ID, &open.Target, &open.Task, &open.Epoch, &open.State, &open.Live, &open.Action.ID)
+		return open, err
 	}
 	list, err := queryAll(ctx, l.db, scan, `SELECT id, target, task, epoch, state,
 			EXISTS (SELECT 1 FROM lease s WHERE s.target = i.target AND s.task = i.task AND s.epoch = i.epoch AND s.holder <> '' AND s.until > ?1),
@@ -152,22 +154,22 @@ func (l *Ledger) openIntents(ctx context.Context, target string) ([]OpenIntent, 
 	if err != nil {
 		return nil, err
 	}
-	var loadedSeq int64 // the row that r and intent were read from
-	var r row
+	var loadedSeq int64 // the audit log row that logRow and intent were read from
+	var logRow row
 	var intent intentBody
 	for i := range list {
-		o := &list[i]
-		if seq := intentSeq(o.ID); seq != loadedSeq {
-			if r, intent, err = l.readIntent(ctx, seq); err != nil {
+		open := &list[i]
+		if seq := intentSeq(open.ID); seq != loadedSeq {
+			if logRow, intent, err = l.readIntent(ctx, seq); err != nil {
 				return nil, err
 			}
 			loadedSeq = seq
 		}
-		index := int(o.ID % MaxBatch)
-		if index >= len(intent.Actions) || intent.Actions[index].ID != o.Action.ID {
-			return nil, &IntegrityError{loadedSeq, "it does not contain action " + o.Action.ID + ", which is indexed as open"}
+		index := int(open.ID % MaxBatch)
+		if index >= len(intent.Actions) || intent.Actions[index].ID != open.Action.ID {
+			return nil, &IntegrityError{loadedSeq, "it does not contain action " + open.Action.ID + ", which is indexed as open"}
 		}
-		o.Run, o.At, o.Action = r.Run, r.timestamp(), plugins.Action(intent.Actions[index])
+		open.Run, open.At, open.Action = logRow.Run, logRow.timestamp(), plugins.Action(intent.Actions[index])
 	}
 	return list, nil
 }

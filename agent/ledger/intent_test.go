@@ -34,6 +34,7 @@ func assertGolden(t *testing.T, name, got string) {
 	}
 }
 
+// deleteBatch returns n delete actions for consecutively numbered receivers.
 func deleteBatch(from, n int) []plugins.Action {
 	actions := make([]plugins.Action, n)
 	for i := range actions {
@@ -94,10 +95,10 @@ func TestOpenIntentsOfAllTargets(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	other := scheduledRun("03:00")
 	other.Target = "PAYROLL"
-	for _, f := range []ScheduledRun{scheduledRun("02:00"), other} {
+	for _, run := range []ScheduledRun{scheduledRun("02:00"), other} {
 		action := deleteAction("AMQA000001")
-		action.QueueManager = f.Target
-		must(t, l.RecordIntent(ctx, mustClaim(t, l, f), []plugins.Action{action}))
+		action.QueueManager = run.Target
+		must(t, l.RecordIntent(ctx, mustClaim(t, l, run), []plugins.Action{action}))
 	}
 	for target, want := range map[string][]string{"": {"ORDERS", "PAYROLL"}, "PAYROLL": {"PAYROLL"}, "QM1": nil} {
 		open, err := l.OpenIntents(ctx, target)
@@ -130,7 +131,7 @@ func TestOutcomes(t *testing.T) {
 			must(t, err)
 			if !staysOpen {
 				if len(open) != 0 {
-					t.Errorf("open: %+v", open)
+					t.Errorf("open intents: %+v, want none", open)
 				}
 				must(t, l.RecordIntent(ctx, lease, []plugins.Action{action})) // the ID can be reused
 				return
@@ -152,10 +153,10 @@ func TestInvalidOutcomes(t *testing.T) {
 	must(t, l.RecordIntent(ctx, lease, deleteBatch(1, 2)))
 	done := func(id string) plugins.Result { return plugins.Result{Action: id, State: plugins.Done} }
 	if err := l.RecordOutcomes(ctx, lease, []plugins.Result{done("AMQA000001"), done("AMQA000009")}); !errors.Is(err, ErrNoIntent) {
-		t.Errorf("got %v", err)
+		t.Errorf("outcome without an intent: got %v, want ErrNoIntent", err)
 	}
 	if err := l.RecordOutcomes(ctx, lease, []plugins.Result{{Action: "AMQA000001", State: plugins.Planned}}); err == nil || !strings.Contains(err.Error(), "not a valid outcome") {
-		t.Errorf("got %v", err)
+		t.Errorf("outcome \"planned\": got %v", err)
 	}
 	open, err := l.OpenIntents(ctx, "ORDERS")
 	must(t, err)
@@ -178,14 +179,14 @@ func TestReconcile(t *testing.T) {
 	open, err := l.OpenIntents(ctx, "ORDERS")
 	must(t, err)
 	results := []Reconciliation{{Intent: open[0].ID, State: plugins.Done, Evidence: "gone"}}
-	f := scheduledRun("1")
-	f.Task, f.TTL = "structures", time.Hour
-	other := mustClaim(t, l, f)
+	run := scheduledRun("1")
+	run.Task, run.TTL = "structures", time.Hour
+	other := mustClaim(t, l, run)
 	if err := l.Reconcile(ctx, other, results); err == nil || !strings.Contains(err.Error(), "still valid") {
 		t.Errorf("reconciled an action in progress: %v", err)
 	}
-	f.Target = "PAYROLL"
-	if err := l.Reconcile(ctx, mustClaim(t, l, f), results); !errors.Is(err, ErrNoIntent) {
+	run.Target = "PAYROLL"
+	if err := l.Reconcile(ctx, mustClaim(t, l, run), results); !errors.Is(err, ErrNoIntent) {
 		t.Errorf("reconciled from another target: %v", err)
 	}
 	clock.Advance(time.Minute)
@@ -224,9 +225,9 @@ func TestStoredFormat(t *testing.T) {
 func BenchmarkIntents(b *testing.B) {
 	ctx := context.Background()
 	l := mustOpen(b, stateDir(b), Options{})
-	f := scheduledRun("")
-	f.TTL = time.Hour
-	lease := mustClaim(b, l, f)
+	run := scheduledRun("")
+	run.TTL = time.Hour
+	lease := mustClaim(b, l, run)
 	actions := deleteBatch(0, MaxBatch)
 	results := make([]plugins.Result, len(actions))
 	for i, a := range actions {

@@ -67,15 +67,21 @@ func timeUntil(now, until time.Time) time.Duration {
 // Check returns ErrLeaseLost if the lease is no longer valid. It reads the clock after
 // the database, so it notices if the process was suspended in between.
 func (lease *Lease) Check(ctx context.Context) error {
-	if err := lease.fence(ctx, lease.ledger.db, true); err != nil {
+	if err := lease.checkOwnership(ctx, lease.ledger.db, rejectExpired); err != nil {
 		return fmt.Errorf("checking the lease of %s: %w", lease.run, err)
 	}
 	return nil
 }
 
-// fence returns ErrLeaseLost if the lease was released or taken over or, with
-// checkExpiry, has expired.
-func (lease *Lease) fence(ctx context.Context, q querier, checkExpiry bool) error {
+// Values for the checkExpiry parameter of [Lease.checkOwnership].
+const (
+	rejectExpired = true
+	allowExpired  = false
+)
+
+// checkOwnership returns ErrLeaseLost if the lease was released or taken over
+// or, if checkExpiry is set, has expired.
+func (lease *Lease) checkOwnership(ctx context.Context, q querier, checkExpiry bool) error {
 	var epoch int64
 	var holder string
 	err := q.QueryRowContext(ctx, "SELECT epoch, holder FROM lease WHERE target = ? AND task = ?", lease.run.Target, lease.run.Task).Scan(&epoch, &holder)
@@ -101,7 +107,7 @@ func (lease *Lease) fence(ctx context.Context, q querier, checkExpiry bool) erro
 func (lease *Lease) Renew(ctx context.Context) error {
 	var until time.Time
 	err := lease.ledger.update(ctx, "renewing the lease of "+lease.run.String(), func(w *writeTx) error {
-		if err := lease.fence(w.ctx, w.tx, true); err != nil {
+		if err := lease.checkOwnership(w.ctx, w.tx, rejectExpired); err != nil {
 			return err
 		}
 		until = w.now.Add(lease.run.TTL)
@@ -138,7 +144,7 @@ func (lease *Lease) release(ctx context.Context, outcome string, completed bool)
 	}
 	run := lease.run
 	return lease.ledger.update(ctx, "releasing the lease of "+run.String(), func(w *writeTx) error {
-		if err := lease.fence(w.ctx, w.tx, false); err != nil {
+		if err := lease.checkOwnership(w.ctx, w.tx, allowExpired); err != nil {
 			return err
 		}
 		if _, err := w.exec("UPDATE lease SET holder = '', until = 0 WHERE target = ? AND task = ?", run.Target, run.Task); err != nil {
@@ -156,6 +162,7 @@ func (lease *Lease) release(ctx context.Context, outcome string, completed bool)
 	})
 }
 
+// releaseBody is the body of a release row.
 type releaseBody struct {
 	Key       string `json:"key,omitempty"`
 	Epoch     int64  `json:"epoch"`

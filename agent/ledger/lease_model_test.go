@@ -21,19 +21,21 @@ type leaseModel struct {
 	ledgers []*Ledger
 	target  string
 
-	tasks     map[string]*modelTask
-	completed map[[2]string]bool // keyed by task and run key
-	leases    []*modelLease
-	open      map[string]bool // actions with an open intent
-	n         int
+	tasks       map[string]*modelTask
+	completed   map[[2]string]bool // keyed by task and run key
+	leases      []*modelLease
+	open        map[string]bool // actions with an open intent
+	actionCount int
 }
 
+// modelTask is the expected state of the lease on one task.
 type modelTask struct {
 	epoch int64
 	held  bool
 	until time.Time
 }
 
+// modelLease is a lease that was granted, with its expected state.
 type modelLease struct {
 	lease  *Lease
 	ledger *Ledger
@@ -44,18 +46,19 @@ type modelLease struct {
 }
 
 // isCurrent reports whether the lease has been neither taken over nor released.
-func (m *leaseModel) isCurrent(s *modelLease) bool {
-	task := m.tasks[s.task]
-	return task.epoch == s.epoch && task.held
+func (m *leaseModel) isCurrent(granted *modelLease) bool {
+	task := m.tasks[granted.task]
+	return task.epoch == granted.epoch && task.held
 }
 
-func (m *leaseModel) isValid(s *modelLease) bool {
-	return m.isCurrent(s) && m.clock.Now().Before(s.until)
+func (m *leaseModel) isValid(granted *modelLease) bool {
+	return m.isCurrent(granted) && m.clock.Now().Before(granted.until)
 }
 
-func (m *leaseModel) expect(op string, ok bool, err error) {
-	if ok && err != nil || !ok && !errors.Is(err, ErrLeaseLost) {
-		m.t.Fatalf("%s: expected %v, got %v", op, ok, err)
+// checkResult checks that err is nil if wantSuccess is set, and ErrLeaseLost otherwise.
+func (m *leaseModel) checkResult(op string, wantSuccess bool, err error) {
+	if wantSuccess && err != nil || !wantSuccess && !errors.Is(err, ErrLeaseLost) {
+		m.t.Fatalf("%s: want success %v, got error %v", op, wantSuccess, err)
 	}
 }
 
@@ -63,10 +66,10 @@ func (m *leaseModel) Claim(t *rapid.T) {
 	name := rapid.SampledFrom([]string{"receivers", "structures"}).Draw(t, "task")
 	key := rapid.SampledFrom([]string{"", "1", "2", "3", "4", "5"}).Draw(t, "key")
 	l := rapid.SampledFrom(m.ledgers).Draw(t, "ledger")
-	f := scheduledRun(key)
-	f.Target, f.Task, f.TTL = m.target, name, time.Duration(rapid.IntRange(1, 60).Draw(t, "for"))*time.Second
+	run := scheduledRun(key)
+	run.Target, run.Task, run.TTL = m.target, name, time.Duration(rapid.IntRange(1, 60).Draw(t, "for"))*time.Second
 	task := m.tasks[name]
-	lease, err := l.Claim(context.Background(), f)
+	lease, err := l.Claim(context.Background(), run)
 	switch held := new(LeaseHeldError); {
 	case m.completed[[2]string{name, key}]:
 		if !errors.Is(err, ErrAlreadyRun) {
@@ -79,7 +82,7 @@ func (m *leaseModel) Claim(t *rapid.T) {
 	case err != nil:
 		t.Fatal(err)
 	default:
-		task.epoch, task.held, task.until = task.epoch+1, true, m.clock.Now().Add(f.TTL)
+		task.epoch, task.held, task.until = task.epoch+1, true, m.clock.Now().Add(run.TTL)
 		if lease.Epoch() != task.epoch {
 			t.Fatalf("epoch %d, want %d", lease.Epoch(), task.epoch)
 		}
@@ -87,7 +90,7 @@ func (m *leaseModel) Claim(t *rapid.T) {
 	}
 }
 
-func (m *leaseModel) pick(t *rapid.T) *modelLease {
+func (m *leaseModel) drawLease(t *rapid.T) *modelLease {
 	if len(m.leases) == 0 {
 		t.Skip("no lease yet")
 	}
@@ -95,51 +98,51 @@ func (m *leaseModel) pick(t *rapid.T) *modelLease {
 }
 
 func (m *leaseModel) Check(t *rapid.T) {
-	s := m.pick(t)
-	m.expect("check", m.isValid(s), s.lease.Check(context.Background()))
+	granted := m.drawLease(t)
+	m.checkResult("check", m.isValid(granted), granted.lease.Check(context.Background()))
 }
 
 func (m *leaseModel) Renew(t *rapid.T) {
-	s := m.pick(t)
-	valid := m.isValid(s)
-	m.expect("renew", valid, s.lease.Renew(context.Background()))
+	granted := m.drawLease(t)
+	valid := m.isValid(granted)
+	m.checkResult("renew", valid, granted.lease.Renew(context.Background()))
 	if valid {
-		s.until = m.clock.Now().Add(s.lease.run.TTL)
-		m.tasks[s.task].until = s.until
+		granted.until = m.clock.Now().Add(granted.lease.run.TTL)
+		m.tasks[granted.task].until = granted.until
 	}
 }
 
 func (m *leaseModel) Release(t *rapid.T) {
-	s := m.pick(t)
-	current := m.isCurrent(s)
-	m.expect("release", current, s.lease.Release(context.Background(), "done"))
+	granted := m.drawLease(t)
+	current := m.isCurrent(granted)
+	m.checkResult("release", current, granted.lease.Release(context.Background(), "done"))
 	if current {
-		m.tasks[s.task].held = false
-		if s.key != "" {
-			m.completed[[2]string{s.task, s.key}] = true
+		m.tasks[granted.task].held = false
+		if granted.key != "" {
+			m.completed[[2]string{granted.task, granted.key}] = true
 		}
 	}
 }
 
 func (m *leaseModel) RecordIntent(t *rapid.T) {
-	s := m.pick(t)
-	m.n++
-	action := deleteAction(time.Duration(m.n).String())
-	valid := m.isValid(s)
-	m.expect("intend", valid, s.ledger.RecordIntent(context.Background(), s.lease, []plugins.Action{action}))
+	granted := m.drawLease(t)
+	m.actionCount++
+	action := deleteAction(time.Duration(m.actionCount).String())
+	valid := m.isValid(granted)
+	m.checkResult("RecordIntent", valid, granted.ledger.RecordIntent(context.Background(), granted.lease, []plugins.Action{action}))
 	if valid {
 		m.open[action.ID] = true
 	}
 }
 
 func (m *leaseModel) RecordOutcome(t *rapid.T) {
-	s := m.pick(t)
-	open, err := s.ledger.OpenIntents(context.Background(), m.target)
+	granted := m.drawLease(t)
+	open, err := granted.ledger.OpenIntents(context.Background(), m.target)
 	must(t, err)
 	for _, o := range open {
-		if o.Task == s.task && o.Epoch == s.epoch {
-			current := m.isCurrent(s)
-			m.expect("seen", current, s.ledger.RecordOutcomes(context.Background(), s.lease, []plugins.Result{{Action: o.Action.ID, State: plugins.Done}}))
+		if o.Task == granted.task && o.Epoch == granted.epoch {
+			current := m.isCurrent(granted)
+			m.checkResult("RecordOutcomes", current, granted.ledger.RecordOutcomes(context.Background(), granted.lease, []plugins.Result{{Action: o.Action.ID, State: plugins.Done}}))
 			if current {
 				delete(m.open, o.Action.ID)
 			}
@@ -156,9 +159,9 @@ func (m *leaseModel) Advance(t *rapid.T) {
 // match.
 func (m *leaseModel) Invariant(t *rapid.T) {
 	valid := map[string]int{}
-	for _, s := range m.leases {
-		if s.lease.Check(context.Background()) == nil {
-			valid[s.task]++
+	for _, granted := range m.leases {
+		if granted.lease.Check(context.Background()) == nil {
+			valid[granted.task]++
 		}
 	}
 	for task, n := range valid {
@@ -188,7 +191,7 @@ func TestLeasesAgainstModel(t *testing.T) {
 		}
 		t.Repeat(map[string]func(*rapid.T){
 			"claim": m.Claim, "check": m.Check, "renew": m.Renew, "release": m.Release,
-			"intend": m.RecordIntent, "seen": m.RecordOutcome, "advance": m.Advance, "": m.Invariant,
+			"record intent": m.RecordIntent, "seen": m.RecordOutcome, "advance": m.Advance, "": m.Invariant,
 		})
 	})
 	if _, err := ledgers[1].Verify(context.Background()); err != nil {

@@ -60,21 +60,21 @@ func TestSuspendedHolder(t *testing.T) {
 	}
 	assertLost("check", suspended.Check(ctx))
 	assertLost("renew", suspended.Renew(ctx))
-	assertLost("intend", a.RecordIntent(ctx, suspended, []plugins.Action{deleteAction("AMQA000003")}))
+	assertLost("intend", a.RecordIntent(ctx, suspended, []plugins.Action{deleteAction("record intent")}))
 	must(t, a.RecordOutcomes(ctx, suspended, []plugins.Result{{Action: "AMQA000001", State: plugins.Done}})) // allowed until the takeover
 
 	next := mustClaim(t, b, scheduledRun("02:00"))
 	if next.Attempt() != 2 {
 		t.Errorf("attempt %d, want 2", next.Attempt())
 	}
-	assertLost("check after", suspended.Check(ctx))
-	assertLost("seen after", a.RecordOutcomes(ctx, suspended, []plugins.Result{{Action: "AMQA000002", State: plugins.Done}}))
-	assertLost("release after", suspended.Release(ctx, "done"))
+	assertLost("check after takeover", suspended.Check(ctx))
+	assertLost("record outcomes after takeover", a.RecordOutcomes(ctx, suspended, []plugins.Result{{Action: "AMQA000002", State: plugins.Done}}))
+	assertLost("release after takeover", suspended.Release(ctx, "done"))
 
 	open, err := b.OpenIntents(ctx, "ORDERS")
 	must(t, err)
 	if len(open) != 1 || open[0].Action.ID != "AMQA000002" || open[0].Live || open[0].Run != "run-02:00" {
-		t.Fatalf("open: %+v", open)
+		t.Fatalf("open intents: %+v", open)
 	}
 	must(t, b.Reconcile(ctx, next, []Reconciliation{{Intent: open[0].ID, State: plugins.Done, Evidence: "it is gone"}}))
 	must(t, next.Release(ctx, "done"))
@@ -92,8 +92,8 @@ func TestTimeUntil(t *testing.T) {
 		now     time.Time
 		expired bool
 	}{
-		{"both before", now.Add(59 * time.Second), false},
-		{"both after", now.Add(time.Minute), true},
+		{"not expired by either clock", now.Add(59 * time.Second), false},
+		{"expired by both clocks", now.Add(time.Minute), true},
 		{"wall clock advanced during system sleep", now.Round(0).Add(2 * time.Minute), true},
 	} {
 		if expired := timeUntil(test.now, until) <= 0; expired != test.expired {
@@ -132,9 +132,9 @@ func TestClaimValidation(t *testing.T) {
 		"not UTF-8":         func(f *ScheduledRun) { f.Run = "\xff" },
 		"bytes, more than":  func(f *ScheduledRun) { f.Policy = strings.Repeat("x", maxFieldBytes+1) },
 	} {
-		f := scheduledRun("k")
-		change(&f)
-		if _, err := l.Claim(context.Background(), f); err == nil || !strings.Contains(err.Error(), wantText) {
+		run := scheduledRun("k")
+		change(&run)
+		if _, err := l.Claim(context.Background(), run); err == nil || !strings.Contains(err.Error(), wantText) {
 			t.Errorf("got %v, want an error containing %q", err, wantText)
 		}
 	}
@@ -167,10 +167,10 @@ func TestRecordMissed(t *testing.T) {
 	must(t, err)
 	if len(got) != 2 || got[0].State != StateDone || got[0].Attempts != 1 || got[0].Outcome != "done" ||
 		got[1].State != StateMissed || got[1].Outcome != "no agent was running" || got[1].Key != "05-26T02:00" {
-		t.Errorf("%+v", got)
+		t.Errorf("scheduled runs: %+v", got)
 	}
 	if got, err := l.ScheduledRuns(ctx, "ORDERS", "receivers", 1); err != nil || len(got) != 1 {
-		t.Errorf("%+v, %v", got, err)
+		t.Errorf("scheduled runs with limit 1: %+v, %v", got, err)
 	}
 }
 
@@ -181,9 +181,9 @@ func TestAbandon(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	f := ScheduledRun{Target: "QM1", Task: "t", Key: "2026-06-01T02:00", Holder: "one", TTL: time.Hour}
+	run := ScheduledRun{Target: "QM1", Task: "t", Key: "2026-06-01T02:00", Holder: "one", TTL: time.Hour}
 	for attempt := 1; attempt <= 3; attempt++ {
-		lease, err := l.Claim(t.Context(), f)
+		lease, err := l.Claim(t.Context(), run)
 		if err != nil || lease.Attempt() != attempt {
 			t.Fatalf("attempt %d: %v", attempt, err)
 		}
@@ -198,8 +198,8 @@ func TestAbandon(t *testing.T) {
 			t.Errorf("the lease is still valid: %v", err)
 		}
 	}
-	if _, err := l.Claim(t.Context(), f); !errors.Is(err, ErrAlreadyRun) {
-		t.Errorf("released: %v", err)
+	if _, err := l.Claim(t.Context(), run); !errors.Is(err, ErrAlreadyRun) {
+		t.Errorf("claiming a released run: got %v, want ErrAlreadyRun", err)
 	}
 	if _, err := l.Verify(t.Context()); err != nil {
 		t.Error(err)

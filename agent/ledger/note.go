@@ -23,9 +23,9 @@ const (
 
 // ParseNoteKind parses a note kind, ignoring case and surrounding space.
 func ParseNoteKind(name string) (NoteKind, error) {
-	switch k := NoteKind(strings.ToLower(strings.TrimSpace(name))); k {
+	switch kind := NoteKind(strings.ToLower(strings.TrimSpace(name))); kind {
 	case DataBackup, PageSetBackup, Saved, Shipped, Replayed:
-		return k, nil
+		return kind, nil
 	default:
 		return "", fmt.Errorf("unknown note kind %q; use %s, %s, %s, %s or %s", name, DataBackup, PageSetBackup, Saved, Shipped, Replayed)
 	}
@@ -82,11 +82,11 @@ func (n Note) validate() error {
 	if _, err := ParseNoteKind(string(n.Kind)); err != nil {
 		return err
 	}
-	if err := validateField("target", n.Target, true); err != nil {
+	if err := validateField("target", n.Target, requiredField); err != nil {
 		return err
 	}
 	for name, value := range map[string]string{"position": n.Position, "text": n.Text, "by": n.By} {
-		if err := validateField(name, value, false); err != nil {
+		if err := validateField(name, value, optionalField); err != nil {
 			return err
 		}
 	}
@@ -106,7 +106,7 @@ func (l *Ledger) EndNote(ctx context.Context, target string, id int64, by, text 
 	op := fmt.Sprintf("ending note %d of %s", id, target)
 	text = strings.TrimSpace(text)
 	for name, value := range map[string]string{"by": by, "text": text} {
-		if err := validateField(name, value, false); err != nil {
+		if err := validateField(name, value, optionalField); err != nil {
 			return fmt.Errorf("%s: %w", op, err)
 		}
 	}

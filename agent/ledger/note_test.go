@@ -32,7 +32,7 @@ func TestNotes(t *testing.T) {
 		all, err := l.Notes(ctx, "ORDERS")
 		must(t, err)
 		if got := all[len(all)-1]; got != note || got.Kind != kind || got.Library != "QMORDERS" || got.At.IsZero() {
-			t.Errorf("%+v, want %+v", got, note)
+			t.Errorf("newest note: %+v, want %+v", got, note)
 		}
 	}
 }
@@ -87,7 +87,7 @@ func TestEndNote(t *testing.T) {
 		t.Error(text)
 	}
 	if holds, err := l.Holds(ctx, "QM1"); err != nil || len(holds) != 1 {
-		t.Errorf("%+v, %v", holds, err)
+		t.Errorf("holds after ending a note: %+v, %v", holds, err)
 	}
 	if _, err := l.Verify(ctx); err != nil {
 		t.Error(err)

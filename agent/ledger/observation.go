@@ -42,9 +42,9 @@ type ObservedPoint struct {
 // which segments are needed.
 func NewObservation(inv recovery.Inventory) Observation {
 	obs := Observation{Target: inv.QueueManager, At: inv.Observed}
-	for _, n := range inv.Required {
-		if n.Name != "" && isTracked(n.Kind) {
-			obs.Points = append(obs.Points, ObservedPoint{Kind: n.Kind, Segment: n.Name, Position: n.Entry})
+	for _, required := range inv.Required {
+		if required.Name != "" && isTracked(required.Kind) {
+			obs.Points = append(obs.Points, ObservedPoint{Kind: required.Kind, Segment: required.Name, Position: required.Entry})
 		}
 	}
 	for _, segment := range inv.Segments {
@@ -56,8 +56,8 @@ func NewObservation(inv recovery.Inventory) Observation {
 		return obs
 	}
 	oldest := inv.Required[0].From
-	for _, n := range inv.Required {
-		oldest = min(oldest, n.From)
+	for _, required := range inv.Required {
+		oldest = min(oldest, required.From)
 	}
 	obs.Segments = make([]ObservedSegment, 0, len(inv.Segments))
 	for _, segment := range inv.Segments {
@@ -100,7 +100,7 @@ func (l *Ledger) RecordObservation(ctx context.Context, obs Observation) error {
 // updateObservation validates obs and runs fn in a write transaction.
 func (l *Ledger) updateObservation(ctx context.Context, obs Observation, fn func(*writeTx) error) error {
 	op := "recording the observation of " + obs.Target
-	if err := validateField("target", obs.Target, true); err != nil {
+	if err := validateField("target", obs.Target, requiredField); err != nil {
 		return fmt.Errorf("%s: %w", op, err)
 	}
 	if obs.At.IsZero() {
@@ -109,8 +109,9 @@ func (l *Ledger) updateObservation(ctx context.Context, obs Observation, fn func
 	return l.update(ctx, op, fn)
 }
 
-// recordUnneeded replaces the target's unneeded segments, preserving the time at which
-// each was first unneeded.
+// recordUnneeded replaces the target's rows in the unneeded table, which lists the
+// segments that no recovery requires. It preserves the time at which each segment was
+// first listed.
 func (w *writeTx) recordUnneeded(obs Observation) error {
 	type segmentKey struct{ library, segment, opened string }
 	since := map[segmentKey]int64{}
@@ -120,12 +121,12 @@ func (w *writeTx) recordUnneeded(obs Observation) error {
 	}
 	defer rows.Close()
 	for rows.Next() {
-		var n segmentKey
+		var key segmentKey
 		var at int64
-		if err := rows.Scan(&n.library, &n.segment, &n.opened, &at); err != nil {
+		if err := rows.Scan(&key.library, &key.segment, &key.opened, &at); err != nil {
 			return err
 		}
-		since[n] = at
+		since[key] = at
 	}
 	if err := rows.Err(); err != nil {
 		return err
@@ -142,12 +143,12 @@ func (w *writeTx) recordUnneeded(obs Observation) error {
 		if segment.Needed {
 			continue
 		}
-		n := segmentKey{segment.ID.Library, segment.ID.Name, segment.Opened}
-		at, existing := since[n]
-		if !existing {
+		key := segmentKey{segment.ID.Library, segment.ID.Name, segment.Opened}
+		at, wasUnneeded := since[key]
+		if !wasUnneeded {
 			at = toNanos(obs.At)
 		}
-		if _, err := insert.ExecContext(w.ctx, obs.Target, n.library, n.segment, n.opened, at); err != nil {
+		if _, err := insert.ExecContext(w.ctx, obs.Target, key.library, key.segment, key.opened, at); err != nil {
 			return err
 		}
 	}

@@ -18,6 +18,7 @@ type outcomeBody struct {
 	Outcomes []outcome `json:"outcomes"`
 }
 
+// outcome is the result of one action. Intent is the ID from intentID.
 type outcome struct {
 	Intent   int64         `json:"intent"`
 	Action   string        `json:"action"`
@@ -79,13 +80,13 @@ func (w *writeTx) openIntentIDs(lease *Lease, results []plugins.Result) (map[str
 	for i, r := range results {
 		names[i] = r.Action
 	}
-	list, err := json.Marshal(names)
+	actionsJSON, err := json.Marshal(names)
 	if err != nil {
 		return nil, err
 	}
 	rows, err := w.tx.QueryContext(w.ctx, `SELECT action, id FROM open_intent
 		WHERE target = ? AND task = ? AND epoch = ? AND action IN (SELECT value FROM json_each(?))`,
-		lease.run.Target, lease.run.Task, lease.epoch, string(list))
+		lease.run.Target, lease.run.Task, lease.epoch, string(actionsJSON))
 	if err != nil {
 		return nil, err
 	}
@@ -139,15 +140,15 @@ func (w *writeTx) reconcilableAction(lease *Lease, id int64) (string, error) {
 	case err != nil || task == lease.run.Task && epoch == lease.epoch:
 		return action, err
 	}
-	live, err := isLive(w.ctx, w.tx, lease.run.Target, task, epoch, lease.ledger.clock())
+	live, err := isLeaseValid(w.ctx, w.tx, lease.run.Target, task, epoch, lease.ledger.clock())
 	if err == nil && live {
 		err = fmt.Errorf("it belongs to %s, whose lease is still valid", task)
 	}
 	return action, err
 }
 
-// isLive reports whether the lease with the given epoch is still valid.
-func isLive(ctx context.Context, q querier, target, task string, epoch int64, now time.Time) (bool, error) {
+// isLeaseValid reports whether the lease with the given epoch is still valid.
+func isLeaseValid(ctx context.Context, q querier, target, task string, epoch int64, now time.Time) (bool, error) {
 	var live bool
 	err := q.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM lease WHERE target = ? AND task = ? AND epoch = ? AND holder <> '' AND until > ?)",
 		target, task, epoch, now.UnixNano()).Scan(&live)
@@ -158,7 +159,7 @@ func isLive(ctx context.Context, q querier, target, task string, epoch int64, no
 func (l *Ledger) writeOutcomes(ctx context.Context, lease *Lease, n int, resolve func(*writeTx) ([]outcome, error)) error {
 	run := lease.run
 	return l.update(ctx, fmt.Sprintf("recording %d outcomes of %s", n, run), func(w *writeTx) error {
-		if err := lease.fence(w.ctx, w.tx, false); err != nil {
+		if err := lease.checkOwnership(w.ctx, w.tx, allowExpired); err != nil {
 			return err
 		}
 		outcomes, err := resolve(w)
@@ -189,11 +190,11 @@ func (w *writeTx) indexOutcomes(outcomes []outcome) error {
 			return err
 		}
 	}
-	list, err := json.Marshal(closed)
+	closedJSON, err := json.Marshal(closed)
 	if err != nil {
 		return err
 	}
-	_, err = w.exec("DELETE FROM open_intent WHERE id IN (SELECT value FROM json_each(?))", string(list))
+	_, err = w.exec("DELETE FROM open_intent WHERE id IN (SELECT value FROM json_each(?))", string(closedJSON))
 	return err
 }
 

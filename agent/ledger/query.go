@@ -72,8 +72,8 @@ func (l *Ledger) holdLines(ctx context.Context, target string) ([][]string, erro
 	return lines, err
 }
 
-// noteLines lists the notes in force. It adds the ended page set backup that precedes
-// the oldest one in force, which a strategy may keep as a spare generation.
+// noteLines lists the active notes. It adds the ended page set backup that precedes the
+// oldest active one, which a strategy may keep as a spare generation.
 func (l *Ledger) noteLines(ctx context.Context, target string) ([][]string, error) {
 	notes, err := l.Notes(ctx, target)
 	if oldest := slices.IndexFunc(notes, func(n Note) bool { return n.Kind == PageSetBackup }); err == nil && oldest >= 0 {
@@ -94,6 +94,8 @@ func (l *Ledger) noteLines(ctx context.Context, target string) ([][]string, erro
 	return lines, err
 }
 
+// historyLines lists the unneeded segments and the latest maxPoints positions of each
+// recovery point, oldest first.
 func (l *Ledger) historyLines(ctx context.Context, target string) ([][]string, error) {
 	scan := func(rows *sql.Rows) ([]string, error) {
 		var at int64

@@ -97,23 +97,23 @@ func TestUnneededSince(t *testing.T) {
 		t.Helper()
 		must(t, l.RecordObservation(context.Background(), Observation{Target: "ORDERS", At: firstNight.AddDate(0, 0, day-1), Segments: segments}))
 	}
-	a := func(opened string, needed bool) ObservedSegment {
+	segmentA := func(opened string, needed bool) ObservedSegment {
 		return ObservedSegment{segmentID("A"), opened, needed}
 	}
-	b := ObservedSegment{segmentID("B"), "1", false}
+	segmentB := ObservedSegment{segmentID("B"), "1", false}
 	for _, step := range []struct {
 		day      int
 		segments []ObservedSegment
 		want     string
 	}{
-		{1, []ObservedSegment{a("1", true)}, ""},
-		{2, []ObservedSegment{a("1", false), b}, "A@02 B@02"},
-		{3, []ObservedSegment{a("1", false), b}, "A@02 B@02"},
+		{1, []ObservedSegment{segmentA("1", true)}, ""},
+		{2, []ObservedSegment{segmentA("1", false), segmentB}, "A@02 B@02"},
+		{3, []ObservedSegment{segmentA("1", false), segmentB}, "A@02 B@02"},
 		{4, nil, "A@02 B@02"}, // segments unknown
-		{5, []ObservedSegment{a("1", true), b}, "B@02"},
-		{6, []ObservedSegment{a("1", false), b}, "A@06 B@02"},
-		{7, []ObservedSegment{a("7", false), b}, "A@07 B@02"},
-		{8, []ObservedSegment{a("7", false)}, "A@07"},
+		{5, []ObservedSegment{segmentA("1", true), segmentB}, "B@02"},
+		{6, []ObservedSegment{segmentA("1", false), segmentB}, "A@06 B@02"},
+		{7, []ObservedSegment{segmentA("7", false), segmentB}, "A@07 B@02"},
+		{8, []ObservedSegment{segmentA("7", false)}, "A@07"},
 		{9, []ObservedSegment{}, ""},
 	} {
 		observeDay(step.day, step.segments...)
@@ -141,6 +141,7 @@ func TestRecoveryPointHistory(t *testing.T) {
 	table, err := mq.ReadTable([]byte(queryLedger(t, l, mq.History, observe.SegmentsQuery)))
 	must(t, err)
 	for _, row := range table.Rows() {
+		// the segment and the day of the month, such as "A01"
 		got = append(got, row.Text("SEGMENT")+row.Text("AT")[8:10])
 	}
 	if want := "A01 B03 A05"; strings.Join(got, " ") != want {
@@ -158,18 +159,18 @@ func TestNewObservation(t *testing.T) {
 		},
 		Required: []recovery.RequiredRange{{Kind: recovery.Restart, From: 3, Name: "B", Entry: "e"}, {Kind: recovery.Hold, From: 3, Name: "B"}},
 	}
-	s := NewObservation(inv)
-	if len(s.Segments) != 2 || s.Segments[0].Needed || s.Segments[0].Opened != "x" || !s.Segments[1].Needed ||
-		len(s.Points) != 1 || s.Points[0] != (ObservedPoint{recovery.Restart, "", "B", "e"}) {
-		t.Errorf("%+v", s)
+	obs := NewObservation(inv)
+	if len(obs.Segments) != 2 || obs.Segments[0].Needed || obs.Segments[0].Opened != "x" || !obs.Segments[1].Needed ||
+		len(obs.Points) != 1 || obs.Points[0] != (ObservedPoint{recovery.Restart, "", "B", "e"}) {
+		t.Errorf("observation: %+v", obs)
 	}
 	inv.Findings = []finding.Finding{{Severity: finding.Critical}}
-	if s := NewObservation(inv); s.Segments != nil || len(s.Points) != 1 {
-		t.Errorf("with a critical finding: %+v", s)
+	if obs := NewObservation(inv); obs.Segments != nil || len(obs.Points) != 1 {
+		t.Errorf("with a critical finding: %+v", obs)
 	}
 	inv.Findings, inv.Required = nil, nil
-	if s := NewObservation(inv); s.Segments != nil {
-		t.Errorf("without required ranges: %+v", s)
+	if obs := NewObservation(inv); obs.Segments != nil {
+		t.Errorf("without required ranges: %+v", obs)
 	}
 }
 
@@ -221,12 +222,12 @@ func TestObserverReadsResponses(t *testing.T) {
 		t.Errorf("unneeded since %s, want %s", got, at)
 	}
 	if len(state.PastPoints) != 1 || state.PastPoints[0].Kind != recovery.Restart || state.PastPoints[0].Segment != oldest.ID.Name || !state.PastPoints[0].At.Equal(at) {
-		t.Errorf("seen: %+v", state.PastPoints)
+		t.Errorf("past recovery points: %+v", state.PastPoints)
 	}
 	var holds []recovery.RequiredRange
-	for _, n := range state.Inventory.Required {
-		if n.Kind == recovery.Hold {
-			holds = append(holds, n)
+	for _, required := range state.Inventory.Required {
+		if required.Kind == recovery.Hold {
+			holds = append(holds, required)
 		}
 	}
 	if len(holds) != 1 || holds[0].Name != oldest.ID.Name || !strings.Contains(holds[0].Source, "case 1") {

@@ -23,7 +23,8 @@ var (
 // Unfinished is the outcome of a run that is in progress or whose process died.
 const Unfinished = "unfinished"
 
-// runRow is a row of the run table.
+// runRow is a row of the run table. The columns begun and ended hold beginSeq and
+// finishSeq.
 type runRow struct {
 	id                  string
 	beginSeq, finishSeq int64 // audit log rows; finishSeq is 0 if unfinished
@@ -39,12 +40,14 @@ func (r runRow) unfinished(beginSeq int64) runRow {
 	return r
 }
 
-// targetRow is a row of the run_target table.
+// targetRow is a row of the run_target table. The column place holds the target's
+// position in the record.
 type targetRow struct {
 	target, task, policy string
 	observed             int64 // Unix nanoseconds; 0 if nothing was observed
-	good                 bool
-	totals               string // JSON
+	// column "good"; see succeededOn
+	succeeded bool
+	totals    string // JSON
 }
 
 // BeginRun records the start of a run. The record must have a schema, a run ID and a
@@ -125,7 +128,7 @@ func encodeRun(rec record.Record) (runRow, []targetRow, []byte, error) {
 func indexRecord(rec record.Record) (runRow, []targetRow, error) {
 	r := rec.Run
 	run := runRow{id: r.ID, mode: r.Mode, dryRun: rec.DryRun, outcome: r.Outcome, host: r.Host}
-	if err := validateField("run ID", r.ID, true); err != nil {
+	if err := validateField("run ID", r.ID, requiredField); err != nil {
 		return run, nil, err
 	}
 	if rec.Schema != record.Schema {
@@ -149,7 +152,7 @@ func indexRecord(rec record.Record) (runRow, []targetRow, error) {
 		if err != nil {
 			return run, nil, err
 		}
-		targets[i] = targetRow{t.Name, t.Task, t.Policy, observedNanos(t), isGood(t, rec.DryRun), string(totals)}
+		targets[i] = targetRow{t.Name, t.Task, t.Policy, observedNanos(t), succeededOn(t, rec.DryRun), string(totals)}
 	}
 	return run, targets, nil
 }
@@ -164,9 +167,9 @@ func observedNanos(t record.Target) int64 {
 	return toNanos(at)
 }
 
-// isGood reports whether a run succeeded on t: it has no error or critical finding,
+// succeededOn reports whether a run succeeded on t: it has no error or critical finding,
 // and every action was done, withheld or, in a dry run, planned.
-func isGood(t record.Target, dryRun bool) bool {
+func succeededOn(t record.Target, dryRun bool) bool {
 	if worst, ok := finding.MaxSeverity(t.Findings); t.Error != "" || ok && worst == finding.Critical {
 		return false
 	}
@@ -199,7 +202,7 @@ func (w *writeTx) indexRun(r runRow, targets []targetRow) error {
 	}
 	for i, t := range targets {
 		_, err := w.exec("INSERT INTO run_target (run, place, target, task, policy, observed, good, totals) VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
-			r.id, i, t.target, t.task, t.policy, t.observed, t.good, t.totals)
+			r.id, i, t.target, t.task, t.policy, t.observed, t.succeeded, t.totals)
 		if err != nil {
 			return err
 		}
@@ -218,6 +221,7 @@ func scanRun(rows *sql.Rows) (runRow, error) {
 	return r, err
 }
 
-func (t *targetRow) scan(rows *sql.Rows, more ...any) error {
-	return rows.Scan(append([]any{&t.target, &t.task, &t.policy, &t.observed, &t.good, &t.totals}, more...)...)
+// scan reads targetColumns into t and any further columns into extra.
+func (t *targetRow) scan(rows *sql.Rows, extra ...any) error {
+	return rows.Scan(append([]any{&t.target, &t.task, &t.policy, &t.observed, &t.succeeded, &t.totals}, extra...)...)
 }

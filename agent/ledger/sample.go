@@ -88,7 +88,7 @@ func samplesOf(t record.Target) []sample {
 
 // recordSamples stores the samples in a record and deletes expired ones.
 func (w *writeTx) recordSamples(rec record.Record) error {
-	expired := map[string]bool{}
+	pruned := map[string]bool{}
 	for _, t := range rec.Targets {
 		at := observedNanos(t)
 		list := samplesOf(t)
@@ -98,8 +98,8 @@ func (w *writeTx) recordSamples(rec record.Record) error {
 		if err := w.insertSamples(t.Name, at, list); err != nil {
 			return err
 		}
-		if !expired[t.Name] {
-			expired[t.Name] = true
+		if !pruned[t.Name] {
+			pruned[t.Name] = true
 			if err := w.expireSamples(t.Name, at); err != nil {
 				return err
 			}

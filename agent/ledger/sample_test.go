@@ -50,7 +50,7 @@ func TestSampleRetention(t *testing.T) {
 			used = append(used, line)
 		}
 	}
-	if len(used) != 8+49 { // 48 hours, including both ends
+	if len(used) != 8+49 { // 8 daily samples and 49 hourly ones (48 hours, including both ends)
 		t.Errorf("%d samples: %v", len(used), used[:min(9, len(used))])
 	}
 	if used[0] != "2026-05-01T12:00:00Z,smds-used,APPSTR1,QMA1,1012" {
@@ -78,7 +78,7 @@ func TestDailySample(t *testing.T) {
 		"2026-05-02T01:50:00Z,smds-lowest-free,APPSTR1,QMA1,-12",
 	} {
 		if !strings.Contains(got, want+"\n") {
-			t.Errorf("no %s", want)
+			t.Errorf("missing sample %s", want)
 		}
 	}
 	for _, kind := range []string{"smds-used", "smds-lowest-free"} {
@@ -131,7 +131,8 @@ func TestReadOnlyOlderSchema(t *testing.T) {
 	}
 }
 
-// Selections cover both daily and recent samples.
+// Selections cover both daily and recent samples. Each expected row is "DAY OWNER VALUE";
+// a structure has no owner.
 func TestSelections(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	for day, used := range []int{10, 90, 30, 40, 50, 20} {

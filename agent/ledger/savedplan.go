@@ -20,7 +20,7 @@ var (
 // ID has been used before.
 func (l *Ledger) SavePlan(ctx context.Context, id string, plan []byte) error {
 	op := "saving plan " + id
-	if err := validateField("plan ID", id, true); err != nil {
+	if err := validateField("plan ID", id, requiredField); err != nil {
 		return fmt.Errorf("%s: %w", op, err)
 	}
 	body, err := compress(plan)
@@ -47,7 +47,7 @@ func (l *Ledger) SavePlan(ctx context.Context, id string, plan []byte) error {
 // unknown ID.
 func (l *Ledger) ConsumePlan(ctx context.Context, id, by string) ([]byte, error) {
 	op := "starting saved plan " + id
-	if err := validateField("by", by, true); err != nil {
+	if err := validateField("by", by, requiredField); err != nil {
 		return nil, fmt.Errorf("%s: %w", op, err)
 	}
 	var plan []byte
@@ -85,10 +85,12 @@ func (l *Ledger) PlanConsumed(ctx context.Context, id string) (bool, error) {
 	return consumed, nil
 }
 
+// consumeBody is the body of the row that marks a saved plan as used.
 type consumeBody struct {
 	By string `json:"by"`
 }
 
+// consumedError returns ErrPlanConsumed with the user and time from r.
 func consumedError(r row) error {
 	var body consumeBody
 	if err := json.Unmarshal(r.Body, &body); err != nil {

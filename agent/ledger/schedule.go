@@ -11,7 +11,8 @@ import (
 // ErrAlreadyRun reports that a scheduled run with the same key has completed.
 var ErrAlreadyRun = errors.New("this scheduled run has already completed")
 
-// ScheduledRun identifies one execution of a task on a target.
+// ScheduledRun identifies one execution of a task on a target. Its state is stored in the
+// SQL table "firing".
 type ScheduledRun struct {
 	Target string
 	Task   string        // unique name of the task
@@ -27,12 +28,12 @@ func (run ScheduledRun) String() string { return run.Task + " on " + run.Target 
 
 func (run ScheduledRun) validate() error {
 	for name, value := range map[string]string{"target": run.Target, "task": run.Task, "by": run.Holder} {
-		if err := validateField(name, value, true); err != nil {
+		if err := validateField(name, value, requiredField); err != nil {
 			return err
 		}
 	}
 	for name, value := range map[string]string{"policy": run.Policy, "key": run.Key, "run": run.Run} {
-		if err := validateField(name, value, false); err != nil {
+		if err := validateField(name, value, optionalField); err != nil {
 			return err
 		}
 	}
@@ -70,6 +71,7 @@ func (l *Ledger) Claim(ctx context.Context, run ScheduledRun) (*Lease, error) {
 	return lease, nil
 }
 
+// claimBody is the body of a claim row.
 type claimBody struct {
 	Policy string `json:"policy,omitempty"`
 	Key    string `json:"key,omitempty"`
@@ -140,7 +142,7 @@ type ScheduledRunStatus struct {
 // entry unchanged, because several agents may detect the same miss.
 func (l *Ledger) RecordMissed(ctx context.Context, run ScheduledRun, reason string) error {
 	for name, value := range map[string]string{"target": run.Target, "task": run.Task, "key": run.Key, "why": reason} {
-		if err := validateField(name, value, true); err != nil {
+		if err := validateField(name, value, requiredField); err != nil {
 			return fmt.Errorf("recording a missed run of %s: %w", run, err)
 		}
 	}
@@ -160,6 +162,7 @@ func (l *Ledger) RecordMissed(ctx context.Context, run ScheduledRun, reason stri
 // limit of 0 returns all. An agent compares them with its schedule at startup.
 func (l *Ledger) ScheduledRuns(ctx context.Context, target, task string, limit int) ([]ScheduledRunStatus, error) {
 	if limit == 0 {
+		// no limit in SQLite
 		limit = -1
 	}
 	scan := func(rows *sql.Rows) (ScheduledRunStatus, error) {

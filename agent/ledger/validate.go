@@ -10,6 +10,12 @@ import (
 
 const maxFieldBytes = 1000
 
+// Values for the required parameter of validateField.
+const (
+	requiredField = true
+	optionalField = false
+)
+
 // validateField checks that text is a single line of printable UTF-8, because it is shown
 // on terminals and written to transcripts.
 func validateField(name, text string, required bool) error {
@@ -31,7 +37,7 @@ func validateField(name, text string, required bool) error {
 // target.
 func validateSegmentName(library, segment string) error {
 	for field, name := range map[string]string{"library": library, "segment": segment} {
-		if err := validateField(field, name, false); err != nil {
+		if err := validateField(field, name, optionalField); err != nil {
 			return err
 		}
 		if name != strings.TrimSpace(name) || name == "-" || strings.EqualFold(name, "NULL") {

@@ -69,7 +69,7 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 		}
 		return Head{}, fmt.Errorf("verifying the ledger in %s: %w", l.dir, err)
 	}
-	recorded, ok, headErr := l.head.read()                       // read first, because the log may grow
+	recorded, hasHeadFile, headErr := l.head.read()              // read first, because the log may grow
 	tx, err := l.db.BeginTx(ctx, &sql.TxOptions{ReadOnly: true}) // a consistent snapshot
 	if err != nil {
 		return fail(sqlite.Classify(err), "")
@@ -83,7 +83,7 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 	if options.indexes {
 		visit = indexes.add
 	}
-	e, err := walkChain(ctx, tx, visit)
+	tip, err := walkChain(ctx, tx, visit)
 	if err != nil {
 		return fail(err, replaceAdvice)
 	}
@@ -91,17 +91,17 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 	case !options.head:
 		headErr = nil
 	case headErr == nil:
-		headErr = checkHead(ctx, tx, e, recorded, ok)
+		headErr = checkHead(ctx, tx, tip, recorded, hasHeadFile)
 	}
 	if options.indexes {
 		if err := indexes.compare(ctx, tx); err != nil {
-			return fail(cmp.Or(headErr, err), replaceAdvice) // the head names the missing rows
+			return fail(cmp.Or(headErr, err), replaceAdvice) // report the head error first: it names the missing rows
 		}
 	}
 	if headErr != nil {
 		return fail(headErr, acceptAdvice)
 	}
-	return e.head(), nil
+	return tip.head(), nil
 }
 
 // checkIntegrity has the database check the audit log table or all tables. Holds are
@@ -121,27 +121,27 @@ func walkChain(ctx context.Context, q querier, visit func(row) error) (chainTip,
 		return chainTip{}, sqlite.Classify(err)
 	}
 	defer rows.Close()
-	var e chainTip
+	var tip chainTip
 	for rows.Next() {
 		r, err := scanRow(rows)
 		if err != nil {
 			return chainTip{}, sqlite.Classify(err)
 		}
 		switch {
-		case r.Seq != e.Seq+1:
-			return chainTip{}, &IntegrityError{e.Seq + 1, "the row is missing"}
-		case !bytes.Equal(r.Sum, r.digest(e.Sum)):
+		case r.Seq != tip.Seq+1:
+			return chainTip{}, &IntegrityError{tip.Seq + 1, "the row is missing"}
+		case !bytes.Equal(r.Sum, r.digest(tip.Sum)):
 			return chainTip{}, &IntegrityError{r.Seq, fmt.Sprintf("the %s row of %s does not match its hash", r.Kind, r.At)}
 		}
 		if err := visit(r); err != nil {
 			return chainTip{}, &IntegrityError{r.Seq, err.Error()}
 		}
-		e = chainTip{r.Seq, r.Sum}
+		tip = chainTip{r.Seq, r.Sum}
 	}
-	if e.Seq == 0 && rows.Err() == nil {
+	if tip.Seq == 0 && rows.Err() == nil {
 		return chainTip{}, &IntegrityError{1, "the row is missing"}
 	}
-	return e, sqlite.Classify(rows.Err())
+	return tip, sqlite.Classify(rows.Err())
 }
 
 // indexBuilder rebuilds the index tables in memory from the audit log, for verification.
@@ -267,16 +267,16 @@ func readRunIndex(ctx context.Context, q querier) (map[string]runRow, map[string
 		row targetRow
 	}
 	scan := func(rows *sql.Rows) (keyedRow, error) {
-		var o keyedRow
-		err := o.row.scan(rows, &o.run)
-		return o, err
+		var keyed keyedRow
+		err := keyed.row.scan(rows, &keyed.run)
+		return keyed, err
 	}
-	keyed, err := queryAll(ctx, q, scan, "SELECT "+targetColumns+", t.run FROM run_target t ORDER BY t.run, t.place")
+	targetRows, err := queryAll(ctx, q, scan, "SELECT "+targetColumns+", t.run FROM run_target t ORDER BY t.run, t.place")
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, o := range keyed {
-		targets[o.run] = append(targets[o.run], o.row)
+	for _, keyed := range targetRows {
+		targets[keyed.run] = append(targets[keyed.run], keyed.row)
 	}
 	return runs, targets, nil
 }
@@ -287,17 +287,17 @@ func readIntentIndex(ctx context.Context, q querier) (map[int64]intentRow, error
 		row intentRow
 	}
 	scan := func(rows *sql.Rows) (keyedRow, error) {
-		var o keyedRow
-		err := rows.Scan(&o.id, &o.row.target, &o.row.task, &o.row.epoch, &o.row.action, &o.row.state)
-		return o, err
+		var keyed keyedRow
+		err := rows.Scan(&keyed.id, &keyed.row.target, &keyed.row.task, &keyed.row.epoch, &keyed.row.action, &keyed.row.state)
+		return keyed, err
 	}
-	keyed, err := queryAll(ctx, q, scan, "SELECT id, target, task, epoch, action, state FROM open_intent")
+	intentRows, err := queryAll(ctx, q, scan, "SELECT id, target, task, epoch, action, state FROM open_intent")
 	if err != nil {
 		return nil, err
 	}
-	open := make(map[int64]intentRow, len(keyed))
-	for _, o := range keyed {
-		open[o.id] = o.row
+	open := make(map[int64]intentRow, len(intentRows))
+	for _, keyed := range intentRows {
+		open[keyed.id] = keyed.row
 	}
 	return open, nil
 }

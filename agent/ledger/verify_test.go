@@ -73,8 +73,8 @@ func TestTamperedRow(t *testing.T) {
 			l, _ := populatedLedger(t)
 			_, err := l.db.Exec(statement)
 			must(t, err)
-			if b := requireIntegrityError(t, l); b.Row != tamperedRow {
-				t.Errorf("found at row %d, want %d: %v", b.Row, tamperedRow, b)
+			if integrityErr := requireIntegrityError(t, l); integrityErr.Row != tamperedRow {
+				t.Errorf("found at row %d, want %d: %v", integrityErr.Row, tamperedRow, integrityErr)
 			}
 		})
 	}
@@ -135,8 +135,8 @@ func TestTamperedHeadOrIndex(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			l, dir := populatedLedger(t)
 			test.tamper(t, l, dir)
-			if b := requireIntegrityError(t, l); !strings.Contains(b.Error(), test.wantText) {
-				t.Errorf("%v, want %q", b, test.wantText)
+			if integrityErr := requireIntegrityError(t, l); !strings.Contains(integrityErr.Error(), test.wantText) {
+				t.Errorf("got error %v, want %q", integrityErr, test.wantText)
 			}
 		})
 	}
@@ -241,13 +241,13 @@ func TestVerifyDetectsStaleIndexPage(t *testing.T) {
 	l := mustOpen(t, dir, Options{})
 	before, err := os.ReadFile(path)
 	must(t, err)
-	var end, size int
-	must(t, l.db.QueryRow("SELECT rootpage * page_size, page_size FROM sqlite_schema, pragma_page_size WHERE name = 'trail_kind'").Scan(&end, &size))
+	var pageEnd, pageSize int
+	must(t, l.db.QueryRow("SELECT rootpage * page_size, page_size FROM sqlite_schema, pragma_page_size WHERE name = 'trail_kind'").Scan(&pageEnd, &pageSize))
 	_, err = l.AddHold(t.Context(), Hold{Target: "ORDERS", Reason: "case 4711"})
 	must(t, errors.Join(err, l.Close()))
 	after, err := os.ReadFile(path)
 	must(t, err)
-	copy(after[end-size:end], before[end-size:])
+	copy(after[pageEnd-pageSize:pageEnd], before[pageEnd-pageSize:])
 	must(t, os.WriteFile(path, after, 0o600))
 
 	l = mustOpen(t, dir, Options{})

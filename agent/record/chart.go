@@ -7,7 +7,7 @@ type Chart struct {
 	Title  string          `json:"title"`
 	Points []TimelinePoint `json:"points"`
 	Marks  []Mark          `json:"marks"`
-	Cut    int             `json:"cut"`    // index of the first retained point; 0 if none is deleted
+	Cut    int             `json:"cut"`    // index of the first point that is kept; 0 if none is deleted
 	Hidden int             `json:"hidden"` // points omitted from long runs with the same verdict
 
 	Unit   string  `json:"unit,omitempty"` // unit of Values and Limits

@@ -14,15 +14,15 @@ type Reclaim struct {
 // ReclaimStep describes the segments that one step frees in addition to the earlier
 // steps.
 type ReclaimStep struct {
-	Cost         string   `json:"cost"`  // what is given up: nothing, strategy, limits, min-age, keep-newest, margin, unsaved, rebuild or restart
+	Cost         string   `json:"cost"`  // the policy setting or guarantee that is given up: nothing, strategy, limits, min-age, keep-newest, margin, unsaved, rebuild (media recovery) or restart
 	Explanation  string   `json:"why"`   // Cost as a sentence
 	First        string   `json:"first"` // oldest segment
 	Last         string   `json:"last"`  // newest segment
 	Segments     int      `json:"segments"`
-	Save         int      `json:"save"` // how many of Segments must be archived first
+	Save         int      `json:"save"` // how many of Segments must be archived ("saved") first
 	Bytes        int64    `json:"bytes"`
 	TotalBytes   int64    `json:"total_bytes"`       // including earlier steps
-	Enough       int      `json:"enough"`            // how many of the oldest Segments meet the request; 0 if all do not, or earlier steps do
+	Enough       int      `json:"enough"`            // how many of the oldest Segments suffice for the request; 0 if even all of them do not, or earlier steps already do
 	Store        string   `json:"store,omitempty"`   // the task's store, if segments must be archived
 	Missing      []string `json:"missing,omitempty"` // unmet prerequisites
 	Instructions string   `json:"do"`                // policy change and command for this step

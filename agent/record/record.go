@@ -79,10 +79,11 @@ type Target struct {
 	Actions      []Action          `json:"actions"` // in plan order
 	Findings     []finding.Finding `json:"findings"`
 	Unanswered   []string          `json:"unanswered"` // queries that got no response
-	Charts       []Chart           `json:"pictures"`
-	ReadBack     *ReadBack         `json:"read_back,omitempty"` // set after an apply
-	Reclaim      *Reclaim          `json:"need,omitempty"`      // set by plan --need
-	Totals       Totals            `json:"totals"`
+	// the JSON name predates the Go name
+	Charts   []Chart   `json:"pictures"`
+	ReadBack *ReadBack `json:"read_back,omitempty"` // set after an apply
+	Reclaim  *Reclaim  `json:"need,omitempty"`      // ways to free space; set by plan --need
+	Totals   Totals    `json:"totals"`
 }
 
 // ReadBack is the state of the target after an apply.
@@ -131,7 +132,7 @@ type Outlook struct {
 // Readiness counts the segments that a recovery reads, by location.
 type Readiness struct {
 	Ready    string `json:"ready"` // at once, restore first, impossible or unknown
-	Needs    int    `json:"needs"` // total; a lower bound if Missing > 0
+	Needs    int    `json:"needs"` // segments required in total; a lower bound if Missing > 0
 	OnSystem int    `json:"on_system"`
 	InStore  int    `json:"in_store"`        // must be restored first
 	Missing  int    `json:"missing"`         // neither on the system nor in a store

@@ -20,23 +20,23 @@ type actionGroup struct{ actions []record.Action }
 // An action that failed always has its own row.
 func groupActions(actions []record.Action, verbose bool) []actionGroup {
 	type key struct{ manager, kind, language, outcome, reason, pattern string }
-	var result []actionGroup
+	var groups []actionGroup
 	index := map[key]int{}
 	for _, action := range actions {
 		if verbose || !isGroupable(action) {
-			result = append(result, actionGroup{[]record.Action{action}})
+			groups = append(groups, actionGroup{[]record.Action{action}})
 			continue
 		}
 		k := key{action.QueueManager, action.Kind, action.Language, string(summary.Outcome(action)), action.Reason, commandPattern(action)}
-		at, seen := index[k]
+		i, seen := index[k]
 		if !seen {
-			at = len(result)
-			index[k] = at
-			result = append(result, actionGroup{})
+			i = len(groups)
+			index[k] = i
+			groups = append(groups, actionGroup{})
 		}
-		result[at].actions = append(result[at].actions, action)
+		groups[i].actions = append(groups[i].actions, action)
 	}
-	return result
+	return groups
 }
 
 // isGroupable reports whether an action is a routine per-segment action with no details
@@ -136,12 +136,12 @@ func addActions(d *document, target record.Target, options Options) {
 		shorten = func(text string) string { return pathPattern.ReplaceAllString(text, "$1") }
 	}
 	t := table{header: []string{"action", "object", "count", "outcome", "command"}, rightAligned: []int{2}}
-	for _, b := range groupActions(target.Actions, options.Verbose) {
-		first, last := b.actions[0], b.actions[len(b.actions)-1]
+	for _, group := range groupActions(target.Actions, options.Verbose) {
+		first, last := group.actions[0], group.actions[len(group.actions)-1]
 		state := summary.Outcome(first)
 		t.rows = append(t.rows, []cell{
-			plain(first.Kind), plain(formatRange(shorten(first.Object), shorten(last.Object))), plain(strconv.Itoa(len(b.actions))),
-			styled(outcomeTone(state), string(state)), plain(shorten(b.describe(target.Platform))),
+			plain(first.Kind), plain(formatRange(shorten(first.Object), shorten(last.Object))), plain(strconv.Itoa(len(group.actions))),
+			styled(outcomeTone(state), string(state)), plain(shorten(group.describe(target.Platform))),
 		})
 	}
 	d.addTable(t)

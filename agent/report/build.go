@@ -22,18 +22,18 @@ func buildDocument(rec record.Record, options Options) document {
 	if len(rec.Targets) == 0 && len(rec.Run.Skipped) == 0 {
 		d.addParagraph(styled(toneWarning, "No targets: no policy task matched a target, so nothing was inspected or planned."))
 	}
-	all := summary.GroupTargets(rec.Targets)
-	for _, g := range all {
+	groups := summary.GroupTargets(rec.Targets)
+	for _, g := range groups {
 		if g.HasAlternatives() {
 			addComparison(&d, g)
 		}
 	}
-	for _, g := range all {
+	for _, g := range groups {
 		for _, plan := range g.Plans {
 			addTarget(&d, plan, options)
 		}
 	}
-	addGrandTotals(&d, rec, all)
+	addGrandTotals(&d, rec, groups)
 	addRunInfo(&d, rec.Run, options)
 	d.addParagraph(banner(rec))
 	return d

@@ -22,7 +22,7 @@ func addComparison(d *document, g summary.Group) {
 	for from := 0; from < len(g.Plans); from += policiesPerTable {
 		d.addTable(comparisonTable(g, g.Plans[from:min(from+policiesPerTable, len(g.Plans))]))
 	}
-	if !allNonLog(g.Plans) {
+	if !noneManagesLog(g.Plans) {
 		d.addParagraph(plain(recoveryKindsNote))
 	}
 	d.addParagraph(plain("All plans use the same snapshot. They are alternatives, not consecutive steps."))
@@ -34,12 +34,12 @@ func comparisonTable(g summary.Group, plans []record.Target) table {
 		t.header = append(t.header, g.Label(plan))
 		t.flexible = append(t.flexible, i+1)
 	}
-	t.rows = append(t.rows, metricRows(plans, allNonLog(g.Plans))...)
-	for i, o := range outlooks(record.Target{}) {
-		if allNonLog(g.Plans) {
+	t.rows = append(t.rows, metricRows(plans, noneManagesLog(g.Plans))...)
+	for i, kind := range outlooks(record.Target{}) {
+		if noneManagesLog(g.Plans) {
 			break
 		}
-		cells := row(o.name)
+		cells := row(kind.name)
 		for _, plan := range plans {
 			cells = append(cells, outlookCell(plan, outlooks(plan)[i]))
 		}
@@ -60,9 +60,9 @@ type metric struct {
 	value func(record.Target) string
 }
 
-// metricRows returns the segment counts and sizes of each plan. If nonLog is set, it
+// metricRows returns the segment counts and sizes of each plan. If timeOnly is set, it
 // returns only the time of observation.
-func metricRows(plans []record.Target, nonLog bool) [][]cell {
+func metricRows(plans []record.Target, timeOnly bool) [][]cell {
 	metrics := []metric{
 		{"observed", func(p record.Target) string { return p.Observed }},
 		{"eligible for deletion", func(p record.Target) string { return humanize.Count(p.Totals.Delete, segmentNoun(p.Platform)) }},
@@ -72,7 +72,7 @@ func metricRows(plans []record.Target, nonLog bool) [][]cell {
 		{"kept", func(p record.Target) string { return humanize.Count(p.Totals.Keep, segmentNoun(p.Platform)) }},
 		{"space still in use", func(p record.Target) string { return humanize.Bytes(p.Totals.BytesKept) }},
 	}
-	if nonLog {
+	if timeOnly {
 		metrics = metrics[:1]
 	}
 	var rows [][]cell

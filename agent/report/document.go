@@ -19,6 +19,8 @@ type cell struct {
 
 func plain(text string) cell             { return cell{text: text} }
 func styled(tone tone, text string) cell { return cell{text: text, tone: tone} }
+
+// row returns a table row of plain cells.
 func row(texts ...string) (cells []cell) {
 	for _, text := range texts {
 		cells = append(cells, plain(text))
@@ -73,12 +75,13 @@ func (d *document) addList(items [][]cell) {
 }
 
 // addProperties adds a property list unless it is empty.
-func (d *document) addProperties(s propertyList) {
-	if len(s.properties) > 0 {
-		d.blocks = append(d.blocks, s)
+func (d *document) addProperties(props propertyList) {
+	if len(props.properties) > 0 {
+		d.blocks = append(d.blocks, props)
 	}
 }
 
+// toneIf returns yes if condition is true, and no otherwise.
 func toneIf(condition bool, yes, no tone) tone {
 	if condition {
 		return yes

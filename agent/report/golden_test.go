@@ -15,7 +15,9 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files")
 
-var records = map[string]func() record.Record{
+// goldenRecords maps the name of each golden file to its record.
+// goldenRecords maps the name of each golden file to its record.
+var goldenRecords = map[string]func() record.Record{
 	"figure1":      fixture.Figure1,
 	"sidebyside":   fixture.ThreePolicies,
 	"notsaved":     fixture.NotSaved,
@@ -46,7 +48,7 @@ func TestGolden(t *testing.T) {
 		"script":   {Format: Script},
 		"json":     {Format: JSON},
 	}
-	for name, build := range records {
+	for name, build := range goldenRecords {
 		for variant, options := range variants {
 			big := name == "thousand" || name == "applied"
 			if big && variant != "text" && variant != "markdown" {

@@ -35,6 +35,7 @@ func escapeInvisible(text string) string {
 		case !isInvisible(r):
 			out.WriteRune(r)
 		case r > 0xffff:
+			// encode as a UTF-16 surrogate pair
 			r -= 0x10000
 			fmt.Fprintf(&out, `\u%04x\u%04x`, 0xd800+r>>10, 0xdc00+r&0x3ff)
 		default:

@@ -13,7 +13,7 @@ import (
 )
 
 func TestJSONRoundTrip(t *testing.T) {
-	for name, build := range records {
+	for name, build := range goldenRecords {
 		want := build()
 		Normalise(&want)
 		var got record.Record
@@ -46,13 +46,13 @@ func TestJSONNoNullsOrHTMLEscapes(t *testing.T) {
 func TestJSONDiffersOnlyInRun(t *testing.T) {
 	a, b := fixture.ThreePolicies(), fixture.ThreePolicies()
 	b.Run = record.Run{ID: "another"}
-	one, two := render(t, a, Options{Format: JSON}), render(t, b, Options{Format: JSON})
-	cut := func(text string) string {
+	jsonA, jsonB := render(t, a, Options{Format: JSON}), render(t, b, Options{Format: JSON})
+	withoutRun := func(text string) string {
 		before, rest, _ := strings.Cut(text, `  "run": {`)
 		_, after, _ := strings.Cut(rest, "\n  },\n")
 		return before + after
 	}
-	if one == two || cut(one) != cut(two) {
+	if jsonA == jsonB || withoutRun(jsonA) != withoutRun(jsonB) {
 		t.Error("records that differ in run only should give JSON that differs in run only")
 	}
 }
@@ -70,7 +70,7 @@ func TestJSONEscapesControlCharacters(t *testing.T) {
 }
 
 func TestWriteDoesNotModifyRecord(t *testing.T) {
-	for name, build := range records {
+	for name, build := range goldenRecords {
 		r, want := build(), build()
 		for _, f := range []Format{Text, JSON, Markdown, Script} {
 			render(t, r, Options{Format: f})

@@ -44,10 +44,10 @@ func markdownItem(item []cell) string {
 	return "- " + strings.Join(texts, "<br>\n  ") + "\n"
 }
 
-func markdownProperties(s propertyList) string {
-	t := table{header: []string{escapeMarkdown(s.title), ""}}
-	for _, f := range s.properties {
-		t.rows = append(t.rows, row(f.name, f.value))
+func markdownProperties(props propertyList) string {
+	t := table{header: []string{escapeMarkdown(props.title), ""}}
+	for _, prop := range props.properties {
+		t.rows = append(t.rows, row(prop.name, prop.value))
 	}
 	return markdownTable(t)
 }
@@ -116,8 +116,8 @@ func opensBlock(text string, i int) bool {
 	if i == 0 {
 		return strings.IndexByte("-+=", text[0]) >= 0
 	}
-	ends := i+1 == len(text) || text[i+1] == ' '
-	return ends && strings.IndexByte(".)", text[i]) >= 0 && strings.Trim(text[:i], "0123456789") == ""
+	endsWord := i+1 == len(text) || text[i+1] == ' '
+	return endsWord && strings.IndexByte(".)", text[i]) >= 0 && strings.Trim(text[:i], "0123456789") == ""
 }
 
 // opensLink reports whether the character at i would trigger automatic linking.
@@ -126,6 +126,7 @@ func opensLink(text string, i int) bool {
 	return strings.HasPrefix(rest, "://") || rest[0] == '.' && strings.HasSuffix(strings.ToLower(text[:i]), "www")
 }
 
+// longestRun returns the length of the longest sequence of r in lines.
 func longestRun(lines []string, r rune) int {
 	longest := 0
 	for _, l := range lines {

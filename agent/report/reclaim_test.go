@@ -14,17 +14,17 @@ func TestReclaimSummary(t *testing.T) {
 	for want, reclaim := range map[string]record.Reclaim{
 		"Step \"none\" frees enough space.": {Met: true, Steps: []record.ReclaimStep{step("nothing", 12, 12)}},
 		"Step \"media recovery\" frees enough space: it covers 12 extents, of which the oldest 3 would suffice.": {Met: true, Steps: []record.ReclaimStep{step("nothing", 4, 0), step("rebuild", 12, 3)}},
-		"NOT ENOUGH: all steps together free 2.0 MiB (2097152 bytes).":                                    {Steps: []record.ReclaimStep{step("nothing", 12, 0)}},
-		"NOT ENOUGH: all steps together free 0 bytes.":                                                    {},
-		"DELETION BLOCKED for every step: QM1: no media point":                                            {Blocked: "deletion blocked: QM1: no media point"},
+		"NOT ENOUGH: all steps together free 2.0 MiB (2097152 bytes).":                                           {Steps: []record.ReclaimStep{step("nothing", 12, 0)}},
+		"NOT ENOUGH: all steps together free 0 bytes.":                                                           {},
+		"DELETION BLOCKED for every step: QM1: no media point":                                                   {Blocked: "deletion blocked: QM1: no media point"},
 	} {
 		reclaim.Bytes = 20 << 30
 		target := record.Target{Name: "QM1", Platform: "multiplatforms", Reclaim: &reclaim}
 		var d document
 		addReclaim(&d, target)
-		for _, o := range []string{renderText(d, Options{}), strings.ReplaceAll(renderMarkdown(d), "*", "")} {
-			if !strings.Contains(o, "Options to free 20.0 GiB") || !strings.Contains(strings.Join(strings.Fields(o), " "), want) {
-				t.Errorf("%q is not in\n%s", want, o)
+		for _, output := range []string{renderText(d, Options{}), strings.ReplaceAll(renderMarkdown(d), "*", "")} {
+			if !strings.Contains(output, "Options to free 20.0 GiB") || !strings.Contains(strings.Join(strings.Fields(output), " "), want) {
+				t.Errorf("%q is not in\n%s", want, output)
 			}
 		}
 	}

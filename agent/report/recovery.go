@@ -84,7 +84,8 @@ const (
 		"queue manager: the queue manager object and queues with uncommitted persistent work."
 )
 
-// outlook holds the guaranteed and the expected readiness for one kind of recovery.
+// outlook holds the readiness that the policy guarantees for one kind of recovery, and
+// the readiness that is expected after the plan.
 type outlook struct {
 	name        string
 	guaranteed  string
@@ -92,6 +93,7 @@ type outlook struct {
 	awaitsStore bool // no store is available for archiving
 }
 
+// outlooks returns the outlook for each kind of recovery, in display order.
 func outlooks(t record.Target) []outlook {
 	guarantee, expected, awaitsStore := t.Recovery.Guarantee, t.Recovery.Outlook, t.Totals.Waiting > 0
 	return []outlook{

@@ -12,13 +12,13 @@ import (
 )
 
 func TestParseFormat(t *testing.T) {
-	for _, word := range []string{"text", "JSON", "markdown", "Script"} {
-		if _, err := ParseFormat(word); err != nil {
+	for _, name := range []string{"text", "JSON", "markdown", "Script"} {
+		if _, err := ParseFormat(name); err != nil {
 			t.Error(err)
 		}
 	}
 	if _, err := ParseFormat("html"); err == nil || !strings.Contains(err.Error(), "text, json, markdown, script") {
-		t.Errorf("got %v", err)
+		t.Errorf("ParseFormat(\"html\") returned %v, want an error listing the formats", err)
 	}
 }
 
@@ -30,7 +30,7 @@ func (closedWriter) Write([]byte) (int, error) { return 0, errClosed }
 
 func TestWriteErrors(t *testing.T) {
 	if err := Write(closedWriter{}, fixture.Figure1(), Options{}); !errors.Is(err, errClosed) {
-		t.Errorf("got %v", err)
+		t.Errorf("writing to a closed writer returned %v", err)
 	}
 	if err := Write(&strings.Builder{}, fixture.Figure1(), Options{Format: "html"}); err == nil {
 		t.Error("an unknown format was written")
@@ -39,7 +39,7 @@ func TestWriteErrors(t *testing.T) {
 
 // Both the first and the last line state whether anything was changed.
 func TestBannerFirstAndLast(t *testing.T) {
-	for name, build := range records {
+	for name, build := range goldenRecords {
 		want := "DRY RUN: nothing was changed"
 		if name == "applied" {
 			want = "APPLY: this run changed systems. Of 957 actions: 1 done, 1 failed, 955 skipped."
@@ -62,11 +62,11 @@ func TestBannerUsesActionOutcomes(t *testing.T) {
 	r := fixture.Figure1()
 	r.Targets[0].Actions[0].Outcome = "done"
 	if b := banner(r); !strings.HasPrefix(b.text, "NOT A DRY RUN") {
-		t.Errorf("got %q", b.text)
+		t.Errorf("banner of a dry run with a completed action: %q", b.text)
 	}
 	r.DryRun, r.Targets[0].Actions = false, nil
 	if b := banner(r); !strings.Contains(b.text, "nothing was changed") || !strings.HasPrefix(b.text, "APPLY") {
-		t.Errorf("got %q", b.text)
+		t.Errorf("banner of an apply without actions: %q", b.text)
 	}
 }
 
@@ -129,12 +129,12 @@ func TestNoTotalsForAlternatives(t *testing.T) {
 }
 
 func TestTextFitsWidth(t *testing.T) {
-	for name, build := range records {
+	for name, build := range goldenRecords {
 		for _, width := range []int{MinimumWidth, 80, DefaultWidth, 132} {
 			for _, verbose := range []bool{false, true} {
 				for _, l := range strings.Split(render(t, build(), Options{Width: width, Verbose: verbose}), "\n") {
 					if len(l) > width {
-						t.Errorf("%s: %d columns of %d: %q", name, len(l), width, l)
+						t.Errorf("%s: line has %d columns, limit is %d: %q", name, len(l), width, l)
 					}
 				}
 			}
@@ -166,7 +166,7 @@ func TestUntrustedTextEscaped(t *testing.T) {
 			}
 			for _, c := range out.String() {
 				if c != '\n' && (c < ' ' || c == 0x7f || o.Format == Text && c > '~' || c >= 0x80 && c < 0xa0 || c == '\u202e' || c == '\u2028') {
-					t.Fatalf("%s holds %q", o.Format, c)
+					t.Fatalf("%s output contains %q", o.Format, c)
 				}
 			}
 		}

@@ -9,18 +9,18 @@ import (
 )
 
 func TestRangesCoverEachSegmentOnce(t *testing.T) {
-	words := rapid.SampledFrom([]string{"keep", "delete", "hold"})
+	values := rapid.SampledFrom([]string{"keep", "delete", "hold"})
 	segment := rapid.Custom(func(t *rapid.T) record.Segment {
 		return record.Segment{
 			Name:         rapid.StringMatching(`AMQA[0-9]{6}`).Draw(t, "name"),
 			QueueManager: rapid.SampledFrom([]string{"QMA1", "QMA2"}).Draw(t, "queue manager"),
-			Verdict:      words.Draw(t, "verdict"), Reason: words.Draw(t, "reason"), State: words.Draw(t, "state"),
+			Verdict:      values.Draw(t, "verdict"), Reason: values.Draw(t, "reason"), State: values.Draw(t, "state"),
 			Bytes: int64(rapid.IntRange(0, 1<<30).Draw(t, "bytes")),
 		}
 	})
 	rapid.Check(t, func(t *rapid.T) {
 		segments := rapid.SliceOf(segment).Draw(t, "segments")
-		next, bytes, sum := 0, int64(0), int64(0)
+		next, rangeBytes, segmentBytes := 0, int64(0), int64(0)
 		ranges := segmentRanges(segments)
 		for i, r := range ranges {
 			if r.From != next || r.To < r.From || r.Count != r.To-r.From+1 {
@@ -28,17 +28,17 @@ func TestRangesCoverEachSegmentOnce(t *testing.T) {
 			}
 			for _, s := range segments[r.From : r.To+1] {
 				if s.Verdict != r.Verdict || s.Reason != r.Reason || s.QueueManager != r.QueueManager {
-					t.Fatalf("range %+v holds %+v", r, s)
+					t.Fatalf("range %+v contains segment %+v", r, s)
 				}
-				sum += s.Bytes
+				segmentBytes += s.Bytes
 			}
 			if i > 0 && inSameRange(segments[r.From-1], segments[r.From]) {
 				t.Fatalf("ranges %d and %d should be merged", i-1, i)
 			}
-			bytes, next = bytes+r.Bytes, r.To+1
+			rangeBytes, next = rangeBytes+r.Bytes, r.To+1
 		}
-		if next != len(segments) || bytes != sum {
-			t.Fatalf("%d of %d segments and %d of %d bytes are in ranges", next, len(segments), bytes, sum)
+		if next != len(segments) || rangeBytes != segmentBytes {
+			t.Fatalf("%d of %d segments and %d of %d bytes are in ranges", next, len(segments), rangeBytes, segmentBytes)
 		}
 	})
 }

@@ -15,7 +15,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// addTarget adds the section for one task of one policy on one target.
+// addTarget adds the section for one task of one policy on one target. The sections about
+// recovery, segments and totals are omitted if the task does not manage a log, such as
+// one that only inspects queues.
 func addTarget(d *document, target record.Target, options Options) {
 	d.addHeading(1, fmt.Sprintf("%s (%s): policy %s", target.Name, target.Platform, target.Policy))
 	d.addTable(table{rows: [][]cell{
@@ -37,7 +39,7 @@ func addTarget(d *document, target record.Target, options Options) {
 		return
 	}
 	addCriticalNotice(d, target)
-	if summary.IsNonLog(target) {
+	if summary.HasNoLog(target) {
 		addObjects(d, target)
 		addAttributes(d, target)
 		addCharts(d, target, options)
@@ -54,7 +56,7 @@ func addTarget(d *document, target record.Target, options Options) {
 	addReclaim(d, target)
 	addFindings(d, target)
 	addMissingData(d, target)
-	if summary.IsNonLog(target) {
+	if summary.HasNoLog(target) {
 		return
 	}
 	d.addHeading(2, "Totals")
@@ -63,23 +65,24 @@ func addTarget(d *document, target record.Target, options Options) {
 	d.addParagraph(styled(toneDim, sizesNote))
 }
 
-// addCriticalNotice explains the effect of critical findings. Those of a non-log plan do
-// not block deletion: another task on the same target may still delete segments.
+// addCriticalNotice explains the effect of critical findings. If the task does not manage
+// a log, its findings do not block deletion: another task on the same target may still
+// delete segments.
 func addCriticalNotice(d *document, target record.Target) {
 	switch {
 	case summary.CountCritical(target) == 0:
-	case summary.IsNonLog(target):
+	case summary.HasNoLog(target):
 		d.addParagraph(styled(toneError, "CRITICAL: read the findings below first."))
 	default:
 		d.addParagraph(styled(toneError, "CRITICAL: deletion is blocked on this target until the critical findings below are resolved."))
 	}
 }
 
-// allNonLog reports whether there is a non-log plan and every other plan is also one or
-// has failed.
-func allNonLog(plans []record.Target) bool {
-	return slices.ContainsFunc(plans, summary.IsNonLog) &&
-		!slices.ContainsFunc(plans, func(p record.Target) bool { return p.Error == "" && !summary.IsNonLog(p) })
+// noneManagesLog reports whether none of the plans manages a log. Failed plans are
+// ignored, but at least one plan must be known not to manage a log.
+func noneManagesLog(plans []record.Target) bool {
+	return slices.ContainsFunc(plans, summary.HasNoLog) &&
+		!slices.ContainsFunc(plans, func(p record.Target) bool { return p.Error == "" && !summary.HasNoLog(p) })
 }
 
 // addFindings lists the findings, most severe first, with their remedies from the
@@ -92,23 +95,24 @@ func addFindings(d *document, target record.Target) {
 	sorted := slices.Clone(target.Findings)
 	slices.SortStableFunc(sorted, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) })
 	var items [][]cell
-	var unlisted []string
-	for _, f := range sorted {
-		severity := []tone{toneDim, toneWarning, toneError}[min(f.Severity, finding.Critical)]
-		item := []cell{styled(severity, fmt.Sprintf("%s %s: %s", strings.ToUpper(f.Severity.String()), f.Code, f.Text))}
-		if entry, ok := finding.Lookup(f.Code); ok {
+	var uncataloguedCodes []string
+	for _, found := range sorted {
+		severityTone := []tone{toneDim, toneWarning, toneError}[min(found.Severity, finding.Critical)]
+		item := []cell{styled(severityTone, fmt.Sprintf("%s %s: %s", strings.ToUpper(found.Severity.String()), found.Code, found.Text))}
+		if entry, ok := finding.Lookup(found.Code); ok {
 			item = append(item, plain("Remedy: "+entry.Remedy))
-		} else if code := string(f.Code); !slices.Contains(unlisted, code) {
-			unlisted = append(unlisted, code)
+		} else if code := string(found.Code); !slices.Contains(uncataloguedCodes, code) {
+			uncataloguedCodes = append(uncataloguedCodes, code)
 		}
 		items = append(items, item)
 	}
 	d.addList(items)
-	if len(unlisted) > 0 {
-		d.addParagraph(plain("For these codes see the documentation of plugin " + target.Plugin + ": " + strings.Join(unlisted, ", ") + "."))
+	if len(uncataloguedCodes) > 0 {
+		d.addParagraph(plain("For these codes see the documentation of plugin " + target.Plugin + ": " + strings.Join(uncataloguedCodes, ", ") + "."))
 	}
 }
 
+// addMissingData lists the queries that got no response.
 func addMissingData(d *document, target record.Target) {
 	if len(target.Unanswered) == 0 {
 		return
@@ -127,8 +131,8 @@ func addObjects(d *document, target record.Target) {
 		return
 	}
 	t := table{header: []string{"kind", "name", "owner", "verdict", "reason"}}
-	for _, o := range target.Objects {
-		t.rows = append(t.rows, row(o.Kind, o.Name, o.Owner, label(o.Verdict), o.Reason))
+	for _, object := range target.Objects {
+		t.rows = append(t.rows, row(object.Kind, object.Name, object.Owner, label(object.Verdict), object.Reason))
 	}
 	d.addHeading(2, "Objects")
 	d.addTable(t)
@@ -140,15 +144,15 @@ func addAttributes(d *document, target record.Target) {
 		return
 	}
 	d.addHeading(2, "Attributes")
-	for _, o := range target.Objects {
-		s := propertyList{title: o.Kind + " " + o.Name}
-		if o.Owner != "" {
-			s.title += " of " + o.Owner
+	for _, object := range target.Objects {
+		props := propertyList{title: object.Kind + " " + object.Name}
+		if object.Owner != "" {
+			props.title += " of " + object.Owner
 		}
-		for _, name := range slices.Sorted(maps.Keys(o.Attributes)) {
-			s.properties = append(s.properties, property{name, label(o.Attributes[name])})
+		for _, name := range slices.Sorted(maps.Keys(object.Attributes)) {
+			props.properties = append(props.properties, property{name, label(object.Attributes[name])})
 		}
-		d.addProperties(s)
+		d.addProperties(props)
 	}
 }
 
@@ -156,34 +160,35 @@ func addAttributes(d *document, target record.Target) {
 // table of its points.
 func addCharts(d *document, target record.Target, options Options) {
 	width := options.width() - len(indent)
-	for _, ch := range target.Charts {
-		title := cmp.Or(ch.Title, "Chart")
+	for _, spec := range target.Charts {
+		title := cmp.Or(spec.Title, "Chart")
 		var lines []string
-		switch plugins.ChartKind(ch.Kind) {
+		switch plugins.ChartKind(spec.Kind) {
 		case plugins.ChartTimeline:
-			if len(ch.Points) > 0 {
-				title, lines = title+", oldest first", chart.Timeline(ch, target.Segments, width)
+			if len(spec.Points) > 0 {
+				title, lines = title+", oldest first", chart.Timeline(spec, target.Segments, width)
 			}
 		case plugins.ChartSeries:
-			lines = chart.Series(ch, width)
+			lines = chart.Series(spec, width)
 		case plugins.ChartWindow:
-			ch.Rows = slices.Clone(ch.Rows)
-			for i := range ch.Rows {
-				ch.Rows[i].Kind = label(ch.Rows[i].Kind)
+			spec.Rows = slices.Clone(spec.Rows)
+			for i := range spec.Rows {
+				spec.Rows[i].Kind = label(spec.Rows[i].Kind)
 			}
-			lines = chart.Window(ch, width)
+			lines = chart.Window(spec, width)
 		}
 		switch {
 		case len(lines) > 0:
 			d.addHeading(2, title)
 			d.addFigure(lines)
-		case len(ch.Points) > 0:
-			d.addHeading(2, title+" ("+ch.Kind+")")
-			d.addTable(chartPointsTable(ch))
+		case len(spec.Points) > 0:
+			d.addHeading(2, title+" ("+spec.Kind+")")
+			d.addTable(chartPointsTable(spec))
 		}
 	}
 }
 
+// chartPointsTable lists the points of a chart, each with its marks.
 func chartPointsTable(ch record.Chart) table {
 	t := table{header: []string{"at", "name", "verdict", "state", "mark"}}
 	for i, point := range ch.Points {
@@ -200,20 +205,20 @@ func chartPointsTable(ch record.Chart) table {
 
 // addVerification shows the state of the target as observed after the apply.
 func addVerification(d *document, target record.Target) {
-	final := target.ReadBack
-	if final == nil {
+	readBack := target.ReadBack
+	if readBack == nil {
 		return
 	}
 	d.addHeading(2, "Verification after apply")
 	rows := [][]cell{
-		row("observed", final.Observed),
-		row("confirmed deleted", fmt.Sprintf("%d, freeing %s", final.Deleted, exactSize(final.BytesFreed))),
-		row("on the system", fmt.Sprintf("%s, %s", humanize.Count(final.Segments, segmentNoun(target.Platform)), exactSize(final.Bytes))),
+		row("observed", readBack.Observed),
+		row("confirmed deleted", fmt.Sprintf("%d, freeing %s", readBack.Deleted, exactSize(readBack.BytesFreed))),
+		row("on the system", fmt.Sprintf("%s, %s", humanize.Count(readBack.Segments, segmentNoun(target.Platform)), exactSize(readBack.Bytes))),
 	}
-	found := target
-	found.Recovery.Outlook = final.Outlook
-	for _, o := range outlooks(found) {
-		rows = append(rows, []cell{plain(o.name), readinessCell(o.expected.Ready)})
+	afterApply := target
+	afterApply.Recovery.Outlook = readBack.Outlook
+	for _, outlook := range outlooks(afterApply) {
+		rows = append(rows, []cell{plain(outlook.name), readinessCell(outlook.expected.Ready)})
 	}
 	d.addTable(table{rows: rows})
 }

@@ -19,11 +19,11 @@ func extentPlan(outcome string) record.Target {
 	t.Recovery.Guarantee = record.Guarantee{Restart: "at once", MediaRecovery: "restore first", StartUpDamage: "restore first"}
 	inStore := record.Readiness{Ready: "restore first", Needs: 8, OnSystem: 4, InStore: 4, First: "S0000102.LOG", Last: "S0000105.LOG"}
 	t.Recovery.Outlook = record.Outlook{Restart: fixture.OnSystem(4), MediaRecovery: inStore, StartUpDamage: inStore}
-	before := ""
+	previousDelete := ""
 	for n := 100; n < 110; n++ {
 		name := fmt.Sprintf("S%07d.LOG", n)
 		s := record.Segment{Name: name, QueueManager: "QM1", Bytes: 4096, State: "online"}
-		add := func(kind, command string, after ...string) string {
+		addAction := func(kind, command string, after ...string) string {
 			a := record.Action{ID: fmt.Sprintf("%s-%d", kind, n), Kind: kind, QueueManager: "QM1", Object: longDir + "/" + name, Command: command, After: after, Outcome: outcome}
 			if command != "" {
 				a.Language = "CTL"
@@ -31,16 +31,16 @@ func extentPlan(outcome string) record.Target {
 			t.Actions = append(t.Actions, a)
 			return a.ID
 		}
-		after := []string{before}
-		if before == "" {
-			after = nil
+		dependsOn := []string{previousDelete}
+		if previousDelete == "" {
+			dependsOn = nil
 		}
 		switch {
 		case n < 102:
 			s.Verdict, s.Reason = "delete", "not-needed"
 		case n < 106:
 			s.Verdict, s.Reason = "archive+delete", "needed-save-first"
-			after = append(after, add("archive", ""))
+			dependsOn = append(dependsOn, addAction("archive", ""))
 			t.Totals.Archive++
 		default:
 			s.Verdict, s.Reason = "keep", "needed-restart"
@@ -48,7 +48,7 @@ func extentPlan(outcome string) record.Target {
 		}
 		t.Segments = append(t.Segments, s)
 		if n < 106 {
-			before = add("delete", "rm -- '"+longDir+"/"+name+"'", after...)
+			previousDelete = addAction("delete", "rm -- '"+longDir+"/"+name+"'", dependsOn...)
 			t.Totals.Delete++
 		}
 	}
@@ -61,17 +61,17 @@ func TestCommonDirPrintedOnce(t *testing.T) {
 	for _, verbose := range []bool{false, true} {
 		text := render(t, fixture.NewRecord(extentPlan("planned")), Options{Verbose: verbose})
 		if got := strings.Count(text, longDir); got != 1 || !strings.Contains(text, "All files are in "+longDir+"/") {
-			t.Errorf("%d times:\n%s", got, text)
+			t.Errorf("the directory appears %d times, want once:\n%s", got, text)
 		}
 		for _, l := range strings.Split(text, "\n") {
 			if len(l) > DefaultWidth {
-				t.Errorf("%d columns: %q", len(l), l)
+				t.Errorf("line has %d columns: %q", len(l), l)
 			}
 		}
 	}
-	two := extentPlan("planned")
-	two.Actions[0].Object = "/elsewhere/S0000100.LOG"
-	if text := render(t, fixture.NewRecord(two), Options{}); strings.Contains(text, "All files are in") {
+	twoDirs := extentPlan("planned")
+	twoDirs.Actions[0].Object = "/elsewhere/S0000100.LOG"
+	if text := render(t, fixture.NewRecord(twoDirs), Options{}); strings.Contains(text, "All files are in") {
 		t.Error("a common directory is reported for files in two directories")
 	}
 }
@@ -90,7 +90,7 @@ func TestUnsentCommandsHidden(t *testing.T) {
 		r.DryRun = false
 		for _, format := range []Format{Text, Markdown} {
 			if text := render(t, r, Options{Format: format, Verbose: true}); strings.Contains(text, "rm --") {
-				t.Errorf("%s as %s:\n%s", outcome, format, text)
+				t.Errorf("the report of outcome %s as %s shows an rm command:\n%s", outcome, format, text)
 			}
 		}
 	}
@@ -105,7 +105,7 @@ func TestReplanNote(t *testing.T) {
 		r := fixture.NewRecord(target)
 		r.DryRun = false
 		if got := strings.Contains(strings.Join(strings.Fields(render(t, r, Options{})), " "), "These totals cover only the last plan of this run."); got != want {
-			t.Errorf("%d deleted: %v", deleted, got)
+			t.Errorf("%d deleted: note shown is %v", deleted, got)
 		}
 	}
 }
@@ -162,9 +162,9 @@ func queuePlan(policy string) record.Target {
 	}
 }
 
-// The report of a non-log plan has no log sections and lists unknown finding codes once
-// per plan.
-func TestNonLogPlan(t *testing.T) {
+// If a task does not manage a log, its report has no log sections. Unknown finding codes
+// are listed once per plan.
+func TestPlanWithoutLog(t *testing.T) {
 	failed := queuePlan("third")
 	failed.NoLog, failed.Error, failed.Failure, failed.Findings = false, "plugin dlq: it is not locked", "plugin", nil
 	for name, targets := range map[string][]record.Target{
@@ -176,15 +176,15 @@ func TestNonLogPlan(t *testing.T) {
 				t.Errorf("%s: unexpected %q in:\n%s", name, unwanted, text)
 			}
 		}
-		const strange = "documentation of plugin dlq: queue-filling,"
-		if folded := strings.Join(strings.Fields(text), " "); strings.Count(folded, strange) != strings.Count(folded, "950 of 1000") {
-			t.Errorf("%s: want %q once per plan in:\n%s", name, strange, text)
+		const unknownCodesNote = "documentation of plugin dlq: queue-filling,"
+		if folded := strings.Join(strings.Fields(text), " "); strings.Count(folded, unknownCodesNote) != strings.Count(folded, "950 of 1000") {
+			t.Errorf("%s: want %q once per plan in:\n%s", name, unknownCodesNote, text)
 		}
 	}
 	// A log plan next to it still has all sections.
-	log := queuePlan("fourth")
-	log.NoLog = false
-	text := render(t, fixture.NewRecord(log, queuePlan("first")), Options{Format: Text})
+	logPlan := queuePlan("fourth")
+	logPlan.NoLog = false
+	text := render(t, fixture.NewRecord(logPlan, queuePlan("first")), Options{Format: Text})
 	if strings.Count(text, "Recovery points") != 1 || !strings.Contains(text, "eligible for deletion") {
 		t.Errorf("wrong sections for one log plan and one non-log plan:\n%s", text)
 	}

@@ -19,17 +19,17 @@ func renderText(d document, options Options) string {
 		}
 		switch b := block.(type) {
 		case heading:
-			p.heading(b)
+			p.printHeading(b)
 		case paragraph:
-			p.paragraph(b.cell)
+			p.printParagraph(b.cell)
 		case list:
-			p.list(b)
+			p.printList(b)
 		case table:
-			p.table(b)
+			p.printTable(b)
 		case propertyList:
-			p.properties(b)
+			p.printProperties(b)
 		case figure:
-			p.lines(b.lines)
+			p.printLines(b.lines)
 		}
 	}
 	return p.out.String()
@@ -56,13 +56,13 @@ type textPrinter struct {
 	prefix string // current indentation
 }
 
-func (p *textPrinter) lines(lines []string) {
+func (p *textPrinter) printLines(lines []string) {
 	for _, l := range lines {
 		p.out.WriteString(strings.TrimRight(p.prefix+l, " ") + "\n")
 	}
 }
 
-func (p *textPrinter) heading(h heading) {
+func (p *textPrinter) printHeading(h heading) {
 	p.prefix = ""
 	text := plaintext.Wrap(plaintext.ASCII(h.text), p.width)
 	if h.level == 1 {
@@ -78,14 +78,14 @@ func (p *textPrinter) heading(h heading) {
 	}
 }
 
-func (p *textPrinter) paragraph(c cell) {
+func (p *textPrinter) printParagraph(c cell) {
 	text := plaintext.Wrap(plaintext.ASCII(c.text), p.width-len(p.prefix))
 	for _, l := range strings.Split(text, "\n") {
-		p.lines([]string{p.colorize(l, c.tone)})
+		p.printLines([]string{p.colorize(l, c.tone)})
 	}
 }
 
-func (p *textPrinter) list(l list) {
+func (p *textPrinter) printList(l list) {
 	for _, item := range l.items {
 		for i, c := range item {
 			lead := "  "
@@ -93,7 +93,7 @@ func (p *textPrinter) list(l list) {
 				lead = "* "
 			}
 			for _, text := range strings.Split(plaintext.Wrap(plaintext.ASCII(c.text), p.width-len(p.prefix)-2), "\n") {
-				p.lines([]string{lead + p.colorize(text, c.tone)})
+				p.printLines([]string{lead + p.colorize(text, c.tone)})
 				lead = "  "
 			}
 		}
@@ -102,6 +102,7 @@ func (p *textPrinter) list(l list) {
 
 // colorize adds colour to text that is already escaped and wrapped.
 func (p *textPrinter) colorize(text string, t tone) string {
+	// ANSI codes for green, yellow, bold red and dim
 	codes := map[tone]string{toneGood: "32", toneWarning: "33", toneError: "1;31", toneDim: "2"}
 	if !p.colour || codes[t] == "" || text == "" {
 		return text
@@ -109,21 +110,21 @@ func (p *textPrinter) colorize(text string, t tone) string {
 	return "\x1b[" + codes[t] + "m" + text + "\x1b[0m"
 }
 
-// properties writes a property list. Entries that fit in half a line are arranged in two
-// columns, read downwards; longer ones follow.
-func (p *textPrinter) properties(s propertyList) {
-	p.paragraph(plain(s.title))
+// printProperties writes a property list. Entries that fit in half a line are arranged in
+// two columns, read downwards; longer ones follow.
+func (p *textPrinter) printProperties(props propertyList) {
+	p.printParagraph(plain(props.title))
 	outer := p.prefix
 	p.prefix += indent
 	defer func() { p.prefix = outer }()
 
 	width, valueColumn := p.width-len(p.prefix), 0
-	for _, f := range s.properties {
-		valueColumn = max(valueColumn, len(plaintext.ASCII(f.name))+gutter)
+	for _, prop := range props.properties {
+		valueColumn = max(valueColumn, len(plaintext.ASCII(prop.name))+gutter)
 	}
 	var short, long []string
-	for _, f := range s.properties {
-		lines := formatProperty(plaintext.ASCII(f.name), plaintext.ASCII(f.value), valueColumn, width)
+	for _, prop := range props.properties {
+		lines := formatProperty(plaintext.ASCII(prop.name), plaintext.ASCII(prop.value), valueColumn, width)
 		if len(lines) == 1 && len(lines[0])+gutter <= width/2 {
 			short = append(short, lines[0])
 		} else {
@@ -134,8 +135,8 @@ func (p *textPrinter) properties(s propertyList) {
 	for i := range right {
 		left[i] = appendAt(left[i], width/2, right[i])
 	}
-	p.lines(left)
-	p.lines(long)
+	p.printLines(left)
+	p.printLines(long)
 }
 
 // formatProperty returns the lines of a property with the value starting at column. If a

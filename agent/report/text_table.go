@@ -14,10 +14,10 @@ const (
 	maxFixedWidth    = 46 // fits a quoted z/OS data set name
 )
 
-// table writes a table. It has no borders other than a rule under the header, so columns
-// can be extracted with command-line tools. Columns that do not fit are written on
-// separate lines; see [textPrinter.inlineColumns].
-func (p *textPrinter) table(t table) {
+// printTable writes a table. It has no borders other than a rule under the header, so
+// columns can be extracted with command-line tools. Columns that do not fit are written
+// on separate lines; see [textPrinter.inlineColumns].
+func (p *textPrinter) printTable(t table) {
 	escaped := make([][]cell, 0, len(t.rows)+1)
 	if len(t.header) > 0 {
 		escaped = append(escaped, row(t.header...))
@@ -30,21 +30,23 @@ func (p *textPrinter) table(t table) {
 		escaped = append(escaped, escapedRow)
 	}
 	columns := p.inlineColumns(t, escaped)
-	grid, rows := t.selectColumns(columns), selectColumns(escaped, columns)
+	layout, rows := t.selectColumns(columns), selectColumns(escaped, columns)
 	outer := p.prefix
 	if len(columns) < len(escaped[0]) {
 		p.prefix += indent
 	}
-	wrapped, widths := wrapCells(rows, p.columnLimits(grid, rows))
+	wrapped, widths := wrapCells(rows, p.columnLimits(layout, rows))
 	inner := p.prefix
 	for i, cells := range wrapped {
 		p.prefix = outer
-		p.overflowCells(escaped[i], columns, false)
+		// cells above the row
+		p.printOverflowCells(escaped[i], columns, false)
 		p.prefix = inner
-		p.tableRow(cells, rows[i], widths, grid.rightAligned)
-		p.overflowCells(escaped[i], columns, true)
+		p.printTableRow(cells, rows[i], widths, layout.rightAligned)
+		// cells below the row
+		p.printOverflowCells(escaped[i], columns, true)
 		if i == 0 && len(t.header) > 0 {
-			p.lines([]string{strings.Repeat("-", totalWidth(widths))})
+			p.printLines([]string{strings.Repeat("-", totalWidth(widths))})
 		}
 	}
 	p.prefix = outer
@@ -63,7 +65,7 @@ func totalWidth(widths []int) int {
 // its widest cell and the flexible columns share the rest. If the rest is too narrow for
 // their words, fixed columns are wrapped too.
 func (p *textPrinter) columnLimits(t table, rows [][]cell) []int {
-	limits, words := measure(rows)
+	limits, longestWords := measure(rows)
 	flexible := t.flexible
 	if len(flexible) == 0 {
 		flexible = []int{len(limits) - 1}
@@ -72,14 +74,14 @@ func (p *textPrinter) columnLimits(t table, rows [][]cell) []int {
 	minWidth := minFlexibleWidth
 	for i := range limits {
 		if slices.Contains(flexible, i) {
-			minWidth = max(minWidth, min(words[i], 2*minFlexibleWidth))
+			minWidth = max(minWidth, min(longestWords[i], 2*minFlexibleWidth))
 			limits[i] = 0
 			continue
 		}
 		limits[i] = min(limits[i], maxFixedWidth)
 		remaining -= limits[i]
 	}
-	for remaining < minWidth*len(flexible) && shrinkWidest(limits, words) {
+	for remaining < minWidth*len(flexible) && shrinkWidest(limits, longestWords) {
 		remaining++
 	}
 	for _, i := range flexible {
@@ -89,32 +91,32 @@ func (p *textPrinter) columnLimits(t table, rows [][]cell) []int {
 }
 
 // measure returns the width of the widest cell and of the longest word in each column.
-func measure(rows [][]cell) (cells, words []int) {
-	cells, words = make([]int, len(rows[0])), make([]int, len(rows[0]))
+func measure(rows [][]cell) (widestCells, longestWords []int) {
+	widestCells, longestWords = make([]int, len(rows[0])), make([]int, len(rows[0]))
 	for _, r := range rows {
 		for i, c := range r {
-			cells[i] = max(cells[i], len(c.text))
+			widestCells[i] = max(widestCells[i], len(c.text))
 			for _, word := range strings.Fields(c.text) {
-				words[i] = max(words[i], len(word))
+				longestWords[i] = max(longestWords[i], len(word))
 			}
 		}
 	}
-	return cells, words
+	return widestCells, longestWords
 }
 
 // shrinkWidest narrows by one the widest column that is wider than its longest word. It
 // reports whether there was such a column.
-func shrinkWidest(limits, words []int) bool {
-	at := -1
+func shrinkWidest(limits, longestWords []int) bool {
+	widest := -1
 	for i, limit := range limits {
-		if limit > words[i] && (at < 0 || limit > limits[at]) {
-			at = i
+		if limit > longestWords[i] && (widest < 0 || limit > limits[widest]) {
+			widest = i
 		}
 	}
-	if at >= 0 {
-		limits[at]--
+	if widest >= 0 {
+		limits[widest]--
 	}
-	return at >= 0
+	return widest >= 0
 }
 
 // wrapCells wraps every cell to its column's limit and returns the resulting column
@@ -134,8 +136,9 @@ func wrapCells(rows [][]cell, limits []int) (wrapped [][][]string, widths []int)
 	return wrapped, widths
 }
 
-// tableRow writes one row, which is as high as its tallest cell.
-func (p *textPrinter) tableRow(cells [][]string, tones []cell, widths, right []int) {
+// printTableRow writes one row, which is as high as its tallest cell. cells holds the
+// wrapped lines of each cell, and styles their tones.
+func (p *textPrinter) printTableRow(cells [][]string, styles []cell, widths, rightAligned []int) {
 	height := 0
 	for _, lines := range cells {
 		height = max(height, len(lines))
@@ -148,13 +151,13 @@ func (p *textPrinter) tableRow(cells [][]string, tones []cell, widths, right []i
 				text = lines[y]
 			}
 			blanks := strings.Repeat(" ", widths[i]-len(text))
-			painted := p.colorize(text, tones[i].tone)
-			if slices.Contains(right, i) {
-				painted, blanks = blanks+painted, ""
+			coloured := p.colorize(text, styles[i].tone)
+			if slices.Contains(rightAligned, i) {
+				coloured, blanks = blanks+coloured, ""
 			}
-			out.WriteString(painted + blanks + strings.Repeat(" ", gutter))
+			out.WriteString(coloured + blanks + strings.Repeat(" ", gutter))
 		}
-		p.lines([]string{out.String()})
+		p.printLines([]string{out.String()})
 	}
 }
 
@@ -167,11 +170,11 @@ func (p *textPrinter) inlineColumns(t table, rows [][]cell) []int {
 	for i := range columns {
 		columns[i] = i
 	}
-	_, words := measure(rows)
-	for len(columns) > 1 && !p.fits(t.selectColumns(columns), selectColumns(rows, columns), len(columns) < len(words)) {
+	_, longestWords := measure(rows)
+	for len(columns) > 1 && !p.fits(t.selectColumns(columns), selectColumns(rows, columns), len(columns) < len(longestWords)) {
 		widest := 0
 		for i, column := range columns {
-			if words[column] > words[columns[widest]] {
+			if longestWords[column] > longestWords[columns[widest]] {
 				widest = i
 			}
 		}
@@ -194,37 +197,37 @@ func (p *textPrinter) fits(t table, rows [][]cell, indented bool) bool {
 // selectColumns returns the layout, without rows, of a table reduced to the given
 // columns.
 func (t table) selectColumns(columns []int) table {
-	remap := func(all []int) (found []int) {
+	remap := func(all []int) (remapped []int) {
 		for i, column := range columns {
 			if slices.Contains(all, column) {
-				found = append(found, i)
+				remapped = append(remapped, i)
 			}
 		}
-		return found
+		return remapped
 	}
 	return table{rightAligned: remap(t.rightAligned), flexible: remap(t.flexible)}
 }
 
 // selectColumns returns rows reduced to the given columns.
 func selectColumns(rows [][]cell, columns []int) [][]cell {
-	found := make([][]cell, len(rows))
+	reduced := make([][]cell, len(rows))
 	for i, cells := range rows {
 		for _, column := range columns {
-			found[i] = append(found[i], cells[column])
+			reduced[i] = append(reduced[i], cells[column])
 		}
 	}
-	return found
+	return reduced
 }
 
-// overflowCells writes the cells of a row that are not in the inline columns. With below
-// set it writes those after the last inline column, otherwise the rest.
-func (p *textPrinter) overflowCells(cells []cell, columns []int, below bool) {
+// printOverflowCells writes the cells of a row that are not in the inline columns. With
+// below set it writes those after the last inline column, otherwise the rest.
+func (p *textPrinter) printOverflowCells(cells []cell, columns []int, below bool) {
 	for i, c := range cells {
 		if slices.Contains(columns, i) || i > slices.Max(columns) != below || c.text == "" {
 			continue
 		}
 		for _, l := range strings.Split(plaintext.Wrap(c.text, p.width-len(p.prefix)), "\n") {
-			p.lines([]string{p.colorize(l, c.tone)})
+			p.printLines([]string{p.colorize(l, c.tone)})
 		}
 	}
 }

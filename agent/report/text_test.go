@@ -36,7 +36,7 @@ func TestLongDataSetNames(t *testing.T) {
 			text := render(t, fixture.NewRecord(target), Options{Width: width, Verbose: verbose})
 			for _, l := range strings.Split(text, "\n") {
 				if len(l) > width {
-					t.Errorf("%d columns of %d: %q", len(l), width, l)
+					t.Errorf("line has %d columns, limit is %d: %q", len(l), width, l)
 				}
 			}
 			for _, name := range []string{target.Actions[0].Object, target.Actions[2].Object, "'" + target.Actions[0].Object + "'"} {
@@ -69,11 +69,11 @@ func TestTableFits(t *testing.T) {
 		}
 		width := rapid.IntRange(MinimumWidth, 140).Draw(t, "width")
 		p := &textPrinter{width: width, prefix: indent}
-		p.table(table)
+		p.printTable(table)
 		text := p.out.String()
 		for _, l := range strings.Split(text, "\n") {
 			if len(l) > width {
-				t.Fatalf("%d columns of %d: %q", len(l), width, l)
+				t.Fatalf("line has %d columns, limit is %d: %q", len(l), width, l)
 			}
 		}
 		var want []string
@@ -98,7 +98,7 @@ func TestTableFits(t *testing.T) {
 
 func TestPropertyList(t *testing.T) {
 	p := &textPrinter{width: 50}
-	p.properties(propertyList{title: "data-set APPSTR1 of QMA1", properties: []property{
+	p.printProperties(propertyList{title: "data-set APPSTR1 of QMA1", properties: []property{
 		{"access", "ENABLED"},
 		{"buffers", "100"},
 		{"forecast", "too little history: no earlier run saw it"},

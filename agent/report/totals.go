@@ -14,9 +14,9 @@ import (
 
 // totalsTable summarizes a plan. noStore is set if no store is available for archiving.
 func totalsTable(t record.Totals, noun string, noStore bool) table {
-	saved := strconv.Itoa(t.Archive)
+	toArchive := strconv.Itoa(t.Archive)
 	if noStore && t.Archive > 0 {
-		saved += " (blocked: no store available)"
+		toArchive += " (blocked: no store available)"
 	}
 	rows := [][]cell{
 		row("on the system", humanize.Count(t.Segments, noun)),
@@ -26,7 +26,7 @@ func totalsTable(t record.Totals, noun string, noStore bool) table {
 		rows = append(rows, []cell{plain("waiting for a store"), styled(toneWarning, fmt.Sprintf("%d, which would free %s", t.Waiting, exactSize(t.BytesWaiting)))})
 	}
 	rows = append(rows, [][]cell{
-		row("to archive", saved),
+		row("to archive", toArchive),
 		row("kept", strconv.Itoa(t.Keep)),
 		row("held", strconv.Itoa(t.Hold)),
 		row("space still in use", exactSize(t.BytesKept+t.BytesWaiting)),
@@ -52,7 +52,7 @@ func addReplanNote(d *document, targets []record.Target) {
 // addGrandTotals adds the totals over all targets, unless there are alternative plans,
 // which would count the same space more than once.
 func addGrandTotals(d *document, rec record.Record, groups []summary.Group) {
-	if len(groups) < 2 || allNonLog(rec.Targets) {
+	if len(groups) < 2 || noneManagesLog(rec.Targets) {
 		return
 	}
 	d.addHeading(1, "Totals for all targets")

@@ -43,14 +43,14 @@ type Due struct {
 }
 
 // withJitter adds the start time to an occurrence.
-func (e Entry) withJitter(f Occurrence) Due {
-	within := e.Jitter
-	if within > 0 {
-		if next, ok := e.Schedule.Next(f.At); ok {
-			within = min(within, next.At.Sub(f.At)-time.Second)
+func (e Entry) withJitter(occurrence Occurrence) Due {
+	maxDelay := e.Jitter
+	if maxDelay > 0 {
+		if next, ok := e.Schedule.Next(occurrence.At); ok {
+			maxDelay = min(maxDelay, next.At.Sub(occurrence.At)-time.Second)
 		}
 	}
-	return Due{Entry: e.Name, Occurrence: f, Start: f.At.Add(Jitter(e.Name, f.Key, within))}
+	return Due{Entry: e.Name, Occurrence: occurrence, Start: occurrence.At.Add(Jitter(e.Name, occurrence.Key, maxDelay))}
 }
 
 // Upcoming returns, in order, up to count runs that start at or after t. Because of
@@ -60,14 +60,14 @@ func (e Entry) Upcoming(t time.Time, count int) []Due {
 	// Subtract 1ns so that a run at exactly t is included.
 	from := t.Add(-e.Jitter - 1)
 	for len(list) < count {
-		f, ok := e.Schedule.Next(from)
+		occurrence, ok := e.Schedule.Next(from)
 		if !ok {
 			break
 		}
-		if due := e.withJitter(f); !due.Start.Before(t) {
+		if due := e.withJitter(occurrence); !due.Start.Before(t) {
 			list = append(list, due)
 		}
-		from = f.At
+		from = occurrence.At
 	}
 	return list
 }
@@ -119,11 +119,11 @@ func occurrences(due []Due) []Occurrence {
 // Name returns the entry name for a policy's task. Neither name can contain a slash.
 func Name(policy, task string) string { return policy + "/" + task }
 
-// Jitter returns the start delay of an occurrence, in whole seconds between 0 and within.
-// It is a uniform hash of name and key, so all agents compute the same delay, also after
-// a restart.
-func Jitter(name, key string, within time.Duration) time.Duration {
-	seconds := within / time.Second
+// Jitter returns the start delay of an occurrence, in whole seconds between 0 and
+// maxDelay. It is a uniform hash of name and key, so all agents compute the same delay,
+// also after a restart.
+func Jitter(name, key string, maxDelay time.Duration) time.Duration {
+	seconds := maxDelay / time.Second
 	if seconds < 1 {
 		return 0
 	}

@@ -46,17 +46,17 @@ func TestUpcomingIncludesStart(t *testing.T) {
 }
 
 func TestRunHistoryEvictsOldest(t *testing.T) {
-	var m runHistory
+	var history runHistory
 	for i := range historySize + 10 {
-		m.add(time.Unix(int64(i), 0))
+		history.add(time.Unix(int64(i), 0))
 	}
-	if len(m.order) != historySize || len(m.counts) != historySize {
-		t.Errorf("history has %d times and %d counts", len(m.order), len(m.counts))
+	if len(history.order) != historySize || len(history.counts) != historySize {
+		t.Errorf("history has %d times and %d counts", len(history.order), len(history.counts))
 	}
-	if f, ok := m.resolve(Occurrence{At: time.Unix(9, 0), Key: "k"}, false); !ok || f.Key != "k" {
-		t.Errorf("evicted run: %v, %v", f, ok)
+	if occurrence, ok := history.resolve(Occurrence{At: time.Unix(9, 0), Key: "k"}, false); !ok || occurrence.Key != "k" {
+		t.Errorf("evicted run: %v, %v", occurrence, ok)
 	}
-	if _, ok := m.resolve(Occurrence{At: time.Unix(10, 0)}, false); ok {
+	if _, ok := history.resolve(Occurrence{At: time.Unix(10, 0)}, false); ok {
 		t.Error("a recorded run was repeated")
 	}
 }

@@ -83,10 +83,10 @@ func (l *loop) startDue(ctx context.Context) {
 		if wentBack {
 			state.rewind(now)
 		}
-		due, more := state.takeDue(now)
+		due, truncated := state.takeDue(now)
 		run, skipped := state.selectRun(due, now)
 		if len(skipped) > 0 {
-			l.handler.OnSkip(Skipped{Entry: state.Name, Occurrences: skipped, Truncated: more, Reason: Missed})
+			l.handler.OnSkip(Skipped{Entry: state.Name, Occurrences: skipped, Truncated: truncated, Reason: Missed})
 		}
 		if run != nil && ctx.Err() == nil {
 			l.start(ctx, state, *run)

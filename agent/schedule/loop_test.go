@@ -18,8 +18,11 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// recorder is a Handler that logs its calls. Its runs ignore cancellation, like a real
-// run in the middle of an action.
+// recorder is a Handler that logs its calls. Each line starts with the day of the month
+// and the time ("01T02:00:00"), followed by the entry's name and the event. "for 2 more"
+// means that a run replaces two missed ones.
+//
+// Its runs ignore cancellation, like a real run in the middle of an action.
 type recorder struct {
 	duration time.Duration
 	panicKey string // key of the occurrence whose run panics
@@ -52,8 +55,8 @@ func (d *recorder) Fire(ctx context.Context, due Due) {
 
 func (d *recorder) OnSkip(skipped Skipped) {
 	var keys []string
-	for _, f := range skipped.Occurrences {
-		keys = append(keys, f.Key)
+	for _, occurrence := range skipped.Occurrences {
+		keys = append(keys, occurrence.Key)
 	}
 	if skipped.Truncated {
 		keys = append(keys, "more")
@@ -76,24 +79,24 @@ func (a *adjustableClock) shift(by time.Duration) {
 	a.offset.Add(int64(by))
 }
 
-// runLoop runs Loop in a synctest bubble until act returns, and returns the recorded
+// runLoop runs Loop in a synctest bubble until scenario returns, and returns the recorded
 // calls. The clock starts on Saturday 2000-01-01 at 00:00 UTC.
-func runLoop(t *testing.T, d *recorder, entries []Entry, act func(*adjustableClock)) []string {
+func runLoop(t *testing.T, calls *recorder, entries []Entry, scenario func(*adjustableClock)) []string {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		clock := &adjustableClock{}
-		d.now = clock.now
+		calls.now = clock.now
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan struct{})
 		go func() {
-			Loop(ctx, entries, Clock{Now: clock.now, After: time.After}, d)
+			Loop(ctx, entries, Clock{Now: clock.now, After: time.After}, calls)
 			close(ended)
 		}()
-		act(clock)
+		scenario(clock)
 		cancel()
 		<-ended
 	})
-	return d.lines
+	return calls.lines
 }
 
 // advance lets fake time pass.
@@ -125,20 +128,20 @@ func TestLoopFires(t *testing.T) {
 func TestLoopCatchesUp(t *testing.T) {
 	e := newEntry(t, "50 * * * *")
 	e.Last = time.Date(1999, 12, 31, 20, 50, 0, 0, time.UTC)
-	brief := func(*adjustableClock) { advance(time.Minute) }
+	oneMinute := func(*adjustableClock) { advance(time.Minute) }
 	e.CatchUp = 10 * time.Minute
-	checkLines(t, runLoop(t, &recorder{}, []Entry{e}, brief),
+	checkLines(t, runLoop(t, &recorder{}, []Entry{e}, oneMinute),
 		"01T00:00:00 nightly/a missed 1999-12-31T21:50:00Z 1999-12-31T22:50:00Z",
 		"01T00:00:00 nightly/a runs 1999-12-31T23:50:00Z for 2 more")
 	e.CatchUp = 10*time.Minute - time.Second
-	checkLines(t, runLoop(t, &recorder{}, []Entry{e}, brief),
+	checkLines(t, runLoop(t, &recorder{}, []Entry{e}, oneMinute),
 		"01T00:00:00 nightly/a missed 1999-12-31T21:50:00Z 1999-12-31T22:50:00Z 1999-12-31T23:50:00Z")
 	e.CatchUp = 0
 	e.Last = time.Date(1999, 12, 31, 23, 0, 0, 0, time.UTC)
-	checkLines(t, runLoop(t, &recorder{}, []Entry{e}, brief),
+	checkLines(t, runLoop(t, &recorder{}, []Entry{e}, oneMinute),
 		"01T00:00:00 nightly/a missed 1999-12-31T23:50:00Z")
 	e.Last = time.Time{}
-	checkLines(t, runLoop(t, &recorder{}, []Entry{e}, brief))
+	checkLines(t, runLoop(t, &recorder{}, []Entry{e}, oneMinute))
 }
 
 // A run whose jitter has not elapsed when the loop starts is not missed, whether or not
@@ -193,8 +196,8 @@ func TestLoopOverlap(t *testing.T) {
 // A panic ends one run. It neither blocks the entry, as it can in the cron library, nor
 // ends the process.
 func TestLoopSurvivesPanic(t *testing.T) {
-	d := &recorder{panicKey: "2000-01-01T00:10:00Z"}
-	checkLines(t, runLoop(t, d, []Entry{newEntry(t, "*/5 * * * *")}, func(*adjustableClock) { advance(16 * time.Minute) }),
+	calls := &recorder{panicKey: "2000-01-01T00:10:00Z"}
+	checkLines(t, runLoop(t, calls, []Entry{newEntry(t, "*/5 * * * *")}, func(*adjustableClock) { advance(16 * time.Minute) }),
 		"01T00:05:00 nightly/a runs 2000-01-01T00:05:00Z",
 		"01T00:10:00 nightly/a runs 2000-01-01T00:10:00Z",
 		"01T00:10:00 nightly/a: run 2000-01-01T00:10:00Z of nightly/a panicked: no such queue manager",
@@ -263,23 +266,23 @@ func TestLoopLongGap(t *testing.T) {
 	e.CatchUp = time.Hour
 	got := runLoop(t, &recorder{}, []Entry{e}, func(*adjustableClock) { advance(time.Second) })
 	if len(got) != 2 || strings.Count(got[0], "Z") != maxListed-1 || !strings.HasSuffix(got[0], " more") || !strings.HasSuffix(got[1], "for 999 more") {
-		t.Errorf("%.200q", got)
+		t.Errorf("want %d listed skips and one catch-up run, got %.200q", maxListed-1, got)
 	}
 }
 
 // Each of 90 nights has one run, and the loop does not busy-wait.
 func TestLoopNinetyNights(t *testing.T) {
 	var clockReads atomic.Int64
-	d := &recorder{duration: time.Minute}
+	calls := &recorder{duration: time.Minute}
 	synctest.Test(t, func(t *testing.T) {
-		d.now = time.Now
+		calls.now = time.Now
 		ctx, cancel := context.WithTimeout(t.Context(), 90*24*time.Hour)
 		defer cancel()
 		clock := Clock{Now: func() time.Time { clockReads.Add(1); return time.Now() }, After: time.After}
-		Loop(ctx, []Entry{{Name: "n", Schedule: mustParse(t, "30 2 * * *", "Europe/Berlin"), Jitter: time.Hour}}, clock, d)
+		Loop(ctx, []Entry{{Name: "n", Schedule: mustParse(t, "30 2 * * *", "Europe/Berlin"), Jitter: time.Hour}}, clock, calls)
 	})
-	if len(d.lines) != 180 {
-		t.Errorf("%d lines, want a begin and an end for each of 90 nights", len(d.lines))
+	if len(calls.lines) != 180 {
+		t.Errorf("%d lines, want a begin and an end for each of 90 nights", len(calls.lines))
 	}
 	if limit := int64(2*90*24*60 + 1000); clockReads.Load() > limit {
 		t.Errorf("the clock was read %d times, want at most %d", clockReads.Load(), limit)
@@ -346,9 +349,9 @@ func TestSimulatedClock(t *testing.T) {
 		}}
 		a, b := newEntry(t, "0 2 * * *"), newEntry(t, "0 1,2 * * *")
 		b.Name = "nightly/b"
-		d := &recorder{duration: time.Hour, now: clock.Now}
-		Loop(ctx, []Entry{a, b}, clock, d)
-		checkLines(t, d.lines,
+		calls := &recorder{duration: time.Hour, now: clock.Now}
+		Loop(ctx, []Entry{a, b}, clock, calls)
+		checkLines(t, calls.lines,
 			"05T01:00:00 nightly/b runs 2026-01-05T01:00", "05T01:00:00 nightly/b ends, stopped: false",
 			"05T02:00:00 nightly/a runs 2026-01-05T02:00", "05T02:00:00 nightly/a ends, stopped: false",
 			"05T02:00:00 nightly/b runs 2026-01-05T02:00", "05T02:00:00 nightly/b ends, stopped: false")

@@ -57,28 +57,28 @@ func randomRefSchedule(r *rand.Rand) refSchedule {
 		}
 		return set, strings.Join(list, ",")
 	}
-	p := refSchedule{}
+	ref := refSchedule{}
 	minutes, hours, days, weekdays := "", "", "*", "*"
-	p.minutes, minutes = randomSet(0, 59, 3)
-	p.hours, hours = randomSet(0, 4, 3) // clocks change at night
+	ref.minutes, minutes = randomSet(0, 59, 3)
+	ref.hours, hours = randomSet(0, 4, 3) // clocks change at night
 	switch r.IntN(5) {
 	case 0:
-		p.hours, hours, p.elapsed = 1<<24-1, "*", true
+		ref.hours, hours, ref.elapsed = 1<<24-1, "*", true
 	case 1:
 		step := 2 + r.IntN(5)
-		p.hours, hours, p.elapsed = 0, fmt.Sprintf("*/%d", step), true
+		ref.hours, hours, ref.elapsed = 0, fmt.Sprintf("*/%d", step), true
 		for hour := 0; hour < 24; hour += step {
-			p.hours |= 1 << hour
+			ref.hours |= 1 << hour
 		}
 	}
 	if r.IntN(4) == 0 {
-		p.days, days = randomSet(1, 31, 3)
+		ref.days, days = randomSet(1, 31, 3)
 	}
 	if r.IntN(4) == 0 {
-		p.weekdays, weekdays = randomSet(0, 6, 3)
+		ref.weekdays, weekdays = randomSet(0, 6, 3)
 	}
-	p.expression = strings.Join([]string{minutes, hours, days, "*", weekdays}, " ")
-	return p
+	ref.expression = strings.Join([]string{minutes, hours, days, "*", weekdays}, " ")
+	return ref
 }
 
 // commonRefSchedules are always tested, in addition to the random ones.
@@ -91,24 +91,25 @@ var commonRefSchedules = []refSchedule{
 	{minutes: 1 << 30, hours: 0x555555, elapsed: true, expression: "30 */2 * * *"},
 }
 
-// walk finds the occurrences of the schedules by reading the wall clock every minute,
-// without any other knowledge of offsets or transitions.
-func walk(zone *time.Location, from, to time.Time, refs []refSchedule, found func(schedule int, f Occurrence)) {
-	var day time.Time // the day that today was computed for
-	var today []bool
-	covered := func(wall int64) []bool { // wall is in wall-clock minutes since 1970
-		if d := time.Unix(wall*60, 0).UTC().Truncate(24 * time.Hour); !d.Equal(day) || today == nil {
-			day, today = d, make([]bool, len(refs))
-			for i, p := range refs {
-				today[i] = p.matchesDay(d)
+// findByMinute finds the occurrences of the schedules by reading the wall clock every
+// minute, without any other knowledge of offsets or transitions.
+func findByMinute(zone *time.Location, from, to time.Time, refs []refSchedule, found func(schedule int, occurrence Occurrence)) {
+	var day time.Time // the day that runsToday was computed for
+	var runsToday []bool
+	runsOnDayOf := func(wall int64) []bool { // wall is in wall-clock minutes since 1970
+		if d := time.Unix(wall*60, 0).UTC().Truncate(24 * time.Hour); !d.Equal(day) || runsToday == nil {
+			day, runsToday = d, make([]bool, len(refs))
+			for i, ref := range refs {
+				runsToday[i] = ref.matchesDay(d)
 			}
 		}
-		return today
+		return runsToday
 	}
 	wallMinute := func(t time.Time) int64 {
 		_, offset := t.Zone()
 		return (t.Unix() + int64(offset)) / 60
 	}
+	// the latest wall-clock minute reached so far
 	latest := int64(-1)
 	for t := from.Add(-4 * time.Hour).In(zone); !t.After(to); t = t.Add(time.Minute) {
 		wall := wallMinute(t)
@@ -119,14 +120,14 @@ func walk(zone *time.Location, from, to time.Time, refs []refSchedule, found fun
 			latest = max(latest, wall)
 			continue
 		}
-		for i, ok := range covered(wall) {
+		for i, ok := range runsOnDayOf(wall) {
 			if ok && refs[i].elapsed && refs[i].matchesMinute(int(wall%1440)) {
 				found(i, Occurrence{t, t.Format("2006-01-02T15:04:05Z07:00")})
 			}
 		}
 		keys := make(map[int]string)
 		for ; latest < wall; latest++ {
-			for i, ok := range covered(latest + 1) {
+			for i, ok := range runsOnDayOf(latest + 1) {
 				if ok && !refs[i].elapsed && refs[i].matchesMinute(int((latest+1)%1440)) {
 					keys[i] = time.Unix((latest+1)*60, 0).UTC().Format("2006-01-02T15:04")
 				}
@@ -165,7 +166,7 @@ func TestOracleFutureYears(t *testing.T) {
 	}
 }
 
-func checkOracle(t *testing.T, name string, random int, from, to time.Time) {
+func checkOracle(t *testing.T, name string, randomCount int, from, to time.Time) {
 	t.Helper()
 	zone, err := time.LoadLocation(name)
 	if err != nil {
@@ -173,18 +174,18 @@ func checkOracle(t *testing.T, name string, random int, from, to time.Time) {
 	}
 	r := rand.New(rand.NewPCG(uint64(from.Year()), uint64(len(name))))
 	refs := append([]refSchedule(nil), commonRefSchedules...)
-	for range random {
+	for range randomCount {
 		refs = append(refs, randomRefSchedule(r))
 	}
 	schedules, cursors := make([]Schedule, len(refs)), make([]time.Time, len(refs))
-	for i, p := range refs {
-		if schedules[i], err = Parse(p.expression, name); err != nil {
+	for i, ref := range refs {
+		if schedules[i], err = Parse(ref.expression, name); err != nil {
 			t.Fatal(err)
 		}
 		cursors[i] = from.Add(-1)
 	}
 	count := 0
-	walk(zone, from, to, refs, func(i int, want Occurrence) {
+	findByMinute(zone, from, to, refs, func(i int, want Occurrence) {
 		count++
 		got, ok := schedules[i].Next(cursors[i])
 		if !ok || !got.At.Equal(want.At) || got.Key != want.Key {
@@ -193,8 +194,8 @@ func checkOracle(t *testing.T, name string, random int, from, to time.Time) {
 		// Any earlier time gives the same result, also in the second pass of a repeated
 		// hour.
 		between := cursors[i].Add(time.Duration(r.Int64N(int64(got.At.Sub(cursors[i])))))
-		if repeated, _ := schedules[i].Next(between); repeated != got {
-			t.Fatalf("%s: Next(%v) = %v, but Next(%v) = %v", schedules[i], cursors[i].In(zone), got, between.In(zone), repeated)
+		if again, _ := schedules[i].Next(between); again != got {
+			t.Fatalf("%s: Next(%v) = %v, but Next(%v) = %v", schedules[i], cursors[i].In(zone), got, between.In(zone), again)
 		}
 		cursors[i] = got.At
 	})

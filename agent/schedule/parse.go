@@ -27,11 +27,11 @@ var cronParser = cron.NewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month 
 // warning if the expression is easy to misread.
 func parseFields(expression string) (rule, string, error) {
 	if strings.HasPrefix(expression, "@") {
-		fields, ok := macros[strings.ToLower(expression)]
+		expanded, ok := macros[strings.ToLower(expression)]
 		if !ok {
 			return nil, "", fmt.Errorf("unknown macro %s: use @hourly, @daily, @weekly, @monthly, @yearly or @every 90m", expression)
 		}
-		expression = fields
+		expression = expanded
 	}
 	parts := strings.Fields(expression)
 	if len(parts) != len(fields) {

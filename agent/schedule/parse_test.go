@@ -33,8 +33,8 @@ func TestParseNext(t *testing.T) {
 			t.Errorf("Parse(%q, %q): %v", test.expression, test.zone, err)
 			continue
 		}
-		if f, ok := s.Next(testStart); !ok || f.At.Format(time.RFC3339) != test.next {
-			t.Errorf("%s: next run %v, want %s", s, f, test.next)
+		if occurrence, ok := s.Next(testStart); !ok || occurrence.At.Format(time.RFC3339) != test.next {
+			t.Errorf("%s: next run %v, want %s", s, occurrence, test.next)
 		}
 	}
 }
@@ -124,22 +124,22 @@ func FuzzParse(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if repeated, err := Parse(s.expression, zone); err != nil || repeated.String() != s.String() {
-			t.Errorf("%q does not round-trip: %v, %v", s, repeated, err)
+		if reparsed, err := Parse(s.expression, zone); err != nil || reparsed.String() != s.String() {
+			t.Errorf("%q does not round-trip: %v, %v", s, reparsed, err)
 		}
 		after := time.Unix(second, 0)
 		for range 3 {
-			f, ok := s.Next(after)
+			occurrence, ok := s.Next(after)
 			if !ok {
 				if after.Year() <= lastYear {
 					t.Errorf("Parse(%q, %q) succeeded, but there is no occurrence after %v", expression, zone, after)
 				}
 				return
 			}
-			if !f.At.After(after) {
-				t.Fatalf("Parse(%q, %q): Next(%v) = %v", expression, zone, after, f)
+			if !occurrence.At.After(after) {
+				t.Fatalf("Parse(%q, %q): Next(%v) = %v", expression, zone, after, occurrence)
 			}
-			after = f.At
+			after = occurrence.At
 		}
 	})
 }

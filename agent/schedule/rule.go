@@ -15,8 +15,9 @@ type rule interface {
 	repeats() bool
 }
 
-// Layouts of occurrence keys. Elapsed-time keys need the offset to distinguish the two
-// passes of a repeated hour.
+// Layouts of occurrence keys. A nominal time is the wall-clock time that the schedule
+// names, whether or not the clock ever shows it. Elapsed-time keys need the offset to
+// distinguish the two passes of a repeated hour.
 const (
 	nominalKeyLayout = "2006-01-02T15:04"
 	elapsedKeyLayout = time.RFC3339

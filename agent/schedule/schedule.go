@@ -105,12 +105,12 @@ func (s Schedule) Missed(last, now time.Time, limit int) (missed []Occurrence, m
 	limit = max(limit, 1)
 	for span := time.Duration(limit) * minInterval; ; span *= 2 {
 		from := now.Add(-span)
-		all := span > century || !from.After(last)
-		if all {
+		reachedLast := span > century || !from.After(last)
+		if reachedLast {
 			from = last
 		}
 		missed, more = s.newest(from, now, limit)
-		if all || len(missed) == limit {
+		if reachedLast || len(missed) == limit {
 			break
 		}
 	}
@@ -125,14 +125,14 @@ func (s Schedule) Missed(last, now time.Time, limit int) (missed []Occurrence, m
 // more.
 func (s Schedule) newest(from, to time.Time, limit int) (kept []Occurrence, more bool) {
 	for {
-		f, ok := s.Next(from)
-		if !ok || f.At.After(to) {
+		occurrence, ok := s.Next(from)
+		if !ok || occurrence.At.After(to) {
 			return kept, more
 		}
 		if len(kept) == limit {
 			kept, more = append(kept[:0], kept[1:]...), true
 		}
-		kept = append(kept, f)
-		from = f.At
+		kept = append(kept, occurrence)
+		from = occurrence.At
 	}
 }

@@ -22,11 +22,11 @@ func mustParse(t rapid.TB, expression, zone string) Schedule {
 
 func mustParseTime(t *testing.T, text string) time.Time {
 	t.Helper()
-	m, err := time.Parse(time.RFC3339, text)
+	parsed, err := time.Parse(time.RFC3339, text)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return m
+	return parsed
 }
 
 func TestNextAcrossClockChanges(t *testing.T) {
@@ -34,25 +34,25 @@ func TestNextAcrossClockChanges(t *testing.T) {
 		name, expression, zone, from string
 		want                         []string // time and key
 	}{
-		{"a gap", "30 2 * * *", "Europe/Berlin", "2026-03-28T12:00:00Z",
+		{"time in a skipped hour", "30 2 * * *", "Europe/Berlin", "2026-03-28T12:00:00Z",
 			[]string{"2026-03-29T03:00:00+02:00 2026-03-29T02:30", "2026-03-30T02:30:00+02:00 2026-03-30T02:30"}},
-		{"a repeated hour", "30 2 * * *", "Europe/Berlin", "2026-10-24T12:00:00Z",
+		{"time in a repeated hour", "30 2 * * *", "Europe/Berlin", "2026-10-24T12:00:00Z",
 			[]string{"2026-10-25T02:30:00+02:00 2026-10-25T02:30", "2026-10-26T02:30:00+01:00 2026-10-26T02:30"}},
 		{"starting in the second pass", "30 2 * * *", "Europe/Berlin", "2026-10-25T01:10:00Z",
 			[]string{"2026-10-26T02:30:00+01:00 2026-10-26T02:30"}},
 		{"a midnight that does not exist", "0 0 * * *", "America/Santiago", "2026-09-05T12:00:00Z",
 			[]string{"2026-09-06T01:00:00-03:00 2026-09-06T00:00", "2026-09-07T00:00:00-03:00 2026-09-07T00:00"}},
-		{"several in a gap, and one at its end", "*/20 2,3 * * *", "Europe/Berlin", "2026-03-28T23:00:00Z",
+		{"several times in a gap and one at its end", "*/20 2,3 * * *", "Europe/Berlin", "2026-03-28T23:00:00Z",
 			[]string{"2026-03-29T03:00:00+02:00 2026-03-29T03:00", "2026-03-29T03:20:00+02:00 2026-03-29T03:20"}},
-		{"half an hour", "15 2 * * *", "Australia/Lord_Howe", "2026-10-03T00:00:00Z",
+		{"clock change of half an hour", "15 2 * * *", "Australia/Lord_Howe", "2026-10-03T00:00:00Z",
 			[]string{"2026-10-04T02:30:00+11:00 2026-10-04T02:15", "2026-10-05T02:15:00+11:00 2026-10-05T02:15"}},
 		{"a skipped day", "30 2 * * *", "Pacific/Apia", "2011-12-29T22:00:00Z",
 			[]string{"2011-12-31T00:00:00+14:00 2011-12-30T02:30", "2011-12-31T02:30:00+14:00 2011-12-31T02:30"}},
-		{"elapsed over a gap", "30 */1 * * *", "Europe/Berlin", "2026-03-29T00:00:00Z",
+		{"hourly schedule across a gap", "30 */1 * * *", "Europe/Berlin", "2026-03-29T00:00:00Z",
 			[]string{"2026-03-29T01:30:00+01:00 2026-03-29T01:30:00+01:00", "2026-03-29T03:30:00+02:00 2026-03-29T03:30:00+02:00"}},
-		{"elapsed in both passes", "30 * * * *", "Europe/Berlin", "2026-10-25T00:00:00Z",
+		{"hourly schedule in both passes of a repeated hour", "30 * * * *", "Europe/Berlin", "2026-10-25T00:00:00Z",
 			[]string{"2026-10-25T02:30:00+02:00 2026-10-25T02:30:00+02:00", "2026-10-25T02:30:00+01:00 2026-10-25T02:30:00+01:00"}},
-		{"elapsed, at the change itself", "0 */2 * * *", "Europe/Berlin", "2026-10-24T23:00:00Z",
+		{"two-hourly schedule at the moment of the change", "0 */2 * * *", "Europe/Berlin", "2026-10-24T23:00:00Z",
 			[]string{"2026-10-25T02:00:00+02:00 2026-10-25T02:00:00+02:00", "2026-10-25T02:00:00+01:00 2026-10-25T02:00:00+01:00"}},
 		{"an interval ignores clock changes", "@every 1h", "Europe/Berlin", "2026-10-25T00:30:00Z",
 			[]string{"2026-10-25T02:00:00+01:00 2026-10-25T02:00:00+01:00", "2026-10-25T03:00:00+01:00 2026-10-25T03:00:00+01:00"}},
@@ -62,9 +62,9 @@ func TestNextAcrossClockChanges(t *testing.T) {
 		var got []string
 		at := mustParseTime(t, test.from)
 		for range test.want {
-			f, _ := s.Next(at)
-			got = append(got, f.At.Format(time.RFC3339)+" "+f.Key)
-			at = f.At
+			occurrence, _ := s.Next(at)
+			got = append(got, occurrence.At.Format(time.RFC3339)+" "+occurrence.Key)
+			at = occurrence.At
 		}
 		if diff := cmp.Diff(test.want, got); diff != "" {
 			t.Errorf("%s: %s (-want +got):\n%s", test.name, s, diff)
@@ -74,8 +74,8 @@ func TestNextAcrossClockChanges(t *testing.T) {
 
 func TestZeroSchedule(t *testing.T) {
 	var s Schedule
-	if f, ok := s.Next(testStart); ok || s.String() != "never" {
-		t.Errorf("the zero schedule has occurrence %v and string %q", f, s)
+	if occurrence, ok := s.Next(testStart); ok || s.String() != "never" {
+		t.Errorf("the zero schedule has occurrence %v and string %q", occurrence, s)
 	}
 	if missed, more := s.Missed(testStart, testStart.AddDate(1, 0, 0), 10); missed != nil || more {
 		t.Errorf("the zero schedule missed %v", missed)
@@ -85,19 +85,19 @@ func TestZeroSchedule(t *testing.T) {
 // 2100 is not a leap year, so from March 2096 the next 29 February is eight years away,
 // beyond the library's search limit.
 func TestLeapDayAround2100(t *testing.T) {
-	f, _ := mustParse(t, "0 0 29 2 *", "UTC").Next(time.Date(2096, 3, 1, 0, 0, 0, 0, time.UTC))
-	if got := f.At.Format(time.DateOnly); got != "2104-02-29" {
+	occurrence, _ := mustParse(t, "0 0 29 2 *", "UTC").Next(time.Date(2096, 3, 1, 0, 0, 0, 0, time.UTC))
+	if got := occurrence.At.Format(time.DateOnly); got != "2104-02-29" {
 		t.Errorf("next run %s, want 2104-02-29", got)
 	}
 }
 
 func TestYearLimits(t *testing.T) {
 	s := mustParse(t, "0 2 * * *", "Europe/Berlin")
-	if f, ok := s.Next(time.Date(-5000, 1, 1, 0, 0, 0, 0, time.UTC)); !ok || f.At.Year() != 1 {
-		t.Errorf("before all years: %v", f)
+	if occurrence, ok := s.Next(time.Date(-5000, 1, 1, 0, 0, 0, 0, time.UTC)); !ok || occurrence.At.Year() != 1 {
+		t.Errorf("before all years: %v", occurrence)
 	}
-	if f, ok := s.Next(time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)); ok {
-		t.Errorf("after all years: %v", f)
+	if occurrence, ok := s.Next(time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)); ok {
+		t.Errorf("after all years: %v", occurrence)
 	}
 }
 
@@ -128,20 +128,20 @@ func TestNextIncreases(t *testing.T) {
 		at := time.Unix(rapid.Int64Range(0, 4e9).Draw(t, "start"), rapid.Int64Range(0, 999_999_999).Draw(t, "nanosecond"))
 		keys := make(map[string]bool)
 		for range 200 {
-			f, ok := s.Next(at)
-			if !ok || !f.At.After(at) {
-				t.Fatalf("%s: Next(%v) = %v", s, at, f)
+			occurrence, ok := s.Next(at)
+			if !ok || !occurrence.At.After(at) {
+				t.Fatalf("%s: Next(%v) = %v", s, at, occurrence)
 			}
-			if keys[f.Key] {
-				t.Fatalf("%s: duplicate key %s", s, f.Key)
+			if keys[occurrence.Key] {
+				t.Fatalf("%s: duplicate key %s", s, occurrence.Key)
 			}
-			keys[f.Key] = true
+			keys[occurrence.Key] = true
 			// Any time before the occurrence gives the same result.
-			between := at.Add(time.Duration(rapid.Int64Range(0, int64(f.At.Sub(at))-1).Draw(t, "between")))
-			if repeated, _ := s.Next(between); repeated != f {
-				t.Fatalf("%s: Next(%v) = %v, but Next(%v) = %v", s, at, f, between, repeated)
+			between := at.Add(time.Duration(rapid.Int64Range(0, int64(occurrence.At.Sub(at))-1).Draw(t, "between")))
+			if again, _ := s.Next(between); again != occurrence {
+				t.Fatalf("%s: Next(%v) = %v, but Next(%v) = %v", s, at, occurrence, between, again)
 			}
-			at = f.At
+			at = occurrence.At
 		}
 	})
 }
@@ -154,12 +154,12 @@ func TestOnceADay(t *testing.T) {
 		day := time.Date(rapid.IntRange(2015, 2027).Draw(t, "year"), 1, 1, 0, 0, 0, 0, time.UTC)
 		at := time.Date(day.Year()-1, 12, 31, 23, 59, 0, 0, s.zone)
 		for range 366 {
-			f, _ := s.Next(at)
+			occurrence, _ := s.Next(at)
 			want := day.Add(time.Duration(hour)*time.Hour + time.Duration(minute)*time.Minute).Format(nominalKeyLayout)
-			if f.Key != want || f.At.Format(time.DateOnly) != want[:10] || f.At.Format(nominalKeyLayout) < want {
-				t.Fatalf("%s: Next(%v) = %v, want %s", s, at, f, want)
+			if occurrence.Key != want || occurrence.At.Format(time.DateOnly) != want[:10] || occurrence.At.Format(nominalKeyLayout) < want {
+				t.Fatalf("%s: Next(%v) = %v, want %s", s, at, occurrence, want)
 			}
-			at, day = f.At, day.AddDate(0, 0, 1)
+			at, day = occurrence.At, day.AddDate(0, 0, 1)
 		}
 	})
 }
@@ -175,8 +175,8 @@ func TestMissed(t *testing.T) {
 		now := last.Add(time.Duration(rapid.IntRange(-10, 5000).Draw(t, "minutes")) * time.Minute)
 		limit := rapid.IntRange(1, 50).Draw(t, "limit")
 		var all []Occurrence
-		for f, _ := s.Next(last); !f.At.After(now); f, _ = s.Next(f.At) {
-			all = append(all, f)
+		for occurrence, _ := s.Next(last); !occurrence.At.After(now); occurrence, _ = s.Next(occurrence.At) {
+			all = append(all, occurrence)
 		}
 		want := all[max(0, len(all)-limit):]
 		got, more := s.Missed(last, now, limit)

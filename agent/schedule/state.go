@@ -57,8 +57,8 @@ func (state *entryState) findNext() {
 		if !ok {
 			return
 		}
-		if repeated, ok := state.history.resolve(o, state.repeats()); ok {
-			due := state.withJitter(repeated)
+		if resolved, ok := state.history.resolve(o, state.repeats()); ok {
+			due := state.withJitter(resolved)
 			state.next = &due
 			return
 		}
@@ -68,17 +68,18 @@ func (state *entryState) findNext() {
 
 func (state *entryState) repeats() bool { return state.Schedule.rule.repeats() }
 
-// takeDue returns the runs that are due, oldest first, and advances past them. A past
-// occurrence whose jitter has not yet elapsed is not due.
-func (state *entryState) takeDue(now time.Time) (due []Due, more bool) {
+// takeDue returns the runs that are due, oldest first, and advances past them. truncated
+// reports whether there were more than maxListed. A past occurrence whose jitter has not
+// yet elapsed is not due.
+func (state *entryState) takeDue(now time.Time) (due []Due, truncated bool) {
 	if state.next == nil || state.next.Start.After(now) {
 		return nil, false
 	}
-	missed, more := state.Schedule.Missed(state.handled, now, maxListed)
+	missed, truncated := state.Schedule.Missed(state.handled, now, maxListed)
 	for _, o := range missed {
-		repeated, ok := state.history.resolve(o, state.repeats())
+		resolved, ok := state.history.resolve(o, state.repeats())
 		if ok {
-			d := state.withJitter(repeated)
+			d := state.withJitter(resolved)
 			if d.Start.After(now) {
 				break
 			}
@@ -87,7 +88,7 @@ func (state *entryState) takeDue(now time.Time) (due []Due, more bool) {
 		state.handled = o.At
 	}
 	state.findNext()
-	return due, more
+	return due, truncated
 }
 
 // historySize is the number of runs per entry that are recognized after the clock is set

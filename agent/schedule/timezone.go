@@ -86,9 +86,9 @@ func (s Schedule) Warnings(from time.Time) string {
 func (s Schedule) ClockChangeWarning(from time.Time) string {
 	var parts []string
 	for _, change := range s.transitions(from) {
-		f, ok := s.Next(change.Add(-day - 1))
-		for ; ok && !f.At.After(change.Add(day)); f, ok = s.Next(f.At) {
-			if part := s.describeClockChange(f); part != "" {
+		occurrence, ok := s.Next(change.Add(-day - 1))
+		for ; ok && !occurrence.At.After(change.Add(day)); occurrence, ok = s.Next(occurrence.At) {
+			if part := s.describeClockChange(occurrence); part != "" {
 				parts = append(parts, part)
 				break
 			}
@@ -119,20 +119,20 @@ func (s Schedule) transitions(from time.Time) []time.Time {
 }
 
 // describeClockChange describes how a clock change affects an occurrence, or returns "".
-func (s Schedule) describeClockChange(f Occurrence) string {
-	if shown := f.At.Format(nominalKeyLayout); shown != f.Key {
-		return fmt.Sprintf("%s does not exist, runs at %s", f.Key, f.At.Format("15:04 MST"))
+func (s Schedule) describeClockChange(occurrence Occurrence) string {
+	if shown := occurrence.At.Format(nominalKeyLayout); shown != occurrence.Key {
+		return fmt.Sprintf("%s does not exist, runs at %s", occurrence.Key, occurrence.At.Format("15:04 MST"))
 	}
-	_, end := f.At.ZoneBounds()
-	if end.IsZero() || end.Sub(f.At) > day {
+	_, end := occurrence.At.ZoneBounds()
+	if end.IsZero() || end.Sub(occurrence.At) > day {
 		return ""
 	}
 	// Check whether the same wall-clock time occurs again after the change.
-	_, before := f.At.Zone()
-	_, after := end.Zone()
-	repeated := f.At.Add(time.Duration(before-after) * time.Second)
-	if before > after && !repeated.Before(end) {
-		return fmt.Sprintf("%s occurs twice, runs the first time (%s)", f.Key, f.At.Format("MST"))
+	_, offsetBefore := occurrence.At.Zone()
+	_, offsetAfter := end.Zone()
+	repeated := occurrence.At.Add(time.Duration(offsetBefore-offsetAfter) * time.Second)
+	if offsetBefore > offsetAfter && !repeated.Before(end) {
+		return fmt.Sprintf("%s occurs twice, runs the first time (%s)", occurrence.Key, occurrence.At.Format("MST"))
 	}
 	return ""
 }

@@ -8,7 +8,7 @@ import (
 func TestClockChangeWarning(t *testing.T) {
 	from := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	berlin := "the scheduled time falls in a clock change in Europe/Berlin; the task still runs once: "
-	for _, c := range []struct{ expression, zone, want string }{
+	for _, test := range []struct{ expression, zone, want string }{
 		{"30 2 * * *", "Europe/Berlin", berlin + "2026-03-29T02:30 does not exist, runs at 03:00 CEST; 2026-10-25T02:30 occurs twice, runs the first time (CEST)"},
 		{"0 2 * * *", "Europe/Berlin", berlin + "2026-03-29T02:00 does not exist, runs at 03:00 CEST; 2026-10-25T02:00 occurs twice, runs the first time (CEST)"},
 		{"0 1,2 * * *", "Europe/Berlin", berlin + "2026-03-29T02:00 does not exist, runs at 03:00 CEST; 2026-10-25T02:00 occurs twice, runs the first time (CEST)"},
@@ -22,8 +22,8 @@ func TestClockChangeWarning(t *testing.T) {
 		{"30 2 * * *", "Asia/Tokyo", ""},
 		{"@daily", "America/Havana", "the scheduled time falls in a clock change in America/Havana; the task still runs once: 2026-03-08T00:00 does not exist, runs at 01:00 CDT; 2026-11-01T00:00 occurs twice, runs the first time (CDT)"},
 	} {
-		if got := mustParse(t, c.expression, c.zone).ClockChangeWarning(from); got != c.want {
-			t.Errorf("%s %s:\n got %s\nwant %s", c.expression, c.zone, got, c.want)
+		if got := mustParse(t, test.expression, test.zone).ClockChangeWarning(from); got != test.want {
+			t.Errorf("%s %s:\n got %s\nwant %s", test.expression, test.zone, got, test.want)
 		}
 	}
 	if got := (Schedule{}).ClockChangeWarning(from); got != "" {

@@ -46,7 +46,7 @@ func BenchmarkArchive(b *testing.B) {
 		for range rounds {
 			measure(b, times, "store", func() error { return archive(b, filepath.Join(dir, "vault"), files) })
 			peak = max(peak, peakMemory())
-			measure(b, times, "compress", func() error { return compress(filepath.Join(dir, "out"), files) })
+			measure(b, times, "compress", func() error { return compressOnly(filepath.Join(dir, "out"), files) })
 			if hasZstd {
 				measure(b, times, "shell", func() error { return shellArchive(filepath.Join(dir, "shell"), files) })
 				measure(b, times, "zstd", func() error { return zstdOnly(filepath.Join(dir, "zstd"), files) })
@@ -122,8 +122,8 @@ func archive(b *testing.B, vault string, files []string) error {
 	return errors.Join(append(errs, os.RemoveAll(vault))...)
 }
 
-// compress only compresses, one file at a time like zstd.
-func compress(out string, files []string) error {
+// compressOnly compresses without hashing or verifying, one file at a time like zstd.
+func compressOnly(out string, files []string) error {
 	for _, path := range files {
 		src, err := os.Open(path)
 		if err != nil {
@@ -185,7 +185,7 @@ func writeCorpus(b *testing.B, dir string, count int) []string {
 }
 
 func fillExtent(r *rand.Rand, content []byte) {
-	text, noise := len(content)/2, len(content)/2+len(content)/5
+	textEnd, noiseEnd := len(content)/2, len(content)/2+len(content)/5
 	words := make([]string, 2000)
 	for i := range words {
 		word := make([]byte, 2+r.IntN(9))
@@ -195,7 +195,7 @@ func fillExtent(r *rand.Rand, content []byte) {
 		words[i] = string(word)
 	}
 	common := rand.NewZipf(r, 1.1, 4, uint64(len(words)-1))
-	for offset, number := 0, uint64(0); offset < text; number++ {
+	for offset, number := 0, uint64(0); offset < textEnd; number++ {
 		var record []byte
 		record = binary.BigEndian.AppendUint32(record, 0x484c5248) // eyecatcher
 		record = binary.BigEndian.AppendUint64(record, number*737)
@@ -204,10 +204,10 @@ func fillExtent(r *rand.Rand, content []byte) {
 		for range 20 + r.IntN(120) {
 			record = append(append(record, words[common.Uint64()]...), ' ')
 		}
-		offset += copy(content[offset:text], record)
+		offset += copy(content[offset:textEnd], record)
 	}
-	for offset := text; offset+8 <= noise; offset += 8 {
+	for offset := textEnd; offset+8 <= noiseEnd; offset += 8 {
 		binary.LittleEndian.PutUint64(content[offset:], r.Uint64())
 	}
-	clear(content[noise:])
+	clear(content[noiseEnd:])
 }

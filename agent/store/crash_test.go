@@ -49,7 +49,7 @@ func assertCopiesIntact(t *testing.T, repo *Repository, contents map[string][]by
 	for _, c := range copies {
 		got, err := readCopy(repo, c)
 		if !c.Verified || err != nil || !bytes.Equal(got, contents[c.Segment.Name]) {
-			t.Fatalf("%+v: %d bytes, %v", c, len(got), err)
+			t.Fatalf("copy %+v is not intact: read %d bytes, %v", c, len(got), err)
 		}
 	}
 	return len(copies)
@@ -91,7 +91,7 @@ func assertNoLeftovers(t *testing.T, files fsys.FS, copies int) {
 	t.Helper()
 	names, err := files.List("ORDERS.qm")
 	if err != nil || len(names) != 2*copies || strings.Contains(strings.Join(names, " "), tempSuffix) {
-		t.Fatalf("left %v, %v", names, err)
+		t.Fatalf("files in the store: %v, %v", names, err)
 	}
 }
 
@@ -124,6 +124,7 @@ func TestPowerLostWhileReplacing(t *testing.T) {
 	}
 }
 
+// damageOnDisk flips a bit in every uncompressed content file.
 func damageOnDisk(t *testing.T, files *crashtest.Disk) {
 	t.Helper()
 	names, err := files.List("ORDERS.qm")
@@ -213,7 +214,7 @@ func TestIOErrors(t *testing.T) {
 	}
 	files.Fault(nil)
 	if current := onlyCopy(t, repo); !current.Verified {
-		t.Errorf("%+v", current)
+		t.Errorf("after a read error the copy is unverified: %+v", current)
 	}
 }
 

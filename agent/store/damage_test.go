@@ -57,9 +57,9 @@ func TestDamagedContent(t *testing.T) {
 		"not zstd": func(t *testing.T, path string) { editFile(t, path, func(b []byte) []byte { return bytes.ToUpper(b) }) },
 	}
 	for name, damage := range tests {
-		for _, s := range []func(*Config){func(*Config) {}, withCompression} {
+		for _, configure := range []func(*Config){func(*Config) {}, withCompression} {
 			t.Run(name, func(t *testing.T) {
-				repo := newStore(t, s)
+				repo := newStore(t, configure)
 				content := randomBytes(4, 100_000)
 				copy(content, "lower case")
 				c := put(t, repo, receiver("AMQA000007"), testMetadata(), content)
@@ -76,7 +76,7 @@ func TestDamagedContent(t *testing.T) {
 					t.Errorf("put again: %v", err)
 				}
 				if got := globStore(t, repo, "*.segment*"); len(got) != 1 {
-					t.Errorf("left %v", got)
+					t.Errorf("files in the store: %v", got)
 				}
 			})
 		}
@@ -92,14 +92,14 @@ func removeFile(t *testing.T, path string) {
 
 // List detects missing or truncated content without reading it.
 func TestLostContentIsNotVerified(t *testing.T) {
-	for name, lose := range map[string]func(path string){
+	for name, damage := range map[string]func(path string){
 		"its file": func(path string) { removeFile(t, path) },
 		"its end":  func(path string) { editFile(t, path, func(b []byte) []byte { return b[:len(b)-1] }) },
 		"any data": func(path string) { editFile(t, path, func([]byte) []byte { return nil }) },
 	} {
 		repo := newStore(t)
 		put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
-		lose(globStore(t, repo, "*.segment")[0])
+		damage(globStore(t, repo, "*.segment")[0])
 		if onlyCopy(t, repo).Verified {
 			t.Errorf("a copy without %s is listed as verified", name)
 		}
@@ -156,7 +156,7 @@ func TestNewerManifestIsNotOverwritten(t *testing.T) {
 	_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), strings.NewReader("content"))
 	assertErrorIs(t, err, ErrBadManifest)
 	if _, errs := listAll(repo, "ORDERS"); len(errs) != 1 {
-		t.Errorf("%v", errs)
+		t.Errorf("List returned errors %v, want one", errs)
 	}
 }
 
@@ -219,20 +219,20 @@ func TestReadOnlyStore(t *testing.T) {
 	assertErrorIs(t, err, fsys.ErrReadOnly)
 }
 
-// twoExtents stores two extents of equal size and returns the paths of their files that
-// match pattern.
+// twoExtents stores two extents of equal size. It returns the paths of their files that
+// match pattern, and a function that verifies an extent by name.
 func twoExtents(t *testing.T, encoding string, pattern string) (repo *Repository, first, second string, verify func(name string) error) {
 	t.Helper()
 	format := encodings[encoding]
-	repo = newStore(t, func(s *Config) { s.Compress = format.compress })
-	errs := map[string]func() error{}
+	repo = newStore(t, func(config *Config) { config.Compress = format.compress })
+	verifiers := map[string]func() error{}
 	for i := range 2 {
 		number := fmt.Sprintf("%07d", 7+i)
 		meta := Metadata{First: number, Last: number, Incarnation: "ORDERS_1"}
 		c := format.put(t, repo, extent("S"+number+".LOG"), meta, randomBytes(uint64(i), 100_000))
-		errs[c.Segment.Name] = func() error { return repo.Verify(t.Context(), c) }
+		verifiers[c.Segment.Name] = func() error { return repo.Verify(t.Context(), c) }
 	}
-	return repo, globStore(t, repo, "*S0000007*"+pattern)[0], globStore(t, repo, "*S0000008*"+pattern)[0], func(name string) error { return errs[name]() }
+	return repo, globStore(t, repo, "*S0000007*"+pattern)[0], globStore(t, repo, "*S0000008*"+pattern)[0], func(name string) error { return verifiers[name]() }
 }
 
 func swap(t *testing.T, a, b string) {
@@ -245,10 +245,10 @@ func swap(t *testing.T, a, b string) {
 // Verify fails for, and names, exactly the segments whose files were damaged.
 func TestVerifyNamesDamagedSegment(t *testing.T) {
 	damages := map[string]struct {
-		pattern string
-		want    error
-		both    bool
-		apply   func(t *testing.T, a, b string)
+		pattern     string
+		want        error
+		damagesBoth bool
+		apply       func(t *testing.T, a, b string)
 	}{
 		"flipped bit":          {".segment*", ErrDamaged, false, func(t *testing.T, a, _ string) { editFile(t, a, flipBit) }},
 		"truncated":            {".segment*", ErrDamaged, false, func(t *testing.T, a, _ string) { editFile(t, a, func(b []byte) []byte { return b[:len(b)/2] }) }},
@@ -262,9 +262,9 @@ func TestVerifyNamesDamagedSegment(t *testing.T) {
 			t.Run(name+" "+encoding, func(t *testing.T) {
 				repo, a, b, verify := twoExtents(t, encoding, damage.pattern)
 				damage.apply(t, a, b)
-				for segment, bad := range map[string]bool{"S0000007.LOG": true, "S0000008.LOG": damage.both} {
+				for segment, isDamaged := range map[string]bool{"S0000007.LOG": true, "S0000008.LOG": damage.damagesBoth} {
 					err := verify(segment)
-					if !bad {
+					if !isDamaged {
 						if err != nil {
 							t.Errorf("%s: %v", segment, err)
 						}
@@ -281,7 +281,7 @@ func TestVerifyNamesDamagedSegment(t *testing.T) {
 						verified++
 					}
 				}
-				if want := map[bool]int{true: 0, false: 1}[damage.both]; verified != want || len(copies)+len(errs) != 2 {
+				if want := map[bool]int{true: 0, false: 1}[damage.damagesBoth]; verified != want || len(copies)+len(errs) != 2 {
 					t.Errorf("%d verified of %+v, %v", verified, copies, errs)
 				}
 			})

@@ -24,17 +24,17 @@ func (e External) Name() string { return e.name }
 
 // Put returns ErrExternal.
 func (e External) Put(_ context.Context, segment recovery.Segment, _ Metadata, _ io.Reader) (recovery.Copy, error) {
-	return recovery.Copy{}, e.unsupported("archiving", segment.ID)
+	return recovery.Copy{}, e.unsupportedError("archiving", segment.ID)
 }
 
 // Verify returns ErrExternal.
 func (e External) Verify(_ context.Context, c recovery.Copy) error {
-	return e.unsupported("verifying", c.Segment)
+	return e.unsupportedError("verifying", c.Segment)
 }
 
 // Open returns ErrExternal.
 func (e External) Open(_ context.Context, c recovery.Copy) (io.ReadCloser, error) {
-	return nil, e.unsupported("opening", c.Segment)
+	return nil, e.unsupportedError("opening", c.Segment)
 }
 
 // List yields no copies.
@@ -44,12 +44,12 @@ func (e External) List(context.Context, string) iter.Seq2[recovery.Copy, error] 
 
 // Remove returns ErrExternal.
 func (e External) Remove(_ context.Context, c recovery.Copy) error {
-	return e.unsupported("removing", c.Segment)
+	return e.unsupportedError("removing", c.Segment)
 }
 
 // Pruner implements [Store]. An external store cannot be pruned.
 func (External) Pruner() (Pruner, bool) { return nil, false }
 
-func (e External) unsupported(op string, id recovery.SegmentID) error {
+func (e External) unsupportedError(op string, id recovery.SegmentID) error {
 	return fmt.Errorf("store %s: %s %s: %w", e.name, op, id, ErrExternal)
 }

@@ -15,6 +15,6 @@ func TestExternal(t *testing.T) {
 	_, err = s.Open(t.Context(), recovery.Copy{})
 	assertErrorIs(t, err, ErrExternal)
 	if copies, errs := listAll(s, "ORDERS"); len(copies)+len(errs) != 0 || s.Name() != "brms" {
-		t.Errorf("%v, %v", copies, errs)
+		t.Errorf("an external store listed %v, %v", copies, errs)
 	}
 }

@@ -100,8 +100,8 @@ func (b fileBackend) Stat(m Manifest) error {
 // RemoveStale removes the segment's other content files: a damaged copy that was
 // replaced, or content that a crash left without a manifest.
 func (b fileBackend) RemoveStale(m Manifest) error {
-	i := m.identity()
-	return removeSegmentFiles(b.files, queueManagerDir(m.QueueManager), i.stem(), m.contentPath(), i.manifestPath())
+	id := m.identity()
+	return removeSegmentFiles(b.files, queueManagerDir(m.QueueManager), id.stem(), m.contentPath(), id.manifestPath())
 }
 
 // removeSegmentFiles durably removes a segment's files, other than the paths in except.

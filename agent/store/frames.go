@@ -43,11 +43,12 @@ func writeFrames(ctx context.Context, dst *fileWriter, m *Manifest, lowPriority 
 	return err
 }
 
-// copy writes all of src as frames and appends the seek table.
-func (w *frameWriter) copy(ctx context.Context, size int64, lowPriority bool, src io.Reader) error {
+// copy writes all of src as frames of frameSize bytes and appends the seek
+// table.
+func (w *frameWriter) copy(ctx context.Context, frameSize int64, lowPriority bool, src io.Reader) error {
 	err := sharedPool.run(ctx, pipeline{
 		lowPriority: lowPriority,
-		read:        func(f *frame) error { return w.read(ctx, f, size, src) },
+		read:        func(f *frame) error { return w.fillFrame(ctx, f, frameSize, src) },
 		process: func(c *codec, f *frame) (err error) {
 			f.compressed, err = c.encode(f.plain, f.compressed)
 			return err
@@ -60,14 +61,15 @@ func (w *frameWriter) copy(ctx context.Context, size int64, lowPriority bool, sr
 	return w.write(w.table.encode())
 }
 
-// read fills a frame. It hashes each block while it is still in the CPU cache.
-func (w *frameWriter) read(ctx context.Context, f *frame, size int64, src io.Reader) error {
-	for int64(len(f.plain)) < size {
+// fillFrame reads one frame from src. It hashes each block while it is still in the CPU
+// cache.
+func (w *frameWriter) fillFrame(ctx context.Context, f *frame, frameSize int64, src io.Reader) error {
+	for int64(len(f.plain)) < frameSize {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
 		filled := len(f.plain)
-		n, err := src.Read(f.buffer[filled:min(int64(filled+blockSize), size)])
+		n, err := src.Read(f.buffer[filled:min(int64(filled+blockSize), frameSize)])
 		f.plain = f.buffer[:filled+n]
 		_, _ = w.sum.Write(f.plain[filled:]) // never fails
 		if errors.Is(err, io.EOF) && len(f.plain) > 0 {
@@ -106,11 +108,11 @@ type frameFile struct {
 func openFrames(f fsys.File, m Manifest) (*frameFile, error) {
 	frames := (m.Bytes-1)/m.FrameBytes + 1
 	tableOffset := m.StoredBytes - seekTableSize(min(frames, m.StoredBytes))
-	damaged := func(err error) error {
+	damageError := func(err error) error {
 		return fmt.Errorf("%w: seek table of %d frames at file offset %d: %w", ErrDamaged, frames, tableOffset, err)
 	}
 	if tableOffset < 0 {
-		return nil, damaged(errSeekTable)
+		return nil, damageError(errSeekTable)
 	}
 	buf := make([]byte, seekTableSize(frames))
 	if _, err := f.ReadAt(buf, tableOffset); err != nil && !errors.Is(err, io.EOF) {
@@ -121,7 +123,7 @@ func openFrames(f fsys.File, m Manifest) (*frameFile, error) {
 		err = table.check(m, tableOffset)
 	}
 	if err != nil {
-		return nil, damaged(err)
+		return nil, damageError(err)
 	}
 	return &frameFile{File: f, want: m, table: table}, nil
 }
@@ -129,12 +131,12 @@ func openFrames(f fsys.File, m Manifest) (*frameFile, error) {
 // check verifies that the frames add up to the content size in m and end at tableOffset.
 func (t seekTable) check(m Manifest, tableOffset int64) error {
 	remaining := m.Bytes
-	for i, f := range t {
-		tableOffset -= int64(f.compressed)
-		if want := min(remaining, m.FrameBytes); int64(f.plain) != want || f.compressed == 0 || int64(f.compressed) > maxCompressedFrame {
-			return fmt.Errorf("frame %d has %d bytes (%d compressed) instead of %d: %w", i+1, f.plain, f.compressed, want, errSeekTable)
+	for i, entry := range t {
+		tableOffset -= int64(entry.compressed)
+		if want := min(remaining, m.FrameBytes); int64(entry.plain) != want || entry.compressed == 0 || int64(entry.compressed) > maxCompressedFrame {
+			return fmt.Errorf("frame %d has %d bytes (%d compressed) instead of %d: %w", i+1, entry.plain, entry.compressed, want, errSeekTable)
 		}
-		remaining -= int64(f.plain)
+		remaining -= int64(entry.plain)
 	}
 	if tableOffset != 0 || remaining != 0 {
 		return fmt.Errorf("the frames end %d bytes before the table: %w", tableOffset, errSeekTable)
@@ -145,8 +147,9 @@ func (t seekTable) check(m Manifest, tableOffset int64) error {
 // maxCompressedFrame is the size of an incompressible frame, including block overhead.
 const maxCompressedFrame = frameBytes + frameBytes/1024 + 64
 
-// read returns the next compressed frame. I/O errors are not reported as ErrDamaged.
-func (r *frameFile) read(compressed []byte) ([]byte, error) {
+// readFrame returns the next compressed frame, reusing the given buffer. I/O errors are
+// not reported as ErrDamaged.
+func (r *frameFile) readFrame(compressed []byte) ([]byte, error) {
 	if r.next == len(r.table) {
 		return compressed, r.checkAtEOF()
 	}
@@ -157,7 +160,7 @@ func (r *frameFile) read(compressed []byte) ([]byte, error) {
 	n, err := r.ReadAt(compressed[:size], r.off)
 	if n < size {
 		if errors.Is(err, io.EOF) {
-			err = r.damaged(r.next, errors.New("unexpected end of file"))
+			err = r.damageError(r.next, errors.New("unexpected end of file"))
 		}
 		return compressed, err
 	}
@@ -183,15 +186,16 @@ func (r *frameFile) decode(c *codec, i int, compressed, plain []byte) ([]byte, e
 		err = fmt.Errorf("decompressed to %d bytes instead of %d", len(plain), r.table[i].plain)
 	}
 	if err != nil {
-		return plain, r.damaged(i, err)
+		return plain, r.damageError(i, err)
 	}
 	return plain, nil
 }
 
-func (r *frameFile) damaged(i int, err error) error {
+// damageError returns an ErrDamaged that locates frame i.
+func (r *frameFile) damageError(i int, err error) error {
 	var offset int64
-	for _, f := range r.table[:i] {
-		offset += int64(f.compressed)
+	for _, entry := range r.table[:i] {
+		offset += int64(entry.compressed)
 	}
 	return fmt.Errorf("%w: frame %d of %d (%d bytes at file offset %d, content offset %d): %w",
 		ErrDamaged, i+1, len(r.table), r.table[i].compressed, offset, int64(i)*r.want.FrameBytes, err)
@@ -205,7 +209,7 @@ func verifyFrames(ctx context.Context, r *frameFile, lowPriority bool) error {
 		lowPriority: lowPriority,
 		read: func(f *frame) (err error) {
 			f.index = r.next
-			f.compressed, err = r.read(f.compressed)
+			f.compressed, err = r.readFrame(f.compressed)
 			return err
 		},
 		process: func(c *codec, f *frame) (err error) {
@@ -239,7 +243,7 @@ type frameReader struct {
 func (r *frameReader) Read(b []byte) (int, error) {
 	for len(r.plain) == 0 {
 		i := r.next
-		compressed, err := r.read(r.compressed)
+		compressed, err := r.readFrame(r.compressed)
 		r.compressed = compressed[:0]
 		if err != nil {
 			return 0, err
@@ -261,10 +265,12 @@ func (r *frameReader) Read(b []byte) (int, error) {
 // source): independent frames, followed by a table of their sizes in a skippable frame.
 // Numbers are little-endian.
 const (
-	seekSkippable = 0x184D2A5E // magic number of the skippable frame
-	seekMagic     = 0x8F92EAB1 // last four bytes of the file
-	seekEntrySize = 8
-	seekOverhead  = 8 + 9 // header and footer
+	seekSkippable  = 0x184D2A5E // magic number of the skippable frame
+	seekMagic      = 0x8F92EAB1 // last four bytes of the file
+	seekEntrySize  = 8
+	seekHeaderSize = 8
+	seekFooterSize = 9
+	seekOverhead   = seekHeaderSize + seekFooterSize
 )
 
 // seekTable lists the frames of a file in order.
@@ -284,12 +290,13 @@ func seekTableSize(frames int64) int64 { return seekOverhead + frames*seekEntryS
 func (t seekTable) encode() []byte {
 	buf := make([]byte, 0, seekTableSize(int64(len(t))))
 	buf = binary.LittleEndian.AppendUint32(buf, seekSkippable)
-	buf = binary.LittleEndian.AppendUint32(buf, uint32(len(t)*seekEntrySize+9)) //nolint:gosec // 2^28 frames are a petabyte
-	for _, f := range t {
-		buf = binary.LittleEndian.AppendUint32(buf, f.compressed)
-		buf = binary.LittleEndian.AppendUint32(buf, f.plain)
+	buf = binary.LittleEndian.AppendUint32(buf, uint32(len(t)*seekEntrySize+seekFooterSize)) //nolint:gosec // 2^28 frames are a petabyte
+	for _, entry := range t {
+		buf = binary.LittleEndian.AppendUint32(buf, entry.compressed)
+		buf = binary.LittleEndian.AppendUint32(buf, entry.plain)
 	}
 	buf = binary.LittleEndian.AppendUint32(buf, uint32(len(t))) //nolint:gosec // as above
+	// descriptor byte: no checksums
 	buf = append(buf, 0)
 	return binary.LittleEndian.AppendUint32(buf, seekMagic)
 }
@@ -304,7 +311,7 @@ func parseSeekTable(buf []byte) (seekTable, error) {
 	}
 	table := make(seekTable, frames)
 	for i := range table {
-		entry := buf[8+i*seekEntrySize:]
+		entry := buf[seekHeaderSize+i*seekEntrySize:]
 		table[i] = seekTableEntry{binary.LittleEndian.Uint32(entry), binary.LittleEndian.Uint32(entry[4:])}
 	}
 	if !bytes.Equal(table.encode(), buf) {

@@ -24,14 +24,14 @@ func TestFrames(t *testing.T) {
 	const size = 1 << 10
 	for _, length := range []int{1, size - 1, size, size + 1, 3 * size, 7*size + 13} {
 		for name, source := range map[string]func(io.Reader) io.Reader{
-			"plain": func(r io.Reader) io.Reader { return r }, "one byte": iotest.OneByteReader, "with its end": iotest.DataErrReader,
+			"plain": func(r io.Reader) io.Reader { return r }, "one byte": iotest.OneByteReader, "data with EOF": iotest.DataErrReader,
 		} {
 			t.Run(fmt.Sprint(length, name), func(t *testing.T) {
 				files := crashtest.New()
 				repo, content := newStoreOn(files, true), randomBytes(1, length)
 				c, err := repo.Put(t.Context(), extent("S0000007.LOG"), Metadata{Bytes: int64(length)}, source(bytes.NewReader(content)))
 				if err != nil || c.Bytes != int64(length) || c.SHA256 != digestOf(content) {
-					t.Fatalf("%+v, %v", c, err)
+					t.Fatalf("Put returned %+v, %v", c, err)
 				}
 				if err := repo.Verify(t.Context(), c); err != nil {
 					t.Error(err)
@@ -141,7 +141,7 @@ func TestAnyFlippedBitIsDetected(t *testing.T) {
 		t.Fatal(err)
 	}
 	intact := readContentFile(t, repo, m)
-	table := len(intact) - int(seekTableSize(8))
+	tableOffset := len(intact) - int(seekTableSize(8))
 	rapid.Check(t, func(rt *rapid.T) {
 		bit := rapid.IntRange(0, 8*len(intact)-1).Draw(rt, "bit")
 		changed := bytes.Clone(intact)
@@ -149,7 +149,7 @@ func TestAnyFlippedBitIsDetected(t *testing.T) {
 		files.Put(m.contentPath(), changed)
 		for _, err := range []error{repo.Verify(t.Context(), c), errorOf(readCopy(repo, c))} {
 			requireErrorIs(rt, err, ErrDamaged)
-			if bit/8 >= table && !strings.Contains(err.Error(), "seek table") {
+			if bit/8 >= tableOffset && !strings.Contains(err.Error(), "seek table") {
 				rt.Fatalf("bit %d of the table: %v", bit, err)
 			}
 		}
@@ -218,7 +218,7 @@ func FuzzParseSeekTable(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text []byte) {
 		table, err := parseSeekTable(text)
 		if err == nil && (!bytes.Equal(table.encode(), text) || seekTableSize(int64(len(table))) != int64(len(text))) {
-			t.Errorf("%d bytes are %v", len(text), table)
+			t.Errorf("%d bytes were parsed as %v, which does not round-trip", len(text), table)
 		}
 	})
 }
@@ -228,7 +228,7 @@ func FuzzFrames(f *testing.F) {
 	content := randomBytes(7, 2500)
 	files := crashtest.New()
 	repo := newStoreOn(files, true)
-	c := putCurrent(f, repo, extent("S0000007.LOG"), Metadata{}, content)
+	c := putCurrentFormat(f, repo, extent("S0000007.LOG"), Metadata{}, content)
 	m, err := repo.find(identityOf(c))
 	if err != nil {
 		f.Fatal(err)

@@ -81,7 +81,7 @@ func newStore(t *testing.T, change ...func(*Config)) *Repository {
 	return repo
 }
 
-func withCompression(s *Config) { s.Compress = true }
+func withCompression(config *Config) { config.Compress = true }
 
 // setFrameSize lets short content span many frames.
 func setFrameSize(repo *Repository, size int64) {
@@ -199,7 +199,7 @@ func putSingleStream(tb testing.TB, repo *Repository, segment recovery.Segment, 
 	return m.toCopy(repo.name, true)
 }
 
-func putCurrent(tb testing.TB, repo *Repository, segment recovery.Segment, meta Metadata, content []byte) recovery.Copy {
+func putCurrentFormat(tb testing.TB, repo *Repository, segment recovery.Segment, meta Metadata, content []byte) recovery.Copy {
 	tb.Helper()
 	c, err := repo.Put(tb.Context(), segment, meta, bytes.NewReader(content))
 	if err != nil {
@@ -213,7 +213,7 @@ var encodings = map[string]struct {
 	compress bool
 	put      func(testing.TB, *Repository, recovery.Segment, Metadata, []byte) recovery.Copy
 }{
-	"uncompressed":  {false, putCurrent},
-	"frames":        {true, putCurrent},
+	"uncompressed":  {false, putCurrentFormat},
+	"frames":        {true, putCurrentFormat},
 	"single stream": {true, putSingleStream},
 }

@@ -51,11 +51,11 @@ func identityOf(c recovery.Copy) identity {
 func newIdentity(id recovery.SegmentID, opened, closed, first, last, incarnation string) identity {
 	from, _ := mq.ParseTimestamp(opened)
 	to, _ := mq.ParseTimestamp(closed)
-	i := identity{segment: id, opened: from.WholeSeconds(), closed: to.WholeSeconds()}
+	segmentIdentity := identity{segment: id, opened: from.WholeSeconds(), closed: to.WholeSeconds()}
 	if from.IsZero() {
-		i.first, i.last, i.incarnation = first, last, incarnation
+		segmentIdentity.first, segmentIdentity.last, segmentIdentity.incarnation = first, last, incarnation
 	}
-	return i
+	return segmentIdentity
 }
 
 // queueManagerDir returns the name of a queue manager's directory.
@@ -64,6 +64,7 @@ func queueManagerDir(queueManager string) string { return encodeName(queueManage
 // stem returns the common prefix of a copy's file names, such as
 // QMORDERS.AMQA000008.20260527135900.6F1E2A3B4C5D6E7F.
 func (i identity) stem() string {
+	// the encoding of an empty name; see encodeName
 	opened := "="
 	if !i.opened.IsZero() {
 		opened = i.opened.Format("20060102150405")

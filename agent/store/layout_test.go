@@ -21,7 +21,7 @@ func TestEncodeName(t *testing.T) {
 	}
 	long := encodeName(strings.Repeat("a", 255))
 	if len(long) > maxEncodedLen || long == encodeName(strings.Repeat("a", 254)) {
-		t.Errorf("%q", long)
+		t.Errorf("a long name is encoded as %q", long)
 	}
 }
 

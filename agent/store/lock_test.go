@@ -29,9 +29,9 @@ func (l *fakeLock) lock(ctx context.Context, _ string) (func() error, error) {
 
 func noop() error { return nil }
 
-func mustAcquire(t *testing.T, s *lockManager, name string) func() {
+func mustAcquire(t *testing.T, locks *lockManager, name string) func() {
 	t.Helper()
-	unlock, err := s.acquire(t.Context(), "ORDERS.qm", name, noop)
+	unlock, err := locks.acquire(t.Context(), "ORDERS.qm", name, noop)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,24 +44,24 @@ func mustAcquire(t *testing.T, s *lockManager, name string) func() {
 
 func TestDirLockIsShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newFakeLock()
-		s := newLockManager(l.lock)
-		first, second := mustAcquire(t, s, "a"), mustAcquire(t, s, "b")
-		var third func()
-		go func() { third = mustAcquire(t, s, "a") }()
+		dirLock := newFakeLock()
+		locks := newLockManager(dirLock.lock)
+		unlockA, unlockB := mustAcquire(t, locks, "a"), mustAcquire(t, locks, "b")
+		var unlockSecondA func()
+		go func() { unlockSecondA = mustAcquire(t, locks, "a") }()
 		synctest.Wait()
-		if third != nil {
+		if unlockSecondA != nil {
 			t.Error("two goroutines locked the same name")
 		}
-		first()
+		unlockA()
 		synctest.Wait()
-		second()
-		if third == nil || len(l.held) != 1 {
+		unlockB()
+		if unlockSecondA == nil || len(dirLock.held) != 1 {
 			t.Fatal("the name was not handed over, or the directory lock was released")
 		}
-		third()
-		if len(l.held) != 0 || l.acquisitions.Load() != 1 || len(s.held) != 0 {
-			t.Errorf("%d held after %d acquisitions, %d still tracked", len(l.held), l.acquisitions.Load(), len(s.held))
+		unlockSecondA()
+		if len(dirLock.held) != 0 || dirLock.acquisitions.Load() != 1 || len(locks.held) != 0 {
+			t.Errorf("%d held after %d acquisitions, %d still tracked", len(dirLock.held), dirLock.acquisitions.Load(), len(locks.held))
 		}
 	})
 }
@@ -69,12 +69,12 @@ func TestDirLockIsShared(t *testing.T) {
 // prepare runs once, before any other goroutine proceeds.
 func TestPrepareRunsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newLockManager(newFakeLock().lock)
+		locks := newLockManager(newFakeLock().lock)
 		ready := make(chan struct{})
 		var prepared, entered atomic.Int64
 		for _, name := range []string{"a", "b", "c"} {
 			go func() {
-				unlock, err := s.acquire(t.Context(), "ORDERS.qm", name, func() error { prepared.Add(1); <-ready; return nil })
+				unlock, err := locks.acquire(t.Context(), "ORDERS.qm", name, func() error { prepared.Add(1); <-ready; return nil })
 				if err != nil {
 					t.Error(err)
 					return
@@ -102,13 +102,13 @@ func TestPrepareRunsOnce(t *testing.T) {
 // Overlapping goroutines must not hold the lock forever.
 func TestOtherProcessIsNotStarved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newFakeLock()
-		s := newLockManager(l.lock)
+		dirLock := newFakeLock()
+		locks := newLockManager(dirLock.lock)
 		ctx, cancel := context.WithCancel(t.Context())
 		for _, name := range []string{"a", "b"} { // staggered, so that one always holds the lock
 			go func() {
 				for ctx.Err() == nil {
-					unlock, err := s.acquire(ctx, "ORDERS.qm", name, noop)
+					unlock, err := locks.acquire(ctx, "ORDERS.qm", name, noop)
 					if err != nil {
 						return
 					}
@@ -121,7 +121,7 @@ func TestOtherProcessIsNotStarved(t *testing.T) {
 			time.Sleep(3 * time.Second)
 		}
 		start := time.Now()
-		release, err := l.lock(t.Context(), "")
+		release, err := dirLock.lock(t.Context(), "")
 		if waited := time.Since(start); err != nil || waited > 2*maxShareTime {
 			t.Errorf("waited %s, %v", waited, err)
 		}
@@ -137,42 +137,42 @@ func TestOtherProcessIsNotStarved(t *testing.T) {
 // Canceling the first waiter does not fail the others.
 func TestFirstWaiterCanceled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newFakeLock()
-		l.held <- struct{}{} // another process
-		s := newLockManager(l.lock)
+		dirLock := newFakeLock()
+		dirLock.held <- struct{}{} // another process
+		locks := newLockManager(dirLock.lock)
 		ctx, cancel := context.WithCancel(t.Context())
-		var first, second error
+		var firstErr, secondErr error
 		done := false
-		go func() { _, first = s.acquire(ctx, "ORDERS.qm", "a", noop) }()
+		go func() { _, firstErr = locks.acquire(ctx, "ORDERS.qm", "a", noop) }()
 		synctest.Wait()
 		go func() {
 			var unlock func() error
-			unlock, second = s.acquire(t.Context(), "ORDERS.qm", "b", noop)
-			if second == nil {
-				second, done = unlock(), true
+			unlock, secondErr = locks.acquire(t.Context(), "ORDERS.qm", "b", noop)
+			if secondErr == nil {
+				secondErr, done = unlock(), true
 			}
 		}()
 		synctest.Wait()
 		cancel()
 		synctest.Wait()
-		if !errors.Is(first, context.Canceled) || second != nil || done {
-			t.Fatalf("%v, %v, %t", first, second, done)
+		if !errors.Is(firstErr, context.Canceled) || secondErr != nil || done {
+			t.Fatalf("after canceling: first error %v, second error %v, second done %t", firstErr, secondErr, done)
 		}
-		<-l.held
+		<-dirLock.held
 		synctest.Wait()
-		if !done || second != nil || len(s.held) != 0 {
-			t.Errorf("%t, %v, %d left", done, second, len(s.held))
+		if !done || secondErr != nil || len(locks.held) != 0 {
+			t.Errorf("after the release: second done %t, error %v, %d locks still tracked", done, secondErr, len(locks.held))
 		}
 	})
 }
 
 func TestPrepareFailureReleasesLock(t *testing.T) {
-	l := newFakeLock()
-	s := newLockManager(l.lock)
+	dirLock := newFakeLock()
+	locks := newLockManager(dirLock.lock)
 	errInjected := errors.New("broken")
-	_, err := s.acquire(t.Context(), "ORDERS.qm", "a", func() error { return errInjected })
-	if assertErrorIs(t, err, errInjected); len(l.held) != 0 || len(s.held) != 0 {
+	_, err := locks.acquire(t.Context(), "ORDERS.qm", "a", func() error { return errInjected })
+	if assertErrorIs(t, err, errInjected); len(dirLock.held) != 0 || len(locks.held) != 0 {
 		t.Error("the lock is still held")
 	}
-	mustAcquire(t, s, "a")()
+	mustAcquire(t, locks, "a")()
 }

@@ -176,18 +176,18 @@ func (m Manifest) encode() ([]byte, error) {
 
 // parseManifest parses and validates a manifest file. Errors wrap ErrBadManifest.
 func parseManifest(text []byte) (Manifest, error) {
-	var e envelope
-	if err := json.Unmarshal(text, &e); err != nil {
+	var file envelope
+	if err := json.Unmarshal(text, &file); err != nil {
 		return Manifest{}, fmt.Errorf("%w: %w", ErrBadManifest, err)
 	}
-	if e.Schema != Schema {
-		return Manifest{}, fmt.Errorf("%w: %w: schema %q is not %s", ErrBadManifest, errSchema, e.Schema, Schema)
+	if file.Schema != Schema {
+		return Manifest{}, fmt.Errorf("%w: %w: schema %q is not %s", ErrBadManifest, errSchema, file.Schema, Schema)
 	}
 	var raw bytes.Buffer
-	if err := json.Compact(&raw, e.Manifest); err != nil {
+	if err := json.Compact(&raw, file.Manifest); err != nil {
 		return Manifest{}, fmt.Errorf("%w: %w", ErrBadManifest, err)
 	}
-	if digestOf(raw.Bytes()) != e.SHA256 {
+	if digestOf(raw.Bytes()) != file.SHA256 {
 		return Manifest{}, fmt.Errorf("%w: checksum mismatch", ErrBadManifest)
 	}
 	var m Manifest

@@ -16,9 +16,9 @@ import (
 // fullManifest returns a save file manifest with optional fields set.
 func fullManifest(tb testing.TB) Manifest {
 	tb.Helper()
-	f := testMetadata()
-	f.Form, f.Origin = SaveFile, "MQSAVF/AMQA000007"
-	m, err := newManifest(receiver("AMQA000007"), f, testTime)
+	meta := testMetadata()
+	meta.Form, meta.Origin = SaveFile, "MQSAVF/AMQA000007"
+	m, err := newManifest(receiver("AMQA000007"), meta, testTime)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -80,7 +80,7 @@ func TestManifestUnknownField(t *testing.T) {
 	text := `{"schema":"` + Schema + `","manifest":` + raw + `,"sha256":"` + digestOf([]byte(raw)) + `"}`
 	m, err := parseManifest([]byte(text))
 	if want := (recovery.SegmentID{QueueManager: "QM1", Name: "S0000007.LOG"}); err != nil || m.ID() != want {
-		t.Errorf("%+v, %v", m, err)
+		t.Errorf("parseManifest returned %+v, %v", m, err)
 	}
 	_, err = parseManifest([]byte(strings.Replace(text, "green", "greed", 1)))
 	assertErrorIs(t, err, ErrBadManifest)
@@ -88,20 +88,20 @@ func TestManifestUnknownField(t *testing.T) {
 
 func TestInvalidManifest(t *testing.T) {
 	for name, change := range map[string]func(*Manifest){
-		"no digest":           func(m *Manifest) { m.SHA256 = "" },
-		"short digest":        func(m *Manifest) { m.SHA256 = "6f1e" },
-		"upper-case":          func(m *Manifest) { m.SHA256 = strings.ToUpper(m.SHA256) },
-		"no bytes":            func(m *Manifest) { m.Bytes = 0 },
-		"negative":            func(m *Manifest) { m.StoredBytes = -1 },
-		"encoding":            func(m *Manifest) { m.Encoding = "rot13" },
-		"form":                func(m *Manifest) { m.Form = "" },
-		"no queue manager":    func(m *Manifest) { m.QueueManager = "" },
-		"invalid time":        func(m *Manifest) { m.Closed = "2026-13-01-00.00.00" },
-		"no detach time":      func(m *Manifest) { m.Closed = "" },
-		"leading space":       func(m *Manifest) { m.Segment = " A" },
-		"large frames":        func(m *Manifest) { m.FrameBytes, m.StoredCRC32C = frameBytes+1, "0badc0de" },
-		"uncompressed frames": func(m *Manifest) { m.FrameBytes, m.StoredCRC32C, m.Encoding = frameBytes, "0badc0de", Uncompressed },
-		"no CRC-32C":          func(m *Manifest) { m.FrameBytes = frameBytes },
+		"no digest":            func(m *Manifest) { m.SHA256 = "" },
+		"short digest":         func(m *Manifest) { m.SHA256 = "6f1e" },
+		"upper-case digest":    func(m *Manifest) { m.SHA256 = strings.ToUpper(m.SHA256) },
+		"no bytes":             func(m *Manifest) { m.Bytes = 0 },
+		"negative stored size": func(m *Manifest) { m.StoredBytes = -1 },
+		"unknown encoding":     func(m *Manifest) { m.Encoding = "rot13" },
+		"no form":              func(m *Manifest) { m.Form = "" },
+		"no queue manager":     func(m *Manifest) { m.QueueManager = "" },
+		"invalid time":         func(m *Manifest) { m.Closed = "2026-13-01-00.00.00" },
+		"no detach time":       func(m *Manifest) { m.Closed = "" },
+		"leading space":        func(m *Manifest) { m.Segment = " A" },
+		"large frames":         func(m *Manifest) { m.FrameBytes, m.StoredCRC32C = frameBytes+1, "0badc0de" },
+		"uncompressed frames":  func(m *Manifest) { m.FrameBytes, m.StoredCRC32C, m.Encoding = frameBytes, "0badc0de", Uncompressed },
+		"no CRC-32C":           func(m *Manifest) { m.FrameBytes = frameBytes },
 	} {
 		m := fullManifest(t)
 		change(&m)
@@ -144,7 +144,7 @@ func FuzzParseManifest(f *testing.F) {
 			t.Error(err, diff)
 		}
 		if !filepath.IsLocal(m.contentPath()) {
-			t.Errorf("%q", m.contentPath())
+			t.Errorf("content path %q is outside the store", m.contentPath())
 		}
 	})
 }

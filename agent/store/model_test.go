@@ -34,11 +34,11 @@ type modelCopy struct {
 
 func (m *model) put(t *rapid.T) {
 	name := rapid.SampledFrom([]string{"AMQA000001", "AMQA000002", "amqa000001"}).Draw(t, "name")
-	f := testMetadata()
-	f.Opened = fmt.Sprintf("2026-05-27-%02d.00.00.000000", rapid.IntRange(1, 2).Draw(t, "hour"))
+	meta := testMetadata()
+	meta.Opened = fmt.Sprintf("2026-05-27-%02d.00.00.000000", rapid.IntRange(1, 2).Draw(t, "hour"))
 	content := randomBytes(uint64(rapid.IntRange(0, 1).Draw(t, "content")), 2000)
-	key := name + f.Opened
-	c, err := m.store.Put(t.Context(), receiver(name), f, bytes.NewReader(content))
+	key := name + meta.Opened
+	c, err := m.store.Put(t.Context(), receiver(name), meta, bytes.NewReader(content))
 	existing, ok := m.copies[key]
 	if ok && !existing.damaged && !bytes.Equal(existing.content, content) {
 		requireErrorIs(t, err, ErrConflict)
@@ -56,11 +56,11 @@ func (m *model) damage(t *rapid.T) {
 		t.Skip("the store is empty")
 	}
 	key := rapid.SampledFrom(slices.Sorted(maps.Keys(m.copies))).Draw(t, "which")
-	k := m.copies[key]
-	if k.damaged {
+	stored := m.copies[key]
+	if stored.damaged {
 		t.Skip("a second flip would undo the damage")
 	}
-	manifest, err := m.store.find(identityOf(k.copy))
+	manifest, err := m.store.find(identityOf(stored.copy))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,21 +69,21 @@ func (m *model) damage(t *rapid.T) {
 		t.Fatal(err)
 	}
 	m.files.Put(manifest.contentPath(), flipBit(b))
-	k.damaged, k.detected = true, false
-	m.copies[key] = k
+	stored.damaged, stored.detected = true, false
+	m.copies[key] = stored
 }
 
 func (m *model) verify(t *rapid.T) {
 	for _, key := range slices.Sorted(maps.Keys(m.copies)) {
-		k := m.copies[key]
-		err := m.store.Verify(t.Context(), k.copy)
-		if k.damaged {
+		stored := m.copies[key]
+		err := m.store.Verify(t.Context(), stored.copy)
+		if stored.damaged {
 			requireErrorIs(t, err, ErrDamaged)
 		} else if err != nil {
 			t.Fatal(err)
 		}
-		k.detected = k.damaged
-		m.copies[key] = k
+		stored.detected = stored.damaged
+		m.copies[key] = stored
 	}
 }
 
@@ -123,7 +123,7 @@ func (m *model) check(t *rapid.T) {
 		}
 	}
 	if names, err := m.files.List("ORDERS.qm"); err != nil || len(names) != 2*len(m.copies) || strings.Contains(fmt.Sprint(names), tempSuffix) {
-		t.Fatalf("left %v, %v", names, err)
+		t.Fatalf("files in the store: %v, %v", names, err)
 	}
 }
 

@@ -121,6 +121,7 @@ func (p *pool) feed(ctx context.Context, job pipeline, queue chan<- *frame) erro
 	}
 }
 
+// work processes one frame as soon as a worker slot is free.
 func (p *pool) work(job pipeline, f *frame) {
 	p.workers <- struct{}{}
 	c := pop(&p.mu, &p.free.codecs)
@@ -133,6 +134,7 @@ func (p *pool) work(job pipeline, f *frame) {
 	close(f.done)
 }
 
+// acquire waits for a frame slot and returns an empty frame.
 func (p *pool) acquire(ctx context.Context) (*frame, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -216,6 +218,7 @@ func (p *pool) enter() {
 	p.users++
 }
 
+// leave unregisters a pipeline. The last one lets the free list be garbage collected.
 func (p *pool) leave() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

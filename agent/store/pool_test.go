@@ -24,8 +24,8 @@ import (
 
 func assertPoolIdle(t *testing.T) {
 	t.Helper()
-	if a, b, c := len(sharedPool.puts), len(sharedPool.workers), len(sharedPool.frames); a+b+c != 0 {
-		t.Errorf("in use: %d put slots, %d workers, %d frames", a, b, c)
+	if puts, workers, frames := len(sharedPool.puts), len(sharedPool.workers), len(sharedPool.frames); puts+workers+frames != 0 {
+		t.Errorf("in use: %d put slots, %d workers, %d frames", puts, workers, frames)
 	}
 }
 
@@ -199,7 +199,7 @@ func TestMemoryIsBounded(t *testing.T) {
 	}
 	peak, err := strconv.Atoi(strings.TrimSpace(string(output)))
 	if err != nil || peak == 0 || peak > 128e6 {
-		t.Errorf("%d bytes, %v", peak, err)
+		t.Errorf("peak memory is %d bytes, %v; want at most 128 MB", peak, err)
 	}
 }
 

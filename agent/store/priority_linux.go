@@ -12,7 +12,8 @@ import (
 const (
 	lowNice       = 10
 	ioprioProcess = 1 // IOPRIO_WHO_PROCESS; ID 0 is the calling thread
-	ioprioIdle    = 3 << 13
+	// IOPRIO_CLASS_IDLE << IOPRIO_CLASS_SHIFT
+	ioprioIdle = 3 << 13
 )
 
 // lowerPriority locks the goroutine to its thread and lowers the thread's priority. It

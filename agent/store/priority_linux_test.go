@@ -58,7 +58,7 @@ func TestPutPriority(t *testing.T) {
 		wantLow   bool
 	}{"local log": {".", false, true}, "full speed": {".", true, false}, "remote log": {"", false, false}} {
 		for _, compress := range []bool{false, true} {
-			repo := newStore(t, func(s *Config) { s.FullSpeed, s.Compress = test.fullSpeed, compress })
+			repo := newStore(t, func(config *Config) { config.FullSpeed, config.Compress = test.fullSpeed, compress })
 			before, _ := threadPriority(t)
 			src := readerFunc(func([]byte) (int, error) {
 				if nice, _ := threadPriority(t); (nice >= lowNice && nice != before) != test.wantLow {

@@ -39,10 +39,10 @@ type PruneDecision struct {
 // No copy is eligible if there are no ranges, or if a range starts before the known log.
 // Damaged copies and copies with an unknown position are kept for an administrator to
 // inspect.
-func PlanPrune(entries []Entry, end EndFunc, needs ...recovery.RequiredRange) []PruneDecision {
+func PlanPrune(entries []Entry, end EndFunc, required ...recovery.RequiredRange) []PruneDecision {
 	decisions := make([]PruneDecision, len(entries))
 	for i, entry := range entries {
-		decisions[i] = decide(entry, end, needs)
+		decisions[i] = decide(entry, end, required)
 	}
 	slices.SortStableFunc(decisions, func(a, b PruneDecision) int {
 		if (a.End == 0) != (b.End == 0) {
@@ -53,15 +53,15 @@ func PlanPrune(entries []Entry, end EndFunc, needs ...recovery.RequiredRange) []
 	return decisions
 }
 
-func decide(entry Entry, end EndFunc, needs []recovery.RequiredRange) PruneDecision {
+func decide(entry Entry, end EndFunc, required []recovery.RequiredRange) PruneDecision {
 	position, known := end(entry.Copy)
 	if !known {
 		position = 0
 	}
 	decision := PruneDecision{Entry: entry, End: position}
 	oldest := -1
-	for i, need := range needs {
-		if oldest < 0 || need.From < needs[oldest].From {
+	for i, r := range required {
+		if oldest < 0 || r.From < required[oldest].From {
 			oldest = i
 		}
 	}
@@ -74,32 +74,32 @@ func decide(entry Entry, end EndFunc, needs []recovery.RequiredRange) PruneDecis
 		decision.Reason = "its position in the log is unknown"
 	case oldest < 0:
 		decision.Reason = "the log range required for recovery is unknown"
-	case position >= needs[oldest].From:
-		decision.Reason = "it is required for " + describeRange(needs[oldest])
+	case position >= required[oldest].From:
+		decision.Reason = "it is required for " + describeRange(required[oldest])
 	default:
-		decision.Eligible, decision.Reason = true, "it precedes the oldest required range: "+describeRange(needs[oldest])
+		decision.Eligible, decision.Reason = true, "it precedes the oldest required range: "+describeRange(required[oldest])
 	}
 	return decision
 }
 
-func describeRange(need recovery.RequiredRange) string {
-	text := need.Kind.String()
-	if need.Name != "" {
-		text += " from " + need.Name
+func describeRange(r recovery.RequiredRange) string {
+	text := r.Kind.String()
+	if r.Name != "" {
+		text += " from " + r.Name
 	}
-	if need.Source != "" {
-		text += " (" + need.Source + ")"
+	if r.Source != "" {
+		text += " (" + r.Source + ")"
 	}
 	return text
 }
 
 // Prune removes the copies that [PlanPrune] selects, oldest first. It stops at the first
-// failure, so the remaining copies have no gap. needs must be current, because
-// registering an older backup extends the required range.
+// failure, so the remaining copies have no gap. The required ranges must be current,
+// because registering an older backup extends them.
 //
 // If any manifest is unreadable, Prune removes nothing, because that manifest could
 // describe any segment.
-func (r *Repository) Prune(ctx context.Context, queueManager string, end EndFunc, needs ...recovery.RequiredRange) ([]PruneDecision, error) {
+func (r *Repository) Prune(ctx context.Context, queueManager string, end EndFunc, required ...recovery.RequiredRange) ([]PruneDecision, error) {
 	if queueManager == "" {
 		return nil, fmt.Errorf("store %s: pruning: no queue manager specified", r.name)
 	}
@@ -112,7 +112,7 @@ func (r *Repository) Prune(ctx context.Context, queueManager string, end EndFunc
 		}
 		entries = append(entries, entry)
 	}
-	decisions := PlanPrune(entries, end, needs...)
+	decisions := PlanPrune(entries, end, required...)
 	if err := errors.Join(errs...); err != nil {
 		return decisions, fmt.Errorf("store %s: pruning %s: deletion blocked: %w", r.name, queueManager, err)
 	}
@@ -153,11 +153,11 @@ func (r *Repository) remove(ctx context.Context, cp recovery.Copy) (err error) {
 	if !r.backend.CanRemove() {
 		return ErrRemoveUnsupported
 	}
-	i := identityOf(cp)
+	id := identityOf(cp)
 	if _, err := r.manifestOf(cp); err != nil { // check first, because locking creates the directory
 		return err
 	}
-	release, err := r.lockSegment(ctx, i)
+	release, err := r.lockSegment(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -165,14 +165,14 @@ func (r *Repository) remove(ctx context.Context, cp recovery.Copy) (err error) {
 	if _, err := r.manifestOf(cp); err != nil { // the copy may have been replaced meanwhile
 		return err
 	}
-	dir := queueManagerDir(i.segment.QueueManager)
-	if err := r.files.Rename(i.manifestPath(), i.tombstonePath()); err != nil {
+	dir := queueManagerDir(id.segment.QueueManager)
+	if err := r.files.Rename(id.manifestPath(), id.tombstonePath()); err != nil {
 		return err
 	}
 	if err := r.files.SyncDir(dir); err != nil {
 		return err
 	}
-	return finishRemoval(r.files, dir, i.stem())
+	return finishRemoval(r.files, dir, id.stem())
 }
 
 // finishRemoval removes a segment's content and then its tombstone.

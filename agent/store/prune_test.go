@@ -45,9 +45,9 @@ func extentEntries(incarnation string, numbers ...int) []Entry {
 // eligibleNumbers returns the extent numbers of the eligible copies, in order.
 func eligibleNumbers(decisions []PruneDecision) []int {
 	var numbers []int
-	for _, f := range decisions {
-		if f.Eligible {
-			n, _ := strconv.Atoi(strings.Trim(f.Entry.Copy.Segment.Name, "S.LOG"))
+	for _, decision := range decisions {
+		if decision.Eligible {
+			n, _ := strconv.Atoi(strings.Trim(decision.Entry.Copy.Segment.Name, "S.LOG"))
 			numbers = append(numbers, n)
 		}
 	}
@@ -55,50 +55,50 @@ func eligibleNumbers(decisions []PruneDecision) []int {
 }
 
 func TestPlanPrune(t *testing.T) {
-	need := func(kind recovery.RangeKind, current, number int) recovery.RequiredRange {
+	rangeFrom := func(kind recovery.RangeKind, current, number int) recovery.RequiredRange {
 		return recovery.RequiredRange{Kind: kind, From: extentPosition(current, number), Name: fmt.Sprintf("S%07d.LOG", number)}
 	}
-	wrap := extentEntries("1", 0, 1, 9999995, 9999996, 9999997, 9999998, 9999999) // in name order
+	wrapped := extentEntries("1", 0, 1, 9999995, 9999996, 9999997, 9999998, 9999999) // in name order
 	entries := extentEntries("1", 100, 101, 102, 111, 112, 113, 119, 120, 121)
 	damaged := slices.Clone(entries)
 	damaged[1].Problem = ErrDamaged
 	damaged[2].Copy.Verified = false
 	for name, test := range map[string]struct {
-		entries []Entry
-		current int
-		needs   []recovery.RequiredRange
-		want    []int
+		entries  []Entry
+		current  int
+		required []recovery.RequiredRange
+		want     []int
 	}{
-		"number wraparound":                            {wrap, 3, []recovery.RequiredRange{need(recovery.Restart, 3, 1), need(recovery.Media, 3, 9999998)}, []int{9999995, 9999996, 9999997}},
-		"restart older than media":                     {entries, 130, []recovery.RequiredRange{need(recovery.Restart, 130, 112), need(recovery.Media, 130, 120)}, []int{100, 101, 102, 111}},
-		"data backup older than both":                  {entries, 130, []recovery.RequiredRange{need(recovery.Restart, 130, 120), need(recovery.Media, 130, 120), need(recovery.DataBackup, 130, 102)}, []int{100, 101}},
-		"a backup queue manager that has not replayed": {entries, 130, []recovery.RequiredRange{need(recovery.Media, 130, 120), need(recovery.Replay, 130, 101)}, []int{100}},
-		"hold on everything":                           {entries, 130, []recovery.RequiredRange{need(recovery.Media, 130, 120), {Kind: recovery.Hold, From: 1}}, nil},
-		"range starts before known log":                {entries, 130, []recovery.RequiredRange{need(recovery.Media, 130, 120), {Kind: recovery.Media}}, nil},
+		"number wraparound":                            {wrapped, 3, []recovery.RequiredRange{rangeFrom(recovery.Restart, 3, 1), rangeFrom(recovery.Media, 3, 9999998)}, []int{9999995, 9999996, 9999997}},
+		"restart older than media":                     {entries, 130, []recovery.RequiredRange{rangeFrom(recovery.Restart, 130, 112), rangeFrom(recovery.Media, 130, 120)}, []int{100, 101, 102, 111}},
+		"data backup older than both":                  {entries, 130, []recovery.RequiredRange{rangeFrom(recovery.Restart, 130, 120), rangeFrom(recovery.Media, 130, 120), rangeFrom(recovery.DataBackup, 130, 102)}, []int{100, 101}},
+		"a backup queue manager that has not replayed": {entries, 130, []recovery.RequiredRange{rangeFrom(recovery.Media, 130, 120), rangeFrom(recovery.Replay, 130, 101)}, []int{100}},
+		"hold on everything":                           {entries, 130, []recovery.RequiredRange{rangeFrom(recovery.Media, 130, 120), {Kind: recovery.Hold, From: 1}}, nil},
+		"range starts before known log":                {entries, 130, []recovery.RequiredRange{rangeFrom(recovery.Media, 130, 120), {Kind: recovery.Media}}, nil},
 		"no ranges":                                    {entries, 130, nil, nil},
-		"range of unknown kind":                        {entries, 130, []recovery.RequiredRange{need(recovery.RangeUnknown, 130, 101)}, []int{100}},
-		"range starts at oldest copy":                  {entries, 130, []recovery.RequiredRange{need(recovery.Media, 130, 100)}, nil},
-		"another incarnation":                          {extentEntries("2", 1, 2), 130, []recovery.RequiredRange{need(recovery.Media, 130, 120)}, nil},
-		"damaged copies are kept":                      {damaged, 130, []recovery.RequiredRange{need(recovery.Media, 130, 112)}, []int{100, 111}},
-		"all copies eligible":                          {entries, 200, []recovery.RequiredRange{need(recovery.Media, 200, 150)}, []int{100, 101, 102, 111, 112, 113, 119, 120, 121}},
+		"range of unknown kind":                        {entries, 130, []recovery.RequiredRange{rangeFrom(recovery.RangeUnknown, 130, 101)}, []int{100}},
+		"range starts at oldest copy":                  {entries, 130, []recovery.RequiredRange{rangeFrom(recovery.Media, 130, 100)}, nil},
+		"another incarnation":                          {extentEntries("2", 1, 2), 130, []recovery.RequiredRange{rangeFrom(recovery.Media, 130, 120)}, nil},
+		"damaged copies are kept":                      {damaged, 130, []recovery.RequiredRange{rangeFrom(recovery.Media, 130, 112)}, []int{100, 111}},
+		"all copies eligible":                          {entries, 200, []recovery.RequiredRange{rangeFrom(recovery.Media, 200, 150)}, []int{100, 101, 102, 111, 112, 113, 119, 120, 121}},
 	} {
-		decisions := PlanPrune(test.entries, extentEnds(test.current, "1"), test.needs...)
+		decisions := PlanPrune(test.entries, extentEnds(test.current, "1"), test.required...)
 		if got := eligibleNumbers(decisions); !slices.Equal(got, test.want) {
 			t.Errorf("%s: eligible %v, want %v", name, got, test.want)
 		}
 		if len(decisions) != len(test.entries) {
 			t.Errorf("%s: %d decisions for %d entries", name, len(decisions), len(test.entries))
 		}
-		for _, f := range decisions {
-			if f.Reason == "" || f.Removed {
-				t.Errorf("%s: %+v", name, f)
+		for _, decision := range decisions {
+			if decision.Reason == "" || decision.Removed {
+				t.Errorf("%s: decision %+v has no reason or is marked as removed", name, decision)
 			}
 		}
 	}
 }
 
 func TestPlanPruneReasons(t *testing.T) {
-	needs := []recovery.RequiredRange{
+	required := []recovery.RequiredRange{
 		{Kind: recovery.Restart, From: 20, Name: "S0000020.LOG", Source: "RECLOG"}, {Kind: recovery.DataBackup, From: 12, Name: "S0000012.LOG", Source: "note 17"},
 	}
 	end := func(c recovery.Copy) (recovery.Position, bool) {
@@ -115,9 +115,9 @@ func TestPlanPruneReasons(t *testing.T) {
 		"it is required for data-backup from S0000012.LOG (note 17)",
 		"its position in the log is unknown",
 	}
-	for i, f := range PlanPrune(entries, end, needs...) {
-		if f.Reason != want[i] {
-			t.Errorf("%d: %q, want %q", i, f.Reason, want[i])
+	for i, decision := range PlanPrune(entries, end, required...) {
+		if decision.Reason != want[i] {
+			t.Errorf("%d: %q, want %q", i, decision.Reason, want[i])
 		}
 	}
 }
@@ -129,32 +129,32 @@ func TestPlanPruneProperties(t *testing.T) {
 		current := rapid.IntRange(0, 9_999_999).Draw(t, "current")
 		distances := rapid.SliceOfN(rapid.IntRange(0, 60), 0, 30).Draw(t, "copies")
 		var entries []Entry
-		for i, b := range distances {
-			e := extentEntries("1", (current-b+10_000_000)%10_000_000)[0]
+		for i, distance := range distances {
+			e := extentEntries("1", (current-distance+10_000_000)%10_000_000)[0]
 			e.Copy.Store = fmt.Sprint(i)
 			if rapid.IntRange(0, 5).Draw(t, "damaged") == 0 {
 				e.Problem, e.Copy.Verified = ErrDamaged, false
 			}
 			entries = append(entries, e)
 		}
-		var needs []recovery.RequiredRange
-		for _, b := range rapid.SliceOfN(rapid.IntRange(0, 60), 0, 5).Draw(t, "needs") {
-			needs = append(needs, recovery.RequiredRange{Kind: recovery.RangeKind(rapid.IntRange(0, int(recovery.Hold)).Draw(t, "kind")), From: extentPosition(current, (current-b+10_000_000)%10_000_000)}) //nolint:gosec // small
+		var required []recovery.RequiredRange
+		for _, distance := range rapid.SliceOfN(rapid.IntRange(0, 60), 0, 5).Draw(t, "needs") {
+			required = append(required, recovery.RequiredRange{Kind: recovery.RangeKind(rapid.IntRange(0, int(recovery.Hold)).Draw(t, "kind")), From: extentPosition(current, (current-distance+10_000_000)%10_000_000)}) //nolint:gosec // small
 		}
-		decisions := PlanPrune(entries, extentEnds(current, "1"), needs...)
+		decisions := PlanPrune(entries, extentEnds(current, "1"), required...)
 		last := recovery.Position(0)
-		for _, f := range decisions {
-			position, _ := extentEnds(current, "1")(f.Entry.Copy)
-			covered := slices.ContainsFunc(needs, func(n recovery.RequiredRange) bool { return position >= n.From })
-			if want := len(needs) > 0 && !covered && f.Entry.Problem == nil; f.Eligible != want {
-				t.Fatalf("%+v: eligible is %t, want %t", f.Entry.Copy, f.Eligible, want)
+		for _, decision := range decisions {
+			position, _ := extentEnds(current, "1")(decision.Entry.Copy)
+			covered := slices.ContainsFunc(required, func(n recovery.RequiredRange) bool { return position >= n.From })
+			if want := len(required) > 0 && !covered && decision.Entry.Problem == nil; decision.Eligible != want {
+				t.Fatalf("%+v: eligible is %t, want %t", decision.Entry.Copy, decision.Eligible, want)
 			}
 			if position < last {
 				t.Fatal("decisions are not sorted oldest first")
 			}
 			last = position
 		}
-		if len(needs) > 0 && len(eligibleNumbers(PlanPrune(entries, extentEnds(current, "1"), needs[1:]...))) < len(eligibleNumbers(decisions)) && len(needs) > 1 {
+		if len(required) > 0 && len(eligibleNumbers(PlanPrune(entries, extentEnds(current, "1"), required[1:]...))) < len(eligibleNumbers(decisions)) && len(required) > 1 {
 			t.Fatal("removing a range made fewer copies eligible")
 		}
 	})
@@ -177,14 +177,14 @@ func TestPrune(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, f := range decisions {
-		if f.Removed != (i < 2) || f.Eligible != f.Removed {
-			t.Errorf("%d: %+v", i, f)
+	for i, decision := range decisions {
+		if decision.Removed != (i < 2) || decision.Eligible != decision.Removed {
+			t.Errorf("decision %d: %+v", i, decision)
 		}
 	}
 	copies, errs := listAll(repo, "ORDERS")
 	if len(copies) != 3 || len(errs) != 0 || len(globStore(t, repo, "*999999[78]*")) != 0 {
-		t.Errorf("%+v, %v", copies, errs)
+		t.Errorf("List returned %+v, errors %v", copies, errs)
 	}
 	if _, err := repo.Prune(t.Context(), "", extentEnds(3, "1"), media); err == nil {
 		t.Error("an empty queue manager name was accepted")
@@ -196,10 +196,10 @@ func TestPruneBlockedByDamagedManifest(t *testing.T) {
 	editFile(t, globStore(t, repo, "*S0000003*.json")[0], flipBit)
 	decisions, err := repo.Prune(t.Context(), "ORDERS", extentEnds(9, "1"), recovery.RequiredRange{Kind: recovery.Media, From: extentPosition(9, 3)})
 	if assertErrorIs(t, err, ErrBadManifest); len(eligibleNumbers(decisions)) != 2 {
-		t.Errorf("%+v", decisions)
+		t.Errorf("decisions: %+v", decisions)
 	}
 	if copies, _ := listAll(repo, "ORDERS"); len(copies) != 2 || decisions[0].Removed {
-		t.Errorf("%+v are left", copies)
+		t.Errorf("remaining copies: %+v", copies)
 	}
 }
 
@@ -218,12 +218,12 @@ func TestPruneStopsAtFirstFailure(t *testing.T) {
 	})
 	decisions, err := repo.Prune(t.Context(), "ORDERS", extentEnds(9, "1"), recovery.RequiredRange{Kind: recovery.Media, From: extentPosition(9, 4)})
 	if assertErrorIs(t, err, errInjected); !slices.Equal(eligibleNumbers(decisions), []int{1, 2, 3}) || !decisions[0].Removed || decisions[1].Removed || decisions[2].Removed {
-		t.Errorf("%+v", decisions)
+		t.Errorf("decisions: %+v", decisions)
 	}
 	files.Fault(nil)
 	copies, errs := listAll(repo, "ORDERS")
 	if len(copies) != 3 || len(errs) != 0 {
-		t.Errorf("%+v, %v", copies, errs)
+		t.Errorf("List returned %+v, errors %v", copies, errs)
 	}
 	for _, c := range copies {
 		if err := repo.Verify(t.Context(), c); err != nil {
@@ -237,7 +237,7 @@ var errDone = errors.New("end of test input")
 func TestRemove(t *testing.T) {
 	for name, encoding := range encodings {
 		t.Run(name, func(t *testing.T) {
-			repo := newStore(t, func(s *Config) { s.Compress = encoding.compress })
+			repo := newStore(t, func(config *Config) { config.Compress = encoding.compress })
 			removed := encoding.put(t, repo, extent("S0000007.LOG"), Metadata{First: "7"}, []byte("content"))
 			kept := encoding.put(t, repo, extent("S0000008.LOG"), Metadata{First: "8"}, []byte("content"))
 			if err := repo.Remove(t.Context(), removed); err != nil {
@@ -247,13 +247,13 @@ func TestRemove(t *testing.T) {
 				t.Errorf("listed %+v", got)
 			}
 			if leftovers := globStore(t, repo, "*S0000007*"); len(leftovers) != 0 {
-				t.Errorf("left %v", leftovers)
+				t.Errorf("files in the store: %v", leftovers)
 			}
 			assertErrorIs(t, repo.Remove(t.Context(), removed), ErrNotFound)
 			put(t, repo, extent("S0000007.LOG"), Metadata{First: "7"}, []byte("another content"))
 			assertErrorIs(t, repo.Remove(t.Context(), removed), ErrNotFound) // the new copy has a different digest
 			if copies, errs := listAll(repo, "ORDERS"); len(copies) != 2 || len(errs) != 0 {
-				t.Errorf("%+v, %v", copies, errs)
+				t.Errorf("List returned %+v, errors %v", copies, errs)
 			}
 		})
 	}
@@ -262,16 +262,16 @@ func TestRemove(t *testing.T) {
 // A copy with damaged content can be removed, but not one with a damaged manifest.
 func TestRemoveDamagedCopy(t *testing.T) {
 	repo := newStore(t)
-	a := put(t, repo, extent("S0000007.LOG"), Metadata{}, []byte("content"))
-	b := put(t, repo, extent("S0000008.LOG"), Metadata{}, []byte("content"))
+	missingContent := put(t, repo, extent("S0000007.LOG"), Metadata{}, []byte("content"))
+	badManifest := put(t, repo, extent("S0000008.LOG"), Metadata{}, []byte("content"))
 	removeFile(t, globStore(t, repo, "*S0000007*.segment")[0])
 	editFile(t, globStore(t, repo, "*S0000008*.json")[0], flipBit)
-	if err := repo.Remove(t.Context(), a); err != nil {
+	if err := repo.Remove(t.Context(), missingContent); err != nil {
 		t.Error(err)
 	}
-	assertErrorIs(t, repo.Remove(t.Context(), b), ErrBadManifest)
+	assertErrorIs(t, repo.Remove(t.Context(), badManifest), ErrBadManifest)
 	if len(globStore(t, repo, "*S0000007*")) != 0 || len(globStore(t, repo, "*S0000008*")) != 2 {
-		t.Errorf("left %v", globStore(t, repo, "*"))
+		t.Errorf("files in the store: %v", globStore(t, repo, "*"))
 	}
 }
 
@@ -365,7 +365,7 @@ func assertCleanedUp(t *testing.T, files *crashtest.Disk, copies int) {
 			manifests++
 		}
 		if strings.HasSuffix(name, tempSuffix) || strings.HasSuffix(name, removedSuffix) {
-			t.Fatalf("left %v", names)
+			t.Fatalf("files in the store: %v", names)
 		}
 	}
 	if err != nil || manifests != copies {
@@ -386,6 +386,6 @@ func TestNextWriterCompletesRemoval(t *testing.T) {
 	assertErrorIs(t, repo.Verify(t.Context(), c), ErrNotFound)
 	put(t, newStoreAt(t, repo.path), extent("S0000008.LOG"), Metadata{}, []byte("content"))
 	if leftovers, err := filepath.Glob(filepath.Join(repo.path, "*.qm", "*S0000007*")); err != nil || len(leftovers) != 0 {
-		t.Errorf("left %v, %v", leftovers, err)
+		t.Errorf("files in the store: %v, %v", leftovers, err)
 	}
 }

@@ -89,37 +89,37 @@ func TestPermissions(t *testing.T) {
 }
 
 func TestPutValidation(t *testing.T) {
-	change := func(f func(*recovery.Segment, *Metadata)) func() (recovery.Segment, Metadata, io.Reader) {
+	modified := func(modify func(*recovery.Segment, *Metadata)) func() (recovery.Segment, Metadata, io.Reader) {
 		return func() (recovery.Segment, Metadata, io.Reader) {
 			s, meta := receiver("AMQA000007"), testMetadata()
-			f(&s, &meta)
+			modify(&s, &meta)
 			return s, meta, strings.NewReader("content")
 		}
 	}
 	errInjected := errors.New("broken")
-	with := func(r io.Reader) func() (recovery.Segment, Metadata, io.Reader) {
+	withContent := func(r io.Reader) func() (recovery.Segment, Metadata, io.Reader) {
 		return func() (recovery.Segment, Metadata, io.Reader) { return receiver("AMQA000007"), testMetadata(), r }
 	}
 	tests := map[string]struct {
 		input func() (recovery.Segment, Metadata, io.Reader)
 		want  error
 	}{
-		"attached":           {change(func(s *recovery.Segment, _ *Metadata) { s.State = recovery.Current }), ErrInvalidSegment},
-		"no detach time":     {change(func(_ *recovery.Segment, f *Metadata) { f.Closed = "" }), ErrInvalidSegment},
-		"no attach time":     {change(func(_ *recovery.Segment, f *Metadata) { f.Opened = "" }), ErrInvalidSegment},
-		"invalid time":       {change(func(_ *recovery.Segment, f *Metadata) { f.Opened = "yesterday" }), ErrInvalidSegment},
-		"no queue manager":   {change(func(s *recovery.Segment, _ *Metadata) { s.ID.QueueManager = "" }), ErrInvalidSegment},
-		"no name":            {change(func(s *recovery.Segment, _ *Metadata) { s.ID.Name = "" }), ErrInvalidSegment},
-		"NUL byte":           {change(func(s *recovery.Segment, _ *Metadata) { s.ID.Name = "A\x00B" }), ErrInvalidSegment},
-		"not UTF-8":          {change(func(s *recovery.Segment, _ *Metadata) { s.ID.Library = "\xff" }), ErrInvalidSegment},
-		"name too long":      {change(func(s *recovery.Segment, _ *Metadata) { s.ID.Name = strings.Repeat("A", 256) }), ErrInvalidSegment},
-		"unknown form":       {change(func(_ *recovery.Segment, f *Metadata) { f.Form = "tape" }), ErrInvalidSegment},
-		"wrong size":         {change(func(_ *recovery.Segment, f *Metadata) { f.Bytes = 8 }), ErrInvalidSegment},
-		"empty":              {with(strings.NewReader("")), ErrInvalidSegment},
-		"read error":         {with(io.MultiReader(strings.NewReader("some"), iotest.ErrReader(errInjected))), errInjected},
-		"read timeout":       {with(iotest.TimeoutReader(iotest.OneByteReader(strings.NewReader("some")))), iotest.ErrTimeout},
-		"local log":          {change(func(_ *recovery.Segment, f *Metadata) { f.LogPath = "." }), nil},
-		"lower-case library": {change(func(s *recovery.Segment, _ *Metadata) { s.ID.Library = "qmorders" }), nil},
+		"attached":           {modified(func(s *recovery.Segment, _ *Metadata) { s.State = recovery.Current }), ErrInvalidSegment},
+		"no detach time":     {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Closed = "" }), ErrInvalidSegment},
+		"no attach time":     {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Opened = "" }), ErrInvalidSegment},
+		"invalid time":       {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Opened = "yesterday" }), ErrInvalidSegment},
+		"no queue manager":   {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.QueueManager = "" }), ErrInvalidSegment},
+		"no name":            {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Name = "" }), ErrInvalidSegment},
+		"NUL byte":           {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Name = "A\x00B" }), ErrInvalidSegment},
+		"not UTF-8":          {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Library = "\xff" }), ErrInvalidSegment},
+		"name too long":      {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Name = strings.Repeat("A", 256) }), ErrInvalidSegment},
+		"unknown form":       {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Form = "tape" }), ErrInvalidSegment},
+		"wrong size":         {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Bytes = 8 }), ErrInvalidSegment},
+		"empty":              {withContent(strings.NewReader("")), ErrInvalidSegment},
+		"read error":         {withContent(io.MultiReader(strings.NewReader("some"), iotest.ErrReader(errInjected))), errInjected},
+		"read timeout":       {withContent(iotest.TimeoutReader(iotest.OneByteReader(strings.NewReader("some")))), iotest.ErrTimeout},
+		"local log":          {modified(func(_ *recovery.Segment, meta *Metadata) { meta.LogPath = "." }), nil},
+		"lower-case library": {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Library = "qmorders" }), nil},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -134,7 +134,7 @@ func TestPutValidation(t *testing.T) {
 				t.Errorf("listed %v, %v", copies, errs)
 			}
 			if leftovers := globStore(t, repo, "*.*"); len(leftovers) != 0 {
-				t.Errorf("left %v", leftovers)
+				t.Errorf("files in the store: %v", leftovers)
 			}
 		})
 	}
@@ -154,9 +154,9 @@ func TestCanceledContext(t *testing.T) {
 }
 
 func TestInvalidConfig(t *testing.T) {
-	for _, s := range []Config{{}, {Name: "vault"}, {Path: "x"}} {
-		if _, err := NewRepository(s); err == nil {
-			t.Errorf("%+v was accepted", s)
+	for _, config := range []Config{{}, {Name: "vault"}, {Path: "x"}} {
+		if _, err := NewRepository(config); err == nil {
+			t.Errorf("%+v was accepted", config)
 		}
 	}
 }
@@ -164,21 +164,21 @@ func TestInvalidConfig(t *testing.T) {
 func TestPutIsIdempotent(t *testing.T) {
 	repo := newStore(t)
 	first := put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
-	f := testMetadata()
-	f.Opened, f.Run = "2026-05-27 12:20:00", "run-2" // the same time in another format
-	if again := put(t, newStoreAt(t, repo.path), receiver("AMQA000007"), f, []byte("content")); again != first {
+	meta := testMetadata()
+	meta.Opened, meta.Run = "2026-05-27 12:20:00", "run-2" // the same time in another format
+	if again := put(t, newStoreAt(t, repo.path), receiver("AMQA000007"), meta, []byte("content")); again != first {
 		t.Errorf("got %+v, want %+v", again, first)
 	}
 	onlyCopy(t, repo)
 	_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), strings.NewReader("another"))
 	assertErrorIs(t, err, ErrConflict)
 	if got, err := readCopy(repo, onlyCopy(t, repo)); string(got) != "content" || err != nil {
-		t.Errorf("%q, %v", got, err)
+		t.Errorf("content after the conflict: %q, %v", got, err)
 	}
 }
 
 func newStoreAt(t *testing.T, path string) *Repository {
-	return newStore(t, func(s *Config) { s.Path = path })
+	return newStore(t, func(config *Config) { config.Path = path })
 }
 
 // Names are reused when receiver or extent numbers wrap, and after a restore.
@@ -193,13 +193,13 @@ func TestReusedSegmentNames(t *testing.T) {
 	put(t, repo, receiver("S0000007.LOG"), wrapped, []byte("fourth"))
 	copies, errs := listAll(repo, "ORDERS")
 	if len(copies) != 4 || len(errs) != 0 {
-		t.Fatalf("%+v, %v", copies, errs)
+		t.Fatalf("List returned %+v, errors %v", copies, errs)
 	}
 	seen := map[string]bool{}
 	for _, c := range copies {
 		b, err := readCopy(repo, c)
 		if err != nil || seen[string(b)] {
-			t.Errorf("%q, %v", b, err)
+			t.Errorf("content %q is unreadable or duplicated: %v", b, err)
 		}
 		seen[string(b)] = true
 	}
@@ -207,16 +207,16 @@ func TestReusedSegmentNames(t *testing.T) {
 
 // Two saves of one receiver are never identical, so the existing copy is kept.
 func TestSaveFileIsNotCompared(t *testing.T) {
-	repo := newStore(t, func(s *Config) { s.Form = SaveFile })
-	f := testMetadata()
-	f.Origin = "MQSAVF/AMQA000007"
-	first := put(t, repo, receiver("AMQA000007"), f, []byte("saved on Monday"))
-	if again := put(t, repo, receiver("AMQA000007"), f, []byte("saved on Tuesday")); again != first {
+	repo := newStore(t, func(config *Config) { config.Form = SaveFile })
+	meta := testMetadata()
+	meta.Origin = "MQSAVF/AMQA000007"
+	first := put(t, repo, receiver("AMQA000007"), meta, []byte("saved on Monday"))
+	if again := put(t, repo, receiver("AMQA000007"), meta, []byte("saved on Tuesday")); again != first {
 		t.Errorf("%+v, want %+v", again, first)
 	}
 	for e := range repo.Entries(t.Context(), "ORDERS") {
-		if e.Manifest.Form != SaveFile || e.Manifest.Origin != f.Origin {
-			t.Errorf("%+v", e.Manifest)
+		if e.Manifest.Form != SaveFile || e.Manifest.Origin != meta.Origin {
+			t.Errorf("manifest: %+v", e.Manifest)
 		}
 	}
 	if len(globStore(t, repo, "*.savf")) != 1 {
@@ -259,10 +259,10 @@ func TestConcurrentPutProcesses(t *testing.T) {
 	repo := newStoreAt(t, path)
 	c := onlyCopy(t, repo)
 	if err := repo.Verify(t.Context(), c); err != nil || !c.Verified {
-		t.Errorf("%+v, %v", c, err)
+		t.Errorf("copy %+v does not verify: %v", c, err)
 	}
 	if got := globStore(t, repo, "*"); len(got) != 3 { // manifest, content, lock
-		t.Errorf("left %v", got)
+		t.Errorf("files in the store: %v", got)
 	}
 }
 
@@ -279,7 +279,7 @@ func TestConcurrentPutGoroutines(t *testing.T) {
 	}
 	wg.Wait()
 	if copies, errs := listAll(repo, "ORDERS"); len(copies) != 6 || len(errs) != 0 {
-		t.Errorf("%+v, %v", copies, errs)
+		t.Errorf("List returned %+v, errors %v", copies, errs)
 	}
 }
 
@@ -288,21 +288,21 @@ func TestConcurrentPutGoroutines(t *testing.T) {
 func TestExtentsOfTwoIncarnations(t *testing.T) {
 	for name, encoding := range encodings {
 		t.Run(name, func(t *testing.T) {
-			repo := newStore(t, func(s *Config) { s.Compress = encoding.compress })
+			repo := newStore(t, func(config *Config) { config.Compress = encoding.compress })
 			metadata := func(incarnation string) Metadata {
 				return Metadata{First: "7", Last: "7", Incarnation: incarnation, Mode: "0660", Owner: "mqm", Group: "mqm"}
 			}
-			before := "ORDERS_2024-01-09_12.00.00 2024-01-09 12:00:01 /var/mqm/log/ORDERS/active/"
-			contents := map[string]string{before: "one", "ORDERS_2026-05-01_08.00.00 " + strings.Repeat("/longer", 200): "another", "": "unknown incarnation"}
+			firstIncarnation := "ORDERS_2024-01-09_12.00.00 2024-01-09 12:00:01 /var/mqm/log/ORDERS/active/"
+			contents := map[string]string{firstIncarnation: "one", "ORDERS_2026-05-01_08.00.00 " + strings.Repeat("/longer", 200): "another", "": "unknown incarnation"}
 			for incarnation, content := range contents {
 				c := encoding.put(t, repo, extent("S0000007.LOG"), metadata(incarnation), []byte(content))
 				if c.Incarnation != incarnation || c.From != "7" || c.To != "7" {
-					t.Errorf("%+v", c)
+					t.Errorf("Put returned %+v", c)
 				}
 			}
 			copies, errs := listAll(repo, "ORDERS")
 			if len(copies) != len(contents) || len(errs) != 0 {
-				t.Fatalf("%+v, %v", copies, errs)
+				t.Fatalf("List returned %+v, errors %v", copies, errs)
 			}
 			for _, c := range copies {
 				got, err := readCopy(repo, c)
@@ -315,10 +315,10 @@ func TestExtentsOfTwoIncarnations(t *testing.T) {
 					t.Error(diff)
 				}
 			}
-			_, err := repo.Put(t.Context(), extent("S0000007.LOG"), metadata(before), strings.NewReader("one and more"))
+			_, err := repo.Put(t.Context(), extent("S0000007.LOG"), metadata(firstIncarnation), strings.NewReader("one and more"))
 			assertErrorIs(t, err, ErrConflict)
-			if again := put(t, repo, extent("S0000007.LOG"), metadata(before), []byte("one")); again.Incarnation != before {
-				t.Errorf("%+v", again)
+			if again := put(t, repo, extent("S0000007.LOG"), metadata(firstIncarnation), []byte("one")); again.Incarnation != firstIncarnation {
+				t.Errorf("second Put returned %+v", again)
 			}
 		})
 	}
@@ -334,7 +334,7 @@ func TestFileNamesAreStable(t *testing.T) {
 	const oldPath = "ORDERS.qm/=.S0000007=2ELOG.=.5860F667E744383F.json"
 	const receiverPath = "ORDERS.qm/QMORDERS.AMQA000007.20260527122000.3DD46BE6BA4BCEA7.json"
 	if old.identity().manifestPath() != oldPath || receiver.identity().manifestPath() != receiverPath || newReceiver.identity().manifestPath() != receiverPath {
-		t.Errorf("%s, %s, %s", old.identity().manifestPath(), receiver.identity().manifestPath(), newReceiver.identity().manifestPath())
+		t.Errorf("manifest paths changed: %s, %s, %s", old.identity().manifestPath(), receiver.identity().manifestPath(), newReceiver.identity().manifestPath())
 	}
 	if newExtent.identity().stem() == old.identity().stem() {
 		t.Error("the incarnation does not affect an extent's file name")
@@ -371,7 +371,7 @@ func TestExtentNumberWraparound(t *testing.T) {
 	}
 	copies, errs := listAll(repo, "ORDERS")
 	if len(copies) != 4 || len(errs) != 0 {
-		t.Errorf("%+v, %v", copies, errs)
+		t.Errorf("List returned %+v, errors %v", copies, errs)
 	}
 	for _, c := range copies {
 		if got, err := readCopy(repo, c); err != nil || !bytes.Contains([]byte(c.Segment.Name), got) {

@@ -48,7 +48,7 @@ func TestManifestsCSVWithDamagedManifest(t *testing.T) {
 	got, err := ManifestsCSV(t.Context(), []Store{repo}, "ORDERS")
 	assertErrorIs(t, err, ErrBadManifest)
 	if strings.Contains(string(got), "AMQA000007") || !strings.Contains(string(got), "AMQA000008") {
-		t.Errorf("%s", got)
+		t.Errorf("want only the undamaged copy, got:\n%s", got)
 	}
 	if _, err := ManifestsCSV(t.Context(), nil, ""); err == nil {
 		t.Error("an empty queue manager name was accepted")
@@ -91,8 +91,8 @@ func TestObserverReadsManifestsCSV(t *testing.T) {
 	repo := newStore(t)
 	var want []recovery.Copy
 	for i, r := range before.Receivers[:3] {
-		f := Metadata{Opened: r.Attach.String(), Closed: r.Detach.String(), RecoveryPoints: RecoveryPoints(before.Inventory.Required), Run: "run-1"}
-		c := put(t, repo, before.Inventory.Segments[i], f, []byte(r.ID.Name))
+		meta := Metadata{Opened: r.Attach.String(), Closed: r.Detach.String(), RecoveryPoints: RecoveryPoints(before.Inventory.Required), Run: "run-1"}
+		c := put(t, repo, before.Inventory.Segments[i], meta, []byte(r.ID.Name))
 		want = append(want, c)
 	}
 	after, err := ibmi.ReadJournal(t.Context(), storeQuerier{recorded.Player(), []Store{repo}}, target)

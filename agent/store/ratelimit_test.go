@@ -100,7 +100,7 @@ func TestDefaultRateLimit(t *testing.T) {
 		"remote log, configured rate": {1 << 20, false, "", 1 << 20},
 		"full speed":                  {0, true, "/var/mqm/log/QM1/active", 0},
 	} {
-		repo := newStore(t, func(s *Config) { s.Rate, s.FullSpeed = test.rate, test.fullSpeed })
+		repo := newStore(t, func(config *Config) { config.Rate, config.FullSpeed = test.rate, test.fullSpeed })
 		var got int64
 		if limiter := repo.limiterFor(Metadata{LogPath: test.log}); limiter != nil {
 			got = int64(limiter.Limit())

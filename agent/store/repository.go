@@ -192,6 +192,8 @@ func (r *Repository) queueManagerDirs(queueManager string) ([]string, error) {
 	return dirs, nil
 }
 
+// yieldEntries yields the entries in one directory. It returns false if iteration must
+// stop.
 func (r *Repository) yieldEntries(ctx context.Context, dir string, yield func(Entry, error) bool) bool {
 	names, err := r.files.List(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -212,14 +214,15 @@ func (r *Repository) yieldEntries(ctx context.Context, dir string, yield func(En
 		if err != nil {
 			err = fmt.Errorf("store %s: %w", r.name, err)
 		}
-		if !yield(r.entry(m, err)) {
+		if !yield(r.newEntry(m, err)) {
 			return false
 		}
 	}
 	return true
 }
 
-func (r *Repository) entry(m Manifest, err error) (Entry, error) {
+// newEntry returns the entry for a manifest, or err if reading the manifest failed.
+func (r *Repository) newEntry(m Manifest, err error) (Entry, error) {
 	if err != nil {
 		return Entry{}, err
 	}
@@ -248,13 +251,13 @@ func (r *Repository) readManifest(name string) (Manifest, error) {
 }
 
 // find returns the manifest of a segment, or ErrNotFound.
-func (r *Repository) find(i identity) (Manifest, error) {
-	m, err := r.readManifest(i.manifestPath())
+func (r *Repository) find(id identity) (Manifest, error) {
+	m, err := r.readManifest(id.manifestPath())
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return Manifest{}, ErrNotFound
-	case err == nil && m.identity() != i:
-		return Manifest{}, fmt.Errorf("%s: %w: it describes a different segment", i.manifestPath(), ErrBadManifest)
+	case err == nil && m.identity() != id:
+		return Manifest{}, fmt.Errorf("%s: %w: it describes a different segment", id.manifestPath(), ErrBadManifest)
 	}
 	return m, err
 }
@@ -283,12 +286,12 @@ func (r *Repository) writeManifest(m Manifest) error {
 
 // lockSegment creates the queue manager's directory and locks the segment for writing.
 // The goroutine that acquires the directory lock first cleans up after any crash.
-func (r *Repository) lockSegment(ctx context.Context, i identity) (release func() error, err error) {
-	dir := queueManagerDir(i.segment.QueueManager)
+func (r *Repository) lockSegment(ctx context.Context, id identity) (release func() error, err error) {
+	dir := queueManagerDir(id.segment.QueueManager)
 	if err := r.files.MkdirAll(dir); err != nil {
 		return nil, err
 	}
-	return r.locks.acquire(ctx, dir, i.stem(), func() error { return cleanUpAfterCrash(r.files, dir) })
+	return r.locks.acquire(ctx, dir, id.stem(), func() error { return cleanUpAfterCrash(r.files, dir) })
 }
 
 // recordVerification updates the damage status in the manifest if the verification result
@@ -387,8 +390,8 @@ func (r *Repository) writeContent(ctx context.Context, m *Manifest, opts WriteOp
 // findIntact returns the manifest of an existing, intact copy. It returns nil if the copy
 // or its manifest is missing or damaged and may be replaced. A manifest of another
 // version is an error.
-func (r *Repository) findIntact(ctx context.Context, i identity, lowPriority bool) (*Manifest, error) {
-	m, err := r.find(i)
+func (r *Repository) findIntact(ctx context.Context, id identity, lowPriority bool) (*Manifest, error) {
+	m, err := r.find(id)
 	if err == nil {
 		err = r.backend.Verify(ctx, m, lowPriority)
 	}

@@ -38,7 +38,7 @@ type Pruner interface {
 	// Entries is [Catalog.Entries].
 	Entries(ctx context.Context, queueManager string) iter.Seq2[Entry, error]
 	// Prune removes the copies that [PlanPrune] selects and returns all decisions.
-	Prune(ctx context.Context, queueManager string, end EndFunc, needs ...recovery.RequiredRange) ([]PruneDecision, error)
+	Prune(ctx context.Context, queueManager string, end EndFunc, required ...recovery.RequiredRange) ([]PruneDecision, error)
 }
 
 // Local is a store whose content is on a file system of this machine.
@@ -113,11 +113,11 @@ type RecoveryPoint struct {
 }
 
 // RecoveryPoints returns the start of each required range other than holds.
-func RecoveryPoints(needs []recovery.RequiredRange) []RecoveryPoint {
+func RecoveryPoints(required []recovery.RequiredRange) []RecoveryPoint {
 	var points []RecoveryPoint
-	for _, need := range needs {
-		if need.Kind != recovery.Hold {
-			points = append(points, RecoveryPoint{need.Kind.String(), need.Name, need.Entry, need.Source})
+	for _, r := range required {
+		if r.Kind != recovery.Hold {
+			points = append(points, RecoveryPoint{r.Kind.String(), r.Name, r.Entry, r.Source})
 		}
 	}
 	return points

@@ -59,6 +59,7 @@ func Classify(err error) error {
 	if code == sqliteShmOpen || code == sqliteShmSize {
 		code = sqliteFull
 	}
+	// the low byte is the primary code
 	if cause, ok := errorsByCode[code&0xff]; ok && !errors.Is(err, cause) {
 		return fmt.Errorf("%w (%w)", cause, err)
 	}

@@ -24,6 +24,6 @@ func TestOpenRejectsOtherOwner(t *testing.T) {
 		t.Skip(err)
 	}
 	if _, err := Open(t.Context(), dir, Options{}, insertRun); err == nil || !strings.Contains(err.Error(), "belongs to user 65534") {
-		t.Errorf("got %v", err)
+		t.Errorf("Open returned %v, want an error about the owner", err)
 	}
 }

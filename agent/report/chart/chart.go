@@ -11,9 +11,9 @@ import (
 // left.
 const nameWidth = 19
 
-// label places symbol at column and text to its right or, if it does not fit there, to
-// its left.
-func label(column int, symbol, text string, width int) string {
+// markerLine returns a line with symbol at column and text to its right or, if it does
+// not fit there, to its left.
+func markerLine(column int, symbol, text string, width int) string {
 	if column+2+len(text) <= width {
 		return strings.Repeat(" ", column) + symbol + " " + text
 	}

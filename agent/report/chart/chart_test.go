@@ -19,17 +19,17 @@ func TestChartsFitWidth(t *testing.T) {
 	at := rapid.SampledFrom([]string{"", "yesterday", "2026-05-28T02:00:00+02:00", "2026-05-28T02:00:01+02:00", "2026-06-01T00:00:00Z", "0001-01-01T00:00:00Z", "9999-12-31T23:59:59Z"})
 	number := rapid.OneOf(rapid.Float64(), rapid.SampledFrom([]float64{0, 1, -12, 3600, math.MaxFloat64, -math.MaxFloat64, math.SmallestNonzeroFloat64}))
 	rapid.Check(t, func(t *rapid.T) {
-		p := record.Chart{Unit: text.Draw(t, "unit"), From: at.Draw(t, "from"), To: at.Draw(t, "to")}
+		ch := record.Chart{Unit: text.Draw(t, "unit"), From: at.Draw(t, "from"), To: at.Draw(t, "to")}
 		for range rapid.IntRange(0, 20).Draw(t, "values") {
 			v := record.Value{At: at.Draw(t, "at"), Value: number.Draw(t, "value")}
 			if rapid.Bool().Draw(t, "forecast") {
 				low, high := number.Draw(t, "low"), number.Draw(t, "high")
 				v.Low, v.High = &low, &high
 			}
-			p.Values = append(p.Values, v)
+			ch.Values = append(ch.Values, v)
 		}
 		for range rapid.IntRange(0, 3).Draw(t, "limits") {
-			p.Limits = append(p.Limits, record.Limit{Name: text.Draw(t, "name"), Value: number.Draw(t, "limit")})
+			ch.Limits = append(ch.Limits, record.Limit{Name: text.Draw(t, "name"), Value: number.Draw(t, "limit")})
 		}
 		for range rapid.IntRange(0, 10).Draw(t, "rows") {
 			row := record.Row{Kind: text.Draw(t, "kind"), Name: text.Draw(t, "name"), Text: text.Draw(t, "text")}
@@ -37,10 +37,10 @@ func TestChartsFitWidth(t *testing.T) {
 				state := rapid.SampledFrom([]string{"needed", "image", "active", "archive", "expiring", "missing", "odd", ""}).Draw(t, "state")
 				row.Spans = append(row.Spans, record.Span{From: at.Draw(t, "from"), To: at.Draw(t, "to"), State: state})
 			}
-			p.Rows = append(p.Rows, row)
+			ch.Rows = append(ch.Rows, row)
 		}
 		width := rapid.IntRange(60, 160).Draw(t, "width")
-		for _, line := range append(Series(p, width), Window(p, width)...) {
+		for _, line := range append(Series(ch, width), Window(ch, width)...) {
 			if len(line) > width || line != plaintext.ASCII(line) {
 				t.Fatalf("%d columns of %d: %q", len(line), width, line)
 			}
@@ -59,8 +59,8 @@ func TestWindowScale(t *testing.T) {
 		}
 	}
 	bar := line[strings.IndexByte(line, '|')+1 : strings.LastIndexByte(line, '|')]
-	if colons, bangs, hashes := strings.Count(bar, ":"), strings.Count(bar, "!"), strings.Count(bar, "#"); colons != len(bar)/2 || bangs < 1 || bangs > 4 || colons+bangs+hashes != len(bar) {
-		t.Errorf("%q", bar)
+	if archived, missing, active := strings.Count(bar, ":"), strings.Count(bar, "!"), strings.Count(bar, "#"); archived != len(bar)/2 || missing < 1 || missing > 4 || archived+missing+active != len(bar) {
+		t.Errorf("bar %q should be half archive, a little missing and the rest active", bar)
 	}
 }
 

@@ -42,22 +42,24 @@ func (r sample) forecast() (low, high float64, ok bool) {
 
 // parseSamples returns the values that have a valid time, oldest first.
 func parseSamples(ch record.Chart) []sample {
-	var list []sample
+	var samples []sample
 	for _, v := range ch.Values {
 		if at, err := time.Parse(time.RFC3339, v.At); err == nil {
-			list = append(list, sample{at, v})
+			samples = append(samples, sample{at, v})
 		}
 	}
-	slices.SortStableFunc(list, func(a, b sample) int { return a.at.Compare(b.at) })
-	return list
+	slices.SortStableFunc(samples, func(a, b sample) int { return a.at.Compare(b.at) })
+	return samples
 }
 
 // plot is the character grid of a series chart.
 type plot struct {
-	cells      [][]byte // by row, top first
-	low, high  float64
+	cells [][]byte // by row, top first
+	// range of the vertical axis
+	low, high float64
+	// time of the first column
 	first      time.Time
-	span       float64 // seconds
+	span       float64 // seconds from the first column to the last
 	columns    int
 	labelWidth int
 }
@@ -65,42 +67,42 @@ type plot struct {
 // Series draws a series chart in at most width columns. It returns nil if no value has a
 // valid time.
 func Series(ch record.Chart, width int) []string {
-	list := parseSamples(ch)
-	if len(list) == 0 {
+	samples := parseSamples(ch)
+	if len(samples) == 0 {
 		return nil
 	}
-	p := newPlot(ch, list, width)
+	p := newPlot(ch, samples, width)
 	for _, limit := range ch.Limits {
 		for column := range p.columns {
 			p.set(column, limit.Value, '-')
 		}
 	}
-	p.fillInterval(list)
-	for _, r := range list {
-		if _, _, forecast := r.forecast(); forecast {
-			p.set(p.column(r.at), r.value.Value, 'o')
+	p.fillInterval(samples)
+	for _, s := range samples {
+		if _, _, isForecast := s.forecast(); isForecast {
+			p.set(p.column(s.at), s.value.Value, 'o')
 		}
 	}
-	for _, r := range list {
-		if _, _, forecast := r.forecast(); !forecast {
-			p.set(p.column(r.at), r.value.Value, '*')
+	for _, s := range samples {
+		if _, _, isForecast := s.forecast(); !isForecast {
+			p.set(p.column(s.at), s.value.Value, '*')
 		}
 	}
-	lines := append(p.lines(), p.timeLabels(list)...)
+	lines := append(p.lines(), p.timeLabels(samples)...)
 	lines = append(lines, "")
-	for _, note := range seriesNotes(ch, list) {
+	for _, note := range seriesNotes(ch, samples) {
 		lines = append(lines, strings.Split(plaintext.Wrap(note, width), "\n")...)
 	}
 	return trimRight(lines)
 }
 
-func newPlot(ch record.Chart, list []sample, width int) plot {
-	p := plot{first: list[0].at, low: list[0].value.Value, high: list[0].value.Value}
-	p.span = max(float64(list[len(list)-1].at.Unix()-p.first.Unix()), 1)
+func newPlot(ch record.Chart, samples []sample, width int) plot {
+	p := plot{first: samples[0].at, low: samples[0].value.Value, high: samples[0].value.Value}
+	p.span = max(float64(samples[len(samples)-1].at.Unix()-p.first.Unix()), 1)
 	include := func(v float64) { p.low, p.high = min(p.low, v), max(p.high, v) }
 	include(0)
-	for _, r := range list {
-		low, high, _ := r.forecast()
+	for _, s := range samples {
+		low, high, _ := s.forecast()
 		include(low)
 		include(high)
 	}
@@ -136,14 +138,14 @@ func (p *plot) row(value float64) int {
 func (p *plot) set(column int, value float64, char byte) { p.cells[p.row(value)][column] = char }
 
 // fillInterval shades the prediction interval, starting at the last measured value.
-func (p *plot) fillInterval(list []sample) {
-	for i := 1; i < len(list); i++ {
-		if _, _, forecast := list[i].forecast(); !forecast {
+func (p *plot) fillInterval(samples []sample) {
+	for i := 1; i < len(samples); i++ {
+		if _, _, isForecast := samples[i].forecast(); !isForecast {
 			continue
 		}
-		lowFrom, highFrom, _ := list[i-1].forecast()
-		lowTo, highTo, _ := list[i].forecast()
-		from, to := p.column(list[i-1].at), p.column(list[i].at)
+		lowFrom, highFrom, _ := samples[i-1].forecast()
+		lowTo, highTo, _ := samples[i].forecast()
+		from, to := p.column(samples[i-1].at), p.column(samples[i].at)
 		for column := from; column <= to; column++ {
 			fraction := 1.0
 			if to > from {
@@ -176,48 +178,48 @@ func (p *plot) lines() []string {
 
 // timeLabels returns the lines below the plot: the start and end times and, if a forecast
 // follows, a marker at the last measurement.
-func (p *plot) timeLabels(list []sample) []string {
+func (p *plot) timeLabels(samples []sample) []string {
 	left := strings.Repeat(" ", p.labelWidth+1)
-	first, last := formatMinute(list[0].at), formatMinute(list[len(list)-1].at)
+	first, last := formatMinute(samples[0].at), formatMinute(samples[len(samples)-1].at)
 	if len(first)+len(last)+2 > p.columns+1 {
 		return []string{left + first}
 	}
 	ends := left + first + strings.Repeat(" ", p.columns+1-len(first)-len(last)) + last
-	now, ok := lastMeasured(list)
-	if !ok || now.at.Equal(list[len(list)-1].at) {
+	measured, ok := lastMeasured(samples)
+	if !ok || measured.at.Equal(samples[len(samples)-1].at) {
 		return []string{ends}
 	}
 	width := p.labelWidth + 2 + p.columns
-	return []string{label(p.labelWidth+2+p.column(now.at), "^", "last measurement", width), ends}
+	return []string{markerLine(p.labelWidth+2+p.column(measured.at), "^", "last measurement", width), ends}
 }
 
-func lastMeasured(list []sample) (sample, bool) {
-	for _, r := range slices.Backward(list) {
-		if _, _, forecast := r.forecast(); !forecast {
-			return r, true
+func lastMeasured(samples []sample) (sample, bool) {
+	for _, s := range slices.Backward(samples) {
+		if _, _, isForecast := s.forecast(); !isForecast {
+			return s, true
 		}
 	}
 	return sample{}, false
 }
 
 // seriesNotes returns the legend and the last measured and forecast values.
-func seriesNotes(ch record.Chart, list []sample) []string {
+func seriesNotes(ch record.Chart, samples []sample) []string {
 	unit := strings.TrimSpace(" " + plaintext.TruncateLeft(plaintext.ASCII(ch.Unit), nameWidth))
 	withUnit := func(v float64) string { return strings.TrimSpace(formatValue(v) + " " + unit) }
 	legendItems := []string{"* measured"}
-	last := list[len(list)-1]
-	low, high, forecast := last.forecast()
-	if forecast {
+	last := samples[len(samples)-1]
+	low, high, isForecast := last.forecast()
+	if isForecast {
 		legendItems = append(legendItems, "o forecast", ": prediction interval")
 	}
 	for _, limit := range ch.Limits {
 		legendItems = append(legendItems, "- "+cmp.Or(plaintext.ASCII(limit.Name), "limit")+" at "+withUnit(limit.Value))
 	}
 	notes := []string{strings.Join(legendItems, ";  ")}
-	if now, ok := lastMeasured(list); ok {
-		notes = append(notes, fmt.Sprintf("Last measured: %s at %s.", withUnit(now.value.Value), formatMinute(now.at)))
+	if measured, ok := lastMeasured(samples); ok {
+		notes = append(notes, fmt.Sprintf("Last measured: %s at %s.", withUnit(measured.value.Value), formatMinute(measured.at)))
 	}
-	if forecast {
+	if isForecast {
 		notes = append(notes, fmt.Sprintf("Forecast for %s: %s, between %s and %s.", formatMinute(last.at), withUnit(last.value.Value), withUnit(low), withUnit(high)))
 	}
 	return notes

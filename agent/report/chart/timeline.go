@@ -22,9 +22,10 @@ import (
 
 // slot is one position on the timeline: a segment or a run of omitted segments.
 type slot struct {
-	point      record.TimelinePoint
-	index      int // index in the chart's points; for omitted segments, that of the first
-	omitted    int // number of omitted segments; if not 0, only point.Verdict is set
+	point   record.TimelinePoint
+	index   int // index in the chart's points; for omitted segments, that of the first
+	omitted int // number of omitted segments; if not 0, only point.Verdict is set
+	// when the next segment was opened; empty if unknown
 	nextOpened string
 }
 
@@ -44,9 +45,9 @@ func buildSlots(ch record.Chart, segments []record.Segment) []slot {
 	for i, point := range ch.Points {
 		if i > 0 {
 			previous, current := ch.Points[i-1], point
-			a, b := index[previous.Name], index[current.Name]
-			if missing := b - a - 1; a >= 0 && b >= 0 && missing > 0 && missing <= ch.Hidden {
-				gap := slot{point: record.TimelinePoint{Verdict: commonVerdict(segments[a+1 : b])}, index: i, omitted: missing}
+			previousIndex, currentIndex := index[previous.Name], index[current.Name]
+			if missing := currentIndex - previousIndex - 1; previousIndex >= 0 && currentIndex >= 0 && missing > 0 && missing <= ch.Hidden {
+				gap := slot{point: record.TimelinePoint{Verdict: commonVerdict(segments[previousIndex+1 : currentIndex])}, index: i, omitted: missing}
 				result = append(result, gap)
 			} else {
 				result[len(result)-1].nextOpened = current.At
@@ -78,20 +79,20 @@ func collapse(all []slot, ch record.Chart, limit int) []slot {
 	for _, mark := range ch.Marks {
 		marked[mark.Point] = true
 	}
-	same := func(i, j int) bool {
+	sameVerdict := func(i, j int) bool {
 		return i >= 0 && j < len(all) && all[i].point.Verdict == all[j].point.Verdict
 	}
-	withRunEnds := fold(all, func(i int) bool {
-		return marked[all[i].index] && all[i].omitted == 0 || !same(i-1, i) || !same(i, i+1)
+	withRunEnds := mergeRuns(all, func(i int) bool {
+		return marked[all[i].index] && all[i].omitted == 0 || !sameVerdict(i-1, i) || !sameVerdict(i, i+1)
 	})
 	if len(withRunEnds) <= limit {
 		return withRunEnds
 	}
-	return fold(all, func(i int) bool { return marked[all[i].index] && all[i].omitted == 0 })
+	return mergeRuns(all, func(i int) bool { return marked[all[i].index] && all[i].omitted == 0 })
 }
 
-// fold merges each run of two or more slots for which keep is false into one slot.
-func fold(all []slot, keep func(int) bool) []slot {
+// mergeRuns merges each run of two or more slots for which keep is false into one slot.
+func mergeRuns(all []slot, keep func(int) bool) []slot {
 	var result []slot
 	for i := 0; i < len(all); {
 		j := i
@@ -106,7 +107,7 @@ func fold(all []slot, keep func(int) bool) []slot {
 			result = append(result, all[i])
 			i = j
 		default:
-			result = append(result, merge(all[i:j]))
+			result = append(result, mergeSlots(all[i:j]))
 			i = j
 		}
 	}
@@ -118,7 +119,7 @@ func fold(all []slot, keep func(int) bool) []slot {
 	return result
 }
 
-func merge(run []slot) slot {
+func mergeSlots(run []slot) slot {
 	merged := slot{point: record.TimelinePoint{Verdict: run[0].point.Verdict}, index: run[0].index}
 	for _, s := range run {
 		merged.omitted += max(s.omitted, 1)
@@ -165,10 +166,10 @@ func legend(drawn []slot) string {
 	seen := map[string]bool{}
 	current := false
 	for _, s := range drawn {
-		st := styleFor(s.point.Verdict)
-		if !seen[st.char] {
-			seen[st.char] = true
-			parts = append(parts, st.char+" "+st.meaning)
+		style := styleFor(s.point.Verdict)
+		if !seen[style.char] {
+			seen[style.char] = true
+			parts = append(parts, style.char+" "+style.meaning)
 		}
 		current = current || isCurrent(s)
 	}
@@ -230,8 +231,8 @@ func slotWidth(all []slot) int {
 }
 
 // drawLabels returns the lines above the axis: dates (where they change), times and
-// names.
-func drawLabels(row []slot, step int, date *string) []string {
+// names. lastDate holds the date shown most recently.
+func drawLabels(row []slot, step int, lastDate *string) []string {
 	var dates, clocks, names strings.Builder
 	for i, s := range row {
 		if s.omitted > 0 {
@@ -242,8 +243,8 @@ func drawLabels(row []slot, step int, date *string) []string {
 		}
 		day, clock := splitTimestamp(s.point.At)
 		shown := ""
-		if i == 0 || day != *date {
-			shown, *date = day, day
+		if i == 0 || day != *lastDate {
+			shown, *lastDate = day, day
 		}
 		fmt.Fprintf(&dates, "%-*s", step, shown)
 		fmt.Fprintf(&clocks, "%-*s", step, clock)
@@ -292,12 +293,12 @@ func drawMarks(row []slot, ch record.Chart, step, width int) []string {
 			continue
 		}
 		if boundary(s, ch) == "#" {
-			lines = append(lines, label(i*step, "#", "cutoff: newer segments are kept", width))
+			lines = append(lines, markerLine(i*step, "#", "cutoff: newer segments are kept", width))
 		}
 		for _, mark := range ch.Marks {
 			if mark.Point == s.index {
 				column := i*step + 1 + int(relativePosition(s, mark.At)*float64(step-2))
-				lines = append(lines, label(column, "^", markText(mark), width))
+				lines = append(lines, markerLine(column, "^", markText(mark), width))
 			}
 		}
 	}
@@ -314,11 +315,11 @@ func markText(mark record.Mark) string {
 func relativePosition(s slot, at string) float64 {
 	layout, from, ok := parseTime(s.point.At)
 	layoutTo, to, okTo := parseTime(s.nextOpened)
-	layoutHere, here, okHere := parseTime(at)
-	if !ok || !okTo || !okHere || layout != layoutTo || layout != layoutHere || !to.After(from) {
+	layoutMark, markTime, okMark := parseTime(at)
+	if !ok || !okTo || !okMark || layout != layoutTo || layout != layoutMark || !to.After(from) {
 		return 0.5
 	}
-	return min(max(float64(here.Sub(from))/float64(to.Sub(from)), 0), 1)
+	return min(max(float64(markTime.Sub(from))/float64(to.Sub(from)), 0), 1)
 }
 
 // parseTime parses a time of day with an optional date. The result is used only to place

@@ -39,11 +39,11 @@ func TestTimelineFits(t *testing.T) {
 		n := rapid.IntRange(1, 1200).Draw(t, "segments")
 		width := rapid.IntRange(80, 200).Draw(t, "width")
 		ch := record.Chart{Kind: "timeline", Cut: rapid.IntRange(0, n-1).Draw(t, "cut")}
-		every := rapid.IntRange(1, 500).Draw(t, "hold interval")
+		holdInterval := rapid.IntRange(1, 500).Draw(t, "hold interval")
 		for i := range n {
 			verdict := "keep"
 			if i < ch.Cut {
-				verdict = []string{"hold", "delete"}[min(i%every, 1)]
+				verdict = []string{"hold", "delete"}[min(i%holdInterval, 1)]
 			}
 			ch.Points = append(ch.Points, record.TimelinePoint{Name: fmt.Sprintf("AMQA%06d", i), At: fmt.Sprintf("2026-05-28 %02d:%02d:00", i/60%24, i%60), Verdict: verdict})
 		}

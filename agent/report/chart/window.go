@@ -69,16 +69,16 @@ func Window(ch record.Chart, width int) []string {
 		names[i] = strings.TrimSpace(plaintext.TruncateLeft(plaintext.ASCII(row.Kind), 9) + " " + plaintext.TruncateLeft(plaintext.ASCII(row.Name), nameWidth))
 		widest = max(widest, len(names[i]))
 	}
-	w, known := newTimeAxis(ch, max(width-widest-3, 10))
+	axis, hasTimes := newTimeAxis(ch, max(width-widest-3, 10))
 	var lines []string
-	if known {
-		lines = append(lines, w.header(widest)...)
+	if hasTimes {
+		lines = append(lines, axis.header(widest)...)
 	}
 	used := make([]bool, len(spanStyles))
 	for i, row := range rows {
 		line := fmt.Sprintf("%-*s", widest, names[i])
-		if known {
-			line += " |" + w.drawRow(row, used) + "|"
+		if hasTimes {
+			line += " |" + axis.drawRow(row, used) + "|"
 		}
 		lines = append(lines, line)
 		if row.Text != "" {
@@ -88,7 +88,7 @@ func Window(ch record.Chart, width int) []string {
 		}
 	}
 	lines = append(lines, "")
-	for _, note := range windowNotes(ch, used, known) {
+	for _, note := range windowNotes(ch, used, hasTimes) {
 		lines = append(lines, strings.Split(plaintext.Wrap(note, width), "\n")...)
 	}
 	return trimRight(lines)
@@ -108,17 +108,17 @@ func newTimeAxis(ch record.Chart, columns int) (timeAxis, bool) {
 		}
 	}
 	slices.SortFunc(ends, time.Time.Compare)
-	w := timeAxis{columns: columns}
+	axis := timeAxis{columns: columns}
 	var errFrom, errTo error
-	w.from, errFrom = time.Parse(time.RFC3339, ch.From)
-	w.to, errTo = time.Parse(time.RFC3339, ch.To)
+	axis.from, errFrom = time.Parse(time.RFC3339, ch.From)
+	axis.to, errTo = time.Parse(time.RFC3339, ch.To)
 	if errFrom != nil && len(ends) > 0 {
-		w.from, errFrom = ends[0], nil
+		axis.from, errFrom = ends[0], nil
 	}
 	if errTo != nil && len(ends) > 0 {
-		w.to, errTo = ends[len(ends)-1], nil
+		axis.to, errTo = ends[len(ends)-1], nil
 	}
-	return w, errFrom == nil && errTo == nil && w.to.After(w.from)
+	return axis, errFrom == nil && errTo == nil && axis.to.After(axis.from)
 }
 
 // header returns the start and end times, to be printed above the rows.
@@ -134,6 +134,7 @@ func (w timeAxis) header(nameColumns int) []string {
 // drawRow draws the spans of a row, each at least one column wide, and sets used for the
 // styles it draws.
 func (w timeAxis) drawRow(row record.Row, used []bool) string {
+	// by column: the winning index in spanStyles, or -1
 	top := make([]int, w.columns)
 	for i := range top {
 		top[i] = -1
@@ -166,7 +167,7 @@ func (w timeAxis) column(text string, fallback int) int {
 	return int(min(max(fraction, 0), 1) * float64(w.columns))
 }
 
-func windowNotes(ch record.Chart, used []bool, known bool) []string {
+func windowNotes(ch record.Chart, used []bool, hasTimes bool) []string {
 	var legendItems, notes []string
 	for i, style := range spanStyles {
 		if used[i] {
@@ -176,7 +177,7 @@ func windowNotes(ch record.Chart, used []bool, known bool) []string {
 	if len(legendItems) > 0 {
 		notes = append(notes, strings.Join(legendItems, ";  "))
 	}
-	if !known {
+	if !hasTimes {
 		notes = append(notes, "No chart is shown because the times are unknown.")
 	}
 	if more := len(ch.Rows) - maxWindowRows; more > 0 {

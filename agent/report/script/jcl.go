@@ -46,25 +46,25 @@ type jobWriter struct {
 
 // writeJCLInstructions explains how to submit the jobs.
 func (s *writer) writeJCLInstructions(plan record.Target) {
-	s.comment("Submit each job below separately, from its JOB statement on, in this order. Submit a job " +
+	s.writeComment("Submit each job below separately, from its JOB statement on, in this order. Submit a job " +
 		"only after the previous one has succeeded and any conditions above its JOB statement are " +
 		"met. First adapt the JOB statements and the prefix of the MQ libraries (SET MQHLQ).")
-	s.comment("A CSQUTIL step must run on the same image as the queue manager in its PARM. On another image, " +
+	s.writeComment("A CSQUTIL step must run on the same image as the queue manager in its PARM. On another image, " +
 		"name a local queue manager instead: TGTQMGR and CMDSCOPE determine where the commands run.")
-	uses := func(language mq.Language) bool {
+	usesLanguage := func(language mq.Language) bool {
 		return slices.ContainsFunc(plan.Actions, func(a record.Action) bool { return a.Language == string(language) })
 	}
 	if slices.ContainsFunc(plan.Actions, isBackup) {
-		s.comment(fmt.Sprintf("Each BACKUP CFSTRUCT is a separate step, so a rejected backup does not block the others. "+
+		s.writeComment(fmt.Sprintf("Each BACKUP CFSTRUCT is a separate step, so a rejected backup does not block the others. "+
 			"The job waits %d seconds between backups because a backup continues after its command ends. "+
 			"Increase the wait if backups take longer (CSQE120I to CSQE121I on the console).", backupPauseSeconds))
 	}
-	if uses(mq.TSO) {
-		s.comment("HMIGRATE makes DFSMShsm migrate one copy of each log. A recovery that needs it recalls it. If a " +
+	if usesLanguage(mq.TSO) {
+		s.writeComment("HMIGRATE makes DFSMShsm migrate one copy of each log. A recovery that needs it recalls it. If a " +
 			"data set is not migrated, the step ends with a nonzero code and later steps are skipped.")
 	}
-	if uses(mq.IDCAMS) {
-		s.comment("Only one copy of each log is deleted; the second copy is left for " +
+	if usesLanguage(mq.IDCAMS) {
+		s.writeComment("Only one copy of each log is deleted; the second copy is left for " +
 			"another run. NOPURGE keeps a data set whose retention period has not " +
 			"expired; that step ends with code 8 and later steps are skipped.")
 	}
@@ -102,29 +102,29 @@ func jclStatement(language mq.Language, text string) string {
 	return " " + text
 }
 
-// writeJobs writes the actions of a plan as job steps, or as comments if they are
-// blocked.
-func (s *writer) writeJobs(plan record.Target, blocked string) {
+// writeJobs writes the actions of a plan as job steps. A blocked action, or every action
+// if planBlockedReason is not empty, is written as comments.
+func (s *writer) writeJobs(plan record.Target, planBlockedReason string) {
 	w := &jobWriter{script: s, plan: plan, backups: map[int]bool{}}
 	seq := newSequence(plan)
 	for n, i := range seq.order() {
 		action := plan.Actions[i]
 		description := fmt.Sprintf("%d of %d: %s %s: %s", n+1, len(plan.Actions), action.Kind, action.Object, cmp.Or(action.Reason, "no reason given"))
 		reason := cmp.Or(seq.blocker(i), jclBlocker(action))
-		if blocked == "" && reason == "" {
+		if planBlockedReason == "" && reason == "" {
 			w.writeAction(seq, i, description)
 			seq.setDone(i, true)
 			continue
 		}
 		w.endData()
-		s.comment(description)
-		if blocked == "" {
-			s.comment("DO NOT RUN: " + reason)
+		s.writeComment(description)
+		if planBlockedReason == "" {
+			s.writeComment("DO NOT RUN: " + reason)
 		}
 		seq.setDone(i, summary.Outcome(action) == plugins.Done)
 		for _, text := range statements(action) {
 			if text != "" {
-				s.comment(text)
+				s.writeComment(text)
 			}
 		}
 	}
@@ -136,8 +136,8 @@ func (s *writer) writeJobs(plan record.Target, blocked string) {
 func (w *jobWriter) writeAction(seq sequence, i int, description string) {
 	action := w.plan.Actions[i]
 	language := mq.Language(action.Language)
-	if before := w.awaitedBackups(seq, i); w.steps == 0 || w.steps >= maxJobSteps || len(before) > 0 {
-		w.beginJob(before)
+	if awaited := w.awaitedBackups(seq, i); w.steps == 0 || w.steps >= maxJobSteps || len(awaited) > 0 {
+		w.beginJob(awaited)
 	}
 	switch language {
 	case mq.MQSC:
@@ -155,14 +155,14 @@ func (w *jobWriter) writeAction(seq sequence, i int, description string) {
 	case mq.TSO:
 		w.endData()
 		w.beginStep("PGM=IKJEFT1A", afterSuccess) // IKJEFT1A ends with the code of a failing command
-		w.script.line("//SYSTSPRT DD SYSOUT=*")
-		w.script.line("//SYSTSIN  DD *")
+		w.script.writeLine("//SYSTSPRT DD SYSOUT=*")
+		w.script.writeLine("//SYSTSIN  DD *")
 		w.stepManager = action.QueueManager
 	default:
 		w.endData()
 		w.beginStep("PGM=IDCAMS", afterSuccess)
-		w.script.line("//SYSPRINT DD SYSOUT=*")
-		w.script.line("//SYSIN    DD *")
+		w.script.writeLine("//SYSPRINT DD SYSOUT=*")
+		w.script.writeLine("//SYSIN    DD *")
 		w.stepManager = action.QueueManager
 	}
 	outer := w.script.syntax
@@ -170,10 +170,10 @@ func (w *jobWriter) writeAction(seq sequence, i int, description string) {
 	if language != mq.MQSC {
 		w.script.syntax = idcamsComment
 	}
-	w.script.comment(description)
+	w.script.writeComment(description)
 	w.script.syntax = outer
 	for _, text := range statements(action) {
-		w.script.line(jclStatement(language, text))
+		w.script.writeLine(jclStatement(language, text))
 	}
 	if isBackup(action) {
 		w.backups[i] = true
@@ -193,8 +193,8 @@ func isBackup(action record.Action) bool {
 // i.
 func (w *jobWriter) awaitedBackups(seq sequence, i int) []record.Action {
 	var list []record.Action
-	before, _ := seq.dependencies(i)
-	for _, j := range before {
+	dependencies, _ := seq.dependencies(i)
+	for _, j := range dependencies {
 		if w.backups[j] {
 			list = append(list, w.plan.Actions[j])
 		}
@@ -208,14 +208,14 @@ func (w *jobWriter) beginJob(awaited []record.Action) {
 	w.script.jobCount++
 	w.steps = 0
 	clear(w.backups)
-	w.script.comment(strings.Repeat("=", commentWidth))
+	w.script.writeComment(strings.Repeat("=", commentWidth))
 	for _, a := range awaited {
-		w.script.comment(fmt.Sprintf("Submit this job only after the backup of %s on %s has completed: CSQE121I "+
+		w.script.writeComment(fmt.Sprintf("Submit this job only after the backup of %s on %s has completed: CSQE121I "+
 			"appears on its console, or DISPLAY CFSTATUS(*) TYPE(BACKUP) shows a new "+
 			"BKUPSRBA and BKUPERBA. CSQ9022I does not mean that the backup is complete.", a.Object, a.QueueManager))
 	}
-	w.script.line(fmt.Sprintf("//MQHK%04d JOB (ACCOUNT),'MQHK',CLASS=A,MSGCLASS=X", w.script.jobCount%10000))
-	w.script.line("// SET MQHLQ=MQ.HLQ")
+	w.script.writeLine(fmt.Sprintf("//MQHK%04d JOB (ACCOUNT),'MQHK',CLASS=A,MSGCLASS=X", w.script.jobCount%10000))
+	w.script.writeLine("// SET MQHLQ=MQ.HLQ")
 }
 
 // stepCondition determines whether a step after the first one runs.
@@ -231,27 +231,27 @@ func (w *jobWriter) beginStep(program string, when stepCondition) {
 	if w.steps > 1 && when == afterSuccess {
 		program += ",COND=(0,NE)"
 	}
-	w.script.line(fmt.Sprintf("//S%04d    EXEC %s", w.steps, program))
+	w.script.writeLine(fmt.Sprintf("//S%04d    EXEC %s", w.steps, program))
 }
 
 // beginCommandStep starts a CSQUTIL step. FAILURE(STOP) ends it with code 8 at the first
 // failing command.
 func (w *jobWriter) beginCommandStep(queueManager string, when stepCondition) {
 	w.beginStep("PGM=CSQUTIL,PARM='"+queueManager+"'", when)
-	w.script.line("//STEPLIB  DD DISP=SHR,DSN=&MQHLQ..SCSQANLE")
-	w.script.line("//         DD DISP=SHR,DSN=&MQHLQ..SCSQAUTH")
-	w.script.line("//SYSPRINT DD SYSOUT=*")
-	w.script.line("//SYSIN    DD *")
-	w.script.line("COMMAND DDNAME(CMDS) TGTQMGR(" + queueManager + ") FAILURE(STOP)")
-	w.script.line("/*")
-	w.script.line("//CMDS     DD *")
+	w.script.writeLine("//STEPLIB  DD DISP=SHR,DSN=&MQHLQ..SCSQANLE")
+	w.script.writeLine("//         DD DISP=SHR,DSN=&MQHLQ..SCSQAUTH")
+	w.script.writeLine("//SYSPRINT DD SYSOUT=*")
+	w.script.writeLine("//SYSIN    DD *")
+	w.script.writeLine("COMMAND DDNAME(CMDS) TGTQMGR(" + queueManager + ") FAILURE(STOP)")
+	w.script.writeLine("/*")
+	w.script.writeLine("//CMDS     DD *")
 	w.stepManager = queueManager
 }
 
 // endData ends the in-stream data of the current step, if any.
 func (w *jobWriter) endData() {
 	if w.stepManager != "" {
-		w.script.line("/*")
+		w.script.writeLine("/*")
 		w.stepManager = ""
 	}
 }
@@ -268,6 +268,6 @@ func (s *writer) writeManualRecovery(plan record.Target) {
 		if minutes := o.Attributes["minutes"]; minutes != "" {
 			cost = fmt.Sprintf(" It would read %s of log, about %s minutes.", cmp.Or(o.Attributes["log_to_read"], "an unknown amount"), minutes)
 		}
-		s.comment(fmt.Sprintf("MANUAL ONLY, NEVER AUTOMATIC: %s: %s.%s", o.Name, strings.TrimSuffix(text, "."), cost))
+		s.writeComment(fmt.Sprintf("MANUAL ONLY, NEVER AUTOMATIC: %s: %s.%s", o.Name, strings.TrimSuffix(text, "."), cost))
 	}
 }

@@ -26,29 +26,29 @@ func countJobs(text string) int { return strings.Count(text, " JOB (") }
 // Every record is non-empty and fits the JCL width, and all in-stream data is terminated.
 func TestJCLWellFormed(t *testing.T) {
 	text := Render(fixture.SharingGroup(), testBanner)
-	open := false
+	inData := false
 	for _, l := range strings.Split(strings.TrimSuffix(text, "\n"), "\n") {
 		if len(l) > jclWidth || l == "" || l != plaintext.ASCII(l) {
-			t.Errorf("%d columns: %q", len(l), l)
+			t.Errorf("line is empty, too long or not ASCII (%d columns): %q", len(l), l)
 		}
 		switch {
 		case strings.HasSuffix(l, "DD *"):
-			if open {
+			if inData {
 				t.Errorf("data within data: %q", l)
 			}
-			open = true
+			inData = true
 		case l == "/*":
-			if !open {
+			if !inData {
 				t.Error("delimiter outside in-stream data")
 			}
-			open = false
-		case open && strings.HasPrefix(l, "//"):
+			inData = false
+		case inData && strings.HasPrefix(l, "//"):
 			t.Errorf("JCL within data: %q", l)
-		case !open && !strings.HasPrefix(l, "//"):
+		case !inData && !strings.HasPrefix(l, "//"):
 			t.Errorf("data outside of a step: %q", l)
 		}
 	}
-	if open {
+	if inData {
 		t.Error("the last in-stream data is not terminated")
 	}
 }
@@ -114,7 +114,7 @@ func TestJCLBlocksUnsafeActions(t *testing.T) {
 		r.Targets[0].Actions = r.Targets[0].Actions[:1]
 		change(&r.Targets[0].Actions[0])
 		if got := inStreamData(Render(r, testBanner)); len(got) > 0 {
-			t.Errorf("%s: %q", name, got)
+			t.Errorf("%s: the script contains commands %q", name, got)
 		}
 	}
 }
@@ -162,6 +162,6 @@ func TestJCLMigrateSteps(t *testing.T) {
 	}
 	r.Targets[0].Actions[0].Command += "\nDELETE 'A'"
 	if got := inStreamData(Render(r, testBanner)); len(got) != 1 {
-		t.Errorf("%q", got)
+		t.Errorf("with a two-line command, the in-stream data is %q; want only the other action", got)
 	}
 }

@@ -34,15 +34,15 @@ func Render(rec record.Record, banner string) string {
 		s.setDialect(rec.Targets[0])
 	}
 	if s.isShell && !s.isPowerShell {
-		s.line("#!/bin/sh")
+		s.writeLine("#!/bin/sh")
 	}
-	s.comment(banner)
-	s.comment("mqhk: planned commands, for an operator to review and submit.")
+	s.writeComment(banner)
+	s.writeComment("mqhk: planned commands, for an operator to review and submit.")
 	if len(rec.Targets) == 0 {
-		s.comment("No targets: no policy task matched a target, so there is nothing to submit.")
+		s.writeComment("No targets: no policy task matched a target, so there is nothing to submit.")
 	}
 	if len(rec.Targets) > 1 {
-		s.comment(fmt.Sprintf("This file has %d parts, one per plan. Each starts with a line of = signs, uses the "+
+		s.writeComment(fmt.Sprintf("This file has %d parts, one per plan. Each starts with a line of = signs, uses the "+
 			"comment syntax of its own language, and must be submitted on its own system.", len(rec.Targets)))
 	}
 	for _, g := range summary.GroupTargets(rec.Targets) {
@@ -50,8 +50,8 @@ func Render(rec record.Record, banner string) string {
 			s.writePlan(plan, planBlocker(g, plan))
 		}
 	}
-	s.blank()
-	s.comment(banner)
+	s.writeBlankLine()
+	s.writeComment(banner)
 	return s.out.String()
 }
 
@@ -70,12 +70,12 @@ func planBlocker(g summary.Group, plan record.Target) string {
 	}
 }
 
-// isRemedial reports whether a plan is a non-log plan that has only planned commands and
-// so deletes no log. Critical findings do not block such a plan, because its commands
+// isRemedial reports whether a plan does not manage a log and has only planned commands,
+// and so deletes no log. Critical findings do not block such a plan, because its commands
 // resolve them: a structure that was never backed up needs its backup most. A command
 // that the agent refused is marked skipped and stays commented out.
 func isRemedial(plan record.Target) bool {
-	return summary.IsNonLog(plan) && !slices.ContainsFunc(plan.Actions, func(a record.Action) bool {
+	return summary.HasNoLog(plan) && !slices.ContainsFunc(plan.Actions, func(a record.Action) bool {
 		return plugins.Kind(a.Kind) != plugins.KindCommand || summary.Outcome(a) != plugins.Planned
 	})
 }
@@ -106,45 +106,46 @@ func (s *writer) setDialect(plan record.Target) {
 	}
 }
 
-// writePlan writes one plan. If blocker is not empty, all commands are commented out.
-func (s *writer) writePlan(plan record.Target, blocked string) {
+// writePlan writes one plan. If planBlockedReason is not empty, all commands are
+// commented out.
+func (s *writer) writePlan(plan record.Target, planBlockedReason string) {
 	s.setDialect(plan)
-	s.blank()
-	s.comment(strings.Repeat("=", commentWidth))
-	s.comment(fmt.Sprintf("Target %s (%s), policy %s, task %s, strategy %s.", plan.Name, plan.Platform, plan.Policy, plan.Task, cmp.Or(plan.Strategy, "(none)")))
-	s.comment("Observed " + summary.ObservedAt(plan) + ".")
-	if !summary.IsNonLog(plan) {
+	s.writeBlankLine()
+	s.writeComment(strings.Repeat("=", commentWidth))
+	s.writeComment(fmt.Sprintf("Target %s (%s), policy %s, task %s, strategy %s.", plan.Name, plan.Platform, plan.Policy, plan.Task, cmp.Or(plan.Strategy, "(none)")))
+	s.writeComment("Observed " + summary.ObservedAt(plan) + ".")
+	if !summary.HasNoLog(plan) {
 		for _, point := range summary.RecoveryPoints(plan) {
-			s.comment(describePoint(point))
+			s.writeComment(describePoint(point))
 		}
 	}
-	if blocked != "" {
-		s.comment("DO NOT SUBMIT. " + blocked)
+	if planBlockedReason != "" {
+		s.writeComment("DO NOT SUBMIT. " + planBlockedReason)
 	}
 	for _, f := range plan.Findings {
 		if f.Severity >= finding.Warning {
-			s.comment(fmt.Sprintf("%s %s: %s", strings.ToUpper(f.Severity.String()), f.Code, f.Text))
+			s.writeComment(fmt.Sprintf("%s %s: %s", strings.ToUpper(f.Severity.String()), f.Code, f.Text))
 		}
 	}
 	for _, query := range plan.Unanswered {
-		s.comment("MISSING DATA: " + query)
+		s.writeComment("MISSING DATA: " + query)
 	}
 	if s.isJCL {
 		s.writeManualRecovery(plan)
 	}
 	if len(plan.Actions) == 0 {
-		s.comment("Nothing to do: the plan has no actions.")
+		s.writeComment("Nothing to do: the plan has no actions.")
 		return
 	}
 	s.writeInstructions(plan)
 	if s.isJCL {
-		s.writeJobs(plan, blocked)
+		s.writeJobs(plan, planBlockedReason)
 		return
 	}
-	if s.isShell && blocked == "" {
+	if s.isShell && planBlockedReason == "" {
 		s.writePrologue()
 	}
-	s.writeActions(plan, blocked)
+	s.writeActions(plan, planBlockedReason)
 }
 
 func describePoint(p summary.NamedPoint) string {
@@ -157,7 +158,7 @@ func describePoint(p summary.NamedPoint) string {
 
 // writeInstructions explains how to submit the commands.
 func (s *writer) writeInstructions(plan record.Target) {
-	s.comment("Submit the commands one at a time, in this order (oldest first). Stop " +
+	s.writeComment("Submit the commands one at a time, in this order (oldest first). Stop " +
 		"at the first failure: later commands depend on earlier ones.")
 	switch {
 	case s.isShell:
@@ -170,7 +171,7 @@ func (s *writer) writeInstructions(plan record.Target) {
 	}
 	for _, action := range plan.Actions {
 		if strings.HasPrefix(action.Command, "DLTJRNRCV") {
-			s.comment("First check that AMQJRNINF has not moved back since it was observed. In a CL " +
+			s.writeComment("First check that AMQJRNINF has not moved back since it was observed. In a CL " +
 				"program, do not use MONMSG, so that it ends at the first failure. If a delete " +
 				"sends inquiry CPA7025 (never fully saved; a batch job sends it to QSYSOPR), " +
 				"reply C, save the receiver, and resume from that command.")
@@ -179,7 +180,7 @@ func (s *writer) writeInstructions(plan record.Target) {
 	}
 	for _, action := range plan.Actions {
 		if plugins.Kind(action.Kind) == plugins.KindArchive {
-			s.comment("mqhk knows about manual copies only if a STORE response lists them. " +
+			s.writeComment("mqhk knows about manual copies only if a STORE response lists them. " +
 				"Otherwise the next plan reports those receivers as lost.")
 			return
 		}
@@ -188,18 +189,18 @@ func (s *writer) writeInstructions(plan record.Target) {
 
 // writeActions writes the reason and the commands of each action. The commands of a
 // blocked action are commented out, with an explanation.
-func (s *writer) writeActions(plan record.Target, blocked string) {
+func (s *writer) writeActions(plan record.Target, planBlockedReason string) {
 	seq := newSequence(plan)
 	for n, i := range seq.order() {
 		action := plan.Actions[i]
 		language := cmp.Or(mq.Language(action.Language), planLanguage(plan))
 		if action.Command != "" && !s.isShell && s.syntax != commentSyntaxFor(language) {
 			s.syntax = commentSyntaxFor(language)
-			s.blank()
-			s.comment(fmt.Sprintf("The following commands are %s, for %s.", language, action.QueueManager))
+			s.writeBlankLine()
+			s.writeComment(fmt.Sprintf("The following commands are %s, for %s.", language, action.QueueManager))
 		}
-		s.blank()
-		s.comment(fmt.Sprintf("%d of %d: %s %s: %s", n+1, len(plan.Actions), action.Kind, action.Object, cmp.Or(action.Reason, "no reason given")))
+		s.writeBlankLine()
+		s.writeComment(fmt.Sprintf("%d of %d: %s %s: %s", n+1, len(plan.Actions), action.Kind, action.Object, cmp.Or(action.Reason, "no reason given")))
 		reason := seq.blocker(i)
 		if reason == "" && s.isShell {
 			reason = shellBlocker(action)
@@ -208,17 +209,17 @@ func (s *writer) writeActions(plan record.Target, blocked string) {
 			reason = powerShellBlocker(action)
 		}
 		switch {
-		case blocked == "" && reason == "":
+		case planBlockedReason == "" && reason == "":
 			s.writeStatements(language, action)
 			seq.setDone(i, true)
 			continue
-		case blocked == "":
-			s.comment("DO NOT RUN: " + reason)
+		case planBlockedReason == "":
+			s.writeComment("DO NOT RUN: " + reason)
 		}
 		seq.setDone(i, summary.Outcome(action) == plugins.Done)
 		for _, text := range statements(action) {
 			if text != "" {
-				s.comment(text)
+				s.writeComment(text)
 			}
 		}
 	}
@@ -258,21 +259,21 @@ type writer struct {
 	isJCL        bool
 }
 
-func (s *writer) line(text string) { s.out.WriteString(text + "\n") }
+func (s *writer) writeLine(text string) { s.out.WriteString(text + "\n") }
 
-// blank writes an empty line. In JCL it writes an empty comment instead, because a blank
-// record would be read as data for the previous job.
-func (s *writer) blank() {
+// writeBlankLine writes an empty line. In JCL it writes an empty comment instead, because
+// a blank record would be read as data for the previous job.
+func (s *writer) writeBlankLine() {
 	if s.isJCL {
-		s.line("//*")
+		s.writeLine("//*")
 		return
 	}
 	s.out.WriteByte('\n')
 }
 
-// comment writes text as wrapped comment lines. The text cannot escape from the comment:
-// line breaks, comment delimiters and continuation characters are neutralized.
-func (s *writer) comment(text string) {
+// writeComment writes text as wrapped comment lines. The text cannot escape from the
+// comment: line breaks, comment delimiters and continuation characters are neutralized.
+func (s *writer) writeComment(text string) {
 	for _, l := range strings.Split(plaintext.Wrap(plaintext.ASCII(text), commentWidth), "\n") {
 		s.out.WriteString(s.syntax.open + sanitizeComment(l) + s.syntax.close + "\n")
 	}

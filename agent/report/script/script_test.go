@@ -43,33 +43,33 @@ func TestCLScript(t *testing.T) {
 
 // An action that mqhk would refuse to run is commented out.
 func TestCLScriptBlocksUnsafeActions(t *testing.T) {
-	change := func(f func(*record.Target)) record.Record {
+	modified := func(modify func(*record.Target)) record.Record {
 		r := fixture.Figure1()
-		f(&r.Targets[0])
+		modify(&r.Targets[0])
 		return r
 	}
 	for name, r := range map[string]record.Record{
 		"several policies": fixture.ThreePolicies(),
-		"a critical finding": change(func(t *record.Target) {
+		"a critical finding": modified(func(t *record.Target) {
 			t.Findings = []finding.Finding{finding.New(finding.RecoveryPointMissing, "AMQ7462 is not known.")}
 		}),
-		"no plan":             change(func(t *record.Target) { t.Error = "killed" }),
-		"done already":        change(func(t *record.Target) { t.Actions[0].Outcome, t.Actions[1].Outcome = "done", "done" }),
-		"unknown outcome":     change(func(t *record.Target) { t.Actions[0].Outcome = "unknown" }),
-		"no statement":        change(func(t *record.Target) { t.Actions[0].Command = "" }),
-		"no language":         change(func(t *record.Target) { t.Actions[0].Language = "" }),
-		"two lines":           change(func(t *record.Target) { t.Actions[0].Command += "\nDLTLIB QMORDERS" }),
-		"unknown dependency":  change(func(t *record.Target) { t.Actions[0].After = []string{"nothing"} }),
-		"dependency cycle":    change(func(t *record.Target) { t.Actions[0].After = []string{t.Actions[1].ID} }),
-		"no actions":          change(func(t *record.Target) { t.Actions = nil }),
-		"a comment left open": change(func(t *record.Target) { t.Actions[0].Command += " /* and" }),
-		"archive without command": change(func(t *record.Target) {
+		"no plan":             modified(func(t *record.Target) { t.Error = "killed" }),
+		"done already":        modified(func(t *record.Target) { t.Actions[0].Outcome, t.Actions[1].Outcome = "done", "done" }),
+		"unknown outcome":     modified(func(t *record.Target) { t.Actions[0].Outcome = "unknown" }),
+		"no statement":        modified(func(t *record.Target) { t.Actions[0].Command = "" }),
+		"no language":         modified(func(t *record.Target) { t.Actions[0].Language = "" }),
+		"two lines":           modified(func(t *record.Target) { t.Actions[0].Command += "\nDLTLIB QMORDERS" }),
+		"unknown dependency":  modified(func(t *record.Target) { t.Actions[0].After = []string{"nothing"} }),
+		"dependency cycle":    modified(func(t *record.Target) { t.Actions[0].After = []string{t.Actions[1].ID} }),
+		"no actions":          modified(func(t *record.Target) { t.Actions = nil }),
+		"a comment left open": modified(func(t *record.Target) { t.Actions[0].Command += " /* and" }),
+		"archive without command": modified(func(t *record.Target) {
 			save := record.Action{ID: "save", Kind: "archive", Object: t.Actions[0].Object, QueueManager: t.Name}
 			t.Actions = append([]record.Action{save}, t.Actions...)
 		}),
 	} {
 		if got := commandLines(Render(r, testBanner)); len(got) > 0 {
-			t.Errorf("%s: %q", name, got)
+			t.Errorf("%s: the script contains commands %q", name, got)
 		}
 	}
 }
@@ -104,7 +104,7 @@ func TestScriptComments(t *testing.T) {
 		{mq.CTL, "a\r\nrm x", "# a  rm x\n"},
 	} {
 		s := writer{syntax: commentSyntaxFor(test.language)}
-		s.comment(test.text)
+		s.writeComment(test.text)
 		if got := s.out.String(); strings.Join(strings.Fields(got), " ") != strings.Join(strings.Fields(test.want), " ") || strings.Count(got, "\n") != 1 {
 			t.Errorf("%q became %q", test.text, got)
 		}
@@ -163,7 +163,7 @@ func FuzzCommentAndFold(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		s := writer{syntax: blockComment}
-		s.comment(text)
+		s.writeComment(text)
 		for _, l := range strings.Split(strings.TrimSuffix(s.out.String(), "\n"), "\n") {
 			if !strings.HasPrefix(l, "/* ") || strings.Index(l, "*/") != len(l)-2 || strings.Count(l, "/*") != 1 {
 				t.Fatalf("malformed comment %q", l)
@@ -189,6 +189,8 @@ func TestUntrustedTextCannotInject(t *testing.T) {
 // statements.
 var shellBoilerplate = regexp.MustCompile("^(#!/bin/sh|extent '[^'`]+'|runmqsc [A-Za-z0-9._/%]{1,48} <<'MQSC'|MQSC)$")
 
+// checkScript checks that every line is a comment, boilerplate or the target's one
+// command, and that a blocked plan has no commands.
 func checkScript(t *rapid.T, text string, target record.Target) {
 	statements := 0
 	shell := strings.HasPrefix(text, "#!/bin/sh\n")

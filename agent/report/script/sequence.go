@@ -54,22 +54,22 @@ func newSequence(plan record.Target) sequence {
 }
 
 // dependencies returns the indexes of the actions that must be done before action i:
-// those it names and, for a delete, any that archive the same segment. unknown is a named
-// ID that is not in the plan.
-func (s sequence) dependencies(i int) (before []int, unknown string) {
+// those it names and, for a delete, any that archive the same segment. unknownID is a
+// named ID that is not in the plan.
+func (s sequence) dependencies(i int) (indexes []int, unknownID string) {
 	action := s.actions[i]
 	for _, id := range action.After {
-		at, ok := s.byID[id]
+		j, ok := s.byID[id]
 		if !ok {
-			unknown = id
+			unknownID = id
 			continue
 		}
-		before = append(before, at)
+		indexes = append(indexes, j)
 	}
 	if plugins.Kind(action.Kind) == plugins.KindDelete {
-		before = append(before, s.archiveActions[segmentKey{action.QueueManager, action.Object}]...)
+		indexes = append(indexes, s.archiveActions[segmentKey{action.QueueManager, action.Object}]...)
 	}
-	return before, unknown
+	return indexes, unknownID
 }
 
 // order returns the action indexes in plan order, except that dependencies come first.
@@ -83,8 +83,8 @@ func (s sequence) order() []int {
 			return
 		}
 		seen[i] = true
-		before, _ := s.dependencies(i)
-		for _, j := range before {
+		dependencies, _ := s.dependencies(i)
+		for _, j := range dependencies {
 			visit(j)
 		}
 		result = append(result, i)
@@ -116,11 +116,11 @@ func (s sequence) blocker(i int) string {
 			return reason
 		}
 	}
-	before, unknown := s.dependencies(i)
-	if unknown != "" {
-		return fmt.Sprintf("it depends on action %s, which is not in this plan.", unknown)
+	dependencies, unknownID := s.dependencies(i)
+	if unknownID != "" {
+		return fmt.Sprintf("it depends on action %s, which is not in this plan.", unknownID)
 	}
-	for _, j := range before {
+	for _, j := range dependencies {
 		if !s.done[j] {
 			return fmt.Sprintf("it depends on %s %s, which is not done and has no command above.", s.actions[j].Kind, s.actions[j].Object)
 		}
@@ -140,8 +140,8 @@ func (s sequence) deleteBlocker(i int) string {
 	if s.usesFiles && s.needsStoreCopy[segmentKey{action.QueueManager, name}] {
 		return "recovery still needs this file, so its copy in the store must be verified first: use mqhk run --apply."
 	}
-	if before := s.firstBlocked[action.QueueManager]; before != "" {
-		return fmt.Sprintf("the delete of %s is not done, and older segments must be deleted first.", before)
+	if olderSegment := s.firstBlocked[action.QueueManager]; olderSegment != "" {
+		return fmt.Sprintf("the delete of %s is not done, and older segments must be deleted first.", olderSegment)
 	}
 	return ""
 }

@@ -25,13 +25,13 @@ var shellPrologue = []string{
 }
 
 func (s *writer) writePrologue() {
-	s.blank()
+	s.writeBlankLine()
 	lines := shellPrologue
 	if s.isPowerShell {
 		lines = powerShellPrologue
 	}
 	for _, text := range lines {
-		s.line(text)
+		s.writeLine(text)
 	}
 }
 
@@ -41,17 +41,17 @@ func (s *writer) writeShellInstructions(plan record.Target) {
 	if s.isPowerShell {
 		howToRun = "Save it as a .ps1 file and run it with PowerShell"
 	}
-	s.comment(howToRun + " on the host of " + plan.Name + ", as a member of group mqm, with runmqsc in PATH (setmqenv). It stops at the first failed command or missing extent.")
+	s.writeComment(howToRun + " on the host of " + plan.Name + ", as a member of group mqm, with runmqsc in PATH (setmqenv). It stops at the first failed command or missing extent.")
 	for _, action := range plan.Actions {
 		if kind := plugins.Kind(action.Kind); kind == plugins.KindDelete {
-			s.comment("First check that RECLOG and MEDIALOG in DISPLAY QMSTATUS have not moved back since they " +
+			s.writeComment("First check that RECLOG and MEDIALOG in DISPLAY QMSTATUS have not moved back since they " +
 				"were observed, and that the queue manager has not been restored or re-created.")
 			break
 		}
 	}
 	for _, action := range plan.Actions {
 		if kind := plugins.Kind(action.Kind); kind == plugins.KindArchive || kind == plugins.KindMarkArchived {
-			s.comment("Archive actions and everything that depends on them are commented out, because mqhk archive " +
+			s.writeComment("Archive actions and everything that depends on them are commented out, because mqhk archive " +
 				"restore can restore only copies that mqhk made. Use mqhk run --apply to perform them.")
 			return
 		}
@@ -101,16 +101,16 @@ func quotePath(path string) (string, bool) {
 func (s *writer) writeShellStatements(language mq.Language, action record.Action) {
 	if plugins.Kind(action.Kind) == plugins.KindDelete {
 		word, _ := quotePath(action.Object)
-		s.line("extent " + word)
+		s.writeLine("extent " + word)
 	}
 	for _, text := range statements(action) {
 		if language != mq.MQSC {
-			s.line(text)
+			s.writeLine(text)
 			continue
 		}
-		s.line("runmqsc " + action.QueueManager + " <<'" + heredocEnd + "'")
-		s.line(text)
-		s.line(heredocEnd)
+		s.writeLine("runmqsc " + action.QueueManager + " <<'" + heredocEnd + "'")
+		s.writeLine(text)
+		s.writeLine(heredocEnd)
 	}
 }
 
@@ -139,15 +139,15 @@ func powerShellBlocker(action record.Action) string {
 func (s *writer) writePowerShellStatements(language mq.Language, action record.Action) {
 	isDelete := plugins.Kind(action.Kind) == plugins.KindDelete
 	if isDelete {
-		s.line("Assert-Extent " + shell.PowerShellString(action.Object))
+		s.writeLine("Assert-Extent " + shell.PowerShellString(action.Object))
 	}
 	for _, text := range statements(action) {
 		if language == mq.MQSC {
 			text = shell.PowerShellString(text) + " | runmqsc " + shell.PowerShellString(action.QueueManager)
 		}
-		s.line(text)
+		s.writeLine(text)
 		if !isDelete {
-			s.line("if ($LASTEXITCODE -ne 0) { exit $LASTEXITCODE }")
+			s.writeLine("if ($LASTEXITCODE -ne 0) { exit $LASTEXITCODE }")
 		}
 	}
 }

@@ -51,9 +51,9 @@ func (e shellEnv) path(number int) string {
 // deletes, and every action on an earlier archive of its extent.
 func (e shellEnv) addAction(target *record.Target, kind, language string, number int, command string) {
 	action := record.Action{ID: fmt.Sprintf("%s-%d", kind, number), Kind: kind, QueueManager: "QM1", Language: language, Object: e.path(number), Command: command}
-	for _, before := range target.Actions {
-		if kind == before.Kind && kind == "delete" || before.Kind == "archive" && before.Object == action.Object {
-			action.After = append(action.After, before.ID)
+	for _, earlier := range target.Actions {
+		if kind == earlier.Kind && kind == "delete" || earlier.Kind == "archive" && earlier.Object == action.Object {
+			action.After = append(action.After, earlier.ID)
 		}
 	}
 	target.Actions = append(target.Actions, action)
@@ -108,13 +108,13 @@ func TestShellScriptRuns(t *testing.T) {
 		t.Fatalf("%v: %s", err, output)
 	}
 	if names := e.listDir(e.log); !slices.Equal(names, []string{"S0000103.LOG", "S0000104.LOG"}) {
-		t.Errorf("left: %q", names)
+		t.Errorf("remaining extents: %q", names)
 	}
 	if input, err := os.ReadFile(filepath.Join(e.bin, "input")); err != nil || string(input) != "ALTER QMGR DESCR(x)\n" {
-		t.Errorf("%v, %q", err, input)
+		t.Errorf("reading the runmqsc input: %v, %q", err, input)
 	}
 	if output, err := e.run(e.plan()); err == nil || !strings.Contains(output, "S0000100.LOG is missing") {
-		t.Errorf("again: %v: %s", err, output)
+		t.Errorf("second run: %v: %s", err, output)
 	}
 }
 
@@ -123,7 +123,8 @@ func TestShellScriptRuns(t *testing.T) {
 // applies to SET LOG ARCHIVED and to deletes that rely on a copy in the store.
 func TestShellScriptDoesNotArchive(t *testing.T) {
 	for name, test := range map[string]struct {
-		plan      func(shellEnv, *record.Target)
+		plan func(shellEnv, *record.Target)
+		// nil means all five extents
 		remaining []string
 	}{
 		"archive first": {func(e shellEnv, t *record.Target) {
@@ -236,6 +237,8 @@ func TestShellScriptBlocksUnsafeActions(t *testing.T) {
 	}
 }
 
+// injectIntoPaths inserts word into the path of every action, in place of the "with" in
+// the temporary directory's name.
 func injectIntoPaths(target *record.Target, word string) {
 	for i := range target.Actions {
 		a := &target.Actions[i]

@@ -94,6 +94,7 @@ func foldAt(text string, width int) string {
 		switch {
 		case current == "":
 			current = parameter
+		// 1 for the blank, 2 for " +"
 		case len(current)+1+len(parameter)+2 > width:
 			lines = append(lines, current+" +")
 			current = "    " + parameter

@@ -19,7 +19,11 @@ import (
 const fakeArchiveArg = "site-archive-for-test"
 
 // fakeArchive implements the archive commands on a directory. Its arguments are MODE DIR
-// KEY [SHA256].
+// KEY [SHA256]. Besides archive, verify and restore, the modes are:
+//   - half: read only the start of the input and exit with status 0
+//   - noise: write a lot of output and fail
+//   - wait: hang
+//   - environment: print the environment and fail
 func fakeArchive(args []string) int {
 	mode, file := args[0], filepath.Join(args[1], args[2])
 	content, err := []byte(nil), error(nil)
@@ -88,7 +92,7 @@ func TestPutVerifyRestore(t *testing.T) {
 	content := bytes.Repeat([]byte("0123456789abcdef"), 1<<12)
 	c := put(t, s, content)
 	if again := put(t, s, content); again != c || onlyCopy(t, s) != c {
-		t.Errorf("%+v and %+v", again, c)
+		t.Errorf("second Put returned %+v, first %+v", again, c)
 	}
 	if err := s.Verify(t.Context(), c); err != nil {
 		t.Error(err)
@@ -136,17 +140,17 @@ func TestCommandFailure(t *testing.T) {
 			t.Errorf("%s: an error of %d bytes", test.archive, len(err.Error()))
 		}
 		if copies, errs := listAll(s, ""); len(copies)+len(errs) != 0 {
-			t.Errorf("%s: %+v, %v", test.archive, copies, errs)
+			t.Errorf("%s: List returned %+v, errors %v", test.archive, copies, errs)
 		}
 	}
 }
 
 func TestCommandTimeout(t *testing.T) {
-	short := func(s *Config) { s.Timeout = 50 * time.Millisecond }
-	s, _ := newStore(t, "wait", "wait", "wait", short)
+	shortTimeout := func(config *Config) { config.Timeout = 50 * time.Millisecond }
+	s, _ := newStore(t, "wait", "wait", "wait", shortTimeout)
 	_, err := s.Put(t.Context(), testSegment, testMetadata, strings.NewReader("content"))
 	assertErrorIs(t, err, context.DeadlineExceeded)
-	b := backend{testConfig(t, t.TempDir(), "wait", "wait", "wait", short)}
+	b := backend{testConfig(t, t.TempDir(), "wait", "wait", "wait", shortTimeout)}
 	err = b.Verify(t.Context(), testManifest(), false)
 	if assertErrorIs(t, err, context.DeadlineExceeded); errors.Is(err, store.ErrDamaged) {
 		t.Errorf("a timeout was reported as damage: %v", err)
@@ -201,14 +205,14 @@ func TestArguments(t *testing.T) {
 	got, err := expandArgs([]string{absolute, "--name={queue_manager}/{library}/{segment}", "-x", "{sha256}:{bytes}", "$({key})"}, m)
 	want := []string{absolute, "--name=ORDERS/QMORDERS/AMQA000007", "-x", m.SHA256 + ":102821888", "$(ORDERS.QMORDERS.AMQA000007.20260527122000.3DD46BE6BA4BCEA7)"}
 	if err != nil || !slices.Equal(got, want) {
-		t.Errorf("%q, %v", got, err)
+		t.Errorf("expandArgs returned %q, %v", got, err)
 	}
 	m.Segment = "-rf"
 	_, err = expandArgs([]string{absolute, "{segment}"}, m)
 	assertErrorIs(t, err, store.ErrInvalidSegment)
-	for _, s := range []Config{{}, {Name: "x", Path: "y"}} {
-		if _, err := New(s); err == nil {
-			t.Errorf("%+v was accepted", s)
+	for _, config := range []Config{{}, {Name: "x", Path: "y"}} {
+		if _, err := New(config); err == nil {
+			t.Errorf("%+v was accepted", config)
 		}
 	}
 }

@@ -23,13 +23,13 @@ func GroupTargets(targets []record.Target) []Group {
 	index := map[key]int{}
 	for _, target := range targets {
 		k := key{target.Name, target.Platform, target.Plugin}
-		at, seen := index[k]
+		i, seen := index[k]
 		if !seen {
-			at = len(result)
-			index[k] = at
+			i = len(result)
+			index[k] = i
 			result = append(result, Group{})
 		}
-		result[at].Plans = append(result[at].Plans, target)
+		result[i].Plans = append(result[i].Plans, target)
 	}
 	return result
 }
@@ -66,12 +66,12 @@ func CountCritical(target record.Target) int {
 	return n
 }
 
-// IsNonLog reports whether a plan is about objects other than log segments, such as the
+// HasNoLog reports whether a plan is about objects other than log segments, such as the
 // structures of a queue-sharing group. Such a plan has no recovery points or segments to
 // report.
-func IsNonLog(target record.Target) bool {
-	rec := target.Recovery
-	return target.NoLog || len(target.Objects) > 0 && len(target.Segments) == 0 && len(rec.Needs) == 0 && rec.Restart == nil
+func HasNoLog(target record.Target) bool {
+	recovery := target.Recovery
+	return target.NoLog || len(target.Objects) > 0 && len(target.Segments) == 0 && len(recovery.Needs) == 0 && recovery.Restart == nil
 }
 
 // ObservedAt formats the time at which the target was observed.
@@ -84,21 +84,20 @@ func ObservedAt(target record.Target) string {
 
 // NamedPoint is a recovery point with its display name.
 type NamedPoint struct {
-	Name string
-	// nil if unknown
+	Name  string
 	Point *record.Point // nil if unknown
 }
 
 // RecoveryPoints returns the restart and media recovery points, even if unknown, followed
 // by the start of every other required range. z/OS has no media recovery point.
 func RecoveryPoints(target record.Target) []NamedPoint {
-	rec := target.Recovery
-	points := []NamedPoint{{"restart", rec.Restart}, {"media", rec.Media}}
-	if !drivers.Info(target.Platform).MediaPoint && rec.Media == nil {
+	recovery := target.Recovery
+	points := []NamedPoint{{"restart", recovery.Restart}, {"media", recovery.Media}}
+	if !drivers.Info(target.Platform).MediaPoint && recovery.Media == nil {
 		points = points[:1]
 	}
-	for _, required := range rec.Needs {
-		if (rec.Restart == nil || *rec.Restart != required) && (rec.Media == nil || *rec.Media != required) {
+	for _, required := range recovery.Needs {
+		if (recovery.Restart == nil || *recovery.Restart != required) && (recovery.Media == nil || *recovery.Media != required) {
 			points = append(points, NamedPoint{required.Kind, &required})
 		}
 	}
