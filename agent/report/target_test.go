@@ -186,7 +186,7 @@ func TestPlanWithoutLog(t *testing.T) {
 	logPlan.NoLog = false
 	text := render(t, fixture.NewRecord(logPlan, queuePlan("first")), Options{Format: Text})
 	if strings.Count(text, "Recovery points") != 1 || !strings.Contains(text, "eligible for deletion") {
-		t.Errorf("wrong sections for one log plan and one non-log plan:\n%s", text)
+		t.Errorf("wrong sections for one plan with a log and one without:\n%s", text)
 	}
 }
 

@@ -1,11 +1,14 @@
 package store
 
 import (
+	"errors"
 	"runtime"
 	"testing"
 
 	"golang.org/x/sys/unix"
 )
+
+var errDone = errors.New("end of test input")
 
 // threadPriority returns the nice value and I/O class of the calling thread.
 func threadPriority(t *testing.T) (nice int, class uintptr) {

@@ -1,0 +1,57 @@
+package report
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/chart"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// addCharts draws the target's charts. A chart that cannot be drawn as text is shown as a
+// table of its points.
+func addCharts(d *document, target record.Target, options Options) {
+	width := options.width() - len(indent)
+	for _, spec := range target.Charts {
+		title := cmp.Or(spec.Title, "Chart")
+		var lines []string
+		switch plugins.ChartKind(spec.Kind) {
+		case plugins.ChartTimeline:
+			if len(spec.Points) > 0 {
+				title, lines = title+", oldest first", chart.Timeline(spec, target.Segments, width)
+			}
+		case plugins.ChartSeries:
+			lines = chart.Series(spec, width)
+		case plugins.ChartWindow:
+			spec.Rows = slices.Clone(spec.Rows)
+			for i := range spec.Rows {
+				spec.Rows[i].Kind = label(spec.Rows[i].Kind)
+			}
+			lines = chart.Window(spec, width)
+		}
+		switch {
+		case len(lines) > 0:
+			d.addHeading(2, title)
+			d.addFigure(lines)
+		case len(spec.Points) > 0:
+			d.addHeading(2, title+" ("+spec.Kind+")")
+			d.addTable(chartPointsTable(spec))
+		}
+	}
+}
+
+// chartPointsTable lists the points of a chart, each with its marks.
+func chartPointsTable(ch record.Chart) table {
+	t := table{header: []string{"at", "name", "verdict", "state", "mark"}}
+	for i, point := range ch.Points {
+		marks := ""
+		for _, mark := range slices.Backward(ch.Marks) {
+			if mark.Point == i {
+				marks = mark.Kind + " " + mark.At + " " + marks
+			}
+		}
+		t.rows = append(t.rows, row(point.At, point.Name, point.Verdict, point.State, marks))
+	}
+	return t
+}
