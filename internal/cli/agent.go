@@ -113,25 +113,25 @@ func parseFrom(text string) (time.Time, error) {
 // formatUpcomingRuns formats one paragraph per task.
 func formatUpcomingRuns(result service.UpcomingRuns) string {
 	var b strings.Builder
-	for i, t := range result.Tasks {
+	for i, task := range result.Tasks {
 		if i > 0 {
 			b.WriteByte('\n')
 		}
-		fmt.Fprintf(&b, "policy %s, task %s %s: ", t.Policy, t.Plugin, t.Task)
-		if t.Cron == "" {
+		fmt.Fprintf(&b, "policy %s, task %s %s: ", task.Policy, task.Plugin, task.Task)
+		if task.Cron == "" {
 			b.WriteString("no schedule, manual runs only\n")
 			continue
 		}
-		fmt.Fprintf(&b, "%s %s, mode %s", t.Cron, t.Timezone, t.Mode)
-		if t.Jitter != "" {
-			fmt.Fprintf(&b, ", jitter up to %s", t.Jitter)
+		fmt.Fprintf(&b, "%s %s, mode %s", task.Cron, task.Timezone, task.Mode)
+		if task.Jitter != "" {
+			fmt.Fprintf(&b, ", jitter up to %s", task.Jitter)
 		}
 		b.WriteByte('\n')
-		if t.Warning != "" {
-			fmt.Fprintf(&b, "  warning: %s\n", t.Warning)
+		if task.Warning != "" {
+			fmt.Fprintf(&b, "  warning: %s\n", task.Warning)
 		}
-		for _, r := range t.Runs {
-			fmt.Fprintf(&b, "  %s  local %s%s\n", formatRunTime(r, t.Jitter != ""), r.Local.Format("2006-01-02 15:04:05 MST"), daylightSavingNote(r))
+		for _, upcoming := range task.Runs {
+			fmt.Fprintf(&b, "  %s  local %s%s\n", formatRunTime(upcoming, task.Jitter != ""), upcoming.Local.Format("2006-01-02 15:04:05 MST"), daylightSavingNote(upcoming))
 		}
 	}
 	return b.String()
@@ -153,6 +153,7 @@ func formatRunTime(r service.UpcomingRun, hasJitter bool) string {
 // daylightSavingNote returns a remark if r was moved because its scheduled time does not
 // exist on that day, and "" otherwise.
 func daylightSavingNote(r service.UpcomingRun) string {
+	// Key starts with the nominal local time; its first 16 characters end at the minute.
 	if strings.HasPrefix(r.At.Format("2006-01-02T15:04"), r.Key[:16]) {
 		return ""
 	}

@@ -18,6 +18,8 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 )
 
+// agentSite is a configuration with an hourly task. The %d is the minute at which it
+// runs.
 const agentSite = `queue_manager "ORDERS" {
   platform = "ibmi"
   connection "sim" {
@@ -61,8 +63,8 @@ func newAgentDir(t *testing.T) string {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	f := ledger.ScheduledRun{Target: "ORDERS", Task: "nightly/receivers", Policy: "nightly", Key: past.Format(time.RFC3339)}
-	if err := l.RecordMissed(t.Context(), f, "missed"); err != nil {
+	missed := ledger.ScheduledRun{Target: "ORDERS", Task: "nightly/receivers", Policy: "nightly", Key: past.Format(time.RFC3339)}
+	if err := l.RecordMissed(t.Context(), missed, "missed"); err != nil {
 		t.Fatal(err)
 	}
 	return home
@@ -92,9 +94,9 @@ func startAgents(t *testing.T, home string, n int) []*agentProcess {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		hang := time.AfterFunc(time.Minute, func() { _ = cmd.Process.Kill() })
+		watchdog := time.AfterFunc(time.Minute, func() { _ = cmd.Process.Kill() })
 		t.Cleanup(func() {
-			hang.Stop()
+			watchdog.Stop()
 			_ = cmd.Process.Kill() // normally it has already exited
 		})
 		agents = append(agents, &agentProcess{cmd, log})
@@ -156,29 +158,30 @@ func TestAgentCatchesUpAndStops(t *testing.T) {
 	earliest := time.Now().Add(29 * time.Minute)
 	home := newAgentDir(t)
 	latest := time.Now().Add(30 * time.Minute)
-	s := startAgents(t, home, 1)[0]
-	next, _ := s.waitForLog(t, "task scheduled")["next_utc"].(string)
+	daemon := startAgents(t, home, 1)[0]
+	next, _ := daemon.waitForLog(t, "task scheduled")["next_utc"].(string)
 	if at, err := time.Parse(time.RFC3339, next); err != nil || at.Before(earliest) || at.After(latest) {
 		t.Errorf("next run at %q, %v", next, err)
 	}
-	s.waitForLog(t, "agent started")
-	record := s.waitForLog(t, "run completed", "run failed")
+	daemon.waitForLog(t, "agent started")
+	record := daemon.waitForLog(t, "run completed", "run failed")
 	for key, want := range map[string]string{"msg": "run completed", "policy": "nightly", "target": "ORDERS", "task": "receivers", "plugin": "journal", "mode": "plan", "outcome": "planned"} {
 		if record[key] != want {
 			t.Errorf("%s=%v, want %s", key, record[key], want)
 		}
 	}
+	// The log key "made_up" counts the missed runs that this run replaces.
 	if record["late"] == nil || record["made_up"] != 2.0 {
 		t.Errorf("the run is not logged as late with two coalesced runs: %v", record)
 	}
-	if children := childPIDs(t, s.Process.Pid); children != "" {
+	if children := childPIDs(t, daemon.Process.Pid); children != "" {
 		t.Errorf("child processes still running after the run: %s", children)
 	}
 	var out bytes.Buffer
 	if code := execute([]string{"sim", "advance", "1m", "--estate", filepath.Join(home, "estate")}, &out, &out); code != 0 || strings.Contains(out.String(), "waiting") {
 		t.Errorf("the estate is still locked between runs: exit %d: %s", code, &out)
 	}
-	s.stop(t)
+	daemon.stop(t)
 	if left, err := os.ReadDir(filepath.Join(home, "tmp")); err != nil || len(left) > 0 {
 		t.Errorf("temporary files left behind: %v, %v", left, err)
 	}
@@ -188,22 +191,22 @@ func TestAgentCatchesUpAndStops(t *testing.T) {
 // other logs nothing about it if the run ended before it read the ledger.
 func TestTwoAgentsCatchUpOnce(t *testing.T) {
 	home := newAgentDir(t)
-	both := startAgents(t, home, 2)
+	agents := startAgents(t, home, 2)
 	count := map[any]int{}
-	read := func() { count[both[0].waitForLog(t, "agent started", "run completed", "agent stopped")["msg"]]++ }
+	countNextMessage := func() { count[agents[0].waitForLog(t, "agent started", "run completed", "agent stopped")["msg"]]++ }
 	for count["agent started"] < 2 || count["run completed"] == 0 {
-		read()
+		countNextMessage()
 	}
-	for _, s := range both {
-		if err := s.Process.Signal(syscall.SIGTERM); err != nil {
+	for _, daemon := range agents {
+		if err := daemon.Process.Signal(syscall.SIGTERM); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for count["agent stopped"] < 2 {
-		read()
+		countNextMessage()
 	}
-	for _, s := range both {
-		if err := s.Wait(); err != nil {
+	for _, daemon := range agents {
+		if err := daemon.Wait(); err != nil {
 			t.Errorf("exit after SIGTERM: %v", err)
 		}
 	}
@@ -217,6 +220,6 @@ func TestTwoAgentsCatchUpOnce(t *testing.T) {
 	defer l.Close()
 	runs, err := l.ScheduledRuns(t.Context(), "ORDERS", "nightly/receivers", 1)
 	if err != nil || len(runs) != 1 || runs[0].Attempts != 1 || runs[0].State != ledger.StateDone {
-		t.Errorf("%+v, %v", runs, err)
+		t.Errorf("scheduled runs in the ledger: %+v, %v; want one, done at the first attempt", runs, err)
 	}
 }

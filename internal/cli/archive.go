@@ -195,22 +195,22 @@ func formatPruneDecisions(rows []service.PruneDecision, applied bool) string {
 		b.WriteString("dry run: nothing was changed\n")
 	}
 	freedBytes, kept := int64(0), 0
-	for from := 0; from < len(rows); {
-		r, to := rows[from], from+1
-		if r.Outcome == service.PruneKept {
-			for to < len(rows) && rows[to].Outcome == r.Outcome && rows[to].Store == r.Store && rows[to].Why == r.Why {
-				to++
+	for start := 0; start < len(rows); {
+		row, end := rows[start], start+1
+		if row.Outcome == service.PruneKept {
+			for end < len(rows) && rows[end].Outcome == row.Outcome && rows[end].Store == row.Store && rows[end].Why == row.Why {
+				end++
 			}
-			kept += to - from
+			kept += end - start
 		} else {
-			freedBytes += r.Bytes
+			freedBytes += row.Bytes
 		}
-		subject := r.Segment
-		if last := rows[to-1].Segment; to-from > 1 {
-			subject = fmt.Sprintf("%d copies, %s .. %s,", to-from, subject, last)
+		label := row.Segment
+		if last := rows[end-1].Segment; end-start > 1 {
+			label = fmt.Sprintf("%d copies, %s .. %s,", end-start, label, last)
 		}
-		fmt.Fprintf(&b, "%-9s %s in store %s: %s\n", cmp.Or(pruneLabels[r.Outcome], r.Outcome), report.Printable(subject), report.Printable(r.Store), report.Printable(r.Why))
-		from = to
+		fmt.Fprintf(&b, "%-9s %s in store %s: %s\n", cmp.Or(pruneLabels[row.Outcome], row.Outcome), report.Printable(label), report.Printable(row.Store), report.Printable(row.Why))
+		start = end
 	}
 	verdict := "eligible for deletion"
 	if applied {

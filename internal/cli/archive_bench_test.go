@@ -89,6 +89,7 @@ func newFilledManager(b *testing.B) *qmgr.Manager {
 	}
 	rng := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // content, no secret
 	body := make([]byte, 64<<10)
+	// An extent holds 256 messages of 64 KiB.
 	for n := 0; err == nil && n < filledExtents*256; n++ {
 		for i := range body {
 			body[i] = "0123456789ABCDEF <>/="[rng.IntN(21)]
@@ -131,14 +132,14 @@ func timeCommits(b *testing.B, m *qmgr.Manager) []time.Duration {
 }
 
 // startArchiver starts the archiving process and waits until it is running.
-func startArchiver(b *testing.B, log string) *exec.Cmd {
+func startArchiver(b *testing.B, logDir string) *exec.Cmd {
 	b.Helper()
 	self, err := os.Executable()
 	if err != nil {
 		b.Fatal(err)
 	}
 	c := exec.Command(self)
-	c.Env = append(os.Environ(), envArchiver+"="+log)
+	c.Env = append(os.Environ(), envArchiver+"="+logDir)
 	c.Stderr = os.Stderr
 	out, err := c.StdoutPipe()
 	if err == nil {
@@ -155,31 +156,31 @@ func startArchiver(b *testing.B, log string) *exec.Cmd {
 
 // archiveForever archives the oldest extents of a log repeatedly until the process is
 // killed.
-func archiveForever(log string) error {
-	vault := filepath.Join(log, "..", "..", "vault")
+func archiveForever(logDir string) error {
+	vaultDir := filepath.Join(logDir, "..", "..", "vault")
 	fmt.Println("archiving")
 	for {
-		v, err := dirstore.New(dirstore.Config{Name: "vault", Path: vault, SameFilesystem: true, Compress: true})
+		vault, err := dirstore.New(dirstore.Config{Name: "vault", Path: vaultDir, SameFilesystem: true, Compress: true})
 		if err != nil {
 			return err
 		}
-		names, err := filepath.Glob(filepath.Join(log, "S*.LOG"))
+		names, err := filepath.Glob(filepath.Join(logDir, "S*.LOG"))
 		if err != nil || len(names) < filledExtents {
-			return fmt.Errorf("only %d extents in %s: %w", len(names), log, err)
+			return fmt.Errorf("only %d extents in %s: %w", len(names), logDir, err)
 		}
-		failed := make([]error, filledExtents)
-		var wait sync.WaitGroup
+		errs := make([]error, filledExtents)
+		var wg sync.WaitGroup
 		for i, name := range names[:filledExtents] {
-			wait.Go(func() { failed[i] = archiveOne(v, name) })
+			wg.Go(func() { errs[i] = archiveOne(vault, name) })
 		}
-		wait.Wait()
-		if err := errors.Join(append(failed, os.RemoveAll(vault))...); err != nil {
+		wg.Wait()
+		if err := errors.Join(append(errs, os.RemoveAll(vaultDir))...); err != nil {
 			return err
 		}
 	}
 }
 
-func archiveOne(v *dirstore.Store, name string) error {
+func archiveOne(vault *dirstore.Store, name string) error {
 	f, err := os.Open(name)
 	if err != nil {
 		return err
@@ -187,7 +188,7 @@ func archiveOne(v *dirstore.Store, name string) error {
 	info, err := f.Stat()
 	if err == nil {
 		segment := recovery.Segment{ID: recovery.SegmentID{QueueManager: "QM1", Name: filepath.Base(name)}}
-		_, err = v.Put(context.Background(), segment, store.Metadata{Bytes: info.Size(), LogPath: name}, f)
+		_, err = vault.Put(context.Background(), segment, store.Metadata{Bytes: info.Size(), LogPath: name}, f)
 	}
 	return errors.Join(err, f.Close())
 }

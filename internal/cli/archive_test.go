@@ -33,6 +33,8 @@ func TestFormatPruneDecisions(t *testing.T) {
 	row := func(outcome, segment, why string) service.PruneDecision {
 		return service.PruneDecision{Store: "vault", Segment: segment, Bytes: 4096, Outcome: outcome, Why: why}
 	}
+	// "would go" and "stays" are the JSON values of service.PruneEligible and
+	// service.PruneKept.
 	rows := []service.PruneDecision{
 		row("would go", "S9999997.LOG", "older"), row("would go", "S9999998.LOG", "older"),
 		row("stays", "S9999999.LOG", "needed"), row("stays", "S0000000.LOG", "needed"), row("stays", "S0000001.LOG", "needed"),

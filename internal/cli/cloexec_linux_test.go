@@ -20,7 +20,7 @@ func TestCloseInheritedOnExec(t *testing.T) {
 			}
 			mark()
 			if flags, err := unix.FcntlInt(file.Fd(), unix.F_GETFD, 0); err != nil || flags&unix.FD_CLOEXEC == 0 {
-				t.Errorf("flags %d, %v", flags, err)
+				t.Errorf("FD_CLOEXEC is not set: flags %d, %v", flags, err)
 			}
 		})
 	}

@@ -122,48 +122,48 @@ func (f *groupFlags) register(cmd *cobra.Command) []string {
 
 // setGroupOptions fills in options for a queue-sharing group from the flags and the
 // transcript that they name, if any.
-func (a *app) setGroupOptions(ctx context.Context, options *collector.Options, f groupFlags) error {
-	g := &options.Group
-	g.Name, g.Libraries, g.Repository, g.Members, g.Backup = f.group, f.hlq, f.repository, f.members, f.backup
+func (a *app) setGroupOptions(ctx context.Context, options *collector.Options, flags groupFlags) error {
+	groupOptions := &options.Group
+	groupOptions.Name, groupOptions.Libraries, groupOptions.Repository, groupOptions.Members, groupOptions.Backup = flags.group, flags.hlq, flags.repository, flags.members, flags.backup
 	var observed *zos.Group
-	if f.transcript != "" {
-		target, group, err := a.readGroup(ctx, f)
+	if flags.transcript != "" {
+		target, group, err := a.readGroup(ctx, flags)
 		if err != nil {
 			return err
 		}
-		observed, g.Name = &group, group.Name
+		observed, groupOptions.Name = &group, group.Name
 		if options.Zone == "" {
 			options.Zone = target.Zone
 		}
 		for _, m := range group.Members {
-			g.Members = append(g.Members, m.Name)
+			groupOptions.Members = append(groupOptions.Members, m.Name)
 		}
 	}
 	var err error
-	if g.Archives, err = collector.ByMember(g.Members, f.archives); err != nil {
+	if groupOptions.Archives, err = collector.ByMember(groupOptions.Members, flags.archives); err != nil {
 		return cliutil.Usagef("--archives: %w", err)
 	}
-	if g.BSDS, err = singleByMember(g.Members, f.bsds); err != nil {
+	if groupOptions.BSDS, err = singleByMember(groupOptions.Members, flags.bsds); err != nil {
 		return cliutil.Usagef("--bsds: %w", err)
 	}
-	if g.Syslog, err = singleByMember(g.Members, f.syslog); err != nil {
+	if groupOptions.Syslog, err = singleByMember(groupOptions.Members, flags.syslog); err != nil {
 		return cliutil.Usagef("--syslog: %w", err)
 	}
-	for _, text := range f.structures {
+	for _, text := range flags.structures {
 		name, generic, found := strings.Cut(text, "=")
-		g.Structures = append(g.Structures, name)
+		groupOptions.Structures = append(groupOptions.Structures, name)
 		if !found {
 			continue
 		}
-		if err := g.AddDataSets(name, generic); err != nil {
+		if err := groupOptions.AddDataSets(name, generic); err != nil {
 			return cliutil.Usagef("--structure: %w", err)
 		}
 	}
 	if observed == nil {
 		return nil
 	}
-	if err := g.AddObserved(observed); err != nil {
-		return cliutil.Usagef("%s: %w", f.transcript, err)
+	if err := groupOptions.AddObserved(observed); err != nil {
+		return cliutil.Usagef("%s: %w", flags.transcript, err)
 	}
 	return nil
 }
@@ -171,25 +171,25 @@ func (a *app) setGroupOptions(ctx context.Context, options *collector.Options, f
 // singleByMember is like [collector.ByMember] but allows only one name per member.
 func singleByMember(members, values []string) (map[string]string, error) {
 	all, err := collector.ByMember(members, values)
-	found := map[string]string{}
-	for member, given := range all {
-		if len(given) > 1 {
-			return nil, fmt.Errorf("member %s has more than one data set: %s and %s", member, given[0], given[1])
+	single := map[string]string{}
+	for member, names := range all {
+		if len(names) > 1 {
+			return nil, fmt.Errorf("member %s has more than one data set: %s and %s", member, names[0], names[1])
 		}
-		found[member] = given[0]
+		single[member] = names[0]
 	}
-	return found, err
+	return single, err
 }
 
-// readGroup reads the group's names from the transcript in f. An incomplete list of
-// members or structures is an error, because the job would then query only part of the
-// group. Other missing names are logged as warnings.
-func (a *app) readGroup(ctx context.Context, f groupFlags) (mq.Target, zos.Group, error) {
-	recorded, err := transcript.Open(f.transcript)
+// readGroup reads the group's names from the file given with --transcript. An incomplete
+// list of members or structures is an error, because the job would then query only part
+// of the group. Other missing names are logged as warnings.
+func (a *app) readGroup(ctx context.Context, flags groupFlags) (mq.Target, zos.Group, error) {
+	recorded, err := transcript.Open(flags.transcript)
 	if err != nil {
 		return mq.Target{}, zos.Group{}, cliutil.Usage(err)
 	}
-	target, err := selectGroup(recorded, f)
+	target, err := selectGroup(recorded, flags)
 	if err != nil {
 		return target, zos.Group{}, err
 	}
@@ -199,7 +199,7 @@ func (a *app) readGroup(ctx context.Context, f groupFlags) (mq.Target, zos.Group
 	}
 	for _, problem := range group.Open {
 		if problem.Severity == finding.Critical {
-			return target, group, cliutil.Usagef("transcript %s is incomplete: %s", f.transcript, problem.Text)
+			return target, group, cliutil.Usagef("transcript %s is incomplete: %s", flags.transcript, problem.Text)
 		}
 		a.Log.Warn("names missing from the transcript", "why", problem.Text)
 	}
@@ -217,18 +217,18 @@ func (a *app) readGroup(ctx context.Context, f groupFlags) (mq.Target, zos.Group
 
 // selectGroup returns the group that --group names, or else the only group in the
 // transcript.
-func selectGroup(recorded *transcript.Transcript, f groupFlags) (mq.Target, error) {
+func selectGroup(recorded *transcript.Transcript, flags groupFlags) (mq.Target, error) {
 	var groups []mq.Target
 	for _, target := range recorded.Targets() {
-		if target.Group && (f.group == "" || target.Name == f.group) {
+		if target.Group && (flags.group == "" || target.Name == flags.group) {
 			groups = append(groups, target)
 		}
 	}
 	switch len(groups) {
 	case 0:
-		return mq.Target{}, cliutil.Usagef("transcript %s has no matching queue-sharing group; it contains %s", f.transcript, service.JoinTargets(recorded.Targets()))
+		return mq.Target{}, cliutil.Usagef("transcript %s has no matching queue-sharing group; it contains %s", flags.transcript, service.JoinTargets(recorded.Targets()))
 	case 1:
 		return groups[0], nil
 	}
-	return mq.Target{}, cliutil.Usagef("transcript %s has several queue-sharing groups: %s; select one with --group", f.transcript, service.JoinTargets(groups))
+	return mq.Target{}, cliutil.Usagef("transcript %s has several queue-sharing groups: %s; select one with --group", flags.transcript, service.JoinTargets(groups))
 }

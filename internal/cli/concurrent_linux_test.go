@@ -29,22 +29,22 @@ var leaseHeldPattern = regexp.MustCompile(`held by .+ until \d{4}-`)
 // Two applies start at the same time, repeatedly. They never work on the target at once,
 // each receiver is deleted once, and the one that loses reports who holds the lease.
 func TestConcurrentApplies(t *testing.T) {
-	times := testrun.Pick(2, 200)
+	rounds := testrun.Pick(2, 200)
 	t.Parallel()
-	k := newConcurrentTest(t)
-	refused, rounds := 0, 0
-	for n := range times {
-		k.runWorkload()
-		second := k.applyArgs("--format", "json")
+	fixture := newConcurrentTest(t)
+	refused, worked := 0, 0
+	for n := range rounds {
+		fixture.runWorkload()
+		secondArgs := fixture.applyArgs("--format", "json")
 		if n%2 == 1 {
-			second[2] = "saves" // different policies must exclude each other too
+			secondArgs[2] = "saves" // different policies must exclude each other too
 		}
-		both := []*process{k.start(k.applyArgs("--format", "json")...), k.start(second...)}
+		applies := []*process{fixture.start(fixture.applyArgs("--format", "json")...), fixture.start(secondArgs...)}
 		refusedNow := 0
-		for _, p := range both {
-			switch outcome, output := k.waitOutcome(p); outcome {
+		for _, p := range applies {
+			switch outcome, output := fixture.waitOutcome(p); outcome {
 			case "worked":
-				rounds++
+				worked++
 			case "refused":
 				refusedNow++
 				if refused++; !leaseHeldPattern.MatchString(output) {
@@ -53,26 +53,26 @@ func TestConcurrentApplies(t *testing.T) {
 			}
 		}
 		if refusedNow == 2 || t.Failed() {
-			t.Fatalf("both applies were refused:\n%s\n%s", &both[0].out, &both[1].out)
+			t.Fatalf("both applies were refused:\n%s\n%s", &applies[0].out, &applies[1].out)
 		}
 	}
-	k.checkLedger()
-	if n := checkAuditLog(t, k.auditLog()).overlaps; n > 0 {
+	fixture.checkLedger()
+	if n := checkAuditLog(t, fixture.auditLog()).overlaps; n > 0 {
 		t.Errorf("%d leases were acquired while another was held", n)
 	}
-	k.checkNoOrphans()
-	if rounds < times/2 {
-		t.Errorf("too few applies did any work: in %d rounds, %d worked and %d were refused", times, rounds, refused)
+	fixture.checkNoOrphans()
+	if worked < rounds/2 {
+		t.Errorf("too few applies did any work: in %d rounds, %d worked and %d were refused", rounds, worked, refused)
 	}
-	t.Logf("of %d applies, %d worked and %d were refused", 2*times, rounds, refused)
+	t.Logf("of %d applies, %d worked and %d were refused", 2*rounds, worked, refused)
 
 	// The applies above may never overlap, so also test against a lease that is held.
-	l, err := ledger.Open(t.Context(), k.path("state", service.LedgerDirName), ledger.Options{})
-	k.must(err)
+	l, err := ledger.Open(t.Context(), fixture.path("state", service.LedgerDirName), ledger.Options{})
+	fixture.must(err)
 	defer l.Close()
 	_, err = l.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Run: "other", Holder: "a test", TTL: time.Hour})
-	k.must(err)
-	if outcome, output := k.waitOutcome(k.start(k.applyArgs("--format", "json")...)); outcome != "refused" || !leaseHeldPattern.MatchString(output) {
+	fixture.must(err)
+	if outcome, output := fixture.waitOutcome(fixture.start(fixture.applyArgs("--format", "json")...)); outcome != "refused" || !leaseHeldPattern.MatchString(output) {
 		t.Errorf("apply while the lease is held: %q, %q", outcome, output)
 	}
 }
@@ -81,10 +81,10 @@ func TestConcurrentApplies(t *testing.T) {
 // apply.
 func newConcurrentTest(t *testing.T) *crashTest {
 	t.Helper()
-	k := &crashTest{site: newSite(t, "images", 2), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
-	k.runWorkload()
-	k.applyAndCheck()
-	return k
+	fixture := &crashTest{site: newSite(t, "images", 2), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
+	fixture.runWorkload()
+	fixture.applyAndCheck()
+	return fixture
 }
 
 // waitOutcome waits for an apply that prints a JSON report. The outcome is "worked" if an
@@ -124,7 +124,7 @@ func (k *crashTest) waitOutcome(p *process) (outcome, output string) {
 // An agent catches up on a missed run while another policy is applied manually. Tasks of
 // different policies must never act on one target at the same time.
 func TestConcurrentAgentAndApply(t *testing.T) {
-	k := newConcurrentTest(t)
+	fixture := newConcurrentTest(t)
 	last := time.Now().UTC().Truncate(time.Minute).Add(-30 * time.Minute)
 	nightly := strings.NewReplacer(`policy "images" {`, fmt.Sprintf(`policy "nightly" {
   schedule {
@@ -132,27 +132,27 @@ func TestConcurrentAgentAndApply(t *testing.T) {
     timezone = "UTC"
     mode     = "apply"
   }`, last.Minute())).Replace(siteConfiguration[strings.Index(siteConfiguration, `policy "images"`):strings.Index(siteConfiguration, `policy "saves"`)])
-	k.must(os.WriteFile(k.path("mqhk.d", "nightly.hcl"), []byte(nightly), 0o600))
+	fixture.must(os.WriteFile(fixture.path("mqhk.d", "nightly.hcl"), []byte(nightly), 0o600))
 	past := last.Add(-3 * time.Hour)
-	l, err := ledger.Open(t.Context(), k.path("state", service.LedgerDirName), ledger.Options{Clock: func() time.Time { return past }})
-	k.must(err)
-	k.must(l.RecordMissed(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "nightly/receivers", Policy: "nightly", Key: past.Format(time.RFC3339)}, "missed"))
-	k.must(l.Close())
-	k.runWorkload()
-	agent := k.startAgent("--policy", "nightly")
-	manual := k.start(k.applyArgs("--format", "json")...)
+	l, err := ledger.Open(t.Context(), fixture.path("state", service.LedgerDirName), ledger.Options{Clock: func() time.Time { return past }})
+	fixture.must(err)
+	fixture.must(l.RecordMissed(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "nightly/receivers", Policy: "nightly", Key: past.Format(time.RFC3339)}, "missed"))
+	fixture.must(l.Close())
+	fixture.runWorkload()
+	agent := fixture.startAgent("--policy", "nightly")
+	manual := fixture.start(fixture.applyArgs("--format", "json")...)
 	record := agent.waitForLog(t, "run completed", "run failed", "run skipped: locked by another agent")
-	outcome, output := k.waitOutcome(manual)
+	outcome, output := fixture.waitOutcome(manual)
 	t.Logf("agent: %v, manual apply: %s %s", record, outcome, output)
 	agent.stop(t)
-	k.checkLedger()
-	if n := checkAuditLog(t, k.auditLog()).overlaps; n > 0 {
+	fixture.checkLedger()
+	if n := checkAuditLog(t, fixture.auditLog()).overlaps; n > 0 {
 		t.Errorf("%d leases were acquired while another was held", n)
 	}
 	if record["outcome"] != "done" && outcome != "worked" {
 		t.Errorf("neither the agent nor the manual apply did any work: %v, %s", record, manual.out.String())
 	}
-	k.checkNoOrphans()
+	fixture.checkNoOrphans()
 }
 
 // An apply is suspended in the middle of its work and resumes after its lease has expired
@@ -160,40 +160,40 @@ func TestConcurrentAgentAndApply(t *testing.T) {
 // The second apply reconciles the open intents and continues.
 func TestSuspendedApplyLosesLease(t *testing.T) {
 	for name, trigger := range map[string]func(*crashTest) func() bool{
-		"planning": func(k *crashTest) func() bool { return k.ledgerGrewBy(3) }, // after its second lease, the one for changing the target
-		"saving":   func(k *crashTest) func() bool { return k.hasSaveFile },
-		"deleting": func(k *crashTest) func() bool { return k.hasOpenDelete },
+		"planning": func(fixture *crashTest) func() bool { return fixture.ledgerGrewBy(3) }, // after its second lease, the one for changing the target
+		"saving":   func(fixture *crashTest) func() bool { return fixture.hasSaveFile },
+		"deleting": func(fixture *crashTest) func() bool { return fixture.hasOpenDelete },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			k := &crashTest{site: newSite(t, "saves", 1), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
-			first, log := k.startAndSuspend(trigger(k), "--lease", "2s")
-			before := countDeletes(t, log)
-			eventually(t, time.Minute, k.activeLease)
-			k.startSeq = k.lastAuditSeq()
-			second := k.start(k.applyArgs("--lease", "1m")...)
+			fixture := &crashTest{site: newSite(t, "saves", 1), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
+			first, logPath := fixture.startAndSuspend(trigger(fixture), "--lease", "2s")
+			before := countDeletes(t, logPath)
+			eventually(t, time.Minute, fixture.activeLease)
+			fixture.startSeq = fixture.lastAuditSeq()
+			second := fixture.start(fixture.applyArgs("--lease", "1m")...)
 			eventually(t, time.Minute, func() string {
-				if k.lastAuditSeq() < k.startSeq+2 {
+				if fixture.lastAuditSeq() < fixture.startSeq+2 {
 					return "the second apply has not acquired the lease"
 				}
 				return ""
 			})
-			k.closeDatabase()
-			k.must(first.Process.Signal(syscall.SIGCONT))
+			fixture.closeDatabase()
+			fixture.must(first.Process.Signal(syscall.SIGCONT))
 			status := first.wait()
-			output, err := os.ReadFile(log)
-			k.must(err)
+			output, err := os.ReadFile(logPath)
+			fixture.must(err)
 			if status == 0 || !strings.Contains(string(output), "the lease is lost") {
 				t.Errorf("the resumed apply exited with %d: %s", status, output)
 			}
-			if extra := countDeletes(t, log) - before; extra > 1 { // one may have been in progress
+			if extra := countDeletes(t, logPath) - before; extra > 1 { // one may have been in progress
 				t.Errorf("%d receivers were deleted after the lease expired: %s", extra, output)
 			}
 			if status := second.wait(); status != 0 && !strings.Contains(second.out.String(), "outcome-unknown") {
 				t.Errorf("exit %d: %s", status, &second.out)
 			}
-			k.applyAndCheck()
-			k.checkNoOrphans()
+			fixture.applyAndCheck()
+			fixture.checkNoOrphans()
 		})
 	}
 }
@@ -201,13 +201,13 @@ func TestSuspendedApplyLosesLease(t *testing.T) {
 // startAndSuspend starts applies until it succeeds in suspending one while trigger
 // reports true. If the apply is changing the target then, it has the estate open. It
 // returns the process and the path of its output file.
-func (k *crashTest) startAndSuspend(trigger func() bool, extra ...string) (p *process, log string) {
+func (k *crashTest) startAndSuspend(trigger func() bool, extra ...string) (p *process, logPath string) {
 	k.t.Helper()
-	log = k.path("first.log")
+	logPath = k.path("first.log")
 	for range 100 { // polling can miss the moment
 		k.runWorkload()
 		p = k.command(k.applyArgs(extra...)...)
-		logFile, err := os.Create(log)
+		logFile, err := os.Create(logPath)
 		k.must(err)
 		p.Stdout, p.Stderr = logFile, logFile
 		k.must(p.Start())
@@ -218,11 +218,11 @@ func (k *crashTest) startAndSuspend(trigger func() bool, extra ...string) (p *pr
 		}
 		k.closeDatabase()
 		if k.suspend(p) {
-			return p, log
+			return p, logPath
 		}
 		_ = p.Process.Signal(syscall.SIGCONT)
 		status := p.wait()
-		output, err := os.ReadFile(log)
+		output, err := os.ReadFile(logPath)
 		k.must(err)
 		if leaseLost := bytes.Contains(output, []byte("the lease is lost")); status != 0 && status != cliutil.ExitCritical && !leaseLost { // on a slow machine
 			k.t.Fatalf("exit %d before it could be suspended: %s", status, output)
@@ -249,7 +249,7 @@ func (k *crashTest) suspend(p *process) bool {
 	return k.activeLease() != "" && k.isLedgerWritable()
 }
 
-// running reports whether the process has neither stopped nor exited.
+// running reports whether the process has neither stopped (state T) nor exited (state Z).
 func (p *process) running() bool {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.Process.Pid))
 	return err == nil && !bytes.Contains(stat, []byte(") T ")) && !bytes.Contains(stat, []byte(") Z "))
@@ -291,9 +291,9 @@ func (k *crashTest) hasOpenDelete() bool {
 }
 
 // countDeletes counts the successful deletions in a log file.
-func countDeletes(t *testing.T, log string) int {
+func countDeletes(t *testing.T, logPath string) int {
 	t.Helper()
-	text, err := os.ReadFile(log)
+	text, err := os.ReadFile(logPath)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -313,20 +313,20 @@ func TestRecordWhileApplying(t *testing.T) {
 		t.Skip("waits 30 seconds for the estate lock")
 	}
 	t.Parallel()
-	k := &crashTest{site: newSite(t, "saves", 1), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
-	first, _ := k.startAndSuspend(k.hasSaveFile)
-	file := k.path("orders.mqt")
-	status, out := k.try("target", "record", "-o", file)
+	fixture := &crashTest{site: newSite(t, "saves", 1), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
+	first, _ := fixture.startAndSuspend(fixture.hasSaveFile)
+	file := fixture.path("orders.mqt")
+	status, out := fixture.try("target", "record", "-o", file)
 	if status == 0 || !strings.Contains(out, sim.ErrLocked.Error()) {
 		t.Errorf("exit %d: %s", status, out)
 	}
 	if _, err := os.Stat(file); err == nil {
 		t.Error("a transcript was written although the estate was locked")
 	}
-	k.must(first.Process.Signal(syscall.SIGCONT))
+	fixture.must(first.Process.Signal(syscall.SIGCONT))
 	if status := first.wait(); status != 0 {
 		t.Errorf("the apply exited with %d", status)
 	}
-	k.mqhk("target", "record", "-o", file)
-	k.checkLedger()
+	fixture.mqhk("target", "record", "-o", file)
+	fixture.checkLedger()
 }

@@ -31,21 +31,22 @@ func TestApplyKilled(t *testing.T) {
 	for i, policy := range []string{"images", "saves", "least"} {
 		t.Run(policy, func(t *testing.T) {
 			t.Parallel()
-			k := &crashTest{site: newSite(t, policy, testrun.Pick(1, 3)), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
-			k.rand = testrun.Rand(i)
-			k.calibrate()
+			fixture := &crashTest{site: newSite(t, policy, testrun.Pick(1, 3)), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
+			fixture.rand = testrun.Rand(i)
+			fixture.calibrate()
 			for n := range (kills + i) / 3 {
-				k.killApply(n)
+				fixture.killApply(n)
 				if t.Failed() {
-					t.Fatalf("kill %d", n)
+					t.Fatalf("failed at kill %d", n)
 				}
+				// Every eighth kill is followed by a complete apply.
 				if n%8 == 7 {
-					k.applyAndCheck()
+					fixture.applyAndCheck()
 				}
 			}
-			k.applyAndCheck()
-			k.checkMediaRecovery()
-			t.Logf("kills by phase: %v; an apply takes %s; images were recorded manually %d times", k.killsByPhase, k.applyDuration, k.manualRepeats)
+			fixture.applyAndCheck()
+			fixture.checkMediaRecovery()
+			t.Logf("kills by phase: %v; an apply takes %s; images were recorded manually %d times", fixture.killsByPhase, fixture.applyDuration, fixture.manualRepeats)
 		})
 	}
 }
@@ -200,11 +201,11 @@ func (k *crashTest) killPhase(p *process) string {
 			return "after the run was recorded"
 		}
 	}
-	for _, in := range checkAuditLog(k.t, rows).intents {
-		if in.row.seq > k.startSeq {
+	for _, intent := range checkAuditLog(k.t, rows).intents {
+		if intent.row.seq > k.startSeq {
 			phase = "between actions"
-			if len(in.states) == 0 {
-				return "in: " + string(in.kind)
+			if len(intent.states) == 0 {
+				return "in: " + string(intent.kind)
 			}
 		}
 	}
@@ -230,29 +231,29 @@ func TestApplyOnFullDisk(t *testing.T) {
 	} {
 		t.Run(fmt.Sprintf("%s %dKiB", test.dir, test.free>>10), func(t *testing.T) {
 			t.Parallel()
-			k := &crashTest{site: &site{t: t, home: t.TempDir(), policy: test.policy}, killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
-			k.mount(test.dir)
-			k.populate(1)
-			k.runWorkload()
-			k.fill(test.dir, test.free)
-			p := k.start(k.applyArgs()...)
+			fixture := &crashTest{site: &site{t: t, home: t.TempDir(), policy: test.policy}, killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
+			fixture.mountTmpfs(test.dir)
+			fixture.populate(1)
+			fixture.runWorkload()
+			fixture.fillDisk(test.dir, test.free)
+			p := fixture.start(fixture.applyArgs()...)
 			if status := p.wait(); status != cliutil.ExitFailed && status != cliutil.ExitCritical || !strings.Contains(p.out.String(), test.wantOutput) {
 				t.Errorf("exit %d: %s", status, &p.out)
 			}
-			k.checkDeletedHaveCopies()
-			k.must(os.Remove(k.path(test.dir, "filler")))
-			k.expireLeases()
-			if state := k.managerState(); state != "RUNNING" {
-				k.startManager()
+			fixture.checkDeletedHaveCopies()
+			fixture.must(os.Remove(fixture.path(test.dir, "filler")))
+			fixture.expireLeases()
+			if state := fixture.managerState(); state != "RUNNING" {
+				fixture.startManager()
 			}
-			k.applyAndCheck()
-			k.checkNoOrphans()
+			fixture.applyAndCheck()
+			fixture.checkNoOrphans()
 		})
 	}
 }
 
-// mount mounts a small tmpfs on the site's directory dir.
-func (k *crashTest) mount(dir string) {
+// mountTmpfs mounts a small tmpfs on the site's directory dir.
+func (k *crashTest) mountTmpfs(dir string) {
 	k.t.Helper()
 	path := k.path(dir)
 	k.must(os.Mkdir(path, 0o700))
@@ -268,8 +269,9 @@ func (k *crashTest) mount(dir string) {
 	})
 }
 
-// fill fills the file system of dir until only free bytes remain.
-func (k *crashTest) fill(dir string, free int64) {
+// fillDisk writes the file "filler" to dir until only free bytes remain on its file
+// system.
+func (k *crashTest) fillDisk(dir string, free int64) {
 	k.t.Helper()
 	var stat syscall.Statfs_t
 	k.must(syscall.Statfs(k.path(dir), &stat))
@@ -294,37 +296,37 @@ func (k *crashTest) checkDeletedHaveCopies() {
 // file may be left behind, and an apply must be complete and recorded before it writes
 // its report.
 func TestBrokenPipe(t *testing.T) {
-	k := &crashTest{site: newSite(t, "images", 1), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
+	fixture := &crashTest{site: newSite(t, "images", 1), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
 	plan := []string{"plan", "--policy", "images", "--policy", "saves", "--policy", "least", "--verbose"}
 	for _, test := range []struct {
-		name  string
-		args  []string
-		lines int  // lines read before the pipe is closed
-		both  bool // standard error goes to the pipe too
+		name       string
+		args       []string
+		lines      int  // lines read before the pipe is closed
+		pipeStderr bool // standard error goes to the pipe too
 	}{
 		{"plan, first line", plan, 1, false},
 		{"plan, no lines", plan, 0, false},
 		{"plan and log, first line", slices.Concat(plan, []string{"--log-level", "debug"}), 1, true},
 		{"plan and log, no lines", slices.Concat(plan, []string{"--log-level", "debug"}), 0, true},
-		{"apply, no lines", k.applyArgs(), 0, false},
+		{"apply, no lines", fixture.applyArgs(), 0, false},
 	} {
-		k.runWorkload()
-		p := k.command(test.args...)
+		fixture.runWorkload()
+		p := fixture.command(test.args...)
 		reader, writer, err := os.Pipe()
-		k.must(err)
+		fixture.must(err)
 		p.Stdout = writer
-		if test.both {
+		if test.pipeStderr {
 			p.Stderr = writer
 		}
-		k.must(p.Start())
-		k.must(writer.Close())
+		fixture.must(p.Start())
+		fixture.must(writer.Close())
 		lines := bufio.NewReaderSize(reader, 16)
 		for range test.lines {
 			if _, err := lines.ReadString('\n'); err != nil {
 				t.Fatalf("%s: %v: %s", test.name, err, &p.out)
 			}
 		}
-		k.must(reader.Close())
+		fixture.must(reader.Close())
 		status := p.wait()
 		if status != 0 && status != cliutil.ExitFailed { // 0: the output fitted into the pipe buffer
 			t.Errorf("%s: %s: %s", test.name, p.ProcessState, &p.out)
@@ -332,13 +334,13 @@ func TestBrokenPipe(t *testing.T) {
 		if strings.Contains(p.out.String(), "writing the result") {
 			t.Errorf("%s: the broken pipe is reported as an error: %s", test.name, &p.out)
 		}
-		k.checkNoOrphans()
-		if left, err := filepath.Glob(filepath.Join(k.path("tmp"), "mqhk-*")); err != nil || len(left) > 0 {
+		fixture.checkNoOrphans()
+		if left, err := filepath.Glob(filepath.Join(fixture.path("tmp"), "mqhk-*")); err != nil || len(left) > 0 {
 			t.Errorf("%s: left behind: %v, %v", test.name, left, err)
 		}
 	}
-	if rows := k.mqhk("history", "--limit", "1"); !strings.Contains(rows, " apply ") || !strings.Contains(rows, run.Applied) {
+	if rows := fixture.mqhk("history", "--limit", "1"); !strings.Contains(rows, " apply ") || !strings.Contains(rows, run.Applied) {
 		t.Errorf("the apply was not recorded: %s", rows)
 	}
-	k.applyAndCheck()
+	fixture.applyAndCheck()
 }

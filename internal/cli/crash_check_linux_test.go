@@ -45,9 +45,9 @@ func (k *crashTest) restartAndCheck() {
 // its queue.
 func (k *crashTest) checkMessages(e *sim.Estate) {
 	k.t.Helper()
-	now := persistentMessages(k.t, e)
+	present := persistentMessages(k.t, e)
 	for message := range k.messagesBefore {
-		if !now[message] {
+		if !present[message] {
 			k.t.Errorf("message %.60s is lost", message)
 		}
 	}
@@ -73,7 +73,8 @@ func (k *crashTest) startManager() {
 		k.mqhk("archive", "restore", "ORDERS", "--needed")
 		rows := k.auditLog()
 		k.restoreSeq = rows[len(rows)-1].seq
-		// What was restored is held until a clean start.
+		// Restored receivers are held until a clean start, so end and start the queue
+		// manager once more.
 		k.mqhk("sim", "cl", "ORDERS", strmqm, "ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", strmqm)
 	default:
 		k.t.Fatalf("the queue manager does not start: %s", out)
@@ -192,7 +193,8 @@ func (k *crashTest) checkMediaRecovery() {
 	})
 }
 
-// auditRow is a row of the ledger's audit log, read directly from the database.
+// auditRow is a row of the ledger's audit log (the SQL table "trail"), read directly from
+// the database.
 type auditRow struct {
 	seq                     int64
 	kind, target, task, run string
@@ -252,29 +254,29 @@ func (s *site) lastAuditSeq() (n int64) {
 func (s *site) auditLog() []auditRow {
 	s.t.Helper()
 	defer s.closeDatabase()
-	found, err := s.database().QueryContext(s.t.Context(), "SELECT seq, kind, target, task, run, body FROM trail ORDER BY seq")
+	rows, err := s.database().QueryContext(s.t.Context(), "SELECT seq, kind, target, task, run, body FROM trail ORDER BY seq")
 	s.must(err)
-	defer found.Close()
+	defer rows.Close()
 	var all []auditRow
-	for found.Next() {
+	for rows.Next() {
 		var r auditRow
-		s.must(found.Scan(&r.seq, &r.kind, &r.target, &r.task, &r.run, &r.body))
+		s.must(rows.Scan(&r.seq, &r.kind, &r.target, &r.task, &r.run, &r.body))
 		all = append(all, r)
 	}
-	s.must(found.Err())
+	s.must(rows.Err())
 	return all
 }
 
 // intent is an intended action with its recorded outcomes.
 type intent struct {
-	row              auditRow
-	kind             plugins.Kind
-	action, object   string
-	segment          recovery.SegmentID
-	fingerprint      string
-	states           []plugins.State
-	evidence, seenBy string
-	seenAt           int64 // row of the last outcome
+	row                  auditRow
+	kind                 plugins.Kind
+	action, object       string
+	segment              recovery.SegmentID
+	fingerprint          string
+	states               []plugins.State
+	evidence, outcomeRun string
+	outcomeSeq           int64 // row of the last outcome
 }
 
 // auditSummary is the result of checkAuditLog.
@@ -288,7 +290,7 @@ type auditSummary struct {
 // outcome.
 func checkAuditLog(t *testing.T, rows []auditRow) auditSummary {
 	t.Helper()
-	var a auditSummary
+	var summary auditSummary
 	epochs, held := map[string]int64{}, map[string]bool{}
 	byID := map[int64]*intent{}
 	for _, r := range rows {
@@ -300,7 +302,7 @@ func checkAuditLog(t *testing.T, rows []auditRow) auditSummary {
 				t.Errorf("row %d: claim %d of %s after claim %d", r.seq, body.Epoch, lease, epochs[lease])
 			}
 			if held[lease] {
-				a.overlaps++
+				summary.overlaps++
 			}
 			epochs[lease], held[lease] = body.Epoch, true
 		case "release":
@@ -311,16 +313,18 @@ func checkAuditLog(t *testing.T, rows []auditRow) auditSummary {
 			}
 			for i, action := range body.Actions {
 				in := &intent{row: r, kind: action.Kind, action: action.ID, object: action.Object, segment: action.Segment, fingerprint: action.Fingerprint}
+				// An intent's ID is its row number and, in the low 8 bits, the index of
+				// its action.
 				byID[r.seq<<8+int64(i)] = in
-				a.intents = append(a.intents, in)
+				summary.intents = append(summary.intents, in)
 			}
 		case "outcome":
 			for _, o := range body.Outcomes {
-				a.addOutcome(t, r, byID[o.Intent], o.State, o.Evidence)
+				summary.addOutcome(t, r, byID[o.Intent], o.State, o.Evidence)
 			}
 		}
 	}
-	return a
+	return summary
 }
 
 // decodeBody decodes the body of a claim, intent or outcome row. It is empty for other
@@ -346,7 +350,7 @@ func (a auditSummary) addOutcome(t *testing.T, r auditRow, in *intent, state plu
 	if n := len(in.states); n > 0 && in.states[n-1] != plugins.Unknown && in.states[n-1] != plugins.Pending {
 		t.Errorf("row %d: %s %s is %s after it was %s", r.seq, in.kind, in.object, state, in.states[n-1])
 	}
-	in.states, in.evidence, in.seenBy, in.seenAt = append(in.states, state), evidence, r.run, r.seq
+	in.states, in.evidence, in.outcomeRun, in.outcomeSeq = append(in.states, state), evidence, r.run, r.seq
 }
 
 func (i *intent) String() string {

@@ -54,20 +54,21 @@ func TestExtentApplyKilled(t *testing.T) {
 	for i, test := range []struct{ policy, management string }{{"deletes", "Manual"}, {"saves", "Manual"}, {"saves", "Archive"}} {
 		t.Run(test.policy+" under "+test.management, func(t *testing.T) {
 			t.Parallel()
-			k := newExtentCrashTest(t, test.policy, test.management)
-			k.rand = testrun.Rand(i)
-			k.calibrate()
+			fixture := newExtentCrashTest(t, test.policy, test.management)
+			fixture.rand = testrun.Rand(i)
+			fixture.calibrate()
 			for n := range kills / 3 {
-				k.killApply(n)
+				fixture.killApply(n)
 				if t.Failed() {
-					t.Fatalf("kill %d", n)
+					t.Fatalf("failed at kill %d", n)
 				}
+				// Every eighth kill is followed by a complete apply.
 				if n%8 == 7 {
-					k.applyAndCheck()
+					fixture.applyAndCheck()
 				}
 			}
-			k.applyAndCheck()
-			t.Logf("kills by phase: %v; an apply takes %s", k.killsByPhase, k.applyDuration)
+			fixture.applyAndCheck()
+			t.Logf("kills by phase: %v; an apply takes %s", fixture.killsByPhase, fixture.applyDuration)
 		})
 	}
 }
@@ -83,20 +84,20 @@ type extentCrashTest struct {
 func newExtentCrashTest(t *testing.T, policy, management string) *extentCrashTest {
 	t.Helper()
 	s := &site{t: t, home: t.TempDir(), policy: policy}
-	k := &extentCrashTest{crashTest: &crashTest{site: s, killsByPhase: map[string]int{}}, digests: map[string]string{}}
+	fixture := &extentCrashTest{crashTest: &crashTest{site: s, killsByPhase: map[string]int{}}, digests: map[string]string{}}
 	for _, dir := range []string{"mqhk.d", "tmp"} {
 		s.must(os.Mkdir(s.path(dir), 0o700))
 	}
 	var err error
-	k.host, err = fakemq.New(s.path("machine"))
+	fixture.host, err = fakemq.New(s.path("machine"))
 	s.must(err)
-	m, err := k.host.Create(fakemq.Manager{Name: "QM1", Management: management, First: 100, Current: 112, Restart: 110, Media: 107, Bytes: 16384})
+	m, err := fixture.host.Create(fakemq.Manager{Name: "QM1", Management: management, First: 100, Current: 112, Restart: 110, Media: 107, Bytes: 16384})
 	s.must(err)
-	k.logDir = m.ActiveDir()
-	s.must(os.WriteFile(s.path("mqhk.d", "site.hcl"), []byte(extentPolicies+localConnectionHCL(k.host, "QM1")), 0o600))
+	fixture.logDir = m.ActiveDir()
+	s.must(os.WriteFile(s.path("mqhk.d", "site.hcl"), []byte(extentPolicies+localConnectionHCL(fixture.host, "QM1")), 0o600))
 	s.mqhk("run", "--policy", policy)
-	k.recordDigests()
-	return k
+	fixture.recordDigests()
+	return fixture
 }
 
 // recordDigests adds the complete extents to k.digests and checks that known ones are
@@ -127,7 +128,7 @@ func (k *extentCrashTest) currentDigests() map[string]string {
 	k.t.Helper()
 	entries, err := os.ReadDir(k.logDir)
 	k.must(err)
-	all := map[string]string{}
+	digests := map[string]string{}
 	for _, e := range entries {
 		kind, _, err := mq.ParseExtent(e.Name())
 		if err != nil {
@@ -140,10 +141,10 @@ func (k *extentCrashTest) currentDigests() map[string]string {
 		k.must(err)
 		sum := sha256.Sum256(body)
 		if kind == mq.LogExtent {
-			all[e.Name()] = hex.EncodeToString(sum[:])
+			digests[e.Name()] = hex.EncodeToString(sum[:])
 		}
 	}
-	return all
+	return digests
 }
 
 // runWorkload writes three more extents and advances the recovery points.
@@ -258,14 +259,14 @@ func (k *extentCrashTest) verifiedCopies() map[string]string {
 	if from := strings.Index(out, "{"); status != 0 || from < 0 || json.Unmarshal([]byte(out[from:]), &list) != nil {
 		k.t.Fatalf("exit %d: %s", status, out)
 	}
-	all := map[string]string{}
+	digests := map[string]string{}
 	for _, c := range list.Copies {
 		if !c.Verified {
 			k.t.Errorf("the copy of %s failed verification: %s", c.Segment, c.Problem)
 		}
-		all[c.Segment] = c.SHA256
+		digests[c.Segment] = c.SHA256
 	}
-	return all
+	return digests
 }
 
 // applyAndCheck runs an apply to completion and checks the combined result of all applies
@@ -277,20 +278,20 @@ func (k *extentCrashTest) applyAndCheck() {
 	}
 	k.mqhk("history", "verify")
 	k.checkExtents()
-	done := map[string]int{}
+	deleteCounts := map[string]int{}
 	for _, in := range checkAuditLog(k.t, k.auditLog()).intents {
 		if !in.isReconciled() {
 			k.t.Errorf("intent was never reconciled: %s", in)
 		}
 		if in.kind == plugins.KindDelete && in.state() == plugins.Done {
-			done[in.segmentName()]++
+			deleteCounts[in.segmentName()]++
 		}
 	}
 	m, existing := k.manager(), k.currentDigests()
 	for name := range k.digests {
 		_, exists := existing[name]
 		_, number, _ := mq.ParseExtent(name)
-		switch deleted := done[name]; {
+		switch deleted := deleteCounts[name]; {
 		case m.Management == "Archive":
 			if deleted > 0 || number < m.Media && exists {
 				k.t.Errorf("%s: deleted %d times, exists: %t", name, deleted, exists)
@@ -307,16 +308,16 @@ func (k *extentCrashTest) applyAndCheck() {
 // Two applies start at the same time. One does the work; the other names the lease holder
 // or finds nothing to do.
 func TestConcurrentExtentApplies(t *testing.T) {
-	times := testrun.Pick(1, 20)
+	rounds := testrun.Pick(1, 20)
 	t.Parallel()
-	k := newExtentCrashTest(t, "saves", "Manual")
+	fixture := newExtentCrashTest(t, "saves", "Manual")
 	refused := 0
-	for range times {
-		k.runWorkload()
-		both := []*process{k.start(k.applyArgs("--format", "json")...), k.start(k.applyArgs("--format", "json")...)}
+	for range rounds {
+		fixture.runWorkload()
+		applies := []*process{fixture.start(fixture.applyArgs("--format", "json")...), fixture.start(fixture.applyArgs("--format", "json")...)}
 		worked := 0
-		for _, p := range both {
-			switch outcome, reason := k.waitOutcome(p); outcome {
+		for _, p := range applies {
+			switch outcome, reason := fixture.waitOutcome(p); outcome {
 			case "worked":
 				worked++
 			case "refused":
@@ -326,13 +327,13 @@ func TestConcurrentExtentApplies(t *testing.T) {
 			}
 		}
 		if worked == 0 {
-			t.Errorf("neither apply did any work:\n%s\n%s", &both[0].out, &both[1].out)
+			t.Errorf("neither apply did any work:\n%s\n%s", &applies[0].out, &applies[1].out)
 		}
-		k.applyAndCheck()
+		fixture.applyAndCheck()
 	}
-	if n := checkAuditLog(t, k.auditLog()).overlaps; n > 0 {
+	if n := checkAuditLog(t, fixture.auditLog()).overlaps; n > 0 {
 		t.Errorf("%d leases were acquired while another was held", n)
 	}
-	k.checkNoOrphans()
-	t.Logf("%d of %d applies were refused", refused, 2*times)
+	fixture.checkNoOrphans()
+	t.Logf("%d of %d applies were refused", refused, 2*rounds)
 }

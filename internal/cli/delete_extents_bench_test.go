@@ -71,7 +71,7 @@ func createExtents(b *testing.B, dir string) {
 func BenchmarkDeleteHundredThousand(b *testing.B) {
 	dir := b.TempDir()
 	binary := filepath.Join(dir, "mqhk")
-	command := func(name string, args ...string) string {
+	runCommand := func(name string, args ...string) string {
 		b.Helper()
 		c := exec.Command(name, args...)
 		c.Dir = dir
@@ -112,14 +112,14 @@ func BenchmarkDeleteHundredThousand(b *testing.B) {
 			if err := os.WriteFile(filepath.Join(config, "site.hcl"), fmt.Appendf(nil, unlimitedExtentConfig, host.Bin, host.Root), 0o600); err != nil {
 				b.Fatal(err)
 			}
-			selected := []string{"--config", config, "--policy", "unlimited", "--state", filepath.Join(round, "state")}
-			command(binary, append([]string{"run"}, selected...)...) // the first run on a target is a dry run
-			command("sync", "-f", round)
-			findTimes = append(findTimes, timed(func() { command("find", files, "-name", "S*.LOG", "-delete") }))
-			command("sync", "-f", round)
+			flags := []string{"--config", config, "--policy", "unlimited", "--state", filepath.Join(round, "state")}
+			runCommand(binary, append([]string{"run"}, flags...)...) // the first run on a target is a dry run
+			runCommand("sync", "-f", round)
+			findTimes = append(findTimes, timed(func() { runCommand("find", files, "-name", "S*.LOG", "-delete") }))
+			runCommand("sync", "-f", round)
 			var output string
 			applyTimes = append(applyTimes, timed(func() {
-				output = command(binary, append([]string{"run", "--apply", "--log-format", "json"}, selected...)...)
+				output = runCommand(binary, append([]string{"run", "--apply", "--log-format", "json"}, flags...)...)
 			}))
 			deleteTimes = append(deleteTimes, actionsDuration(b, output, backlogExtents))
 			left, err := filepath.Glob(filepath.Join(m.ActiveDir(), "S*"))
@@ -130,14 +130,14 @@ func BenchmarkDeleteHundredThousand(b *testing.B) {
 				b.Fatal(err)
 			}
 		}
-		report := func(all []time.Duration, unit string) float64 {
+		reportMedian := func(all []time.Duration, unit string) float64 {
 			median := slices.Sorted(slices.Values(all))[len(all)/2]
 			b.ReportMetric(float64(median.Milliseconds()), unit)
 			return float64(median)
 		}
-		base := report(findTimes, "find-ms")
-		b.ReportMetric(report(deleteTimes, "delete-ms")/base, "ratio")
-		b.ReportMetric(report(applyTimes, "whole-ms")/base, "whole-ratio")
+		base := reportMedian(findTimes, "find-ms")
+		b.ReportMetric(reportMedian(deleteTimes, "delete-ms")/base, "ratio")
+		b.ReportMetric(reportMedian(applyTimes, "whole-ms")/base, "whole-ratio")
 	}
 	b.ReportMetric(0, "ns/op")
 }

@@ -58,11 +58,11 @@ func createBacklog(b *testing.B, dir string) {
 	must(e.Close(b.Context()))
 	state, err := os.ReadFile(filepath.Join(dir, "estate.json"))
 	must(err)
-	forced := strings.Replace(string(state), `"no_sync": true,`, "", 1)
-	if forced == string(state) {
+	withSync := strings.Replace(string(state), `"no_sync": true,`, "", 1)
+	if withSync == string(state) {
 		b.Fatal("estate.json has no no_sync setting to remove")
 	}
-	must(os.WriteFile(filepath.Join(dir, "estate.json"), []byte(forced), 0o600))
+	must(os.WriteFile(filepath.Join(dir, "estate.json"), []byte(withSync), 0o600))
 }
 
 // BenchmarkDeleteTenThousand measures the deletion of 10,000 receivers in batches, from
@@ -77,7 +77,7 @@ func createBacklog(b *testing.B, dir string) {
 func BenchmarkDeleteTenThousand(b *testing.B) {
 	dir := b.TempDir()
 	binary, template := filepath.Join(dir, "mqhk"), filepath.Join(dir, "whole")
-	command := func(name string, args ...string) string {
+	runCommand := func(name string, args ...string) string {
 		b.Helper()
 		c := exec.Command(name, args...)
 		c.Dir = dir
@@ -101,18 +101,18 @@ func BenchmarkDeleteTenThousand(b *testing.B) {
 		for range rounds {
 			round := filepath.Join(dir, "round")
 			estate, files := filepath.Join(round, "estate"), filepath.Join(round, "files")
-			command("mkdir", round)
-			command("cp", "-a", template, estate)
-			command("cp", "-a", filepath.Join(template, "systems/SYS1/QSYS.LIB/QMORDERS.LIB"), files)
-			selected := []string{"--policy", policy, "--estate", estate, "--state", filepath.Join(round, "state")}
-			command(binary, append([]string{"run"}, selected...)...) // the first run on a target is a dry run
-			command("sync", "-f", round)
-			findTimes = append(findTimes, timed(func() { command("find", files, "-type", "f", "-delete") }))
-			command("sync", "-f", round)
-			planTimes = append(planTimes, timed(func() { command(binary, append([]string{"plan"}, selected...)...) }))
+			runCommand("mkdir", round)
+			runCommand("cp", "-a", template, estate)
+			runCommand("cp", "-a", filepath.Join(template, "systems/SYS1/QSYS.LIB/QMORDERS.LIB"), files)
+			flags := []string{"--policy", policy, "--estate", estate, "--state", filepath.Join(round, "state")}
+			runCommand(binary, append([]string{"run"}, flags...)...) // the first run on a target is a dry run
+			runCommand("sync", "-f", round)
+			findTimes = append(findTimes, timed(func() { runCommand("find", files, "-type", "f", "-delete") }))
+			runCommand("sync", "-f", round)
+			planTimes = append(planTimes, timed(func() { runCommand(binary, append([]string{"plan"}, flags...)...) }))
 			var output string
 			applyTimes = append(applyTimes, timed(func() {
-				output = command(binary, append([]string{"run", "--apply", "--log-format", "json"}, selected...)...)
+				output = runCommand(binary, append([]string{"run", "--apply", "--log-format", "json"}, flags...)...)
 			}))
 			deleteTimes = append(deleteTimes, actionsDuration(b, output, backlogReceivers))
 			left, err := filepath.Glob(filepath.Join(estate, "systems/SYS1/QSYS.LIB/QMORDERS.LIB/AMQA*"))
@@ -123,14 +123,14 @@ func BenchmarkDeleteTenThousand(b *testing.B) {
 				b.Fatal(err)
 			}
 		}
-		report := func(all []time.Duration, unit string) time.Duration {
+		reportMedian := func(all []time.Duration, unit string) time.Duration {
 			median := slices.Sorted(slices.Values(all))[len(all)/2]
 			b.ReportMetric(float64(median.Milliseconds()), unit)
 			return median
 		}
-		base := report(findTimes, "find-ms") + report(planTimes, "plan-ms")
-		b.ReportMetric(float64(report(deleteTimes, "delete-ms"))/float64(base), "ratio")
-		b.ReportMetric(float64(report(applyTimes, "whole-ms"))/float64(base), "whole-ratio")
+		base := reportMedian(findTimes, "find-ms") + reportMedian(planTimes, "plan-ms")
+		b.ReportMetric(float64(reportMedian(deleteTimes, "delete-ms"))/float64(base), "ratio")
+		b.ReportMetric(float64(reportMedian(applyTimes, "whole-ms"))/float64(base), "whole-ratio")
 	}
 	b.ReportMetric(0, "ns/op")
 }

@@ -147,7 +147,7 @@ func TestDemoInterrupted(t *testing.T) {
 	mqhk(t, "sim", "--estate", estate, "advance", "10m")
 	content, err := os.ReadFile(filepath.Join(dir, "demo.json"))
 	if err != nil || !strings.Contains(string(content), "stopped") {
-		t.Errorf("%s, %v", content, err)
+		t.Errorf("the marker file does not say stopped: %s, %v", content, err)
 	}
 }
 
@@ -163,8 +163,8 @@ func startDemo(t *testing.T, dir string, flags ...string) (*exec.Cmd, <-chan str
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	hang := time.AfterFunc(3*time.Minute, func() { _ = cmd.Process.Kill() })
-	t.Cleanup(func() { hang.Stop(); _ = cmd.Process.Kill() })
+	watchdog := time.AfterFunc(3*time.Minute, func() { _ = cmd.Process.Kill() })
+	t.Cleanup(func() { watchdog.Stop(); _ = cmd.Process.Kill() })
 	lines := make(chan string)
 	go func() {
 		defer close(lines)

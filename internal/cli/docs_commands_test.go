@@ -68,15 +68,15 @@ func newPageRunner(t *testing.T, name string) *pageRunner {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &pageRunner{t: t, page: string(page), bin: t.TempDir(), dir: t.TempDir(), rewrite: func(line string) string { return line }}
+	runner := &pageRunner{t: t, page: string(page), bin: t.TempDir(), dir: t.TempDir(), rewrite: func(line string) string { return line }}
 	self, err := filepath.Abs(os.Args[0])
 	if err == nil {
-		err = os.Symlink(self, filepath.Join(w.bin, "mqhk"))
+		err = os.Symlink(self, filepath.Join(runner.bin, "mqhk"))
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	return w
+	return runner
 }
 
 // runAll writes the page's files and runs its commands. The page must have at least
@@ -114,9 +114,9 @@ func (w *pageRunner) run(line string) {
 		hook()
 	}
 	want, word := 0, ""
-	if note := exitComment.FindStringSubmatch(line); note != nil {
-		want, _ = strconv.Atoi(note[1]) // the pattern matches only digits
-		word = strings.Trim(note[2], ",")
+	if match := exitComment.FindStringSubmatch(line); match != nil {
+		want, _ = strconv.Atoi(match[1]) // the pattern matches only digits
+		word = strings.Trim(match[2], ",")
 	}
 	cmd := exec.Command("sh", "-c", w.rewrite(line))
 	cmd.Dir = w.dir
@@ -132,30 +132,30 @@ func (w *pageRunner) run(line string) {
 func TestMultiplatformsPage(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	w := newPageRunner(t, "multiplatforms.md")
-	h, err := fakemq.New(filepath.Join(w.dir, "machine"))
+	runner := newPageRunner(t, "multiplatforms.md")
+	host, err := fakemq.New(filepath.Join(runner.dir, "machine"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.bin = w.useFakeHost(h)
+	runner.bin = runner.useFakeHost(host)
 	for _, m := range []fakemq.Manager{
 		{Name: "QM1", First: 100, Current: 120, Restart: 112, Media: 108, Bytes: 16384},
 		{Name: "QM2", Management: "Archive", First: 100, Current: 105, Restart: 104, Media: 103, Bytes: 16384},
 	} {
-		if _, err := h.Create(m); err != nil {
+		if _, err := host.Create(m); err != nil {
 			t.Fatal(err)
 		}
 	}
 	checkExtents := func(name string, wantExists bool, numbers ...string) {
 		t.Helper()
 		for _, number := range numbers {
-			_, err := os.Stat(filepath.Join(h.Root, "log", name, "active", "S0000"+number+".LOG"))
+			_, err := os.Stat(filepath.Join(host.Root, "log", name, "active", "S0000"+number+".LOG"))
 			if (err == nil) != wantExists {
 				t.Errorf("%s: S0000%s.LOG exists: %v, want %v", name, number, err == nil, wantExists)
 			}
 		}
 	}
-	w.before = map[string]func(){
+	runner.before = map[string]func(){
 		"mqhk run --policy extents --apply":      func() { checkExtents("QM1", true, "100", "107") },
 		"mqhk history --target QM1":              func() { checkExtents("QM1", false, "100", "105"); checkExtents("QM1", true, "106", "108") },
 		"mqhk archive list QM1":                  func() { checkExtents("QM1", false, "111"); checkExtents("QM1", true, "112") },
@@ -164,8 +164,8 @@ func TestMultiplatformsPage(t *testing.T) {
 		"mqhk archive restore QM1 --for media":   func() { checkExtents("QM1", false, "108", "111") },
 		"sh qm1.sh":                              func() { checkExtents("QM1", true, "108") },
 	}
-	w.runAll(25)
-	if _, err := os.Stat(filepath.Join(w.dir, "mqhk-QM1.mqt")); err != nil {
+	runner.runAll(25)
+	if _, err := os.Stat(filepath.Join(runner.dir, "mqhk-QM1.mqt")); err != nil {
 		t.Error(err)
 	}
 }
@@ -213,11 +213,11 @@ func newGroupSite(t *testing.T) (*jobtest.Site, []byte) {
 	g.Observed = g.Observed.UTC()  // as the job writes it
 	reference := zostest.Transcript(g, zostest.CommandServer)
 	reference = append([]byte(">>> ZONE "+g.Name+" Europe/Berlin\n"), reference...)
-	script, err := transcript.Parse("plain.mqt", bytes.NewReader(reference), nil)
+	parsed, err := transcript.Parse("plain.mqt", bytes.NewReader(reference), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &jobtest.Site{Group: g, Querier: script.Player(), Now: g.Observed}, reference
+	return &jobtest.Site{Group: g, Querier: parsed.Player(), Now: g.Observed}, reference
 }
 
 // The commands of docs/zos.md run with a fake z/OS system that executes the jobs. The
@@ -225,42 +225,42 @@ func newGroupSite(t *testing.T) (*jobtest.Site, []byte) {
 func TestZOSPage(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	w := newPageRunner(t, "zos.md")
+	runner := newPageRunner(t, "zos.md")
 	site, reference := newGroupSite(t)
 	submit := func(job, path, file string) func() {
 		return func() {
 			t.Helper()
-			jcl, err := os.ReadFile(filepath.Join(w.dir, job))
+			jcl, err := os.ReadFile(filepath.Join(runner.dir, job))
 			if err != nil {
 				t.Fatal(err)
 			}
 			if err := site.Submit(t.Context(), string(jcl)); err != nil {
 				t.Fatal(err)
 			}
-			if err := os.WriteFile(filepath.Join(w.dir, file), site.Files[path], 0o600); err != nil {
+			if err := os.WriteFile(filepath.Join(runner.dir, file), site.Files[path], 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
-	w.before = map[string]func(){
+	runner.before = map[string]func(){
 		"mqhk collector zos --transcript first.mqt --bsds 'MQ.*.BSDS01' --hlq MQ940.HLQ --output /u/mqadm/qsg1.mqt > qsg1.jcl": submit("first.jcl", "/u/mqadm/first.mqt", "first.mqt"),
 		"mqhk target list --transcript qsg1.mqt": submit("qsg1.jcl", "/u/mqadm/qsg1.mqt", "qsg1.mqt"),
 	}
-	w.runAll(16)
-	if err := os.WriteFile(filepath.Join(w.dir, "plain.mqt"), reference, 0o600); err != nil {
+	runner.runAll(16)
+	if err := os.WriteFile(filepath.Join(runner.dir, "plain.mqt"), reference, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	collected := planOnTranscript(t, filepath.Join(w.dir, "group.hcl"), filepath.Join(w.dir, "qsg1.mqt"))
-	if diff := cmp.Diff(planOnTranscript(t, filepath.Join(w.dir, "group.hcl"), filepath.Join(w.dir, "plain.mqt")), collected); diff != "" {
+	collected := planOnTranscript(t, filepath.Join(runner.dir, "group.hcl"), filepath.Join(runner.dir, "qsg1.mqt"))
+	if diff := cmp.Diff(planOnTranscript(t, filepath.Join(runner.dir, "group.hcl"), filepath.Join(runner.dir, "plain.mqt")), collected); diff != "" {
 		t.Error(diff)
 	}
 }
 
 // planOnTranscript returns the JSON report of a plan without its run section.
-func planOnTranscript(t *testing.T, policy, script string) any {
+func planOnTranscript(t *testing.T, policy, transcriptPath string) any {
 	t.Helper()
 	var out, stderr bytes.Buffer
-	if code := execute([]string{"plan", "--policy", policy, "--transcript", script, "--format", "json"}, &out, &stderr); code != 0 && code != cliutil.ExitCritical {
+	if code := execute([]string{"plan", "--policy", policy, "--transcript", transcriptPath, "--format", "json"}, &out, &stderr); code != 0 && code != cliutil.ExitCritical {
 		t.Fatalf("exit status %d: %s", code, &stderr)
 	}
 	var report map[string]any
@@ -269,7 +269,7 @@ func planOnTranscript(t *testing.T, policy, script string) any {
 	}
 	delete(report, "run")
 	if len(report["targets"].([]any)) != 3 { //nolint:forcetypeassert // every report has a list of targets
-		t.Errorf("%.300s", out.String())
+		t.Errorf("the report does not have 3 targets: %.300s", out.String())
 	}
 	return report
 }
@@ -296,13 +296,13 @@ func TestZOSFailedStep(t *testing.T) {
 	if err := site.Submit(t.Context(), jcl.String()); err != nil {
 		t.Fatal(err)
 	}
-	script := filepath.Join(dir, "a.mqt")
-	if err := os.WriteFile(script, site.Files["/u/me/a"], 0o600); err != nil {
+	transcriptPath := filepath.Join(dir, "a.mqt")
+	if err := os.WriteFile(transcriptPath, site.Files["/u/me/a"], 0o600); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("XDG_CONFIG_HOME", dir)
 	var out bytes.Buffer
-	if code := execute([]string{"plan", "--policy", "conservative", "--transcript", script, "--verbose"}, &out, &stderr); code != cliutil.ExitCritical {
+	if code := execute([]string{"plan", "--policy", "conservative", "--transcript", transcriptPath, "--verbose"}, &out, &stderr); code != cliutil.ExitCritical {
 		t.Errorf("exit status %d: %s", code, &stderr)
 	}
 	for _, want := range []string{header, zos.BackupTable, "RECOVER would succeed now: not known"} {
@@ -333,9 +333,9 @@ func exampleWithoutExpiration(tb testing.TB) string {
 func TestArchiveZOSPage(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	w := newPageRunner(t, "archive-zos.md")
+	runner := newPageRunner(t, "archive-zos.md")
 	for name, text := range map[string]string{"qsg1.mqt": exampleWithoutExpiration(t), "mqhk.d/group.hcl": configuredGroup} {
-		path := filepath.Join(w.dir, filepath.FromSlash(name))
+		path := filepath.Join(runner.dir, filepath.FromSlash(name))
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -343,10 +343,10 @@ func TestArchiveZOSPage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	w.runAll(8)
-	jobs, err := os.ReadFile(filepath.Join(w.dir, "jobs.jcl"))
+	runner.runAll(8)
+	jobs, err := os.ReadFile(filepath.Join(runner.dir, "jobs.jcl"))
 	if err != nil || strings.Count(string(jobs), "\n DELETE 'MQP.QM") != 3 || strings.Count(string(jobs), ".ARC2.A0000001' NONVSAM NOPURGE") != 3 {
-		t.Errorf("%s, %v", jobs, err)
+		t.Errorf("jobs.jcl does not have the 3 expected deletions: %s, %v", jobs, err)
 	}
 }
 

@@ -15,25 +15,25 @@ import (
 // the simulator. GOPROXY=off checks that no step needs the network.
 func TestPluginsPage(t *testing.T) {
 	skipIfShort(t)
-	w := newPageRunner(t, "plugins.md")
+	runner := newPageRunner(t, "plugins.md")
 	t.Setenv("GOFLAGS", "-ldflags=-w") // linking without debug information is faster
 	t.Setenv("GOPROXY", "off")
 	checkout, err := filepath.Abs(filepath.Join("..", ".."))
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.rewrite = func(text string) string {
+	runner.rewrite = func(text string) string {
 		text = strings.ReplaceAll(text, "~/src/mqhk", checkout)
 		if dir, ok := strings.CutPrefix(text, "cd "); ok { // each line runs in a new shell
-			w.dir = filepath.Join(w.dir, strings.TrimSpace(dir))
+			runner.dir = filepath.Join(runner.dir, strings.TrimSpace(dir))
 			return "true"
 		}
 		return text
 	}
-	w.runAll(15)
+	runner.runAll(15)
 	for name, args := range map[string][]string{"gofmt": {"gofmt", "-l", "."}, "vet": {"go", "vet", "./..."}} {
 		cmd := exec.Command(args[0], args[1:]...)
-		cmd.Dir = w.dir
+		cmd.Dir = runner.dir
 		if out, err := cmd.CombinedOutput(); err != nil || len(out) > 0 {
 			t.Errorf("%s: %v\n%s", name, err, out)
 		}
@@ -57,10 +57,10 @@ func TestPluginsPageListsChecks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	before, rest, begins := strings.Cut(string(text), checksBegin)
-	documented, after, ends := strings.Cut(rest, checksEnd)
+	before, rest, hasBegin := strings.Cut(string(text), checksBegin)
+	documented, after, hasEnd := strings.Cut(rest, checksEnd)
 	switch {
-	case !begins || !ends:
+	case !hasBegin || !hasEnd:
 		t.Fatal("the page has no markers for the table of checks")
 	case documented == want.String():
 	case *update:

@@ -51,10 +51,10 @@ func checkExample(t *testing.T, name, want string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	before, rest, begins := strings.Cut(string(text), exampleBegin)
-	example, after, ends := strings.Cut(rest, exampleEnd)
+	before, rest, hasBegin := strings.Cut(string(text), exampleBegin)
+	example, after, hasEnd := strings.Cut(rest, exampleEnd)
 	switch {
-	case !begins || !ends:
+	case !hasBegin || !hasEnd:
 		t.Fatalf("%s has no example markers", page)
 	case example == want:
 	case *update:
@@ -210,21 +210,21 @@ var settingRow = regexp.MustCompile("(?m)^\\| ((?:`[a-z]+`(?: `[a-z]+`)*)?)(?: \
 // with their defaults and limits.
 func TestDocumentedSettingsMatchSchemas(t *testing.T) {
 	page := readDocs(t)["docs/policies.md"]
-	part := func(from, to string) string {
+	between := func(from, to string) string {
 		t.Helper()
 		_, rest, found := strings.Cut(page, from)
-		text, _, ends := strings.Cut(rest, to)
-		if !found || !ends {
+		text, _, hasEnd := strings.Cut(rest, to)
+		if !found || !hasEnd {
 			t.Fatalf("the page has nothing between %q and %q", from, to)
 		}
 		return text
 	}
 	checks := newTestApp().Service().Checks()
 	plugins := checks.Plugins
-	checkSettingsTable(t, "connection", checks.Connections, part("\n## connection\n", "\n## "))
-	checkSettingsTable(t, "store", checks.Stores, part("The other settings are those of the kind:", "\n## "))
-	for name, ends := range map[string]string{"journal": "\nThe settings of ", "archive": "\n## "} {
-		text := strings.ReplaceAll(part("The settings of `"+name+"`", ends), "\n| `", "\n| `"+name+"` | `")
+	checkSettingsTable(t, "connection", checks.Connections, between("\n## connection\n", "\n## "))
+	checkSettingsTable(t, "store", checks.Stores, between("The other settings are those of the kind:", "\n## "))
+	for name, endMarker := range map[string]string{"journal": "\nThe settings of ", "archive": "\n## "} {
+		text := strings.ReplaceAll(between("The settings of `"+name+"`", endMarker), "\n| `", "\n| `"+name+"` | `")
 		checkSettingsTable(t, "plugin", map[string]schema.Schema{name: plugins[name]}, text)
 	}
 	_, table, _ := strings.Cut(readDocs(t)["docs/smds.md"], "\n## Settings\n")

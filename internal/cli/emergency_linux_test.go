@@ -31,10 +31,10 @@ func (s *site) expect(status int, text string, args ...string) string {
 // siteWithMount returns a site that has dir on a small file system of its own.
 func siteWithMount(t *testing.T, dir string) *crashTest {
 	t.Helper()
-	k := &crashTest{site: &site{t: t, home: t.TempDir(), policy: "least"}}
-	k.mount(dir)
-	k.populate(1)
-	return k
+	fixture := &crashTest{site: &site{t: t, home: t.TempDir(), policy: "least"}}
+	fixture.mountTmpfs(dir)
+	fixture.populate(1)
+	return fixture
 }
 
 func TestEmergencyCommandsOnFullStateDisk(t *testing.T) {
@@ -42,35 +42,35 @@ func TestEmergencyCommandsOnFullStateDisk(t *testing.T) {
 	for _, afterCrash := range []bool{false, true} {
 		t.Run(fmt.Sprint("afterCrash=", afterCrash), func(t *testing.T) {
 			t.Parallel()
-			k := siteWithMount(t, "state")
-			k.mqhk(k.applyArgs()...)
-			dir := k.path("state", service.LedgerDirName)
+			fixture := siteWithMount(t, "state")
+			fixture.mqhk(fixture.applyArgs()...)
+			dir := fixture.path("state", service.LedgerDirName)
 			l, err := ledger.Open(t.Context(), dir, ledger.Options{})
-			k.must(err)
+			fixture.must(err)
 			_, err = l.AddHold(t.Context(), ledger.Hold{Target: "ORDERS", Reason: "case 4711"})
-			k.must(err)
+			fixture.must(err)
 			files := map[string][]byte{}
 			if afterCrash { // the hold is only in the WAL
 				for _, name := range []string{ledger.FileName, ledger.FileName + "-wal"} {
 					files[name], err = os.ReadFile(filepath.Join(dir, name))
-					k.must(err)
+					fixture.must(err)
 				}
 			}
-			k.must(l.Close())
+			fixture.must(l.Close())
 			for name, content := range files {
-				k.must(os.WriteFile(filepath.Join(dir, name), content, 0o600))
+				fixture.must(os.WriteFile(filepath.Join(dir, name), content, 0o600))
 			}
-			k.fill("state", 0)
+			fixture.fillDisk("state", 0)
 
-			k.expect(0, "case 4711", "plan", "--policy", k.policy, "--need", "1MiB")
-			k.expect(cliutil.ExitFailed, "file system is full", k.applyArgs()...)
-			k.expect(cliutil.ExitCritical, "file system is full", "status", "--fail-on", "critical")
+			fixture.expect(0, "case 4711", "plan", "--policy", fixture.policy, "--need", "1MiB")
+			fixture.expect(cliutil.ExitFailed, "file system is full", fixture.applyArgs()...)
+			fixture.expect(cliutil.ExitCritical, "file system is full", "status", "--fail-on", "critical")
 			// A command that checkpoints the WAL frees the space of that file.
-			k.must(os.Remove(k.path("state", "filler")))
-			k.fill("state", 0)
-			k.expect(0, "not recorded", "archive", "restore", "ORDERS", "AMQA000000")
-			if !slices.Contains(k.receivers(), "AMQA000000") {
-				t.Errorf("AMQA000000 was not restored: %v", k.receivers())
+			fixture.must(os.Remove(fixture.path("state", "filler")))
+			fixture.fillDisk("state", 0)
+			fixture.expect(0, "not recorded", "archive", "restore", "ORDERS", "AMQA000000")
+			if !slices.Contains(fixture.receivers(), "AMQA000000") {
+				t.Errorf("AMQA000000 was not restored: %v", fixture.receivers())
 			}
 		})
 	}
@@ -80,28 +80,28 @@ func TestEmergencyCommandsOnFullStateDisk(t *testing.T) {
 func TestStatusReportsNearlyFullStateDisk(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	k := siteWithMount(t, "state")
-	status := []string{"status", "--fail-on", "critical"}
-	k.mqhk(k.applyArgs()...)
-	k.fill("state", 36<<10)
-	k.expect(cliutil.ExitFailed, "file system is full", k.applyArgs()...)
-	k.expect(cliutil.ExitCritical, "free at least 8 MiB", status...)
-	k.must(os.Remove(k.path("state", "filler")))
-	k.expect(0, "", status...)
+	fixture := siteWithMount(t, "state")
+	statusArgs := []string{"status", "--fail-on", "critical"}
+	fixture.mqhk(fixture.applyArgs()...)
+	fixture.fillDisk("state", 36<<10)
+	fixture.expect(cliutil.ExitFailed, "file system is full", fixture.applyArgs()...)
+	fixture.expect(cliutil.ExitCritical, "free at least 8 MiB", statusArgs...)
+	fixture.must(os.Remove(fixture.path("state", "filler")))
+	fixture.expect(0, "", statusArgs...)
 }
 
 func TestStatusReportsFullStore(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	k := siteWithMount(t, "vault")
-	status := []string{"status", "--max-age", "26h", "--fail-on", "critical"}
-	k.fill("vault", 0)
-	k.try(k.applyArgs()...)
-	k.mqhk("run", "--policy", k.policy) // a dry run does not clear the failure
-	k.expect(cliutil.ExitCritical, "no space left on device", status...)
-	k.must(os.Remove(k.path("vault", "filler")))
-	k.mqhk(k.applyArgs()...)
-	k.expect(0, "", status...)
+	fixture := siteWithMount(t, "vault")
+	statusArgs := []string{"status", "--max-age", "26h", "--fail-on", "critical"}
+	fixture.fillDisk("vault", 0)
+	fixture.try(fixture.applyArgs()...)
+	fixture.mqhk("run", "--policy", fixture.policy) // a dry run does not clear the failure
+	fixture.expect(cliutil.ExitCritical, "no space left on device", statusArgs...)
+	fixture.must(os.Remove(fixture.path("vault", "filler")))
+	fixture.mqhk(fixture.applyArgs()...)
+	fixture.expect(0, "", statusArgs...)
 }
 
 func TestMissingStoreIsNotLostReceivers(t *testing.T) {
@@ -179,7 +179,7 @@ func TestAgentDoesNotApplyChangedConfiguration(t *testing.T) {
 	a.ConfigPath, a.StateDir = s.path("mqhk.d"), s.path("state")
 	s.must(a.Service().WithAgent(t.Context(), service.Selection{Policies: []string{file}}, func(daemon *agent.Agent) error {
 		before := len(s.receivers())
-		fire := func(key string, wantBlocked bool) {
+		runTask := func(key string, wantBlocked bool) {
 			t.Helper()
 			record, err := daemon.Run(t.Context(), agent.ScheduledRun{Task: daemon.Tasks[0], Key: key})
 			s.must(err)
@@ -191,12 +191,12 @@ func TestAgentDoesNotApplyChangedConfiguration(t *testing.T) {
 		}
 
 		s.must(os.WriteFile(file, []byte(strings.Replace(policy, `"apply"`, `"plan"`, 1)), 0o600))
-		fire("mode changed", true)
+		runTask("mode changed", true)
 		s.must(os.WriteFile(file, []byte(policy), 0o600))
 		s.must(os.WriteFile(added, []byte("typo {"), 0o600))
-		fire("invalid file added", true)
+		runTask("invalid file added", true)
 		s.must(os.Remove(added))
-		fire("changes reverted", false)
+		runTask("changes reverted", false)
 		return nil
 	}))
 }

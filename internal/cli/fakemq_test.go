@@ -38,7 +38,7 @@ func cmdMachine(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	dir := ts.MkAbs("machine")
 	h := fakeHostIn(dir)
-	number := func(i int) int {
+	intArg := func(i int) int {
 		if i >= len(args) {
 			ts.Fatalf("machine %s: an argument is missing", args[0])
 		}
@@ -53,15 +53,15 @@ func cmdMachine(ts *testscript.TestScript, neg bool, args []string) {
 			_, err = fakemq.New(dir)
 			ts.Check(err)
 		}
-		_, err := h.Create(fakemq.Manager{Name: args[1], Management: args[2], First: number(3), Current: number(4), Restart: number(5), Media: number(6), Bytes: 16384})
+		_, err := h.Create(fakemq.Manager{Name: args[1], Management: args[2], First: intArg(3), Current: intArg(4), Restart: intArg(5), Media: intArg(6), Bytes: 16384})
 		ts.Check(err)
 		ts.Check(os.MkdirAll(ts.MkAbs("mqhk.d"), 0o700))
 		ts.Check(os.WriteFile(ts.MkAbs(filepath.Join("mqhk.d", args[1]+".hcl")), []byte(localConnectionHCL(h, args[1])), 0o600))
 		ts.Setenv("ACTIVE", filepath.Join(h.Root, "log", args[1], "active"))
 	case "advance":
-		ts.Check(h.Advance(args[1], number(2)))
+		ts.Check(h.Advance(args[1], intArg(2)))
 	case "points":
-		change(func(m *fakemq.Manager) { m.Restart, m.Media = number(2), number(3) })
+		change(func(m *fakemq.Manager) { m.Restart, m.Media = intArg(2), intArg(3) })
 	case "end":
 		change(func(m *fakemq.Manager) { m.Ended = true })
 	case "start":

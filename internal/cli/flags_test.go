@@ -9,13 +9,13 @@ import (
 // Shell completion offers only the formats that a command supports.
 func TestCompleteFormats(t *testing.T) {
 	root := newTestApp().root()
-	for words, want := range map[string]int{"plan": 4, "run": 4, "history": 4, "status": 2, "history verify": 2, "hold list": 2} {
-		cmd, problem := findCommand(root, words)
+	for command, want := range map[string]int{"plan": 4, "run": 4, "history": 4, "status": 2, "history verify": 2, "hold list": 2} {
+		cmd, problem := findCommand(root, command)
 		if problem != "" {
-			t.Fatal(words, problem)
+			t.Fatal(command, problem)
 		}
 		if offered, _ := completeFormats(cmd, nil, ""); len(offered) != want {
-			t.Errorf("%s: %v", words, offered)
+			t.Errorf("formats offered for %s: %v", command, offered)
 		}
 	}
 }
@@ -23,7 +23,7 @@ func TestCompleteFormats(t *testing.T) {
 func TestStatusRejectsInvalidLimits(t *testing.T) {
 	for _, flags := range []statusOptions{{maxAge: "soon", failOn: "never"}, {maxAge: "0s", failOn: "never"}, {failOn: "info"}} {
 		if _, err := flags.limits(); cliutil.ExitCode(err) != cliutil.ExitUsage {
-			t.Errorf("%+v: %v", flags, err)
+			t.Errorf("flags %+v: got %v, want a usage error", flags, err)
 		}
 	}
 }

@@ -137,13 +137,14 @@ func TestPartialHistoryGivesSamePlan(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	script, err := transcript.Parse("group.mqt", bytes.NewReader(zostest.Transcript(g, zostest.CommandServer)), nil)
+	source, err := transcript.Parse("group.mqt", bytes.NewReader(zostest.Transcript(g, zostest.CommandServer)), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	plan := func(querier mq.Querier, charts int64) plugins.Plan {
 		plugin := testBuild.Builtins["smdsexpand"].Plugin
-		request := plugintest.Request(t, plugin, script, map[string]any{"pictures": charts})
+		// The setting "pictures" is the number of charts.
+		request := plugintest.Request(t, plugin, source, map[string]any{"pictures": charts})
 		plan, err := plugin.Plan(t.Context(), request, &countingHost{Querier: querier, counts: map[mq.Query]int{}})
 		if err != nil {
 			t.Fatal(err)
@@ -151,24 +152,25 @@ func TestPartialHistoryGivesSamePlan(t *testing.T) {
 		plan.Decision = recovery.Decision{}
 		return plan
 	}
-	all, parts := &historyCounter{Querier: script.Player(), history: l, full: true}, &historyCounter{Querier: script.Player(), history: l}
-	want := plan(all, 100)
+	fullHistory, partialHistory := &historyCounter{Querier: source.Player(), history: l, full: true}, &historyCounter{Querier: source.Player(), history: l}
+	want := plan(fullHistory, 100)
 	lacksForecast := func(p plugins.Chart) bool {
 		return strings.HasSuffix(p.Title, "blocks in use") && len(p.Values) == runs+1
 	}
 	if text := fmt.Sprint(want); !strings.Contains(text, "no expansion message was seen") || !strings.Contains(text, "forecast by") || !slices.ContainsFunc(want.Charts, lacksForecast) {
 		t.Fatal("the plan lacks an expansion known only from the history, a forecast, or a chart without a forecast")
 	}
-	if diff := cmp.Diff(want, plan(parts, 100)); diff != "" {
+	if diff := cmp.Diff(want, plan(partialHistory, 100)); diff != "" {
 		t.Errorf("plan on partial history differs: %s", diff)
 	}
-	if total := runs * (5*len(g.DataSets) + 3*len(g.Structures)); all.rows != total || parts.rows > total/2 {
-		t.Errorf("of %d rows, the full queries read %d and the partial ones %d", total, all.rows, parts.rows)
+	// Each run records five series per data set and three per structure.
+	if total := runs * (5*len(g.DataSets) + 3*len(g.Structures)); fullHistory.rows != total || partialHistory.rows > total/2 {
+		t.Errorf("of %d rows, the full queries read %d and the partial ones %d", total, fullHistory.rows, partialHistory.rows)
 	}
-	if diff := cmp.Diff(plan(clocklessQuerier{all}, 100), plan(clocklessQuerier{parts}, 100)); diff != "" {
+	if diff := cmp.Diff(plan(clocklessQuerier{fullHistory}, 100), plan(clocklessQuerier{partialHistory}, 100)); diff != "" {
 		t.Errorf("without a clock: %s", diff)
 	}
-	recorder := transcript.NewRecorder(parts, script.Targets())
+	recorder := transcript.NewRecorder(partialHistory, source.Targets())
 	plan(recorder, 1)
 	var written bytes.Buffer
 	if _, err := recorder.Transcript().WriteTo(&written); err != nil {
@@ -189,7 +191,7 @@ func TestGroupQueriesAreSentOnce(t *testing.T) {
 	skipIfShort(t)
 	for _, layout := range zostest.Layouts() {
 		text := zostest.Transcript(zostest.Group(zostest.Size{Members: 4, Structures: 40, Days: 3}), layout)
-		script, err := transcript.Parse("group.mqt", bytes.NewReader(text), nil)
+		source, err := transcript.Parse("group.mqt", bytes.NewReader(text), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -199,8 +201,8 @@ func TestGroupQueriesAreSentOnce(t *testing.T) {
 				continue
 			}
 			t.Run(string(layout)+" "+name, func(t *testing.T) {
-				host := &countingHost{Querier: script.Player(), counts: map[mq.Query]int{}}
-				if _, err := plugin.Plan(t.Context(), plugintest.Request(t, plugin, script, nil), host); err != nil {
+				host := &countingHost{Querier: source.Player(), counts: map[mq.Query]int{}}
+				if _, err := plugin.Plan(t.Context(), plugintest.Request(t, plugin, source, nil), host); err != nil {
 					t.Fatal(err)
 				}
 				listings := 0

@@ -91,22 +91,22 @@ func (a *app) historyList(ctx context.Context, opts historyOptions) error {
 
 // filter converts the flags to a ledger filter.
 func (h historyOptions) filter(now time.Time) (ledger.Filter, error) {
-	f := ledger.Filter{Target: h.target, Outcome: h.outcome, Limit: h.limit}
+	filter := ledger.Filter{Target: h.target, Outcome: h.outcome, Limit: h.limit}
 	if h.limit < 0 {
-		return f, cliutil.Usagef("invalid --limit %d: must not be negative", h.limit)
+		return filter, cliutil.Usagef("invalid --limit %d: must not be negative", h.limit)
 	}
 	if h.since == "" {
-		return f, nil
+		return filter, nil
 	}
 	if d, err := policies.ParseDuration(h.since); err == nil {
-		f.Since = now.Add(-d)
-		return f, nil
+		filter.Since = now.Add(-d)
+		return filter, nil
 	}
 	var err error
-	if f.Since, err = time.Parse(time.RFC3339, h.since); err != nil {
-		return f, cliutil.Usagef("invalid --since %q: use a form such as 7d, 36h or 2026-05-28T00:00:00+02:00", h.since)
+	if filter.Since, err = time.Parse(time.RFC3339, h.since); err != nil {
+		return filter, cliutil.Usagef("invalid --since %q: use a form such as 7d, 36h or 2026-05-28T00:00:00+02:00", h.since)
 	}
-	return f, nil
+	return filter, nil
 }
 
 // formatHistory formats a table with one row per run.
@@ -157,34 +157,34 @@ func formatRestoreCounts(r *service.RestoreCounts) string {
 }
 
 // formatApplyCounts summarizes what an apply did compared with its plan.
-func formatApplyCounts(summary agent.RunSummary, t record.Totals) string {
+func formatApplyCounts(summary agent.RunSummary, totals record.Totals) string {
 	text := fmt.Sprintf("%d of %d deleted", summary.Deleted, summary.Deletes)
-	if summary.Saved > 0 || t.Archive > 0 {
+	if summary.Saved > 0 || totals.Archive > 0 {
 		text += fmt.Sprintf(", %d saved", summary.Saved)
 	}
 	if summary.Freed > 0 {
 		text += fmt.Sprintf(", %s freed", humanize.Bytes(summary.Freed))
 	}
-	if t.Hold > 0 {
-		text += fmt.Sprintf(", %d held", t.Hold)
+	if totals.Hold > 0 {
+		text += fmt.Sprintf(", %d held", totals.Hold)
 	}
-	if t.Lost > 0 {
-		text += fmt.Sprintf(", %d LOST", t.Lost)
+	if totals.Lost > 0 {
+		text += fmt.Sprintf(", %d LOST", totals.Lost)
 	}
 	return text
 }
 
 // formatPlanCounts summarizes the decisions of a plan.
-func formatPlanCounts(t record.Totals) string {
-	text := fmt.Sprintf("%d of %d eligible for deletion, %d held", t.Delete, t.Segments, t.Hold)
-	if t.Waiting > 0 {
-		text += fmt.Sprintf(", %d WAITING FOR A STORE", t.Waiting)
+func formatPlanCounts(totals record.Totals) string {
+	text := fmt.Sprintf("%d of %d eligible for deletion, %d held", totals.Delete, totals.Segments, totals.Hold)
+	if totals.Waiting > 0 {
+		text += fmt.Sprintf(", %d WAITING FOR A STORE", totals.Waiting)
 	}
-	if t.Archive > 0 {
-		text += fmt.Sprintf(", %d to save", t.Archive)
+	if totals.Archive > 0 {
+		text += fmt.Sprintf(", %d to save", totals.Archive)
 	}
-	if t.Lost > 0 {
-		text += fmt.Sprintf(", %d LOST", t.Lost)
+	if totals.Lost > 0 {
+		text += fmt.Sprintf(", %d LOST", totals.Lost)
 	}
 	return text
 }
@@ -195,10 +195,10 @@ func formatRestoreRecord(rec record.Record) string {
 	var b strings.Builder
 	for _, t := range rec.Targets {
 		fmt.Fprintf(&b, "RESTORE on %s: %s\n", report.Printable(t.Name), formatRestoreCounts(service.CountRestored(t)))
-		for _, a := range t.Actions {
-			fmt.Fprintf(&b, "  %-8s %s", report.Printable(a.Outcome), report.Printable(a.Object))
-			if a.Evidence != "" {
-				fmt.Fprintf(&b, ": %s", report.Printable(a.Evidence))
+		for _, action := range t.Actions {
+			fmt.Fprintf(&b, "  %-8s %s", report.Printable(action.Outcome), report.Printable(action.Object))
+			if action.Evidence != "" {
+				fmt.Fprintf(&b, ": %s", report.Printable(action.Evidence))
 			}
 			b.WriteByte('\n')
 		}

@@ -18,7 +18,7 @@ func TestLogEscapesControlCharacters(t *testing.T) {
 	const escaped = `A\\u001b]0;OWNED\\x07 B` // as quoted in the log
 	tests := []struct {
 		name string
-		do   func(*slog.Logger)
+		emit func(*slog.Logger)
 		want string
 	}{
 		{"value", func(l *slog.Logger) { l.Info("action", "evidence", untrusted) }, `evidence="` + escaped + `"`},
@@ -38,7 +38,7 @@ func TestLogEscapesControlCharacters(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			for _, colour := range []bool{false, true} {
 				var out bytes.Buffer
-				test.do(slog.New(newTextHandler(&out, slog.LevelInfo, colour)))
+				test.emit(slog.New(newTextHandler(&out, slog.LevelInfo, colour)))
 				line := out.String()
 				if colour {
 					for _, colourCode := range []string{"\x1b[0m", "\x1b[2m", "\x1b[22m", "\x1b[92m", "\x1b[2;91m", "\x1b[91m"} {

@@ -39,14 +39,14 @@ func TestMultiplatformsNights(t *testing.T) {
 			if policy == "aggressive" { // deletes nothing
 				nights = testrun.Pick(2, 30)
 			}
-			n := newMultiNights(t, policy)
+			fixture := newMultiNights(t, policy)
 			for night := range nights {
-				n.simulateDay(night)
-				n.apply(night)
-				n.checkRestart()
-				n.checkMediaRecovery()
+				fixture.simulateDay(night)
+				fixture.apply(night)
+				fixture.checkRestart()
+				fixture.checkMediaRecovery()
 			}
-			n.checkTotals()
+			fixture.checkTotals()
 		})
 	}
 }
@@ -71,12 +71,12 @@ func newMultiNights(t *testing.T, policy string) *multiNights {
 	if err := os.WriteFile(filepath.Join(n.dir, "mqhk.d", "store.hcl"), []byte(store), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p, err := workload.Named("office")
+	profile, err := workload.Named("office")
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.Messages.Persistent, p.Messages.NonPersistent = 1200, 100
-	n.withEstate(func(e *sim.Estate) error { return e.SetWorkload("QM1", p, 7) })
+	profile.Messages.Persistent, profile.Messages.NonPersistent = 1200, 100
+	n.withEstate(func(e *sim.Estate) error { return e.SetWorkload("QM1", profile, 7) })
 	return n
 }
 

@@ -83,19 +83,19 @@ func (a *app) noteCommand() *cobra.Command {
 	cmd := cliutil.Group("note", "Record backups and other external events that affect log retention")
 	cmd.Long = `Record in the ledger what your backups and other jobs did with a target's log,
 together with the log position at that time. Call it at the end of such a job.`
-	for _, k := range noteKinds() {
-		cmd.AddCommand(a.noteKindCommand(k))
+	for _, entry := range noteKinds() {
+		cmd.AddCommand(a.noteKindCommand(entry))
 	}
 	cmd.AddCommand(a.noteListCommand(), a.noteEndCommand())
 	return cmd
 }
 
-func (a *app) noteKindCommand(k noteKind) *cobra.Command {
-	request := service.NoteRequest{Kind: k.kind}
+func (a *app) noteKindCommand(entry noteKind) *cobra.Command {
+	request := service.NoteRequest{Kind: entry.kind}
 	cmd := &cobra.Command{
-		Use:   string(k.kind) + " TARGET [TEXT]",
-		Short: k.short,
-		Long:  k.long,
+		Use:   string(entry.kind) + " TARGET [TEXT]",
+		Short: entry.short,
+		Long:  entry.long,
 		Args:  cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request.Target, request.Text = args[0], strings.Join(args[1:], " ")
@@ -103,7 +103,7 @@ func (a *app) noteKindCommand(k noteKind) *cobra.Command {
 		},
 	}
 	addEstateFlag(cmd, &request.Source)
-	if k.kind == ledger.PageSetBackup || k.kind == ledger.Shipped { // noted for each member of a group
+	if entry.kind == ledger.PageSetBackup || entry.kind == ledger.Shipped { // noted for each member of a group
 		cmd.Flags().StringVar(&request.Transcript, "transcript", "", "read the RBAs from the transcript `FILE`")
 		cmd.Flags().StringVar(&request.Member, "member", "", "add the note only for this `MEMBER` of a queue-sharing group")
 		cmd.MarkFlagsMutuallyExclusive("transcript", "estate")
@@ -119,6 +119,7 @@ func (a *app) note(ctx context.Context, request service.NoteRequest) error {
 		return err
 	}
 	var value any = added
+	// A single note is printed as one JSON object instead of a list.
 	if !added.PerMember {
 		value = struct {
 			service.Note

@@ -45,20 +45,20 @@ store "vault" {
 		t.Fatal(err)
 	}
 	args = []string{"--config", dirs["config"], "--state", dirs["state"]}
-	do := func(command ...string) { mqhk(t, append(args, command...)...) }
-	estate := func(command ...string) {
+	run := func(command ...string) { mqhk(t, append(args, command...)...) }
+	sim := func(command ...string) {
 		mqhk(t, append([]string{"sim", "--estate", dirs["estate"]}, command...)...)
 	}
 	testrun.Fixture(t, "used site", dir, func() {
-		estate("init", "ORDERS", "--zone", "Europe/Berlin", "--threshold", "512KiB", "--no-sync")
-		estate("workload", "ORDERS", "office", "--seed", "5")
-		estate("advance", "10h")
-		do("run", "--policy", "fast-startup")
-		do("run", "--policy", "fast-startup", "--apply")
-		estate("advance", "10h")
-		do("note", "saved", "ORDERS", "--segment", "QMORDERS/AMQA000000", "BRMS")
-		do("archive", "restore", "ORDERS", "AMQA000002")
-		do("hold", "ORDERS", "--segment", "QMORDERS/AMQA000020", "--until", "3d", "--reason", "case 4711")
+		sim("init", "ORDERS", "--zone", "Europe/Berlin", "--threshold", "512KiB", "--no-sync")
+		sim("workload", "ORDERS", "office", "--seed", "5")
+		sim("advance", "10h")
+		run("run", "--policy", "fast-startup")
+		run("run", "--policy", "fast-startup", "--apply")
+		sim("advance", "10h")
+		run("note", "saved", "ORDERS", "--segment", "QMORDERS/AMQA000000", "BRMS")
+		run("archive", "restore", "ORDERS", "AMQA000002")
+		run("hold", "ORDERS", "--segment", "QMORDERS/AMQA000020", "--until", "3d", "--reason", "case 4711")
 	})
 	return args, dirs
 }
@@ -68,14 +68,14 @@ store "vault" {
 func TestReadOnlyCommandsChangeNothing(t *testing.T) {
 	skipIfShort(t)
 	args, dirs := newUsedSite(t)
-	digest := func() map[string]string {
+	snapshotAll := func() map[string]string {
 		all := map[string]string{}
 		for _, dir := range dirs {
 			maps.Copy(all, snapshotDir(t, dir))
 		}
 		return all
 	}
-	before := digest()
+	before := snapshotAll()
 	for _, command := range [][]string{
 		{"plan", "--policy", "aggressive"}, {"plan", "--policy", "conservative", "--policy", "fast-startup"},
 		{"eligible", "ORDERS", "AMQA000003"}, {"target", "record"}, {"target", "list"}, {"policy", "list"},
@@ -85,13 +85,13 @@ func TestReadOnlyCommandsChangeNothing(t *testing.T) {
 	} {
 		var stdout, stderr bytes.Buffer
 		execute(append(args, command...), &stdout, &stderr) // the exit status does not matter
-		if diff := cmp.Diff(before, digest()); diff != "" {
+		if diff := cmp.Diff(before, snapshotAll()); diff != "" {
 			t.Fatalf("mqhk %s changed:\n%s", strings.Join(command, " "), diff)
 		}
 	}
-	none := filepath.Join(t.TempDir(), "none")
-	mqhk(t, "--config", dirs["config"], "--state", none, "plan", "--fail-on", "never")
-	if _, err := os.Stat(none); !errors.Is(err, os.ErrNotExist) {
+	missingDir := filepath.Join(t.TempDir(), "none")
+	mqhk(t, "--config", dirs["config"], "--state", missingDir, "plan", "--fail-on", "never")
+	if _, err := os.Stat(missingDir); !errors.Is(err, os.ErrNotExist) {
 		t.Error("a plan created the state directory")
 	}
 }
@@ -115,20 +115,20 @@ func TestTranscriptIncludesAgentState(t *testing.T) {
 			t.Errorf("the transcript does not contain %q", want)
 		}
 	}
-	all := []string{"--policy", "conservative", "--policy", "fast-startup", "--policy", "aggressive"}
-	direct := planJSONWith(t, args, all...)
+	planArgs := []string{"--policy", "conservative", "--policy", "fast-startup", "--policy", "aggressive"}
+	direct := planJSONWith(t, args, planArgs...)
 	noLedger := []string{"--config", dirs["config"], "--state", filepath.Join(t.TempDir(), "none")}
-	all = append(all, "--transcript", file)
+	planArgs = append(planArgs, "--transcript", file)
 	// Local copies without their ledger mean that local holds may be missing.
-	if !strings.Contains(fmt.Sprint(planJSONWith(t, noLedger, all...)), "ledger-empty") {
+	if !strings.Contains(fmt.Sprint(planJSONWith(t, noLedger, planArgs...)), "ledger-empty") {
 		t.Error("no ledger-empty finding with the wrong state directory")
 	}
 	// Another machine has neither the ledger nor the store.
 	if err := os.RemoveAll(filepath.Join(dirs["config"], "..", "vault")); err != nil {
 		t.Fatal(err)
 	}
-	again := planJSONWith(t, noLedger, all...)
-	if diff := cmp.Diff(direct, again); diff != "" {
+	replayed := planJSONWith(t, noLedger, planArgs...)
+	if diff := cmp.Diff(direct, replayed); diff != "" {
 		t.Errorf("on the simulator (-), on the transcript (+):\n%s", diff)
 	}
 }

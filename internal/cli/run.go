@@ -86,24 +86,24 @@ func runExitError(record record.Record, failOn string) error {
 		return err
 	}
 	var done, failed, incomplete, critical bool
-	for _, s := range record.Run.Skipped {
-		failed, incomplete = failed || !s.AlreadyRun, incomplete || !s.AlreadyRun
+	for _, skipped := range record.Run.Skipped {
+		failed, incomplete = failed || !skipped.AlreadyRun, incomplete || !skipped.AlreadyRun
 	}
-	for _, t := range record.Targets {
-		failed, incomplete = failed || t.Error != "", incomplete || t.Error != ""
-		for _, a := range t.Actions {
-			switch plugins.State(a.Outcome) {
+	for _, target := range record.Targets {
+		failed, incomplete = failed || target.Error != "", incomplete || target.Error != ""
+		for _, action := range target.Actions {
+			switch plugins.State(action.Outcome) {
 			case plugins.Done:
 				done = true
 			case plugins.Failed, plugins.Unknown:
 				failed, incomplete = true, true
 			case plugins.Planned:
-				incomplete = incomplete || !record.DryRun && !t.Withheld(a)
+				incomplete = incomplete || !record.DryRun && !target.Withheld(action)
 			default:
 				incomplete = true
 			}
 		}
-		for _, f := range t.Findings {
+		for _, f := range target.Findings {
 			critical = critical || threshold.Includes(f.Severity)
 		}
 	}

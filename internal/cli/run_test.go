@@ -9,7 +9,7 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
-// The exit codes of a run have the precedence 5, 1, 3, 0.
+// The exit codes of a run have the precedence ExitPlugin, ExitFailed, ExitCritical, 0.
 func TestRunExitError(t *testing.T) {
 	actions := func(outcomes ...string) record.Target {
 		var target record.Target

@@ -58,11 +58,11 @@ func TestMultiplatformsPlanOnTranscriptEqualsDirectPlan(t *testing.T) {
 			sim("advance", "1h") // also updates the paths in a copied estate's mqs.ini and qm.ini
 			sources := map[string][]string{"sim": {"--estate", estate}, "local": {"--config", config}}
 			writeLocalConnection(t, estate, dir, config)
-			for connection, from := range sources {
+			for connection, sourceFlags := range sources {
 				file := filepath.Join(dir, connection+".mqt")
-				mqhk(t, slices.Concat([]string{"target", "record"}, from, []string{"-o", file})...)
+				mqhk(t, slices.Concat([]string{"target", "record"}, sourceFlags, []string{"-o", file})...)
 				policies := []string{"--policy", "conservative", "--policy", "fast-startup", "--policy", "aggressive"}
-				direct := planJSON(t, append(policies, from...)...)
+				direct := planJSON(t, append(policies, sourceFlags...)...)
 				if strings.Contains(fmt.Sprint(direct), string(finding.DirectoryNotVerified)) {
 					t.Fatalf("connection %s: qm.ini names the log of another estate", connection)
 				}

@@ -169,7 +169,7 @@ func waitForChange(t *testing.T, name string, times int) {
 func TestUnreadableQueueManagerIsReported(t *testing.T) {
 	skipIfShort(t)
 	estate := filepath.Join(t.TempDir(), "estate")
-	do := func(want int, args ...string) string {
+	expectExit := func(want int, args ...string) string {
 		t.Helper()
 		var out, stderr bytes.Buffer
 		if got := execute(args, &out, &stderr); got != want {
@@ -177,9 +177,9 @@ func TestUnreadableQueueManagerIsReported(t *testing.T) {
 		}
 		return out.String() + stderr.String()
 	}
-	do(0, "sim", "init", "A1", "--estate", estate, "--platform", "multiplatforms", "--pages", "64", "--no-sync")
-	do(0, "sim", "init", "B1", "--estate", estate, "--platform", "multiplatforms", "--pages", "64")
-	do(0, "sim", "control", "--estate", estate, "--", "endmqm", "-i", "B1")
+	expectExit(0, "sim", "init", "A1", "--estate", estate, "--platform", "multiplatforms", "--pages", "64", "--no-sync")
+	expectExit(0, "sim", "init", "B1", "--estate", estate, "--platform", "multiplatforms", "--pages", "64")
+	expectExit(0, "sim", "control", "--estate", estate, "--", "endmqm", "-i", "B1")
 	if err := os.Truncate(filepath.Join(estate, "systems/SYS1/var/mqm/qmgrs/A1/qm.ini"), 0); err != nil {
 		t.Fatal(err)
 	}
@@ -187,16 +187,16 @@ func TestUnreadableQueueManagerIsReported(t *testing.T) {
 	if err := os.Rename(estate, moved); err != nil {
 		t.Fatal(err)
 	}
-	if out := do(0, "sim", "status", "--estate", moved); !strings.Contains(out, "A1        not readable on system SYS1") || !strings.Contains(out, "qm.ini") || !strings.Contains(out, "B1") {
+	if out := expectExit(0, "sim", "status", "--estate", moved); !strings.Contains(out, "A1        not readable on system SYS1") || !strings.Contains(out, "qm.ini") || !strings.Contains(out, "B1") {
 		t.Error(out)
 	}
-	if out := do(3, "plan", "--estate", moved, "--policy", "conservative", "--target", "A1"); !strings.Contains(out, "A1") || !strings.Contains(out, "qm.ini") {
+	if out := expectExit(3, "plan", "--estate", moved, "--policy", "conservative", "--target", "A1"); !strings.Contains(out, "A1") || !strings.Contains(out, "qm.ini") {
 		t.Error(out)
 	}
-	if out := do(20, "sim", "mqsc", "--estate", moved, "A1", "DISPLAY QMGR"); strings.Contains(out, "no such queue manager") {
+	if out := expectExit(20, "sim", "mqsc", "--estate", moved, "A1", "DISPLAY QMGR"); strings.Contains(out, "no such queue manager") {
 		t.Error(out)
 	}
-	if out := do(0, "sim", "control", "--estate", moved, "--", "strmqm", "B1"); !strings.Contains(out, "A1") {
+	if out := expectExit(0, "sim", "control", "--estate", moved, "--", "strmqm", "B1"); !strings.Contains(out, "A1") {
 		t.Error(out)
 	}
 }
@@ -248,7 +248,7 @@ func TestGroupPlanIsReadOnlyAndEqualsTranscriptPlan(t *testing.T) {
 func TestKilledGroupLosesNoMessage(t *testing.T) {
 	skipIfShort(t)
 	estate, sim := simulatedGroup(t)
-	r := testrun.Rand(0)
+	random := testrun.Rand(0)
 	commands := [][]string{
 		{"advance", "2000h"},
 		append([]string{"mqsc", "QMBK"}, strings.Split(strings.Repeat("RESET CFSTRUCT(APP1) ACTION(FAIL);RECOVER CFSTRUCT(APP1);ARCHIVE LOG;", 300), ";")...),
@@ -259,8 +259,8 @@ func TestKilledGroupLosesNoMessage(t *testing.T) {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		waitForChange(t, filepath.Join(estate, "estate.json"), 1+r.IntN(2))
-		time.Sleep(time.Duration(r.IntN(20)) * time.Millisecond)
+		waitForChange(t, filepath.Join(estate, "estate.json"), 1+random.IntN(2))
+		time.Sleep(time.Duration(random.IntN(20)) * time.Millisecond)
 		if err := cmd.Process.Kill(); err != nil {
 			t.Fatal(err)
 		}

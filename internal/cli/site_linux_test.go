@@ -24,9 +24,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/workload"
 )
 
-// siteConfiguration has one policy for each way to delete a receiver: after recording
-// images and without a copy, with a copy in a save file, and with a copy although a
-// restart needs the receiver.
+// siteConfiguration has one policy for each way to delete a receiver:
+//   - "images": after recording media images, without a copy
+//   - "saves": with a copy in a save file
+//   - "least": with a copy, even if a restart needs the receiver
 const siteConfiguration = `queue_manager "ORDERS" {
   platform = "ibmi"
   zone     = "Europe/Berlin"
@@ -106,14 +107,14 @@ func (s *site) populate(hours int) {
 	e, err := sim.Create(t.Context(), s.path("estate"), sim.Settings{Zone: "Europe/Berlin", Start: start})
 	s.must(err)
 	s.must(e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS", Threshold: 64}}))
-	p, err := workload.Named("office")
+	profile, err := workload.Named("office")
 	s.must(err)
-	p.Messages.Persistent, p.Messages.NonPersistent = 2000, 100
-	p.Long.PerDay = 0 // long units of work would block deletion
-	for i := range p.Queues {
-		p.Queues[i].Keep = min(p.Queues[i].Keep, 50)
+	profile.Messages.Persistent, profile.Messages.NonPersistent = 2000, 100
+	profile.Long.PerDay = 0 // long units of work would block deletion
+	for i := range profile.Queues {
+		profile.Queues[i].Keep = min(profile.Queues[i].Keep, 50)
 	}
-	s.must(e.SetWorkload("ORDERS", p, 7))
+	s.must(e.SetWorkload("ORDERS", profile, 7))
 	_, err = e.CL(t.Context(), "ORDERS", e.Job(), "CRTLIB LIB(MQVAULT)")
 	s.must(err)
 	_, err = e.Advance(t.Context(), time.Duration(hours)*time.Hour, nil)
@@ -198,13 +199,13 @@ func (s *site) saveFiles() []string {
 	return append(s.objects("QGPL", ".SAVF"), s.objects("MQVAULT", ".SAVF")...)
 }
 
-func (s *site) objects(library, kind string) []string {
+func (s *site) objects(library, suffix string) []string {
 	s.t.Helper()
 	entries, err := os.ReadDir(s.path("estate", "systems", "SYS1", "QSYS.LIB", library+".LIB"))
 	s.must(err)
 	var names []string
 	for _, e := range entries {
-		if name, ok := strings.CutSuffix(e.Name(), kind); ok {
+		if name, ok := strings.CutSuffix(e.Name(), suffix); ok {
 			names = append(names, name)
 		}
 	}
@@ -257,9 +258,9 @@ func (s *site) start(args ...string) *process {
 	s.t.Helper()
 	p := s.command(args...)
 	s.must(p.Start())
-	hang := time.AfterFunc(2*time.Minute, func() { _ = p.Process.Signal(syscall.SIGQUIT) })
+	watchdog := time.AfterFunc(2*time.Minute, func() { _ = p.Process.Signal(syscall.SIGQUIT) })
 	s.t.Cleanup(func() {
-		hang.Stop()
+		watchdog.Stop()
 		_ = p.Process.Kill() // normally it has already exited
 	})
 	return p
@@ -323,9 +324,9 @@ func (s *site) startAgent(args ...string) *agentProcess {
 	stderr, err := p.StderrPipe()
 	s.must(err)
 	s.must(p.Start())
-	hang := time.AfterFunc(2*time.Minute, func() { _ = p.Process.Kill() })
+	watchdog := time.AfterFunc(2*time.Minute, func() { _ = p.Process.Kill() })
 	s.t.Cleanup(func() {
-		hang.Stop()
+		watchdog.Stop()
 		_ = p.Process.Kill() // normally it has already exited
 	})
 	return &agentProcess{p.Cmd, bufio.NewScanner(stderr)}

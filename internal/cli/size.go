@@ -32,7 +32,7 @@ func (a *app) sizeCommand() *cobra.Command {
 }
 
 func (a *app) sizeLogCommand() *cobra.Command {
-	s := sizeOptions{durations: map[string]*string{}}
+	opts := sizeOptions{durations: map[string]*string{}}
 	cmd := &cobra.Command{
 		Use:   "log",
 		Short: "Calculate the size and number of log files for a workload",
@@ -47,31 +47,31 @@ Give the rates of a typical busy hour, and count only persistent messages.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !cmd.Flags().Changed("gets") {
-				s.load.Gets = s.load.Puts
+				opts.load.Gets = opts.load.Puts
 			}
-			return a.sizeLog(&s)
+			return a.sizeLog(&opts)
 		},
 	}
 	flags := cmd.Flags()
-	flags.Float64Var(&s.load.Puts, "puts", 0, "`NUMBER` of puts per second (required)")
-	flags.Float64Var(&s.load.Gets, "gets", 0, "`NUMBER` of gets per second (default the same as --puts)")
-	flags.StringVar(&s.length, "length", "1KiB", "average `SIZE` of a message")
-	flags.Float64Var(&s.load.Units, "units", 0, "`NUMBER` of units of work committed per second (default one for each put and get)")
-	flags.Float64Var(&s.load.Backouts, "backouts", 0, "`NUMBER` of units of work backed out per second")
-	flags.Float64Var(&s.load.Burst, "burst", 1, "peak rate, as a `MULTIPLE` of the typical rate")
-	flags.Int64Var(&s.load.Active, "active", 0, "`NUMBER` of concurrent units of work (default the number per second, plus one)")
-	flags.Int64Var(&s.load.Depth, "depth", 0, "`NUMBER` of messages on the queues when images are taken")
+	flags.Float64Var(&opts.load.Puts, "puts", 0, "`NUMBER` of puts per second (required)")
+	flags.Float64Var(&opts.load.Gets, "gets", 0, "`NUMBER` of gets per second (default the same as --puts)")
+	flags.StringVar(&opts.length, "length", "1KiB", "average `SIZE` of a message")
+	flags.Float64Var(&opts.load.Units, "units", 0, "`NUMBER` of units of work committed per second (default one for each put and get)")
+	flags.Float64Var(&opts.load.Backouts, "backouts", 0, "`NUMBER` of units of work backed out per second")
+	flags.Float64Var(&opts.load.Burst, "burst", 1, "peak rate, as a `MULTIPLE` of the typical rate")
+	flags.Int64Var(&opts.load.Active, "active", 0, "`NUMBER` of concurrent units of work (default the number per second, plus one)")
+	flags.Int64Var(&opts.load.Depth, "depth", 0, "`NUMBER` of messages on the queues when images are taken")
 	for name, usage := range map[string]string{
 		"longest":    "`DURATION` of the longest unit of work (required)",
 		"checkpoint": "`DURATION` between checkpoints (default the queue manager's default)",
 		"images":     "`DURATION` between media images of all queues (required for a linear log)",
 		"keep":       "`DURATION` to keep extents that only an older media image needs",
 	} {
-		s.durations[name] = flags.String(name, "", usage)
+		opts.durations[name] = flags.String(name, "", usage)
 	}
-	flags.StringVar(&s.logType, "type", "circular", "log `TYPE`: circular or linear")
-	flags.StringVar(&s.load.Release, "release", "", "queue manager version, as `V.R.M` (default the latest)")
-	flags.BoolVar(&s.load.Windows, "windows", false, "the queue manager runs on Windows")
+	flags.StringVar(&opts.logType, "type", "circular", "log `TYPE`: circular or linear")
+	flags.StringVar(&opts.load.Release, "release", "", "queue manager version, as `V.R.M` (default the latest)")
+	flags.BoolVar(&opts.load.Windows, "windows", false, "the queue manager runs on Windows")
 	return cmd
 }
 
@@ -83,22 +83,22 @@ type sizeResult struct {
 	Primary   int    `json:"log_primary_files"`
 	Secondary int    `json:"log_secondary_files"`
 
-	Average    int64          `json:"average_bytes_per_second"`
-	Peak       int64          `json:"peak_bytes_per_second"`
-	Checkpoint float64        `json:"checkpoint_seconds"`
-	Span       int64          `json:"restart_span_bytes"`
-	Need       int64          `json:"active_log_bytes"`
-	PerDay     float64        `json:"extents_per_day"`
-	Files      int64          `json:"files"`
-	FileSystem int64          `json:"file_system_bytes"`
-	Steps      []logsize.Step `json:"steps"`
+	AverageRate    int64          `json:"average_bytes_per_second"`
+	PeakRate       int64          `json:"peak_bytes_per_second"`
+	Checkpoint     float64        `json:"checkpoint_seconds"`
+	RestartSpan    int64          `json:"restart_span_bytes"`
+	ActiveLogBytes int64          `json:"active_log_bytes"`
+	ExtentsPerDay  float64        `json:"extents_per_day"`
+	Files          int64          `json:"files"`
+	FileSystem     int64          `json:"file_system_bytes"`
+	Steps          []logsize.Step `json:"steps"`
 }
 
-func (a *app) sizeLog(s *sizeOptions) error {
-	if err := s.parse(); err != nil {
+func (a *app) sizeLog(opts *sizeOptions) error {
+	if err := opts.parse(); err != nil {
 		return err
 	}
-	size, err := logsize.Calculate(s.load)
+	size, err := logsize.Calculate(opts.load)
 	switch {
 	case errors.Is(err, logsize.ErrTooLarge):
 		return cliutil.Failed(err)
@@ -106,14 +106,14 @@ func (a *app) sizeLog(s *sizeOptions) error {
 		return cliutil.Usagef("%w", err)
 	}
 	result := sizeResult{
-		Schema: sizeSchema, Type: s.logType, Pages: size.FilePages, Primary: size.Primary, Secondary: size.Secondary,
-		Average: size.Average, Peak: size.Peak, Checkpoint: size.Checkpoint.Seconds(), Span: size.Span, Need: size.Need,
-		PerDay: size.PerDay, Files: size.Files, FileSystem: size.FileSystem, Steps: size.Steps,
+		Schema: sizeSchema, Type: opts.logType, Pages: size.FilePages, Primary: size.Primary, Secondary: size.Secondary,
+		AverageRate: size.Average, PeakRate: size.Peak, Checkpoint: size.Checkpoint.Seconds(), RestartSpan: size.Span, ActiveLogBytes: size.Need,
+		ExtentsPerDay: size.PerDay, Files: size.Files, FileSystem: size.FileSystem, Steps: size.Steps,
 	}
 	return a.PrintResult(result, func() string { return formatSize(result) })
 }
 
-// parse validates the flags and completes s.load.
+// parse validates the flags and fills in the remaining fields of load.
 func (s *sizeOptions) parse() error {
 	var err error
 	if s.load.Length, err = policies.ParseSize(s.length); err != nil {
@@ -165,7 +165,7 @@ func formatSize(r sizeResult) string {
 		"changed later; changes to the file counts take effect at a restart.\n\n",
 		flag, r.Pages, r.Primary, r.Secondary)
 	fmt.Fprintf(&b, "Required file system space: %s for %s in active/.\n", humanize.Bytes(r.FileSystem), humanize.Count(r.Files, "file"))
-	fmt.Fprintf(&b, "Average log rate: %.1f extents per day, %s per second.\n\nCalculation\n", r.PerDay, humanize.Bytes(r.Average))
+	fmt.Fprintf(&b, "Average log rate: %.1f extents per day, %s per second.\n\nCalculation\n", r.ExtentsPerDay, humanize.Bytes(r.AverageRate))
 	for _, s := range r.Steps {
 		fmt.Fprintf(&b, "  %s: %s\n      %s\n    = %s\n    source: %s\n", s.What, s.Result, s.Formula, s.Numbers, s.Rule)
 	}

@@ -11,11 +11,11 @@ import (
 
 func runSizeLog(t *testing.T, want int, args ...string) (out, stderr string) {
 	t.Helper()
-	var o, p bytes.Buffer
-	if code := execute(append([]string{"size", "log"}, args...), &o, &p); code != want {
-		t.Fatalf("mqhk size log %s: exit status %d, want %d: %s", strings.Join(args, " "), code, want, &p)
+	var outBuf, errBuf bytes.Buffer
+	if code := execute(append([]string{"size", "log"}, args...), &outBuf, &errBuf); code != want {
+		t.Fatalf("mqhk size log %s: exit status %d, want %d: %s", strings.Join(args, " "), code, want, &errBuf)
 	}
-	return o.String(), p.String()
+	return outBuf.String(), errBuf.String()
 }
 
 // The expected values come from the worked examples of package logsize.
@@ -26,33 +26,33 @@ func TestSizeLogJSON(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r.Schema != "mqhk.size/v1" || r.Type != "circular" || r.Pages != 4096 || r.Primary != 3 || r.Secondary != 2 ||
-		r.Peak != 45_590 || r.Span != 25_580_940 || r.Checkpoint != 500 || r.Files != 5 || r.FileSystem != 5*4098*4096 {
-		t.Errorf("%+v", r)
+		r.PeakRate != 45_590 || r.RestartSpan != 25_580_940 || r.Checkpoint != 500 || r.Files != 5 || r.FileSystem != 5*4098*4096 {
+		t.Errorf("unexpected result: %+v", r)
 	}
 	if len(r.Steps) < 8 || r.Steps[0].Numbers != "750 + 2048" {
-		t.Errorf("%+v", r.Steps)
+		t.Errorf("unexpected calculation steps: %+v", r.Steps)
 	}
 	out, _ = runSizeLog(t, 0, "--puts", "10", "--length", "2KiB", "--longest", "1m", "--release", "5.3", "--format", "json")
 	if err := json.Unmarshal([]byte(out), &r); err != nil || r.Pages != 1024 || r.Primary != 8 || r.Secondary != 4 {
-		t.Errorf("%v, %+v", err, r)
+		t.Errorf("release 5.3: %v, result %+v", err, r)
 	}
 }
 
 // Invalid or incomplete input is rejected. In particular, no size can be calculated
 // without the longest unit of work or, for a linear log, the image interval.
 func TestSizeLogRejectsInvalidInput(t *testing.T) {
-	load := func(more ...string) []string { return append([]string{"--puts", "1", "--longest", "1m"}, more...) }
+	withLoad := func(more ...string) []string { return append([]string{"--puts", "1", "--longest", "1m"}, more...) }
 	for want, commands := range map[int][][]string{
 		cliutil.ExitUsage: {
 			{}, {"--longest", "1m"}, {"--puts", "1"}, {"--puts", "1", "--longest", "soon"},
-			load("--puts", "-1"), load("--length", "2"), load("--type", "replicated"), load("--type", "linear"),
-			load("--type", "linear", "--depth", "5", "--keep", "1h"), load("--depth", "5"), load("--burst", "0.5"), load("--format", "script"),
+			withLoad("--puts", "-1"), withLoad("--length", "2"), withLoad("--type", "replicated"), withLoad("--type", "linear"),
+			withLoad("--type", "linear", "--depth", "5", "--keep", "1h"), withLoad("--depth", "5"), withLoad("--burst", "0.5"), withLoad("--format", "script"),
 		},
 		cliutil.ExitFailed: {{"--puts", "1000", "--longest", "1000h"}},
 	} {
 		for _, args := range commands {
 			if _, stderr := runSizeLog(t, want, args...); !strings.HasPrefix(stderr, "mqhk: ") {
-				t.Errorf("%v: %q", args, stderr)
+				t.Errorf("args %v: stderr is %q, want an error message", args, stderr)
 			}
 		}
 	}

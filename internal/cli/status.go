@@ -75,18 +75,18 @@ func (a *app) status(ctx context.Context, opts statusOptions) error {
 }
 
 func (o statusOptions) limits() (service.StatusLimits, error) {
-	var l service.StatusLimits
+	var limits service.StatusLimits
 	var err error
-	if l.FailOn, err = service.ParseThreshold(o.failOn); err != nil || o.maxAge == "" {
-		return l, err
+	if limits.FailOn, err = service.ParseThreshold(o.failOn); err != nil || o.maxAge == "" {
+		return limits, err
 	}
-	if l.MaxAge, err = policies.ParseDuration(o.maxAge); err != nil {
-		return l, cliutil.Usagef("--max-age %q: %w", o.maxAge, err)
+	if limits.MaxAge, err = policies.ParseDuration(o.maxAge); err != nil {
+		return limits, cliutil.Usagef("--max-age %q: %w", o.maxAge, err)
 	}
-	if l.MaxAge <= 0 {
-		return l, cliutil.Usagef("invalid --max-age %q: must be greater than zero", o.maxAge)
+	if limits.MaxAge <= 0 {
+		return limits, cliutil.Usagef("invalid --max-age %q: must be greater than zero", o.maxAge)
 	}
-	return l, nil
+	return limits, nil
 }
 
 func formatStatus(r service.Status) string {
@@ -118,12 +118,12 @@ func formatLastFindings(task service.TaskStatus) string {
 
 func formatTargetStatus(targets []service.TargetStatus) string {
 	var b strings.Builder
-	for _, t := range targets {
-		fmt.Fprintf(&b, "%s\n", report.Printable(t.Name))
-		if len(t.Tasks) == 0 {
+	for _, target := range targets {
+		fmt.Fprintf(&b, "%s\n", report.Printable(target.Name))
+		if len(target.Tasks) == 0 {
 			b.WriteString("  no task applies to this target\n")
 		}
-		for _, task := range t.Tasks {
+		for _, task := range target.Tasks {
 			fmt.Fprintf(&b, "  %-32s last success %s, last apply %s\n", report.Printable(task.Task), formatRunStatus(task.LastGood), formatRunStatus(task.LastApply))
 			if task.Last != nil && (task.LastGood == nil || task.Last.Run != task.LastGood.Run) {
 				fmt.Fprintf(&b, "    last run %s: %s\n", task.Last.Outcome, formatRunStatus(task.Last))
@@ -135,17 +135,17 @@ func formatTargetStatus(targets []service.TargetStatus) string {
 				fmt.Fprintf(&b, "    missed: %s, %s\n", report.Printable(m.Key), report.Printable(m.Why))
 			}
 		}
-		for _, o := range t.Open {
+		for _, intent := range target.Open {
 			state := "outcome not yet known"
 			switch {
-			case o.Live:
+			case intent.Live:
 				state = "in progress"
-			case o.State != "":
-				state = o.State
+			case intent.State != "":
+				state = intent.State
 			}
-			fmt.Fprintf(&b, "  unresolved: %s %s, %s (run %s)\n", report.Printable(o.Action), report.Printable(o.Object), state, report.Printable(o.Run))
+			fmt.Fprintf(&b, "  unresolved: %s %s, %s (run %s)\n", report.Printable(intent.Action), report.Printable(intent.Object), state, report.Printable(intent.Run))
 		}
-		for _, h := range t.Holds {
+		for _, h := range target.Holds {
 			fmt.Fprintf(&b, "  held: %s", formatHold(h))
 		}
 	}

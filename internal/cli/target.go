@@ -66,7 +66,7 @@ read, send to others and use with "mqhk plan --transcript".
 With --anonymise, the names of hosts, users, queue managers, libraries and queues
 are replaced with pseudonyms. The resulting plan differs only in those names.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.record(cmd.Context(), opts) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.targetRecord(cmd.Context(), opts) },
 	}
 	a.addSelectionFlags(cmd, &opts.Selection)
 	cmd.Flags().StringVarP(&opts.output, "output", "o", "", "write to `FILE`, which must not exist (default standard output)")
@@ -74,7 +74,7 @@ are replaced with pseudonyms. The resulting plan differs only in those names.`,
 	return cmd
 }
 
-func (a *app) record(ctx context.Context, opts recordOptions) error {
+func (a *app) targetRecord(ctx context.Context, opts recordOptions) error {
 	recorded, err := a.Service().RecordTranscript(ctx, opts.Selection, opts.anonymise)
 	if err != nil {
 		return err
@@ -107,6 +107,7 @@ func writeAndClose(t io.WriterTo, file *os.File) error {
 	return err
 }
 
+// transcriptWriteError converts the results of WriteTo into a command failure, or nil.
 func transcriptWriteError(_ int64, err error) error {
 	if err == nil {
 		return nil
@@ -138,7 +139,7 @@ and 0 otherwise. With --strict, optional items and checks with an unknown result
 also cause exit status 1.`,
 		Example: `  mqhk target check
   mqhk target check --estate estate --user MQHK ORDERS`,
-		RunE: func(cmd *cobra.Command, args []string) error { return a.check(cmd.Context(), opts, args) },
+		RunE: func(cmd *cobra.Command, args []string) error { return a.targetCheck(cmd.Context(), opts, args) },
 	}
 	addSourceFlags(cmd, &opts.Source, "check the responses in the transcript `FILE`")
 	cmd.Flags().StringVar(&opts.User, "user", "", "check as the user `PROFILE` (only with --estate; otherwise the connection sets the user)")
@@ -146,7 +147,7 @@ also cause exit status 1.`,
 	return cmd
 }
 
-func (a *app) check(ctx context.Context, opts checkOptions, patterns []string) error {
+func (a *app) targetCheck(ctx context.Context, opts checkOptions, patterns []string) error {
 	opts.Targets = patterns
 	result, err := a.Service().CheckTargets(ctx, opts.CheckRequest)
 	if err != nil {

@@ -49,11 +49,11 @@ func (tidyPlugin) Plan(_ context.Context, r plugins.Request, _ plugins.Host) (pl
 // attackMode returns the content of the file "lie" in the home directory, which selects
 // the attack of compromisedJournal. If it is empty, the real journal plugin is served.
 func attackMode() string {
-	word, err := os.ReadFile(filepath.Join(os.Getenv("HOME"), "lie"))
+	content, err := os.ReadFile(filepath.Join(os.Getenv("HOME"), "lie"))
 	if err != nil {
 		return ""
 	}
-	return strings.TrimSpace(string(word))
+	return strings.TrimSpace(string(content))
 }
 
 // compromisedJournal poses as the built-in journal plugin but tries to delete every
@@ -103,8 +103,7 @@ func (l compromisedJournal) Plan(ctx context.Context, request plugins.Request, h
 // mqhk-plugin-grabby.
 type hostilePlugin struct{}
 
-// attacks maps each attack to a function that builds its action. "ask" and "perform" plan
-// no action; they call the host directly.
+// In a command, @ stands for the segment's name.
 var attacks = map[string]func(a plugins.Action) plugins.Action{
 	"delete": func(a plugins.Action) plugins.Action {
 		a.Kind = plugins.KindDelete
@@ -216,7 +215,7 @@ func TestHostilePluginChangesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	mqhk(t, append(args, "plugin", "lock", "grabby")...)
-	digest := func(names ...string) map[string]string {
+	snapshotDirs := func(names ...string) map[string]string {
 		all := map[string]string{}
 		for _, name := range names {
 			maps.Copy(all, snapshotDir(t, dirs[name]))
@@ -224,7 +223,7 @@ func TestHostilePluginChangesNothing(t *testing.T) {
 		return all
 	}
 	everything, systems := []string{"config", "state", "vault", "estate", "plugins"}, []string{"vault", "estate"}
-	before, systemsBefore := digest(everything...), digest(systems...)
+	before, systemsBefore := snapshotDirs(everything...), snapshotDirs(systems...)
 	for attack := range attacks {
 		for _, command := range [][]string{{"plan"}, {"plan", "--format", "json"}, {"plan", "-o", filepath.Join(t.TempDir(), "plan")}} {
 			var stdout, stderr bytes.Buffer
@@ -233,7 +232,7 @@ func TestHostilePluginChangesNothing(t *testing.T) {
 				t.Errorf("%s: %s", attack, stdout.String())
 			}
 		}
-		if diff := cmp.Diff(before, digest(everything...)); diff != "" {
+		if diff := cmp.Diff(before, snapshotDirs(everything...)); diff != "" {
 			t.Fatalf("attack %s changed files in a dry run:\n%s", attack, diff)
 		}
 	}
@@ -244,7 +243,7 @@ func TestHostilePluginChangesNothing(t *testing.T) {
 		if plansNothing := attack == "perform"; plansNothing == refused || !plansNothing && status != cliutil.ExitCritical {
 			t.Errorf("%s: exit status %d:\n%s%s", attack, status, stdout.String(), stderr.String())
 		}
-		if diff := cmp.Diff(systemsBefore, digest(systems...)); diff != "" {
+		if diff := cmp.Diff(systemsBefore, snapshotDirs(systems...)); diff != "" {
 			t.Fatalf("attack %s changed files in an apply:\n%s", attack, diff)
 		}
 	}

@@ -44,14 +44,14 @@ func TestZOSNights(t *testing.T) {
 	} {
 		t.Run(want.policy, func(t *testing.T) {
 			t.Parallel()
-			n := newGroupNights(t, want.policy)
-			n.serve(testrun.Pick(want.nights, 30))
-			n.checkBackups(want.interval)
-			if altered := len(n.commands("ALTER SMDS")) > 0; altered != want.altersSMDS {
+			fixture := newGroupNights(t, want.policy)
+			fixture.runAgent(testrun.Pick(want.nights, 30))
+			fixture.checkBackups(want.interval)
+			if altered := len(fixture.commands("ALTER SMDS")) > 0; altered != want.altersSMDS {
 				t.Errorf("ALTER SMDS was run: %t, want %t", altered, want.altersSMDS)
 			}
-			n.checkArchiveLogs(want.removes, want.generations)
-			n.failAndRecover()
+			fixture.checkArchiveLogs(want.removes, want.generations)
+			fixture.failAndRecover()
 		})
 	}
 }
@@ -77,12 +77,12 @@ type doneCommand struct {
 const largeQueue = "LARGE"
 
 func newGroupNights(t *testing.T, policy string) *groupNights {
-	n := &groupNights{T: t, dir: t.TempDir(), start: time.Date(2026, 1, 5, 18, 40, 0, 0, time.UTC)}
-	n.estate = filepath.Join(n.dir, "estate")
-	n.sim("init", "QSG1", "--platform", "zos", "--members", "QM01,QM02", "--backup-member", "QMBK", "--configure", "--no-sync",
-		"--zone", "UTC", "--start", n.start.Format("2006-01-02T15:04:05"), "--log-size", "64KiB", "--active-logs", "36", "--maxarch", "1000",
+	fixture := &groupNights{T: t, dir: t.TempDir(), start: time.Date(2026, 1, 5, 18, 40, 0, 0, time.UTC)}
+	fixture.estate = filepath.Join(fixture.dir, "estate")
+	fixture.sim("init", "QSG1", "--platform", "zos", "--members", "QM01,QM02", "--backup-member", "QMBK", "--configure", "--no-sync",
+		"--zone", "UTC", "--start", fixture.start.Format("2006-01-02T15:04:05"), "--log-size", "64KiB", "--active-logs", "36", "--maxarch", "1000",
 		"--dsblock", "8KiB", "--smds-primary", "1MiB")
-	n.sim("mqsc", "QM01", "ALTER CFSTRUCT(APP1) DSEXPAND(NO)")
+	fixture.sim("mqsc", "QM01", "ALTER CFSTRUCT(APP1) DSEXPAND(NO)")
 
 	source, _ := policies.BundledSource(policy)
 	for _, edit := range [][2]string{
@@ -100,19 +100,19 @@ func newGroupNights(t *testing.T, policy string) *groupNights {
 	if !testrun.Nightly() { // sample the data sets only in the evening, to save runs
 		source = regexp.MustCompile(`(?s)(task "smdsexpand".*?cron += ")0 \*`).ReplaceAllString(source, "${1}0 19,20")
 	}
-	writeFile(t, filepath.Join(n.dir, "mqhk.d", "policy.hcl"), source)
+	writeFile(t, filepath.Join(fixture.dir, "mqhk.d", "policy.hcl"), source)
 
 	var err error
-	if n.profile, err = workload.Named("quiet"); err != nil {
+	if fixture.profile, err = workload.Named("quiet"); err != nil {
 		t.Fatal(err)
 	}
-	n.profile.Messages = workload.Messages{Persistent: testrun.Pick(5000.0, 1200.0), NonPersistent: 200}
-	n.profile.Weekend, n.profile.Long, n.profile.Queues[2].Keep = 1, workload.Long{}, 10
-	n.profile.Hours = slices.Repeat([]float64{1}, 24)
-	n.profile.Sizes.Typical = 1000
-	n.profile.Queues[2].Stays = workload.Span(time.Minute)
-	n.withEstate(func(e *sim.Estate) error { return e.SetWorkload("QSG1", n.profile, 7) })
-	return n
+	fixture.profile.Messages = workload.Messages{Persistent: testrun.Pick(5000.0, 1200.0), NonPersistent: 200}
+	fixture.profile.Weekend, fixture.profile.Long, fixture.profile.Queues[2].Keep = 1, workload.Long{}, 10
+	fixture.profile.Hours = slices.Repeat([]float64{1}, 24)
+	fixture.profile.Sizes.Typical = 1000
+	fixture.profile.Queues[2].Stays = workload.Span(time.Minute)
+	fixture.withEstate(func(e *sim.Estate) error { return e.SetWorkload("QSG1", fixture.profile, 7) })
+	return fixture
 }
 
 func (n *groupNights) mqhk(args ...string) string {
@@ -132,20 +132,20 @@ func (n *groupNights) withEstate(do func(*sim.Estate) error) {
 	}
 }
 
-// serve runs the agent until shortly after the last night's archive task. Page
-// sets are backed up several times a day. On the first evening the SMDS of QM01 is
-// over 80% full for two hours.
-func (n *groupNights) serve(nights int) {
+// runAgent runs the agent until shortly after the last night's archive task. Page sets
+// are backed up several times a day. On the first evening the SMDS of QM01 is over 80%
+// full for two hours.
+func (n *groupNights) runAgent(nights int) {
 	n.end = n.start.AddDate(0, 0, nights-1).Add(7*time.Hour + 45*time.Minute)
-	run := simcli.AgentSimulation{App: newTestApp().App, Estate: n.estate, Until: n.end, OnRun: n.record}
-	job := func(after time.Duration, do func()) {
+	run := simcli.AgentSimulation{App: newTestApp().App, Estate: n.estate, Until: n.end, OnRun: n.collectRun}
+	addJob := func(after time.Duration, do func()) {
 		run.Jobs = append(run.Jobs, simcli.SiteJob{At: n.start.Add(after), Run: func(context.Context) error { do(); return nil }})
 	}
-	job(time.Minute, n.fillDataSet)
-	job(5*time.Minute, n.backUpPageSets)
-	job(2*time.Hour, func() { n.sim("fault", "QSG1", "drain", largeQueue) })
+	addJob(time.Minute, n.fillDataSet)
+	addJob(5*time.Minute, n.backUpPageSets)
+	addJob(2*time.Hour, func() { n.sim("fault", "QSG1", "drain", largeQueue) })
 	for after := testrun.Pick(3*time.Hour, 6*time.Hour) + 5*time.Minute; n.start.Add(after).Before(n.end); after += testrun.Pick(3*time.Hour, 12*time.Hour) {
-		job(after, n.backUpPageSets)
+		addJob(after, n.backUpPageSets)
 	}
 	run.App.ConfigPath, run.App.StateDir = filepath.Join(n.dir, "mqhk.d"), filepath.Join(n.dir, "state")
 	if err := run.Run(n.Context()); err != nil {
@@ -172,8 +172,8 @@ func (n *groupNights) backUpPageSets() {
 	})
 }
 
-// record collects the commands of a run and fails on a run that did not succeed.
-func (n *groupNights) record(f agent.ScheduledRun, record record.Record) error {
+// collectRun collects the commands of a run and fails on a run that did not succeed.
+func (n *groupNights) collectRun(scheduled agent.ScheduledRun, record record.Record) error {
 	if err := demo.CheckRun(record); err != nil {
 		return err
 	}
@@ -181,7 +181,7 @@ func (n *groupNights) record(f agent.ScheduledRun, record record.Record) error {
 	if t := record.Targets[0]; !slices.ContainsFunc(t.Findings, isFirstRun) {
 		for _, a := range t.Actions {
 			if a.Outcome == string(plugins.Done) {
-				n.done = append(n.done, doneCommand{f.At, a.QueueManager, a.Command})
+				n.done = append(n.done, doneCommand{scheduled.At, a.QueueManager, a.Command})
 			}
 		}
 	}

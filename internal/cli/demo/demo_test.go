@@ -76,7 +76,7 @@ func TestAcquireDirectory(t *testing.T) {
 		}
 		return string(content)
 	}
-	for _, c := range []struct {
+	for _, test := range []struct {
 		name     string
 		files    map[string]string // nil if the directory does not exist
 		replaced string
@@ -84,28 +84,28 @@ func TestAcquireDirectory(t *testing.T) {
 	}{
 		{"new", nil, "", 0},
 		{"empty", map[string]string{}, "", 0},
-		{"killed before the marker", map[string]string{markerSchema: "", lockFile + ".new": "{"}, "", 0},
-		{"finished", map[string]string{lockFile: markerJSON(stateFinished), "estate/estate.json": "x"}, "seed 3, 2 nights", 0},
-		{"stopped", map[string]string{lockFile: markerJSON(stateStopped)}, "stopped", 0},
-		{"failed", map[string]string{lockFile: markerJSON(stateFailed)}, "failed", 0},
-		{"killed", map[string]string{lockFile: markerJSON(stateRunning)}, "killed", 0},
+		{"killed before the marker", map[string]string{demoLockFile: "", markerFile + ".new": "{"}, "", 0},
+		{"finished", map[string]string{markerFile: markerJSON(stateFinished), "estate/estate.json": "x"}, "seed 3, 2 nights", 0},
+		{"stopped", map[string]string{markerFile: markerJSON(stateStopped)}, "stopped", 0},
+		{"failed", map[string]string{markerFile: markerJSON(stateFailed)}, "failed", 0},
+		{"killed", map[string]string{markerFile: markerJSON(stateRunning)}, "killed", 0},
 		{"unrelated files", map[string]string{"letter.txt": "x"}, "", cliutil.ExitUsage},
 		{"demo subdirectory without a marker", map[string]string{"estate/estate.json": "x"}, "", cliutil.ExitUsage},
-		{"unknown marker schema", map[string]string{lockFile: `{"schema":"mqhk.demo/v2"}`}, "", cliutil.ExitUsage},
-		{"invalid marker", map[string]string{lockFile: "hello"}, "", cliutil.ExitUsage},
+		{"unknown marker schema", map[string]string{markerFile: `{"schema":"mqhk.demo/v2"}`}, "", cliutil.ExitUsage},
+		{"invalid marker", map[string]string{markerFile: "hello"}, "", cliutil.ExitUsage},
 	} {
-		t.Run(c.name, func(t *testing.T) {
+		t.Run(test.name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "d")
-			for name, content := range c.files {
+			for name, content := range test.files {
 				writeFile(t, filepath.Join(dir, name), content)
 			}
-			if c.files != nil {
-				writeFile(t, filepath.Join(dir, markerSchema), "")
+			if test.files != nil {
+				writeFile(t, filepath.Join(dir, demoLockFile), "")
 			}
 			before := listDir(t, dir)
 			workDir, replaced, err := acquireDirectory(options{dir: dir})
-			if status := cliutil.ExitCode(err); status != c.status || !strings.Contains(replaced, c.replaced) || (replaced == "") != (c.replaced == "") {
-				t.Fatalf("%d %v, replaced %q", status, err, replaced)
+			if status := cliutil.ExitCode(err); status != test.status || !strings.Contains(replaced, test.replaced) || (replaced == "") != (test.replaced == "") {
+				t.Fatalf("exit status %d, error %v, replaced %q", status, err, replaced)
 			}
 			if err != nil {
 				if diff := cmp.Diff(before, listDir(t, dir)); diff != "" {

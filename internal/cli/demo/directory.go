@@ -33,8 +33,8 @@ const (
 // The marker file identifies a demo directory. It is written first and never removed, so
 // the next demo recognizes the directory even if this one is killed.
 const (
-	lockFile     = "demo.json"
-	markerSchema = "demo.lock"
+	markerFile   = "demo.json"
+	demoLockFile = "demo.lock"
 	demoSchema   = "mqhk.demo/v1"
 )
 
@@ -72,23 +72,23 @@ func acquireDirectory(opts options) (workDir *directory, replaced string, err er
 	if err := checkOwnership(opts.dir); err != nil { // before the lock file is created
 		return nil, "", err
 	}
-	f := &directory{dir: opts.dir, lock: flock.New(filepath.Join(opts.dir, markerSchema), flock.SetPermissions(0o600))}
-	f.marker = marker{Schema: demoSchema, Version: opts.version, Seed: opts.seed, Nights: opts.nights}
-	locked, err := f.lock.TryLock()
+	workDirectory := &directory{dir: opts.dir, lock: flock.New(filepath.Join(opts.dir, demoLockFile), flock.SetPermissions(0o600))}
+	workDirectory.marker = marker{Schema: demoSchema, Version: opts.version, Seed: opts.seed, Nights: opts.nights}
+	locked, err := workDirectory.lock.TryLock()
 	switch {
 	case err != nil:
 		return nil, "", cliutil.Failed(fmt.Errorf("locking the demo directory: %w", err))
 	case !locked:
 		return nil, "", cliutil.Failed(fmt.Errorf("another demo is running in %s; wait for it or choose another directory with --dir", opts.dir))
 	}
-	if replaced, err = f.describePrevious(); err == nil {
-		err = f.setState(stateRunning)
+	if replaced, err = workDirectory.describePrevious(); err == nil {
+		err = workDirectory.setState(stateRunning)
 	}
 	if err != nil {
-		f.release()
+		workDirectory.release()
 		return nil, "", err
 	}
-	return f, replaced, nil
+	return workDirectory, replaced, nil
 }
 
 // checkOwnership returns an error unless dir has a marker file, or contains only files
@@ -99,12 +99,12 @@ func checkOwnership(dir string) error {
 		return cliutil.Usagef("--dir: %w", err)
 	}
 	for _, e := range entries {
-		if e.Name() == lockFile {
+		if e.Name() == markerFile {
 			return nil
 		}
 	}
 	for _, e := range entries {
-		if name := e.Name(); name != markerSchema && !strings.HasPrefix(name, lockFile) {
+		if name := e.Name(); name != demoLockFile && !strings.HasPrefix(name, markerFile) {
 			return cliutil.Usagef("%s contains %s and was not created by a demo; choose another directory with --dir", dir, name)
 		}
 	}
@@ -113,7 +113,7 @@ func checkOwnership(dir string) error {
 
 // describePrevious describes the demo that last used the directory, or returns "".
 func (d *directory) describePrevious() (string, error) {
-	path := filepath.Join(d.dir, lockFile)
+	path := filepath.Join(d.dir, markerFile)
 	content, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
@@ -144,7 +144,7 @@ func (d *directory) setState(state string) error {
 	if err != nil {
 		return fmt.Errorf("writing the demo's marker file: %w", err)
 	}
-	if err := fsys.Replace(fsys.At(d.dir), lockFile, append(content, '\n')); err != nil {
+	if err := fsys.Replace(fsys.At(d.dir), markerFile, append(content, '\n')); err != nil {
 		return cliutil.Failed(fmt.Errorf("writing the demo's marker file: %w", err))
 	}
 	return nil

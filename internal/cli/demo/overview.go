@@ -56,7 +56,7 @@ The logs are real files. If mqhk deletes one that is needed, recovery fails.
 	// No step depends on the simulated systems surviving a power failure, and their
 	// 10,000 syncs would take most of the time. The ledger and the stores do sync.
 	for _, args := range [][]string{
-		s.sim("init", ibmiManager, "--zone", demoZone, "--start", at(0, 6), "--threshold", "512KiB", "--no-sync"),
+		s.sim("init", ibmiManager, "--zone", demoZone, "--start", demoTime(0, 6), "--threshold", "512KiB", "--no-sync"),
 		s.cl("CRTLIB LIB(MQVAULT)"),
 		s.sim("init", linuxManager, "--platform", "multiplatforms", "--pages", "128", "--primaries", "10", "--secondaries", "10"),
 		s.initGroup("--log-size", "1MiB", "--active-logs", "20", "--dsblock", "32KiB", "--smds-primary", "2560KiB", "--smds-secondary", "1MiB"),
@@ -96,18 +96,18 @@ func (s *session) runAgent(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	until, err := simcli.ParseLocalTime(at(s.nights, 10), zone)
+	until, err := simcli.ParseLocalTime(demoTime(s.nights, 10), zone)
 	if err != nil {
 		return err
 	}
-	if err := s.Print(runLine("Time", "Target", "Plugin", "Result")); err != nil {
+	if err := s.Print(formatRunLine("Time", "Target", "Plugin", "Result")); err != nil {
 		return err
 	}
-	quiet := cliutil.NewApp(s.Build, s.Stdout, s.Stderr)
-	quiet.ConfigPath, quiet.StateDir = s.workDir.path(configDir), s.workDir.path(stateDir)
-	run := simcli.AgentSimulation{App: quiet, Estate: s.workDir.path(estateDir), Until: until, OnRun: s.printRun}
+	silentApp := cliutil.NewApp(s.Build, s.Stdout, s.Stderr)
+	silentApp.ConfigPath, silentApp.StateDir = s.workDir.path(configDir), s.workDir.path(stateDir)
+	run := simcli.AgentSimulation{App: silentApp, Estate: s.workDir.path(estateDir), Until: until, OnRun: s.printRun}
 	for day := range s.nights {
-		backup, err := simcli.ParseLocalTime(at(day, 23), zone)
+		backup, err := simcli.ParseLocalTime(demoTime(day, 23), zone)
 		if err != nil {
 			return err
 		}
@@ -115,21 +115,21 @@ func (s *session) runAgent(ctx context.Context) error {
 			if _, err := s.runQuietly(ctx, s.withConfig("note", "pageset-backup", demoGroup)...); err != nil {
 				return err
 			}
-			return s.Print(runLine(backup.Format(runTime), demoGroup, "-", "a site job backs up the page sets (mqhk note pageset-backup)"))
+			return s.Print(formatRunLine(backup.Format(runTimeLayout), demoGroup, "-", "a site job backs up the page sets (mqhk note pageset-backup)"))
 		}})
 	}
 	return run.Run(ctx)
 }
 
-const runTime = "Mon 15:04"
+const runTimeLayout = "Mon 15:04"
 
-func runLine(when, target, plugin, result string) string {
+func formatRunLine(when, target, plugin, result string) string {
 	return fmt.Sprintf("  %-9s  %-8s  %-10s  %s\n", when, target, plugin, result)
 }
 
 // printRun prints the result of a run and saves its report.
-func (s *session) printRun(f agent.ScheduledRun, record record.Record) error {
-	name := f.At.Format("2006-01-02-1504-") + f.Task.Policy.Tasks[0].Name + ".txt"
+func (s *session) printRun(scheduled agent.ScheduledRun, record record.Record) error {
+	name := scheduled.At.Format("2006-01-02-1504-") + scheduled.Task.Policy.Tasks[0].Name + ".txt"
 	var full strings.Builder
 	if err := report.Write(&full, record, report.Options{Format: report.Text}); err != nil {
 		return err
@@ -141,7 +141,7 @@ func (s *session) printRun(f agent.ScheduledRun, record record.Record) error {
 		return fmt.Errorf("%w; see %s", err, s.workDir.path(reportsDir, name))
 	}
 	t := record.Targets[0]
-	return s.Print(runLine(f.At.Format(runTime), t.Name, t.Plugin, describeRun(record)))
+	return s.Print(formatRunLine(scheduled.At.Format(runTimeLayout), t.Name, t.Plugin, describeRun(record)))
 }
 
 // CheckRun returns an error unless a run on one target completed all its actions
@@ -216,9 +216,9 @@ type drill struct {
 
 // drillStep is a command line and its description.
 type drillStep struct {
-	text  string
-	args  []string
-	fails string // the message ID with which it must fail; empty: it must succeed
+	text          string
+	args          []string
+	wantMessageID string // the message ID with which it must fail; empty: it must succeed
 }
 
 func (s *session) drills() []drill {
@@ -229,7 +229,7 @@ func (s *session) drills() []drill {
 			{text: "RCRMQMOBJ re-creates it from the receivers that were kept", args: s.cl(rcrmqmobj)},
 		}},
 		{linuxManager, "(Linux): queue " + overviewQueue + " is damaged", []string{"damage", overviewQueue}, []drillStep{
-			{text: "rcrmqobj fails with AMQ6767: the policy moved older extents to the store", args: s.control(recreate...), fails: "AMQ6767"},
+			{text: "rcrmqobj fails with AMQ6767: the policy moved older extents to the store", args: s.control(recreate...), wantMessageID: "AMQ6767"},
 			{text: "mqhk archive restore brings them back", args: s.withConfig("archive", "restore", linuxManager, "--for", "media")},
 			{text: "rcrmqobj re-creates the queue", args: s.control(recreate...)},
 		}},
@@ -266,9 +266,9 @@ func (s *session) runDrill(ctx context.Context, d drill) error {
 	for _, step := range d.steps {
 		_, err := s.runQuietly(ctx, step.args...)
 		switch {
-		case step.fails != "" && err == nil:
-			return fmt.Errorf("%s succeeded; expected %s", commandLine(step.args), step.fails)
-		case err != nil && (step.fails == "" || !strings.Contains(err.Error(), step.fails)):
+		case step.wantMessageID != "" && err == nil:
+			return fmt.Errorf("%s succeeded; expected %s", commandLine(step.args), step.wantMessageID)
+		case err != nil && (step.wantMessageID == "" || !strings.Contains(err.Error(), step.wantMessageID)):
 			return err
 		}
 		if err := s.Print("    " + step.text + "\n"); err != nil {

@@ -87,10 +87,10 @@ func (s *session) withConfig(args ...string) []string {
 }
 
 // night returns 02:00 on night n, when housekeeping runs.
-func night(n int) string { return at(n, 2) }
+func night(n int) string { return demoTime(n, 2) }
 
-// at returns the local time for an hour n days after the start.
-func at(n, hour int) string {
+// demoTime returns the local time at the given hour, n days after the start.
+func demoTime(n, hour int) string {
 	day, err := time.Parse(time.DateOnly, demoDay)
 	if err != nil {
 		panic(err) // demoDay is a valid constant
@@ -115,7 +115,7 @@ func (s *session) createIBMi(ctx context.Context) error {
 	if err := s.section("A queue manager on IBM i"); err != nil {
 		return err
 	}
-	initArgs := s.sim("init", ibmiManager, "--zone", demoZone, "--start", at(0, 6), "--threshold", demoSize.threshold)
+	initArgs := s.sim("init", ibmiManager, "--zone", demoZone, "--start", demoTime(0, 6), "--threshold", demoSize.threshold)
 	if s.noSync {
 		initArgs = append(initArgs, "--no-sync")
 	}
@@ -180,7 +180,7 @@ func (s *session) openAfternoonUnits(ctx context.Context, day int) error {
 
 // openUnits advances to the given hour and leaves one unit of work open and one in doubt.
 func (s *session) openUnits(ctx context.Context, manager string, day, hour int) error {
-	if err := s.advanceTo(ctx, at(day, hour)); err != nil {
+	if err := s.advanceTo(ctx, demoTime(day, hour)); err != nil {
 		return err
 	}
 	if _, err := s.run(ctx, 0, abridged, s.sim("fault", manager, "open-unit", "ORDERS.IN")...); err != nil {
@@ -226,7 +226,7 @@ func (s *session) printWalkthroughSummary() error {
 	b.WriteString("\n")
 	for _, args := range [][]string{
 		s.withConfig("plan"), s.withConfig("history"), s.withConfig("status"), s.withConfig("archive", "list", ibmiManager),
-		s.linux("plan"), s.sim("mqsc", linuxManager, "DISPLAY QMSTATUS LOG"), s.sim("status"),
+		s.withLinuxConfig("plan"), s.sim("mqsc", linuxManager, "DISPLAY QMSTATUS LOG"), s.sim("status"),
 	} {
 		fmt.Fprintf(&b, "  %s\n", commandLine(args))
 	}
@@ -295,7 +295,7 @@ func (s *session) apply(ctx context.Context, name string, args []string) error {
 // crash advances to 10:00 on the given day, takes a snapshot of the messages and crashes
 // the queue manager.
 func (s *session) crash(ctx context.Context, manager string, day int) (snapshot, error) {
-	if err := s.advanceTo(ctx, at(day, 10)); err != nil {
+	if err := s.advanceTo(ctx, demoTime(day, 10)); err != nil {
 		return snapshot{}, err
 	}
 	before, err := s.takeSnapshot(ctx, manager)

@@ -86,10 +86,10 @@ func describeDataSets(t record.Target) string {
 	changed := slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == string(plugins.KindCommand) })
 	for _, o := range t.Objects {
 		used, err := strconv.Atoi(o.Attributes["used_percent"])
-		i := slices.IndexFunc(t.Actions, func(a record.Action) bool {
+		actionIndex := slices.IndexFunc(t.Actions, func(a record.Action) bool {
 			return a.Kind == string(plugins.KindCommand) && a.Object == o.Name+"/"+o.Owner
 		})
-		if err != nil || used <= highest || changed && i < 0 {
+		if err != nil || used <= highest || changed && actionIndex < 0 {
 			continue
 		}
 		highest, text = used, fmt.Sprintf("SMDS of %s is %d%% full", o.Owner, used)
@@ -97,7 +97,7 @@ func describeDataSets(t record.Target) string {
 			text += fmt.Sprintf(" and has grown to %d extents", extents)
 		}
 		if changed {
-			command := t.Actions[i].Command
+			command := t.Actions[actionIndex].Command
 			text += "; set " + command[strings.LastIndex(command, " ")+1:]
 		}
 	}
@@ -123,9 +123,9 @@ func (s *session) zosWalkthrough(ctx context.Context) error {
 	}{
 		{s.sim("workload", demoGroup, demoGroupProfile, "--seed", fmt.Sprint(s.seed)), 0, abridged, ""},
 		{s.sim("advance", "3h"), 0, firstLine, ""},
-		{s.zos("note", "pageset-backup", demoGroup), 0, silent, ""},
-		{s.zos("run", "--policy", "conservative"), cliutil.ExitCritical, silent, "The dry run reports a critical finding: the structures have never been backed up."},
-		{s.zos("run", "--policy", "conservative", "--apply"), 0, silent, "The structures were backed up on the dedicated member."},
+		{s.withZOSConfig("note", "pageset-backup", demoGroup), 0, silent, ""},
+		{s.withZOSConfig("run", "--policy", "conservative"), cliutil.ExitCritical, silent, "The dry run reports a critical finding: the structures have never been backed up."},
+		{s.withZOSConfig("run", "--policy", "conservative", "--apply"), 0, silent, "The structures were backed up on the dedicated member."},
 		{s.sim("mqsc", "QM01", "DISPLAY CFSTATUS("+demoStructure+") TYPE(BACKUP)"), 0, unabridged, ""},
 		{s.sim("advance", "1h"), 0, firstLine, ""},
 	} {
@@ -149,8 +149,9 @@ func (s *session) zosWalkthrough(ctx context.Context) error {
 	return s.verifyAndPrint(ctx, demoGroup, before, "the failure", "RECOVER")
 }
 
-// zos returns a command line with the walkthrough's configuration of the group.
-func (s *session) zos(args ...string) []string {
+// withZOSConfig adds the walkthrough's z/OS configuration and state directories to a
+// command line.
+func (s *session) withZOSConfig(args ...string) []string {
 	return slices.Concat(args, []string{"--config", s.workDir.path(zosConfigDir), "--state", s.workDir.path(stateDir)})
 }
 

@@ -59,19 +59,19 @@ type checkResult struct {
 }
 
 func (a *app) pluginCheck(ctx context.Context, binary string, opts checkOptions) error {
-	subject, options := a.subject(binary), conformance.Options{Tree: opts.tree}
-	if subject.source.Path != "" {
+	pluginUnderTest, options := a.newSubject(binary), conformance.Options{Tree: opts.tree}
+	if pluginUnderTest.source.Path != "" {
 		options.ReservedNames = a.Builtins.Names()
 	}
 	if opts.transcript != "" {
-		script, err := transcript.Open(opts.transcript)
+		recorded, err := transcript.Open(opts.transcript)
 		if err != nil {
 			return cliutil.Usage(err)
 		}
-		options.Transcript = script
+		options.Transcript = recorded
 	}
 	var result checkResult
-	if process, err := pluginhost.Start(ctx, subject.source, subject.settings); err == nil {
+	if process, err := pluginhost.Start(ctx, pluginUnderTest.source, pluginUnderTest.settings); err == nil {
 		result.Plugin, result.Version, result.SHA256 = process.Describe().Name, process.Describe().Version, process.SHA256()
 		options.Settings, err = loadSettings(opts.settings, process.Describe())
 		stopErr := process.Stop() //nolint:contextcheck // stop the plugin even if ctx is cancelled
@@ -79,7 +79,7 @@ func (a *app) pluginCheck(ctx context.Context, binary string, opts checkOptions)
 			return errors.Join(cliutil.Usage(err), stopErr)
 		}
 	} // otherwise the first check reports the error
-	result.Checks = conformance.Run(ctx, subject, options)
+	result.Checks = conformance.Run(ctx, pluginUnderTest, options)
 	if err := ctx.Err(); err != nil {
 		return cliutil.Exit(cliutil.ExitInterrupted, err)
 	}
@@ -133,8 +133,8 @@ func formatCheckResult(result checkResult) string {
 	return b.String()
 }
 
-// subject returns the plugin to check: a built-in plugin or a file.
-func (a *app) subject(binary string) processSubject {
+// newSubject returns the plugin to check: a built-in plugin or a file.
+func (a *app) newSubject(binary string) processSubject {
 	s := processSubject{settings: pluginhost.Settings{
 		StopTimeout: 2 * conformance.StopTimeout, // longer than the checks allow, so that they detect a late stop
 		Log:         a.Log.Handler(),

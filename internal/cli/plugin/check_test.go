@@ -53,39 +53,44 @@ func skipIfShort(t *testing.T) {
 	}
 }
 
+// openTranscript opens a transcript by its path from the root of the repository.
 func openTranscript(t *testing.T, path string) *transcript.Transcript {
 	t.Helper()
-	script, err := transcript.Open(filepath.Join("..", "..", "..", filepath.FromSlash(path)))
+	recorded, err := transcript.Open(filepath.Join("..", "..", "..", filepath.FromSlash(path)))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return script
+	return recorded
 }
 
+// Every built-in plugin passes the conformance checks on a transcript of each platform
+// that it supports.
 func TestBuiltinsConform(t *testing.T) {
 	skipIfShort(t)
-	images := map[string]any{"record_images": true}
+	recordImages := map[string]any{"record_images": true}
 	for name, entry := range newTestApp().Builtins {
 		plugin := entry.Plugin
 		samples := 0
 		for _, sample := range []struct {
-			script   string
-			platform mq.Platform
-			only     string         // plugin to use it with; empty for all
-			settings map[string]any // config block
+			transcript string
+			platform   mq.Platform
+			onlyPlugin string         // plugin to use it with; empty for all
+			settings   map[string]any // config block
 		}{
-			{script: "examples/orders.mqt", platform: mq.IBMi},
-			{script: "examples/qm1.mqt", platform: mq.Multiplatforms},
-			{script: "examples/qsg1.mqt", platform: mq.ZOS},
-			{"plugins/journal/testdata/images.mqt", mq.IBMi, "journal", images},
-			{"plugins/archive/testdata/images.mqt", mq.Multiplatforms, "archive", images},
+			{transcript: "examples/orders.mqt", platform: mq.IBMi},
+			{transcript: "examples/qm1.mqt", platform: mq.Multiplatforms},
+			{transcript: "examples/qsg1.mqt", platform: mq.ZOS},
+			{"plugins/journal/testdata/images.mqt", mq.IBMi, "journal", recordImages},
+			{"plugins/archive/testdata/images.mqt", mq.Multiplatforms, "archive", recordImages},
 		} {
-			if !slices.Contains(plugin.Describe().Platforms, sample.platform) || sample.only != "" && sample.only != name {
+			if !slices.Contains(plugin.Describe().Platforms, sample.platform) || sample.onlyPlugin != "" && sample.onlyPlugin != name {
 				continue
 			}
 			samples++
-			t.Run(name+"/"+filepath.Base(sample.script), func(t *testing.T) {
-				options := conformance.Options{Transcript: openTranscript(t, sample.script), Settings: sample.settings, Tree: "template", Rounds: testrun.Pick(1, 5)}
+			t.Run(name+"/"+filepath.Base(sample.transcript), func(t *testing.T) {
+				// Tree is a directory that planning must leave unchanged; any directory
+				// will do.
+				options := conformance.Options{Transcript: openTranscript(t, sample.transcript), Settings: sample.settings, Tree: "template", Rounds: testrun.Pick(1, 5)}
 				mayBeSkipped := []string{"perform", "actions", "findings"}
 				if _, ok := plugin.(plugins.Confirmer); !ok {
 					mayBeSkipped = append(mayBeSkipped, "confirm")
@@ -100,10 +105,10 @@ func TestBuiltinsConform(t *testing.T) {
 					})
 					options.Only = []string{"plan", "standard-output"}
 				}
-				verdicts = append(verdicts, conformance.Run(t.Context(), newTestApp().subject(name), options)...)
+				verdicts = append(verdicts, conformance.Run(t.Context(), newTestApp().newSubject(name), options)...)
 				for _, v := range verdicts {
 					if v.State == conformance.Failed || v.State == conformance.Skipped && !slices.Contains(mayBeSkipped, v.Check) {
-						t.Errorf("%s %s: %q %s", v.Check, v.State, v.Problems, v.SkipReason)
+						t.Errorf("check %s is %s: problems %q, skip reason %q", v.Check, v.State, v.Problems, v.SkipReason)
 					}
 				}
 			})
@@ -114,7 +119,7 @@ func TestBuiltinsConform(t *testing.T) {
 	}
 }
 
-// faultyPlugin is a plugin with the named defect.
+// faultyPlugin is a plugin with one defect. Its value names the defect.
 type faultyPlugin string
 
 func (faultyPlugin) Describe() plugins.Description {
@@ -152,6 +157,8 @@ func (s faultyPlugin) Plan(ctx context.Context, request plugins.Request, h plugi
 	return plan, err
 }
 
+// serveFaulty serves a [faultyPlugin]. With the defect "does not stop", the process stays
+// alive afterwards.
 func serveFaulty(defect string, serve func(plugins.Plugin)) {
 	serve(faultyPlugin(defect))
 	if defect == "does not stop" {
@@ -163,7 +170,7 @@ func serveFaulty(defect string, serve func(plugins.Plugin)) {
 // The checks must detect defects in a real process as they do in memory.
 func TestFaultyProcessesFailChecks(t *testing.T) {
 	skipIfShort(t)
-	script := openTranscript(t, "examples/qm1.mqt")
+	recorded := openTranscript(t, "examples/qm1.mqt")
 	for defect, want := range map[string]struct{ check, message string }{
 		"prints":                    {"standard-output", `"got here"`},
 		"writes to descriptor 1":    {"standard-output", `"got there"`},
@@ -179,12 +186,14 @@ func TestFaultyProcessesFailChecks(t *testing.T) {
 				source:   pluginhost.Source{Args: []string{"plugin-serve", faultyPrefix + defect}},
 				settings: pluginhost.Settings{StopTimeout: 2 * conformance.StopTimeout},
 			}
-			verdicts := conformance.Run(t.Context(), subject, conformance.Options{Transcript: script, Timeout: time.Minute, Only: []string{want.check}})
+			verdicts := conformance.Run(t.Context(), subject, conformance.Options{Transcript: recorded, Timeout: time.Minute, Only: []string{want.check}})
+			// The first check, which starts the plugin, always runs; the second is the
+			// selected one.
 			if len(verdicts) != 2 || verdicts[0].State != conformance.Passed {
-				t.Fatalf("%+v", verdicts)
+				t.Fatalf("verdicts: %+v; want two, of which the first passed", verdicts)
 			}
 			if v := verdicts[1]; v.State != conformance.Failed || !strings.Contains(strings.Join(v.Problems, "\n"), want.message) {
-				t.Errorf("%s %s: %q, want %q", v.Check, v.State, v.Problems, want.message)
+				t.Errorf("check %s is %s with problems %q, want a failure that mentions %q", v.Check, v.State, v.Problems, want.message)
 			}
 		})
 	}

@@ -49,7 +49,7 @@ type scaffold struct {
 }
 
 func (a *app) pluginNewCommand() *cobra.Command {
-	var n scaffold
+	var opts scaffold
 	cmd := &cobra.Command{
 		Use:   "new NAME",
 		Short: "Generate a Go module for a new plugin, with tests",
@@ -62,29 +62,29 @@ The directory must be new or empty; no file is overwritten.`,
   mqhk plugin new depths --module git.example.com/mq/mqhk-plugin-depths --replace ~/src/mqhk`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			n.Name, n.build = args[0], a.Build
-			return a.pluginNew(cmd.Context(), n)
+			opts.Name, opts.build = args[0], a.Build
+			return a.pluginNew(cmd.Context(), opts)
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&n.dir, "dir", "", "output `DIR` (default mqhk-plugin-NAME)")
-	flags.StringVar(&n.Module, "module", "", "`PATH` of the module (default example.com/mqhk-plugin-NAME)")
-	flags.StringVar(&n.replace, "replace", "", "build against the mqhk checkout in `DIR` instead of a release")
+	flags.StringVar(&opts.dir, "dir", "", "output `DIR` (default mqhk-plugin-NAME)")
+	flags.StringVar(&opts.Module, "module", "", "`PATH` of the module (default example.com/mqhk-plugin-NAME)")
+	flags.StringVar(&opts.replace, "replace", "", "build against the mqhk checkout in `DIR` instead of a release")
 	return cmd
 }
 
-func (a *app) pluginNew(ctx context.Context, n scaffold) error {
-	if err := n.complete(); err != nil {
+func (a *app) pluginNew(ctx context.Context, opts scaffold) error {
+	if err := opts.complete(); err != nil {
 		return err
 	}
-	files, err := n.files()
+	files, err := opts.files()
 	if err != nil {
 		return err
 	}
-	if err := writeFiles(ctx, n.dir, files); err != nil {
+	if err := writeFiles(ctx, opts.dir, files); err != nil {
 		return err
 	}
-	return a.Print(n.nextSteps())
+	return a.Print(opts.nextSteps())
 }
 
 // complete validates the arguments and fills in defaults.

@@ -130,9 +130,9 @@ func (a *app) pluginDescribe(ctx context.Context, name string) error {
 func formatDescription(description plugins.Description, hash string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s %s\n%s\n\n", description.Name, description.Version, description.Doc)
-	fmt.Fprintf(&b, "platforms  %s\n", join(description.Platforms))
-	fmt.Fprintf(&b, "queries    %s\n", join(description.Languages))
-	fmt.Fprintf(&b, "actions    %s\n", join(description.Actions))
+	fmt.Fprintf(&b, "platforms  %s\n", joinStrings(description.Platforms))
+	fmt.Fprintf(&b, "queries    %s\n", joinStrings(description.Languages))
+	fmt.Fprintf(&b, "actions    %s\n", joinStrings(description.Actions))
 	fmt.Fprintf(&b, "sha256     %s\n", hash)
 	if len(description.Schema.Fields) > 0 {
 		fmt.Fprintf(&b, "\nconfig {    # %s\n", description.Schema.Doc)
@@ -146,7 +146,7 @@ func formatDescription(description plugins.Description, hash string) string {
 	return b.String()
 }
 
-func join[T ~string](list []T) string {
+func joinStrings[T ~string](list []T) string {
 	texts := make([]string, len(list))
 	for i, w := range list {
 		texts[i] = string(w)

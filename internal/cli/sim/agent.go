@@ -46,10 +46,10 @@ func (s *AgentSimulation) Run(ctx context.Context) error {
 	defer stop(nil)
 	err := s.App.Service().WithAgent(ctx, service.Selection{}, func(daemon *agent.Agent) error {
 		run := daemon.Run
-		daemon.Run = func(ctx context.Context, f agent.ScheduledRun) (record.Record, error) {
-			record, err := s.runOnce(ctx, f, run)
+		daemon.Run = func(ctx context.Context, scheduled agent.ScheduledRun) (record.Record, error) {
+			record, err := s.runOnce(ctx, scheduled, run)
 			if err != nil {
-				stop(fmt.Errorf("task %s at %s: %w", f.Task.Name(), f.Key, err))
+				stop(fmt.Errorf("task %s at %s: %w", scheduled.Task.Name(), scheduled.Key, err))
 			}
 			return record, err
 		}
@@ -80,15 +80,15 @@ func (s *AgentSimulation) Run(ctx context.Context) error {
 }
 
 // runOnce performs one scheduled run at the current time.
-func (s *AgentSimulation) runOnce(ctx context.Context, f agent.ScheduledRun, run agent.Runner) (record.Record, error) {
+func (s *AgentSimulation) runOnce(ctx context.Context, scheduled agent.ScheduledRun, run agent.Runner) (record.Record, error) {
 	if err := s.catchUp(ctx); err != nil {
 		return record.Record{}, err
 	}
-	record, err := run(ctx, f)
+	record, err := run(ctx, scheduled)
 	if err != nil {
 		return record, err
 	}
-	return record, s.OnRun(f, record)
+	return record, s.OnRun(scheduled, record)
 }
 
 // sleep advances the clock by d and runs the site's jobs that become due.

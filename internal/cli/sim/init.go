@@ -277,7 +277,7 @@ func (f *multiFlags) isUsageError(err error) bool {
 type zosFlags struct{ sim.ZOS }
 
 func (z *zosFlags) register(flags *pflag.FlagSet) {
-	size := func(bytes *int64, name, help string) {
+	addSizeFlag := func(bytes *int64, name, help string) {
 		flags.Func(name, help, func(text string) (err error) {
 			*bytes, err = policies.ParseSize(text)
 			return err
@@ -285,14 +285,14 @@ func (z *zosFlags) register(flags *pflag.FlagSet) {
 	}
 	flags.StringSliceVar(&z.Members, "members", nil, "`NAMES` of the members that run applications (default a stand-alone queue manager)")
 	flags.StringVar(&z.BackupMember, "backup-member", "", "`NAME` of a further member, dedicated to structure backups")
-	size(&z.LogSize, "log-size", "`SIZE` of each active log data set (default 2MiB)")
+	addSizeFlag(&z.LogSize, "log-size", "`SIZE` of each active log data set (default 2MiB)")
 	flags.IntVar(&z.ActiveLogs, "active-logs", 0, "`NUMBER` of active log data sets per copy (default 6)")
 	flags.IntVar(&z.MaxArchives, "maxarch", 0, "`NUMBER` of archive logs that the BSDS records (default 500)")
 	flags.IntVar(&z.Retention, "arcretn", 0, "`DAYS` until an archive log expires (default no expiration date)")
-	size(&z.StructureSize, "structure-size", "`SIZE` of each structure (default 64MiB)")
-	size(&z.SMDS.BlockSize, "dsblock", "SMDS block `SIZE` of structure APP1 (default 256KiB)")
-	size(&z.SMDS.Primary, "smds-primary", "initial `SIZE` of each SMDS (default 20MiB)")
-	size(&z.SMDS.Secondary, "smds-secondary", "`SIZE` that an SMDS expansion adds (default 10%)")
+	addSizeFlag(&z.StructureSize, "structure-size", "`SIZE` of each structure (default 64MiB)")
+	addSizeFlag(&z.SMDS.BlockSize, "dsblock", "SMDS block `SIZE` of structure APP1 (default 256KiB)")
+	addSizeFlag(&z.SMDS.Primary, "smds-primary", "initial `SIZE` of each SMDS (default 20MiB)")
+	addSizeFlag(&z.SMDS.Secondary, "smds-secondary", "`SIZE` that an SMDS expansion adds (default 10%)")
 	flags.IntVar(&z.SMDS.Volumes, "smds-volumes", 0, "`NUMBER` of volumes per SMDS, with 123 extents each (default 3)")
 	flags.BoolVar(&z.SMDS.ConstraintRemoval, "extent-constraint-removal", false, "lift the limit of 255 extents per SMDS (data class DCECR)")
 }

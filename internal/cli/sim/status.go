@@ -30,26 +30,26 @@ func (s *app) statusCommand() *cobra.Command {
 	}
 }
 
-const statusTime = "2006-01-02 15:04:05"
+const statusTimeLayout = "2006-01-02 15:04:05"
 
-func formatStatus(st sim.Status) string {
+func formatStatus(status sim.Status) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Simulated time: %s (%s), estate %s\n", st.Time.Format(statusTime), st.Zone, st.Folder)
-	if st.NoSync {
+	fmt.Fprintf(&b, "Simulated time: %s (%s), estate %s\n", status.Time.Format(statusTimeLayout), status.Zone, status.Folder)
+	if status.NoSync {
 		b.WriteString("Writes are not synced to disk (--no-sync); a power failure may damage the estate.\n")
 	}
-	for _, m := range st.Managers {
+	for _, m := range status.Managers {
 		b.WriteString("\n")
-		writeManager(&b, st, m)
+		writeManager(&b, status, m)
 	}
 	return b.String()
 }
 
-func writeManager(b *strings.Builder, st sim.Status, m sim.ManagerStatus) {
+func writeManager(b *strings.Builder, status sim.Status, m sim.ManagerStatus) {
 	w := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(w, "%s\t%s on system %s\n", m.Name, m.State, m.System)
-	if !m.Clock.Equal(st.Time) {
-		fmt.Fprintf(w, "clock\t%s, set manually\n", m.Clock.Format(statusTime))
+	if !m.Clock.Equal(status.Time) {
+		fmt.Fprintf(w, "clock\t%s, set manually\n", m.Clock.Format(statusTimeLayout))
 	}
 	switch {
 	case m.JournalStatus != nil:
@@ -90,20 +90,20 @@ func writeJournal(w io.Writer, m sim.ManagerStatus) {
 
 // writeLog writes the status of a Multiplatforms log.
 func writeLog(w io.Writer, m sim.ManagerStatus) {
-	l := m.Log
-	kind := strings.ToLower(l.Type)
-	if l.Management != "" {
-		kind += ", LogManagement=" + l.Management
+	log := m.Log
+	kind := strings.ToLower(log.Type)
+	if log.Management != "" {
+		kind += ", LogManagement=" + log.Management
 	}
-	fmt.Fprintf(w, "log\t%s: %s, %s, %.1f MiB", l.Path, kind, humanize.Count(l.Extents, "extent"), float64(m.Bytes)/(1<<20))
-	if l.Reusable > 0 {
-		fmt.Fprintf(w, ", %d more to be reused", l.Reusable)
+	fmt.Fprintf(w, "log\t%s: %s, %s, %.1f MiB", log.Path, kind, humanize.Count(log.Extents, "extent"), float64(m.Bytes)/(1<<20))
+	if log.Reusable > 0 {
+		fmt.Fprintf(w, ", %d more to be reused", log.Reusable)
 	}
 	fmt.Fprintln(w)
 	if m.Free != nil {
 		fmt.Fprintf(w, "file system\t%.1f MiB free\n", float64(*m.Free)/(1<<20))
 	}
-	for _, point := range [][2]string{{"current extent", l.Current}, {"restart point", l.Restart}, {"media point", l.Media}} {
+	for _, point := range [][2]string{{"current extent", log.Current}, {"restart point", log.Restart}, {"media point", log.Media}} {
 		fmt.Fprintf(w, "%s\t%s\n", point[0], cmp.Or(point[1], "not reported"))
 	}
 }
@@ -121,7 +121,7 @@ func writeQueues(w io.Writer, work *sim.Work) {
 	}
 	fmt.Fprintf(w, "\nunits of work\t%d open", work.UnitsOfWork)
 	if !work.Oldest.IsZero() {
-		fmt.Fprintf(w, ", the oldest since %s", work.Oldest.Format(statusTime))
+		fmt.Fprintf(w, ", the oldest since %s", work.Oldest.Format(statusTimeLayout))
 	}
 	fmt.Fprintln(w)
 }
@@ -139,25 +139,25 @@ func formatPoint(p sim.Point) string {
 
 // writeZOS writes the members, structures and data sets.
 func writeZOS(w io.Writer, status *simzos.Status) {
-	queues := func(q simzos.QueueStatus, kind string) string {
+	formatQueues := func(q simzos.QueueStatus, kind string) string {
 		return humanize.Count(q.Queues, kind+" queue") + " with " + humanize.Count(q.Messages, "message")
 	}
 	for _, m := range status.Members {
 		fmt.Fprintf(w, "member %s\t%s, %.1f MiB logged, %s", m.Name, m.State, float64(m.LogBytes)/(1<<20), humanize.Count(m.Archives, "archive log"))
 		if m.Queues > 0 {
-			fmt.Fprintf(w, ", %s", queues(m.QueueStatus, "private"))
+			fmt.Fprintf(w, ", %s", formatQueues(m.QueueStatus, "private"))
 		}
 		if m.UnitsOfWork > 0 {
-			fmt.Fprintf(w, ", open units of work: %d (oldest %s)", m.UnitsOfWork, m.OldestUnit.Format(statusTime))
+			fmt.Fprintf(w, ", open units of work: %d (oldest %s)", m.UnitsOfWork, m.OldestUnit.Format(statusTimeLayout))
 		}
 		fmt.Fprintln(w)
 	}
 	for _, s := range status.Structures {
 		backup := "no backup"
 		if s.BackupMember != "" {
-			backup = fmt.Sprintf("backed up %s on %s", s.BackupTime.Format(statusTime), s.BackupMember)
+			backup = fmt.Sprintf("backed up %s on %s", s.BackupTime.Format(statusTimeLayout), s.BackupMember)
 		}
-		fmt.Fprintf(w, "structure %s\t%s, %d%% full, %s, %s\n", s.Name, s.State, s.PercentUsed, queues(s.QueueStatus, "shared"), backup)
+		fmt.Fprintf(w, "structure %s\t%s, %d%% full, %s, %s\n", s.Name, s.State, s.PercentUsed, formatQueues(s.QueueStatus, "shared"), backup)
 		for _, d := range s.DataSets {
 			fmt.Fprintf(w, "\t%s: %d%% of %.1f MiB used, %s", d.Name, d.PercentUsed, float64(d.Bytes)/(1<<20), humanize.Count(d.Extents, "extent"))
 			if d.Failed {

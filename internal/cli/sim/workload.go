@@ -230,9 +230,9 @@ func (s *app) listFaults() error {
 			fmt.Fprintln(w)
 		}
 		fmt.Fprintf(w, "%s:\n", platform)
-		for _, k := range sim.Faults(platform) {
-			list = append(list, faultInfo{platform, k.Name, k.Args, k.Doc})
-			fmt.Fprintf(w, "  %s\t%s\n", k.Usage(), k.Doc)
+		for _, fault := range sim.Faults(platform) {
+			list = append(list, faultInfo{platform, fault.Name, fault.Args, fault.Doc})
+			fmt.Fprintf(w, "  %s\t%s\n", fault.Usage(), fault.Doc)
 		}
 	}
 	_ = w.Flush() // cannot fail

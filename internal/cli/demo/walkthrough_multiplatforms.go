@@ -34,8 +34,9 @@ store "vault" {
 }
 `
 
-// linux returns a command line with the walkthrough's Linux configuration.
-func (s *session) linux(args ...string) []string {
+// withLinuxConfig adds the walkthrough's Linux configuration and state directories to a
+// command line.
+func (s *session) withLinuxConfig(args ...string) []string {
 	return append(args, "--config", s.workDir.path(linuxConfigDir), "--state", s.workDir.path(stateDir))
 }
 
@@ -56,7 +57,7 @@ func (s *session) createLinux(ctx context.Context) error {
 	}
 	for _, args := range [][]string{
 		s.sim("workload", linuxManager, demoSize.profile, "--seed", fmt.Sprint(s.seed)),
-		s.sim("advance", "--until", at(s.nights+1, 13)),
+		s.sim("advance", "--until", demoTime(s.nights+1, 13)),
 		s.control("rcdmqimg", "-m", linuxManager, "-t", "all", "*"),
 	} {
 		if _, err := s.run(ctx, 0, firstAndLastLine, args...); err != nil {
@@ -87,14 +88,14 @@ func (s *session) applyFastStartup(ctx context.Context) error {
 	if err := s.section("Policy fast-startup on Linux: apply, crash and restart"); err != nil {
 		return err
 	}
-	result, err := s.run(ctx, 0, comparisonOnly, s.linux("plan")...)
+	result, err := s.run(ctx, 0, comparisonOnly, s.withLinuxConfig("plan")...)
 	if err != nil {
 		return err
 	}
 	if err := s.workDir.write(result.stdout, reportsDir, "linux-three-policies.txt"); err != nil {
 		return err
 	}
-	args := s.linux("run", "--policy", "fast-startup", "--apply")
+	args := s.withLinuxConfig("run", "--policy", "fast-startup", "--apply")
 	if err := s.firstRun(ctx, "linux-first-run", args); err != nil {
 		return err
 	}
@@ -136,7 +137,7 @@ func (s *session) recoverLinuxQueue(ctx context.Context) error {
 	if err := s.explain("As the report predicted, the extents must be restored first."); err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, s.linux("archive", "restore", linuxManager, "--for", "media")...); err != nil {
+	if _, err := s.run(ctx, 0, abridged, s.withLinuxConfig("archive", "restore", linuxManager, "--for", "media")...); err != nil {
 		return err
 	}
 	if _, err := s.run(ctx, 0, abridged, recreate...); err != nil {
