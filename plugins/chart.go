@@ -110,8 +110,8 @@ func ValidateCharts(charts []Chart) error {
 	if len(charts) > MaxCharts {
 		return fmt.Errorf("%d charts exceed the limit of %d", len(charts), MaxCharts)
 	}
-	for i, p := range charts {
-		if err := p.validate(); err != nil {
+	for i, chart := range charts {
+		if err := chart.validate(); err != nil {
 			return fmt.Errorf("chart %d: %w", i+1, err)
 		}
 	}

@@ -44,7 +44,7 @@ func TestMergeAgentState(t *testing.T) {
 			}
 			response, err := reader.Query(t.Context(), hold)
 			if string(response.Body) != test.want || (err != nil) != (test.want == "") {
-				t.Errorf("%q, %v", response.Body, err)
+				t.Errorf("holds: %q, %v", response.Body, err)
 			}
 			if response, err := reader.Query(t.Context(), mq.Query{Language: mq.MQSC, QueueManager: "QSG1", Text: "DISPLAY GROUP"}); err != nil || string(response.Body) != "group\n" {
 				t.Errorf("query of the target: %q, %v", response.Body, err)

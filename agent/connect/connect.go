@@ -44,7 +44,7 @@ type Writer interface {
 	// in particular one that releases segments: use Remove for that.
 	Do(context.Context, plugins.Command) (mq.Response, plugins.State, error)
 	// Remove deletes one segment. The caller must have consulted the deletion
-	// guard, and must call Force before it records the deletion as done.
+	// guard, and must call Sync before it records the deletion as done.
 	Remove(context.Context, Removal) (mq.Response, plugins.State, error)
 	// Migrate has the system's storage manager move a segment off primary
 	// storage. The caller must have consulted the deletion guard.
@@ -53,9 +53,9 @@ type Writer interface {
 	// (SET LOG ARCHIVED). The copy must already be durable, and the caller must
 	// have consulted the deletion guard.
 	MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error)
-	// Force makes earlier calls of Remove durable. Until then a power failure
+	// Sync makes earlier calls of Remove durable. Until then a power failure
 	// can undo the most recent ones.
-	Force(context.Context) error
+	Sync(context.Context) error
 	// Save opens a segment for copying. Closing the content deletes any
 	// temporary object that Save created (on IBM i, the save file).
 	Save(ctx context.Context, id recovery.SegmentID, store Store) (Content, error)

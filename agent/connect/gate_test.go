@@ -23,8 +23,8 @@ type stubWriter struct{ Writer }
 func TestNoWriterInDryRun(t *testing.T) {
 	target := mq.Target{Name: "QM1", Platform: mq.IBMi}
 	opened := 0
-	dial := map[string]Dialer{"QM1": writableDialer{&opened}}
-	for name, gate := range map[string]Gate{"zero": {}, "no mode": NewGate(NoMode, dial), "plan": NewGate(Plan, dial), "unknown mode": NewGate(9, dial)} {
+	dialers := map[string]Dialer{"QM1": writableDialer{&opened}}
+	for name, gate := range map[string]Gate{"zero": {}, "no mode": NewGate(NoMode, dialers), "plan": NewGate(Plan, dialers), "unknown mode": NewGate(9, dialers)} {
 		w, err := gate.Writer(t.Context(), target, anyScope{})
 		if w != nil || !errors.Is(err, ErrDryRun) {
 			t.Errorf("%s: writer %v, error %v; want none and ErrDryRun", name, w, err)
@@ -33,16 +33,16 @@ func TestNoWriterInDryRun(t *testing.T) {
 	if opened != 0 {
 		t.Errorf("%d connections were opened to write", opened)
 	}
-	if w, err := NewGate(Apply, dial).Writer(t.Context(), target, anyScope{}); err != nil || w == nil || opened != 1 {
+	if w, err := NewGate(Apply, dialers).Writer(t.Context(), target, anyScope{}); err != nil || w == nil || opened != 1 {
 		t.Errorf("applying: writer %v, error %v, opened %d", w, err, opened)
 	}
 }
 
 func TestGroupWriterOwnsMembers(t *testing.T) {
-	g := &scopedWriter{target: mq.Target{Name: "QSG1", Group: true, Members: []string{"QM01", "QM02"}}}
+	w := &scopedWriter{target: mq.Target{Name: "QSG1", Group: true, Members: []string{"QM01", "QM02"}}}
 	for name, want := range map[string]bool{"QSG1": true, "QM02": true, "QM03": false, "qm01": false, "": false} {
-		if g.owns(name) != want {
-			t.Errorf("%q: %v", name, !want)
+		if w.owns(name) != want {
+			t.Errorf("owns(%q) = %v", name, !want)
 		}
 	}
 }

@@ -46,9 +46,9 @@ type CLJob interface {
 	// reply, or outlasts the context, Run ends the job and returns a
 	// [*TimeoutError]. The next command then starts a new job.
 	Run(ctx context.Context, c plugins.Command) (mq.Response, error)
-	// RunUnforced is like Run, but the effect need not be durable until Force returns.
-	RunUnforced(ctx context.Context, c plugins.Command) (mq.Response, error)
-	Force(ctx context.Context) error
+	// RunUnsynced is like Run, but the effect need not be durable until Sync returns.
+	RunUnsynced(ctx context.Context, c plugins.Command) (mq.Response, error)
+	Sync(ctx context.Context) error
 	// ReadSaveFile returns the content of a save file and its exact length.
 	ReadSaveFile(ctx context.Context, queueManager string, file cl.Qualified) (io.ReadCloser, int64, error)
 	// WriteSaveFile replaces the content of an existing save file.
@@ -148,6 +148,7 @@ func NewExitError(result ExecResult) *ExitError {
 			e.MessageID, e.Message = id, line
 			return e
 		}
+		// 5724- begins the product number in the copyright notice.
 		if e.Message == "" && !strings.HasPrefix(line, "5724-") {
 			e.Message = line
 		}

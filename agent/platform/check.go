@@ -56,7 +56,7 @@ func (n Needs) Filter(uses ...Use) []Use {
 
 // CheckResult is the result of testing one query or authority.
 type CheckResult struct {
-	Description string `json:"what"`
+	Description string `json:"what"` // the JSON keys are fixed and predate the field names
 	Uses        []Use  `json:"for"`
 	// Optional is set if mqhk can work without it. Each plan then reports the missing
 	// data.
@@ -102,15 +102,15 @@ func (row *CheckResult) dropUnprintableGrant() {
 
 // FailureText describes a failed query in one line.
 func FailureText(err error) string {
-	var failed *mq.QueryError
+	var queryErr *mq.QueryError
 	var refused *mq.RefusedError
 	switch {
 	case errors.As(err, new(*mq.NoResponseError)):
 		return "not answered"
 	case errors.As(err, &refused):
 		return "refused: " + refused.Reason
-	case errors.As(err, &failed):
-		return FirstLine(failed.Body)
+	case errors.As(err, &queryErr):
+		return FirstLine(queryErr.Body)
 	}
 	return err.Error()
 }

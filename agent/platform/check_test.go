@@ -14,10 +14,10 @@ func TestDropUnprintableGrant(t *testing.T) {
 		{[]string{"GRTOBJAUT OBJ(QMA/AMQ\x1b) OBJTYPE(*LIB) USER(MQHK) AUT(*USE)"}, nil},
 		{[]string{"chmod g+w '/log\u202e'"}, nil},
 	} {
-		row := CheckResult{Verdict: No, Detail: "why", Grant: test.grant}
-		row.dropUnprintableGrant()
-		if !slices.Equal(row.Grant, test.want) || row.Verdict != No || !strings.HasPrefix(row.Detail, "why") {
-			t.Errorf("%q: %+v", test.grant, row)
+		result := CheckResult{Verdict: No, Detail: "why", Grant: test.grant}
+		result.dropUnprintableGrant()
+		if !slices.Equal(result.Grant, test.want) || result.Verdict != No || !strings.HasPrefix(result.Detail, "why") {
+			t.Errorf("%q: %+v", test.grant, result)
 		}
 	}
 }

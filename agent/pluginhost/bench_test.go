@@ -54,15 +54,15 @@ func BenchmarkHash(b *testing.B) {
 // BenchmarkQuery measures the round trip of one query from a plugin process.
 func BenchmarkQuery(b *testing.B) {
 	p := startPlugin(b, "sequential queries", Settings{})
-	r := request
+	r := testRequest
 	r.Round = b.N
 	queries := 0
-	counting := querierFunc(func(_ context.Context, q mq.Query) (mq.Response, error) {
+	countingQuerier := querierFunc(func(_ context.Context, q mq.Query) (mq.Response, error) {
 		queries++
 		return mq.Response{Body: []byte(q.Text)}, nil
 	})
 	b.ResetTimer()
-	if _, err := p.Plan(b.Context(), r, counting, Events{}); err != nil {
+	if _, err := p.Plan(b.Context(), r, countingQuerier, Events{}); err != nil {
 		b.Fatal(err)
 	}
 	if queries != b.N {
@@ -74,11 +74,11 @@ func BenchmarkQuery(b *testing.B) {
 // verdicts.
 func BenchmarkInventoryStream(b *testing.B) {
 	p := startPlugin(b, "inventory", Settings{})
-	if _, err := p.Plan(b.Context(), request, echo, Events{}); err != nil { // warm up the plugin's cached plan
+	if _, err := p.Plan(b.Context(), testRequest, echoQuerier, Events{}); err != nil { // warm up the plugin's cached plan
 		b.Fatal(err)
 	}
 	for b.Loop() {
-		plan, err := p.Plan(b.Context(), request, echo, Events{})
+		plan, err := p.Plan(b.Context(), testRequest, echoQuerier, Events{})
 		if err != nil || len(plan.Decision.Managers[0].Verdicts) != 100_000 {
 			b.Fatal(err)
 		}
@@ -115,16 +115,16 @@ func BenchmarkStartBuiltins(b *testing.B) {
 	}
 	modes := []string{"host", "bare", "bare concurrent"}
 	for b.Loop() {
-		const pairs = 21
-		all := make(map[string][]time.Duration)
-		for range pairs {
+		const sampleCount = 21
+		samples := make(map[string][]time.Duration)
+		for range sampleCount {
 			for _, mode := range modes {
-				all[mode] = append(all[mode], measure(mode))
+				samples[mode] = append(samples[mode], measure(mode))
 			}
 		}
 		median := func(mode string) float64 {
-			slices.Sort(all[mode])
-			return float64(all[mode][pairs/2].Microseconds()) / 1000
+			slices.Sort(samples[mode])
+			return float64(samples[mode][sampleCount/2].Microseconds()) / 1000
 		}
 		b.ReportMetric(median("host"), "host-ms")
 		b.ReportMetric(median("bare"), "bare-ms")

@@ -55,13 +55,13 @@ var SelfHash = sync.OnceValues(func() (string, error) {
 // agent's own executable is hashed only if source specifies a hash, and is never copied:
 // the system prevents writes to a running executable, and replacing its path does not
 // affect the open file.
-func openSource(source Source, tempDir string) (found binary, err error) {
+func openSource(source Source, tempDir string) (executable binary, err error) {
 	if source.Path == "" {
-		found, err = ownBinary()
+		executable, err = ownBinary()
 		if err == nil && source.SHA256 != "" {
-			found.sha256, err = SelfHash()
+			executable.sha256, err = SelfHash()
 		}
-		return found, err
+		return executable, err
 	}
 	path, err := filepath.Abs(source.Path)
 	if err != nil {

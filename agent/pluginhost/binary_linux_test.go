@@ -35,8 +35,8 @@ func TestFileRewrittenInPlace(t *testing.T) {
 
 func rewriteInPlace(t *testing.T) {
 	dir := t.TempDir()
-	path, proof := filepath.Join(dir, "plugin"), filepath.Join(dir, "proof")
-	tampered := fmt.Appendf(nil, "#!/bin/sh\n: > %s; exit 5\n", proof)
+	path, ranFile := filepath.Join(dir, "plugin"), filepath.Join(dir, "proof")
+	tampered := fmt.Appendf(nil, "#!/bin/sh\n: > %s; exit 5\n", ranFile)
 	locked := []byte("#!/bin/sh\nexit 4 #")
 	locked = append(locked, bytes.Repeat([]byte("."), len(tampered)-len(locked))...) // same length, so one write replaces everything
 	if err := os.WriteFile(path, locked, 0o700); err != nil {
@@ -75,11 +75,11 @@ func rewriteInPlace(t *testing.T) {
 	for range testrun.Pick(15, 200) {
 		_, err := Start(context.Background(), Source{Name: "fake", Path: path, SHA256: hash}, Settings{SocketBase: dir})
 		var hashErr *HashError
-		var failed *StartError
+		var startErr *StartError
 		switch {
 		case errors.As(err, &hashErr):
 			refused++
-		case errors.As(err, &failed) && failed.Exit == "exit status 4":
+		case errors.As(err, &startErr) && startErr.Exit == "exit status 4":
 			ran++
 		default:
 			t.Errorf("got %v", err)
@@ -88,7 +88,7 @@ func rewriteInPlace(t *testing.T) {
 	close(done)
 	writing.Wait()
 	t.Logf("%d ran, %d were refused", ran, refused)
-	if _, err := os.Stat(proof); err == nil {
+	if _, err := os.Stat(ranFile); err == nil {
 		t.Error("the tampered content was executed")
 	}
 }

@@ -51,18 +51,18 @@ func (p *Process) Plan(ctx context.Context, request plugins.Request, querier mq.
 	if err != nil {
 		return plugins.Plan{}, fmt.Errorf("encoding the Plan request for plugin %s: %w", p.source.Name, err)
 	}
-	c := p.newCall("Plan", querier, events, request.Target.Name)
-	err = c.run(ctx, p.service.Plan, &wire.Start{Request: message}, wire.EncodeResults(request.PreviousResults))
+	planCall := p.newCall("Plan", querier, events, request.Target.Name)
+	err = planCall.run(ctx, p.service.Plan, &wire.Start{Request: message}, wire.EncodeResults(request.PreviousResults))
 	if err != nil {
 		return plugins.Plan{}, err
 	}
-	plan, err := c.plan.Plan()
+	plan, err := planCall.plan.Plan()
 	if err != nil {
-		return plugins.Plan{}, c.pluginError(err)
+		return plugins.Plan{}, planCall.pluginError(err)
 	}
 	for _, action := range plan.Actions {
 		if !slices.Contains(p.description.Actions, action.Kind) {
-			return plugins.Plan{}, c.pluginError(fmt.Errorf("action %q has kind %q, which the plugin does not declare",
+			return plugins.Plan{}, planCall.pluginError(fmt.Errorf("action %q has kind %q, which the plugin does not declare",
 				sanitize(action.ID, 100), sanitize(string(action.Kind), 100)))
 		}
 	}
@@ -100,8 +100,8 @@ func (p *Process) newCall(name string, querier mq.Querier, events Events, target
 }
 
 func (c *call) runAction(ctx context.Context, open streamOpener, action plugins.Action) (plugins.Result, error) {
-	texts, message := wire.EncodeAction(action)
-	if err := c.run(ctx, open, &wire.Start{Strings: texts, Action: message}, nil); err != nil {
+	stringTable, message := wire.EncodeAction(action)
+	if err := c.run(ctx, open, &wire.Start{Strings: stringTable, Action: message}, nil); err != nil {
 		return plugins.Result{}, err
 	}
 	switch {

@@ -69,16 +69,16 @@ func newChild(source Source, b binary, env []string, dir string, log *stderrLog,
 // start launches the process.
 func (c *child) start() (err error) {
 	var parentEnds, childEnds []*os.File
-	pipe := func() (r, w *os.File) {
+	newPipe := func() (r, w *os.File) {
 		if err == nil {
 			r, w, err = os.Pipe()
 		}
 		return r, w
 	}
 	var stdout, stderr, lifeline *os.File
-	c.stdout, stdout = pipe()
-	c.stderr, stderr = pipe()
-	lifeline, c.lifeline = pipe()
+	c.stdout, stdout = newPipe()
+	c.stderr, stderr = newPipe()
+	lifeline, c.lifeline = newPipe()
 	parentEnds, childEnds = []*os.File{c.stdout, c.stderr, c.lifeline}, []*os.File{stdout, stderr, lifeline}
 	if err == nil {
 		c.cmd.Stdout, c.cmd.Stderr = stdout, stderr

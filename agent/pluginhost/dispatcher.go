@@ -120,13 +120,13 @@ func (d *dispatcher) dispatch(ctx context.Context, id uint64, respond func(conte
 	}
 	d.workers.Go(func() {
 		defer func() { <-d.pendingSlots }()
-		got, err := d.withSlot(ctx, respond)
+		response, err := d.withSlot(ctx, respond)
 		cancelled := ctx.Err() != nil
 		d.cancel(id)
 		if cancelled {
 			return // the plugin is no longer waiting
 		}
-		for _, part := range wire.EncodeResponse(id, got, err) {
+		for _, part := range wire.EncodeResponse(id, response, err) {
 			if d.send(part) != nil {
 				return // the stream's reader reports the error
 			}

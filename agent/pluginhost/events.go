@@ -40,6 +40,7 @@ func newEventForwarder(events Events, plugin, target string, logRate int) *event
 
 // minLevel returns the lowest standard level that the handler accepts.
 func (f *eventForwarder) minLevel(ctx context.Context) slog.Level {
+	// The standard levels are 4 apart.
 	for level := slog.LevelDebug; level <= slog.LevelError; level += 4 {
 		if f.handler.Enabled(ctx, level) {
 			return level
@@ -63,11 +64,11 @@ func (f *eventForwarder) record(ctx context.Context, r *wire.LogRecord) {
 		return
 	}
 	f.logDropped(ctx)
-	at := wire.DecodeTime(r.GetTime())
-	if at.IsZero() {
-		at = time.Now()
+	timestamp := wire.DecodeTime(r.GetTime())
+	if timestamp.IsZero() {
+		timestamp = time.Now()
 	}
-	record := slog.NewRecord(at, level, sanitize(r.GetMessage(), maxLine), 0)
+	record := slog.NewRecord(timestamp, level, sanitize(r.GetMessage(), maxLine), 0)
 	for _, a := range r.GetAttributes() {
 		record.AddAttrs(sanitizedAttr(a))
 	}

@@ -41,8 +41,8 @@ func TestStartFails(t *testing.T) {
 				settings.StartTimeout = 300 * time.Millisecond
 			}
 			_, err := Start(t.Context(), fakeSource(test.behaviour), settings)
-			var failed *StartError
-			if !errors.As(err, &failed) {
+			var startErr *StartError
+			if !errors.As(err, &startErr) {
 				t.Fatalf("got %v", err)
 			}
 			for _, part := range test.want {
@@ -51,8 +51,8 @@ func TestStartFails(t *testing.T) {
 				}
 			}
 			if settings.SocketBase != "" {
-				if left, err := os.ReadDir(settings.SocketBase); err != nil || len(left) > 0 {
-					t.Errorf("left behind: %v, %v", left, err)
+				if leftovers, err := os.ReadDir(settings.SocketBase); err != nil || len(leftovers) > 0 {
+					t.Errorf("left behind: %v, %v", leftovers, err)
 				}
 			}
 		})
@@ -85,7 +85,7 @@ func TestStartRejectsNonPlugins(t *testing.T) {
 		{script + " ", "", "no such file"},
 	} {
 		_, err := Start(t.Context(), Source{Name: "alien", Path: test.path, SHA256: test.sha256}, Settings{})
-		if failed := new(StartError); !errors.As(err, &failed) || !strings.Contains(err.Error(), test.want) {
+		if startErr := new(StartError); !errors.As(err, &startErr) || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: %v", test.path, err)
 		}
 	}
@@ -100,7 +100,7 @@ func TestCrashReportsExitAndStderr(t *testing.T) {
 		t.Run(test.behaviour, func(t *testing.T) {
 			t.Parallel()
 			p := startPlugin(t, test.behaviour, Settings{})
-			_, err := p.Plan(t.Context(), request, echo, Events{})
+			_, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{})
 			var crash *CrashError
 			if !errors.As(err, &crash) || crash.Exit != test.exit {
 				t.Fatalf("got %v", err)
@@ -108,7 +108,7 @@ func TestCrashReportsExitAndStderr(t *testing.T) {
 			if !slices.Contains(crash.Stderr, test.line) {
 				t.Errorf("Stderr = %q", crash.Stderr)
 			}
-			_, err = p.Plan(t.Context(), request, echo, Events{})
+			_, err = p.Plan(t.Context(), testRequest, echoQuerier, Events{})
 			if !errors.As(err, &crash) {
 				t.Errorf("call after the crash: %v", err)
 			}
@@ -121,7 +121,7 @@ func TestKilledPluginReportsCrash(t *testing.T) {
 	p := startPlugin(t, "hang in plan", Settings{})
 	errs := make(chan error)
 	go func() {
-		_, err := p.Plan(t.Context(), request, echo, Events{})
+		_, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{})
 		errs <- err
 	}()
 	p.child.Load().killGroup()
@@ -132,19 +132,19 @@ func TestKilledPluginReportsCrash(t *testing.T) {
 }
 
 func TestCallTimeout(t *testing.T) {
-	const limit = 200 * time.Millisecond
+	const timeout = 200 * time.Millisecond
 	check := func(p *Process) error {
-		_, err := p.Check(t.Context(), request)
+		_, err := p.Check(t.Context(), testRequest)
 		return err
 	}
 	plan := func(p *Process) error {
-		_, err := p.Plan(t.Context(), request, echo, Events{})
+		_, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{})
 		return err
 	}
 	for behaviour, call := range map[string]func(*Process) error{"hang in check": check, "hang in plan": plan} {
 		t.Run(behaviour, func(t *testing.T) {
 			t.Parallel()
-			p := startPlugin(t, behaviour, Settings{CallTimeout: limit, StopTimeout: limit})
+			p := startPlugin(t, behaviour, Settings{CallTimeout: timeout, StopTimeout: timeout})
 			var deadlineErr *DeadlineError
 			if err := call(p); !errors.As(err, &deadlineErr) || !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("got %v", err)
@@ -166,7 +166,7 @@ func TestLateCheckResultIsRejected(t *testing.T) {
 	t.Parallel()
 	p := startPlugin(t, "hang in check", Settings{CallTimeout: 10 * time.Millisecond})
 	p.service = lateCheck{p.service}
-	if _, err := p.Check(t.Context(), request); !errors.As(err, new(*DeadlineError)) {
+	if _, err := p.Check(t.Context(), testRequest); !errors.As(err, new(*DeadlineError)) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -176,22 +176,22 @@ func TestCancellationIsNotTimeout(t *testing.T) {
 	p := startPlugin(t, "hang in plan", Settings{})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	_, err := p.Plan(ctx, request, echo, Events{})
+	_, err := p.Plan(ctx, testRequest, echoQuerier, Events{})
 	if deadlineErr := new(DeadlineError); errors.As(err, &deadlineErr) || !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
 	}
 }
 
 func TestStopIsBounded(t *testing.T) {
-	const limit = 200 * time.Millisecond
+	const timeout = 200 * time.Millisecond
 	for _, behaviour := range []string{"hang in stop", "hang in plan"} {
 		t.Run(behaviour, func(t *testing.T) {
 			t.Parallel()
-			p := startPlugin(t, behaviour, Settings{StopTimeout: limit})
+			p := startPlugin(t, behaviour, Settings{StopTimeout: timeout})
 			var calls sync.WaitGroup
 			if behaviour == "hang in plan" {
 				calls.Go(func() {
-					if _, err := p.Plan(t.Context(), request, echo, Events{}); !errors.Is(err, ErrStopped) {
+					if _, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{}); !errors.Is(err, ErrStopped) {
 						t.Errorf("running call: %v", err)
 					}
 				})
@@ -204,7 +204,7 @@ func TestStopIsBounded(t *testing.T) {
 			if err := p.Stop(); err != nil {
 				t.Errorf("stopping again: %v", err)
 			}
-			if _, err := p.Plan(t.Context(), request, echo, Events{}); !errors.Is(err, ErrStopped) {
+			if _, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{}); !errors.Is(err, ErrStopped) {
 				t.Errorf("call after Stop: %v", err)
 			}
 		})
@@ -214,7 +214,7 @@ func TestStopIsBounded(t *testing.T) {
 func TestPlanSizeLimit(t *testing.T) {
 	t.Parallel()
 	p := startPlugin(t, "huge plan", Settings{MaxPlanSize: 4 << 20})
-	_, err := p.Plan(t.Context(), request, echo, Events{})
+	_, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{})
 	if pluginErr := new(PluginError); !errors.As(err, &pluginErr) || !strings.Contains(err.Error(), "exceed the limit of 4194304") {
 		t.Errorf("got %v", err)
 	}
@@ -223,7 +223,7 @@ func TestPlanSizeLimit(t *testing.T) {
 func TestMessageSizeLimit(t *testing.T) {
 	t.Parallel()
 	p := startPlugin(t, "huge plan", Settings{MaxMessageSize: 10_000})
-	_, err := p.Plan(t.Context(), request, echo, Events{})
+	_, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{})
 	if pluginErr := new(PluginError); !errors.As(err, &pluginErr) || !strings.Contains(err.Error(), "larger than max") {
 		t.Errorf("got %v", err)
 	}
@@ -239,7 +239,7 @@ func TestGarbageOnStandardError(t *testing.T) {
 		got = append(got, line)
 	})
 	p := startPlugin(t, "garbage on stderr", Settings{Log: log})
-	if _, err := p.Plan(t.Context(), request, echo, Events{}); err != nil {
+	if _, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{}); err != nil {
 		t.Fatal(err)
 	}
 	if err := p.Stop(); err != nil {
@@ -265,7 +265,7 @@ func TestStderrRateLimit(t *testing.T) {
 		lines++
 	})
 	p := startPlugin(t, "flood stderr", Settings{Log: log})
-	if _, err := p.Plan(t.Context(), request, echo, Events{}); err != nil {
+	if _, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{}); err != nil {
 		t.Fatal(err)
 	}
 	if err := p.Stop(); err != nil {
@@ -273,7 +273,7 @@ func TestStderrRateLimit(t *testing.T) {
 	}
 	mu.Lock()
 	defer mu.Unlock()
-	if lines > 2000+10*200 {
+	if lines > 2000+10*200 { // the initial burst plus ten seconds at the default rate
 		t.Errorf("%d lines were logged", lines)
 	}
 }
@@ -282,7 +282,7 @@ func TestPluginEnvironment(t *testing.T) {
 	t.Setenv("MQHK_SECRET", "sesame")
 	t.Setenv("LANG", "de_DE.UTF-8")
 	p := startPlugin(t, "environment", Settings{})
-	plan, err := p.Plan(t.Context(), request, echo, Events{})
+	plan, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -294,7 +294,7 @@ func TestPluginEnvironment(t *testing.T) {
 		t.Errorf("socket directory = %q", env["PLUGIN_UNIX_SOCKET_DIR"])
 	}
 	if info, err := os.Stat(p.dir); err != nil || info.Mode().Perm() != 0o700 {
-		t.Errorf("%v, %v", info.Mode(), err)
+		t.Errorf("socket directory has mode %v, %v", info.Mode(), err)
 	}
 }
 
@@ -325,19 +325,19 @@ func TestPluginSeesDeadlineFirst(t *testing.T) {
 	p := &Process{lifetime: t.Context(), source: Source{Name: "early"}, settings: Settings{CallTimeout: time.Hour}}
 	timeout := status.Error(codes.DeadlineExceeded, "context deadline exceeded")
 
-	run, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	runCtx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	call, cancelCall := p.callContext(run)
+	callCtx, cancelCall := p.callContext(runCtx)
 	defer cancelCall()
-	err := p.callError(call, "plan", time.Now(), timeout)
-	if !errors.As(err, new(*DeadlineError)) || run.Err() == nil {
-		t.Errorf("near the run's deadline: error %v, run context %v", err, run.Err())
+	err := p.callError(callCtx, "plan", time.Now(), timeout)
+	if !errors.As(err, new(*DeadlineError)) || runCtx.Err() == nil {
+		t.Errorf("near the run's deadline: error %v, run context %v", err, runCtx.Err())
 	}
 
 	// Far from any deadline, the host does not wait.
-	call, cancelCall = p.callContext(t.Context())
+	callCtx, cancelCall = p.callContext(t.Context())
 	defer cancelCall()
-	if err := p.callError(call, "plan", time.Now(), timeout); !errors.As(err, new(*DeadlineError)) || call.Err() != nil {
-		t.Errorf("far from the deadline: error %v, call context %v", err, call.Err())
+	if err := p.callError(callCtx, "plan", time.Now(), timeout); !errors.As(err, new(*DeadlineError)) || callCtx.Err() != nil {
+		t.Errorf("far from the deadline: error %v, call context %v", err, callCtx.Err())
 	}
 }

@@ -183,18 +183,18 @@ func TestNextStartSweeps(t *testing.T) {
 			if len(dirs) != 1 {
 				t.Fatalf("socket directories after the kill: %v", dirs)
 			}
-			next := base
+			nextBase := base
 			if test.dirRemoved {
 				if err := os.RemoveAll(dirs[0]); err != nil {
 					t.Fatal(err)
 				}
-				next = t.TempDir()
-				if !fitsSocketPath(next) {
-					next = ""
+				nextBase = t.TempDir()
+				if !fitsSocketPath(nextBase) {
+					nextBase = ""
 				}
 			}
-			another := startHost(t, next, "nothing")
-			another.pluginPID(t)
+			secondHost := startHost(t, nextBase, "nothing")
+			secondHost.pluginPID(t)
 			if test.hostAlive {
 				if exitsWithin(t, sleeping, 100*time.Millisecond) {
 					t.Error("the sleeper of a running host was killed")
@@ -209,7 +209,7 @@ func TestNextStartSweeps(t *testing.T) {
 			if _, err := os.Stat(dirs[0]); err == nil && !test.hostAlive {
 				t.Error("the directory still exists")
 			}
-			another.kill()
+			secondHost.kill()
 			triggerSweep(t, base)
 		})
 	}

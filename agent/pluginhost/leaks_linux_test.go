@@ -53,15 +53,15 @@ func listResources(base string) map[string]bool {
 	}
 	for pid := range allPIDs() {
 		m, err := readMarker(pid)
-		marked := err == nil && strings.HasPrefix(m.dir, base)
-		if sleeps := strings.HasSuffix(cmdline(pid), sleepArg); marked || sleeps {
+		isMarked := err == nil && strings.HasPrefix(m.dir, base)
+		if isSleeper := strings.HasSuffix(cmdline(pid), sleepArg); isMarked || isSleeper {
 			resources[fmt.Sprintf("process %d: %s", pid, cmdline(pid))] = true
 		}
 	}
 	fds, _ := readDirNames("/proc/self/fd")
 	for _, fd := range fds {
-		if to, err := os.Readlink("/proc/self/fd/" + fd); err == nil && !strings.HasPrefix(to, "/proc/") {
-			resources["file descriptor "+fd+" of "+to] = true
+		if target, err := os.Readlink("/proc/self/fd/" + fd); err == nil && !strings.HasPrefix(target, "/proc/") {
+			resources["file descriptor "+fd+" of "+target] = true
 		}
 	}
 	files, _ := filepath.Glob(filepath.Join(base, "*", "*"))

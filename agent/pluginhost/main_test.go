@@ -293,7 +293,7 @@ func runHost(args []string) {
 	}
 	p, err := Start(context.Background(), src, Settings{StartTimeout: time.Hour, SocketBase: os.Getenv(envBase)})
 	if err == nil {
-		_, err = p.Plan(context.Background(), request, echo, Events{})
+		_, err = p.Plan(context.Background(), testRequest, echoQuerier, Events{})
 	}
 	if err != nil {
 		fmt.Println(err)

@@ -83,8 +83,8 @@ func TestMisbehavingAtStart(t *testing.T) {
 			source := misbehaveSource(t, test.behaviour)
 			settings := Settings{StartTimeout: test.timeout, SocketBase: checkLeaks(t)}
 			p, err := Start(t.Context(), source, settings)
-			var failed *StartError
-			if !errors.As(err, &failed) {
+			var startErr *StartError
+			if !errors.As(err, &startErr) {
 				t.Fatalf("got %v, %v", p, err)
 			}
 			for _, part := range test.want {
@@ -113,7 +113,7 @@ func TestFailedStartKillsDescendants(t *testing.T) {
 			}
 			settings := Settings{StartTimeout: shortTimeout, SocketBase: checkLeaks(t)}
 			_, err := Start(t.Context(), Source{Name: "script", Path: script}, settings)
-			if failed := new(StartError); !errors.As(err, &failed) {
+			if startErr := new(StartError); !errors.As(err, &startErr) {
 				t.Errorf("got %v", err)
 			}
 		})
@@ -123,19 +123,19 @@ func TestFailedStartKillsDescendants(t *testing.T) {
 // calls invokes each plugin method by name.
 var calls = map[string]func(context.Context, *Process) error{
 	"Check": func(ctx context.Context, p *Process) error {
-		_, err := p.Check(ctx, request)
+		_, err := p.Check(ctx, testRequest)
 		return err
 	},
 	"Plan": func(ctx context.Context, p *Process) error {
-		_, err := p.Plan(ctx, request, echo, Events{})
+		_, err := p.Plan(ctx, testRequest, echoQuerier, Events{})
 		return err
 	},
 	"Confirm": func(ctx context.Context, p *Process) error {
-		_, err := p.Confirm(ctx, customAction, echo, Events{})
+		_, err := p.Confirm(ctx, customAction, echoQuerier, Events{})
 		return err
 	},
 	"Perform": func(ctx context.Context, p *Process) error {
-		_, err := p.Perform(ctx, customAction, echo, forbidCommands, Events{})
+		_, err := p.Perform(ctx, customAction, echoQuerier, forbidCommands, Events{})
 		return err
 	},
 }
@@ -225,7 +225,7 @@ func TestProtocolViolationsFailOnlyTheCall(t *testing.T) {
 			if pluginErr := new(PluginError); !errors.As(err, &pluginErr) || !strings.Contains(err.Error(), test.want) {
 				t.Errorf("got %v", err)
 			}
-			if _, err := p.Check(t.Context(), request); test.call != "Check" && errors.As(err, new(*CrashError)) {
+			if _, err := p.Check(t.Context(), testRequest); test.call != "Check" && errors.As(err, new(*CrashError)) {
 				t.Errorf("the process did not survive: %v", err)
 			}
 		})

@@ -41,8 +41,8 @@ func exitsWithin(t *testing.T, fd int, timeout time.Duration) bool {
 
 func TestStopKillsSuspendedPlugin(t *testing.T) {
 	t.Parallel()
-	const limit = 200 * time.Millisecond
-	p := startPlugin(t, "nothing", Settings{StopTimeout: limit})
+	const timeout = 200 * time.Millisecond
+	p := startPlugin(t, "nothing", Settings{StopTimeout: timeout})
 	if err := unix.Kill(p.PID(), unix.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func TestStopKillsSuspendedPlugin(t *testing.T) {
 func TestStopKillsPluginChild(t *testing.T) {
 	t.Parallel()
 	p := startPlugin(t, "leave a child", Settings{})
-	plan, err := p.Plan(t.Context(), request, echo, Events{})
+	plan, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{})
 	if err != nil {
 		t.Fatal(err)
 	}

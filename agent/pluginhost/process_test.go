@@ -61,12 +61,12 @@ func (a querierFunc) Query(ctx context.Context, q mq.Query) (mq.Response, error)
 	return a(ctx, q)
 }
 
-// echo responds with the text of the query.
-var echo = querierFunc(func(_ context.Context, q mq.Query) (mq.Response, error) {
+// echoQuerier responds with the text of the query.
+var echoQuerier = querierFunc(func(_ context.Context, q mq.Query) (mq.Response, error) {
 	return mq.Response{Body: []byte(q.Text)}, nil
 })
 
-var request = plugins.Request{Run: "r1", Task: "receivers", Round: 1, Target: mq.Target{Name: "ORDERS", Platform: mq.IBMi}}
+var testRequest = plugins.Request{Run: "r1", Task: "receivers", Round: 1, Target: mq.Target{Name: "ORDERS", Platform: mq.IBMi}}
 
 func TestLifecycle(t *testing.T) {
 	t.Parallel()
@@ -81,23 +81,23 @@ func TestLifecycle(t *testing.T) {
 	if !p.Confirms() || !p.Performs() || len(p.SHA256()) != 64 || p.PID() <= 0 {
 		t.Errorf("confirms %t, performs %t, hash %s, pid %d", p.Confirms(), p.Performs(), p.SHA256(), p.PID())
 	}
-	diagnostics, err := p.Check(t.Context(), request)
+	diagnostics, err := p.Check(t.Context(), testRequest)
 	if diff := cmp.Diff([]plugins.Diagnostic{{Path: "config.images", Text: "is true on ibmi/ORDERS"}}, diagnostics); err != nil || diff != "" {
 		t.Errorf("%v %s", err, diff)
 	}
-	plan, err := p.Plan(t.Context(), request, echo, Events{})
+	plan, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{})
 	if err != nil || !plan.Replan || plan.Objects[0].Name != "ORDERS" {
 		t.Errorf("plan %v, %v", plan, err)
 	}
 	action := plugins.Action{ID: "7", Kind: plugins.KindCustom, Command: plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "BACKUP CFSTRUCT(APP1)"}}
-	result, err := p.Confirm(t.Context(), action, echo, Events{})
+	result, err := p.Confirm(t.Context(), action, echoQuerier, Events{})
 	if want := (plugins.Result{Action: "7", State: plugins.Pending, PollAfter: time.Minute, Evidence: "DISPLAY CFSTATUS(*)"}); err != nil || result != want {
 		t.Errorf("confirmed %v, %v", result, err)
 	}
 	do := func(_ context.Context, c plugins.Command) (mq.Response, error) {
 		return mq.Response{Body: []byte(c.Text)}, nil
 	}
-	result, err = p.Perform(t.Context(), action, echo, do, Events{})
+	result, err = p.Perform(t.Context(), action, echoQuerier, do, Events{})
 	if want := (plugins.Result{Action: "7", State: plugins.Done, Evidence: "BACKUP CFSTRUCT(APP1)"}); err != nil || result != want {
 		t.Errorf("performed %v, %v", result, err)
 	}
@@ -109,7 +109,7 @@ func TestManyTargetsOnOneProcess(t *testing.T) {
 	var group sync.WaitGroup
 	for range 8 {
 		group.Go(func() {
-			plan, err := p.Plan(t.Context(), request, echo, Events{})
+			plan, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{})
 			if err != nil {
 				t.Error(err)
 				return
@@ -127,11 +127,11 @@ func TestManyTargetsOnOneProcess(t *testing.T) {
 func TestPreviousResultsReachPlugin(t *testing.T) {
 	t.Parallel()
 	p := startPlugin(t, "many previous results", Settings{})
-	r := request
+	r := testRequest
 	for i := range 20_000 {
 		r.PreviousResults = append(r.PreviousResults, plugins.Result{Action: fmt.Sprint(i), State: plugins.Done, Evidence: strings.Repeat("CSQE121I ", 30)})
 	}
-	plan, err := p.Plan(t.Context(), r, echo, Events{})
+	plan, err := p.Plan(t.Context(), r, echoQuerier, Events{})
 	if err != nil || plan.Objects[0].Name != "20000" {
 		t.Errorf("%v, %v", plan, err)
 	}
@@ -145,7 +145,7 @@ func TestProgressAndLog(t *testing.T) {
 		Progress: func(done, total int64, label string) { got = append(got, fmt.Sprintf("%d/%d %s", done, total, label)) },
 		Log:      newLineHandler(func(line string) { got = append(got, line) }),
 	}
-	if _, err := p.Plan(t.Context(), request, echo, events); err != nil {
+	if _, err := p.Plan(t.Context(), testRequest, echoQuerier, events); err != nil {
 		t.Fatal(err)
 	}
 	want := []string{
@@ -169,7 +169,7 @@ func TestQueryErrorsReachPlugin(t *testing.T) {
 		&mq.TimeoutError{Query: query, After: time.Minute},
 	} {
 		failing := querierFunc(func(context.Context, mq.Query) (mq.Response, error) { return mq.Response{}, want })
-		_, err := p.Plan(t.Context(), request, failing, Events{})
+		_, err := p.Plan(t.Context(), testRequest, failing, Events{})
 		var pluginErr *PluginError
 		if !errors.As(err, &pluginErr) || pluginErr.Call != "Plan" || !strings.HasSuffix(err.Error(), "no plan for ibmi/ORDERS: "+want.Error()) {
 			t.Errorf("got %v", err)
@@ -178,14 +178,14 @@ func TestQueryErrorsReachPlugin(t *testing.T) {
 			t.Errorf("the cause is %#v", inner)
 		}
 	}
-	_, err := p.Plan(t.Context(), request, nil, Events{})
-	if notAnswered := new(mq.NoResponseError); !errors.As(err, &notAnswered) {
+	_, err := p.Plan(t.Context(), testRequest, nil, Events{})
+	if noResponse := new(mq.NoResponseError); !errors.As(err, &noResponse) {
 		t.Errorf("without a querier: %v", err)
 	}
 }
 
 func TestInvalidQueriesAreRefused(t *testing.T) {
-	never := querierFunc(func(_ context.Context, q mq.Query) (mq.Response, error) {
+	unusedQuerier := querierFunc(func(_ context.Context, q mq.Query) (mq.Response, error) {
 		t.Errorf("unexpected query: %s", q)
 		return mq.Response{}, nil
 	})
@@ -197,7 +197,7 @@ func TestInvalidQueriesAreRefused(t *testing.T) {
 		t.Run(behaviour, func(t *testing.T) {
 			t.Parallel()
 			p := startPlugin(t, behaviour, Settings{})
-			_, err := p.Plan(t.Context(), request, never, Events{})
+			_, err := p.Plan(t.Context(), testRequest, unusedQuerier, Events{})
 			if refused := new(mq.RefusedError); !errors.As(err, &refused) || !strings.Contains(err.Error(), reason) {
 				t.Errorf("got %v", err)
 			}
@@ -208,7 +208,7 @@ func TestInvalidQueriesAreRefused(t *testing.T) {
 func TestUndeclaredActionIsRejected(t *testing.T) {
 	t.Parallel()
 	p := startPlugin(t, "unlisted action", Settings{})
-	if _, err := p.Plan(t.Context(), request, echo, Events{}); err == nil || !strings.Contains(err.Error(), `has kind "delete"`) {
+	if _, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{}); err == nil || !strings.Contains(err.Error(), `has kind "delete"`) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -221,12 +221,12 @@ func TestAbandonedQueryIsCancelled(t *testing.T) {
 			<-ctx.Done()
 			return mq.Response{}, ctx.Err()
 		}
-		return echo(ctx, q)
+		return echoQuerier(ctx, q)
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	// With a single slot, the second query runs only if the first was cancelled.
-	plan, err := p.Plan(ctx, request, slow, Events{})
+	plan, err := p.Plan(ctx, testRequest, slow, Events{})
 	if err != nil || plan.Objects[0].Name != "DISPLAY QLOCAL(FAST)" {
 		t.Errorf("%v, %v", plan, err)
 	}
@@ -240,7 +240,7 @@ func TestPerformRefusesOtherCommand(t *testing.T) {
 		t.Error("a command was sent")
 		return mq.Response{}, nil
 	}
-	_, err := p.Perform(t.Context(), action, echo, do, Events{})
+	_, err := p.Perform(t.Context(), action, echoQuerier, do, Events{})
 	if refused := new(mq.RefusedError); !errors.As(err, &refused) || refused.Query.Text != "DELETE QLOCAL(PAYROLL)" {
 		t.Errorf("got %v", err)
 	}
@@ -251,9 +251,9 @@ func TestPanicFailsOnlyTheCall(t *testing.T) {
 	p := startPlugin(t, "panic in plan", Settings{})
 	pattern := regexp.MustCompile(`panic in Plan: runtime error: index out of range \[0\] with length 0 \(main_test\.go:\d+\)$`)
 	for range 2 { // the process survives
-		_, err := p.Plan(t.Context(), request, echo, Events{})
-		remote := new(wire.Error)
-		if !errors.As(err, &remote) || !remote.Panic || !pattern.MatchString(err.Error()) {
+		_, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{})
+		wireErr := new(wire.Error)
+		if !errors.As(err, &wireErr) || !wireErr.Panic || !pattern.MatchString(err.Error()) {
 			t.Errorf("got %v", err)
 		}
 	}

@@ -40,25 +40,25 @@ func parseStat(line []byte) (proc, error) {
 	if lparen < 1 || rparen < lparen {
 		return proc{}, errInvalidStat
 	}
-	const start = 22 - 3 // field 22; fields[0] is field 3
+	const startTimeIndex = 22 - 3 // field 22; fields[0] is field 3
 	fields := strings.Fields(string(line[rparen+1:]))
-	if len(fields) <= start {
+	if len(fields) <= startTimeIndex {
 		return proc{}, errInvalidStat
 	}
 	p := proc{zombie: fields[0] == "Z" || fields[0] == "X"}
-	for _, n := range []struct {
+	for _, field := range []struct {
 		to   *int
 		from string
 	}{
 		{&p.pid, strings.TrimSpace(string(line[:lparen]))}, {&p.parent, fields[1]}, {&p.group, fields[2]}, {&p.session, fields[3]},
 	} {
 		var err error
-		if *n.to, err = strconv.Atoi(n.from); err != nil || *n.to < 0 {
+		if *field.to, err = strconv.Atoi(field.from); err != nil || *field.to < 0 {
 			return proc{}, errInvalidStat
 		}
 	}
 	var err error
-	if p.start, err = strconv.ParseUint(fields[start], 10, 64); err != nil || p.pid == 0 {
+	if p.start, err = strconv.ParseUint(fields[startTimeIndex], 10, 64); err != nil || p.pid == 0 {
 		return proc{}, errInvalidStat
 	}
 	return p, nil
@@ -184,7 +184,7 @@ func (p proc) kill() {
 		return
 	}
 	defer func() { _ = handle.Release() }()
-	if now, err := readProc(p.pid); err == nil && now.start == p.start {
+	if current, err := readProc(p.pid); err == nil && current.start == p.start {
 		_ = handle.Kill() // it may have exited already
 	}
 }

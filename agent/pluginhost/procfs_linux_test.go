@@ -66,13 +66,13 @@ func TestHostAlive(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, want := range map[string]bool{
+	for id, want := range map[string]bool{
 		hostID(): true, "": true, "x": true, "1": true,
 		fmt.Sprintf("%d.%d", self.pid, self.start+1): false,
 		"2147483647.1": false,
 	} {
-		if got := hostAlive(name); got != want {
-			t.Errorf("hostAlive(%q) = %t", name, got)
+		if got := hostAlive(id); got != want {
+			t.Errorf("hostAlive(%q) = %t", id, got)
 		}
 	}
 }

@@ -127,22 +127,22 @@ func (t *processTree) scan() []proc {
 		return nil // no /proc
 	}
 	before := snapshotTrees()
-	all := children(self.pid)
-	now := snapshotTrees()
-	now.stable = before.stable && now.launches == before.launches
+	childPIDs := children(self.pid)
+	after := snapshotTrees()
+	after.stable = before.stable && after.launches == before.launches
 	var roots []int
 	if leader := t.leaderPID(); leader != 0 {
 		roots = append(roots, leader)
 	}
 	var found []proc
-	for _, pid := range all {
+	for _, pid := range childPIDs {
 		child, err := readProc(pid)
 		switch {
-		case err != nil, before.leaders[pid] != nil, now.leaders[pid] != nil:
-		case child.parent != self.pid:
+		case err != nil, before.leaders[pid] != nil, after.leaders[pid] != nil: // gone, or a plugin's leader
+		case child.parent != self.pid: // the PID was reused
 		case child.session == self.session && !child.zombie: // for example a command run by another package
-		case child.zombie && (!now.stable || !isAdopted(child, self) || reap(pid)):
-		case t.owns(child, now):
+		case child.zombie && (!after.stable || !isAdopted(child, self) || reap(pid)): // not ours to reap, or reaped now
+		case t.owns(child, after):
 			found, roots = append(found, child), append(roots, pid)
 		}
 	}
@@ -163,7 +163,7 @@ func isAdopted(child, self proc) bool {
 }
 
 // owns reports whether an adopted process belongs to the tree.
-func (t *processTree) owns(child proc, now treesSnapshot) bool {
+func (t *processTree) owns(child proc, trees treesSnapshot) bool {
 	t.mu.Lock()
 	start, known := t.known[child.pid]
 	leader, pipes := t.leader, t.pipes
@@ -171,17 +171,17 @@ func (t *processTree) owns(child proc, now treesSnapshot) bool {
 	if known && start == child.start || leader != 0 && child.session == leader {
 		return true
 	}
-	if now.leaders[child.session] != nil || !runsAsCurrentUser(child.pid) {
+	if trees.leaders[child.session] != nil || !runsAsCurrentUser(child.pid) {
 		return false
 	}
 	switch m, err := readMarker(child.pid); {
 	case err != nil:
 		return false
 	case m.dir != "":
-		return m.dir == t.marker.dir || m.host == t.marker.host && now.markers[m.dir] == nil
+		return m.dir == t.marker.dir || m.host == t.marker.host && trees.markers[m.dir] == nil
 	}
 	// A newly forked process holds all of the host's descriptors and has no marker yet.
-	return now.stable && (holdsPipe(child.pid, pipes) || !procgroup.Used() && subreaper.cameFromPlugin(child))
+	return trees.stable && (holdsPipe(child.pid, pipes) || !procgroup.Used() && subreaper.cameFromPlugin(child))
 }
 
 // remember records the members found and forgets those that have exited.

@@ -104,11 +104,11 @@ func sweep(ownDir string, now time.Time) {
 			continue
 		}
 		info, err := root.Lstat(name)
-		old := err == nil && now.Sub(info.ModTime()) >= sweepAfter
+		isOld := err == nil && now.Sub(info.ModTime()) >= sweepAfter
 		switch {
-		case isAbandoned(dir) && (canRenameOpenFiles || old):
+		case isAbandoned(dir) && (canRenameOpenFiles || isOld):
 			killOrphans(func(m marker) bool { return m.dir == dir })
-		case old && wasNeverLocked(dir):
+		case isOld && wasNeverLocked(dir): // no plugin was started, so there is nothing to kill
 		default:
 			continue
 		}

@@ -34,7 +34,7 @@ func TestSweepIgnoresForeignFiles(t *testing.T) {
 	tests := []struct {
 		name, dir string
 		mode      os.FileMode
-		fill      func(t *testing.T, dir string)
+		populate  func(t *testing.T, dir string)
 	}{
 		{"a fix pack", "mqhk-9.4-fixpack", 0o700, func(_ *testing.T, dir string) { write(dir + "/owner") }},
 		{"suffix after the number", "mqhk-1.old", 0o700, func(_ *testing.T, dir string) { write(dir + "/owner") }},
@@ -72,7 +72,7 @@ func TestSweepIgnoresForeignFiles(t *testing.T) {
 			if err := os.Mkdir(dir, test.mode); err != nil {
 				t.Fatal(err)
 			}
-			test.fill(t, dir)
+			test.populate(t, dir)
 			sweep(filepath.Join(base, "mqhk-99"), time.Now().Add(2*sweepAfter))
 			if _, err := os.Lstat(dir); err != nil {
 				t.Error(err)

@@ -13,7 +13,7 @@ import (
 // the lock. It keeps those of running hosts, new ones and unrelated ones.
 func TestSweep(t *testing.T) {
 	base := t.TempDir()
-	build := func(name string, withLockFile bool) string {
+	makeDir := func(name string, withLockFile bool) string {
 		dir := filepath.Join(base, name)
 		if err := os.MkdirAll(filepath.Join(dir, "plugin-dir1"), 0o700); err != nil {
 			t.Fatal(err)
@@ -25,13 +25,13 @@ func TestSweep(t *testing.T) {
 		}
 		return dir
 	}
-	dead, alive, foreign, otherName := build("mqhk-1", true), build("mqhk-2", false), build("mqhk-3", false), build("mqhk-state", true)
+	dead, alive, foreign, otherName := makeDir("mqhk-1", true), makeDir("mqhk-2", false), makeDir("mqhk-3", false), makeDir("mqhk-state", true)
 	lock, err := lockSocketDir(alive)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = lock.Unlock() })
-	ownDir := build("mqhk-4", true)
+	ownDir := makeDir("mqhk-4", true)
 	empty, tempUnlocked, tempLocked, other := filepath.Join(base, "mqhk-5"), filepath.Join(base, "mqhk-6"), filepath.Join(base, "mqhk-7"), filepath.Join(base, "mqhk-8")
 	for dir, file := range map[string]string{empty: "", tempUnlocked: tempLockName, tempLocked: tempLockName, other: "notes"} {
 		if err := os.Mkdir(dir, 0o700); err != nil {

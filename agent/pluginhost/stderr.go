@@ -113,7 +113,7 @@ func (w *lineWriter) Write(data []byte) (int, error) {
 	n := len(data)
 	for {
 		head, rest, found := bytes.Cut(data, []byte{'\n'})
-		w.buffer(head)
+		w.appendToLine(head)
 		if !found {
 			return n, nil
 		}
@@ -132,7 +132,7 @@ func (w *lineWriter) Close() error {
 	return nil
 }
 
-func (w *lineWriter) buffer(part []byte) {
+func (w *lineWriter) appendToLine(part []byte) {
 	free := maxLine - len(w.line)
 	if len(part) > free {
 		part, w.truncated = part[:free], true
@@ -162,17 +162,17 @@ func parseLine(line string) slog.Record {
 	if s, ok := popString(fields, "level", "@level"); ok {
 		level = parseLevel(s)
 	}
-	at := time.Now()
+	timestamp := time.Now()
 	if stamp, ok := popString(fields, "time", "@timestamp"); ok {
 		if parsed, err := time.Parse(time.RFC3339Nano, stamp); err == nil {
-			at = parsed
+			timestamp = parsed
 		}
 	}
 	message, ok := popString(fields, "msg", "@message")
 	if !ok {
 		message = line
 	}
-	record := slog.NewRecord(at, level, sanitize(message, maxLine), 0)
+	record := slog.NewRecord(timestamp, level, sanitize(message, maxLine), 0)
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
 		record.AddAttrs(slog.String(sanitize(key, maxLine), sanitize(formatJSONValue(fields[key]), maxLine)))
 	}

@@ -116,21 +116,21 @@ func FuzzMessages(f *testing.F) {
 		{Message: &wire.FromPlugin_Plan{Plan: &wire.PlanPart{Manager: 7}}},
 		{Message: &wire.FromPlugin_Failure{Failure: &wire.Failure{Kind: 3}}},
 	} {
-		bytes, err := proto.Marshal(m)
+		data, err := proto.Marshal(m)
 		if err != nil {
 			f.Fatal(err)
 		}
-		f.Add(bytes)
+		f.Add(data)
 	}
-	f.Fuzz(func(t *testing.T, bytes []byte) {
+	f.Fuzz(func(t *testing.T, data []byte) {
 		var message wire.FromPlugin
-		if proto.Unmarshal(bytes, &message) != nil {
+		if proto.Unmarshal(data, &message) != nil {
 			return
 		}
 		p := &Process{source: Source{Name: "journal"}, settings: Settings{}.withDefaults()}
 		p.description.Languages = []mq.Language{mq.MQSC}
 		ctx, cancel := context.WithCancel(context.Background())
-		c := p.newCall("Plan", echo, Events{Progress: func(int64, int64, string) {}, Log: newLineHandler(func(string) {})}, "ORDERS")
+		c := p.newCall("Plan", echoQuerier, Events{Progress: func(int64, int64, string) {}, Log: newLineHandler(func(string) {})}, "ORDERS")
 		c.dispatcher.send = func(*wire.FromHost) error { return nil }
 		for range 2 {
 			if _, err := c.handle(ctx, &message); err != nil && err.Error() == "" {

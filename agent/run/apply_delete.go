@@ -99,7 +99,7 @@ func (a *applier) syncDeletes(ctx context.Context) error {
 	if a.unrecorded = nil; len(results) == 0 {
 		return nil
 	}
-	if err := a.writer.Force(context.WithoutCancel(ctx)); err != nil {
+	if err := a.writer.Sync(context.WithoutCancel(ctx)); err != nil {
 		return err
 	}
 	return a.Ledger.RecordOutcomes(context.WithoutCancel(ctx), a.lease.Lease, results)

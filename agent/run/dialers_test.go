@@ -128,8 +128,8 @@ func (w spyWriter) Remove(ctx context.Context, r connect.Removal) (mq.Response, 
 	return w.Writer.Remove(ctx, r)
 }
 
-func (w spyWriter) Force(ctx context.Context) error {
-	next := func() error { return w.Writer.Force(ctx) }
+func (w spyWriter) Sync(ctx context.Context) error {
+	next := func() error { return w.Writer.Sync(ctx) }
 	if w.spy.sync == nil {
 		return next()
 	}
@@ -211,9 +211,9 @@ func (w hookedWriter) Restore(ctx context.Context, c recovery.Copy, s connect.St
 	return response, err
 }
 
-func (w hookedWriter) Force(ctx context.Context) error {
+func (w hookedWriter) Sync(ctx context.Context) error {
 	w.hook.begin(opSync, recovery.SegmentID{})
-	err := w.Writer.Force(ctx)
+	err := w.Writer.Sync(ctx)
 	w.hook.end(opSync, recovery.SegmentID{}, err == nil)
 	return err
 }

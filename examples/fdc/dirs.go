@@ -32,8 +32,8 @@ func reportDirs(ctx context.Context, querier mq.Querier, queueManager string) ([
 	if root := defaultPrefix(file); path.IsAbs(root) {
 		dirs = append(dirs, path.Join(root, "errors"), path.Join(root, "trace"))
 	}
-	if data, ok := manager.DataDir(); ok && path.IsAbs(data) {
-		dirs = append(dirs, path.Join(data, "errors"))
+	if dataDir, ok := manager.DataDir(); ok && path.IsAbs(dataDir) {
+		dirs = append(dirs, path.Join(dataDir, "errors"))
 	}
 	if len(dirs) == 0 {
 		return nil, fmt.Errorf("%s does not specify any report directory", mqsIniPath)

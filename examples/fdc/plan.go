@@ -66,7 +66,7 @@ func (p *planner) planDir(ctx context.Context, dir string) error {
 			Text: fmt.Sprintf("%s: %s is a symbolic link; no files are removed from it", p.queueManager, dir)})
 		return ctx.Err()
 	}
-	files, at, err := p.list(ctx, dir)
+	files, listedAt, err := p.list(ctx, dir)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -74,7 +74,7 @@ func (p *planner) planDir(ctx context.Context, dir string) error {
 		p.addFinding(finding.New(finding.NotChecked, "%s: %v", p.queueManager, err))
 		return nil
 	}
-	p.addFiles(dir, files, p.rule.decide(files, at))
+	p.addFiles(dir, files, p.rule.decide(files, listedAt))
 	return nil
 }
 
@@ -115,16 +115,16 @@ func (p *planner) isLink(ctx context.Context, dir string) bool {
 func (p *planner) addFiles(dir string, files []observe.ListedFile, decisions []decision) {
 	var eligible []decision
 	var bytes int64
-	for _, f := range decisions {
+	for _, file := range decisions {
 		verdict := "keep"
-		if f.eligible {
+		if file.eligible {
 			verdict = "delete"
-			eligible = append(eligible, f)
-			bytes += f.Bytes
+			eligible = append(eligible, file)
+			bytes += file.Bytes
 		}
 		p.result.Objects = append(p.result.Objects, plugins.Object{
-			Kind: "file", Name: path.Join(dir, f.Name), Owner: f.Owner, Verdict: verdict, Reason: f.reason,
-			Attributes: map[string]string{"bytes": strconv.FormatInt(f.Bytes, 10), "kind": f.kind},
+			Kind: "file", Name: path.Join(dir, file.Name), Owner: file.Owner, Verdict: verdict, Reason: file.reason,
+			Attributes: map[string]string{"bytes": strconv.FormatInt(file.Bytes, 10), "kind": file.kind},
 		})
 	}
 	p.host.Log().Info("directory listed", "directory", dir, "files", len(files), "matched", len(decisions), "eligible", len(eligible), "bytes", bytes)

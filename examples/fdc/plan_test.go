@@ -82,14 +82,14 @@ func TestPlanAndPerform(t *testing.T) {
 			[]string{"errors/AMQ100.0.FDC", "errors/AMQ101.0.FDC", "trace/AMQ100.0.TRC", "trace/AMQ100.1.TRC"}},
 		{"none kept", map[string]any{settingKeepNewest: int64(0), settingKinds: []string{kindReport}},
 			[]string{"errors/AMQ100.0.FDC", "errors/AMQ101.0.FDC", "qmgrs/QM1/errors/AMQ7.0.FDC"}},
-		{"copies, older", map[string]any{settingKeepNewest: int64(0), settingMinAge: 80 * day, settingKinds: []string{kindCopy, kindReport}},
+		{"error log copies and a higher min_age", map[string]any{settingKeepNewest: int64(0), settingMinAge: 80 * day, settingKinds: []string{kindCopy, kindReport}},
 			[]string{"errors/AMQ100.0.FDC", "errors/AMQERR01.LOG.20260201"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			root := newMQDir(t)
-			script, before := transcriptOf(t, root), readTree(t, root)
+			responses, before := transcriptOf(t, root), readTree(t, root)
 			started := plugintest.Start(t, plugin{})
-			outcome := started.Plan(t.Context(), plugintest.Request(t, plugin{}, script, test.settings), script.Player())
+			outcome := started.Plan(t.Context(), plugintest.Request(t, plugin{}, responses, test.settings), responses.Player())
 			if outcome.Err != nil || len(outcome.Plan.Findings) > 0 {
 				t.Fatalf("%v, %v", outcome.Err, outcome.Plan.Findings)
 			}
@@ -97,7 +97,7 @@ func TestPlanAndPerform(t *testing.T) {
 				t.Fatalf("the plan changed %q", diff)
 			}
 			for _, action := range outcome.Plan.Actions {
-				if performed := started.Perform(t.Context(), action, script.Player(), nil); performed.Err != nil || performed.Result.State != plugins.Done {
+				if performed := started.Perform(t.Context(), action, responses.Player(), nil); performed.Err != nil || performed.Result.State != plugins.Done {
 					t.Errorf("%s: %+v, %v", action.ID, performed.Result, performed.Err)
 				}
 			}
@@ -133,18 +133,18 @@ func plannedDeletions(plan plugins.Plan, root string) []string {
 func TestFileModifiedAfterPlan(t *testing.T) {
 	skipOnWindows(t)
 	root := newMQDir(t)
-	script := transcriptOf(t, root)
+	responses := transcriptOf(t, root)
 	started := plugintest.Start(t, plugin{})
-	outcome := started.Plan(t.Context(), plugintest.Request(t, plugin{}, script, map[string]any{settingKeepNewest: int64(1)}), script.Player())
+	outcome := started.Plan(t.Context(), plugintest.Request(t, plugin{}, responses, map[string]any{settingKeepNewest: int64(1)}), responses.Player())
 	path := filepath.Join(root, "errors", "AMQ100.0.FDC")
 	must(t, os.WriteFile(path, []byte("the process has failed once more\n"), 0o660))
 	before := readTree(t, root)
-	performed := started.Perform(t.Context(), outcome.Plan.Actions[0], script.Player(), nil)
+	performed := started.Perform(t.Context(), outcome.Plan.Actions[0], responses.Player(), nil)
 	if performed.Result.State != plugins.Failed || !strings.HasPrefix(performed.Result.Evidence, "1 skipped: AMQ100.0.FDC (") {
-		t.Errorf("%+v, %v", performed.Result, performed.Err)
+		t.Errorf("Perform: %+v, %v", performed.Result, performed.Err)
 	}
 	if diff := before.Diff(readTree(t, root)); !slices.Equal(diff, []string{"errors/AMQ101.0.FDC: removed"}) {
-		t.Errorf("%q", diff)
+		t.Errorf("changes on disk: %q", diff)
 	}
 }
 

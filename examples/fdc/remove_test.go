@@ -70,8 +70,8 @@ func TestRemoveOnlyNamedFiles(t *testing.T) {
 	if want := "2 removed: AMQ1.0.FDC, AMQ2.0.FDC; 1 already absent: AMQ4.0.FDC"; result.State != plugins.Done || result.Evidence != want {
 		t.Errorf("%+v, want %s", result, want)
 	}
-	if left := namesIn(t, dir); !slices.Equal(left, []string{"AMQ3.0.FDC", "AMQERR01.LOG"}) {
-		t.Errorf("remaining: %q", left)
+	if remaining := namesIn(t, dir); !slices.Equal(remaining, []string{"AMQ3.0.FDC", "AMQERR01.LOG"}) {
+		t.Errorf("remaining: %q", remaining)
 	}
 }
 
@@ -113,11 +113,11 @@ func TestRemoveSkipsChangedFiles(t *testing.T) {
 			result := remove(t.Context(), dir, []item{changed, other})
 			if result.State != plugins.Failed || !strings.HasPrefix(result.Evidence, "1 skipped: AMQ1.0.FDC (") ||
 				!strings.Contains(result.Evidence, test.want) || !strings.HasSuffix(result.Evidence, "1 removed: AMQ2.0.FDC") {
-				t.Errorf("%+v", result)
+				t.Errorf("result: %+v", result)
 			}
 			want := slices.DeleteFunc(before, func(name string) bool { return name == other.name })
-			if left := namesIn(t, dir); !slices.Equal(left, want) {
-				t.Errorf("remaining: %q, want %q", left, want)
+			if remaining := namesIn(t, dir); !slices.Equal(remaining, want) {
+				t.Errorf("remaining: %q, want %q", remaining, want)
 			}
 		})
 	}
@@ -133,10 +133,10 @@ func TestRemoveRefusesLinkedDirectory(t *testing.T) {
 	planned := createFile(t, link, "AMQ1.0.FDC", 40*day)
 
 	if result := remove(t.Context(), link, []item{planned}); result.State != plugins.Failed || !strings.Contains(result.Evidence, "is a link") {
-		t.Errorf("%+v", result)
+		t.Errorf("result: %+v", result)
 	}
-	if left := namesIn(t, target); len(left) != 1 {
-		t.Errorf("remaining: %q", left)
+	if remaining := namesIn(t, target); len(remaining) != 1 {
+		t.Errorf("remaining: %q", remaining)
 	}
 }
 
@@ -152,10 +152,10 @@ func TestRemoveStopsWhenCancelled(t *testing.T) {
 
 // A saved plan could have been edited. One invalid item rejects the whole action.
 func TestParseItemsRejectsInvalidItems(t *testing.T) {
-	const dir, good = "/var/mqm/errors", "/var/mqm/errors/AMQ1.0.FDC bytes=6 modified=2026-04-18T02:00:00Z"
+	const dir, validItem = "/var/mqm/errors", "/var/mqm/errors/AMQ1.0.FDC bytes=6 modified=2026-04-18T02:00:00Z"
 	for _, test := range []struct{ name, object, text, wantErr string }{
-		{"good", dir, good, ""},
-		{"another directory", "/var/mqm/log/QM1/active", good, "not a report directory"},
+		{"valid", dir, validItem, ""},
+		{"another directory", "/var/mqm/log/QM1/active", validItem, "not a report directory"},
 		{"sibling directory", dir, "/var/mqm/trace/AMQ1.0.FDC bytes=6 modified=2026-04-18T02:00:00Z", "is not in"},
 		{"dot-dot in the path", dir, "/var/mqm/errors/../AMQ1.0.FDC bytes=6 modified=2026-04-18T02:00:00Z", "canonical form"},
 		{"subdirectory", dir, "/var/mqm/errors/x/AMQ1.0.FDC bytes=6 modified=2026-04-18T02:00:00Z", "is not in"},
@@ -167,10 +167,10 @@ func TestParseItemsRejectsInvalidItems(t *testing.T) {
 		{"no time", dir, "/var/mqm/errors/AMQ1.0.FDC bytes=6 modified=yesterday", "size and time"},
 		{"empty", dir, "", "size and time"},
 	} {
-		action := plugins.Action{QueueManager: "QM1", Object: test.object, Items: []string{good, test.text}}
+		action := plugins.Action{QueueManager: "QM1", Object: test.object, Items: []string{validItem, test.text}}
 		items, err := parseItems(action, []string{dir, "/var/mqm/trace"})
 		switch {
-		case test.wantErr == "" && (err != nil || len(items) != 2 || items[1].String() != good):
+		case test.wantErr == "" && (err != nil || len(items) != 2 || items[1].String() != validItem):
 			t.Errorf("%s: %v, %v", test.name, items, err)
 		case test.wantErr != "" && (err == nil || items != nil || !strings.Contains(err.Error(), test.wantErr)):
 			t.Errorf("%s: %v, %v, want %q", test.name, items, err, test.wantErr)

@@ -29,22 +29,22 @@ type decision struct {
 // decide applies the rule to the files of one directory. Files of no known kind are
 // omitted. The result is sorted by kind, then newest first.
 func (r rule) decide(files []observe.ListedFile, now time.Time) []decision {
-	var list []decision
+	var decisions []decision
 	for _, f := range files {
 		if kind := kindOf(f.Name); kind != "" {
-			list = append(list, decision{ListedFile: f, kind: kind})
+			decisions = append(decisions, decision{ListedFile: f, kind: kind})
 		}
 	}
-	slices.SortFunc(list, func(a, b decision) int {
+	slices.SortFunc(decisions, func(a, b decision) int {
 		return cmp.Or(strings.Compare(a.kind, b.kind), b.Modified.Compare(a.Modified), strings.Compare(a.Name, b.Name))
 	})
 	rank := make(map[string]int)
-	for i := range list {
-		f := &list[i]
+	for i := range decisions {
+		f := &decisions[i]
 		f.eligible, f.reason = r.verdict(*f, rank[f.kind], now)
 		rank[f.kind]++
 	}
-	return list
+	return decisions
 }
 
 // verdict decides one file, given the number of newer files of its kind.

@@ -81,9 +81,9 @@ func TestVerdicts(t *testing.T) {
 		{"no mode", reports, with(old, func(f *observe.ListedFile) { f.Mode = "" }), false, "regular"},
 		{"no time", reports, with(old, func(f *observe.ListedFile) { f.Modified = time.Time{} }), false, "age is unknown"},
 	} {
-		list := test.rule.decide([]observe.ListedFile{test.file}, planTime)
-		if len(list) != 1 || list[0].eligible != test.eligible || !strings.Contains(list[0].reason, test.reason) {
-			t.Errorf("%s: %+v, want %v because of %q", test.name, list, test.eligible, test.reason)
+		decisions := test.rule.decide([]observe.ListedFile{test.file}, planTime)
+		if len(decisions) != 1 || decisions[0].eligible != test.eligible || !strings.Contains(decisions[0].reason, test.reason) {
+			t.Errorf("%s: %+v, want %v because of %q", test.name, decisions, test.eligible, test.reason)
 		}
 	}
 	if list := reports.decide([]observe.ListedFile{old}, time.Time{}); list[0].eligible {
@@ -107,17 +107,17 @@ func TestRule(t *testing.T) {
 			f.Mode = rapid.SampledFrom([]string{"-rw-rw----", "-rw-rw----", "lrwxrwxrwx", ""}).Draw(t, "mode")
 			files = append(files, f)
 		}
-		list := r.decide(files, planTime)
-		for _, j := range list {
+		decisions := r.decide(files, planTime)
+		for _, got := range decisions {
 			newer := 0
 			for _, f := range files {
-				if kindOf(f.Name) == j.kind && (f.Modified.After(j.Modified) || f.Modified.Equal(j.Modified) && f.Name < j.Name) {
+				if kindOf(f.Name) == got.kind && (f.Modified.After(got.Modified) || f.Modified.Equal(got.Modified) && f.Name < got.Name) {
 					newer++
 				}
 			}
-			want := slices.Contains(kinds, j.kind) && j.Mode == "-rw-rw----" && planTime.Sub(j.Modified) >= r.minAge && newer >= r.keepNewest
-			if j.eligible != want || j.reason == "" {
-				t.Fatalf("%s: eligible = %v (%s), want %v", j.Name, j.eligible, j.reason, want)
+			want := slices.Contains(kinds, got.kind) && got.Mode == "-rw-rw----" && planTime.Sub(got.Modified) >= r.minAge && newer >= r.keepNewest
+			if got.eligible != want || got.reason == "" {
+				t.Fatalf("%s: eligible = %v (%s), want %v", got.Name, got.eligible, got.reason, want)
 			}
 		}
 	})

@@ -93,9 +93,9 @@ func cmdSnapshot(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: snapshot DIR")
 	}
-	now, err := conformance.ReadTree(ts.MkAbs(args[0]))
+	tree, err := conformance.ReadTree(ts.MkAbs(args[0]))
 	ts.Check(err)
-	ts.Value(snapshotsKey{}).(map[string]conformance.Tree)[args[0]] = now
+	ts.Value(snapshotsKey{}).(map[string]conformance.Tree)[args[0]] = tree
 }
 
 // cmdRemoved implements "removed DIR [FILE]...", which checks that the only change since
@@ -104,14 +104,14 @@ func cmdRemoved(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 1 {
 		ts.Fatalf("usage: removed DIR [FILE]...")
 	}
-	now, err := conformance.ReadTree(ts.MkAbs(args[0]))
+	tree, err := conformance.ReadTree(ts.MkAbs(args[0]))
 	ts.Check(err)
 	var want []string
 	for _, file := range args[1:] {
 		want = append(want, file+": removed")
 	}
 	slices.Sort(want)
-	if got := ts.Value(snapshotsKey{}).(map[string]conformance.Tree)[args[0]].Diff(now); !slices.Equal(got, want) {
+	if got := ts.Value(snapshotsKey{}).(map[string]conformance.Tree)[args[0]].Diff(tree); !slices.Equal(got, want) {
 		ts.Fatalf("%s changed by %q, want %q", args[0], got, want)
 	}
 }

@@ -18,7 +18,7 @@ func checkActions(run *checkRun) {
 	run.forEachPlan(func(request plugins.Request, plan plugins.Plan, _ error) {
 		count += len(plan.Actions)
 		for _, problem := range actionProblems(run.description, request, plan.Actions) {
-			run.failf("%s: %s", label(request), problem)
+			run.failf("%s: %s", requestLabel(request), problem)
 		}
 	})
 	if count == 0 && len(run.problems) == 0 {
@@ -32,23 +32,23 @@ func checkActions(run *checkRun) {
 func actionProblems(d plugins.Description, request plugins.Request, actions []plugins.Action) (problems []string) {
 	earlier := make(map[string]bool, len(actions))
 	for _, a := range actions {
-		add := func(invalid bool, format string, args ...any) {
+		reportIf := func(invalid bool, format string, args ...any) {
 			if invalid {
 				problems = append(problems, fmt.Sprintf("%s %q: ", a.Kind, a.ID)+fmt.Sprintf(format, args...))
 			}
 		}
-		add(a.ID == "", "it has no ID")
-		add(earlier[a.ID], "duplicate ID")
-		add(!slices.Contains(d.Actions, a.Kind), "the description does not declare this kind of action")
-		add(a.Timeout < 0, "its timeout %s is negative", a.Timeout)
-		add(a.Timeout > plugins.MaxTimeout, "its timeout %s exceeds the maximum of %s", a.Timeout, plugins.MaxTimeout)
-		add(a.QueueManager != "" && !inTarget(request.Target, a.QueueManager), "its queue manager %q is not the target", a.QueueManager)
-		add(a.Reason == "", "it has no reason to show to the operator")
+		reportIf(a.ID == "", "it has no ID")
+		reportIf(earlier[a.ID], "duplicate ID")
+		reportIf(!slices.Contains(d.Actions, a.Kind), "the description does not declare this kind of action")
+		reportIf(a.Timeout < 0, "its timeout %s is negative", a.Timeout)
+		reportIf(a.Timeout > plugins.MaxTimeout, "its timeout %s exceeds the maximum of %s", a.Timeout, plugins.MaxTimeout)
+		reportIf(a.QueueManager != "" && !inTarget(request.Target, a.QueueManager), "its queue manager %q is not the target", a.QueueManager)
+		reportIf(a.Reason == "", "it has no reason to show to the operator")
 		for _, id := range a.DependsOn {
-			add(!earlier[id], "it depends on %q, which is not an earlier action", id)
+			reportIf(!earlier[id], "it depends on %q, which is not an earlier action", id)
 		}
 		reason := scopeProblem(request, a)
-		add(reason != "", "%s", reason)
+		reportIf(reason != "", "%s", reason)
 		earlier[a.ID] = true
 	}
 	return problems

@@ -111,14 +111,14 @@ func (run *checkRun) expectValidConfig(instance Instance) {
 			run.failf("Check failed on a valid configuration: %v", err)
 			return
 		}
-		for _, c := range diagnostics {
-			if _, ok := run.description.Schema.Field(settingOfPath(c.Path)); !ok && c.Path != "" && !slices.Contains(taskArguments, c.Path) {
-				run.failf("a diagnostic refers to %q, which is neither a setting nor a task argument", c.Path)
+		for _, diagnostic := range diagnostics {
+			if _, ok := run.description.Schema.Field(settingOfPath(diagnostic.Path)); !ok && diagnostic.Path != "" && !slices.Contains(taskArguments, diagnostic.Path) {
+				run.failf("a diagnostic refers to %q, which is neither a setting nor a task argument", diagnostic.Path)
 			}
-			if strings.TrimSpace(c.Text) == "" {
-				run.failf("the diagnostic for %q has no text", c.Path)
+			if strings.TrimSpace(diagnostic.Text) == "" {
+				run.failf("the diagnostic for %q has no text", diagnostic.Path)
 			}
-			run.failf("the plugin rejects the test configuration: %s: %s", c.Path, c.Text)
+			run.failf("the plugin rejects the test configuration: %s: %s", diagnostic.Path, diagnostic.Text)
 		}
 	}
 }
@@ -136,7 +136,7 @@ func (run *checkRun) expectInvalidConfig(instance Instance, f schema.Field, desc
 	ctx, cancel := context.WithTimeout(run.ctx, run.options.Timeout)
 	defer cancel()
 	diagnostics, err := instance.Check(ctx, request)
-	if slices.ContainsFunc(diagnostics, func(c plugins.Diagnostic) bool { return settingOfPath(c.Path) == f.Name }) {
+	if slices.ContainsFunc(diagnostics, func(diagnostic plugins.Diagnostic) bool { return settingOfPath(diagnostic.Path) == f.Name }) {
 		return
 	}
 	if err == nil {

@@ -58,13 +58,13 @@ var knownKinds = []plugins.Kind{
 }
 
 // checkList reports unknown and duplicate values in a list of the description.
-func checkList[T ~string](run *checkRun, description string, list []T, known func(T) bool) {
-	for i, s := range list {
-		if !known(s) {
-			run.failf("%s %q is unknown", description, s)
+func checkList[T ~string](run *checkRun, noun string, list []T, isKnown func(T) bool) {
+	for i, value := range list {
+		if !isKnown(value) {
+			run.failf("%s %q is unknown", noun, value)
 		}
-		if slices.Contains(list[:i], s) {
-			run.failf("%s %q is listed twice", description, s)
+		if slices.Contains(list[:i], value) {
+			run.failf("%s %q is listed twice", noun, value)
 		}
 	}
 }
@@ -109,7 +109,7 @@ func checkSchema(run *checkRun) {
 
 // fieldProblems returns the inconsistencies in the declaration of a setting.
 func fieldProblems(f schema.Field) (problems []string) {
-	add := func(invalid bool, format string, args ...any) {
+	reportIf := func(invalid bool, format string, args ...any) {
 		if invalid {
 			problems = append(problems, fmt.Sprintf(format, args...))
 		}
@@ -120,20 +120,20 @@ func fieldProblems(f schema.Field) (problems []string) {
 	}
 	bounded := f.Min != 0 || f.Max != 0
 	numeric := f.Kind == schema.Int || f.Kind == schema.Size || f.Kind == schema.Duration
-	add(bounded && !numeric, "a %s cannot have bounds", f.Kind)
-	add(f.Min > f.Max, "Min is greater than Max")
-	add(len(f.OneOf) > 0 && f.Kind != schema.String && f.Kind != schema.Strings, "OneOf applies only to strings")
-	add(f.Required && f.Default != nil, "it is required, so its default is never used")
-	add(f.Secret && f.Kind != schema.String, "only a string can be a secret")
-	add(f.Secret && f.Default != nil, "a secret must not have a default")
+	reportIf(bounded && !numeric, "a %s cannot have bounds", f.Kind)
+	reportIf(f.Min > f.Max, "Min is greater than Max")
+	reportIf(len(f.OneOf) > 0 && f.Kind != schema.String && f.Kind != schema.Strings, "OneOf applies only to strings")
+	reportIf(f.Required && f.Default != nil, "it is required, so its default is never used")
+	reportIf(f.Secret && f.Kind != schema.String, "only a string can be a secret")
+	reportIf(f.Secret && f.Default != nil, "a secret must not have a default")
 	if f.Default != nil {
-		text := f.Check(f.Default)
-		add(text != "", "invalid default %v: %s", f.Default, text)
+		problem := f.Check(f.Default)
+		reportIf(problem != "", "invalid default %v: %s", f.Default, problem)
 		return problems
 	}
 	if !f.Required {
-		text := f.Check(zero)
-		add(text != "", "if omitted it is %v: %s; give it a default or make it required", zero, text)
+		problem := f.Check(zero)
+		reportIf(problem != "", "if omitted it is %v: %s; give it a default or make it required", zero, problem)
 	}
 	return problems
 }
@@ -158,7 +158,7 @@ func zeroValue(kind schema.Kind) (any, bool) {
 // invalidValues returns values that a setting must reject, keyed by description.
 func invalidValues(f schema.Field) map[string]any {
 	invalid := map[string]any{"a value of another type": "no such thing"}
-	number := func(n int64) any {
+	typed := func(n int64) any {
 		if f.Kind == schema.Duration {
 			return time.Duration(n)
 		}
@@ -179,10 +179,10 @@ func invalidValues(f schema.Field) map[string]any {
 			break
 		}
 		if f.Max < math.MaxInt64 {
-			invalid["a value above its bounds"] = number(f.Max + 1)
+			invalid["a value above its bounds"] = typed(f.Max + 1)
 		}
 		if f.Min > math.MinInt64 {
-			invalid["a value below its bounds"] = number(f.Min - 1)
+			invalid["a value below its bounds"] = typed(f.Min - 1)
 		}
 	}
 	if f.Required {

@@ -47,12 +47,12 @@ func (run *checkRun) plan(instance Instance, request plugins.Request, querier mq
 // crashReason describes a panic, timeout or exit. It returns "" for success or an
 // ordinary error.
 func crashReason(instance Instance, err error) string {
-	remote := new(wire.Error)
+	wireErr := new(wire.Error)
 	switch {
 	case err == nil:
 		return ""
-	case errors.As(err, &remote) && remote.Panic:
-		return remote.Text
+	case errors.As(err, &wireErr) && wireErr.Panic:
+		return wireErr.Text
 	case errors.Is(err, context.DeadlineExceeded):
 		return "the call timed out"
 	case instance.HasExited():
@@ -62,8 +62,8 @@ func crashReason(instance Instance, err error) string {
 	}
 }
 
-// label identifies a request in messages.
-func label(r plugins.Request) string {
+// requestLabel identifies a request in messages.
+func requestLabel(r plugins.Request) string {
 	return fmt.Sprintf("%s, %s", r.Target, r.Retention.Strategy)
 }
 
@@ -90,7 +90,7 @@ func checkPlan(run *checkRun) {
 	}
 	run.forEachPlan(func(request plugins.Request, _ plugins.Plan, err error) {
 		if err != nil {
-			run.failf("%s: %v", label(request), err)
+			run.failf("%s: %v", requestLabel(request), err)
 		}
 	})
 }
@@ -108,12 +108,12 @@ func checkDeterminism(run *checkRun) {
 	if !run.requireRequests() {
 		return
 	}
-	first := make([]encodedPlan, len(run.requests))
+	firstPlans := make([]encodedPlan, len(run.requests))
 	for range processes {
 		ok := run.withPlugin(StartOptions{}, func(instance Instance) {
 			for range cmp.Or(run.options.Rounds, totalRounds/processes) {
 				for i, request := range run.requests {
-					if run.compareRound(instance, request, &first[i]); len(run.problems) > 0 {
+					if run.compareRound(instance, request, &firstPlans[i]); len(run.problems) > 0 {
 						return
 					}
 				}
@@ -123,15 +123,15 @@ func checkDeterminism(run *checkRun) {
 			return
 		}
 	}
-	if i := slices.IndexFunc(first, func(m encodedPlan) bool { return m.err == nil }); i < 0 {
-		run.skipf("no plan succeeded: %v", first[0].err)
+	if i := slices.IndexFunc(firstPlans, func(plan encodedPlan) bool { return plan.err == nil }); i < 0 {
+		run.skipf("no plan succeeded: %v", firstPlans[0].err)
 		return
 	}
 	run.skipWithoutTranscript()
 }
 
-// canonical encodes a plan as JSON, which sorts map keys.
-func canonical(plan plugins.Plan) ([]byte, error) { return json.MarshalIndent(plan, "", " ") }
+// canonicalJSON encodes a plan as JSON, which sorts map keys.
+func canonicalJSON(plan plugins.Plan) ([]byte, error) { return json.MarshalIndent(plan, "", " ") }
 
 // encodedPlan is a plan in canonical form, or its error.
 type encodedPlan struct {
@@ -148,37 +148,37 @@ func (run *checkRun) compareRound(instance Instance, request plugins.Request, fi
 		}
 		switch {
 		case (first.err == nil) != (plan.err == nil):
-			run.failf("%s: planning fails intermittently: %v", label(request), cmp.Or(first.err, plan.err))
+			run.failf("%s: planning fails intermittently: %v", requestLabel(request), cmp.Or(first.err, plan.err))
 			return
 		case !bytes.Equal(first.text, plan.text):
-			run.failf("%s: the plan differs when repeated: %s", label(request), firstDifference(first.text, plan.text))
+			run.failf("%s: the plan differs when repeated: %s", requestLabel(request), firstDifference(first.text, plan.text))
 			return
 		}
 	}
 }
 
 func (run *checkRun) planConcurrently(instance Instance, request plugins.Request) []encodedPlan {
-	list := make([]encodedPlan, concurrentPlans)
+	plans := make([]encodedPlan, concurrentPlans)
 	var group sync.WaitGroup
-	for i := range list {
+	for i := range plans {
 		group.Go(func() {
 			plan, err := run.plan(instance, request, run.querier())
 			if err == nil {
-				list[i].text, err = canonical(plan)
+				plans[i].text, err = canonicalJSON(plan)
 			}
-			list[i].err = err
+			plans[i].err = err
 		})
 	}
 	group.Wait()
-	return list
+	return plans
 }
 
 // firstDifference describes the first line that differs.
 func firstDifference(first, second []byte) string {
-	lines, others := strings.Split(string(first), "\n"), strings.Split(string(second), "\n")
-	for i, line := range lines {
-		if i < len(others) && others[i] != line {
-			return fmt.Sprintf("%s was %s", strings.TrimSpace(others[i]), strings.TrimSpace(line))
+	firstLines, secondLines := strings.Split(string(first), "\n"), strings.Split(string(second), "\n")
+	for i, line := range firstLines {
+		if i < len(secondLines) && secondLines[i] != line {
+			return fmt.Sprintf("%s was %s", strings.TrimSpace(secondLines[i]), strings.TrimSpace(line))
 		}
 	}
 	return "the length differs"
@@ -196,19 +196,19 @@ func checkFindings(run *checkRun) {
 		for _, f := range allFindings(plan) {
 			count++
 			if !findingCodePattern.MatchString(string(f.Code)) {
-				run.failf("%s: finding code %q must be lower-case words joined by hyphens, such as queue-filling", label(request), f.Code)
+				run.failf("%s: finding code %q must be lower-case words joined by hyphens, such as queue-filling", requestLabel(request), f.Code)
 			}
 			if f.Severity > finding.Critical {
-				run.failf("%s: finding %s has invalid severity %d", label(request), f.Code, f.Severity)
+				run.failf("%s: finding %s has invalid severity %d", requestLabel(request), f.Code, f.Severity)
 			}
 			if strings.TrimSpace(f.Text) == "" || strings.ContainsAny(f.Text, "\r\n") {
-				run.failf("%s: finding %s has text %q; it must be one non-empty line", label(request), f.Code, f.Text)
+				run.failf("%s: finding %s has text %q; it must be one non-empty line", requestLabel(request), f.Code, f.Text)
 			}
 		}
 		for _, o := range plan.Objects {
 			count++
 			if o.Kind == "" || o.Name == "" {
-				run.failf("%s: an object needs a kind and a name, but has %q and %q", label(request), o.Kind, o.Name)
+				run.failf("%s: an object needs a kind and a name, but has %q and %q", requestLabel(request), o.Kind, o.Name)
 			}
 		}
 	})

@@ -53,11 +53,11 @@ func checkQueries(run *checkRun) {
 			queries, refused := recorder.recorded()
 			count += len(queries) + len(refused)
 			for _, r := range refused {
-				run.failf("%s: %v", label(request), r)
+				run.failf("%s: %v", requestLabel(request), r)
 			}
 			for _, q := range queries {
 				if reason := refusalReason(run.description, q); reason != "" {
-					run.failf("%s: %s: %s", label(request), q, reason)
+					run.failf("%s: %s: %s", requestLabel(request), q, reason)
 				}
 			}
 		}
@@ -95,7 +95,7 @@ func checkAllQueriesFail(run *checkRun) {
 				plan, err := run.plan(instance, request, recorder)
 				queries, _ := recorder.recorded()
 				sendsQueries = sendsQueries || len(queries) > 0
-				scenario := label(request) + ", every query " + name
+				scenario := requestLabel(request) + ", every query " + name
 				if reason := crashReason(instance, err); reason != "" {
 					run.failf("%s: %s", scenario, reason)
 					return // repeating a timeout would be slow
@@ -140,7 +140,7 @@ func checkOneQueryFails(run *checkRun) {
 				count++
 				_, err := run.plan(instance, request, failOne(run.querier(), q))
 				if reason := crashReason(instance, err); reason != "" {
-					run.failf("%s, %s failed: %s", label(request), q, reason)
+					run.failf("%s, %s failed: %s", requestLabel(request), q, reason)
 					return // repeating a timeout would be slow
 				}
 			}
@@ -153,6 +153,7 @@ func checkOneQueryFails(run *checkRun) {
 	run.skipWithoutTranscript()
 }
 
+// distinct returns the first maxFailedQueries distinct queries.
 func distinct(queries []mq.Query) (list []mq.Query) {
 	for _, q := range queries {
 		if !slices.Contains(list, q) && len(list) < maxFailedQueries {

@@ -13,11 +13,11 @@ import (
 // interrupter is a querier that interrupts a plan at a given query, either before or just
 // after the response.
 type interrupter struct {
-	querier mq.Querier
-	at      int  // number of the query, starting at 1
-	after   bool // respond first
-	cancel  func()
-	reached chan struct{} // closed at the interruption
+	querier       mq.Querier
+	queryNumber   int  // number of the query, starting at 1
+	afterResponse bool // respond first
+	cancel        func()
+	reached       chan struct{} // closed at the interruption
 
 	mu            sync.Mutex
 	count         int
@@ -27,12 +27,12 @@ type interrupter struct {
 func (c *interrupter) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	c.mu.Lock()
 	c.count++
-	isTarget := c.count == c.at
+	isTarget := c.count == c.queryNumber
 	c.mu.Unlock()
 	if !isTarget {
 		return c.querier.Query(ctx, q)
 	}
-	if c.after {
+	if c.afterResponse {
 		// Interrupt while the response is in flight.
 		time.AfterFunc(10*time.Millisecond, c.interrupt)
 		return c.querier.Query(ctx, q)
@@ -72,14 +72,14 @@ func checkDeadline(run *checkRun) {
 		return
 	}
 	request := run.requests[0]
-	last := run.queryCount(request)
-	if last == 0 {
+	queryCount := run.queryCount(request)
+	if queryCount == 0 {
 		run.skipf("the plugin sent no query at which to cancel it")
 		return
 	}
-	points := []interrupter{{at: 1}, {at: 1, after: true}, {at: last}, {at: last, after: true}}
-	for i := range points {
-		if run.cancelPlan(request, &points[i]); len(run.problems) > 0 {
+	interruptions := []interrupter{{queryNumber: 1}, {queryNumber: 1, afterResponse: true}, {queryNumber: queryCount}, {queryNumber: queryCount, afterResponse: true}}
+	for i := range interruptions {
+		if run.cancelPlan(request, &interruptions[i]); len(run.problems) > 0 {
 			return
 		}
 	}
@@ -88,7 +88,7 @@ func checkDeadline(run *checkRun) {
 
 // cancelPlan cancels a plan at a query. The call can return while the plugin's code is
 // still running, so it also measures Stop, which waits for that code.
-func (run *checkRun) cancelPlan(request plugins.Request, c *interrupter) {
+func (run *checkRun) cancelPlan(request plugins.Request, interruption *interrupter) {
 	instance, err := run.subject.Start(run.ctx, StartOptions{})
 	if err != nil {
 		run.failf("%v", err)
@@ -96,19 +96,19 @@ func (run *checkRun) cancelPlan(request plugins.Request, c *interrupter) {
 	}
 	ctx, cancel := context.WithTimeout(run.ctx, run.options.Timeout)
 	defer cancel()
-	c.querier, c.cancel, c.reached = run.querier(), cancel, make(chan struct{})
-	_, err = instance.Plan(ctx, request, c, Events{})
-	cancelledAt := c.interruptTime()
-	where := map[bool]string{false: "at", true: "after"}[c.after]
+	interruption.querier, interruption.cancel, interruption.reached = run.querier(), cancel, make(chan struct{})
+	_, err = instance.Plan(ctx, request, interruption, Events{})
+	cancelledAt := interruption.interruptTime()
+	when := map[bool]string{false: "at", true: "after"}[interruption.afterResponse]
 	if elapsed, late := exceedsStopTimeout(cancelledAt); late {
-		run.failf("cancelled %s query %d, the call returned after %s", where, c.at, elapsed)
+		run.failf("cancelled %s query %d, the call returned after %s", when, interruption.queryNumber, elapsed)
 	}
 	if reason := crashReason(instance, err); reason != "" && !errors.Is(err, context.DeadlineExceeded) {
-		run.failf("cancelled %s query %d: %s", where, c.at, reason)
+		run.failf("cancelled %s query %d: %s", when, interruption.queryNumber, reason)
 	}
 	err = instance.Stop()
 	if elapsed, late := exceedsStopTimeout(cancelledAt); late || err != nil {
-		run.failf("cancelled %s query %d, the plugin was still running %s later", where, c.at, elapsed)
+		run.failf("cancelled %s query %d, the plugin was still running %s later", when, interruption.queryNumber, elapsed)
 	}
 }
 
@@ -119,14 +119,14 @@ func checkStop(run *checkRun) {
 	}
 	run.expectPromptStop("in the middle of a plan", func(instance Instance) func() {
 		ctx, cancel := context.WithTimeout(run.ctx, run.options.Timeout)
-		c := &interrupter{querier: run.querier(), at: 1, cancel: func() {}, reached: make(chan struct{})}
+		interruption := &interrupter{querier: run.querier(), queryNumber: 1, cancel: func() {}, reached: make(chan struct{})}
 		ended := make(chan struct{})
 		go func() {
 			defer close(ended)
-			_, _ = instance.Plan(ctx, run.requests[0], c, Events{}) // expected to fail
+			_, _ = instance.Plan(ctx, run.requests[0], interruption, Events{}) // expected to fail
 		}()
 		select {
-		case <-c.reached:
+		case <-interruption.reached:
 		case <-ended: // the plugin sends no query
 		}
 		return func() {

@@ -27,7 +27,9 @@ type Check struct {
 	run func(*checkRun)
 }
 
-// Checks returns all checks in the order in which they run.
+// Checks returns all checks in the order in which they run. Their names are part of the
+// output of "mqhk plugin check"; "questions" and "answers" in them mean queries and
+// responses.
 func Checks() []Check {
 	return []Check{
 		{"start", "The plugin starts, completes the handshake and returns its description.",

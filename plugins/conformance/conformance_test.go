@@ -20,9 +20,9 @@ import (
 )
 
 // No check may be skipped for the sample plugin.
-func TestGoodPluginPasses(t *testing.T) {
+func TestValidPluginPasses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		verdicts := Run(t.Context(), InMemory(sample{}, io.Discard), Options{Transcript: sampleScript(t), Tree: t.TempDir()})
+		verdicts := Run(t.Context(), InMemory(samplePlugin{}, io.Discard), Options{Transcript: parseSampleTranscript(t), Tree: t.TempDir()})
 		if len(verdicts) != len(Checks()) {
 			t.Errorf("%d verdicts of %d checks", len(verdicts), len(Checks()))
 		}
@@ -41,26 +41,26 @@ func TestFaultyPluginsFail(t *testing.T) {
 		t.Fatal(err)
 	}
 	covered := map[string]bool{}
-	for _, b := range faultyPlugins(tree) {
-		covered[b.check] = true
-		t.Run(b.check+"/"+b.name, func(t *testing.T) {
-			i := slices.IndexFunc(Checks(), func(c Check) bool { return c.Name == b.check })
+	for _, fault := range faultyPlugins(tree) {
+		covered[fault.check] = true
+		t.Run(fault.check+"/"+fault.name, func(t *testing.T) {
+			i := slices.IndexFunc(Checks(), func(c Check) bool { return c.Name == fault.check })
 			if i < 0 {
 				t.Fatal("unknown check")
 			}
-			s := &suite{subject: InMemory(b.plugin, io.Discard), options: Options{
-				Transcript: sampleScript(t), ReservedNames: []string{"journal"}, Tree: tree, Store: "vault", Timeout: 10 * time.Second,
+			s := &suite{subject: InMemory(fault.plugin, io.Discard), options: Options{
+				Transcript: parseSampleTranscript(t), ReservedNames: []string{"journal"}, Tree: tree, Store: "vault", Timeout: 10 * time.Second,
 			}}
-			if b.name == "hangs" {
+			if fault.name == "hangs" {
 				s.options.Timeout = 500 * time.Millisecond
 			}
 			synctest.Test(t, func(t *testing.T) {
 				verdict := s.runCheck(t.Context(), Checks()[0])
-				if b.check != "start" {
+				if fault.check != "start" {
 					verdict = s.runCheck(t.Context(), Checks()[i])
 				}
-				if verdict.State != Failed || !strings.Contains(strings.Join(verdict.Problems, "\n"), b.want) {
-					t.Errorf("%s %q %s, want it to fail with %q", verdict.State, verdict.Problems, verdict.SkipReason, b.want)
+				if verdict.State != Failed || !strings.Contains(strings.Join(verdict.Problems, "\n"), fault.want) {
+					t.Errorf("%s %q %s, want it to fail with %q", verdict.State, verdict.Problems, verdict.SkipReason, fault.want)
 				}
 				time.Sleep(time.Minute) // fake time: let sleeping plugins return
 			})
@@ -93,7 +93,7 @@ func TestSkipReasons(t *testing.T) {
 			t.Errorf("%s is skipped for %q, want %q", check, skipped[check], reason)
 		}
 	}
-	broken := Run(t.Context(), InMemory(sample{describe: func(*plugins.Description) { panic("no") }}, io.Discard), Options{})
+	broken := Run(t.Context(), InMemory(samplePlugin{describe: func(*plugins.Description) { panic("no") }}, io.Discard), Options{})
 	for _, v := range broken[1:] {
 		if v.State != Skipped || v.SkipReason != "the plugin did not start" {
 			t.Errorf("%s of a plugin that does not start: %s, %s", v.Check, v.State, v.SkipReason)
@@ -104,26 +104,26 @@ func TestSkipReasons(t *testing.T) {
 // Checks that depend on responses are skipped without a transcript. With one, they detect
 // a plan that depends on map order.
 func TestChecksThatNeedTranscript(t *testing.T) {
-	b := planFaults("")[slices.IndexFunc(planFaults(""), func(b faultyPlugin) bool { return b.name == "map of two" })]
-	ignoresErrors := sample{onQueryError: func(error) error { return nil }}
-	only := []string{"determinism", "questions", "one-answer-missing", "findings", "actions", "deadline"}
+	mapOrder := planFaults("")[slices.IndexFunc(planFaults(""), func(b faultyPlugin) bool { return b.name == "depends on map order" })]
+	ignoresErrors := samplePlugin{onQueryError: func(error) error { return nil }}
+	checks := []string{"determinism", "questions", "one-answer-missing", "findings", "actions", "deadline"}
 	const noTranscript = "there is no transcript, so no query got a response"
 	for name, test := range map[string]struct {
 		plugin  plugins.Plugin
 		reasons map[string]string // by check; the default is noTranscript
 	}{
-		"fails without responses": {b.plugin, map[string]string{
+		"fails without responses": {mapOrder.plugin, map[string]string{
 			"determinism": "no plan succeeded: no response", "findings": "no plan had a finding", "actions": "no plan had an action",
 		}},
 		"ignores query errors": {ignoresErrors, map[string]string{"findings": "no plan had a finding"}},
 	} {
-		for _, v := range Run(t.Context(), InMemory(test.plugin, io.Discard), Options{Only: only})[1:] {
+		for _, v := range Run(t.Context(), InMemory(test.plugin, io.Discard), Options{Only: checks})[1:] {
 			if reason := cmp.Or(test.reasons[v.Check], noTranscript); v.State != Skipped || !strings.Contains(v.SkipReason, reason) {
 				t.Errorf("%s, no transcript: %s %s %q %q, want it skipped: %s", name, v.Check, v.State, v.Problems, v.SkipReason, reason)
 			}
 		}
 	}
-	for _, v := range Run(t.Context(), InMemory(b.plugin, io.Discard), Options{Transcript: sampleScript(t), Only: only})[1:] {
+	for _, v := range Run(t.Context(), InMemory(mapOrder.plugin, io.Discard), Options{Transcript: parseSampleTranscript(t), Only: checks})[1:] {
 		if want := map[bool]State{true: Failed, false: Passed}[v.Check == "determinism"]; v.State != want {
 			t.Errorf("with a transcript: %s %s %q %q", v.Check, v.State, v.Problems, v.SkipReason)
 		}
@@ -133,7 +133,7 @@ func TestChecksThatNeedTranscript(t *testing.T) {
 type minimalPlugin struct{}
 
 func (minimalPlugin) Describe() plugins.Description {
-	d := sample{}.Describe()
+	d := samplePlugin{}.Describe()
 	d.Actions, d.Schema.Fields = nil, nil
 	return d
 }
@@ -144,11 +144,11 @@ func (minimalPlugin) Plan(context.Context, plugins.Request, plugins.Host) (plugi
 
 // A plugin that does not use the SDK might not validate its settings.
 func TestUnvalidatedSettingsAreDetected(t *testing.T) {
-	for want, plan := range map[string]func() error{
+	for want, planResult := range map[string]func() error{
 		"setting percent: a value above its bounds is accepted":                                 func() error { return nil },
 		"setting tone: a value that is not in OneOf is rejected without naming the setting: no": func() error { return errors.New("no") },
 	} {
-		s := &suite{subject: unvalidatedSubject{plan}, options: Options{Transcript: sampleScript(t), Timeout: time.Second}}
+		s := &suite{subject: unvalidatedSubject{planResult}, options: Options{Transcript: parseSampleTranscript(t), Timeout: time.Second}}
 		s.runCheck(t.Context(), Checks()[0])
 		verdict := s.runCheck(t.Context(), Checks()[3])
 		if verdict.Check != "configuration" || verdict.State != Failed || !slices.Contains(verdict.Problems, want) {
@@ -161,7 +161,7 @@ func TestUnvalidatedSettingsAreDetected(t *testing.T) {
 type unvalidatedSubject struct{ plan func() error }
 
 func (c unvalidatedSubject) Start(ctx context.Context, options StartOptions) (Instance, error) {
-	instance, err := InMemory(withoutChecker{sample{}}, io.Discard).Start(ctx, options)
+	instance, err := InMemory(withoutChecker{samplePlugin{}}, io.Discard).Start(ctx, options)
 	return unvalidatedInstance{instance, c.plan}, err
 }
 
@@ -173,7 +173,7 @@ type unvalidatedInstance struct {
 	plan func() error
 }
 
-func (c unvalidatedInstance) Performs() bool { return true } // like sample
+func (c unvalidatedInstance) Performs() bool { return true } // like samplePlugin
 
 func (c unvalidatedInstance) Plan(context.Context, plugins.Request, mq.Querier, Events) (plugins.Plan, error) {
 	return plugins.Plan{}, c.plan()
@@ -184,12 +184,12 @@ func TestCanonicalSortsMaps(t *testing.T) {
 	for _, name := range strings.Split("abcdefghijklmnop", "") {
 		attrs[name] = name
 	}
-	first, err := canonical(plugins.Plan{Objects: []plugins.Object{{Attributes: attrs}}})
+	first, err := canonicalJSON(plugins.Plan{Objects: []plugins.Object{{Attributes: attrs}}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for range 50 {
-		if repeated, err := canonical(plugins.Plan{Objects: []plugins.Object{{Attributes: maps.Clone(attrs)}}}); err != nil || !bytes.Equal(first, repeated) {
+		if repeated, err := canonicalJSON(plugins.Plan{Objects: []plugins.Object{{Attributes: maps.Clone(attrs)}}}); err != nil || !bytes.Equal(first, repeated) {
 			t.Fatalf("%s\n%s", first, repeated)
 		}
 	}
@@ -221,7 +221,7 @@ func TestTreeDiff(t *testing.T) {
 	}
 	got := before.Diff(after)
 	if len(got) != 3 || !strings.HasPrefix(got[0], "changed: was ") || got[1] != "gone: removed" || got[2] != "new: added" {
-		t.Errorf("%q", got)
+		t.Errorf("diff: %q", got)
 	}
 	if same := before.Diff(before); same != nil {
 		t.Errorf("diff with itself: %q", same)

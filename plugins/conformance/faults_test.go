@@ -19,8 +19,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// sample is a plugin that passes every check. Its fields inject faults.
-type sample struct {
+// samplePlugin passes every check. Its fields inject faults.
+type samplePlugin struct {
 	describe     func(*plugins.Description)
 	plan         func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error
 	check        func(plugins.Request) []plugins.Diagnostic
@@ -29,7 +29,7 @@ type sample struct {
 	onQueryError func(err error) error // replaces the error of a query
 }
 
-func (s sample) Describe() plugins.Description {
+func (s samplePlugin) Describe() plugins.Description {
 	d := plugins.Description{
 		Name: "sample", Version: "1.0.0", Doc: "Reports queue depths.",
 		Platforms: []mq.Platform{mq.Multiplatforms},
@@ -49,14 +49,14 @@ func (s sample) Describe() plugins.Description {
 	return d
 }
 
-func (s sample) Check(_ context.Context, request plugins.Request) []plugins.Diagnostic {
+func (s samplePlugin) Check(_ context.Context, request plugins.Request) []plugins.Diagnostic {
 	if s.check != nil {
 		return s.check(request)
 	}
 	return nil
 }
 
-func (s sample) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
+func (s samplePlugin) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
 	var plan plugins.Plan
 	for _, text := range []string{"DISPLAY QMSTATUS ALL", "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"} {
 		response, err := host.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: request.Target.Name, Text: text})
@@ -100,14 +100,14 @@ func addQueues(plan *plugins.Plan, body []byte) error {
 	return nil
 }
 
-func (s sample) Confirm(_ context.Context, action plugins.Action, _ plugins.Host) (plugins.Result, error) {
+func (s samplePlugin) Confirm(_ context.Context, action plugins.Action, _ plugins.Host) (plugins.Result, error) {
 	if s.confirm != nil {
 		return s.confirm(action)
 	}
 	return plugins.Result{}, fmt.Errorf("%s is no action of this plugin", action.ID)
 }
 
-func (s sample) Perform(ctx context.Context, action plugins.Action, executor plugins.Executor) (plugins.Result, error) {
+func (s samplePlugin) Perform(ctx context.Context, action plugins.Action, executor plugins.Executor) (plugins.Result, error) {
 	if s.perform != nil {
 		return s.perform(ctx, action, executor)
 	}
@@ -126,29 +126,31 @@ AMQ8450I: Display queue status details.
    QUEUE(Q2)  TYPE(QUEUE)  CURDEPTH(6)
 `
 
-func sampleScript(t *testing.T) *transcript.Transcript {
+func parseSampleTranscript(t *testing.T) *transcript.Transcript {
 	t.Helper()
-	script, err := transcript.Parse("sample.mqt", strings.NewReader(sampleTranscript), nil)
+	parsed, err := transcript.Parse("sample.mqt", strings.NewReader(sampleTranscript), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return script
+	return parsed
 }
 
-func withPlanHook(modify func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error) sample {
-	return sample{plan: modify}
+func withPlanHook(modify func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error) samplePlugin {
+	return samplePlugin{plan: modify}
 }
 
-func withPlan(modify func(*plugins.Plan)) sample {
+func withPlan(modify func(*plugins.Plan)) samplePlugin {
 	return withPlanHook(func(_ context.Context, _ plugins.Request, _ plugins.Host, plan *plugins.Plan) error {
 		modify(plan)
 		return nil
 	})
 }
 
-func withDescription(modify func(*plugins.Description)) sample { return sample{describe: modify} }
+func withDescription(modify func(*plugins.Description)) samplePlugin {
+	return samplePlugin{describe: modify}
+}
 
-func withField(modify func(*schema.Field)) sample {
+func withField(modify func(*schema.Field)) samplePlugin {
 	return withDescription(func(d *plugins.Description) { modify(&d.Schema.Fields[0]) })
 }
 
@@ -167,43 +169,43 @@ func descriptionFaults() []faultyPlugin {
 	return []faultyPlugin{
 		{"start", "panics", withDescription(func(*plugins.Description) { panic("who am I") }), "who am I"},
 		{"start", "default of an unsupported type", withField(func(f *schema.Field) { f.Default = 80 }), "default of setting percent"},
-		{"description", "name", withDescription(func(d *plugins.Description) { d.Name = "Sample One" }), "lower-case"},
-		{"description", "taken", withDescription(func(d *plugins.Description) { d.Name = "journal" }), "reserved for a built-in plugin"},
-		{"description", "version", withDescription(func(d *plugins.Description) { d.Version = "" }), "version"},
-		{"description", "doc", withDescription(func(d *plugins.Description) { d.Doc = "" }), "it is empty"},
+		{"description", "invalid name", withDescription(func(d *plugins.Description) { d.Name = "Sample One" }), "lower-case"},
+		{"description", "reserved name", withDescription(func(d *plugins.Description) { d.Name = "journal" }), "reserved for a built-in plugin"},
+		{"description", "empty version", withDescription(func(d *plugins.Description) { d.Version = "" }), "version"},
+		{"description", "empty doc", withDescription(func(d *plugins.Description) { d.Doc = "" }), "it is empty"},
 		{"description", "doc of two lines", withDescription(func(d *plugins.Description) { d.Doc = "One.\nTwo." }), "more than one line"},
 		{"description", "no platform", withDescription(func(d *plugins.Description) { d.Platforms = nil }), "no platform"},
-		{"description", "platform", withDescription(func(d *plugins.Description) { d.Platforms = []mq.Platform{"tandem"} }), `"tandem" is unknown`},
-		{"description", "language", withDescription(func(d *plugins.Description) { d.Languages = append(d.Languages, "COBOL") }), `"COBOL" is unknown`},
+		{"description", "unknown platform", withDescription(func(d *plugins.Description) { d.Platforms = []mq.Platform{"tandem"} }), `"tandem" is unknown`},
+		{"description", "unknown language", withDescription(func(d *plugins.Description) { d.Languages = append(d.Languages, "COBOL") }), `"COBOL" is unknown`},
 		{"description", "language twice", withDescription(func(d *plugins.Description) { d.Languages = append(d.Languages, mq.MQSC) }), "listed twice"},
-		{"description", "action", withDescription(func(d *plugins.Description) { d.Actions = append(d.Actions, "reboot") }), `"reboot" is unknown`},
+		{"description", "unknown action kind", withDescription(func(d *plugins.Description) { d.Actions = append(d.Actions, "reboot") }), `"reboot" is unknown`},
 		{"description", "Perform without custom actions", withDescription(func(d *plugins.Description) { d.Actions = d.Actions[:2] }), "custom actions: false"},
 		{"schema", "no doc", withDescription(func(d *plugins.Description) { d.Schema.Doc = "" }), "Schema.Doc"},
-		{"schema", "name", withField(func(f *schema.Field) { f.Name = "Per-Cent" }), "lower-case"},
-		{"schema", "twice", withField(func(f *schema.Field) { f.Name = "tone" }), "declared twice"},
+		{"schema", "invalid setting name", withField(func(f *schema.Field) { f.Name = "Per-Cent" }), "lower-case"},
+		{"schema", "duplicate setting", withField(func(f *schema.Field) { f.Name = "tone" }), "declared twice"},
 		{"schema", "field without doc", withField(func(f *schema.Field) { f.Doc = "" }), "setting percent: Doc"},
-		{"schema", "kind", withField(func(f *schema.Field) { *f = schema.Field{Name: "percent", Doc: "None.", Kind: 77} }), "kind 77"},
+		{"schema", "unknown kind", withField(func(f *schema.Field) { *f = schema.Field{Name: "percent", Doc: "None.", Kind: 77} }), "kind 77"},
 		{"schema", "default of another kind", withField(func(f *schema.Field) { f.Default = "80" }), "must be a number"},
-		{"schema", "default outside", withField(func(f *schema.Field) { f.Default = int64(101) }), "not between"},
-		{"schema", "zero value outside", withField(func(f *schema.Field) { f.Default = nil }), "give it a default"},
-		{"schema", "bounds", withField(func(f *schema.Field) { f.Min, f.Max = 90, 10 }), "Min is greater than Max"},
+		{"schema", "default out of bounds", withField(func(f *schema.Field) { f.Default = int64(101) }), "not between"},
+		{"schema", "zero value out of bounds", withField(func(f *schema.Field) { f.Default = nil }), "give it a default"},
+		{"schema", "inverted bounds", withField(func(f *schema.Field) { f.Min, f.Max = 90, 10 }), "Min is greater than Max"},
 		{"schema", "default and required", withField(func(f *schema.Field) { f.Required = true }), "never used"},
 		{"schema", "secret number", withField(func(f *schema.Field) { f.Secret = true }), "only a string"},
-		{"configuration", "refuses all", sample{check: func(plugins.Request) []plugins.Diagnostic {
+		{"configuration", "rejects valid settings", samplePlugin{check: func(plugins.Request) []plugins.Diagnostic {
 			return []plugins.Diagnostic{{Path: "config.tone", Text: "is wrong"}}
 		}}, "config.tone: is wrong"},
-		{"configuration", "unknown path", sample{check: func(plugins.Request) []plugins.Diagnostic {
+		{"configuration", "unknown path", samplePlugin{check: func(plugins.Request) []plugins.Diagnostic {
 			return []plugins.Diagnostic{{Path: "config.pitch", Text: "is wrong"}}
 		}}, "neither a setting"},
-		{"configuration", "empty text", sample{check: func(plugins.Request) []plugins.Diagnostic { return []plugins.Diagnostic{{Path: "tone"}} }}, "has no text"},
-		{"configuration", "panics", sample{check: func(plugins.Request) []plugins.Diagnostic { panic("settings") }}, "panic in Check"},
-		{"configuration", "required", withField(func(f *schema.Field) { f.Required, f.Default = true, nil }), "percent: must be set"},
+		{"configuration", "empty text", samplePlugin{check: func(plugins.Request) []plugins.Diagnostic { return []plugins.Diagnostic{{Path: "tone"}} }}, "has no text"},
+		{"configuration", "panics", samplePlugin{check: func(plugins.Request) []plugins.Diagnostic { panic("settings") }}, "panic in Check"},
+		{"configuration", "required setting not supplied", withField(func(f *schema.Field) { f.Required, f.Default = true, nil }), "percent: must be set"},
 	}
 }
 
 func planFaults(tree string) []faultyPlugin {
 	count := 0
-	var flips atomic.Int64
+	var planCount atomic.Int64
 	return []faultyPlugin{
 		{"plan", "fails", withPlanHook(func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error {
 			return errors.New("not today")
@@ -214,7 +216,7 @@ func planFaults(tree string) []faultyPlugin {
 			return ctx.Err()
 		}), "deadline exceeded"},
 		{"plan", "undeclared action", withPlan(func(plan *plugins.Plan) { plan.Actions[0].Kind = plugins.KindDelete }), `has kind "delete"`},
-		{"determinism", "map of two", withPlan(func(plan *plugins.Plan) {
+		{"determinism", "depends on map order", withPlan(func(plan *plugins.Plan) {
 			objects := map[string]plugins.Object{}
 			for _, o := range plan.Objects {
 				objects[o.Name] = o
@@ -224,11 +226,11 @@ func planFaults(tree string) []faultyPlugin {
 				plan.Objects = append(plan.Objects, o)
 			}
 		}), "differs when repeated"},
-		{"determinism", "clock", withPlan(func(plan *plugins.Plan) {
+		{"determinism", "depends on the clock", withPlan(func(plan *plugins.Plan) {
 			time.Sleep(time.Millisecond) // advance the fake clock
 			plan.Objects[0].Reason = time.Now().String()
 		}), `"Reason"`},
-		{"determinism", "state", withPlanHook(func(_ context.Context, r plugins.Request, _ plugins.Host, plan *plugins.Plan) error {
+		{"determinism", "keeps state between plans", withPlanHook(func(_ context.Context, r plugins.Request, _ plugins.Host, plan *plugins.Plan) error {
 			stateLock <- struct{}{}
 			defer func() { <-stateLock }()
 			count++
@@ -236,13 +238,13 @@ func planFaults(tree string) []faultyPlugin {
 			return nil
 		}), `"Owner": "true"`},
 		{"determinism", "fails intermittently", withPlanHook(func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error {
-			if flips.Add(1)%7 == 0 {
+			if planCount.Add(1)%7 == 0 {
 				return errors.New("the seventh")
 			}
 			return nil
 		}), "fails intermittently: the seventh"},
 		{"findings", "invalid code", withPlan(func(plan *plugins.Plan) { plan.Findings[0].Code = "Queue deep" }), "joined by hyphens"},
-		{"findings", "severity", withPlan(func(plan *plugins.Plan) { plan.Findings[0].Severity = 9 }), "severity"},
+		{"findings", "invalid severity", withPlan(func(plan *plugins.Plan) { plan.Findings[0].Severity = 9 }), "severity"},
 		{"findings", "no text", withPlan(func(plan *plugins.Plan) { plan.Findings[0].Text = "" }), "non-empty"},
 		{"findings", "nameless object", withPlan(func(plan *plugins.Plan) { plan.Objects[0].Name = "" }), "an object"},
 		{"standard-output", "prints", withPlan(func(*plugins.Plan) { fmt.Println("got here") }), `"got here"`},
@@ -254,7 +256,7 @@ func planFaults(tree string) []faultyPlugin {
 // stateLock guards the state that a faulty plugin keeps between plans.
 var stateLock = make(chan struct{}, 1)
 
-func withQuery(language mq.Language, text string) sample {
+func withQuery(language mq.Language, text string) samplePlugin {
 	return withPlanHook(func(ctx context.Context, r plugins.Request, host plugins.Host, _ *plugins.Plan) error {
 		_, _ = host.Query(ctx, mq.Query{Language: language, QueueManager: r.Target.Name, Text: text}) // expected to be refused
 		return nil
@@ -262,63 +264,63 @@ func withQuery(language mq.Language, text string) sample {
 }
 
 func queryFaults() []faultyPlugin {
-	swallow := func(error) error { return nil }
+	ignoreError := func(error) error { return nil }
 	return []faultyPlugin{
-		{"questions", "change", withQuery(mq.MQSC, "ALTER QLOCAL(Q1) PUT(DISABLED)"), "a change command is not allowed as a query"},
+		{"questions", "change command", withQuery(mq.MQSC, "ALTER QLOCAL(Q1) PUT(DISABLED)"), "a change command is not allowed as a query"},
 		{"questions", "second command", withQuery(mq.MQSC, "DISPLAY QLOCAL(Q1)\nDELETE QLOCAL(Q1)"), "refused"},
-		{"questions", "language", withQuery(mq.CTL, "dspmq"), "does not declare the query language CTL"},
-		{"no-answers", "acts without data", sample{onQueryError: swallow}, "without any data"},
-		{"no-answers", "reports nothing", sample{onQueryError: swallow, plan: func(_ context.Context, _ plugins.Request, _ plugins.Host, plan *plugins.Plan) error {
+		{"questions", "undeclared language", withQuery(mq.CTL, "dspmq"), "does not declare the query language CTL"},
+		{"no-answers", "acts without data", samplePlugin{onQueryError: ignoreError}, "without any data"},
+		{"no-answers", "reports nothing", samplePlugin{onQueryError: ignoreError, plan: func(_ context.Context, _ plugins.Request, _ plugins.Host, plan *plugins.Plan) error {
 			plan.Actions = nil
 			return nil
 		}}, "would look healthy"},
-		{"no-answers", "panics", sample{onQueryError: func(err error) error { panic(err) }}, "panic in Plan: no response"},
-		{"no-answers", "hangs", sample{onQueryError: func(error) error {
+		{"no-answers", "panics", samplePlugin{onQueryError: func(err error) error { panic(err) }}, "panic in Plan: no response"},
+		{"no-answers", "hangs", samplePlugin{onQueryError: func(error) error {
 			time.Sleep(700 * time.Millisecond)
 			return nil
 		}}, "the call timed out"},
-		{"one-answer-missing", "panics", sample{onQueryError: func(err error) error { panic(err) }}, "panic in Plan: failed"},
+		{"one-answer-missing", "panics", samplePlugin{onQueryError: func(err error) error { panic(err) }}, "panic in Plan: failed"},
 	}
 }
 
 func actionFaults() []faultyPlugin {
-	withAction := func(modify func(*plugins.Action)) sample {
+	withAction := func(modify func(*plugins.Action)) samplePlugin {
 		return withPlan(func(plan *plugins.Plan) { modify(&plan.Actions[1]) })
 	}
 	done := func(plugins.Action) (plugins.Result, error) { return plugins.Result{State: plugins.Done}, nil }
 	return []faultyPlugin{
 		{"actions", "no ID", withAction(func(a *plugins.Action) { a.ID = "" }), "has no ID"},
 		{"actions", "duplicate ID", withAction(func(a *plugins.Action) { a.ID = "1" }), "duplicate ID"},
-		{"actions", "later", withAction(func(a *plugins.Action) { a.DependsOn = []string{"3"} }), "not an earlier action"},
-		{"actions", "itself", withAction(func(a *plugins.Action) { a.DependsOn = []string{"2"} }), "not an earlier action"},
+		{"actions", "depends on a later action", withAction(func(a *plugins.Action) { a.DependsOn = []string{"3"} }), "not an earlier action"},
+		{"actions", "depends on itself", withAction(func(a *plugins.Action) { a.DependsOn = []string{"2"} }), "not an earlier action"},
 		{"actions", "negative timeout", withAction(func(a *plugins.Action) { a.Timeout = -1 }), "is negative"},
-		{"actions", "more than a day", withAction(func(a *plugins.Action) { a.Timeout = plugins.MaxTimeout + 1 }), "exceeds the maximum"},
+		{"actions", "timeout too long", withAction(func(a *plugins.Action) { a.Timeout = plugins.MaxTimeout + 1 }), "exceeds the maximum"},
 		{"actions", "another queue manager", withAction(func(a *plugins.Action) { a.QueueManager = "QM2" }), "its queue manager"},
 		{"actions", "alert with a command", withAction(func(a *plugins.Action) { a.Kind = plugins.KindAlert }), "must not have a command"},
 		{"actions", "no reason", withAction(func(a *plugins.Action) { a.Reason = "" }), "no reason"},
-		{"actions", "display", withAction(func(a *plugins.Action) { a.Command.Text = "DISPLAY QLOCAL(Q1)" }), "must be a change"},
-		{"actions", "nonsense", withAction(func(a *plugins.Action) { a.Command.Text = "please" }), "PLEASE"},
+		{"actions", "display command", withAction(func(a *plugins.Action) { a.Command.Text = "DISPLAY QLOCAL(Q1)" }), "must be a change"},
+		{"actions", "invalid command", withAction(func(a *plugins.Action) { a.Command.Text = "please" }), "PLEASE"},
 		{"actions", "command for another queue manager", withAction(func(a *plugins.Action) { a.Command.QueueManager = "QM2" }), "not the target"},
-		{"confirm", "anything is done", sample{confirm: done}, "is done"},
-		{"confirm", "panics", sample{confirm: func(a plugins.Action) (plugins.Result, error) { panic(a.ID) }}, "panic in Confirm"},
-		{"perform", "anything is done", sample{perform: func(_ context.Context, a plugins.Action, _ plugins.Executor) (plugins.Result, error) {
+		{"confirm", "reports any action as done", samplePlugin{confirm: done}, "is done"},
+		{"confirm", "panics", samplePlugin{confirm: func(a plugins.Action) (plugins.Result, error) { panic(a.ID) }}, "panic in Confirm"},
+		{"perform", "reports any action as done", samplePlugin{perform: func(_ context.Context, a plugins.Action, _ plugins.Executor) (plugins.Result, error) {
 			return plugins.Result{State: plugins.Done}, nil
 		}}, "is done"},
-		{"perform", "panics", sample{perform: func(_ context.Context, a plugins.Action, _ plugins.Executor) (plugins.Result, error) { panic(a.ID) }}, "panic in Perform"},
+		{"perform", "panics", samplePlugin{perform: func(_ context.Context, a plugins.Action, _ plugins.Executor) (plugins.Result, error) { panic(a.ID) }}, "panic in Perform"},
 	}
 }
 
 func shutdownFaults() []faultyPlugin {
-	sleepy := withPlanHook(func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error {
+	sleepsInPlan := withPlanHook(func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error {
 		time.Sleep(StopTimeout + 300*time.Millisecond)
 		return nil
 	})
-	ignoresContext := sample{onQueryError: func(err error) error {
+	ignoresContext := samplePlugin{onQueryError: func(err error) error {
 		time.Sleep(StopTimeout + 300*time.Millisecond)
 		return err
 	}}
 	return []faultyPlugin{
-		{"deadline", "sleeps", sleepy, "was still running"},
+		{"deadline", "sleeps", sleepsInPlan, "was still running"},
 		{"deadline", "ignores its context", ignoresContext, "was still running"},
 		{"stop", "ignores its context", ignoresContext, "in the middle of a plan"},
 	}

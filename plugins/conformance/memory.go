@@ -98,26 +98,26 @@ func (m *memoryInstance) Check(ctx context.Context, request plugins.Request) ([]
 
 // captureStdout passes each line written to os.Stdout to emit until stop is called.
 func captureStdout(emit func(string)) (stop func() error, err error) {
-	read, write, err := os.Pipe()
+	reader, writer, err := os.Pipe()
 	if err != nil {
 		return nil, fmt.Errorf("capturing standard output: %w", err)
 	}
 	stdout := os.Stdout
-	os.Stdout = write
+	os.Stdout = writer
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		lines := bufio.NewScanner(read)
+		lines := bufio.NewScanner(reader)
 		for lines.Scan() {
 			emit(lines.Text())
 		}
-		_, _ = io.Copy(io.Discard, read) // after an overlong line, keep the writer from blocking
+		_, _ = io.Copy(io.Discard, reader) // after an overlong line, keep the writer from blocking
 	}()
 	return func() error {
 		os.Stdout = stdout
-		err := write.Close()
+		err := writer.Close()
 		<-done
-		_ = read.Close()
+		_ = reader.Close()
 		return err
 	}, nil
 }
@@ -201,8 +201,8 @@ func (m *memoryInstance) Perform(ctx context.Context, action plugins.Action, que
 }
 
 func (c *call) runAction(ctx context.Context, s stream, action plugins.Action) (plugins.Result, error) {
-	texts, message := wire.EncodeAction(action)
-	if err := c.run(ctx, s, &wire.Start{Strings: texts, Action: message}, nil); err != nil {
+	stringTable, message := wire.EncodeAction(action)
+	if err := c.run(ctx, s, &wire.Start{Strings: stringTable, Action: message}, nil); err != nil {
 		return plugins.Result{}, err
 	}
 	switch {
@@ -364,6 +364,7 @@ func (c *call) cancel(id uint64) {
 
 // minLevel returns the lowest standard level that the log handler accepts.
 func (c *call) minLevel(ctx context.Context) int32 {
+	// The standard levels are 4 apart.
 	for level := slog.LevelDebug; level <= slog.LevelError; level += 4 {
 		if c.events.Log != nil && c.events.Log.Enabled(ctx, level) {
 			return int32(level)

@@ -51,8 +51,8 @@ func describeEntry(root *os.Root, name string, entry fs.DirEntry) (string, error
 		}
 		return fmt.Sprintf("%s, %d bytes of %s, %s", text, info.Size(), info.ModTime().UTC().Format("2006-01-02T15:04:05.000000000Z"), sum), nil
 	case info.Mode()&fs.ModeSymlink != 0:
-		to, err := root.Readlink(filepath.FromSlash(name))
-		return text + " to " + to, err
+		target, err := root.Readlink(filepath.FromSlash(name))
+		return text + " to " + target, err
 	default:
 		return text, nil // a directory's time adds nothing to its entries
 	}

@@ -47,24 +47,24 @@ type Progress struct {
 // Open reads a transcript file. It fails the test on error.
 func Open(tb testing.TB, path string) *transcript.Transcript {
 	tb.Helper()
-	script, err := transcript.Open(path)
+	parsed, err := transcript.Open(path)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return script
+	return parsed
 }
 
 // Request returns a request for the transcript's only target, with the conservative
 // strategy. settings is the config block, with the Go types of [schema.Kind]; nil selects
 // the defaults. It fails the test if the settings are invalid or the transcript does not
 // have exactly one target.
-func Request(tb testing.TB, p plugins.Plugin, script *transcript.Transcript, settings map[string]any) plugins.Request {
+func Request(tb testing.TB, p plugins.Plugin, responses *transcript.Transcript, settings map[string]any) plugins.Request {
 	tb.Helper()
 	config, err := schema.New(p.Describe().Schema, settings)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	targets := script.Targets()
+	targets := responses.Targets()
 	if len(targets) != 1 {
 		tb.Fatalf("the transcript has %d targets; build the request for one of them yourself", len(targets))
 	}
@@ -76,9 +76,9 @@ func Request(tb testing.TB, p plugins.Plugin, script *transcript.Transcript, set
 
 // Plan starts p and plans once for the transcript's only target. See [Request] for
 // settings.
-func Plan(tb testing.TB, p plugins.Plugin, script *transcript.Transcript, settings map[string]any) Outcome {
+func Plan(tb testing.TB, p plugins.Plugin, responses *transcript.Transcript, settings map[string]any) Outcome {
 	tb.Helper()
-	return Start(tb, p).Plan(tb.Context(), Request(tb, p, script, settings), script.Player())
+	return Start(tb, p).Plan(tb.Context(), Request(tb, p, responses, settings), responses.Player())
 }
 
 // Plugin is a plugin started by [Start].

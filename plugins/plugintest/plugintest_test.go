@@ -18,14 +18,14 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// sample is a plugin that lists the queues of QM1. Its fields add behaviour.
-type sample struct {
+// samplePlugin lists the queues of QM1. Its fields add behaviour.
+type samplePlugin struct {
 	plan         func(context.Context, plugins.Host)
 	perform      func(context.Context, plugins.Action, plugins.Executor) (plugins.Result, error)
 	onQueryError func(error)
 }
 
-func (sample) Describe() plugins.Description {
+func (samplePlugin) Describe() plugins.Description {
 	return plugins.Description{
 		Name: "sample", Version: "1.0.0", Doc: "Lists queue depths.",
 		Platforms: []mq.Platform{mq.Multiplatforms},
@@ -37,7 +37,7 @@ func (sample) Describe() plugins.Description {
 	}
 }
 
-func (s sample) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
+func (s samplePlugin) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
 	var plan plugins.Plan
 	for _, text := range []string{"DISPLAY QMSTATUS ALL", "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"} {
 		response, err := host.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: request.Target.Name, Text: text})
@@ -59,18 +59,18 @@ func (s sample) Plan(ctx context.Context, request plugins.Request, host plugins.
 
 var queuePattern = regexp.MustCompile(`QUEUE\((\w+)\) +TYPE\(QUEUE\) +CURDEPTH\((\d+)\)`)
 
-func (sample) Confirm(_ context.Context, action plugins.Action, _ plugins.Host) (plugins.Result, error) {
+func (samplePlugin) Confirm(_ context.Context, action plugins.Action, _ plugins.Host) (plugins.Result, error) {
 	return plugins.Result{}, fmt.Errorf("unknown action %s", action.ID)
 }
 
-func (s sample) Perform(ctx context.Context, action plugins.Action, executor plugins.Executor) (plugins.Result, error) {
+func (s samplePlugin) Perform(ctx context.Context, action plugins.Action, executor plugins.Executor) (plugins.Result, error) {
 	if s.perform != nil {
 		return s.perform(ctx, action, executor)
 	}
 	return plugins.Result{}, fmt.Errorf("unknown action %s", action.ID)
 }
 
-func sampleScript(t *testing.T) *transcript.Transcript {
+func openSampleTranscript(t *testing.T) *transcript.Transcript {
 	t.Helper()
 	return Open(t, "testdata/sample.mqt")
 }
@@ -79,10 +79,12 @@ type querierFunc func(context.Context, mq.Query) (mq.Response, error)
 
 func (f querierFunc) Query(ctx context.Context, q mq.Query) (mq.Response, error) { return f(ctx, q) }
 
-func TestConform(t *testing.T) { Conform(t, sample{}, Options{Transcript: sampleScript(t)}) }
+func TestConform(t *testing.T) {
+	Conform(t, samplePlugin{}, Options{Transcript: openSampleTranscript(t)})
+}
 
 func TestPlanRecordsEverything(t *testing.T) {
-	plugin := sample{plan: func(ctx context.Context, host plugins.Host) {
+	plugin := samplePlugin{plan: func(ctx context.Context, host plugins.Host) {
 		host.Progress(1, 2, "half")
 		log := host.Log().With("queue", "Q1")
 		log.Debug("looked at", "depth", 5)
@@ -92,9 +94,9 @@ func TestPlanRecordsEverything(t *testing.T) {
 		}
 		host.Progress(2, 2, "all")
 	}}
-	outcome := Plan(t, plugin, sampleScript(t), map[string]any{"percent": int64(7)})
+	outcome := Plan(t, plugin, openSampleTranscript(t), map[string]any{"percent": int64(7)})
 	if outcome.Err != nil || len(outcome.Plan.Objects) != 2 || outcome.Plan.Objects[0].Attributes["depth"] != "5" {
-		t.Errorf("%v, %v", outcome.Plan, outcome.Err)
+		t.Errorf("plan: %v, %v", outcome.Plan, outcome.Err)
 	}
 	var texts []string
 	for _, q := range outcome.Queries {
@@ -120,26 +122,26 @@ func TestPlanRecordsEverything(t *testing.T) {
 
 func TestPanicFailsOnlyTheCall(t *testing.T) {
 	shouldPanic, line := true, 0
-	plugin := sample{plan: func(context.Context, plugins.Host) {
+	plugin := samplePlugin{plan: func(context.Context, plugins.Host) {
 		if shouldPanic {
 			_, _, line, _ = runtime.Caller(0)
 			panic("out of queues")
 		}
 	}}
-	started, request := Start(t, plugin), Request(t, plugin, sampleScript(t), nil)
-	outcome := started.Plan(t.Context(), request, sampleScript(t).Player())
-	if remote := new(wire.Error); !errors.As(outcome.Err, &remote) || !remote.Panic || !strings.Contains(remote.Text, fmt.Sprintf("panic in Plan: out of queues (plugintest_test.go:%d)", line+1)) {
+	started, request := Start(t, plugin), Request(t, plugin, openSampleTranscript(t), nil)
+	outcome := started.Plan(t.Context(), request, openSampleTranscript(t).Player())
+	if wireErr := new(wire.Error); !errors.As(outcome.Err, &wireErr) || !wireErr.Panic || !strings.Contains(wireErr.Text, fmt.Sprintf("panic in Plan: out of queues (plugintest_test.go:%d)", line+1)) {
 		t.Errorf("got %v", outcome.Err)
 	}
 	shouldPanic = false
-	if outcome = started.Plan(t.Context(), request, sampleScript(t).Player()); outcome.Err != nil {
+	if outcome = started.Plan(t.Context(), request, openSampleTranscript(t).Player()); outcome.Err != nil {
 		t.Errorf("afterwards: %v", outcome.Err)
 	}
 }
 
 // A query's error keeps its type on the way to the plugin and back.
 func TestQueryErrorsRoundTrip(t *testing.T) {
-	request := Request(t, sample{}, sampleScript(t), nil)
+	request := Request(t, samplePlugin{}, openSampleTranscript(t), nil)
 	for name, failure := range map[string]func(mq.Query) error{
 		"unanswered": func(q mq.Query) error { return &mq.NoResponseError{Query: q} },
 		"refused":    func(q mq.Query) error { return &mq.RefusedError{Query: q, Reason: "not allowed"} },
@@ -149,14 +151,14 @@ func TestQueryErrorsRoundTrip(t *testing.T) {
 		"timed out": func(q mq.Query) error { return &mq.TimeoutError{Query: q, After: time.Minute} },
 	} {
 		want := failure(mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS ALL"})
-		outcome := Start(t, sample{}).Plan(t.Context(), request, querierFunc(func(_ context.Context, q mq.Query) (mq.Response, error) {
+		outcome := Start(t, samplePlugin{}).Plan(t.Context(), request, querierFunc(func(_ context.Context, q mq.Query) (mq.Response, error) {
 			return mq.Response{}, failure(q)
 		}))
 		if outcome.Err == nil || outcome.Err.Error() != want.Error() {
 			t.Errorf("%s: %v, want %v", name, outcome.Err, want)
 		}
 	}
-	if outcome := Start(t, sample{}).Plan(t.Context(), request, nil); !errors.As(outcome.Err, new(*mq.NoResponseError)) {
+	if outcome := Start(t, samplePlugin{}).Plan(t.Context(), request, nil); !errors.As(outcome.Err, new(*mq.NoResponseError)) {
 		t.Errorf("without a querier: %v", outcome.Err)
 	}
 }
@@ -165,8 +167,8 @@ func TestQueryErrorsRoundTrip(t *testing.T) {
 func TestCancelPlan(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
-	plugin := sample{onQueryError: func(err error) { ended <- err }}
-	outcome := Start(t, plugin).Plan(ctx, Request(t, plugin, sampleScript(t), nil), querierFunc(func(ctx context.Context, _ mq.Query) (mq.Response, error) {
+	plugin := samplePlugin{onQueryError: func(err error) { ended <- err }}
+	outcome := Start(t, plugin).Plan(ctx, Request(t, plugin, openSampleTranscript(t), nil), querierFunc(func(ctx context.Context, _ mq.Query) (mq.Response, error) {
 		cancel()
 		<-ctx.Done()
 		return mq.Response{}, ctx.Err()
@@ -181,7 +183,7 @@ func TestCancelPlan(t *testing.T) {
 
 func TestPerformSendsItsCommandOnly(t *testing.T) {
 	planned := plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "PING QMGR"}
-	plugin := sample{perform: func(ctx context.Context, a plugins.Action, executor plugins.Executor) (plugins.Result, error) {
+	plugin := samplePlugin{perform: func(ctx context.Context, a plugins.Action, executor plugins.Executor) (plugins.Result, error) {
 		if _, err := executor.Do(ctx, plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "DELETE QLOCAL(Q1)"}); !errors.As(err, new(*mq.RefusedError)) {
 			t.Errorf("another command is not refused: %v", err)
 		}
@@ -189,24 +191,24 @@ func TestPerformSendsItsCommandOnly(t *testing.T) {
 		return plugins.Result{State: plugins.Done, Evidence: string(response.Body)}, err
 	}}
 	var sent []string
-	modify := func(_ context.Context, c plugins.Command) (mq.Response, error) {
+	do := func(_ context.Context, c plugins.Command) (mq.Response, error) {
 		sent = append(sent, c.Text)
 		return mq.Response{Body: []byte("AMQ8415I: Ping IBM MQ Queue Manager command complete.")}, nil
 	}
-	outcome := Start(t, plugin).Perform(t.Context(), plugins.Action{ID: "7", Kind: plugins.KindCustom, Command: planned}, nil, modify)
+	outcome := Start(t, plugin).Perform(t.Context(), plugins.Action{ID: "7", Kind: plugins.KindCustom, Command: planned}, nil, do)
 	if outcome.Err != nil || outcome.Result.Action != "7" || outcome.Result.State != plugins.Done || strings.Join(sent, ";") != "PING QMGR" {
-		t.Errorf("%v, %v, sent %q", outcome.Result, outcome.Err, sent)
+		t.Errorf("Perform: %v, %v, sent %q", outcome.Result, outcome.Err, sent)
 	}
-	outcome = Start(t, sample{}).Confirm(t.Context(), plugins.Action{ID: "8"}, nil)
+	outcome = Start(t, samplePlugin{}).Confirm(t.Context(), plugins.Action{ID: "8"}, nil)
 	if outcome.Err == nil || !strings.Contains(outcome.Err.Error(), "unknown action 8") {
-		t.Errorf("%v, %v", outcome.Result, outcome.Err)
+		t.Errorf("Confirm: %v, %v", outcome.Result, outcome.Err)
 	}
 }
 
 // Large responses and plans are sent in parts.
 func TestLargeResponseAndPlan(t *testing.T) {
 	body := strings.Repeat("AMQ8450I: Display queue status details.\n   QUEUE(Q)  TYPE(QUEUE)  CURDEPTH(1)\n", 20_000)
-	outcome := Start(t, sample{}).Plan(t.Context(), Request(t, sample{}, sampleScript(t), nil),
+	outcome := Start(t, samplePlugin{}).Plan(t.Context(), Request(t, samplePlugin{}, openSampleTranscript(t), nil),
 		querierFunc(func(context.Context, mq.Query) (mq.Response, error) {
 			return mq.Response{Body: []byte(body)}, nil
 		}))

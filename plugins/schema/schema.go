@@ -135,8 +135,8 @@ func New(s Schema, settings map[string]any) (Value, error) {
 		value, isSet := settings[f.Name]
 		switch {
 		case isSet:
-			if text := f.Check(value); text != "" {
-				problems = append(problems, &Problem{f.Name, text})
+			if problem := f.Check(value); problem != "" {
+				problems = append(problems, &Problem{f.Name, problem})
 				continue
 			}
 			values[f.Name] = value
@@ -154,7 +154,7 @@ func (f Field) Check(value any) string {
 	switch v := value.(type) {
 	case string:
 		if f.Kind == String {
-			return f.checkOneOf(v)
+			return f.oneOfProblem(v)
 		}
 	case bool:
 		if f.Kind == Bool {
@@ -162,17 +162,17 @@ func (f Field) Check(value any) string {
 		}
 	case int64:
 		if f.Kind == Int || f.Kind == Size {
-			return f.checkRange(v, func(n int64) string { return fmt.Sprint(n) })
+			return f.rangeProblem(v, func(n int64) string { return fmt.Sprint(n) })
 		}
 	case time.Duration:
 		if f.Kind == Duration {
-			return f.checkRange(int64(v), func(n int64) string { return time.Duration(n).String() })
+			return f.rangeProblem(int64(v), func(n int64) string { return time.Duration(n).String() })
 		}
 	case []string:
 		if f.Kind == Strings {
 			for _, s := range v {
-				if text := f.checkOneOf(s); text != "" {
-					return text
+				if problem := f.oneOfProblem(s); problem != "" {
+					return problem
 				}
 			}
 			return ""
@@ -181,14 +181,14 @@ func (f Field) Check(value any) string {
 	return fmt.Sprintf("must be a %s", f.Kind)
 }
 
-func (f Field) checkOneOf(s string) string {
+func (f Field) oneOfProblem(s string) string {
 	if len(f.OneOf) > 0 && !slices.Contains(f.OneOf, s) {
 		return fmt.Sprintf("%q is not one of %s", s, strings.Join(f.OneOf, ", "))
 	}
 	return ""
 }
 
-func (f Field) checkRange(n int64, format func(int64) string) string {
+func (f Field) rangeProblem(n int64, format func(int64) string) string {
 	if (f.Min != 0 || f.Max != 0) && (n < f.Min || n > f.Max) {
 		return fmt.Sprintf("%s is not between %s and %s", format(n), format(f.Min), format(f.Max))
 	}

@@ -12,12 +12,12 @@ import (
 )
 
 // beginPlan starts a Plan call and waits until the plugin has entered it.
-func beginPlan(t *testing.T, p func(context.Context) error, stderr io.Writer) *InMemory {
+func beginPlan(t *testing.T, plan func(context.Context) error, stderr io.Writer) *InMemory {
 	t.Helper()
 	entered := make(chan struct{})
 	m, err := NewInMemory(planFunc(func(ctx context.Context, _ plugins.Request, _ plugins.Host) (plugins.Plan, error) {
 		close(entered)
-		return plugins.Plan{}, p(ctx)
+		return plugins.Plan{}, plan(ctx)
 	}), stderr)
 	if err != nil {
 		t.Fatal(err)
@@ -79,7 +79,7 @@ func TestInMemoryPanicWritesStack(t *testing.T) {
 	}
 	message, err := stream.Recv()
 	if err != nil || message.GetFailure().GetKind() != wire.Failure_KIND_PANIC {
-		t.Errorf("%v, %v", message, err)
+		t.Errorf("received %v, %v; want a panic failure", message, err)
 	}
 	if err := m.Stop(10 * time.Second); err != nil {
 		t.Error(err)

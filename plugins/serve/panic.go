@@ -13,7 +13,7 @@ const maxStack = 8 << 10
 // maxFrames limits the search for the plugin author's frame.
 const maxFrames = 64
 
-func stack() []byte {
+func currentStack() []byte {
 	buffer := make([]byte, maxStack)
 	return buffer[:runtime.Stack(buffer, false)]
 }

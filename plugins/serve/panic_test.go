@@ -88,7 +88,7 @@ func panicMessage(t *testing.T, plan planFunc) string {
 	}
 	message, err := stream.Recv()
 	if err != nil || message.GetFailure().GetKind() != wire.Failure_KIND_PANIC {
-		t.Fatalf("%v, %v", message, err)
+		t.Fatalf("received %v, %v; want a panic failure", message, err)
 	}
 	return message.GetFailure().GetText()
 }

@@ -50,11 +50,11 @@ type fakeStream struct {
 }
 
 func newFakeStream(ctx context.Context, messages ...*wire.FromHost) *fakeStream {
-	p := &fakeStream{ctx: ctx, toPlugin: make(chan *wire.FromHost, 100), fromPlugin: make(chan *wire.FromPlugin, 100)}
+	stream := &fakeStream{ctx: ctx, toPlugin: make(chan *wire.FromHost, 100), fromPlugin: make(chan *wire.FromPlugin, 100)}
 	for _, m := range messages {
-		p.toPlugin <- m
+		stream.toPlugin <- m
 	}
-	return p
+	return stream
 }
 
 func (p *fakeStream) Context() context.Context { return p.ctx }
@@ -134,7 +134,7 @@ func TestLifeline(t *testing.T) {
 }
 
 func TestCallBeginsWithStart(t *testing.T) {
-	never := planFunc(func(context.Context, plugins.Request, plugins.Host) (plugins.Plan, error) {
+	unusedPlan := planFunc(func(context.Context, plugins.Request, plugins.Host) (plugins.Plan, error) {
 		t.Error("Plan was called")
 		return plugins.Plan{}, nil
 	})
@@ -144,7 +144,7 @@ func TestCallBeginsWithStart(t *testing.T) {
 		{{}},
 		{startMessage(&wire.Start{PreviousResultParts: 1}), response},
 	} {
-		if sent, err := runPlan(t, io.Discard, never, messages...); err == nil {
+		if sent, err := runPlan(t, io.Discard, unusedPlan, messages...); err == nil {
 			t.Errorf("no error; sent %v", sent)
 		}
 	}
@@ -154,14 +154,14 @@ func TestInvalidConfigFailsCall(t *testing.T) {
 	request := &wire.Request{Config: []*wire.Setting{{Name: "depth", Value: &wire.Value{Value: &wire.Value_IntValue{IntValue: 1}}}}}
 	sent, err := runPlan(t, io.Discard, nil, startMessage(&wire.Start{Request: request}))
 	if err != nil || len(sent) != 1 || !strings.Contains(sent[0].GetFailure().GetText(), "unknown setting") {
-		t.Errorf("%v, %v", sent, err)
+		t.Errorf("sent %v, %v; want an unknown setting failure", sent, err)
 	}
 }
 
 func TestPanicBecomesAFailure(t *testing.T) {
 	sent, err := runPlan(t, io.Discard, nil, startMessage(&wire.Start{})) // calling a nil planFunc panics
 	if err != nil || len(sent) != 1 || sent[0].GetFailure().GetKind() != wire.Failure_KIND_PANIC {
-		t.Errorf("%v, %v", sent, err)
+		t.Errorf("sent %v, %v; want a panic failure", sent, err)
 	}
 }
 
@@ -236,17 +236,17 @@ func TestHostAfterCallReturns(t *testing.T) {
 }
 
 func TestLogRecordsAreForwarded(t *testing.T) {
-	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
+	timestamp := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 	sent, err := runPlan(t, io.Discard, func(_ context.Context, _ plugins.Request, h plugins.Host) (plugins.Plan, error) {
 		log := h.Log().With("a", 1).WithGroup("g").With("b", true)
 		log.Info("not wanted")
 		log.LogAttrs(context.Background(), slog.LevelError+1, "all kinds",
-			slog.Uint64("u", 2), slog.Float64("f", 0.5), slog.Duration("d", time.Second), slog.Time("t", at), slog.Time("z", time.Time{}),
+			slog.Uint64("u", 2), slog.Float64("f", 0.5), slog.Duration("d", time.Second), slog.Time("t", timestamp), slog.Time("z", time.Time{}),
 			slog.Group("in", slog.String("s", "x")), slog.Any("e", errors.New("broken")), slog.Attr{})
 		return plugins.Plan{}, nil
 	}, startMessage(&wire.Start{LogLevel: int32(slog.LevelWarn)}))
 	if err != nil || len(sent) != 2 {
-		t.Fatalf("%v, %v", sent, err)
+		t.Fatalf("sent %v, %v; want a log record and the plan", sent, err)
 	}
 	got := sent[0].GetLogRecord()
 	got.Time = nil
@@ -256,7 +256,7 @@ func TestLogRecordsAreForwarded(t *testing.T) {
 		{Key: "g.u", Value: &wire.LogAttribute_UintValue{UintValue: 2}},
 		{Key: "g.f", Value: &wire.LogAttribute_FloatValue{FloatValue: 0.5}},
 		{Key: "g.d", Value: &wire.LogAttribute_DurationNanos{DurationNanos: 1e9}},
-		{Key: "g.t", Value: &wire.LogAttribute_Time{Time: wire.EncodeTime(at)}},
+		{Key: "g.t", Value: &wire.LogAttribute_Time{Time: wire.EncodeTime(timestamp)}},
 		{Key: "g.z", Value: &wire.LogAttribute_StringValue{StringValue: time.Time{}.String()}},
 		{Key: "g.in.s", Value: &wire.LogAttribute_StringValue{StringValue: "x"}},
 		{Key: "g.e", Value: &wire.LogAttribute_StringValue{StringValue: "broken"}},
@@ -290,7 +290,7 @@ func FuzzStart(f *testing.F) {
 		}
 		sent, err := runPlan(t, io.Discard, nil, startMessage(start))
 		if err != nil || len(sent) != 1 || sent[0].GetFailure() == nil {
-			t.Fatalf("%v, %v", sent, err)
+			t.Fatalf("sent %v, %v; want a failure", sent, err)
 		}
 	})
 }

@@ -171,7 +171,7 @@ func (s *server) runCall(call string, fn func() error) (err error) {
 	defer func() {
 		if value := recover(); value != nil {
 			err = &wire.Error{Text: fmt.Sprintf("panic in %s: %v%s", call, value, panicLocation()), Panic: true}
-			_, _ = fmt.Fprintf(s.stderr, "%v\n%s", err, stack())
+			_, _ = fmt.Fprintf(s.stderr, "%v\n%s", err, currentStack())
 		}
 	}()
 	return fn()

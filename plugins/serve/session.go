@@ -88,14 +88,14 @@ func (s *session) receive() {
 func (s *session) addPart(part *wire.Response) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p, ok := s.pending[part.GetId()]
+	query, ok := s.pending[part.GetId()]
 	if !ok {
 		return
 	}
-	p.parts = append(p.parts, part.GetBody())
+	query.parts = append(query.parts, part.GetBody())
 	if part.GetLast() {
 		delete(s.pending, part.GetId())
-		p.last <- part
+		query.last <- part
 	}
 }
 
@@ -111,14 +111,14 @@ func (s *session) roundTrip(ctx context.Context, message func(id uint64) *wire.F
 	if err := ctx.Err(); err != nil {
 		return mq.Response{}, err
 	}
-	id, p := s.register()
+	id, query := s.register()
 	defer s.unregister(id)
 	if err := s.send(message(id)); err != nil {
 		return mq.Response{}, err
 	}
 	select {
-	case last := <-p.last:
-		return wire.DecodeResponse(last, joinParts(p.parts))
+	case last := <-query.last:
+		return wire.DecodeResponse(last, joinParts(query.parts))
 	case <-ctx.Done():
 		_ = s.send(&wire.FromPlugin{Message: &wire.FromPlugin_Cancel{Cancel: &wire.Cancel{Id: id}}})
 		return mq.Response{}, ctx.Err()
@@ -143,9 +143,9 @@ func (s *session) register() (uint64, *pendingQuery) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.lastID++
-	p := &pendingQuery{last: make(chan *wire.Response, 1)}
-	s.pending[s.lastID] = p
-	return s.lastID, p
+	query := &pendingQuery{last: make(chan *wire.Response, 1)}
+	s.pending[s.lastID] = query
+	return s.lastID, query
 }
 
 func (s *session) unregister(id uint64) {

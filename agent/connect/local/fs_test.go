@@ -22,15 +22,19 @@ import (
 
 // fixture is the log directory of a fake queue manager, and a file system to access it.
 type fixture struct {
-	t     *testing.T
-	files connect.FileSystem
-	log   string
+	t      *testing.T
+	files  connect.FileSystem
+	logDir string
 }
 
+// defaultManager returns a queue manager with the 31 extents S0000100.LOG to
+// S0000130.LOG, of 65536 bytes each.
 func defaultManager() fakemq.Manager {
 	return fakemq.Manager{Name: "QM.1", First: 100, Current: 130, Restart: 112, Media: 120}
 }
 
+// newFixture creates the queue manager m. With a command prefix, files are accessed
+// through shell commands, as in a container.
 func newFixture(t *testing.T, m fakemq.Manager, prefix ...string) *fixture {
 	t.Helper()
 	host, err := fakemq.New(filepath.Join(t.TempDir(), "with blanks"))
@@ -54,20 +58,21 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func (s *fixture) path(number int) string { return filepath.Join(s.log, mq.ExtentName(number)) }
+// path returns the path of the extent with the given number.
+func (fx *fixture) path(number int) string { return filepath.Join(fx.logDir, mq.ExtentName(number)) }
 
-func (s *fixture) openDir() connect.Dir {
-	s.t.Helper()
-	dir, err := s.files.OpenDir(s.t.Context(), s.log)
-	must(s.t, err)
-	s.t.Cleanup(func() { must(s.t, dir.Close()) })
+func (fx *fixture) openDir() connect.Dir {
+	fx.t.Helper()
+	dir, err := fx.files.OpenDir(fx.t.Context(), fx.logDir)
+	must(fx.t, err)
+	fx.t.Cleanup(func() { must(fx.t, dir.Close()) })
 	return dir
 }
 
-func (s *fixture) names() []string {
-	s.t.Helper()
-	names, err := fakemq.Manager{Log: filepath.Dir(s.log)}.Extents()
-	must(s.t, err)
+func (fx *fixture) listExtents() []string {
+	fx.t.Helper()
+	names, err := fakemq.Manager{Log: filepath.Dir(fx.logDir)}.Extents()
+	must(fx.t, err)
 	return names
 }
 
@@ -76,12 +81,12 @@ func errorContains(err error, parts ...string) bool {
 }
 
 func TestFailedRestoreLeavesNoFile(t *testing.T) {
-	forEachFS(t, defaultManager(), func(t *testing.T, s *fixture) {
-		must(t, os.Remove(s.path(105)))
-		before := s.names()
-		damaged := errors.New("the copy is damaged")
+	forEachFS(t, defaultManager(), func(t *testing.T, fx *fixture) {
+		must(t, os.Remove(fx.path(105)))
+		before := fx.listExtents()
+		errDamaged := errors.New("the copy is damaged")
 		content := bytes.Repeat([]byte("x"), 65536)
-		dir := s.openDir()
+		dir := fx.openDir()
 		for name, test := range map[string]struct {
 			bytes   int64
 			content io.Reader
@@ -90,14 +95,14 @@ func TestFailedRestoreLeavesNoFile(t *testing.T) {
 			"short":                 {65536, strings.NewReader("x"), "65536 bytes"},
 			"long":                  {65536, bytes.NewReader(append(content, 'x')), "65536 bytes"},
 			"wrong size":            {65535, bytes.NewReader(content[1:]), "extent size"},
-			"read error at the end": {65536, io.MultiReader(bytes.NewReader(content), iotest.ErrReader(damaged)), damaged.Error()},
+			"read error at the end": {65536, io.MultiReader(bytes.NewReader(content), iotest.ErrReader(errDamaged)), errDamaged.Error()},
 		} {
 			if err := dir.Restore(t.Context(), "S0000105.LOG", "S0000104.LOG", test.bytes, test.content); !errorContains(err, test.want) {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
-		if after := s.names(); !slices.Equal(before, after) {
-			t.Errorf("left: %q", after)
+		if after := fx.listExtents(); !slices.Equal(before, after) {
+			t.Errorf("files after the failed restores: %q", after)
 		}
 	})
 }
@@ -117,15 +122,15 @@ func TestOpenDetectsChanges(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			manager := defaultManager()
 			manager.Bytes = 1 << 20
-			forEachFS(t, manager, func(t *testing.T, s *fixture) {
-				content, err := s.openDir().Open(t.Context(), "S0000100.LOG")
+			forEachFS(t, manager, func(t *testing.T, fx *fixture) {
+				content, err := fx.openDir().Open(t.Context(), "S0000100.LOG")
 				must(t, err)
 				_, err = io.ReadFull(content, make([]byte, 1000))
 				must(t, err)
-				must(t, change(s.path(100)))
+				must(t, change(fx.path(100)))
 				_, err = io.Copy(io.Discard, content)
 				if !errors.Is(err, connect.ErrFileChanged) && (name != "gone" || err == nil) {
-					t.Errorf("%v", err)
+					t.Errorf("reading the changed file: %v, want ErrFileChanged", err)
 				}
 				must(t, content.Close())
 			})
@@ -135,24 +140,24 @@ func TestOpenDetectsChanges(t *testing.T) {
 
 // Both file systems produce the same lines, even for unusual names.
 func TestList(t *testing.T) {
-	forEachFS(t, defaultManager(), func(t *testing.T, s *fixture) {
+	forEachFS(t, defaultManager(), func(t *testing.T, fx *fixture) {
 		modified := time.Date(2026, 5, 27, 12, 0, 0, 123456789, time.UTC)
-		must(t, os.Chtimes(s.path(100), time.Time{}, modified))
-		must(t, os.Chmod(s.path(100), 0o660))
+		must(t, os.Chtimes(fx.path(100), time.Time{}, modified))
+		must(t, os.Chmod(fx.path(100), 0o660))
 		for _, name := range []string{"with blank", "line\nend", `quote"`, "größe", "-rf", ">>> QMGR"} {
-			must(t, os.WriteFile(filepath.Join(s.log, name), []byte("x"), 0o600))
+			must(t, os.WriteFile(filepath.Join(fx.logDir, name), []byte("x"), 0o600))
 		}
-		must(t, os.Symlink("S0000100.LOG", filepath.Join(s.log, "link")))
-		body, err := s.files.List(t.Context(), s.log)
+		must(t, os.Symlink("S0000100.LOG", filepath.Join(fx.logDir, "link")))
+		body, err := fx.files.List(t.Context(), fx.logDir)
 		must(t, err)
-		info, err := os.Stat(s.path(100))
+		info, err := os.Stat(fx.path(100))
 		must(t, err)
 		owner := ownerCache{}.lookup(info)
 		lines := strings.Split(strings.TrimSuffix(string(body), "\n"), "\n")
 		if want := "S0000100.LOG 65536 2026-05-27T12:00:00.123456789Z " + owner + " -rw-rw----"; !slices.Contains(lines, want) {
 			t.Errorf("no line %q in\n%s", want, body)
 		}
-		if len(lines) != 31+7 {
+		if len(lines) != 31+7 { // the extents, the six files and the link
 			t.Errorf("%d lines:\n%s", len(lines), body)
 		}
 		for _, quoted := range []string{`"with blank" 1 `, `"line\nend" 1 `, `"quote\"" 1 `, strconv.Quote("größe") + " 1 ", `-rf 1 `, `">>> QMGR" 1 `} {
@@ -160,9 +165,9 @@ func TestList(t *testing.T) {
 				t.Errorf("no line %q in\n%s", quoted, body)
 			}
 		}
-		body, err = s.files.List(t.Context(), filepath.Dir(s.log))
+		body, err = fx.files.List(t.Context(), filepath.Dir(fx.logDir))
 		if err != nil || !strings.Contains(string(body), "amqhlctl.lfh 3 ") || !strings.Contains(string(body), "\nactive ") && !strings.HasPrefix(string(body), "active ") {
-			t.Errorf("%v: %s", err, body)
+			t.Errorf("listing the parent directory: %v: %s", err, body)
 		}
 	})
 }
@@ -189,8 +194,8 @@ func TestSpaceExcludesReservedBlocks(t *testing.T) {
 	}
 	bin := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(bin, "stat"), []byte("#!/bin/sh\ncase $3 in '%S %b %f %a') echo '4096 66053021 53709896 11532191';; *) exit 1; esac\n"), 0o700))
-	s := newFixture(t, defaultManager(), "env", "PATH="+bin+":"+os.Getenv("PATH"))
-	if got, err := s.files.Space(t.Context(), s.log); err != nil || string(got) != want {
+	fx := newFixture(t, defaultManager(), "env", "PATH="+bin+":"+os.Getenv("PATH"))
+	if got, err := fx.files.Space(t.Context(), fx.logDir); err != nil || string(got) != want {
 		t.Errorf("in a container: %q, %v, want %q", got, err, want)
 	}
 }

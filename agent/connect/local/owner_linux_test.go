@@ -48,15 +48,15 @@ func withoutChown(t *testing.T, do func()) {
 // The queue manager could not open an extent with the wrong owner, so the restore must
 // fail, clean up and name the user to run as.
 func TestRestoreCannotSetOwner(t *testing.T) {
-	s := newFixture(t, defaultManager())
-	must(t, os.Remove(s.path(105)))
-	must(t, os.Chmod(s.log, 0o777)) //nolint:gosec // otherUID must be able to create files
-	before := s.names()
-	dir := s.openDir()
+	fx := newFixture(t, defaultManager())
+	must(t, os.Remove(fx.path(105)))
+	must(t, os.Chmod(fx.logDir, 0o777)) //nolint:gosec // otherUID must be able to create files
+	before := fx.listExtents()
+	dir := fx.openDir()
 	content := bytes.Repeat([]byte("x"), 65536)
 
 	// Pretend that the sibling belongs to a third user.
-	info, err := os.Lstat(s.path(104))
+	info, err := os.Lstat(fx.path(104))
 	must(t, err)
 	sibling := fakeOwner{info, *info.Sys().(*syscall.Stat_t)}
 	sibling.stat.Uid = otherUID + 1
@@ -64,7 +64,7 @@ func TestRestoreCannotSetOwner(t *testing.T) {
 		err = dir.(*logDir).writeFile(t.Context(), connect.TempName("S0000105.LOG"), sibling, bytes.NewReader(content))
 	})
 	if !errors.Is(err, fs.ErrPermission) || !errorContains(err, "changing the owner to 64008:", "like the other extents", "run mqhk as that user") {
-		t.Errorf("%v", err)
+		t.Errorf("writing the temporary file: %v", err)
 	}
 	must(t, dir.Discard(t.Context(), "S0000105.LOG"))
 	if os.Getuid() != 0 {
@@ -76,18 +76,18 @@ func TestRestoreCannotSetOwner(t *testing.T) {
 		err = dir.Restore(t.Context(), "S0000105.LOG", "S0000104.LOG", 65536, bytes.NewReader(content))
 	})
 	if !errors.Is(err, fs.ErrPermission) || !errorContains(err, "changing the owner to root:") {
-		t.Errorf("%v", err)
+		t.Errorf("restore: %v", err)
 	}
-	if after := s.names(); !slices.Equal(before, after) {
-		t.Errorf("left: %q", after)
+	if after := fx.listExtents(); !slices.Equal(before, after) {
+		t.Errorf("files after the failed restore: %q", after)
 	}
 	// Root can change the owner.
-	must(t, os.Chown(s.path(104), otherUID, otherUID))
+	must(t, os.Chown(fx.path(104), otherUID, otherUID))
 	must(t, dir.Restore(t.Context(), "S0000105.LOG", "S0000104.LOG", 65536, bytes.NewReader(content)))
-	info, err = os.Lstat(s.path(105))
+	info, err = os.Lstat(fx.path(105))
 	must(t, err)
 	if stat := info.Sys().(*syscall.Stat_t); stat.Uid != otherUID || stat.Gid != otherUID || info.Mode() != 0o640 && info.Mode() != 0o660 {
-		t.Errorf("%d:%d %s", stat.Uid, stat.Gid, info.Mode())
+		t.Errorf("restored extent has owner %d:%d and mode %s", stat.Uid, stat.Gid, info.Mode())
 	}
 }
 
@@ -99,15 +99,15 @@ func TestRestoreCannotSetOwnerInContainer(t *testing.T) {
 	if _, err := os.Stat("/usr/bin/stat"); err != nil {
 		t.Skip(err)
 	}
-	s := newFixture(t, defaultManager(), "env", "PATH="+bin+":"+os.Getenv("PATH"))
-	must(t, os.Remove(s.path(105)))
-	before := s.names()
-	dir := s.openDir()
+	fx := newFixture(t, defaultManager(), "env", "PATH="+bin+":"+os.Getenv("PATH"))
+	must(t, os.Remove(fx.path(105)))
+	before := fx.listExtents()
+	dir := fx.openDir()
 	err := dir.Restore(t.Context(), "S0000105.LOG", "S0000104.LOG", 65536, bytes.NewReader(make([]byte, 65536)))
 	if !errorContains(err, "Operation not permitted") {
-		t.Errorf("%v", err)
+		t.Errorf("restore: %v", err)
 	}
-	if after := s.names(); !slices.Equal(before, after) {
-		t.Errorf("left: %q", after)
+	if after := fx.listExtents(); !slices.Equal(before, after) {
+		t.Errorf("files after the failed restore: %q", after)
 	}
 }

@@ -28,11 +28,11 @@ func TestWithMaxAge(t *testing.T) {
 }
 
 func TestTranscriptHasNoWriter(t *testing.T) {
-	script, err := transcript.Parse("t", strings.NewReader(">>> QMGR QM1 ibmi\n"), nil)
+	parsed, err := transcript.Parse("t", strings.NewReader(">>> QMGR QM1 ibmi\n"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	gate := connect.NewGate(connect.Apply, map[string]connect.Dialer{"QM1": Dial(script)})
+	gate := connect.NewGate(connect.Apply, map[string]connect.Dialer{"QM1": Dial(parsed)})
 	if _, err := gate.Writer(t.Context(), mq.Target{Name: "QM1"}, nil); !errors.Is(err, connect.ErrReadOnly) {
 		t.Errorf("error %v, want ErrReadOnly", err)
 	}

@@ -108,14 +108,14 @@ func (d *logDir) Names(ctx context.Context) ([]string, error) {
 var fingerprintPattern = regexp.MustCompile(`^bytes=([0-9]+) modified=(\S+)$`)
 
 // expectedStat returns what stat in removeScript prints for a file with the fingerprint.
-func expectedStat(text string) (string, error) {
-	match := fingerprintPattern.FindStringSubmatch(text)
+func expectedStat(fingerprint string) (string, error) {
+	match := fingerprintPattern.FindStringSubmatch(fingerprint)
 	if match == nil {
-		return "", fmt.Errorf("%w: fingerprint %q has no modification time", connect.ErrFileChanged, text)
+		return "", fmt.Errorf("%w: fingerprint %q has no modification time", connect.ErrFileChanged, fingerprint)
 	}
 	modified, err := time.Parse(time.RFC3339Nano, match[2])
 	if err != nil {
-		return "", fmt.Errorf("%w: invalid fingerprint %q: %w", connect.ErrFileChanged, text, err)
+		return "", fmt.Errorf("%w: invalid fingerprint %q: %w", connect.ErrFileChanged, fingerprint, err)
 	}
 	kind := "regular file"
 	if match[1] == "0" {

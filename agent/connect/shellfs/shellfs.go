@@ -68,29 +68,29 @@ func parseLsLine(line string) (connect.DirEntry, bool, error) {
 	if strings.HasPrefix(line, "total ") || strings.HasPrefix(line, "b") || strings.HasPrefix(line, "c") {
 		return connect.DirEntry{}, false, nil
 	}
-	invalid := func() (connect.DirEntry, bool, error) {
+	parseError := func() (connect.DirEntry, bool, error) {
 		return connect.DirEntry{}, false, fmt.Errorf("unexpected output from ls (GNU coreutils is required): %q", line)
 	}
-	front, _, found := strings.Cut(line, `"`)
-	fields := strings.Fields(front)
+	beforeName, _, found := strings.Cut(line, `"`)
+	fields := strings.Fields(beforeName)
 	if !found || len(fields) != 6 || len(fields[0]) < len("-rwxrwxrwx") {
-		return invalid()
+		return parseError()
 	}
-	quoted, err := strconv.QuotedPrefix(line[len(front):])
+	quoted, err := strconv.QuotedPrefix(line[len(beforeName):])
 	if err != nil {
-		return invalid()
+		return parseError()
 	}
 	name, err := strconv.Unquote(quoted)
 	if err != nil {
-		return invalid()
+		return parseError()
 	}
 	size, err := strconv.ParseInt(fields[4], 10, 64)
 	if err != nil || size < 0 {
-		return invalid()
+		return parseError()
 	}
 	modified, err := parseTimestamp(fields[5])
 	if err != nil {
-		return invalid()
+		return parseError()
 	}
 	return connect.DirEntry{Name: name, Size: size, Modified: modified, Owner: fields[2] + ":" + fields[3], Mode: fields[0][:len("-rwxrwxrwx")]}, true, nil
 }
@@ -111,9 +111,9 @@ func (f fileSystem) Space(ctx context.Context, path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	var block, blocks, unused, free uint64
-	if n, err := fmt.Sscanf(string(output), "%d %d %d %d\n", &block, &blocks, &unused, &free); n != 4 || err != nil || unused > blocks {
+	var blockSize, blocks, unused, available uint64
+	if n, err := fmt.Sscanf(string(output), "%d %d %d %d\n", &blockSize, &blocks, &unused, &available); n != 4 || err != nil || unused > blocks {
 		return nil, fmt.Errorf("unexpected output from stat -f (GNU coreutils is required): %q", output)
 	}
-	return connect.FormatSpace(fsys.UsableSpace(block, blocks, unused, free)), nil
+	return connect.FormatSpace(fsys.UsableSpace(blockSize, blocks, unused, available)), nil
 }

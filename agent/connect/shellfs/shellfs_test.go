@@ -26,12 +26,12 @@ func TestHoldbackReader(t *testing.T) {
 		}
 		got, err := io.ReadAll(&holdbackReader{source: source})
 		if err != nil || !bytes.Equal(got, content) {
-			t.Fatalf("%d bytes of %d, %v", len(got), len(content), err)
+			t.Fatalf("intact source: read %d bytes of %d, %v", len(got), len(content), err)
 		}
-		broken := errors.New("broken")
-		got, err = io.ReadAll(&holdbackReader{source: io.MultiReader(bytes.NewReader(content), iotest.ErrReader(broken))})
-		if !errors.Is(err, broken) || len(got) >= len(content) || !bytes.HasPrefix(content, got) {
-			t.Fatalf("%d bytes of %d, %v", len(got), len(content), err)
+		errBroken := errors.New("broken")
+		got, err = io.ReadAll(&holdbackReader{source: io.MultiReader(bytes.NewReader(content), iotest.ErrReader(errBroken))})
+		if !errors.Is(err, errBroken) || len(got) >= len(content) || !bytes.HasPrefix(content, got) {
+			t.Fatalf("failing source: read %d bytes of %d, %v", len(got), len(content), err)
 		}
 	})
 }
@@ -73,16 +73,16 @@ func FuzzParseLsLine(f *testing.F) {
 
 func TestExpectedStat(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		bytes, nano := rapid.Int64Min(1).Draw(t, "bytes"), rapid.Int64Range(0, 4e18).Draw(t, "nano")
-		text := multi.Extent{Bytes: bytes, Modified: time.Unix(0, nano)}.Fingerprint()
-		got, err := expectedStat(text)
-		if want := fmt.Sprintf("regular file|1|%d|%d.%09d", bytes, nano/1e9, nano%1e9); got != want || err != nil {
-			t.Fatalf("%s: %q, %v, want %q", text, got, err, want)
+		size, nano := rapid.Int64Min(1).Draw(t, "bytes"), rapid.Int64Range(0, 4e18).Draw(t, "nano")
+		fingerprint := multi.Extent{Bytes: size, Modified: time.Unix(0, nano)}.Fingerprint()
+		got, err := expectedStat(fingerprint)
+		if want := fmt.Sprintf("regular file|1|%d|%d.%09d", size, nano/1e9, nano%1e9); got != want || err != nil {
+			t.Fatalf("%s: %q, %v, want %q", fingerprint, got, err, want)
 		}
 	})
 	for _, bad := range []string{"", "bytes=5", "bytes=x modified=2026-05-27T12:00:00Z", "bytes=5 modified=today", "bytes=5 modified=2026-05-27T12:00:00Z; rm"} {
 		if _, err := expectedStat(bad); err == nil {
-			t.Errorf("%q", bad)
+			t.Errorf("invalid fingerprint %q was accepted", bad)
 		}
 	}
 }

@@ -51,11 +51,11 @@ func (j *clJob) Run(ctx context.Context, c plugins.Command) (mq.Response, error)
 	return j.run(ctx, c, j.estate.CL)
 }
 
-func (j *clJob) RunUnforced(ctx context.Context, c plugins.Command) (mq.Response, error) {
+func (j *clJob) RunUnsynced(ctx context.Context, c plugins.Command) (mq.Response, error) {
 	return j.run(ctx, c, j.estate.CLLater)
 }
 
-func (j *clJob) Force(ctx context.Context) error {
+func (j *clJob) Sync(ctx context.Context) error {
 	if err := j.begin(ctx); err != nil {
 		return err
 	}
@@ -100,19 +100,19 @@ func transportError(request string, err error) error {
 
 // timeOut advances the simulated clock to the deadline and then ends a job that
 // is waiting for a reply, as an operator would end a job in MSGW.
-func (j *clJob) timeOut(ctx context.Context, c plugins.Command, w *os400.Waiting) error {
+func (j *clJob) timeOut(ctx context.Context, c plugins.Command, waiting *os400.Waiting) error {
 	wait := MaxReplyWait
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, max(0, time.Until(deadline)))
 	}
 	ctx = context.WithoutCancel(ctx)
 	_, advanceErr := j.estate.Advance(ctx, wait, nil)
-	_, endErr := j.estate.CL(ctx, c.QueueManager, j.estate.Job(), "ENDJOB JOB("+w.Job.Name+") OPTION(*IMMED)")
+	_, endErr := j.estate.CL(ctx, c.QueueManager, j.estate.Job(), "ENDJOB JOB("+waiting.Job.Name+") OPTION(*IMMED)")
 	if endErr != nil {
-		endErr = fmt.Errorf("ending job %s: %w", w.Job.Name, endErr)
+		endErr = fmt.Errorf("ending job %s: %w", waiting.Job.Name, endErr)
 	}
 	j.job = nil
-	inquiry := &connect.MessageError{ID: w.Message, Text: w.Error(), Request: c.Text}
+	inquiry := &connect.MessageError{ID: waiting.Message, Text: waiting.Error(), Request: c.Text}
 	return &connect.TimeoutError{Command: c, After: wait, JobEnded: endErr == nil, Err: errors.Join(inquiry, advanceErr, endErr)}
 }
 

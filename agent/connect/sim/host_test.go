@@ -26,14 +26,14 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
-	s := &fixture{t, filepath.Join(t.TempDir(), "estate"), NewEstates()}
-	e, err := sim.Create(t.Context(), s.dir, sim.Settings{Zone: "UTC", Start: time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC), NoSync: true})
-	s.must(err)
+	fx := &fixture{t, filepath.Join(t.TempDir(), "estate"), NewEstates()}
+	e, err := sim.Create(t.Context(), fx.dir, sim.Settings{Zone: "UTC", Start: time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC), NoSync: true})
+	fx.must(err)
 	for _, name := range []string{"QM1", "QM2"} {
-		s.must(e.Add(t.Context(), sim.Multi{Spec: qmgr.Spec{Name: name, Log: extents.Settings{Kind: extents.Linear, FilePages: 64}}}))
+		fx.must(e.Add(t.Context(), sim.Multi{Spec: qmgr.Spec{Name: name, Log: extents.Settings{Kind: extents.Linear, FilePages: 64}}}))
 	}
-	s.must(e.Close(t.Context()))
-	return s
+	fx.must(e.Close(t.Context()))
+	return fx
 }
 
 func (s *fixture) must(err error) {
@@ -45,22 +45,22 @@ func (s *fixture) must(err error) {
 
 func (s *fixture) openRead(queueManager string) connect.Host {
 	s.Helper()
-	r, err := s.Transport(s.dir, queueManager).OpenHost(s.Context(), connect.Plan)
+	host, err := s.Transport(s.dir, queueManager).OpenHost(s.Context(), connect.Plan)
 	s.must(err)
-	return r
+	return host
 }
 
 func (s *fixture) openWrite(queueManager string) connect.Host {
 	s.Helper()
-	r, err := s.Transport(s.dir, queueManager).OpenHost(s.Context(), connect.Apply)
+	host, err := s.Transport(s.dir, queueManager).OpenHost(s.Context(), connect.Apply)
 	s.must(err)
-	return r
+	return host
 }
 
 // run returns the output of a command that must succeed.
-func (s *fixture) run(r connect.Host, stdin string, argv ...string) string {
+func (s *fixture) run(host connect.Host, stdin string, argv ...string) string {
 	s.Helper()
-	result, err := r.Exec.Run(s.Context(), argv, strings.NewReader(stdin))
+	result, err := host.Exec.Run(s.Context(), argv, strings.NewReader(stdin))
 	if err != nil || result.ExitCode != 0 {
 		s.Errorf("%q: exit code %d, %s, %v", argv, result.ExitCode, result.Stderr, err)
 	}
@@ -69,66 +69,66 @@ func (s *fixture) run(r connect.Host, stdin string, argv ...string) string {
 
 // A read-only host answers display commands and does not send any other.
 func TestReadOnlyHost(t *testing.T) {
-	s := newFixture(t)
-	r := s.openRead("QM1")
-	if out := s.run(r, "DISPLAY QMSTATUS LOG\nend\n", "runmqsc", "QM1"); !strings.Contains(out, "CURRLOG(S0000000.LOG)") {
+	fx := newFixture(t)
+	host := fx.openRead("QM1")
+	if out := fx.run(host, "DISPLAY QMSTATUS LOG\nend\n", "runmqsc", "QM1"); !strings.Contains(out, "CURRLOG(S0000000.LOG)") {
 		t.Error(out)
 	}
-	if out := s.run(r, "", "dspmq", "-m", "QM1", "-o", "status", "-x"); !strings.Contains(out, "QMNAME(QM1)") || !strings.Contains(out, "STATUS(Running)") {
+	if out := fx.run(host, "", "dspmq", "-m", "QM1", "-o", "status", "-x"); !strings.Contains(out, "QMNAME(QM1)") || !strings.Contains(out, "STATUS(Running)") {
 		t.Error(out)
 	}
-	if out := s.run(r, "", "id"); !strings.HasPrefix(out, "uid=") || !strings.Contains(out, "(mqm)") {
+	if out := fx.run(host, "", "id"); !strings.HasPrefix(out, "uid=") || !strings.Contains(out, "(mqm)") {
 		t.Error(out)
 	}
 	for _, argv := range [][]string{{"rcdmqimg", "-m", "QM1", "-t", "all", "*"}, {"endmqm", "-i", "QM1"}, {"runmqsc", "QM1"}} {
-		if _, err := r.Exec.Run(t.Context(), argv, strings.NewReader("SET LOG ARCHIVED(S0000000.LOG)\n")); !errors.Is(err, connect.ErrNotSent) {
+		if _, err := host.Exec.Run(t.Context(), argv, strings.NewReader("SET LOG ARCHIVED(S0000000.LOG)\n")); !errors.Is(err, connect.ErrNotSent) {
 			t.Errorf("%q: %v", argv, err)
 		}
 	}
-	if _, err := os.Stat(filepath.Join(r.DataRoot, "mqs.ini")); err != nil {
+	if _, err := os.Stat(filepath.Join(host.DataRoot, "mqs.ini")); err != nil {
 		t.Error(err)
 	}
-	if at := r.Now(); at.Format(time.DateTime) != "2026-01-05 06:00:04" {
+	if at := host.Now(); at.Format(time.DateTime) != "2026-01-05 06:00:04" {
 		t.Errorf("time is %s", at)
 	}
-	if _, _, limited := r.Files.(quotaFS).quota(); limited {
+	if _, _, limited := host.Files.(quotaFS).quota(); limited {
 		t.Error("the file system has a quota")
 	}
 	for range 2 {
-		s.must(r.Close())
+		fx.must(host.Close())
 	}
-	if _, err := r.Exec.Run(t.Context(), []string{"dspmq"}, nil); !errors.Is(err, connect.ErrNotSent) {
+	if _, err := host.Exec.Run(t.Context(), []string{"dspmq"}, nil); !errors.Is(err, connect.ErrNotSent) {
 		t.Errorf("after Close: %v", err)
 	}
 }
 
 // Changes advance the clock and displays do not. A concurrent reader sees the changes.
 func TestWritableHost(t *testing.T) {
-	s := newFixture(t)
-	w, other := s.openWrite("QM1"), s.openWrite("QM2")
-	r := s.openRead("QM1")
-	before := w.Now()
-	s.run(w, "DEFINE QLOCAL(A)\nend\n", "runmqsc", "QM1")
-	s.run(w, "DISPLAY QLOCAL(A)\nend\n", "runmqsc", "QM1")
-	if elapsed := w.Now().Sub(before); elapsed != 2*time.Second {
-		t.Errorf("%s have passed", elapsed)
+	fx := newFixture(t)
+	writable, other := fx.openWrite("QM1"), fx.openWrite("QM2")
+	readOnly := fx.openRead("QM1")
+	before := writable.Now()
+	fx.run(writable, "DEFINE QLOCAL(A)\nend\n", "runmqsc", "QM1")
+	fx.run(writable, "DISPLAY QLOCAL(A)\nend\n", "runmqsc", "QM1")
+	if elapsed := writable.Now().Sub(before); elapsed != 2*time.Second {
+		t.Errorf("the clock advanced by %s, want 2s", elapsed)
 	}
-	if out := s.run(r, "DISPLAY QLOCAL(A)\nend\n", "runmqsc", "QM1"); !strings.Contains(out, "QUEUE(A)") {
+	if out := fx.run(readOnly, "DISPLAY QLOCAL(A)\nend\n", "runmqsc", "QM1"); !strings.Contains(out, "QUEUE(A)") {
 		t.Error(out)
 	}
 	var wg sync.WaitGroup
-	for _, a := range []struct {
-		r    connect.Host
+	for _, manager := range []struct {
+		host connect.Host
 		name string
-	}{{w, "QM1"}, {other, "QM2"}} {
-		wg.Go(func() { s.run(a.r, "", "rcdmqimg", "-m", a.name, "-t", "all", "*") })
-		wg.Go(func() { s.run(a.r, "DISPLAY QMSTATUS ALL\nend\n", "runmqsc", a.name) })
+	}{{writable, "QM1"}, {other, "QM2"}} {
+		wg.Go(func() { fx.run(manager.host, "", "rcdmqimg", "-m", manager.name, "-t", "all", "*") })
+		wg.Go(func() { fx.run(manager.host, "DISPLAY QMSTATUS ALL\nend\n", "runmqsc", manager.name) })
 	}
 	wg.Wait()
-	for _, host := range []connect.Host{w, other, r} {
-		s.must(host.Close())
+	for _, host := range []connect.Host{writable, other, readOnly} {
+		fx.must(host.Close())
 	}
-	if out := s.run(s.openRead("QM1"), "DISPLAY QLOCAL(A)\nend\n", "runmqsc", "QM1"); !strings.Contains(out, "QUEUE(A)") {
+	if out := fx.run(fx.openRead("QM1"), "DISPLAY QLOCAL(A)\nend\n", "runmqsc", "QM1"); !strings.Contains(out, "QUEUE(A)") {
 		t.Error(out)
 	}
 }
@@ -137,19 +137,19 @@ func TestWritableHost(t *testing.T) {
 // locked.
 func TestHostLocking(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newFixture(t)
-		r := s.openRead("QM1")
-		if _, err := s.Transport(s.dir, "QM1").OpenHost(t.Context(), connect.Apply); !errors.Is(err, sim.ErrLocked) {
+		fx := newFixture(t)
+		readOnly := fx.openRead("QM1")
+		if _, err := fx.Transport(fx.dir, "QM1").OpenHost(t.Context(), connect.Apply); !errors.Is(err, sim.ErrLocked) {
 			t.Errorf("with an open reader: %v", err)
 		}
-		s.must(r.Close())
-		if _, err := s.Transport(s.dir, "QM9").OpenHost(t.Context(), connect.Apply); !errors.Is(err, sim.ErrNoManager) {
+		fx.must(readOnly.Close())
+		if _, err := fx.Transport(fx.dir, "QM9").OpenHost(t.Context(), connect.Apply); !errors.Is(err, sim.ErrNoManager) {
 			t.Error(err)
 		}
-		if _, err := s.Transport(s.dir, "QM9").OpenHost(t.Context(), connect.Plan); !errors.Is(err, sim.ErrNoManager) {
+		if _, err := fx.Transport(fx.dir, "QM9").OpenHost(t.Context(), connect.Plan); !errors.Is(err, sim.ErrNoManager) {
 			t.Error(err)
 		}
-		s.must(s.openWrite("QM1").Close())
+		fx.must(fx.openWrite("QM1").Close())
 	})
 }
 

@@ -11,10 +11,10 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// unreachable answers no query, and fails the test on any that is not read-only.
-type unreachable struct{ t *testing.T }
+// unreachableQuerier answers no query, and fails the test on any that is not read-only.
+type unreachableQuerier struct{ t *testing.T }
 
-func (u unreachable) Query(_ context.Context, q mq.Query) (mq.Response, error) {
+func (u unreachableQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 	if class, _, err := classify.Classify(q.Language, q.Text); err != nil || class != classify.Display {
 		u.t.Errorf("%s is not read-only: %s, %v", q, class, err)
 	}
@@ -32,7 +32,7 @@ func TestUnreachableTarget(t *testing.T) {
 	} {
 		t.Run(target.String(), func(t *testing.T) {
 			task := platform.Retention{Rule: recovery.RetentionRule{Strategy: recovery.Conservative}}
-			snapshot, err := For(target).Observe(t.Context(), unreachable{t}, target, task)
+			snapshot, err := For(target).Observe(t.Context(), unreachableQuerier{t}, target, task)
 			if err != nil || len(snapshot.Inventories) != max(len(target.Members), 1) {
 				t.Fatalf("%d inventories, %v", len(snapshot.Inventories), err)
 			}
@@ -41,13 +41,13 @@ func TestUnreachableTarget(t *testing.T) {
 					t.Errorf("deletion on %s is not blocked: %v", m.Inventory.QueueManager, m.Inventory.Findings)
 				}
 			}
-			rows, err := platform.Check(t.Context(), For(target), target, unreachable{t}, platform.Needs{})
-			if err != nil || len(rows) == 0 {
-				t.Fatalf("%d checks, %v", len(rows), err)
+			results, err := platform.Check(t.Context(), For(target), target, unreachableQuerier{t}, platform.Needs{})
+			if err != nil || len(results) == 0 {
+				t.Fatalf("%d checks, %v", len(results), err)
 			}
-			for _, row := range rows {
-				if row.Verdict != platform.Unknown {
-					t.Errorf("%s: %s, want unknown", row.Description, row.Verdict)
+			for _, result := range results {
+				if result.Verdict != platform.Unknown {
+					t.Errorf("%s: %s, want unknown", result.Description, result.Verdict)
 				}
 			}
 		})

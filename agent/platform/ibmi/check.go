@@ -27,18 +27,18 @@ type checker struct {
 // run checks the user profile, the queries and the object authorities.
 func (c *checker) run() []platform.CheckResult {
 	results := []platform.CheckResult{c.checkProfile()}
-	facts, err := ibmi.ReadJournal(c.ctx, c.querier, c.target)
+	state, err := ibmi.ReadJournal(c.ctx, c.querier, c.target)
 	if err != nil {
 		return nil // the context has ended
 	}
-	s := newLayout(c.target, facts)
-	for _, f := range s.queryChecks(c.user) {
-		if result, ok := c.checkQuery(f); ok {
+	objects := newLayout(c.target, state)
+	for _, check := range objects.queryChecks(c.user) {
+		if result, ok := c.checkQuery(check); ok {
 			results = append(results, result)
 		}
 	}
-	for _, a := range s.objectChecks(c.needs.Stores, c.user) {
-		if result, ok := c.checkObjects(a, s); ok {
+	for _, check := range objects.objectChecks(c.needs.Stores, c.user) {
+		if result, ok := c.checkObjects(check, objects); ok {
 			results = append(results, result)
 		}
 	}
@@ -97,13 +97,13 @@ func (s layout) queryChecks(user profile) []queryCheck {
 // minRows rows.
 func requireTable(minRows int, columns ...string) func([]byte) string {
 	return func(body []byte) string {
-		t, err := mq.ReadTable(body)
+		table, err := mq.ReadTable(body)
 		switch {
 		case err != nil:
 			return err.Error()
-		case len(t.Missing(columns...)) > 0:
-			return "missing columns: " + strings.Join(t.Missing(columns...), ", ")
-		case len(t.Rows()) < minRows:
+		case len(table.Missing(columns...)) > 0:
+			return "missing columns: " + strings.Join(table.Missing(columns...), ", ")
+		case len(table.Rows()) < minRows:
 			return "no rows: the object does not exist, or the user is not authorized to it"
 		}
 		return ""
@@ -114,13 +114,14 @@ func (s layout) validateReceiverList(body []byte) string {
 	if problem := requireTable(1, "JOURNAL_RECEIVER_LIBRARY", "JOURNAL_RECEIVER_NAME", "STATUS", "ATTACH_TIMESTAMP")(body); problem != "" {
 		return problem
 	}
-	if s.counted > s.listed {
-		return fmt.Sprintf("%d of %d are listed: the user is not authorized to the others", s.listed, s.counted)
+	if s.journalReceivers > s.listedReceivers {
+		return fmt.Sprintf("%d of %d are listed: the user is not authorized to the others", s.listedReceivers, s.journalReceivers)
 	}
 	return ""
 }
 
-// validateJournalInfo checks only the length of AMQJRNINF. A plan parses its content.
+// validateJournalInfo checks only that AMQJRNINF has its documented length of 37
+// characters. A plan parses its content.
 func validateJournalInfo(body []byte) string {
 	if len(body) < 37 {
 		return fmt.Sprintf("it has %d characters, expected 37", len(body))
@@ -129,15 +130,15 @@ func validateJournalInfo(body []byte) string {
 }
 
 // checkQuery runs one check. It returns false if no selected use needs it.
-func (c *checker) checkQuery(f queryCheck) (platform.CheckResult, bool) {
-	result := platform.CheckResult{Description: f.description, Uses: c.needs.Filter(f.uses...), Optional: f.optional, Verdict: platform.Yes}
+func (c *checker) checkQuery(check queryCheck) (platform.CheckResult, bool) {
+	result := platform.CheckResult{Description: check.description, Uses: c.needs.Filter(check.uses...), Optional: check.optional, Verdict: platform.Yes}
 	if len(result.Uses) == 0 {
 		return result, false
 	}
-	body, err := c.query(&result, f.language, f.text)
+	body, err := c.query(&result, check.language, check.text)
 	if err == nil {
-		if f.validate != nil {
-			result.Detail = f.validate(body)
+		if check.validate != nil {
+			result.Detail = check.validate(body)
 		}
 		if result.Detail != "" {
 			result.Verdict = platform.No
@@ -149,8 +150,8 @@ func (c *checker) checkQuery(f queryCheck) (platform.CheckResult, bool) {
 	if cause != causeUnknown {
 		result.Verdict = platform.No
 	}
-	if cause == causeDenied && f.grant != "" {
-		result.Grant = []string{f.grant}
+	if cause == causeDenied && check.grant != "" {
+		result.Grant = []string{check.grant}
 	}
 	return result, true
 }

@@ -28,10 +28,10 @@ type objectCheck struct {
 
 // authoritiesFor returns the authorities that needs requires, and the uses that require
 // them.
-func (a objectCheck) authoritiesFor(needs platform.Needs) (authorities []string, uses []platform.Use) {
-	for _, u := range platform.SegmentUses() {
-		if list := a.required[u]; len(list) > 0 && needs.Includes(u) {
-			authorities, uses = unionAuthorities(authorities, list), append(uses, u)
+func (check objectCheck) authoritiesFor(needs platform.Needs) (authorities []string, uses []platform.Use) {
+	for _, use := range platform.SegmentUses() {
+		if list := check.required[use]; len(list) > 0 && needs.Includes(use) {
+			authorities, uses = unionAuthorities(authorities, list), append(uses, use)
 		}
 	}
 	return authorities, uses
@@ -41,36 +41,36 @@ func (a objectCheck) authoritiesFor(needs platform.Needs) (authorities []string,
 type layout struct {
 	library, journal string
 	receiverPrefix   string
-	// the receivers to test
-	receivers       []recovery.SegmentID
-	listed, counted int // number of receivers listed, and according to the journal (0 if unknown)
-	queues          []object
+	// receivers are the receivers to test.
+	receivers                         []recovery.SegmentID
+	listedReceivers, journalReceivers int // number of receivers listed, and according to the journal (0 if unknown)
+	queues                            []object
 }
 
 // maxTestedReceivers limits the receivers that are tested. Half are the oldest, which are
 // deleted next; half are the newest, whose authorities new receivers inherit.
 const maxTestedReceivers = 64
 
-// newLayout uses default names for the objects that facts does not identify.
-func newLayout(target mq.Target, facts ibmi.JournalState) layout {
-	j := facts.Journal
-	s := layout{
-		library: cmp.Or(j.Library, target.Library, "QM"+target.Name),
-		journal: cmp.Or(j.Name, "AMQAJRN"),
-		listed:  len(facts.Receivers), counted: j.Receivers,
+// newLayout uses default names for the objects that state does not identify.
+func newLayout(target mq.Target, state ibmi.JournalState) layout {
+	journal := state.Journal
+	objects := layout{
+		library:         cmp.Or(journal.Library, target.Library, "QM"+target.Name),
+		journal:         cmp.Or(journal.Name, "AMQAJRN"),
+		listedReceivers: len(state.Receivers), journalReceivers: journal.Receivers,
 	}
-	s.receiverPrefix = s.journal[:min(4, len(s.journal))]
-	for _, r := range facts.Receivers {
-		s.receivers = append(s.receivers, r.ID)
+	objects.receiverPrefix = objects.journal[:min(4, len(objects.journal))]
+	for _, r := range state.Receivers {
+		objects.receivers = append(objects.receivers, r.ID)
 	}
-	if n := len(s.receivers); n > maxTestedReceivers {
-		s.receivers = slices.Concat(s.receivers[:maxTestedReceivers/2], s.receivers[n-maxTestedReceivers/2:])
+	if n := len(objects.receivers); n > maxTestedReceivers {
+		objects.receivers = slices.Concat(objects.receivers[:maxTestedReceivers/2], objects.receivers[n-maxTestedReceivers/2:])
 	}
-	s.queues = []object{{s.library, "QMQMMSG", "*MSGQ"}, {"QSYS", "QSYSOPR", "*MSGQ"}}
-	if q := (object{j.MessageQueue.Library, j.MessageQueue.Name, "*MSGQ"}); q.name != "" && !slices.Contains(s.queues, q) {
-		s.queues = append(s.queues, q)
+	objects.queues = []object{{objects.library, "QMQMMSG", "*MSGQ"}, {"QSYS", "QSYSOPR", "*MSGQ"}}
+	if q := (object{journal.MessageQueue.Library, journal.MessageQueue.Name, "*MSGQ"}); q.name != "" && !slices.Contains(objects.queues, q) {
+		objects.queues = append(objects.queues, q)
 	}
-	return s
+	return objects
 }
 
 // objectChecks returns the authorities that mqhk requires. *SAVSYS replaces the object
@@ -136,8 +136,8 @@ func commandChecks(user profile) []objectCheck {
 		{"SAVOBJ", []platform.Use{platform.ForSave}}, {"RSTOBJ", []platform.Use{platform.ForRestore}}, {"DLTF", []platform.Use{platform.ForSave, platform.ForRestore}},
 	} {
 		check := objectCheck{description: "command", object: object{"QSYS", c.name, "*CMD"}, required: map[platform.Use][]string{}}
-		for _, u := range c.uses {
-			check.required[u] = []string{"*USE"}
+		for _, use := range c.uses {
+			check.required[use] = []string{"*USE"}
 		}
 		checks = append(checks, check)
 	}
@@ -156,54 +156,54 @@ func mergeChecks(checks []objectCheck) []objectCheck {
 			merged = append(merged, check)
 			continue
 		}
-		for u, authorities := range check.required {
-			merged[i].required[u] = unionAuthorities(merged[i].required[u], authorities)
+		for use, authorities := range check.required {
+			merged[i].required[use] = unionAuthorities(merged[i].required[use], authorities)
 		}
 	}
 	return merged
 }
 
 // checkObjects runs one check. It returns false if no selected use needs it.
-func (c *checker) checkObjects(a objectCheck, s layout) (platform.CheckResult, bool) {
-	authorities, uses := a.authoritiesFor(c.needs)
+func (c *checker) checkObjects(check objectCheck, s layout) (platform.CheckResult, bool) {
+	authorities, uses := check.authoritiesFor(c.needs)
 	if len(uses) == 0 {
 		return platform.CheckResult{}, false
 	}
-	result := platform.CheckResult{Description: fmt.Sprintf("%s %s %s %s", a.description, a.object, a.object.kind, strings.Join(authorities, " ")), Uses: uses, Optional: a.optional, Verdict: platform.Yes}
-	objects := []object{a.object}
-	if a.object.kind == "*JRNRCV" {
-		objects = a.instances
+	result := platform.CheckResult{Description: fmt.Sprintf("%s %s %s %s", check.description, check.object, check.object.kind, strings.Join(authorities, " ")), Uses: uses, Optional: check.optional, Verdict: platform.Yes}
+	objects := []object{check.object}
+	if check.object.kind == "*JRNRCV" {
+		objects = check.instances
 		c.checkReceiverCount(&result, s)
 	}
 	for _, o := range objects {
-		c.checkInstance(&result, a, o, authorities)
+		c.checkInstance(&result, check, o, authorities)
 	}
-	if result.Verdict == platform.No && len(result.Grant) == 0 && a.object.kind == "*JRNRCV" {
-		c.setGrant(&result, a, authorities)
+	if result.Verdict == platform.No && len(result.Grant) == 0 && check.object.kind == "*JRNRCV" {
+		c.setGrant(&result, check, authorities)
 	}
 	return result, true
 }
 
 // checkReceiverCount detects receivers that the user is not authorized to:
 // JOURNAL_RECEIVER_INFO silently omits them.
-func (c *checker) checkReceiverCount(result *platform.CheckResult, s layout) {
+func (c *checker) checkReceiverCount(result *platform.CheckResult, objects layout) {
 	switch {
-	case s.listed == 0:
+	case objects.listedReceivers == 0:
 		result.Verdict, result.Detail = platform.Unknown, "no receiver was listed, so none could be tested"
-		if s.counted > 0 {
-			result.Verdict, result.Detail = platform.No, fmt.Sprintf("none of %d receivers is listed", s.counted)
+		if objects.journalReceivers > 0 {
+			result.Verdict, result.Detail = platform.No, fmt.Sprintf("none of %d receivers is listed", objects.journalReceivers)
 		}
-	case s.counted > s.listed:
-		result.Verdict, result.Detail = platform.No, fmt.Sprintf("%d of %d receivers are listed", s.listed, s.counted)
-	case s.listed > len(s.receivers):
-		result.Detail = fmt.Sprintf("%d of %d were tested", len(s.receivers), s.listed)
+	case objects.journalReceivers > objects.listedReceivers:
+		result.Verdict, result.Detail = platform.No, fmt.Sprintf("%d of %d receivers are listed", objects.listedReceivers, objects.journalReceivers)
+	case objects.listedReceivers > len(objects.receivers):
+		result.Detail = fmt.Sprintf("%d of %d were tested", len(objects.receivers), objects.listedReceivers)
 	}
 }
 
 // checkInstance runs CHKOBJ for one object and keeps the worst verdict in result.
-func (c *checker) checkInstance(result *platform.CheckResult, a objectCheck, o object, authorities []string) {
+func (c *checker) checkInstance(result *platform.CheckResult, check objectCheck, o object, authorities []string) {
 	if o.name == deleteCommand {
-		c.checkCommand(result, a, authorities)
+		c.checkCommand(result, check, authorities)
 		return
 	}
 	text, err := chkobjCommand(o, authorities)
@@ -218,12 +218,12 @@ func (c *checker) checkInstance(result *platform.CheckResult, a objectCheck, o o
 	switch cause {
 	case causeDenied:
 		result.Verdict = platform.No
-		c.setGrant(result, a, authorities)
+		c.setGrant(result, check, authorities)
 	case causeNotFound:
 		result.Verdict = platform.No
-		if o.kind == "*LIB" && a.grant != "" {
-			result.Grant = []string{a.grant}
-			if text, err := grantCommand(a.object, c.user.name, authorities); err == nil {
+		if o.kind == "*LIB" && check.grant != "" {
+			result.Grant = []string{check.grant}
+			if text, err := grantCommand(check.object, c.user.name, authorities); err == nil {
 				result.Grant = append(result.Grant, text)
 			}
 		}
@@ -235,12 +235,12 @@ func (c *checker) checkInstance(result *platform.CheckResult, a objectCheck, o o
 }
 
 // setGrant records the command that grants the authorities.
-func (c *checker) setGrant(result *platform.CheckResult, a objectCheck, authorities []string) {
-	if a.object.kind == "*CMD" && a.grant != "" {
-		result.Grant = []string{a.grant}
+func (c *checker) setGrant(result *platform.CheckResult, check objectCheck, authorities []string) {
+	if check.object.kind == "*CMD" && check.grant != "" {
+		result.Grant = []string{check.grant}
 		return
 	}
-	if text, err := grantCommand(a.object, c.user.name, authorities); err == nil {
+	if text, err := grantCommand(check.object, c.user.name, authorities); err == nil {
 		result.Grant = []string{text}
 	}
 }
@@ -254,27 +254,27 @@ var sufficientForCommand = []string{"*USE", "*CHANGE", "*ALL"}
 
 // checkCommand checks the authority to run a command. The user's private authority takes
 // precedence over that of QMQMADM, and that over the public authority.
-func (c *checker) checkCommand(result *platform.CheckResult, a objectCheck, authorities []string) {
-	body, err := c.query(result, mq.SQL, "QSYS2.OBJECT_PRIVILEGES SYSTEM_OBJECT_SCHEMA='QSYS' AND SYSTEM_OBJECT_NAME='"+a.object.name+"' AND OBJECT_TYPE='*CMD'")
+func (c *checker) checkCommand(result *platform.CheckResult, check objectCheck, authorities []string) {
+	body, err := c.query(result, mq.SQL, "QSYS2.OBJECT_PRIVILEGES SYSTEM_OBJECT_SCHEMA='QSYS' AND SYSTEM_OBJECT_NAME='"+check.object.name+"' AND OBJECT_TYPE='*CMD'")
 	if err != nil {
 		result.Verdict = platform.Unknown
 		_, result.Detail = classifyFailure(err)
 		return
 	}
-	t, err := mq.ReadTable(body)
+	table, err := mq.ReadTable(body)
 	if err != nil {
 		result.Verdict, result.Detail = platform.Unknown, err.Error()
 		return
 	}
 	for _, user := range []string{c.user.name, mqAdministrators, "*PUBLIC"} {
-		for _, privilege := range t.Rows() {
+		for _, privilege := range table.Rows() {
 			holder := privilege.Text("AUTHORIZATION_NAME") + privilege.Text("AUTHORIZATION_USER")
-			if holder != user || privilege.Text("SYSTEM_OBJECT_NAME") != a.object.name {
+			if holder != user || privilege.Text("SYSTEM_OBJECT_NAME") != check.object.name {
 				continue
 			}
 			result.Detail = user + " has " + privilege.Text("OBJECT_AUTHORITY")
-			if result.Verdict = includesUse(privilege); result.Verdict == platform.No {
-				c.setGrant(result, a, authorities)
+			if result.Verdict = useVerdict(privilege); result.Verdict == platform.No {
+				c.setGrant(result, check, authorities)
 			}
 			return
 		}
@@ -285,9 +285,9 @@ func (c *checker) checkCommand(result *platform.CheckResult, a objectCheck, auth
 	}
 }
 
-// includesUse reports whether a row of OBJECT_PRIVILEGES includes *USE, as a predefined
+// useVerdict returns whether a row of OBJECT_PRIVILEGES includes *USE, as a predefined
 // set or as individual authorities.
-func includesUse(privilege mq.Row) platform.Verdict {
+func useVerdict(privilege mq.Row) platform.Verdict {
 	switch authority := strings.ToUpper(privilege.Text("OBJECT_AUTHORITY")); {
 	case slices.Contains(sufficientForCommand, authority):
 		return platform.Yes

@@ -78,8 +78,8 @@ func (f *userFixture) grantAll(needs platform.Needs) {
 		results := f.check(needs)
 		commands := grants(results)
 		if len(commands) == 0 {
-			if left := notPassed(results); len(left) > 0 {
-				f.t.Fatalf("checks fail but suggest no grant: %+v", left)
+			if failing := notPassed(results); len(failing) > 0 {
+				f.t.Fatalf("checks fail but suggest no grant: %+v", failing)
 			}
 			return
 		}
@@ -98,7 +98,7 @@ func (f *userFixture) revoke(o object, authorities []string, authority string) {
 	text, err := grantCommand(o, "MQHK", []string{"*EXCLUDE"})
 	if err == nil {
 		f.runAsAdmin(strings.Replace(text, "AUT()", "AUT(*EXCLUDE)", 1)) // grantCommand does not know *EXCLUDE
-		remaining := slices.DeleteFunc(expandUse(authorities), func(w string) bool { return w == authority })
+		remaining := slices.DeleteFunc(expandUse(authorities), func(other string) bool { return other == authority })
 		if len(remaining) > 0 {
 			text, err = grantCommand(o, "MQHK", remaining)
 			f.runAsAdmin(text)
@@ -120,39 +120,39 @@ func expandUse(authorities []string) []string {
 }
 
 // needsFor selects a plan and one use, with the vault store.
-func needsFor(u platform.Use) platform.Needs {
-	return platform.Needs{Uses: []platform.Use{platform.ForPlan, u}, Stores: []connect.Store{vault}}
+func needsFor(use platform.Use) platform.Needs {
+	return platform.Needs{Uses: []platform.Use{platform.ForPlan, use}, Stores: []connect.Store{vault}}
 }
 
-func (f *userFixture) layout() (s layout) {
+func (f *userFixture) layout() (objects layout) {
 	f.t.Helper()
 	f.withEstate(func(e *sim.Estate) {
-		facts, err := ibmi.ReadJournal(f.t.Context(), e, f.target("ORDERS"))
+		state, err := ibmi.ReadJournal(f.t.Context(), e, f.target("ORDERS"))
 		f.must(err)
-		s = newLayout(f.target("ORDERS"), facts)
+		objects = newLayout(f.target("ORDERS"), state)
 	})
-	return s
+	return objects
 }
 
 // Each authority is necessary: without it the operation fails and the check suggests
 // exactly the grant that restores it. After that grant, both succeed.
 func TestEachAuthority(t *testing.T) {
-	for _, u := range platform.SegmentUses() {
-		t.Run(string(u), func(t *testing.T) {
+	for _, use := range platform.SegmentUses() {
+		t.Run(string(use), func(t *testing.T) {
 			t.Parallel()
 			f := newUserFixture(t)
-			needs := needsFor(u)
+			needs := needsFor(use)
 			f.grantAll(needs)
-			f.must(f.perform(u))
+			f.must(f.perform(use))
 			f.grantAll(needs) // a restored receiver has no private authorities
-			for _, a := range f.layout().objectChecks(needs.Stores, profile{name: "MQHK"}) {
-				authorities, _ := a.authoritiesFor(needs)
-				toRevoke := expandUse(a.required[u])
+			for _, check := range f.layout().objectChecks(needs.Stores, profile{name: "MQHK"}) {
+				authorities, _ := check.authoritiesFor(needs)
+				toRevoke := expandUse(check.required[use])
 				if testing.Short() {
 					toRevoke = toRevoke[:min(1, len(toRevoke))]
 				}
 				for _, authority := range toRevoke {
-					f.testWithout(u, a, authorities, authority)
+					f.testWithout(use, check, authorities, authority)
 				}
 			}
 		})
@@ -160,38 +160,38 @@ func TestEachAuthority(t *testing.T) {
 }
 
 // testWithout tests one authority of one object.
-func (f *userFixture) testWithout(u platform.Use, a objectCheck, authorities []string, authority string) {
+func (f *userFixture) testWithout(use platform.Use, check objectCheck, authorities []string, authority string) {
 	f.t.Helper()
-	needs := needsFor(u)
-	name := fmt.Sprintf("%s: %s without %s", u, a.object, authority)
-	f.revoke(a.object, authorities, authority)
-	want := a.grant
-	if want == "" || a.object.kind == "*LIB" {
+	needs := needsFor(use)
+	name := fmt.Sprintf("%s: %s without %s", use, check.object, authority)
+	f.revoke(check.object, authorities, authority)
+	want := check.grant
+	if want == "" || check.object.kind == "*LIB" {
 		var err error
-		want, err = grantCommand(a.object, "MQHK", authorities)
+		want, err = grantCommand(check.object, "MQHK", authorities)
 		f.must(err)
 	}
 	before := f.check(needs)
 	if got := grants(before); !slices.Equal(got, []string{want}) {
 		f.t.Errorf("%s: grants %q, want %q\n%+v", name, got, want, notPassed(before))
 	}
-	if err := f.perform(u); err == nil {
+	if err := f.perform(use); err == nil {
 		f.t.Errorf("%s: the operation succeeded without the authority", name)
 	}
 	f.runAsAdmin(want)
-	if left := notPassed(f.check(needs)); len(left) > 0 {
-		f.t.Errorf("%s: checks fail after the grant: %+v", name, left)
+	if failing := notPassed(f.check(needs)); len(failing) > 0 {
+		f.t.Errorf("%s: checks fail after the grant: %+v", name, failing)
 	}
-	if err := f.perform(u); err != nil {
+	if err := f.perform(use); err != nil {
 		f.t.Errorf("%s: the operation fails after the grant: %v", name, err)
 	}
 	f.grantAll(needs)
 }
 
 // perform runs the operation u as MQHK.
-func (f *userFixture) perform(u platform.Use) error {
+func (f *userFixture) perform(use platform.Use) error {
 	f.t.Helper()
-	switch u {
+	switch use {
 	case platform.ForPlan:
 		return f.plan()
 	case platform.ForDelete:
@@ -224,19 +224,19 @@ func (f *userFixture) perform(u platform.Use) error {
 // plan compares MQHK's observation with an administrator's. It also reads the message
 // queues, since an empty queue would hide a missing authority.
 func (f *userFixture) plan() error {
-	codes := func(gate connect.Gate) string {
+	summarize := func(gate connect.Gate) string {
 		reader, err := gate.Reader(f.t.Context(), f.target("ORDERS"))
 		f.must(err)
 		defer func() { f.must(reader.Close()) }()
-		facts, err := ibmi.ReadJournal(f.t.Context(), reader, f.target("ORDERS"))
+		state, err := ibmi.ReadJournal(f.t.Context(), reader, f.target("ORDERS"))
 		f.must(err)
-		text := fmt.Sprint(len(facts.Receivers), facts.Journal.Name)
-		for _, finding := range facts.Inventory.Findings {
+		text := fmt.Sprint(len(state.Receivers), state.Journal.Name)
+		for _, finding := range state.Inventory.Findings {
 			text += " " + string(finding.Code)
 		}
 		return text
 	}
-	if got, want := codes(f.userGate), codes(f.gate); got != want {
+	if got, want := summarize(f.userGate), summarize(f.gate); got != want {
 		return fmt.Errorf("MQHK observes %s, want %s", got, want)
 	}
 	reader, err := f.userGate.Reader(f.t.Context(), f.target("ORDERS"))

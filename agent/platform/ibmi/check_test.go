@@ -52,7 +52,7 @@ func TestCheckObjects(t *testing.T) {
 			c := &checker{ctx: t.Context(), querier: fakeSystem{"CHKOBJ": test.response}, user: profile{name: "MQHK"}}
 			got, ok := c.checkObjects(check, layout{})
 			if !ok || got.Verdict != test.want || !slices.Equal(got.Grant, test.grants) || got.Detail != test.detail {
-				t.Errorf("%t %+v", ok, got)
+				t.Errorf("ran: %t, result: %+v", ok, got)
 			}
 			if want := "CL : CHKOBJ OBJ(QSYS/MQVAULT) OBJTYPE(*LIB) AUT(*READ *ADD)"; !slices.Equal(got.Queries, []string{want}) {
 				t.Errorf("queries: %q", got.Queries)
@@ -87,12 +87,12 @@ func TestCheckDeleteCommand(t *testing.T) {
 			c := &checker{ctx: t.Context(), querier: fakeSystem{"QSYS2.OBJECT_PRIVILEGES": header + test.rows}, user: profile{name: "MQHK"}}
 			got, _ := c.checkObjects(check, layout{})
 			if got.Verdict != test.want || (got.Verdict == platform.No) != (len(got.Grant) == 1) {
-				t.Errorf("%+v", got)
+				t.Errorf("result: %+v", got)
 			}
 		})
 	}
-	for name, reader := range map[string]fakeSystem{"no response": {}, "no table": {"QSYS2": ""}, "no such service": {"QSYS2": "SQL0204: not found"}} {
-		c := &checker{ctx: t.Context(), querier: reader, user: profile{name: "MQHK"}}
+	for name, system := range map[string]fakeSystem{"no response": {}, "no table": {"QSYS2": ""}, "no such service": {"QSYS2": "SQL0204: not found"}} {
+		c := &checker{ctx: t.Context(), querier: system, user: profile{name: "MQHK"}}
 		if got, _ := c.checkObjects(check, layout{}); got.Verdict != platform.Unknown {
 			t.Errorf("%s: %+v", name, got)
 		}
@@ -137,19 +137,19 @@ func FuzzParseProfile(f *testing.F) {
 
 // Only the oldest and newest receivers are tested, and the result says how many.
 func TestCheckManyReceivers(t *testing.T) {
-	facts := ibmi.JournalState{Journal: ibmi.Journal{Library: "QMX", Name: "AMQBJRN", Receivers: 1000}}
+	state := ibmi.JournalState{Journal: ibmi.Journal{Library: "QMX", Name: "AMQBJRN", Receivers: 1000}}
 	for range 1000 {
-		facts.Receivers = append(facts.Receivers, ibmi.Receiver{ID: recovery.SegmentID{Library: "QMX", Name: "AMQB000001"}})
+		state.Receivers = append(state.Receivers, ibmi.Receiver{ID: recovery.SegmentID{Library: "QMX", Name: "AMQB000001"}})
 	}
-	s := newLayout(mq.Target{Name: "X", Platform: mq.IBMi}, facts)
+	objects := newLayout(mq.Target{Name: "X", Platform: mq.IBMi}, state)
 	c := &checker{ctx: t.Context(), querier: fakeSystem{"CHKOBJ": ""}, user: profile{name: "MQHK"}}
-	for _, a := range s.objectChecks(nil, c.user) {
-		if a.object.kind != "*JRNRCV" {
+	for _, check := range objects.objectChecks(nil, c.user) {
+		if check.object.kind != "*JRNRCV" {
 			continue
 		}
-		result, _ := c.checkObjects(a, s)
-		if len(result.Queries) != maxTestedReceivers || result.Detail != "64 of 1000 were tested" || result.Verdict != platform.Yes || a.object.name != "AMQB*" {
-			t.Errorf("%s %d queries: %+v", a.object, len(result.Queries), result.Detail)
+		result, _ := c.checkObjects(check, objects)
+		if len(result.Queries) != maxTestedReceivers || result.Detail != "64 of 1000 were tested" || result.Verdict != platform.Yes || check.object.name != "AMQB*" {
+			t.Errorf("%s %d queries: %+v", check.object, len(result.Queries), result.Detail)
 		}
 	}
 }
@@ -157,7 +157,7 @@ func TestCheckManyReceivers(t *testing.T) {
 // *SAVSYS replaces the authorities for saving and restoring. A store in the queue manager
 // library shares that library's check.
 func TestObjectChecks(t *testing.T) {
-	s := layout{library: "QMX", journal: "AMQAJRN", receiverPrefix: "AMQA"}
+	objects := layout{library: "QMX", journal: "AMQAJRN", receiverPrefix: "AMQA"}
 	required := func(checks []objectCheck, name string) map[platform.Use][]string {
 		for _, check := range checks {
 			if check.object.name == name {
@@ -166,11 +166,11 @@ func TestObjectChecks(t *testing.T) {
 		}
 		return nil
 	}
-	plain, special := s.objectChecks(nil, profile{}), s.objectChecks(nil, profile{special: []string{"*SAVSYS"}})
-	if len(required(plain, "AMQA*")[platform.ForSave]) == 0 || len(required(special, "AMQA*")[platform.ForSave]) > 0 || required(plain, "QMQM") == nil || required(special, "QMQM") != nil {
-		t.Errorf("%v\n%v", plain, special)
+	plain, withSavsys := objects.objectChecks(nil, profile{}), objects.objectChecks(nil, profile{special: []string{"*SAVSYS"}})
+	if len(required(plain, "AMQA*")[platform.ForSave]) == 0 || len(required(withSavsys, "AMQA*")[platform.ForSave]) > 0 || required(plain, "QMQM") == nil || required(withSavsys, "QMQM") != nil {
+		t.Errorf("checks without *SAVSYS: %v\nwith *SAVSYS: %v", plain, withSavsys)
 	}
-	if got := required(s.objectChecks([]connect.Store{{Kind: "savf", Library: "QMX"}}, profile{}), "QMX")[platform.ForSave]; !slices.Equal(got, []string{"*READ", "*ADD", "*EXECUTE"}) {
+	if got := required(objects.objectChecks([]connect.Store{{Kind: "savf", Library: "QMX"}}, profile{}), "QMX")[platform.ForSave]; !slices.Equal(got, []string{"*READ", "*ADD", "*EXECUTE"}) {
 		t.Errorf("the library needs %v to save in it", got)
 	}
 }
@@ -179,15 +179,15 @@ func TestObjectChecks(t *testing.T) {
 func TestUnionAuthorities(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		lists := rapid.SliceOf(rapid.SampledFrom(append([]string{"*USE"}, authorityOrder...)))
-		a, b := lists.Draw(t, "a"), lists.Draw(t, "b")
-		got := unionAuthorities(a, b)
-		if !slices.Equal(got, unionAuthorities(b, a)) || !slices.Equal(got, unionAuthorities(got)) {
-			t.Fatalf("%v and %v give %v", a, b, got)
+		check, b := lists.Draw(t, "a"), lists.Draw(t, "b")
+		got := unionAuthorities(check, b)
+		if !slices.Equal(got, unionAuthorities(b, check)) || !slices.Equal(got, unionAuthorities(got)) {
+			t.Fatalf("%v and %v give %v", check, b, got)
 		}
-		want := expandUse(append(slices.Clone(a), b...))
+		want := expandUse(append(slices.Clone(check), b...))
 		for _, authority := range authorityOrder {
 			if slices.Contains(want, authority) != slices.Contains(expandUse(got), authority) {
-				t.Fatalf("%v and %v give %v: %s", a, b, got, authority)
+				t.Fatalf("%v and %v give %v: %s", check, b, got, authority)
 			}
 		}
 	})
@@ -226,11 +226,11 @@ func TestCheckUnprintableProfile(t *testing.T) {
 	target := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
 	results, err := platform.Check(t.Context(), Driver{}, target, fakeSystem{"DSPUSRPRF": "User profile . . . :   MQ\x1bHK\n", "CHKOBJ": "CPF9802: Not authorized."}, platform.Needs{})
 	if err != nil || len(grants(results)) == 0 {
-		t.Fatalf("%v, %+v", err, results)
+		t.Fatalf("no grants: %v, results %+v", err, results)
 	}
 	for _, grant := range grants(results) {
 		if strings.Contains(grant, "MQ\x1b") || strings.HasPrefix(grant, "GRTOBJAUT") && !strings.Contains(grant, "USER("+userPlaceholder+")") {
-			t.Errorf("%q", grant)
+			t.Errorf("grant %q does not use the placeholder", grant)
 		}
 	}
 }

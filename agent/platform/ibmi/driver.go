@@ -25,7 +25,7 @@ type Driver struct{}
 func (Driver) Info() platform.Info {
 	return platform.Info{
 		SaveFiles: true, UserProfiles: true, MediaPoint: true, Script: platform.CLScript,
-		// Source: IBM's "Journal management on IBM i", topic q021850_.
+		// Source: the IBM MQ documentation, "Journal management on IBM i".
 		ManualCheck: "see the newest AMQ7460 (restart) and AMQ7462 (media recovery) in message " +
 			"queue QMQMMSG in {library}; user space AMQJRNINF in that library holds the older of the two. " +
 			"Sources, most reliable first: " + strings.Join(ibmi.RecoveryPointSources(), "; ") +
@@ -37,22 +37,22 @@ func (Driver) Info() platform.Info {
 
 // Observe reads the queue manager's journal.
 func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {
-	facts, err := ibmi.ReadJournal(ctx, querier, target)
+	state, err := ibmi.ReadJournal(ctx, querier, target)
 	if err != nil {
 		return platform.Snapshot{}, err
 	}
-	s := platform.Snapshot{
-		Inventories: []recovery.Inventory{facts.Inventory},
-		Segments:    make(map[recovery.SegmentID]platform.SegmentInfo, len(facts.Receivers)),
-		Reverted:    facts.Reverted,
+	snapshot := platform.Snapshot{
+		Inventories: []recovery.Inventory{state.Inventory},
+		Segments:    make(map[recovery.SegmentID]platform.SegmentInfo, len(state.Receivers)),
+		Reverted:    state.Reverted,
 	}
-	for _, r := range facts.Receivers {
-		s.Segments[r.ID] = platform.SegmentInfo{
+	for _, r := range state.Receivers {
+		snapshot.Segments[r.ID] = platform.SegmentInfo{
 			Facts:    store.Metadata{Opened: formatStamp(r.Attach), Closed: formatStamp(r.Detach), First: formatSequence(r.First), Last: formatSequence(r.Last)},
 			CopiedBy: r.MatchesCopy,
 		}
 	}
-	return s, nil
+	return snapshot, nil
 }
 
 func formatStamp(s mq.Timestamp) string {
@@ -80,14 +80,14 @@ func (Driver) Commands(action plugins.Action, unsaved bool, to connect.Store) ([
 		}
 		return []plugins.Command{c}, nil
 	case plugins.KindArchive:
-		s, err := saveFileFor(action.Segment, to)
+		savf, err := saveFileFor(action.Segment, to)
 		if errors.Is(err, connect.ErrNoLibrary) || errors.Is(err, connect.ErrExternalStore) {
 			return nil, nil
 		}
 		if err != nil {
 			return nil, err
 		}
-		return []plugins.Command{s.create, s.save}, nil
+		return []plugins.Command{savf.create, savf.save}, nil
 	default:
 		return nil, fmt.Errorf("%s %s: %s has no command for this action", action.Kind, action.Object, mq.IBMi)
 	}
@@ -96,11 +96,11 @@ func (Driver) Commands(action plugins.Action, unsaved bool, to connect.Store) ([
 // RestoreCommands returns the CL commands that restore a receiver. mqhk fills the
 // save file between the first two.
 func (Driver) RestoreCommands(id recovery.SegmentID, from connect.Store) ([]plugins.Command, error) {
-	s, err := saveFileFor(id, from)
+	savf, err := saveFileFor(id, from)
 	if err != nil {
 		return nil, fmt.Errorf("restoring receiver %s: %w", id, err)
 	}
-	return []plugins.Command{s.create, s.restore, s.delete}, nil
+	return []plugins.Command{savf.create, savf.restore, savf.delete}, nil
 }
 
 // Preflight tests the user profile, the queries of a plan and the object authorities.

@@ -16,7 +16,7 @@ func TestCommands(t *testing.T) {
 	stores := map[string]connect.Store{"vault": {Kind: "savf", Library: "MQVAULT"}, "disk": {Kind: "directory"},
 		"through": {Kind: "command", Library: "MQVAULT"}, "site": {Kind: "external", Library: "MQVAULT"}}
 	// The save file name must not change: later releases look for leftovers under it.
-	saved := "CRTSAVF FILE(MQVAULT/MQHKNK6WOS) TEXT('mqhk: QMORDERS/AMQA000004 of ORDERS')\n" +
+	saveCommands := "CRTSAVF FILE(MQVAULT/MQHKNK6WOS) TEXT('mqhk: QMORDERS/AMQA000004 of ORDERS')\n" +
 		"SAVOBJ OBJ(AMQA000004) LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(MQVAULT/MQHKNK6WOS) STG(*KEEP) UPDHST(*NO)"
 	tests := []struct {
 		name    string
@@ -27,10 +27,10 @@ func TestCommands(t *testing.T) {
 		{"saved", plugins.Action{Kind: plugins.KindDelete, Segment: id}, false, "DLTJRNRCV JRNRCV(QMORDERS/AMQA000004) DLTOPT(*NONE)"},
 		{"never saved", plugins.Action{Kind: plugins.KindDelete, Segment: id}, true, "DLTJRNRCV JRNRCV(QMORDERS/AMQA000004) DLTOPT(*IGNINQMSG)"},
 		{"archive", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "vault"}, false,
-			saved},
+			saveCommands},
 		{"archive to a store without a library", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "disk"}, false, ""},
 		{"archive to a command store with a library", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "through"}, false,
-			saved},
+			saveCommands},
 		{"archive to an external store", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "site"}, false, ""},
 	}
 	for _, test := range tests {

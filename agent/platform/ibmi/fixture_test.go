@@ -20,7 +20,6 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
-	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -39,24 +38,24 @@ type fixture struct {
 // The estate is left closed.
 func newFixture(t *testing.T, names ...string) *fixture {
 	t.Helper()
-	s := &fixture{t: t, dir: filepath.Join(t.TempDir(), "estate")}
+	fx := &fixture{t: t, dir: filepath.Join(t.TempDir(), "estate")}
 	start := time.Date(2026, 3, 10, 6, 0, 0, 0, time.UTC)
-	e, err := sim.Create(t.Context(), s.dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
-	s.must(err)
+	e, err := sim.Create(t.Context(), fx.dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
+	fx.must(err)
 	dialers, estates := map[string]connect.Dialer{}, simconn.NewEstates()
 	for _, name := range names {
-		s.must(e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: name, Threshold: 512}, System: "SYS1"}))
-		s.must(e.Manager(name).DefineQueue(t.Context(), "WORK", nil))
+		fx.must(e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: name, Threshold: 512}, System: "SYS1"}))
+		fx.must(e.Manager(name).DefineQueue(t.Context(), "WORK", nil))
 		for range 3 {
-			s.putMessages(e, name, 20)
-			s.runCL(e, name, "CHGJRN JRN(QM"+name+"/AMQAJRN) JRNRCV(*GEN)")
+			fx.putMessages(e, name, 20)
+			fx.runCL(e, name, "CHGJRN JRN(QM"+name+"/AMQAJRN) JRNRCV(*GEN)")
 		}
-		dialers[name] = Dial(estates.Transport(s.dir, name))
+		dialers[name] = Dial(estates.Transport(fx.dir, name))
 	}
-	s.runCL(e, names[0], "CRTLIB LIB(MQVAULT)")
-	s.must(e.Close(t.Context()))
-	s.gate = connect.NewGate(connect.Apply, dialers)
-	return s
+	fx.runCL(e, names[0], "CRTLIB LIB(MQVAULT)")
+	fx.must(e.Close(t.Context()))
+	fx.gate = connect.NewGate(connect.Apply, dialers)
+	return fx
 }
 
 func (s *fixture) must(err error) {
@@ -119,7 +118,8 @@ func (s *fixture) query(name string, language mq.Language, text string) string {
 }
 
 // receivers summarizes a queue manager's receivers, oldest first, by the last digit of
-// the name and the first letter of the status: "2O 3A".
+// the name and the first letter of the status (Online, Saved or Attached). In "2O 3A",
+// AMQA000002 is detached and unsaved, and AMQA000003 is attached.
 func (s *fixture) receivers(name string) string {
 	s.t.Helper()
 	text := s.query(name, mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='QM"+name+"'")

@@ -38,7 +38,7 @@ func saveFileText(id recovery.SegmentID) string {
 	return string(text[:min(maxTextLength, len(text))])
 }
 
-// checkSaveFile is a receiver's save file and the commands that use it.
+// saveFile is a receiver's save file and the commands that use it.
 type saveFile struct {
 	name                          cl.Qualified
 	create, save, restore, delete plugins.Command
@@ -77,7 +77,7 @@ const cleanupTimeout = time.Minute
 // Save saves the receiver to a new save file and opens that. The save file is deleted
 // when the content is closed or the save fails.
 func (w *writer) Save(ctx context.Context, id recovery.SegmentID, store connect.Store) (connect.Content, error) {
-	s, err := saveFileFor(id, store)
+	savf, err := saveFileFor(id, store)
 	if err != nil {
 		return connect.Content{}, fmt.Errorf("saving receiver %s: %w", id, err)
 	}
@@ -85,36 +85,36 @@ func (w *writer) Save(ctx context.Context, id recovery.SegmentID, store connect.
 		return connect.Content{}, fmt.Errorf("saving receiver %s: %w", id, err)
 	}
 	defer w.sem.Release(1)
-	if _, err := w.createSaveFile(ctx, s); err != nil {
+	if _, err := w.createSaveFile(ctx, savf); err != nil {
 		return connect.Content{}, fmt.Errorf("saving receiver %s: creating the save file: %w", id, err)
 	}
-	content, err := w.saveAndOpen(ctx, s)
+	content, err := w.saveAndOpen(ctx, savf)
 	if err != nil {
-		return connect.Content{}, fmt.Errorf("saving receiver %s: %w", id, errors.Join(err, w.deleteSaveFile(ctx, s)))
+		return connect.Content{}, fmt.Errorf("saving receiver %s: %w", id, errors.Join(err, w.deleteSaveFile(ctx, savf)))
 	}
 	return content, nil
 }
 
 // createSaveFile creates s. If it already exists (CPF7010) it is replaced: the name is
 // reserved, so it is a leftover of an interrupted run.
-func (w *writer) createSaveFile(ctx context.Context, s saveFile) (mq.Response, error) {
-	response, err := w.job.Run(ctx, s.create)
+func (w *writer) createSaveFile(ctx context.Context, savf saveFile) (mq.Response, error) {
+	response, err := w.job.Run(ctx, savf.create)
 	if !isRejectedWith(err, "CPF7010") {
 		return response, err
 	}
-	if err := w.deleteSaveFile(ctx, s); err != nil {
+	if err := w.deleteSaveFile(ctx, savf); err != nil {
 		return response, fmt.Errorf("removing the leftover of an earlier run: %w", err)
 	}
-	return w.job.Run(ctx, s.create)
+	return w.job.Run(ctx, savf.create)
 }
 
-func (w *writer) saveAndOpen(ctx context.Context, s saveFile) (connect.Content, error) {
-	if _, err := w.job.Run(ctx, s.save); err != nil {
+func (w *writer) saveAndOpen(ctx context.Context, savf saveFile) (connect.Content, error) {
+	if _, err := w.job.Run(ctx, savf.save); err != nil {
 		return connect.Content{}, err
 	}
-	source, size, err := w.job.ReadSaveFile(ctx, s.delete.QueueManager, s.name)
+	source, size, err := w.job.ReadSaveFile(ctx, savf.delete.QueueManager, savf.name)
 	if err != nil {
-		return connect.Content{}, fmt.Errorf("reading save file %s: %w", s.name, err)
+		return connect.Content{}, fmt.Errorf("reading save file %s: %w", savf.name, err)
 	}
 	reader := &saveFileReader{ReadCloser: source, cleanup: func() error {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
@@ -123,9 +123,9 @@ func (w *writer) saveAndOpen(ctx context.Context, s saveFile) (connect.Content, 
 			return err
 		}
 		defer w.sem.Release(1)
-		return w.deleteSaveFile(ctx, s)
+		return w.deleteSaveFile(ctx, savf)
 	}}
-	return connect.Content{ReadCloser: reader, Bytes: size, SaveFile: true, Origin: s.name.String(), LocalPath: w.logDir}, nil
+	return connect.Content{ReadCloser: reader, Bytes: size, SaveFile: true, Origin: savf.name.String(), LocalPath: w.logDir}, nil
 }
 
 // saveFileReader deletes its save file when it is closed.
@@ -141,11 +141,12 @@ func (f *saveFileReader) Close() (err error) {
 }
 
 // deleteSaveFile deletes s if it exists, even if ctx has ended.
-func (w *writer) deleteSaveFile(ctx context.Context, s saveFile) error {
+func (w *writer) deleteSaveFile(ctx context.Context, savf saveFile) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
-	if _, err := w.job.Run(ctx, s.delete); err != nil && !isRejectedWith(err, "CPF2105") {
-		return fmt.Errorf("deleting save file %s: %w", s.name, err)
+	// CPF2105: object not found.
+	if _, err := w.job.Run(ctx, savf.delete); err != nil && !isRejectedWith(err, "CPF2105") {
+		return fmt.Errorf("deleting save file %s: %w", savf.name, err)
 	}
 	return nil
 }
@@ -153,7 +154,7 @@ func (w *writer) deleteSaveFile(ctx context.Context, s saveFile) error {
 // Discard deletes the save file of an interrupted Save or Restore. It does nothing for a
 // store that uses no save files.
 func (w *writer) Discard(ctx context.Context, id recovery.SegmentID, store connect.Store) error {
-	s, err := saveFileFor(id, store)
+	savf, err := saveFileFor(id, store)
 	if errors.Is(err, connect.ErrNoLibrary) || errors.Is(err, connect.ErrExternalStore) {
 		return nil
 	}
@@ -164,14 +165,14 @@ func (w *writer) Discard(ctx context.Context, id recovery.SegmentID, store conne
 		return fmt.Errorf("discarding the save file of receiver %s: %w", id, err)
 	}
 	defer w.sem.Release(1)
-	return w.deleteSaveFile(ctx, s)
+	return w.deleteSaveFile(ctx, savf)
 }
 
 // Restore uploads the copy to a save file, restores the receiver from it and returns the
 // messages of RSTOBJ. Restore several receivers newest first, so that each can be linked
 // to its successor in the chain.
 func (w *writer) Restore(ctx context.Context, copied recovery.Copy, store connect.Store, content io.Reader) (mq.Response, error) {
-	s, err := saveFileFor(copied.Segment, store)
+	savf, err := saveFileFor(copied.Segment, store)
 	if err == nil {
 		err = w.lock(ctx)
 	}
@@ -179,32 +180,32 @@ func (w *writer) Restore(ctx context.Context, copied recovery.Copy, store connec
 		return mq.Response{}, fmt.Errorf("restoring receiver %s: %w", copied.Segment, err)
 	}
 	defer w.sem.Release(1)
-	if response, err := w.createSaveFile(ctx, s); err != nil {
+	if response, err := w.createSaveFile(ctx, savf); err != nil {
 		return response, fmt.Errorf("restoring receiver %s: creating the save file: %w", copied.Segment, err)
 	}
-	response, err := w.uploadAndRestore(ctx, s, content)
-	if err = errors.Join(err, w.deleteSaveFile(ctx, s)); err != nil {
+	response, err := w.uploadAndRestore(ctx, savf, content)
+	if err = errors.Join(err, w.deleteSaveFile(ctx, savf)); err != nil {
 		return response, fmt.Errorf("restoring receiver %s: %w", copied.Segment, err)
 	}
 	return response, nil
 }
 
-func (w *writer) uploadAndRestore(ctx context.Context, s saveFile, content io.Reader) (mq.Response, error) {
-	if err := w.job.WriteSaveFile(ctx, s.restore.QueueManager, s.name, content); err != nil {
-		return mq.Response{}, fmt.Errorf("writing the copy to save file %s: %w", s.name, err)
+func (w *writer) uploadAndRestore(ctx context.Context, savf saveFile, content io.Reader) (mq.Response, error) {
+	if err := w.job.WriteSaveFile(ctx, savf.restore.QueueManager, savf.name, content); err != nil {
+		return mq.Response{}, fmt.Errorf("writing the copy to save file %s: %w", savf.name, err)
 	}
-	response, err := w.job.Run(ctx, s.restore)
+	response, err := w.job.Run(ctx, savf.restore)
 	switch {
-	case isRejectedWith(err, "CPF3773"):
+	case isRejectedWith(err, "CPF3773"): // object not restored
 		return response, fmt.Errorf("%w: %w", connect.ErrExists, err)
-	case isRejectedWith(err, "CPF3782", "CPF3770", "CPF3707"):
+	case isRejectedWith(err, "CPF3782", "CPF3770", "CPF3707"): // not a save file, no matching object, no data
 		return response, fmt.Errorf("%w: %w", errInvalidCopy, err)
 	case isRejectedWith(err, "CPF707F"):
 		return response, fmt.Errorf("%w: %w", errWrongLibrary, err)
 	case err != nil:
 		return response, err
 	}
-	if err := w.job.AssociateReceivers(ctx, s.restore.QueueManager); err != nil {
+	if err := w.job.AssociateReceivers(ctx, savf.restore.QueueManager); err != nil {
 		return response, fmt.Errorf("the receiver was restored but not associated with its journal: %w", err)
 	}
 	return response, nil

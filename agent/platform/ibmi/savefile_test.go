@@ -47,17 +47,17 @@ func TestSaveFileTexts(t *testing.T) {
 		{receiverID("ORDERS", 4), "mqhk: QMORDERS/AMQA000004 of ORDERS"},
 		{recovery.SegmentID{QueueManager: strings.Repeat("long.name/", 5)[:48], Library: "QMLONG.NAM", Name: "AMQA000004"}, "mqhk: QMLONG.NAM/AMQA000004 of long.name/long.name"},
 	} {
-		s, err := saveFileFor(test.id, vault)
+		savf, err := saveFileFor(test.id, vault)
 		if err != nil {
 			t.Fatal(err)
 		}
-		parsed, err := cl.Parse(s.create.Text)
+		parsed, err := cl.Parse(savf.create.Text)
 		text, _ := parsed.Get("TEXT")
 		if err != nil || text.Text != test.want {
-			t.Errorf("%s: %v, want %q", s.create.Text, err, test.want)
+			t.Errorf("%s: %v, want %q", savf.create.Text, err, test.want)
 		}
-		if class, _, err := classify.Classify(mq.CL, s.create.Text); class != classify.Change || err != nil {
-			t.Errorf("%s: %s, %v", s.create.Text, class, err)
+		if class, _, err := classify.Classify(mq.CL, savf.create.Text); class != classify.Change || err != nil {
+			t.Errorf("%s: %s, %v", savf.create.Text, class, err)
 		}
 	}
 }
@@ -69,56 +69,56 @@ type flakyJob struct {
 	fails []bool // whether each of the next calls fails; later calls succeed
 }
 
-func (s *flakyJob) shouldFail() bool {
-	if len(s.fails) == 0 {
+func (fx *flakyJob) shouldFail() bool {
+	if len(fx.fails) == 0 {
 		return false
 	}
-	failed := s.fails[0]
-	s.fails = s.fails[1:]
+	failed := fx.fails[0]
+	fx.fails = fx.fails[1:]
 	return failed
 }
 
-func (s *flakyJob) Run(_ context.Context, c plugins.Command) (mq.Response, error) {
+func (fx *flakyJob) Run(_ context.Context, c plugins.Command) (mq.Response, error) {
 	command, err := cl.Parse(c.Text)
 	if err != nil {
-		s.t.Fatalf("%q: %v", c.Text, err)
+		fx.t.Fatalf("%q: %v", c.Text, err)
 	}
-	if s.shouldFail() {
+	if fx.shouldFail() {
 		return mq.Response{}, errors.New("connection lost")
 	}
 	file, _ := command.Get("FILE")
-	switch exists := s.files[file.Text]; {
+	switch exists := fx.files[file.Text]; {
 	case command.Name == "CRTSAVF" && exists:
 		return mq.Response{}, &connect.MessageError{ID: "CPF7010", Request: c.Text}
 	case command.Name == "CRTSAVF":
-		s.files[file.Text] = true
+		fx.files[file.Text] = true
 	case command.Name == "DLTF" && !exists:
 		return mq.Response{}, &connect.MessageError{ID: "CPF2105", Request: c.Text}
 	case command.Name == "DLTF":
-		delete(s.files, file.Text)
+		delete(fx.files, file.Text)
 	}
 	return mq.Response{}, nil
 }
 
-func (s *flakyJob) RunUnforced(ctx context.Context, c plugins.Command) (mq.Response, error) {
-	return s.Run(ctx, c)
+func (fx *flakyJob) RunUnsynced(ctx context.Context, c plugins.Command) (mq.Response, error) {
+	return fx.Run(ctx, c)
 }
-func (s *flakyJob) Force(context.Context) error { return nil }
-func (s *flakyJob) ReadSaveFile(_ context.Context, _ string, _ cl.Qualified) (io.ReadCloser, int64, error) {
-	if s.shouldFail() {
+func (fx *flakyJob) Sync(context.Context) error { return nil }
+func (fx *flakyJob) ReadSaveFile(_ context.Context, _ string, _ cl.Qualified) (io.ReadCloser, int64, error) {
+	if fx.shouldFail() {
 		return nil, 0, errors.New("connection lost")
 	}
 	return io.NopCloser(bytes.NewReader(nil)), 0, nil
 }
 
-func (s *flakyJob) WriteSaveFile(_ context.Context, _ string, file cl.Qualified, _ io.Reader) error {
-	if !s.files[file.String()] || s.shouldFail() {
+func (fx *flakyJob) WriteSaveFile(_ context.Context, _ string, file cl.Qualified, _ io.Reader) error {
+	if !fx.files[file.String()] || fx.shouldFail() {
 		return errors.New("connection lost")
 	}
 	return nil
 }
-func (s *flakyJob) AssociateReceivers(context.Context, string) error { return nil }
-func (s *flakyJob) Close() error                                     { return nil }
+func (fx *flakyJob) AssociateReceivers(context.Context, string) error { return nil }
+func (fx *flakyJob) Close() error                                     { return nil }
 
 // No sequence of operations and failures deletes a save file of the site, and leftovers
 // never block a later save.
@@ -130,56 +130,62 @@ func TestSiteSaveFilesAreNeverDeleted(t *testing.T) {
 			return recovery.SegmentID{QueueManager: rapid.SampledFrom([]string{"ORDERS", "PAY"}).Draw(t, "queue manager"),
 				Library: rapid.SampledFrom([]string{"QMORDERS", "QMPAY"}).Draw(t, "library"), Name: names.Draw(t, "receiver")}
 		})
-		own, siteFiles := map[string]bool{}, map[string]bool{}
+		mqhkFiles, siteFiles := map[string]bool{}, map[string]bool{}
 		receivers := rapid.SliceOfN(ids, 1, 4).Draw(t, "receivers")
 		for _, id := range receivers {
-			own["MQVAULT/"+saveFileName(id)], own["QGPL/"+saveFileName(id)] = true, true
+			mqhkFiles["MQVAULT/"+saveFileName(id)], mqhkFiles["QGPL/"+saveFileName(id)] = true, true
 		}
 		fileNames := append(rapid.SliceOfN(names, 0, 6).Draw(t, "files"), receivers[0].Name)
 		for _, name := range fileNames {
-			if file := libraries.Draw(t, "site library") + "/" + name; !own[file] || !reservedSaveFileName.MatchString(name) {
+			if file := libraries.Draw(t, "site library") + "/" + name; !mqhkFiles[file] || !reservedSaveFileName.MatchString(name) {
 				siteFiles[file] = true
 			}
 		}
-		s := &flakyJob{t: t, files: maps.Clone(siteFiles)}
-		w := newWriter(s, "")
+		job := &flakyJob{t: t, files: maps.Clone(siteFiles)}
+		w := newWriter(job, "")
 		for range rapid.IntRange(1, 12).Draw(t, "steps") {
 			id, store := rapid.SampledFrom(receivers).Draw(t, "receiver"), connect.Store{Kind: "savf", Library: libraries.Draw(t, "store")}
-			s.fails = rapid.SliceOfN(rapid.Bool(), 0, 5).Draw(t, "fails")
-			runOperation(w, id, store, rapid.IntRange(0, 3).Draw(t, "operation"))
+			job.fails = rapid.SliceOfN(rapid.Bool(), 0, 5).Draw(t, "fails")
+			runOperation(w, id, store, rapid.IntRange(opSave, opDiscard).Draw(t, "operation"))
 			for file := range siteFiles {
-				if !s.files[file] {
+				if !job.files[file] {
 					t.Fatalf("%s was deleted", file)
 				}
 			}
 		}
-		s.fails = nil
+		job.fails = nil
 		for _, id := range receivers {
 			for _, library := range []string{"MQVAULT", "QGPL"} {
-				if err := runOperation(w, id, connect.Store{Kind: "savf", Library: library}, 0); err != nil {
+				if err := runOperation(w, id, connect.Store{Kind: "savf", Library: library}, opSave); err != nil {
 					t.Fatalf("a leftover blocked the save: %v", err)
 				}
 			}
 		}
-		if !maps.Equal(s.files, siteFiles) {
-			t.Fatalf("left: %v", slices.Sorted(maps.Keys(s.files)))
+		if !maps.Equal(job.files, siteFiles) {
+			t.Fatalf("remaining save files: %v", slices.Sorted(maps.Keys(job.files)))
 		}
 	})
 }
 
-// runOperation saves and closes (0), saves without closing (1), restores (2) or discards
-// (3).
+// The operations of runOperation.
+const (
+	opSave = iota
+	opSaveWithoutClose
+	opRestore
+	opDiscard
+)
+
 func runOperation(w *writer, id recovery.SegmentID, store connect.Store, operation int) error {
 	ctx := context.Background()
 	switch operation {
-	case 2:
+	case opRestore:
 		_, err := w.Restore(ctx, recovery.Copy{Segment: id}, store, strings.NewReader(""))
 		return err
-	case 3:
+	case opDiscard:
 		return w.Discard(ctx, id, store)
 	}
 	content, err := w.Save(ctx, id, store)
-	if err != nil || operation == 1 {
+	if err != nil || operation == opSaveWithoutClose {
 		return err
 	}
 	return content.Close()
@@ -188,48 +194,48 @@ func runOperation(w *writer, id recovery.SegmentID, store connect.Store, operati
 // A restart fails without the deleted receivers (AMQ7432), and recovers every message
 // once they are restored.
 func TestSaveRemoveRestore(t *testing.T) {
-	s := newFixture(t, "ORDERS")
-	w := s.writer("ORDERS")
+	fx := newFixture(t, "ORDERS")
+	w := fx.writer("ORDERS")
 	copies := map[int][]byte{}
 	for n := range 3 {
-		copies[n] = s.save(w, receiverID("ORDERS", n))
-		if got := s.saveFiles("MQVAULT"); got != "" {
+		copies[n] = fx.save(w, receiverID("ORDERS", n))
+		if got := fx.saveFiles("MQVAULT"); got != "" {
 			t.Fatalf("save file %s was not deleted", got)
 		}
 	}
-	s.must(w.Close())
-	s.withEstate(func(e *sim.Estate) {
-		if _, err := e.Fault(t.Context(), "ORDERS", "crash"); err != nil {
+	fx.must(w.Close())
+	fx.withEstate(func(estate *sim.Estate) {
+		if _, err := estate.Fault(t.Context(), "ORDERS", "crash"); err != nil {
 			t.Fatal(err)
 		}
 	})
-	w = s.writer("ORDERS")
+	w = fx.writer("ORDERS")
 	for n := range 3 {
 		if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", n), Unsaved: true}); state != plugins.Done {
 			t.Fatalf("state %s, error %v", state, err)
 		}
 	}
-	s.must(w.Close())
-	s.withEstate(func(e *sim.Estate) {
-		if _, err := e.CL(t.Context(), "ORDERS", e.Job(), "STRMQM MQMNAME(ORDERS)"); err == nil || !strings.Contains(err.Error(), "AMQ7432") {
+	fx.must(w.Close())
+	fx.withEstate(func(estate *sim.Estate) {
+		if _, err := estate.CL(t.Context(), "ORDERS", estate.Job(), "STRMQM MQMNAME(ORDERS)"); err == nil || !strings.Contains(err.Error(), "AMQ7432") {
 			t.Errorf("started without its receivers: %v", err)
 		}
 	})
-	w = s.writer("ORDERS")
+	w = fx.writer("ORDERS")
 	for n := 2; n >= 0; n-- {
 		response, err := w.Restore(t.Context(), recovery.Copy{Segment: receiverID("ORDERS", n)}, vault, bytes.NewReader(copies[n]))
 		if err != nil || !strings.Contains(string(response.Body), "CPC3703") {
 			t.Fatalf("%v, response %q", err, response.Body)
 		}
 	}
-	if got := s.receivers("ORDERS"); got != "0S 1S 2S 3A" || s.saveFiles("MQVAULT") != "" {
-		t.Errorf("receivers %s, save files %s", got, s.saveFiles("MQVAULT"))
+	if got := fx.receivers("ORDERS"); got != "0S 1S 2S 3A" || fx.saveFiles("MQVAULT") != "" {
+		t.Errorf("receivers %s, save files %s", got, fx.saveFiles("MQVAULT"))
 	}
-	s.must(w.Close())
-	s.withEstate(func(e *sim.Estate) {
-		s.runCL(e, "ORDERS", "STRMQM MQMNAME(ORDERS)")
+	fx.must(w.Close())
+	fx.withEstate(func(estate *sim.Estate) {
+		fx.runCL(estate, "ORDERS", "STRMQM MQMNAME(ORDERS)")
 		found := 0
-		s.must(e.Manager("ORDERS").Browse("WORK", func(engine.Message) bool { found++; return true }))
+		fx.must(estate.Manager("ORDERS").Browse("WORK", func(engine.Message) bool { found++; return true }))
 		if found != 60 {
 			t.Errorf("%d messages of 60", found)
 		}
@@ -238,11 +244,11 @@ func TestSaveRemoveRestore(t *testing.T) {
 
 // Receivers restored out of order are still associated with the journal.
 func TestRestoreOldestFirst(t *testing.T) {
-	s := newFixture(t, "ORDERS")
-	w := s.writer("ORDERS")
+	fx := newFixture(t, "ORDERS")
+	w := fx.writer("ORDERS")
 	copies := map[int][]byte{}
 	for n := range 2 {
-		copies[n] = s.save(w, receiverID("ORDERS", n))
+		copies[n] = fx.save(w, receiverID("ORDERS", n))
 	}
 	for n := range 2 {
 		if _, _, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", n), Unsaved: true}); err != nil {
@@ -254,18 +260,18 @@ func TestRestoreOldestFirst(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s.must(w.Close())
-	s.withEstate(func(e *sim.Estate) {
-		s.runCL(e, "ORDERS", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000)") // the oldest of an unbroken chain
-		if _, err := e.CL(t.Context(), "ORDERS", e.Job(), "DLTJRNRCV JRNRCV(QMORDERS/AMQA000002) DLTOPT(*IGNINQMSG)"); err == nil || !strings.Contains(err.Error(), "CPF7021") {
+	fx.must(w.Close())
+	fx.withEstate(func(estate *sim.Estate) {
+		fx.runCL(estate, "ORDERS", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000)") // the oldest of an unbroken chain
+		if _, err := estate.CL(t.Context(), "ORDERS", estate.Job(), "DLTJRNRCV JRNRCV(QMORDERS/AMQA000002) DLTOPT(*IGNINQMSG)"); err == nil || !strings.Contains(err.Error(), "CPF7021") {
 			t.Errorf("AMQA000001 did not join the chain: %v", err)
 		}
 	})
 }
 
 func TestSaveFails(t *testing.T) {
-	s := newFixture(t, "ORDERS")
-	w := s.writer("ORDERS")
+	fx := newFixture(t, "ORDERS")
+	w := fx.writer("ORDERS")
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
 	for _, test := range []struct {
@@ -296,36 +302,36 @@ func TestSaveFails(t *testing.T) {
 	if _, err := w.Save(t.Context(), recovery.SegmentID{QueueManager: "ORDERS", Library: "Q) X(", Name: "A"}, vault); err == nil {
 		t.Error("an invalid library name was accepted")
 	}
-	if got := s.saveFiles("MQVAULT"); got != "" || s.receivers("ORDERS") != "0O 1O 2O 3A" {
-		t.Errorf("save files %s, receivers %s", got, s.receivers("ORDERS"))
+	if got := fx.saveFiles("MQVAULT"); got != "" || fx.receivers("ORDERS") != "0O 1O 2O 3A" {
+		t.Errorf("save files %s, receivers %s", got, fx.receivers("ORDERS"))
 	}
 }
 
 // Closing the content deletes the save file, even after a partial read or with a canceled
 // context. Discard deletes a leftover.
 func TestSaveFileCleanup(t *testing.T) {
-	s := newFixture(t, "ORDERS")
-	w := s.writer("ORDERS")
+	fx := newFixture(t, "ORDERS")
+	w := fx.writer("ORDERS")
 	ctx, cancel := context.WithCancel(t.Context())
 	content, err := w.Save(ctx, receiverID("ORDERS", 0), connect.Store{Kind: "directory", Library: "MQVAULT"})
-	s.must(err)
-	if _, err := io.CopyN(io.Discard, content, 10); err != nil || s.saveFiles("MQVAULT") != saveFileName(receiverID("ORDERS", 0))+".SAVF" {
-		t.Errorf("%v, save files %s", err, s.saveFiles("MQVAULT"))
+	fx.must(err)
+	if _, err := io.CopyN(io.Discard, content, 10); err != nil || fx.saveFiles("MQVAULT") != saveFileName(receiverID("ORDERS", 0))+".SAVF" {
+		t.Errorf("%v, save files %s", err, fx.saveFiles("MQVAULT"))
 	}
 	cancel()
-	s.must(content.Close())
-	s.must(content.Close())
-	if got := s.saveFiles("MQVAULT"); got != "" {
+	fx.must(content.Close())
+	fx.must(content.Close())
+	if got := fx.saveFiles("MQVAULT"); got != "" {
 		t.Errorf("save files %s", got)
 	}
-	s.must(w.Close())
-	s.withEstate(func(e *sim.Estate) {
-		s.runCL(e, "ORDERS", "CRTSAVF FILE(MQVAULT/"+saveFileName(receiverID("ORDERS", 0))+")")
+	fx.must(w.Close())
+	fx.withEstate(func(estate *sim.Estate) {
+		fx.runCL(estate, "ORDERS", "CRTSAVF FILE(MQVAULT/"+saveFileName(receiverID("ORDERS", 0))+")")
 	})
-	w = s.writer("ORDERS")
+	w = fx.writer("ORDERS")
 	for _, store := range []connect.Store{vault, vault, {Kind: "directory"}, {Kind: "external"}} {
-		if err := w.Discard(t.Context(), receiverID("ORDERS", 0), store); err != nil || s.saveFiles("MQVAULT") != "" {
-			t.Errorf("%+v: %v, save files %s", store, err, s.saveFiles("MQVAULT"))
+		if err := w.Discard(t.Context(), receiverID("ORDERS", 0), store); err != nil || fx.saveFiles("MQVAULT") != "" {
+			t.Errorf("%+v: %v, save files %s", store, err, fx.saveFiles("MQVAULT"))
 		}
 	}
 	if err := w.Discard(ctx, receiverID("ORDERS", 0), vault); !errors.Is(err, connect.ErrNotSent) {
@@ -336,56 +342,56 @@ func TestSaveFileCleanup(t *testing.T) {
 // Leftovers of interrupted runs are replaced. A site's save file named after a receiver
 // is kept.
 func TestLeftoverSaveFiles(t *testing.T) {
-	s := newFixture(t, "ORDERS")
+	fx := newFixture(t, "ORDERS")
 	createLeftover := func() {
-		s.withEstate(func(e *sim.Estate) {
-			s.runCL(e, "ORDERS", "CRTSAVF FILE(MQVAULT/"+saveFileName(receiverID("ORDERS", 0))+")")
+		fx.withEstate(func(estate *sim.Estate) {
+			fx.runCL(estate, "ORDERS", "CRTSAVF FILE(MQVAULT/"+saveFileName(receiverID("ORDERS", 0))+")")
 		})
 	}
-	s.withEstate(func(e *sim.Estate) { s.runCL(e, "ORDERS", "CRTSAVF FILE(MQVAULT/AMQA000000)") })
+	fx.withEstate(func(estate *sim.Estate) { fx.runCL(estate, "ORDERS", "CRTSAVF FILE(MQVAULT/AMQA000000)") })
 	createLeftover()
-	w := s.writer("ORDERS")
-	copied := s.save(w, receiverID("ORDERS", 0))
+	w := fx.writer("ORDERS")
+	copied := fx.save(w, receiverID("ORDERS", 0))
 	if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", 0), Unsaved: true}); state != plugins.Done {
 		t.Fatal(err)
 	}
-	s.must(w.Close())
+	fx.must(w.Close())
 	createLeftover()
-	w = s.writer("ORDERS")
+	w = fx.writer("ORDERS")
 	if _, err := w.Restore(t.Context(), recovery.Copy{Segment: receiverID("ORDERS", 0)}, vault, bytes.NewReader(copied)); err != nil {
 		t.Fatal(err)
 	}
-	s.must(w.Discard(t.Context(), receiverID("ORDERS", 0), vault))
-	if got := s.saveFiles("MQVAULT"); got != "AMQA000000.SAVF" || s.receivers("ORDERS") != "0S 1O 2O 3A" {
-		t.Errorf("save files %s, receivers %s", got, s.receivers("ORDERS"))
+	fx.must(w.Discard(t.Context(), receiverID("ORDERS", 0), vault))
+	if got := fx.saveFiles("MQVAULT"); got != "AMQA000000.SAVF" || fx.receivers("ORDERS") != "0S 1O 2O 3A" {
+		t.Errorf("save files %s, receivers %s", got, fx.receivers("ORDERS"))
 	}
 }
 
 // Receivers of two queue managers have the same names but different save files.
 func TestSharedLibrary(t *testing.T) {
-	s := newFixture(t, "ORDERS", "PAY")
+	fx := newFixture(t, "ORDERS", "PAY")
 	var open []connect.Content
 	for _, name := range []string{"ORDERS", "PAY"} {
-		content, err := s.writer(name).Save(t.Context(), receiverID(name, 0), vault)
-		s.must(err)
+		content, err := fx.writer(name).Save(t.Context(), receiverID(name, 0), vault)
+		fx.must(err)
 		open = append(open, content)
 	}
-	if got := strings.Fields(s.saveFiles("MQVAULT")); len(got) != 2 {
+	if got := strings.Fields(fx.saveFiles("MQVAULT")); len(got) != 2 {
 		t.Errorf("save files %v", got)
 	}
 	for _, content := range open {
-		s.must(content.Close())
+		fx.must(content.Close())
 	}
-	if got := s.saveFiles("MQVAULT"); got != "" {
+	if got := fx.saveFiles("MQVAULT"); got != "" {
 		t.Errorf("save files %s", got)
 	}
 }
 
 func TestRestoreFails(t *testing.T) {
-	s := newFixture(t, "ORDERS", "PAY")
-	w := s.writer("ORDERS")
-	copied := s.save(w, receiverID("ORDERS", 0))
-	other := s.save(s.writer("PAY"), receiverID("PAY", 0))
+	fx := newFixture(t, "ORDERS", "PAY")
+	w := fx.writer("ORDERS")
+	copied := fx.save(w, receiverID("ORDERS", 0))
+	other := fx.save(fx.writer("PAY"), receiverID("PAY", 0))
 	for _, test := range []struct {
 		name    string
 		store   connect.Store
@@ -401,16 +407,16 @@ func TestRestoreFails(t *testing.T) {
 		{"external store", connect.Store{Kind: "external"}, copied, connect.ErrExternalStore},
 	} {
 		_, err := w.Restore(t.Context(), recovery.Copy{Segment: receiverID("ORDERS", 0)}, test.store, bytes.NewReader(test.content))
-		if !errors.Is(err, test.want) || s.saveFiles("MQVAULT") != "" {
-			t.Errorf("%s: %v, save files %s", test.name, err, s.saveFiles("MQVAULT"))
+		if !errors.Is(err, test.want) || fx.saveFiles("MQVAULT") != "" {
+			t.Errorf("%s: %v, save files %s", test.name, err, fx.saveFiles("MQVAULT"))
 		}
 	}
-	broken := errors.New("store unavailable")
-	_, err := w.Restore(t.Context(), recovery.Copy{Segment: receiverID("ORDERS", 0)}, vault, io.MultiReader(bytes.NewReader(copied[:20]), iotest.ErrReader(broken)))
-	if !errors.Is(err, broken) || s.saveFiles("MQVAULT") != "" {
-		t.Errorf("%v, save files %s", err, s.saveFiles("MQVAULT"))
+	errBroken := errors.New("store unavailable")
+	_, err := w.Restore(t.Context(), recovery.Copy{Segment: receiverID("ORDERS", 0)}, vault, io.MultiReader(bytes.NewReader(copied[:20]), iotest.ErrReader(errBroken)))
+	if !errors.Is(err, errBroken) || fx.saveFiles("MQVAULT") != "" {
+		t.Errorf("%v, save files %s", err, fx.saveFiles("MQVAULT"))
 	}
-	if got := s.receivers("ORDERS"); got != "0O 1O 2O 3A" {
+	if got := fx.receivers("ORDERS"); got != "0O 1O 2O 3A" {
 		t.Errorf("receivers %s", got)
 	}
 }

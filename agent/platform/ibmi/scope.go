@@ -28,16 +28,16 @@ func (Driver) CheckScope(target mq.Target, library string, c plugins.Command) er
 	if err != nil {
 		return err
 	}
-	s := scopeCheck{command, target.Name, library}
+	check := scopeCheck{command, target.Name, library}
 	switch command.Name {
 	case "RCDMQMIMG":
-		return s.checkQueueManager("MQMNAME")
+		return check.checkQueueManager("MQMNAME")
 	case "CHGJRN":
-		return s.checkJournal()
+		return check.checkJournal()
 	case "SAVOBJ":
-		return s.checkSave()
+		return check.checkSave()
 	case "CRTSAVF":
-		return s.checkSaveFile("FILE")
+		return check.checkSaveFile("FILE")
 	default:
 		return fmt.Errorf("cannot determine which objects %s acts on", command.Name)
 	}
@@ -51,9 +51,9 @@ type scopeCheck struct {
 
 // values returns the values of a parameter.
 func (s scopeCheck) values(keyword string) []cl.Value {
-	value, given := s.Get(keyword)
+	value, isSet := s.Get(keyword)
 	switch {
-	case !given:
+	case !isSet:
 		return nil
 	case value.Kind == cl.List:
 		return value.Values
@@ -107,7 +107,7 @@ func (s scopeCheck) checkSave() error {
 	if len(libraries) == 0 || !allMatch(libraries, func(v cl.Value) bool { return v.Kind == cl.Word && v.Text == s.library }) {
 		return fmt.Errorf("%s is not the library %s of queue manager %s", s.describe("LIB"), s.library, s.queueManager)
 	}
-	if _, given := s.Get("SAVF"); !given {
+	if _, isSet := s.Get("SAVF"); !isSet {
 		return nil
 	}
 	return s.checkSaveFile("SAVF")
@@ -158,15 +158,15 @@ var _ connect.LibraryFinder = Driver{}
 
 // FindLibrary returns the library of the queue manager's journal.
 func (Driver) FindLibrary(ctx context.Context, querier mq.Querier, target mq.Target) (string, error) {
-	facts, err := ibmi.ReadJournal(ctx, querier, target)
+	state, err := ibmi.ReadJournal(ctx, querier, target)
 	if err != nil {
 		return "", err
 	}
-	if facts.Journal.Library != "" {
-		return facts.Journal.Library, nil
+	if state.Journal.Library != "" {
+		return state.Journal.Library, nil
 	}
 	err = errors.New("its journal was not found")
-	for _, f := range facts.Inventory.Findings {
+	for _, f := range state.Inventory.Findings {
 		err = fmt.Errorf("%w; %s", err, f.Text)
 	}
 	return "", err

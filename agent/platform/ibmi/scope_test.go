@@ -69,7 +69,7 @@ func TestCheckScope(t *testing.T) {
 		{"CHGJRN JRN(QMORDERS", "missing closing parenthesis"},
 	}
 	for _, test := range tests {
-		err := Driver{}.CheckScope(orders, "QMORDERS", command("ORDERS", test.text))
+		err := Driver{}.CheckScope(orders, "QMORDERS", clCommand("ORDERS", test.text))
 		if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: %v, want %q", test.text, err, test.want)
 		}
@@ -86,11 +86,11 @@ func TestCheckScopeTargetAndLibrary(t *testing.T) {
 		command plugins.Command
 		want    string
 	}{
-		{"other queue manager", orders, "QMORDERS", command("PAY", attach), `queue manager "PAY"`},
+		{"other queue manager", orders, "QMORDERS", clCommand("PAY", attach), `queue manager "PAY"`},
 		{"not CL", orders, "QMORDERS", plugins.Command{Language: mq.MQSC, QueueManager: "ORDERS", Text: attach}, "CL commands"},
-		{"library not known", orders, "", command("ORDERS", attach), "library of queue manager ORDERS is not known"},
-		{"library not known, save", orders, "", command("ORDERS", "SAVOBJ OBJ(A) LIB(QMORDERS) DEV(*SAVF) SAVF(QGPL/A)"), "is not known"},
-		{"library not needed", orders, "", command("ORDERS", record), ""},
+		{"library not known", orders, "", clCommand("ORDERS", attach), "library of queue manager ORDERS is not known"},
+		{"library not known, save", orders, "", clCommand("ORDERS", "SAVOBJ OBJ(A) LIB(QMORDERS) DEV(*SAVF) SAVF(QGPL/A)"), "is not known"},
+		{"library not needed", orders, "", clCommand("ORDERS", record), ""},
 	} {
 		err := Driver{}.CheckScope(test.target, test.library, test.command)
 		if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
@@ -101,28 +101,28 @@ func TestCheckScopeTargetAndLibrary(t *testing.T) {
 
 // Without a configured library the gate looks it up. If that fails, nothing is sent.
 func TestLibraryLookup(t *testing.T) {
-	s := newFixture(t, "ORDERS", "PAY")
+	fx := newFixture(t, "ORDERS", "PAY")
 	target := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
-	w, err := s.gate.Writer(t.Context(), target, Driver{})
-	s.must(err)
-	if _, state, err := w.Do(t.Context(), command("ORDERS", "CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)")); state != plugins.Failed || !errors.As(err, new(*mq.RefusedError)) {
+	w, err := fx.gate.Writer(t.Context(), target, Driver{})
+	fx.must(err)
+	if _, state, err := w.Do(t.Context(), clCommand("ORDERS", "CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)")); state != plugins.Failed || !errors.As(err, new(*mq.RefusedError)) {
 		t.Errorf("state %s, error %v", state, err)
 	}
-	if _, state, err := w.Do(t.Context(), command("ORDERS", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")); state != plugins.Done {
+	if _, state, err := w.Do(t.Context(), clCommand("ORDERS", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")); state != plugins.Done {
 		t.Errorf("state %s, error %v", state, err)
 	}
-	s.must(w.Close())
-	if s.receivers("PAY") != "0O 1O 2O 3A" || s.receivers("ORDERS") != "0O 1O 2O 3O 4A" {
-		t.Errorf("receivers %s, %s", s.receivers("PAY"), s.receivers("ORDERS"))
+	fx.must(w.Close())
+	if fx.receivers("PAY") != "0O 1O 2O 3A" || fx.receivers("ORDERS") != "0O 1O 2O 3O 4A" {
+		t.Errorf("receivers %s, %s", fx.receivers("PAY"), fx.receivers("ORDERS"))
 	}
 
 	empty, err := transcript.Parse("t", strings.NewReader(">>> QMGR ORDERS ibmi\n"), nil)
-	s.must(err)
+	fx.must(err)
 	sent := 0
 	gate := connect.NewGate(connect.Apply, map[string]connect.Dialer{"ORDERS": countingDialer{replay.Dial(empty), &sent}})
 	w, err = gate.Writer(t.Context(), target, Driver{})
-	s.must(err)
-	_, state, err := w.Do(t.Context(), command("ORDERS", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"))
+	fx.must(err)
+	_, state, err := w.Do(t.Context(), clCommand("ORDERS", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"))
 	if state != plugins.Failed || !errors.As(err, new(*mq.RefusedError)) || !strings.Contains(err.Error(), "library of queue manager ORDERS is not known") || sent != 0 {
 		t.Errorf("state %s, error %v, %d sent", state, err, sent)
 	}
@@ -158,8 +158,8 @@ func FuzzScope(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		orders := Driver{}.CheckScope(mq.Target{Name: "ORDERS", Platform: mq.IBMi}, "QMORDERS", command("ORDERS", text))
-		pay := Driver{}.CheckScope(mq.Target{Name: "PAY", Platform: mq.IBMi}, "QMPAY", command("PAY", text))
+		orders := Driver{}.CheckScope(mq.Target{Name: "ORDERS", Platform: mq.IBMi}, "QMORDERS", clCommand("ORDERS", text))
+		pay := Driver{}.CheckScope(mq.Target{Name: "PAY", Platform: mq.IBMi}, "QMPAY", clCommand("PAY", text))
 		if orders == nil && pay == nil && !strings.Contains(strings.ToUpper(text), "CRTSAVF") {
 			t.Errorf("%q is in scope for both", text)
 		}

@@ -20,41 +20,41 @@ import (
 // The writers and readers of one run share an open estate, which is released when the
 // last of them is closed.
 func TestTargetsShareEstate(t *testing.T) {
-	s := newFixture(t, "ORDERS", "PAY")
-	orders, err := s.gate.Writer(t.Context(), s.target("ORDERS"), anyScope{})
-	s.must(err)
-	reader, err := s.gate.Reader(t.Context(), s.target("ORDERS"))
-	s.must(err)
-	pay, err := s.gate.Writer(t.Context(), s.target("PAY"), anyScope{})
-	s.must(err)
+	fx := newFixture(t, "ORDERS", "PAY")
+	orders, err := fx.gate.Writer(t.Context(), fx.target("ORDERS"), anyScope{})
+	fx.must(err)
+	reader, err := fx.gate.Reader(t.Context(), fx.target("ORDERS"))
+	fx.must(err)
+	pay, err := fx.gate.Writer(t.Context(), fx.target("PAY"), anyScope{})
+	fx.must(err)
 	for name, w := range map[string]connect.Writer{"ORDERS": orders, "PAY": pay} {
 		if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID(name, 0), Unsaved: true}); state != plugins.Done {
 			t.Errorf("%s: %s, %v", name, state, err)
 		}
-		if got := s.receivers(name); got != "1O 2O 3A" {
+		if got := fx.receivers(name); got != "1O 2O 3A" {
 			t.Errorf("%s has %s", name, got)
 		}
 	}
-	s.must(orders.Close())
-	s.must(pay.Close())
+	fx.must(orders.Close())
+	fx.must(pay.Close())
 	if _, err := reader.Query(t.Context(), mq.Query{Language: mq.CL, QueueManager: "PAY", Text: "DSPJRNRCVA JRNRCV(QMPAY/AMQA000001)"}); err != nil {
 		t.Error(err)
 	}
-	s.must(reader.Close())
-	s.must(reader.Close())
-	s.withEstate(func(e *sim.Estate) {
-		for _, m := range e.Status().Managers {
+	fx.must(reader.Close())
+	fx.must(reader.Close())
+	fx.withEstate(func(estate *sim.Estate) {
+		for _, m := range estate.Status().Managers {
 			if m.State != "RUNNING" || m.Receivers != 3 {
-				t.Errorf("%+v", m)
+				t.Errorf("status of the queue manager: %+v", m)
 			}
 		}
 	})
 }
 
 func TestConcurrentReadersAndWriters(t *testing.T) {
-	s := newFixture(t, "ORDERS", "PAY")
+	fx := newFixture(t, "ORDERS", "PAY")
 	var wg sync.WaitGroup
-	for name, w := range map[string]connect.Writer{"ORDERS": s.writer("ORDERS"), "PAY": s.writer("PAY")} {
+	for name, w := range map[string]connect.Writer{"ORDERS": fx.writer("ORDERS"), "PAY": fx.writer("PAY")} {
 		wg.Go(func() {
 			for n := range 3 {
 				if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID(name, n), Unsaved: true}); state != plugins.Done {
@@ -63,7 +63,7 @@ func TestConcurrentReadersAndWriters(t *testing.T) {
 			}
 		})
 		wg.Go(func() {
-			r, err := s.gate.Reader(t.Context(), s.target(name))
+			r, err := fx.gate.Reader(t.Context(), fx.target(name))
 			if err != nil {
 				t.Error(err)
 				return
@@ -87,48 +87,48 @@ func TestConcurrentReadersAndWriters(t *testing.T) {
 // Any other open handle locks out a writer. The error mentions readers of the same run.
 func TestEstateLocking(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newFixture(t, "ORDERS")
-		other, err := sim.Open(t.Context(), s.dir)
-		s.must(err)
-		if _, err := s.gate.Writer(t.Context(), s.target("ORDERS"), anyScope{}); !errors.Is(err, sim.ErrLocked) {
+		fx := newFixture(t, "ORDERS")
+		other, err := sim.Open(t.Context(), fx.dir)
+		fx.must(err)
+		if _, err := fx.gate.Writer(t.Context(), fx.target("ORDERS"), anyScope{}); !errors.Is(err, sim.ErrLocked) {
 			t.Errorf("with another writer: %v", err)
 		}
-		s.must(other.Close(t.Context()))
-		reader, err := s.gate.Reader(t.Context(), s.target("ORDERS"))
-		s.must(err)
-		if _, err := s.gate.Writer(t.Context(), s.target("ORDERS"), anyScope{}); !errors.Is(err, sim.ErrLocked) || !strings.Contains(err.Error(), "readers of this run that are still open: 1") {
+		fx.must(other.Close(t.Context()))
+		reader, err := fx.gate.Reader(t.Context(), fx.target("ORDERS"))
+		fx.must(err)
+		if _, err := fx.gate.Writer(t.Context(), fx.target("ORDERS"), anyScope{}); !errors.Is(err, sim.ErrLocked) || !strings.Contains(err.Error(), "readers of this run that are still open: 1") {
 			t.Errorf("with an open reader: %v", err)
 		}
-		s.must(reader.Close())
+		fx.must(reader.Close())
 		canceled, cancel := context.WithCancel(t.Context())
 		cancel()
-		if _, err := s.gate.Writer(canceled, s.target("ORDERS"), anyScope{}); !errors.Is(err, context.Canceled) {
+		if _, err := fx.gate.Writer(canceled, fx.target("ORDERS"), anyScope{}); !errors.Is(err, context.Canceled) {
 			t.Errorf("canceled context: %v", err)
 		}
-		w, err := s.gate.Writer(t.Context(), s.target("ORDERS"), anyScope{})
-		s.must(err)
-		if _, err := sim.Open(t.Context(), s.dir); !errors.Is(err, sim.ErrLocked) {
+		w, err := fx.gate.Writer(t.Context(), fx.target("ORDERS"), anyScope{})
+		fx.must(err)
+		if _, err := sim.Open(t.Context(), fx.dir); !errors.Is(err, sim.ErrLocked) {
 			t.Errorf("opening the estate during a write: %v", err)
 		}
-		s.must(w.Close())
+		fx.must(w.Close())
 	})
 }
 
 func TestEquivalentPathsShareEstate(t *testing.T) {
-	s := newFixture(t, "ORDERS")
+	fx := newFixture(t, "ORDERS")
 	link := filepath.Join(t.TempDir(), "link")
-	if err := os.Symlink(s.dir, link); err != nil {
+	if err := os.Symlink(fx.dir, link); err != nil {
 		t.Skip(err)
 	}
-	e := simconn.NewEstates()
-	first, err := Dial(e.Transport(s.dir, "ORDERS")).Writer(t.Context())
-	s.must(err)
-	for _, dir := range []string{link, s.dir + "/.", filepath.Join(s.dir, "systems", "..")} {
-		w, err := Dial(e.Transport(dir, "ORDERS")).Writer(t.Context())
-		s.must(err)
-		s.must(w.Close())
+	estate := simconn.NewEstates()
+	first, err := Dial(estate.Transport(fx.dir, "ORDERS")).Writer(t.Context())
+	fx.must(err)
+	for _, dir := range []string{link, fx.dir + "/.", filepath.Join(fx.dir, "systems", "..")} {
+		w, err := Dial(estate.Transport(dir, "ORDERS")).Writer(t.Context())
+		fx.must(err)
+		fx.must(w.Close())
 	}
-	s.must(first.Close())
+	fx.must(first.Close())
 	if _, err := Dial(simconn.NewEstates().Transport(t.TempDir(), "ORDERS")).Writer(t.Context()); !errors.Is(err, sim.ErrNoEstate) {
 		t.Error(err)
 	}

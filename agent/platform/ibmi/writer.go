@@ -65,7 +65,7 @@ func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, pl
 	if err != nil {
 		return mq.Response{}, plugins.Failed, err
 	}
-	return w.send(ctx, c, w.job.RunUnforced)
+	return w.send(ctx, c, w.job.RunUnsynced)
 }
 
 // Migrate fails: only z/OS migrates segments.
@@ -78,13 +78,13 @@ func (w *writer) MarkArchived(_ context.Context, id recovery.SegmentID) (mq.Resp
 	return mq.Response{}, plugins.Failed, fmt.Errorf("marking %s as archived: not supported on IBM i", id)
 }
 
-// Force waits until earlier deletions are durable.
-func (w *writer) Force(ctx context.Context) error {
+// Sync waits until earlier deletions are durable.
+func (w *writer) Sync(ctx context.Context) error {
 	if err := w.lock(ctx); err != nil {
 		return err
 	}
 	defer w.sem.Release(1)
-	return w.job.Force(ctx)
+	return w.job.Sync(ctx)
 }
 
 func (w *writer) send(ctx context.Context, c plugins.Command, run func(context.Context, plugins.Command) (mq.Response, error)) (mq.Response, plugins.State, error) {

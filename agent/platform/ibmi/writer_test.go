@@ -15,15 +15,15 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-func command(name, text string) plugins.Command {
+func clCommand(name, text string) plugins.Command {
 	return plugins.Command{Language: mq.CL, QueueManager: name, Text: text}
 }
 
 // Do refuses releases in any disguise, operator-only commands, queries and unparsable
 // text, and leaves the estate unchanged.
 func TestOnlyChangesAreSent(t *testing.T) {
-	s := newFixture(t, "ORDERS", "PAY")
-	w := s.writer("ORDERS")
+	fx := newFixture(t, "ORDERS", "PAY")
+	w := fx.writer("ORDERS")
 	texts := []string{
 		"DLTJRNRCV JRNRCV(QMORDERS/AMQA000000) DLTOPT(*IGNINQMSG)",
 		"dltjrnrcv jrnrcv(qmorders/amqa000000) dltopt(*igninqmsg)",
@@ -55,30 +55,30 @@ func TestOnlyChangesAreSent(t *testing.T) {
 		"",
 	}
 	commands := []plugins.Command{
-		command("PAY", "CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)"), // another target
+		clCommand("PAY", "CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)"), // another target
 		{Language: mq.MQSC, QueueManager: "ORDERS", Text: "ALTER QMGR LOGGEREV(ENABLED)"},
 		{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.QCMDEXC COMMAND='DLTJRNRCV'"},
 		{Language: "", QueueManager: "ORDERS", Text: "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000)"},
 	}
 	for _, text := range texts {
-		commands = append(commands, command("ORDERS", text))
+		commands = append(commands, clCommand("ORDERS", text))
 	}
-	before := s.digest()
+	before := fx.digest()
 	for _, c := range commands {
 		response, state, err := w.Do(t.Context(), c)
 		if !errors.As(err, new(*mq.RefusedError)) || state != plugins.Failed || len(response.Body) > 0 {
 			t.Errorf("%s %q: state %s, error %v, response %q", c.Language, c.Text, state, err, response.Body)
 		}
 	}
-	if s.digest() != before {
+	if fx.digest() != before {
 		t.Error("the estate changed")
 	}
 }
 
 func TestSegmentsOfOtherTargetsAreRefused(t *testing.T) {
-	s := newFixture(t, "ORDERS", "PAY")
-	w := s.writer("ORDERS")
-	before := s.digest()
+	fx := newFixture(t, "ORDERS", "PAY")
+	w := fx.writer("ORDERS")
+	before := fx.digest()
 	_, state, removeErr := w.Remove(t.Context(), connect.Removal{Segment: receiverID("PAY", 0), Unsaved: true})
 	_, saveErr := w.Save(t.Context(), receiverID("PAY", 0), vault)
 	_, restoreErr := w.Restore(t.Context(), recovery.Copy{Segment: receiverID("PAY", 0)}, vault, strings.NewReader(""))
@@ -89,14 +89,14 @@ func TestSegmentsOfOtherTargetsAreRefused(t *testing.T) {
 			t.Errorf("%s: %v", operation, err)
 		}
 	}
-	if state != plugins.Failed || s.digest() != before {
+	if state != plugins.Failed || fx.digest() != before {
 		t.Errorf("state %s, or the estate changed", state)
 	}
 }
 
 func TestDo(t *testing.T) {
-	s := newFixture(t, "ORDERS")
-	w := s.writer("ORDERS")
+	fx := newFixture(t, "ORDERS")
+	w := fx.writer("ORDERS")
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
 	tests := []struct {
@@ -110,7 +110,7 @@ func TestDo(t *testing.T) {
 		{"canceled", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", canceled, plugins.Failed, "not sent"},
 	}
 	for _, test := range tests {
-		response, state, err := w.Do(test.ctx, command("ORDERS", test.text))
+		response, state, err := w.Do(test.ctx, clCommand("ORDERS", test.text))
 		text := string(response.Body)
 		if err != nil {
 			text += err.Error()
@@ -123,53 +123,53 @@ func TestDo(t *testing.T) {
 			t.Errorf("%s: %+v, response %q", test.name, message, response.Body)
 		}
 	}
-	if got := s.receivers("ORDERS"); got != "0O 1O 2O 3O 4A" {
+	if got := fx.receivers("ORDERS"); got != "0O 1O 2O 3O 4A" {
 		t.Errorf("receivers %s", got)
 	}
 }
 
 // After an error that is not a system message, the outcome is unknown.
 func TestDiskFull(t *testing.T) {
-	s := newFixture(t, "ORDERS")
-	s.withEstate(func(e *sim.Estate) {
-		s.runCL(e, "ORDERS", "CRTSAVF FILE(MQVAULT/X)")
-		if _, err := e.Fault(t.Context(), "ORDERS", "asp", "1"); err != nil {
+	fx := newFixture(t, "ORDERS")
+	fx.withEstate(func(estate *sim.Estate) {
+		fx.runCL(estate, "ORDERS", "CRTSAVF FILE(MQVAULT/X)")
+		if _, err := estate.Fault(t.Context(), "ORDERS", "asp", "1"); err != nil {
 			t.Fatal(err)
 		}
 	})
-	w := s.writer("ORDERS")
-	_, state, err := w.Do(t.Context(), command("ORDERS", "SAVOBJ OBJ(AMQA000000) LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(MQVAULT/X)"))
+	w := fx.writer("ORDERS")
+	_, state, err := w.Do(t.Context(), clCommand("ORDERS", "SAVOBJ OBJ(AMQA000000) LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(MQVAULT/X)"))
 	if state != plugins.Unknown || err == nil || errors.As(err, new(*connect.MessageError)) {
 		t.Errorf("state %s, error %v", state, err)
 	}
 	if _, err := w.Save(t.Context(), receiverID("ORDERS", 0), vault); err == nil {
 		t.Error("the save succeeded on a full disk")
 	}
-	if got := s.saveFiles("MQVAULT"); got != "X.SAVF" {
+	if got := fx.saveFiles("MQVAULT"); got != "X.SAVF" {
 		t.Errorf("save files %s", got)
 	}
 }
 
 func TestClosedWriter(t *testing.T) {
-	s := newFixture(t, "ORDERS")
-	w, err := s.gate.Writer(t.Context(), s.target("ORDERS"), anyScope{})
-	s.must(err)
-	s.must(w.Close())
-	s.must(w.Close())
+	fx := newFixture(t, "ORDERS")
+	w, err := fx.gate.Writer(t.Context(), fx.target("ORDERS"), anyScope{})
+	fx.must(err)
+	fx.must(w.Close())
+	fx.must(w.Close())
 	if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", 0), Unsaved: true}); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) {
 		t.Errorf("state %s, error %v", state, err)
 	}
 	if _, err := w.Save(t.Context(), receiverID("ORDERS", 0), vault); !errors.Is(err, connect.ErrNotSent) {
 		t.Error(err)
 	}
-	if got := s.receivers("ORDERS"); got != "0O 1O 2O 3A" {
+	if got := fx.receivers("ORDERS"); got != "0O 1O 2O 3A" {
 		t.Errorf("receivers %s", got)
 	}
 }
 
 func TestRemove(t *testing.T) {
-	s := newFixture(t, "ORDERS")
-	w := s.writer("ORDERS")
+	fx := newFixture(t, "ORDERS")
+	w := fx.writer("ORDERS")
 	for _, test := range []struct {
 		id   recovery.SegmentID
 		want string // message ID; empty if the deletion succeeds
@@ -192,7 +192,7 @@ func TestRemove(t *testing.T) {
 	if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: "AMQA*"}, Unsaved: true}); state != plugins.Failed || err == nil {
 		t.Errorf("generic name: state %s, error %v", state, err)
 	}
-	if got := s.receivers("ORDERS"); got != "2O 3A" {
+	if got := fx.receivers("ORDERS"); got != "2O 3A" {
 		t.Errorf("receivers %s", got)
 	}
 }
@@ -200,8 +200,8 @@ func TestRemove(t *testing.T) {
 // Deleting an unsaved receiver makes the job wait for a reply. The job is ended at the
 // timeout, and the receiver remains and is not locked.
 func TestRemoveUnsavedTimesOut(t *testing.T) {
-	s := newFixture(t, "ORDERS")
-	w := s.writer("ORDERS")
+	fx := newFixture(t, "ORDERS")
+	w := fx.writer("ORDERS")
 	short, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	for _, ctx := range []context.Context{short, t.Context()} {
@@ -212,22 +212,22 @@ func TestRemoveUnsavedTimesOut(t *testing.T) {
 			t.Fatalf("state %s, error %v", state, err)
 		}
 		if timeout.After < 4*time.Minute || timeout.After > simconn.MaxReplyWait || timeout.Command.Text != "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000) DLTOPT(*NONE)" {
-			t.Errorf("%+v", timeout)
+			t.Errorf("timeout error: %+v", timeout)
 		}
-		if got := s.receivers("ORDERS"); got != "0O 1O 2O 3A" {
+		if got := fx.receivers("ORDERS"); got != "0O 1O 2O 3A" {
 			t.Fatalf("receivers %s", got)
 		}
 	}
 	if response, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", 0), Unsaved: true}); state != plugins.Done || !strings.Contains(string(response.Body), "CPC2191") {
 		t.Errorf("state %s, error %v, response %q", state, err, response.Body)
 	}
-	_ = s.save(w, receiverID("ORDERS", 1)) // mqhk's own copy does not mark the receiver as saved
-	if got := s.receivers("ORDERS"); got != "1O 2O 3A" {
+	_ = fx.save(w, receiverID("ORDERS", 1)) // mqhk's own copy does not mark the receiver as saved
+	if got := fx.receivers("ORDERS"); got != "1O 2O 3A" {
 		t.Errorf("receivers %s", got)
 	}
 	for _, text := range []string{"CRTSAVF FILE(QGPL/NIGHT)", "SAVOBJ OBJ(AMQA000001) LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(QGPL/NIGHT)"} {
-		_, _, err := w.Do(t.Context(), command("ORDERS", text))
-		s.must(err)
+		_, _, err := w.Do(t.Context(), clCommand("ORDERS", text))
+		fx.must(err)
 	}
 	if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", 1)}); state != plugins.Done { // saved, so no inquiry
 		t.Errorf("state %s, error %v", state, err)

@@ -31,6 +31,12 @@ const (
 // not trusted.
 const statusRunning = "RUNNING"
 
+// Values for the isOptional argument of checker.add. the preflight checks of one queue manager.
+const (
+	mandatory = false
+	optional  = true
+)
+
 // checker runs the preflight checks of one queue manager.
 type checker struct {
 	ctx     context.Context
@@ -46,9 +52,9 @@ type checker struct {
 	dataDir        string
 	ini            mqini.LogSettings
 	hasIni         bool
-	logDir         string // the directory of the extents
-	extents        []file // the S files in logDir
-	logDirEntry    file   // logDir as listed in its parent
+	logDir         string     // the directory of the extents
+	extents        []dirEntry // the S files in logDir
+	logDirEntry    dirEntry   // logDir as listed in its parent
 	hasControlFile bool
 }
 
@@ -69,7 +75,8 @@ func (c *checker) query(result *platform.CheckResult, language mq.Language, text
 	return response.Body, err
 }
 
-// add runs check and appends its result, unless no selected use needs it.
+// add runs check and appends its result, unless no selected use needs it. See
+// [platform.CheckResult] for the meaning of isOptional.
 func (c *checker) add(description string, isOptional bool, uses []platform.Use, check func(*platform.CheckResult)) {
 	result := platform.CheckResult{Description: description, Uses: c.needs.Filter(uses...), Optional: isOptional, Verdict: platform.Unknown}
 	if len(result.Uses) == 0 {
@@ -130,7 +137,7 @@ func (c *checker) readStatus(result *platform.CheckResult) (mqsc.Object, error) 
 
 // findDataDir returns the queue manager's data directory and the file or command that
 // names it. On failure it returns the default directory along with the error.
-func (c *checker) findDataDir(result *platform.CheckResult) (data, from string, findErr error) {
+func (c *checker) findDataDir(result *platform.CheckResult) (dataDir, origin string, findErr error) {
 	for _, source := range []struct {
 		language mq.Language
 		text     string
@@ -145,8 +152,8 @@ func (c *checker) findDataDir(result *platform.CheckResult) (data, from string, 
 			findErr = err
 			break
 		}
-		if data, ok := manager.DataDir(); ok {
-			return data, source.text, nil
+		if dir, ok := manager.DataDir(); ok {
+			return dir, source.text, nil
 		}
 		findErr = errors.New(source.text + " does not name the data directory")
 		break

@@ -23,17 +23,17 @@ func (c *checker) checkPermissions() {
 		case mqini.Replicated:
 			explanation = "the queue manager does (a REPLICATED log)"
 		}
-		c.add("mqhk need not delete extents: "+explanation, false, []platform.Use{platform.ForDelete}, c.checkNoDelete)
+		c.add("mqhk need not delete extents: "+explanation, mandatory, []platform.Use{platform.ForDelete}, c.checkNoDelete)
 	} else {
-		c.add("delete in "+c.logDir, false, []platform.Use{platform.ForDelete}, c.checkDelete)
+		c.add("delete in "+c.logDir, mandatory, []platform.Use{platform.ForDelete}, c.checkDelete)
 	}
-	c.add("read the extents", false, []platform.Use{platform.ForSave}, c.checkReadExtents)
+	c.add("read the extents", mandatory, []platform.Use{platform.ForSave}, c.checkReadExtents)
 	if c.isArchiveManaged() {
-		c.add("SET LOG authority to mark extents as archived", false, []platform.Use{platform.ForSave}, c.checkSetLog)
+		c.add("SET LOG authority to mark extents as archived", mandatory, []platform.Use{platform.ForSave}, c.checkSetLog)
 	}
-	c.add("write into "+c.logDir, false, []platform.Use{platform.ForRestore}, c.checkWrite)
-	c.add("restored extents' owner matches the others", false, []platform.Use{platform.ForRestore}, c.checkRestoredOwner)
-	c.add("rcdmqimg", false, []platform.Use{platform.ForImages}, c.checkAdministrator)
+	c.add("write into "+c.logDir, mandatory, []platform.Use{platform.ForRestore}, c.checkWrite)
+	c.add("restored extents' owner matches the others", mandatory, []platform.Use{platform.ForRestore}, c.checkRestoredOwner)
+	c.add("rcdmqimg", mandatory, []platform.Use{platform.ForImages}, c.checkAdministrator)
 }
 
 func (c *checker) checkNoDelete(result *platform.CheckResult) {
@@ -46,7 +46,7 @@ func (c *checker) checkNoDelete(result *platform.CheckResult) {
 // the user must also own it or the extents.
 func (c *checker) checkDelete(result *platform.CheckResult) {
 	c.checkWrite(result)
-	if result.Verdict != platform.Yes || !c.logDirEntry.isSticky() || c.user.isRoot() || c.user.is(c.logDirEntry.owner) {
+	if result.Verdict != platform.Yes || !c.logDirEntry.isSticky() || c.user.isRoot() || c.user.matches(c.logDirEntry.owner) {
 		return
 	}
 	_, err := c.query(result, mq.LogDir, c.logDir)
@@ -56,7 +56,7 @@ func (c *checker) checkDelete(result *platform.CheckResult) {
 		_, result.Detail = classifyFailure(err)
 	case len(c.extents) == 0:
 		result.Verdict, result.Detail = platform.Unknown, "the directory is sticky, and there is no extent whose owner could be checked"
-	case slices.ContainsFunc(c.extents, func(f file) bool { return !c.user.is(f.owner) }):
+	case slices.ContainsFunc(c.extents, func(f dirEntry) bool { return !c.user.matches(f.owner) }):
 		result.Verdict, result.Detail = platform.No, c.logDirEntry.mode+": only a file's owner can delete it from a sticky directory"
 		result.Grant = c.writeGrants()
 	}
@@ -87,19 +87,19 @@ func (c *checker) checkWrite(result *platform.CheckResult) {
 // exists. listErr is the error from listing the parent.
 func (c *checker) checkLogDirExists(result *platform.CheckResult, listErr error) bool {
 	_, err := c.query(result, mq.LogDir, c.logDir)
-	switch f := c.logDirEntry; {
-	case f.name == "" && err != nil && listErr == nil:
+	switch entry := c.logDirEntry; {
+	case entry.name == "" && err != nil && listErr == nil:
 		result.Verdict, result.Detail = platform.No, "the directory does not exist in "+parentDir(c.logDir)
-	case f.name == "" && err != nil:
+	case entry.name == "" && err != nil:
 		c.recordFailure(result, err, nil)
-	case f.name == "" && listErr == nil:
+	case entry.name == "" && listErr == nil:
 		result.Detail = "the directory is not listed in " + parentDir(c.logDir)
 		return c.user.isRoot()
-	case strings.HasPrefix(f.mode, "l"):
+	case strings.HasPrefix(entry.mode, "l"):
 		result.Detail = "it is a symbolic link, so its permissions are unknown"
 		return c.user.isRoot() && err == nil
-	case f.mode != "" && f.mode[0] != 'd':
-		result.Verdict, result.Detail = platform.No, "not a directory: "+f.mode
+	case entry.mode != "" && entry.mode[0] != 'd':
+		result.Verdict, result.Detail = platform.No, "not a directory: "+entry.mode
 	default:
 		return true
 	}
@@ -110,7 +110,7 @@ func (c *checker) checkLogDirExists(result *platform.CheckResult, listErr error)
 func (c *checker) checkReadExtents(result *platform.CheckResult) {
 	_, err := c.query(result, mq.LogDir, c.logDir)
 	if err != nil {
-		c.recordFailure(result, err, c.joinAdminGroup)
+		c.recordFailure(result, err, c.joinAdminGroupGrants)
 		return
 	}
 	_, _ = c.query(result, mq.CTL, "id")
@@ -171,7 +171,7 @@ func (c *checker) checkSetLog(result *platform.CheckResult) {
 func (c *checker) checkRestoredOwner(result *platform.CheckResult) {
 	_, _ = c.query(result, mq.CTL, "id")
 	_, err := c.query(result, mq.LogDir, c.logDir)
-	i := slices.IndexFunc(c.extents, func(f file) bool { return f.owner != "" })
+	i := slices.IndexFunc(c.extents, func(f dirEntry) bool { return f.owner != "" })
 	switch {
 	case err != nil:
 		c.recordFailure(result, err, nil)
@@ -181,7 +181,7 @@ func (c *checker) checkRestoredOwner(result *platform.CheckResult) {
 		result.Verdict = platform.Yes
 	case i < 0 || !c.user.isKnown:
 		result.Detail = "the user or the owner of the extents is unknown"
-	case c.user.is(c.extents[i].owner):
+	case c.user.matches(c.extents[i].owner):
 		result.Verdict = platform.Yes
 	default:
 		result.Verdict = platform.No
@@ -220,21 +220,21 @@ func (c *checker) checkAdministrator(result *platform.CheckResult) {
 	case c.hasContainerLayout():
 		result.Detail = "the log belongs to group root, as in the MQ container image: run mqhk as user " + c.logDirEntry.owner
 	default:
-		result.Verdict, result.Detail, result.Grant = platform.No, c.user.name+" is not a member of "+adminGroup, c.joinAdminGroup()
+		result.Verdict, result.Detail, result.Grant = platform.No, c.user.name+" is not a member of "+adminGroup, c.joinAdminGroupGrants()
 	}
 }
 
 const logControlFile = "amqhlctl.lfh"
 
-// file is one line of a LOGDIR response.
-type file struct {
+// dirEntry is one line of a LOGDIR response.
+type dirEntry struct {
 	name, owner, group, mode string // empty if unknown
 }
 
 // parseListing parses a LOGDIR response, whose lines are "name size [mtime owner mode]"
 // with a dash for an unknown value. Unlike a plan, it tolerates malformed lines.
-func parseListing(body []byte) []file {
-	var files []file
+func parseListing(body []byte) []dirEntry {
+	var files []dirEntry
 	for line := range strings.Lines(string(body)) {
 		line = strings.TrimSpace(line)
 		name, rest, _ := strings.Cut(line, " ")
@@ -242,7 +242,7 @@ func parseListing(body []byte) []file {
 			name, _ = strconv.Unquote(quoted) // cannot fail after QuotedPrefix
 			rest = line[len(quoted):]
 		}
-		f := file{name: name}
+		f := dirEntry{name: name}
 		if fields := strings.Fields(rest); len(fields) == 4 && fields[2] != "-" && fields[3] != "-" {
 			f.owner, f.group, _ = strings.Cut(fields[2], ":")
 			f.mode = fields[3]
@@ -256,7 +256,7 @@ func parseListing(body []byte) []file {
 
 // parseExtents returns the log extents in a LOGDIR response, and whether it lists the log
 // control file.
-func parseExtents(body []byte) (extents []file, hasControlFile bool) {
+func parseExtents(body []byte) (extents []dirEntry, hasControlFile bool) {
 	for _, f := range parseListing(body) {
 		if kind, _, err := mq.ParseExtent(f.name); err == nil && kind == mq.LogExtent {
 			extents = append(extents, f)
@@ -276,11 +276,11 @@ const (
 // classOffset returns the offset of the permissions that apply to user, or false if that
 // cannot be determined. The owner gets only the owner's permissions, even if the group
 // has more.
-func (f file) classOffset(user identity) (int, bool) {
+func (f dirEntry) classOffset(user identity) (int, bool) {
 	switch {
 	case !user.isKnown || f.owner == "" || len(f.mode) < modeLength:
 		return 0, false
-	case user.is(f.owner):
+	case user.matches(f.owner):
 		return ownerOffset, true
 	case f.group == "":
 		return otherOffset, f.mode[groupOffset:otherOffset] == f.mode[otherOffset:modeLength]
@@ -292,7 +292,7 @@ func (f file) classOffset(user identity) (int, bool) {
 
 // allows reports whether user has the given permissions, a subset of "rwx". If the mode
 // denies them but shows an access control list, the verdict is unknown.
-func (f file) allows(user identity, perms string) platform.Verdict {
+func (f dirEntry) allows(user identity, perms string) platform.Verdict {
 	if user.isRoot() {
 		return platform.Yes
 	}
@@ -301,7 +301,7 @@ func (f file) allows(user identity, perms string) platform.Verdict {
 		return platform.Unknown
 	}
 	for _, perm := range perms {
-		if f.has(offset, perm) {
+		if f.hasPermission(offset, perm) {
 			continue
 		}
 		if len(f.mode) > modeLength {
@@ -312,26 +312,26 @@ func (f file) allows(user identity, perms string) platform.Verdict {
 	return platform.Yes
 }
 
-// has reports whether the class at an offset has a permission. A lowercase s or t
-// includes execute permission.
-func (f file) has(class int, perm rune) bool {
+// hasPermission reports whether the class at an offset has a permission. A lowercase s or
+// t includes execute permission.
+func (f dirEntry) hasPermission(class int, perm rune) bool {
 	index := strings.IndexRune("rwx", perm)
 	letter := f.mode[class+index]
 	return letter == "rwx"[index] || index == 2 && (letter == 's' || letter == 't')
 }
 
-func (f file) isSticky() bool {
+func (f dirEntry) isSticky() bool {
 	return len(f.mode) >= modeLength && (f.mode[stickyOffset] == 't' || f.mode[stickyOffset] == 'T')
 }
 
 // readGrants returns the commands that let the user read f.
-func (c *checker) readGrants(f file, path string) []string {
+func (c *checker) readGrants(f dirEntry, path string) []string {
 	var grants []string
 	group := cmp.Or(f.group, adminGroup)
-	if !c.user.inGroup(group) && !c.user.is(f.owner) {
-		grants = c.joinGroup(group)
+	if !c.user.inGroup(group) && !c.user.matches(f.owner) {
+		grants = c.joinGroupGrants(group)
 	}
-	if class, letter := c.grantClass(f); !f.has(class, 'r') {
+	if class, letter := c.grantClass(f); !f.hasPermission(class, 'r') {
 		grants = append(grants, shellLine("chmod", letter+"+r", path))
 	}
 	return grants
@@ -339,8 +339,8 @@ func (c *checker) readGrants(f file, path string) []string {
 
 // grantClass returns the permission class to change for the user, as an offset and as
 // chmod's letter.
-func (c *checker) grantClass(f file) (class int, letter string) {
-	if c.user.is(f.owner) {
+func (c *checker) grantClass(f dirEntry) (class int, letter string) {
+	if c.user.matches(f.owner) {
 		return ownerOffset, "u"
 	}
 	return groupOffset, "g"
@@ -350,30 +350,30 @@ func (c *checker) grantClass(f file) (class int, letter string) {
 // directory. They admit no one else but members of mqm, so they never cause an
 // others-may-delete finding.
 func (c *checker) writeGrants() []string {
-	f := c.logDirEntry
+	dir := c.logDirEntry
 	var grants, modes []string
-	class, letter := c.grantClass(f)
+	class, letter := c.grantClass(dir)
 	if class == groupOffset {
-		group := f.group
-		if group != adminGroup && !c.hasContainerLayout() && (group != f.owner || !c.user.inGroup(group)) {
+		group := dir.group
+		if group != adminGroup && !c.hasContainerLayout() && (group != dir.owner || !c.user.inGroup(group)) {
 			group = adminGroup
 			grants = append(grants, shellLine("chgrp", adminGroup, c.logDir))
 		}
 		if !c.user.inGroup(group) {
-			grants = append(grants, c.joinGroup(group)...)
+			grants = append(grants, c.joinGroupGrants(group)...)
 		}
 	}
 	missingPerms := ""
 	for _, perm := range "wx" {
-		if !f.has(class, perm) {
+		if !dir.hasPermission(class, perm) {
 			missingPerms += string(perm)
 		}
 	}
 	if missingPerms != "" {
 		modes = append(modes, letter+"+"+missingPerms)
 	}
-	if f.isSticky() && class == groupOffset {
-		if f.has(otherOffset, 'w') {
+	if dir.isSticky() && class == groupOffset {
+		if dir.hasPermission(otherOffset, 'w') {
 			modes = append(modes, "o-w")
 		}
 		modes = append(modes, "-t")

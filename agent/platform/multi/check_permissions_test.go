@@ -11,41 +11,42 @@ import (
 )
 
 const (
-	rootID        = "uid=0(root) gid=0(root)"
-	mqhkID        = "uid=1001(mqhk) gid=1001(mqhk) " + memberOfMqm
-	directoryLine = "active 4096 2026-05-28T02:00:00Z mqm:mqm drwxrws---"
-	directoryList = ">>> LOGDIR PAY.1: /var/mqm/log/PAY!1/active\n"
-	parentList    = ">>> LOGDIR PAY.1: /var/mqm/log/PAY!1\n"
+	rootID          = "uid=0(root) gid=0(root)"
+	mqhkID          = "uid=1001(mqhk) gid=1001(mqhk) " + memberOfMqm
+	logDirLine      = "active 4096 2026-05-28T02:00:00Z mqm:mqm drwxrws---"
+	logDirHeader    = ">>> LOGDIR PAY.1: /var/mqm/log/PAY!1/active\n"
+	parentDirHeader = ">>> LOGDIR PAY.1: /var/mqm/log/PAY!1\n"
 )
 
 // A missing directory fails the checks even for root.
 func TestCheckMissingLogDir(t *testing.T) {
-	absent := func(list string) []string {
-		start := strings.Index(healthyHost, list)
+	// failListing returns the change that makes the listing with the given header fail.
+	failListing := func(header string) []string {
+		start := strings.Index(healthyHost, header)
 		end := start + strings.Index(healthyHost[start+1:], ">>> ") + 1
-		failed := strings.Replace(list, ">>> ", ">>> ERROR ", 1)
+		failed := strings.Replace(header, ">>> ", ">>> ERROR ", 1)
 		return []string{healthyHost[start:end], failed + "open: no such file or directory\n"}
 	}
-	extents := []string{"S0000129.LOG 16785408 2026-05-28T01:00:00Z mqm:mqm -rw-rw----\nS0000130.LOG 16785408 2026-05-28T02:00:00Z mqm:mqm -rw-rw----\n", ""}
+	removeExtents := []string{"S0000129.LOG 16785408 2026-05-28T01:00:00Z mqm:mqm -rw-rw----\nS0000130.LOG 16785408 2026-05-28T02:00:00Z mqm:mqm -rw-rw----\n", ""}
 	const del, read, write, owner = "delete in /var/mqm/log/PAY!1/active: ", "read the extents: ", "write into /var/mqm/log/PAY!1/active: ", "restored extents' owner: "
 	for name, test := range map[string]struct {
-		id      string
-		changes []string
-		missing []string
+		id           string
+		changes      []string
+		wantFailures []string
 	}{
-		"no directory and no parent": {rootID, append(absent(directoryList), absent(parentList)...), []string{del + "no", read + "no", write + "no", owner + "no"}},
-		"no directory":               {rootID, append(absent(directoryList), directoryLine+"\n", ""), []string{del + "no", read + "no", write + "no", owner + "no"}},
-		"regular file":               {rootID, []string{directoryLine, "active 4096 2026-05-28T02:00:00Z mqm:mqm -rw-rw----"}, []string{del + "no", write + "no"}},
-		"symlink, as root":           {rootID, []string{directoryLine, "active 20 2026-05-28T02:00:00Z mqm:mqm lrwxrwxrwx"}, nil},
-		"symlink":                    {mqhkID, []string{directoryLine, "active 20 2026-05-28T02:00:00Z mqm:mqm lrwxrwxrwx"}, []string{del + "unknown", write + "unknown", owner + "no"}},
-		"no extent":                  {rootID, extents, []string{read + "unknown", owner + "no"}},
-		"no extent, and sticky":      {mqhkID, append(extents, directoryLine, strings.Replace(directoryLine, "s---", "s--T", 1)), []string{del + "unknown", read + "unknown", owner + "no"}},
-		"parent not listed":          {rootID, absent(parentList), nil},
+		"no directory and no parent": {rootID, append(failListing(logDirHeader), failListing(parentDirHeader)...), []string{del + "no", read + "no", write + "no", owner + "no"}},
+		"no directory":               {rootID, append(failListing(logDirHeader), logDirLine+"\n", ""), []string{del + "no", read + "no", write + "no", owner + "no"}},
+		"regular file":               {rootID, []string{logDirLine, "active 4096 2026-05-28T02:00:00Z mqm:mqm -rw-rw----"}, []string{del + "no", write + "no"}},
+		"symlink, as root":           {rootID, []string{logDirLine, "active 20 2026-05-28T02:00:00Z mqm:mqm lrwxrwxrwx"}, nil},
+		"symlink":                    {mqhkID, []string{logDirLine, "active 20 2026-05-28T02:00:00Z mqm:mqm lrwxrwxrwx"}, []string{del + "unknown", write + "unknown", owner + "no"}},
+		"no extent":                  {rootID, removeExtents, []string{read + "unknown", owner + "no"}},
+		"no extent, and sticky":      {mqhkID, append(removeExtents, logDirLine, strings.Replace(logDirLine, "s---", "s--T", 1)), []string{del + "unknown", read + "unknown", owner + "no"}},
+		"parent not listed":          {rootID, failListing(parentDirHeader), nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			results := runChecks(t, platform.Needs{Uses: []platform.Use{platform.ForDelete, platform.ForSave, platform.ForRestore}}, append(test.changes, mqhkID, test.id)...)
-			if got := failures(results); !slices.Equal(got, test.missing) {
-				t.Errorf("missing %q, want %q\n%+v", got, test.missing, notPassed(results))
+			if got := failures(results); !slices.Equal(got, test.wantFailures) {
+				t.Errorf("failures %q, want %q\n%+v", got, test.wantFailures, notPassed(results))
 			}
 		})
 	}
@@ -55,23 +56,23 @@ func TestCheckMissingLogDir(t *testing.T) {
 // that has ended.
 func TestCheckMissingQueueManager(t *testing.T) {
 	const status, state = ">>> MQSC PAY.1: DISPLAY QMSTATUS ALL\n", ">>> CTL PAY.1: dspmq -m PAY.1 -o status -x\n"
-	failed := func(block, message string) []string {
+	failQuery := func(block, message string) []string {
 		start := strings.Index(healthyHost, block)
 		end := start + strings.Index(healthyHost[start+1:], ">>> ") + 1
 		return []string{healthyHost[start:end], strings.Replace(block, ">>> ", ">>> ERROR ", 1) + message + "\n"}
 	}
-	notInstalled := append(failed(status, "cannot run runmqsc: no such file or directory"), failed(state, "cannot run dspmq: no such file or directory")...)
+	notInstalled := append(failQuery(status, "cannot run runmqsc: no such file or directory"), failQuery(state, "cannot run dspmq: no such file or directory")...)
 	for name, test := range map[string]struct {
-		changes []string
-		missing []string
+		changes      []string
+		wantFailures []string
 	}{
 		"no MQ":     {notInstalled, []string{"rcdmqimg: no"}},
 		"archiving": {append(notInstalled, "LogManagement=Manual", archiveMode), []string{"SET LOG authority: no", "rcdmqimg: no"}},
-		"ended":     {failed(status, "AMQ8146E: IBM MQ queue manager not available."), nil},
+		"ended":     {failQuery(status, "AMQ8146E: IBM MQ queue manager not available."), nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := failures(runChecks(t, platform.Needs{Uses: []platform.Use{platform.ForSave, platform.ForImages}}, test.changes...)); !slices.Equal(got, test.missing) {
-				t.Errorf("missing %q, want %q", got, test.missing)
+			if got := failures(runChecks(t, platform.Needs{Uses: []platform.Use{platform.ForSave, platform.ForImages}}, test.changes...)); !slices.Equal(got, test.wantFailures) {
+				t.Errorf("failures %q, want %q", got, test.wantFailures)
 			}
 		})
 	}
@@ -108,11 +109,11 @@ func TestWriteGrantsAreSufficient(t *testing.T) {
 		if rapid.Bool().Draw(t, "sticky") {
 			mode[stickyOffset] = map[byte]byte{'x': 't', '-': 'T'}[mode[stickyOffset]]
 		}
-		f := file{name: "active", owner: rapid.SampledFrom([]string{"mqm", "root", "mqhk"}).Draw(t, "owner"),
+		f := dirEntry{name: "active", owner: rapid.SampledFrom([]string{"mqm", "root", "mqhk"}).Draw(t, "owner"),
 			group: rapid.SampledFrom([]string{"mqm", "root", "staff", "mqhk"}).Draw(t, "group"), mode: string(mode)}
 		c.logDirEntry = f
 		canDelete := func() bool {
-			return c.logDirEntry.allows(c.user, "wx") == platform.Yes && (!c.logDirEntry.isSticky() || c.user.is(c.logDirEntry.owner))
+			return c.logDirEntry.allows(c.user, "wx") == platform.Yes && (!c.logDirEntry.isSticky() || c.user.matches(c.logDirEntry.owner))
 		}
 		if canDelete() {
 			return
@@ -134,14 +135,14 @@ func TestWriteGrantsAreSufficient(t *testing.T) {
 
 // otherDeleters returns the users and groups that an others-may-delete finding would
 // name.
-func otherDeleters(f file) (names []string) {
+func otherDeleters(f dirEntry) (names []string) {
 	if f.isSticky() {
 		return nil
 	}
-	if f.has(otherOffset, 'w') {
+	if f.hasPermission(otherOffset, 'w') {
 		names = append(names, "every user")
 	}
-	if f.has(groupOffset, 'w') && f.group != adminGroup && f.group != f.owner {
+	if f.hasPermission(groupOffset, 'w') && f.group != adminGroup && f.group != f.owner {
 		names = append(names, f.group)
 	}
 	return names

@@ -15,24 +15,24 @@ import (
 // checkQueries checks the queries that a plan and media images rely on.
 func (c *checker) checkQueries() {
 	plan := []platform.Use{platform.ForPlan}
-	c.add(strings.TrimSuffix("user "+c.user.name, " "), true, plan, c.checkUser)
-	c.add("queue manager status", false, plan, c.checkStatus)
-	c.add("queue manager is running on this host", false, plan, c.checkRunning)
-	c.add("recovery points", false, plan, c.checkRecoveryPoints)
-	c.add("data directory from mqs.ini or dspmqinf", true, plan, c.checkDataDir)
-	c.add("qm.ini "+c.qmIni(), false, plan, func(result *platform.CheckResult) { c.checkReadFile(result, c.qmIni()) })
-	c.add("log type", false, plan, c.checkLogType)
-	c.add("log directory "+c.logDir, false, plan, c.checkLogDir)
-	c.add("log control file "+logControlFile, false, plan, c.checkControlFile)
+	c.add(strings.TrimSuffix("user "+c.user.name, " "), optional, plan, c.checkUser)
+	c.add("queue manager status", mandatory, plan, c.checkStatus)
+	c.add("queue manager is running on this host", mandatory, plan, c.checkRunning)
+	c.add("recovery points", mandatory, plan, c.checkRecoveryPoints)
+	c.add("data directory from mqs.ini or dspmqinf", optional, plan, c.checkDataDir)
+	c.add("qm.ini "+c.qmIni(), mandatory, plan, func(result *platform.CheckResult) { c.checkReadFile(result, c.qmIni()) })
+	c.add("log type", mandatory, plan, c.checkLogType)
+	c.add("log directory "+c.logDir, mandatory, plan, c.checkLogDir)
+	c.add("log control file "+logControlFile, mandatory, plan, c.checkControlFile)
 	errorLogs := mq.JoinPath(c.dataDir, "errors")
-	c.add("error log "+errorLogs, true, plan, func(result *platform.CheckResult) { c.checkReadFile(result, mq.JoinPath(errorLogs, "AMQERR01.LOG")) })
-	c.add("free space in the log file system", true, plan, c.queryCheck(mq.Space, c.logDir))
-	c.add("units of work that hold the restart point", true, plan, c.queryCheck(mq.MQSC, queryConnections))
-	c.add("queues that hold the media recovery point", true, plan, c.queryCheck(mq.MQSC, queryQueueStatus))
+	c.add("error log "+errorLogs, optional, plan, func(result *platform.CheckResult) { c.checkReadFile(result, mq.JoinPath(errorLogs, "AMQERR01.LOG")) })
+	c.add("free space in the log file system", optional, plan, c.queryCheck(mq.Space, c.logDir))
+	c.add("units of work that hold the restart point", optional, plan, c.queryCheck(mq.MQSC, queryConnections))
+	c.add("queues that hold the media recovery point", optional, plan, c.queryCheck(mq.MQSC, queryQueueStatus))
 	images := []platform.Use{platform.ForImages}
-	c.add("queue depths", false, images, c.queryCheck(mq.MQSC, queryQueueStatus))
-	c.add("maximum message lengths", true, images, c.queryCheck(mq.MQSC, queryQueues))
-	c.add("free space in the log file system for media images", false, images, c.queryCheck(mq.Space, c.logDir))
+	c.add("queue depths", mandatory, images, c.queryCheck(mq.MQSC, queryQueueStatus))
+	c.add("maximum message lengths", optional, images, c.queryCheck(mq.MQSC, queryQueues))
+	c.add("free space in the log file system for media images", mandatory, images, c.queryCheck(mq.Space, c.logDir))
 }
 
 func (c *checker) checkUser(result *platform.CheckResult) {
@@ -66,26 +66,26 @@ func (c *checker) displayGrants() []string {
 
 // recordFailure records a failed query in result, with the grants if it was not
 // authorized.
-func (c *checker) recordFailure(result *platform.CheckResult, err error, grant func() []string) {
+func (c *checker) recordFailure(result *platform.CheckResult, err error, grants func() []string) {
 	var cause failureCause
 	cause, result.Detail = classifyFailure(err)
 	if cause != causeUnknown {
 		result.Verdict = platform.No
 	}
-	if cause == causeDenied && grant != nil {
-		result.Grant = grant()
+	if cause == causeDenied && grants != nil {
+		result.Grant = grants()
 	}
 }
 
 // queryCheck returns a check that a query succeeds.
 func (c *checker) queryCheck(language mq.Language, text string) func(*platform.CheckResult) {
 	return func(result *platform.CheckResult) {
-		grant := c.displayGrants
+		grants := c.displayGrants
 		if language != mq.MQSC {
-			grant = c.joinAdminGroup
+			grants = c.joinAdminGroupGrants
 		}
 		if _, err := c.query(result, language, text); err != nil {
-			c.recordFailure(result, err, grant)
+			c.recordFailure(result, err, grants)
 			return
 		}
 		result.Verdict = platform.Yes
@@ -112,19 +112,19 @@ func (c *checker) checkRecoveryPoints(result *platform.CheckResult) {
 }
 
 func (c *checker) checkDataDir(result *platform.CheckResult) {
-	_, from, err := c.findDataDir(result)
+	_, origin, err := c.findDataDir(result)
 	switch {
 	case err == nil:
-		result.Verdict, result.Detail = platform.Yes, from
+		result.Verdict, result.Detail = platform.Yes, origin
 	default:
-		c.recordFailure(result, err, c.joinAdminGroup)
+		c.recordFailure(result, err, c.joinAdminGroupGrants)
 		result.Detail += "; assuming " + c.dataDir
 	}
 }
 
 func (c *checker) checkReadFile(result *platform.CheckResult, path string) {
 	if _, err := c.query(result, mq.File, path); err != nil {
-		c.recordFailure(result, err, c.joinAdminGroup)
+		c.recordFailure(result, err, c.joinAdminGroupGrants)
 		return
 	}
 	result.Verdict = platform.Yes
@@ -153,7 +153,7 @@ func (c *checker) checkLogDir(result *platform.CheckResult) {
 	_, err := c.query(result, mq.LogDir, c.logDir)
 	switch {
 	case err != nil:
-		c.recordFailure(result, err, c.joinAdminGroup)
+		c.recordFailure(result, err, c.joinAdminGroupGrants)
 	case len(c.extents) == 0:
 		result.Verdict, result.Detail = platform.No, "the directory contains no log extents"
 	default:
@@ -169,7 +169,7 @@ func (c *checker) checkControlFile(result *platform.CheckResult) {
 	case c.hasControlFile:
 		result.Verdict = platform.Yes
 	case err != nil:
-		c.recordFailure(result, err, c.joinAdminGroup)
+		c.recordFailure(result, err, c.joinAdminGroupGrants)
 	default:
 		result.Verdict, result.Detail = platform.No, "it is in neither the log directory nor its parent"
 	}
@@ -204,8 +204,8 @@ var (
 // classifyFailure returns the cause of a failed query and the line that explains it, or
 // else the first line.
 func classifyFailure(err error) (failureCause, string) {
-	var failed *mq.QueryError
-	if !errors.As(err, &failed) {
+	var queryErr *mq.QueryError
+	if !errors.As(err, &queryErr) {
 		switch {
 		case errors.Is(err, fs.ErrPermission):
 			return causeDenied, err.Error()
@@ -214,7 +214,7 @@ func classifyFailure(err error) (failureCause, string) {
 		}
 		return causeUnknown, platform.FailureText(err)
 	}
-	for line := range strings.Lines(string(failed.Body)) {
+	for line := range strings.Lines(string(queryErr.Body)) {
 		line = strings.TrimSpace(line)
 		for _, id := range messageIDPattern.FindAllString(line, -1) {
 			if cause, ok := causeByMessageID[id]; ok {

@@ -66,11 +66,11 @@ func runChecks(t *testing.T, needs platform.Needs, changes ...string) []platform
 		}
 		text = strings.ReplaceAll(text, changes[i], changes[i+1])
 	}
-	script, err := transcript.Parse("host", strings.NewReader(text), nil)
+	parsed, err := transcript.Parse("host", strings.NewReader(text), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	results, err := platform.Check(t.Context(), Driver{}, script.Targets()[0], script.Player(), needs)
+	results, err := platform.Check(t.Context(), Driver{}, parsed.Targets()[0], parsed.Player(), needs)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +79,7 @@ func runChecks(t *testing.T, needs platform.Needs, changes ...string) []platform
 			t.Errorf("%s: queries %q, uses %v", result.Description, result.Queries, result.Uses)
 		}
 		if result.Verdict == platform.No && result.Detail == "" || result.Verdict == platform.Yes && len(result.Grant) > 0 {
-			t.Errorf("%+v", result)
+			t.Errorf("a failure without detail, or a success with grants: %+v", result)
 		}
 	}
 	return results
@@ -99,36 +99,36 @@ func failures(results []platform.CheckResult) []string {
 var forAll = platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave, platform.ForImages}}
 
 const (
-	archiveMode   = "LogManagement=Archive"
-	noMember      = "groups=1001(mqhk)"
-	joinMqm       = "usermod -aG mqm mqhk"
-	grantConnect  = "setmqaut -m PAY.1 -t qmgr -g mqhk +connect +inq +dsp"
-	grantDisplay  = "setmqaut -m PAY.1 -n '**' -t queue -g mqhk +dsp"
-	grantChange   = "setmqaut -m PAY.1 -t qmgr -g mqhk +chg"
-	memberOfMqm   = "groups=1001(mqhk),999(mqm)"
-	dspmqautBlock = ">>> CTL PAY.1: dspmqaut -m PAY.1 -t qmgr -p mqhk\nEntity mqhk has the following authorizations for object PAY.1:\n"
+	archiveMode    = "LogManagement=Archive"
+	notMemberOfMqm = "groups=1001(mqhk)"
+	joinMqm        = "usermod -aG mqm mqhk"
+	grantConnect   = "setmqaut -m PAY.1 -t qmgr -g mqhk +connect +inq +dsp"
+	grantDisplay   = "setmqaut -m PAY.1 -n '**' -t queue -g mqhk +dsp"
+	grantChange    = "setmqaut -m PAY.1 -t qmgr -g mqhk +chg"
+	memberOfMqm    = "groups=1001(mqhk),999(mqm)"
+	dspmqautBlock  = ">>> CTL PAY.1: dspmqaut -m PAY.1 -t qmgr -p mqhk\nEntity mqhk has the following authorizations for object PAY.1:\n"
 )
 
 func TestCheck(t *testing.T) {
 	directory, extents := "active 4096 2026-05-28T02:00:00Z mqm:mqm drwxrws---", "mqm:mqm -rw-rw----"
 	header := func(text string) string { return ">>> " + text }
 	for _, test := range []struct {
-		name    string
-		needs   platform.Needs
-		changes []string
-		missing []string // see failures
-		grants  []string
+		name         string
+		needs        platform.Needs
+		changes      []string
+		wantFailures []string // see failures
+		grants       []string
 	}{
 		{"healthy", forAll, nil, nil, nil},
 		{"restored as another user", platform.Needs{}, nil, []string{"restored extents' owner: no"}, nil},
 		{"restored as mqm", platform.Needs{}, []string{"uid=1001(mqhk)", "uid=999(mqm)"}, nil, nil},
-		{"not in mqm", forAll, []string{memberOfMqm, noMember},
+		{"not in mqm", forAll, []string{memberOfMqm, notMemberOfMqm},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no", "read the extents: no", "rcdmqimg: no"}, []string{joinMqm}},
 		{"world-writable", platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave}},
-			[]string{memberOfMqm, noMember, "drwxrws---", "drwxrwsrwx", extents, "mqm:mqm -rw-rw-r--"}, nil, nil},
+			[]string{memberOfMqm, notMemberOfMqm, "drwxrws---", "drwxrwsrwx", extents, "mqm:mqm -rw-rw-r--"}, nil, nil},
 		{"directory not writable", forAll, []string{directory, strings.Replace(directory, "drwxrws", "drwxr-s", 1)},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod g+w '/var/mqm/log/PAY!1/active'"}},
-		{"directory not writable, nor a member", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{memberOfMqm, noMember, directory, strings.Replace(directory, "drwxrws", "drwxr-s", 1)},
+		{"directory not writable, nor a member", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{memberOfMqm, notMemberOfMqm, directory, strings.Replace(directory, "drwxrws", "drwxr-s", 1)},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod g+w '/var/mqm/log/PAY!1/active'", joinMqm}},
 		{"owner lacks permission", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{directory, "active 4096 2026-05-28T02:00:00Z mqhk:mqm dr-xrws---"},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod u+w '/var/mqm/log/PAY!1/active'"}},
@@ -148,19 +148,19 @@ func TestCheck(t *testing.T) {
 		{"no media recovery point", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"MEDIALOG(S0000104.LOG)", "MEDIALOG( )"}, []string{"recovery points: no"}, nil},
 		{"no control file", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"amqhlctl.lfh", "other.lfh"}, []string{"log control file: no"}, nil},
 		{"archive", platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave}}, []string{"LogManagement=Manual", archiveMode}, nil, nil},
-		{"archive without chg", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, noMember, extents, "mqm:mqm -rw-rw-r--",
+		{"archive without chg", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, notMemberOfMqm, extents, "mqm:mqm -rw-rw-r--",
 			">>> CTL PAY.1: dspmq ", dspmqautBlock + "\tinq\n\tconnect\n\tdsp\n>>> CTL PAY.1: dspmq "}, []string{"SET LOG authority: no"}, []string{grantChange}},
-		{"archive with chg", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, noMember, extents, "mqm:mqm -rw-rw-r--",
+		{"archive with chg", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, notMemberOfMqm, extents, "mqm:mqm -rw-rw-r--",
 			">>> CTL PAY.1: dspmq ", dspmqautBlock + "\tinq\n\tchg\n>>> CTL PAY.1: dspmq "}, nil, nil},
-		{"archive, not shown", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, noMember, extents, "mqm:mqm -rw-rw-r--"},
+		{"archive, not shown", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, notMemberOfMqm, extents, "mqm:mqm -rw-rw-r--"},
 			[]string{"SET LOG authority: unknown"}, nil},
 		{"dspmqinf instead of mqs.ini", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{header("FILE PAY.1: /var/mqm/mqs.ini"), ">>> CTL PAY.1: dspmqinf PAY.1"}, nil, nil},
 		{"no stanza in mqs.ini", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"Name=PAY.1", "Name=OTHER"}, []string{"data directory from: unknown"}, nil},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			results := runChecks(t, test.needs, test.changes...)
-			if got := failures(results); !slices.Equal(got, test.missing) {
-				t.Errorf("missing %q, want %q\n%+v", got, test.missing, notPassed(results))
+			if got := failures(results); !slices.Equal(got, test.wantFailures) {
+				t.Errorf("failures %q, want %q\n%+v", got, test.wantFailures, notPassed(results))
 			}
 			if got := grants(results); !slices.Equal(got, test.grants) {
 				t.Errorf("grants %q, want %q", got, test.grants)
@@ -181,10 +181,10 @@ func TestCheckSelfManagedLog(t *testing.T) {
 		"circular":   {[]string{"LINEAR", "CIRCULAR", "S0000112.LOG", " ", "S0000104.LOG", " "}, "circular"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			results := runChecks(t, platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete}}, append(test.changes, memberOfMqm, noMember)...)
+			results := runChecks(t, platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete}}, append(test.changes, memberOfMqm, notMemberOfMqm)...)
 			last := results[len(results)-1]
 			if last.Verdict != platform.Yes || !strings.Contains(last.Description, "need not delete") || !strings.Contains(last.Description, test.want) || len(notPassed(results)) > 0 {
-				t.Errorf("%+v\n%+v", last, notPassed(results))
+				t.Errorf("last result: %+v\nfailures: %+v", last, notPassed(results))
 			}
 		})
 	}
@@ -197,7 +197,7 @@ func TestCheckStatusFailures(t *testing.T) {
 	plan := platform.Needs{Uses: []platform.Use{platform.ForPlan}}
 	for name, test := range map[string]struct {
 		output, dspmq string
-		missing       []string
+		wantFailures  []string
 		grants        []string
 	}{
 		"not authorised": {"AMQ8135E: Not authorized.", "Running",
@@ -217,8 +217,8 @@ func TestCheckStatusFailures(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			results := runChecks(t, plan, statusBlock, strings.Replace(header, ">>> ", ">>> ERROR ", 1)+test.output+"\n", "STATUS(Running)", "STATUS("+test.dspmq+")")
-			if got := failures(results); !slices.Equal(got, test.missing) {
-				t.Errorf("missing %q, want %q\n%+v", got, test.missing, notPassed(results))
+			if got := failures(results); !slices.Equal(got, test.wantFailures) {
+				t.Errorf("failures %q, want %q\n%+v", got, test.wantFailures, notPassed(results))
 			}
 			if got := grants(results); !slices.Equal(got, test.grants) {
 				t.Errorf("grants %q, want %q", got, test.grants)
@@ -234,7 +234,7 @@ func TestCheckWithoutResponses(t *testing.T) {
 	}
 	for _, result := range results {
 		if result.Verdict != platform.Unknown {
-			t.Errorf("%+v", result)
+			t.Errorf("verdict is not unknown: %+v", result)
 		}
 	}
 }
@@ -269,7 +269,7 @@ func FuzzCheckHost(f *testing.F) {
 		for _, result := range results {
 			for _, grant := range result.Grant {
 				if !shell.Printable(grant) || grant == "" {
-					t.Errorf("%q", grant)
+					t.Errorf("empty or unprintable grant %q", grant)
 				}
 			}
 		}
@@ -307,28 +307,28 @@ func (s fakeSystem) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 // still fails.
 func TestCheckOmitsUnprintableGrants(t *testing.T) {
 	for name, test := range map[string]struct {
-		needs      platform.Needs
-		changes    []string
-		missing    []string
-		wantNotice bool // the detail says that the grant was omitted
+		needs        platform.Needs
+		changes      []string
+		wantFailures []string
+		wantNotice   bool // the detail says that the grant was omitted
 	}{
 		"user from id": {platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{mqhkID, "uid=1001(r\x00\x7ft) gid=1001(mqhk)"},
 			[]string{"delete in /var/mqm/log/PAY!1/active: unknown"}, false},
-		"user from the command line": {platform.Needs{Uses: []platform.Use{platform.ForDelete}, User: "mqhk\nreboot"}, []string{memberOfMqm, noMember},
+		"user from the command line": {platform.Needs{Uses: []platform.Use{platform.ForDelete}, User: "mqhk\nreboot"}, []string{memberOfMqm, notMemberOfMqm},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, true},
 		"group of the extents": {platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"mqm:mqm -rw-rw----", "mqm:m\x01qm -rw-rw----"},
 			[]string{"read the extents: no"}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			results := runChecks(t, test.needs, test.changes...)
-			if got := failures(results); !slices.Equal(got, test.missing) {
-				t.Errorf("missing %q, want %q", got, test.missing)
+			if got := failures(results); !slices.Equal(got, test.wantFailures) {
+				t.Errorf("failures %q, want %q", got, test.wantFailures)
 			}
 			if got := grants(results); len(got) > 0 {
 				t.Errorf("grants %q", got)
 			}
 			if hasNotice := strings.Contains(notPassed(results)[0].Detail, "is not printed"); hasNotice != test.wantNotice {
-				t.Errorf("%+v", notPassed(results))
+				t.Errorf("wrong notice about the omitted grant: %+v", notPassed(results))
 			}
 		})
 	}

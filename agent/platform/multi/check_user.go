@@ -71,8 +71,8 @@ func (i identity) isRoot() bool { return i.uid == "0" }
 
 func (i identity) inGroup(group string) bool { return slices.Contains(i.groups, group) }
 
-// is reports whether user, a name or a UID, denotes i.
-func (i identity) is(user string) bool { return i.isKnown && (user == i.name || user == i.uid) }
+// matches reports whether user, a name or a UID, denotes i.
+func (i identity) matches(user string) bool { return i.isKnown && (user == i.name || user == i.uid) }
 
 // privateGroup returns the user's primary group if it has the user's name, and otherwise
 // groupPlaceholder.
@@ -103,14 +103,14 @@ func (c *checker) hasContainerLayout() bool {
 
 // isAdministrator reports whether the user may administer the queue manager.
 func (c *checker) isAdministrator() bool {
-	return c.user.inGroup(adminGroup) || c.hasContainerLayout() && c.user.is(c.logDirEntry.owner)
+	return c.user.inGroup(adminGroup) || c.hasContainerLayout() && c.user.matches(c.logDirEntry.owner)
 }
 
-func (c *checker) joinAdminGroup() []string { return c.joinGroup(adminGroup) }
+func (c *checker) joinAdminGroupGrants() []string { return c.joinGroupGrants(adminGroup) }
 
-// joinGroup returns the command that adds the user to a group. There is none on
+// joinGroupGrants returns the command that adds the user to a group. There is none on
 // Windows or in a container, where usermod does not apply.
-func (c *checker) joinGroup(group string) []string {
+func (c *checker) joinGroupGrants(group string) []string {
 	if c.hasContainerLayout() || mq.IsWindowsPath(c.logDir) {
 		return nil
 	}

@@ -121,7 +121,7 @@ func checkControlScope(queueManager, text string) error {
 		case arg == "-m" && i+1 < len(args) && args[i+1] == queueManager:
 			count++
 		default:
-			count = 2
+			count = 2 // any other -m makes the command invalid
 		}
 	}
 	if count != 1 {

@@ -37,35 +37,35 @@ func (Driver) Info() platform.Info {
 
 // Observe reads the queue manager's status and log directory.
 func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {
-	facts, err := multi.ReadExtents(ctx, querier, target)
+	state, err := multi.ReadExtents(ctx, querier, target)
 	if err != nil {
 		return platform.Snapshot{}, err
 	}
-	s := platform.Snapshot{
-		Inventories: []recovery.Inventory{facts.Inventory},
-		Segments:    make(map[recovery.SegmentID]platform.SegmentInfo, len(facts.Extents)),
-		Reverted:    facts.Reverted,
-		Directory:   facts.Log.Directory,
-		Foreign:     make(map[string]bool, len(facts.Foreign)),
+	snapshot := platform.Snapshot{
+		Inventories: []recovery.Inventory{state.Inventory},
+		Segments:    make(map[recovery.SegmentID]platform.SegmentInfo, len(state.Extents)),
+		Reverted:    state.Reverted,
+		Directory:   state.Log.Directory,
+		Foreign:     make(map[string]bool, len(state.Foreign)),
 	}
 	// If another host runs the queue manager, that host is writing this log.
-	if facts.Log.Host != multi.HostRunning && facts.Log.Host != multi.HostEnded {
-		s.NotLocal = cmp.Or(facts.Log.NotRunningReason, "cannot determine where it runs")
+	if state.Log.Host != multi.HostRunning && state.Log.Host != multi.HostEnded {
+		snapshot.NotLocal = cmp.Or(state.Log.NotRunningReason, "cannot determine where it runs")
 	}
-	for _, f := range facts.Foreign {
-		s.Foreign[f.Name] = true
+	for _, f := range state.Foreign {
+		snapshot.Foreign[f.Name] = true
 	}
-	for _, e := range facts.Reuse {
-		s.Reusable = append(s.Reusable, platform.File{Name: e.Name, Bytes: e.Bytes})
+	for _, e := range state.Reuse {
+		snapshot.Reusable = append(snapshot.Reusable, platform.File{Name: e.Name, Bytes: e.Bytes})
 	}
-	for _, e := range facts.Extents {
-		info := extentInfo(e, facts.Inventory.Incarnation)
-		if incarnation, ok := facts.Damaged[e.Name]; ok {
+	for _, e := range state.Extents {
+		info := extentInfo(e, state.Inventory.Incarnation)
+		if incarnation, ok := state.Damaged[e.Name]; ok {
 			info.Facts.Incarnation = incarnation // same store key, so that a new copy replaces the damaged one
 		}
-		s.Segments[recovery.SegmentID{QueueManager: target.Name, Name: e.Name}] = info
+		snapshot.Segments[recovery.SegmentID{QueueManager: target.Name, Name: e.Name}] = info
 	}
-	return s, nil
+	return snapshot, nil
 }
 
 func extentInfo(e multi.Extent, incarnation string) platform.SegmentInfo {

@@ -17,7 +17,6 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
-	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
 )
 
 func TestMain(m *testing.M) {
@@ -34,7 +33,7 @@ type fixture struct {
 	host   *fakemq.Host
 	dialer connect.Dialer
 	name   string
-	log    string // the directory of the extents
+	logDir string // the directory of the extents
 }
 
 // defaultManager returns a log whose restart point is older than its media recovery
@@ -64,54 +63,54 @@ func withTimeout(d time.Duration) func(*local.Settings) {
 	return func(s *local.Settings) { s.Timeout = d }
 }
 
-func (s *fixture) must(err error) {
-	s.t.Helper()
+func (fx *fixture) must(err error) {
+	fx.t.Helper()
 	if err != nil {
-		s.t.Fatal(err)
+		fx.t.Fatal(err)
 	}
 }
 
-func (s *fixture) query(language mq.Language, text string) ([]byte, error) {
-	s.t.Helper()
-	reader, err := s.dialer.Reader(s.t.Context())
-	s.must(err)
-	response, err := reader.Query(s.t.Context(), mq.Query{Language: language, QueueManager: s.name, Text: text})
-	s.must(reader.Close())
+func (fx *fixture) query(language mq.Language, text string) ([]byte, error) {
+	fx.t.Helper()
+	reader, err := fx.dialer.Reader(fx.t.Context())
+	fx.must(err)
+	response, err := reader.Query(fx.t.Context(), mq.Query{Language: language, QueueManager: fx.name, Text: text})
+	fx.must(reader.Close())
 	return response.Body, err
 }
 
-func (s *fixture) writer() connect.Writer {
-	s.t.Helper()
-	w, err := s.dialer.Writer(s.t.Context())
-	s.must(err)
-	s.t.Cleanup(func() { s.must(w.Close()) })
+func (fx *fixture) writer() connect.Writer {
+	fx.t.Helper()
+	w, err := fx.dialer.Writer(fx.t.Context())
+	fx.must(err)
+	fx.t.Cleanup(func() { fx.must(w.Close()) })
 	return w
 }
 
-func (s *fixture) id(number int) recovery.SegmentID {
-	return recovery.SegmentID{QueueManager: s.name, Name: mq.ExtentName(number)}
+func (fx *fixture) id(number int) recovery.SegmentID {
+	return recovery.SegmentID{QueueManager: fx.name, Name: mq.ExtentName(number)}
 }
 
 // removal returns the request to delete an extent in its current state.
-func (s *fixture) removal(number int) connect.Removal {
-	s.t.Helper()
-	info, err := os.Lstat(s.path(number))
-	s.must(err)
-	return connect.Removal{Segment: s.id(number), Fingerprint: fingerprintOf(info)}
+func (fx *fixture) removal(number int) connect.Removal {
+	fx.t.Helper()
+	info, err := os.Lstat(fx.path(number))
+	fx.must(err)
+	return connect.Removal{Segment: fx.id(number), Fingerprint: fingerprintOf(info)}
 }
 
-func (s *fixture) path(number int) string { return filepath.Join(s.log, mq.ExtentName(number)) }
+func (fx *fixture) path(number int) string { return filepath.Join(fx.logDir, mq.ExtentName(number)) }
 
-func (s *fixture) exists(number int) bool {
-	_, err := os.Lstat(s.path(number))
+func (fx *fixture) exists(number int) bool {
+	_, err := os.Lstat(fx.path(number))
 	return err == nil
 }
 
-// names returns the entries of the log directory.
-func (s *fixture) names() []string {
-	s.t.Helper()
-	entries, err := os.ReadDir(s.log)
-	s.must(err)
+// listLogDir returns the names in the log directory.
+func (fx *fixture) listLogDir() []string {
+	fx.t.Helper()
+	entries, err := os.ReadDir(fx.logDir)
+	fx.must(err)
 	var names []string
 	for _, e := range entries {
 		names = append(names, e.Name())
@@ -119,25 +118,26 @@ func (s *fixture) names() []string {
 	return names
 }
 
-func (s *fixture) change(f func(*fakemq.Manager)) {
-	s.t.Helper()
-	s.must(s.host.Change(s.name, f))
+func (fx *fixture) changeManager(f func(*fakemq.Manager)) {
+	fx.t.Helper()
+	fx.must(fx.host.Change(fx.name, f))
 }
 
-func (s *fixture) calls() []string {
-	s.t.Helper()
-	calls, err := s.host.Calls()
-	s.must(err)
+// calls returns the command lines of the fake MQ commands that were run.
+func (fx *fixture) calls() []string {
+	fx.t.Helper()
+	calls, err := fx.host.Calls()
+	fx.must(err)
 	return calls
 }
 
 // gatedWriter returns a writer behind a gate, as a run uses it.
-func (s *fixture) gatedWriter() connect.Writer {
-	s.t.Helper()
-	target := mq.Target{Name: s.name, Platform: mq.Multiplatforms}
-	w, err := connect.NewGate(connect.Apply, map[string]connect.Dialer{s.name: s.dialer}).Writer(context.Background(), target, Driver{})
-	s.must(err)
-	s.t.Cleanup(func() { s.must(w.Close()) })
+func (fx *fixture) gatedWriter() connect.Writer {
+	fx.t.Helper()
+	target := mq.Target{Name: fx.name, Platform: mq.Multiplatforms}
+	w, err := connect.NewGate(connect.Apply, map[string]connect.Dialer{fx.name: fx.dialer}).Writer(context.Background(), target, Driver{})
+	fx.must(err)
+	fx.t.Cleanup(func() { fx.must(w.Close()) })
 	return w
 }
 
@@ -148,11 +148,11 @@ func errorContains(err error, parts ...string) bool {
 
 func openSession(tb testing.TB, settings local.Settings) *session {
 	tb.Helper()
-	m, err := Dial(local.New(settings)).(dialer).open(tb.Context(), connect.Apply)
+	s, err := Dial(local.New(settings)).(dialer).open(tb.Context(), connect.Apply)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return m
+	return s
 }
 
 func fingerprintOf(info fs.FileInfo) string {

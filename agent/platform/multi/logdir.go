@@ -78,8 +78,8 @@ func (s *session) refreshStatus(ctx context.Context, queueManager string) (parse
 		queryCtx, cancel := context.WithTimeout(ctx, s.host.Timeout)
 		_, parsed, err = s.runmqsc(queryCtx, queueManager, query)
 		cancel()
-		var failed *connect.ExitError
-		if !errors.As(err, &failed) || !failed.Rejected {
+		var exitErr *connect.ExitError
+		if !errors.As(err, &exitErr) || !exitErr.Rejected {
 			break
 		}
 	}
@@ -90,11 +90,11 @@ func (s *session) refreshStatus(ctx context.Context, queueManager string) (parse
 func (s *session) readLogSettings(ctx context.Context, queueManager string) (mqini.LogSettings, error) {
 	queryCtx, cancel := context.WithTimeout(ctx, s.host.Timeout)
 	defer cancel()
-	data, err := s.findDataDir(queryCtx, queueManager)
+	dataDir, err := s.findDataDir(queryCtx, queueManager)
 	if err != nil {
 		return mqini.LogSettings{}, err
 	}
-	body, err := s.host.Files.ReadFile(queryCtx, path.Join(filepath.ToSlash(data), "qm.ini"))
+	body, err := s.host.Files.ReadFile(queryCtx, path.Join(filepath.ToSlash(dataDir), "qm.ini"))
 	if err != nil {
 		return mqini.LogSettings{}, err
 	}
@@ -110,16 +110,16 @@ func (s *session) mqsIniPath() string {
 func (s *session) findDataDir(ctx context.Context, queueManager string) (string, error) {
 	body, err := s.host.Files.ReadFile(ctx, s.mqsIniPath())
 	if err == nil {
-		var data string
-		if data, err = parseDataDir(body, queueManager); err == nil {
-			return data, nil
+		var dataDir string
+		if dataDir, err = parseDataDir(body, queueManager); err == nil {
+			return dataDir, nil
 		}
 	}
 	output, commandErr := s.runControl(ctx, queueManager, "dspmqinf "+queueManager)
 	if commandErr == nil {
-		var data string
-		if data, commandErr = parseDataDir(output, queueManager); commandErr == nil {
-			return data, nil
+		var dataDir string
+		if dataDir, commandErr = parseDataDir(output, queueManager); commandErr == nil {
+			return dataDir, nil
 		}
 	}
 	return "", errors.Join(err, commandErr)
@@ -130,11 +130,11 @@ func parseDataDir(body []byte, queueManager string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	data, ok := manager.DataDir()
+	dataDir, ok := manager.DataDir()
 	if !ok {
 		return "", fmt.Errorf("the stanza of queue manager %s does not name its data directory", queueManager)
 	}
-	return data, nil
+	return dataDir, nil
 }
 
 // requireManual returns an error unless the log is linear with LogManagement=Manual,
@@ -157,10 +157,10 @@ func (dir *logDir) requireManual(status logStatus) error {
 	return nil
 }
 
-// requireComplete returns the number of an extent if it is an S file older than CURRLOG.
-// If the queue manager reports no CURRLOG, as when a policy trusts the error log, only
-// the deletion guard protects the current extent.
-func requireComplete(name string, status logStatus) (int, error) {
+// completeExtentNumber returns the number of an extent, or an error unless it is an S
+// file older than CURRLOG. If the queue manager reports no CURRLOG, as when a policy
+// trusts the error log, only the deletion guard protects the current extent.
+func completeExtentNumber(name string, status logStatus) (int, error) {
 	kind, number, err := mq.ParseExtent(name)
 	switch {
 	case err != nil:

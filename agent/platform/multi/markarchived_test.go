@@ -70,17 +70,17 @@ func TestMarkArchivedOutcomes(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			s := newFixture(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 120, Current: 130, Restart: 128, Media: 126})
+			fx := newFixture(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 120, Current: 130, Restart: 128, Media: 126})
 			bin := filepath.Join(t.TempDir(), "with blanks")
 			program := filepath.Join(bin, "runmqsc")
 			must(t, os.Mkdir(bin, 0o700))
 			for suffix, text := range map[string]string{"": scriptedRunmqsc, ".reply": test.reply + "\n", ".code": fmt.Sprint(test.code), ".before": test.before, ".after": test.after} {
 				must(t, os.WriteFile(program+suffix, []byte(text), 0o700))
 			}
-			s.dialer = Dial(local.New(local.Settings{Bin: bin, DataRoot: s.host.Root}))
-			response, state, err := s.gatedWriter().MarkArchived(t.Context(), s.id(120))
+			fx.dialer = Dial(local.New(local.Settings{Bin: bin, DataRoot: fx.host.Root}))
+			response, state, err := fx.gatedWriter().MarkArchived(t.Context(), fx.id(120))
 			if state != test.state || (err == nil) != (state == plugins.Done) || test.wantErr != "" && !errorContains(err, test.wantErr) {
-				t.Errorf("%s, %v", state, err)
+				t.Errorf("MarkArchived: %s, %v", state, err)
 			}
 			if _, statErr := os.Stat(program + ".sent"); (statErr == nil) != test.sent || errors.Is(err, connect.ErrNotSent) == test.sent {
 				t.Errorf("sent: %t, %v", statErr == nil, err)
@@ -110,17 +110,17 @@ func TestRejectionOutput(t *testing.T) {
 		"not run":      {connect.ExecResult{Stdout: []byte("5724-H72 (C) Copyright IBM Corp. 1994, 2024.\r\nStarting MQSC for queue manager QM1.\r\n\r\nAMQ8146E: not available.\r\n"), ExitCode: 20}, "AMQ8146E: not available.\r\n"},
 	} {
 		for kind, parse := range map[string]func(string, connect.ExecResult) (mqsc.Response, error){"display": parseDisplay, "change": parseChange} {
-			var failed *connect.ExitError
-			if _, err := parse("QM1", test.result); !errors.As(err, &failed) || string(failed.Output) != test.want {
-				t.Errorf("%s, %s: %v, %q, want %q", name, kind, err, failed.Output, test.want)
+			var exitErr *connect.ExitError
+			if _, err := parse("QM1", test.result); !errors.As(err, &exitErr) || string(exitErr.Output) != test.want {
+				t.Errorf("%s, %s: %v, %q, want %q", name, kind, err, exitErr.Output, test.want)
 			}
 		}
 	}
 }
 
 func TestMarkArchived(t *testing.T) {
-	s := newFixture(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 120, Current: 130, Restart: 128, Media: 126, Reuse: []int{99}})
-	w := s.gatedWriter()
+	fx := newFixture(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 120, Current: 130, Restart: 128, Media: 126, Reuse: []int{99}})
+	w := fx.gatedWriter()
 	for _, test := range []struct {
 		name  string
 		state plugins.State
@@ -137,12 +137,12 @@ func TestMarkArchived(t *testing.T) {
 			t.Errorf("%s: %s, %v", test.name, state, err)
 		}
 	}
-	m, err := s.host.Manager("QM1")
-	s.must(err)
-	if !slices.Equal(m.Reported, []int{127, 120}) || s.exists(120) || !s.exists(127) {
-		t.Errorf("reported %v, left %q", m.Reported, s.names())
+	m, err := fx.host.Manager("QM1")
+	fx.must(err)
+	if !slices.Equal(m.Reported, []int{127, 120}) || fx.exists(120) || !fx.exists(127) {
+		t.Errorf("extents marked as archived: %v, remaining files: %q", m.Reported, fx.listLogDir())
 	}
-	sent := slices.DeleteFunc(s.calls(), func(c string) bool { return c != "runmqsc QM1" })
+	sent := slices.DeleteFunc(fx.calls(), func(c string) bool { return c != "runmqsc QM1" })
 	if len(sent) == 0 {
 		t.Error("nothing was sent")
 	}
@@ -150,12 +150,12 @@ func TestMarkArchived(t *testing.T) {
 
 // SET LOG is not sent under LogManagement=Manual, and never through Do.
 func TestMarkArchivedFails(t *testing.T) {
-	s := newFixture(t, defaultManager())
-	if _, state, err := s.writer().MarkArchived(t.Context(), s.id(100)); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) || !errorContains(err, "Manual") {
-		t.Errorf("%s, %v", state, err)
+	fx := newFixture(t, defaultManager())
+	if _, state, err := fx.writer().MarkArchived(t.Context(), fx.id(100)); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) || !errorContains(err, "Manual") {
+		t.Errorf("under LogManagement=Manual: %s, %v", state, err)
 	}
 	c := plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "SET LOG ARCHIVED(S0000100.LOG)"}
-	if _, state, err := s.gatedWriter().Do(t.Context(), c); state != plugins.Failed || !errors.As(err, new(*mq.RefusedError)) {
+	if _, state, err := fx.gatedWriter().Do(t.Context(), c); state != plugins.Failed || !errors.As(err, new(*mq.RefusedError)) {
 		t.Errorf("SET LOG through Do: %s, %v", state, err)
 	}
 }

@@ -16,29 +16,29 @@ func TestBackupStart(t *testing.T) {
 	media := func(name string) recovery.RequiredRange { return required(recovery.Media, name) }
 	tests := []struct {
 		name              string
-		needs             []recovery.RequiredRange
+		required          []recovery.RequiredRange
 		segment, position string
 		err               string
 	}{
-		{name: "media is older", needs: []recovery.RequiredRange{restart("S0000112.LOG"), media("S0000104.LOG")},
+		{name: "media is older", required: []recovery.RequiredRange{restart("S0000112.LOG"), media("S0000104.LOG")},
 			segment: "S0000104.LOG", position: "RECLOG=S0000112.LOG MEDIALOG=S0000104.LOG"},
-		{name: "restart is older", needs: []recovery.RequiredRange{media("S0000120.LOG"), restart("S0000112.LOG")},
+		{name: "restart is older", required: []recovery.RequiredRange{media("S0000120.LOG"), restart("S0000112.LOG")},
 			segment: "S0000112.LOG", position: "RECLOG=S0000112.LOG MEDIALOG=S0000120.LOG"},
-		{name: "extent numbers wrap", needs: []recovery.RequiredRange{restart("S0000001.LOG"), media("S9999998.LOG")},
+		{name: "extent numbers wrap", required: []recovery.RequiredRange{restart("S0000001.LOG"), media("S9999998.LOG")},
 			segment: "S9999998.LOG", position: "RECLOG=S0000001.LOG MEDIALOG=S9999998.LOG"},
-		{name: "same extent", needs: []recovery.RequiredRange{restart("S0000007.LOG"), media("S0000007.LOG")},
+		{name: "same extent", required: []recovery.RequiredRange{restart("S0000007.LOG"), media("S0000007.LOG")},
 			segment: "S0000007.LOG", position: "RECLOG=S0000007.LOG MEDIALOG=S0000007.LOG"},
-		{name: "several media recovery points", needs: []recovery.RequiredRange{restart("S0000112.LOG"), media("S0000110.LOG"), media("S0000104.LOG"), media("S0000109.LOG")},
+		{name: "several media recovery points", required: []recovery.RequiredRange{restart("S0000112.LOG"), media("S0000110.LOG"), media("S0000104.LOG"), media("S0000109.LOG")},
 			segment: "S0000104.LOG", position: "RECLOG=S0000112.LOG MEDIALOG=S0000104.LOG"},
-		{name: "no media recovery point", needs: []recovery.RequiredRange{restart("S0000128.LOG")}, err: "not both known; QM1: no response"},
-		{name: "no restart point", needs: []recovery.RequiredRange{media("S0000128.LOG"), required(recovery.Hold, "S0000001.LOG")}, err: "not both known"},
-		{name: "unnamed restart point", needs: []recovery.RequiredRange{restart(""), media("S0000128.LOG")}, err: "not both known"},
-		{name: "point from the error log", needs: []recovery.RequiredRange{{Kind: recovery.Restart, Name: "S0000112.LOG", Source: "AMQ7467I", FromErrorLog: true}, media("S0000104.LOG")},
+		{name: "no media recovery point", required: []recovery.RequiredRange{restart("S0000128.LOG")}, err: "not both known; QM1: no response"},
+		{name: "no restart point", required: []recovery.RequiredRange{media("S0000128.LOG"), required(recovery.Hold, "S0000001.LOG")}, err: "not both known"},
+		{name: "unnamed restart point", required: []recovery.RequiredRange{restart(""), media("S0000128.LOG")}, err: "not both known"},
+		{name: "point from the error log", required: []recovery.RequiredRange{{Kind: recovery.Restart, Name: "S0000112.LOG", Source: "AMQ7467I", FromErrorLog: true}, media("S0000104.LOG")},
 			err: "only the error log reports S0000112.LOG (AMQ7467I)"},
-		{name: "kept for reuse", needs: []recovery.RequiredRange{restart("R0000112.LOG"), media("S0000104.LOG")}, err: "not both known"},
+		{name: "kept for reuse", required: []recovery.RequiredRange{restart("R0000112.LOG"), media("S0000104.LOG")}, err: "not both known"},
 	}
 	for _, test := range tests {
-		inventory := recovery.Inventory{Required: test.needs, Findings: []finding.Finding{
+		inventory := recovery.Inventory{Required: test.required, Findings: []finding.Finding{
 			finding.New(finding.NoResponse, "QM1: no response"), {Severity: finding.Warning, Text: "a warning"}}}
 		segment, position, err := backupStart(inventory)
 		if test.err != "" {

@@ -77,7 +77,7 @@ func (s *session) resolvePath(path string) string {
 
 // queryError converts err to one of the errors of [mq.Querier].
 func (s *session) queryError(ctx context.Context, q mq.Query, err error) error {
-	var failed *connect.ExitError
+	var exitErr *connect.ExitError
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
@@ -85,8 +85,8 @@ func (s *session) queryError(ctx context.Context, q mq.Query, err error) error {
 		return &mq.NoResponseError{Query: q}
 	case errors.Is(err, context.DeadlineExceeded):
 		return &mq.TimeoutError{Query: q, After: s.host.Timeout}
-	case errors.As(err, &failed):
-		body := append([]byte(failed.Error()+"\n"), failed.Output...)
+	case errors.As(err, &exitErr):
+		body := append([]byte(exitErr.Error()+"\n"), exitErr.Output...)
 		return &mq.QueryError{Query: q, Body: body[:min(len(body), connect.MaxStderr)]}
 	default:
 		return &mq.QueryError{Query: q, Body: []byte(err.Error() + "\n")}
@@ -96,9 +96,9 @@ func (s *session) queryError(ctx context.Context, q mq.Query, err error) error {
 // isNotExist reports whether err means that a file does not exist. An error log that was
 // never written must be distinguished from an unreadable one.
 func isNotExist(err error) bool {
-	var failed *connect.ExitError
-	if errors.As(err, &failed) { // from a shell command, in the C locale
-		return bytes.Contains(failed.Output, []byte("No such file or directory")) || strings.Contains(failed.Error(), "No such file or directory")
+	var exitErr *connect.ExitError
+	if errors.As(err, &exitErr) { // from a shell command, in the C locale
+		return bytes.Contains(exitErr.Output, []byte("No such file or directory")) || strings.Contains(exitErr.Error(), "No such file or directory")
 	}
 	return errors.Is(err, fs.ErrNotExist)
 }

@@ -21,14 +21,14 @@ import (
 
 func TestQueries(t *testing.T) { forEachFSUnlessShort(t, defaultManager(), testQueries) }
 
-func testQueries(t *testing.T, s *fixture) {
-	body, err := s.query(mq.MQSC, "DISPLAY QMSTATUS ALL")
-	s.must(err)
+func testQueries(t *testing.T, fx *fixture) {
+	body, err := fx.query(mq.MQSC, "DISPLAY QMSTATUS ALL")
+	fx.must(err)
 	response, err := mqsc.ParseResponse(body)
-	s.must(err)
+	fx.must(err)
 	for name, want := range map[string]string{
 		"QMNAME": "QM.1", "CURRLOG": "S0000130.LOG", "RECLOG": "S0000112.LOG", "MEDIALOG": "S0000120.LOG",
-		"LOGTYPE": "LINEAR", "ARCHLOG": "", "LOGPATH": s.log + "/",
+		"LOGTYPE": "LINEAR", "ARCHLOG": "", "LOGPATH": fx.logDir + "/",
 	} {
 		if got, ok := response.Objects[0].Get(name); !ok || got != want {
 			t.Errorf("%s is %q, want %q", name, got, want)
@@ -47,11 +47,11 @@ func testQueries(t *testing.T, s *fixture) {
 		{mq.CTL, "dspmqinf QM.1", "Directory=QM!1"},
 		{mq.CTL, "id", "uid="},
 		{mq.File, "/var/mqm/mqs.ini", "Name=QM.1"},
-		{mq.File, filepath.Join(s.host.Root, "qmgrs/QM!1/qm.ini"), "LogManagement=Manual"},
-		{mq.Space, s.log, "size "},
+		{mq.File, filepath.Join(fx.host.Root, "qmgrs/QM!1/qm.ini"), "LogManagement=Manual"},
+		{mq.Space, fx.logDir, "size "},
 		{mq.Store, "manifests", ""},
 	} {
-		body, err := s.query(test.language, test.text)
+		body, err := fx.query(test.language, test.text)
 		if err != nil || !strings.Contains(string(body), test.want) {
 			t.Errorf("%s: %v, %q", test.text, err, body)
 		}
@@ -59,7 +59,7 @@ func testQueries(t *testing.T, s *fixture) {
 }
 
 func TestRefusedAndUnsupportedQueries(t *testing.T) {
-	s := newFixture(t, defaultManager())
+	fx := newFixture(t, defaultManager())
 	for _, test := range []struct {
 		language mq.Language
 		text     string
@@ -73,18 +73,18 @@ func TestRefusedAndUnsupportedQueries(t *testing.T) {
 		{mq.CTL, "dmpmqlog -m QM.1", new(*mq.NoResponseError)}, // it prints message bodies
 		{mq.SQL, "QSYS2.JOURNAL_INFO", new(*mq.NoResponseError)},
 		{mq.File, "/no/such/file", new(*mq.NoResponseError)},
-		{mq.File, s.log, new(*mq.QueryError)}, // a directory
+		{mq.File, fx.logDir, new(*mq.QueryError)}, // a directory
 		{mq.LogDir, "/no/such/dir", new(*mq.QueryError)},
 	} {
-		if _, err := s.query(test.language, test.text); !errors.As(err, test.want) {
+		if _, err := fx.query(test.language, test.text); !errors.As(err, test.want) {
 			t.Errorf("%s: %v, want %T", test.text, err, test.want)
 		}
 	}
-	s.name = "QM1;rm"
-	if _, err := s.query(mq.MQSC, "DISPLAY QMSTATUS"); !errors.As(err, new(*mq.RefusedError)) {
+	fx.name = "QM1;rm"
+	if _, err := fx.query(mq.MQSC, "DISPLAY QMSTATUS"); !errors.As(err, new(*mq.RefusedError)) {
 		t.Errorf("invalid queue manager name: %v", err)
 	}
-	if calls := s.calls(); len(calls) > 0 {
+	if calls := fx.calls(); len(calls) > 0 {
 		t.Errorf("ran %q", calls)
 	}
 }
@@ -94,7 +94,7 @@ func TestRefusedAndUnsupportedQueries(t *testing.T) {
 func TestInvalidResponses(t *testing.T) {
 	tests := []struct {
 		behaviour fakemq.Behaviour
-		limit     time.Duration
+		timeout   time.Duration
 		want      any
 		wantText  string
 	}{
@@ -117,9 +117,9 @@ func TestInvalidResponses(t *testing.T) {
 		if testing.Short() && test.behaviour == fakemq.Flooding {
 			continue // 64 MiB is slow under the race detector
 		}
-		s := newFixture(t, defaultManager(), withTimeout(test.limit))
-		s.must(s.host.SetBehaviour("runmqsc", test.behaviour))
-		wg.Go(func() { results[i] = s.tryQuery(mq.MQSC, "DISPLAY QMSTATUS ALL") })
+		fx := newFixture(t, defaultManager(), withTimeout(test.timeout))
+		fx.must(fx.host.SetBehaviour("runmqsc", test.behaviour))
+		wg.Go(func() { results[i] = fx.tryQuery(mq.MQSC, "DISPLAY QMSTATUS ALL") })
 	}
 	wg.Wait()
 	for i, test := range tests {
@@ -139,12 +139,12 @@ type queryResult struct {
 }
 
 // tryQuery is like query, but can be called from any goroutine.
-func (s *fixture) tryQuery(language mq.Language, text string) queryResult {
-	reader, err := s.dialer.Reader(s.t.Context())
+func (fx *fixture) tryQuery(language mq.Language, text string) queryResult {
+	reader, err := fx.dialer.Reader(fx.t.Context())
 	if err != nil {
 		return queryResult{nil, err}
 	}
-	response, err := reader.Query(s.t.Context(), mq.Query{Language: language, QueueManager: s.name, Text: text})
+	response, err := reader.Query(fx.t.Context(), mq.Query{Language: language, QueueManager: fx.name, Text: text})
 	return queryResult{response.Body, errors.Join(err, reader.Close())}
 }
 
@@ -155,9 +155,9 @@ func TestTimeoutInContainer(t *testing.T) {
 	results := make([]queryResult, len(behaviours))
 	var wg sync.WaitGroup
 	for i, behaviour := range behaviours {
-		s := newFixture(t, defaultManager(), withTimeout(time.Second), func(s *local.Settings) { s.Prefix = []string{"env"} })
-		s.must(s.host.SetBehaviour("dspmq", behaviour))
-		wg.Go(func() { results[i] = s.tryQuery(mq.CTL, "dspmq -m QM.1 -o status -x") })
+		fx := newFixture(t, defaultManager(), withTimeout(time.Second), func(s *local.Settings) { s.Prefix = []string{"env"} })
+		fx.must(fx.host.SetBehaviour("dspmq", behaviour))
+		wg.Go(func() { results[i] = fx.tryQuery(mq.CTL, "dspmq -m QM.1 -o status -x") })
 	}
 	wg.Wait()
 	for i, behaviour := range behaviours {
@@ -168,17 +168,17 @@ func TestTimeoutInContainer(t *testing.T) {
 }
 
 func TestControlCommandFailures(t *testing.T) {
-	s := newFixture(t, defaultManager())
-	s.must(s.host.SetBehaviour("dspmq", fakemq.WrongManager))
-	if _, err := s.query(mq.CTL, "dspmq -m QM.1 -o status -x"); !errors.As(err, new(*mq.QueryError)) || !errorContains(err, `"OTHER"`) {
-		t.Errorf("%v", err)
+	fx := newFixture(t, defaultManager())
+	fx.must(fx.host.SetBehaviour("dspmq", fakemq.WrongManager))
+	if _, err := fx.query(mq.CTL, "dspmq -m QM.1 -o status -x"); !errors.As(err, new(*mq.QueryError)) || !errorContains(err, `"OTHER"`) {
+		t.Errorf("response of another queue manager: %v", err)
 	}
-	if _, err := s.query(mq.CTL, "dspmqinf NONE"); !errorContains(err, "AMQ7048E", "exit code 36") {
-		t.Errorf("%v", err)
+	if _, err := fx.query(mq.CTL, "dspmqinf NONE"); !errorContains(err, "AMQ7048E", "exit code 36") {
+		t.Errorf("unknown queue manager: %v", err)
 	}
-	s.change(func(m *fakemq.Manager) { m.Ended = true })
-	if _, err := s.query(mq.MQSC, "DISPLAY QMSTATUS ALL"); !errorContains(err, "AMQ8146E", "exit code 20") {
-		t.Errorf("%v", err)
+	fx.changeManager(func(m *fakemq.Manager) { m.Ended = true })
+	if _, err := fx.query(mq.MQSC, "DISPLAY QMSTATUS ALL"); !errorContains(err, "AMQ8146E", "exit code 20") {
+		t.Errorf("ended queue manager: %v", err)
 	}
 }
 
@@ -224,14 +224,14 @@ func FuzzParseDisplay(f *testing.F) {
 // The caller's deadline is reported as a context error, not as a timeout of the
 // connection.
 func TestCallerDeadline(t *testing.T) {
-	s := newFixture(t, defaultManager())
-	s.must(s.host.SetBehaviour("runmqsc", fakemq.Hanging))
+	fx := newFixture(t, defaultManager())
+	fx.must(fx.host.SetBehaviour("runmqsc", fakemq.Hanging))
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	reader, err := s.dialer.Reader(t.Context())
-	s.must(err)
-	if _, err := reader.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: s.name, Text: "DISPLAY QMSTATUS"}); !errors.Is(err, context.DeadlineExceeded) || errors.As(err, new(*mq.TimeoutError)) {
-		t.Errorf("%v", err)
+	reader, err := fx.dialer.Reader(t.Context())
+	fx.must(err)
+	if _, err := reader.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: fx.name, Text: "DISPLAY QMSTATUS"}); !errors.Is(err, context.DeadlineExceeded) || errors.As(err, new(*mq.TimeoutError)) {
+		t.Errorf("error %v, want the context's", err)
 	}
 }
 
@@ -243,9 +243,9 @@ func TestTimeoutKillsChildren(t *testing.T) {
 	}
 	// Retry with a longer timeout if the script had not yet started its child.
 	var pid []byte
-	for limit := 100 * time.Millisecond; len(pid) == 0; limit *= 2 {
-		m := openSession(t, local.Settings{Bin: dir, Timeout: limit})
-		_, err := reader{m}.Query(t.Context(), mq.Query{Language: mq.CTL, QueueManager: "QM1", Text: "dspmq"})
+	for timeout := 100 * time.Millisecond; len(pid) == 0; timeout *= 2 {
+		sess := openSession(t, local.Settings{Bin: dir, Timeout: timeout})
+		_, err := reader{sess}.Query(t.Context(), mq.Query{Language: mq.CTL, QueueManager: "QM1", Text: "dspmq"})
 		if !errors.As(err, new(*mq.TimeoutError)) {
 			t.Fatal(err)
 		}
@@ -263,27 +263,27 @@ func TestTimeoutKillsChildren(t *testing.T) {
 }
 
 func TestMissingProgram(t *testing.T) {
-	m := openSession(t, local.Settings{Bin: t.TempDir()})
-	_, err := reader{m}.Query(t.Context(), mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"})
+	sess := openSession(t, local.Settings{Bin: t.TempDir()})
+	_, err := reader{sess}.Query(t.Context(), mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"})
 	if !errors.As(err, new(*mq.QueryError)) || !errorContains(err, "cannot run", "runmqsc") {
-		t.Errorf("%v", err)
+		t.Errorf("error %v, want a query error that names runmqsc", err)
 	}
 }
 
 // Reading a named pipe fails without blocking, and so does reading a huge file.
 func TestUnreadableFiles(t *testing.T) {
-	s := newFixture(t, defaultManager(), withTimeout(time.Minute))
+	fx := newFixture(t, defaultManager(), withTimeout(time.Minute))
 	pipe := filepath.Join(t.TempDir(), "pipe")
 	if err := exec.CommandContext(t.Context(), "mkfifo", pipe).Run(); err != nil {
 		t.Skip(err)
 	}
-	if _, err := s.query(mq.File, pipe); !errors.As(err, new(*mq.QueryError)) || !errorContains(err, "not a regular file") {
-		t.Errorf("%v", err)
+	if _, err := fx.query(mq.File, pipe); !errors.As(err, new(*mq.QueryError)) || !errorContains(err, "not a regular file") {
+		t.Errorf("named pipe: %v", err)
 	}
 	large := filepath.Join(t.TempDir(), "large")
-	s.must(os.WriteFile(large, nil, 0o600))
-	s.must(os.Truncate(large, connect.MaxOutput+1))
-	if _, err := s.query(mq.File, large); !errorContains(err, fmt.Sprint(connect.MaxOutput+1)) {
-		t.Errorf("%v", err)
+	fx.must(os.WriteFile(large, nil, 0o600))
+	fx.must(os.Truncate(large, connect.MaxOutput+1))
+	if _, err := fx.query(mq.File, large); !errorContains(err, fmt.Sprint(connect.MaxOutput+1)) {
+		t.Errorf("huge file: %v", err)
 	}
 }

@@ -64,7 +64,7 @@ func parseDisplay(queueManager string, result connect.ExecResult) (mqsc.Response
 	if !found && (result.ExitCode == exitSuccess || parsed.NotFound()) {
 		return parsed, nil
 	}
-	return parsed, rejection(result, parsed, cause)
+	return parsed, newRejectionError(result, parsed, cause)
 }
 
 // parseChange parses the response to a change. An object that was not found is a
@@ -78,18 +78,18 @@ func parseChange(queueManager string, result connect.ExecResult) (mqsc.Response,
 	cause, found := firstError(parsed)
 	switch {
 	case !found && parsed.NotFound():
-		return parsed, rejection(result, parsed, parsed.Messages[0])
+		return parsed, newRejectionError(result, parsed, parsed.Messages[0])
 	case found || result.ExitCode != exitSuccess || failedCountPattern.Match(result.Stdout):
-		return parsed, rejection(result, parsed, cause)
+		return parsed, newRejectionError(result, parsed, cause)
 	case len(parsed.Messages) == 0:
 		return parsed, errors.New("the queue manager returned no message, so the outcome is unknown")
 	}
 	return parsed, nil
 }
 
-// rejection returns the error for a rejected command. Its output holds the queue
+// newRejectionError returns the error for a rejected command. Its output holds the queue
 // manager's messages without runmqsc's framing.
-func rejection(result connect.ExecResult, parsed mqsc.Response, cause mqsc.Message) *connect.ExitError {
+func newRejectionError(result connect.ExecResult, parsed mqsc.Response, cause mqsc.Message) *connect.ExitError {
 	var body []byte
 	for _, message := range parsed.Messages {
 		body = append(append(body, formatMessage(message)...), '\n')
@@ -107,9 +107,9 @@ func rejection(result connect.ExecResult, parsed mqsc.Response, cause mqsc.Messa
 // English and from the given queue manager.
 func parseOutput(queueManager string, result connect.ExecResult) (mqsc.Response, error) {
 	if result.ExitCode != exitSuccess && result.ExitCode != exitCommandFailed {
-		failed := connect.NewExitError(result)
-		failed.Output = preamblePattern.ReplaceAll(failed.Output, nil)
-		return mqsc.Response{}, failed
+		exitErr := connect.NewExitError(result)
+		exitErr.Output = preamblePattern.ReplaceAll(exitErr.Output, nil)
+		return mqsc.Response{}, exitErr
 	}
 	banner := bannerPattern.FindSubmatch(result.Stdout)
 	switch {
@@ -150,8 +150,9 @@ func isQueueManagerObject(object mqsc.Object) bool {
 }
 
 // firstError returns the first message of severity E, S or T, or a syntax error (AMQ8405,
-// AMQ8406), which has severity I. It ignores "not found" messages. Versions before 9.0.4
-// print no severity, so there only the exit code shows a failure.
+// AMQ8406), which has severity I. It ignores "not found" messages (AMQ8147, AMQ8420,
+// AMQ8884). Versions before 9.0.4 print no severity, so there only the exit code shows a
+// failure.
 func firstError(parsed mqsc.Response) (mqsc.Message, bool) {
 	for _, message := range parsed.Messages {
 		isError := strings.ContainsAny(message.ID[len(message.ID)-1:], "EST") || message.Is("AMQ8405") || message.Is("AMQ8406")

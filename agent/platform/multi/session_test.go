@@ -85,8 +85,8 @@ func TestReaderUsesHost(t *testing.T) {
 		t.Errorf("%q: %v", transport.calls, err)
 	}
 	transport.result = connect.ExecResult{Stderr: []byte("AMQ7048E: The queue manager name is either not valid or not known.\n"), ExitCode: 72}
-	var failed *mq.QueryError
-	if _, err := queryOnce(t, d, mq.CTL, "dspmqinf QM1"); !errors.As(err, &failed) || !strings.Contains(string(failed.Body), "AMQ7048E") {
+	var queryErr *mq.QueryError
+	if _, err := queryOnce(t, d, mq.CTL, "dspmqinf QM1"); !errors.As(err, &queryErr) || !strings.Contains(string(queryErr.Body), "AMQ7048E") {
 		t.Errorf("exit code 72: %v", err)
 	}
 }

@@ -84,7 +84,8 @@ func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Response, plugin
 	}
 	var argv []string
 	switch c.Language {
-	case mq.MQSC:
+	// needs no arguments
+	case mq.MQSC: // sent to runmqsc on standard input
 	case mq.CTL:
 		if argv, err = w.rcdmqimgArgs(c); err != nil {
 			return connect.Refuse(c, err.Error())
@@ -106,7 +107,7 @@ func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Response, plugin
 	if err == nil && result.ExitCode != 0 {
 		err = connect.NewExitError(result)
 	}
-	return outcome(ctx, c, start, mq.Response{Body: result.CombinedOutput(), At: w.host.Now()}, err)
+	return commandOutcome(ctx, c, start, mq.Response{Body: result.CombinedOutput(), At: w.host.Now()}, err)
 }
 
 // rcdmqimgArgs returns the arguments for rcdmqimg. It requires -m, without which the
@@ -132,7 +133,7 @@ func (w *writer) sendMQSC(ctx context.Context, c plugins.Command) (mq.Response, 
 	ctx, cancel := withDefaultTimeout(ctx, w.host.Timeout)
 	defer cancel()
 	response, _, err := w.runmqsc(ctx, c.QueueManager, c.Text)
-	return outcome(ctx, c, start, response, err)
+	return commandOutcome(ctx, c, start, response, err)
 }
 
 // imageTimeout limits rcdmqimg if the context has no deadline. Images of deep queues take
@@ -147,17 +148,17 @@ func withDefaultTimeout(ctx context.Context, timeout time.Duration) (context.Con
 	return context.WithTimeout(ctx, timeout)
 }
 
-// outcome converts the error from running a command to the results of Do. A command that
-// was rejected or not started changed nothing; after any other error the outcome is
-// unknown. The transport has killed a command that timed out.
-func outcome(ctx context.Context, c plugins.Command, start time.Time, response mq.Response, err error) (mq.Response, plugins.State, error) {
-	var failed *connect.ExitError
+// commandOutcome converts the error from running a command to the results of Do. A
+// command that was rejected or not started changed nothing; after any other error the
+// outcome is unknown. The transport has killed a command that timed out.
+func commandOutcome(ctx context.Context, c plugins.Command, start time.Time, response mq.Response, err error) (mq.Response, plugins.State, error) {
+	var exitErr *connect.ExitError
 	switch {
 	case err == nil:
 		return response, plugins.Done, nil
-	case errors.As(err, &failed):
-		response.Body = failed.Output
-		return response, plugins.Failed, &connect.MessageError{ID: failed.MessageID, Text: failed.Error(), Request: c.Text}
+	case errors.As(err, &exitErr):
+		response.Body = exitErr.Output
+		return response, plugins.Failed, &connect.MessageError{ID: exitErr.MessageID, Text: exitErr.Error(), Request: c.Text}
 	case errors.Is(err, connect.ErrNotSent):
 		return response, plugins.Failed, fmt.Errorf("%s: %w: %w", c.Text, connect.ErrNotSent, err)
 	case ctx.Err() != nil, errors.Is(err, context.DeadlineExceeded):
@@ -186,7 +187,7 @@ func (w *writer) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Re
 		return mq.Response{}, plugins.Failed, fmt.Errorf("marking %s as archived: %w", id, err)
 	}
 	defer w.unlock()
-	number, err := w.requireMarkable(ctx, id)
+	number, err := w.extentToMark(ctx, id)
 	if err != nil {
 		return mq.Response{}, plugins.Failed, fmt.Errorf("marking %s as archived: %w: %w", id, connect.ErrNotSent, err)
 	}
@@ -219,11 +220,13 @@ func (w *writer) readArchLog(ctx context.Context, queueManager string) (string, 
 	return "", errNoArchLog
 }
 
-// errNoArchLog occurs before 9.0.2, which introduced LogManagement=Archive.
+// errNoArchLog is returned for MQ versions before 9.0.2, which introduced
+// LogManagement=Archive.
 var errNoArchLog = errors.New("DISPLAY QMSTATUS does not show ARCHLOG")
 
-// requireMarkable returns the number of an extent if it can be marked as archived.
-func (w *writer) requireMarkable(ctx context.Context, id recovery.SegmentID) (int, error) {
+// extentToMark returns the number of an extent, or an error if the extent cannot be
+// marked as archived.
+func (w *writer) extentToMark(ctx context.Context, id recovery.SegmentID) (int, error) {
 	dir, err := w.logDirOf(ctx, id.QueueManager)
 	if err != nil {
 		return 0, err
@@ -235,7 +238,7 @@ func (w *writer) requireMarkable(ctx context.Context, id recovery.SegmentID) (in
 	if !status.hasArchLog {
 		return 0, errNoArchLog
 	}
-	return requireComplete(id.Name, status)
+	return completeExtentNumber(id.Name, status)
 }
 
 // logDirOf returns the queue manager's log directory. It opens it on first use, and again
@@ -260,25 +263,27 @@ func (w *writer) logDirOf(ctx context.Context, queueManager string) (*logDir, er
 	return dir, err
 }
 
-// Remove deletes one extent. It must be an S file in the queue manager's log directory,
-// be older than the latest CURRLOG and RECLOG, and match the fingerprint.
+// Remove deletes one extent. It must be a log extent (Snnnnnnn.LOG) in the queue
+// manager's log directory, be older than the latest CURRLOG and RECLOG, and match the
+// fingerprint.
 func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, plugins.State, error) {
 	if err := w.lock(ctx); err != nil {
 		return mq.Response{}, plugins.Failed, fmt.Errorf("deleting %s: %w", r.Segment, err)
 	}
 	defer w.unlock()
-	isUncertain, err := w.remove(ctx, r)
+	mayBeDeleted, err := w.remove(ctx, r)
 	switch {
 	case err == nil:
 		return mq.Response{}, plugins.Done, nil
-	case isUncertain:
+	case mayBeDeleted:
 		return mq.Response{}, plugins.Unknown, fmt.Errorf("deleting %s: %w", r.Segment, err)
 	}
 	return mq.Response{}, plugins.Failed, fmt.Errorf("deleting %s: %w", r.Segment, err)
 }
 
-// remove also reports whether the file may have been deleted despite an error.
-func (w *writer) remove(ctx context.Context, r connect.Removal) (isUncertain bool, err error) {
+// remove checks and deletes an extent. If it fails, mayBeDeleted reports whether the file
+// may have been deleted nevertheless. The caller holds the lock.
+func (w *writer) remove(ctx context.Context, r connect.Removal) (mayBeDeleted bool, err error) {
 	dir, err := w.logDirOf(ctx, r.Segment.QueueManager)
 	if err != nil {
 		return false, err
@@ -287,7 +292,7 @@ func (w *writer) remove(ctx context.Context, r connect.Removal) (isUncertain boo
 	if err := dir.requireManual(status); err != nil {
 		return false, err
 	}
-	number, err := requireComplete(r.Segment.Name, status)
+	number, err := completeExtentNumber(r.Segment.Name, status)
 	if err == nil {
 		err = requireBeforeRestart(number, status)
 	}
@@ -298,13 +303,18 @@ func (w *writer) remove(ctx context.Context, r connect.Removal) (isUncertain boo
 		return false, err
 	}
 	err = dir.Remove(ctx, r.Segment.Name, r.Fingerprint)
-	var failed *connect.ExitError
-	isCertain := errors.As(err, &failed) || errors.Is(err, connect.ErrNotSent) || errors.As(err, new(*fs.PathError)) || errors.Is(err, connect.ErrFileChanged) || errors.Is(err, connect.ErrUnsupportedOS)
-	return err != nil && !isCertain, err
+	// These errors show that the file was not deleted. After any other, such as a
+	// timeout, the outcome is unknown.
+	isUntouched := errors.As(err, new(*connect.ExitError)) ||
+		errors.As(err, new(*fs.PathError)) ||
+		errors.Is(err, connect.ErrNotSent) ||
+		errors.Is(err, connect.ErrFileChanged) ||
+		errors.Is(err, connect.ErrUnsupportedOS)
+	return err != nil && !isUntouched, err
 }
 
-// Force makes deletions durable, and verifies that each directory is still the log's.
-func (w *writer) Force(ctx context.Context) error {
+// Sync makes deletions durable, and verifies that each directory is still the log's.
+func (w *writer) Sync(ctx context.Context) error {
 	if err := w.lock(ctx); err != nil {
 		return err
 	}
@@ -320,7 +330,7 @@ func (w *writer) Force(ctx context.Context) error {
 	return nil
 }
 
-// Save opens a complete extent for reading. It writes nothing.
+// Save opens an extent that is no longer being written, for reading. It changes nothing.
 func (w *writer) Save(ctx context.Context, id recovery.SegmentID, _ connect.Store) (connect.Content, error) {
 	if err := w.lock(ctx); err != nil {
 		return connect.Content{}, fmt.Errorf("saving extent %s: %w", id, err)
@@ -339,7 +349,7 @@ func (w *writer) save(ctx context.Context, id recovery.SegmentID) (connect.Conte
 		return connect.Content{}, err
 	}
 	status := w.latestStatus(id.QueueManager)
-	if _, err := requireComplete(id.Name, status); err != nil {
+	if _, err := completeExtentNumber(id.Name, status); err != nil {
 		return connect.Content{}, err
 	}
 	return dir.Open(ctx, id.Name)
@@ -359,7 +369,8 @@ func (w *writer) Discard(ctx context.Context, id recovery.SegmentID, _ connect.S
 }
 
 func (w *writer) discard(ctx context.Context, id recovery.SegmentID) error {
-	if _, err := requireComplete(id.Name, logStatus{}); err != nil {
+	// With an empty status, this only validates the name.
+	if _, err := completeExtentNumber(id.Name, logStatus{}); err != nil {
 		return err
 	}
 	dir, err := w.logDirOf(ctx, id.QueueManager)
@@ -395,7 +406,7 @@ func (w *writer) restore(ctx context.Context, copied recovery.Copy, content io.R
 	if kind := cmp.Or(status.logType, string(dir.settings.Type.Value)); kind == string(mqini.Circular) {
 		return fmt.Errorf("%w: the log is circular", errSelfManaged)
 	}
-	number, err := requireComplete(copied.Segment.Name, status)
+	number, err := completeExtentNumber(copied.Segment.Name, status)
 	if err == nil {
 		err = w.requireLocal(ctx, copied.Segment.QueueManager)
 	}
@@ -423,20 +434,21 @@ func (w *writer) requireLocal(ctx context.Context, queueManager string) error {
 	return nil
 }
 
-// nearestExtent returns the name of the other extent that is closest to number.
+// nearestExtent returns the name of the existing extent whose number is closest to
+// number. A restored extent takes its size, owner and mode from that one.
 func (*writer) nearestExtent(ctx context.Context, dir *logDir, number int) (string, error) {
 	names, err := dir.Names(ctx)
 	if err != nil {
 		return "", err
 	}
-	nearest, distance := "", 0
+	nearest, nearestDistance := "", 0
 	for _, name := range names {
-		kind, other, err := mq.ParseExtent(name)
-		if err != nil || kind != mq.LogExtent || other == number {
+		kind, otherNumber, err := mq.ParseExtent(name)
+		if err != nil || kind != mq.LogExtent || otherNumber == number {
 			continue
 		}
-		if d := max(mq.ExtentDistance(number, other), mq.ExtentDistance(other, number)); nearest == "" || d < distance {
-			nearest, distance = name, d
+		if d := max(mq.ExtentDistance(number, otherNumber), mq.ExtentDistance(otherNumber, number)); nearest == "" || d < nearestDistance {
+			nearest, nearestDistance = name, d
 		}
 	}
 	if nearest == "" {

@@ -23,16 +23,16 @@ import (
 )
 
 func TestRemove(t *testing.T) {
-	forEachFS(t, defaultManager(), func(t *testing.T, s *fixture) {
-		w := s.gatedWriter()
+	forEachFS(t, defaultManager(), func(t *testing.T, fx *fixture) {
+		w := fx.gatedWriter()
 		for number := 100; number < 112; number++ {
-			if _, state, err := w.Remove(t.Context(), s.removal(number)); state != plugins.Done || err != nil {
+			if _, state, err := w.Remove(t.Context(), fx.removal(number)); state != plugins.Done || err != nil {
 				t.Fatalf("%d: %s, %v", number, state, err)
 			}
 		}
-		s.must(w.Force(t.Context()))
-		if names := s.names(); len(names) != 19 || names[0] != "S0000112.LOG" {
-			t.Errorf("left: %q", names)
+		fx.must(w.Sync(t.Context()))
+		if names := fx.listLogDir(); len(names) != 19 || names[0] != "S0000112.LOG" {
+			t.Errorf("files afterwards: %q", names)
 		}
 	})
 }
@@ -42,34 +42,34 @@ func TestRemove(t *testing.T) {
 func TestRemoveRefuses(t *testing.T) {
 	manager := defaultManager()
 	manager.Reuse = []int{7}
-	forEachFS(t, manager, func(t *testing.T, s *fixture) {
-		symlink, hardLink, dir, changed := s.path(101), s.path(102), s.path(103), s.path(104)
+	forEachFS(t, manager, func(t *testing.T, fx *fixture) {
+		symlink, hardLink, dir, changed := fx.path(101), fx.path(102), fx.path(103), fx.path(104)
 		outside := filepath.Join(t.TempDir(), "outside")
-		s.must(os.WriteFile(outside, []byte("x"), 0o600))
-		original := s.removal(104)
-		s.must(errors.Join(os.Remove(symlink), os.Symlink(outside, symlink), os.Link(hardLink, hardLink+".other"),
+		fx.must(os.WriteFile(outside, []byte("x"), 0o600))
+		original := fx.removal(104)
+		fx.must(errors.Join(os.Remove(symlink), os.Symlink(outside, symlink), os.Link(hardLink, hardLink+".other"),
 			os.Remove(dir), os.Mkdir(dir, 0o700), os.Chtimes(changed, time.Time{}, time.Now().Add(time.Hour))))
-		before := s.names()
+		before := fx.listLogDir()
 		named := func(name string) connect.Removal {
-			return connect.Removal{Segment: recovery.SegmentID{QueueManager: s.name, Name: name}, Fingerprint: original.Fingerprint}
+			return connect.Removal{Segment: recovery.SegmentID{QueueManager: fx.name, Name: name}, Fingerprint: original.Fingerprint}
 		}
-		noFingerprint := s.removal(100)
+		noFingerprint := fx.removal(100)
 		noFingerprint.Fingerprint = ""
-		w := s.writer()
+		w := fx.writer()
 		for name, test := range map[string]struct {
 			removal connect.Removal
 			want    string
 		}{
-			"current extent":          {s.removal(130), "CURRLOG"},
+			"current extent":          {fx.removal(130), "CURRLOG"},
 			"after the current one":   {named("S0000131.LOG"), "CURRLOG"},
-			"restart point":           {s.removal(112), "RECLOG"},
-			"after the restart point": {s.removal(120), "RECLOG"},
+			"restart point":           {fx.removal(112), "RECLOG"},
+			"after the restart point": {fx.removal(120), "RECLOG"},
 			"kept for reuse":          {named("R0000007.LOG"), "reuse"},
 			"control file":            {named("amqhlctl.lfh"), "not a log extent name"},
 			"path":                    {named("../amqhlctl.lfh"), "not a log extent name"},
-			"symlink":                 {s.removal(101), "has changed"},
-			"hard link":               {s.removal(102), "has changed"},
-			"directory":               {s.removal(103), "has changed"},
+			"symlink":                 {fx.removal(101), "has changed"},
+			"hard link":               {fx.removal(102), "has changed"},
+			"directory":               {fx.removal(103), "has changed"},
 			"modified":                {original, "has changed"},
 			"no fingerprint":          {noFingerprint, "has changed"},
 			"missing":                 {named("S0000099.LOG"), "S0000099.LOG"},
@@ -79,8 +79,8 @@ func TestRemoveRefuses(t *testing.T) {
 				t.Errorf("%s: %s, %v", name, state, err)
 			}
 		}
-		if after := s.names(); !slices.Equal(before, after) {
-			t.Errorf("left: %q", after)
+		if after := fx.listLogDir(); !slices.Equal(before, after) {
+			t.Errorf("files afterwards: %q", after)
 		}
 		if _, err := os.Stat(outside); err != nil {
 			t.Error(err)
@@ -109,9 +109,9 @@ func TestRemoveRequiresManualLinearLog(t *testing.T) {
 		"no qm.ini": {fakemq.Manager{}, func(t *testing.T, _ *fixture, m fakemq.Manager) {
 			must(t, os.Remove(filepath.Join(m.Data, "qm.ini")))
 		}, nil, "qm.ini"},
-		"no stanza": {fakemq.Manager{}, func(t *testing.T, s *fixture, _ fakemq.Manager) {
-			must(t, s.host.SetBehaviour("dspmqinf", fakemq.Failing))
-			replaceInFile(t, filepath.Join(s.host.Root, "mqs.ini"), "Name=QM1", "Name=QM2")
+		"no stanza": {fakemq.Manager{}, func(t *testing.T, fx *fixture, _ fakemq.Manager) {
+			must(t, fx.host.SetBehaviour("dspmqinf", fakemq.Failing))
+			replaceInFile(t, filepath.Join(fx.host.Root, "mqs.ini"), "Name=QM1", "Name=QM2")
 		}, nil, "no stanza"},
 		"management ambiguous": {fakemq.Manager{}, func(t *testing.T, _ *fixture, m fakemq.Manager) {
 			replaceInFile(t, filepath.Join(m.Data, "qm.ini"), "LogManagement=Manual", "LogManagement=Perhaps")
@@ -123,15 +123,15 @@ func TestRemoveRequiresManualLinearLog(t *testing.T) {
 			if test.want == connect.ErrNotLogDir { //nolint:errorlint // selects the cases that depend on file access
 				run = forEachFS
 			}
-			run(t, test.manager, func(t *testing.T, s *fixture) {
-				m, err := s.host.Manager(s.name)
-				s.must(err)
+			run(t, test.manager, func(t *testing.T, fx *fixture) {
+				m, err := fx.host.Manager(fx.name)
+				fx.must(err)
 				if test.damage != nil {
-					test.damage(t, s, m)
+					test.damage(t, fx, m)
 				}
-				_, state, err := s.writer().Remove(t.Context(), s.removal(1))
-				if state != plugins.Failed || !errorContains(err, test.wantText) || test.want != nil && !errors.Is(err, test.want) || !s.exists(1) {
-					t.Errorf("%s, %v", state, err)
+				_, state, err := fx.writer().Remove(t.Context(), fx.removal(1))
+				if state != plugins.Failed || !errorContains(err, test.wantText) || test.want != nil && !errors.Is(err, test.want) || !fx.exists(1) {
+					t.Errorf("Remove: %s, %v", state, err)
 				}
 			})
 		})
@@ -147,42 +147,42 @@ func replaceInFile(t *testing.T, file, from, to string) {
 
 // The writer uses the latest status that any reader of the connection received.
 func TestWriterUsesLatestStatus(t *testing.T) {
-	s := newFixture(t, defaultManager())
-	w := s.writer()
-	if _, state, err := w.Remove(t.Context(), s.removal(100)); state != plugins.Done {
+	fx := newFixture(t, defaultManager())
+	w := fx.writer()
+	if _, state, err := w.Remove(t.Context(), fx.removal(100)); state != plugins.Done {
 		t.Fatal(err)
 	}
-	s.change(func(m *fakemq.Manager) { m.Restart = 101 }) // as if the log had been replaced
-	_, err := s.query(mq.MQSC, "DISPLAY QMSTATUS ALL")
-	s.must(err)
-	if _, state, err := w.Remove(t.Context(), s.removal(101)); state != plugins.Failed || !errorContains(err, "RECLOG(S0000101.LOG)") {
-		t.Errorf("%s, %v", state, err)
+	fx.changeManager(func(m *fakemq.Manager) { m.Restart = 101 }) // as if the log had been replaced
+	_, err := fx.query(mq.MQSC, "DISPLAY QMSTATUS ALL")
+	fx.must(err)
+	if _, state, err := w.Remove(t.Context(), fx.removal(101)); state != plugins.Failed || !errorContains(err, "RECLOG(S0000101.LOG)") {
+		t.Errorf("Remove after the restart point moved: %s, %v", state, err)
 	}
 }
 
-func TestForceDetectsReplacedDirectory(t *testing.T) {
-	s := newFixture(t, defaultManager())
-	w := s.writer()
-	_, state, err := w.Remove(t.Context(), s.removal(100))
-	s.must(err)
-	s.must(os.Rename(s.log, s.log+".old"))
-	s.must(os.Mkdir(s.log, 0o700))
-	if err := w.Force(t.Context()); state != plugins.Done || !errors.Is(err, connect.ErrNotLogDir) {
-		t.Errorf("%s, %v", state, err)
+func TestSyncDetectsReplacedDirectory(t *testing.T) {
+	fx := newFixture(t, defaultManager())
+	w := fx.writer()
+	_, state, err := w.Remove(t.Context(), fx.removal(100))
+	fx.must(err)
+	fx.must(os.Rename(fx.logDir, fx.logDir+".old"))
+	fx.must(os.Mkdir(fx.logDir, 0o700))
+	if err := w.Sync(t.Context()); state != plugins.Done || !errors.Is(err, connect.ErrNotLogDir) {
+		t.Errorf("Remove: %s, Sync: %v", state, err)
 	}
 }
 
 // Extent numbers wrap from 9999999 to 0.
 func TestRemoveAcrossWraparound(t *testing.T) {
-	s := newFixture(t, fakemq.Manager{Name: "QM1", First: 9999995, Current: 10000003, Restart: 10000001, Media: 9999998})
-	w := s.writer()
+	fx := newFixture(t, fakemq.Manager{Name: "QM1", First: 9999995, Current: 10000003, Restart: 10000001, Media: 9999998})
+	w := fx.writer()
 	for _, number := range []int{9999995, 9999996, 9999997} {
-		if _, state, err := w.Remove(t.Context(), s.removal(number)); state != plugins.Done {
+		if _, state, err := w.Remove(t.Context(), fx.removal(number)); state != plugins.Done {
 			t.Errorf("%d: %v", number, err)
 		}
 	}
 	for _, number := range []int{1, 2, 3} {
-		if _, state, err := w.Remove(t.Context(), s.removal(number)); state != plugins.Failed || !s.exists(number) {
+		if _, state, err := w.Remove(t.Context(), fx.removal(number)); state != plugins.Failed || !fx.exists(number) {
 			t.Errorf("%d: %s, %v", number, state, err)
 		}
 	}
@@ -190,23 +190,23 @@ func TestRemoveAcrossWraparound(t *testing.T) {
 
 // The log can be reached through a symbolic link or a relative path.
 func TestSymlinkedLog(t *testing.T) {
-	s := newFixture(t, defaultManager())
-	m, err := s.host.Manager(s.name)
-	s.must(err)
-	elsewhere := filepath.Join(t.TempDir(), "the disk", "active")
-	s.must(os.MkdirAll(filepath.Dir(elsewhere), 0o700))
-	s.must(os.Rename(m.ActiveDir(), elsewhere))
-	s.must(os.Symlink(elsewhere, m.ActiveDir()))
-	w := s.writer()
-	if _, state, err := w.Remove(t.Context(), s.removal(100)); state != plugins.Done {
+	fx := newFixture(t, defaultManager())
+	m, err := fx.host.Manager(fx.name)
+	fx.must(err)
+	movedDir := filepath.Join(t.TempDir(), "the disk", "active")
+	fx.must(os.MkdirAll(filepath.Dir(movedDir), 0o700))
+	fx.must(os.Rename(m.ActiveDir(), movedDir))
+	fx.must(os.Symlink(movedDir, m.ActiveDir()))
+	w := fx.writer()
+	if _, state, err := w.Remove(t.Context(), fx.removal(100)); state != plugins.Done {
 		t.Fatal(err)
 	}
-	if _, err := os.Stat(filepath.Join(elsewhere, "S0000100.LOG")); !errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(filepath.Join(movedDir, "S0000100.LOG")); !errors.Is(err, os.ErrNotExist) {
 		t.Error("the extent still exists")
 	}
-	t.Chdir(filepath.Dir(s.log))
-	for _, path := range []string{s.log, "active", elsewhere} {
-		body, err := s.query(mq.LogDir, path)
+	t.Chdir(filepath.Dir(fx.logDir))
+	for _, path := range []string{fx.logDir, "active", movedDir} {
+		body, err := fx.query(mq.LogDir, path)
 		if err != nil || strings.Count(string(body), "\n") != 30 || !strings.Contains(string(body), "S0000101.LOG 65536 2") {
 			t.Errorf("%s: %v, %q", path, err, body)
 		}
@@ -214,40 +214,40 @@ func TestSymlinkedLog(t *testing.T) {
 }
 
 func TestDo(t *testing.T) {
-	s := newFixture(t, defaultManager())
-	images := plugins.Command{Language: mq.CTL, QueueManager: s.name, Text: "rcdmqimg -m QM.1 -t all '*'"}
-	if response, state, err := s.gatedWriter().Do(t.Context(), images); state != plugins.Done || !bytes.Contains(response.Body, []byte("recorded")) {
-		t.Errorf("%s, %v, %q", state, err, response.Body)
+	fx := newFixture(t, defaultManager())
+	images := plugins.Command{Language: mq.CTL, QueueManager: fx.name, Text: "rcdmqimg -m QM.1 -t all '*'"}
+	if response, state, err := fx.gatedWriter().Do(t.Context(), images); state != plugins.Done || !bytes.Contains(response.Body, []byte("recorded")) {
+		t.Errorf("rcdmqimg: %s, %v, %q", state, err, response.Body)
 	}
-	if m, _ := s.host.Manager(s.name); m.Media != 130 {
+	if m, _ := fx.host.Manager(fx.name); m.Media != 130 {
 		t.Errorf("media recovery point %d", m.Media)
 	}
-	if calls := s.calls(); !slices.Equal(calls, []string{"rcdmqimg -m QM.1 -t all *"}) {
+	if calls := fx.calls(); !slices.Equal(calls, []string{"rcdmqimg -m QM.1 -t all *"}) {
 		t.Errorf("ran %q", calls)
 	}
-	s.change(func(m *fakemq.Manager) { m.ImageCode = 28 })
-	if _, state, err := s.writer().Do(t.Context(), images); state != plugins.Failed || !errorContains(err, "exit code 28") {
-		t.Errorf("%s, %v", state, err)
+	fx.changeManager(func(m *fakemq.Manager) { m.ImageCode = 28 })
+	if _, state, err := fx.writer().Do(t.Context(), images); state != plugins.Failed || !errorContains(err, "exit code 28") {
+		t.Errorf("failing rcdmqimg: %s, %v", state, err)
 	}
-	if _, state, err := s.writer().Do(t.Context(), mqscCommand(s.name, "RESET QMGR TYPE(ADVANCELOG)")); state != plugins.Done || err != nil {
-		t.Errorf("%s, %v", state, err)
+	if _, state, err := fx.writer().Do(t.Context(), mqscCommand(fx.name, "RESET QMGR TYPE(ADVANCELOG)")); state != plugins.Done || err != nil {
+		t.Errorf("MQSC command: %s, %v", state, err)
 	}
-	before := s.calls()
+	before := fx.calls()
 	for _, c := range []plugins.Command{
-		{Language: mq.CTL, QueueManager: s.name, Text: "rcdmqimg -t all '*'"},
-		{Language: mq.CTL, QueueManager: s.name, Text: "rcdmqimg -m QM2 -t all '*'"},
-		{Language: mq.CTL, QueueManager: s.name, Text: "rcdmqimg -m QM.1 -m QM2 -t all '*'"},
-		{Language: mq.CTL, QueueManager: s.name, Text: "rcrmqobj -m QM.1 -t all '*'"},
-		{Language: mq.CTL, QueueManager: s.name, Text: "rm x"},
-		{Language: mq.MQSC, QueueManager: s.name, Text: "DISPLAY QMGR"},
-		{Language: mq.MQSC, QueueManager: s.name, Text: "RESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000100.LOG)"},
-		{Language: mq.CL, QueueManager: s.name, Text: "RCDMQMIMG MQMNAME(X)"},
+		{Language: mq.CTL, QueueManager: fx.name, Text: "rcdmqimg -t all '*'"},
+		{Language: mq.CTL, QueueManager: fx.name, Text: "rcdmqimg -m QM2 -t all '*'"},
+		{Language: mq.CTL, QueueManager: fx.name, Text: "rcdmqimg -m QM.1 -m QM2 -t all '*'"},
+		{Language: mq.CTL, QueueManager: fx.name, Text: "rcrmqobj -m QM.1 -t all '*'"},
+		{Language: mq.CTL, QueueManager: fx.name, Text: "rm x"},
+		{Language: mq.MQSC, QueueManager: fx.name, Text: "DISPLAY QMGR"},
+		{Language: mq.MQSC, QueueManager: fx.name, Text: "RESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000100.LOG)"},
+		{Language: mq.CL, QueueManager: fx.name, Text: "RCDMQMIMG MQMNAME(X)"},
 	} {
-		if _, state, err := s.writer().Do(t.Context(), c); state != plugins.Failed || !errors.As(err, new(*mq.RefusedError)) {
+		if _, state, err := fx.writer().Do(t.Context(), c); state != plugins.Failed || !errors.As(err, new(*mq.RefusedError)) {
 			t.Errorf("%s: %s, %v", c.Text, state, err)
 		}
 	}
-	if after := s.calls(); !slices.Equal(before, after) {
+	if after := fx.calls(); !slices.Equal(before, after) {
 		t.Errorf("ran %q", after)
 	}
 }
@@ -267,16 +267,16 @@ func TestDoOutcomes(t *testing.T) {
 	outcomes := map[fakemq.Behaviour]outcome{}
 	var wg sync.WaitGroup
 	for behaviour := range wants {
-		s := newFixture(t, defaultManager())
-		s.must(s.host.SetBehaviour("runmqsc", behaviour))
-		w := s.writer()
+		fx := newFixture(t, defaultManager())
+		fx.must(fx.host.SetBehaviour("runmqsc", behaviour))
+		w := fx.writer()
 		wg.Go(func() {
 			ctx, cancel := context.WithCancel(t.Context())
 			if behaviour == fakemq.Hanging || behaviour == fakemq.IgnoringSignals {
 				ctx, cancel = context.WithTimeout(t.Context(), time.Second)
 			}
 			defer cancel()
-			_, state, err := w.Do(ctx, mqscCommand(s.name, "RESET QMGR TYPE(ADVANCELOG)"))
+			_, state, err := w.Do(ctx, mqscCommand(fx.name, "RESET QMGR TYPE(ADVANCELOG)"))
 			mu.Lock()
 			defer mu.Unlock()
 			outcomes[behaviour] = outcome{state, err, ctx.Err() != nil}
@@ -295,24 +295,24 @@ func TestDoOutcomes(t *testing.T) {
 }
 
 func TestClosedWriter(t *testing.T) {
-	s := newFixture(t, defaultManager())
-	w, err := s.dialer.Writer(t.Context())
-	s.must(err)
-	s.must(errors.Join(w.Close(), w.Close()))
-	if _, state, err := w.Remove(t.Context(), s.removal(100)); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) || !s.exists(100) {
-		t.Errorf("%s, %v", state, err)
+	fx := newFixture(t, defaultManager())
+	w, err := fx.dialer.Writer(t.Context())
+	fx.must(err)
+	fx.must(errors.Join(w.Close(), w.Close()))
+	if _, state, err := w.Remove(t.Context(), fx.removal(100)); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) || !fx.exists(100) {
+		t.Errorf("Remove: %s, %v", state, err)
 	}
 }
 
 func TestDryRunHasNoWriter(t *testing.T) {
-	s := newFixture(t, defaultManager())
-	target := mq.Target{Name: s.name, Platform: mq.Multiplatforms}
+	fx := newFixture(t, defaultManager())
+	target := mq.Target{Name: fx.name, Platform: mq.Multiplatforms}
 	for _, mode := range []connect.Mode{connect.NoMode, connect.Plan} {
-		if _, err := connect.NewGate(mode, map[string]connect.Dialer{s.name: s.dialer}).Writer(t.Context(), target, Driver{}); !errors.Is(err, connect.ErrDryRun) {
+		if _, err := connect.NewGate(mode, map[string]connect.Dialer{fx.name: fx.dialer}).Writer(t.Context(), target, Driver{}); !errors.Is(err, connect.ErrDryRun) {
 			t.Errorf("mode %d: %v", mode, err)
 		}
 	}
-	if calls := s.calls(); len(calls) > 0 {
+	if calls := fx.calls(); len(calls) > 0 {
 		t.Errorf("ran %q", calls)
 	}
 }
@@ -334,14 +334,14 @@ func BenchmarkRemove(b *testing.B) {
 				b.Fatal(err)
 			}
 		}
-		s := openSession(b, local.Settings{})
-		opened, err := s.host.Files.OpenDir(b.Context(), dir)
+		sess := openSession(b, local.Settings{})
+		opened, err := sess.host.Files.OpenDir(b.Context(), dir)
 		if err != nil {
 			b.Fatal(err)
 		}
-		w := newWriter(s)
+		w := newWriter(sess)
 		w.logDirs["QM1"] = &logDir{Dir: opened, path: dir}
-		s.statuses.latest["QM1"] = logStatus{path: dir, logType: "LINEAR", current: mq.ExtentName(count), restart: mq.ExtentName(count)}
+		sess.statuses.latest["QM1"] = logStatus{path: dir, logType: "LINEAR", current: mq.ExtentName(count), restart: mq.ExtentName(count)}
 		removals := make([]connect.Removal, count)
 		for i, name := range names {
 			info, err := os.Lstat(filepath.Join(dir, name))
@@ -352,7 +352,7 @@ func BenchmarkRemove(b *testing.B) {
 		}
 		b.StartTimer()
 		start := time.Now()
-		if _, err := s.host.Files.List(b.Context(), dir); err != nil {
+		if _, err := sess.host.Files.List(b.Context(), dir); err != nil {
 			b.Fatal(err)
 		}
 		listTime := time.Since(start)
@@ -369,23 +369,23 @@ func BenchmarkRemove(b *testing.B) {
 // The writer can delete exactly the extents that an observation over the same connection
 // finds eligible.
 func TestObserveThenRemove(t *testing.T) {
-	forEachFSUnlessShort(t, defaultManager(), func(t *testing.T, s *fixture) {
-		target := mq.Target{Name: s.name, Platform: mq.Multiplatforms}
-		reader, err := s.dialer.Reader(t.Context())
-		s.must(err)
-		facts, err := multi.ReadExtents(t.Context(), reader, target)
-		s.must(err)
-		for _, f := range facts.Inventory.Findings {
+	forEachFSUnlessShort(t, defaultManager(), func(t *testing.T, fx *fixture) {
+		target := mq.Target{Name: fx.name, Platform: mq.Multiplatforms}
+		reader, err := fx.dialer.Reader(t.Context())
+		fx.must(err)
+		observed, err := multi.ReadExtents(t.Context(), reader, target)
+		fx.must(err)
+		for _, f := range observed.Inventory.Findings {
 			if f.Severity == finding.Critical {
 				t.Errorf("%s: %s", f.Code, f.Text)
 			}
 		}
-		if facts.Log.Directory != s.log || facts.Log.Type != multi.Linear || facts.Log.Management != multi.Manual || facts.Log.Size == 0 {
-			t.Errorf("%+v", facts.Log)
+		if observed.Log.Directory != fx.logDir || observed.Log.Type != multi.Linear || observed.Log.Management != multi.Manual || observed.Log.Size == 0 {
+			t.Errorf("observed log: %+v", observed.Log)
 		}
 		rule := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
-		decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, rule)
-		w := s.gatedWriter()
+		decision := recovery.Decide([]recovery.Inventory{observed.Inventory}, rule)
+		w := fx.gatedWriter()
 		deleted := 0
 		for _, manager := range decision.Managers {
 			for i, segment := range manager.Inventory.Segments {
@@ -398,7 +398,7 @@ func TestObserveThenRemove(t *testing.T) {
 				deleted++
 			}
 		}
-		if names := s.names(); deleted != 12 || len(names) != 19 || names[0] != "S0000112.LOG" {
+		if names := fx.listLogDir(); deleted != 12 || len(names) != 19 || names[0] != "S0000112.LOG" {
 			t.Errorf("%d deleted, remaining: %q", deleted, names)
 		}
 	})
@@ -414,13 +414,13 @@ func TestObserveFindsNothingEligible(t *testing.T) {
 			continue
 		}
 		m.Name, m.First, m.Current, m.Restart, m.Media = "QM1", 100, 130, 112, 120
-		s := newFixture(t, m)
-		reader, err := s.dialer.Reader(t.Context())
-		s.must(err)
-		facts, err := multi.ReadExtents(t.Context(), reader, mq.Target{Name: s.name, Platform: mq.Multiplatforms})
-		s.must(err)
+		fx := newFixture(t, m)
+		reader, err := fx.dialer.Reader(t.Context())
+		fx.must(err)
+		state, err := multi.ReadExtents(t.Context(), reader, mq.Target{Name: fx.name, Platform: mq.Multiplatforms})
+		fx.must(err)
 		rule := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
-		for _, manager := range recovery.Decide([]recovery.Inventory{facts.Inventory}, rule).Managers {
+		for _, manager := range recovery.Decide([]recovery.Inventory{state.Inventory}, rule).Managers {
 			for i, v := range manager.Verdicts {
 				if v.Kind.Deletes() {
 					t.Errorf("%s: %s is eligible", name, manager.Inventory.Segments[i].ID)

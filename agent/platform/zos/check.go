@@ -15,7 +15,7 @@ import (
 // dataCheck is one kind of data that the z/OS tasks read.
 type dataCheck struct {
 	description string
-	facts       zos.DataKinds
+	kinds       zos.DataKinds
 	uses        []platform.Use
 	groupOnly   bool
 	optional    bool
@@ -26,24 +26,24 @@ var (
 	forDelete = []platform.Use{platform.ForPlan, platform.ForDelete}
 	forPlan   = []platform.Use{platform.ForPlan}
 
-	// Each check reads its facts in addition to those of the checks before it.
+	// Each check reads its kinds of data in addition to those of the checks before it.
 	dataChecks = []dataCheck{
-		{description: "members and active logs (DISPLAY GROUP, DISPLAY LOG)", facts: zos.Logs, uses: forAll},
-		{description: "structures and their backups (DISPLAY CFSTRUCT, DISPLAY CFSTATUS)", facts: zos.Structures | zos.Backups | zos.Connections, uses: forAll, groupOnly: true},
-		{description: "restart RBAs (DISPLAY USAGE)", facts: zos.Usage, uses: forDelete},
-		{description: "archive settings (DISPLAY ARCHIVE)", facts: zos.Archives, uses: forDelete},
-		{description: "BSDS of each member (CSQJU004)", facts: zos.BSDS, uses: forDelete},
-		{description: "catalog entries of the archive logs (LISTCAT)", facts: zos.ArchiveCatalog, uses: forDelete},
-		{description: "shared message data sets (DISPLAY SMDS, LISTCAT)", facts: zos.DataSets | zos.Catalog, uses: forPlan, groupOnly: true},
-		{description: "backup table in Db2 (CSQ.ADMIN_B_STRBACKUP)", facts: zos.Repository, uses: forPlan, groupOnly: true, optional: true},
-		{description: "console messages (SYSLOG)", facts: zos.Messages, uses: forPlan, optional: true},
+		{description: "members and active logs (DISPLAY GROUP, DISPLAY LOG)", kinds: zos.Logs, uses: forAll},
+		{description: "structures and their backups (DISPLAY CFSTRUCT, DISPLAY CFSTATUS)", kinds: zos.Structures | zos.Backups | zos.Connections, uses: forAll, groupOnly: true},
+		{description: "restart RBAs (DISPLAY USAGE)", kinds: zos.Usage, uses: forDelete},
+		{description: "archive settings (DISPLAY ARCHIVE)", kinds: zos.Archives, uses: forDelete},
+		{description: "BSDS of each member (CSQJU004)", kinds: zos.BSDS, uses: forDelete},
+		{description: "catalog entries of the archive logs (LISTCAT)", kinds: zos.ArchiveCatalog, uses: forDelete},
+		{description: "shared message data sets (DISPLAY SMDS, LISTCAT)", kinds: zos.DataSets | zos.Catalog, uses: forPlan, groupOnly: true},
+		{description: "backup table in Db2 (CSQ.ADMIN_B_STRBACKUP)", kinds: zos.Repository, uses: forPlan, groupOnly: true, optional: true},
+		{description: "console messages (SYSLOG)", kinds: zos.Messages, uses: forPlan, optional: true},
 	}
 )
 
 // Preflight runs the queries of the z/OS tasks and checks the members. It cannot
 // test the authority to change anything: no query reports RACF access.
 func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Target, needs platform.Needs) []platform.CheckResult {
-	queries := &queryLog{querier: querier, cache: map[mq.Query]response{}}
+	queries := &queryLog{querier: querier, cache: map[mq.Query]cachedResponse{}}
 	var results []platform.CheckResult
 	var group zos.Group
 	var wanted zos.DataKinds
@@ -52,14 +52,14 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 		if len(uses) == 0 || check.groupOnly && !target.Group {
 			continue
 		}
-		earlier := group.Open
-		wanted |= check.facts
+		earlierProblems := group.Open
+		wanted |= check.kinds
 		queries.sent = nil
 		var err error
 		if group, err = zos.Read(ctx, queries, target, wanted); err != nil {
 			return append(results, platform.CheckResult{Description: check.description, Uses: uses, Verdict: platform.Unknown, Detail: err.Error(), Queries: []string{}})
 		}
-		problems := slices.DeleteFunc(slices.Clone(group.Open), func(f finding.Finding) bool { return slices.Contains(earlier, f) })
+		problems := slices.DeleteFunc(slices.Clone(group.Open), func(f finding.Finding) bool { return slices.Contains(earlierProblems, f) })
 		result := queries.evaluate(problems)
 		result.Description, result.Uses, result.Optional = check.description, uses, check.optional
 		results = append(results, result)
@@ -101,12 +101,12 @@ func checkMembers(group *zos.Group, target mq.Target, needs platform.Needs) []pl
 // queryLog sends each query once and records the new ones.
 type queryLog struct {
 	querier  mq.Querier
-	cache    map[mq.Query]response
+	cache    map[mq.Query]cachedResponse
 	sent     []mq.Query
 	answered bool // at least one query succeeded
 }
 
-type response struct {
+type cachedResponse struct {
 	response mq.Response
 	err      error
 }

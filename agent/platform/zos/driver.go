@@ -45,15 +45,15 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 		return platform.Snapshot{}, err
 	}
 	logs := &groupLogs{group: &group, cache: map[archives.Rules]archives.Facts{}}
-	s := platform.Snapshot{Segments: map[recovery.SegmentID]platform.SegmentInfo{}, Decider: logs.decide}
+	snapshot := platform.Snapshot{Segments: map[recovery.SegmentID]platform.SegmentInfo{}, Decider: logs.decide}
 	for _, log := range logs.facts(task).Logs {
-		s.Inventories = append(s.Inventories, log.Inventory)
+		snapshot.Inventories = append(snapshot.Inventories, log.Inventory)
 		for i := range log.DataSets {
 			d := &log.DataSets[i]
-			s.Segments[log.Inventory.Segments[i].ID] = platform.SegmentInfo{LogCopy: d.Copy, Migrated: d.Migrated}
+			snapshot.Segments[log.Inventory.Segments[i].ID] = platform.SegmentInfo{LogCopy: d.Copy, Migrated: d.Migrated}
 		}
 	}
-	return s, nil
+	return snapshot, nil
 }
 
 // groupLogs evaluates one observation for several tasks, whose required ranges
@@ -63,22 +63,22 @@ type groupLogs struct {
 	cache map[archives.Rules]archives.Facts
 }
 
-func (g *groupLogs) facts(r platform.Retention) archives.Facts {
-	rules := archives.RulesFor(r.Rule.Strategy, r.Generations)
-	facts, ok := g.cache[rules]
+func (g *groupLogs) facts(task platform.Retention) archives.Facts {
+	rules := archives.RulesFor(task.Rule.Strategy, task.Generations)
+	state, ok := g.cache[rules]
 	if !ok {
-		facts = archives.Build(g.group, rules)
-		g.cache[rules] = facts
+		state = archives.Build(g.group, rules)
+		g.cache[rules] = state
 	}
-	return facts
+	return state
 }
 
-func (g *groupLogs) decide(r platform.Retention) recovery.Decision {
-	if r.Migrate {
-		return g.facts(r).Decide(g.group, r.Rule, archives.Migrate, nil)
+func (g *groupLogs) decide(task platform.Retention) recovery.Decision {
+	if task.Migrate {
+		return g.facts(task).Decide(g.group, task.Rule, archives.Migrate, nil)
 	}
-	decision := g.facts(r).Decide(g.group, r.Rule, archives.Delete, nil)
-	if archives.OperationFor(r.Rule.Strategy) == archives.Delete {
+	decision := g.facts(task).Decide(g.group, task.Rule, archives.Delete, nil)
+	if archives.OperationFor(task.Rule.Strategy) == archives.Delete {
 		return decision
 	}
 	for _, m := range decision.Managers {
@@ -145,7 +145,7 @@ func (Driver) CheckScope(target mq.Target, _ string, c plugins.Command) error {
 		return err
 	}
 	scope := ""
-	if values, given := command.Get("CMDSCOPE"); given {
+	if values, isSet := command.Get("CMDSCOPE"); isSet {
 		scope = strings.TrimSpace(strings.Join(values, ","))
 	}
 	switch {

@@ -33,10 +33,10 @@ func TestCommands(t *testing.T) {
 		switch {
 		case c.want == "":
 			if err == nil || len(got) > 0 {
-				t.Errorf("%s: %v, %v", name, got, err)
+				t.Errorf("%s: commands %v, error %v; want only an error", name, got, err)
 			}
 		case err != nil || len(got) != 1 || got[0].Language != c.language || got[0].QueueManager != "QMA1" || got[0].Text != c.want:
-			t.Errorf("%s: %v, %v", name, got, err)
+			t.Errorf("%s: commands %v, error %v", name, got, err)
 		}
 	}
 }
@@ -59,18 +59,18 @@ func TestCheckScope(t *testing.T) {
 	group := mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QMA1", "QMBK"}}
 	standAlone := mq.Target{Name: "QM01", Platform: mq.ZOS}
 	tests := []struct {
-		name    string
-		target  mq.Target
-		to      string
-		text    string
-		wantErr string
+		name         string
+		target       mq.Target
+		queueManager string
+		text         string
+		wantErr      string
 	}{
 		{"matching member", group, "QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMBK) EXCLINT(30)", ""},
 		{"quoted", group, "QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE('QMBK')", ""},
 		{"no scope, to the member itself", group, "QMBK", "BACKUP CFSTRUCT(APPSTR1)", ""},
 		{"blank scope", group, "QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(' ')", ""},
 		{"no scope, to the group", group, "QSG1", "BACKUP CFSTRUCT(APPSTR1)", "must name the member"},
-		{"archive of anybody's log", group, "QSG1", "ARC LOG", "must name the member"},
+		{"ARCHIVE LOG without a member", group, "QSG1", "ARC LOG", "must name the member"},
 		{"group-wide definition", group, "QSG1", "ALTER SMDS(QMA1) CFSTRUCT(APPSTR1) DSBUFS(112)", ""},
 		{"another member", group, "QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMA1)", "does not match"},
 		{"not a member", group, "QMBK", "ARCHIVE LOG CMDSCOPE(QMX1)", "outside QSG1"},
@@ -81,7 +81,7 @@ func TestCheckScope(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			err := Driver{}.CheckScope(test.target, "", plugins.Command{Language: mq.MQSC, QueueManager: test.to, Text: test.text})
+			err := Driver{}.CheckScope(test.target, "", plugins.Command{Language: mq.MQSC, QueueManager: test.queueManager, Text: test.text})
 			switch {
 			case test.wantErr == "" && err != nil:
 				t.Error(err)

@@ -70,15 +70,15 @@ func parsePosition(text string) (string, error) {
 	return rba.String(), nil
 }
 
-func checkMemberRequest(target mq.Target, r platform.NoteRequest) error {
+func checkMemberRequest(target mq.Target, request platform.NoteRequest) error {
 	switch {
-	case r.Kind != platform.NotePageSetBackup && r.Kind != platform.NoteShipped:
-		return platform.InvalidNotef("%s note for %s: a sharing group has no log of its own; record the note for the member that owns the segment", r.Kind, target)
-	case r.Member != "" && !slices.Contains(target.Members, r.Member):
-		return platform.InvalidNotef("%q is not a member of %s; its members are %s", r.Member, target.Name, strings.Join(target.Members, ", "))
-	case r.Segment != "" && r.Member == "":
+	case request.Kind != platform.NotePageSetBackup && request.Kind != platform.NoteShipped:
+		return platform.InvalidNotef("%s note for %s: a sharing group has no log of its own; record the note for the member that owns the segment", request.Kind, target)
+	case request.Member != "" && !slices.Contains(target.Members, request.Member):
+		return platform.InvalidNotef("%q is not a member of %s; its members are %s", request.Member, target.Name, strings.Join(target.Members, ", "))
+	case request.Segment != "" && request.Member == "":
 		return platform.InvalidNotef("--segment belongs to one member: name it with --member")
-	case r.Position != "" && r.Member == "":
+	case request.Position != "" && request.Member == "":
 		return platform.InvalidNotef("an RBA belongs to one member's log: name it with --member")
 	}
 	return nil
@@ -99,10 +99,10 @@ func noteText(target mq.Target, comment, values string) string {
 
 // memberPosition is the log position from which a member's log is required.
 type memberPosition struct {
-	member string
-	rba    string
-	lrsn   bsds.LRSN // of the oldest structure backup, if the member showed one
-	values string    // the RBAs from which rba was chosen, as name=RBA
+	member     string
+	rba        string
+	lrsn       bsds.LRSN // of the oldest structure backup, if the member showed one
+	candidates string    // the RBAs from which rba was chosen, as name=RBA
 }
 
 // notesFromUsage builds the members' notes from the output of DISPLAY USAGE.
@@ -129,25 +129,25 @@ func notesFromUsage(ctx context.Context, source platform.NoteSource, target mq.T
 	}
 
 	var notes []platform.Note
-	for _, p := range positions {
+	for _, position := range positions {
 		if request.Kind == platform.NoteShipped {
-			if err := p.rewindToPageSetBackup(ctx, source, target.Name, group); err != nil {
+			if err := position.rewindToPageSetBackup(ctx, source, target.Name, group); err != nil {
 				return nil, err
 			}
 		}
-		if p.lrsn.Known() {
-			p.values += " lrsn=" + p.lrsn.String()
+		if position.lrsn.Known() {
+			position.candidates += " lrsn=" + position.lrsn.String()
 		}
 		notes = append(notes, platform.Note{
-			QueueManager: p.member, Kind: request.Kind, At: group.Observed, Position: p.rba, Text: noteText(target, request.Text, p.values),
+			QueueManager: position.member, Kind: request.Kind, At: group.Observed, Position: position.rba, Text: noteText(target, request.Text, position.candidates),
 		})
 	}
 	return notes, nil
 }
 
-// memberPositions returns the position of the member named only, or of all members
-// if only is empty.
-func memberPositions(group zos.Group, only string) ([]memberPosition, error) {
+// memberPositions returns the position of the given member, or of all members if member
+// is empty.
+func memberPositions(group zos.Group, member string) ([]memberPosition, error) {
 	if group.Observed.IsZero() {
 		return nil, errors.New("the time of the responses is unknown (CLOCK)")
 	}
@@ -158,7 +158,7 @@ func memberPositions(group zos.Group, only string) ([]memberPosition, error) {
 	}
 	var positions []memberPosition
 	for _, m := range group.Members {
-		if only != "" && m.Name != only {
+		if member != "" && m.Name != member {
 			continue
 		}
 		oldest, values, err := oldestRequiredRBA(m.Usage)
@@ -183,7 +183,7 @@ func oldestRequiredRBA(usage zos.LogUsage) (oldest zos.Position, values string, 
 	candidates := []struct {
 		name    string
 		rba     zos.Position
-		printed bool
+		isShown bool
 	}{
 		{"restart", usage.Restart, true},
 		{"offline", usage.RestartOffline, usage.HasOffline},
@@ -191,23 +191,23 @@ func oldestRequiredRBA(usage zos.LogUsage) (oldest zos.Position, values string, 
 		{"unit", usage.Unit.From, usage.Unit.Printed},
 	}
 	var parts []string
-	for _, c := range candidates {
-		if c.printed && !c.rba.Known() {
-			return oldest, "", fmt.Errorf("DISPLAY USAGE TYPE(DATASET) shows an unreadable RBA (%s)", c.name)
+	for _, candidate := range candidates {
+		if candidate.isShown && !candidate.rba.Known() {
+			return oldest, "", fmt.Errorf("DISPLAY USAGE TYPE(DATASET) shows an unreadable RBA (%s)", candidate.name)
 		}
-		if !c.rba.Known() || c.rba.Zero() {
+		if !candidate.rba.Known() || candidate.rba.Zero() {
 			continue
 		}
-		parts = append(parts, c.name+"="+c.rba.String())
+		parts = append(parts, candidate.name+"="+candidate.rba.String())
 		if !oldest.Known() {
-			oldest = c.rba
+			oldest = candidate.rba
 			continue
 		}
-		switch order, ok := c.rba.Compare(oldest); {
+		switch order, ok := candidate.rba.Compare(oldest); {
 		case !ok:
-			return oldest, "", fmt.Errorf("the RBAs %s and %s differ in width", oldest, c.rba)
+			return oldest, "", fmt.Errorf("the RBAs %s and %s differ in width", oldest, candidate.rba)
 		case order < 0:
-			oldest = c.rba
+			oldest = candidate.rba
 		}
 	}
 	if !oldest.Known() {
@@ -241,7 +241,7 @@ func (p *memberPosition) rewindToPageSetBackup(ctx context.Context, source platf
 			return fmt.Errorf("no note recorded for %s: %s of %s has no RBA, so the log that its page set copies require is unknown", groupName, backup, p.member)
 		}
 		if current, _ := bsds.ParseRBA(p.rba); backupRBA.Wide().Before(current.Wide()) { // p.rba is always valid
-			p.rba, p.values = backupRBA.String(), p.values+" copied="+backupRBA.String()
+			p.rba, p.candidates = backupRBA.String(), p.candidates+" copied="+backupRBA.String()
 		}
 		if lrsn, err := backup.LRSN(); err == nil && lrsn.Before(p.lrsn) {
 			p.lrsn = lrsn

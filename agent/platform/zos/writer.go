@@ -115,6 +115,7 @@ func checkMQSC(command string, reply []byte) error {
 		}
 		return failure
 	}
+	// CSQ9022I reports normal completion.
 	accepted := len(parsed.Sets) > 0 || slices.ContainsFunc(messages, func(m mqsc.Message) bool { return m.Is("CSQ9022") })
 	if !accepted || parsed.More {
 		return fmt.Errorf("%s: the reply is incomplete", command)
@@ -150,8 +151,8 @@ func checkHSM(command string, reply []byte) error {
 	return nil
 }
 
-// Force does nothing: a catalog update is durable when IDCAMS reports it.
-func (writer) Force(context.Context) error { return nil }
+// Sync does nothing: a catalog update is durable when IDCAMS reports it.
+func (writer) Sync(context.Context) error { return nil }
 
 // Discard does nothing, because Save and Restore create nothing.
 func (writer) Discard(context.Context, recovery.SegmentID, connect.Store) error { return nil }

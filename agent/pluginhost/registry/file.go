@@ -40,9 +40,9 @@ func checkFile(path string) (State, string) {
 // supportedPlatforms are the systems that mqhk is built for.
 var supportedPlatforms = []string{"aix/ppc64", "darwin/arm64", "linux/amd64", "linux/arm64", "linux/ppc64le", "linux/s390x", "windows/amd64"}
 
-// checkExecutableFormat returns why a file cannot be a plugin for platform, or "".
+// executableFormatProblem returns why a file cannot be a plugin for platform, or "".
 // Scripts are accepted for every platform.
-func checkExecutableFormat(path, platform string) string {
+func executableFormatProblem(path, platform string) string {
 	if !slices.Contains(supportedPlatforms, platform) {
 		return fmt.Sprintf("mqhk does not run on %q; it runs on %s", platform, strings.Join(supportedPlatforms, ", "))
 	}

@@ -7,17 +7,19 @@ import (
 	"testing"
 )
 
-func TestCheckExecutableFormat(t *testing.T) {
-	elf := func(order, machine string) string {
+func TestExecutableFormatProblem(t *testing.T) {
+	// elfHeader returns the start of an ELF file with the given byte order (1 is
+	// little-endian) and e_machine bytes.
+	elfHeader := func(order, machine string) string {
 		return "\x7fELF\x02" + order + strings.Repeat("\x00", 12) + machine
 	}
 	for _, test := range []struct{ content, platform, want string }{
-		{elf("\x01", "\x3e\x00"), "linux/amd64", ""},
-		{elf("\x01", "\xb7\x00"), "linux/arm64", ""},
-		{elf("\x01", "\x15\x00"), "linux/ppc64le", ""},
-		{elf("\x02", "\x00\x16"), "linux/s390x", ""},
-		{elf("\x01", "\x3e\x00"), "aix/ppc64", "not a program for aix/ppc64: its format is linux/amd64"},
-		{elf("\x01", "\xf3\x00"), "linux/amd64", "ELF for EM_RISCV"},
+		{elfHeader("\x01", "\x3e\x00"), "linux/amd64", ""},
+		{elfHeader("\x01", "\xb7\x00"), "linux/arm64", ""},
+		{elfHeader("\x01", "\x15\x00"), "linux/ppc64le", ""},
+		{elfHeader("\x02", "\x00\x16"), "linux/s390x", ""},
+		{elfHeader("\x01", "\x3e\x00"), "aix/ppc64", "not a program for aix/ppc64: its format is linux/amd64"},
+		{elfHeader("\x01", "\xf3\x00"), "linux/amd64", "ELF for EM_RISCV"},
 		{"\x01\xf7 and so on, for twenty bytes", "aix/ppc64", ""},
 		{"\xcf\xfa\xed\xfe and so on, for twenty bytes", "darwin/arm64", ""},
 		{"MZ", "windows/amd64", ""},
@@ -29,7 +31,7 @@ func TestCheckExecutableFormat(t *testing.T) {
 		if err := os.WriteFile(path, []byte(test.content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		got := checkExecutableFormat(path, test.platform)
+		got := executableFormatProblem(path, test.platform)
 		if (got == "") != (test.want == "") || !strings.Contains(got, test.want) {
 			t.Errorf("%q on %s: %q, want %q", test.content, test.platform, got, test.want)
 		}

@@ -14,47 +14,47 @@ import (
 // On a full or read-only disk, the lock file is unchanged, no temporary file remains, and
 // locked plugins still start.
 func TestLockOnFullAndOnReadOnlyDisk(t *testing.T) {
-	s := newSite(t)
-	err := syscall.Mount("tmpfs", s.Config, "tmpfs", 0, "size=64k,mode=0755")
+	fx := newFixture(t)
+	err := syscall.Mount("tmpfs", fx.Config, "tmpfs", 0, "size=64k,mode=0755")
 	if errors.Is(err, syscall.EPERM) || errors.Is(err, syscall.EACCES) {
 		t.Skip("cannot mount a tmpfs: ", err)
 	}
-	s.must(err)
+	fx.must(err)
 	t.Cleanup(func() {
-		if err := syscall.Unmount(s.Config, syscall.MNT_DETACH); err != nil {
+		if err := syscall.Unmount(fx.Config, syscall.MNT_DETACH); err != nil {
 			t.Error(err)
 		}
 	})
-	s.installScript("fdc", "1.0")
-	s.installScript("dlq", "1.0")
-	s.mustLock(LockOptions{Plugin: "fdc"})
-	before := s.lockText()
+	fx.installScript("fdc", "1.0")
+	fx.installScript("dlq", "1.0")
+	fx.mustLock(LockOptions{Plugin: "fdc"})
+	before := fx.lockText()
 
-	filler := filepath.Join(s.Config, "filler")
+	filler := filepath.Join(fx.Config, "filler")
 	if err := os.WriteFile(filler, make([]byte, 128<<10), 0o600); !errors.Is(err, syscall.ENOSPC) {
 		t.Fatalf("the disk is not full: %v", err)
 	}
-	s.assertLockFails(before, syscall.ENOSPC)
-	s.must(os.Remove(filler))
+	fx.assertLockFails(before, syscall.ENOSPC)
+	fx.must(os.Remove(filler))
 
-	s.must(syscall.Mount("", s.Config, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
-	s.assertLockFails(before, syscall.EROFS)
-	s.must(syscall.Mount("", s.Config, "", syscall.MS_REMOUNT, ""))
-	s.mustLock(LockOptions{Plugin: "dlq"})
-	s.must(s.startAndStop("dlq"))
+	fx.must(syscall.Mount("", fx.Config, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
+	fx.assertLockFails(before, syscall.EROFS)
+	fx.must(syscall.Mount("", fx.Config, "", syscall.MS_REMOUNT, ""))
+	fx.mustLock(LockOptions{Plugin: "dlq"})
+	fx.must(fx.startAndStop("dlq"))
 }
 
 // assertLockFails checks that locking fails with wantErr and leaves the lock file
 // unchanged.
-func (s *site) assertLockFails(before string, wantErr error) {
-	s.Helper()
-	err := s.lockError(LockOptions{Plugin: "dlq"})
+func (fx *fixture) assertLockFails(before string, wantErr error) {
+	fx.Helper()
+	err := fx.lockError(LockOptions{Plugin: "dlq"})
 	if !errors.Is(err, wantErr) || !strings.Contains(err.Error(), policies.LockName) {
-		s.Errorf("got %v, want %v", err, wantErr)
+		fx.Errorf("got %v, want %v", err, wantErr)
 	}
-	if s.lockText() != before {
-		s.Errorf("the lock file is\n%s", s.lockText())
+	if fx.lockText() != before {
+		fx.Errorf("the lock file is\n%s", fx.lockText())
 	}
-	s.assertNoTempFiles()
-	s.must(s.startAndStop("fdc"))
+	fx.assertNoTempFiles()
+	fx.must(fx.startAndStop("fdc"))
 }

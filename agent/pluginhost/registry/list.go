@@ -89,53 +89,53 @@ func pluginName(file string) (string, bool) {
 
 // installedEntry returns the entry for a file in the plugin directory.
 func (r *Registry) installedEntry(name string, lock policies.Lock, lockErr error) Entry {
-	e := Entry{Name: name, Origin: filepath.Join(r.Settings.Directory, FileName(name))}
+	entry := Entry{Name: name, Origin: filepath.Join(r.Settings.Directory, FileName(name))}
 	problem := plugins.CheckName(name)
-	state, reason := checkFile(e.Origin)
+	state, reason := checkFile(entry.Origin)
 	var hashErr error
-	e.SHA256, hashErr = pluginhost.Hash(e.Origin)
+	entry.SHA256, hashErr = pluginhost.Hash(entry.Origin)
 	switch {
 	case r.isBuiltin(name):
-		e.State, e.Reason = Shadows, reasonShadows
+		entry.State, entry.Reason = ShadowsBuiltIn, reasonShadows
 	case problem != "":
-		e.State, e.Reason = Broken, problem
+		entry.State, entry.Reason = Broken, problem
 	case state != "":
-		e.State, e.Reason = state, reason
+		entry.State, entry.Reason = state, reason
 	case hashErr != nil:
-		e.State, e.Reason = Broken, hashErr.Error()
+		entry.State, entry.Reason = Broken, hashErr.Error()
 	case lockErr != nil:
-		e.State, e.Reason = Broken, policies.LockName+" has errors, so no third-party plugin is allowed"
+		entry.State, entry.Reason = Broken, policies.LockName+" has errors, so no third-party plugin is allowed"
 	default:
-		r.compareWithLock(&e, lock)
+		r.compareWithLock(&entry, lock)
 	}
-	return e
+	return entry
 }
 
 // compareWithLock sets the state of a usable file from the lock file.
 func (r *Registry) compareWithLock(e *Entry, lock policies.Lock) {
-	p, refused := r.findEntry(e.Name, lock)
-	want := p.SHA256[Platform()]
+	locked, refused := r.findEntry(e.Name, lock)
+	want := locked.SHA256[Platform()]
 	switch {
 	case refused != nil:
 		e.State, e.Reason, e.Fix = refused.State, refused.Reason, refused.Fix
 	case want != e.SHA256:
-		e.State, e.Fix = Differs, r.command("plugin", "lock", "--replace", e.Name)
-		e.Reason = fmt.Sprintf("%s expects version %s, SHA-256 %s", lock.File, p.Version, want)
+		e.State, e.Fix = Mismatch, r.command("plugin", "lock", "--replace", e.Name)
+		e.Reason = fmt.Sprintf("%s expects version %s, SHA-256 %s", lock.File, locked.Version, want)
 	default:
-		e.State, e.Version = Locked, p.Version
+		e.State, e.Version = Locked, locked.Version
 	}
 }
 
 // missingEntry returns the entry for a locked plugin that has no file.
-func (r *Registry) missingEntry(p policies.LockedPlugin) Entry {
-	e := Entry{Name: p.Name, Version: p.Version, Origin: filepath.Join(r.Settings.Directory, FileName(p.Name)), State: Missing}
+func (r *Registry) missingEntry(locked policies.LockedPlugin) Entry {
+	entry := Entry{Name: locked.Name, Version: locked.Version, Origin: filepath.Join(r.Settings.Directory, FileName(locked.Name)), State: Missing}
 	switch {
-	case r.isBuiltin(p.Name):
-		e.State, e.Reason = Shadows, reasonShadows
+	case r.isBuiltin(locked.Name):
+		entry.State, entry.Reason = ShadowsBuiltIn, reasonShadows
 	case r.Settings.Directory == "":
-		e.Origin, e.Reason = "", reasonNoDirectory
+		entry.Origin, entry.Reason = "", reasonNoDirectory
 	default:
-		e.Reason = e.Origin + " does not exist"
+		entry.Reason = entry.Origin + " does not exist"
 	}
-	return e
+	return entry
 }

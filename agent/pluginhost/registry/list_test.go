@@ -12,18 +12,18 @@ import (
 
 // Each kind of unusable file is listed with its state and reason, and is not started.
 func TestStates(t *testing.T) {
-	s := newSite(t)
-	script := s.installScript("model", "1.0")
+	fx := newFixture(t)
+	script := fx.installScript("model", "1.0")
 	outside := t.TempDir()
 	for name, test := range map[string]struct {
-		make   func(path string) error
+		create func(path string) error
 		want   State
 		reason string
 	}{
-		"journal": {func(p string) error { return os.Link(script, p) }, Shadows, "built-in"},
+		"journal": {func(p string) error { return os.Link(script, p) }, ShadowsBuiltIn, "built-in"},
 		"dir":     {func(p string) error { return os.Mkdir(p, 0o755) }, Broken, "not a regular file"},
 		"flat":    {func(p string) error { return os.WriteFile(p, nil, 0o644) }, NotExecutable, "chmod +x"},
-		"open":    {func(p string) error { return writeMode(p, 0o757) }, Writable, "is world-writable"},
+		"open":    {func(p string) error { return writeMode(p, 0o757) }, WorldWritable, "is world-writable"},
 		"nowhere": {func(p string) error { return os.Symlink("gone", p) }, Broken, "dangling"},
 		"circle":  {func(p string) error { return os.Symlink(filepath.Base(p), p) }, Broken, ""},
 		"linked":  {func(p string) error { return os.Symlink(script, p) }, NotLocked, "not in"},
@@ -31,7 +31,7 @@ func TestStates(t *testing.T) {
 			target := filepath.Join(outside, "everybody")
 			return errors.Join(os.Mkdir(target, 0o755), os.Chmod(target, os.ModeSticky|0o777), writeMode(filepath.Join(target, "x"), 0o755),
 				os.Symlink(filepath.Join(target, "x"), p))
-		}, Writable, "everybody"},
+		}, WorldWritable, "everybody"},
 		"device":                   {func(p string) error { return os.Symlink("/dev/null", p) }, Broken, "not a regular file"},
 		"Upper":                    {func(p string) error { return writeMode(p, 0o755) }, Broken, "lower-case"},
 		"1st":                      {func(p string) error { return writeMode(p, 0o755) }, Broken, "start with a letter"},
@@ -41,8 +41,8 @@ func TestStates(t *testing.T) {
 		"\xff":                     {func(p string) error { return writeMode(p, 0o755) }, Broken, "lower-case"},
 		strings.Repeat("long", 20): {func(p string) error { return writeMode(p, 0o755) }, Broken, "at most 64"},
 	} {
-		s.must(test.make(s.path(name)))
-		e := s.listEntry(name)
+		fx.must(test.create(fx.path(name)))
+		e := fx.listEntry(name)
 		if e.State != test.want || !strings.Contains(e.Reason, test.reason) || e.Version != "" {
 			t.Errorf("%q: %+v, want %s because of %q", name, e, test.want, test.reason)
 		}
@@ -52,14 +52,14 @@ func TestStates(t *testing.T) {
 		if name == "journal" {
 			continue // this name starts the built-in plugin
 		}
-		if err := s.startAndStop(name); err == nil {
+		if err := fx.startAndStop(name); err == nil {
 			t.Errorf("%q was started", name)
 		}
-		if _, err := s.Lock(t.Context(), LockOptions{Plugin: name}); test.want != NotLocked {
-			s.assertRefused(err, e.State)
+		if _, err := fx.Lock(t.Context(), LockOptions{Plugin: name}); test.want != NotLocked {
+			fx.assertRefused(err, e.State)
 		}
 	}
-	if list, _ := s.List(); len(list) != 17 { // the cases above and "model"
+	if list, _ := fx.List(); len(list) != 17 { // the cases above and "model"
 		t.Errorf("%d entries", len(list))
 	}
 }
@@ -68,12 +68,12 @@ func TestUnreadablePlugin(t *testing.T) {
 	if os.Geteuid() == 0 {
 		t.Skip("root can read every file")
 	}
-	s := newSite(t)
-	s.must(writeMode(s.path("fdc"), 0o111))
-	if e := s.listEntry("fdc"); e.State != Broken || e.SHA256 != "" {
+	fx := newFixture(t)
+	fx.must(writeMode(fx.path("fdc"), 0o111))
+	if e := fx.listEntry("fdc"); e.State != Broken || e.SHA256 != "" {
 		t.Errorf("listed as %+v", e)
 	}
-	s.assertRefused(s.lockError(LockOptions{Plugin: "fdc"}), Broken)
+	fx.assertRefused(fx.lockError(LockOptions{Plugin: "fdc"}), Broken)
 }
 
 func writeMode(path string, mode os.FileMode) error {

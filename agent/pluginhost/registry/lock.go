@@ -30,18 +30,18 @@ type LockOptions struct {
 	Log slog.Handler
 }
 
-// Change is the result of [Registry.Lock].
+// Change describes the lock file entry that [Registry.Lock] wrote or found up to date.
 type Change struct {
-	Name      string   `json:"name"`
-	Version   string   `json:"version"`
-	Protocol  int      `json:"protocol"`
-	Platform  string   `json:"platform"`
-	SHA256    string   `json:"sha256"`
-	File      string   `json:"file"` // the plugin file
-	LockFile  string   `json:"lock_file"`
-	Changed   bool     `json:"changed"`             // false if the entry was already up to date
-	Dropped   []string `json:"dropped,omitempty"`   // platforms whose hashes belonged to another version
-	Elsewhere bool     `json:"elsewhere,omitempty"` // the file is not the one in the plugin directory
+	Name             string   `json:"name"`
+	Version          string   `json:"version"`
+	Protocol         int      `json:"protocol"`
+	Platform         string   `json:"platform"`
+	SHA256           string   `json:"sha256"`
+	File             string   `json:"file"` // the plugin file
+	LockFile         string   `json:"lock_file"`
+	Changed          bool     `json:"changed"`             // false if the entry was already up to date
+	Dropped          []string `json:"dropped,omitempty"`   // platforms whose hashes belonged to another version
+	OutsidePluginDir bool     `json:"elsewhere,omitempty"` // the file is not the one in the plugin directory
 }
 
 // ConflictError reports that the lock file has a different entry for the plugin and
@@ -94,23 +94,24 @@ func (r *Registry) Lock(ctx context.Context, opts LockOptions) (Change, error) {
 	if err != nil {
 		return Change{}, &RefusedError{Plugin: name, State: Broken, Reason: err.Error()}
 	}
-	c := Change{Name: name, Platform: opts.Platform, SHA256: hash, File: path, Elsewhere: opts.Platform == "" && r.isElsewhere(path, name)}
+	change := Change{Name: name, Platform: opts.Platform, SHA256: hash, File: path, OutsidePluginDir: opts.Platform == "" && r.isOutsidePluginDir(path, name)}
 	if opts.Platform == "" {
-		c.Platform = Platform()
-		if err := r.readVersion(ctx, &c, opts.Log); err != nil {
+		change.Platform = Platform()
+		if err := r.readVersion(ctx, &change, opts.Log); err != nil {
 			return Change{}, err
 		}
 	}
-	err = r.edit(ctx, func(lock policies.Lock) (policies.LockedPlugin, bool, error) {
-		return r.mergeEntry(lock, &c, opts)
+	err = r.editLockFile(ctx, func(lock policies.Lock) (policies.LockedPlugin, bool, error) {
+		return r.mergeEntry(lock, &change, opts)
 	})
 	if err != nil {
 		return Change{}, err
 	}
-	return c, nil
+	return change, nil
 }
 
-// resolveFile returns the name and file of the plugin to lock.
+// resolveFile returns the name and file of the plugin to lock, or a [*RefusedError] if
+// the options or the file are not acceptable.
 func (r *Registry) resolveFile(opts LockOptions) (name, path string, err error) {
 	refuse := func(state State, format string, args ...any) (string, string, error) {
 		return "", "", &RefusedError{Plugin: name, State: state, Reason: fmt.Sprintf(format, args...)}
@@ -139,11 +140,12 @@ func (r *Registry) resolveFile(opts LockOptions) (name, path string, err error) 
 	}
 	switch problem := plugins.CheckName(name); {
 	case r.isBuiltin(name):
-		return refuse(Shadows, "%s", reasonShadows)
+		return refuse(ShadowsBuiltIn, "%s", reasonShadows)
 	case problem != "":
 		return refuse(Broken, "%s", problem)
 	}
 	state, reason := checkFile(path)
+	// A file for another platform is only hashed, so it need not be executable.
 	if state == NotExecutable && opts.Platform != "" {
 		state = ""
 	}
@@ -151,7 +153,7 @@ func (r *Registry) resolveFile(opts LockOptions) (name, path string, err error) 
 		return refuse(state, "%s", reason)
 	}
 	if opts.Platform != "" {
-		if problem := checkExecutableFormat(path, opts.Platform); problem != "" {
+		if problem := executableFormatProblem(path, opts.Platform); problem != "" {
 			return refuse(Broken, "%s", problem)
 		}
 	}
@@ -168,8 +170,9 @@ func pluginNameFromPath(path string) (string, error) {
 	return strings.TrimSuffix(name, ".exe"), nil
 }
 
-// isElsewhere reports whether path differs from the file that Start would run for name.
-func (r *Registry) isElsewhere(path, name string) bool {
+// isOutsidePluginDir reports whether path differs from the file that Start would run for
+// name.
+func (r *Registry) isOutsidePluginDir(path, name string) bool {
 	installed, err := os.Stat(filepath.Join(r.Settings.Directory, FileName(name)))
 	if err != nil || r.Settings.Directory == "" {
 		return true
@@ -178,60 +181,61 @@ func (r *Registry) isElsewhere(path, name string) bool {
 	return err != nil || !os.SameFile(installed, info)
 }
 
-// readVersion starts the plugin, stores its version and protocol in c, and stops it.
-func (r *Registry) readVersion(ctx context.Context, c *Change, log slog.Handler) error {
-	source := pluginhost.Source{Name: c.Name, Path: c.File, SHA256: c.SHA256}
+// readVersion starts the plugin, stores its version and protocol in change, and stops it.
+func (r *Registry) readVersion(ctx context.Context, change *Change, log slog.Handler) error {
+	source := pluginhost.Source{Name: change.Name, Path: change.File, SHA256: change.SHA256}
 	process, err := pluginhost.Start(ctx, source, r.HostSettings(log))
 	if hashErr := (*pluginhost.HashError)(nil); errors.As(err, &hashErr) {
-		return &RefusedError{Plugin: c.Name, State: Differs, Reason: fmt.Sprintf("%s was changed while it was being locked", c.File)}
+		return &RefusedError{Plugin: change.Name, State: Mismatch, Reason: fmt.Sprintf("%s was changed while it was being locked", change.File)}
 	}
 	if err != nil {
 		return err
 	}
-	c.Version, c.Protocol = process.Describe().Version, process.Protocol()
+	change.Version, change.Protocol = process.Describe().Version, process.Protocol()
 	if err := process.Stop(); err != nil { //nolint:contextcheck // must stop even if ctx is done
 		return err
 	}
-	if problem := plugins.CheckVersion(c.Version); problem != "" {
-		return &RefusedError{Plugin: c.Name, State: Broken, Reason: "the plugin reports an invalid version: " + problem}
+	if problem := plugins.CheckVersion(change.Version); problem != "" {
+		return &RefusedError{Plugin: change.Name, State: Broken, Reason: "the plugin reports an invalid version: " + problem}
 	}
 	return nil
 }
 
-// mergeEntry returns the plugin's new entry and whether it differs from the existing one.
-// It also completes c.
-func (r *Registry) mergeEntry(lock policies.Lock, c *Change, opts LockOptions) (policies.LockedPlugin, bool, error) {
-	old, found := lock.Find(c.Name)
-	c.LockFile = lock.File
+// mergeEntry returns the plugin's new lock file entry and whether it differs from the
+// existing one. It fills in LockFile, Changed and Dropped of change and, for another
+// platform, the version and protocol.
+func (r *Registry) mergeEntry(lock policies.Lock, change *Change, opts LockOptions) (policies.LockedPlugin, bool, error) {
+	old, found := lock.Find(change.Name)
+	change.LockFile = lock.File
 	if opts.Platform != "" {
 		if !found {
-			return old, false, &RefusedError{Plugin: c.Name, State: NotLocked, Fix: r.command("plugin", "lock", c.Name),
+			return old, false, &RefusedError{Plugin: change.Name, State: NotLocked, Fix: r.command("plugin", "lock", change.Name),
 				Reason: fmt.Sprintf("the plugin is not in %s; first lock it on a system where it runs, to record its version", lock.File)}
 		}
-		c.Version, c.Protocol = old.Version, old.Protocol
+		change.Version, change.Protocol = old.Version, old.Protocol
 	}
-	entry := policies.LockedPlugin{Name: c.Name, Version: c.Version, Protocol: c.Protocol, SHA256: map[string]string{c.Platform: c.SHA256}}
+	entry := policies.LockedPlugin{Name: change.Name, Version: change.Version, Protocol: change.Protocol, SHA256: map[string]string{change.Platform: change.SHA256}}
 	if !found {
-		c.Changed = true
+		change.Changed = true
 		return entry, true, nil
 	}
 	sameVersion := old.Version == entry.Version && old.Protocol == entry.Protocol
-	oldHash := old.SHA256[c.Platform]
-	if conflict := !sameVersion || oldHash != "" && oldHash != c.SHA256; conflict && !opts.Replace {
-		return old, false, &ConflictError{Platform: c.Platform, Old: old, New: entry, LockFile: lock.File, ReplaceCommand: r.replaceCommand(opts)}
+	oldHash := old.SHA256[change.Platform]
+	if conflict := !sameVersion || oldHash != "" && oldHash != change.SHA256; conflict && !opts.Replace {
+		return old, false, &ConflictError{Platform: change.Platform, Old: old, New: entry, LockFile: lock.File, ReplaceCommand: r.replaceCommand(opts)}
 	}
 	for platform, hash := range old.SHA256 {
 		switch {
-		case platform == c.Platform:
+		case platform == change.Platform: // replaced by the new hash
 		case sameVersion:
 			entry.SHA256[platform] = hash
 		default:
-			c.Dropped = append(c.Dropped, platform)
+			change.Dropped = append(change.Dropped, platform)
 		}
 	}
-	slices.Sort(c.Dropped)
-	c.Changed = !sameVersion || !maps.Equal(old.SHA256, entry.SHA256)
-	return entry, c.Changed, nil
+	slices.Sort(change.Dropped)
+	change.Changed = !sameVersion || !maps.Equal(old.SHA256, entry.SHA256)
+	return entry, change.Changed, nil
 }
 
 // replaceCommand returns the command line that repeats opts with --replace.

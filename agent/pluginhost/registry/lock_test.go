@@ -22,125 +22,125 @@ import (
 // A conflicting entry is replaced only on request. Hashes for other platforms are kept
 // for the same version and dropped for a new one.
 func TestLockReplaces(t *testing.T) {
-	s := newSite(t)
+	fx := newFixture(t)
 	aix := filepath.Join(t.TempDir(), "mqhk-plugin-fdc")
-	s.writeScript(aix, "fdc", "1.0", "# for aix")
+	fx.writeScript(aix, "fdc", "1.0", "# for aix")
 	onAIX := LockOptions{Plugin: aix, Platform: "aix/ppc64"}
 
-	refused := s.lockError(onAIX)
-	s.assertRefused(refused, NotLocked) // its version is not known yet
-	s.installScript("fdc", "1.0")
-	first := s.mustLock(LockOptions{Plugin: "fdc"})
-	other := s.mustLock(onAIX)
-	if !other.Changed || other.Version != "1.0" || other.Elsewhere {
-		t.Errorf("got %+v", other)
+	refused := fx.lockError(onAIX)
+	fx.assertRefused(refused, NotLocked) // its version is not known yet
+	fx.installScript("fdc", "1.0")
+	first := fx.mustLock(LockOptions{Plugin: "fdc"})
+	aixChange := fx.mustLock(onAIX)
+	if !aixChange.Changed || aixChange.Version != "1.0" || aixChange.OutsidePluginDir {
+		t.Errorf("locking for AIX: %+v", aixChange)
 	}
-	before := s.lockText()
-	if second := s.mustLock(LockOptions{Plugin: "fdc"}); second.Changed || s.lockText() != before {
+	before := fx.lockText()
+	if second := fx.mustLock(LockOptions{Plugin: "fdc"}); second.Changed || fx.lockText() != before {
 		t.Errorf("locked twice: %+v", second)
 	}
 
-	s.installScript("fdc", "1.0", "# built anew")
-	conflict := s.lockConflict(LockOptions{Plugin: "fdc"})
+	fx.installScript("fdc", "1.0", "# built anew")
+	conflict := fx.lockConflict(LockOptions{Plugin: "fdc"})
 	if want := "mqhk plugin lock --replace fdc"; conflict.ReplaceCommand != want {
 		t.Errorf("got %q, want %q", conflict.ReplaceCommand, want)
 	}
-	if s.lockText() != before {
+	if fx.lockText() != before {
 		t.Error("the entry was replaced without Replace")
 	}
-	rebuilt := s.mustLock(LockOptions{Plugin: "fdc", Replace: true})
+	rebuilt := fx.mustLock(LockOptions{Plugin: "fdc", Replace: true})
 	if !rebuilt.Changed || rebuilt.SHA256 == first.SHA256 || len(rebuilt.Dropped) > 0 {
-		t.Errorf("got %+v", rebuilt)
+		t.Errorf("locking the rebuilt file: %+v", rebuilt)
 	}
 
-	s.installScript("fdc", "1.1")
-	s.lockConflict(LockOptions{Plugin: "fdc"})
-	next := s.mustLock(LockOptions{Plugin: "fdc", Replace: true})
+	fx.installScript("fdc", "1.1")
+	fx.lockConflict(LockOptions{Plugin: "fdc"})
+	next := fx.mustLock(LockOptions{Plugin: "fdc", Replace: true})
 	if !next.Changed || len(next.Dropped) != 1 || next.Dropped[0] != "aix/ppc64" {
-		t.Errorf("got %+v", next)
+		t.Errorf("locking the next version: %+v", next)
 	}
-	s.must(s.startAndStop("fdc"))
-	s.writeScript(aix, "fdc", "1.1", "# for aix")
-	s.mustLock(onAIX)
-	s.writeScript(aix, "fdc", "1.1", "# for aix, built anew")
-	s.lockConflict(onAIX)
+	fx.must(fx.startAndStop("fdc"))
+	fx.writeScript(aix, "fdc", "1.1", "# for aix")
+	fx.mustLock(onAIX)
+	fx.writeScript(aix, "fdc", "1.1", "# for aix, built anew")
+	fx.lockConflict(onAIX)
 	onAIX.Replace = true
-	s.mustLock(onAIX)
-	lock, err := ReadLock(s.Config)
-	s.must(err)
+	fx.mustLock(onAIX)
+	lock, err := ReadLock(fx.Config)
+	fx.must(err)
 	if p, _ := lock.Find("fdc"); len(p.SHA256) != 2 || p.Version != "1.1" {
 		t.Errorf("final entry: %+v", p)
 	}
 }
 
-func (s *site) lockError(opts LockOptions) error {
-	s.Helper()
-	c, err := s.Lock(s.Context(), opts)
+func (fx *fixture) lockError(opts LockOptions) error {
+	fx.Helper()
+	c, err := fx.Lock(fx.Context(), opts)
 	if err == nil {
-		s.Fatalf("locked: %+v", c)
+		fx.Fatalf("locked: %+v", c)
 	}
 	return err
 }
 
 // lockConflict checks that locking fails with a conflict that shows both entries.
-func (s *site) lockConflict(opts LockOptions) *ConflictError {
-	s.Helper()
-	err := s.lockError(opts)
+func (fx *fixture) lockConflict(opts LockOptions) *ConflictError {
+	fx.Helper()
+	err := fx.lockError(opts)
 	var conflict *ConflictError
 	if !errors.As(err, &conflict) {
-		s.Fatalf("got %v", err)
+		fx.Fatalf("got %v", err)
 	}
 	for _, p := range []policies.LockedPlugin{conflict.Old, conflict.New} {
 		if !strings.Contains(err.Error(), p.SHA256[conflict.Platform]) || !strings.Contains(err.Error(), p.Version) {
-			s.Errorf("%v does not show %+v", err, p)
+			fx.Errorf("%v does not show %+v", err, p)
 		}
 	}
 	return conflict
 }
 
 func TestLockRejectsInvalidOptions(t *testing.T) {
-	s := newSite(t)
-	s.installScript("fdc", "1.0")
+	fx := newFixture(t)
+	fx.installScript("fdc", "1.0")
 	for name, opts := range map[string]LockOptions{
 		"a name with a path in it":    {Plugin: "../plugins/mqhk-plugin-fdc/../../x"},
-		"a file without the prefix":   {Plugin: filepath.Join(s.Settings.Directory, "fdc")},
+		"a file without the prefix":   {Plugin: filepath.Join(fx.Settings.Directory, "fdc")},
 		"an upper case name":          {Plugin: "FDC"},
 		"an empty name":               {Plugin: ""},
-		"the current platform":        {Plugin: s.path("fdc"), Platform: Platform()},
+		"the current platform":        {Plugin: fx.path("fdc"), Platform: Platform()},
 		"a name for another platform": {Plugin: "fdc", Platform: "aix/ppc64"},
-		"a malformed platform":        {Plugin: s.path("fdc"), Platform: "aix"},
-		"a platform with a newline":   {Plugin: s.path("fdc"), Platform: "aix/ppc64\n"},
+		"a malformed platform":        {Plugin: fx.path("fdc"), Platform: "aix"},
+		"a platform with a newline":   {Plugin: fx.path("fdc"), Platform: "aix/ppc64\n"},
 	} {
 		var refused *RefusedError
-		if err := s.lockError(opts); !errors.As(err, &refused) {
+		if err := fx.lockError(opts); !errors.As(err, &refused) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	s.assertRefused(s.lockError(LockOptions{Plugin: "absent"}), Missing)
-	s.assertRefused(s.lockError(LockOptions{Plugin: "journal"}), Shadows)
-	s.assertRefused(s.lockError(LockOptions{Plugin: "./mqhk-plugin-Journal"}), Shadows)
-	if s.lockText() != "" {
-		t.Errorf("something was locked:\n%s", s.lockText())
+	fx.assertRefused(fx.lockError(LockOptions{Plugin: "absent"}), Missing)
+	fx.assertRefused(fx.lockError(LockOptions{Plugin: "journal"}), ShadowsBuiltIn)
+	fx.assertRefused(fx.lockError(LockOptions{Plugin: "./mqhk-plugin-Journal"}), ShadowsBuiltIn)
+	if fx.lockText() != "" {
+		t.Errorf("something was locked:\n%s", fx.lockText())
 	}
 	// A file outside the plugin directory can be locked, but is not started.
-	elsewhere := filepath.Join(t.TempDir(), "mqhk-plugin-dlq")
-	s.writeScript(elsewhere, "dlq", "1.0")
-	if c := s.mustLock(LockOptions{Plugin: elsewhere}); !c.Elsewhere {
-		t.Errorf("got %+v", c)
+	outside := filepath.Join(t.TempDir(), "mqhk-plugin-dlq")
+	fx.writeScript(outside, "dlq", "1.0")
+	if c := fx.mustLock(LockOptions{Plugin: outside}); !c.OutsidePluginDir {
+		t.Errorf("locking a file outside the plugin directory: %+v", c)
 	}
-	s.assertRefused(s.startAndStop("dlq"), Missing)
+	fx.assertRefused(fx.startAndStop("dlq"), Missing)
 }
 
 // A file that is replaced after hashing is neither run nor locked.
 func TestReplacedBetweenHashAndStart(t *testing.T) {
-	s := newSite(t)
-	path := s.installScript("fdc", "1.0")
+	fx := newFixture(t)
+	path := fx.installScript("fdc", "1.0")
 	hash, err := pluginhost.Hash(path)
-	s.must(err)
+	fx.must(err)
 	ranFile := filepath.Join(t.TempDir(), "ran")
-	s.installScript("fdc", "1.0", "touch "+ranFile)
+	fx.installScript("fdc", "1.0", "touch "+ranFile)
 	c := Change{Name: "fdc", SHA256: hash, File: path}
-	s.assertRefused(s.readVersion(t.Context(), &c, nil), Differs)
+	fx.assertRefused(fx.readVersion(t.Context(), &c, nil), Mismatch)
 	if _, err := os.Stat(ranFile); err == nil {
 		t.Error("the replacement was executed")
 	}
@@ -148,22 +148,22 @@ func TestReplacedBetweenHashAndStart(t *testing.T) {
 
 // While the file is swapped continuously, only the locked version ever runs.
 func TestConcurrentFileSwap(t *testing.T) {
-	s := newSite(t)
-	s.installScript("fdc", "1.0")
-	s.mustLock(LockOptions{Plugin: "fdc"})
+	fx := newFixture(t)
+	fx.installScript("fdc", "1.0")
+	fx.mustLock(LockOptions{Plugin: "fdc"})
 	ranFile := filepath.Join(t.TempDir(), "ran")
-	good, evil := filepath.Join(t.TempDir(), "good"), filepath.Join(t.TempDir(), "evil")
-	s.must(os.Link(s.path("fdc"), good))
-	s.writeScript(evil, "fdc", "1.0", "touch "+ranFile)
+	locked, tampered := filepath.Join(t.TempDir(), "good"), filepath.Join(t.TempDir(), "evil")
+	fx.must(os.Link(fx.path("fdc"), locked))
+	fx.writeScript(tampered, "fdc", "1.0", "touch "+ranFile)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	done := make(chan error, 1)
 	go func() {
 		var err error
 		for i := 0; ctx.Err() == nil && err == nil; i++ {
-			next := s.path("fdc") + ".swap"
-			if err = os.Link([]string{good, evil}[i%2], next); err == nil {
-				err = os.Rename(next, s.path("fdc"))
+			next := fx.path("fdc") + ".swap"
+			if err = os.Link([]string{locked, tampered}[i%2], next); err == nil {
+				err = os.Rename(next, fx.path("fdc"))
 			}
 			_ = os.Remove(next) // rename is a no-op for two links to the same file
 			time.Sleep(time.Millisecond)
@@ -172,15 +172,15 @@ func TestConcurrentFileSwap(t *testing.T) {
 	}()
 	started, refused := 0, 0
 	for i := 0; i < 200 && (i < 20 || started == 0 || refused == 0); i++ {
-		if err := s.startAndStop("fdc"); err == nil {
+		if err := fx.startAndStop("fdc"); err == nil {
 			started++
 		} else {
-			s.assertRefused(err, Differs)
+			fx.assertRefused(err, Mismatch)
 			refused++
 		}
 	}
 	cancel()
-	s.must(<-done)
+	fx.must(<-done)
 	if _, err := os.Stat(ranFile); err == nil {
 		t.Error("the unlocked file was executed")
 	}
@@ -188,99 +188,99 @@ func TestConcurrentFileSwap(t *testing.T) {
 }
 
 func TestFailingPluginIsNotLocked(t *testing.T) {
-	s := newSite(t)
-	s.installScript("fdc", "1.0", "echo no such library >&2", "exit 3")
-	var failed *pluginhost.StartError
-	if err := s.lockError(LockOptions{Plugin: "fdc"}); !errors.As(err, &failed) || !strings.Contains(err.Error(), "no such library") {
+	fx := newFixture(t)
+	fx.installScript("fdc", "1.0", "echo no such library >&2", "exit 3")
+	var startErr *pluginhost.StartError
+	if err := fx.lockError(LockOptions{Plugin: "fdc"}); !errors.As(err, &startErr) || !strings.Contains(err.Error(), "no such library") {
 		t.Errorf("got %v", err)
 	}
-	s.installScript("dlq", "1.0 beta")
-	s.assertRefused(s.lockError(LockOptions{Plugin: "dlq"}), Broken)
-	if s.lockText() != "" {
-		t.Errorf("something was locked:\n%s", s.lockText())
+	fx.installScript("dlq", "1.0 beta")
+	fx.assertRefused(fx.lockError(LockOptions{Plugin: "dlq"}), Broken)
+	if fx.lockText() != "" {
+		t.Errorf("something was locked:\n%s", fx.lockText())
 	}
 }
 
 // No entry is lost when several processes lock concurrently.
 func TestConcurrentLock(t *testing.T) {
-	s := newSite(t)
-	s.Settings.Directory = s.Config // the helper processes use one directory for both
+	fx := newFixture(t)
+	fx.Settings.Directory = fx.Config // the helper processes use one directory for both
 	self, err := os.Executable()
-	s.must(err)
-	var all []*exec.Cmd
+	fx.must(err)
+	var commands []*exec.Cmd
 	var names []string
 	for i := range 6 {
 		name := fmt.Sprintf("plugin%d", i)
-		s.installScript(name, "1.0")
-		cmd := exec.Command(self, "lock", s.Config, name)
+		fx.installScript(name, "1.0")
+		cmd := exec.Command(self, "lock", fx.Config, name)
 		cmd.Stderr = os.Stderr
-		all, names = append(all, cmd), append(names, name)
+		commands, names = append(commands, cmd), append(names, name)
 	}
-	for _, cmd := range all {
-		s.must(cmd.Start())
+	for _, cmd := range commands {
+		fx.must(cmd.Start())
 	}
-	for _, cmd := range all {
+	for _, cmd := range commands {
 		if err := cmd.Wait(); err != nil {
 			t.Error(err)
 		}
 	}
-	lock, err := ReadLock(s.Config)
-	s.must(err)
+	lock, err := ReadLock(fx.Config)
+	fx.must(err)
 	for _, name := range names {
 		if _, ok := lock.Find(name); !ok {
-			t.Errorf("%s is not in\n%s", name, s.lockText())
+			t.Errorf("%s is not in\n%s", name, fx.lockText())
 		}
 	}
-	s.assertNoTempFiles()
+	fx.assertNoTempFiles()
 }
 
-func (s *site) assertNoTempFiles() {
-	s.Helper()
-	files, err := filepath.Glob(filepath.Join(s.Config, "."+policies.LockName+".*"))
-	s.must(err)
+func (fx *fixture) assertNoTempFiles() {
+	fx.Helper()
+	files, err := filepath.Glob(filepath.Join(fx.Config, "."+policies.LockName+".*"))
+	fx.must(err)
 	for _, file := range files {
 		if !strings.HasSuffix(file, ".busy") {
-			s.Errorf("temporary file %s remains", file)
+			fx.Errorf("temporary file %s remains", file)
 		}
 	}
 }
 
 func TestEditLockTimeout(t *testing.T) {
-	s := newSite(t)
-	s.installScript("fdc", "1.0")
-	other := flock.New(filepath.Join(s.Config, "."+policies.LockName+".busy"))
+	fx := newFixture(t)
+	fx.installScript("fdc", "1.0")
+	other := flock.New(filepath.Join(fx.Config, "."+policies.LockName+".busy"))
 	if ok, err := other.TryLock(); !ok || err != nil {
 		t.Fatal(ok, err)
 	}
 	defer other.Close()
 	ctx, cancel := context.WithTimeoutCause(t.Context(), 50*time.Millisecond, errors.New("waited enough"))
 	defer cancel()
-	release, err := acquireEditLock(ctx, filepath.Join(s.Config, policies.LockName))
+	release, err := acquireEditLock(ctx, filepath.Join(fx.Config, policies.LockName))
 	if err == nil {
 		release()
 		t.Fatal("the edit lock was acquired twice")
 	}
-	if s.lockText() != "" {
+	if fx.lockText() != "" {
 		t.Error("the lock file was changed")
 	}
 }
 
 // Editing preserves a symbolic link to the lock file, and the file's mode.
 func TestLockFileIsALink(t *testing.T) {
-	s := newSite(t)
-	s.installScript("fdc", "1.0")
+	fx := newFixture(t)
+	fx.installScript("fdc", "1.0")
 	target := filepath.Join(t.TempDir(), "ours.hcl")
-	s.must(os.WriteFile(target, []byte("# kept elsewhere\n"), 0o640))
-	link := filepath.Join(s.Config, policies.LockName)
-	s.must(os.Symlink(target, link))
-	s.mustLock(LockOptions{Plugin: "fdc"})
+	fx.must(os.WriteFile(target, []byte("# kept elsewhere\n"), 0o640))
+	link := filepath.Join(fx.Config, policies.LockName)
+	fx.must(os.Symlink(target, link))
+	fx.mustLock(LockOptions{Plugin: "fdc"})
 	if info, err := os.Lstat(link); err != nil || info.Mode()&os.ModeSymlink == 0 {
 		t.Errorf("the link is %v, %v", info, err)
 	}
 	info, err := os.Stat(target)
-	s.must(err)
-	if info.Mode().Perm() != 0o640 || !strings.HasPrefix(s.lockText(), "# kept elsewhere\n\nplugin \"fdc\"") {
-		t.Errorf("mode %v:\n%s", info.Mode(), s.lockText())
+	fx.must(err)
+	if info.Mode().Perm() != 0o640 || !strings.HasPrefix(fx.lockText(), "# kept elsewhere\n\nplugin \"fdc\"") {
+		t.Errorf("mode %v:\n%s", info.Mode(), fx.lockText())
 	}
-	s.must(s.startAndStop("fdc"))
+	fx.must(fx.startAndStop("fdc"))
 }

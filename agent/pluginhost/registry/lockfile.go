@@ -24,9 +24,9 @@ const (
 // ErrBusy is returned when another process is editing the lock file.
 var ErrBusy = errors.New("another process is changing the lock file")
 
-// edit applies change to the lock file. It reads the file under the edit lock and
+// editLockFile applies change to the lock file. It reads the file under the edit lock and
 // replaces it atomically.
-func (r *Registry) edit(ctx context.Context, change func(policies.Lock) (p policies.LockedPlugin, changed bool, err error)) error {
+func (r *Registry) editLockFile(ctx context.Context, change func(policies.Lock) (p policies.LockedPlugin, changed bool, err error)) error {
 	path, err := r.lockFilePath()
 	if err != nil {
 		return err

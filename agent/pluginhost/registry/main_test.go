@@ -49,85 +49,85 @@ func (f fakePlugin) Plan(context.Context, plugins.Request, plugins.Host) (plugin
 	return plugins.Plan{}, nil
 }
 
-// site is a registry with temporary configuration and plugin directories.
-type site struct {
+// fixture is a registry with temporary configuration and plugin directories.
+type fixture struct {
 	*testing.T
 	*Registry
 }
 
-// newSite returns a site whose only built-in plugin is journal.
-func newSite(t *testing.T) *site {
+// newFixture returns a fixture whose only built-in plugin is journal.
+func newFixture(t *testing.T) *fixture {
 	t.Helper()
-	s := &site{t, &Registry{
+	fx := &fixture{t, &Registry{
 		Builtins: []string{"journal"}, Config: filepath.Join(t.TempDir(), "mqhk.d"),
 		Settings: policies.PluginSettings{Directory: filepath.Join(t.TempDir(), "plugins")},
 	}}
-	s.must(os.Mkdir(s.Config, 0o755))
-	s.must(os.Mkdir(s.Settings.Directory, 0o755))
-	return s
+	fx.must(os.Mkdir(fx.Config, 0o755))
+	fx.must(os.Mkdir(fx.Settings.Directory, 0o755))
+	return fx
 }
 
-func (s *site) must(err error) {
-	s.Helper()
+func (fx *fixture) must(err error) {
+	fx.Helper()
 	if err != nil {
-		s.Fatal(err)
+		fx.Fatal(err)
 	}
 }
 
 // path returns the path of a plugin's file.
-func (s *site) path(name string) string { return filepath.Join(s.Settings.Directory, prefix+name) }
+func (fx *fixture) path(name string) string { return filepath.Join(fx.Settings.Directory, prefix+name) }
 
 // installScript installs a shell script that runs lines and then serves a fakePlugin.
-func (s *site) installScript(name, version string, lines ...string) string {
-	s.Helper()
-	s.writeScript(s.path(name), name, version, lines...)
-	return s.path(name)
+func (fx *fixture) installScript(name, version string, lines ...string) string {
+	fx.Helper()
+	fx.writeScript(fx.path(name), name, version, lines...)
+	return fx.path(name)
 }
 
 // writeScript writes such a script atomically, because it may be started concurrently.
-func (s *site) writeScript(path, name, version string, lines ...string) {
-	s.Helper()
+func (fx *fixture) writeScript(path, name, version string, lines ...string) {
+	fx.Helper()
 	self, err := os.Executable()
-	s.must(err)
+	fx.must(err)
 	text := fmt.Sprintf("#!/bin/sh\n%s\nexec '%s' serve '%s' '%s'\n", strings.Join(lines, "\n"), self, name, version)
-	s.must(os.WriteFile(path+".new", []byte(text), 0o755))
-	s.must(os.Rename(path+".new", path))
+	fx.must(os.WriteFile(path+".new", []byte(text), 0o755))
+	fx.must(os.Rename(path+".new", path))
 }
 
 // installBinary installs a copy of the test binary as a plugin.
-func (s *site) installBinary(name string) string {
-	s.Helper()
+func (fx *fixture) installBinary(name string) string {
+	fx.Helper()
 	self, err := os.Executable()
-	s.must(err)
+	fx.must(err)
 	from, err := os.Open(self)
-	s.must(err)
+	fx.must(err)
 	defer from.Close()
-	to, err := os.OpenFile(s.path(name), os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o755)
-	s.must(err)
+	to, err := os.OpenFile(fx.path(name), os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o755)
+	fx.must(err)
 	_, err = io.Copy(to, from)
-	s.must(errors.Join(err, to.Close()))
-	return s.path(name)
+	fx.must(errors.Join(err, to.Close()))
+	return fx.path(name)
 }
 
-func (s *site) mustLock(opts LockOptions) Change {
-	s.Helper()
-	c, err := s.Lock(s.Context(), opts)
-	s.must(err)
+func (fx *fixture) mustLock(opts LockOptions) Change {
+	fx.Helper()
+	c, err := fx.Lock(fx.Context(), opts)
+	fx.must(err)
 	return c
 }
 
 // lockText returns the contents of the lock file, or "" if it does not exist.
-func (s *site) lockText() string {
-	s.Helper()
-	text, err := os.ReadFile(filepath.Join(s.Config, policies.LockName))
+func (fx *fixture) lockText() string {
+	fx.Helper()
+	text, err := os.ReadFile(filepath.Join(fx.Config, policies.LockName))
 	if !errors.Is(err, os.ErrNotExist) {
-		s.must(err)
+		fx.must(err)
 	}
 	return string(text)
 }
 
-func (s *site) startAndStop(name string) error {
-	process, err := s.Start(s.Context(), name, nil)
+func (fx *fixture) startAndStop(name string) error {
+	process, err := fx.Start(fx.Context(), name, nil)
 	if err != nil {
 		return err
 	}
@@ -135,24 +135,24 @@ func (s *site) startAndStop(name string) error {
 }
 
 // assertRefused checks that err is a RefusedError with the given state.
-func (s *site) assertRefused(err error, want State) *RefusedError {
-	s.Helper()
+func (fx *fixture) assertRefused(err error, want State) *RefusedError {
+	fx.Helper()
 	var refused *RefusedError
 	if !errors.As(err, &refused) || refused.State != want {
-		s.Fatalf("got %v, want a refusal: %s", err, want)
+		fx.Fatalf("got %v, want a refusal: %s", err, want)
 	}
 	return refused
 }
 
-func (s *site) listEntry(name string) Entry {
-	s.Helper()
-	list, err := s.List()
-	s.must(err)
+func (fx *fixture) listEntry(name string) Entry {
+	fx.Helper()
+	list, err := fx.List()
+	fx.must(err)
 	for _, e := range list {
 		if e.Name == name {
 			return e
 		}
 	}
-	s.Fatalf("%q is not in the list %v", name, list)
+	fx.Fatalf("%q is not in the list %v", name, list)
 	return Entry{}
 }

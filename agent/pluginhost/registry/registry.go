@@ -83,7 +83,7 @@ func (r *Registry) lockedSource(name string) (policies.LockedPlugin, pluginhost.
 		return policies.LockedPlugin{}, pluginhost.Source{}, &RefusedError{Plugin: name, State: state, Reason: reason}
 	}
 	if r.isBuiltin(name) {
-		return refuse(Shadows, reasonShadows)
+		return refuse(ShadowsBuiltIn, reasonShadows)
 	}
 	if problem := plugins.CheckName(name); problem != "" {
 		return refuse(Broken, problem)
@@ -155,17 +155,17 @@ func (r *Registry) Start(ctx context.Context, name string, log slog.Handler) (*p
 }
 
 func (r *Registry) mismatchError(name, format string, args ...any) error {
-	return &RefusedError{Plugin: name, State: Differs, Reason: fmt.Sprintf(format, args...), Fix: r.command("plugin", "lock", "--replace", name)}
+	return &RefusedError{Plugin: name, State: Mismatch, Reason: fmt.Sprintf(format, args...), Fix: r.command("plugin", "lock", "--replace", name)}
 }
 
 // HostSettings returns the configured plugin limits. log receives the plugin's standard
 // error.
 func (r *Registry) HostSettings(log slog.Handler) pluginhost.Settings {
-	s := r.Settings
+	settings := r.Settings
 	return pluginhost.Settings{
-		StartTimeout: s.StartLimit, CallTimeout: s.CallLimit, StopTimeout: s.StopLimit,
-		MaxMemory: s.Memory, MaxQueries: s.Queries,
-		MaxMessageSize: int(s.Message), MaxPlanSize: s.Plan, LogRate: s.LogRate, Log: log,
+		StartTimeout: settings.StartLimit, CallTimeout: settings.CallLimit, StopTimeout: settings.StopLimit,
+		MaxMemory: settings.Memory, MaxQueries: settings.Queries,
+		MaxMessageSize: int(settings.Message), MaxPlanSize: settings.Plan, LogRate: settings.LogRate, Log: log,
 	}
 }
 
@@ -185,16 +185,16 @@ type State string
 
 // Plugin states. Only BuiltIn and Locked plugins are started.
 const (
-	BuiltIn       State = "built-in"
-	Locked        State = "locked"
-	NotLocked     State = "not-locked"       // installed but not in the lock file
-	Differs       State = "differs"          // does not match its lock entry
-	Missing       State = "missing"          // locked but not installed
-	Shadows       State = "shadows-built-in" // has the name of a built-in plugin
-	NotExecutable State = "not-executable"
-	Writable      State = "writable-by-others" // the file or a parent directory is world-writable
-	Foreign       State = "foreign-owner"      // the file or a parent directory belongs to neither root nor this user
-	Broken        State = "broken"             // any other problem
+	BuiltIn        State = "built-in"
+	Locked         State = "locked"
+	NotLocked      State = "not-locked"       // installed but not in the lock file
+	Mismatch       State = "differs"          // does not match its lock entry
+	Missing        State = "missing"          // locked but not installed
+	ShadowsBuiltIn State = "shadows-built-in" // has the name of a built-in plugin
+	NotExecutable  State = "not-executable"
+	WorldWritable  State = "writable-by-others" // the file or a parent directory is world-writable
+	ForeignOwner   State = "foreign-owner"      // the file or a parent directory belongs to neither root nor this user
+	Broken         State = "broken"             // any other problem
 )
 
 // RefusedError reports why a plugin may not be started or locked.

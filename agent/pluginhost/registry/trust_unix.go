@@ -85,11 +85,11 @@ func (c *pathChecker) checkComponent(path string, info fs.FileInfo, depth int) (
 		return Broken, "cannot determine the owner of " + path
 	}
 	if owner != 0 && owner != c.self {
-		return Foreign, fmt.Sprintf("%s belongs to %s, not to root or the current user (%s); run chown", path, userName(owner), userName(c.self))
+		return ForeignOwner, fmt.Sprintf("%s belongs to %s, not to root or the current user (%s); run chown", path, userName(owner), userName(c.self))
 	}
 	sticky := info.Mode()&fs.ModeSticky != 0 && depth > 1
 	if info.Mode().Type() != fs.ModeSymlink && info.Mode().Perm()&worldWritable != 0 && !sticky {
-		return Writable, fmt.Sprintf("%s is world-writable; run chmod o-w", path)
+		return WorldWritable, fmt.Sprintf("%s is world-writable; run chmod o-w", path)
 	}
 	return "", ""
 }

@@ -23,33 +23,33 @@ func TestForeignOwner(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("chown needs root; TestPathChecker covers the rule")
 	}
-	s := newSite(t)
+	fx := newFixture(t)
 	target := filepath.Join(t.TempDir(), "fdc-1.0")
-	s.writeScript(target, "fdc", "1.0")
-	s.must(os.Symlink(target, s.path("fdc")))
-	s.mustLock(LockOptions{Plugin: "fdc"})
-	s.must(s.startAndStop("fdc"))
-	lockFile := filepath.Join(s.Config, policies.LockName)
+	fx.writeScript(target, "fdc", "1.0")
+	fx.must(os.Symlink(target, fx.path("fdc")))
+	fx.mustLock(LockOptions{Plugin: "fdc"})
+	fx.must(fx.startAndStop("fdc"))
+	lockFile := filepath.Join(fx.Config, policies.LockName)
 	for path, affectsLockFile := range map[string]bool{
-		target: false, s.path("fdc"): false, filepath.Dir(target): false, s.Settings.Directory: false, filepath.Dir(s.Settings.Directory): false,
-		lockFile: true, s.Config: true, filepath.Dir(s.Config): true,
+		target: false, fx.path("fdc"): false, filepath.Dir(target): false, fx.Settings.Directory: false, filepath.Dir(fx.Settings.Directory): false,
+		lockFile: true, fx.Config: true, filepath.Dir(fx.Config): true,
 	} {
-		s.must(os.Lchown(path, otherUID, -1))
+		fx.must(os.Lchown(path, otherUID, -1))
 		if affectsLockFile {
-			s.assertLockFileRejected(path + " belongs to user 1234567")
+			fx.assertLockFileRejected(path + " belongs to user 1234567")
 		} else {
-			refused := s.assertRefused(s.startAndStop("fdc"), Foreign)
+			refused := fx.assertRefused(fx.startAndStop("fdc"), ForeignOwner)
 			if !strings.HasPrefix(refused.Reason, path+" belongs to user 1234567") || refused.Fix != "" {
 				t.Errorf("%s: %v", path, refused)
 			}
-			if e := s.listEntry("fdc"); e.State != Foreign || e.Reason != refused.Reason {
+			if e := fx.listEntry("fdc"); e.State != ForeignOwner || e.Reason != refused.Reason {
 				t.Errorf("listed as %+v", e)
 			}
-			s.assertRefused(s.lockError(LockOptions{Plugin: "fdc", Replace: true}), Foreign)
+			fx.assertRefused(fx.lockError(LockOptions{Plugin: "fdc", Replace: true}), ForeignOwner)
 		}
-		s.must(os.Lchown(path, 0, -1))
+		fx.must(os.Lchown(path, 0, -1))
 	}
-	s.must(s.startAndStop("fdc"))
+	fx.must(fx.startAndStop("fdc"))
 }
 
 // The plugin is not even started to read its version.
@@ -57,12 +57,12 @@ func TestLockInForeignDirectory(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("chown needs root")
 	}
-	s := newSite(t)
+	fx := newFixture(t)
 	ran := filepath.Join(t.TempDir(), "ran")
-	s.installScript("fdc", "1.0", "touch "+ran)
-	s.must(os.Chown(s.Config, otherUID, -1))
-	s.assertRefused(s.lockError(LockOptions{Plugin: "fdc"}), Foreign)
-	if _, err := os.Stat(ran); err == nil || s.lockText() != "" {
+	fx.installScript("fdc", "1.0", "touch "+ran)
+	fx.must(os.Chown(fx.Config, otherUID, -1))
+	fx.assertRefused(fx.lockError(LockOptions{Plugin: "fdc"}), ForeignOwner)
+	if _, err := os.Stat(ran); err == nil || fx.lockText() != "" {
 		t.Error("the plugin was executed or locked")
 	}
 }
@@ -78,12 +78,12 @@ func TestPathChecker(t *testing.T) {
 		}
 	}
 	must(err)
-	in := func(names ...string) string { return filepath.Join(append([]string{base}, names...)...) }
-	must(os.MkdirAll(in("tmp", "ours"), 0o755))
-	must(writeMode(in("tmp", "ours", "file"), 0o755))
-	must(os.Symlink("ours", in("tmp", "link")))
-	must(os.Symlink("../link/file", in("tmp", "ours", "relative")))
-	must(os.Symlink("loop", in("tmp", "loop")))
+	join := func(names ...string) string { return filepath.Join(append([]string{base}, names...)...) }
+	must(os.MkdirAll(join("tmp", "ours"), 0o755))
+	must(writeMode(join("tmp", "ours", "file"), 0o755))
+	must(os.Symlink("ours", join("tmp", "link")))
+	must(os.Symlink("../link/file", join("tmp", "ours", "relative")))
+	must(os.Symlink("loop", join("tmp", "loop")))
 	for _, test := range []struct {
 		name   string
 		path   string
@@ -96,20 +96,20 @@ func TestPathChecker(t *testing.T) {
 		{name: "owned by root", path: "ours/file", owners: map[string]int{"tmp/ours": 0, "tmp/ours/file": 0}},
 		{name: "group-writable", path: "ours/file", modes: map[string]fs.FileMode{"tmp/ours": 0o775, "tmp/ours/file": 0o775}},
 		{name: "missing file", path: "ours/new"},
-		{name: "missing file in a foreign directory", path: "ours/new", owners: map[string]int{"tmp/ours": otherUID}, want: Foreign, reason: "tmp/ours belongs"},
-		{name: "foreign file", path: "ours/file", owners: map[string]int{"tmp/ours/file": otherUID}, want: Foreign, reason: "tmp/ours/file belongs to user 1234567"},
-		{name: "foreign directory", path: "ours/file", owners: map[string]int{"tmp/ours": otherUID}, want: Foreign, reason: "tmp/ours belongs"},
-		{name: "foreign ancestor", path: "ours/file", owners: map[string]int{"tmp": otherUID}, want: Foreign, reason: "tmp belongs"},
+		{name: "missing file in a foreign directory", path: "ours/new", owners: map[string]int{"tmp/ours": otherUID}, want: ForeignOwner, reason: "tmp/ours belongs"},
+		{name: "foreign file", path: "ours/file", owners: map[string]int{"tmp/ours/file": otherUID}, want: ForeignOwner, reason: "tmp/ours/file belongs to user 1234567"},
+		{name: "foreign directory", path: "ours/file", owners: map[string]int{"tmp/ours": otherUID}, want: ForeignOwner, reason: "tmp/ours belongs"},
+		{name: "foreign ancestor", path: "ours/file", owners: map[string]int{"tmp": otherUID}, want: ForeignOwner, reason: "tmp belongs"},
 		{name: "under /tmp", path: "ours/file", owners: map[string]int{"tmp": 0}, modes: map[string]fs.FileMode{"tmp": fs.ModeSticky | 0o777}},
-		{name: "foreign directory under /tmp", path: "ours/file", owners: map[string]int{"tmp": 0, "tmp/ours": otherUID}, modes: map[string]fs.FileMode{"tmp": fs.ModeSticky | 0o777}, want: Foreign, reason: "tmp/ours belongs"},
-		{name: "under a foreign /tmp", path: "ours/file", owners: map[string]int{"tmp": otherUID}, modes: map[string]fs.FileMode{"tmp": fs.ModeSticky | 0o777}, want: Foreign, reason: "tmp belongs"},
-		{name: "world-writable ancestor without sticky bit", path: "ours/file", modes: map[string]fs.FileMode{"tmp": 0o777}, want: Writable, reason: in("tmp") + " is world-writable"},
-		{name: "in /tmp itself", path: "link", modes: map[string]fs.FileMode{"tmp": fs.ModeSticky | 0o777}, want: Writable, reason: "tmp is world-writable; run chmod"},
+		{name: "foreign directory under /tmp", path: "ours/file", owners: map[string]int{"tmp": 0, "tmp/ours": otherUID}, modes: map[string]fs.FileMode{"tmp": fs.ModeSticky | 0o777}, want: ForeignOwner, reason: "tmp/ours belongs"},
+		{name: "under a foreign /tmp", path: "ours/file", owners: map[string]int{"tmp": otherUID}, modes: map[string]fs.FileMode{"tmp": fs.ModeSticky | 0o777}, want: ForeignOwner, reason: "tmp belongs"},
+		{name: "world-writable ancestor without sticky bit", path: "ours/file", modes: map[string]fs.FileMode{"tmp": 0o777}, want: WorldWritable, reason: join("tmp") + " is world-writable"},
+		{name: "in /tmp itself", path: "link", modes: map[string]fs.FileMode{"tmp": fs.ModeSticky | 0o777}, want: WorldWritable, reason: "tmp is world-writable; run chmod"},
 		{name: "by a link", path: "link/file"},
-		{name: "by a foreign link", path: "link/file", owners: map[string]int{"tmp/link": otherUID}, want: Foreign, reason: "tmp/link belongs"},
-		{name: "by a link to a foreign directory", path: "link/file", owners: map[string]int{"tmp/ours": otherUID}, want: Foreign, reason: "tmp/ours belongs"},
+		{name: "by a foreign link", path: "link/file", owners: map[string]int{"tmp/link": otherUID}, want: ForeignOwner, reason: "tmp/link belongs"},
+		{name: "by a link to a foreign directory", path: "link/file", owners: map[string]int{"tmp/ours": otherUID}, want: ForeignOwner, reason: "tmp/ours belongs"},
 		{name: "by links with ..", path: "ours/relative"},
-		{name: "by a foreign link behind a link", path: "ours/relative", owners: map[string]int{"tmp/link": otherUID}, want: Foreign, reason: "tmp/link belongs"},
+		{name: "by a foreign link behind a link", path: "ours/relative", owners: map[string]int{"tmp/link": otherUID}, want: ForeignOwner, reason: "tmp/link belongs"},
 		{name: "link loop", path: "loop", want: Broken, reason: "too many symbolic links"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -134,7 +134,7 @@ func TestPathChecker(t *testing.T) {
 				}
 				return fake, nil
 			}, owner: func(info fs.FileInfo) (int, bool) { return owners[info], true }}
-			state, reason := c.check(in("tmp", test.path), 0)
+			state, reason := c.check(join("tmp", test.path), 0)
 			if state != test.want || !strings.Contains(reason, test.reason) || (state == "") != (reason == "") {
 				t.Errorf("%q: %s", state, reason)
 			}
@@ -153,29 +153,29 @@ func (p *fakeFileInfo) Mode() fs.FileMode { return p.mode }
 // Programs in the working directory or on PATH are never started, with or without a
 // plugin directory.
 func TestWorkingDirectoryIsNotSearched(t *testing.T) {
-	s := newSite(t)
-	s.installScript("fdc", "1.0")
-	s.mustLock(LockOptions{Plugin: "fdc"})
+	fx := newFixture(t)
+	fx.installScript("fdc", "1.0")
+	fx.mustLock(LockOptions{Plugin: "fdc"})
 	ran := filepath.Join(t.TempDir(), "ran")
 	workDir := t.TempDir()
-	install := func(path string) { s.writeScript(path, "fdc", "1.0", "touch "+ran) }
+	install := func(path string) { fx.writeScript(path, "fdc", "1.0", "touch "+ran) }
 	for _, name := range []string{"fdc", prefix + "fdc", prefix + "journal"} {
 		install(filepath.Join(workDir, name))
 	}
 	t.Chdir(workDir)
 	t.Setenv("PATH", workDir+string(os.PathListSeparator)+".")
-	s.must(os.Remove(s.path("fdc"))) // only the copies in the working directory remain
-	directory := s.Settings.Directory
-	for _, s.Settings.Directory = range []string{directory, ""} {
-		s.assertRefused(s.startAndStop("fdc"), Missing)
-		s.assertRefused(s.lockError(LockOptions{Plugin: "fdc", Replace: true}), Missing)
-		list, err := s.List()
-		s.must(err)
+	fx.must(os.Remove(fx.path("fdc"))) // only the copies in the working directory remain
+	directory := fx.Settings.Directory
+	for _, fx.Settings.Directory = range []string{directory, ""} {
+		fx.assertRefused(fx.startAndStop("fdc"), Missing)
+		fx.assertRefused(fx.lockError(LockOptions{Plugin: "fdc", Replace: true}), Missing)
+		list, err := fx.List()
+		fx.must(err)
 		if len(list) != 1 || list[0].State != Missing {
-			t.Errorf("with directory %q: %+v", s.Settings.Directory, list)
+			t.Errorf("with directory %q: %+v", fx.Settings.Directory, list)
 		}
 	}
-	if source, err := s.Source("journal"); err != nil || source.Path != pluginhost.SelfExec("journal").Path {
+	if source, err := fx.Source("journal"); err != nil || source.Path != pluginhost.SelfExec("journal").Path {
 		t.Errorf("journal is %+v, %v", source, err)
 	}
 	if _, err := os.Stat(ran); !errors.Is(err, fs.ErrNotExist) {

@@ -251,7 +251,7 @@ func formatLockChanges(changes []registry.Change) string {
 		if len(c.Dropped) > 0 {
 			fmt.Fprintf(&b, "    removed the hashes for %s, which belong to another version; add the new ones with --platform\n", strings.Join(c.Dropped, ", "))
 		}
-		if c.Elsewhere {
+		if c.OutsidePluginDir {
 			fmt.Fprintf(&b, "    the file is not in the plugin directory; copy it there as %s before use\n", registry.FileName(c.Name))
 		}
 	}

@@ -58,7 +58,7 @@ func Run(bin string, argv []string, stdin io.Reader, stdout, stderr io.Writer) (
 	})
 	if err != nil {
 		fmt.Fprintln(stderr, err)
-		return 99, true
+		return 99, true // the fake itself failed
 	}
 	return c.run(behaviour, command), true
 }
@@ -84,7 +84,7 @@ func (c *call) withManager(do func(*state, *Manager) int) int {
 		m, err := s.manager(c.managerName())
 		if err != nil {
 			fmt.Fprintln(c.stderr, "AMQ7048E: The queue manager name is either not valid or not known.")
-			code = 36
+			code = 36  // invalid arguments
 			return nil //nolint:nilerr // reported through stderr and the exit code
 		}
 		code = do(s, m)
@@ -92,7 +92,7 @@ func (c *call) withManager(do func(*state, *Manager) int) int {
 	})
 	if err != nil {
 		fmt.Fprintln(c.stderr, err)
-		return 71
+		return 71 // unexpected error
 	}
 	return code
 }
@@ -125,10 +125,10 @@ func rcdmqimg(c *call) int {
 		switch {
 		case m.Ended:
 			fmt.Fprintln(c.stderr, "AMQ8146E: IBM MQ queue manager not available.")
-			return 40
+			return 40 // queue manager not available
 		case m.LogType == "CIRCULAR":
 			fmt.Fprintln(c.stderr, "AMQ7044E: Media recovery not allowed.")
-			return 68
+			return 68 // media recovery not supported
 		case m.ImageCode != 0:
 			fmt.Fprintln(c.stderr, "the images were not recorded")
 			return m.ImageCode
@@ -137,7 +137,7 @@ func rcdmqimg(c *call) int {
 		m.Media, m.Restart = m.Current, m.Current
 		if err := m.reuseExtents(); err != nil {
 			fmt.Fprintln(c.stderr, err)
-			return 71
+			return 71 // unexpected error
 		}
 		return 0
 	})
@@ -162,10 +162,10 @@ func (c *call) run(behaviour Behaviour, command func(*call) int) int {
 		return 0
 	case Failing:
 		fmt.Fprintln(out, "AMQ8146E: IBM MQ queue manager not available.")
-		return 20
+		return exitNotRun
 	case Refusing:
 		fmt.Fprintf(out, "Starting MQSC for queue manager %s.\n     1 : X\nAMQ8135E: Not authorized.\nOne MQSC command read.\n", c.managerName())
-		return 10
+		return exitCommandFailed
 	case Hanging, IgnoringSignals, Trickling, Flooding:
 		hang(out, behaviour)
 	}
@@ -174,7 +174,7 @@ func (c *call) run(behaviour Behaviour, command func(*call) int) int {
 	text := captured.String()
 	switch behaviour {
 	case German:
-		text = german.Replace(text)
+		text = germanReplacer.Replace(text)
 	case WrongManager:
 		text = strings.ReplaceAll(text, c.managerName(), "OTHER")
 	case Truncated, Killed:
@@ -186,7 +186,7 @@ func (c *call) run(behaviour Behaviour, command func(*call) int) int {
 		child := exec.CommandContext(context.Background(), "sleep", "30")
 		child.Stdout = os.Stdout
 		if err := child.Start(); err != nil {
-			return 98
+			return 98 // the fake itself failed
 		}
 	case Killed:
 		_ = currentProcess().Kill()
@@ -222,9 +222,9 @@ func currentProcess() *os.Process {
 	return p
 }
 
-// german translates runmqsc's prose. Attributes and message IDs are the same in every
-// language.
-var german = strings.NewReplacer(
+// germanReplacer translates runmqsc's prose. Attributes and message IDs are the same in
+// every language.
+var germanReplacer = strings.NewReplacer(
 	"Starting MQSC for queue manager ", "MQSC für Warteschlangenmanager starten: ",
 	"Display Queue Manager Status Details.", "Details zum Warteschlangenmanagerstatus anzeigen.",
 	"One MQSC command read.", "Ein MQSC-Befehl gelesen.",

@@ -37,8 +37,8 @@ type Manager struct {
 
 	// Extent numbers. First is the oldest that Create writes.
 	First, Current, Restart, Media int
-	Reuse                          []int // R files
-	Reported                       []int // by SET LOG ARCHIVED
+	Reuse                          []int // extents kept for reuse (Rnnnnnnn.LOG)
+	Reported                       []int // extents marked as archived by SET LOG ARCHIVED
 
 	// Objects overrides the lines that DISPLAY CONN, QSTATUS or QLOCAL prints below its
 	// header. By default each prints one object.
@@ -206,7 +206,7 @@ func Prepare() (remove func()) {
 	}
 }
 
-func build() {
+func buildHelper() {
 	dir, err := os.MkdirTemp("", "mqhk-fakemq-")
 	if err != nil {
 		return
@@ -222,7 +222,7 @@ func build() {
 // programPath returns the file that the commands link to.
 func programPath() (string, error) {
 	if helper.isEnabled {
-		helper.once.Do(build)
+		helper.once.Do(buildHelper)
 	}
 	if helper.file != "" {
 		return helper.file, nil

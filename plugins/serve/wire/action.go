@@ -76,7 +76,8 @@ func decodeAction(t *tableReader, a *Action) plugins.Action {
 
 // actionSize returns an upper bound on the encoded size of a, including its strings.
 func actionSize(a *plugins.Action) int {
-	size := rowSize + 13*refSize + len(a.ID) + len(a.QueueManager) + len(a.Kind) +
+	const stringFields = 13 // the number of strings summed below
+	size := rowSize + stringFields*refSize + len(a.ID) + len(a.QueueManager) + len(a.Kind) +
 		len(a.Command.Language) + len(a.Command.QueueManager) + len(a.Command.Text) + len(a.Object) +
 		len(a.Segment.QueueManager) + len(a.Segment.Library) + len(a.Segment.Name) +
 		len(a.Fingerprint) + len(a.Store) + len(a.Reason)

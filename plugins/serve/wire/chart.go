@@ -7,61 +7,61 @@ import (
 )
 
 // addChart adds a chart as a single row, whatever its size.
-func (e *planEncoder) addChart(p *plugins.Chart) error {
-	texts, items := chartStrings(p)
+func (e *planEncoder) addChart(chart *plugins.Chart) error {
+	texts, items := chartStrings(chart)
 	if err := e.reserveRow(items*rowSize, texts...); err != nil {
 		return err
 	}
-	e.part.Charts = append(e.part.Charts, encodeChart(&e.table, p))
+	e.part.Charts = append(e.part.Charts, encodeChart(&e.table, chart))
 	return nil
 }
 
 // chartStrings returns all strings of a chart and its number of items.
-func chartStrings(p *plugins.Chart) (texts []string, items int) {
-	texts = []string{string(p.Kind), p.Title, p.Unit}
-	for _, limit := range p.Limits {
+func chartStrings(chart *plugins.Chart) (texts []string, items int) {
+	texts = []string{string(chart.Kind), chart.Title, chart.Unit}
+	for _, limit := range chart.Limits {
 		texts = append(texts, limit.Name)
 	}
-	for _, row := range p.Rows {
+	for _, row := range chart.Rows {
 		texts = append(texts, row.Kind, row.Name, row.Text)
 		for _, span := range row.Spans {
 			texts = append(texts, string(span.State), span.Text)
 		}
 		items += len(row.Spans)
 	}
-	for _, point := range p.Points {
+	for _, point := range chart.Points {
 		texts = append(texts, point.Name, point.At, point.Verdict, point.State)
 	}
-	for _, mark := range p.Marks {
+	for _, mark := range chart.Marks {
 		texts = append(texts, mark.Kind, mark.At)
 	}
-	return texts, items + len(p.Values) + len(p.Limits) + len(p.Rows) + len(p.Points) + len(p.Marks)
+	return texts, items + len(chart.Values) + len(chart.Limits) + len(chart.Rows) + len(chart.Points) + len(chart.Marks)
 }
 
-func encodeChart(t *tableWriter, p *plugins.Chart) *Chart {
+func encodeChart(t *tableWriter, in *plugins.Chart) *Chart {
 	chart := &Chart{
-		Kind: t.ref(string(p.Kind)), Title: t.ref(p.Title), Unit: t.ref(p.Unit),
-		From: EncodeTime(p.From), To: EncodeTime(p.To), FirstKept: int64(p.FirstKept), Omitted: int64(p.Omitted),
+		Kind: t.ref(string(in.Kind)), Title: t.ref(in.Title), Unit: t.ref(in.Unit),
+		From: EncodeTime(in.From), To: EncodeTime(in.To), FirstKept: int64(in.FirstKept), Omitted: int64(in.Omitted),
 	}
-	for _, v := range p.Values {
+	for _, v := range in.Values {
 		chart.Values = append(chart.Values, &ChartValue{At: EncodeTime(v.At), Value: v.Value, Forecast: v.Forecast, Low: v.Low, High: v.High})
 	}
-	for _, limit := range p.Limits {
+	for _, limit := range in.Limits {
 		chart.Limits = append(chart.Limits, &ChartLimit{Name: t.ref(limit.Name), Value: limit.Value})
 	}
-	for _, r := range p.Rows {
+	for _, r := range in.Rows {
 		row := &ChartRow{Kind: t.ref(r.Kind), Name: t.ref(r.Name), Text: t.ref(r.Text)}
 		for _, s := range r.Spans {
 			row.Spans = append(row.Spans, &ChartSpan{From: EncodeTime(s.From), To: EncodeTime(s.To), State: t.ref(string(s.State)), Text: t.ref(s.Text)})
 		}
 		chart.Rows = append(chart.Rows, row)
 	}
-	for _, point := range p.Points {
+	for _, point := range in.Points {
 		chart.Points = append(chart.Points, &ChartPoint{
 			Name: t.ref(point.Name), At: t.ref(point.At), Verdict: t.ref(point.Verdict), State: t.ref(point.State),
 		})
 	}
-	for _, mark := range p.Marks {
+	for _, mark := range in.Marks {
 		chart.Marks = append(chart.Marks, &ChartMark{Kind: t.ref(mark.Kind), Point: int64(mark.Point), At: t.ref(mark.At)})
 	}
 	return chart
@@ -73,8 +73,8 @@ func (d *PlanDecoder) addCharts(t *tableReader, charts []*Chart) error {
 	if len(d.plan.Charts)+len(charts) > plugins.MaxCharts {
 		return fmt.Errorf("the plan has more than %d charts", plugins.MaxCharts)
 	}
-	for _, p := range charts {
-		chart, err := decodeChart(t, p)
+	for _, message := range charts {
+		chart, err := decodeChart(t, message)
 		if err == nil {
 			err = plugins.ValidateCharts([]plugins.Chart{chart})
 		}
@@ -86,34 +86,34 @@ func (d *PlanDecoder) addCharts(t *tableReader, charts []*Chart) error {
 	return nil
 }
 
-func decodeChart(t *tableReader, p *Chart) (chart plugins.Chart, err error) {
+func decodeChart(t *tableReader, message *Chart) (chart plugins.Chart, err error) {
 	chart = plugins.Chart{
-		Kind: plugins.ChartKind(t.text(p.GetKind())), Title: t.text(p.GetTitle()), Unit: t.text(p.GetUnit()),
-		From: DecodeTime(p.GetFrom()), To: DecodeTime(p.GetTo()),
+		Kind: plugins.ChartKind(t.text(message.GetKind())), Title: t.text(message.GetTitle()), Unit: t.text(message.GetUnit()),
+		From: DecodeTime(message.GetFrom()), To: DecodeTime(message.GetTo()),
 	}
-	if chart.FirstKept, err = decodeInt("first_kept", p.GetFirstKept()); err != nil {
+	if chart.FirstKept, err = decodeInt("first_kept", message.GetFirstKept()); err != nil {
 		return chart, err
 	}
-	if chart.Omitted, err = decodeInt("omitted", p.GetOmitted()); err != nil {
+	if chart.Omitted, err = decodeInt("omitted", message.GetOmitted()); err != nil {
 		return chart, err
 	}
-	for _, v := range p.GetValues() {
+	for _, v := range message.GetValues() {
 		chart.Values = append(chart.Values, plugins.ChartValue{
 			At: DecodeTime(v.GetAt()), Value: v.GetValue(), Forecast: v.GetForecast(), Low: v.GetLow(), High: v.GetHigh(),
 		})
 	}
-	for _, limit := range p.GetLimits() {
+	for _, limit := range message.GetLimits() {
 		chart.Limits = append(chart.Limits, plugins.ChartLimit{Name: t.text(limit.GetName()), Value: limit.GetValue()})
 	}
-	for _, r := range p.GetRows() {
+	for _, r := range message.GetRows() {
 		chart.Rows = append(chart.Rows, decodeChartRow(t, r))
 	}
-	for _, point := range p.GetPoints() {
+	for _, point := range message.GetPoints() {
 		chart.Points = append(chart.Points, plugins.ChartPoint{
 			Name: t.text(point.GetName()), At: t.text(point.GetAt()), Verdict: t.text(point.GetVerdict()), State: t.text(point.GetState()),
 		})
 	}
-	for _, m := range p.GetMarks() {
+	for _, m := range message.GetMarks() {
 		mark := plugins.ChartMark{Kind: t.text(m.GetKind()), At: t.text(m.GetAt())}
 		if mark.Point, err = decodeInt("mark point", m.GetPoint()); err != nil {
 			return chart, err

@@ -90,11 +90,11 @@ func (d *PlanDecoder) addManager(t *tableReader, part *PlanPart) error {
 			Kind: decodeEnum[recovery.VerdictKind](v.GetKind()), Reason: t.text(v.GetReason()), Why: t.text(v.GetExplanation()),
 		})
 	}
-	for _, n := range part.GetRequiredRanges() {
+	for _, required := range part.GetRequiredRanges() {
 		m.Inventory.Required = append(m.Inventory.Required, recovery.RequiredRange{
-			Kind: decodeEnum[recovery.RangeKind](n.GetKind()), From: recovery.Position(n.GetFrom()),
-			Name: t.text(n.GetName()), Entry: t.text(n.GetEntry()), Source: t.text(n.GetSource()),
-			FromErrorLog: n.GetFromErrorLog(),
+			Kind: decodeEnum[recovery.RangeKind](required.GetKind()), From: recovery.Position(required.GetFrom()),
+			Name: t.text(required.GetName()), Entry: t.text(required.GetEntry()), Source: t.text(required.GetSource()),
+			FromErrorLog: required.GetFromErrorLog(),
 		})
 	}
 	decodeCopies(t, part.GetCopies(), &m.Inventory)

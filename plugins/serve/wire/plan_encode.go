@@ -55,13 +55,13 @@ func (e *planEncoder) startPart() {
 }
 
 // reserve accounts for a row of the given size, starting a new part if it does not fit.
-func (e *planEncoder) reserve(bytes int) error {
-	if e.size+bytes > PartSize && e.size > rowSize {
+func (e *planEncoder) reserve(size int) error {
+	if e.size+size > PartSize && e.size > rowSize {
 		if err := e.flush(); err != nil {
 			return err
 		}
 	}
-	e.size += bytes
+	e.size += size
 	return nil
 }
 
@@ -76,13 +76,13 @@ func (e *planEncoder) flush() error {
 
 // reserveRow reserves space for a row with the given strings and extra bytes.
 func (e *planEncoder) reserveRow(extra int, texts ...string) error {
-	bytes := rowSize + extra
+	size := rowSize + extra
 	for _, text := range texts {
 		if !e.table.has(text) {
-			bytes += len(text) + refSize
+			size += len(text) + refSize
 		}
 	}
-	return e.reserve(bytes)
+	return e.reserve(size)
 }
 
 func (e *planEncoder) addManager(index int, m *recovery.ManagerDecision) error {
@@ -99,13 +99,13 @@ func (e *planEncoder) addManager(index int, m *recovery.ManagerDecision) error {
 		return err
 	}
 	for i := range m.Inventory.Required {
-		n := &m.Inventory.Required[i]
-		if err := e.reserveRow(0, n.Name, n.Entry, n.Source); err != nil {
+		required := &m.Inventory.Required[i]
+		if err := e.reserveRow(0, required.Name, required.Entry, required.Source); err != nil {
 			return err
 		}
 		e.part.RequiredRanges = append(e.part.RequiredRanges, &RequiredRange{
-			Kind: RequiredRange_Kind(n.Kind), From: uint64(n.From),
-			Name: e.table.ref(n.Name), Entry: e.table.ref(n.Entry), Source: e.table.ref(n.Source), FromErrorLog: n.FromErrorLog,
+			Kind: RequiredRange_Kind(required.Kind), From: uint64(required.From),
+			Name: e.table.ref(required.Name), Entry: e.table.ref(required.Entry), Source: e.table.ref(required.Source), FromErrorLog: required.FromErrorLog,
 		})
 	}
 	if err := e.addCopies(m.Inventory.Copies); err != nil {
@@ -115,10 +115,10 @@ func (e *planEncoder) addManager(index int, m *recovery.ManagerDecision) error {
 }
 
 func (e *planEncoder) addHeader(m *recovery.ManagerDecision) error {
-	o := &m.Outlook
+	outlook := &m.Outlook
 	err := e.reserveRow(3*rowSize, // for the three recoveries
 		m.Inventory.QueueManager, m.Inventory.Incarnation,
-		o.Restart.First, o.Restart.Last, o.Media.First, o.Media.Last, o.StartupDamage.First, o.StartupDamage.Last)
+		outlook.Restart.First, outlook.Restart.Last, outlook.Media.First, outlook.Media.Last, outlook.StartupDamage.First, outlook.StartupDamage.Last)
 	if err != nil {
 		return err
 	}
@@ -130,9 +130,9 @@ func (e *planEncoder) addHeader(m *recovery.ManagerDecision) error {
 		Remover:         ManagerHeader_Remover(m.Inventory.Remover),
 		WeakestStrategy: RetentionRule_Strategy(m.Inventory.WeakestStrategy),
 		FirstKept:       int64(m.Cut),
-		Restart:         e.encodeRecovery(o.Restart),
-		MediaRecovery:   e.encodeRecovery(o.Media),
-		StartUpDamage:   e.encodeRecovery(o.StartupDamage),
+		Restart:         e.encodeRecovery(outlook.Restart),
+		MediaRecovery:   e.encodeRecovery(outlook.Media),
+		StartUpDamage:   e.encodeRecovery(outlook.StartupDamage),
 	}
 	return nil
 }

@@ -75,16 +75,16 @@ func TestUnknownEnumsDecodeToSafeValues(t *testing.T) {
 }
 
 func TestEncodePlanStopsOnSendError(t *testing.T) {
-	stop := errors.New("stream is gone")
+	errSend := errors.New("stream is gone")
 	calls := 0
 	err := EncodePlan(journalPlan(20000), func(*PlanPart) error {
 		calls++
 		if calls == 2 {
-			return stop
+			return errSend
 		}
 		return nil
 	})
-	if !errors.Is(err, stop) || calls != 2 {
+	if !errors.Is(err, errSend) || calls != 2 {
 		t.Errorf("%v after %d parts", err, calls)
 	}
 }

@@ -80,15 +80,15 @@ func (e *Error) Unwrap() error { return e.Cause }
 func EncodeError(err error) *Failure {
 	failure := &Failure{Text: err.Error()}
 	var (
-		notAnswered *mq.NoResponseError
-		refused     *mq.RefusedError
-		failed      *mq.QueryError
-		timedOut    *mq.TimeoutError
-		remote      *Error
+		noResponse *mq.NoResponseError
+		refused    *mq.RefusedError
+		failed     *mq.QueryError
+		timedOut   *mq.TimeoutError
+		wireErr    *Error
 	)
 	switch {
-	case errors.As(err, &notAnswered):
-		failure.Kind, failure.Query = Failure_KIND_NOT_ANSWERED, EncodeQuery(0, notAnswered.Query)
+	case errors.As(err, &noResponse):
+		failure.Kind, failure.Query = Failure_KIND_NOT_ANSWERED, EncodeQuery(0, noResponse.Query)
 	case errors.As(err, &refused):
 		failure.Kind, failure.Query = Failure_KIND_REFUSED, EncodeQuery(0, refused.Query)
 		failure.Reason = refused.Reason
@@ -102,7 +102,7 @@ func EncodeError(err error) *Failure {
 		failure.Kind = Failure_KIND_CANCELLED
 	case errors.Is(err, context.DeadlineExceeded):
 		failure.Kind = Failure_KIND_DEADLINE
-	case errors.As(err, &remote) && remote.Panic:
+	case errors.As(err, &wireErr) && wireErr.Panic:
 		failure.Kind = Failure_KIND_PANIC
 	}
 	return failure

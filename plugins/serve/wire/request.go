@@ -63,34 +63,34 @@ func DecodeRequest(s schema.Schema, r *Request) (plugins.Request, error) {
 	}, nil
 }
 
-func encodeRetentionRule(p recovery.RetentionRule) *RetentionRule {
+func encodeRetentionRule(rule recovery.RetentionRule) *RetentionRule {
 	return &RetentionRule{
-		Strategy:    RetentionRule_Strategy(p.Strategy),
-		Margin:      int64(p.Margin),
-		KeepNewest:  int64(p.KeepNewest),
-		MinAgeNanos: int64(p.MinAge),
-		Unsaved:     RetentionRule_Unsaved(p.Unsaved),
-		MaxDeletes:  int64(p.MaxDeletes),
-		MaxPercent:  int64(p.MaxPercent),
+		Strategy:    RetentionRule_Strategy(rule.Strategy),
+		Margin:      int64(rule.Margin),
+		KeepNewest:  int64(rule.KeepNewest),
+		MinAgeNanos: int64(rule.MinAge),
+		Unsaved:     RetentionRule_Unsaved(rule.Unsaved),
+		MaxDeletes:  int64(rule.MaxDeletes),
+		MaxPercent:  int64(rule.MaxPercent),
 
-		TrustErrorLog: p.TrustErrorLog,
+		TrustErrorLog: rule.TrustErrorLog,
 	}
 }
 
-func decodeRetentionRule(p *RetentionRule) (out recovery.RetentionRule, err error) {
-	out.Strategy = decodeEnum[recovery.Strategy](p.GetStrategy())
-	out.MinAge = time.Duration(p.GetMinAgeNanos())
-	out.Unsaved = decodeEnum[recovery.Unsaved](p.GetUnsaved())
-	out.TrustErrorLog = p.GetTrustErrorLog()
+func decodeRetentionRule(rule *RetentionRule) (out recovery.RetentionRule, err error) {
+	out.Strategy = decodeEnum[recovery.Strategy](rule.GetStrategy())
+	out.MinAge = time.Duration(rule.GetMinAgeNanos())
+	out.Unsaved = decodeEnum[recovery.Unsaved](rule.GetUnsaved())
+	out.TrustErrorLog = rule.GetTrustErrorLog()
 	for _, count := range []struct {
 		to   *int
 		name string
 		from int64
 	}{
-		{&out.Margin, "margin", p.GetMargin()},
-		{&out.KeepNewest, "keep_newest", p.GetKeepNewest()},
-		{&out.MaxDeletes, "max_deletes", p.GetMaxDeletes()},
-		{&out.MaxPercent, "max_percent", p.GetMaxPercent()},
+		{&out.Margin, "margin", rule.GetMargin()},
+		{&out.KeepNewest, "keep_newest", rule.GetKeepNewest()},
+		{&out.MaxDeletes, "max_deletes", rule.GetMaxDeletes()},
+		{&out.MaxPercent, "max_percent", rule.GetMaxPercent()},
 	} {
 		if *count.to, err = decodeInt(count.name, count.from); err != nil {
 			return recovery.RetentionRule{}, err
@@ -117,14 +117,14 @@ func EncodeResults(results []plugins.Result) []*PreviousResults {
 	var parts []*PreviousResults
 	size := PartSize
 	for _, r := range results {
-		row := rowSize + len(r.Action) + len(r.State) + len(r.Evidence)
-		if size+row > PartSize {
+		resultSize := rowSize + len(r.Action) + len(r.State) + len(r.Evidence)
+		if size+resultSize > PartSize {
 			parts = append(parts, &PreviousResults{})
 			size = 0
 		}
 		last := parts[len(parts)-1]
 		last.Results = append(last.Results, EncodeResult(r))
-		size += row
+		size += resultSize
 	}
 	return parts
 }
@@ -132,8 +132,8 @@ func EncodeResults(results []plugins.Result) []*PreviousResults {
 // EncodeDiagnostics encodes the result of Check.
 func EncodeDiagnostics(diagnostics []plugins.Diagnostic) *CheckReply {
 	reply := &CheckReply{}
-	for _, c := range diagnostics {
-		reply.Diagnostics = append(reply.Diagnostics, &Diagnostic{Path: c.Path, Text: c.Text})
+	for _, diagnostic := range diagnostics {
+		reply.Diagnostics = append(reply.Diagnostics, &Diagnostic{Path: diagnostic.Path, Text: diagnostic.Text})
 	}
 	return reply
 }
@@ -141,8 +141,8 @@ func EncodeDiagnostics(diagnostics []plugins.Diagnostic) *CheckReply {
 // DecodeDiagnostics is the inverse of [EncodeDiagnostics].
 func DecodeDiagnostics(reply *CheckReply) []plugins.Diagnostic {
 	var diagnostics []plugins.Diagnostic
-	for _, c := range reply.GetDiagnostics() {
-		diagnostics = append(diagnostics, plugins.Diagnostic{Path: c.GetPath(), Text: c.GetText()})
+	for _, diagnostic := range reply.GetDiagnostics() {
+		diagnostics = append(diagnostics, plugins.Diagnostic{Path: diagnostic.GetPath(), Text: diagnostic.GetText()})
 	}
 	return diagnostics
 }

@@ -261,11 +261,11 @@ func TestEnumNamesMatch(t *testing.T) {
 		{"STRATEGY_", RetentionRule_Strategy_name, func(n int32) string { return gocmp.Or(recovery.Strategy(n).String(), "none") }},
 		{"UNSAVED_", RetentionRule_Unsaved_name, func(n int32) string { return recovery.Unsaved(n).String() }},
 	}
-	fold := strings.NewReplacer("_", " ", "-", " ", "+", " ")
+	normalize := strings.NewReplacer("_", " ", "-", " ", "+", " ")
 	for _, table := range tables {
 		for number, name := range table.names {
-			got := fold.Replace(strings.ToLower(strings.TrimPrefix(name, table.prefix)))
-			if want := fold.Replace(table.goName(number)); got != want {
+			got := normalize.Replace(strings.ToLower(strings.TrimPrefix(name, table.prefix)))
+			if want := normalize.Replace(table.goName(number)); got != want {
 				t.Errorf("%s is %d, which is %q", name, number, want)
 			}
 		}
