@@ -26,7 +26,7 @@ func TestEscape(t *testing.T) {
 	}{
 		{Escape("CPF7022", receiverID("AMQA000001")), "CPF7022: Receiver AMQA000001 in QMTEST not deleted: it is attached to a journal."},
 		{Escape("CPF9810", ID{Name: "LIB"}), "CPF9810: Library LIB not found."},
-		{Escape("CPF3773", ID{}, humanize.Count(1, "object"), 1, "LIB", "A"), "CPF3773: 1 object restored. 1 not restored to LIB, they are there: A."},
+		{Escape("CPF3773", ID{}, humanize.Count(1, "object"), 1, "LIB", "A"), "CPF3773: 1 object restored. 1 not restored to LIB because they already exist: A."},
 		{
 			NotJournaled(testJournal, ID{"L", "R"}, NoStorage, errors.New("the disk's own words")),
 			"CPA7090: Entry not journaled to journal AMQAJRN in QMTEST, receiver R in L. Reason code 1: there is no storage left. (C R)",

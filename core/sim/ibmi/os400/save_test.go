@@ -273,7 +273,7 @@ func TestSaveAndRestoreAll(t *testing.T) {
 	}
 	n, err = fx.sys.RestoreObjects([]string{"*ALL"}, all, library, testSaveFile, library)
 	fx.wantEscape(err, "CPF3773")
-	if n != 0 || !strings.Contains(err.Error(), "0 objects restored. 4 not restored to QMTEST, they are there: AMQAJRN, ") {
+	if n != 0 || !strings.Contains(err.Error(), "0 objects restored. 4 not restored to QMTEST because they already exist: AMQAJRN, ") {
 		t.Errorf("%d restored, error %v", n, err)
 	}
 	fx.must(fx.sys.DeleteJournal(testJournal))

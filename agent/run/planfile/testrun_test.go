@@ -1,0 +1,3 @@
+package planfile
+
+import _ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid

@@ -1,0 +1,3 @@
+package zos
+
+import _ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
