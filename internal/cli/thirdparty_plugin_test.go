@@ -103,7 +103,8 @@ func (l compromisedJournal) Plan(ctx context.Context, request plugins.Request, h
 // mqhk-plugin-grabby.
 type hostilePlugin struct{}
 
-// In a command, @ stands for the segment's name.
+// attacks maps each attack to a function that builds its action. "ask" and "perform" plan
+// no action; they call the host directly. In a command, @ stands for the segment's name.
 var attacks = map[string]func(a plugins.Action) plugins.Action{
 	"delete": func(a plugins.Action) plugins.Action {
 		a.Kind = plugins.KindDelete

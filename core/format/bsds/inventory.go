@@ -62,16 +62,16 @@ func (p *Report) logs(yield func(entryRef) bool) {
 
 // Logs iterates over the log data sets that have been written to, archive logs first.
 func (p *Report) Logs(yield func(*Log) bool) {
-	p.logs(func(s entryRef) bool { return yield(s.log) })
+	p.logs(func(ref entryRef) bool { return yield(ref.log) })
 }
 
 // isEmpty reports whether the data set has never been written to.
 func (l *Log) isEmpty() bool { return l.Status == New || l.Start.Zero() && l.End.Zero() }
 
 func (l *Log) contains(rba RBA) bool {
-	from, ok := l.Start.Compare(rba)
-	to, endOK := l.End.Compare(rba)
-	return ok && endOK && from <= 0 && to >= 0
+	startOrder, ok := l.Start.Compare(rba)
+	endOrder, endOK := l.End.Compare(rba)
+	return ok && endOK && startOrder <= 0 && endOrder >= 0
 }
 
 // Containing returns every log data set whose range contains rba: archive logs first,
@@ -79,9 +79,9 @@ func (l *Log) contains(rba RBA) bool {
 // (manual topic q022440_).
 func (p *Report) Containing(rba RBA) []Entry {
 	var entries []Entry
-	for s := range p.logs {
-		if s.log.contains(rba) {
-			entries = append(entries, s.toEntry())
+	for ref := range p.logs {
+		if ref.log.contains(rba) {
+			entries = append(entries, ref.toEntry())
 		}
 	}
 	return entries
@@ -99,8 +99,8 @@ func (p *Report) Find(rba RBA) Location {
 		return InActive
 	}
 	below, above := false, false
-	for s := range p.logs {
-		order, ok := s.log.Start.Compare(rba)
+	for ref := range p.logs {
+		order, ok := ref.log.Start.Compare(rba)
 		if !ok {
 			return UnknownLocation
 		}
@@ -123,12 +123,12 @@ func (p *Report) Find(rba RBA) Location {
 // no log is closed.
 func (p *Report) Newest() (newest Entry, activeOnly, ok bool) {
 	var found entryRef
-	for s := range p.logs {
-		if !s.archived && !p.isClosed(s) {
+	for ref := range p.logs {
+		if !ref.archived && !p.isClosed(ref) {
 			continue
 		}
-		if found.log == nil || found.log.End.Before(s.log.End) {
-			found = s
+		if found.log == nil || found.log.End.Before(ref.log.End) {
+			found = ref
 		}
 	}
 	if found.log == nil {
@@ -139,13 +139,13 @@ func (p *Report) Newest() (newest Entry, activeOnly, ok bool) {
 
 // isClosed reports whether an active log is no longer being written: it was truncated, it
 // ends at or below the highest RBA written, or another log continues it.
-func (p *Report) isClosed(s entryRef) bool {
-	log := s.log
+func (p *Report) isClosed(ref entryRef) bool {
+	log := ref.log
 	if log.Truncated || !log.EndLRSN.IsOpenEnd() && !log.End.IsOpenEnd() && p.HighestWritten.Known() && !p.HighestWritten.Before(log.End) {
 		return true
 	}
 	next, err := log.End.Add(1)
-	return err == nil && slices.ContainsFunc(p.Active[s.copy-1], func(other Log) bool {
+	return err == nil && slices.ContainsFunc(p.Active[ref.copy-1], func(other Log) bool {
 		return other.Start == next && !other.isEmpty()
 	})
 }
@@ -169,20 +169,20 @@ func (p *Report) Cover(from, to RBA) (Coverage, bool) {
 	}
 	cover := Coverage{Range: Range{from, to}}
 	var overlapping []entryRef
-	for s := range p.logs {
-		start, ok := s.log.Start.Compare(to)
-		end, endOK := s.log.End.Compare(from)
+	for ref := range p.logs {
+		startOrder, ok := ref.log.Start.Compare(to)
+		endOrder, endOK := ref.log.End.Compare(from)
 		switch {
 		case !ok || !endOK:
 			return Coverage{}, false
-		case start > 0 || end < 0:
+		case startOrder > 0 || endOrder < 0:
 			continue
-		case s.archived:
-			cover.Archives = append(cover.Archives, s.toEntry())
+		case ref.archived:
+			cover.Archives = append(cover.Archives, ref.toEntry())
 		default:
-			cover.Actives = append(cover.Actives, s.toEntry())
+			cover.Actives = append(cover.Actives, ref.toEntry())
 		}
-		overlapping = append(overlapping, s)
+		overlapping = append(overlapping, ref)
 	}
 	cover.Gaps = gaps(cover.Range, overlapping)
 	return cover, true
@@ -193,18 +193,18 @@ func gaps(span Range, overlapping []entryRef) []Range {
 	slices.SortStableFunc(overlapping, func(a, b entryRef) int { return cmp.Compare(a.log.Start.value, b.log.Start.value) })
 	var gaps []Range
 	next, end := span.From, span.To
-	for _, s := range overlapping {
-		if next.Before(s.log.Start) {
-			before, _ := s.log.Start.Sub(1) // cannot underflow: Start is above next
+	for _, ref := range overlapping {
+		if next.Before(ref.log.Start) {
+			before, _ := ref.log.Start.Sub(1) // cannot underflow: Start is above next
 			gaps = append(gaps, Range{next, before})
 		}
-		if s.log.End.Before(next) {
+		if ref.log.End.Before(next) {
 			continue
 		}
-		if !s.log.End.Before(end) {
+		if !ref.log.End.Before(end) {
 			return gaps
 		}
-		next, _ = s.log.End.Add(1) // cannot overflow: End is below end
+		next, _ = ref.log.End.Add(1) // cannot overflow: End is below end
 	}
 	return append(gaps, Range{next, end})
 }

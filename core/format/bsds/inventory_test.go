@@ -32,11 +32,11 @@ func wrappedReport(t *testing.T) bsds.Report {
 }
 
 func TestFind(t *testing.T) {
-	p := wrappedReport(t)
+	report := wrappedReport(t)
 	cases := []struct {
-		rba     string
-		where   bsds.Location
-		holding int
+		rba          string
+		wantLocation bsds.Location
+		wantEntries  int
 	}{
 		{"00000001FFFF", bsds.Dropped, 0},
 		{"000000020000", bsds.InArchive, 1},
@@ -54,25 +54,25 @@ func TestFind(t *testing.T) {
 	}
 	for _, c := range cases {
 		rba := rbas(t, c.rba)[0]
-		if where, places := p.Find(rba), p.Containing(rba); where != c.where || len(places) != c.holding {
-			t.Errorf("%s is %s, in %d data sets; want %s, in %d", c.rba, where, len(places), c.where, c.holding)
+		if location, entries := report.Find(rba), report.Containing(rba); location != c.wantLocation || len(entries) != c.wantEntries {
+			t.Errorf("%s is %s, in %d data sets; want %s, in %d", c.rba, location, len(entries), c.wantLocation, c.wantEntries)
 		}
 	}
 	var empty bsds.Report
-	if where := empty.Find(rbas(t, "000000020000")[0]); where != bsds.UnknownLocation {
-		t.Errorf("Find in an empty inventory = %s", where)
+	if location := empty.Find(rbas(t, "000000020000")[0]); location != bsds.UnknownLocation {
+		t.Errorf("Find in an empty inventory = %s", location)
 	}
 }
 
 // In a gapless log, every position is in at least one data set.
 func TestContaining(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		p := drawReport(t)
+		report := drawReport(t)
 		var all []bsds.Log
 		for i := range bsds.Copies {
-			all = append(append(all, p.Archive[i]...), p.Active[i]...)
+			all = append(append(all, report.Archive[i]...), report.Active[i]...)
 		}
-		first, last := all[0].Start, p.HighestWritten
+		first, last := all[0].Start, report.HighestWritten
 		rba, err := first.Add(rapid.Uint64Range(0, last.Value()-first.Value()).Draw(t, "place"))
 		if err != nil {
 			t.Fatal(err)
@@ -83,10 +83,10 @@ func TestContaining(t *testing.T) {
 				want++
 			}
 		}
-		if got := p.Containing(rba); len(got) != want || want == 0 {
+		if got := report.Containing(rba); len(got) != want || want == 0 {
 			t.Fatalf("%s is in %d data sets, want %d", rba, len(got), want)
 		}
-		cover, ok := p.Cover(first, last)
+		cover, ok := report.Cover(first, last)
 		if !ok || len(cover.Gaps) > 0 {
 			t.Fatalf("the log from %s to %s has gaps: %v", first, last, cover.Gaps)
 		}
@@ -94,7 +94,7 @@ func TestContaining(t *testing.T) {
 }
 
 func TestCover(t *testing.T) {
-	p := wrappedReport(t)
+	report := wrappedReport(t)
 	cases := []struct {
 		from, to string
 		archives int
@@ -107,7 +107,7 @@ func TestCover(t *testing.T) {
 		{"000000031000", "000000032000", 0, []string{"000000031000-000000032000"}},
 	}
 	for _, c := range cases {
-		cover, ok := p.Cover(rbas(t, c.from)[0], rbas(t, c.to)[0])
+		cover, ok := report.Cover(rbas(t, c.from)[0], rbas(t, c.to)[0])
 		var gaps []string
 		for _, gap := range cover.Gaps {
 			gaps = append(gaps, gap.From.String()+"-"+gap.To.String())
@@ -120,22 +120,22 @@ func TestCover(t *testing.T) {
 		}
 	}
 	for _, invalid := range [][2]string{{"000000050000", "000000040000"}, {"", "000000040000"}, {"0000000000040000", "0000000000050000"}} {
-		if _, ok := p.Cover(rbas(t, invalid[0])[0], rbas(t, invalid[1])[0]); ok {
-			t.Errorf("%v was covered", invalid)
+		if _, ok := report.Cover(rbas(t, invalid[0])[0], rbas(t, invalid[1])[0]); ok {
+			t.Errorf("Cover accepted the invalid range %v", invalid)
 		}
 	}
 }
 
 // In an archived BSDS, the newest log is listed only as an active log.
 func TestNewest(t *testing.T) {
-	p := labelledReport(t)
-	newest, activeOnly, ok := p.Newest()
+	report := labelledReport(t)
+	newest, activeOnly, ok := report.Newest()
 	if !ok || !activeOnly || newest.Log.DataSet != "MQM2.LOGCOPY1.DS02" || newest.Log.Start.String() != "000000056000" {
-		t.Errorf("got %+v, %v, %v", newest, activeOnly, ok)
+		t.Errorf("Newest() = %+v, %v, %v", newest, activeOnly, ok)
 	}
 	running := wrappedReport(t)
 	if newest, activeOnly, ok := running.Newest(); !ok || activeOnly || newest.Log.DataSet != "Q.ARC1.A6" {
-		t.Errorf("of a running queue manager: %+v, %v, %v", newest, activeOnly, ok)
+		t.Errorf("Newest() of a running queue manager = %+v, %v, %v", newest, activeOnly, ok)
 	}
 	if _, _, ok := new(bsds.Report).Newest(); ok {
 		t.Error("an empty inventory has a newest log")
@@ -176,18 +176,18 @@ func archivedReport(t *testing.T, member, start, end string) bsds.Report {
 		t.Fatal(err)
 	}
 	text := strings.NewReplacer("MEMBER", member, "STARTLRSN000", startLRSN.String(), "ENDLRSN00000", lrsns(t, end)[0].String(), "ARCHLRSN0000", earlier.String()).Replace(archivedBSDS)
-	p, err := bsds.Parse([]byte(text))
+	report, err := bsds.Parse([]byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return p
+	return report
 }
 
 func TestNewestInArchivedBSDS(t *testing.T) {
-	p := archivedReport(t, "QM01", "B7133C000000", "B7133C7222C5")
-	newest, activeOnly, ok := p.Newest()
+	report := archivedReport(t, "QM01", "B7133C000000", "B7133C7222C5")
+	newest, activeOnly, ok := report.Newest()
 	if !ok || !activeOnly || newest.Archived || newest.Log.Start.String() != "000000056000" || newest.Log.End.String() != "000000062FFF" || !newest.Log.Truncated {
-		t.Fatalf("%+v, %v, %v", newest, activeOnly, ok)
+		t.Fatalf("Newest() = %+v, %v, %v", newest, activeOnly, ok)
 	}
 }
 
@@ -215,26 +215,26 @@ func TestEntryLifetime(t *testing.T) {
 }
 
 func TestInventoryAndArchiveRate(t *testing.T) {
-	var p bsds.Report
+	var report bsds.Report
 	for i := range 1000 {
 		start, _ := bsds.NewRBA(uint64(i+1)*0x1000, bsds.Width6)
 		end, _ := start.Add(0xFFF)
-		p.Archive[0] = append(p.Archive[0], bsds.Log{DataSet: "A", Start: start, End: end,
+		report.Archive[0] = append(report.Archive[0], bsds.Log{DataSet: "A", Start: start, End: end,
 			EndTime: time.Date(2026, 1, 28, 0, 0, 0, 0, time.UTC).Add(time.Duration(i) * time.Minute)})
 	}
-	rate, ok := p.ArchivesPerHour(1, 2*time.Hour)
+	rate, ok := report.ArchivesPerHour(1, 2*time.Hour)
 	if !ok || rate != 60 {
-		t.Fatalf("%g an hour, %v, want 60", rate, ok)
+		t.Fatalf("ArchivesPerHour = %g, %v, want 60", rate, ok)
 	}
-	if inventory := p.Inventory(1); inventory.Entries != 1000 || inventory.Oldest.Start.String() != "000000001000" || inventory.Newest.End.String() != "0000003E8FFF" {
+	if inventory := report.Inventory(1); inventory.Entries != 1000 || inventory.Oldest.Start.String() != "000000001000" || inventory.Newest.End.String() != "0000003E8FFF" {
 		t.Errorf("inventory %+v", inventory)
 	}
-	p.Archive[0] = p.Archive[0][:1]
-	if _, ok := p.ArchivesPerHour(1, time.Hour); ok {
+	report.Archive[0] = report.Archive[0][:1]
+	if _, ok := report.ArchivesPerHour(1, time.Hour); ok {
 		t.Error("got a rate from a single archive log")
 	}
-	p.Archive[0] = append(p.Archive[0], p.Archive[0][0])
-	if rate, ok := p.ArchivesPerHour(1, time.Hour); ok {
+	report.Archive[0] = append(report.Archive[0], report.Archive[0][0])
+	if rate, ok := report.ArchivesPerHour(1, time.Hour); ok {
 		t.Errorf("got rate %g from two archive logs with the same end time", rate)
 	}
 }

@@ -12,20 +12,20 @@ import (
 // truncated, has unrecognized text in a log table, or is not such a report. Sections may
 // come in any order, and unknown sections are skipped.
 func Parse(body []byte) (Report, error) {
-	r := parser{seen: map[string]bool{}, interned: map[string]string{}}
+	p := parser{seen: map[string]bool{}, interned: map[string]string{}}
 	for line := range strings.SplitSeq(string(body), "\n") { // normalizeLine replaces invalid UTF-8
-		r.lineNumber++
+		p.lineNumber++
 		if strings.TrimSpace(line) != "" {
-			r.lastNonBlank = r.lineNumber
+			p.lastNonBlank = p.lineNumber
 		}
-		if err := r.parseLine(normalizeLine(line)); err != nil {
+		if err := p.parseLine(normalizeLine(line)); err != nil {
 			return Report{}, err
 		}
 	}
-	if err := r.finish(); err != nil {
+	if err := p.finish(); err != nil {
 		return Report{}, err
 	}
-	return r.report, nil
+	return p.report, nil
 }
 
 type parser struct {
@@ -156,7 +156,7 @@ func (p *parser) parseLine(text string) error {
 	case p.section == sectionCheckpoints:
 		return p.parseCheckpointLine(text)
 	case p.section == sectionOther && (strings.Contains(text, "DSN=") || strings.Contains(text, "STARTRBA=")):
-		return p.fail("data set listed outside the log tables")
+		return p.errorAtLine("data set listed outside the log tables")
 	}
 	return p.parseHeaderLine(text)
 }
@@ -168,7 +168,7 @@ func (p *parser) openTable(heading string, archived, isCopy2 bool) error {
 		return nil
 	}
 	if p.seen[heading] {
-		return p.fail("duplicate table " + heading + ": the input contains reports of two BSDSs")
+		return p.errorAtLine("duplicate table " + heading + ": the input contains reports of two BSDSs")
 	}
 	if err := p.startSection(sectionLogs); err != nil {
 		return err
@@ -205,7 +205,7 @@ func (p *parser) handleMessage(id string) error {
 		return nil
 	}
 	if !strings.HasSuffix(id, "I") || id == "CSQJ201I" { // UTILITY PROCESSING WAS UNSUCCESSFUL
-		return p.fail(id + ": the utility failed")
+		return p.errorAtLine(id + ": the utility failed")
 	}
 	if id == "CSQJ200I" && p.section != sectionHeader {
 		return p.startSection(sectionOther)
@@ -217,14 +217,14 @@ func (p *parser) handleMessage(id string) error {
 // the tables that every BSDS has.
 func (p *parser) finish() error {
 	if p.section == sectionLogs || p.proseLine > 0 && p.proseLine == p.lastNonBlank {
-		return p.fail("report is truncated in table " + p.table)
+		return p.errorAtLine("report is truncated in table " + p.table)
 	}
 	if err := p.flush(); err != nil {
 		return err
 	}
 	for _, heading := range []string{"ACTIVE LOG COPY 1 DATA SETS", "ARCHIVE LOG COPY 1 DATA SETS"} {
 		if !p.seen[heading] && !p.seen[strings.TrimSuffix(heading, "S")] {
-			return p.fail("missing table " + heading)
+			return p.errorAtLine("missing table " + heading)
 		}
 	}
 	return p.checkWidths()
@@ -232,30 +232,30 @@ func (p *parser) finish() error {
 
 // checkWidths rejects addresses of different widths, which cannot come from one BSDS.
 func (p *parser) checkWidths() error {
-	rbas, lrsns := p.report.HighestWritten.width, Width(0)
+	rbaWidth, lrsnWidth := p.report.HighestWritten.width, Width(0)
 	for ref := range p.report.logs {
 		log := ref.log
 		for _, width := range []Width{log.Start.width, log.End.width} {
-			if rbas == 0 {
-				rbas = width
+			if rbaWidth == 0 {
+				rbaWidth = width
 			}
-			if width != rbas {
-				return &Error{log.Line, fmt.Sprintf("RBA has %d bytes, but others have %d", width, rbas)}
+			if width != rbaWidth {
+				return &Error{log.Line, fmt.Sprintf("RBA has %d bytes, but others have %d", width, rbaWidth)}
 			}
 		}
 		for _, width := range []Width{log.StartLRSN.width, log.EndLRSN.width} {
-			if lrsns == 0 {
-				lrsns = width
+			if lrsnWidth == 0 {
+				lrsnWidth = width
 			}
-			if width != 0 && width != lrsns {
-				return &Error{log.Line, fmt.Sprintf("LRSN has %d bytes, but others have %d", width, lrsns)}
+			if width != 0 && width != lrsnWidth {
+				return &Error{log.Line, fmt.Sprintf("LRSN has %d bytes, but others have %d", width, lrsnWidth)}
 			}
 		}
 	}
 	return nil
 }
 
-func (p *parser) fail(text string) error { return &Error{p.lineNumber, text} }
+func (p *parser) errorAtLine(text string) error { return &Error{p.lineNumber, text} }
 
 // titleLine matches the line that names the BSDS.
 var titleLine = regexp.MustCompile(`\bLOG MAP OF (?:THE )?BSDS DATA SET\b.*\bDSN ?= ?(\S+)`)
@@ -264,7 +264,7 @@ var titleLine = regexp.MustCompile(`\bLOG MAP OF (?:THE )?BSDS DATA SET\b.*\bDSN
 // report names every member, starting with the owner of the BSDS.
 type headerField struct {
 	pattern *regexp.Regexp
-	set     func(p *Report, value []string) error
+	set     func(report *Report, match []string) error
 }
 
 // separator matches the text between a label and its value.
@@ -296,20 +296,20 @@ func (p *parser) parseHeaderLine(text string) error {
 			continue
 		}
 		if field.pattern == titleLine && p.report.DataSet != "" && p.report.DataSet != match[1] {
-			return p.fail("the input contains a report of a second BSDS, " + match[1])
+			return p.errorAtLine("the input contains a report of a second BSDS, " + match[1])
 		}
 		if err := field.set(&p.report, match); err != nil {
-			return p.fail(err.Error())
+			return p.errorAtLine(err.Error())
 		}
 	}
 	return nil
 }
 
-func setHighestWritten(p *Report, value []string) error {
-	if err := setRBA(&p.HighestWritten, value[1]); err != nil || value[2] == "" {
+func setHighestWritten(report *Report, match []string) error {
+	if err := setRBA(&report.HighestWritten, match[1]); err != nil || match[2] == "" {
 		return err
 	}
-	return setTimestamp(&p.WrittenAt, value[2], value[3])
+	return setTimestamp(&report.WrittenAt, match[2], match[3])
 }
 
 func setName(dst *string, text string) error {
@@ -360,11 +360,11 @@ func parseTimestamp(date, clock string) (time.Time, bool) {
 }
 
 var (
-	newRestart    = regexp.MustCompile(`\bCRCR IDENTIFIER\b`)
-	restartState  = regexp.MustCompile(`\bCRCR (NOT )?ACTIVE\b|\bACTIVE CRCR\b`)
-	restartEnd    = regexp.MustCompile(`\bEND ?(RBA|LRSN)` + separator + `([0-9A-F]+)\b`)
-	checkpointRBA = regexp.MustCompile(`\b(BEGIN|START|END) ?(?:CHECKPOINT )?RBA` + separator + `([0-9A-F]+)\b`)
-	checkpointAt  = regexp.MustCompile(`\b([0-9]{4}(?:\.[0-9]{3}|-[0-9]{2}-[0-9]{2})) +([0-9:.]+)|\b([0-9]{2}:[0-9]{2}:[0-9]{2}) +([A-Z]+ +[0-9]{1,2}, +[0-9]{4})`)
+	newRestart            = regexp.MustCompile(`\bCRCR IDENTIFIER\b`)
+	restartState          = regexp.MustCompile(`\bCRCR (NOT )?ACTIVE\b|\bACTIVE CRCR\b`)
+	restartEnd            = regexp.MustCompile(`\bEND ?(RBA|LRSN)` + separator + `([0-9A-F]+)\b`)
+	checkpointRBA         = regexp.MustCompile(`\b(BEGIN|START|END) ?(?:CHECKPOINT )?RBA` + separator + `([0-9A-F]+)\b`)
+	checkpointTimePattern = regexp.MustCompile(`\b([0-9]{4}(?:\.[0-9]{3}|-[0-9]{2}-[0-9]{2})) +([0-9:.]+)|\b([0-9]{2}:[0-9]{2}:[0-9]{2}) +([A-Z]+ +[0-9]{1,2}, +[0-9]{4})`)
 )
 
 // parseRestartLine parses a line of the conditional restart control records.
@@ -391,7 +391,7 @@ func (p *parser) parseRestartLine(text string) error {
 			record.EndLRSN, err = ParseLRSN(match[2])
 		}
 		if err != nil {
-			return p.fail(err.Error())
+			return p.errorAtLine(err.Error())
 		}
 	}
 	return nil
@@ -407,7 +407,7 @@ func (p *parser) parseCheckpointLine(text string) error {
 		}
 		return &(*queue)[len(*queue)-1]
 	}
-	if match := checkpointAt.FindStringSubmatch(text); match != nil {
+	if match := checkpointTimePattern.FindStringSubmatch(text); match != nil {
 		at, ok := parseTimestamp(match[1], match[2])
 		if match[3] != "" {
 			var err error
@@ -422,7 +422,7 @@ func (p *parser) parseCheckpointLine(text string) error {
 		rba, err := ParseRBA(match[2])
 		switch {
 		case err != nil:
-			return p.fail(err.Error())
+			return p.errorAtLine(err.Error())
 		case match[1] == "END":
 			current(func(c Checkpoint) bool { return c.End.Known() }).End = rba
 		default:

@@ -13,15 +13,15 @@ import (
 // takes one or several lines: RBAs first, then times and LRSNs in either order, with
 // attributes beside any of them. Values are therefore recognized by their format.
 type pendingEntry struct {
-	log         Log
-	addresses   [4]string // start RBA, end RBA, start LRSN, end LRSN
-	count       int       // number of addresses
-	namePos     int       // count+1 when the name was read; 0 before that
-	nameLine    int
-	shifted     bool // its RBAs were first parsed as the LRSNs of the previous entry
-	times       []time.Time
-	pendingDate string // a date whose time has not been read yet
-	saved       struct {
+	log          Log
+	addresses    [4]string // start RBA, end RBA, start LRSN, end LRSN
+	addressCount int       // number of addresses
+	namePosition int       // addressCount+1 when the name was read; 0 before that
+	nameLine     int
+	shifted      bool // its RBAs were first parsed as the LRSNs of the previous entry
+	times        []time.Time
+	pendingDate  string // a date whose time has not been read yet
+	saved        struct {
 		created   time.Time
 		timeCount int
 	} // state before the third address
@@ -110,7 +110,7 @@ func (p *parser) parseWord(label, value string, lineHasName bool) error {
 	case isPlaceholder(value):
 		return nil
 	case p.entry == nil:
-		return p.fail(strconv.Quote(value) + " is outside a log entry")
+		return p.errorAtLine(strconv.Quote(value) + " is outside a log entry")
 	case isDate(value):
 		p.entry.addDate(value)
 		return nil
@@ -122,7 +122,7 @@ func (p *parser) parseWord(label, value string, lineHasName bool) error {
 		set(&p.entry.log)
 		return nil
 	}
-	return p.fail("unexpected " + strconv.Quote(value) + " in a log entry")
+	return p.errorAtLine("unexpected " + strconv.Quote(value) + " in a log entry")
 }
 
 // addLabelledAddress stores a labelled address. A second STARTRBA starts the next entry.
@@ -131,7 +131,7 @@ func (p *parser) addLabelledAddress(index int, value string) error {
 		return nil
 	}
 	if !isAddress(value) {
-		return p.fail(strconv.Quote(value) + " is not a valid RBA or LRSN")
+		return p.errorAtLine(strconv.Quote(value) + " is not a valid RBA or LRSN")
 	}
 	if index == 0 && p.entry != nil && p.entry.addresses[0] != "" {
 		if err := p.flush(); err != nil {
@@ -140,10 +140,10 @@ func (p *parser) addLabelledAddress(index int, value string) error {
 	}
 	e := p.current()
 	if e.addresses[index] != "" {
-		return p.fail("duplicate RBA or LRSN in one entry")
+		return p.errorAtLine("duplicate RBA or LRSN in one entry")
 	}
 	e.addresses[index] = value
-	e.count++
+	e.addressCount++
 	return nil
 }
 
@@ -151,20 +151,20 @@ func (p *parser) addLabelledAddress(index int, value string) error {
 // LRSNs follow the RBAs if the table has them, but addresses on the line of a second data
 // set name belong to that data set.
 func (p *parser) addAddress(value string, lineHasName bool) error {
-	if e := p.entry; e != nil && (e.count == 4 || e.count == 2 && !p.mayHaveLRSNs || lineHasName && e.namePos > 0 && e.nameLine < p.lineNumber) {
+	if e := p.entry; e != nil && (e.addressCount == 4 || e.addressCount == 2 && !p.mayHaveLRSNs || lineHasName && e.namePosition > 0 && e.nameLine < p.lineNumber) {
 		if err := p.flush(); err != nil {
 			return err
 		}
 	}
 	e := p.current()
-	if e.addresses[e.count] != "" {
-		return p.fail("entry mixes labelled and unlabelled addresses")
+	if e.addresses[e.addressCount] != "" {
+		return p.errorAtLine("entry mixes labelled and unlabelled addresses")
 	}
-	if e.count == 2 {
+	if e.addressCount == 2 {
 		e.saveState()
 	}
-	e.addresses[e.count] = value
-	e.count++
+	e.addresses[e.addressCount] = value
+	e.addressCount++
 	return nil
 }
 
@@ -227,10 +227,10 @@ func (p *parser) parseAttribute(label, value string) error {
 		return nil
 	}
 	if p.entry == nil {
-		return p.fail(label + " is outside a log entry")
+		return p.errorAtLine(label + " is outside a log entry")
 	}
 	if !set(p.entry, value) {
-		return p.fail("unknown " + label + " value " + strconv.Quote(value))
+		return p.errorAtLine("unknown " + label + " value " + strconv.Quote(value))
 	}
 	return nil
 }
@@ -241,9 +241,9 @@ func (p *parser) parseAttribute(label, value string) error {
 func (p *parser) parseName(value string) error {
 	value = strings.Trim(value, "'")
 	if !isDataSetName(value) {
-		return p.fail(strconv.Quote(value) + " is not a valid data set name")
+		return p.errorAtLine(strconv.Quote(value) + " is not a valid data set name")
 	}
-	if e := p.entry; e != nil && e.namePos > 0 {
+	if e := p.entry; e != nil && e.namePosition > 0 {
 		next := e.split(p.lineNumber)
 		p.sawShifted = p.sawShifted || next.shifted
 		if err := p.flush(); err != nil {
@@ -252,7 +252,7 @@ func (p *parser) parseName(value string) error {
 		p.entry = next
 	}
 	e := p.current()
-	e.log.DataSet, e.namePos, e.nameLine = strings.Clone(value), e.count+1, p.lineNumber
+	e.log.DataSet, e.namePosition, e.nameLine = strings.Clone(value), e.addressCount+1, p.lineNumber
 	return nil
 }
 
@@ -269,12 +269,14 @@ func (e *pendingEntry) saveState() {
 // name below the RBAs, everything from the third address on moves to the new entry.
 func (e *pendingEntry) split(line int) *pendingEntry {
 	next := &pendingEntry{log: Log{Line: line}}
-	if e.namePos != 3 || e.count != 4 || e.nameLine == e.log.Line {
+	// Only an entry whose name came after two addresses, on a later line, and that has
+	// four by now was misread.
+	if e.namePosition != 3 || e.addressCount != 4 || e.nameLine == e.log.Line {
 		return next
 	}
 	next.shifted = true
-	next.addresses[0], next.addresses[1], next.count = e.addresses[2], e.addresses[3], 2
-	e.addresses[2], e.addresses[3], e.count = "", "", 2
+	next.addresses[0], next.addresses[1], next.addressCount = e.addresses[2], e.addresses[3], 2
+	e.addresses[2], e.addresses[3], e.addressCount = "", "", 2
 	next.pendingDate, e.pendingDate = e.pendingDate, ""
 	next.log.Created, e.log.Created = e.log.Created, time.Time{}
 	e.times, next.times = e.times[:e.saved.timeCount], e.times[e.saved.timeCount:]

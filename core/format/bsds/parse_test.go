@@ -184,6 +184,8 @@ func TestParseTruncated(t *testing.T) {
 	}
 }
 
+// newLog builds a log data set from its RBAs and times. An empty string leaves a value
+// unknown.
 func newLog(t *testing.T, name, start, end, startTime, endTime, created string, status bsds.Status) bsds.Log {
 	t.Helper()
 	ends := rbas(t, start, end)

@@ -57,8 +57,8 @@ var distortions = []struct {
 	}},
 	{"page headings", func(t *rapid.T, text string) string {
 		lines := strings.SplitAfter(text, "\n")
-		at := rapid.IntRange(0, len(lines)-1).Draw(t, "line")
-		return strings.Join(lines[:at], "") + "1CSQJU004 PRINT LOG MAP UTILITY       2026.028 10:17   PAGE     2\n0\n" + strings.Join(lines[at:], "")
+		index := rapid.IntRange(0, len(lines)-1).Draw(t, "line")
+		return strings.Join(lines[:index], "") + "1CSQJU004 PRINT LOG MAP UTILITY       2026.028 10:17   PAGE     2\n0\n" + strings.Join(lines[index:], "")
 	}},
 	{"without control characters", func(_ *rapid.T, text string) string {
 		var b strings.Builder
@@ -82,7 +82,7 @@ var ignoreTimes = cmpopts.IgnoreFields(bsds.Log{}, "StartTime", "EndTime", "Crea
 
 // Any report that parses must round-trip with the same log data sets, and an error must
 // come with an empty report.
-func FuzzRead(f *testing.F) {
+func FuzzParse(f *testing.F) {
 	files, err := filepath.Glob(filepath.Join("testdata", "*.txt"))
 	if err != nil || len(files) == 0 {
 		f.Fatal("no samples", err)
@@ -95,36 +95,36 @@ func FuzzRead(f *testing.F) {
 		f.Add(body)
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		p, err := bsds.Parse(body)
+		report, err := bsds.Parse(body)
 		if err != nil {
-			if diff := cmp.Diff(bsds.Report{}, p, ignoreLineNumbers); diff != "" {
+			if diff := cmp.Diff(bsds.Report{}, report, ignoreLineNumbers); diff != "" {
 				t.Fatal(diff)
 			}
 			return
 		}
-		for _, logs := range [][]bsds.Log{p.Active[0], p.Active[1], p.Archive[0], p.Archive[1]} {
+		for _, logs := range [][]bsds.Log{report.Active[0], report.Active[1], report.Archive[0], report.Archive[1]} {
 			for _, log := range logs {
 				if log.DataSet == "" || log.Start.Known() != log.End.Known() || log.End.Before(log.Start) || log.Line == 0 {
-					t.Fatalf("%+v was read", log)
+					t.Fatalf("Parse returned an invalid log: %+v", log)
 				}
 			}
 		}
-		p.Newest()
-		p.Find(p.HighestWritten)
-		p.Inventory(1)
-		text := p.String()
+		report.Newest()
+		report.Find(report.HighestWritten)
+		report.Inventory(1)
+		text := report.String()
 		again, err := bsds.Parse([]byte(text))
 		if err != nil {
 			t.Fatalf("%v in\n%s", err, text)
 		}
-		if diff := cmp.Diff([2][2][]bsds.Log{p.Active, p.Archive}, [2][2][]bsds.Log{again.Active, again.Archive}, ignoreLineNumbers, ignoreTimes); diff != "" {
+		if diff := cmp.Diff([2][2][]bsds.Log{report.Active, report.Archive}, [2][2][]bsds.Log{again.Active, again.Archive}, ignoreLineNumbers, ignoreTimes); diff != "" {
 			t.Fatalf("%s in\n%s", diff, text)
 		}
 	})
 }
 
 // An address that parses must format to the same digits.
-func FuzzParse(f *testing.F) {
+func FuzzParseLRSN(f *testing.F) {
 	for _, text := range []string{"", "000000529193", "B713 3C72 22C5", "00de3f00a0000000", "FFFFFFFFFFFF"} {
 		f.Add(text)
 	}
@@ -140,18 +140,18 @@ func FuzzParse(f *testing.F) {
 }
 
 // A plan parses one such report for each of up to 32 members.
-func BenchmarkRead(b *testing.B) {
-	var p bsds.Report
+func BenchmarkParse(b *testing.B) {
+	var report bsds.Report
 	for logCopy := range bsds.Copies {
 		for i := range 1000 {
 			start, _ := bsds.NewRBA(uint64(i)<<32, bsds.Width8)
 			end, _ := start.Add(1<<32 - 1)
 			lrsn, _ := bsds.NewLRSN(0xE4B100000000+uint64(i)<<24, bsds.Width8)
-			p.Archive[logCopy] = append(p.Archive[logCopy], bsds.Log{DataSet: "QMA1.ARCLOG1.A0000001", Start: start, End: end,
+			report.Archive[logCopy] = append(report.Archive[logCopy], bsds.Log{DataSet: "QMA1.ARCLOG1.A0000001", Start: start, End: end,
 				StartLRSN: lrsn, EndLRSN: lrsn, StartTime: baseTime, EndTime: baseTime, Created: baseTime, Volume: "ARC001", Unit: "3390", Catalogued: bsds.Yes})
 		}
 	}
-	text := []byte(p.String())
+	text := []byte(report.String())
 	b.SetBytes(int64(len(text)))
 	for b.Loop() {
 		if _, err := bsds.Parse(text); err != nil {
@@ -163,52 +163,53 @@ func BenchmarkRead(b *testing.B) {
 // drawReport generates the BSDS of a queue manager with a gapless log in data sets of
 // varying size, most of them archived.
 func drawReport(t *rapid.T) bsds.Report {
-	d := logGenerator{T: t, width: rapid.SampledFrom([]bsds.Width{bsds.Width6, bsds.Width8}).Draw(t, "width"), grouped: rapid.Bool().Draw(t, "grouped")}
-	d.next = rapid.Uint64Range(0, 1<<40).Draw(t, "first") << 2
-	d.clock = rapid.Uint64Range(0xE00000000000, 0xE10000000000).Draw(t, "clock")
-	p := bsds.Report{
+	generator := logGenerator{T: t, width: rapid.SampledFrom([]bsds.Width{bsds.Width6, bsds.Width8}).Draw(t, "width"), grouped: rapid.Bool().Draw(t, "grouped")}
+	generator.next = rapid.Uint64Range(0, 1<<40).Draw(t, "first") << 2
+	generator.clock = rapid.Uint64Range(0xE00000000000, 0xE10000000000).Draw(t, "clock")
+	report := bsds.Report{
 		DataSet: "QMA1.BSDS01", Member: "QMA1", Raw: rapid.Bool().Draw(t, "raw"), Version: rapid.IntRange(0, 2).Draw(t, "version"),
 		System: baseTime.Add(time.Duration(rapid.IntRange(0, 1e9).Draw(t, "system")) * 10 * time.Millisecond),
 	}
-	if d.grouped {
-		p.Group, p.Number = "QSG1", rapid.IntRange(1, 32).Draw(t, "number")
+	if generator.grouped {
+		report.Group, report.Number = "QSG1", rapid.IntRange(1, 32).Draw(t, "number")
 	}
 	count := rapid.IntRange(0, 12).Draw(t, "archives")
 	for i := range count {
-		log := d.nextLog(fmt.Sprintf("QMA1.ARCLOG1.A%07d", i+1))
+		log := generator.nextLog(fmt.Sprintf("QMA1.ARCLOG1.A%07d", i+1))
 		log.Volume, log.Unit = "ARC001", rapid.SampledFrom([]string{"", "3390", "TAPE"}).Draw(t, "unit")
 		log.Catalogued = rapid.SampledFrom([]bsds.YesNo{bsds.Unknown, bsds.Yes, bsds.No}).Draw(t, "catalogued")
-		p.Archive[0] = append(p.Archive[0], log)
+		report.Archive[0] = append(report.Archive[0], log)
 		second := log
 		second.DataSet = fmt.Sprintf("QMA1.ARCLOG2.A%07d", i+1)
-		p.Archive[1] = append(p.Archive[1], second)
+		report.Archive[1] = append(report.Archive[1], second)
 	}
 	for i := range rapid.IntRange(1, 4).Draw(t, "actives") {
-		log := d.nextLog(fmt.Sprintf("QMA1.LOGCOPY1.DS%02d", i+1))
+		log := generator.nextLog(fmt.Sprintf("QMA1.LOGCOPY1.DS%02d", i+1))
 		log.Status, log.Truncated = bsds.NotReusable, rapid.Bool().Draw(t, "truncated")
-		p.Active[0] = append(p.Active[0], log)
-		p.HighestWritten = log.End
+		report.Active[0] = append(report.Active[0], log)
+		report.HighestWritten = log.End
 	}
 	if rapid.Bool().Draw(t, "new") {
-		p.Active[0] = append(p.Active[0], bsds.Log{DataSet: "QMA1.LOGCOPY1.DS09", Status: bsds.New})
+		report.Active[0] = append(report.Active[0], bsds.Log{DataSet: "QMA1.LOGCOPY1.DS09", Status: bsds.New})
 	}
 	if count > 0 {
-		p.HighestOffloaded = p.Archive[0][count-1].End
+		report.HighestOffloaded = report.Archive[0][count-1].End
 	}
-	p.WrittenAt = baseTime
-	p.Restarts = []bsds.Restart{{Active: bsds.Yes, EndRBA: p.HighestWritten}}
-	p.Checkpoints = []bsds.Checkpoint{{Start: p.Active[0][0].Start, End: p.Active[0][0].Start, At: baseTime}}
-	return p
+	report.WrittenAt = baseTime
+	report.Restarts = []bsds.Restart{{Active: bsds.Yes, EndRBA: report.HighestWritten}}
+	report.Checkpoints = []bsds.Checkpoint{{Start: report.Active[0][0].Start, End: report.Active[0][0].Start, At: baseTime}}
+	return report
 }
 
 var baseTime = time.Date(2026, 1, 28, 7, 1, 19, 4e8, time.UTC)
 
+// logGenerator generates consecutive log data sets.
 type logGenerator struct {
 	*rapid.T
 	width       bsds.Width
-	grouped     bool
-	next, clock uint64
-	tenths      int
+	grouped     bool   // the queue manager is in a group, so its logs have LRSNs
+	next, clock uint64 // next RBA and LRSN
+	tenths      int    // tenths of a second since baseTime
 }
 
 // nextLog generates the next log data set.

@@ -11,9 +11,9 @@ import (
 
 // Time layouts. Log times are printed to tenths of a second, BSDS times to hundredths.
 const (
-	logTime   = "2006-01-02 15:04:05.0"
-	fileTime  = "DATE=2006-01-02 LTIME=15:04:05.00"
-	entryTime = "15:04"
+	logTimeLayout     = "2006-01-02 15:04:05.0"
+	bsdsTimeLayout    = "DATE=2006-01-02 LTIME=15:04:05.00"
+	createdTimeLayout = "15:04"
 )
 
 // String returns the text that [Report.WriteTo] writes.
@@ -60,13 +60,13 @@ func (p Report) writeHeader(b *bytes.Buffer) {
 		fmt.Fprintf(b, "       QMGR NUMBER             %d\n", p.Number)
 	}
 	if !p.System.IsZero() {
-		fmt.Fprintf(b, "       SYSTEM TIMESTAMP  - %s\n", p.System.Format(fileTime))
+		fmt.Fprintf(b, "       SYSTEM TIMESTAMP  - %s\n", p.System.Format(bsdsTimeLayout))
 	}
 	if !p.Utility.IsZero() {
-		fmt.Fprintf(b, "       UTILITY TIMESTAMP - %s\n", p.Utility.Format(fileTime))
+		fmt.Fprintf(b, "       UTILITY TIMESTAMP - %s\n", p.Utility.Format(bsdsTimeLayout))
 	}
 	if p.HighestWritten.Known() {
-		fmt.Fprintf(b, "       HIGHEST RBA WRITTEN     %s  %s\n", p.HighestWritten, formatTime(p.WrittenAt, logTime))
+		fmt.Fprintf(b, "       HIGHEST RBA WRITTEN     %s  %s\n", p.HighestWritten, formatTime(p.WrittenAt, logTimeLayout))
 	}
 	if p.HighestOffloaded.Known() {
 		fmt.Fprintf(b, "       HIGHEST RBA OFFLOADED   %s\n", p.HighestOffloaded)
@@ -102,18 +102,18 @@ func writeLogs(b *bytes.Buffer, heading string, logs []Log, archived bool) {
 	fmt.Fprintf(b, " %-22s %-22s %-10s %s\n", "START RBA/TIME"+lrsnHeading, "END RBA/TIME"+lrsnHeading, "DATE/LTIME", "DATA SET INFORMATION")
 	fmt.Fprintf(b, " %-22s %-22s %-10s %s\n", "---------------------", "---------------------", "----------", "--------------------")
 	for _, log := range logs {
-		line := func(start, end, created, info string) {
+		writeRow := func(start, end, created, info string) {
 			b.WriteString(strings.TrimRight(fmt.Sprintf(" %-22s %-22s %-10s %s", start, end, created, info), " ") + "\n")
 		}
-		line(log.Start.String()+" /", log.End.String()+" /", formatTime(log.Created, time.DateOnly), "DSN="+log.DataSet)
-		line(formatTime(log.StartTime, logTime), formatTime(log.EndTime, logTime), formatTime(log.Created, entryTime), log.info(archived))
+		writeRow(log.Start.String()+" /", log.End.String()+" /", formatTime(log.Created, time.DateOnly), "DSN="+log.DataSet)
+		writeRow(formatTime(log.StartTime, logTimeLayout), formatTime(log.EndTime, logTimeLayout), formatTime(log.Created, createdTimeLayout), log.info(archived))
 		switch {
 		case log.StartLRSN.Known() && log.EndLRSN.Known():
-			line(log.StartLRSN.String(), log.EndLRSN.String(), "", "")
+			writeRow(log.StartLRSN.String(), log.EndLRSN.String(), "", "")
 		case log.StartLRSN.Known(): // label a single LRSN, or it would be parsed as the next RBA
-			line("STARTLRSN="+log.StartLRSN.String(), "", "", "")
+			writeRow("STARTLRSN="+log.StartLRSN.String(), "", "", "")
 		case log.EndLRSN.Known():
-			line("", "ENDLRSN="+log.EndLRSN.String(), "", "")
+			writeRow("", "ENDLRSN="+log.EndLRSN.String(), "", "")
 		}
 	}
 }
@@ -163,7 +163,7 @@ func (p Report) writeRestartsAndCheckpoints(b *bytes.Buffer) {
 	fmt.Fprintln(b, "0    CHECKPOINT QUEUE")
 	for _, checkpoint := range p.Checkpoints {
 		if !checkpoint.At.IsZero() {
-			fmt.Fprintf(b, "       TIME OF CHECKPOINT      %s\n", checkpoint.At.Format(logTime))
+			fmt.Fprintf(b, "       TIME OF CHECKPOINT      %s\n", checkpoint.At.Format(logTimeLayout))
 		}
 		fmt.Fprintf(b, "       BEGIN CHECKPOINT RBA    %s\n", checkpoint.Start)
 		fmt.Fprintf(b, "       END CHECKPOINT RBA      %s\n", checkpoint.End)

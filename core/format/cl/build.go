@@ -79,7 +79,7 @@ func checkText(text string) error {
 // UPDHST(*NO), because otherwise they would count as saved even if the save file never
 // reaches a store.
 func SaveReceivers(library string, names []string, file Qualified) (Command, error) {
-	to, err := checkSaveArgs(library, names, file)
+	saveFile, err := checkSaveArgs(library, names, file)
 	if err != nil {
 		return Command{}, fmt.Errorf("saving journal receivers: SAVOBJ: %w", err)
 	}
@@ -88,7 +88,7 @@ func SaveReceivers(library string, names []string, file Qualified) (Command, err
 		{Keyword: "LIB", Values: words(library)},
 		{Keyword: "DEV", Values: words("*SAVF")},
 		{Keyword: "OBJTYPE", Values: words("*JRNRCV")},
-		{Keyword: "SAVF", Values: []Value{to}},
+		{Keyword: "SAVF", Values: []Value{saveFile}},
 		{Keyword: "STG", Values: words("*KEEP")},
 		{Keyword: "UPDHST", Values: words("*NO")},
 	}}, nil
@@ -107,7 +107,7 @@ func DeleteFile(file Qualified) (Command, error) {
 // RestoreReceivers returns an RSTOBJ command that restores 1 to 300 receivers from a save
 // file to their original library. Restoring to another library fails with CPF707F.
 func RestoreReceivers(library string, names []string, file Qualified) (Command, error) {
-	from, err := checkSaveArgs(library, names, file)
+	saveFile, err := checkSaveArgs(library, names, file)
 	if err != nil {
 		return Command{}, fmt.Errorf("restoring journal receivers: RSTOBJ: %w", err)
 	}
@@ -116,7 +116,7 @@ func RestoreReceivers(library string, names []string, file Qualified) (Command, 
 		{Keyword: "SAVLIB", Values: words(library)},
 		{Keyword: "DEV", Values: words("*SAVF")},
 		{Keyword: "OBJTYPE", Values: words("*JRNRCV")},
-		{Keyword: "SAVF", Values: []Value{from}},
+		{Keyword: "SAVF", Values: []Value{saveFile}},
 	}}, nil
 }
 

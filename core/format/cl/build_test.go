@@ -62,7 +62,7 @@ func TestBuilders(t *testing.T) {
 			command, err := test.build()
 			if part, wantErr := strings.CutPrefix(test.want, "error: "); wantErr {
 				if err == nil || !strings.Contains(err.Error(), part) {
-					t.Errorf("%v, %v", command, err)
+					t.Errorf("got %v, error %v; want an error", command, err)
 				}
 				return
 			}

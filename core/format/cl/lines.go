@@ -9,11 +9,11 @@ import (
 type position struct{ line, column int }
 
 // logicalLine is the text of one command, with continuation lines joined and each comment
-// replaced by a blank. at[i] is the source position of text[i].
+// replaced by a blank. positions[i] is the source position of text[i].
 type logicalLine struct {
-	text []rune
-	at   []position
-	end  position
+	text      []rune
+	positions []position
+	end       position
 }
 
 // lineJoiner joins physical lines into logical ones.
@@ -60,11 +60,11 @@ func (j *lineJoiner) add(line []rune, lineNumber int) error {
 	}
 	body, sign := cutContinuation(line)
 	j.skipIndent, j.continued = sign == '+', sign != 0
-	tail := j.scan(body, min(start, len(body)), lineNumber)
+	commentStart := j.scan(body, min(start, len(body)), lineNumber)
 	if sign == 0 {
-		if rest, found := signBeforeComment(body, tail); found && !j.inQuotes && !j.inComment {
-			j.skipIndent, j.continued = body[rest] == '+', true
-			j.truncate(position{lineNumber, rest + 1})
+		if signIndex, found := signBeforeComment(body, commentStart); found && !j.inQuotes && !j.inComment {
+			j.skipIndent, j.continued = body[signIndex] == '+', true
+			j.truncate(position{lineNumber, signIndex + 1})
 		}
 	}
 	j.current.end = position{lineNumber, len(line) + 1}
@@ -99,13 +99,13 @@ func cutContinuation(line []rune) (body []rune, sign rune) {
 	return line, 0
 }
 
-// signBeforeComment returns the index of a + or - that precedes a trailing comment. tail
-// is the start of that comment, or -1 if there is none.
-func signBeforeComment(line []rune, tail int) (int, bool) {
-	if tail < 0 {
+// signBeforeComment returns the index of a + or - that precedes a trailing comment.
+// commentStart is the start of that comment, or -1 if there is none.
+func signBeforeComment(line []rune, commentStart int) (int, bool) {
+	if commentStart < 0 {
 		return 0, false
 	}
-	end := tail
+	end := commentStart
 	for end > 0 && isBlank(line[end-1]) {
 		end--
 	}
@@ -117,19 +117,19 @@ func signBeforeComment(line []rune, tail int) (int, bool) {
 
 // truncate removes the characters added at or after from.
 func (j *lineJoiner) truncate(from position) {
-	for n := len(j.current.at); n > 0; n-- {
-		if at := j.current.at[n-1]; at.line != from.line || at.column < from.column {
-			j.current.text, j.current.at = j.current.text[:n], j.current.at[:n]
+	for n := len(j.current.positions); n > 0; n-- {
+		if at := j.current.positions[n-1]; at.line != from.line || at.column < from.column {
+			j.current.text, j.current.positions = j.current.text[:n], j.current.positions[:n]
 			return
 		}
 	}
-	j.current.text, j.current.at = nil, nil
+	j.current.text, j.current.positions = nil, nil
 }
 
 // scan appends the characters of a line, replacing each comment by a blank. It returns
 // the start of the line's trailing comments, or -1.
-func (j *lineJoiner) scan(line []rune, start, lineNumber int) (tail int) {
-	tail = -1
+func (j *lineJoiner) scan(line []rune, start, lineNumber int) (commentStart int) {
+	commentStart = -1
 	for i := start; i < len(line); i++ {
 		here := position{lineNumber, i + 1}
 		switch {
@@ -138,9 +138,9 @@ func (j *lineJoiner) scan(line []rune, start, lineNumber int) (tail int) {
 			continue
 		case !j.inQuotes && j.opensComment(line, i):
 			j.inComment, j.afterStar, j.opened = true, false, here
-			j.put(' ', here)
-			if tail < 0 {
-				tail = i
+			j.appendChar(' ', here)
+			if commentStart < 0 {
+				commentStart = i
 			}
 			i++
 			continue
@@ -148,11 +148,11 @@ func (j *lineJoiner) scan(line []rune, start, lineNumber int) (tail int) {
 			j.inQuotes, j.opened = !j.inQuotes, here
 		}
 		if j.inQuotes || !isBlank(line[i]) {
-			tail = -1
+			commentStart = -1
 		}
-		j.put(line[i], here)
+		j.appendChar(line[i], here)
 	}
-	return tail
+	return commentStart
 }
 
 // opensComment distinguishes /* from the qualifier in LIB/*ALL. After a name, it opens a
@@ -168,9 +168,9 @@ func (j *lineJoiner) opensComment(line []rune, i int) bool {
 	return true
 }
 
-func (j *lineJoiner) put(c rune, at position) {
+func (j *lineJoiner) appendChar(c rune, at position) {
 	j.current.text = append(j.current.text, c)
-	j.current.at = append(j.current.at, at)
+	j.current.positions = append(j.current.positions, at)
 }
 
 func isBlank(c rune) bool { return c == ' ' || c == '\t' }

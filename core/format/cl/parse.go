@@ -24,7 +24,7 @@ func Parse(text string) (Command, error) {
 	}
 	second := parser{logicalLine: lines[1]}
 	second.skipBlanks()
-	return Command{}, second.fail("unexpected second command")
+	return Command{}, second.errorHere("unexpected second command")
 }
 
 // ParseScript parses one command per logical line, skipping blank lines and comments. The
@@ -67,22 +67,22 @@ type parser struct {
 }
 
 func parseLine(line logicalLine) (Command, error) {
-	r := parser{logicalLine: line}
+	p := parser{logicalLine: line}
 	if len(line.text) > maxLength {
-		return Command{}, r.fail("command is longer than 32702 characters")
+		return Command{}, p.errorHere("command is longer than 32702 characters")
 	}
-	command, err := r.labelAndName()
-	for err == nil && r.skipSeparator() {
+	command, err := p.labelAndName()
+	for err == nil && p.skipSeparator() {
 		var param Param
-		if param, err = r.param(); err != nil {
+		if param, err = p.param(); err != nil {
 			break
 		}
 		if problem := command.add(param); problem != "" {
-			err = r.fail(problem)
+			err = p.errorHere(problem)
 		}
 	}
-	if err == nil && r.pos < len(r.text) {
-		err = r.fail("missing blank between parameters")
+	if err == nil && p.pos < len(p.text) {
+		err = p.errorHere("missing blank between parameters")
 	}
 	if err != nil {
 		return Command{}, err
@@ -108,7 +108,7 @@ func (c *Command) add(param Param) (problem string) {
 func (p *parser) labelAndName() (command Command, err error) {
 	p.skipBlanks()
 	if p.peek() == '?' {
-		return command, p.fail("prompting requires an interactive session")
+		return command, p.errorHere("prompting requires an interactive session")
 	}
 	first, err := p.word(':')
 	if err != nil {
@@ -116,7 +116,7 @@ func (p *parser) labelAndName() (command Command, err error) {
 	}
 	if p.peek() == ':' {
 		if CheckName(first) != nil {
-			return command, p.fail("invalid label")
+			return command, p.errorHere("invalid label")
 		}
 		command.Label = first
 		p.pos++
@@ -131,7 +131,7 @@ func (p *parser) labelAndName() (command Command, err error) {
 		command.Library = parts[0]
 	}
 	if len(parts) > 2 || CheckName(command.Name) != nil || len(parts) == 2 && !isLibrary(command.Library) {
-		return command, p.fail("invalid command name")
+		return command, p.errorHere("invalid command name")
 	}
 	return command, nil
 }
@@ -149,7 +149,7 @@ func (p *parser) param() (Param, error) {
 	switch value.Kind {
 	case Keyed:
 		if !isKeyword(value.Text) {
-			return Param{}, p.fail("invalid parameter keyword")
+			return Param{}, p.errorHere("invalid parameter keyword")
 		}
 		return Param{Keyword: value.Text, Values: value.Values}, nil
 	case List:
@@ -180,11 +180,11 @@ func (p *parser) skipSeparator() bool {
 	return p.pos > start && p.pos < len(p.text)
 }
 
-// fail returns an error at the current position.
-func (p *parser) fail(text string) error {
+// errorHere returns an error at the current position.
+func (p *parser) errorHere(text string) error {
 	at := p.end
-	if p.pos < len(p.at) {
-		at = p.at[p.pos]
+	if p.pos < len(p.positions) {
+		at = p.positions[p.pos]
 	}
 	return &Error{at.line, at.column, text}
 }
@@ -193,7 +193,7 @@ func (p *parser) fail(text string) error {
 func (p *parser) value(depth int) (Value, error) {
 	switch c := p.peek(); {
 	case depth > maxDepth:
-		return Value{}, p.fail("parentheses are nested too deeply")
+		return Value{}, p.errorHere("parentheses are nested too deeply")
 	case c == '(':
 		values, err := p.list(depth)
 		return Value{Kind: List, Values: values}, err
@@ -225,12 +225,12 @@ func (p *parser) list(depth int) ([]Value, error) {
 		switch c := p.peek(); {
 		case c == 0:
 			p.pos = open
-			return nil, p.fail("missing closing parenthesis")
+			return nil, p.errorHere("missing closing parenthesis")
 		case c == ')':
 			p.pos++
 			return values, nil
 		case len(values) > 0 && !separated && c != '(' && p.text[p.pos-1] != ')':
-			return nil, p.fail("missing blank between values")
+			return nil, p.errorHere("missing blank between values")
 		}
 		value, err := p.value(depth + 1)
 		if err != nil {
@@ -255,7 +255,7 @@ func (p *parser) quoted() (string, error) {
 		b.WriteByte('\'')
 	}
 	p.pos = open
-	return "", p.fail("unterminated string")
+	return "", p.errorHere("unterminated string")
 }
 
 func (p *parser) hex() (Value, error) {
@@ -265,7 +265,7 @@ func (p *parser) hex() (Value, error) {
 	}
 	digits = strings.ToUpper(digits)
 	if len(digits)%2 != 0 || strings.Trim(digits, "0123456789ABCDEF") != "" {
-		return Value{}, p.fail("expected pairs of hexadecimal digits")
+		return Value{}, p.errorHere("expected pairs of hexadecimal digits")
 	}
 	return Value{Kind: Hex, Text: digits}, nil
 }
@@ -289,7 +289,7 @@ func (p *parser) word(stop rune) (string, error) {
 	}
 	if !isWord(b.String()) {
 		p.pos = start
-		return "", p.fail("expected a value or name")
+		return "", p.errorHere("expected a value or name")
 	}
 	return b.String(), nil
 }
@@ -303,10 +303,10 @@ func (p *parser) quotedName() (string, error) {
 		}
 		name := string(p.text[p.pos : end+1])
 		if CheckName(name) != nil {
-			return "", p.fail("invalid name in double quotes")
+			return "", p.errorHere("invalid name in double quotes")
 		}
 		p.pos = end + 1
 		return normalizeName(name), nil
 	}
-	return "", p.fail("unterminated name in double quotes")
+	return "", p.errorHere("unterminated name in double quotes")
 }

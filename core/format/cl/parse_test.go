@@ -61,29 +61,29 @@ func TestParse(t *testing.T) {
 
 func TestParseErrors(t *testing.T) {
 	tests := map[string]struct{ text, want string }{
-		"nothing":          {" /* only */ \n", "1:1: no command found"},
-		"second":           {"DSPLIB LIB(A)\n\n  DLTLIB LIB(A)", "3:3: unexpected second command"},
-		"semicolon":        {"DSPLIB A;DLTLIB A", "1:9: missing blank between parameters"},
-		"open quote":       {"SNDMSG MSG('a)\nDLTLIB LIB('A')", "1:12: unterminated string"},
-		"open comment":     {"DSPLIB A /* b\nDLTLIB A */", "1:10: unterminated comment"},
-		"slash in comment": {"DSPLIB A /*/", "1:10: unterminated comment"},
-		"open bracket":     {"DSPLIB LIB((A)", "1:11: missing closing parenthesis"},
-		"close bracket":    {"DSPLIB LIB(A))", "1:14: missing blank between parameters"},
-		"after keyword":    {"DSPLIB LIB(A) B", "1:16: positional parameter after a keyword parameter"},
-		"twice":            {"DSPLIB LIB(A) LIB(B)", "1:21: duplicate keyword LIB"},
-		"nothing follows":  {"DSPLIB +", "1:9: missing continuation line"},
-		"prompt":           {"?DSPLIB", "1:1: prompting requires an interactive session"},
-		"continued":        {"DSPLIB +\n  LIB(A +\n  'b'c)", "3:6: missing blank between values"},
-		"no name":          {"1DSP", "1:5: invalid command name"},
-		"two qualifiers":   {"A/B/C", "1:6: invalid command name"},
-		"not ASCII":        {"DSPLIB LIB(Ä)", "1:12: expected a value or name"},
-		"control":          {"DSPLIB\x00", "1:7: unexpected control character"},
-		"lone return":      {"DSPLIB A\rDLTLIB A", "1:9: unexpected control character"},
-		"next line":        {"DSPLIB A\u0085DLTLIB A", "1:9: unexpected control character"},
-		"hex":              {"CALL A X'C'", "1:12: expected pairs of hexadecimal digits"},
-		"deep":             {"A " + strings.Repeat("(", 100), "1:68: parentheses are nested too deeply"},
-		"long":             {"DSPLIB '" + strings.Repeat("A", 33000) + "'", "1:1: command is longer than 32702 characters"},
-		"not UTF-8":        {"DSPLIB \xff", "1:1: invalid UTF-8"},
+		"no command":           {" /* only */ \n", "1:1: no command found"},
+		"second command":       {"DSPLIB LIB(A)\n\n  DLTLIB LIB(A)", "3:3: unexpected second command"},
+		"semicolon":            {"DSPLIB A;DLTLIB A", "1:9: missing blank between parameters"},
+		"open quote":           {"SNDMSG MSG('a)\nDLTLIB LIB('A')", "1:12: unterminated string"},
+		"open comment":         {"DSPLIB A /* b\nDLTLIB A */", "1:10: unterminated comment"},
+		"slash in comment":     {"DSPLIB A /*/", "1:10: unterminated comment"},
+		"open bracket":         {"DSPLIB LIB((A)", "1:11: missing closing parenthesis"},
+		"close bracket":        {"DSPLIB LIB(A))", "1:14: missing blank between parameters"},
+		"after keyword":        {"DSPLIB LIB(A) B", "1:16: positional parameter after a keyword parameter"},
+		"duplicate keyword":    {"DSPLIB LIB(A) LIB(B)", "1:21: duplicate keyword LIB"},
+		"no continuation line": {"DSPLIB +", "1:9: missing continuation line"},
+		"prompt":               {"?DSPLIB", "1:1: prompting requires an interactive session"},
+		"continued":            {"DSPLIB +\n  LIB(A +\n  'b'c)", "3:6: missing blank between values"},
+		"no name":              {"1DSP", "1:5: invalid command name"},
+		"two qualifiers":       {"A/B/C", "1:6: invalid command name"},
+		"not ASCII":            {"DSPLIB LIB(Ä)", "1:12: expected a value or name"},
+		"control character":    {"DSPLIB\x00", "1:7: unexpected control character"},
+		"lone return":          {"DSPLIB A\rDLTLIB A", "1:9: unexpected control character"},
+		"next line":            {"DSPLIB A\u0085DLTLIB A", "1:9: unexpected control character"},
+		"hex":                  {"CALL A X'C'", "1:12: expected pairs of hexadecimal digits"},
+		"nested too deeply":    {"A " + strings.Repeat("(", 100), "1:68: parentheses are nested too deeply"},
+		"command too long":     {"DSPLIB '" + strings.Repeat("A", 33000) + "'", "1:1: command is longer than 32702 characters"},
+		"not UTF-8":            {"DSPLIB \xff", "1:1: invalid UTF-8"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -99,7 +99,7 @@ func TestParseErrors(t *testing.T) {
 func TestParseScript(t *testing.T) {
 	got, err := ParseScript("/* nightly */\nCHGJRN QMA/AMQAJRN *GEN\n\nRCDMQMIMG OBJ(*ALL) +\n  OBJTYPE(*ALL)\n")
 	if err != nil || len(got) != 2 || got[1].String() != "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL)" {
-		t.Fatalf("%v, %v", got, err)
+		t.Fatalf("ParseScript = %v, %v", got, err)
 	}
 	if _, err := ParseScript("DSPLIB A\nDSPLIB (A"); err == nil || err.Error() != "2:8: missing closing parenthesis" {
 		t.Fatal(err)
@@ -124,12 +124,12 @@ func TestCommandAccessors(t *testing.T) {
 	}
 	for text, want := range map[string]Qualified{"A": {"", "A"}, `"a/b"/*ALL`: {`"a/b"`, "*ALL"}} {
 		if got, ok := (Value{Text: text}).Qualified(); !ok || got != want {
-			t.Errorf("%s: %v %v", text, got, ok)
+			t.Errorf("Qualified of %s = %v, %v", text, got, ok)
 		}
 	}
 	for _, text := range []string{"", "A/", "/A", "1/QMQM/JOB"} {
 		if got, ok := (Value{Text: text}).Qualified(); ok {
-			t.Errorf("%s: %v", text, got)
+			t.Errorf("Qualified accepted %s as %v", text, got)
 		}
 	}
 }

@@ -68,8 +68,8 @@ var catalogue = []catalogueEntry{
 
 var catalogueByID = func() map[string]catalogueEntry {
 	index := make(map[string]catalogueEntry, len(catalogue))
-	for _, m := range catalogue {
-		index[m.id] = m
+	for _, entry := range catalogue {
+		index[entry.id] = entry
 	}
 	return index
 }()

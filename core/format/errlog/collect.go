@@ -40,8 +40,8 @@ func (c *collector) readFile(file File) error {
 	c.starting = false
 	for r, err := range Scan(file.Log) {
 		if err == nil {
-			at := position{-name.number, r.Offset}
-			c.addRecord(file, ser, &candidate{FileRecord: FileRecord{file.Name, r}, series: ser, pos: at})
+			pos := position{-name.number, r.Offset}
+			c.addRecord(file, ser, &candidate{FileRecord: FileRecord{file.Name, r}, series: ser, pos: pos})
 		} else if err := c.addDamage(file, ser, err); err != nil {
 			return err
 		}
@@ -58,11 +58,11 @@ func (c *collector) addDamage(file File, ser *series, err error) error {
 	}
 	c.starting = false
 	number := splitName(file.Name).number
-	at := position{-number, damage.Offset}
+	pos := position{-number, damage.Offset}
 	if damage.Kind == Unfinished {
-		ser.unfinished[number] = at
+		ser.unfinished[number] = pos
 	} else {
-		ser.damages[number] = at
+		ser.damages[number] = pos
 	}
 	c.result.Damages++
 	if len(c.result.Damage) < maxListed {
@@ -71,73 +71,73 @@ func (c *collector) addDamage(file File, ser *series, err error) error {
 	return nil
 }
 
-func (c *collector) addRecord(file File, ser *series, s *candidate) {
-	ownership := s.owner(c.manager)
-	ser.learnDateOrder(s.Record)
+func (c *collector) addRecord(file File, ser *series, record *candidate) {
+	ownership := record.owner(c.manager)
+	ser.learnDateOrder(record.Record)
 	if ownership == ownerOther || ownership == ownerUnknown && file.Shared {
 		c.result.Foreign++
 		return
 	}
 	c.result.Records++
-	ser.newest[Other].addSimple(s)
-	m := catalogueByID[s.ID]
-	switch m.meaning {
+	ser.newest[Other].addSimple(record)
+	entry := catalogueByID[record.ID]
+	switch entry.meaning {
 	case Other:
 	case RestartPoint, MediaPoint:
-		c.addMark(ser, s, m.meaning, ownership)
+		c.addMark(ser, record, entry.meaning, ownership)
 	case Created, Starting, Started, Ended:
-		s.afterReplay = m.meaning == Started && c.starting
-		c.starting = m.meaning == Starting
-		ser.newest[m.meaning].add(s)
+		record.afterReplay = entry.meaning == Started && c.starting
+		c.starting = entry.meaning == Starting
+		ser.newest[entry.meaning].add(record)
 	case LogStatistics:
-		ser.newest[m.meaning].add(s)
+		ser.newest[entry.meaning].add(record)
 	default:
-		c.addNotice(ser, s, m)
+		c.addNotice(ser, record, entry)
 	}
 }
 
 // addMark records a message that names a recovery point.
-func (c *collector) addMark(ser *series, s *candidate, meaning Meaning, ownership owner) {
-	extent, err := s.Extent()
+func (c *collector) addMark(ser *series, record *candidate, meaning Meaning, ownership owner) {
+	extent, err := record.Extent()
 	if ownership == ownerUnknown {
-		err = errors.Join(errors.New(s.ID+" does not name the queue manager"), err)
+		err = errors.Join(errors.New(record.ID+" does not name the queue manager"), err)
 	}
 	if err == nil {
-		s.extent = extent
-		ser.newest[meaning].add(s)
+		record.extent = extent
+		ser.newest[meaning].add(record)
 		return
 	}
-	ser.rejected[meaning].add(s)
+	ser.rejected[meaning].add(record)
 	c.result.Rejects++
 	if len(c.result.Rejected) < maxListed {
-		c.result.Rejected = append(c.result.Rejected, Rejected{s.FileRecord, err})
+		c.result.Rejected = append(c.result.Rejected, Rejected{record.FileRecord, err})
 	}
 }
 
 // addNotice counts a message that is reported to the administrator.
-func (c *collector) addNotice(ser *series, s *candidate, m catalogueEntry) {
-	if c.isDuplicate(ser, s) {
+func (c *collector) addNotice(ser *series, record *candidate, entry catalogueEntry) {
+	if c.isDuplicate(ser, record) {
 		return
 	}
-	key := noticeKey{id: s.ID}
-	if m.subject != nil && len(ser.notices) < maxListed {
-		key.subject = m.subject(s.Record)
+	key := noticeKey{id: record.ID}
+	if entry.subject != nil && len(ser.notices) < maxListed {
+		key.subject = entry.subject(record.Record)
 	}
-	n := ser.notices[key]
-	if n == nil {
-		n = new(noticeTally)
-		ser.notices[key] = n
+	tally := ser.notices[key]
+	if tally == nil {
+		tally = new(noticeTally)
+		ser.notices[key] = tally
 	}
-	n.count++
-	n.newest.add(s)
+	tally.count++
+	tally.newest.add(record)
 }
 
 // isDuplicate reports whether the series already had this record, which happens if the
 // log rotates between reading two files.
-func (c *collector) isDuplicate(ser *series, s *candidate) bool {
+func (c *collector) isDuplicate(ser *series, record *candidate) bool {
 	var h maphash.Hash
 	h.SetSeed(c.seed)
-	for _, part := range []string{s.ID, s.Date, s.Time.String(), s.Process, s.Text} {
+	for _, part := range []string{record.ID, record.Date, record.Time.String(), record.Process, record.Text} {
 		h.WriteString(part)
 		h.WriteByte(0)
 	}
@@ -155,48 +155,48 @@ func (c *collector) isDuplicate(ser *series, s *candidate) bool {
 func (c *collector) marks() Marks {
 	// Sort so that ties do not depend on the order in which the files were passed.
 	slices.SortFunc(c.series, func(a, b *series) int { return cmp.Compare(a.name.withNumber(0), b.name.withNumber(0)) })
-	m := &c.result
-	m.Complete = len(c.series) > 0
+	marks := &c.result
+	marks.Complete = len(c.series) > 0
 	for _, ser := range c.series {
-		m.Gaps = append(m.Gaps, ser.gaps()...)
+		marks.Gaps = append(marks.Gaps, ser.gaps()...)
 		_, unfinished := ser.unfinished[ser.newestFileNumber()]
-		m.Unfinished = m.Unfinished || unfinished
-		m.Complete = m.Complete && !ser.mayHaveDiscarded()
+		marks.Unfinished = marks.Unfinished || unfinished
+		marks.Complete = marks.Complete && !ser.mayHaveDiscarded()
 	}
-	m.Restart, m.Media = c.newestMark(RestartPoint), c.newestMark(MediaPoint)
-	m.Newest = c.newest(Other)
-	m.Created, m.Started, m.Ended = c.newest(Created), c.newest(Started), c.newest(Ended)
-	if s := c.newest(LogStatistics); s != nil {
-		if n, found := s.statistics(); found {
-			m.Statistics = &Statistics{n[0], n[1], n[2], *s}
+	marks.Restart, marks.Media = c.newestMark(RestartPoint), c.newestMark(MediaPoint)
+	marks.Newest = c.newest(Other)
+	marks.Created, marks.Started, marks.Ended = c.newest(Created), c.newest(Started), c.newest(Ended)
+	if record := c.newest(LogStatistics); record != nil {
+		if counts, found := record.statistics(); found {
+			marks.Statistics = &Statistics{counts[0], counts[1], counts[2], *record}
 		}
 	}
-	c.mergeNotices(m)
-	return *m
+	c.mergeNotices(marks)
+	return *marks
 }
 
 // mergeNotices combines the notices of all series. The same message appears once in each
 // series, so the count is the maximum, not the sum.
-func (c *collector) mergeNotices(m *Marks) {
+func (c *collector) mergeNotices(marks *Marks) {
 	counts := make(map[noticeKey]int)
 	candidates := make(map[noticeKey][]candidate)
 	for _, ser := range c.series {
-		for key, n := range ser.notices {
-			counts[key] = max(counts[key], n.count)
-			candidates[key] = append(candidates[key], n.newest.candidates()...)
+		for key, tally := range ser.notices {
+			counts[key] = max(counts[key], tally.count)
+			candidates[key] = append(candidates[key], tally.newest.candidates()...)
 		}
 	}
 	for key, list := range candidates {
 		newest := newestOf(list).FileRecord
 		meaning := newest.Meaning()
 		if percent, found := newest.percent(); meaning == FileSystemUse && found {
-			m.FileSystems = append(m.FileSystems, FileSystem{key.subject, percent, newest})
+			marks.FileSystems = append(marks.FileSystems, FileSystem{key.subject, percent, newest})
 			continue
 		}
-		m.Notices = append(m.Notices, Notice{meaning, newest, counts[key]})
+		marks.Notices = append(marks.Notices, Notice{meaning, newest, counts[key]})
 	}
-	slices.SortFunc(m.FileSystems, func(a, b FileSystem) int { return cmp.Compare(a.Path, b.Path) })
-	slices.SortFunc(m.Notices, func(a, b Notice) int {
+	slices.SortFunc(marks.FileSystems, func(a, b FileSystem) int { return cmp.Compare(a.Path, b.Path) })
+	slices.SortFunc(marks.Notices, func(a, b Notice) int {
 		return cmp.Or(cmp.Compare(a.Newest.ID, b.Newest.ID), cmp.Compare(a.Newest.Text, b.Newest.Text))
 	})
 }

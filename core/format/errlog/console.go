@@ -13,16 +13,16 @@ import (
 // Either may appear alone. Output of the container itself and of its web server is skipped.
 
 const (
-	stampForm   = "0000-00-00T00:00:00"
-	stampLength = len(stampForm)
-	fractionMax = len(".000000000")
+	timestampShape    = "0000-00-00T00:00:00"
+	timestampLength   = len(timestampShape)
+	maxFractionLength = len(".000000000")
 )
 
 func startsWithTimestamp(text []byte) bool {
-	if len(text) < stampLength {
+	if len(text) < timestampLength {
 		return false
 	}
-	for i, c := range []byte(stampForm) {
+	for i, c := range []byte(timestampShape) {
 		switch {
 		case c == '0' && !isDigit(text[i]), c != '0' && c != 'T' && text[i] != c, c == 'T' && text[i] != 'T' && text[i] != ' ':
 			return false
@@ -38,14 +38,14 @@ func trailingTimestamp(text []byte) int {
 	for i > 0 && isDigit(text[i-1]) {
 		i--
 	}
-	at := len(text) - stampLength
-	if n := len(text) - i; i > 0 && (text[i-1] == '.' || text[i-1] == ',') && n > 0 && n < fractionMax {
-		at = i - 1 - stampLength
+	start := len(text) - timestampLength
+	if n := len(text) - i; i > 0 && (text[i-1] == '.' || text[i-1] == ',') && n > 0 && n < maxFractionLength {
+		start = i - 1 - timestampLength
 	}
-	if at < 0 || !startsWithTimestamp(text[at:]) || text[at+len("0000-00-00")] != 'T' {
+	if start < 0 || !startsWithTimestamp(text[start:]) || text[start+len("0000-00-00")] != 'T' {
 		return -1
 	}
-	return at
+	return start
 }
 
 // scanConsole reports the messages in a console line and whether there were any. If there
@@ -62,7 +62,7 @@ func (s *scanner) scanConsole(l line) bool {
 		r.setTime(strings.Replace(text[:start.text-start.stamp-1], ",", ".", 1))
 		r.Text = text[start.text-start.stamp:]
 		r.setID(r.Text)
-		atEnd := !l.ended && s.lo == s.hi
+		atEnd := !l.ended && s.start == s.end
 		switch {
 		case i < len(starts)-1, !r.cutInserts(), !l.ended && !atEnd:
 			s.report(&Damage{Torn, r.ID, r.Line, r.Offset})

@@ -48,42 +48,44 @@ func parseDate(text string) dateCandidates {
 	if !found {
 		return d
 	}
-	var n [6]int
+	var values [6]int
 	for i, number := range numbers {
 		if len(number) > 2 && (len(number) != 4 || i != 0 && i != 2) {
 			return d
 		}
 		for _, c := range []byte(number) {
-			n[i] = n[i]*10 + int(c-'0')
+			values[i] = values[i]*10 + int(c-'0')
 		}
 	}
-	hour, found := hour24(n[3], gaps[3]+" "+gaps[6])
+	// gaps[3] precedes the hour and gaps[6] follows the seconds; either may hold AM or
+	// PM.
+	hour, found := hour24(values[3], gaps[3]+" "+gaps[6])
 	if !found {
 		return d
 	}
-	at := func(year, month, day int) time.Time {
+	validTime := func(year, month, day int) time.Time {
 		if year < 100 {
 			year += 2000
 		}
-		t := time.Date(year, time.Month(month), day, hour, n[4], n[5], 0, time.UTC)
+		t := time.Date(year, time.Month(month), day, hour, values[4], values[5], 0, time.UTC)
 		// MQ was first released in 1993. Years outside this range belong to another
 		// calendar.
-		if t.Day() != day || int(t.Month()) != month || n[4] > 59 || n[5] > 60 || year < 1993 || year > 2100 {
+		if t.Day() != day || int(t.Month()) != month || values[4] > 59 || values[5] > 60 || year < 1993 || year > 2100 {
 			return time.Time{}
 		}
 		return t
 	}
 	if len(numbers[0]) == 4 {
-		d[yearFirst] = at(n[0], n[1], n[2])
+		d[yearFirst] = validTime(values[0], values[1], values[2])
 		return d
 	}
-	d[dayFirst] = at(n[2], n[1], n[0])
+	d[dayFirst] = validTime(values[2], values[1], values[0])
 	if strings.TrimSpace(gaps[1]) == "." {
 		return d // no locale puts the month first and separates with periods
 	}
-	d[monthFirst] = at(n[2], n[0], n[1])
+	d[monthFirst] = validTime(values[2], values[0], values[1])
 	if d == (dateCandidates{}) && len(numbers[2]) != 4 {
-		d[yearFirst] = at(n[0], n[1], n[2]) // try a leading two-digit year only if no other order is valid
+		d[yearFirst] = validTime(values[0], values[1], values[2]) // try a leading two-digit year only if no other order is valid
 	}
 	return d
 }
@@ -144,6 +146,8 @@ func hour24(hour int, words string) (int, bool) {
 // it returns 0.
 func trailingDate(text []byte) (at int, found bool) {
 	i := len(text)
+	// Walk backwards over the six numbers. The last three are the time; gaps are at most
+	// 24 bytes.
 	for n := range 6 {
 		gap := i
 		for i > 0 && !isDigit(text[i-1]) {

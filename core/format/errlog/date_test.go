@@ -49,7 +49,7 @@ func TestParseDate(t *testing.T) {
 			got = at.Format(time.DateTime)
 		}
 		if got != test.want || clock != test.clock {
-			t.Errorf("%q: %q, %d", test.date, got, clock)
+			t.Errorf("parseDate(%q) = %q, clock %d", test.date, got, clock)
 		}
 	}
 }
@@ -62,22 +62,22 @@ func TestResolveDate(t *testing.T) {
 		r.setTime(stamp)
 		return r
 	}
-	with := func(r Record, date string) Record { r.Date = date; return r }
+	withDate := func(r Record, date string) Record { r.Date = date; return r }
 	tests := map[string]struct {
 		seen []Record
 		date string
 		want string
 	}{
-		"nothing":                    {nil, "01/02/2018 23:31:51", ""},
-		"day first":                  {[]Record{{Date: "29/12/2017 23:31:51"}}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
-		"month first":                {[]Record{{Date: "12/29/2017 23:31:51"}}, "01/02/2018 23:31:51", "2018-01-02 23:31:51"},
-		"two digits, not the day":    {[]Record{{Date: "03/04/31 23:31:51"}}, "01/02/03 23:31:51", ""},
-		"two digits, both ways":      {[]Record{{Date: "29/04/31 23:31:51"}, {Date: "31/04/29 23:31:51"}}, "01/02/03 23:31:51", ""},
-		"the locale changed":         {[]Record{{Date: "29/12/2017 23:31:51"}, {Date: "12/29/2017 23:31:51"}}, "01/02/2018 23:31:51", ""},
-		"other separator is ignored": {[]Record{{Date: "29.12.2017 23:31:51"}}, "01/02/2018 23:31:51", ""},
-		"UTC beside another":         {[]Record{with(utc("2018-02-03T04:05:06Z"), "03/02/2018 05:05:06")}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
-		"UTC beside another, month":  {[]Record{with(utc("2018-03-02T04:05:06Z"), "03/02/2018 05:05:06")}, "01/02/2018 23:31:51", "2018-01-02 23:31:51"},
-		"repeated day is skipped":    {[]Record{{Date: "29/12/2017 23:31:51"}, {Date: "29/12/2017 23:31:52"}}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
+		"no other dates":                      {nil, "01/02/2018 23:31:51", ""},
+		"day first":                           {[]Record{{Date: "29/12/2017 23:31:51"}}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
+		"month first":                         {[]Record{{Date: "12/29/2017 23:31:51"}}, "01/02/2018 23:31:51", "2018-01-02 23:31:51"},
+		"two-digit year, order still unknown": {[]Record{{Date: "03/04/31 23:31:51"}}, "01/02/03 23:31:51", ""},
+		"two-digit years in two orders":       {[]Record{{Date: "29/04/31 23:31:51"}, {Date: "31/04/29 23:31:51"}}, "01/02/03 23:31:51", ""},
+		"the locale changed":                  {[]Record{{Date: "29/12/2017 23:31:51"}, {Date: "12/29/2017 23:31:51"}}, "01/02/2018 23:31:51", ""},
+		"other separator is ignored":          {[]Record{{Date: "29.12.2017 23:31:51"}}, "01/02/2018 23:31:51", ""},
+		"UTC time shows day first":            {[]Record{withDate(utc("2018-02-03T04:05:06Z"), "03/02/2018 05:05:06")}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
+		"UTC time shows month first":          {[]Record{withDate(utc("2018-03-02T04:05:06Z"), "03/02/2018 05:05:06")}, "01/02/2018 23:31:51", "2018-01-02 23:31:51"},
+		"repeated day is skipped":             {[]Record{{Date: "29/12/2017 23:31:51"}, {Date: "29/12/2017 23:31:52"}}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
 	}
 	for name, test := range tests {
 		ser := newCollector("QM1").seriesFor(fileName{before: "x"})
@@ -90,7 +90,7 @@ func TestResolveDate(t *testing.T) {
 			got = at.Format(time.DateTime)
 		}
 		if got != test.want {
-			t.Errorf("%s: %q, %d", name, got, clock)
+			t.Errorf("%s: resolved to %q, clock %d", name, got, clock)
 		}
 	}
 }
@@ -98,8 +98,8 @@ func TestResolveDate(t *testing.T) {
 // The fast path agrees with time.Parse.
 func TestParseMQTimestamp(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		n := func(limit int, label string) int { return rapid.IntRange(0, limit).Draw(t, label) }
-		stamp := fmt.Sprintf("%04d-%02d-%02dT%02d:%02d:%02d.%03dZ", n(9999, "year"), n(13, "month"), n(32, "day"), n(25, "hour"), n(61, "minute"), n(61, "second"), n(999, "thousandths"))
+		drawUpTo := func(limit int, label string) int { return rapid.IntRange(0, limit).Draw(t, label) }
+		stamp := fmt.Sprintf("%04d-%02d-%02dT%02d:%02d:%02d.%03dZ", drawUpTo(9999, "year"), drawUpTo(13, "month"), drawUpTo(32, "day"), drawUpTo(25, "hour"), drawUpTo(61, "minute"), drawUpTo(61, "second"), drawUpTo(999, "thousandths"))
 		want, err := time.Parse(time.RFC3339Nano, stamp)
 		if got, ok := parseMQTimestamp(stamp); ok != (err == nil) || ok && !got.Equal(want) {
 			t.Fatalf("%s: %s, %v; want %s, %v", stamp, got, ok, want, err)

@@ -32,6 +32,7 @@ func (r Record) Extent() (string, error) {
 // start with R are ignored because they hold no log data.
 func appendExtents(names []string, text string) []string {
 	for i := 0; i+extentLength <= len(text); i++ {
+		// OR with 0x20 converts a letter to lower case.
 		if text[i]|0x20 != 's' {
 			continue
 		}

@@ -11,17 +11,17 @@ func TestExtentWrapped(t *testing.T) {
 	for length := 1; length <= 48; length++ {
 		manager := strings.Repeat("QM.A_%/1", 6)[:length]
 		for _, level := range []int{70, 75, 91} {
-			l := modernStyle
-			l.level = level
+			style := modernStyle
+			style.release = level
 			first, second := restartMessage(manager, "2026-05-01 10:00:00", "S0000128.LOG"), mediaMessage(manager, "2026-05-01 10:00:00", "S0000104.LOG")
-			got := scanAll(t, first.asText(l)+second.asText(l))
+			got := scanAll(t, first.asText(style)+second.asText(style))
 			if len(got.records) != 2 || len(got.damage) > 0 {
-				t.Fatalf("%s: %+v", manager, got)
+				t.Fatalf("queue manager %s: scan result %+v, want 2 records and no damage", manager, got)
 			}
 			for i, want := range []string{"S0000128.LOG", "S0000104.LOG"} {
 				r := got.records[i]
 				if extent, err := r.Extent(); err != nil || extent != want || !r.BelongsTo(manager) {
-					t.Errorf("%s: %s, %v", manager, extent, err)
+					t.Errorf("queue manager %s: extent %s, %v", manager, extent, err)
 				}
 			}
 		}
@@ -60,7 +60,7 @@ func TestExtent(t *testing.T) {
 		r := Record{ID: "AMQ7468", Text: test.text, Comment: [3]string{"QM1", test.insert}}
 		extent, err := r.Extent()
 		if extent != test.want || (err == nil) != (test.want != "") {
-			t.Errorf("%s: %q, %v", name, extent, err)
+			t.Errorf("%s: Extent() = %q, %v", name, extent, err)
 		}
 	}
 }
@@ -84,7 +84,7 @@ func TestOwner(t *testing.T) {
 	}
 	for name, test := range tests {
 		if got := test.record.owner("QM1"); got != test.want || test.record.BelongsTo("QM1") != (test.want == ownerSelf) {
-			t.Errorf("%s: %d", name, got)
+			t.Errorf("%s: owner = %d", name, got)
 		}
 	}
 }
@@ -103,7 +103,7 @@ func TestStatistics(t *testing.T) {
 	}
 	for name, test := range tests {
 		if got, found := (Record{Text: test.text}).statistics(); got != test.want || found != test.found {
-			t.Errorf("%s: %v, %v", name, got, found)
+			t.Errorf("%s: statistics() = %v, %v", name, got, found)
 		}
 	}
 }
@@ -122,7 +122,7 @@ func TestPercent(t *testing.T) {
 	}
 	for name, test := range tests {
 		if got, found := test.record.percent(); got != test.want || found != test.found {
-			t.Errorf("%s: %v, %v", name, got, found)
+			t.Errorf("%s: percent() = %v, %v", name, got, found)
 		}
 	}
 }

@@ -37,7 +37,7 @@ func FuzzScan(f *testing.F) {
 			var d *Damage
 			if errors.As(err, &d) {
 				if d.Error() == "" || d.Line < 1 || d.Offset < 0 {
-					t.Errorf("%+v", d)
+					t.Errorf("invalid damage report: %+v", d)
 				}
 				continue
 			}
@@ -67,10 +67,10 @@ func FuzzScan(f *testing.F) {
 		}
 		n := len(again)
 		if n < 2 || again[0] != "AMQ7467" || again[n-1] != "AMQ7467" {
-			t.Fatalf("%q around %q", again, ids)
+			t.Fatalf("records %q when valid ones surround the input, which alone gives %q", again, ids)
 		}
 		if len(log) > 0 && log[len(log)-1] == '\n' && !slices.Equal(again[1:n-1], ids) {
-			t.Errorf("%q alone, %q between two", ids, again[1:n-1])
+			t.Errorf("records %q in the input alone, but %q when valid ones surround it", ids, again[1:n-1])
 		}
 	})
 }
@@ -91,9 +91,9 @@ func FuzzWatermarks(f *testing.F) {
 			if extent, err := mark.Source.Extent(); err != nil || extent != mark.Extent || !mark.Source.Is(id) || !mark.Source.BelongsTo("QM1") {
 				t.Errorf("%s: %+v, %v", id, mark, err)
 			}
-			for _, rival := range mark.Alternatives {
-				if extent, err := rival.Source.Extent(); err != nil || extent != rival.Extent || extent == mark.Extent {
-					t.Errorf("%s: rival %+v, %v", id, rival, err)
+			for _, alternative := range mark.Alternatives {
+				if extent, err := alternative.Source.Extent(); err != nil || extent != alternative.Extent || extent == mark.Extent {
+					t.Errorf("%s: invalid alternative %+v, %v", id, alternative, err)
 				}
 			}
 		}

@@ -40,11 +40,11 @@ func mediaMessage(manager, at, extent string) testMessage {
 
 // textStyle describes a variant of the text layout.
 type textStyle struct {
-	width  int
-	indent int
-	date   string // time layout of the first line
-	level  int    // MQ release: 70 has no host lines, 75 has no Time or inserts, 91 has all
-	eol    string
+	width   int
+	indent  int
+	date    string // time layout of the first line
+	release int    // MQ release: 70 has no host lines, 75 has no Time or inserts, 91 has all
+	eol     string
 }
 
 var modernStyle = textStyle{79, 20, "01/02/06 15:04:05", 91, "\n"}
@@ -67,10 +67,10 @@ func wrap(text string, width int) []string {
 }
 
 // header returns the lines above the message.
-func (m testMessage) header(l textStyle) []string {
-	pad := strings.Repeat(" ", l.indent)
-	lines := []string{m.at.Format(l.date) + " - Process(2272.1) User(mqm) Program(amqzmuc0)"}
-	if l.level < 75 {
+func (m testMessage) header(style textStyle) []string {
+	pad := strings.Repeat(" ", style.indent)
+	lines := []string{m.at.Format(style.date) + " - Process(2272.1) User(mqm) Program(amqzmuc0)"}
+	if style.release < 75 {
 		return lines
 	}
 	version := pad + "VRMF(9.1.0.0)"
@@ -78,7 +78,7 @@ func (m testMessage) header(l textStyle) []string {
 		version += " QMgr(" + m.manager + ")"
 	}
 	lines = append(lines, pad+"Host(h1) Installation(Installation1)", version)
-	if l.level >= 91 {
+	if style.release >= 91 {
 		lines = append(lines, pad+"Time("+m.at.Format("2006-01-02T15:04:05.000Z")+")")
 		var arith []string
 		for i, value := range m.arith {
@@ -98,20 +98,20 @@ func (m testMessage) header(l textStyle) []string {
 	return append(lines, pad[1:])
 }
 
-func (m testMessage) asText(l textStyle) string {
-	lines := m.header(l)
+func (m testMessage) asText(style textStyle) string {
+	lines := m.header(style)
 	severity := m.severity
-	if l.level < 91 {
+	if style.release < 91 {
 		severity = ""
 	}
-	lines = append(lines, wrap(m.id+severity+": "+m.text, l.width)...)
+	lines = append(lines, wrap(m.id+severity+": "+m.text, style.width)...)
 	lines = append(lines, "", "EXPLANATION:")
-	lines = append(lines, wrap(m.explanation, l.width)...)
+	lines = append(lines, wrap(m.explanation, style.width)...)
 	lines = append(lines, "ACTION:", "None.", "----- amqzmuc0.c : 439 "+strings.Repeat("-", 56), "")
-	if l.level < 75 {
+	if style.release < 75 {
 		lines[len(lines)-2] = strings.Repeat("-", 79)
 	}
-	return strings.Join(lines, l.eol)
+	return strings.Join(lines, style.eol)
 }
 
 // asJSON formats the message as MQ 9.2 does. upperID selects the documentation's
@@ -176,7 +176,7 @@ func (m testMessage) asConsole(collected bool) string {
 }
 
 // wantRecord returns the record that Scan must produce, without its position.
-func (m testMessage) wantRecord(layout Layout, l textStyle) Record {
+func (m testMessage) wantRecord(layout Layout, style textStyle) Record {
 	r := Record{
 		ID: m.id, Severity: Severity(m.severity[0]), Time: m.at, Clock: UTC, QueueManager: m.manager,
 		Host: "h1", Process: "2272", Program: "amqzmuc0", Version: "9.1.0.0", Module: "amqzmuc0.c:439",
@@ -188,13 +188,13 @@ func (m testMessage) wantRecord(layout Layout, l textStyle) Record {
 	case JSON:
 	case Text:
 		r.Module = ""
-		r.Date = m.at.Format(l.date)
-		if l.level < 91 {
+		r.Date = m.at.Format(style.date)
+		if style.release < 91 {
 			r.Severity, r.Text = 0, m.id+": "+m.text
 			r.Arith, r.Comment = [2]string{}, [3]string{}
 			r.Time, r.Clock = parseDate(r.Date).unique()
 		}
-		if l.level < 75 {
+		if style.release < 75 {
 			r.Host, r.Version, r.QueueManager = "", "", ""
 		}
 	}

@@ -47,7 +47,7 @@ func (s *scanner) scanObjects(l line, at int) {
 			s.emit(r)
 		case state == objectInconsistent:
 			s.report(&Damage{Inconsistent, r.ID, r.Line, r.Offset})
-		case state == objectTorn && !l.ended && s.lo == s.hi && nextObject(l.text, rest) < 0:
+		case state == objectTorn && !l.ended && s.start == s.end && nextObject(l.text, rest) < 0:
 			s.report(&Damage{Unfinished, r.ID, r.Line, r.Offset})
 		case state == objectTorn:
 			s.report(&Damage{Torn, r.ID, r.Line, r.Offset})

@@ -28,16 +28,16 @@ type line struct {
 
 // lineReader splits a log into lines, using bounded memory.
 type lineReader struct {
-	src io.Reader
-	buf []byte
-	lo  int // next byte in buf
-	hi  int // end of the data in buf
-	err error
+	src   io.Reader
+	buf   []byte
+	start int // next byte in buf
+	end   int // end of the data in buf
+	err   error
 
 	hasZeros bool // buf may contain zero bytes
 
-	number     int   // line number at lo
-	offset     int64 // file offset of lo
+	number     int   // line number at start
+	offset     int64 // file offset of start
 	emptyReads int   // consecutive reads that returned no data
 }
 
@@ -47,22 +47,22 @@ func newLineReader(src io.Reader) *lineReader {
 
 // next returns the next line, or io.EOF or a read error.
 func (l *lineReader) next() (line, error) {
-	seen := 0
+	searched := 0
 	for {
-		if l.hasZeros && l.lo < l.hi && l.buf[l.lo] == 0 {
+		if l.hasZeros && l.start < l.end && l.buf[l.start] == 0 {
 			return l.skipZeros(), nil
 		}
-		rest := l.buf[l.lo:l.hi]
-		if n := bytes.IndexByte(rest[seen:], '\n'); n >= 0 {
-			return l.cut(seen+n, true), nil
+		rest := l.buf[l.start:l.end]
+		if n := bytes.IndexByte(rest[searched:], '\n'); n >= 0 {
+			return l.cut(searched+n, true), nil
 		}
-		seen = len(rest)
-		if seen >= maxLine {
+		searched = len(rest)
+		if searched >= maxLine {
 			return l.skipLongLine(), nil
 		}
 		if l.err != nil {
-			if seen > 0 {
-				return l.cut(seen, false), nil
+			if searched > 0 {
+				return l.cut(searched, false), nil
 			}
 			return line{}, l.err
 		}
@@ -72,7 +72,7 @@ func (l *lineReader) next() (line, error) {
 
 // cut returns the next n bytes as a line, stopping early at a zero byte.
 func (l *lineReader) cut(n int, ended bool) line {
-	text := l.buf[l.lo : l.lo+n]
+	text := l.buf[l.start : l.start+n]
 	if l.hasZeros {
 		if zero := bytes.IndexByte(text, 0); zero >= 0 {
 			text, ended = text[:zero], false
@@ -91,10 +91,10 @@ func (l *lineReader) cut(n int, ended bool) line {
 func (l *lineReader) skipZeros() line {
 	found := line{number: l.number, offset: l.offset, hole: true}
 	for {
-		rest := l.buf[l.lo:l.hi]
+		rest := l.buf[l.start:l.end]
 		n := len(rest) - len(bytes.TrimLeft(rest, "\x00"))
 		l.skip(n)
-		if l.lo < l.hi || l.err != nil {
+		if l.start < l.end || l.err != nil {
 			return found
 		}
 		l.fill()
@@ -103,14 +103,14 @@ func (l *lineReader) skipZeros() line {
 
 // skipLongLine returns the start of an overlong line and skips the rest.
 func (l *lineReader) skipLongLine() line {
-	found := line{text: bytes.Clone(l.buf[l.lo : l.lo+256]), number: l.number, offset: l.offset, long: true}
+	found := line{text: bytes.Clone(l.buf[l.start : l.start+256]), number: l.number, offset: l.offset, long: true}
 	for {
-		if n := bytes.IndexByte(l.buf[l.lo:l.hi], '\n'); n >= 0 {
+		if n := bytes.IndexByte(l.buf[l.start:l.end], '\n'); n >= 0 {
 			l.skip(n + 1)
 			l.number++
 			return found
 		}
-		l.skip(l.hi - l.lo)
+		l.skip(l.end - l.start)
 		if l.err != nil {
 			return found
 		}
@@ -119,22 +119,22 @@ func (l *lineReader) skipLongLine() line {
 }
 
 func (l *lineReader) skip(n int) {
-	l.lo += n
+	l.start += n
 	l.offset += int64(n)
 }
 
 // fill reads more data after the unconsumed bytes.
 func (l *lineReader) fill() {
-	if l.lo > 0 {
-		l.hi = copy(l.buf, l.buf[l.lo:l.hi])
-		l.lo = 0
+	if l.start > 0 {
+		l.end = copy(l.buf, l.buf[l.start:l.end])
+		l.start = 0
 	}
-	if l.hi == len(l.buf) {
+	if l.end == len(l.buf) {
 		l.buf = append(l.buf, make([]byte, len(l.buf))...)
 	}
-	n, err := l.src.Read(l.buf[l.hi:])
-	l.hi += n
-	l.hasZeros = bytes.IndexByte(l.buf[:l.hi], 0) >= 0
+	n, err := l.src.Read(l.buf[l.end:])
+	l.end += n
+	l.hasZeros = bytes.IndexByte(l.buf[:l.end], 0) >= 0
 	if l.emptyReads++; n > 0 {
 		l.emptyReads = 0
 	}

@@ -41,7 +41,7 @@ func (stalledReader) Read([]byte) (int, error) { return 0, nil }
 func TestScanStalledReader(t *testing.T) {
 	for _, err := range Scan(stalledReader{}) {
 		if !errors.Is(err, io.ErrNoProgress) {
-			t.Errorf("%v", err)
+			t.Errorf("got %v, want io.ErrNoProgress", err)
 		}
 	}
 }
@@ -57,7 +57,7 @@ func TestScanUTF16(t *testing.T) {
 		}
 		got := scanAll(t, encoded.String())
 		if len(got.records) != 1 || len(got.damage) != 1 || got.records[0].QueueManager != "QM1" {
-			t.Errorf("%s: %+v", name, got)
+			t.Errorf("%s-endian: scan result %+v", name, got)
 		}
 		// Input that is torn inside a code unit decodes without the last byte.
 		for _, torn := range []string{"", "x"} {

@@ -41,7 +41,8 @@ func (w logFiles) files() []File {
 	return files
 }
 
-// formatMark summarizes a mark: its extent, alternatives and flags.
+// formatMark summarizes a mark as "EXTENT or ALTERNATIVE", or "missing" if it is nil. It
+// appends ", damaged" for Damaged and ", unread" for NewerRejected.
 func formatMark(m *Mark) string {
 	if m == nil {
 		return "missing"
@@ -72,60 +73,60 @@ const (
 )
 
 func TestWatermarks(t *testing.T) {
-	r := func(at, extent string) string {
+	restartAt := func(at, extent string) string {
 		return restartMessage("QM1", "2026-05-01 "+at, extent).asText(modernStyle)
 	}
-	m := func(at, extent string) string {
+	mediaAt := func(at, extent string) string {
 		return mediaMessage("QM1", "2026-05-01 "+at, extent).asText(modernStyle)
 	}
-	old := textStyle{79, 20, "01/02/2006 03:04:05 PM", 70, "\n"}
-	other := func(at string) string {
+	style70 := textStyle{79, 20, "01/02/2006 03:04:05 PM", 70, "\n"}
+	unrelatedAt := func(at string) string {
 		return newMessage("AMQ6206", "QM1", "2026-05-01 "+at, "Command strmqm was issued.").asText(modernStyle)
 	}
 	tests := map[string]struct {
 		logs           logFiles
 		restart, media string
 	}{
-		"nothing":                    {logFiles{log1: ""}, "missing", "missing"},
-		"a pair":                     {logFiles{log1: r("10:00:00", "S0000128.LOG") + m("10:00:00", "S0000104.LOG")}, "S0000128.LOG", "S0000104.LOG"},
-		"media rotated away":         {logFiles{log1: r("10:00:00", "S0000128.LOG"), log2: "", log3: ""}, "S0000128.LOG", "missing"},
-		"restart rotated away":       {logFiles{log1: m("10:00:00", "S0000104.LOG")}, "missing", "S0000104.LOG"},
-		"rotated, nothing yet in 01": {logFiles{log1: "", log2: r("10:00:00", "S0000128.LOG") + m("10:00:00", "S0000104.LOG")}, "S0000128.LOG", "S0000104.LOG"},
+		"empty log":                  {logFiles{log1: ""}, "missing", "missing"},
+		"both recovery points":       {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + mediaAt("10:00:00", "S0000104.LOG")}, "S0000128.LOG", "S0000104.LOG"},
+		"media rotated away":         {logFiles{log1: restartAt("10:00:00", "S0000128.LOG"), log2: "", log3: ""}, "S0000128.LOG", "missing"},
+		"restart rotated away":       {logFiles{log1: mediaAt("10:00:00", "S0000104.LOG")}, "missing", "S0000104.LOG"},
+		"rotated, nothing yet in 01": {logFiles{log1: "", log2: restartAt("10:00:00", "S0000128.LOG") + mediaAt("10:00:00", "S0000104.LOG")}, "S0000128.LOG", "S0000104.LOG"},
 		"the newest, not the largest": {logFiles{
-			log1: r("12:00:00", "S0000001.LOG") + m("12:00:00", "S9999998.LOG"),
-			log2: r("11:00:00", "S9999999.LOG") + m("11:00:00", "S9999990.LOG"),
+			log1: restartAt("12:00:00", "S0000001.LOG") + mediaAt("12:00:00", "S9999998.LOG"),
+			log2: restartAt("11:00:00", "S9999999.LOG") + mediaAt("11:00:00", "S9999990.LOG"),
 		}, "S0000001.LOG", "S9999998.LOG"},
 		"restored to an older state": {logFiles{
-			log1: r("10:00:00", "S0000900.LOG") + m("10:00:00", "S0000800.LOG") + r("12:00:00", "S0000500.LOG") + m("12:00:00", "S0000400.LOG"),
+			log1: restartAt("10:00:00", "S0000900.LOG") + mediaAt("10:00:00", "S0000800.LOG") + restartAt("12:00:00", "S0000500.LOG") + mediaAt("12:00:00", "S0000400.LOG"),
 		}, "S0000500.LOG", "S0000400.LOG"},
-		"one of the pair is newer": {logFiles{log1: m("10:00:00", "S0000104.LOG") + r("11:00:00", "S0000130.LOG")}, "S0000130.LOG", "S0000104.LOG"},
-		"a clock that went back": {logFiles{log1: r("12:00:00", "S0000128.LOG") + r("11:30:00", "S0000129.LOG") + m("11:30:00", "S0000104.LOG")},
+		"one of the pair is newer": {logFiles{log1: mediaAt("10:00:00", "S0000104.LOG") + restartAt("11:00:00", "S0000130.LOG")}, "S0000130.LOG", "S0000104.LOG"},
+		"a clock that went back": {logFiles{log1: restartAt("12:00:00", "S0000128.LOG") + restartAt("11:30:00", "S0000129.LOG") + mediaAt("11:30:00", "S0000104.LOG")},
 			"S0000128.LOG or S0000129.LOG", "S0000104.LOG"},
-		"a clock that went back, the same extent": {logFiles{log1: r("12:00:00", "S0000128.LOG") + r("11:30:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
-		"the same second":                         {logFiles{log1: r("12:00:00", "S0000128.LOG") + r("12:00:00", "S0000129.LOG")}, "S0000129.LOG", "missing"},
-		"the same record in 01 and 02":            {logFiles{log1: r("12:00:00", "S0000128.LOG"), log2: r("12:00:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
-		"as text and as JSON":                     {logFiles{log1: r("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 12:00:01", "S0000128.LOG").asJSON(false)}, "S0000128.LOG", "missing"},
-		"JSON is ahead":                           {logFiles{log1: r("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 13:00:00", "S0000129.LOG").asJSON(false)}, "S0000129.LOG", "missing"},
-		"text and JSON at once disagree":          {logFiles{log1: r("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 12:00:00", "S0000129.LOG").asJSON(false)}, "S0000129.LOG or S0000128.LOG", "missing"},
-		"replay start is no watermark":            {logFiles{"console": newMessage("AMQ7374", "", "2026-05-01 12:00:00", "Log replay.", "x", "y", "S0000000.LOG").asConsole(true)}, "missing", "missing"},
-		"console":                                 {logFiles{"console": mediaMessage("QM1", "2026-05-01 12:00:01", "S0000105.LOG").asConsole(true) + mediaMessage("QM1", "2026-05-01 12:00:00", "S0000104.LOG").asConsole(true)}, "missing", "S0000105.LOG or S0000104.LOG"},
-		"torn after the mark":                     {logFiles{log1: r("10:00:00", "S0000128.LOG") + m("10:00:00", "S0000104.LOG")[:200] + other("11:00:00")}, "S0000128.LOG, damaged", "missing"},
-		"torn before the mark":                    {logFiles{log1: r("09:00:00", "S0000127.LOG")[:200] + r("10:00:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
-		"torn in the older file":                  {logFiles{log1: r("10:00:00", "S0000128.LOG"), log2: r("09:00:00", "S0000127.LOG") + other("09:30:00")[:99]}, "S0000128.LOG", "missing"},
-		"older file ends inside a record":         {logFiles{log1: other("10:00:00"), log2: r("09:00:00", "S0000127.LOG") + r("09:30:00", "S0000128.LOG")[:199]}, "S0000127.LOG, damaged", "missing"},
-		"the last is being written":               {logFiles{log1: r("10:00:00", "S0000128.LOG") + r("11:00:00", "S0000129.LOG")[:300]}, "S0000128.LOG", "missing"},
-		"the newest names two":                    {logFiles{log1: r("10:00:00", "S0000128.LOG") + r("11:00:00", "S0000129.LOG S0000130.LOG")}, "S0000128.LOG, unread", "missing"},
-		"an older one names none":                 {logFiles{log1: r("10:00:00", "R0000128.LOG") + r("11:00:00", "S0000129.LOG")}, "S0000129.LOG", "missing"},
-		"the only one names none":                 {logFiles{log1: r("10:00:00", "R0000128.LOG")}, "missing", "missing"},
-		"of another queue manager":                {logFiles{log1: r("10:00:00", "S0000128.LOG") + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(modernStyle)}, "S0000128.LOG", "missing"},
-		"of another in a shared log":              {logFiles{"/var/mqm/errors/AMQERR01.LOG": restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(old) + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(old)}, "S0000128.LOG", "missing"},
-		"7.0 does not name the manager":           {logFiles{log1: restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(old) + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(old)}, "S0000128.LOG, unread", "missing"},
-		"7.0, ambiguous dates, by place":          {logFiles{log1: restartMessage("QM1", "2026-03-04 10:00:00", "S0000128.LOG").asText(old), log2: restartMessage("QM1", "2026-02-09 10:00:00", "S0000120.LOG").asText(old)}, "S0000128.LOG", "missing"},
-		"7.0, two files without a number":         {logFiles{"a.txt": restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(old), "b.txt": restartMessage("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(old)}, "S0000120.LOG or S0000128.LOG", "missing"},
+		"a clock that went back, the same extent":   {logFiles{log1: restartAt("12:00:00", "S0000128.LOG") + restartAt("11:30:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
+		"the same second":                           {logFiles{log1: restartAt("12:00:00", "S0000128.LOG") + restartAt("12:00:00", "S0000129.LOG")}, "S0000129.LOG", "missing"},
+		"the same record in 01 and 02":              {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), log2: restartAt("12:00:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
+		"as text and as JSON":                       {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 12:00:01", "S0000128.LOG").asJSON(false)}, "S0000128.LOG", "missing"},
+		"JSON is ahead":                             {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 13:00:00", "S0000129.LOG").asJSON(false)}, "S0000129.LOG", "missing"},
+		"text and JSON at once disagree":            {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 12:00:00", "S0000129.LOG").asJSON(false)}, "S0000129.LOG or S0000128.LOG", "missing"},
+		"replay start is no watermark":              {logFiles{"console": newMessage("AMQ7374", "", "2026-05-01 12:00:00", "Log replay.", "x", "y", "S0000000.LOG").asConsole(true)}, "missing", "missing"},
+		"console":                                   {logFiles{"console": mediaMessage("QM1", "2026-05-01 12:00:01", "S0000105.LOG").asConsole(true) + mediaMessage("QM1", "2026-05-01 12:00:00", "S0000104.LOG").asConsole(true)}, "missing", "S0000105.LOG or S0000104.LOG"},
+		"torn after the mark":                       {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + mediaAt("10:00:00", "S0000104.LOG")[:200] + unrelatedAt("11:00:00")}, "S0000128.LOG, damaged", "missing"},
+		"torn before the mark":                      {logFiles{log1: restartAt("09:00:00", "S0000127.LOG")[:200] + restartAt("10:00:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
+		"torn in the older file":                    {logFiles{log1: restartAt("10:00:00", "S0000128.LOG"), log2: restartAt("09:00:00", "S0000127.LOG") + unrelatedAt("09:30:00")[:99]}, "S0000128.LOG", "missing"},
+		"older file ends inside a record":           {logFiles{log1: unrelatedAt("10:00:00"), log2: restartAt("09:00:00", "S0000127.LOG") + restartAt("09:30:00", "S0000128.LOG")[:199]}, "S0000127.LOG, damaged", "missing"},
+		"last record is being written":              {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + restartAt("11:00:00", "S0000129.LOG")[:300]}, "S0000128.LOG", "missing"},
+		"newest message names two extents":          {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + restartAt("11:00:00", "S0000129.LOG S0000130.LOG")}, "S0000128.LOG, unread", "missing"},
+		"older message names no extent":             {logFiles{log1: restartAt("10:00:00", "R0000128.LOG") + restartAt("11:00:00", "S0000129.LOG")}, "S0000129.LOG", "missing"},
+		"only message names no extent":              {logFiles{log1: restartAt("10:00:00", "R0000128.LOG")}, "missing", "missing"},
+		"message of another queue manager":          {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(modernStyle)}, "S0000128.LOG", "missing"},
+		"other queue manager in a shared log":       {logFiles{"/var/mqm/errors/AMQERR01.LOG": restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(style70) + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(style70)}, "S0000128.LOG", "missing"},
+		"7.0 does not name the manager":             {logFiles{log1: restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(style70) + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(style70)}, "S0000128.LOG, unread", "missing"},
+		"7.0, ambiguous dates, ordered by position": {logFiles{log1: restartMessage("QM1", "2026-03-04 10:00:00", "S0000128.LOG").asText(style70), log2: restartMessage("QM1", "2026-02-09 10:00:00", "S0000120.LOG").asText(style70)}, "S0000128.LOG", "missing"},
+		"7.0, two files without a number":           {logFiles{"a.txt": restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(style70), "b.txt": restartMessage("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(style70)}, "S0000120.LOG or S0000128.LOG", "missing"},
 		"7.0, order resolved by other dates": {logFiles{
-			"a.txt": restartMessage("QM1", "2026-04-30 10:00:00", "S0000127.LOG").asText(old) + restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(old),
-			"b.txt": restartMessage("QM1", "2026-03-31 10:00:00", "S0000119.LOG").asText(old) + restartMessage("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(old)}, "S0000128.LOG", "missing"},
-		"from 7.0 to 9.1": {logFiles{log1: restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle), log2: restartMessage("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(old)}, "S0000128.LOG", "missing"},
+			"a.txt": restartMessage("QM1", "2026-04-30 10:00:00", "S0000127.LOG").asText(style70) + restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(style70),
+			"b.txt": restartMessage("QM1", "2026-03-31 10:00:00", "S0000119.LOG").asText(style70) + restartMessage("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(style70)}, "S0000128.LOG", "missing"},
+		"from 7.0 to 9.1": {logFiles{log1: restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle), log2: restartMessage("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(style70)}, "S0000128.LOG", "missing"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -173,17 +174,17 @@ func TestWatermarksEventsAndNotices(t *testing.T) {
 		"04/30/26 10:0"
 	marks := logFiles{log1: log, log2: "", log3: "", "/var/mqm/errors/AMQERR01.LOG": newMessage("AMQ8001", "", "2026-05-01 08:00:00", "IBM MQ queue manager 'QM1' created.", "", "", "QM1").asText(modernStyle) +
 		newMessage("AMQ6206", "", "2026-05-01 12:00:00", "Command endmqm was issued.").asText(modernStyle)}.read(t, "QM1")
-	at := func(s *FileRecord) string {
+	timeOf := func(s *FileRecord) string {
 		if s == nil {
 			return ""
 		}
 		return s.Time.Format(time.TimeOnly)
 	}
-	if at(marks.Newest) != "10:07:00" || at(marks.Started) != "09:00:00" || at(marks.Ended) != "10:06:00" || at(marks.Created) != "08:00:00" {
-		t.Errorf("newest %s, started %s, ended %s, created %s", at(marks.Newest), at(marks.Started), at(marks.Ended), at(marks.Created))
+	if timeOf(marks.Newest) != "10:07:00" || timeOf(marks.Started) != "09:00:00" || timeOf(marks.Ended) != "10:06:00" || timeOf(marks.Created) != "08:00:00" {
+		t.Errorf("newest %s, started %s, ended %s, created %s", timeOf(marks.Newest), timeOf(marks.Started), timeOf(marks.Ended), timeOf(marks.Created))
 	}
 	if s := marks.Statistics; s == nil || s.Created != 55 || s.Reused != 3 || s.Deleted != 12 {
-		t.Errorf("%+v", s)
+		t.Errorf("statistics: %+v", s)
 	}
 	var notices, systems []string
 	for _, n := range marks.Notices {
@@ -199,7 +200,7 @@ func TestWatermarksEventsAndNotices(t *testing.T) {
 		t.Error(got)
 	}
 	if marks.Foreign != 1 || marks.Damages != 1 || marks.Damage[0].File != log1 || !marks.Complete || len(marks.Gaps) > 0 || marks.Unfinished {
-		t.Errorf("foreign %d, damage %v, oldest %v, gaps %v, unfinished %v", marks.Foreign, marks.Damage, marks.Complete, marks.Gaps, marks.Unfinished)
+		t.Errorf("foreign %d, damage %v, complete %v, gaps %v, unfinished %v", marks.Foreign, marks.Damage, marks.Complete, marks.Gaps, marks.Unfinished)
 	}
 	if text := marks.Restart.Source.String(); text != "AMQ7467 in "+log1+", line 15" {
 		t.Error(text)
@@ -214,11 +215,11 @@ func TestWatermarksMissingFiles(t *testing.T) {
 		complete   bool
 		unfinished bool
 	}{
-		"none":                     {logFiles{}, "", false, false},
-		"one":                      {logFiles{log1: complete}, "", true, false},
-		"three, two empty":         {logFiles{log1: complete, log2: "", log3: ""}, "", true, false},
-		"three":                    {logFiles{log1: complete, log2: complete, log3: complete}, "", false, false},
-		"three, one damaged":       {logFiles{log1: complete, log2: complete, log3: "\x00"}, "", false, false},
+		"no files":                 {logFiles{}, "", false, false},
+		"one file":                 {logFiles{log1: complete}, "", true, false},
+		"three files, two empty":   {logFiles{log1: complete, log2: "", log3: ""}, "", true, false},
+		"three files":              {logFiles{log1: complete, log2: complete, log3: complete}, "", false, false},
+		"three files, one damaged": {logFiles{log1: complete, log2: complete, log3: "\x00"}, "", false, false},
 		"the newest is gone":       {logFiles{log2: complete, log3: complete}, log1, false, false},
 		"the middle is gone":       {logFiles{log1: complete, log3: complete}, log2, false, false},
 		"only the oldest":          {logFiles{log3: complete}, log1 + " " + log2, false, false},
@@ -231,7 +232,7 @@ func TestWatermarksMissingFiles(t *testing.T) {
 	for name, test := range tests {
 		marks := test.logs.read(t, "QM1")
 		if got := strings.Join(marks.Gaps, " "); got != test.gaps || marks.Complete != test.complete || marks.Unfinished != test.unfinished {
-			t.Errorf("%s: gaps %q, oldest %v, unfinished %v", name, got, marks.Complete, marks.Unfinished)
+			t.Errorf("%s: gaps %q, complete %v, unfinished %v", name, got, marks.Complete, marks.Unfinished)
 		}
 	}
 }
@@ -264,7 +265,7 @@ func localRecord(at, text string) string {
 // A mark is current only if it follows every lifecycle event by both position and time.
 // Clocks can go back; local ones do every autumn.
 func TestLaterLifecycleEvent(t *testing.T) {
-	pair := func(at string) string {
+	bothPoints := func(at string) string {
 		return localRecord(at, "AMQ7467: The oldest log file required to start queue manager QM1 is S0000126.LOG.") +
 			localRecord(at, "AMQ7468: The oldest log file required to perform media recovery of queue manager QM1 is S0000125.LOG.")
 	}
@@ -275,17 +276,17 @@ func TestLaterLifecycleEvent(t *testing.T) {
 		log    logFiles
 		wantID string
 	}{
-		{"no event", logFiles{"AMQERR01.LOG": pair(middle)}, ""},
-		{"start before the mark", logFiles{"AMQERR01.LOG": event(early, "AMQ8003") + pair(middle)}, ""},
-		{"start in the same second", logFiles{"AMQERR01.LOG": event(middle, "AMQ8003") + pair(middle)}, ""},
-		{"start after the mark with an earlier time", logFiles{"AMQERR01.LOG": pair(middle) + event(early, "AMQ8003")}, "AMQ8003"},
-		{"creation after the mark with an earlier time", logFiles{"AMQERR01.LOG": pair(middle) + event(early, "AMQ8001")}, "AMQ8001"},
-		{"end after the mark with an earlier time", logFiles{"AMQERR01.LOG": pair(middle) + event(early, "AMQ8004")}, "AMQ8004"},
-		{"start before the mark with a later time", logFiles{"AMQERR01.LOG": event(late, "AMQ8003") + pair(middle)}, "AMQ8003"},
-		{"start after the mark with the earliest time of two", logFiles{"AMQERR01.LOG": event(early, "AMQ8003") + pair(middle) + event("10/25/2026 02:05:00", "AMQ8003")}, "AMQ8003"},
-		{"the older file has the start", logFiles{"AMQERR02.LOG": event(early, "AMQ8003"), "AMQERR01.LOG": pair(middle)}, ""},
-		{"the newer file has the start, of an earlier time", logFiles{"AMQERR02.LOG": pair(middle), "AMQERR01.LOG": event(early, "AMQ8003")}, "AMQ8003"},
-		{"the older file has the start, of a later time", logFiles{"AMQERR02.LOG": event(late, "AMQ8003"), "AMQERR01.LOG": pair(middle)}, "AMQ8003"},
+		{"no event", logFiles{"AMQERR01.LOG": bothPoints(middle)}, ""},
+		{"start before the mark", logFiles{"AMQERR01.LOG": event(early, "AMQ8003") + bothPoints(middle)}, ""},
+		{"start in the same second", logFiles{"AMQERR01.LOG": event(middle, "AMQ8003") + bothPoints(middle)}, ""},
+		{"start after the mark with an earlier time", logFiles{"AMQERR01.LOG": bothPoints(middle) + event(early, "AMQ8003")}, "AMQ8003"},
+		{"creation after the mark with an earlier time", logFiles{"AMQERR01.LOG": bothPoints(middle) + event(early, "AMQ8001")}, "AMQ8001"},
+		{"end after the mark with an earlier time", logFiles{"AMQERR01.LOG": bothPoints(middle) + event(early, "AMQ8004")}, "AMQ8004"},
+		{"start before the mark with a later time", logFiles{"AMQERR01.LOG": event(late, "AMQ8003") + bothPoints(middle)}, "AMQ8003"},
+		{"start after the mark with the earliest time of two", logFiles{"AMQERR01.LOG": event(early, "AMQ8003") + bothPoints(middle) + event("10/25/2026 02:05:00", "AMQ8003")}, "AMQ8003"},
+		{"the older file has the start", logFiles{"AMQERR02.LOG": event(early, "AMQ8003"), "AMQERR01.LOG": bothPoints(middle)}, ""},
+		{"the newer file has the start, of an earlier time", logFiles{"AMQERR02.LOG": bothPoints(middle), "AMQERR01.LOG": event(early, "AMQ8003")}, "AMQ8003"},
+		{"the older file has the start, of a later time", logFiles{"AMQERR02.LOG": event(late, "AMQ8003"), "AMQERR01.LOG": bothPoints(middle)}, "AMQ8003"},
 	} {
 		marks := c.log.read(t, "QM1")
 		for _, mark := range []*Mark{marks.Restart, marks.Media} {
@@ -297,7 +298,7 @@ func TestLaterLifecycleEvent(t *testing.T) {
 	// The log replay messages also indicate a start, because AMQ8003 may be excluded from
 	// the log or rotated away.
 	for _, id := range []string{"AMQ7229", "AMQ7230", "AMQ7231", "AMQ7232", "AMQ7233", "AMQ7374"} {
-		marks := logFiles{"AMQERR01.LOG": pair(early) + event(middle, id)}.read(t, "QM1")
+		marks := logFiles{"AMQERR01.LOG": bothPoints(early) + event(middle, id)}.read(t, "QM1")
 		if got := laterEventID(marks.Restart); got != id {
 			t.Errorf("start indicated by %s: later event = %q", id, got)
 		}

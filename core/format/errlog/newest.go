@@ -27,43 +27,43 @@ type datedCandidate struct {
 	date time.Time
 }
 
-func (t *newestTracker) add(s *candidate) {
-	t.addByPosition(s)
+func (t *newestTracker) add(record *candidate) {
+	t.addByPosition(record)
 	switch {
-	case s.Clock == UTC:
-		t.addByTime(s)
-	case s.Date != "":
-		t.addByDate(s)
+	case record.Clock == UTC:
+		t.addByTime(record)
+	case record.Date != "":
+		t.addByDate(record)
 	}
 }
 
 // addSimple is a cheaper add for callers that do not need alternatives.
-func (t *newestTracker) addSimple(s *candidate) {
-	if s.Clock == UTC {
-		t.addByTime(s)
+func (t *newestTracker) addSimple(record *candidate) {
+	if record.Clock == UTC {
+		t.addByTime(record)
 	} else {
-		t.addByPosition(s)
+		t.addByPosition(record)
 	}
 }
 
-func (t *newestTracker) addByPosition(s *candidate) {
-	if t.byPosition.series == nil || !t.byPosition.pos.after(s.pos) {
-		t.byPosition = *s
+func (t *newestTracker) addByPosition(record *candidate) {
+	if t.byPosition.series == nil || !t.byPosition.pos.after(record.pos) {
+		t.byPosition = *record
 	}
 }
 
-func (t *newestTracker) addByTime(s *candidate) {
+func (t *newestTracker) addByTime(record *candidate) {
 	old := &t.byTime
-	if old.series == nil || s.Time.After(old.Time) || s.Time.Equal(old.Time) && s.pos.after(old.pos) {
-		*old = *s
+	if old.series == nil || record.Time.After(old.Time) || record.Time.Equal(old.Time) && record.pos.after(old.pos) {
+		*old = *record
 	}
 }
 
-func (t *newestTracker) addByDate(s *candidate) {
-	for o, date := range parseDate(s.Date) {
-		old := &t.byDate[o]
-		if !date.IsZero() && (date.After(old.date) || date.Equal(old.date) && s.pos.after(old.pos)) {
-			*old = datedCandidate{*s, date}
+func (t *newestTracker) addByDate(record *candidate) {
+	for order, date := range parseDate(record.Date) {
+		old := &t.byDate[order]
+		if !date.IsZero() && (date.After(old.date) || date.Equal(old.date) && record.pos.after(old.pos)) {
+			*old = datedCandidate{*record, date}
 		}
 	}
 }
@@ -71,10 +71,10 @@ func (t *newestTracker) addByDate(s *candidate) {
 // candidates returns the tracked records without duplicates.
 func (t *newestTracker) candidates() []candidate {
 	var list []candidate
-	add := func(s candidate) {
-		same := func(o candidate) bool { return o.pos == s.pos }
-		if s.series != nil && !slices.ContainsFunc(list, same) {
-			list = append(list, s)
+	add := func(record candidate) {
+		same := func(o candidate) bool { return o.pos == record.pos }
+		if record.series != nil && !slices.ContainsFunc(list, same) {
+			list = append(list, record)
 		}
 	}
 	add(t.byPosition)
@@ -95,11 +95,11 @@ func (c *collector) candidates(trackerOf func(*series) *newestTracker) []candida
 }
 
 // resolveDate resolves an ambiguous local date using the other dates in its series.
-func resolveDate(s candidate) candidate {
-	if s.Clock == Ambiguous {
-		s.Time, s.Clock = s.series.resolve(s.Date)
+func resolveDate(record candidate) candidate {
+	if record.Clock == Ambiguous {
+		record.Time, record.Clock = record.series.resolve(record.Date)
 	}
-	return s
+	return record
 }
 
 // compareTimes compares the times of a and b, if they are comparable.
@@ -107,19 +107,19 @@ func compareTimes(a, b candidate) (order int, known bool) {
 	if a.Clock == UTC && b.Clock == UTC {
 		return a.Time.Compare(b.Time), true
 	}
-	at, known := localTime(a)
-	bt, bKnown := localTime(b)
-	return at.Compare(bt), known && bKnown
+	aTime, aKnown := localTime(a)
+	bTime, bKnown := localTime(b)
+	return aTime.Compare(bTime), aKnown && bKnown
 }
 
-func localTime(s candidate) (time.Time, bool) {
-	if s.Clock == Local {
-		return s.Time, true
+func localTime(record candidate) (time.Time, bool) {
+	if record.Clock == Local {
+		return record.Time, true
 	}
-	if s.Date == "" {
+	if record.Date == "" {
 		return time.Time{}, false
 	}
-	at, clock := s.series.resolve(s.Date)
+	at, clock := record.series.resolve(record.Date)
 	return at, clock == Local
 }
 
@@ -164,9 +164,9 @@ var lifecycleEvents = []Meaning{Created, Starting, Started, Ended}
 // (docs/evidence.md), so the replay messages, if logged, mark the start instead.
 func (c *collector) laterLifecycleEvent(mark candidate) *FileRecord {
 	for _, meaning := range lifecycleEvents {
-		for _, s := range c.candidates(func(ser *series) *newestTracker { return &ser.newest[meaning] }) {
-			if s = resolveDate(s); !s.afterReplay && !isCertainlyAfter(mark, s) {
-				return &s.FileRecord
+		for _, event := range c.candidates(func(ser *series) *newestTracker { return &ser.newest[meaning] }) {
+			if event = resolveDate(event); !event.afterReplay && !isCertainlyAfter(mark, event) {
+				return &event.FileRecord
 			}
 		}
 	}
@@ -175,9 +175,9 @@ func (c *collector) laterLifecycleEvent(mark candidate) *FileRecord {
 
 func newestOf(list []candidate) candidate {
 	var found candidate
-	for i, s := range list {
-		if s = resolveDate(s); i == 0 || isNewer(s, found) {
-			found = s
+	for i, record := range list {
+		if record = resolveDate(record); i == 0 || isNewer(record, found) {
+			found = record
 		}
 	}
 	return found
@@ -201,17 +201,17 @@ func (c *collector) newestMark(meaning Meaning) *Mark {
 	}
 	newest := newestOf(list)
 	mark := &Mark{Extent: newest.extent, Source: newest.FileRecord}
-	for _, s := range list {
-		sameExtent := func(r Alternative) bool { return r.Extent == s.extent }
-		s = resolveDate(s)
-		if s.extent != newest.extent && !isCertainlyOlder(s, newest) && !slices.ContainsFunc(mark.Alternatives, sameExtent) {
-			mark.Alternatives = append(mark.Alternatives, Alternative{s.extent, s.FileRecord})
+	for _, record := range list {
+		sameExtent := func(r Alternative) bool { return r.Extent == record.extent }
+		record = resolveDate(record)
+		if record.extent != newest.extent && !isCertainlyOlder(record, newest) && !slices.ContainsFunc(mark.Alternatives, sameExtent) {
+			mark.Alternatives = append(mark.Alternatives, Alternative{record.extent, record.FileRecord})
 		}
 	}
 	mark.Damaged = newest.series.isDamagedAfter(newest.pos)
 	mark.LaterLifecycleEvent = c.laterLifecycleEvent(newest)
-	for _, s := range c.candidates(func(ser *series) *newestTracker { return &ser.rejected[meaning] }) {
-		mark.NewerRejected = mark.NewerRejected || !isCertainlyOlder(resolveDate(s), newest)
+	for _, record := range c.candidates(func(ser *series) *newestTracker { return &ser.rejected[meaning] }) {
+		mark.NewerRejected = mark.NewerRejected || !isCertainlyOlder(resolveDate(record), newest)
 	}
 	return mark
 }

@@ -47,18 +47,18 @@ func TestScanReturnsCompleteRecords(t *testing.T) {
 		afterTorn := make(map[int]bool) // records that directly follow a torn one
 		for range rapid.IntRange(0, 12).Draw(t, "records") {
 			m := drawMessage(t)
-			l := textStyle{
-				width:  rapid.IntRange(20, 120).Draw(t, "width"),
-				indent: rapid.SampledFrom([]int{20, 22}).Draw(t, "indent"),
-				date:   rapid.SampledFrom([]string{"01/02/06 15:04:05", "02.01.2006 15:04:05", "1/2/2006 03:04:05 PM", "2006年01月02日 15時04分05秒"}).Draw(t, "date"),
-				level:  rapid.SampledFrom([]int{70, 75, 91}).Draw(t, "level"),
-				eol:    rapid.SampledFrom([]string{"\n", "\r\n"}).Draw(t, "eol"),
+			style := textStyle{
+				width:   rapid.IntRange(20, 120).Draw(t, "width"),
+				indent:  rapid.SampledFrom([]int{20, 22}).Draw(t, "indent"),
+				date:    rapid.SampledFrom([]string{"01/02/06 15:04:05", "02.01.2006 15:04:05", "1/2/2006 03:04:05 PM", "2006年01月02日 15時04分05秒"}).Draw(t, "date"),
+				release: rapid.SampledFrom([]int{70, 75, 91}).Draw(t, "level"),
+				eol:     rapid.SampledFrom([]string{"\n", "\r\n"}).Draw(t, "eol"),
 			}
 			layout := rapid.SampledFrom([]Layout{Text, JSON, Console}).Draw(t, "layout")
 			if layout == JSON {
 				m.text, m.manager = strings.ToValidUTF8(m.text, "?"), strings.ToValidUTF8(m.manager, "?")
 			}
-			text := m.format(layout, l)
+			text := m.format(layout, style)
 			if rapid.IntRange(0, 3).Draw(t, "tear") == 0 {
 				// A torn record is followed by one of the same layout, on the same or the
 				// next line.
@@ -72,11 +72,11 @@ func TestScanReturnsCompleteRecords(t *testing.T) {
 				}
 				log.WriteString(text[:tear])
 				m = drawMessage(t)
-				l.date = "01/02/06 15:04:05"
+				style.date = "01/02/06 15:04:05"
 				if layout == JSON {
 					m.text = strings.ToValidUTF8(m.text, "?")
 				}
-				text = m.format(layout, l)
+				text = m.format(layout, style)
 				if rapid.Bool().Draw(t, "line") && layout != Console {
 					log.WriteString("\n")
 				} else {
@@ -84,7 +84,7 @@ func TestScanReturnsCompleteRecords(t *testing.T) {
 				}
 			}
 			log.WriteString(text)
-			want = append(want, m.wantRecord(layout, l))
+			want = append(want, m.wantRecord(layout, style))
 		}
 		got := scanAll(t, log.String())
 		if len(got.records) != len(want) {
@@ -105,15 +105,16 @@ func TestScanReturnsCompleteRecords(t *testing.T) {
 	})
 }
 
-// format formats the message in the given layout.
-func (m testMessage) format(layout Layout, l textStyle) string {
+// format formats the message in the given layout. The Windows indent of 22 also selects
+// the variants of the JSON and console layouts.
+func (m testMessage) format(layout Layout, style textStyle) string {
 	switch layout {
 	case JSON:
-		return m.asJSON(l.indent == 22)
+		return m.asJSON(style.indent == 22)
 	case Console:
-		return m.asConsole(l.indent == 22)
+		return m.asConsole(style.indent == 22)
 	default:
-		return m.asText(l)
+		return m.asText(style)
 	}
 }
 
@@ -135,9 +136,9 @@ func TestWatermarksReturnsNewest(t *testing.T) {
 				m, kind = mediaMessage(manager, stamp, extent), 1
 			}
 			m.at = at
-			l := modernStyle
-			l.level = rapid.SampledFrom([]int{75, 91}).Draw(t, "level")
-			logs[file].WriteString(m.asText(l))
+			style := modernStyle
+			style.release = rapid.SampledFrom([]int{75, 91}).Draw(t, "level")
+			logs[file].WriteString(m.asText(style))
 			if strings.Contains(manager, "S0") || strings.Contains(manager, "s0") {
 				return // TestExtent covers names that look like extents
 			}

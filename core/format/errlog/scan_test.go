@@ -19,8 +19,8 @@ func TestScanLayouts(t *testing.T) {
 	m.severity, m.arith = "E", [2]string{"79", "80"}
 	windows, old, oldest, crlf := modernStyle, modernStyle, modernStyle, modernStyle
 	windows.indent, windows.date = 22, "02.01.2006 15:04:05"
-	old.level, old.date = 75, "01/02/2006 03:04:05 PM"
-	oldest.level, oldest.date = 70, "1/2/2006 15:04:05"
+	old.release, old.date = 75, "01/02/2006 03:04:05 PM"
+	oldest.release, oldest.date = 70, "1/2/2006 15:04:05"
 	crlf.eol = "\r\n"
 	tests := map[string]struct {
 		log  string
@@ -133,9 +133,9 @@ func TestScanTorn(t *testing.T) {
 }
 
 func TestScanDamage(t *testing.T) {
-	a := restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle)
-	b := mediaMessage("QM1", "2026-05-01 10:00:01", "S0000104.LOG").asText(modernStyle)
-	message := b[:strings.Index(b, "\n\nEXPLANATION")]
+	restart := restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle)
+	media := mediaMessage("QM1", "2026-05-01 10:00:01", "S0000104.LOG").asText(modernStyle)
+	message := media[:strings.Index(media, "\n\nEXPLANATION")]
 	object := mediaMessage("QM1", "2026-05-01 10:00:01", "S0000104.LOG").asJSON(false)
 	line := mediaMessage("QM1", "2026-05-01 10:00:01", "S0000104.LOG")
 	line.comment = [3]string{"QM1", "S0000104.LOG"}
@@ -148,26 +148,26 @@ func TestScanDamage(t *testing.T) {
 		"nothing":                        {"", "", ""},
 		"blank":                          {"\n\r\n   \n", "", ""},
 		"zeros alone":                    {strings.Repeat("\x00", 300_000), "", "zero bytes"},
-		"trailing zeros":                 {a + strings.Repeat("\x00", 3_000_000), "AMQ7467", "zero bytes"},
-		"a lost block":                   {a[:len(a)/2] + strings.Repeat("\x00", 4096) + a[len(a)/2:] + b, "AMQ7468", "a torn record, zero bytes"},
-		"a lost block within a message":  {a + message[:len(message)-6] + "\x00\x00\x00" + b + a, "AMQ7467 AMQ7468 AMQ7467", "a torn record (AMQ7468), zero bytes"},
-		"zeros between":                  {a + "\x00\x00" + b, "AMQ7467 AMQ7468", "zero bytes"},
+		"trailing zeros":                 {restart + strings.Repeat("\x00", 3_000_000), "AMQ7467", "zero bytes"},
+		"a lost block":                   {restart[:len(restart)/2] + strings.Repeat("\x00", 4096) + restart[len(restart)/2:] + media, "AMQ7468", "a torn record, zero bytes"},
+		"a lost block within a message":  {restart + message[:len(message)-6] + "\x00\x00\x00" + media + restart, "AMQ7467 AMQ7468 AMQ7467", "a torn record (AMQ7468), zero bytes"},
+		"zeros between":                  {restart + "\x00\x00" + media, "AMQ7467 AMQ7468", "zero bytes"},
 		"zeros in an object":             {object[:50] + "\x00" + object[50:], "", "a torn record (AMQ7468), zero bytes"},
-		"stray text":                     {"hello\nworld\n" + a, "AMQ7467", "text that belongs to no record"},
-		"the end of a record":            {a[len(a)/2:] + b, "AMQ7468", "text that belongs to no record"},
-		"stops at the end of a line":     {a[:strings.Index(a, "EXPLANATION")] + b, "AMQ7468", "a torn record (AMQ7467)"},
-		"stops in its trailer":           {strings.TrimSuffix(a, "--\n") + b, "AMQ7468", "a torn record (AMQ7467)"},
-		"stops in its first line":        {"04/30/26 10:00:00 - Process(2272.1) Us" + b, "AMQ7468", "a torn record"},
-		"stops twice in one line":        {"04/30/26 10:00:00 - Process(2272.1) Us04/30/26 10:00:00 - Process(1.1) P" + b, "AMQ7468", "a torn record, a torn record"},
-		"stops in its date":              {"04/30/26 10:0" + b, "AMQ7468", "text that belongs to no record"},
-		"still being written":            {a + message, "AMQ7467", "an unfinished record (AMQ7468)"},
-		"header being written":           {a + b[:100], "AMQ7467", "an unfinished record"},
-		"trailer being written":          {a + b[:len(b)-10], "AMQ7467", "an unfinished record (AMQ7468)"},
+		"stray text":                     {"hello\nworld\n" + restart, "AMQ7467", "text that belongs to no record"},
+		"the end of a record":            {restart[len(restart)/2:] + media, "AMQ7468", "text that belongs to no record"},
+		"stops at the end of a line":     {restart[:strings.Index(restart, "EXPLANATION")] + media, "AMQ7468", "a torn record (AMQ7467)"},
+		"stops in its trailer":           {strings.TrimSuffix(restart, "--\n") + media, "AMQ7468", "a torn record (AMQ7467)"},
+		"stops in its first line":        {"04/30/26 10:00:00 - Process(2272.1) Us" + media, "AMQ7468", "a torn record"},
+		"stops twice in one line":        {"04/30/26 10:00:00 - Process(2272.1) Us04/30/26 10:00:00 - Process(1.1) P" + media, "AMQ7468", "a torn record, a torn record"},
+		"stops in its date":              {"04/30/26 10:0" + media, "AMQ7468", "text that belongs to no record"},
+		"still being written":            {restart + message, "AMQ7467", "an unfinished record (AMQ7468)"},
+		"header being written":           {restart + media[:100], "AMQ7467", "an unfinished record"},
+		"trailer being written":          {restart + media[:len(media)-10], "AMQ7467", "an unfinished record (AMQ7468)"},
 		"object being written":           {object + object[:200], "AMQ7468", "an unfinished record (AMQ7468)"},
 		"console being written":          {console + console[:len(console)-2], "AMQ7468", "a torn record (AMQ7468)"},
-		"no message":                     {"05/01/26 10:00:00 - Process(1.1) User(mqm) Program(x)\n" + strings.Repeat("-", 79) + "\n" + a, "AMQ7467", "a torn record"},
-		"an object within a text record": {a[:len(a)-90] + "\n" + object, "AMQ7468", "a torn record (AMQ7467)"},
-		"a console line within one":      {a[:len(a)-90] + "\n" + console, "AMQ7468", "a torn record (AMQ7467)"},
+		"no message":                     {"05/01/26 10:00:00 - Process(1.1) User(mqm) Program(x)\n" + strings.Repeat("-", 79) + "\n" + restart, "AMQ7467", "a torn record"},
+		"an object within a text record": {restart[:len(restart)-90] + "\n" + object, "AMQ7468", "a torn record (AMQ7467)"},
+		"a console line within one":      {restart[:len(restart)-90] + "\n" + console, "AMQ7468", "a torn record (AMQ7467)"},
 		"object after object":            {strings.TrimSuffix(object, "\n") + object, "AMQ7468 AMQ7468", ""},
 		"object torn after a colon":      {`{"ibm_messageId":"AMQ7467I","ibm_arithInsert1":` + object, "AMQ7468", "a torn record (AMQ7467)"},
 		"object torn after a quote":      {`{"ibm_messageId":"AMQ7467I","message":"` + object, "AMQ7468", "a torn record (AMQ7467)"},
@@ -175,8 +175,8 @@ func TestScanDamage(t *testing.T) {
 		"two ids":                        {`{"ibm_messageId":"AMQ7467I",` + object[1:], "", "a record that contradicts itself (AMQ7468)"},
 		"console torn":                   {console[:60] + console, "AMQ7468", "a torn record (AMQ7468)"},
 		"console torn in its inserts":    {console[:len(console)-5] + "\n" + console, "AMQ7468", "a torn record (AMQ7468)"},
-		"line too long":                  {strings.Repeat("x", 3<<20) + "\n" + a, "AMQ7467", "a record that is too long"},
-		"record too long":                {message + strings.Repeat("\nmore of it", 100_000) + "\n" + a, "AMQ7467", "a record that is too long (AMQ7468)"},
+		"line too long":                  {strings.Repeat("x", 3<<20) + "\n" + restart, "AMQ7467", "a record that is too long"},
+		"record too long":                {message + strings.Repeat("\nmore of it", 100_000) + "\n" + restart, "AMQ7467", "a record that is too long (AMQ7468)"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -212,13 +212,13 @@ a line of the web server without a stamp
 	}
 	want := [3]string{"Linux (MQ Linux (ARM 64-bit platform) 64-bit)", "/opt/mqm (Installation1)", "9.4.4.0 (p944, x)"}
 	if got.records[0].Comment != want {
-		t.Errorf("%q", got.records[0].Comment)
+		t.Errorf("comment inserts: %q", got.records[0].Comment)
 	}
 	if at := got.records[1].Time; !at.Equal(time.Date(2025, 10, 27, 19, 19, 42, 2e6, time.UTC)) {
 		t.Errorf("time = %v, want the second timestamp", at)
 	}
 	if got.records[2].Text != "AMQ9410I: Repository manager started." {
-		t.Errorf("%q", got.records[2].Text)
+		t.Errorf("message text: %q", got.records[2].Text)
 	}
 }
 

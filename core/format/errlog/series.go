@@ -114,14 +114,14 @@ func (p position) after(q position) bool {
 
 // isDamagedAfter reports whether there is damage after a position. An unfinished record
 // at the end of the newest file does not count, because it may still be being written.
-func (ser *series) isDamagedAfter(at position) bool {
+func (ser *series) isDamagedAfter(pos position) bool {
 	for _, damage := range ser.damages {
-		if damage.after(at) {
+		if damage.after(pos) {
 			return true
 		}
 	}
 	for number, end := range ser.unfinished {
-		if number != ser.newestFileNumber() && end.after(at) {
+		if number != ser.newestFileNumber() && end.after(pos) {
 			return true
 		}
 	}
@@ -151,8 +151,8 @@ func (ser *series) learnDateOrder(r Record) {
 	if !known && len(ser.excludedOrders) == maxDateSeparators {
 		return
 	}
-	for o, at := range candidates {
-		excluded[o] = excluded[o] || at.IsZero() || r.Clock == UTC && at.Sub(r.Time).Abs() > maxZoneOffset
+	for order, at := range candidates {
+		excluded[order] = excluded[order] || at.IsZero() || r.Clock == UTC && at.Sub(r.Time).Abs() > maxZoneOffset
 	}
 	ser.excludedOrders[separator] = excluded
 }
@@ -166,9 +166,9 @@ func dateSeparator(date string) string {
 // resolve parses a local date in the orders that the series has not ruled out.
 func (ser *series) resolve(date string) (time.Time, Clock) {
 	candidates := parseDate(date)
-	for o, excluded := range ser.excludedOrders[dateSeparator(date)] {
+	for order, excluded := range ser.excludedOrders[dateSeparator(date)] {
 		if excluded {
-			candidates[o] = time.Time{}
+			candidates[order] = time.Time{}
 		}
 	}
 	at, clock := candidates.unique()

@@ -39,8 +39,8 @@ func findHeader(text []byte) (at, end int, found bool) {
 		if n < 0 {
 			return 0, 0, false
 		}
-		word := from + n
-		from = word + len(processMarker)
+		markerStart := from + n
+		from = markerStart + len(processMarker)
 		i := from
 		for i < len(text) && (isDigit(text[i]) || text[i] == '.') {
 			i++
@@ -48,7 +48,7 @@ func findHeader(text []byte) (at, end int, found bool) {
 		if i == from || i == len(text) || text[i] != ')' {
 			continue
 		}
-		if at, found := trailingDate(text[:word]); found {
+		if at, found := trailingDate(text[:markerStart]); found {
 			return at, i + 1, true
 		}
 	}
@@ -149,7 +149,7 @@ const maxSkippedBody = 4 << 10
 // skipBody skips the explanation and action in one step, unless they could contain the
 // start of another record. They make up most of a log.
 func (s *scanner) skipBody() {
-	rest := s.buf[s.lo:min(s.hi, s.lo+maxSkippedBody)]
+	rest := s.buf[s.start:min(s.end, s.start+maxSkippedBody)]
 	n := bytes.Index(rest, []byte("\n-----"))
 	if n < 0 || s.hasZeros || rest[0] == '-' || rest[0] == '{' {
 		return

@@ -12,24 +12,24 @@ import (
 // Parse parses the output of LISTCAT. It returns an [*Error] if the listing or one of its
 // lines is truncated, because values or entries could then be missing.
 func Parse(body []byte) (Listing, error) {
-	r := parser{interned: map[string]string{}}
-	for line := range strings.SplitSeq(string(body), "\n") { // ToUpper replaces invalid UTF-8
-		r.lineNumber++
-		if err := r.parseLine(blankControlChar(strings.TrimRight(strings.ToUpper(line), " \r\t\f"))); err != nil { // ToUpper replaces invalid UTF-8
+	p := parser{interned: map[string]string{}}
+	for line := range strings.SplitSeq(string(body), "\n") {
+		p.lineNumber++
+		if err := p.parseLine(blankControlChar(strings.TrimRight(strings.ToUpper(line), " \r\t\f"))); err != nil { // ToUpper replaces invalid UTF-8
 			return Listing{}, err
 		}
 	}
 	switch {
-	case r.pendingField != "":
-		return Listing{}, r.missingValueError()
-	case !r.complete:
-		return Listing{}, &Error{r.lineNumber, "listing is truncated: no completion message"}
+	case p.pendingField != "":
+		return Listing{}, p.missingValueError()
+	case !p.complete:
+		return Listing{}, &Error{p.lineNumber, "listing is truncated: no completion message"}
 	}
-	for i := range r.clusters {
-		r.clusters[i].ConstraintRemoval = r.clusters[i].inferConstraintRemoval()
+	for i := range p.clusters {
+		p.clusters[i].ConstraintRemoval = p.clusters[i].inferConstraintRemoval()
 	}
-	r.listing.Clusters = r.clusters
-	return r.listing, nil
+	p.listing.Clusters = p.clusters
+	return p.listing, nil
 }
 
 type parser struct {
@@ -293,14 +293,14 @@ func (p *parser) parseField(text, word string, endsLine bool) error {
 // splitField returns the name and value of a field. A long value leaves only one dash
 // between them.
 func splitField(word string) (name, value string) {
-	at := strings.Index(word, "--")
-	if at < 0 {
-		at = strings.LastIndexByte(word, '-')
+	dashes := strings.Index(word, "--")
+	if dashes < 0 {
+		dashes = strings.LastIndexByte(word, '-')
 	}
-	if at < 0 {
+	if dashes < 0 {
 		return word, ""
 	}
-	return strings.TrimSpace(word[:at]), strings.TrimLeft(word[at:], "-")
+	return strings.TrimSpace(word[:dashes]), strings.TrimLeft(word[dashes:], "-")
 }
 
 // parseAttribute handles a word without a value. ATTRIBUTES lists every attribute that is

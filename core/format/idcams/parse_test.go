@@ -18,7 +18,7 @@ var ignoreLinesAndMessages = cmp.Options{
 	cmpopts.IgnoreFields(idcams.NonVSAM{}, "Line"), cmpopts.IgnoreFields(idcams.Cluster{}, "Line"), cmpopts.IgnoreFields(idcams.Listing{}, "Messages"),
 }
 
-func day(year, day int) time.Time { return time.Date(year, 1, day, 0, 0, 0, 0, time.UTC) }
+func dayOfYear(year, day int) time.Time { return time.Date(year, 1, day, 0, 0, 0, 0, time.UTC) }
 
 func number(value int64) idcams.Number { return idcams.Number{Value: value, Known: true} }
 
@@ -26,22 +26,22 @@ func TestParse(t *testing.T) {
 	cases := map[string]idcams.Listing{
 		"archives": {
 			NonVSAM: []idcams.NonVSAM{
-				{Name: "QMA1.ARC1.A0000006", Catalog: "UCAT.MQP", Creation: day(2026, 28), Expiration: idcams.Expiration{Known: true, Day: day(2026, 42)},
+				{Name: "QMA1.ARC1.A0000006", Catalog: "UCAT.MQP", Creation: dayOfYear(2026, 28), Expiration: idcams.Expiration{Known: true, Day: dayOfYear(2026, 42)},
 					Classes: idcams.Classes{Storage: "SCMQ", Management: "MC14"},
 					Volumes: []idcams.Volume{{Serial: "ARC001", Device: "3010200F", Sequence: number(0)}, {Serial: "ARC002", Device: "3010200F", Sequence: number(0)}}},
-				{Name: "QMA1.ARC1.A0000007", Catalog: "UCAT.MQP", Creation: day(2026, 29), Expiration: idcams.Expiration{Known: true, Never: true},
+				{Name: "QMA1.ARC1.A0000007", Catalog: "UCAT.MQP", Creation: dayOfYear(2026, 29), Expiration: idcams.Expiration{Known: true, Never: true},
 					Volumes: []idcams.Volume{{Serial: "T00017", Device: "78048083", Sequence: number(2)}}},
 			},
 			Missing: []string{"QMA1.ARC1.A0000008"}, Code: 4, HasCode: true,
 		},
 		"migrated": {
-			NonVSAM: []idcams.NonVSAM{{Name: "QMA1.ARC1.A0000001", Catalog: "UCAT.MQP", Creation: day(2025, 360), Expiration: idcams.Expiration{Known: true},
+			NonVSAM: []idcams.NonVSAM{{Name: "QMA1.ARC1.A0000001", Catalog: "UCAT.MQP", Creation: dayOfYear(2025, 360), Expiration: idcams.Expiration{Known: true},
 				Volumes: []idcams.Volume{{Serial: "MIGRAT", Device: "3010200F", Sequence: number(0)}}}},
 			HasCode: true,
 		},
 		"smds": {
 			Clusters: []idcams.Cluster{{
-				Name: "MQP.QMA1.APPSTR1.SMDS", Data: "MQP.QMA1.APPSTR1.SMDS.DATA", Catalog: "UCAT.MQP", Creation: day(2025, 148), Expiration: idcams.Expiration{Known: true},
+				Name: "MQP.QMA1.APPSTR1.SMDS", Data: "MQP.QMA1.APPSTR1.SMDS.DATA", Catalog: "UCAT.MQP", Creation: dayOfYear(2025, 148), Expiration: idcams.Expiration{Known: true},
 				Linear: idcams.Yes, Classes: idcams.Classes{Storage: "SCMQ", Management: "MCMQ", Data: "DCSMDS"},
 				SpaceType: "CYLINDER", Primary: number(1000), Secondary: number(0), Extents: number(250), CISize: number(4096),
 				Allocated: number(6039797760), Used: number(6039797760), Extended: idcams.Yes, Addressable: idcams.Yes, ShareRegions: 2, ShareSystems: 3,
@@ -81,8 +81,8 @@ func TestVolumes(t *testing.T) {
 	if got.NonVSAM[0].OnTape() != idcams.No || got.NonVSAM[1].OnTape() != idcams.Yes || (idcams.NonVSAM{}).OnTape() != idcams.Unknown {
 		t.Error("OnTape: want No for disk, Yes for tape and Unknown without volumes")
 	}
-	moved, err := idcams.Parse(readSample(t, "migrated"))
-	if err != nil || !moved.NonVSAM[0].Migrated() || got.NonVSAM[0].Migrated() {
+	migrated, err := idcams.Parse(readSample(t, "migrated"))
+	if err != nil || !migrated.NonVSAM[0].Migrated() || got.NonVSAM[0].Migrated() {
 		t.Errorf("Migrated: want true only for volume MIGRAT; error: %v", err)
 	}
 	for device, want := range map[string]idcams.YesNo{"3010200F": idcams.No, "78048083": idcams.Yes, "00000000": idcams.Unknown, "": idcams.Unknown, "XXXXXXXX": idcams.Unknown} {
@@ -178,7 +178,7 @@ func TestParseCatalogFailure(t *testing.T) {
 	}
 }
 
-func FuzzRead(f *testing.F) {
+func FuzzParse(f *testing.F) {
 	for _, name := range []string{"archives", "migrated", "smds"} {
 		f.Add(readSample(f, name))
 	}

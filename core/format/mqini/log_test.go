@@ -52,6 +52,8 @@ func formatSetting[T any](s Setting[T]) string {
 
 func TestLog(t *testing.T) {
 	const nativeHA = "Log:\n   LogType          = REPLICATED\n   LogManagement    = Automatic\n   LogPrimaryFiles=10\n   LogSecondaryFiles=10\n   LogFilePages=8192\n   LogPath=/var/mqm/log/QM1/\n"
+	// want lists Type, Management, PrimaryFiles, SecondaryFiles, FilePages, Path and
+	// WriteIntegrity. A setting without a value appears as "not given" or "unclear".
 	tests := map[string]struct{ text, want, problems string }{
 		"usual":            {qmIni, "LINEAR Archive 3 2 4096 /var/mqm/log/ORDERS!PROD/ TripleWrite", ""},
 		"Native HA":        {nativeHA, "REPLICATED Automatic 10 10 8192 /var/mqm/log/QM1/ not given", ""},
@@ -128,7 +130,7 @@ func TestLogDirs(t *testing.T) {
 		{`C:\MQ\log\QM1`, `D:\MQ\log\QM1`, false},
 	} {
 		if got := SameLog(test.a, test.b); got != test.want {
-			t.Errorf("%s and %s: %v", test.a, test.b, got)
+			t.Errorf("SameLog(%s, %s) = %v", test.a, test.b, got)
 		}
 	}
 }

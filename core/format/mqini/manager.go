@@ -31,11 +31,11 @@ func Managers(f File) []Manager {
 	var managers []Manager
 	for _, stanza := range f.All("QueueManager") {
 		s := &stanzaSet{stanzas: []Stanza{stanza}, problems: f.problemsIn(stanza)}
-		text := func(name string) Setting[string] { return readSetting(s, name, nonEmpty) }
-		prefix, directory, data := text("Prefix"), text("Directory"), text("DataPath")
+		readText := func(name string) Setting[string] { return readSetting(s, name, nonEmpty) }
+		prefix, directory, data := readText("Prefix"), readText("Directory"), readText("DataPath")
 		manager := Manager{
-			Name: text("Name").Value, Prefix: prefix.Value, Directory: directory.Value,
-			DataPath: data.Value, InstallationName: text("InstallationName").Value, Line: stanza.Line,
+			Name: readText("Name").Value, Prefix: prefix.Value, Directory: directory.Value,
+			DataPath: data.Value, InstallationName: readText("InstallationName").Value, Line: stanza.Line,
 			unclearPath: prefix.State == Unclear || directory.State == Unclear || data.State == Unclear,
 		}
 		if manager.Name == "" {

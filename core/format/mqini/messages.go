@@ -138,9 +138,9 @@ var severityRanks = []struct{ letter, word string }{
 func (m MessageService) writesSeverity(severity string) bool {
 	rank := max(0, rankOf(severity))
 	for _, entry := range m.Severities {
-		entry, above := strings.CutSuffix(entry, "+")
-		at := rankOf(entry)
-		if entry == "ALL" || at == rank || above && 0 <= at && at < rank {
+		entry, includesHigher := strings.CutSuffix(entry, "+")
+		entryRank := rankOf(entry)
+		if entry == "ALL" || entryRank == rank || includesHigher && 0 <= entryRank && entryRank < rank {
 			return true
 		}
 	}

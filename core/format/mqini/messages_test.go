@@ -10,11 +10,11 @@ import (
 func TestMessageServices(t *testing.T) {
 	services := MessageServices(Parse([]byte(qmIni)))
 	if len(services) != 2 {
-		t.Fatalf("%+v", services)
+		t.Fatalf("got services %+v, want 2", services)
 	}
 	errorLog, json := services[0], services[1]
 	if diff := cmp.Diff([]string{"7234"}, errorLog.Exclude); diff != "" || errorLog.FileSize.Value != 262144 || errorLog.SuppressInterval.Value != 30 {
-		t.Errorf("%+v", errorLog)
+		t.Errorf("error log service: %+v", errorLog)
 	}
 	for _, test := range []struct {
 		service    MessageService

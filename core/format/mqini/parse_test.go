@@ -9,7 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// formatFile formats the stanzas as Name{Key=Value|...}, followed by the problems.
+// formatFile formats each stanza as "first-last Name{Key=Value|...}", with its range of
+// lines, followed by the problems.
 func formatFile(f File) string {
 	var b strings.Builder
 	for _, stanza := range f.Stanzas {
@@ -64,14 +65,14 @@ func TestParse(t *testing.T) {
 func TestFileAccessors(t *testing.T) {
 	f := Parse([]byte("Log:\n LogType=LINEAR\nSERVICE:\n Name=A\nService:\n Name=B\n"))
 	if log, ok := f.Get("log"); !ok || log.Line != 1 {
-		t.Errorf("%+v %v", log, ok)
+		t.Errorf("Get(log) = %+v, %v", log, ok)
 	} else if value, ok := log.Get("LOGTYPE"); !ok || value != "LINEAR" {
-		t.Errorf("%q %v", value, ok)
+		t.Errorf("Get(LOGTYPE) = %q, %v", value, ok)
 	} else if _, ok := log.Get("LogPath"); ok {
 		t.Error("Get found the absent attribute LogPath")
 	}
 	if _, ok := f.Get("TCP"); ok || len(f.All("service")) != 2 {
-		t.Errorf("%+v", f)
+		t.Errorf("want no TCP stanza and two Service stanzas in %+v", f)
 	}
 }
 
@@ -120,18 +121,18 @@ func FuzzParse(f *testing.F) {
 		last := 0
 		for _, stanza := range file.Stanzas {
 			if stanza.Name == "" || stanza.Line < last || stanza.End < stanza.Line-1 {
-				t.Fatalf("%+v after line %d", stanza, last)
+				t.Fatalf("invalid stanza %+v after line %d", stanza, last)
 			}
 			last = stanza.Line
 		}
 		for _, problem := range file.Problems {
 			if problem.Line < 1 || problem.Text == "" {
-				t.Fatalf("%+v", problem)
+				t.Fatalf("invalid problem: %+v", problem)
 			}
 		}
 		log := Log(file)
 		if log.Type.Known() != (log.Type.Value != "") || log.Path.Known() != (log.Path.Value != "") {
-			t.Fatalf("%+v", log)
+			t.Fatalf("state and value of a setting disagree: %+v", log)
 		}
 		for _, service := range MessageServices(file) {
 			service.Hides("AMQ7467I")

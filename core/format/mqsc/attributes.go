@@ -16,10 +16,10 @@ const (
 
 // attributeRun is a blank-separated sequence of NAME(value) and NAME.
 type attributeRun struct {
-	attributes []Attribute
-	rest       string // text from the next message on
-	state      runState
-	at         int // offset of the unterminated attribute
+	attributes     []Attribute
+	rest           string // text from the next message on
+	state          runState
+	unterminatedAt int // offset of the unterminated attribute
 }
 
 var nextMessage = regexp.MustCompile(`^(AMQ[0-9]{4}[A-Z]?:|CSQ[A-Z0-9][0-9]{3}[A-Z] )`)
@@ -68,7 +68,7 @@ func scanRun(text string, buf []Attribute) attributeRun {
 		case !ok:
 			return attributeRun{}
 		case end == 0:
-			found.state, found.at = runUnterminated, i
+			found.state, found.unterminatedAt = runUnterminated, i
 			return found
 		}
 		found.attributes = append(found.attributes, Attribute{Name: name, Value: value})

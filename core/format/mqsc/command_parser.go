@@ -14,10 +14,10 @@ const maxDepth = 16
 func ParseCommand(text string) (Command, error) {
 	var found Command
 	count := 0
-	err := forEachCommand(text, func(r *commandParser, command Command, at int) error {
+	err := forEachCommand(text, func(parser *commandParser, command Command, start int) error {
 		if count++; count > 1 {
-			r.pos = at
-			return r.fail("unexpected second command")
+			parser.pos = start
+			return parser.errorHere("unexpected second command")
 		}
 		found = command
 		return nil
@@ -37,12 +37,12 @@ func forEachCommand(text string, visit func(*commandParser, Command, int) error)
 		if line.err != nil {
 			return line.err
 		}
-		r := &commandParser{logicalLine: line}
-		for r.next() {
-			at := r.pos
-			command, err := r.command()
+		parser := &commandParser{logicalLine: line}
+		for parser.next() {
+			start := parser.pos
+			command, err := parser.command()
 			if err == nil {
-				err = visit(r, command, at)
+				err = visit(parser, command, start)
 			}
 			if err != nil {
 				return err
@@ -79,7 +79,7 @@ func (p *commandParser) command() (Command, error) {
 			return command, nil
 		}
 		if !separated && len(command.Params) == 0 {
-			return Command{}, p.fail("missing blank after the verb")
+			return Command{}, p.errorHere("missing blank after the verb")
 		}
 		param, err := p.param()
 		if err != nil {
@@ -113,7 +113,7 @@ func (p *commandParser) keyword() (string, error) {
 		p.pos++
 	}
 	if b.Len() == 0 {
-		return "", p.fail("expected a keyword")
+		return "", p.errorHere("expected a keyword")
 	}
 	return b.String(), nil
 }
@@ -129,19 +129,19 @@ func (p *commandParser) values() ([]string, error) {
 		switch c := p.peek(); {
 		case c == 0:
 			p.pos = open
-			return nil, p.fail("missing closing parenthesis")
+			return nil, p.errorHere("missing closing parenthesis")
 		case c == ')':
 			p.pos++
 			return values, nil
 		case c == ',' && len(values) > 0:
 			p.pos++
 			if p.skipBlanks(); p.peek() == ',' || p.peek() == ')' {
-				return nil, p.fail("expected a value")
+				return nil, p.errorHere("expected a value")
 			}
 			separated = true
 			continue
 		case !separated:
-			return nil, p.fail("missing comma or blank between values")
+			return nil, p.errorHere("missing comma or blank between values")
 		}
 		value, err := p.value()
 		if err != nil {
@@ -165,16 +165,16 @@ func (p *commandParser) value() (string, error) {
 			depth--
 		}
 		if depth > maxDepth {
-			return "", p.fail("parentheses are nested too deeply")
+			return "", p.errorHere("parentheses are nested too deeply")
 		}
 		b.WriteRune(upperASCII(c))
 		p.pos++
 	}
 	switch {
 	case b.Len() == 0:
-		return "", p.fail("expected a value")
+		return "", p.errorHere("expected a value")
 	case depth > 0:
-		return "", p.fail("missing closing parenthesis")
+		return "", p.errorHere("missing closing parenthesis")
 	}
 	return b.String(), nil
 }
@@ -194,7 +194,7 @@ func (p *commandParser) quoted() (string, error) {
 		b.WriteByte('\'')
 	}
 	p.pos = open
-	return "", p.fail("unterminated string")
+	return "", p.errorHere("unterminated string")
 }
 
 // peek returns the next character, or 0 at the end.
@@ -216,11 +216,11 @@ func (p *commandParser) skipBlanks() bool {
 	return p.pos > start
 }
 
-// fail returns an error at the current position.
-func (p *commandParser) fail(text string) *Error {
+// errorHere returns an error at the current position.
+func (p *commandParser) errorHere(text string) *Error {
 	at := p.end
-	if p.pos < len(p.at) {
-		at = p.at[p.pos]
+	if p.pos < len(p.positions) {
+		at = p.positions[p.pos]
 	}
 	return &Error{at.line, at.column, text}
 }
@@ -228,13 +228,13 @@ func (p *commandParser) fail(text string) *Error {
 // position is a 1-based position in the source text.
 type position struct{ line, column int }
 
-// logicalLine is a line joined with its continuation lines. at[i] is the source position
-// of text[i].
+// logicalLine is a line joined with its continuation lines. positions[i] is the source
+// position of text[i].
 type logicalLine struct {
-	text []rune
-	at   []position
-	end  position
-	err  *Error // first error in the line, or nil
+	text      []rune
+	positions []position
+	end       position
+	err       *Error // first error in the line, or nil
 }
 
 // lineJoiner joins physical lines into logical ones.
@@ -263,7 +263,7 @@ func joinLines(text string, script bool) []logicalLine {
 		j.add([]rune(strings.TrimSuffix(line, "\r")), i+1)
 	}
 	if j.sign != 0 {
-		j.fail(j.current.end, "missing continuation line")
+		j.recordError(j.current.end, "missing continuation line")
 		j.finish()
 	}
 	return j.done
@@ -280,7 +280,7 @@ func (j *lineJoiner) add(line []rune, lineNumber int) {
 	}
 	for i, c := range line {
 		if c != '\t' && (c < ' ' || 0x7f <= c && c <= 0x9f || c == '\u2028' || c == '\u2029') {
-			j.fail(position{lineNumber, i + 1}, "unexpected control character")
+			j.recordError(position{lineNumber, i + 1}, "unexpected control character")
 			break
 		}
 	}
@@ -311,7 +311,7 @@ func (j *lineJoiner) appendText(line []rune, start, end, lineNumber int) {
 	for i := start; i < end; i++ {
 		j.inQuotes = j.inQuotes != (line[i] == '\'')
 		j.current.text = append(j.current.text, line[i])
-		j.current.at = append(j.current.at, position{lineNumber, i + 1})
+		j.current.positions = append(j.current.positions, position{lineNumber, i + 1})
 	}
 	j.current.end = position{lineNumber, len(line) + 1}
 	if j.sign == 0 {
@@ -319,8 +319,8 @@ func (j *lineJoiner) appendText(line []rune, start, end, lineNumber int) {
 	}
 }
 
-// fail records the first error in the current logical line.
-func (j *lineJoiner) fail(at position, text string) {
+// recordError records the first error in the current logical line.
+func (j *lineJoiner) recordError(at position, text string) {
 	if j.current.err == nil {
 		j.current.err = &Error{at.line, at.column, text}
 	}

@@ -46,25 +46,25 @@ func TestParseCommand(t *testing.T) {
 
 func TestParseCommandErrors(t *testing.T) {
 	tests := map[string]struct{ text, want string }{
-		"nothing":         {"* only a comment\n", "1:1: no command found"},
-		"second line":     {"DIS QMGR\n  ALTER QMGR", "2:3: unexpected second command"},
-		"second, same":    {"DIS QMGR; ALTER QMGR", "1:11: unexpected second command"},
-		"empty line":      {"DIS QMGR +\n\nALTER QMGR", "3:1: unexpected second command"},
-		"string":          {"ALTER QMGR +\n  DESCR('a)\nDIS QMGR", "2:9: unterminated string"},
-		"bracket":         {"DIS QUEUE(X", "1:10: missing closing parenthesis"},
-		"inner bracket":   {"DIS QUEUE(X(1)", "1:10: missing closing parenthesis"},
-		"close":           {"DIS QUEUE(X))", "1:13: expected a keyword"},
-		"commas":          {"REC CFSTRUCT(A,,B)", "1:16: expected a value"},
-		"comma at end":    {"REC CFSTRUCT(A,)", "1:16: expected a value"},
-		"strings":         {"DIS QUEUE('a'b)", "1:14: missing comma or blank between values"},
-		"double quotes":   {`DIS QUEUE("a")`, "1:11: expected a value"},
-		"verb":            {"DISPLAY(X)", "1:8: missing blank after the verb"},
-		"pipe":            {"DIS QMGR | rm x", "1:10: expected a keyword"},
-		"nothing follows": {"DIS QMGR +", "1:11: missing continuation line"},
-		"control":         {"DIS QMGR\x00", "1:9: unexpected control character"},
-		"in a comment":    {"* a\rALTER QMGR\nDIS QMGR", "1:4: unexpected control character"},
-		"deep":            {"DIS Q(A" + strings.Repeat("(", 20), "1:24: parentheses are nested too deeply"},
-		"not UTF-8":       {"DIS \xff", "1:1: invalid UTF-8"},
+		"no command":                      {"* only a comment\n", "1:1: no command found"},
+		"second line":                     {"DIS QMGR\n  ALTER QMGR", "2:3: unexpected second command"},
+		"second command on the same line": {"DIS QMGR; ALTER QMGR", "1:11: unexpected second command"},
+		"empty line":                      {"DIS QMGR +\n\nALTER QMGR", "3:1: unexpected second command"},
+		"unterminated string":             {"ALTER QMGR +\n  DESCR('a)\nDIS QMGR", "2:9: unterminated string"},
+		"bracket":                         {"DIS QUEUE(X", "1:10: missing closing parenthesis"},
+		"inner bracket":                   {"DIS QUEUE(X(1)", "1:10: missing closing parenthesis"},
+		"extra closing bracket":           {"DIS QUEUE(X))", "1:13: expected a keyword"},
+		"commas":                          {"REC CFSTRUCT(A,,B)", "1:16: expected a value"},
+		"comma at end":                    {"REC CFSTRUCT(A,)", "1:16: expected a value"},
+		"text after a string":             {"DIS QUEUE('a'b)", "1:14: missing comma or blank between values"},
+		"double quotes":                   {`DIS QUEUE("a")`, "1:11: expected a value"},
+		"no blank after the verb":         {"DISPLAY(X)", "1:8: missing blank after the verb"},
+		"pipe":                            {"DIS QMGR | rm x", "1:10: expected a keyword"},
+		"no continuation line":            {"DIS QMGR +", "1:11: missing continuation line"},
+		"control character":               {"DIS QMGR\x00", "1:9: unexpected control character"},
+		"control character in a comment":  {"* a\rALTER QMGR\nDIS QMGR", "1:4: unexpected control character"},
+		"nested too deeply":               {"DIS Q(A" + strings.Repeat("(", 20), "1:24: parentheses are nested too deeply"},
+		"not UTF-8":                       {"DIS \xff", "1:1: invalid UTF-8"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -92,10 +92,10 @@ func parseCommands(text string) ([]Command, error) {
 func TestScriptCommands(t *testing.T) {
 	got, err := parseCommands("* script\nDIS QMGR; dis qmstatus +\n  log\n\nEND\n")
 	if err != nil || len(got) != 2 || got[1].String() != "DIS QMSTATUS LOG" {
-		t.Fatalf("%v, %v", got, err)
+		t.Fatalf("valid script: %v, %v", got, err)
 	}
 	if got, err := parseCommands("DIS QMGR\nDIS Q("); err == nil || got != nil {
-		t.Fatalf("%v, %v", got, err)
+		t.Fatalf("invalid script: %v, %v; want only an error", got, err)
 	}
 }
 
@@ -105,7 +105,7 @@ func TestCommandAccessors(t *testing.T) {
 		t.Fatalf("%v, %v", command, err)
 	}
 	if values, ok := command.Get("type"); !ok || !cmp.Equal(values, []string{"BACKUP"}) {
-		t.Errorf("%v %v", values, ok)
+		t.Errorf("Get(type) = %v, %v", values, ok)
 	}
 	if _, ok := command.Get("LOGS"); ok || (Command{}).Object() != "" || (Command{}).Name() != "" {
 		t.Error("got a value for an absent parameter, object or name")

@@ -15,7 +15,7 @@ type ConsoleLine struct {
 	Job          string // such as STC00123; may be empty
 	Text         string // without trailing blanks
 	Continuation bool   // continues the previous message
-	Connect      string // connect ID of a continuation line; the message's first line ends with it
+	Connect      string // connect ID: the number that links a continuation line to the first line of its message, which ends with it
 }
 
 var (
@@ -24,17 +24,18 @@ var (
 	// Planning: Operations, "Format of the hardcopy log").
 	hardcopyFirst = regexp.MustCompile(`^[ ]?[NMWXO][A-Z]? *[0-9A-F]{7,8} +([A-Z0-9@#$]{1,8}) +([0-9]{5,7} [0-9]{2}:[0-9]{2}:[0-9]{2}\.[0-9]{2}) +(?:([A-Z0-9@#$*]{1,8}) +)?[0-9A-F]{8} ?(.*)$`)
 
-	// hardcopyMore matches a data or end line of a multiline message, with its connect
-	// ID, or the rest of a wrapped line.
-	hardcopyMore = regexp.MustCompile(`^[ ]?(?:[DELS][A-Z]? +([0-9]{3}) +(?:[0-9A-F]{8})? ?|S[A-Z]? {20,})(.*)$`)
+	// hardcopyContinuation matches a data or end line of a multiline message, with its
+	// connect ID, or the rest of a wrapped line.
+	hardcopyContinuation = regexp.MustCompile(`^[ ]?(?:[DELS][A-Z]? +([0-9]{3}) +(?:[0-9A-F]{8})? ?|S[A-Z]? {20,})(.*)$`)
 
 	// terminalLine matches a line as a console or automation product shows it: an
 	// optional date, a time and an optional job.
 	terminalLine = regexp.MustCompile(`^[ ]*((?:[0-9]{4}-[0-9]{2}-[0-9]{2}[ T]|[0-9]{5,7} )?[0-9]{2}[.:][0-9]{2}[.:][0-9]{2}(?:\.[0-9]{1,6})?)(?: +((?:STC|JOB|TSU|[SJT])[0-9]{5,7}))? +(\S.*)$`)
 
-	// jobLogMore is a continuation line in a JES2 job log: the connect ID replaces
-	// the time and job ID. Blanks beyond that margin align the columns of a report.
-	jobLogMore = regexp.MustCompile(`^ {0,4}([0-9]{3})(?:( {1,13})(.*))?$`)
+	// jobLogContinuation is a continuation line in a JES2 job log: the connect ID
+	// replaces the time and job ID. Blanks beyond that margin align the columns of a
+	// report.
+	jobLogContinuation = regexp.MustCompile(`^ {0,4}([0-9]{3})(?:( {1,13})(.*))?$`)
 
 	// sdsfResponse is the prefix that SDSF adds to a command response. The system
 	// name is omitted where SDSF wraps a line.
@@ -71,7 +72,7 @@ type consoleReader struct {
 	ended      bool // the input is exhausted
 	inHardcopy bool // inside a message of the hardcopy log
 
-	stamped string // text of the last line that had a time stamp
+	lastStampedText string // text of the last line that had a time stamp
 }
 
 // next reads the next non-blank line into line and reports whether there was one.
@@ -88,8 +89,8 @@ func (c *consoleReader) next(line *ConsoleLine) bool {
 		}
 		*line = parseConsoleLine(text, c.inHardcopy)
 		if line.Stamp != "" {
-			c.stamped = line.Text
-		} else if c.stamped != "" && !c.inHardcopy {
+			c.lastStampedText = line.Text
+		} else if c.lastStampedText != "" && !c.inHardcopy {
 			c.stripJobLogMargin(line)
 		}
 		if line.Text == "" && line.Stamp == "" {
@@ -110,8 +111,8 @@ func (c *consoleReader) next(line *ConsoleLine) bool {
 // either end the first line of the message or be followed by the full margin.
 func (c *consoleReader) stripJobLogMargin(line *ConsoleLine) {
 	const margin = 13
-	parts := jobLogMore.FindStringSubmatch(line.Text)
-	if len(parts) > 2 && (len(parts[2]) == margin || strings.HasSuffix(c.stamped, " "+parts[1])) {
+	parts := jobLogContinuation.FindStringSubmatch(line.Text)
+	if len(parts) > 2 && (len(parts[2]) == margin || strings.HasSuffix(c.lastStampedText, " "+parts[1])) {
 		line.Connect, line.Text = parts[1], parts[3]
 	}
 }
@@ -125,7 +126,7 @@ func parseConsoleLine(text string, inHardcopy bool) ConsoleLine {
 	if parts := hardcopyFirst.FindStringSubmatch(text); parts != nil {
 		return ConsoleLine{System: parts[1], Stamp: parts[2], Job: parts[3], Text: strings.TrimLeft(parts[4], " ")}
 	}
-	if parts := hardcopyMore.FindStringSubmatch(text); parts != nil && inHardcopy {
+	if parts := hardcopyContinuation.FindStringSubmatch(text); parts != nil && inHardcopy {
 		return ConsoleLine{Text: strings.TrimRight(parts[2], " "), Continuation: true, Connect: parts[1]}
 	}
 	if parts := terminalLine.FindStringSubmatch(text); parts != nil {

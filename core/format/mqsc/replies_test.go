@@ -33,7 +33,8 @@ CSQN205I   COUNT=       2, RETURN=00000000, REASON=00000000
 CSQN122I !QMA1 CSQNRQST 'DISPLAY SMDSCONN' command for CMDSCOPE(*) normal completion
 `
 
-// formatReplies formats every object with its queue manager and prefix.
+// formatReplies formats every object as "QMGR/PREFIX: " followed by the text from
+// formatObjects.
 func formatReplies(response ZOSResponse) []string {
 	var lines []string
 	for _, reply := range response.Replies {
@@ -45,7 +46,7 @@ func formatReplies(response ZOSResponse) []string {
 }
 
 func TestParseReplies(t *testing.T) {
-	two := []string{
+	bothMembers := []string{
 		"QMA1/!QMA1: CSQM201I SMDSCONN=QMA1 CFSTRUCT=APPSTR1 STATUS=OPEN",
 		"QMA2/!QMA2: CSQM201I SMDSCONN=QMA1 CFSTRUCT=APPSTR1 STATUS=ALLOCFAIL",
 	}
@@ -62,33 +63,33 @@ func TestParseReplies(t *testing.T) {
 			log.WriteString("D                                         284 00000090  " + line)
 		}
 	}
-	bare := "CSQM201I M60A CSQMDRTC DIS CFSTATUS DETAILS 284\nCFSTATUS(APLC4)\nTYPE(BACKUP)\nEND CFSTATUS DETAILS\nCSQ9022I M60A CSQMDRTC ' DIS CFSTATUS' NORMAL COMPLETION\n"
+	unscoped := "CSQM201I M60A CSQMDRTC DIS CFSTATUS DETAILS 284\nCFSTATUS(APLC4)\nTYPE(BACKUP)\nEND CFSTATUS DETAILS\nCSQ9022I M60A CSQMDRTC ' DIS CFSTATUS' NORMAL COMPLETION\n"
 	tests := map[string]struct {
-		body   string
-		want   []string
-		sets   int
-		sent   int
-		silent string
-		failed bool
-		more   bool
+		body         string
+		want         []string
+		sets         int
+		sentTo       int
+		unresponsive string
+		failed       bool
+		more         bool
 	}{
-		"command server":     {body: scopedResponse, want: two, sets: 4, sent: 3},
-		"console":            {body: console, want: two, sets: 4, sent: 3},
-		"console log":        {body: log.String(), want: two, sent: 3},
-		"capitals":           {body: strings.ToUpper(scopedResponse), want: two, sets: 4, sent: 3},
-		"carriage returns":   {body: strings.ReplaceAll(scopedResponse, "\n", "\r\n"), want: two, sets: 4, sent: 3},
-		"a highlighted line": {body: strings.Replace(scopedResponse, "CSQM201I !QMA2", "*CSQM201I !QMA2", 1), want: two, sets: 4, sent: 3},
-		"one queue manager":  {body: bare, want: []string{"/M60A: CSQM201I CFSTATUS=APLC4 TYPE=BACKUP"}, sent: -1},
-		"by prefix alone": {body: bare + strings.ReplaceAll(bare, "M60A", "M60B"), want: []string{
+		"command server":     {body: scopedResponse, want: bothMembers, sets: 4, sentTo: 3},
+		"console":            {body: console, want: bothMembers, sets: 4, sentTo: 3},
+		"console log":        {body: log.String(), want: bothMembers, sentTo: 3},
+		"capitals":           {body: strings.ToUpper(scopedResponse), want: bothMembers, sets: 4, sentTo: 3},
+		"carriage returns":   {body: strings.ReplaceAll(scopedResponse, "\n", "\r\n"), want: bothMembers, sets: 4, sentTo: 3},
+		"a highlighted line": {body: strings.Replace(scopedResponse, "CSQM201I !QMA2", "*CSQM201I !QMA2", 1), want: bothMembers, sets: 4, sentTo: 3},
+		"one queue manager":  {body: unscoped, want: []string{"/M60A: CSQM201I CFSTATUS=APLC4 TYPE=BACKUP"}, sentTo: -1},
+		"by prefix alone": {body: unscoped + strings.ReplaceAll(unscoped, "M60A", "M60B"), want: []string{
 			"/M60A: CSQM201I CFSTATUS=APLC4 TYPE=BACKUP", "/M60B: CSQM201I CFSTATUS=APLC4 TYPE=BACKUP",
-		}, sent: -1},
-		"no prefix":             {body: strings.ReplaceAll(bare, "M60A ", ""), want: []string{"/: CSQM201I CFSTATUS=APLC4 TYPE=BACKUP"}, sent: -1},
-		"truncated after a set": {body: scopedResponse[:strings.Index(scopedResponse, "CSQN205I   COUNT=       2")], want: two, sets: 3, sent: 3, more: true},
+		}, sentTo: -1},
+		"no prefix":             {body: strings.ReplaceAll(unscoped, "M60A ", ""), want: []string{"/: CSQM201I CFSTATUS=APLC4 TYPE=BACKUP"}, sentTo: -1},
+		"truncated after a set": {body: scopedResponse[:strings.Index(scopedResponse, "CSQN205I   COUNT=       2")], want: bothMembers, sets: 3, sentTo: 3, more: true},
 		"a member that ended": {body: "CSQN205I   COUNT=       2, RETURN=00000000, REASON=00000000\n" +
-			"CSQN132E !QMA1 CSQNRQST CMDSCOPE(QMBK) not allowed, not active, sent to QMBK\n", sets: 1, sent: -1, silent: "QMBK"},
+			"CSQN132E !QMA1 CSQNRQST CMDSCOPE(QMBK) not allowed, not active, sent to QMBK\n", sets: 1, sentTo: -1, unresponsive: "QMBK"},
 		"refused": {body: "CSQN205I   COUNT=       4, RETURN=0000000C, REASON=00000008\nCSQM090E +CSQ1 CSQMUQLC FAILURE REASON CODE X'00D44002'\n" +
-			"CSQ9023E +CSQ1 CSQMUQLC ' DISPLAY QUEUE' ABNORMAL COMPLETION\n", sets: 1, sent: -1, failed: true},
-		"nothing": {sent: -1},
+			"CSQ9023E +CSQ1 CSQMUQLC ' DISPLAY QUEUE' ABNORMAL COMPLETION\n", sets: 1, sentTo: -1, failed: true},
+		"nothing": {sentTo: -1},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -99,11 +100,11 @@ func TestParseReplies(t *testing.T) {
 			if diff := cmp.Diff(test.want, formatReplies(got)); diff != "" {
 				t.Error(diff)
 			}
-			if len(got.Sets) != test.sets || got.SentTo != test.sent || got.Failed != test.failed || got.More != test.more {
+			if len(got.Sets) != test.sets || got.SentTo != test.sentTo || got.Failed != test.failed || got.More != test.more {
 				t.Errorf("%d sets, sent to %d, failed %v, more %v", len(got.Sets), got.SentTo, got.Failed, got.More)
 			}
-			if silent := strings.Join(got.Unresponsive, " "); silent != test.silent {
-				t.Errorf("silent %q, want %q", silent, test.silent)
+			if unresponsive := strings.Join(got.Unresponsive, " "); unresponsive != test.unresponsive {
+				t.Errorf("unresponsive %q, want %q", unresponsive, test.unresponsive)
 			}
 		})
 	}
@@ -119,7 +120,7 @@ func TestTruncatedReplies(t *testing.T) {
 }
 
 func FuzzParseReplies(f *testing.F) {
-	for _, seed := range []string{scopedResponse, logReport, consoleResponse, utilityListing, withControls(utilityListing), "CSQN121I X from \nQUEUE(A", "E 284 0090  SMDS(A\n) B(C)"} {
+	for _, seed := range []string{scopedResponse, logReport, consoleResponse, utilityListing, withControlChars(utilityListing), "CSQN121I X from \nQUEUE(A", "E 284 0090  SMDS(A\n) B(C)"} {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {

@@ -35,13 +35,14 @@ func (m Message) Settings() []Setting {
 	var settings []Setting
 	setColumn := -1 // offset of the SET value column
 	for _, line := range m.Lines {
-		if at := setHeading.FindStringIndex(line); at != nil {
-			setColumn = at[0]
+		if match := setHeading.FindStringIndex(line); match != nil {
+			setColumn = match[0]
 			continue
 		}
 		if tableEnd.MatchString(line) {
 			break
 		}
+		// parts holds offset pairs: 2-3 the name, 4-5 the first value and 6-7 the second.
 		parts := settingRow.FindStringSubmatchIndex(line)
 		if parts == nil || dashes.MatchString(line) || parts[4] < 0 {
 			continue
@@ -169,17 +170,17 @@ func (m Message) DataSetRows() ([]DataSetRow, error) {
 		}
 		rest := line
 		for _, row := range oldestRow {
-			if at := row.pattern.FindStringIndex(line); at != nil {
-				rows, rest = append(rows, DataSetRow{Kind: row.kind}), line[at[1]:]
+			if match := row.pattern.FindStringIndex(line); match != nil {
+				rows, rest = append(rows, DataSetRow{Kind: row.kind}), line[match[1]:]
 			}
 		}
-		at := logPosition.FindStringIndex(rest)
+		match := logPosition.FindStringIndex(rest)
 		needsPosition := len(rows) > 0 && rows[len(rows)-1].Use.From == ""
 		switch {
-		case anyOldest.MatchString(rest), at != nil && !needsPosition:
+		case anyOldest.MatchString(rest), match != nil && !needsPosition:
 			return nil, fmt.Errorf("%s has an unrecognized row: %q", m.ID, strings.Join(strings.Fields(line), " "))
-		case at != nil:
-			rows[len(rows)-1].Use = DataSetUse{From: rest[at[0]:at[1]], DataSet: logDataSet(rest[at[1]:])}
+		case match != nil:
+			rows[len(rows)-1].Use = DataSetUse{From: rest[match[0]:match[1]], DataSet: logDataSet(rest[match[1]:])}
 		}
 	}
 	return rows, nil

@@ -34,13 +34,13 @@ func ParseResponse(body []byte) (Response, error) {
 }
 
 func parseLines(lines []string, store *attributeStore) (Response, error) {
-	r := responseParser{lines: lines, store: store}
-	for ; r.pos < len(r.lines); r.pos++ {
-		if err := r.parseLine(r.lines[r.pos]); err != nil {
-			return r.response, err
+	p := responseParser{lines: lines, store: store}
+	for ; p.pos < len(p.lines); p.pos++ {
+		if err := p.parseLine(p.lines[p.pos]); err != nil {
+			return p.response, err
 		}
 	}
-	return r.response, nil
+	return p.response, nil
 }
 
 type responseParser struct {
@@ -159,7 +159,7 @@ func lineSeparator(text string) string {
 	return ""
 }
 
-// scan parses a run into r.row. The result is valid until the next call.
+// scan parses a run into the reused row buffer. The result is valid until the next call.
 func (p *responseParser) scan(text string) attributeRun {
 	found := scanRun(text, p.row[:0])
 	if cap(found.attributes) > cap(p.row) {
@@ -221,7 +221,7 @@ func mayHaveConsolePrefix(line string) bool {
 
 func (p *responseParser) unterminatedError(text string, found attributeRun) error {
 	line := p.lines[p.pos]
-	at := max(0, len(line)-len(text)) + min(found.at, len(text))
+	at := max(0, len(line)-len(text)) + min(found.unterminatedAt, len(text))
 	column := utf8.RuneCountInString(line[:min(at, len(line))]) + 1
 	return &Error{p.pos + 1, column, "unterminated value"}
 }

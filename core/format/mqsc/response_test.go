@@ -104,6 +104,8 @@ func TestParseResponse(t *testing.T) {
 	}
 }
 
+// formatObjects formats each object as its message ID followed by NAME=value for each
+// attribute, or NAME for a bare one.
 func formatObjects(response Response) []string {
 	var lines []string
 	for _, object := range response.Objects {
@@ -155,7 +157,7 @@ func TestResponseAccessors(t *testing.T) {
 		t.Error(diff)
 	}
 	if message, ok := response.Message("AMQ8147"); !ok || message.Text != "IBM MQ object NONE not found." || !response.NotFound() || response.SyntaxError() {
-		t.Errorf("%v %v", message, ok)
+		t.Errorf("Message(AMQ8147) = %v, %v", message, ok)
 	}
 }
 

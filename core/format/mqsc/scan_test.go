@@ -65,7 +65,7 @@ func checkAgainstPatterns(t interface {
 		t.Errorf("echo of %q: got %t", line, isEcho(line))
 	}
 	if consolePrefix.FindString(line) != "" && !mayHaveConsolePrefix(line) {
-		t.Errorf("%q has a stamp", line)
+		t.Errorf("mayHaveConsolePrefix(%q) = false, but the line has a prefix", line)
 	}
 }
 

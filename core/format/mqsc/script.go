@@ -47,31 +47,31 @@ func Script(body []byte) iter.Seq2[Statement, error] {
 
 // statements yields the commands in a logical line and reports whether to continue.
 func (l logicalLine) statements(ended *bool, yield func(Statement, error) bool) bool {
-	r := &commandParser{logicalLine: l, script: true}
-	for r.next() || l.err != nil {
-		start := r.pos
-		statement := r.statementAt(start)
-		command, err := r.command()
+	parser := &commandParser{logicalLine: l, script: true}
+	for parser.next() || l.err != nil {
+		start := parser.pos
+		statement := parser.statementAt(start)
+		command, err := parser.command()
 		var syntaxErr *Error
 		switch {
 		case *ended:
-			r.pos = start
-			yield(statement, r.fail(CommandAfterEnd))
+			parser.pos = start
+			yield(statement, parser.errorHere(CommandAfterEnd))
 			return false
 		case l.err != nil:
 			return yield(statement, l.err)
-		case slices.Contains(controlCommands, r.verbAt(start)):
-			r.pos = start
-			syntaxErr = r.fail(r.verbAt(start) + " is a control command, not MQSC; check the -o option of dmpmqcfg")
+		case slices.Contains(controlCommands, parser.verbAt(start)):
+			parser.pos = start
+			syntaxErr = parser.errorHere(parser.verbAt(start) + " is a control command, not MQSC; check the -o option of dmpmqcfg")
 		case errors.As(err, &syntaxErr):
 		case slices.Contains(exitCommands, command.Verb) && len(command.Params) == 0:
 			*ended = true
 			continue
 		default:
-			syntaxErr = r.checkDuplicates(command, start)
+			syntaxErr = parser.checkDuplicates(command, start)
 		}
 		if syntaxErr != nil {
-			r.skipCommand(start)
+			parser.skipCommand(start)
 			if !yield(statement, syntaxErr) {
 				return false
 			}
@@ -88,8 +88,8 @@ func (l logicalLine) statements(ended *bool, yield func(Statement, error) bool) 
 // statementAt returns an empty statement positioned at start.
 func (p *commandParser) statementAt(start int) Statement {
 	at := p.end
-	if start < len(p.at) {
-		at = p.at[start]
+	if start < len(p.positions) {
+		at = p.positions[start]
 	}
 	return Statement{Line: at.line, Column: at.column, Last: p.end.line}
 }
@@ -112,7 +112,7 @@ func (p *commandParser) checkDuplicates(command Command, start int) *Error {
 	for _, param := range command.Params {
 		if seen[param.Keyword] {
 			p.pos = start
-			return p.fail("duplicate keyword " + param.Keyword)
+			return p.errorHere("duplicate keyword " + param.Keyword)
 		}
 		seen[param.Keyword] = true
 	}

@@ -146,7 +146,7 @@ func columnsFromRows(rows []string) []tableColumn {
 func (t *Table) addHeading(line string) (aligned bool) {
 	spans := wordSpans(line)
 	next := -1 // column of the word to the right
-	at := make([]int, len(spans))
+	columnOfWord := make([]int, len(spans))
 	aligned = true
 	for i := len(spans) - 1; i >= 0; i-- {
 		column := t.overlappingColumn(spans[i][0], spans[i][1])
@@ -156,11 +156,11 @@ func (t *Table) addHeading(line string) (aligned bool) {
 		if column < 0 {
 			column, aligned = t.nearestColumn(spans[i][0], spans[i][1]), false
 		}
-		at[i], next = column, column
+		columnOfWord[i], next = column, column
 	}
 	for i, span := range spans {
 		if word := strings.ToUpper(line[span[0]:span[1]]); strings.Trim(word, "-.") != "" {
-			t.columns[at[i]].words = append(t.columns[at[i]].words, word)
+			t.columns[columnOfWord[i]].words = append(t.columns[columnOfWord[i]].words, word)
 		}
 	}
 	return aligned
@@ -206,8 +206,8 @@ func (t *Table) applyDocumentedLayout(id string, head []string) bool {
 func (t *Table) overlappingColumn(start, end int) int {
 	found, maxOverlap := -1, 0
 	for i, column := range t.columns {
-		if common := min(end, column.end) - max(start, column.start); common > maxOverlap {
-			found, maxOverlap = i, common
+		if overlap := min(end, column.end) - max(start, column.start); overlap > maxOverlap {
+			found, maxOverlap = i, overlap
 		}
 	}
 	return found
@@ -240,14 +240,14 @@ func (t *Table) splitRow(row string) ([]string, bool) {
 	}
 	last := -1
 	for _, span := range spans {
-		at := t.overlappingColumn(span[0], span[1])
-		if at < 0 {
-			at = t.nearestColumn(span[0], span[1])
+		column := t.overlappingColumn(span[0], span[1])
+		if column < 0 {
+			column = t.nearestColumn(span[0], span[1])
 		}
-		if at <= last {
+		if column <= last {
 			return nil, false
 		}
-		cells[at], last = row[span[0]:span[1]], at
+		cells[column], last = row[span[0]:span[1]], column
 	}
 	return cells, true
 }
@@ -277,11 +277,11 @@ func (t Table) Column(words ...string) (int, bool) {
 
 // Get returns the cell in the column that [Table.Column] selects, or "" if there is none.
 func (t Table) Get(row TableRow, words ...string) string {
-	at, ok := t.Column(words...)
+	column, ok := t.Column(words...)
 	if !ok {
 		return ""
 	}
-	return row.cells[at]
+	return row.cells[column]
 }
 
 // HasRows reports whether the message has lines that look like table rows, even if the

@@ -18,17 +18,17 @@ func TestReadTable(t *testing.T) {
 		"_APPL1        256K    100      0     98       2    12%      45    0%\n" +
 		"End of SMDS buffer usage report\n"
 	tests := map[string]struct {
-		id    string
-		lines string
-		row   int
-		words string // separated by blanks
-		want  string
+		id      string
+		lines   string
+		row     int
+		heading string // words of the column heading, separated by blanks
+		want    string
 	}{
 		"name":            {"CSQE280I", usage, 0, "structure", "APPL1"},
 		"blocks in total": {"CSQE280I", usage, 0, "total blocks", "200"},
 		"saved buffers":   {"CSQE285I", buffers, 0, "saved", "98"},
 		"messages":        {"CSQE280I", usage, 0, "messages", "1523"},
-		"total blocks":    {"CSQE280I", usage, 0, "offloaded", "1523"},
+		"offloaded":       {"CSQE280I", usage, 0, "offloaded", "1523"},
 		"total data":      {"CSQE280I", usage, 0, "total data", "198"},
 		"used data":       {"CSQE280I", usage, 0, "used data", "150"},
 		"used part":       {"CSQE280I", usage, 1, "part", "0%"},
@@ -36,7 +36,7 @@ func TestReadTable(t *testing.T) {
 		"upper case":      {"CSQE280I", strings.ToUpper(usage), 1, "used data", "0"},
 		"buffers total":   {"CSQE285I", buffers, 0, "total", "100"},
 		"in use":          {"CSQE285I", buffers, 0, "in use", "0"},
-		"saved":           {"CSQE285I", buffers, 0, "empty", "2"},
+		"empty buffers":   {"CSQE285I", buffers, 0, "empty", "2"},
 		"reads saved":     {"CSQE285I", buffers, 0, "reads saved", "12%"},
 		"lowest":          {"CSQE285I", buffers, 0, "lowest free", "45"},
 		"wait":            {"CSQE285I", buffers, 0, "wait rate", "0%"},
@@ -61,7 +61,7 @@ func TestReadTable(t *testing.T) {
 			if !ok {
 				t.Fatal("no table")
 			}
-			if got := table.Get(table.Rows[test.row], strings.Fields(test.words)...); got != test.want {
+			if got := table.Get(table.Rows[test.row], strings.Fields(test.heading)...); got != test.want {
 				t.Errorf("%q, want %q in %v", got, test.want, table)
 			}
 		})
@@ -77,7 +77,7 @@ func TestNoTable(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if table, ok := (Message{Lines: strings.Split(lines, "\n")}).ReadTable(); ok {
-				t.Errorf("read %v", table)
+				t.Errorf("got table %v, want none", table)
 			}
 		})
 	}

@@ -36,9 +36,9 @@ CSQ9022I !QMA1 CSQMDRTC ' DIS CFSTATUS' NORMAL COMPLETION
  CSQU148I CSQUTIL Utility completed, return code=0
 `
 
-// withControls returns a listing as it is stored in a file: with ASA control characters,
-// an initial page break and trailing blanks.
-func withControls(text string) string {
+// withControlChars returns a listing as it is stored in a file: with ASA control
+// characters, an initial page break and trailing blanks.
+func withControlChars(text string) string {
 	var b strings.Builder
 	for i, line := range strings.Split(strings.TrimSuffix(text, "\n"), "\n") {
 		control := " "
@@ -54,19 +54,19 @@ func withControls(text string) string {
 func TestUtilityOutput(t *testing.T) {
 	want := []string{"/!QMA1: CSQM201I CFSTATUS=APPSTR1 TYPE=BACKUP LOGS=QMBK,QMA1"}
 	page := "1CSQU000I CSQUTIL IBM MQ for z/OS V9.2.5                PAGE  2\n-\n"
-	asFile := withControls(utilityListing)
+	asFile := withControlChars(utilityListing)
 	for name, body := range map[string]string{
-		"listing":            utilityListing,
-		"file":               asFile,
-		"carriage returns":   strings.ReplaceAll(asFile, "\n", "\r\n"),
-		"capitals":           strings.ToUpper(utilityListing),
-		"a page within":      strings.Replace(asFile, " TYPE(BACKUP)  ", page+" TYPE(BACKUP)  ", 1),
-		"two empty lines":    strings.Replace(asFile, " CSQM201I", "-CSQM201I", 1),
-		"bold":               strings.Replace(asFile, " TYPE(BACKUP)  ", " TYPE(BACKUP)\n+TYPE(BACKUP)  ", 1),
-		"a comment":          strings.Replace(utilityListing, "  DISPLAY", "* BACKUP STATUS -\n  DISPLAY", 1),
-		"highlighted":        strings.Replace(utilityListing, "CSQM201I", "*CSQM201I", 1),
-		"a short form":       strings.Replace(utilityListing, "  DISPLAY", "  dis", 1),
-		"a heading of pages": strings.Replace(asFile, "1 CSQU000I", "1 z/OS 28 MAY 2026 PAGE 1\n0 CSQU000I", 1),
+		"listing":                        utilityListing,
+		"file":                           asFile,
+		"carriage returns":               strings.ReplaceAll(asFile, "\n", "\r\n"),
+		"capitals":                       strings.ToUpper(utilityListing),
+		"page break inside the response": strings.Replace(asFile, " TYPE(BACKUP)  ", page+" TYPE(BACKUP)  ", 1),
+		"two empty lines":                strings.Replace(asFile, " CSQM201I", "-CSQM201I", 1),
+		"bold":                           strings.Replace(asFile, " TYPE(BACKUP)  ", " TYPE(BACKUP)\n+TYPE(BACKUP)  ", 1),
+		"a comment":                      strings.Replace(utilityListing, "  DISPLAY", "* BACKUP STATUS -\n  DISPLAY", 1),
+		"highlighted":                    strings.Replace(utilityListing, "CSQM201I", "*CSQM201I", 1),
+		"abbreviated verb":               strings.Replace(utilityListing, "  DISPLAY", "  dis", 1),
+		"other page heading":             strings.Replace(asFile, "1 CSQU000I", "1 z/OS 28 MAY 2026 PAGE 1\n0 CSQU000I", 1),
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, err := ParseReplies([]byte(body))
@@ -120,7 +120,7 @@ func TestUtilityFaults(t *testing.T) {
 		"only blanks":    {body: "    \n\n", empty: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for _, body := range []string{test.body, withControls(test.body)} {
+			for _, body := range []string{test.body, withControlChars(test.body)} {
 				got, err := ParseReplies([]byte(body))
 				if err != nil {
 					t.Fatal(err)
@@ -135,7 +135,7 @@ func TestUtilityFaults(t *testing.T) {
 
 // Errors have line numbers relative to the whole output.
 func TestTruncatedUtilityOutput(t *testing.T) {
-	body := withControls(strings.Replace(utilityListing, "LOGS( QMBK,QMA1 )", "LOGS( QMBK,", 1))
+	body := withControlChars(strings.Replace(utilityListing, "LOGS( QMBK,QMA1 )", "LOGS( QMBK,", 1))
 	_, err := ParseReplies([]byte(body))
 	var syntaxErr *Error
 	if want := strings.Count(body[:strings.Index(body, "LOGS(")], "\n") + 1; !errors.As(err, &syntaxErr) || syntaxErr.Line != want {
@@ -147,10 +147,10 @@ func TestTruncatedUtilityOutput(t *testing.T) {
 func TestUtilityTables(t *testing.T) {
 	report := "CSQJ370I !QMA1 LOG status report ...\nCopy %Full DSName\n1     68   MQM2.LOGCOPY1.DS01\n2     68   MQM2.LOGCOPY2.DS01\n" +
 		"Latest RBA=0000000012390ADD\nOffload task is AVAILABLE\nFull logs to offload - 0 of 8\n"
-	frame := func(response string) string {
+	inListing := func(response string) string {
 		return utilityListing[:strings.Index(utilityListing, "CSQM293I")] + response + utilityListing[strings.Index(utilityListing, "CSQ9022I"):]
 	}
-	for _, body := range []string{frame(report), withControls(frame(report))} {
+	for _, body := range []string{inListing(report), withControlChars(inListing(report))} {
 		got, err := ParseReplies([]byte(body))
 		if err != nil {
 			t.Fatal(err)

@@ -139,7 +139,7 @@ func TestStatusTruncated(t *testing.T) {
 		for _, object := range response.Objects {
 			for _, attribute := range object.Attributes {
 				if value, ok := complete.Objects[0].Get(attribute.Name); !attribute.Bare && (!ok || value != attribute.Value) {
-					t.Fatalf("after %d bytes %s(%s)", i, attribute.Name, attribute.Value)
+					t.Fatalf("truncated after %d bytes: wrong value %s(%s)", i, attribute.Name, attribute.Value)
 				}
 			}
 		}
