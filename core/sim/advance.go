@@ -76,28 +76,28 @@ func (e *Estate) step(ctx context.Context, to time.Time, results *workloadResult
 
 // advanceSystem runs one system and its workloads until the given time.
 func (e *Estate) advanceSystem(ctx context.Context, s *system, to time.Time, results *workloadResults) error {
-	var working []string
+	var withWorkload []string
 	for _, m := range s.managers() {
 		if e.workloads[m.Name()] != nil {
-			working = append(working, m.Name())
+			withWorkload = append(withWorkload, m.Name())
 		}
 	}
 	e.pauseUnreadable(s, to, results)
 	ticker := &ticker{system: s, last: s.clock.estateTime()}
 	interval := to.Sub(s.clock.estateTime())
-	if len(working) != 1 {
+	if len(withWorkload) != 1 {
 		interval = tickLength // keep several workloads in step with each other
 	}
-	for at := s.clock.estateTime(); at.Before(to); {
-		if at = at.Add(interval); at.After(to) {
-			at = to
+	for now := s.clock.estateTime(); now.Before(to); {
+		if now = now.Add(interval); now.After(to) {
+			now = to
 		}
-		for _, name := range working {
-			if err := e.runWorkload(ctx, s, name, at, ticker, results.get(name)); err != nil {
+		for _, name := range withWorkload {
+			if err := e.runWorkload(ctx, s, name, now, ticker, results.get(name)); err != nil {
 				return err
 			}
 		}
-		if err := ticker.advanceTo(ctx, at); err != nil {
+		if err := ticker.advanceTo(ctx, now); err != nil {
 			return err
 		}
 	}
@@ -106,7 +106,7 @@ func (e *Estate) advanceSystem(ctx context.Context, s *system, to time.Time, res
 
 // runWorkload runs a queue manager's workload, or pauses it if the queue manager is not
 // running.
-func (e *Estate) runWorkload(ctx context.Context, s *system, name string, until time.Time, t *ticker, result *Worked) error {
+func (e *Estate) runWorkload(ctx context.Context, s *system, name string, until time.Time, ticker *ticker, result *Worked) error {
 	_, m, err := e.find(name)
 	if err != nil {
 		return err
@@ -116,7 +116,7 @@ func (e *Estate) runWorkload(ctx context.Context, s *system, name string, until 
 		result.Stopped = fmt.Sprintf("%s is %s", name, state)
 		return nil
 	}
-	report, err := e.workloads[name].Run(ctx, m.connect(s.clock.Now), until, func(at time.Time) error { return t.advanceTo(ctx, at) })
+	report, err := e.workloads[name].Run(ctx, m.connect(s.clock.Now), until, func(at time.Time) error { return ticker.advanceTo(ctx, at) })
 	result.Report.Add(report)
 	if errors.Is(err, engine.ErrStopped) {
 		e.workloads[name].Pause(until)
@@ -179,25 +179,26 @@ type ticker struct {
 }
 
 // advanceTo moves the clock to the given time, with a tick every minute.
-func (t *ticker) advanceTo(ctx context.Context, at time.Time) error {
-	for next := t.last.Add(tickLength); !next.After(at); next = t.last.Add(tickLength) {
+func (t *ticker) advanceTo(ctx context.Context, to time.Time) error {
+	for next := t.last.Add(tickLength); !next.After(to); next = t.last.Add(tickLength) {
 		if err := t.tickAt(ctx, next); err != nil {
 			return err
 		}
 	}
-	t.system.clock.set(at)
+	t.system.clock.set(to)
 	return nil
 }
 
-func (t *ticker) tickAt(ctx context.Context, at time.Time) error {
-	t.system.clock.set(at)
-	t.last = at
+func (t *ticker) tickAt(ctx context.Context, now time.Time) error {
+	t.system.clock.set(now)
+	t.last = now
 	return t.system.tick(ctx)
 }
 
 // workloadResults collects one result per queue manager, in order of first use.
 type workloadResults struct{ all []Worked }
 
+// get returns the result of a queue manager, adding an empty one if necessary.
 func (w *workloadResults) get(name string) *Worked {
 	for i := range w.all {
 		if w.all[i].QueueManager == name {

@@ -92,7 +92,7 @@ func must(tb testing.TB, err error) {
 //
 //	go test ./core/sim -run xxx -bench DeleteTenThousand -benchtime 5x
 func BenchmarkDeleteTenThousand(b *testing.B) {
-	template := filepath.Join(b.TempDir(), "whole")
+	template := filepath.Join(b.TempDir(), "template")
 	createBacklog(b, template, backlogSize)
 	var findTimes, deleteTimes, perReceiver, decideTimes, openTimes []time.Duration
 	for b.Loop() {

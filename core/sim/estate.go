@@ -100,8 +100,8 @@ func Open(ctx context.Context, dir string) (*Estate, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, l := range e.unreadableManagers() {
-		e.problems = append(e.problems, l.err())
+	for _, unreadable := range e.unreadableManagers() {
+		e.problems = append(e.problems, unreadable.err())
 	}
 	for _, s := range e.systems {
 		for _, m := range s.managers() {
@@ -194,16 +194,16 @@ func (e *Estate) newClock(s systemState) *clock {
 	return &clock{now: e.state.Now, offset: s.Offset, zone: e.zone}
 }
 
-// usedElsewhere returns a function that reports whether a queue manager name is used on a
-// system other than the named one. Names are unique across the estate. The named system
-// is skipped because it is the caller.
-func (e *Estate) usedElsewhere(name string) func(string) bool {
-	return func(manager string) bool {
+// usedOnOtherSystem returns a function that reports whether a queue manager name is used
+// on a system other than the named one. Names are unique across the estate. The named
+// system is skipped because it is the caller.
+func (e *Estate) usedOnOtherSystem(systemName string) func(string) bool {
+	return func(managerName string) bool {
 		return slices.ContainsFunc(e.systems, func(s *system) bool {
-			if s.name == name {
+			if s.name == systemName {
 				return false
 			}
-			return s.manager(manager) != nil || s.unreadable()[manager] != nil
+			return s.manager(managerName) != nil || s.unreadable()[managerName] != nil
 		})
 	}
 }
@@ -254,8 +254,8 @@ func (e *Estate) find(name string) (*system, manager, error) {
 			return s, m, nil
 		}
 	}
-	if l, ok := e.findUnreadable(name); ok {
-		return nil, nil, l.err()
+	if unreadable, ok := e.findUnreadable(name); ok {
+		return nil, nil, unreadable.err()
 	}
 	return nil, nil, fmt.Errorf("%w: %q", ErrNoManager, name)
 }
@@ -336,6 +336,7 @@ func (e *Estate) checkUnused(name string) error {
 // files left by an interrupted earlier attempt.
 func (e *Estate) newSystem(spec Spec) (*system, error) {
 	name := spec.systemName()
+	// Without a requested name, use the first free one of SYS1, SYS2 and so on.
 	for n := 1; name == "" || spec.systemName() == "" && e.systemByName(name) != nil; n++ {
 		name = fmt.Sprintf("SYS%d", n)
 	}
@@ -374,13 +375,13 @@ const (
 // operating system releases the lock when the process ends.
 func lockDir(ctx context.Context, dir string, readOnly bool) (*flock.Flock, error) {
 	lock := flock.New(filepath.Join(dir, lockFile))
-	try := lock.TryLockContext
+	tryLock := lock.TryLockContext
 	if readOnly {
-		try = lock.TryRLockContext
+		tryLock = lock.TryRLockContext
 	}
 	waitCtx, cancel := context.WithTimeout(ctx, lockTimeout)
 	defer cancel()
-	_, err := try(waitCtx, lockRetryInterval)
+	_, err := tryLock(waitCtx, lockRetryInterval)
 	switch {
 	case err == nil:
 		return lock, nil

@@ -28,11 +28,11 @@ func newIBMiEstate(t *testing.T, spec qmgr.Spec, start string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	at, err := time.ParseInLocation(time.DateTime, start, zone)
+	startTime, err := time.ParseInLocation(time.DateTime, start, zone)
 	if err != nil {
 		t.Fatal(err)
 	}
-	e, err := sim.Create(t.Context(), dir, sim.Settings{Zone: "Europe/Berlin", Start: at, NoSync: true})
+	e, err := sim.Create(t.Context(), dir, sim.Settings{Zone: "Europe/Berlin", Start: startTime, NoSync: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,10 +173,10 @@ func TestDaylightSavingTimeEnds(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		b := &ibmiFixture{t, e}
-		b.expectResponse(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000001'", "2026-10-25-02.20.00.000000")
-		b.expectResponse(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000002'", "2026-10-25-02.10.02.000000")
-		b.expectResponse(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000003'", "2026-10-25-03.00.04.000000")
+		fixture := &ibmiFixture{t, e}
+		fixture.expectResponse(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000001'", "2026-10-25-02.20.00.000000")
+		fixture.expectResponse(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000002'", "2026-10-25-02.10.02.000000")
+		fixture.expectResponse(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000003'", "2026-10-25-03.00.04.000000")
 	})
 	dir = newIBMiEstate(t, qmgr.Spec{}, "2026-10-25 01:30:00")
 	withEstate(t, dir, func(e *sim.Estate) {
@@ -222,14 +222,14 @@ func TestPowerFailureOnIBMi(t *testing.T) {
 			t.Errorf("clock = %s, want the end of the step, %s", e.Now(), saved.Until)
 		}
 		if got := e.Status().Managers[0].State; got != string(qmgr.Crashed) {
-			t.Errorf("state %s", got)
+			t.Errorf("state after the power failure = %s, want crashed", got)
 		}
 		if _, err := e.CL(t.Context(), "ORDERS", e.Job(), "STRMQM MQMNAME(ORDERS)"); err != nil {
 			t.Fatal(err)
 		}
 		results := advance(t, e, 5*time.Hour)
 		if len(results) != 1 || results[0].Stopped != "" || results[0].Report.Puts == 0 {
-			t.Errorf("%+v", results)
+			t.Errorf("workload results after the restart: %+v", results)
 		}
 	})
 }
@@ -272,7 +272,7 @@ func TestFailedResumeCrashesOneManager(t *testing.T) {
 		}
 		states := e.Status().Managers
 		if states[0].State != string(qmgr.Crashed) || states[1].State != string(qmgr.Running) {
-			t.Errorf("%s and %s", states[0].State, states[1].State)
+			t.Errorf("states = %s and %s, want crashed and running", states[0].State, states[1].State)
 		}
 		if _, err := e.CL(t.Context(), "ORDERS", e.Job(), "STRMQM MQMNAME(ORDERS)"); err != nil {
 			t.Error(err)
@@ -301,16 +301,16 @@ func TestFailedAddLeavesNothingBehind(t *testing.T) {
 func TestOpenRejectsInvalidState(t *testing.T) {
 	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
 	d := fsys.At(dir)
-	good, err := fsys.ReadAll(d, "estate.json")
+	valid, err := fsys.ReadAll(d, "estate.json")
 	if err != nil {
 		t.Fatal(err)
 	}
 	edits := map[string][2]string{
-		"no zone": {`"Europe/Berlin"`, `""`}, "the machine's zone": {`"Europe/Berlin"`, `"Local"`}, "platform": {`"ibmi"`, `"zos"`},
-		"path traversal": {`"SYS1"`, `"../x"`}, "jobs": {`"jobs": 0`, `"jobs": -7`}, "a year": {`"now": "2026`, `"now": "2326`},
+		"no zone": {`"Europe/Berlin"`, `""`}, "local zone": {`"Europe/Berlin"`, `"Local"`}, "platform": {`"ibmi"`, `"zos"`},
+		"path traversal": {`"SYS1"`, `"../x"`}, "jobs": {`"jobs": 0`, `"jobs": -7`}, "year out of range": {`"now": "2026`, `"now": "2326`},
 	}
 	for name, edit := range edits {
-		if err := fsys.Replace(d, "estate.json", []byte(strings.Replace(string(good), edit[0], edit[1], 1))); err != nil {
+		if err := fsys.Replace(d, "estate.json", []byte(strings.Replace(string(valid), edit[0], edit[1], 1))); err != nil {
 			t.Fatal(err)
 		}
 		if e, err := sim.Look(t.Context(), dir); err == nil {
@@ -318,7 +318,7 @@ func TestOpenRejectsInvalidState(t *testing.T) {
 			_ = e.Close(t.Context())
 		}
 	}
-	if err := fsys.Replace(d, "estate.json", good); err != nil {
+	if err := fsys.Replace(d, "estate.json", valid); err != nil {
 		t.Fatal(err)
 	}
 	for _, content := range []string{"null", `{"ORDERS":null}`, "{", `{"ORDERS":{"x":1}}`} {
@@ -371,7 +371,7 @@ func TestASPLimitSurvivesCrash(t *testing.T) {
 	e.Abandon()
 	after, err := fsys.ReadAll(fsys.At(dir), "systems/SYS1/system.json")
 	limit := regexp.MustCompile(`"Capacity": ?\d+`)
-	if a, b := limit.Find(before), limit.Find(after); err != nil || a == nil || string(a) != string(b) {
-		t.Errorf("%s, then %s, %v", a, b, err)
+	if limitBefore, limitAfter := limit.Find(before), limit.Find(after); err != nil || limitBefore == nil || string(limitBefore) != string(limitAfter) {
+		t.Errorf("limit before the crash %s, after it %s, %v", limitBefore, limitAfter, err)
 	}
 }

@@ -54,23 +54,23 @@ func (e *Estate) Fault /*rename:Fault:InjectFault*/ (ctx context.Context, queueM
 		return "", err
 	}
 	var names []string
-	for _, k := range Faults(e.platformOf(s)) {
-		names = append(names, k.Name)
-		if k.Name != name {
+	for _, kind := range Faults(e.platformOf(s)) {
+		names = append(names, kind.Name)
+		if kind.Name != name {
 			continue
 		}
 		required := 0
-		for _, a := range k.Args {
-			if !strings.HasPrefix(a, "[") {
+		for _, arg := range kind.Args {
+			if !strings.HasPrefix(arg, "[") {
 				required++
 			}
 		}
-		if len(args) < required || len(args) > len(k.Args) {
-			return "", fmt.Errorf("%w: fault %s: usage: %s", ErrUsage, name, k.Usage())
+		if len(args) < required || len(args) > len(kind.Args) {
+			return "", fmt.Errorf("%w: fault %s: usage: %s", ErrUsage, name, kind.Usage())
 		}
-		result, err := k.inject(ctx, &faultTarget{e, s, m}, args)
+		result, err := kind.inject(ctx, &faultTarget{e, s, m}, args)
 		if err != nil {
-			return "", fmt.Errorf("fault %s: %w", k.Usage(), err)
+			return "", fmt.Errorf("fault %s: %w", kind.Usage(), err)
 		}
 		return result, e.finishCommand(ctx)
 	}
@@ -89,15 +89,15 @@ func parseCount(argName, text string) (uint64, error) {
 	return n, nil
 }
 
-func clockBack(_ context.Context, v *faultTarget, args []string) (string, error) {
-	return shiftClock(v, args[0], true)
+func setClockBack(_ context.Context, target *faultTarget, args []string) (string, error) {
+	return shiftClock(target, args[0], true)
 }
 
-func clockForward(_ context.Context, v *faultTarget, args []string) (string, error) {
-	return shiftClock(v, args[0], false)
+func setClockForward(_ context.Context, target *faultTarget, args []string) (string, error) {
+	return shiftClock(target, args[0], false)
 }
 
-func shiftClock(v *faultTarget, text string, back bool) (string, error) {
+func shiftClock(target *faultTarget, text string, back bool) (string, error) {
 	by, err := time.ParseDuration(text)
 	if err != nil || by <= 0 {
 		return "", fmt.Errorf("%w: DURATION %q is not a positive duration such as 1h30m", ErrUsage, text)
@@ -105,34 +105,36 @@ func shiftClock(v *faultTarget, text string, back bool) (string, error) {
 	if back {
 		by = -by
 	}
-	before := v.system.clock.Now()
-	offset, err := v.system.clock.shift(by)
+	before := target.system.clock.Now()
+	offset, err := target.system.clock.shift(by)
 	if err != nil {
 		return "", err
 	}
-	for i := range v.estate.state.Systems {
-		if v.estate.state.Systems[i].Name == v.system.name {
-			v.estate.state.Systems[i].Offset = offset
+	for i := range target.estate.state.Systems {
+		if target.estate.state.Systems[i].Name == target.system.name {
+			target.estate.state.Systems[i].Offset = offset
 		}
 	}
-	return fmt.Sprintf("the clock of %s now shows %s (was %s)", v.system.name,
-		v.system.clock.Now().Format(time.DateTime), before.Format(time.DateTime)), nil
+	return fmt.Sprintf("the clock of %s now shows %s (was %s)", target.system.name,
+		target.system.clock.Now().Format(time.DateTime), before.Format(time.DateTime)), nil
 }
 
-func crash(ctx context.Context, v *faultTarget, _ []string) (string, error) {
-	lost := v.manager.countNonPersistent()
-	return fmt.Sprintf("%s has crashed; %d non-persistent messages are lost", v.manager.Name(), lost), v.manager.Crash(ctx)
+func crashManager(ctx context.Context, target *faultTarget, _ []string) (string, error) {
+	lost := target.manager.countNonPersistent()
+	return fmt.Sprintf("%s has crashed; %d non-persistent messages are lost", target.manager.Name(), lost), target.manager.Crash(ctx)
 }
 
 // faultApplication is the application name of units of work started by faults.
 const faultApplication = "APPHAND"
 
-func openUnit(ctx context.Context, v *faultTarget, args []string) (string, error) {
+// openUnit starts a unit of work that puts one message, and leaves it open or, with the
+// argument "prepared", in doubt.
+func openUnit(ctx context.Context, target *faultTarget, args []string) (string, error) {
 	prepared := len(args) > 1
 	if prepared && args[1] != "prepared" {
 		return "", fmt.Errorf("%w: expected \"prepared\", got %q", ErrUsage, args[1])
 	}
-	qm := v.manager.connect(v.system.clock.Now)
+	qm := target.manager.connect(target.system.clock.Now)
 	u, err := qm.Begin(faultApplication)
 	if err != nil {
 		return "", err
@@ -148,12 +150,13 @@ func openUnit(ctx context.Context, v *faultTarget, args []string) (string, error
 	return fmt.Sprintf("unit of work %d on %s is %s", u.Number(), args[0], state), qm.Force(ctx)
 }
 
-func endUnit(ctx context.Context, v *faultTarget, args []string) (string, error) {
+// endUnit commits or backs out the unit of work with the given number.
+func endUnit(ctx context.Context, target *faultTarget, args []string) (string, error) {
 	n, err := parseCount("NUMBER", args[0])
 	if err != nil {
 		return "", err
 	}
-	u, err := v.manager.connect(v.system.clock.Now).Unit(n)
+	u, err := target.manager.connect(target.system.clock.Now).Unit(n)
 	if err != nil {
 		return "", err
 	}

@@ -39,17 +39,17 @@ type Site /*rename:Site:Host*/ struct {
 // files are unreadable; control commands then report the problem.
 func (e *Estate) Site /*rename:Site:HostOf*/ (queueManager string) (Site, error) {
 	s, _, err := e.find(queueManager)
-	if l, ok := e.findUnreadable(queueManager); ok {
-		s, err = l.system, nil
+	if unreadable, ok := e.findUnreadable(queueManager); ok {
+		s, err = unreadable.system, nil
 	}
 	if err != nil {
 		return Site{}, err
 	}
-	m, ok := s.platform.(commandRunner)
+	runner, ok := s.platform.(commandRunner)
 	if !ok {
 		return Site{}, fmt.Errorf("%w: %s runs on %s, which has no control commands", ErrUsage, queueManager, e.platformOf(s))
 	}
-	return Site{e, s, m}, nil
+	return Site{e, s, runner}, nil
 }
 
 // HostByName returns the named system, which must have control commands. If name is
@@ -58,8 +58,8 @@ func (e *Estate) SiteNamed /*rename:SiteNamed:HostByName*/ (name string) (Site, 
 	var found []Site
 	var names []string
 	for _, s := range e.systems {
-		if m, ok := s.platform.(commandRunner); ok && (name == "" || s.name == name) {
-			found, names = append(found, Site{e, s, m}), append(names, s.name)
+		if runner, ok := s.platform.(commandRunner); ok && (name == "" || s.name == name) {
+			found, names = append(found, Site{e, s, runner}), append(names, s.name)
 		}
 	}
 	switch {

@@ -44,14 +44,14 @@ func TestHousekeepingPreservesRecovery(t *testing.T) {
 		if err != nil {
 			rt.Fatal(err)
 		}
-		n := &nightlyRun{rt: rt, t: t, estate: e}
-		n.must(e.SetWorkload("ORDERS", p, rapid.Uint64().Draw(rt, "seed")))
+		run := &nightlyRun{rt: rt, t: t, estate: e}
+		run.must(e.SetWorkload("ORDERS", p, rapid.Uint64().Draw(rt, "seed")))
 		for range nights {
-			n.simulateDay()
-			deleted += n.deleteEligible()
-			n.crashAndRecover()
+			run.simulateDay()
+			deleted += run.deleteEligible()
+			run.crashAndRecover()
 		}
-		n.must(e.Close(t.Context()))
+		run.must(e.Close(t.Context()))
 	})
 	if deleted == 0 {
 		t.Error("no receiver was deleted, so the test proves nothing")
@@ -72,8 +72,8 @@ func (n *nightlyRun) must(err error) {
 	}
 }
 
-// cl runs CL commands in one job.
-func (n *nightlyRun) cl(commands ...string) {
+// runCL runs CL commands in one job.
+func (n *nightlyRun) runCL(commands ...string) {
 	n.rt.Helper()
 	job := n.estate.Job()
 	for _, text := range commands {
@@ -94,18 +94,18 @@ func (n *nightlyRun) simulateDay() {
 		}
 		switch rapid.IntRange(0, 6).Draw(n.rt, "event") {
 		case 0:
-			n.cl(change, images)
+			n.runCL(change, images)
 		case 1:
-			n.cl(images)
+			n.runCL(images)
 		case 2:
-			n.cl(change)
+			n.runCL(change)
 		case 3:
-			n.cl("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", "STRMQM MQMNAME(ORDERS)")
+			n.runCL("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", "STRMQM MQMNAME(ORDERS)")
 		case 4:
-			n.cl("PWRDWNSYS OPTION(*IMMED) RESTART(*YES)", "STRMQM MQMNAME(ORDERS)")
+			n.runCL("PWRDWNSYS OPTION(*IMMED) RESTART(*YES)", "STRMQM MQMNAME(ORDERS)")
 		case 5:
 			n.crash()
-			n.cl("STRMQM MQMNAME(ORDERS)")
+			n.runCL("STRMQM MQMNAME(ORDERS)")
 		}
 	}
 }
@@ -120,14 +120,14 @@ func (n *nightlyRun) crash() {
 func (n *nightlyRun) deleteEligible() int {
 	journal, err := ibmi.ReadJournal(n.t.Context(), estateQuerier{n.estate}, n.estate.Targets()[0])
 	n.must(err)
-	d := recovery.Decide([]recovery.Inventory{journal.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved})
+	decision := recovery.Decide([]recovery.Inventory{journal.Inventory}, recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved})
 	deleted := 0
-	for i, v := range d.Managers[0].Verdicts {
-		if v.Kind != recovery.Delete {
+	for i, verdict := range decision.Managers[0].Verdicts {
+		if verdict.Kind != recovery.Delete {
 			continue
 		}
-		id := d.Managers[0].Inventory.Segments[i].ID
-		n.cl(fmt.Sprintf("DLTJRNRCV JRNRCV(%s/%s) DLTOPT(*IGNINQMSG)", id.Library, id.Name))
+		id := decision.Managers[0].Inventory.Segments[i].ID
+		n.runCL(fmt.Sprintf("DLTJRNRCV JRNRCV(%s/%s) DLTOPT(*IGNINQMSG)", id.Library, id.Name))
 		deleted++
 	}
 	return deleted
@@ -138,7 +138,7 @@ func (n *nightlyRun) deleteEligible() int {
 func (n *nightlyRun) crashAndRecover() {
 	before := n.persistentMessages()
 	n.crash()
-	n.cl("STRMQM MQMNAME(ORDERS)")
+	n.runCL("STRMQM MQMNAME(ORDERS)")
 	if diff := cmp.Diff(before, n.persistentMessages()); diff != "" {
 		n.rt.Fatalf("before (-) and after the restart (+):\n%s", diff)
 	}
@@ -147,7 +147,7 @@ func (n *nightlyRun) crashAndRecover() {
 			n.rt.Fatal(err)
 		}
 	}
-	n.cl("RCRMQMOBJ OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)")
+	n.runCL("RCRMQMOBJ OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)")
 	if diff := cmp.Diff(before, n.persistentMessages()); diff != "" {
 		n.rt.Fatalf("before (-) and after media recovery (+):\n%s", diff)
 	}

@@ -33,14 +33,14 @@ func (i IBMi) systemName() string    { return i.System }
 func (i IBMi) platform() mq.Platform { return mq.IBMi }
 
 func (i IBMi) createSystem(e *Estate, name string) (*system, error) {
-	opts, c := e.ibmiOptions(systemState{Name: name})
+	opts, clock := e.ibmiOptions(systemState{Name: name})
 	settings := i.Settings
 	settings.Name = name
 	sys, err := os400.Create(opts, settings)
 	if err != nil {
 		return nil, err
 	}
-	return e.newIBMiSystem(name, c, sys)
+	return e.newIBMiSystem(name, clock, sys)
 }
 
 func (i IBMi) create(ctx context.Context, s *system, noSync bool) (func(context.Context) error, error) {
@@ -58,7 +58,7 @@ func (i IBMi) create(ctx context.Context, s *system, noSync bool) (func(context.
 	return func(ctx context.Context) error { _, err := m.Start(ctx); return err }, nil
 }
 
-// newIBMiSystem implements [platform] for IBM i.
+// ibmiSystem implements [platform] for IBM i.
 type ibmiSystem struct {
 	os      *os400.System
 	machine *ibmi.Machine
@@ -86,7 +86,7 @@ func (e *Estate) newIBMiSystem(name string, c *clock, sys *os400.System) (*syste
 	if err != nil {
 		return nil, err
 	}
-	machine.Taken = e.usedElsewhere(name)
+	machine.Taken = e.usedOnOtherSystem(name)
 	return &system{name: name, clock: c, platform: &ibmiSystem{sys, machine}}, nil
 }
 
@@ -156,19 +156,19 @@ func (m ibmiManager) connect(now func() time.Time) workload.QueueManager {
 
 func (m ibmiManager) fillStatus(st *ManagerStatus) {
 	points, sys := m.Points(), m.system.os
-	j := &JournalStatus{
+	journal := &JournalStatus{
 		Journal: m.Journal().String(),
 		Startup: Point{points.Startup.Receiver, points.Startup.Time}, Media: Point{points.Media.Receiver, points.Media.Time},
 	}
-	st.JournalStatus = j
+	st.JournalStatus = journal
 	for _, r := range sys.Receivers(m.Journal()) {
-		j.Receivers++
+		journal.Receivers++
 		st.Bytes += r.Size
 		switch r.Status {
 		case os400.Attached:
-			j.Attached = r.Name
+			journal.Attached = r.Name
 		case os400.Online:
-			j.Unsaved++
+			journal.Unsaved++
 		}
 	}
 	if storage := sys.Storage(); storage.Total > 0 {

@@ -39,31 +39,31 @@ func (c *countdownContext) Err() error {
 // AMQA000000 is detached, AMQA000001 is attached and the queue APP.ORDERS exists.
 type ibmiFixture struct {
 	*testing.T
-	e *sim.Estate
+	estate *sim.Estate
 }
 
 // expectCL runs a CL command. It must fail with the message id, or succeed if id is
 // empty.
-func (b *ibmiFixture) expectCL(id, text string) {
-	b.Helper()
-	_, err := b.e.CL(b.Context(), "ORDERS", b.e.Job(), text)
+func (f *ibmiFixture) expectCL(id, text string) {
+	f.Helper()
+	_, err := f.estate.CL(f.Context(), "ORDERS", f.estate.Job(), text)
 	var escape *os400.Error
 	var inquiry *os400.Waiting
 	switch {
 	case id == "" && err != nil:
-		b.Errorf("%s: %v", text, err)
+		f.Errorf("%s: %v", text, err)
 	case id != "" && errors.As(err, &inquiry) && inquiry.Message == id:
 	case id != "" && (!errors.As(err, &escape) || escape.ID != id):
-		b.Errorf("%s: %v, want %s", text, err, id)
+		f.Errorf("%s: %v, want %s", text, err, id)
 	}
 }
 
 // expectResponse checks that the response to a query contains text.
-func (b *ibmiFixture) expectResponse(language mq.Language, query, text string) {
-	b.Helper()
-	resp, err := b.e.Query(b.Context(), mq.Query{Language: language, QueueManager: "ORDERS", Text: query})
+func (f *ibmiFixture) expectResponse(language mq.Language, query, text string) {
+	f.Helper()
+	resp, err := f.estate.Query(f.Context(), mq.Query{Language: language, QueueManager: "ORDERS", Text: query})
 	if err != nil || !strings.Contains(string(resp.Body), text) {
-		b.Errorf("%s: %v: %q is not in %s", query, err, text, resp.Body)
+		f.Errorf("%s: %v: %q is not in %s", query, err, text, resp.Body)
 	}
 }
 
@@ -75,153 +75,153 @@ const (
 )
 
 // put puts a persistent message of the given size.
-func (b *ibmiFixture) put(bytes int) error {
-	_, err := b.e.Manager("ORDERS").Put(b.Context(), "APP.ORDERS", engine.Message{Persistent: true, Body: make([]byte, bytes)})
+func (f *ibmiFixture) put(size int) error {
+	_, err := f.estate.Manager("ORDERS").Put(f.Context(), "APP.ORDERS", engine.Message{Persistent: true, Body: make([]byte, size)})
 	return err
 }
 
 // Every IBM i fault has an externally visible effect.
 func TestIBMiFaults(t *testing.T) {
 	cases := map[string][]ibmiFaultCase{
-		"crash": {{nil, func(b *ibmiFixture) {
-			if got := b.e.Status().Managers[0]; got.State != string(qmgr.Crashed) || got.Work != nil {
-				b.Errorf("%+v", got)
+		"crash": {{nil, func(f *ibmiFixture) {
+			if got := f.estate.Status().Managers[0]; got.State != string(qmgr.Crashed) || got.Work != nil {
+				f.Errorf("status after the crash: %+v", got)
 			}
-			b.expectCL("", startManager)
+			f.expectCL("", startManager)
 		}}},
-		"ipl": {{nil, func(b *ibmiFixture) {
-			if got := b.e.Status().Managers[0]; got.State != string(qmgr.Crashed) || got.Attached != "AMQA000002" {
-				b.Errorf("%+v", got)
+		"ipl": {{nil, func(f *ibmiFixture) {
+			if got := f.estate.Status().Managers[0]; got.State != string(qmgr.Crashed) || got.Attached != "AMQA000002" {
+				f.Errorf("status after the IPL: %+v", got)
 			}
-			b.expectCL("", startManager)
-			b.expectResponse(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000002'", ",1,")
+			f.expectCL("", startManager)
+			f.expectResponse(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000002'", ",1,")
 		}}},
-		"damage": {{[]string{"APP.ORDERS"}, func(b *ibmiFixture) {
-			if got := b.e.Status().Managers[0].Work.Damaged; got != 1 {
-				b.Errorf("%d damaged", got)
+		"damage": {{[]string{"APP.ORDERS"}, func(f *ibmiFixture) {
+			if got := f.estate.Status().Managers[0].Work.Damaged; got != 1 {
+				f.Errorf("%d damaged queues, want 1", got)
 			}
-			if err := b.put(1); !errors.Is(err, engine.ErrDamaged) {
-				b.Error(err)
+			if err := f.put(1); !errors.Is(err, engine.ErrDamaged) {
+				f.Error(err)
 			}
-			b.expectResponse(mq.SQL, "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QMORDERS'", "AMQ7472")
+			f.expectResponse(mq.SQL, "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QMORDERS'", "AMQ7472")
 		}}},
-		"lose-receiver": {{[]string{"AMQA000000"}, func(b *ibmiFixture) {
-			if _, err := b.e.Fault(b.Context(), "ORDERS", "damage", "APP.ORDERS"); err != nil {
-				b.Error(err)
+		"lose-receiver": {{[]string{"AMQA000000"}, func(f *ibmiFixture) {
+			if _, err := f.estate.Fault(f.Context(), "ORDERS", "damage", "APP.ORDERS"); err != nil {
+				f.Error(err)
 			}
-			b.expectCL("AMQ7432", "RCRMQMOBJ OBJ(APP.ORDERS) OBJTYPE(*LCLQ) MQMNAME(ORDERS)")
-			if _, err := b.e.Fault(b.Context(), "ORDERS", "crash"); err != nil {
-				b.Error(err)
+			f.expectCL("AMQ7432", "RCRMQMOBJ OBJ(APP.ORDERS) OBJTYPE(*LCLQ) MQMNAME(ORDERS)")
+			if _, err := f.estate.Fault(f.Context(), "ORDERS", "crash"); err != nil {
+				f.Error(err)
 			}
-			b.expectCL("AMQ7432", startManager)
+			f.expectCL("AMQ7432", startManager)
 		}}},
-		"flip-byte": {{[]string{"AMQA000000", "8200"}, func(b *ibmiFixture) {
-			for at := 9000; at < 40000; at += 100 { // restart reads at least one of these bytes
-				if _, err := b.e.Fault(b.Context(), "ORDERS", "flip-byte", "AMQA000000", strconv.Itoa(at)); err != nil {
-					b.Error(err)
+		"flip-byte": {{[]string{"AMQA000000", "8200"}, func(f *ibmiFixture) {
+			for offset := 9000; offset < 40000; offset += 100 { // restart reads at least one of these bytes
+				if _, err := f.estate.Fault(f.Context(), "ORDERS", "flip-byte", "AMQA000000", strconv.Itoa(offset)); err != nil {
+					f.Error(err)
 				}
 			}
-			if _, err := b.e.Fault(b.Context(), "ORDERS", "crash"); err != nil {
-				b.Error(err)
+			if _, err := f.estate.Fault(f.Context(), "ORDERS", "crash"); err != nil {
+				f.Error(err)
 			}
-			b.expectCL("AMQ7432", startManager)
+			f.expectCL("AMQ7432", startManager)
 		}}},
-		"damage-receiver": {{[]string{"amqa000000"}, func(b *ibmiFixture) {
-			b.expectCL("", changeReceiver)
-			b.expectCL("CPF7021", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000001) DLTOPT(*IGNINQMSG)") // not the oldest in the chain
-			if _, err := b.e.Fault(b.Context(), "ORDERS", "damage-receiver", "AMQA000001"); err != nil {
-				b.Error(err)
+		"damage-receiver": {{[]string{"amqa000000"}, func(f *ibmiFixture) {
+			f.expectCL("", changeReceiver)
+			f.expectCL("CPF7021", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000001) DLTOPT(*IGNINQMSG)") // not the oldest in the chain
+			if _, err := f.estate.Fault(f.Context(), "ORDERS", "damage-receiver", "AMQA000001"); err != nil {
+				f.Error(err)
 			}
-			b.expectCL("", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000001) DLTOPT(*IGNINQMSG)") // allowed once it is damaged
+			f.expectCL("", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000001) DLTOPT(*IGNINQMSG)") // allowed once it is damaged
 		}}},
 		"lock": {
-			{[]string{"AMQA000000"}, func(b *ibmiFixture) { b.expectCL("CPF9803", deleteFirstReceiver) }},
-			{[]string{"QMORDERS/AMQA000000", "000001/ME/SAVE"}, func(b *ibmiFixture) { b.expectCL("CPF9803", deleteFirstReceiver) }},
+			{[]string{"AMQA000000"}, func(f *ibmiFixture) { f.expectCL("CPF9803", deleteFirstReceiver) }},
+			{[]string{"QMORDERS/AMQA000000", "000001/ME/SAVE"}, func(f *ibmiFixture) { f.expectCL("CPF9803", deleteFirstReceiver) }},
 		},
-		"unlock": {{[]string{"AMQA000000"}, func(b *ibmiFixture) { b.expectCL("", deleteFirstReceiver) }}},
+		"unlock": {{[]string{"AMQA000000"}, func(f *ibmiFixture) { f.expectCL("", deleteFirstReceiver) }}},
 		"remote": {
-			{[]string{"active", "100"}, func(b *ibmiFixture) { b.expectCL("", deleteFirstReceiver) }}, // it catches up at once
-			{[]string{"inactive", "100"}, func(b *ibmiFixture) {
-				b.expectResponse(mq.SQL, "QSYS2.REMOTE_JOURNAL_INFO", "INACTIVE")
-				b.expectCL("CPA705E", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000)")
+			{[]string{"active", "100"}, func(f *ibmiFixture) { f.expectCL("", deleteFirstReceiver) }}, // it catches up at once
+			{[]string{"inactive", "100"}, func(f *ibmiFixture) {
+				f.expectResponse(mq.SQL, "QSYS2.REMOTE_JOURNAL_INFO", "INACTIVE")
+				f.expectCL("CPA705E", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000)")
 			}},
 		},
 		"exit-veto": {
-			{[]string{"on"}, func(b *ibmiFixture) { b.expectCL("CPF7023", deleteFirstReceiver) }},
+			{[]string{"on"}, func(f *ibmiFixture) { f.expectCL("CPF7023", deleteFirstReceiver) }},
 		},
-		"name-clash": {{nil, func(b *ibmiFixture) {
-			b.expectCL("CPF7010", changeReceiver)
+		"name-clash": {{nil, func(f *ibmiFixture) {
+			f.expectCL("CPF7010", changeReceiver)
 			for range 3 {
-				if err := b.put(300 << 10); err != nil {
-					b.Error(err)
+				if err := f.put(300 << 10); err != nil {
+					f.Error(err)
 				}
 			}
-			if got := b.e.Status().Managers[0].Attached; got != "AMQA000001" {
-				b.Errorf("attached receiver = %s", got)
+			if got := f.estate.Status().Managers[0].Attached; got != "AMQA000001" {
+				f.Errorf("attached receiver = %s", got)
 			}
-			b.expectResponse(mq.SQL, "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QSYS'", "CPI70E3")
+			f.expectResponse(mq.SQL, "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QSYS'", "CPI70E3")
 		}}},
-		"sequence": {{[]string{"2147483136"}, func(b *ibmiFixture) {
-			_ = b.put(1) // the last number may still be free
+		"sequence": {{[]string{"2147483136"}, func(f *ibmiFixture) {
+			_ = f.put(1) // the last number may still be free
 			var escape *os400.Error
-			if err := b.put(1); !errors.As(err, &escape) || escape.ID != "CPA7090" {
-				b.Error(err)
+			if err := f.put(1); !errors.As(err, &escape) || escape.ID != "CPA7090" {
+				f.Error(err)
 			}
 		}}},
 		"asp": {
-			{[]string{"128"}, func(b *ibmiFixture) {
+			{[]string{"128"}, func(f *ibmiFixture) {
 				var escape *os400.Error
-				if err := b.put(1 << 20); !errors.As(err, &escape) || escape.ID != "CPA7090" {
-					b.Error(err)
+				if err := f.put(1 << 20); !errors.As(err, &escape) || escape.ID != "CPA7090" {
+					f.Error(err)
 				}
-				if _, err := b.e.Fault(b.Context(), "ORDERS", "asp", "none"); err != nil {
-					b.Error(err)
+				if _, err := f.estate.Fault(f.Context(), "ORDERS", "asp", "none"); err != nil {
+					f.Error(err)
 				}
-				if err := b.put(1 << 20); err != nil {
-					b.Error(err)
+				if err := f.put(1 << 20); err != nil {
+					f.Error(err)
 				}
 			}},
 		},
-		"clock-back": {{[]string{"1h"}, func(b *ibmiFixture) {
-			if st := b.e.Status(); st.Managers[0].Clock.Sub(st.Time) != -time.Hour {
-				b.Errorf("%s and %s", st.Managers[0].Clock, st.Time)
+		"clock-back": {{[]string{"1h"}, func(f *ibmiFixture) {
+			if st := f.estate.Status(); st.Managers[0].Clock.Sub(st.Time) != -time.Hour {
+				f.Errorf("system clock = %s, estate time = %s", st.Managers[0].Clock, st.Time)
 			}
 		}}},
-		"clock-forward": {{[]string{"90m"}, func(b *ibmiFixture) {
-			if st := b.e.Status(); st.Managers[0].Clock.Sub(st.Time) != 90*time.Minute {
-				b.Errorf("%s and %s", st.Managers[0].Clock, st.Time)
+		"clock-forward": {{[]string{"90m"}, func(f *ibmiFixture) {
+			if st := f.estate.Status(); st.Managers[0].Clock.Sub(st.Time) != 90*time.Minute {
+				f.Errorf("system clock = %s, estate time = %s", st.Managers[0].Clock, st.Time)
 			}
 		}}},
 		"open-unit": {
-			{[]string{"APP.ORDERS"}, func(b *ibmiFixture) { b.expectResponse(mq.MQSC, "DISPLAY CONN(*) ALL", "AMQA000001") }},
-			{[]string{"APP.ORDERS", "prepared"}, func(b *ibmiFixture) {
-				b.expectCL("", endManager)
-				b.expectCL("", startManager)
-				if got := b.e.Status().Managers[0].Work.UnitsOfWork; got != 1 {
-					b.Errorf("%d in doubt", got)
+			{[]string{"APP.ORDERS"}, func(f *ibmiFixture) { f.expectResponse(mq.MQSC, "DISPLAY CONN(*) ALL", "AMQA000001") }},
+			{[]string{"APP.ORDERS", "prepared"}, func(f *ibmiFixture) {
+				f.expectCL("", endManager)
+				f.expectCL("", startManager)
+				if got := f.estate.Status().Managers[0].Work.UnitsOfWork; got != 1 {
+					f.Errorf("%d units of work in doubt, want 1", got)
 				}
 			}},
 		},
-		"end-unit": {{[]string{"1", "commit"}, func(b *ibmiFixture) {
-			if got := b.e.Status().Managers[0].Work; got.UnitsOfWork != 0 || got.Messages != 1 {
-				b.Errorf("%+v", got)
+		"end-unit": {{[]string{"1", "commit"}, func(f *ibmiFixture) {
+			if got := f.estate.Status().Managers[0].Work; got.UnitsOfWork != 0 || got.Messages != 1 {
+				f.Errorf("work status after the commit: %+v", got)
 			}
 		}}},
 	}
-	for _, k := range sim.Faults(mq.IBMi) {
-		if len(cases[k.Name]) == 0 {
-			t.Errorf("fault %s has no test", k.Name)
+	for _, kind := range sim.Faults(mq.IBMi) {
+		if len(cases[kind.Name]) == 0 {
+			t.Errorf("fault %s has no test", kind.Name)
 		}
-		for _, c := range cases[k.Name] {
-			t.Run(k.Name, func(t *testing.T) {
+		for _, c := range cases[kind.Name] {
+			t.Run(kind.Name, func(t *testing.T) {
 				dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
 				withEstate(t, dir, func(e *sim.Estate) {
-					prepareFault(t, e, k.Name)
-					result, err := e.Fault(t.Context(), "ORDERS", k.Name, c.args...)
+					prepareFault(t, e, kind.Name)
+					result, err := e.Fault(t.Context(), "ORDERS", kind.Name, c.args...)
 					if err != nil || result == "" {
 						t.Errorf("%v: %q, %v", c.args, result, err)
 					}
-					if _, err := e.Fault(t.Context(), "ORDERS", k.Name, "a", "b", "c"); !errors.Is(err, sim.ErrUsage) {
+					if _, err := e.Fault(t.Context(), "ORDERS", kind.Name, "a", "b", "c"); !errors.Is(err, sim.ErrUsage) {
 						t.Errorf("three arguments: %v", err)
 					}
 				})

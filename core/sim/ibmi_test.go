@@ -24,17 +24,17 @@ import (
 
 func TestCLParametersTakeEffect(t *testing.T) {
 	wantMediaPoint := func(want string) func(*ibmiFixture) {
-		return func(b *ibmiFixture) {
-			b.expectCL("", startManager)
-			if got := b.e.Status().Managers[0].Media.Receiver; got != want {
-				b.Errorf("the media point is in %s, want %s", got, want)
+		return func(f *ibmiFixture) {
+			f.expectCL("", startManager)
+			if got := f.estate.Status().Managers[0].Media.Receiver; got != want {
+				f.Errorf("the media point is in %s, want %s", got, want)
 			}
 		}
 	}
 	wantMessages := func(want int) func(*ibmiFixture) {
-		return func(b *ibmiFixture) {
-			if got := b.e.Status().Managers[0].Work; got.Messages != want || got.UnitsOfWork != 0 {
-				b.Errorf("%+v, want %d messages", got, want)
+		return func(f *ibmiFixture) {
+			if got := f.estate.Status().Managers[0].Work; got.Messages != want || got.UnitsOfWork != 0 {
+				f.Errorf("%+v, want %d messages", got, want)
 			}
 		}
 	}
@@ -49,24 +49,24 @@ func TestCLParametersTakeEffect(t *testing.T) {
 		"ENDMQM without ENDCCTJOB":   {nil, endManager, wantMediaPoint("AMQA000000")},
 		"commit":                     {[]string{openUnit, "APP.ORDERS", "prepared"}, "RSVMQMTRN TRANNUM('0,1') MQMNAME(ORDERS) RESOLVE(*COMMIT)", wantMessages(2)},
 		"backout":                    {[]string{openUnit, "APP.ORDERS", "prepared"}, "RSVMQMTRN TRANNUM('0,1') MQMNAME(ORDERS) RESOLVE(*BACKOUT)", wantMessages(1)},
-		"ignore exit programs": {[]string{exitVeto, "on"}, "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000) DLTOPT(*IGNINQMSG *IGNEXITPGM)", func(b *ibmiFixture) {
-			if got := b.e.Status().Managers[0].Receivers; got != 1 {
-				b.Errorf("%d receivers", got)
+		"ignore exit programs": {[]string{exitVeto, "on"}, "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000) DLTOPT(*IGNINQMSG *IGNEXITPGM)", func(f *ibmiFixture) {
+			if got := f.estate.Status().Managers[0].Receivers; got != 1 {
+				f.Errorf("%d receivers", got)
 			}
 		}},
-		"reset sequence numbers": {nil, changeReceiver + " SEQOPT(*RESET)", func(b *ibmiFixture) {
-			if err := b.put(10); err != nil {
-				b.Error(err)
+		"reset sequence numbers": {nil, changeReceiver + " SEQOPT(*RESET)", func(f *ibmiFixture) {
+			if err := f.put(10); err != nil {
+				f.Error(err)
 			}
-			b.expectResponse(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000002'", ",1,1,")
+			f.expectResponse(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000002'", ",1,1,")
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
 			withEstate(t, dir, func(e *sim.Estate) {
 				prepareFault(t, e, "")
-				b := &ibmiFixture{t, e}
-				if err := b.put(5); err != nil {
+				f := &ibmiFixture{t, e}
+				if err := f.put(5); err != nil {
 					t.Fatal(err)
 				}
 				if c.fault != nil {
@@ -74,8 +74,8 @@ func TestCLParametersTakeEffect(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				b.expectCL("", c.command)
-				c.check(b)
+				f.expectCL("", c.command)
+				c.check(f)
 			})
 		})
 	}
@@ -97,13 +97,13 @@ func TestWorkloadWhileJournalingIsStopped(t *testing.T) {
 		if open := len(e.Manager("ORDERS").Engine().Units()); open > 10 {
 			t.Errorf("%d units of work are open while journaling has stopped", open)
 		}
-		b := &ibmiFixture{t, e}
-		b.expectCL("", changeReceiver+" SEQOPT(*RESET)")
+		f := &ibmiFixture{t, e}
+		f.expectCL("", changeReceiver+" SEQOPT(*RESET)")
 		results := advance(t, e, 2*time.Hour)
 		if results[0].Report.Puts == 0 {
-			t.Errorf("%+v", results[0].Report)
+			t.Errorf("no puts after journaling resumed: %+v", results[0].Report)
 		}
-		if err := b.e.StopWorkload("ORDERS"); err != nil {
+		if err := f.estate.StopWorkload("ORDERS"); err != nil {
 			t.Error(err)
 		}
 		if err := e.Manager("ORDERS").Browse("APP.ORDERS", func(engine.Message) bool { return false }); err == nil {
@@ -135,7 +135,7 @@ func TestReadAndWriteSaveFile(t *testing.T) {
 		}
 		before := e.Now()
 		if err := e.Send(t.Context(), "ORDERS", "QGPL", "T", bytes.NewReader(content)); err != nil || !e.Now().After(before) {
-			t.Errorf("%v, at %s", err, e.Now())
+			t.Errorf("WriteSaveFile must succeed and advance the clock: error %v, time %s", err, e.Now())
 		}
 		canceledCtx, cancel := context.WithCancel(t.Context())
 		cancel()
@@ -205,7 +205,7 @@ func TestUserAuthority(t *testing.T) {
 			t.Errorf("MQHK sees %d receiver names, want %d", got, want)
 		}
 		if err := runAs(e, "MQHK", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000)"); !strings.Contains(errText(err), "CPF2189") {
-			t.Errorf("error %v", err)
+			t.Errorf("DLTJRNRCV without authority: %v, want CPF2189", err)
 		}
 	})
 }
@@ -237,9 +237,9 @@ func oldestReceiver(t *testing.T, e *sim.Estate) string {
 // command also forces earlier deletions. The clock never goes back.
 func TestDeferredDeletesAfterCrash(t *testing.T) {
 	for _, c := range []struct {
-		name string
-		then func(*sim.Estate) error // after four deletions, of which two were forced
-		want string                  // the oldest receiver after the crash
+		name        string
+		beforeCrash func(*sim.Estate) error // after four deletions, of which two were forced
+		want        string                  // the oldest receiver after the crash
 	}{
 		{"nothing", func(*sim.Estate) error { return nil }, "AMQA000002"},
 		{"force", (*sim.Estate).Force, "AMQA000004"},
@@ -270,7 +270,7 @@ func TestDeferredDeletesAfterCrash(t *testing.T) {
 			if got := oldestReceiver(t, e); got != "AMQA000004" {
 				t.Fatalf("oldest receiver = %s", got)
 			}
-			must(t, c.then(e))
+			must(t, c.beforeCrash(e))
 			beforeCrash := e.Now()
 			e.Abandon()
 			reopened, err := sim.Open(t.Context(), dir)

@@ -58,7 +58,7 @@ func (m Multi) create(ctx context.Context, s *system, _ bool) (func(context.Cont
 	return func(ctx context.Context) error { _, err := created.Start(ctx); return err }, nil
 }
 
-// newMultiSystem implements [platform] for a host with IBM MQ for Multiplatforms.
+// multiSystem implements [platform] for a host with IBM MQ for Multiplatforms.
 type multiSystem struct {
 	*multi.Host
 	disk fsys.FS
@@ -102,7 +102,7 @@ func openMulti(e *Estate, saved systemState) (*system, error) {
 }
 
 func (e *Estate) newMultiSystem(name string, c *clock, host *multi.Host, d fsys.FS) *system {
-	host.Taken = e.usedElsewhere(name)
+	host.Taken = e.usedOnOtherSystem(name)
 	return &system{name: name, clock: c, platform: multiSystem{host, d}}
 }
 
@@ -163,12 +163,12 @@ func (m multiManager) connect(now func() time.Time) workload.QueueManager {
 func (m multiManager) fillStatus(st *ManagerStatus) {
 	status := m.Status()
 	settings := m.LogSettings()
-	l := &LogStatus{
+	log := &LogStatus{
 		Path: m.LogPath(), Type: string(settings.Kind), Management: string(settings.Management),
 		Current: status.CurrLog, Restart: status.RecLog, Media: status.MediaLog,
 	}
-	st.Log = l
-	l.Extents, l.Reusable, st.Bytes = m.host.countExtents(m.LogDir())
+	st.Log = log
+	log.Extents, log.Reusable, st.Bytes = m.host.countExtents(m.LogDir())
 	if _, free, limited := m.host.Room(); limited {
 		st.Free = &free
 	}

@@ -17,16 +17,16 @@ import (
 
 func multiFaults() []FaultKind {
 	return []FaultKind{
-		{"crash", nil, "the queue manager crashes; log records that were not forced are lost", crash},
-		{"damage", []string{"OBJECT"}, "a queue, or the queue manager object (*QMGR), is damaged (AMQ7472, MQRC 2101)", onMulti(damageObject)},
+		{"crash", nil, "the queue manager crashes; log records that were not forced are lost", crashManager},
+		{"damage", []string{"OBJECT"}, "a queue, or the queue manager object (*QMGR), is damaged (AMQ7472, MQRC 2101)", onMulti(damageMultiObject)},
 		{"lose-file", []string{"PATH"}, "a file is removed; PATH is its real path or starts with var/mqm", onMulti(loseFile)},
 		{"lose-extent", []string{"EXTENT"}, "a log extent is removed even if it is needed (AMQ7017 at restart, AMQ6767 in media recovery)", onMulti(loseExtent)},
-		{"flip-byte", []string{"FILE", "OFFSET"}, "one byte of an extent, or of a file given by its path, is corrupted on disk", onMulti(flipFile)},
+		{"flip-byte", []string{"FILE", "OFFSET"}, "one byte of an extent, or of a file given by its path, is corrupted on disk", onMulti(flipFileByte)},
 		{"file-system", []string{"FREE"}, "limits free space in the file system to FREE KB (AMQ6708 when full); none removes the limit", onMulti(limitFileSystem)},
 		{"backup", []string{"DIR"}, "data and log of the stopped queue manager are copied to a new directory", onMulti(backUp)},
 		{"restore", []string{"DIR", "[data|log]"}, "data, log or both are replaced with such a backup", onMulti(restoreBackup)},
-		{"clock-back", []string{"DURATION"}, "the system's clock is set back", clockBack},
-		{"clock-forward", []string{"DURATION"}, "the system's clock is set forward", clockForward},
+		{"clock-back", []string{"DURATION"}, "the system's clock is set back", setClockBack},
+		{"clock-forward", []string{"DURATION"}, "the system's clock is set forward", setClockForward},
 		{"open-unit", []string{"QUEUE", "[prepared]"}, "an application puts a message and leaves its unit of work open or in doubt", openUnit},
 		{"end-unit", []string{"NUMBER", "commit|backout"}, "the application ends that unit of work", endUnit},
 	}
@@ -41,26 +41,26 @@ type multiFaultTarget struct {
 }
 
 // onMulti adapts a Multiplatforms fault to [faultFunc].
-func onMulti(do func(context.Context, *multiFaultTarget, []string) (string, error)) faultFunc {
-	return func(ctx context.Context, v *faultTarget, args []string) (string, error) {
-		m, ok := v.manager.(multiManager)
+func onMulti(inject func(context.Context, *multiFaultTarget, []string) (string, error)) faultFunc {
+	return func(ctx context.Context, target *faultTarget, args []string) (string, error) {
+		m, ok := target.manager.(multiManager)
 		if !ok {
-			return "", fmt.Errorf("%w: %s is not on Multiplatforms", ErrUsage, v.manager.Name())
+			return "", fmt.Errorf("%w: %s is not on Multiplatforms", ErrUsage, target.manager.Name())
 		}
-		opts, _ := v.estate.multiOptions(systemState{Name: v.system.name})
-		return do(ctx, &multiFaultTarget{m.host, opts.Disk, opts.Root, m.Manager}, args)
+		opts, _ := target.estate.multiOptions(systemState{Name: target.system.name})
+		return inject(ctx, &multiFaultTarget{m.host, opts.Disk, opts.Root, m.Manager}, args)
 	}
 }
 
 // queueManagerObject is the argument that selects the queue manager object.
 const queueManagerObject = "*QMGR"
 
-func damageObject(ctx context.Context, v *multiFaultTarget, args []string) (string, error) {
+func damageMultiObject(ctx context.Context, target *multiFaultTarget, args []string) (string, error) {
 	ref := engine.Ref{Kind: engine.Queue, Name: args[0]}
 	if strings.EqualFold(args[0], queueManagerObject) {
-		ref = engine.Ref{Kind: objects.QueueManager, Name: v.manager.Name()}
+		ref = engine.Ref{Kind: objects.QueueManager, Name: target.manager.Name()}
 	}
-	return args[0] + " is damaged", v.manager.Damage(ctx, ref)
+	return args[0] + " is damaged", target.manager.Damage(ctx, ref)
 }
 
 // resolveFile converts an extent name, a path relative to the system's directory, or a
@@ -84,29 +84,29 @@ func (v *multiFaultTarget) extentPath(name string) string {
 	return path.Join(v.manager.LogDir(), "active", strings.ToUpper(name))
 }
 
-func loseFile(_ context.Context, v *multiFaultTarget, args []string) (string, error) {
-	name, err := v.resolveFile(args[0])
+func loseFile(_ context.Context, target *multiFaultTarget, args []string) (string, error) {
+	name, err := target.resolveFile(args[0])
 	if err != nil {
 		return "", err
 	}
-	return name + " is deleted", v.disk.Remove(name)
+	return name + " is deleted", target.disk.Remove(name)
 }
 
-func loseExtent(_ context.Context, v *multiFaultTarget, args []string) (string, error) {
+func loseExtent(_ context.Context, target *multiFaultTarget, args []string) (string, error) {
 	if _, _, err := mq.ParseExtent(args[0]); err != nil {
 		return "", fmt.Errorf("%w: %w", ErrUsage, err)
 	}
-	return args[0] + " is deleted", v.disk.Remove(v.extentPath(args[0]))
+	return args[0] + " is deleted", target.disk.Remove(target.extentPath(args[0]))
 }
 
-func flipFile(_ context.Context, v *multiFaultTarget, args []string) (string, error) {
-	name, err := v.resolveFile(args[0])
+func flipFileByte(_ context.Context, target *multiFaultTarget, args []string) (string, error) {
+	name, err := target.resolveFile(args[0])
 	if err != nil {
 		return "", err
 	}
 	offset, err := parseCount("OFFSET", args[1])
 	if err == nil {
-		err = flipByte(v.disk, name, offset)
+		err = flipByte(target.disk, name, offset)
 	}
 	if err != nil {
 		return "", fmt.Errorf("byte %d of %s: %w", offset, name, err)
@@ -114,18 +114,19 @@ func flipFile(_ context.Context, v *multiFaultTarget, args []string) (string, er
 	return fmt.Sprintf("byte %d of %s is corrupted", offset, name), nil
 }
 
-func limitFileSystem(_ context.Context, v *multiFaultTarget, args []string) (string, error) {
+func limitFileSystem(_ context.Context, target *multiFaultTarget, args []string) (string, error) {
 	if args[0] == "none" {
-		return "the file system has no limit", v.host.Limit(-1)
+		return "the file system has no limit", target.host.Limit(-1)
 	}
 	free, err := parseCount("FREE", args[0])
 	if err != nil {
 		return "", err
 	}
+	// Leave half of the int64 range for the space already in use.
 	if free > math.MaxInt64/2048 {
 		return "", fmt.Errorf("%w: FREE %d KB is too large", ErrUsage, free)
 	}
-	return fmt.Sprintf("%d KB are free in the file system", free), v.host.Limit(int64(free) * 1024)
+	return fmt.Sprintf("%d KB are free in the file system", free), target.host.Limit(int64(free) * 1024)
 }
 
 // checkStopped returns an error if the queue manager is running, because a consistent
@@ -143,29 +144,29 @@ func (v *multiFaultTarget) backupDirs() map[string]string {
 	return map[string]string{"data": realPath(v.manager.DataDir()), "log": realPath(v.manager.LogDir())}
 }
 
-func backUp(_ context.Context, v *multiFaultTarget, args []string) (string, error) {
-	if err := v.checkStopped(); err != nil {
+func backUp(_ context.Context, target *multiFaultTarget, args []string) (string, error) {
+	if err := target.checkStopped(); err != nil {
 		return "", err
 	}
-	for part, dir := range v.backupDirs() {
+	for part, dir := range target.backupDirs() {
 		if err := copyTree(dir, filepath.Join(args[0], part)); err != nil {
 			return "", err
 		}
 	}
-	return fmt.Sprintf("data and log of %s are copied to %s", v.manager.Name(), args[0]), nil
+	return fmt.Sprintf("data and log of %s are copied to %s", target.manager.Name(), args[0]), nil
 }
 
-func restoreBackup(_ context.Context, v *multiFaultTarget, args []string) (string, error) {
-	parts := v.backupDirs()
-	restored := "data and log of " + v.manager.Name()
+func restoreBackup(_ context.Context, target *multiFaultTarget, args []string) (string, error) {
+	parts := target.backupDirs()
+	restored := "data and log of " + target.manager.Name()
 	if len(args) > 1 {
 		dir, ok := parts[args[1]]
 		if !ok {
 			return "", fmt.Errorf("%w: %q is neither data nor log", ErrUsage, args[1])
 		}
-		parts, restored = map[string]string{args[1]: dir}, args[1]+" of "+v.manager.Name()
+		parts, restored = map[string]string{args[1]: dir}, args[1]+" of "+target.manager.Name()
 	}
-	if err := v.checkStopped(); err != nil {
+	if err := target.checkStopped(); err != nil {
 		return "", err
 	}
 	for part, dir := range parts {
@@ -173,5 +174,5 @@ func restoreBackup(_ context.Context, v *multiFaultTarget, args []string) (strin
 			return "", err
 		}
 	}
-	return fmt.Sprintf("%s restored from %s", restored, args[0]), v.host.Reopen(v.manager.Name())
+	return fmt.Sprintf("%s restored from %s", restored, args[0]), target.host.Reopen(target.manager.Name())
 }

@@ -24,31 +24,31 @@ func TestMultiFaults(t *testing.T) {
 	recoverQueue := []string{"rcrmqobj", "-m", "QM1", "-t", "qlocal", "A"}
 	cases := map[string][]multiFaultCase{
 		"crash": {{nil, func(m multiFixture) {
-			if got := m.e.Status().Managers[0]; got.State != "Ended unexpectedly" || got.Work != nil {
-				m.Errorf("%+v", got)
+			if got := m.estate.Status().Managers[0]; got.State != "Ended unexpectedly" || got.Work != nil {
+				m.Errorf("status after the crash: %+v", got)
 			}
 			m.mustRun("strmqm", "QM1")
 			if m.depth() != 1 {
-				m.Errorf("%d messages", m.depth())
+				m.Errorf("%d messages after the restart, want 1", m.depth())
 			}
 		}}},
 		"damage": {
 			{[]string{"A"}, func(m multiFixture) {
-				if got := m.e.Status().Managers[0].Work.Damaged; got != 1 {
-					m.Errorf("%d damaged", got)
+				if got := m.estate.Status().Managers[0].Work.Damaged; got != 1 {
+					m.Errorf("%d damaged queues, want 1", got)
 				}
 				if err := m.put(1); !errors.Is(err, engine.ErrDamaged) {
 					m.Error(err)
 				}
 				m.mustRun(recoverQueue...)
 				if m.depth() != 1 {
-					m.Errorf("%d messages", m.depth())
+					m.Errorf("%d messages after media recovery, want 1", m.depth())
 				}
 			}},
 			// If the queue manager object is damaged, the queue manager ends
 			// pre-emptively and recovers the object at restart.
 			{[]string{"*qmgr"}, func(m multiFixture) {
-				if got := m.e.Status().Managers[0].State; got != "Ended preemptively" {
+				if got := m.estate.Status().Managers[0].State; got != "Ended preemptively" {
 					m.Errorf("state = %s", got)
 				}
 				m.mustRun("strmqm", "QM1")
@@ -60,7 +60,7 @@ func TestMultiFaults(t *testing.T) {
 			m.mustRun("strmqm", "QM1")
 			m.run(recoverQueue...)
 			if m.depth() != 1 {
-				m.Errorf("%d messages", m.depth())
+				m.Errorf("%d messages after media recovery, want 1", m.depth())
 			}
 		}}},
 		// Without a required extent, media recovery and restart both fail.
@@ -71,8 +71,8 @@ func TestMultiFaults(t *testing.T) {
 			m.expectFailure("AMQ7017", "strmqm", "QM1")
 		}}},
 		"flip-byte": {{[]string{"S0000000.LOG", "9000"}, func(m multiFixture) {
-			for at := 120_000; at < 260_000; at += 1000 { // some of these bytes are read by media recovery
-				m.injectFault("flip-byte", "S0000000.LOG", strconv.Itoa(at))
+			for offset := 120_000; offset < 260_000; offset += 1000 { // some of these bytes are read by media recovery
+				m.injectFault("flip-byte", "S0000000.LOG", strconv.Itoa(offset))
 			}
 			m.injectFault("damage", "A")
 			if out := m.run(recoverQueue...); !strings.Contains(out, "exit code") {
@@ -87,26 +87,26 @@ func TestMultiFaults(t *testing.T) {
 			if putErr == nil {
 				m.Error("the file system never fills")
 			}
-			if got := m.e.Status().Managers[0].Free; got == nil || *got > 64<<10 {
+			if got := m.estate.Status().Managers[0].Free; got == nil || *got > 64<<10 {
 				m.Error("free space is missing or above the limit")
 			}
-			if _, err := m.e.Fault(m.Context(), "QM1", "file-system", "none"); err != nil {
+			if _, err := m.estate.Fault(m.Context(), "QM1", "file-system", "none"); err != nil {
 				m.Error(err)
 			}
-			if got := m.e.Status().Managers[0].Free; got != nil {
+			if got := m.estate.Status().Managers[0].Free; got != nil {
 				m.Errorf("%d bytes are free", *got)
 			}
 		}}},
 		"backup":  {{nil, nil}}, // see TestBackupAndRestore
 		"restore": {{nil, nil}},
 		"clock-back": {{[]string{"1h"}, func(m multiFixture) {
-			if st := m.e.Status(); st.Managers[0].Clock.Sub(st.Time) != -time.Hour {
-				m.Errorf("%s and %s", st.Managers[0].Clock, st.Time)
+			if st := m.estate.Status(); st.Managers[0].Clock.Sub(st.Time) != -time.Hour {
+				m.Errorf("system clock = %s, estate time = %s", st.Managers[0].Clock, st.Time)
 			}
 		}}},
 		"clock-forward": {{[]string{"90m"}, func(m multiFixture) {
-			if st := m.e.Status(); st.Managers[0].Clock.Sub(st.Time) != 90*time.Minute {
-				m.Errorf("%s and %s", st.Managers[0].Clock, st.Time)
+			if st := m.estate.Status(); st.Managers[0].Clock.Sub(st.Time) != 90*time.Minute {
+				m.Errorf("system clock = %s, estate time = %s", st.Managers[0].Clock, st.Time)
 			}
 		}}},
 		"open-unit": {
@@ -118,26 +118,26 @@ func TestMultiFaults(t *testing.T) {
 			{[]string{"A", "prepared"}, func(m multiFixture) {
 				m.mustRun("endmqm", "-i", "QM1")
 				m.mustRun("strmqm", "QM1")
-				if got := m.e.Status().Managers[0].Work.UnitsOfWork; got != 1 {
-					m.Errorf("%d in doubt", got)
+				if got := m.estate.Status().Managers[0].Work.UnitsOfWork; got != 1 {
+					m.Errorf("%d units of work in doubt, want 1", got)
 				}
 			}},
 		},
 		"end-unit": {{[]string{"1", "commit"}, func(m multiFixture) {
-			if got := m.e.Status().Managers[0].Work; got.UnitsOfWork != 0 || got.Messages != 2 {
-				m.Errorf("%+v", got)
+			if got := m.estate.Status().Managers[0].Work; got.UnitsOfWork != 0 || got.Messages != 2 {
+				m.Errorf("work status after the commit: %+v", got)
 			}
 		}}},
 	}
-	for _, k := range sim.Faults(mq.Multiplatforms) {
-		if len(cases[k.Name]) == 0 {
-			t.Errorf("fault %s has no test", k.Name)
+	for _, kind := range sim.Faults(mq.Multiplatforms) {
+		if len(cases[kind.Name]) == 0 {
+			t.Errorf("fault %s has no test", kind.Name)
 		}
-		for _, c := range cases[k.Name] {
+		for _, c := range cases[kind.Name] {
 			if c.check == nil {
 				continue
 			}
-			t.Run(k.Name, func(t *testing.T) {
+			t.Run(kind.Name, func(t *testing.T) {
 				dir := newMultiEstate(t, linearLog)
 				withEstate(t, dir, func(e *sim.Estate) {
 					m := multiFixture{t, e}
@@ -145,11 +145,11 @@ func TestMultiFaults(t *testing.T) {
 					if err := m.put(10); err != nil {
 						t.Fatal(err)
 					}
-					m.prepareFault(k.Name, c.args)
-					if result, err := e.Fault(t.Context(), "QM1", k.Name, c.args...); err != nil || result == "" {
+					m.prepareFault(kind.Name, c.args)
+					if result, err := e.Fault(t.Context(), "QM1", kind.Name, c.args...); err != nil || result == "" {
 						t.Errorf("%v: %q, %v", c.args, result, err)
 					}
-					if _, err := e.Fault(t.Context(), "QM1", k.Name, "a", "b", "c"); !errors.Is(err, sim.ErrUsage) {
+					if _, err := e.Fault(t.Context(), "QM1", kind.Name, "a", "b", "c"); !errors.Is(err, sim.ErrUsage) {
 						t.Errorf("three arguments: %v", err)
 					}
 				})
@@ -168,7 +168,7 @@ func (m multiFixture) prepareFault(name string, args []string) {
 	case "lose-extent", "flip-byte": // move on so that the extent is no longer being written
 		m.runWithInput("RESET QMGR TYPE(ADVANCELOG)\n", "runmqsc", "QM1")
 	case "end-unit": // replace the first argument with the new unit's number
-		result, err := m.e.Fault(m.Context(), "QM1", "open-unit", "A")
+		result, err := m.estate.Fault(m.Context(), "QM1", "open-unit", "A")
 		if err != nil {
 			m.Fatal(err)
 		}

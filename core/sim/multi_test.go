@@ -50,7 +50,7 @@ func newMultiEstate(tb testing.TB, log extents.Settings) string {
 // multiFixture wraps an estate with the queue manager QM1.
 type multiFixture struct {
 	*testing.T
-	e *sim.Estate
+	estate *sim.Estate
 }
 
 // run runs a control command and returns its output, followed by the exit code if that is
@@ -62,7 +62,7 @@ func (m multiFixture) run(argv ...string) string {
 
 func (m multiFixture) runWithInput(stdin string, argv ...string) string {
 	m.Helper()
-	result, err := m.e.Control(m.Context(), "QM1", argv, []byte(stdin))
+	result, err := m.estate.Control(m.Context(), "QM1", argv, []byte(stdin))
 	if err != nil {
 		m.Fatalf("%q: %v", argv, err)
 	}
@@ -90,20 +90,20 @@ func (m multiFixture) expectFailure(message string, argv ...string) {
 
 func (m multiFixture) injectFault(name string, args ...string) {
 	m.Helper()
-	if _, err := m.e.Fault(m.Context(), "QM1", name, args...); err != nil {
+	if _, err := m.estate.Fault(m.Context(), "QM1", name, args...); err != nil {
 		m.Fatalf("%s %q: %v", name, args, err)
 	}
 }
 
 // put puts a persistent message on the queue A.
-func (m multiFixture) put(bytes int) error {
-	_, err := m.e.Multi("QM1").Put(m.Context(), "A", engine.Message{Persistent: true, Body: make([]byte, bytes)})
+func (m multiFixture) put(size int) error {
+	_, err := m.estate.Multi("QM1").Put(m.Context(), "A", engine.Message{Persistent: true, Body: make([]byte, size)})
 	return err
 }
 
 func (m multiFixture) depth() int {
 	m.Helper()
-	n, err := m.e.Multi("QM1").Depth("A")
+	n, err := m.estate.Multi("QM1").Depth("A")
 	if err != nil {
 		m.Error(err)
 	}
@@ -164,6 +164,7 @@ func TestOpenReadOnlyOnMultiplatforms(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// The keys are the commands' standard input, which only runmqsc reads.
 	changes := map[string][]string{
 		"": {"rcdmqimg", "-m", "QM1", "-t", "all", "*"}, "ended": {"endmqm", "-i", "QM1"}, "DEFINE QLOCAL(A)\n": {"runmqsc", "QM1"},
 	}
@@ -237,7 +238,7 @@ func TestPowerFailureOnMultiplatforms(t *testing.T) {
 		}
 		m.mustRun("strmqm", "QM1")
 		if results := advance(t, e, 5*time.Hour); len(results) != 1 || results[0].Stopped != "" || results[0].Report.Puts == 0 {
-			t.Errorf("%+v", results)
+			t.Errorf("workload results after the restart: %+v", results)
 		}
 	})
 }
@@ -348,29 +349,29 @@ func TestUnreadableManagerStaysListed(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = e.Close(context.WithoutCancel(t.Context())) }()
-	st := e.Status().Managers
-	i := slices.IndexFunc(st, func(m sim.ManagerStatus) bool { return m.Name == "QM2" })
-	if len(st) != 3 || i < 0 || st[i].State != "not readable" || !strings.Contains(st[i].Problem, "qm.ini") || st[i].System != "SYS1" || st[i].Work != nil {
-		t.Errorf("%+v", st)
+	statuses := e.Status().Managers
+	i := slices.IndexFunc(statuses, func(m sim.ManagerStatus) bool { return m.Name == "QM2" })
+	if len(statuses) != 3 || i < 0 || statuses[i].State != "not readable" || !strings.Contains(statuses[i].Problem, "qm.ini") || statuses[i].System != "SYS1" || statuses[i].Work != nil {
+		t.Errorf("queue manager statuses: %+v", statuses)
 	}
 	if targets := e.Targets(); len(targets) != 3 || targets[2].String() != "multiplatforms/QM2" || targets[2].Zone != "Europe/Berlin" {
-		t.Errorf("%v", targets)
+		t.Errorf("targets: %v", targets)
 	}
 	if problems := e.Problems(); len(problems) != 1 || !errors.Is(problems[0], sim.ErrUnreadable) || !strings.Contains(problems[0].Error(), "QM2") {
-		t.Errorf("%v", problems)
+		t.Errorf("problems: %v", problems)
 	}
 	if err := e.Add(t.Context(), sim.Multi{Spec: qmgr.Spec{Name: "QM2", Log: linearLog}}); err == nil {
 		t.Error("a second QM2 was created")
 	}
 	if _, err := e.Fault(t.Context(), "QM2", "crash"); !errors.Is(err, sim.ErrUnreadable) {
-		t.Errorf("%v", err)
+		t.Errorf("fault on an unreadable queue manager: %v", err)
 	}
 	results := advance(t, e, time.Hour)
 	if len(results) != 1 || !strings.Contains(results[0].Stopped, "QM2") {
-		t.Errorf("%+v", results)
+		t.Errorf("workload results: %+v", results)
 	}
 	if result, err := e.Control(t.Context(), "QM2", []string{"strmqm", "QM2"}, nil); err != nil || result.Code == 0 {
-		t.Errorf("%+v, %v", result, err)
+		t.Errorf("strmqm of an unreadable queue manager: %+v, %v", result, err)
 	}
 	if err := os.WriteFile(ini, content, 0o600); err != nil {
 		t.Fatal(err)

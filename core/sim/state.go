@@ -72,13 +72,13 @@ func loadState(d fsys.FS) (state, error) {
 // The range of simulated time. Logs store times as 64-bit nanoseconds, and the systems
 // use four-digit years.
 var (
-	earliest = time.Date(1970, 1, 1, 0, 0, 0, 0, time.UTC)
-	latest   = time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC)
+	earliestTime = time.Date(1970, 1, 1, 0, 0, 0, 0, time.UTC)
+	latestTime   = time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC)
 )
 
 func checkTime(t time.Time) error {
-	if t.Before(earliest) || !t.Before(latest) {
-		return fmt.Errorf("%w: the time must be between %s and %s, not %s", ErrUsage, earliest.Format(time.DateOnly), latest.Format(time.DateOnly), t.Format(time.DateTime))
+	if t.Before(earliestTime) || !t.Before(latestTime) {
+		return fmt.Errorf("%w: the time must be between %s and %s, not %s", ErrUsage, earliestTime.Format(time.DateOnly), latestTime.Format(time.DateOnly), t.Format(time.DateTime))
 	}
 	return nil
 }

@@ -112,8 +112,8 @@ func (e *Estate) Status() Status {
 			}
 		}
 	}
-	for _, l := range e.unreadableManagers() {
-		st.Managers = append(st.Managers, e.unreadableStatus(l))
+	for _, unreadable := range e.unreadableManagers() {
+		st.Managers = append(st.Managers, e.unreadableStatus(unreadable))
 	}
 	return st
 }
@@ -142,8 +142,8 @@ func (e *Estate) Targets() []mq.Target {
 			}
 		}
 	}
-	for _, l := range e.unreadableManagers() {
-		all = append(all, e.unreadableTarget(l))
+	for _, unreadable := range e.unreadableManagers() {
+		all = append(all, e.unreadableTarget(unreadable))
 	}
 	for i := range all {
 		all[i].Zone = e.state.Zone

@@ -37,9 +37,9 @@ func (e *Estate) unreadableManagers() []unreadableManager {
 }
 
 func (e *Estate) findUnreadable(name string) (unreadableManager, bool) {
-	for _, l := range e.unreadableManagers() {
-		if l.name == name {
-			return l, true
+	for _, m := range e.unreadableManagers() {
+		if m.name == name {
+			return m, true
 		}
 	}
 	return unreadableManager{}, false
@@ -49,12 +49,12 @@ func (l unreadableManager) err() error {
 	return fmt.Errorf("queue manager %s on system %s: %w: %w", l.name, l.system.name, ErrUnreadable, l.cause)
 }
 
-func (e *Estate) unreadableStatus(l unreadableManager) ManagerStatus {
+func (e *Estate) unreadableStatus(m unreadableManager) ManagerStatus {
 	st := ManagerStatus{
-		Name: l.name, Platform: e.platformOf(l.system), System: l.system.name, Clock: l.system.clock.Now(),
-		State: stateUnreadable, Problem: l.cause.Error(),
+		Name: m.name, Platform: e.platformOf(m.system), System: m.system.name, Clock: m.system.clock.Now(),
+		State: stateUnreadable, Problem: m.cause.Error(),
 	}
-	if w := e.workloads[l.name]; w != nil {
+	if w := e.workloads[m.name]; w != nil {
 		st.Workload = w.Profile().Name
 	}
 	return st
@@ -62,8 +62,8 @@ func (e *Estate) unreadableStatus(l unreadableManager) ManagerStatus {
 
 // unreadableTarget returns the target for an unreadable queue manager. Each query to it
 // fails, and the plan reports that.
-func (e *Estate) unreadableTarget(l unreadableManager) mq.Target {
-	return mq.Target{Name: l.name, Platform: e.platformOf(l.system)}
+func (e *Estate) unreadableTarget(m unreadableManager) mq.Target {
+	return mq.Target{Name: m.name, Platform: e.platformOf(m.system)}
 }
 
 // pauseUnreadable pauses the workloads of a system's unreadable queue managers.

@@ -170,30 +170,30 @@ func (e *Estate) Console(ctx context.Context, name string, script []byte) (Ended
 	if group == nil {
 		return Ended{}, fmt.Errorf("%w on z/OS: %q", ErrNoManager, name)
 	}
-	var out Ended
+	var output Ended
 	for statement, err := range mqsc.Script(script) {
 		if err != nil {
-			out.Out = fmt.Appendf(out.Out, "CSQ9004E +%s Command is not specified correctly: %v\n", name, err)
-			out.Code = exitCommandFailed
+			output.Out = fmt.Appendf(output.Out, "CSQ9004E +%s Command is not specified correctly: %v\n", name, err)
+			output.Code = exitCommandFailed
 			continue
 		}
 		text := statement.String()
 		result, err := group.Console(name, text)
 		if errors.Is(err, engine.ErrStopped) {
-			out.Err = fmt.Appendf(nil, "CSQY004I +%s QUEUE MANAGER IS NOT ACTIVE; issue START QMGR on a member first\n", name)
-			out.Code = exitNotActive
-			return out, nil
+			output.Err = fmt.Appendf(nil, "CSQY004I +%s QUEUE MANAGER IS NOT ACTIVE; issue START QMGR on a member first\n", name)
+			output.Code = exitNotActive
+			return output, nil
 		}
 		if err == nil && !Shows([]string{"runmqsc"}, []byte(text)) {
 			err = e.finishCommand(ctx)
 		}
 		if err != nil {
-			return out, err
+			return output, err
 		}
-		out.Out = append(out.Out, strings.Join(result.Lines, "\n")+"\n"...)
+		output.Out = append(output.Out, strings.Join(result.Lines, "\n")+"\n"...)
 		if !result.OK {
-			out.Code = exitCommandFailed
+			output.Code = exitCommandFailed
 		}
 	}
-	return out, nil
+	return output, nil
 }

@@ -16,7 +16,7 @@ import (
 func zosFaults() []FaultKind {
 	structure := []string{"STRUCTURE"}
 	return []FaultKind{
-		{"crash", nil, "the member, or every member, ends abnormally; START QMGR restarts it", crash},
+		{"crash", nil, "the member, or every member, ends abnormally; START QMGR restarts it", crashManager},
 		{"fail-structure", structure, "the structure loses its content (CSQE035E, reason 2373)",
 			onZOS("Structure %s has failed", (*zos.Group).FailStructure)},
 		{"stop-offload", nil, "log offload hangs, so the active logs fill up (CSQJ110E, CSQJ111A)",
@@ -33,19 +33,20 @@ func zosFaults() []FaultKind {
 			onZOS("The SMDS volumes of %s are full", (*zos.Group).FillVolumes)},
 		{"add-volume", structure, "each of these data sets gets another volume with free space",
 			onZOS("Each SMDS of %s has another volume", (*zos.Group).AddVolume)},
-		{"spike", []string{"QUEUE", "COUNT", "KB"}, "an application puts persistent messages all at once, until reason 2192", spike},
-		{"drain", []string{"QUEUE"}, "an application gets all messages", drain},
+		{"spike", []string{"QUEUE", "COUNT", "KB"}, "an application puts persistent messages all at once, until reason 2192", putSpike},
+		{"drain", []string{"QUEUE"}, "an application gets all messages", drainQueue},
 		{"open-unit", []string{"QUEUE", "[prepared]"}, "an application puts a message and leaves its unit of work open or in doubt", openUnit},
 		{"end-unit", []string{"NUMBER", "commit|backout"}, "the application ends that unit of work", endUnit},
 	}
 }
 
-// onZOS returns a fault that acts on its argument or, without one, on the named
-// member or group.
-func onZOS(result string, inject func(g *zos.Group, name string) error) faultFunc {
-	return func(_ context.Context, v *faultTarget, args []string) (string, error) {
-		name := v.manager.Name()
-		group := v.estate.Group(name)
+// onZOS returns a fault that calls inject with the fault's first argument or, if there is
+// none, with the name of the member or group. resultFormat describes the effect; its %s
+// is that same name.
+func onZOS(resultFormat string, inject func(g *zos.Group, name string) error) faultFunc {
+	return func(_ context.Context, target *faultTarget, args []string) (string, error) {
+		name := target.manager.Name()
+		group := target.estate.Group(name)
 		if len(args) > 0 {
 			name = args[0]
 		}
@@ -53,11 +54,11 @@ func onZOS(result string, inject func(g *zos.Group, name string) error) faultFun
 		if errors.Is(err, zos.ErrInvalid) {
 			err = fmt.Errorf("%w: %s", ErrUsage, strings.TrimPrefix(err.Error(), zos.ErrInvalid.Error()+": "))
 		}
-		return fmt.Sprintf(result, name), err
+		return fmt.Sprintf(resultFormat, name), err
 	}
 }
 
-func spike(ctx context.Context, v *faultTarget, args []string) (string, error) {
+func putSpike(ctx context.Context, target *faultTarget, args []string) (string, error) {
 	const maxKB = 100 << 10
 	count, countErr := parseCount("COUNT", args[1])
 	kb, err := parseCount("KB", args[2])
@@ -69,8 +70,8 @@ func spike(ctx context.Context, v *faultTarget, args []string) (string, error) {
 	}
 	msg := engine.Message{Persistent: true, Body: make([]byte, kb<<10)}
 	copy(msg.Body, workload.Marker)
-	qm := v.manager.connect(v.system.clock.Now)
-	n, err := repeat(ctx, qm, count, zos.ErrMediumFull, func(u workload.Unit) error { return u.Put(ctx, args[0], msg) })
+	qm := target.manager.connect(target.system.clock.Now)
+	n, err := repeatInUnit(ctx, qm, count, zos.ErrMediumFull, func(u workload.Unit) error { return u.Put(ctx, args[0], msg) })
 	result := fmt.Sprintf("Put %d of %d messages to %s", n, count, args[0])
 	if n < count {
 		result += "; the next put failed with " + zos.ErrMediumFull.Error()
@@ -78,17 +79,17 @@ func spike(ctx context.Context, v *faultTarget, args []string) (string, error) {
 	return result, err
 }
 
-func drain(ctx context.Context, v *faultTarget, args []string) (string, error) {
-	n, err := repeat(ctx, v.manager.connect(v.system.clock.Now), ^uint64(0), engine.ErrNoMessage, func(u workload.Unit) error {
+func drainQueue(ctx context.Context, target *faultTarget, args []string) (string, error) {
+	n, err := repeatInUnit(ctx, target.manager.connect(target.system.clock.Now), ^uint64(0), engine.ErrNoMessage, func(u workload.Unit) error {
 		_, err := u.Get(ctx, args[0])
 		return err
 	})
 	return fmt.Sprintf("Got %d messages from %s", n, args[0]), err
 }
 
-// repeat runs op in one unit of work, limit times or until it fails with stop,
-// and commits. It returns the number of successes.
-func repeat(ctx context.Context, qm workload.QueueManager, limit uint64, stop error, op func(workload.Unit) error) (uint64, error) {
+// repeatInUnit runs op in one unit of work, limit times or until it fails with stop, and
+// commits. It returns the number of successes.
+func repeatInUnit(ctx context.Context, qm workload.QueueManager, limit uint64, stop error, op func(workload.Unit) error) (uint64, error) {
 	u, err := qm.Begin(faultApplication)
 	if err != nil {
 		return 0, err

@@ -75,9 +75,9 @@ func timed(f func(int), i int) time.Duration {
 	return time.Since(start)
 }
 
-// BenchmarkCommitters64AgainstOne measures the speedup from group commit and the commits
-// per sync.
-func BenchmarkCommitters64AgainstOne(b *testing.B) {
+// BenchmarkGroupCommit compares 64 concurrent committers with one, and measures the
+// commits per sync.
+func BenchmarkGroupCommit(b *testing.B) {
 	var ratios, perSync []float64
 	for b.Loop() {
 		_, w := newDiskLog(b, 256<<20)
@@ -95,14 +95,14 @@ func BenchmarkCommitters64AgainstOne(b *testing.B) {
 }
 
 // commitRate returns the commits per second of n goroutines.
-func commitRate(b *testing.B, w *Writer, n, each int) float64 {
+func commitRate(b *testing.B, w *Writer, goroutines, commitsEach int) float64 {
 	b.Helper()
 	payload := make([]byte, 300)
 	start := time.Now()
 	var group sync.WaitGroup
-	for range n {
+	for range goroutines {
 		group.Go(func() {
-			for range each {
+			for range commitsEach {
 				if _, err := w.Commit(context.Background(), payload); err != nil {
 					b.Error(err)
 					return
@@ -111,7 +111,7 @@ func commitRate(b *testing.B, w *Writer, n, each int) float64 {
 		})
 	}
 	group.Wait()
-	return float64(n*each) / time.Since(start).Seconds()
+	return float64(goroutines*commitsEach) / time.Since(start).Seconds()
 }
 
 // BenchmarkScan compares scanning 300-byte records with reading the same file without

@@ -30,16 +30,16 @@ func (f slowFile) Sync() error {
 
 // Concurrent commits share syncs.
 func TestGroupCommit(t *testing.T) {
-	const committers, each = 64, 50
+	const committers, commitsEach = 64, 50
 	synctest.Test(t, func(t *testing.T) {
 		d := crashtest.New()
 		w, err := Create(slowDisk{d}, layout(0, 8<<20, 0), testID, 0, Options{})
 		must(t, err)
 		start := time.Now()
-		commitAll(t, w, committers, each)
+		commitAll(t, w, committers, commitsEach)
 		took := time.Since(start)
 		c := w.Counts()
-		if c.Records != committers*each {
+		if c.Records != committers*commitsEach {
 			t.Errorf("%d records", c.Records)
 		}
 		if 20*c.Syncs > c.Records {
@@ -52,14 +52,14 @@ func TestGroupCommit(t *testing.T) {
 
 // commitAll commits concurrently and checks that each record is durable when Commit
 // returns.
-func commitAll(tb testing.TB, w *Writer, committers, each int) {
+func commitAll(tb testing.TB, w *Writer, committers, commitsEach int) {
 	tb.Helper()
 	var group sync.WaitGroup
 	for i := range committers {
 		group.Go(func() {
 			payload := make([]byte, 300)
 			binary.LittleEndian.PutUint32(payload, uint32(i))
-			for j := range each {
+			for j := range commitsEach {
 				binary.LittleEndian.PutUint32(payload[4:], uint32(j))
 				at, err := w.Commit(context.Background(), payload)
 				if err != nil || w.Durable() <= at {
@@ -75,15 +75,15 @@ func commitAll(tb testing.TB, w *Writer, committers, each int) {
 // With concurrent commits and rotations, all records survive in each committer's order.
 // With -race this also tests the locking.
 func TestConcurrentWriters(t *testing.T) {
-	const committers, each = 8, 120
+	const committers, commitsEach = 8, 120
 	d := crashtest.New()
 	w, err := Create(d, layout(0, 4096, 4096), testID, 0, Options{Buffer: 2000})
 	must(t, err)
 	s, _ := w.Current()
 	segments := []Segment{s}
 	stop := make(chan struct{})
-	var others sync.WaitGroup
-	others.Go(func() {
+	var rotator sync.WaitGroup
+	rotator.Go(func() {
 		for n := 1; ; n++ {
 			select {
 			case <-stop:
@@ -98,9 +98,9 @@ func TestConcurrentWriters(t *testing.T) {
 			segments = append(segments, s)
 		}
 	})
-	commitAll(t, w, committers, each)
+	commitAll(t, w, committers, commitsEach)
 	close(stop)
-	others.Wait()
+	rotator.Wait()
 	must(t, w.Close())
 	d.Crash()
 	got, _, err := readLog(d, segments, ReadOptions{})
@@ -113,8 +113,8 @@ func TestConcurrentWriters(t *testing.T) {
 		}
 		next[committer]++
 	}
-	if len(got) != committers*each {
-		t.Errorf("%d records in %d segments, want %d", len(got), len(segments), committers*each)
+	if len(got) != committers*commitsEach {
+		t.Errorf("%d records in %d segments, want %d", len(got), len(segments), committers*commitsEach)
 	}
 }
 

@@ -39,11 +39,11 @@ func drawLog(t *rapid.T) *history {
 // locate returns the segment and the byte range of the i-th record.
 func (h *history) locate(i int) (segment string, off, end int64) {
 	for _, s := range h.segments {
-		if s.Start <= h.all[i].at {
-			segment, off = s.Name, recordsOffset+int64(h.all[i].at-s.Start)
+		if s.Start <= h.records[i].lsn {
+			segment, off = s.Name, recordsOffset+int64(h.records[i].lsn-s.Start)
 		}
 	}
-	return segment, off, off + recordBytes(off, len(h.all[i].payload))
+	return segment, off, off + recordBytes(off, len(h.records[i].payload))
 }
 
 // A flipped bit in an acknowledged record is reported with its segment and offset, after
@@ -67,10 +67,10 @@ func TestFlippedBitIsDamage(t *testing.T) {
 
 		got, _, err := readLog(h.disk, h.segments, ReadOptions{})
 		damage := new(Damage)
-		if !errors.As(err, &damage) || damage.Segment != name || damage.Offset != off || damage.LSN != h.all[i].at {
-			t.Fatalf("record %d at %s %d (%s): %v", i, name, off, h.all[i].at, err)
+		if !errors.As(err, &damage) || damage.Segment != name || damage.Offset != off || damage.LSN != h.records[i].lsn {
+			t.Fatalf("record %d at %s %d (%s): %v", i, name, off, h.records[i].lsn, err)
 		}
-		if !equalEntries(got, h.all[:i]) {
+		if !equalEntries(got, h.records[:i]) {
 			t.Fatalf("%d records before the damage, want %d", len(got), i)
 		}
 	})
@@ -123,13 +123,14 @@ func TestTruncationBeforeLastForceIsDamage(t *testing.T) {
 		if damage := new(Damage); !errors.As(err, &damage) || damage.Segment != name {
 			t.Fatalf("cut at byte %d of %s: %v", cut, name, err)
 		}
-		if !equalEntries(got, h.all[:len(got)]) {
+		if !equalEntries(got, h.records[:len(got)]) {
 			t.Fatal("a record differs from the one written")
 		}
 	})
 }
 
-// This damage is detected without ReadOptions.Durable.
+// Each kind of damage is detected even without ReadOptions.Durable. A 300-byte record
+// uses 320 bytes of the log.
 func TestDamage(t *testing.T) {
 	const size = 16 << 10
 	cases := []struct {
@@ -146,15 +147,15 @@ func TestDamage(t *testing.T) {
 		{"segment is not listed", func(_ *testing.T, _ *crashtest.Disk, segments []Segment) []Segment {
 			return slices.Delete(slices.Clone(segments), 1, 2)
 		}, 0, recordsOffset + 10*320, "next segment"},
-		{"preformatted segment is shorter", func(t *testing.T, d *crashtest.Disk, segments []Segment) []Segment {
+		{"preallocated segment is truncated", func(t *testing.T, d *crashtest.Disk, segments []Segment) []Segment {
 			modifyFile(t, d, segments[2].Name, func(b []byte) []byte { return b[:len(b)-1] })
 			return segments
 		}, 2, recordsOffset + size - 1, "too short"},
-		{"header is gone", func(t *testing.T, d *crashtest.Disk, segments []Segment) []Segment {
+		{"header is zeroed", func(t *testing.T, d *crashtest.Disk, segments []Segment) []Segment {
 			modifyFile(t, d, segments[1].Name, func(b []byte) []byte { clear(b[:sectorSize]); return b })
 			return segments
 		}, 1, 0, "never written"},
-		{"bit in a header", func(t *testing.T, d *crashtest.Disk, segments []Segment) []Segment {
+		{"flipped bit in a header", func(t *testing.T, d *crashtest.Disk, segments []Segment) []Segment {
 			modifyFile(t, d, segments[2].Name, func(b []byte) []byte { b[40] ^= 1; return b })
 			return segments
 		}, 2, 0, "checksum"},
@@ -165,7 +166,7 @@ func TestDamage(t *testing.T) {
 			must(t, d.Rename(layout(7, 0, 0).Name, segments[1].Name))
 			return segments
 		}, 1, 0, "belongs to log"},
-		{"list is wrong", func(_ *testing.T, _ *crashtest.Disk, segments []Segment) []Segment {
+		{"listed start is wrong", func(_ *testing.T, _ *crashtest.Disk, segments []Segment) []Segment {
 			segments[0].Start += Align
 			return segments
 		}, 0, 0, "begins at"},
@@ -181,7 +182,7 @@ func TestDamage(t *testing.T) {
 			must(t, w.Close())
 			return segments
 		}, 1, 0, "does not follow"},
-		{"hole in the last segment, later force", func(t *testing.T, d *crashtest.Disk, segments []Segment) []Segment {
+		{"zeroed sector in the last segment, followed by a later force", func(t *testing.T, d *crashtest.Disk, segments []Segment) []Segment {
 			modifyFile(t, d, segments[2].Name, func(b []byte) []byte { clear(b[recordsOffset : recordsOffset+sectorSize]); return b })
 			return segments
 		}, 2, recordsOffset, "was written after"},
@@ -189,7 +190,7 @@ func TestDamage(t *testing.T) {
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			d := crashtest.New()
-			segments := threeSegments(t, d, size)
+			segments := writeThreeSegments(t, d, size)
 			list := c.damage(t, d, slices.Clone(segments))
 			_, _, err := readLog(d, list, ReadOptions{ID: testID})
 			damage := new(Damage)
@@ -206,8 +207,8 @@ func TestDamage(t *testing.T) {
 	}
 }
 
-// threeSegments writes a log of three segments with ten 300-byte records each.
-func threeSegments(t *testing.T, d *crashtest.Disk, size int64) (segments []Segment) {
+// writeThreeSegments writes a log of three segments with ten 300-byte records each.
+func writeThreeSegments(t *testing.T, d *crashtest.Disk, size int64) (segments []Segment) {
 	t.Helper()
 	w, err := Create(d, layout(0, size, 0), testID, 0, Options{})
 	must(t, err)
@@ -257,7 +258,7 @@ func TestHolesInTheLastForceAreTorn(t *testing.T) {
 		d.Fault(nil)
 		segments := []Segment{{layout(0, 0, 0).Name, First}}
 		got, tail, err := readLog(d, segments, ReadOptions{})
-		if err != nil || len(got) == 0 || got[0].at != first {
+		if err != nil || len(got) == 0 || got[0].lsn != first {
 			t.Fatalf("seed %d: %d records, %v", seed, len(got), err)
 		}
 		w, err = Resume(d, tail, Options{})
@@ -266,7 +267,7 @@ func TestHolesInTheLastForceAreTorn(t *testing.T) {
 		must(t, err)
 		d.Crash()
 		if again, tail, err := readLog(d, segments, ReadOptions{}); err != nil || tail.Torn || len(again) != len(got)+1 {
-			t.Fatalf("seed %d: %d records after %d and one, %+v, %v", seed, len(again), len(got), tail, err)
+			t.Fatalf("seed %d: %d records, want %d plus the new one; tail %+v, %v", seed, len(again), len(got), tail, err)
 		}
 	}
 }
@@ -275,7 +276,7 @@ func TestHolesInTheLastForceAreTorn(t *testing.T) {
 // erase everything after it.
 func TestSeekToNoRecordIsDamage(t *testing.T) {
 	d := crashtest.New()
-	segments := threeSegments(t, d, 16<<10)
+	segments := writeThreeSegments(t, d, 16<<10)
 	r, err := NewReader(From(d), segments, ReadOptions{})
 	must(t, err)
 	end := segments[2].Start + 10*320
@@ -296,5 +297,29 @@ func TestSeekToNoRecordIsDamage(t *testing.T) {
 	must(t, r.Seek(end))
 	if got, tail, err := readRemaining(r); err != nil || len(got) != 0 || tail.LSN != end {
 		t.Errorf("at the known end: %v", err)
+	}
+}
+
+// Out-of-range header values are rejected before they are used.
+func TestHugeHeaders(t *testing.T) {
+	for _, h := range []header{
+		{ID: testID, Start: First, Size: 1 << 62},
+		{ID: testID, Start: First, Size: 1 << 50},
+		{ID: testID, Start: First, Size: -512},
+		{ID: testID, Start: First, Grow: MaxGrow + 512},
+		{ID: testID, Start: First, Grow: -512},
+		{ID: testID, Start: 1 << 62, Grow: 512},
+		{ID: testID, Start: First + 8, Grow: 512},
+		{ID: testID, Grow: 512},
+	} {
+		d := crashtest.New()
+		d.Put("S", h.encode())
+		_, _, err := readLog(d, []Segment{{Name: "S"}}, ReadOptions{})
+		if damage := new(Damage); !errors.As(err, &damage) || damage.Segment != "S" {
+			t.Errorf("%+v: %v", h, err)
+		}
+	}
+	if err := Prepare(crashtest.New(), Layout{Name: "S", Grow: MaxGrow + 512}); err == nil {
+		t.Error("prepared a segment that grows without bounds")
 	}
 }

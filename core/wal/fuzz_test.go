@@ -19,13 +19,13 @@ func FuzzReader(f *testing.F) {
 		// Add two records; for some lengths the second spans sectors.
 		h := header{ID: testID, Start: First}
 		b := buildSegment(&h, firstLen, 0, nil)
-		have := len(b)
+		prefixLen := len(b)
 		for _, payload := range []string{"DEFINE", "QLOCAL(ORDERS) DEFPSIST(YES)"} {
 			off := int64(len(b))
 			at := h.lsn(off)
 			b = append(b, sealedRecord(off, []byte(payload), 32, testID.seed().at(at))...)
 		}
-		records := b[have:]
+		records := b[prefixLen:]
 		f.Add(uint64(First), uint16(2048), uint16(0), firstLen, uint16(0), records)
 		f.Add(uint64(First), uint16(512), uint16(512), firstLen, uint16(700), records[:40])
 		records = bytes.Clone(records)
@@ -88,8 +88,8 @@ func checkArbitrarySegment(t *testing.T, contents []byte) {
 	w, err := Resume(d, tail, Options{})
 	must(t, err)
 	must(t, w.Close())
-	if got, again, err := readLog(d, segments, ReadOptions{}); err != nil || len(got) != count || again.Torn {
-		t.Fatalf("%d records after Resume, %d before; %+v, %v", len(got), count, again, err)
+	if got, newTail, err := readLog(d, segments, ReadOptions{}); err != nil || len(got) != count || newTail.Torn {
+		t.Fatalf("%d records after Resume, %d before; %+v, %v", len(got), count, newTail, err)
 	}
 	checkAppend(t, d, segments, count)
 }
@@ -110,32 +110,8 @@ func checkAppend(t *testing.T, d *crashtest.Disk, segments []Segment, count int)
 	}
 }
 
-// Out-of-range header values are rejected before they are used.
-func TestHugeHeaders(t *testing.T) {
-	for _, h := range []header{
-		{ID: testID, Start: First, Size: 1 << 62},
-		{ID: testID, Start: First, Size: 1 << 50},
-		{ID: testID, Start: First, Size: -512},
-		{ID: testID, Start: First, Grow: MaxGrow + 512},
-		{ID: testID, Start: First, Grow: -512},
-		{ID: testID, Start: 1 << 62, Grow: 512},
-		{ID: testID, Start: First + 8, Grow: 512},
-		{ID: testID, Grow: 512},
-	} {
-		d := crashtest.New()
-		d.Put("S", h.encode())
-		_, _, err := readLog(d, []Segment{{Name: "S"}}, ReadOptions{})
-		if damage := new(Damage); !errors.As(err, &damage) || damage.Segment != "S" {
-			t.Errorf("%+v: %v", h, err)
-		}
-	}
-	if err := Prepare(crashtest.New(), Layout{Name: "S", Grow: MaxGrow + 512}); err == nil {
-		t.Error("prepared a segment that grows without bounds")
-	}
-}
-
 func FuzzHeader(f *testing.F) {
-	h := header{ID: testID, Start: First, Size: 4096, Grow: 512, Sequence: 7, Link: 9}
+	h := header{ID: testID, Start: First, Size: 4096, Grow: 512, Sequence: 7, PrevSum: 9}
 	f.Add(h.encode())
 	f.Add(note{Kind: notePrepared, Value: 12288}.encode())
 	f.Add(make([]byte, sectorSize))

@@ -28,7 +28,7 @@ type header struct {
 	Size     int64  // preallocated bytes for records
 	Grow     int64  // growth increment in bytes; 0 for a fixed size
 	Sequence uint64 // 0 is the log's first segment
-	Link     uint32 // checksum of the previous segment's header
+	PrevSum  uint32 // checksum of the previous segment's header
 	Sum      uint32 // checksum of this header
 }
 
@@ -38,10 +38,10 @@ var (
 	errTorn  = errors.New("the header is incomplete")
 )
 
-// shortError reports a file that is shorter than its preallocated size.
-type shortError struct{ size, want int64 }
+// shortFileError reports a file that is shorter than its preallocated size.
+type shortFileError struct{ size, want int64 }
 
-func (e *shortError) Error() string {
+func (e *shortFileError) Error() string {
 	return fmt.Sprintf("the file ends at byte %d of %d", e.size, e.want)
 }
 
@@ -54,7 +54,7 @@ func (h *header) encode() []byte {
 	byteOrder.PutUint64(b[40:], uint64(h.Size))
 	byteOrder.PutUint64(b[48:], uint64(h.Grow))
 	byteOrder.PutUint64(b[56:], h.Sequence)
-	byteOrder.PutUint32(b[64:], h.Link)
+	byteOrder.PutUint32(b[64:], h.PrevSum)
 	b[sectorSize-1] = marker
 	h.Sum = crc32.Checksum(b, castagnoli)
 	byteOrder.PutUint32(b[12:], h.Sum)
@@ -84,7 +84,7 @@ func decodeHeader(b []byte) (header, error) {
 	h := header{
 		ID: ID(b[16:32]), Start: LSN(byteOrder.Uint64(b[32:])),
 		Size: int64(byteOrder.Uint64(b[40:])), Grow: int64(byteOrder.Uint64(b[48:])),
-		Sequence: byteOrder.Uint64(b[56:]), Link: byteOrder.Uint32(b[64:]), Sum: sum,
+		Sequence: byteOrder.Uint64(b[56:]), PrevSum: byteOrder.Uint32(b[64:]), Sum: sum,
 	}
 	const limit = 1 << 60 // sums of positions and lengths cannot overflow
 	if h.Start == 0 || h.Start%Align != 0 || h.Start > limit || uint64(h.Size) > limit || uint64(h.Grow) > MaxGrow {
@@ -106,7 +106,7 @@ func readHeader(f Source) (header, int64, error) {
 	}
 	h, err := decodeHeader(b)
 	if err == nil && size-recordsOffset < h.Size {
-		err = &shortError{size, h.Size + recordsOffset}
+		err = &shortFileError{size, h.Size + recordsOffset}
 	}
 	return h, size, err
 }
@@ -136,13 +136,14 @@ type Head /*rename:Head:SegmentInfo*/ struct {
 	Start    LSN    // of its first record; 0 if the file never became a segment
 	Sequence uint64 // 0 is the log's first segment
 
-	link, sum uint32
+	// checksums of the previous segment's header and of this one
+	prevSum, sum uint32
 }
 
 // Follows reports whether h is the direct successor of prev in the same log.
 func (h Head) Follows(prev Head) bool {
 	return h.Start != 0 && prev.Start != 0 && h.ID == prev.ID &&
-		h.Sequence == prev.Sequence+1 && h.link == prev.sum && h.Start >= prev.Start
+		h.Sequence == prev.Sequence+1 && h.prevSum == prev.sum && h.Start >= prev.Start
 }
 
 // ReadSegmentInfo reads only the header of a segment, for example to identify a file that
@@ -160,7 +161,7 @@ func ReadHead /*rename:ReadHead:ReadSegmentInfo*/ (open Opener, name string) (He
 	case err != nil:
 		return Head{}, newOpenError(name, 0, err)
 	}
-	return Head{Name: name, ID: h.ID, Start: h.Start, Sequence: h.Sequence, link: h.Link, sum: h.Sum}, nil
+	return Head{Name: name, ID: h.ID, Start: h.Start, Sequence: h.Sequence, prevSum: h.PrevSum, sum: h.Sum}, nil
 }
 
 // A note, stored in a segment's second page, records the state of an operation that a

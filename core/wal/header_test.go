@@ -31,26 +31,26 @@ func TestReadSegmentInfo(t *testing.T) {
 	if _, err := wal.Create(d, layout("other"), wal.ID{2}, 0, wal.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	heads := map[string]wal.Head{}
+	infos := map[string]wal.Head{}
 	for _, name := range []string{"a", "b", "c", "d", "other"} {
-		if heads[name], err = wal.ReadHead(wal.From(d), name); err != nil {
+		if infos[name], err = wal.ReadHead(wal.From(d), name); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if b := heads["b"]; b.Name != "b" || b.ID != (wal.ID{1}) || b.Start != second || b.Sequence != 1 {
-		t.Errorf("%+v", b)
+	if b := infos["b"]; b.Name != "b" || b.ID != (wal.ID{1}) || b.Start != second || b.Sequence != 1 {
+		t.Errorf("info of segment b: %+v", b)
 	}
-	if d := heads["d"]; d.Start != 0 {
+	if d := infos["d"]; d.Start != 0 {
 		t.Errorf("prepared file has a start: %+v", d)
 	}
-	for name, before := range map[string]string{"b": "a", "c": "b"} {
-		for other, h := range heads {
-			if got := heads[name].Follows(h); got != (other == before) {
+	for name, predecessor := range map[string]string{"b": "a", "c": "b"} {
+		for other, h := range infos {
+			if got := infos[name].Follows(h); got != (other == predecessor) {
 				t.Errorf("%s follows %s: %v", name, other, got)
 			}
 		}
 	}
-	if heads["d"].Follows(heads["c"]) || heads["a"].Follows(heads["d"]) {
+	if infos["d"].Follows(infos["c"]) || infos["a"].Follows(infos["d"]) {
 		t.Error("an unstarted segment has a predecessor or successor")
 	}
 	if _, err := wal.ReadHead(wal.From(d), "none"); !errors.Is(err, fs.ErrNotExist) || !errors.As(err, new(*wal.Damage)) {

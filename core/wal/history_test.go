@@ -13,15 +13,15 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// history is a log under test and its expected content.
+// history is a log under test, driven by random operations, and its expected content.
 type history struct {
 	disk         *crashtest.Disk
 	w            *Writer
 	opts         Options
 	segments     []Segment
 	segmentCount int
-	all          []entry
-	acked        int // number of acknowledged records in all
+	records      []entry
+	acked        int // number of records that were acknowledged
 }
 
 func newHistory(t *rapid.T) *history {
@@ -58,19 +58,19 @@ func (h *history) append(t *rapid.T) {
 	case err != nil:
 		t.Fatal(err)
 	default:
-		h.all = append(h.all, entry{at, payload})
+		h.records = append(h.records, entry{at, payload})
 	}
 }
 
 func (h *history) force(t *rapid.T) {
-	if len(h.all) == 0 {
+	if len(h.records) == 0 {
 		return
 	}
-	i := rapid.IntRange(h.acked, len(h.all)).Draw(t, "force up to") - 1
+	i := rapid.IntRange(h.acked, len(h.records)).Draw(t, "force up to") - 1
 	if i < 0 {
 		return
 	}
-	if err := h.w.Force(t.Context(), h.all[i].at); err != nil {
+	if err := h.w.Force(t.Context(), h.records[i].lsn); err != nil {
 		t.Fatal(err)
 	}
 	h.acked = max(h.acked, i+1)
@@ -87,7 +87,7 @@ func (h *history) rotate(t *rapid.T) {
 	if err := h.w.Rotate(t.Context(), l); err != nil {
 		t.Fatal(err)
 	}
-	h.acked = len(h.all)
+	h.acked = len(h.records)
 	s, _ := h.w.Current()
 	h.segments = append(h.segments, s)
 }
@@ -113,11 +113,11 @@ func (h *history) reopen(t *rapid.T) {
 	if err != nil {
 		t.Fatalf("after a crash: %v", err)
 	}
-	if len(got) < h.acked || len(got) > len(h.all) || !equalEntries(got, h.all[:len(got)]) {
-		t.Fatalf("%d records are there; %d of %d were acknowledged", len(got), h.acked, len(h.all))
+	if len(got) < h.acked || len(got) > len(h.records) || !equalEntries(got, h.records[:len(got)]) {
+		t.Fatalf("read %d records; %d of %d were acknowledged", len(got), h.acked, len(h.records))
 	}
-	if again := rapid.IntRange(0, 6).Draw(t, "operations until a crash"); again > 0 {
-		h.disk.Fault(failAfter(again, errors.New("power failed")))
+	if opsLeft := rapid.IntRange(0, 6).Draw(t, "operations until a crash"); opsLeft > 0 {
+		h.disk.Fault(failAfter(opsLeft, errors.New("power failed")))
 		w, err := Resume(h.disk, tail, h.opts)
 		h.disk.Fault(nil)
 		if err != nil {
@@ -129,7 +129,7 @@ func (h *history) reopen(t *rapid.T) {
 	} else if h.w, err = Resume(h.disk, tail, h.opts); err != nil {
 		t.Fatal(err)
 	}
-	h.all, h.acked = h.all[:len(got)], len(got)
+	h.records, h.acked = h.records[:len(got)], len(got)
 	if h.w.End() != tail.LSN || h.w.Durable() != tail.LSN {
 		t.Fatalf("resumed at %s, durable up to %s; the tail was at %s", h.w.End(), h.w.Durable(), tail.LSN)
 	}
@@ -140,7 +140,7 @@ func (h *history) durable() LSN {
 	if h.acked == 0 {
 		return 0
 	}
-	return h.all[h.acked-1].at + Align
+	return h.records[h.acked-1].lsn + Align
 }
 
 // failAfter fails all modifying operations after the first n.
@@ -179,7 +179,7 @@ func TestRandomHistories(t *testing.T) {
 				if err := h.w.Close(); err != nil {
 					t.Fatal(err)
 				}
-				h.acked = len(h.all)
+				h.acked = len(h.records)
 				h.reopen(t)
 			},
 		})
@@ -202,7 +202,7 @@ func TestRandomHistoriesWithIOErrors(t *testing.T) {
 				l := h.layout(t)
 				h.segments = append(h.segments, Segment{Name: l.Name}) // listed, but not known to be started
 				if h.w.Rotate(t.Context(), l) == nil {
-					h.acked = len(h.all)
+					h.acked = len(h.records)
 					s, _ := h.w.Current()
 					h.segments[len(h.segments)-1] = s
 					continue
@@ -212,9 +212,9 @@ func TestRandomHistoriesWithIOErrors(t *testing.T) {
 			if err != nil {
 				continue
 			}
-			h.all = append(h.all, entry{at, payload})
+			h.records = append(h.records, entry{at, payload})
 			if rapid.Bool().Draw(t, "force") && h.w.Force(t.Context(), at) == nil {
-				h.acked = len(h.all)
+				h.acked = len(h.records)
 			}
 		}
 		h.disk.Fault(nil)

@@ -26,8 +26,9 @@ func must(tb testing.TB, err error) {
 	}
 }
 
+// entry is a record that a test wrote or read.
 type entry struct {
-	at      LSN
+	lsn     LSN
 	payload []byte
 }
 
@@ -84,7 +85,7 @@ func equalEntries(a, b []entry) bool {
 		return false
 	}
 	for i := range a {
-		if a[i].at != b[i].at || !bytes.Equal(a[i].payload, b[i].payload) {
+		if a[i].lsn != b[i].lsn || !bytes.Equal(a[i].payload, b[i].payload) {
 			return false
 		}
 	}
@@ -101,7 +102,7 @@ func TestLogReadsBack(t *testing.T) {
 			t.Errorf("grow %d: %d records, want %d", grow, len(got), len(want))
 		}
 		if tail.Torn || tail.Segment != segments[2].Name {
-			t.Errorf("grow %d: %+v", grow, tail)
+			t.Errorf("grow %d: unexpected tail %+v", grow, tail)
 		}
 	}
 }
@@ -118,7 +119,7 @@ func TestSeek(t *testing.T) {
 		opened = nil
 		r, err := NewReader(open, segments, ReadOptions{})
 		must(t, err)
-		must(t, r.Seek(all[i].at))
+		must(t, r.Seek(all[i].lsn))
 		got, _, err := readRemaining(r)
 		must(t, err)
 		if !equalEntries(got, all[i:]) {
@@ -138,7 +139,7 @@ func TestLastSegmentOfUnknownStart(t *testing.T) {
 	r, err := NewReader(From(d), segments, ReadOptions{})
 	must(t, err)
 	for _, i := range []int{5, 15} {
-		must(t, r.Seek(all[i].at))
+		must(t, r.Seek(all[i].lsn))
 		if got, _, err := readRemaining(r); err != nil || !equalEntries(got, all[i:]) {
 			t.Errorf("from record %d: %d records, %v", i, len(got), err)
 		}
@@ -146,13 +147,13 @@ func TestLastSegmentOfUnknownStart(t *testing.T) {
 	name := layout(9, 0, 0).Name
 	for _, c := range []struct {
 		state string
-		make  func()
+		setup func()
 	}{
 		{"missing", func() {}},
 		{"prepared", func() { must(t, Prepare(d, layout(9, 4096, 0))) }},
 		{"torn", func() { d.Put(name, []byte(headerMagic)) }},
 	} {
-		c.make()
+		c.setup()
 		got, tail, err := readLog(d, append(segments[:1:1], Segment{Name: name}), ReadOptions{})
 		if err != nil || !equalEntries(got, all[:10]) || tail.Unbegun != name {
 			t.Errorf("%s: %d records, %+v, %v", c.state, len(got), tail, err)

@@ -70,7 +70,7 @@ func prepare(d fsys.FS, l Layout) (fsys.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("creating segment %s: %w", l.Name, err)
 	}
-	if err := format(f, l); err != nil {
+	if err := formatFile(f, l); err != nil {
 		err = errors.Join(fmt.Errorf("preparing segment %s: %w", l.Name, err), f.Close())
 		if created {
 			err = errors.Join(err, d.Remove(l.Name))
@@ -83,18 +83,18 @@ func prepare(d fsys.FS, l Layout) (fsys.File, error) {
 	return f, nil
 }
 
-// format brings a file from any state to the prepared state.
-func format(f fsys.File, l Layout) error {
+// formatFile brings a file from any state to the prepared state.
+func formatFile(f fsys.File, l Layout) error {
 	size, err := f.Size()
 	if err != nil {
 		return err
 	}
-	head := make([]byte, sectorSize)
-	if err := readPadded(f, head, 0); err != nil {
+	sector := make([]byte, sectorSize)
+	if err := readPadded(f, sector, 0); err != nil {
 		return fmt.Errorf("reading its header: %w", err)
 	}
-	want := recordsOffset + l.Size
-	_, err = decodeHeader(head)
+	wantSize := recordsOffset + l.Size
+	_, err = decodeHeader(sector)
 	switch {
 	case errors.Is(err, errBlank), errors.Is(err, errTorn):
 	case !l.Reuse:
@@ -111,15 +111,15 @@ func format(f fsys.File, l Layout) error {
 		}
 	}
 	n, err := readNote(f)
-	if err == nil && n.Kind == notePrepared && size == want && n.Value == uint64(want) {
+	if err == nil && n.Kind == notePrepared && size == wantSize && n.Value == uint64(wantSize) {
 		return nil
 	}
-	return fill(f, size, want)
+	return zeroFill(f, size, wantSize)
 }
 
 // erase durably zeroes n bytes of the header or note.
-func erase(f fsys.File, at int64, n int) error {
-	if _, err := f.WriteAt(zeros[:n], at); err != nil {
+func erase(f fsys.File, off int64, n int) error {
+	if _, err := f.WriteAt(zeros[:n], off); err != nil {
 		return fmt.Errorf("erasing segment metadata: %w", err)
 	}
 	if err := f.Sync(); err != nil {
@@ -128,8 +128,8 @@ func erase(f fsys.File, at int64, n int) error {
 	return nil
 }
 
-// fill resizes the file to want bytes, zeroes it and notes that it is prepared.
-func fill(f fsys.File, size, want int64) error {
+// zeroFill resizes the file to want bytes, zeroes it and notes that it is prepared.
+func zeroFill(f fsys.File, size, want int64) error {
 	if size > want {
 		if err := f.Truncate(want); err != nil {
 			return err
@@ -188,21 +188,21 @@ func checkUsable(open Opener, l Layout, id ID) error {
 	if err := readPadded(f, b, 0); err != nil {
 		return err
 	}
-	want := recordsOffset + l.Size
+	wantSize := recordsOffset + l.Size
 	h, err := decodeHeader(b)
 	switch {
 	case err == nil && h.ID != id:
 		return fmt.Errorf("%w: it is a segment of log %s", ErrOccupied, h.ID)
 	case err == nil && !l.Reuse:
 		return fmt.Errorf("%w: it is a segment already: %w", ErrOccupied, fs.ErrExist)
-	case err == nil, size == want && errors.Is(err, errBlank):
+	case err == nil, size == wantSize && errors.Is(err, errBlank):
 		return nil
-	case size < want && errors.Is(err, errBlank):
+	case size < wantSize && errors.Is(err, errBlank):
 		return checkAllZeros(f, size)
-	case size == want && (errors.Is(err, errTorn) || l.Reuse) && hasMagicPrefix(b):
+	case size == wantSize && (errors.Is(err, errTorn) || l.Reuse) && hasMagicPrefix(b):
 		return nil // a torn or damaged header
 	}
-	return fmt.Errorf("%w: it has %d bytes, a prepared one has %d and no header", ErrOccupied, size, want)
+	return fmt.Errorf("%w: it has %d bytes, a prepared one has %d and no header", ErrOccupied, size, wantSize)
 }
 
 // hasMagicPrefix reports whether b starts with the header magic, allowing zeros for
@@ -219,9 +219,9 @@ func hasMagicPrefix(b []byte) bool {
 // checkAllZeros checks that a file has only zeros, as after a crash during preparation.
 func checkAllZeros(f Source, size int64) error {
 	buf := make([]byte, min(size, int64(len(zeros))))
-	for at := int64(0); at < size; at += int64(len(buf)) {
-		buf = buf[:min(int64(len(buf)), size-at)]
-		if _, err := f.ReadAt(buf, at); err != nil && !errors.Is(err, io.EOF) {
+	for off := int64(0); off < size; off += int64(len(buf)) {
+		buf = buf[:min(int64(len(buf)), size-off)]
+		if _, err := f.ReadAt(buf, off); err != nil && !errors.Is(err, io.EOF) {
 			return err
 		}
 		for _, c := range buf {

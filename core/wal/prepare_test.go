@@ -24,30 +24,30 @@ func TestCheckUsable(t *testing.T) {
 	damaged := segment(own)
 	damaged[100] ^= 1
 	for name, c := range map[string]struct {
-		content      []byte
-		fresh, reuse bool // whether it is usable without and with Reuse
+		content                 []byte
+		usable, usableWithReuse bool
 	}{
-		"empty":                 {nil, true, true},
-		"zeros":                 {make([]byte, fileSize), true, true},
-		"fewer zeros":           {make([]byte, 5000), true, true},
-		"more zeros":            {make([]byte, fileSize+1), false, false},
-		"a note":                {[]byte("some note"), false, false},
-		"a short file":          {append(make([]byte, 5000), 1), false, false},
-		"noise of its length":   {slices.Repeat([]byte{7}, fileSize), false, false},
-		"half a header":         {torn, true, true},
-		"half a header, short":  {torn[:sectorSize], false, false},
-		"own":                   {segment(own), false, true},
-		"own, a damaged header": {damaged, false, true},
-		"another log's":         {segment(other), false, false},
+		"empty":                           {nil, true, true},
+		"zeros":                           {make([]byte, fileSize), true, true},
+		"fewer zeros":                     {make([]byte, 5000), true, true},
+		"more zeros":                      {make([]byte, fileSize+1), false, false},
+		"text file":                       {[]byte("some note"), false, false},
+		"short file with a non-zero byte": {append(make([]byte, 5000), 1), false, false},
+		"garbage of the right length":     {slices.Repeat([]byte{7}, fileSize), false, false},
+		"torn header":                     {torn, true, true},
+		"torn header in a short file":     {torn[:sectorSize], false, false},
+		"segment of this log":             {segment(own), false, true},
+		"segment of this log with a damaged header": {damaged, false, true},
+		"segment of another log":                    {segment(other), false, false},
 	} {
 		d := crashtest.New()
 		d.Put("s", c.content)
 		open := func(name string) (Source, error) { return d.Open(name) }
 		for _, reuse := range []bool{false, true} {
 			l.Reuse = reuse
-			want := c.fresh
+			want := c.usable
 			if reuse {
-				want = c.reuse
+				want = c.usableWithReuse
 			}
 			if err := Vacant(open, l, own); (err == nil) != want || err != nil && !errors.Is(err, ErrOccupied) {
 				t.Errorf("%s, reuse %t: %v", name, reuse, err)
@@ -56,6 +56,6 @@ func TestCheckUsable(t *testing.T) {
 	}
 	open := func(name string) (Source, error) { return crashtest.New().Open(name) }
 	if err := Vacant(open, l, own); !errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrOccupied) {
-		t.Errorf("none: %v", err)
+		t.Errorf("missing file: %v", err)
 	}
 }

@@ -75,16 +75,16 @@ func NewReader(open Opener, segments []Segment, opts ReadOptions) (*Reader, erro
 // Seek positions the reader at a record, which must exist. Otherwise Next returns a
 // *[DamageError], even if the position looks like a torn tail; the only exception is a
 // log that ends exactly at [ReadOptions.Durable]. Earlier segments are not opened.
-func (r *Reader) Seek(at LSN) error {
-	if at%Align != 0 || at < r.segments[0].Start {
-		return &Damage{Segment: r.segments[0].Name, Offset: recordsOffset, LSN: at,
+func (r *Reader) Seek(lsn LSN) error {
+	if lsn%Align != 0 || lsn < r.segments[0].Start {
+		return &Damage{Segment: r.segments[0].Name, Offset: recordsOffset, LSN: lsn,
 			Reason: "no record of the listed segments has this position"}
 	}
 	_ = r.closeSegment()
 	r.err, r.tail, r.prev, r.unstarted = nil, Tail{}, nil, ""
-	r.start, r.seekLSN = at, at
+	r.start, r.seekLSN = lsn, lsn
 	r.current = 0
-	for r.current+1 < len(r.segments) && r.segments[r.current+1].Start != 0 && r.segments[r.current+1].Start <= at {
+	for r.current+1 < len(r.segments) && r.segments[r.current+1].Start != 0 && r.segments[r.current+1].Start <= lsn {
 		r.current++
 	}
 	return nil
@@ -98,18 +98,18 @@ func (r *Reader) Next() (Record, error) {
 			r.err = r.openFirstSegment()
 			continue
 		}
-		at := r.scan.lsn()
-		if r.opts.Until != 0 && at >= r.opts.Until {
+		lsn := r.scan.lsn()
+		if r.opts.Until != 0 && lsn >= r.opts.Until {
 			r.err = io.EOF
 			break
 		}
 		payload, durable, ok, err := r.scan.next()
 		if !ok {
-			r.err = r.advance(at, err)
+			r.err = r.advance(lsn, err)
 			continue
 		}
 		r.durable = max(r.durable, durable)
-		return Record{LSN: at, Next: r.scan.lsn(), Payload: payload}, nil
+		return Record{LSN: lsn, Next: r.scan.lsn(), Payload: payload}, nil
 	}
 	_ = r.closeSegment() // read-only
 	return Record{}, r.err
@@ -158,12 +158,12 @@ func (r *Reader) openFirstSegment() error {
 	if r.id == (ID{}) {
 		r.id = h.ID
 	}
-	at := r.start
-	if at == 0 {
-		at = h.Start
+	lsn := r.start
+	if lsn == 0 {
+		lsn = h.Start
 	}
-	r.startScan(src, h, size, at)
-	return r.checkSegment(r.current, &h, at)
+	r.startScan(src, h, size, lsn)
+	return r.checkSegment(r.current, &h, lsn)
 }
 
 // startsInLastSegment reports whether reading starts in a last segment whose start
@@ -180,8 +180,8 @@ func (r *Reader) startsInLastSegment() bool {
 // advance is called when the current segment has no valid record at a position. It opens
 // the next segment, or returns io.EOF at the end of the log, or a *DamageError. readErr
 // is the I/O error, if any.
-func (r *Reader) advance(at LSN, readErr error) error {
-	damage := Damage{Segment: r.segments[r.current].Name, Offset: r.scan.offset(), LSN: at}
+func (r *Reader) advance(lsn LSN, readErr error) error {
+	damage := Damage{Segment: r.segments[r.current].Name, Offset: r.scan.offset(), LSN: lsn}
 	if readErr != nil {
 		damage.Reason, damage.Err = "it can't be read", readErr
 		return &damage
@@ -190,7 +190,7 @@ func (r *Reader) advance(at LSN, readErr error) error {
 		return r.classifyEnd(damage)
 	}
 	next := r.segments[r.current+1]
-	if next.Start > at {
+	if next.Start > lsn {
 		damage.Reason = fmt.Sprintf("no valid record, and the next segment, %s, begins at %s", next.Name, next.Start)
 		return &damage
 	}
@@ -200,20 +200,20 @@ func (r *Reader) advance(at LSN, readErr error) error {
 		return r.classifyEnd(damage)
 	}
 	if err != nil {
-		return newOpenError(next.Name, at, err)
+		return newOpenError(next.Name, lsn, err)
 	}
 	prev := r.scan.head
 	if err := r.closeSegment(); err != nil {
-		return newOpenError(damage.Segment, at, err)
+		return newOpenError(damage.Segment, lsn, err)
 	}
 	r.prev = &prev
-	r.startScan(src, h, size, at)
-	if h.Start > at && h.ID == r.id {
+	r.startScan(src, h, size, lsn)
+	if h.Start > lsn && h.ID == r.id {
 		damage.Reason = fmt.Sprintf("no valid record, and the next segment, %s, begins at %s", next.Name, h.Start)
 		return &damage
 	}
 	r.current++
-	return r.checkSegment(r.current, &h, at)
+	return r.checkSegment(r.current, &h, lsn)
 }
 
 // neverStarted reports whether err means that the segment's header was never completely
@@ -237,26 +237,26 @@ func (r *Reader) openSegment(i int) (Source, header, int64, error) {
 
 // startScan starts reading an open segment. All earlier records are durable, because a
 // segment is started only after they were forced.
-func (r *Reader) startScan(src Source, h header, size int64, at LSN) {
+func (r *Reader) startScan(src Source, h header, size int64, lsn LSN) {
 	r.durable = max(r.durable, h.Start)
-	r.scan = newScanner(src, h, size, h.offset(at), r.pool)
+	r.scan = newScanner(src, h, size, h.offset(lsn), r.pool)
 }
 
 // checkSegment verifies that the header fits the i-th place in the log, and limits the
 // scanner to the start of the next segment.
-func (r *Reader) checkSegment(i int, h *header, at LSN) error {
+func (r *Reader) checkSegment(i int, h *header, lsn LSN) error {
 	listed := r.segments[i].Start
-	damage := Damage{Segment: r.segments[i].Name, LSN: at}
+	damage := Damage{Segment: r.segments[i].Name, LSN: lsn}
 	switch {
 	case h.ID != r.id:
 		damage.Reason = fmt.Sprintf("it belongs to log %s, not to %s", h.ID, r.id)
 	case listed != 0 && h.Start != listed:
 		damage.Reason = fmt.Sprintf("it begins at %s; the list says %s", h.Start, listed)
-	case r.prev != nil && (h.Sequence != r.prev.Sequence+1 || h.Link != r.prev.Sum):
+	case r.prev != nil && (h.Sequence != r.prev.Sequence+1 || h.PrevSum != r.prev.Sum):
 		damage.Reason = "it does not follow the segment before it"
-	case at < h.Start:
+	case lsn < h.Start:
 		damage.Reason = fmt.Sprintf("it begins at %s", h.Start)
-	case r.prev != nil && at > h.Start:
+	case r.prev != nil && lsn > h.Start:
 		damage.Reason = fmt.Sprintf("it begins at %s, within the segment before it", h.Start)
 	default:
 		if i+1 < len(r.segments) && r.segments[i+1].Start != 0 {
@@ -269,9 +269,9 @@ func (r *Reader) checkSegment(i int, h *header, at LSN) error {
 
 // newOpenError returns the DamageError for a segment that cannot be opened or has no
 // valid header.
-func newOpenError(name string, at LSN, err error) error {
-	d := &Damage{Segment: name, LSN: at, Reason: "it can't be read", Err: err}
-	var short *shortError
+func newOpenError(name string, lsn LSN, err error) error {
+	d := &Damage{Segment: name, LSN: lsn, Reason: "it can't be read", Err: err}
+	var short *shortFileError
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		d.Reason = "it is missing"

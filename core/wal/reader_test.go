@@ -2,9 +2,7 @@ package wal
 
 import (
 	"bytes"
-	"context"
 	"errors"
-	"io"
 	"syscall"
 	"testing"
 
@@ -35,7 +33,7 @@ func TestRecordsAcrossWindows(t *testing.T) {
 	for i := range want { // also seek to each record
 		r, err := NewReader(From(d), segments, ReadOptions{})
 		must(t, err)
-		must(t, r.Seek(want[i].at))
+		must(t, r.Seek(want[i].lsn))
 		if got, _, err := readRemaining(r); err != nil || !equalEntries(got, want[i:]) {
 			t.Errorf("from record %d: %d records, %v", i, len(got), err)
 		}
@@ -69,7 +67,7 @@ func TestReaderClosesInTheMiddle(t *testing.T) {
 // A read error must not be mistaken for the end of the log.
 func TestReadErrorIsDamage(t *testing.T) {
 	d := crashtest.New()
-	segments := threeSegments(t, d, 1<<20)
+	segments := writeThreeSegments(t, d, 1<<20)
 	for n := range 9 {
 		d.Fault(failNth(crashtest.Read, "", n, syscall.EIO))
 		_, _, err := readLog(d, segments, ReadOptions{})
@@ -99,7 +97,7 @@ func TestReaderRejectsInvalidList(t *testing.T) {
 
 func TestInspect(t *testing.T) {
 	d := crashtest.New()
-	segments := threeSegments(t, d, 8192)
+	segments := writeThreeSegments(t, d, 8192)
 	for _, want := range segments {
 		if s, err := Inspect(From(d), want.Name); err != nil || s != want {
 			t.Errorf("%+v, %v; want %+v", s, err, want)
@@ -134,34 +132,5 @@ func TestScanAllocatesNothing(t *testing.T) {
 		}
 	}); allocs > 0 {
 		t.Errorf("%v allocations for each record", allocs)
-	}
-}
-
-func TestResumeRepeatedly(t *testing.T) {
-	d, w := newLog(t, 8192, 0, Options{})
-	must(t, w.Close())
-	segments := []Segment{{layout(0, 0, 0).Name, First}}
-	for i := range 20 {
-		w, tail, err := openLog(d, segments, ReadOptions{ID: testID}, Options{})
-		must(t, err)
-		if tail.Torn {
-			t.Fatalf("time %d: %+v", i, tail)
-		}
-		_, err = w.Commit(context.Background(), []byte{byte(i)})
-		must(t, err)
-		d.Crash()
-	}
-	got, _, err := readLog(d, segments, ReadOptions{})
-	if err != nil || len(got) != 20 || got[19].payload[0] != 19 {
-		t.Errorf("%d records, %v", len(got), err)
-	}
-	if _, _, err := openLog(d, segments, ReadOptions{Until: got[3].at}, Options{}); err == nil || errors.Is(err, io.EOF) {
-		t.Errorf("opening a log that was not read to its end: %v", err)
-	}
-	if _, _, err := openLog(d, segments, ReadOptions{ID: ID{1}}, Options{}); err == nil {
-		t.Error("opened a log with the wrong ID")
-	}
-	if _, err := Resume(d, Tail{Segment: segments[0].Name}, Options{}); err == nil {
-		t.Error("Resume accepted a tail that did not come from a Reader")
 	}
 }

@@ -37,17 +37,17 @@ func sectorEnds(from, to int64) int64 { return to>>sectorBits - from>>sectorBits
 // payload, displaced bytes and at least one marker, rounded up to Align.
 func recordBytes(off int64, n int) int64 {
 	end := off + recordHeaderSize + int64(n)
-	if saved := sectorEnds(off+recordHeaderSize, end); saved != 0 {
-		end += displacedSize(end, saved)
+	if displaced := sectorEnds(off+recordHeaderSize, end); displaced != 0 {
+		end += displacedSize(end, displaced)
 	}
 	return (end+Align)&^(Align-1) - off
 }
 
 // displacedSize returns the space needed to store displaced bytes at an offset. Each
 // sector holds 511 of them, because its last byte is a marker.
-func displacedSize(at, saved int64) int64 {
-	last := at%sectorSize + saved - 1
-	return last/(sectorSize-1)*sectorSize + last%(sectorSize-1) + 1 - at%sectorSize
+func displacedSize(off, displaced int64) int64 {
+	last := off%sectorSize + displaced - 1
+	return last/(sectorSize-1)*sectorSize + last%(sectorSize-1) + 1 - off%sectorSize
 }
 
 // paddedPayloadLen returns the longest payload with which a record at an offset fits in
@@ -84,9 +84,9 @@ func seal(rec []byte, off int64, lag, seed uint32) {
 	for i := end; i < len(rec); i++ {
 		rec[i] = marker
 	}
-	forEachDisplaced(off, end, func(at, saved int) {
-		rec[saved] = rec[at]
-		rec[at] = marker
+	forEachDisplaced(off, end, func(index, savedIndex int) {
+		rec[savedIndex] = rec[index]
+		rec[index] = marker
 	})
 	byteOrder.PutUint32(rec[lagOffset:], lag)
 	byteOrder.PutUint32(rec[headerSumOffset:], headerSum(rec, seed)|marker<<24)
@@ -99,20 +99,20 @@ func unseal(rec []byte, off int64, n int) {
 	if sectorEnds(off, off+int64(end)) == 0 {
 		return
 	}
-	forEachDisplaced(off, end, func(at, saved int) { rec[at] = rec[saved] })
+	forEachDisplaced(off, end, func(index, savedIndex int) { rec[index] = rec[savedIndex] })
 }
 
 // forEachDisplaced calls swap for each payload byte at the end of a sector, with its
 // index in the record and the index where it is saved.
-func forEachDisplaced(off int64, end int, swap func(at, saved int)) {
-	saved := end
+func forEachDisplaced(off int64, end int, swap func(index, savedIndex int)) {
+	savedIndex := end
 	first := int(sectorSize-1-(off+recordHeaderSize)%sectorSize) + recordHeaderSize
-	for at := first; at < end; at += sectorSize {
-		if (off+int64(saved))%sectorSize == sectorSize-1 {
-			saved++
+	for index := first; index < end; index += sectorSize {
+		if (off+int64(savedIndex))%sectorSize == sectorSize-1 {
+			savedIndex++
 		}
-		swap(at, saved)
-		saved++
+		swap(index, savedIndex)
+		savedIndex++
 	}
 }
 
@@ -136,16 +136,16 @@ func sumValid(rec []byte, seed uint32) bool {
 const unknownLag = 1<<32 - 1
 
 // durableLag returns the distance from a record back to the durable position.
-func durableLag(at, durable LSN) uint32 { return uint32(min(at-durable, unknownLag)) }
+func durableLag(lsn, durable LSN) uint32 { return uint32(min(lsn-durable, unknownLag)) }
 
 // durableBefore returns the position up to which the log was durable when the record was
 // written, or zero if unknown.
-func durableBefore(head []byte, at LSN) LSN {
+func durableBefore(head []byte, lsn LSN) LSN {
 	lag := LSN(byteOrder.Uint32(head[lagOffset:]))
-	if lag == unknownLag || lag > at {
+	if lag == unknownLag || lag > lsn {
 		return 0
 	}
-	return at - lag
+	return lsn - lag
 }
 
 // LSN is a log sequence number: a byte position counted across all segments. The LSN of a

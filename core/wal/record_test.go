@@ -48,9 +48,9 @@ func sealedRecord(off int64, payload []byte, lag, seed uint32) []byte {
 
 func TestRecordRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		off := recordsOffset + Align*rapid.Int64Range(0, 200).Draw(t, "place")
+		off := recordsOffset + Align*rapid.Int64Range(0, 200).Draw(t, "offset")
 		payload := payloads(600000).Draw(t, "payload")
-		lag := rapid.Uint32().Draw(t, "back")
+		lag := rapid.Uint32().Draw(t, "lag")
 		seed := rapid.Uint32().Draw(t, "seed")
 		rec := sealedRecord(off, payload, lag, seed)
 
@@ -139,9 +139,9 @@ func TestSeedsDiffer(t *testing.T) {
 	s := ID{1}.seed()
 	rapid.Check(t, func(t *rapid.T) {
 		at := LSN(rapid.Uint64Range(0, 1<<60).Draw(t, "at")) * Align
-		far := LSN(rapid.Uint64Range(1, 1<<31-1).Draw(t, "distance")) * Align
-		if s.at(at) == s.at(at+far) {
-			t.Fatalf("%s and %s have the same seed", at, at+far)
+		distance := LSN(rapid.Uint64Range(1, 1<<31-1).Draw(t, "distance")) * Align
+		if s.at(at) == s.at(at+distance) {
+			t.Fatalf("%s and %s have the same seed", at, at+distance)
 		}
 	})
 }

@@ -1,8 +1,10 @@
 package wal
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"testing"
 
@@ -41,6 +43,7 @@ func newTornLog(t *testing.T, kept int64) (*crashtest.Disk, []Segment, Tail) {
 // must still end at the same position. Without the note, a sector erased just past the
 // record header would look completely written.
 func TestCrashWhileErasingTornTail(t *testing.T) {
+	// The keys say how much of the unsynced data survives.
 	crashes := map[string]func(*crashtest.Disk){
 		"nothing": (*crashtest.Disk).Crash, "everything": (*crashtest.Disk).Kill,
 	}
@@ -53,17 +56,17 @@ func TestCrashWhileErasingTornTail(t *testing.T) {
 		crashes[fmt.Sprintf("%d bytes", keep)] = func(d *crashtest.Disk) { d.CrashAfter(keep) }
 	}
 	for _, kept := range []int64{20, 400, 600, 1200} {
-		for stop, done := 0, false; !done; stop++ {
+		for step, done := 0, false; !done; step++ {
 			for name, crash := range crashes {
 				d, segments, tail := newTornLog(t, kept)
-				d.Fault(crashtest.FailAfter(stop, crashtest.ErrPower))
+				d.Fault(crashtest.FailAfter(step, crashtest.ErrPower))
 				_, err := Resume(d, tail, Options{})
 				d.Fault(nil)
 				if done = err == nil; !done && !errors.Is(err, crashtest.ErrPower) {
 					t.Fatal(err)
 				}
 				crash(d)
-				checkResumable(t, d, segments, tail.LSN, fmt.Sprintf("%d bytes torn, power failed at step %d, kept: %s", kept, stop, name))
+				checkResumable(t, d, segments, tail.LSN, fmt.Sprintf("%d bytes torn, power failed at step %d, kept: %s", kept, step, name))
 			}
 		}
 	}
@@ -82,5 +85,34 @@ func checkResumable(t *testing.T, d *crashtest.Disk, segments []Segment, end LSN
 	d.Crash()
 	if got, tail, err := readLog(d, segments, ReadOptions{}); err != nil || len(got) != 2 || tail.Torn {
 		t.Fatalf("%s: %d records, %+v, %v", when, len(got), tail, err)
+	}
+}
+
+func TestResumeRepeatedly(t *testing.T) {
+	d, w := newLog(t, 8192, 0, Options{})
+	must(t, w.Close())
+	segments := []Segment{{layout(0, 0, 0).Name, First}}
+	for i := range 20 {
+		w, tail, err := openLog(d, segments, ReadOptions{ID: testID}, Options{})
+		must(t, err)
+		if tail.Torn {
+			t.Fatalf("round %d: torn tail %+v", i, tail)
+		}
+		_, err = w.Commit(context.Background(), []byte{byte(i)})
+		must(t, err)
+		d.Crash()
+	}
+	got, _, err := readLog(d, segments, ReadOptions{})
+	if err != nil || len(got) != 20 || got[19].payload[0] != 19 {
+		t.Errorf("%d records, %v", len(got), err)
+	}
+	if _, _, err := openLog(d, segments, ReadOptions{Until: got[3].lsn}, Options{}); err == nil || errors.Is(err, io.EOF) {
+		t.Errorf("opening a log that was not read to its end: %v", err)
+	}
+	if _, _, err := openLog(d, segments, ReadOptions{ID: ID{1}}, Options{}); err == nil {
+		t.Error("opened a log with the wrong ID")
+	}
+	if _, err := Resume(d, Tail{Segment: segments[0].Name}, Options{}); err == nil {
+		t.Error("Resume accepted a tail that did not come from a Reader")
 	}
 }

@@ -58,8 +58,8 @@ func (s *scanner) next() (payload []byte, durable LSN, ok bool, err error) {
 		}
 	}
 	off := s.offset()
-	at := s.head.lsn(off)
-	seed := s.seed.at(at)
+	lsn := s.head.lsn(off)
+	seed := s.seed.at(lsn)
 	rec := s.buf[s.pos:]
 	n := payloadLen(rec)
 	if rec[markerOffset] != marker || n > MaxPayload {
@@ -85,7 +85,7 @@ func (s *scanner) next() (payload []byte, durable LSN, ok bool, err error) {
 	}
 	unseal(rec, off, n)
 	s.pos += int(size)
-	return rec[recordHeaderSize : recordHeaderSize+n], durableBefore(rec, at), true, nil
+	return rec[recordHeaderSize : recordHeaderSize+n], durableBefore(rec, lsn), true, nil
 }
 
 // fill reads until n unread bytes are buffered and reports whether it succeeded.
@@ -94,13 +94,13 @@ func (s *scanner) fill(n int) (bool, error) {
 		if s.eof {
 			return false, nil
 		}
-		p := s.read()
-		if p.err != nil && !errors.Is(p.err, io.EOF) {
-			s.pool.put(p.buf)
-			return false, p.err
+		c := s.read()
+		if c.err != nil && !errors.Is(c.err, io.EOF) {
+			s.pool.put(c.buf)
+			return false, c.err
 		}
-		s.eof = p.err != nil
-		s.appendChunk(p, n)
+		s.eof = c.err != nil
+		s.appendChunk(c, n)
 	}
 	return true, nil
 }
@@ -120,15 +120,15 @@ func (s *scanner) read() chunk {
 
 // appendChunk adds a chunk to the unread bytes. These are copied into the chunk's
 // headroom if they fit; otherwise a buffer of at least n bytes is allocated.
-func (s *scanner) appendChunk(p chunk, n int) {
+func (s *scanner) appendChunk(c chunk, n int) {
 	unread := s.buf[s.pos:]
 	s.base += int64(s.pos)
 	s.pos = 0
-	if len(unread) <= headroom && p.buf != nil {
-		copy(p.buf[headroom-len(unread):], unread)
+	if len(unread) <= headroom && c.buf != nil {
+		copy(c.buf[headroom-len(unread):], unread)
 		s.pool.put(s.backing)
-		s.backing = p.buf
-		s.buf = p.buf[headroom-len(unread) : headroom+p.n]
+		s.backing = c.buf
+		s.buf = c.buf[headroom-len(unread) : headroom+c.n]
 		return
 	}
 	if cap(unread) < n {
@@ -136,9 +136,9 @@ func (s *scanner) appendChunk(p chunk, n int) {
 		s.pool.put(s.backing)
 		s.backing = unread
 	}
-	if p.buf != nil {
-		unread = append(unread, p.buf[headroom:headroom+p.n]...)
-		s.pool.put(p.buf)
+	if c.buf != nil {
+		unread = append(unread, c.buf[headroom:headroom+c.n]...)
+		s.pool.put(c.buf)
 	}
 	s.buf = unread
 }
@@ -185,37 +185,37 @@ type chunk struct {
 
 // readChunk reads one window at an offset.
 func readChunk(src io.ReaderAt, pool bufferPool, off int64) chunk {
-	p := chunk{buf: pool.get()}
-	p.n, p.err = src.ReadAt(p.buf[headroom:headroom+windowSize], off)
+	c := chunk{buf: pool.get()}
+	c.n, c.err = src.ReadAt(c.buf[headroom:headroom+windowSize], off)
 	switch {
-	case errors.Is(p.err, io.EOF):
-		p.err = io.EOF
-	case p.err != nil:
-		p.err = fmt.Errorf("reading at byte %d: %w", off, p.err)
+	case errors.Is(c.err, io.EOF):
+		c.err = io.EOF
+	case c.err != nil:
+		c.err = fmt.Errorf("reading at byte %d: %w", off, c.err)
 	}
-	return p
+	return c
 }
 
 // prefetcher reads a segment in the background. Reading and checksumming take about
 // equally long, so they run in parallel.
 type prefetcher struct {
-	pool bufferPool
-	read chan chunk
-	stop chan struct{}
+	pool   bufferPool
+	chunks chan chunk
+	stop   chan struct{}
 }
 
 func newPrefetcher(src io.ReaderAt, pool bufferPool, off, limit int64) *prefetcher {
-	a := &prefetcher{pool: pool, read: make(chan chunk, 2), stop: make(chan struct{})}
+	a := &prefetcher{pool: pool, chunks: make(chan chunk, 2), stop: make(chan struct{})}
 	go func() {
-		defer close(a.read)
+		defer close(a.chunks)
 		for ; off < limit; off += windowSize {
-			p := readChunk(src, pool, off)
+			c := readChunk(src, pool, off)
 			select {
-			case a.read <- p:
+			case a.chunks <- c:
 			case <-a.stop:
 				return
 			}
-			if p.err != nil {
+			if c.err != nil {
 				return
 			}
 		}
@@ -225,17 +225,17 @@ func newPrefetcher(src io.ReaderAt, pool bufferPool, off, limit int64) *prefetch
 
 // next returns the next chunk. After the last one, its err is io.EOF.
 func (a *prefetcher) next() chunk {
-	p, ok := <-a.read
+	c, ok := <-a.chunks
 	if !ok {
 		return chunk{err: io.EOF}
 	}
-	return p
+	return c
 }
 
 // close stops the prefetcher and waits for its goroutine.
 func (a *prefetcher) close() {
 	close(a.stop)
-	for p := range a.read {
-		a.pool.put(p.buf)
+	for c := range a.chunks {
+		a.pool.put(c.buf)
 	}
 }

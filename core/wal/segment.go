@@ -20,7 +20,7 @@ func startSegment(f fsys.File, l Layout, id ID, start LSN, prev *header) (*segme
 	s := &segment{name: l.Name, file: f, capacity: l.Size, head: header{ID: id, Start: start, Size: l.Size, Grow: l.Grow}}
 	if prev != nil {
 		s.head.Sequence = prev.Sequence + 1
-		s.head.Link = prev.Sum
+		s.head.PrevSum = prev.Sum
 	}
 	if err := writeHeader(f, &s.head); err != nil {
 		return nil, fmt.Errorf("starting segment %s: %w", l.Name, err)
@@ -31,22 +31,22 @@ func startSegment(f fsys.File, l Layout, id ID, start LSN, prev *header) (*segme
 // reserve ensures that a record with n payload bytes fits at a position and returns its
 // size. The file is extended before the record is written, so a full disk only rejects
 // this record.
-func (s *segment) reserve(at LSN, n int) (int64, error) {
+func (s *segment) reserve(lsn LSN, n int) (int64, error) {
 	if n > MaxPayload {
 		return 0, fmt.Errorf("%w: %d bytes", ErrTooLong, n)
 	}
-	off := s.head.offset(at)
+	off := s.head.offset(lsn)
 	size := recordBytes(off, n)
 	missing := off - recordsOffset + size - s.capacity
 	switch {
 	case missing <= 0:
 		return size, nil
 	case s.head.Grow > 0:
-		more := (missing + s.head.Grow - 1) / s.head.Grow * s.head.Grow
-		if err := writeZeros(s.file, recordsOffset+s.capacity, recordsOffset+s.capacity+more); err != nil {
+		growth := (missing + s.head.Grow - 1) / s.head.Grow * s.head.Grow
+		if err := writeZeros(s.file, recordsOffset+s.capacity, recordsOffset+s.capacity+growth); err != nil {
 			return 0, fmt.Errorf("extending segment %s: %w", s.name, err)
 		}
-		s.capacity += more
+		s.capacity += growth
 		return size, nil
 	case recordBytes(recordsOffset, n) > s.head.Size:
 		return 0, fmt.Errorf("%w: %d bytes in a segment for %d", ErrTooLong, n, s.head.Size)
@@ -58,23 +58,23 @@ func (s *segment) reserve(at LSN, n int) (int64, error) {
 // batch is a sequence of unsealed records that are written together.
 type batch struct {
 	seg     *segment
-	at      LSN
+	start   LSN
 	records []byte
 	durable LSN // durable position when the batch was taken; 0 if unknown
 	force   bool
 }
 
-func (b *batch) end() LSN { return b.at + LSN(len(b.records)) }
+func (b *batch) end() LSN { return b.start + LSN(len(b.records)) }
 
 // write seals the records, writes them with one call and syncs if b.force is set.
 func (b *batch) write() error {
-	base := b.seg.head.offset(b.at)
+	base := b.seg.head.offset(b.start)
 	seed := b.seg.head.ID.seed()
 	for done := 0; done < len(b.records); {
 		rest := b.records[done:]
-		at := b.at + LSN(done)
+		lsn := b.start + LSN(done)
 		size := int(recordBytes(base+int64(done), payloadLen(rest)))
-		seal(rest[:size], base+int64(done), durableLag(at, b.durable), seed.at(at))
+		seal(rest[:size], base+int64(done), durableLag(lsn, b.durable), seed.at(lsn))
 		done += size
 	}
 	if len(b.records) > 0 {

@@ -27,27 +27,27 @@ type Tail struct {
 // classifyEnd is called where the last segment has no valid record. It sets r.tail and
 // returns io.EOF for a clean or torn end, and otherwise a *DamageError.
 func (r *Reader) classifyEnd(damage Damage) error {
-	known := max(r.opts.Durable, r.opts.Until)
+	knownDurable := max(r.opts.Durable, r.opts.Until)
 	switch {
-	case damage.LSN < known:
-		damage.Reason = fmt.Sprintf("no valid record, and the log is known to have been durable up to %s", known)
+	case damage.LSN < knownDurable:
+		damage.Reason = fmt.Sprintf("no valid record, and the log is known to have been durable up to %s", knownDurable)
 		return &damage
-	case damage.LSN == r.seekLSN && damage.LSN != known:
+	case damage.LSN == r.seekLSN && damage.LSN != knownDurable:
 		damage.Reason = "the requested record does not exist"
 		return &damage
 	}
-	rest, err := examineTail(r.scan, damage.Offset)
+	trailing, err := examineTail(r.scan, damage.Offset)
 	if err != nil {
 		damage.Reason, damage.Err = "it can't be read", err
 		return &damage
 	}
-	if rest.damageReason != "" {
-		damage.Reason = rest.damageReason
+	if trailing.damageReason != "" {
+		damage.Reason = trailing.damageReason
 		return &damage
 	}
 	r.tail = Tail{
 		Segment: damage.Segment, Offset: damage.Offset, LSN: damage.LSN,
-		Torn: rest.end > damage.Offset, Dropped: max(0, rest.end-damage.Offset), Unbegun: r.unstarted,
+		Torn: trailing.end > damage.Offset, Dropped: max(0, trailing.end-damage.Offset), Unbegun: r.unstarted,
 		head: r.scan.head, durable: min(r.durable, damage.LSN),
 	}
 	return io.EOF
@@ -63,7 +63,7 @@ type trailingData struct {
 // "Torn or damaged" in the package comment.
 func examineTail(s *scanner, off int64) (trailingData, error) {
 	var found trailingData
-	at := s.head.lsn(off)
+	lsn := s.head.lsn(off)
 	b := s.pool.get()
 	defer s.pool.put(b)
 	for from := off; from < s.limit; from += windowSize {
@@ -71,12 +71,12 @@ func examineTail(s *scanner, off int64) (trailingData, error) {
 		if err := readPadded(s.src, data, from); err != nil {
 			return found, err
 		}
-		n := lastNonzero(data)
+		n := trimmedLen(data)
 		if n == 0 {
 			continue
 		}
 		found.end = from + int64(n)
-		if later, durable := s.findLaterForce(data[:n], from, at); later != 0 {
+		if later, durable := s.findLaterForce(data[:n], from, lsn); later != 0 {
 			found.damageReason = fmt.Sprintf("no valid record, but the record at %s was written after the log was durable up to %s", later, durable)
 			return found, nil
 		}
@@ -85,7 +85,7 @@ func examineTail(s *scanner, off int64) (trailingData, error) {
 	if err != nil {
 		return found, err
 	}
-	if erasing.Kind == noteTorn && erasing.Value == uint64(at) && erasing.HeaderSum == s.head.Sum {
+	if erasing.Kind == noteTorn && erasing.Value == uint64(lsn) && erasing.HeaderSum == s.head.Sum {
 		// Bytes that read as erased may not be erased on disk yet.
 		found.end = max(found.end, min(int64(erasing.End), s.limit))
 		return found, nil
@@ -100,14 +100,15 @@ func examineTail(s *scanner, off int64) (trailingData, error) {
 	return found, err
 }
 
-// lastNonzero returns the length of b without its trailing zeros.
-func lastNonzero(b []byte) int {
+// trimmedLen returns the length of b without its trailing zeros. It bisects b, because
+// bytes.Equal is much faster than a loop over the bytes.
+func trimmedLen(b []byte) int {
 	for len(b) > 0 && len(b) <= len(zeros) && !bytes.Equal(b, zeros[:len(b)]) {
 		half := (len(b) + 1) / 2
 		if len(b) == 1 {
 			return 1
 		}
-		if n := lastNonzero(b[half:]); n > 0 {
+		if n := trimmedLen(b[half:]); n > 0 {
 			return half + n
 		}
 		b = b[:half]
@@ -124,9 +125,9 @@ func (s *scanner) findLaterForce(data []byte, from int64, at LSN) (later, durabl
 		if head[markerOffset] != marker {
 			continue
 		}
-		l := s.head.lsn(from + int64(i))
-		if d := durableBefore(head, l); d > at && headerValid(head, s.seed.at(l)) {
-			return l, d
+		lsn := s.head.lsn(from + int64(i))
+		if durableEnd := durableBefore(head, lsn); durableEnd > at && headerValid(head, s.seed.at(lsn)) {
+			return lsn, durableEnd
 		}
 	}
 	return 0, 0

@@ -37,13 +37,13 @@ type Writer struct {
 	// that receives it writes on behalf of all.
 	token chan struct{}
 
-	mu      sync.Mutex
-	seg     *segment
-	buf     []byte // records not yet passed to a write
-	spare   []byte // buffer of the previous write, for reuse
-	at      LSN    // of the first record in buf
-	durable LSN    // all earlier records are durable
-	err     error
+	mu       sync.Mutex
+	seg      *segment
+	buf      []byte // records not yet passed to a write
+	spare    []byte // buffer of the previous write, for reuse
+	bufStart LSN    // of the first record in buf
+	durable  LSN    // all earlier records are durable
+	err      error
 
 	// Force waits for the running sync if it includes the record, and otherwise for the
 	// next one.
@@ -88,7 +88,7 @@ func newWriter(d fsys.FS, s *segment, end LSN, opts Options) *Writer {
 		opts.Buffer = defaultBuffer
 	}
 	w := &Writer{
-		disk: d, opts: opts, seg: s, at: end, durable: end,
+		disk: d, opts: opts, seg: s, bufStart: end, durable: end,
 		token: make(chan struct{}, 1), nextSync: make(chan struct{}),
 	}
 	w.token <- struct{}{}
@@ -126,13 +126,13 @@ func (w *Writer) AppendFilled /*rename:AppendFilled:AppendPadded*/ (payload []by
 
 // add buffers a record whose payload is padded to n bytes.
 func (w *Writer) add(payload []byte, n, size int) LSN {
-	at := w.end()
-	have := len(w.buf)
+	lsn := w.end()
+	buffered := len(w.buf)
 	w.buf = grow(w.buf, size)
-	putPayload(w.buf[have:], payload, n)
+	putPayload(w.buf[buffered:], payload, n)
 	w.counts.Records++
 	w.counts.Bytes += uint64(size)
-	return at
+	return lsn
 }
 
 // grow extends b by n bytes without clearing them.
@@ -154,7 +154,7 @@ func (w *Writer) spill() {
 	w.mu.Lock()
 }
 
-func (w *Writer) end() LSN { return w.at + LSN(len(w.buf)) }
+func (w *Writer) end() LSN { return w.bufStart + LSN(len(w.buf)) }
 
 // End returns the LSN of the next record.
 func (w *Writer) End() LSN {
@@ -194,21 +194,21 @@ func (w *Writer) Counts() Counts {
 
 // Commit appends a record and waits until it is durable.
 func (w *Writer) Commit(ctx context.Context, payload []byte) (LSN, error) {
-	at, err := w.Append(payload)
+	lsn, err := w.Append(payload)
 	if err != nil {
 		return 0, err
 	}
-	return at, w.Force(ctx, at)
+	return lsn, w.Force(ctx, lsn)
 }
 
 // Force waits until the record at an LSN and all earlier records are durable. Concurrent
 // calls share a sync. If the context is canceled first, the record may or may not become
 // durable.
-func (w *Writer) Force(ctx context.Context, at LSN) error {
+func (w *Writer) Force(ctx context.Context, lsn LSN) error {
 	w.waiting.Add(1)
 	defer w.waiting.Add(-1)
 	for {
-		wait, token, err := w.waitChannels(at)
+		wait, token, err := w.waitChannels(lsn)
 		if err != nil || wait == nil {
 			return err
 		}
@@ -216,9 +216,9 @@ func (w *Writer) Force(ctx context.Context, at LSN) error {
 		select {
 		case <-wait:
 		case <-token:
-			w.forceAsLeader(at)
+			w.forceAsLeader(lsn)
 		case <-ctx.Done():
-			return fmt.Errorf("forcing the log up to %s: %w", at, context.Cause(ctx))
+			return fmt.Errorf("forcing the log up to %s: %w", lsn, context.Cause(ctx))
 		}
 	}
 }
@@ -226,17 +226,17 @@ func (w *Writer) Force(ctx context.Context, at LSN) error {
 // waitChannels returns the channels that Force must wait on: none if the record is
 // durable, the running sync if it includes the record, and otherwise the next sync and
 // the token that lets the caller perform it.
-func (w *Writer) waitChannels(at LSN) (wait, token <-chan struct{}, err error) {
+func (w *Writer) waitChannels(lsn LSN) (wait, token <-chan struct{}, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
-	case at < w.durable:
+	case lsn < w.durable:
 		return nil, nil, nil
 	case w.err != nil:
 		return nil, nil, w.err
-	case at >= w.end():
-		return nil, nil, fmt.Errorf("forcing the log up to %s: it ends at %s", at, w.end())
-	case w.currentSync != nil && at < w.currentSyncEnd:
+	case lsn >= w.end():
+		return nil, nil, fmt.Errorf("forcing the log up to %s: it ends at %s", lsn, w.end())
+	case w.currentSync != nil && lsn < w.currentSyncEnd:
 		return w.currentSync, nil, nil
 	default:
 		return w.nextSync, w.token, nil
@@ -244,20 +244,20 @@ func (w *Writer) waitChannels(at LSN) (wait, token <-chan struct{}, err error) {
 }
 
 // forceAsLeader writes and syncs on behalf of all waiters and releases the token.
-func (w *Writer) forceAsLeader(at LSN) {
+func (w *Writer) forceAsLeader(lsn LSN) {
 	// Yield so that committers woken by the last sync can add their next records to this
 	// one. Without other waiters this would only add latency.
 	if w.waiting.Load() > 1 {
 		runtime.Gosched()
 	}
-	if at >= w.Durable() {
+	if lsn >= w.Durable() {
 		w.flush(true)
 	}
 	w.token <- struct{}{}
 }
 
-// flush writes the buffered records. The caller holds the token. The lock is released
-// during I/O so that others can append.
+// flush writes the buffered records and, if force is set, syncs them. The caller holds
+// the token. The lock is released during I/O so that others can append.
 func (w *Writer) flush(force bool) {
 	w.mu.Lock()
 	if w.err != nil {
@@ -274,13 +274,13 @@ func (w *Writer) flush(force bool) {
 
 // takeBatch turns the buffered records into a batch.
 func (w *Writer) takeBatch(force bool) batch {
-	b := batch{seg: w.seg, at: w.at, records: w.buf, durable: w.durable, force: force && !w.opts.NoSync}
+	b := batch{seg: w.seg, start: w.bufStart, records: w.buf, durable: w.durable, force: force && !w.opts.NoSync}
 	if w.opts.NoSync {
 		b.durable = 0
 	}
-	w.at, w.buf, w.spare = w.end(), w.spare[:0], nil
+	w.bufStart, w.buf, w.spare = w.end(), w.spare[:0], nil
 	if force {
-		w.currentSync, w.currentSyncEnd, w.nextSync = w.nextSync, w.at, make(chan struct{})
+		w.currentSync, w.currentSyncEnd, w.nextSync = w.nextSync, w.bufStart, make(chan struct{})
 	}
 	if len(b.records) > 0 {
 		w.counts.Writes++
@@ -342,7 +342,7 @@ func (w *Writer) Rotate(ctx context.Context, l Layout) error {
 	if w.err != nil {
 		return errors.Join(w.err, f.Close())
 	}
-	next, err := startSegment(f, l, w.seg.head.ID, w.at, &w.seg.head)
+	next, err := startSegment(f, l, w.seg.head.ID, w.bufStart, &w.seg.head)
 	if err != nil {
 		// The header may still reach the disk. Further records in the old segment would
 		// then have the same LSNs as the new segment.

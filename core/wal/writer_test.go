@@ -80,7 +80,7 @@ func TestResumeRewritesUnsyncedRecords(t *testing.T) {
 	_, tail, err := openLog(d, segments, ReadOptions{}, Options{})
 	must(t, err)
 	if tail.LSN == First {
-		t.Fatal("the record is not seen, though only the process died")
+		t.Fatal("the record is missing after a process kill")
 	}
 	d.Crash()
 	if got, _, err := readLog(d, segments, ReadOptions{Durable: tail.LSN}); err != nil || len(got) != 1 {
@@ -104,7 +104,7 @@ func TestResumeRewritesUnsyncedHeader(t *testing.T) {
 	w, tail, err := openLog(d, segments, ReadOptions{}, Options{})
 	must(t, err)
 	if tail.Segment != next.Name {
-		t.Fatalf("the header is not seen, though only the process died: %+v", tail)
+		t.Fatalf("the new segment is missing after a process kill: %+v", tail)
 	}
 	_, err = w.Commit(t.Context(), []byte("behind it"))
 	must(t, err)
@@ -156,7 +156,7 @@ func TestDiskFull(t *testing.T) {
 		t.Fatalf("rotating on a full disk: %v", err)
 	}
 	if names, _ := d.List("log"); len(names) != 1 {
-		t.Errorf("half a segment is left: %q", names)
+		t.Errorf("an incomplete segment file remains: %q", names)
 	}
 	d.Limit(0)
 	at, err := w.Append(make([]byte, 800))
@@ -228,7 +228,7 @@ func TestReuse(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		d := crashtest.New()
-		segments := threeSegments(t, d, 8192)
+		segments := writeThreeSegments(t, d, 8192)
 		must(t, d.Rename(segments[0].Name, "log/again"))
 		must(t, d.SyncDir("log"))
 		old, err := d.Contents("log/again")
@@ -308,7 +308,7 @@ func TestNoSyncSyncsNothing(t *testing.T) {
 		t.Errorf("%+v, durable up to %s", c, w.Durable())
 	}
 	if d.Unsynced() == 0 {
-		t.Error("it was synced")
+		t.Error("the record was synced despite NoSync")
 	}
 	d.Crash()
 	if got, _, err := readLog(d, []Segment{{layout(0, 0, 0).Name, First}}, ReadOptions{}); err != nil || len(got) != 0 {
@@ -316,13 +316,13 @@ func TestNoSyncSyncsNothing(t *testing.T) {
 	}
 }
 
-func TestCreateRefuses(t *testing.T) {
+func TestCreateErrors(t *testing.T) {
 	d := crashtest.New()
 	if _, err := Create(d, layout(0, 4096, 0), testID, 17, Options{}); err == nil {
 		t.Error("Create accepted an unaligned start")
 	}
 	d.Fault(failNth(crashtest.Create, "", 0, syscall.EACCES))
 	if _, err := Create(d, layout(0, 4096, 0), testID, 0, Options{}); !errors.Is(err, syscall.EACCES) {
-		t.Errorf("got %v", err)
+		t.Errorf("Create without permission: %v, want EACCES", err)
 	}
 }

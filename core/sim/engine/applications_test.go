@@ -16,14 +16,14 @@ func TestApplicationTable(t *testing.T) {
 	}
 	names := table.Names()
 	if !maps.Equal(names, map[uint64]string{2: "TWO", 3: "THREE"}) || table.Name(3) != "THREE" || table.Name(1) != "" {
-		t.Error(names)
+		t.Errorf("names after Add and Remove: %v", names)
 	}
 	names[4] = "FOUR"
 	table.Retain([]UnitInfo{{ID: 3}, {ID: 7}})
 	if got := table.Names(); !maps.Equal(got, map[uint64]string{3: "THREE"}) {
-		t.Error(got)
+		t.Errorf("names after Retain: %v", got)
 	}
 	if got := NewApplicationTable(nil).Names(); got == nil || len(got) != 0 {
-		t.Error(got)
+		t.Errorf("names of an empty table: %v", got)
 	}
 }

@@ -12,16 +12,16 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-func newDiskEngine(b *testing.B, size int64) (*fakePlatform, Options, *Engine) {
+func newDiskEngine(b *testing.B, segmentSize int64) (*fakePlatform, Options, *Engine) {
 	b.Helper()
-	return newDiskEngineWith(b, size, func(*Options) {})
+	return newDiskEngineWith(b, segmentSize, func(*Options) {})
 }
 
-func newDiskEngineWith(b *testing.B, size int64, configure func(*Options)) (*fakePlatform, Options, *Engine) {
+func newDiskEngineWith(b *testing.B, segmentSize int64, configure func(*Options)) (*fakePlatform, Options, *Engine) {
 	b.Helper()
 	d := fsys.At(b.TempDir())
 	must(b, d.MkdirAll("log"))
-	platform := newFakePlatform(d, size)
+	platform := newFakePlatform(d, segmentSize)
 	opts := Options{Disk: d, Folder: "qm"}
 	configure(&opts)
 	e, err := Create(context.Background(), platform, opts, testID)
@@ -59,7 +59,7 @@ func BenchmarkRestart(b *testing.B) {
 	must(b, e.Crash())
 	control, err := fsys.ReadAll(opts.Disk, "qm/control")
 	must(b, err)
-	s := newStore(opts)
+	files := newStore(opts)
 	var speeds, ratios []float64
 	for b.Loop() {
 		for range samples {
@@ -73,8 +73,8 @@ func BenchmarkRestart(b *testing.B) {
 			speeds = append(speeds, replayed/restartTime.Seconds()/1e6)
 			ratios = append(ratios, float64(readTime)/float64(restartTime))
 			// Restore the old checkpoint, at which the queue had no file.
-			must(b, s.writeFile(controlName, control))
-			must(b, s.remove(s.objectFileName(Ref{Queue, "A"})))
+			must(b, files.writeFile(controlName, control))
+			must(b, files.remove(files.objectFileName(Ref{Queue, "A"})))
 		}
 	}
 	b.ReportMetric(median(speeds), "MB/s")
@@ -89,7 +89,7 @@ func timeRestart(b *testing.B, platform *fakePlatform, opts Options) time.Durati
 	took := time.Since(start)
 	must(b, err)
 	if report.From.LSN > 1000 || e.Objects()[0].Depth != 200 {
-		b.Fatalf("%+v, %+v", report, e.Objects())
+		b.Fatalf("restart did not replay the whole log: report %+v, objects %+v", report, e.Objects())
 	}
 	must(b, e.Crash())
 	return took
@@ -114,9 +114,9 @@ func fillLog(b *testing.B, e *Engine, total uint64) {
 	}
 }
 
-// BenchmarkCommitters64AgainstOne measures the speedup from group commit and the commits
-// per sync.
-func BenchmarkCommitters64AgainstOne(b *testing.B) {
+// BenchmarkGroupCommit compares 64 concurrent committers with one, and measures the
+// commits per sync.
+func BenchmarkGroupCommit(b *testing.B) {
 	_, _, e := newDiskEngine(b, 64<<20)
 	var ratios, speeds, perSync []float64
 	for b.Loop() {
@@ -136,14 +136,14 @@ func BenchmarkCommitters64AgainstOne(b *testing.B) {
 }
 
 // commitRate returns the commits per second of n goroutines.
-func commitRate(b *testing.B, e *Engine, n, each int) float64 {
+func commitRate(b *testing.B, e *Engine, goroutines, commitsEach int) float64 {
 	b.Helper()
 	m := Message{Persistent: true, Body: make([]byte, 300)}
 	start := time.Now()
 	var group sync.WaitGroup
-	for range n {
+	for range goroutines {
 		group.Go(func() {
-			for range each {
+			for range commitsEach {
 				if _, err := e.Put(context.Background(), "A", m); err != nil {
 					b.Error(err)
 					return
@@ -152,17 +152,17 @@ func commitRate(b *testing.B, e *Engine, n, each int) float64 {
 		})
 	}
 	group.Wait()
-	return float64(n*each) / time.Since(start).Seconds()
+	return float64(goroutines*commitsEach) / time.Since(start).Seconds()
 }
 
 // BenchmarkResume resumes a queue manager with 20000 hardened messages. The amount of log
 // after the restart point should not affect the result.
 func BenchmarkResume(b *testing.B) {
-	for _, log := range []uint64{16 << 20, 256 << 20} {
-		b.Run(fmt.Sprintf("log=%dMiB", log>>20), func(b *testing.B) {
+	for _, logBytes := range []uint64{16 << 20, 256 << 20} {
+		b.Run(fmt.Sprintf("log=%dMiB", logBytes>>20), func(b *testing.B) {
 			platform, opts, e := newDiskEngine(b, 16<<20)
 			fillDeepQueue(b, e)
-			fillLog(b, e, e.Status().Log.Bytes+log)
+			fillLog(b, e, e.Status().Log.Bytes+logBytes)
 			var suspends, resumes []float64
 			for b.Loop() {
 				for range samples {
@@ -218,15 +218,15 @@ func BenchmarkRestartMulti(b *testing.B) {
 	fillLog(b, e, total)
 	replayed := float64(e.Status().End)
 	must(b, e.Crash())
-	s := newStore(opts)
+	files := newStore(opts)
 	control, err := fsys.ReadAll(opts.Disk, "qm/control")
 	must(b, err)
 	var speeds []float64
 	for b.Loop() {
 		for range 5 {
 			speeds = append(speeds, replayed/timeRestart(b, platform, opts).Seconds()/1e6)
-			must(b, s.writeFile(controlName, control))
-			must(b, s.remove(s.objectFileName(Ref{Queue, "A"})))
+			must(b, files.writeFile(controlName, control))
+			must(b, files.remove(files.objectFileName(Ref{Queue, "A"})))
 		}
 	}
 	b.ReportMetric(median(speeds), "MB/s")

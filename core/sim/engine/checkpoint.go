@@ -132,19 +132,20 @@ func (e *Engine) objectEntries() []objectEntry {
 // checkpointTables splits the open units of work, and the objects unless the control file
 // holds them, into record-sized tables. It moves c.restart back to the start of the
 // oldest unit of work.
-func (e *Engine) checkpointTables(c *control) []table {
-	var all []table
-	var current table
+func (e *Engine) checkpointTables(c *control) []checkpointTable {
+	var all []checkpointTable
+	var current checkpointTable
 	size, limit := 0, min(partBytes, e.imagePartSize())
-	add := func(bytes int) {
+	reserve := func(bytes int) {
 		if size+bytes > limit && size > 0 {
-			all, current, size = append(all, current), table{}, 0
+			all, current, size = append(all, current), checkpointTable{}, 0
 		}
 		size += bytes
 	}
 	if c.objects == nil {
 		for _, o := range e.objectEntries() {
-			add(len(o.ref.Name) + len(o.ref.Kind) + 40)
+			// 40 bytes cover the entry's numeric fields.
+			reserve(len(o.ref.Name) + len(o.ref.Kind) + 40)
 			current.objects = append(current.objects, o)
 		}
 	}
@@ -153,7 +154,8 @@ func (e *Engine) checkpointTables(c *control) []table {
 			continue
 		}
 		c.restart = c.restart.older(u.first)
-		add(30 + max(len(u.xid), e.opts.Costs.checkpointUnitSize()))
+		// 30 bytes cover the unit of work's numeric fields.
+		reserve(30 + max(len(u.xid), e.opts.Costs.checkpointUnitSize()))
 		current.units = append(current.units, openUnit{id: u.id, first: u.first, last: u.last.LSN, prepared: u.state == unitPrepared, xid: u.xid})
 	}
 	return append(all, current)
@@ -189,8 +191,8 @@ func CheckpointDue(operations uint64, last, now time.Time) CheckpointTrigger {
 	return TriggerNone
 }
 
-// table lists some of the objects and units of work of a checkpoint.
-type table struct {
+// checkpointTable lists some of the objects and units of work of a checkpoint.
+type checkpointTable struct {
 	objects []objectEntry
 	units   []openUnit
 }
@@ -216,7 +218,7 @@ type openUnit struct {
 	xid      []byte
 }
 
-func (t *table) encode(b []byte, detail bool) []byte {
+func (t *checkpointTable) encode(b []byte, detail bool) []byte {
 	b = appendNumbers(b, uint64(len(t.objects)))
 	for i := range t.objects {
 		b = t.objects[i].append(b)
@@ -242,8 +244,8 @@ func (d *decoder) entry() objectEntry {
 	return e
 }
 
-func (d *decoder) table(detail bool) table {
-	var t table
+func (d *decoder) table(detail bool) checkpointTable {
+	var t checkpointTable
 	for range d.count() {
 		e := d.entry()
 		if d.err != nil {

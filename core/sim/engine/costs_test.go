@@ -9,9 +9,9 @@ import (
 
 // newMultiFixture returns a queue manager with the log costs, part sizes and file layout
 // of Multiplatforms.
-func newMultiFixture(t *testing.T, size int64) *fixture {
+func newMultiFixture(t *testing.T, segmentSize int64) *fixture {
 	t.Helper()
-	return newFixtureWith(t, size, func(o *Options) {
+	return newFixtureWith(t, segmentSize, func(o *Options) {
 		o.Costs, o.Part, o.ImagePart, o.Detail, o.Files = &multiCosts, 15_700, 260_000, true, multiLayout{}
 	})
 }
@@ -19,19 +19,19 @@ func newMultiFixture(t *testing.T, size int64) *fixture {
 func aligned(bytes int) int64 { return (int64(bytes) + wal.Align - 1) &^ (wal.Align - 1) }
 
 // logBytes returns the log space that do uses.
-func (s *fixture) logBytes(do func() error) int64 {
-	s.t.Helper()
-	before := s.e.Status().End
-	s.must(do())
-	return int64(s.e.Status().End - before)
+func (f *fixture) logBytes(do func() error) int64 {
+	f.t.Helper()
+	before := f.engine.Status().End
+	f.must(do())
+	return int64(f.engine.Status().End - before)
 }
 
 // unitWithPuts returns a function that puts empty messages in a unit of work and ends it.
-func (s *fixture) unitWithPuts(puts int, end func(*Unit) error) func() error {
+func (f *fixture) unitWithPuts(puts int, end func(*Unit) error) func() error {
 	return func() error {
-		u := s.begin()
+		u := f.begin()
 		for range puts {
-			s.unitPut(u, "A", "")
+			f.unitPut(u, "A", "")
 		}
 		return end(u)
 	}
@@ -40,18 +40,18 @@ func (s *fixture) unitWithPuts(puts int, end func(*Unit) error) func() error {
 // The expected sizes follow IBM's table of log overhead, with each record aligned.
 func TestCosts(t *testing.T) {
 	ctx := t.Context()
-	s := newMultiFixture(t, 4<<20)
-	s.define("A", "DEEP", "OPEN")
+	f := newMultiFixture(t, 4<<20)
+	f.define("A", "DEEP", "OPEN")
 	a := Ref{Queue, "A"}
 	put := func(bytes int) func() error {
 		return func() error {
-			_, err := s.e.Put(ctx, "A", Message{Persistent: true, Priority: 4, Body: []byte(strings.Repeat("a", bytes))})
+			_, err := f.engine.Put(ctx, "A", Message{Persistent: true, Priority: 4, Body: []byte(strings.Repeat("a", bytes))})
 			return err
 		}
 	}
 	commit := func(u *Unit) error { return u.Commit(ctx) }
 	backout := func(u *Unit) error { return u.Backout(ctx) }
-	checkpoint := func() error { _, err := s.e.Checkpoint(ctx); return err }
+	checkpoint := func() error { _, err := f.engine.Checkpoint(ctx); return err }
 	for _, c := range []struct {
 		name string
 		do   func() error
@@ -61,50 +61,50 @@ func TestCosts(t *testing.T) {
 		{"put of 1000 bytes", put(1000), aligned(1750)},
 		{"put of one full part", put(15_700), aligned(750 + 15_700)},
 		{"put of three parts", put(40_000), aligned(750+300+15_700) + aligned(300+15_700) + aligned(300+8_600)},
-		{"get", func() error { _, err := s.e.Get(ctx, "A"); return err }, aligned(260)},
-		{"two puts and a commit", s.unitWithPuts(2, commit), 2*aligned(750) + aligned(750)},
-		{"two puts and a backout", s.unitWithPuts(2, backout), 2*aligned(750) + aligned(1000+2*12)},
-		{"empty commit", s.unitWithPuts(0, commit), 0},
-		{"define", func() error { return s.e.Define(ctx, Ref{Queue, "B"}, map[string]string{"DESCR": "b"}) }, aligned(1500)},
-		{"alter", func() error { return s.e.Alter(ctx, Ref{Queue, "B"}, map[string]string{"DESCR": "c"}) }, aligned(1024)},
-		{"delete", func() error { return s.e.Delete(ctx, Ref{Queue, "B"}, false) }, aligned(300)},
-		{"image of an empty queue", func() error { return s.e.Image(ctx, Ref{Queue, "DEEP"}) }, aligned(800)},
+		{"get", func() error { _, err := f.engine.Get(ctx, "A"); return err }, aligned(260)},
+		{"two puts and a commit", f.unitWithPuts(2, commit), 2*aligned(750) + aligned(750)},
+		{"two puts and a backout", f.unitWithPuts(2, backout), 2*aligned(750) + aligned(1000+2*12)},
+		{"empty commit", f.unitWithPuts(0, commit), 0},
+		{"define", func() error { return f.engine.Define(ctx, Ref{Queue, "B"}, map[string]string{"DESCR": "b"}) }, aligned(1500)},
+		{"alter", func() error { return f.engine.Alter(ctx, Ref{Queue, "B"}, map[string]string{"DESCR": "c"}) }, aligned(1024)},
+		{"delete", func() error { return f.engine.Delete(ctx, Ref{Queue, "B"}, false) }, aligned(300)},
+		{"image of an empty queue", func() error { return f.engine.Image(ctx, Ref{Queue, "DEEP"}) }, aligned(800)},
 		{"checkpoint", checkpoint, aligned(750)},
 	} {
-		if got := s.logBytes(c.do); got != c.want {
+		if got := f.logBytes(c.do); got != c.want {
 			t.Errorf("%s: %d bytes, want %d", c.name, got, c.want)
 		}
 	}
 	for range 3 {
-		s.unitPut(s.begin(), "OPEN", "open")
+		f.unitPut(f.begin(), "OPEN", "open")
 	}
 	// Each of the records is rounded up.
-	if got := s.logBytes(checkpoint); got < aligned(750+3*200) || got > aligned(750+3*200)+3*wal.Align {
+	if got := f.logBytes(checkpoint); got < aligned(750+3*200) || got > aligned(750+3*200)+3*wal.Align {
 		t.Errorf("checkpoint with three units of work: %d bytes", got)
 	}
-	const each, n = 10_000, 60
-	for range n {
-		_, err := s.e.Put(ctx, "DEEP", Message{Persistent: true, Body: make([]byte, each)})
-		s.must(err)
+	const bodySize, messages = 10_000, 60
+	for range messages {
+		_, err := f.engine.Put(ctx, "DEEP", Message{Persistent: true, Body: make([]byte, bodySize)})
+		f.must(err)
 	}
-	least := int64(800 + n*each + 300*3) // 600,000 bytes are three parts
-	if got := s.logBytes(func() error { return s.e.Image(ctx, Ref{Queue, "DEEP"}) }); got < least || got > least+n*opBytes {
-		t.Errorf("image of %d bytes: %d, want slightly more than %d", n*each, got, least)
+	minBytes := int64(800 + messages*bodySize + 300*3) // 600,000 bytes are three parts
+	if got := f.logBytes(func() error { return f.engine.Image(ctx, Ref{Queue, "DEEP"}) }); got < minBytes || got > minBytes+messages*opBytes {
+		t.Errorf("image of %d bytes: %d, want slightly more than %d", messages*bodySize, got, minBytes)
 	}
-	if report := s.restart(); len(report.BackedOut) != 3 || len(report.Damaged)+len(report.Rebuilt) != 0 {
-		t.Errorf("%+v", report)
+	if report := f.restart(); len(report.BackedOut) != 3 || len(report.Damaged)+len(report.Rebuilt) != 0 {
+		t.Errorf("restart report: %+v", report)
 	}
-	if o, err := s.e.Object(a); err != nil || o.Depth != 5 {
-		t.Errorf("%+v, %v", o, err)
+	if o, err := f.engine.Object(a); err != nil || o.Depth != 5 {
+		t.Errorf("queue A after the restart: %+v, %v", o, err)
 	}
 }
 
 func TestRecordLargerThanItsCost(t *testing.T) {
-	s := newMultiFixture(t, 1<<20)
+	f := newMultiFixture(t, 1<<20)
 	attrs := map[string]string{"DESCR": strings.Repeat("d", 4000)}
-	s.must(s.e.Define(t.Context(), Ref{Queue, "A"}, attrs))
-	s.restart()
-	if o, err := s.e.Object(Ref{Queue, "A"}); err != nil || o.Attributes["DESCR"] != attrs["DESCR"] {
-		t.Errorf("%+v, %v", o, err)
+	f.must(f.engine.Define(t.Context(), Ref{Queue, "A"}, attrs))
+	f.restart()
+	if o, err := f.engine.Object(Ref{Queue, "A"}); err != nil || o.Attributes["DESCR"] != attrs["DESCR"] {
+		t.Errorf("queue A after the restart: %+v, %v", o, err)
 	}
 }

@@ -73,13 +73,13 @@ func newFileDecoder(b []byte, magic string) *decoder {
 		d.fail("written by another version of the simulator")
 		return d
 	}
-	at := len(b) - 4
-	if at < len(magic) || string(b[:len(magic)]) != magic ||
-		binary.LittleEndian.Uint32(b[at:]) != crc32.Checksum(b[:at], castagnoli) {
+	sumOffset := len(b) - 4
+	if sumOffset < len(magic) || string(b[:len(magic)]) != magic ||
+		binary.LittleEndian.Uint32(b[sumOffset:]) != crc32.Checksum(b[:sumOffset], castagnoli) {
 		d.fail("wrong file type or checksum")
 		return d
 	}
-	d.rest = b[len(magic):at]
+	d.rest = b[len(magic):sumOffset]
 	return d
 }
 

@@ -104,6 +104,7 @@ func Entries(ctx context.Context, open wal.Opener, segments []wal.Segment, from,
 			if errors.Is(err, io.EOF) {
 				return
 			}
+			// Check for cancellation every 1024 records.
 			if err == nil && i%1024 == 0 {
 				err = context.Cause(ctx)
 			}

@@ -60,7 +60,7 @@ var (
 // Purpose is the operation that needed the log.
 type Purpose string
 
-// Values of [Purpose].
+// Values of [Purpose]. "rebuild" is the name of media recovery in error messages.
 const (
 	ForRestart                                               Purpose = "restart"
 	ForRebuild/*rename:ForRebuild:ForMediaRecovery*/ Purpose = "rebuild"

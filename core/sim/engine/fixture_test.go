@@ -17,8 +17,8 @@ var testID = wal.ID{7, 7, 7}
 
 // fakePlatform is a Platform whose segment list survives every crash.
 type fakePlatform struct {
-	disk fsys.FS
-	size int64
+	disk        fsys.FS
+	segmentSize int64
 
 	mu            sync.Mutex
 	segments      []wal.Segment
@@ -32,8 +32,8 @@ type fakePlatform struct {
 	recordsBefore map[string]uint64 // as passed to SegmentStarted, by segment
 }
 
-func newFakePlatform(d fsys.FS, size int64) *fakePlatform {
-	return &fakePlatform{disk: d, size: size, now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
+func newFakePlatform(d fsys.FS, segmentSize int64) *fakePlatform {
+	return &fakePlatform{disk: d, segmentSize: segmentSize, now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
 }
 
 func (p *fakePlatform) Now() time.Time {
@@ -66,21 +66,21 @@ func (p *fakePlatform) Next(context.Context) (wal.Layout, error) {
 		p.segments = append(p.segments, wal.Segment{Name: fmt.Sprintf("log/S%07d.LOG", p.segmentCount)})
 		p.segmentCount++
 	}
-	return wal.Layout{Name: p.segments[len(p.segments)-1].Name, Size: p.size, Grow: p.grow}, nil
+	return wal.Layout{Name: p.segments[len(p.segments)-1].Name, Size: p.segmentSize, Grow: p.grow}, nil
 }
 
-func (p *fakePlatform) Begun(s wal.Segment, records uint64) error {
+func (p *fakePlatform) Begun(segment wal.Segment, records uint64) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	last := &p.segments[len(p.segments)-1]
-	if last.Name != s.Name {
-		return fmt.Errorf("segment %s was begun, %s was expected", s.Name, last.Name)
+	if last.Name != segment.Name {
+		return fmt.Errorf("segment %s was begun, %s was expected", segment.Name, last.Name)
 	}
-	last.Start = s.Start
+	last.Start = segment.Start
 	if p.recordsBefore == nil {
 		p.recordsBefore = map[string]uint64{}
 	}
-	p.recordsBefore[s.Name] = records
+	p.recordsBefore[segment.Name] = records
 	return nil
 }
 
@@ -97,116 +97,116 @@ type fixture struct {
 	disk     *crashtest.Disk
 	platform *fakePlatform
 	opts     Options
-	e        *Engine
+	engine   *Engine
 }
 
-func newFixture(t *testing.T, size int64) *fixture {
+func newFixture(t *testing.T, segmentSize int64) *fixture {
 	t.Helper()
-	return newFixtureWith(t, size, func(*Options) {})
+	return newFixtureWith(t, segmentSize, func(*Options) {})
 }
 
-func newFixtureWith(t *testing.T, size int64, configure func(*Options)) *fixture {
+func newFixtureWith(t *testing.T, segmentSize int64, configure func(*Options)) *fixture {
 	t.Helper()
 	d := crashtest.New()
-	s := &fixture{t: t, disk: d, platform: newFakePlatform(d, size)}
-	s.opts = Options{Disk: d, Folder: "qm", Essential: func(r Ref) bool { return r.Kind == "queue-manager" }}
-	configure(&s.opts)
-	e, err := Create(t.Context(), s.platform, s.opts, testID)
-	s.must(err)
-	s.e = e
-	return s
+	f := &fixture{t: t, disk: d, platform: newFakePlatform(d, segmentSize)}
+	f.opts = Options{Disk: d, Folder: "qm", Essential: func(r Ref) bool { return r.Kind == "queue-manager" }}
+	configure(&f.opts)
+	e, err := Create(t.Context(), f.platform, f.opts, testID)
+	f.must(err)
+	f.engine = e
+	return f
 }
 
-func (s *fixture) must(err error) {
-	s.t.Helper()
+func (f *fixture) must(err error) {
+	f.t.Helper()
 	if err != nil {
-		s.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 }
 
-func (s *fixture) crash() {
-	s.t.Helper()
-	s.disk.Crash()
-	_ = s.e.Crash() // its files are already invalid
+func (f *fixture) crash() {
+	f.t.Helper()
+	f.disk.Crash()
+	_ = f.engine.Crash() // its files are already invalid
 }
 
-func (s *fixture) start() (Restarted, error) {
-	s.platform.opened = nil
-	e, report, err := Start(s.t.Context(), s.platform, s.opts)
+func (f *fixture) start() (Restarted, error) {
+	f.platform.opened = nil
+	e, report, err := Start(f.t.Context(), f.platform, f.opts)
 	if err == nil {
-		s.e = e
+		f.engine = e
 	}
 	return report, err
 }
 
-func (s *fixture) restart() Restarted {
-	s.t.Helper()
-	s.crash()
-	report, err := s.start()
-	s.must(err)
+func (f *fixture) restart() Restarted {
+	f.t.Helper()
+	f.crash()
+	report, err := f.start()
+	f.must(err)
 	return report
 }
 
-func (s *fixture) define(names ...string) {
-	s.t.Helper()
+func (f *fixture) define(names ...string) {
+	f.t.Helper()
 	for _, name := range names {
-		s.must(s.e.Define(s.t.Context(), Ref{Queue, name}, map[string]string{"DESCR": name}))
+		f.must(f.engine.Define(f.t.Context(), Ref{Queue, name}, map[string]string{"DESCR": name}))
 	}
 }
 
-func (s *fixture) put(queue string, bodies ...string) {
-	s.t.Helper()
+func (f *fixture) put(queue string, bodies ...string) {
+	f.t.Helper()
 	for _, body := range bodies {
-		_, err := s.e.Put(s.t.Context(), queue, Message{Persistent: true, Body: []byte(body)})
-		s.must(err)
+		_, err := f.engine.Put(f.t.Context(), queue, Message{Persistent: true, Body: []byte(body)})
+		f.must(err)
 	}
 }
 
-func (s *fixture) begin() *Unit {
-	s.t.Helper()
-	u, err := s.e.Begin()
-	s.must(err)
+func (f *fixture) begin() *Unit {
+	f.t.Helper()
+	u, err := f.engine.Begin()
+	f.must(err)
 	return u
 }
 
-func (s *fixture) unitPut(u *Unit, queue, body string) {
-	s.t.Helper()
-	_, err := u.Put(s.t.Context(), queue, Message{Persistent: true, Body: []byte(body)})
-	s.must(err)
+func (f *fixture) unitPut(u *Unit, queue, body string) {
+	f.t.Helper()
+	_, err := u.Put(f.t.Context(), queue, Message{Persistent: true, Body: []byte(body)})
+	f.must(err)
 }
 
-func (s *fixture) unitGet(u *Unit, queue, want string) {
-	s.t.Helper()
-	m, err := u.Get(s.t.Context(), queue)
-	s.must(err)
+func (f *fixture) unitGet(u *Unit, queue, want string) {
+	f.t.Helper()
+	m, err := u.Get(f.t.Context(), queue)
+	f.must(err)
 	if string(m.Body) != want {
-		s.t.Fatalf("got %q, want %q", m.Body, want)
+		f.t.Fatalf("got %q, want %q", m.Body, want)
 	}
 }
 
 // bodies returns the bodies of the available messages on a queue.
-func (s *fixture) bodies(queue string) []string {
-	s.t.Helper()
+func (f *fixture) bodies(queue string) []string {
+	f.t.Helper()
 	var all []string
-	s.must(s.e.Browse(queue, func(m Message) bool {
+	f.must(f.engine.Browse(queue, func(m Message) bool {
 		all = append(all, string(m.Body))
 		return true
 	}))
 	return all
 }
 
-func (s *fixture) wantMessages(queue string, bodies ...string) {
-	s.t.Helper()
-	if got := s.bodies(queue); !slices.Equal(got, bodies) {
-		s.t.Fatalf("on %s: %q, want %q", queue, got, bodies)
+func (f *fixture) wantMessages(queue string, bodies ...string) {
+	f.t.Helper()
+	if got := f.bodies(queue); !slices.Equal(got, bodies) {
+		f.t.Fatalf("on %s: %q, want %q", queue, got, bodies)
 	}
 }
 
 // segmentAt returns the name of the segment containing an LSN.
-func (s *fixture) segmentAt(at wal.LSN) string {
-	s.t.Helper()
+func (f *fixture) segmentAt(at wal.LSN) string {
+	f.t.Helper()
 	name := ""
-	for _, seg := range s.platform.segments {
+	for _, seg := range f.platform.segments {
 		if seg.Start != 0 && seg.Start <= at {
 			name = seg.Name
 		}
@@ -215,11 +215,33 @@ func (s *fixture) segmentAt(at wal.LSN) string {
 }
 
 // removeFile removes a file and returns a function that restores it.
-func (s *fixture) removeFile(name string) (restore func()) {
-	s.t.Helper()
-	content, err := s.disk.Contents(name)
-	s.must(err)
-	s.must(s.disk.Remove(name))
-	s.must(s.disk.SyncDir("log"))
-	return func() { s.disk.Put(name, content) }
+func (f *fixture) removeFile(name string) (restore func()) {
+	f.t.Helper()
+	content, err := f.disk.Contents(name)
+	f.must(err)
+	f.must(f.disk.Remove(name))
+	f.must(f.disk.SyncDir("log"))
+	return func() { f.disk.Put(name, content) }
+}
+
+// multiLayout is a file layout like that of Multiplatforms.
+type multiLayout struct{}
+
+func (multiLayout) Object(r Ref) string {
+	if r.Kind == Queue {
+		return "queues/" + r.Name + "/q"
+	}
+	return string(r.Kind) + "/" + r.Name
+}
+
+func (multiLayout) Control() string { return "checkpoint.fil" }
+
+func (multiLayout) Folders() []string {
+	return []string{"queues", "channel", "queue-manager", "errors"}
+}
+
+// multiCosts follows IBM's table of log overhead for Multiplatforms.
+var multiCosts = Costs{
+	Put: 750, Get: 260, Commit: 750, Backout: 1000, BackoutEach: 12, Define: 1500, Delete: 300, Alter: 1024,
+	Image: 800, Checkpoint: 750, CheckpointUnit: 200, Part: 300, ImagePart: 300,
 }

@@ -16,6 +16,7 @@ import (
 // either the old or the new state is acceptable.
 func (h *history) withPowerFailure(after model, do func() error) {
 	h.rt.Helper()
+	// Values below 1 mean no failure, which makes that the more likely case.
 	opsLeft := rapid.IntRange(-20, 12).Draw(h.rt, "operations until the power fails")
 	if opsLeft > 0 {
 		h.disk.Fault(failAfter(opsLeft))
@@ -50,7 +51,7 @@ func (h *history) randomCrash() {
 	case "killed":
 		h.disk.Kill()
 	}
-	_ = h.e.Crash() // its files are already invalid
+	_ = h.engine.Crash() // its files are already invalid
 }
 
 // startAndCheck starts the queue manager and checks that one of the models holds.
@@ -114,7 +115,7 @@ func (h *history) maybeEndSegment() {
 func (h *history) checkRestarted(report Restarted, candidates []model) {
 	h.rt.Helper()
 	for _, q := range modelQueues {
-		o, err := h.e.Object(Ref{Queue, q})
+		o, err := h.engine.Object(Ref{Queue, q})
 		if err != nil || o.Damaged && !h.damaged[q] {
 			h.fail("%s after a start: %+v, %v", q, o, err)
 		}
@@ -142,8 +143,8 @@ func (h *history) checkRestarted(report Restarted, candidates []model) {
 // lookUpUnits finds the model's units of work in a new engine.
 func (h *history) lookUpUnits() {
 	h.units = map[uint64]*Unit{}
-	for id := range h.model.units {
-		u, err := h.e.Unit(id)
+	for id := range h.model.isPrepared {
+		u, err := h.engine.Unit(id)
 		if err != nil {
 			h.fail("unit of work %d: %v", id, err)
 		}
@@ -151,6 +152,7 @@ func (h *history) lookUpUnits() {
 	}
 }
 
+// failAfter returns a fault that lets n disk operations succeed and fails all later ones.
 func failAfter(n int) func(crashtest.Op) error {
 	return func(crashtest.Op) error {
 		if n--; n < 0 {
@@ -168,7 +170,7 @@ func (h *history) suspend() {
 	if opsLeft > 0 {
 		h.disk.Fault(failAfter(opsLeft))
 	}
-	err := h.e.Suspend(h.t.Context())
+	err := h.engine.Suspend(h.t.Context())
 	h.disk.Fault(nil)
 	if err != nil && opsLeft <= 0 {
 		h.fail("suspend: %v", err)
@@ -208,7 +210,7 @@ func (h *history) maybeRemoveOldSegments() (restore func()) {
 	if rapid.IntRange(0, 2).Draw(h.rt, "the log is away") > 0 {
 		return func() {}
 	}
-	last, _ := h.e.log.Current()
+	last, _ := h.engine.log.Current()
 	var all []func()
 	for _, seg := range h.platform.segments {
 		if seg.Start < last.Start && seg.Start != 0 {

@@ -13,7 +13,8 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// history drives an engine and the model side by side.
+// history applies a random sequence of operations to an engine and to the model, and
+// compares the two.
 type history struct {
 	*fixture
 
@@ -29,10 +30,10 @@ var modelQueues = []string{"A", "B", "C"}
 func newHistory(t *testing.T, rt *rapid.T) *history {
 	h := &history{
 		fixture: drawFixture(t, rt), rt: rt, units: map[uint64]*Unit{}, damaged: map[string]bool{},
-		model: model{queues: map[string][]modelMessage{}, units: map[uint64]bool{}, values: map[string]string{}},
+		model: model{queues: map[string][]modelMessage{}, isPrepared: map[uint64]bool{}, values: map[string]string{}},
 	}
 	h.opts.Threshold = rapid.SampledFrom([]int64{0, 1000, 5000}).Draw(rt, "threshold")
-	h.e.opts.Threshold = h.opts.Threshold
+	h.engine.opts.Threshold = h.opts.Threshold
 	h.define(modelQueues...)
 	for _, q := range modelQueues {
 		h.model.queues[q] = nil
@@ -47,22 +48,23 @@ func (h *history) fail(format string, args ...any) {
 
 func (h *history) drawQueue() string { return rapid.SampledFrom(modelQueues).Draw(h.rt, "queue") }
 
-// drawUnit returns an open unit of work, a new one or none.
+// drawUnit returns an open unit of work, a new one or none (nil, 0).
 func (h *history) drawUnit() (*Unit, uint64) {
-	ids := []uint64{0, 1 << 62}
-	for _, id := range slices.Sorted(maps.Keys(h.model.units)) {
-		if !h.model.units[id] {
+	const noUnit, newUnit = 0, 1 << 62
+	ids := []uint64{noUnit, newUnit}
+	for _, id := range slices.Sorted(maps.Keys(h.model.isPrepared)) {
+		if !h.model.isPrepared[id] {
 			ids = append(ids, id)
 		}
 	}
 	id := rapid.SampledFrom(ids).Draw(h.rt, "unit of work")
-	if id == 1<<62 {
-		u, err := h.e.Begin()
+	if id == newUnit {
+		u, err := h.engine.Begin()
 		if err != nil {
 			h.fail("begin: %v", err)
 		}
 		id = u.ID()
-		h.units[id], h.model.units[id] = u, false
+		h.units[id], h.model.isPrepared[id] = u, false
 	}
 	return h.units[id], id
 }
@@ -78,14 +80,14 @@ func (h *history) put() {
 	m := Message{Priority: rapid.SampledFrom([]int{0, 0, 4, 9}).Draw(h.rt, "priority"), Persistent: rapid.IntRange(0, 3).Draw(h.rt, "persistent") > 0, Body: []byte(body)}
 	var err error
 	if u == nil {
-		_, err = h.e.Put(h.t.Context(), name, m)
+		_, err = h.engine.Put(h.t.Context(), name, m)
 	} else {
 		_, err = u.Put(h.t.Context(), name, m)
 	}
 	if h.checkDamaged(name, err) {
 		return
 	}
-	h.model.queues[name] = append(h.model.queues[name], modelMessage{body: body, priority: m.Priority, persistent: m.Persistent, put: id})
+	h.model.queues[name] = append(h.model.queues[name], modelMessage{body: body, priority: m.Priority, persistent: m.Persistent, putBy: id})
 }
 
 // checkDamaged checks that err is ErrDamaged if the queue is damaged and nil otherwise,
@@ -103,7 +105,7 @@ func (h *history) get() {
 	var m Message
 	var err error
 	if u == nil {
-		m, err = h.e.Get(h.t.Context(), name)
+		m, err = h.engine.Get(h.t.Context(), name)
 	} else {
 		m, err = u.Get(h.t.Context(), name)
 	}
@@ -124,20 +126,20 @@ func (h *history) get() {
 	if u == nil {
 		h.model.queues[name] = slices.Delete(h.model.queues[name], i, i+1)
 	} else {
-		h.model.queues[name][i].got = id
+		h.model.queues[name][i].gotBy = id
 	}
 }
 
 // endUnit commits, backs out or prepares; the power may fail meanwhile.
 func (h *history) endUnit() {
-	ids := slices.Sorted(maps.Keys(h.model.units))
+	ids := slices.Sorted(maps.Keys(h.model.isPrepared))
 	if len(ids) == 0 {
 		return
 	}
 	id := rapid.SampledFrom(ids).Draw(h.rt, "unit of work")
 	u := h.units[id]
 	action := rapid.SampledFrom([]string{"commit", "commit", "back out", "prepare", "back out by the queue manager"}).Draw(h.rt, "end")
-	if action != "commit" && action != "back out" && h.model.units[id] {
+	if action != "commit" && action != "back out" && h.model.isPrepared[id] {
 		return
 	}
 	after := h.model.clone()
@@ -153,7 +155,7 @@ func (h *history) endUnit() {
 			after.end(id, false)
 			return h.backOut(u)
 		}
-		after.units[id] = true
+		after.isPrepared[id] = true
 		return u.Prepare(h.t.Context(), []byte{byte(id)})
 	})
 }
@@ -165,7 +167,7 @@ func (h *history) diffModel() string {
 			continue
 		}
 		var got []string
-		err := h.e.Browse(q, func(m Message) bool { got = append(got, string(m.Body)); return true })
+		err := h.engine.Browse(q, func(m Message) bool { got = append(got, string(m.Body)); return true })
 		if want := h.model.visible(q, 0); err != nil || !slices.Equal(got, want) {
 			return fmt.Sprintf("on %s: %.60q, want %.60q, %v", q, got, want, err)
 		}
@@ -174,18 +176,18 @@ func (h *history) diffModel() string {
 		return diff
 	}
 	values := map[string]string{}
-	for key, value := range h.e.Kept() {
+	for key, value := range h.engine.Kept() {
 		values[key] = string(value)
 	}
 	if !maps.Equal(values, h.model.values) {
 		return fmt.Sprintf("values %q, want %q", values, h.model.values)
 	}
-	for _, u := range h.e.Units() {
-		if prepared, ok := h.model.units[u.ID]; !ok || prepared != u.Prepared {
+	for _, u := range h.engine.Units() {
+		if prepared, ok := h.model.isPrepared[u.ID]; !ok || prepared != u.Prepared {
 			return fmt.Sprintf("unit of work %+v", u)
 		}
 	}
-	if got, want := len(h.e.Units()), len(h.model.units); got != want {
+	if got, want := len(h.engine.Units()), len(h.model.isPrepared); got != want {
 		return fmt.Sprintf("%d units of work, want %d", got, want)
 	}
 	return ""
@@ -196,11 +198,11 @@ func (h *history) diffNonPersistent() string {
 	for _, q := range modelQueues {
 		want := 0
 		for _, m := range h.model.queues[q] {
-			if !m.persistent && m.put == 0 {
+			if !m.persistent && m.putBy == 0 {
 				want++
 			}
 		}
-		o, err := h.e.Object(Ref{Queue, q})
+		o, err := h.engine.Object(Ref{Queue, q})
 		if err != nil || !o.Damaged && o.NonPersistent != want {
 			return fmt.Sprintf("%s has %d messages that are not persistent, want %d, %v", q, o.NonPersistent, want, err)
 		}
@@ -213,8 +215,8 @@ func (h *history) clear() {
 	if h.damaged[name] {
 		return
 	}
-	busy := slices.ContainsFunc(h.model.queues[name], func(m modelMessage) bool { return m.put != 0 || m.got != 0 })
-	err := h.e.Clear(h.t.Context(), name)
+	busy := slices.ContainsFunc(h.model.queues[name], func(m modelMessage) bool { return m.putBy != 0 || m.gotBy != 0 })
+	err := h.engine.Clear(h.t.Context(), name)
 	if busy != errors.Is(err, ErrInUse) || !busy && err != nil {
 		h.fail("clearing %s, in use %v: %v", name, busy, err)
 	}
@@ -224,7 +226,7 @@ func (h *history) clear() {
 }
 
 func (h *history) checkpoint() {
-	h.withPowerFailure(h.model.clone(), func() error { _, err := h.e.Checkpoint(h.t.Context()); return err })
+	h.withPowerFailure(h.model.clone(), func() error { _, err := h.engine.Checkpoint(h.t.Context()); return err })
 }
 
 func (h *history) image() {
@@ -232,7 +234,7 @@ func (h *history) image() {
 	if h.damaged[name] {
 		return
 	}
-	h.withPowerFailure(h.model.clone(), func() error { return h.e.Image(h.t.Context(), Ref{Queue, name}) })
+	h.withPowerFailure(h.model.clone(), func() error { return h.engine.Image(h.t.Context(), Ref{Queue, name}) })
 }
 
 func (h *history) damage() {
@@ -240,18 +242,18 @@ func (h *history) damage() {
 	if h.damaged[name] {
 		return
 	}
-	if err := h.e.Damage(h.t.Context(), Ref{Queue, name}); err != nil {
+	if err := h.engine.Damage(h.t.Context(), Ref{Queue, name}); err != nil {
 		h.fail("damage: %v", err)
 	}
 	h.damaged[name] = true
 	h.model.dropNonPersistent(name)
 }
 
-func (h *history) rebuild() {
+func (h *history) recoverObject() {
 	name := h.drawQueue()
 	recovered := false
 	h.withPowerFailure(h.model.clone(), func() (err error) {
-		recovered, err = h.e.Rebuild(h.t.Context(), Ref{Queue, name})
+		recovered, err = h.engine.Rebuild(h.t.Context(), Ref{Queue, name})
 		if recovered && err == nil {
 			h.damaged[name] = false
 		}
@@ -260,7 +262,7 @@ func (h *history) rebuild() {
 }
 
 func (h *history) endCleanly() {
-	if err := h.e.End(h.t.Context()); err != nil {
+	if err := h.engine.End(h.t.Context()); err != nil {
 		h.fail("end: %v", err)
 	}
 	h.startAndCheck(h.model)
@@ -282,7 +284,7 @@ func TestRandomHistories(t *testing.T) {
 			"checkpoint": func(*rapid.T) { h.checkpoint() },
 			"image":      func(*rapid.T) { h.image() },
 			"damage":     func(*rapid.T) { h.damage() },
-			"rebuild":    func(*rapid.T) { h.rebuild() },
+			"rebuild":    func(*rapid.T) { h.recoverObject() },
 			"prune":      func(*rapid.T) { h.prune() },
 			"crash":      func(*rapid.T) { h.crashAndRestart(h.model) },
 			"clean end":  func(*rapid.T) { h.endCleanly() },
@@ -298,28 +300,6 @@ func TestRandomHistories(t *testing.T) {
 			},
 		})
 	})
-}
-
-// multiLayout is a file layout like that of Multiplatforms.
-type multiLayout struct{}
-
-func (multiLayout) Object(r Ref) string {
-	if r.Kind == Queue {
-		return "queues/" + r.Name + "/q"
-	}
-	return string(r.Kind) + "/" + r.Name
-}
-
-func (multiLayout) Control() string { return "checkpoint.fil" }
-
-func (multiLayout) Folders() []string {
-	return []string{"queues", "channel", "queue-manager", "errors"}
-}
-
-// multiCosts follows IBM's table of log overhead for Multiplatforms.
-var multiCosts = Costs{
-	Put: 750, Get: 260, Commit: 750, Backout: 1000, BackoutEach: 12, Define: 1500, Delete: 300, Alter: 1024,
-	Image: 800, Checkpoint: 750, CheckpointUnit: 200, Part: 300, ImagePart: 300,
 }
 
 // drawFixture returns a fixture with a random log format and file layout.
@@ -354,7 +334,7 @@ func (h *history) drawLogFormat() {
 
 // backOut has the queue manager back out u. The application may never notice.
 func (h *history) backOut(u *Unit) error {
-	if err := h.e.BackOut(h.t.Context(), u.ID()); err != nil {
+	if err := h.engine.BackOut(h.t.Context(), u.ID()); err != nil {
 		return err
 	}
 	if rapid.Bool().Draw(h.rt, "application commits") {
@@ -377,7 +357,7 @@ func (h *history) putOutsideUnit() {
 	after := h.model.clone()
 	after.queues[name] = append(after.queues[name], modelMessage{body: body, persistent: true})
 	h.withPowerFailure(after, func() error {
-		_, err := h.e.Put(h.t.Context(), name, Message{Persistent: true, Body: []byte(body)})
+		_, err := h.engine.Put(h.t.Context(), name, Message{Persistent: true, Body: []byte(body)})
 		return err
 	})
 }
@@ -391,21 +371,21 @@ func (h *history) changeValue() {
 	h.withPowerFailure(after, func() error {
 		if drop {
 			delete(after.values, key)
-			return h.e.Drop(h.t.Context(), key)
+			return h.engine.Drop(h.t.Context(), key)
 		}
 		after.values[key] = value
-		return h.e.Keep(h.t.Context(), key, []byte(value))
+		return h.engine.Keep(h.t.Context(), key, []byte(value))
 	})
 }
 
 // breakFile removes or corrupts a queue's file and calls Verify.
 func (h *history) breakFile() {
 	name := h.drawQueue()
-	o, err := h.e.Object(Ref{Queue, name})
+	o, err := h.engine.Object(Ref{Queue, name})
 	if err != nil || o.Damaged || o.Hardened == 0 {
 		return
 	}
-	file := h.e.store.path(h.e.store.objectFileName(o.Ref))
+	file := h.engine.store.path(h.engine.store.objectFileName(o.Ref))
 	mustDetect := true
 	if rapid.Bool().Draw(h.rt, "removed") {
 		h.must(h.disk.Remove(file))
@@ -416,9 +396,9 @@ func (h *history) breakFile() {
 		b[at] ^= 1
 		h.disk.Put(file, b)
 		// The remains of a torn batch are ignored.
-		mustDetect = int64(at) < h.e.objects[o.Ref].file.size
+		mustDetect = int64(at) < h.engine.objects[o.Ref].file.size
 	}
-	switch err := h.e.Verify(h.t.Context(), o.Ref); {
+	switch err := h.engine.Verify(h.t.Context(), o.Ref); {
 	case errors.Is(err, ErrDamaged):
 		h.damaged[name] = true
 		h.model.dropNonPersistent(name)
@@ -429,99 +409,12 @@ func (h *history) breakFile() {
 
 // prune removes the segments that no recovery point needs.
 func (h *history) prune() {
-	m := h.e.Status().Marks
-	from := m.Restart.older(m.Media).LSN
+	points := h.engine.Status().Marks
+	from := points.Restart.older(points.Media).LSN
 	for len(h.platform.segments) > 1 && h.platform.segments[1].Start != 0 && h.platform.segments[1].Start <= from {
 		if err := h.disk.Remove(h.platform.segments[0].Name); err != nil {
 			h.fail("%v", err)
 		}
 		h.platform.segments = h.platform.segments[1:]
 	}
-}
-
-// model is the expected state of a queue manager, computed without a log or files.
-type model struct {
-	queues map[string][]modelMessage // in the order of the puts
-	units  map[uint64]bool           // active units of work; true if prepared
-	values map[string]string
-}
-
-type modelMessage struct {
-	body       string
-	priority   int
-	persistent bool
-	put, got   uint64 // ID of the active unit of work, or 0
-}
-
-func (m model) clone() model {
-	n := model{queues: map[string][]modelMessage{}, units: maps.Clone(m.units), values: maps.Clone(m.values)}
-	for name, q := range m.queues {
-		n.queues[name] = slices.Clone(q)
-	}
-	return n
-}
-
-// end commits or backs out a unit of work.
-func (m model) end(unit uint64, commit bool) {
-	for name, q := range m.queues {
-		var remaining []modelMessage
-		for _, msg := range q {
-			if msg.got == unit && commit || msg.put == unit && !commit {
-				continue
-			}
-			if msg.got == unit {
-				msg.got = 0
-			}
-			if msg.put == unit {
-				msg.put = 0
-			}
-			remaining = append(remaining, msg)
-		}
-		m.queues[name] = remaining
-	}
-	delete(m.units, unit)
-}
-
-// stop applies the effects of a shutdown or crash.
-func (m model) stop() {
-	for _, u := range slices.Sorted(maps.Keys(m.units)) {
-		if !m.units[u] {
-			m.end(u, false)
-		}
-	}
-	for name := range m.queues {
-		m.dropNonPersistent(name)
-	}
-}
-
-func (m model) dropNonPersistent(name string) {
-	m.queues[name] = slices.DeleteFunc(m.queues[name], func(msg modelMessage) bool { return !msg.persistent })
-}
-
-// inDoubt reports whether a prepared unit of work has changes on a queue.
-func (m model) inDoubt(name string) bool {
-	return slices.ContainsFunc(m.queues[name], func(msg modelMessage) bool {
-		return msg.persistent && (m.units[msg.put] || m.units[msg.got])
-	})
-}
-
-func (m model) visible(name string, unit uint64) []string {
-	var all []string
-	for p := MaxPriority; p >= 0; p-- {
-		for _, msg := range m.queues[name] {
-			if msg.priority == p && msg.got == 0 && (msg.put == 0 || msg.put == unit) {
-				all = append(all, msg.body)
-			}
-		}
-	}
-	return all
-}
-
-func (m model) String() string {
-	var b strings.Builder
-	for _, name := range slices.Sorted(maps.Keys(m.queues)) {
-		fmt.Fprintf(&b, "%s:%v ", name, m.queues[name])
-	}
-	fmt.Fprintf(&b, "units:%v", m.units)
-	return b.String()
 }

@@ -16,11 +16,12 @@ func (e *Engine) Image(ctx context.Context, objects ...Ref) error {
 	if err := e.checkRunning(); err != nil {
 		return err
 	}
-	return e.recordImages(ctx, objects, false)
+	return e.recordImages(ctx, objects, false /* early */)
 }
 
-// recordImages requires e.mu. early is set for images taken before an Alter makes the
-// objects recoverable.
+// recordImages logs the images and forces the log. It requires e.mu. early is set for
+// images taken before an Alter makes the objects recoverable; see
+// [Engine.ImageBeforeAlter].
 func (e *Engine) recordImages(ctx context.Context, objects []Ref, early bool) error {
 	begins := make([]Mark, 0, len(objects))
 	var imageErr error
@@ -54,7 +55,7 @@ func (e *Engine) writeImage(ctx context.Context, ref Ref) (Mark, error) {
 	if err != nil {
 		return Mark{}, err
 	}
-	begin, err := e.write(ctx, &record{kind: recImage, object: o.id, ref: o.ref, attrs: o.attrs, next: o.next})
+	begin, err := e.write(ctx, &record{kind: recImage, object: o.id, ref: o.ref, attrs: o.attrs, next: o.nextSequence})
 	if err != nil {
 		return Mark{}, err
 	}
@@ -85,15 +86,15 @@ func (e *Engine) imageParts(o *object) func(yield func([]op) bool) {
 	return func(yield func([]op) bool) {
 		var part []op
 		size, limit := 0, e.imagePartSize()
-		for p := range e.splitImageOps(o) {
-			bytes := len(p.message.Body) + opBytes
+		for change := range e.splitImageOps(o) {
+			bytes := len(change.message.Body) + opBytes
 			if len(part) > 0 && size+bytes > limit {
 				if !yield(part) {
 					return
 				}
 				part, size = nil, 0
 			}
-			part, size = append(part, p), size+bytes
+			part, size = append(part, change), size+bytes
 		}
 		if len(part) > 0 {
 			yield(part)
@@ -106,15 +107,15 @@ func (e *Engine) imageParts(o *object) func(yield func([]op) bool) {
 func (e *Engine) splitImageOps(o *object) func(yield func(op) bool) {
 	limit := max(1, e.imagePartSize()-opBytes)
 	return func(yield func(op) bool) {
-		for p := range e.imageOps(o) {
-			body := p.message.Body
+		for change := range e.imageOps(o) {
+			body := change.message.Body
 			if e.opts.Part > 0 && len(body) > limit {
-				p.total, p.message.Body = len(body), body[:limit]
+				change.total, change.message.Body = len(body), body[:limit]
 			}
-			if !yield(p) {
+			if !yield(change) {
 				return
 			}
-			for rest := body[len(p.message.Body):]; len(rest) > 0; {
+			for rest := body[len(change.message.Body):]; len(rest) > 0; {
 				n := min(limit, len(rest))
 				if !yield(op{object: o.id, continuation: true, message: Message{Body: rest[:n]}}) {
 					return
@@ -133,8 +134,8 @@ func (e *Engine) imageOps(o *object) func(yield func(op) bool) {
 				return
 			}
 		}
-		for p := range e.uncommittedOps(o) {
-			if !yield(p) {
+		for change := range e.uncommittedOps(o) {
+			if !yield(change) {
 				return
 			}
 		}
@@ -146,18 +147,18 @@ func (e *Engine) imageOps(o *object) func(yield func(op) bool) {
 func (e *Engine) uncommittedOps(o *object) func(yield func(op) bool) {
 	return func(yield func(op) bool) {
 		for _, u := range e.orderedUnits() {
-			for _, p := range u.ops {
-				if p.object != o.id {
+			for _, change := range u.ops {
+				if change.object != o.id {
 					continue
 				}
-				m := o.find(p.message.Sequence)
+				m := o.find(change.message.Sequence)
 				if m == nil || !m.Persistent {
 					continue
 				}
-				if !p.get {
-					p.message = m.Message
+				if !change.get {
+					change.message = m.Message
 				}
-				if !yield(p) {
+				if !yield(change) {
 					return
 				}
 			}
@@ -179,8 +180,8 @@ func (e *Engine) ImageBytes(ref Ref) (int64, error) {
 	}
 	limit := max(1, e.imagePartSize()-opBytes)
 	bytes := int64(0)
-	for p := range e.imageOps(o) {
-		n := len(p.message.Body)
+	for change := range e.imageOps(o) {
+		n := len(change.message.Body)
 		bytes += int64(n + opBytes*(1+n/limit))
 	}
 	return bytes, nil

@@ -9,26 +9,26 @@ import (
 // ImageBytes is an upper bound, also with split and uncommitted messages.
 func TestImageBytes(t *testing.T) {
 	for _, part := range []int{0, 1000} {
-		s := newFixtureWith(t, 64<<10, func(o *Options) { o.Part = part })
-		s.define("A")
+		f := newFixtureWith(t, 64<<10, func(o *Options) { o.Part = part })
+		f.define("A")
 		for _, n := range []int{0, 1, 900, 5_000} {
-			s.put("A", strings.Repeat("x", n))
+			f.put("A", strings.Repeat("x", n))
 		}
-		u := s.begin()
-		s.unitPut(u, "A", strings.Repeat("y", 3_000))
+		u := f.begin()
+		f.unitPut(u, "A", strings.Repeat("y", 3_000))
 		if _, err := u.Get(t.Context(), "A"); err != nil {
 			t.Fatal(err)
 		}
-		bytes, err := s.e.ImageBytes(Ref{Queue, "A"})
-		s.must(err)
-		before := s.e.Position()
-		s.must(s.e.Image(t.Context(), Ref{Queue, "A"}))
-		took := int64(s.e.Position() - before)
-		const frame = 600 // begin and end records, and record headers
-		if least := int64(8_901); bytes < least || took > bytes+frame {
-			t.Errorf("part size %d: image uses %d bytes, estimate is %d", part, took, bytes)
+		estimate, err := f.engine.ImageBytes(Ref{Queue, "A"})
+		f.must(err)
+		before := f.engine.Position()
+		f.must(f.engine.Image(t.Context(), Ref{Queue, "A"}))
+		used := int64(f.engine.Position() - before)
+		const overhead = 600 // begin and end records, and record headers
+		if minBytes := int64(8_901); estimate < minBytes || used > estimate+overhead {
+			t.Errorf("part size %d: image uses %d bytes, estimate is %d", part, used, estimate)
 		}
-		if _, err := s.e.ImageBytes(Ref{Queue, "B"}); !errors.Is(err, ErrNoObject) {
+		if _, err := f.engine.ImageBytes(Ref{Queue, "B"}); !errors.Is(err, ErrNoObject) {
 			t.Error(err)
 		}
 	}

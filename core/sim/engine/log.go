@@ -27,7 +27,7 @@ func (e *Engine) write(ctx context.Context, r *record) (Mark, error) {
 		}
 	}
 	rest := e.splitLongPut(r)
-	at, err := e.appendRecord(ctx, u, r)
+	point, err := e.appendRecord(ctx, u, r)
 	for len(rest) > 0 && err == nil {
 		n := min(len(rest), e.opts.Part)
 		part := &record{kind: recPutPart, unit: r.unit, object: r.object, message: Message{Sequence: r.message.Sequence, Body: rest[:n]}}
@@ -44,7 +44,7 @@ func (e *Engine) write(ctx context.Context, r *record) (Mark, error) {
 			return Mark{}, err
 		}
 	}
-	return at, nil
+	return point, nil
 }
 
 // logUnitBegin writes the begin record if the unit of work has no records yet.
@@ -79,22 +79,22 @@ func (e *Engine) appendRecord(ctx context.Context, u *Unit, r *record) (Mark, er
 	r.padded = e.opts.Costs != nil
 	e.scratch = r.encode(e.scratch[:0])
 	bytes := e.opts.Costs.recordSize(r, len(e.scratch))
-	at, err := e.log.AppendFilled(e.scratch, bytes)
+	lsn, err := e.log.AppendFilled(e.scratch, bytes)
 	if errors.Is(err, wal.ErrFull) {
 		if err := e.rotate(ctx); err != nil {
 			return Mark{}, err
 		}
-		at, err = e.log.AppendFilled(e.scratch, bytes)
+		lsn, err = e.log.AppendFilled(e.scratch, bytes)
 	}
 	if err != nil {
 		return Mark{}, fmt.Errorf("writing %d bytes to the log: %w", max(bytes, len(e.scratch)), err)
 	}
-	e.lastLSN = at
-	m := Mark{LSN: at, Time: r.time}
+	e.lastLSN = lsn
+	point := Mark{LSN: lsn, Time: r.time}
 	if u != nil {
-		u.trackRecord(m)
+		u.trackRecord(point)
 	}
-	return m, nil
+	return point, nil
 }
 
 // addDetail adds the fields that only log dumps need.
@@ -163,11 +163,11 @@ func (e *Engine) Rotate(ctx context.Context) error {
 // updateDurably calls update and then waits, without holding the lock, until the record
 // is durable.
 func (e *Engine) updateDurably(ctx context.Context, prepare func() (*record, error), apply func(Mark)) error {
-	at, err := e.update(ctx, prepare, apply)
-	if err != nil || at == 0 {
+	lsn, err := e.update(ctx, prepare, apply)
+	if err != nil || lsn == 0 {
 		return err
 	}
-	return e.force(ctx, at)
+	return e.force(ctx, lsn)
 }
 
 // update, holding the lock, logs the record that prepare returns and calls apply to
@@ -183,34 +183,34 @@ func (e *Engine) update(ctx context.Context, prepare func() (*record, error), ap
 	if err != nil {
 		return 0, err
 	}
-	var m Mark
+	var point Mark
 	var last wal.LSN
 	if r != nil {
-		if m, err = e.write(ctx, r); err != nil {
+		if point, err = e.write(ctx, r); err != nil {
 			return 0, err
 		}
 		last = e.lastLSN
 	}
-	apply(m)
+	apply(point)
 	return last, nil
 }
 
 // Force waits until the record at an LSN and all earlier records are durable. Zero means
 // the latest record. Use it after [Unit.CommitAsync]. The error wraps [ErrStopped] if the
 // log has failed or is closed.
-func (e *Engine) Force(ctx context.Context, at wal.LSN) error {
-	if at == 0 {
+func (e *Engine) Force(ctx context.Context, lsn wal.LSN) error {
+	if lsn == 0 {
 		e.mu.Lock()
-		at = e.lastLSN
+		lsn = e.lastLSN
 		e.mu.Unlock()
 	}
-	return e.force(ctx, at)
+	return e.force(ctx, lsn)
 }
 
 // force waits until a record is durable. It does not need the lock, so concurrent callers
 // share a sync.
-func (e *Engine) force(ctx context.Context, at wal.LSN) error {
-	err := e.log.Force(ctx, at)
+func (e *Engine) force(ctx context.Context, lsn wal.LSN) error {
+	err := e.log.Force(ctx, lsn)
 	if errors.Is(err, wal.ErrFailed) || errors.Is(err, wal.ErrClosed) {
 		return fmt.Errorf("%w: %w", ErrStopped, err)
 	}

@@ -55,11 +55,11 @@ func (e *Engine) Rebuild /*rename:Rebuild:RecoverObject*/ (ctx context.Context, 
 		return false, err
 	}
 	end := e.log.Durable()
-	n, err := e.recoverFromLog(ctx, o, end)
+	recovered, err := e.recoverFromLog(ctx, o, end)
 	if err != nil {
 		return false, err
 	}
-	if err = e.store.write(n, end); err == nil {
+	if err = e.store.write(recovered, end); err == nil {
 		err = e.store.syncDirs()
 	}
 	if err != nil {
@@ -73,38 +73,38 @@ func (e *Engine) Rebuild /*rename:Rebuild:RecoverObject*/ (ctx context.Context, 
 // recoverFromLog replaces a damaged object in memory by reading the log up to end. It
 // writes nothing, and changes nothing on failure.
 func (e *Engine) recoverFromLog(ctx context.Context, damaged *object, end wal.LSN) (*object, error) {
-	b := &mediaReplay{id: damaged.id, media: damaged.media}
-	b.work = unitTracker{
-		units: map[uint64]*logUnit{}, wanted: func(id uint64) bool { return id == b.id },
+	state := &mediaReplay{id: damaged.id, media: damaged.media}
+	state.tracker = unitTracker{
+		units: map[uint64]*logUnit{}, wanted: func(id uint64) bool { return id == state.id },
 		redo: func(at wal.LSN, p *op) error {
-			if p.object != b.id {
+			if p.object != state.id {
 				return nil
 			}
-			return b.object.redo(at, p)
+			return state.object.redo(at, p)
 		},
 	}
 	errInfo := LogError{Purpose: ForRebuild, Object: damaged.ref, From: damaged.media}
-	if _, err := e.readLog(ctx, errInfo, wal.ReadOptions{Until: end}, b.process); err != nil {
+	if _, err := e.readLog(ctx, errInfo, wal.ReadOptions{Until: end}, state.process); err != nil {
 		return nil, err
 	}
-	if !b.imageComplete {
+	if !state.imageComplete {
 		return nil, fmt.Errorf("%w: the image of %s at %s has no end", ErrFormat, damaged.ref, damaged.media.LSN)
 	}
-	n := b.object
-	n.next = max(n.next, damaged.next)
-	for _, l := range b.work.active() {
-		for i := range l.ops {
-			u := e.units[l.id]
+	recovered := state.object
+	recovered.nextSequence = max(recovered.nextSequence, damaged.nextSequence)
+	for _, logged := range state.tracker.active() {
+		for i := range logged.ops {
+			u := e.units[logged.id]
 			if u == nil {
-				return nil, fmt.Errorf("%w: log shows unit of work %d as active on %s, but it has ended", ErrFormat, l.id, n.ref)
+				return nil, fmt.Errorf("%w: log shows unit of work %d as active on %s, but it has ended", ErrFormat, logged.id, recovered.ref)
 			}
-			if err := n.restoreUncommitted(u, &l.ops[i]); err != nil {
+			if err := recovered.restoreUncommitted(u, &logged.ops[i]); err != nil {
 				return nil, err
 			}
 		}
 	}
-	e.addObject(n)
-	return n, nil
+	e.addObject(recovered)
+	return recovered, nil
 }
 
 // mediaReplay is the state of a media recovery, which reads from an object's image or
@@ -115,7 +115,7 @@ type mediaReplay struct {
 	object        *object // nil before the first record
 	imageComplete bool
 	pendingPut    *op // split message whose remaining parts have not been read
-	work          unitTracker
+	tracker       unitTracker
 }
 
 func (b *mediaReplay) process(at wal.LSN, payload []byte) error {
@@ -123,14 +123,14 @@ func (b *mediaReplay) process(at wal.LSN, payload []byte) error {
 	if err != nil {
 		return err
 	}
-	m := Mark{LSN: at, Time: r.time}
+	point := Mark{LSN: at, Time: r.time}
 	switch {
 	case b.object == nil:
-		return b.begin(m, &r)
+		return b.begin(point, &r)
 	case !b.imageComplete:
 		return b.readImageRecord(&r)
 	case r.kind.isUnitRecord():
-		return b.work.process(m, &r)
+		return b.tracker.process(point, &r)
 	case r.object == b.id && r.kind == recAlter:
 		b.object.alter(r.attrs)
 	case r.object == b.id && r.kind == recClear:
@@ -149,7 +149,7 @@ func (b *mediaReplay) begin(at Mark, r *record) error {
 		return fmt.Errorf("%w: expected the object's image or definition", ErrFormat)
 	}
 	b.object = newObject(b.id, r.ref, r.attrs, b.media)
-	b.object.next = max(1, r.next)
+	b.object.nextSequence = max(1, r.next)
 	return nil
 }
 
@@ -164,46 +164,46 @@ func (b *mediaReplay) readImageRecord(r *record) error {
 		return fmt.Errorf("%w: the image is interrupted", ErrFormat)
 	}
 	for i := range r.ops {
-		p, err := b.reassemble(&r.ops[i])
+		change, err := b.reassemble(&r.ops[i])
 		if err != nil {
 			return err
 		}
-		if p == nil {
+		if change == nil {
 			continue
 		}
-		p.object = b.id
-		if p.unit == 0 {
-			if err := b.object.redo(b.media.LSN, p); err != nil {
+		change.object = b.id
+		if change.unit == 0 {
+			if err := b.object.redo(b.media.LSN, change); err != nil {
 				return err
 			}
 			continue
 		}
-		u := b.work.unit(p.unit, b.media)
-		u.ops = append(u.ops, *p)
+		u := b.tracker.unit(change.unit, b.media)
+		u.ops = append(u.ops, *change)
 	}
 	return nil
 }
 
 // reassemble joins the parts of a split message. It returns nil until the message is
 // complete.
-func (b *mediaReplay) reassemble(p *op) (*op, error) {
+func (b *mediaReplay) reassemble(change *op) (*op, error) {
 	switch {
-	case p.continuation != (b.pendingPut != nil):
+	case change.continuation != (b.pendingPut != nil):
 		return nil, fmt.Errorf("%w: incomplete message in image", ErrFormat)
-	case p.continuation:
-		b.pendingPut.message.Body = append(b.pendingPut.message.Body, p.message.Body...)
-	case p.total > 0:
-		b.pendingPut = p
+	case change.continuation:
+		b.pendingPut.message.Body = append(b.pendingPut.message.Body, change.message.Body...)
+	case change.total > 0:
+		b.pendingPut = change
 	default:
-		return p, nil
+		return change, nil
 	}
-	part := b.pendingPut
-	switch have := len(part.message.Body); {
-	case have > part.total:
+	put := b.pendingPut
+	switch have := len(put.message.Body); {
+	case have > put.total:
 		return nil, fmt.Errorf("%w: a message of the image is too long", ErrFormat)
-	case have < part.total:
+	case have < put.total:
 		return nil, nil
 	}
-	b.pendingPut, part.total = nil, 0
-	return part, nil
+	b.pendingPut, put.total = nil, 0
+	return put, nil
 }

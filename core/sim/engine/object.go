@@ -101,10 +101,11 @@ type object struct {
 }
 
 func newObject(id uint64, ref Ref, attrs map[string]string, media Mark) *object {
-	return &object{id: id, ref: ref, attrs: attrs, media: media, dirty: true, queue: queue{next: 1}}
+	return &object{id: id, ref: ref, attrs: attrs, media: media, dirty: true, queue: queue{nextSequence: 1}}
 }
 
-// markForRewrite is called for a file that is newer than the last complete checkpoint.
+// markForRewrite makes the next checkpoint replace the file. It is called for a file that
+// is newer than the last complete checkpoint and so may not be durable.
 func (o *object) markForRewrite() { o.needsRewrite, o.dirty = true, true }
 
 // markDamaged discards the object's content.
@@ -113,7 +114,7 @@ func (o *object) markDamaged() {
 		o.lastAttrs = o.attrs
 	}
 	o.damaged, o.attrs, o.rules, o.file, o.dirty, o.needsRewrite = true, nil, nil, fileState{}, false, false
-	o.queue = queue{next: o.next}
+	o.queue = queue{nextSequence: o.nextSequence}
 }
 
 func (o *object) checkUndamaged() error {

@@ -42,9 +42,9 @@ type fileState struct {
 
 // batch is the decoded payload of a batch.
 type batch struct {
-	hardened wal.LSN
-	id       uint64
-	next     uint64
+	hardened     wal.LSN
+	id           uint64
+	nextSequence uint64
 	// hasDefinition is set, with ref and attrs, in the first batch and whenever the
 	// attributes change.
 	hasDefinition bool
@@ -55,7 +55,7 @@ type batch struct {
 }
 
 func (p *batch) encode(b []byte) []byte {
-	b = appendNumbers(b, uint64(p.hardened), p.id, p.next)
+	b = appendNumbers(b, uint64(p.hardened), p.id, p.nextSequence)
 	if p.hasDefinition {
 		b = appendAttributes(appendRef(append(b, 1), p.ref), p.attrs)
 	} else {
@@ -72,21 +72,21 @@ func (p *batch) encode(b []byte) []byte {
 
 func decodeBatch(b []byte) (batch, error) {
 	d := decoder{rest: b}
-	p := batch{hardened: wal.LSN(d.number()), id: d.number(), next: d.number()}
-	if p.hasDefinition = d.byte() == 1; p.hasDefinition {
-		p.ref, p.attrs = d.ref(), d.attributes()
+	decoded := batch{hardened: wal.LSN(d.number()), id: d.number(), nextSequence: d.number()}
+	if decoded.hasDefinition = d.byte() == 1; decoded.hasDefinition {
+		decoded.ref, decoded.attrs = d.ref(), d.attributes()
 	}
 	for range d.count() {
-		p.removed = append(p.removed, d.number())
+		decoded.removed = append(decoded.removed, d.number())
 	}
 	for range d.count() {
 		m := d.fileMessage()
 		if d.err != nil {
 			break
 		}
-		p.added = append(p.added, m)
+		decoded.added = append(decoded.added, m)
 	}
-	return p, d.end()
+	return decoded, d.end()
 }
 
 // sealBatch fills in the header of b, whose payload starts at batchHeaderSize, and
@@ -110,15 +110,15 @@ func readObject(content []byte) (*object, error) {
 		if !ok {
 			break
 		}
-		p, err := decodeBatch(payload)
+		decoded, err := decodeBatch(payload)
 		if err == nil {
-			err = o.applyBatch(&p)
+			err = o.applyBatch(&decoded)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("at byte %d: %w", o.file.size, err)
 		}
-		at := o.file.size
-		o.file = fileState{hardened: p.hardened, size: at + batchHeaderSize + int64(len(payload)), sum: sum, lastOffset: at}
+		offset := o.file.size
+		o.file = fileState{hardened: decoded.hardened, size: offset + batchHeaderSize + int64(len(payload)), sum: sum, lastOffset: offset}
 	}
 	if o.file.hardened == 0 {
 		return nil, fmt.Errorf("%w: file has no valid batch", ErrFormat)
@@ -140,29 +140,29 @@ func nextBatch(b []byte, prevSum uint32) (payload []byte, sum uint32, ok bool) {
 	return payload, sum, sum == binary.LittleEndian.Uint32(b[4:])
 }
 
-func (o *object) applyBatch(p *batch) error {
+func (o *object) applyBatch(b *batch) error {
 	first := o.file.hardened == 0
-	if first && !p.hasDefinition || !first && o.id != p.id || p.hardened < o.file.hardened || p.hardened == 0 {
+	if first && !b.hasDefinition || !first && o.id != b.id || b.hardened < o.file.hardened || b.hardened == 0 {
 		return fmt.Errorf("%w: the batch does not continue the file", ErrFormat)
 	}
-	o.id = p.id
-	if p.hasDefinition {
-		o.ref, o.attrs = p.ref, p.attrs
+	o.id = b.id
+	if b.hasDefinition {
+		o.ref, o.attrs = b.ref, b.attrs
 	}
-	for _, s := range p.removed {
-		m := o.find(s)
+	for _, sequence := range b.removed {
+		m := o.find(sequence)
 		if m == nil {
-			return fmt.Errorf("%w: removal of unknown message %d", ErrFormat, s)
+			return fmt.Errorf("%w: removal of unknown message %d", ErrFormat, sequence)
 		}
 		o.remove(m)
 	}
-	for _, m := range p.added {
+	for _, m := range b.added {
 		if m.Sequence == 0 || o.find(m.Sequence) != nil {
 			return fmt.Errorf("%w: duplicate message %d", ErrFormat, m.Sequence)
 		}
 		o.add(&message{Message: m, inFile: true})
 	}
-	o.next = max(o.next, p.next)
+	o.nextSequence = max(o.nextSequence, b.nextSequence)
 	return nil
 }
 
@@ -214,15 +214,15 @@ func probeFile(f fsys.File, want *fileState) error {
 	if size < want.size {
 		return fmt.Errorf("%w: file is truncated", errFileChanged)
 	}
-	magic, head := make([]byte, len(fileMagic)), make([]byte, batchHeaderSize)
+	magic, header := make([]byte, len(fileMagic)), make([]byte, batchHeaderSize)
 	if _, err := f.ReadAt(magic, 0); err != nil {
 		return err
 	}
-	if _, err := f.ReadAt(head, want.lastOffset); err != nil {
+	if _, err := f.ReadAt(header, want.lastOffset); err != nil {
 		return err
 	}
-	n := want.size - want.lastOffset - batchHeaderSize
-	if string(magic) != fileMagic || int64(binary.LittleEndian.Uint32(head)) != n || binary.LittleEndian.Uint32(head[4:]) != want.sum {
+	payloadSize := want.size - want.lastOffset - batchHeaderSize
+	if string(magic) != fileMagic || int64(binary.LittleEndian.Uint32(header)) != payloadSize || binary.LittleEndian.Uint32(header[4:]) != want.sum {
 		return errFileChanged
 	}
 	return nil

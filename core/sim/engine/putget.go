@@ -11,18 +11,18 @@ import (
 // Put puts a message outside a unit of work and returns its sequence. m.Sequence and
 // m.Put are ignored.
 func (e *Engine) Put(ctx context.Context, queue string, m Message) (uint64, error) {
-	sequence, at, err := e.put(ctx, nil, queue, m)
-	if err == nil && at != 0 {
-		err = e.force(ctx, at)
+	sequence, lsn, err := e.put(ctx, nil, queue, m)
+	if err == nil && lsn != 0 {
+		err = e.force(ctx, lsn)
 	}
 	return sequence, err
 }
 
 // Get removes and returns the first available message, outside a unit of work.
 func (e *Engine) Get(ctx context.Context, queue string) (Message, error) {
-	m, at, err := e.get(ctx, nil, queue)
-	if err == nil && at != 0 {
-		err = e.force(ctx, at)
+	m, lsn, err := e.get(ctx, nil, queue)
+	if err == nil && lsn != 0 {
+		err = e.force(ctx, lsn)
 	}
 	return m, err
 }
@@ -70,14 +70,14 @@ func (e *Engine) queue(name string) (*object, error) { return e.lookupUndamaged(
 func (e *Engine) put(ctx context.Context, u *Unit, queue string, m Message) (uint64, wal.LSN, error) {
 	var o *object
 	m.Body = bytes.Clone(m.Body)
-	at, err := e.update(ctx, func() (_ *record, err error) {
+	lsn, err := e.update(ctx, func() (_ *record, err error) {
 		if o, err = e.queueFor(u, queue); err != nil {
 			return nil, fmt.Errorf("putting: %w", err)
 		}
 		if err := e.checkPut(u, o, &m); err != nil {
 			return nil, fmt.Errorf("putting on %s: %w", o.ref, err)
 		}
-		m.Sequence, m.Put, m.AsQueue = o.next, e.now(), false
+		m.Sequence, m.Put, m.AsQueue = o.nextSequence, e.now(), false
 		if !m.Persistent {
 			return nil, nil // non-persistent messages are not logged
 		}
@@ -87,7 +87,7 @@ func (e *Engine) put(ctx context.Context, u *Unit, queue string, m Message) (uin
 		o.dirty = o.dirty || m.Persistent
 		u.addOp(op{object: o.id, nonPersistent: !m.Persistent, message: Message{Sequence: m.Sequence}})
 	})
-	return m.Sequence, at, err
+	return m.Sequence, lsn, err
 }
 
 // get implements Get; u is nil outside a unit of work.
@@ -95,7 +95,7 @@ func (e *Engine) get(ctx context.Context, u *Unit, queue string) (Message, wal.L
 	var o *object
 	var m *message
 	var got Message
-	at, err := e.update(ctx, func() (_ *record, err error) {
+	lsn, err := e.update(ctx, func() (_ *record, err error) {
 		if o, err = e.queueFor(u, queue); err != nil {
 			return nil, fmt.Errorf("getting: %w", err)
 		}
@@ -119,7 +119,7 @@ func (e *Engine) get(ctx context.Context, u *Unit, queue string) (Message, wal.L
 		o.hide(m, u)
 		u.addOp(op{object: o.id, get: true, nonPersistent: !m.Persistent, message: Message{Sequence: m.Sequence}})
 	})
-	return got, at, err
+	return got, lsn, err
 }
 
 // queueFor returns a queue after checking that u, if not nil, is open.

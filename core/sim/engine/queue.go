@@ -11,9 +11,9 @@ import (
 // queue holds the messages of a local queue, including uncommitted ones. It has one list
 // per priority, so that a backlog at one priority does not slow down the others.
 type queue struct {
-	byPriority [MaxPriority + 1]priorityList
-	next       uint64 // sequence of the next put, starting at 1
-	depth      int    // number of messages whose put is committed
+	byPriority   [MaxPriority + 1]priorityList
+	nextSequence uint64 // sequence of the next put, starting at 1
+	depth        int    // number of messages whose put is committed
 	// nonPersistent is the part of depth that is non-persistent.
 	nonPersistent int
 	// currentDepth includes uncommitted puts and excludes uncommitted gets.
@@ -27,7 +27,7 @@ type queue struct {
 // add inserts m and takes ownership of it.
 func (q *queue) add(m *message) {
 	q.byPriority[m.Priority].insert(m)
-	q.next = max(q.next, m.Sequence+1)
+	q.nextSequence = max(q.nextSequence, m.Sequence+1)
 	q.countAdded(m)
 }
 
@@ -52,7 +52,7 @@ func (q *queue) merge(messages []*message) error {
 	var grouped [MaxPriority + 1][]*message
 	seen := make(map[uint64]bool, len(messages))
 	for _, m := range messages {
-		if m.Sequence == 0 || m.Sequence >= q.next {
+		if m.Sequence == 0 || m.Sequence >= q.nextSequence {
 			return fmt.Errorf("%w: message %d was never put", ErrFormat, m.Sequence)
 		}
 		if seen[m.Sequence] || q.find(m.Sequence) != nil {

@@ -69,14 +69,15 @@ type record struct {
 	xid     []byte
 	ref     Ref
 	attrs   map[string]string
-	next    uint64  // next message sequence in an image; next unit of work ID in a checkpoint
-	begin   wal.LSN // in an end record, the LSN of the begin record
-	table   table   // in a checkpoint part
-	ops     []op    // in an image part; unit 0 marks a committed message
+	next    uint64          // next message sequence in an image; next unit of work ID in a checkpoint
+	begin   wal.LSN         // in an end record, the LSN of the begin record
+	table   checkpointTable // in a checkpoint part
+	ops     []op            // in an image part; unit 0 marks a committed message
 	key     string
 	value   []byte
 
-	// Not encoded: the number of puts and gets that a backout undoes, and the part of the
+	// The following fields are not encoded; they only determine the record's cost. undone
+	// is the number of puts and gets that a backout undoes. otherBytes is the part of the
 	// operation's cost that its other records use.
 	undone, otherBytes int
 }

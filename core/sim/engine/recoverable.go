@@ -54,9 +54,9 @@ func (e *Engine) retainsLog(o *object) bool { return o.hasEarlyImage || e.isReco
 func (e *Engine) discardUncommittedWork(o *object) {
 	for _, u := range e.units {
 		kept := u.ops[:0]
-		for _, p := range u.ops {
-			if p.object != o.id {
-				kept = append(kept, p)
+		for _, change := range u.ops {
+			if change.object != o.id {
+				kept = append(kept, change)
 			}
 		}
 		u.ops = kept
@@ -89,13 +89,13 @@ func (e *Engine) alter(ctx context.Context, ref Ref, attrs map[string]string) er
 		return err
 	}
 	newlyRecoverable := e.newlyRecoverable(o, attrs)
-	var missing []Ref
-	for _, b := range newlyRecoverable {
-		if !b.hasEarlyImage {
-			missing = append(missing, b.ref)
+	var needImage []Ref
+	for _, candidate := range newlyRecoverable {
+		if !candidate.hasEarlyImage {
+			needImage = append(needImage, candidate.ref)
 		}
 	}
-	if err = e.recordImages(ctx, missing, true); err == nil {
+	if err = e.recordImages(ctx, needImage, true); err == nil {
 		_, err = e.write(ctx, &record{kind: recAlter, object: o.id, attrs: attrs})
 	}
 	if err != nil {
@@ -103,8 +103,8 @@ func (e *Engine) alter(ctx context.Context, ref Ref, attrs map[string]string) er
 		return err
 	}
 	o.alter(attrs)
-	for _, b := range newlyRecoverable {
-		b.noImage, b.hasEarlyImage = false, false
+	for _, candidate := range newlyRecoverable {
+		candidate.noImage, candidate.hasEarlyImage = false, false
 	}
 	e.releaseUnneededImages()
 	return nil
@@ -120,8 +120,8 @@ func (e *Engine) Becoming /*rename:Becoming:NewlyRecoverable*/ (ref Ref, attribu
 		return nil
 	}
 	var all []Object
-	for _, b := range e.newlyRecoverable(o, attributes) {
-		all = append(all, e.describe(b))
+	for _, candidate := range e.newlyRecoverable(o, attributes) {
+		all = append(all, e.describe(candidate))
 	}
 	return all
 }
@@ -138,13 +138,13 @@ func (e *Engine) newlyRecoverable(o *object, attrs map[string]string) []*object 
 		affected, manager = e.orderedObjects(), attrs
 	}
 	var all []*object
-	for _, b := range affected {
-		own := b.attrs
-		if b == o {
-			own = attrs
+	for _, candidate := range affected {
+		candidateAttrs := candidate.attrs
+		if candidate == o {
+			candidateAttrs = attrs
 		}
-		if !b.damaged && !e.isRecoverable(b) && e.opts.Recoverable(b.ref, own, manager) {
-			all = append(all, b)
+		if !candidate.damaged && !e.isRecoverable(candidate) && e.opts.Recoverable(candidate.ref, candidateAttrs, manager) {
+			all = append(all, candidate)
 		}
 	}
 	return all

@@ -22,62 +22,62 @@ func newCircularFixture(t *testing.T) *fixture {
 func TestDamagedAtStartNotRecoverable(t *testing.T) {
 	a := Ref{Queue, "A"}
 	for name, corrupt := range corruptions {
-		s := newCircularFixture(t)
-		s.define("A", "B")
-		s.put("A", "1")
-		open, prepared := s.begin(), s.begin()
-		s.unitPut(open, "A", "2")
-		s.unitPut(open, "B", "3")
-		s.unitPut(prepared, "A", "4")
-		s.unitPut(prepared, "B", "5")
-		s.must(prepared.Prepare(t.Context(), []byte("xid")))
-		_, err := s.e.Checkpoint(t.Context())
-		s.must(err)
-		s.crash()
-		corrupt(s, "qm/queue-A.obj")
-		report, err := s.start()
+		f := newCircularFixture(t)
+		f.define("A", "B")
+		f.put("A", "1")
+		open, prepared := f.begin(), f.begin()
+		f.unitPut(open, "A", "2")
+		f.unitPut(open, "B", "3")
+		f.unitPut(prepared, "A", "4")
+		f.unitPut(prepared, "B", "5")
+		f.must(prepared.Prepare(t.Context(), []byte("xid")))
+		_, err := f.engine.Checkpoint(t.Context())
+		f.must(err)
+		f.crash()
+		corrupt(f, "qm/queue-A.obj")
+		report, err := f.start()
 		if err != nil || !slices.Equal(report.Damaged, []Ref{a}) || len(report.Rebuilt) != 0 {
 			t.Fatalf("%s: %+v, %v", name, report, err)
 		}
 		if len(report.BackedOut) != 1 || len(report.InDoubt) != 1 || report.InDoubt[0].Changes != 1 {
 			t.Errorf("%s: %+v", name, report)
 		}
-		if recovered, err := s.e.Rebuild(t.Context(), a); recovered || !errors.Is(err, ErrNotRecoverable) {
+		if recovered, err := f.engine.Rebuild(t.Context(), a); recovered || !errors.Is(err, ErrNotRecoverable) {
 			t.Errorf("%s: recovered %v, %v", name, recovered, err)
 		}
-		u, err := s.e.Unit(prepared.ID())
-		s.must(err)
-		s.must(u.Commit(t.Context()))
-		s.wantMessages("B", "5")
-		s.restart()
-		s.wantMessages("B", "5")
+		u, err := f.engine.Unit(prepared.ID())
+		f.must(err)
+		f.must(u.Commit(t.Context()))
+		f.wantMessages("B", "5")
+		f.restart()
+		f.wantMessages("B", "5")
 		// The queue can still be deleted.
-		s.must(s.e.Delete(t.Context(), a, true))
-		s.define("A")
-		s.restart()
-		s.wantMessages("A")
+		f.must(f.engine.Delete(t.Context(), a, true))
+		f.define("A")
+		f.restart()
+		f.wantMessages("A")
 	}
 }
 
 // Without media recovery, a damaged essential object prevents the start until its file is
 // restored.
 func TestEssentialNotRecoverable(t *testing.T) {
-	s := newCircularFixture(t)
+	f := newCircularFixture(t)
 	qm := Ref{"queue-manager", "QM"}
-	s.must(s.e.Define(t.Context(), qm, nil))
-	s.define("A")
-	s.put("A", "1")
-	s.must(s.e.End(t.Context()))
-	restore := s.removeFile("qm/" + flatLayout{}.Object(qm))
+	f.must(f.engine.Define(t.Context(), qm, nil))
+	f.define("A")
+	f.put("A", "1")
+	f.must(f.engine.End(t.Context()))
+	restore := f.removeFile("qm/" + flatLayout{}.Object(qm))
 	for range 2 {
-		if _, err := s.start(); !errors.Is(err, ErrNotRecoverable) || !strings.Contains(err.Error(), qm.String()) {
-			t.Errorf("%v", err)
+		if _, err := f.start(); !errors.Is(err, ErrNotRecoverable) || !strings.Contains(err.Error(), qm.String()) {
+			t.Errorf("start: %v, want ErrNotRecoverable naming the object", err)
 		}
 	}
 	restore()
-	_, err := s.start()
-	s.must(err)
-	s.wantMessages("A", "1")
+	_, err := f.start()
+	f.must(err)
+	f.wantMessages("A", "1")
 }
 
 // An object that becomes recoverable is imaged and needs no older log, wherever the power
@@ -85,74 +85,74 @@ func TestEssentialNotRecoverable(t *testing.T) {
 func TestRecoverableByAttributes(t *testing.T) {
 	yes, no := map[string]string{"IMGRCOVQ": "YES"}, map[string]string{"IMGRCOVQ": "NO"}
 	for opsLeft := range 40 {
-		s := newFixtureWith(t, 16<<10, func(o *Options) {
+		f := newFixtureWith(t, 16<<10, func(o *Options) {
 			o.Recoverable = func(_ Ref, attrs, _ map[string]string) bool { return attrs["IMGRCOVQ"] != "NO" }
 		})
-		s.must(s.e.Define(t.Context(), Ref{Queue, "A"}, no))
-		s.define("B")
-		s.put("A", strings.Repeat("a", 6000), strings.Repeat("b", 6000), "1")
-		s.must(s.e.Image(t.Context(), Ref{Queue, "B"}))
-		m, err := s.e.Checkpoint(t.Context())
-		s.must(err)
-		b, err := s.e.Object(Ref{Queue, "B"})
-		s.must(err)
-		if m.Media != b.Media {
-			t.Fatalf("media recovery point %+v, that of B is %+v", m.Media, b.Media)
+		f.must(f.engine.Define(t.Context(), Ref{Queue, "A"}, no))
+		f.define("B")
+		f.put("A", strings.Repeat("a", 6000), strings.Repeat("b", 6000), "1")
+		f.must(f.engine.Image(t.Context(), Ref{Queue, "B"}))
+		points, err := f.engine.Checkpoint(t.Context())
+		f.must(err)
+		b, err := f.engine.Object(Ref{Queue, "B"})
+		f.must(err)
+		if points.Media != b.Media {
+			t.Fatalf("media recovery point %+v, that of B is %+v", points.Media, b.Media)
 		}
-		s.disk.Fault(failAfter(opsLeft))
-		altered := s.e.Alter(t.Context(), Ref{Queue, "A"}, yes)
-		s.disk.Fault(nil)
-		if altered != nil {
-			s.restart()
-			err := s.e.Alter(t.Context(), Ref{Queue, "A"}, yes)
-			s.must(err)
+		f.disk.Fault(failAfter(opsLeft))
+		alterErr := f.engine.Alter(t.Context(), Ref{Queue, "A"}, yes)
+		f.disk.Fault(nil)
+		if alterErr != nil {
+			f.restart()
+			err := f.engine.Alter(t.Context(), Ref{Queue, "A"}, yes)
+			f.must(err)
 		}
-		if now := s.e.Status().Marks.Media; now.LSN < m.Media.LSN {
-			t.Errorf("%d operations: the media recovery point goes back from %s to %s", opsLeft, m.Media.LSN, now.LSN)
+		if now := f.engine.Status().Marks.Media; now.LSN < points.Media.LSN {
+			t.Errorf("%d operations: the media recovery point goes back from %s to %s", opsLeft, points.Media.LSN, now.LSN)
 		}
-		for len(s.platform.segments) > 1 && s.platform.segments[1].Start <= m.Media.LSN {
-			s.removeFile(s.platform.segments[0].Name)
-			s.platform.segments = s.platform.segments[1:]
+		for len(f.platform.segments) > 1 && f.platform.segments[1].Start <= points.Media.LSN {
+			f.removeFile(f.platform.segments[0].Name)
+			f.platform.segments = f.platform.segments[1:]
 		}
-		s.must(s.e.Damage(t.Context(), Ref{Queue, "A"}))
-		recovered, err := s.e.Rebuild(t.Context(), Ref{Queue, "A"})
+		f.must(f.engine.Damage(t.Context(), Ref{Queue, "A"}))
+		recovered, err := f.engine.Rebuild(t.Context(), Ref{Queue, "A"})
 		if !recovered || err != nil {
 			t.Errorf("%d operations: recovered %v, %v", opsLeft, recovered, err)
 		}
-		s.wantMessages("A", strings.Repeat("a", 6000), strings.Repeat("b", 6000), "1")
+		f.wantMessages("A", strings.Repeat("a", 6000), strings.Repeat("b", 6000), "1")
 	}
 }
 
 // Later starts know that a damaged object is unrecoverable, even though its attributes
 // are lost.
 func TestNotRecoverableIsRemembered(t *testing.T) {
-	s := newFixtureWith(t, 16<<10, func(o *Options) {
+	f := newFixtureWith(t, 16<<10, func(o *Options) {
 		o.Recoverable = func(_ Ref, attrs, _ map[string]string) bool { return attrs["IMGRCOVQ"] == "YES" }
 	})
 	no, yes := Ref{Queue, "NO"}, Ref{Queue, "YES"}
-	s.must(s.e.Define(t.Context(), no, map[string]string{"IMGRCOVQ": "NO"}))
-	s.must(s.e.Define(t.Context(), yes, map[string]string{"IMGRCOVQ": "YES"}))
-	_, err := s.e.Checkpoint(t.Context())
-	s.must(err)
-	s.crash()
-	s.removeFile("qm/queue-NO.obj")
-	s.removeFile("qm/queue-YES.obj")
-	s.must(s.disk.SyncDir("qm"))
+	f.must(f.engine.Define(t.Context(), no, map[string]string{"IMGRCOVQ": "NO"}))
+	f.must(f.engine.Define(t.Context(), yes, map[string]string{"IMGRCOVQ": "YES"}))
+	_, err := f.engine.Checkpoint(t.Context())
+	f.must(err)
+	f.crash()
+	f.removeFile("qm/queue-NO.obj")
+	f.removeFile("qm/queue-YES.obj")
+	f.must(f.disk.SyncDir("qm"))
 	for range 3 {
-		s.crash()
-		report, err := s.start()
-		if s.must(err); !slices.Equal(report.Damaged, []Ref{no, yes}) {
-			t.Fatalf("%+v", report)
+		f.crash()
+		report, err := f.start()
+		if f.must(err); !slices.Equal(report.Damaged, []Ref{no, yes}) {
+			t.Fatalf("start report: %+v", report)
 		}
-		o, err := s.e.Object(yes)
-		if s.must(err); s.e.Status().Marks.Media != o.Media {
-			t.Errorf("media recovery point %+v, that of %s is %+v", s.e.Status().Marks.Media, yes, o.Media)
+		o, err := f.engine.Object(yes)
+		if f.must(err); f.engine.Status().Marks.Media != o.Media {
+			t.Errorf("media recovery point %+v, that of %s is %+v", f.engine.Status().Marks.Media, yes, o.Media)
 		}
-		if _, err := s.e.Rebuild(t.Context(), no); !errors.Is(err, ErrNotRecoverable) {
-			t.Errorf("%v", err)
+		if _, err := f.engine.Rebuild(t.Context(), no); !errors.Is(err, ErrNotRecoverable) {
+			t.Errorf("media recovery: %v, want ErrNotRecoverable", err)
 		}
 	}
-	recovered, err := s.e.Rebuild(t.Context(), yes)
+	recovered, err := f.engine.Rebuild(t.Context(), yes)
 	if !recovered || err != nil {
 		t.Errorf("recovered %v, %v", recovered, err)
 	}
@@ -162,17 +162,17 @@ func TestNotRecoverableIsRemembered(t *testing.T) {
 // attributes.
 func TestDamagedStaysNotRecoverableOverSuspensions(t *testing.T) {
 	a := Ref{Queue, "A"}
-	s := newFixtureWith(t, 16<<10, func(o *Options) {
+	f := newFixtureWith(t, 16<<10, func(o *Options) {
 		o.Recoverable = func(_ Ref, attributes, _ map[string]string) bool { return attributes["IMAGES"] != "NO" }
 	})
-	s.must(s.e.Define(t.Context(), a, map[string]string{"IMAGES": "NO"}))
-	s.put("A", "1")
-	s.must(s.e.Damage(t.Context(), a))
+	f.must(f.engine.Define(t.Context(), a, map[string]string{"IMAGES": "NO"}))
+	f.put("A", "1")
+	f.must(f.engine.Damage(t.Context(), a))
 	for range 2 {
-		s.must(s.e.Suspend(t.Context()))
-		s.must(s.resume())
+		f.must(f.engine.Suspend(t.Context()))
+		f.must(f.resume())
 	}
-	if recovered, err := s.e.Rebuild(t.Context(), a); recovered || !errors.Is(err, ErrNotRecoverable) {
+	if recovered, err := f.engine.Rebuild(t.Context(), a); recovered || !errors.Is(err, ErrNotRecoverable) {
 		t.Errorf("recovered %v, %v", recovered, err)
 	}
 }
@@ -181,15 +181,15 @@ func TestDamagedStaysNotRecoverableOverSuspensions(t *testing.T) {
 // queue manager object unless they set it.
 func newInheritingFixture(t *testing.T) *fixture {
 	t.Helper()
-	s := newFixtureWith(t, 16<<10, func(o *Options) {
+	f := newFixtureWith(t, 16<<10, func(o *Options) {
 		o.Manager = managerRef
 		o.Recoverable = func(ref Ref, attributes, manager map[string]string) bool {
-			platform := attributes["IMGRCOVQ"]
-			return ref.Kind != Queue || platform == "YES" || platform != "NO" && manager["IMGRCOVQ"] != "NO"
+			setting := attributes["IMGRCOVQ"]
+			return ref.Kind != Queue || setting == "YES" || setting != "NO" && manager["IMGRCOVQ"] != "NO"
 		}
 	})
-	s.must(s.e.Define(t.Context(), managerRef, nil))
-	return s
+	f.must(f.engine.Define(t.Context(), managerRef, nil))
+	return f
 }
 
 var (
@@ -198,11 +198,11 @@ var (
 )
 
 // prune removes the segments that no recovery point needs.
-func (s *fixture) prune(m Marks) {
-	s.t.Helper()
-	for len(s.platform.segments) > 1 && s.platform.segments[1].Start <= min(m.Media.LSN, m.Restart.LSN) {
-		s.removeFile(s.platform.segments[0].Name)
-		s.platform.segments = s.platform.segments[1:]
+func (f *fixture) prune(points Marks) {
+	f.t.Helper()
+	for len(f.platform.segments) > 1 && f.platform.segments[1].Start <= min(points.Media.LSN, points.Restart.LSN) {
+		f.removeFile(f.platform.segments[0].Name)
+		f.platform.segments = f.platform.segments[1:]
 	}
 }
 
@@ -212,97 +212,97 @@ func (s *fixture) prune(m Marks) {
 func TestAlterManagerEnablesRecovery(t *testing.T) {
 	a, b, long := Ref{Queue, "A"}, Ref{Queue, "B"}, strings.Repeat("a", 6000)
 	for opsLeft := range 60 {
-		s := newInheritingFixture(t)
-		s.define("A", "B")
-		s.put("A", long, long, "1")
-		s.put("B", long, "2")
-		s.must(s.e.Alter(t.Context(), managerRef, imagesOff))
-		s.must(s.e.Image(t.Context(), managerRef))
-		m, err := s.e.Checkpoint(t.Context())
-		s.must(err)
-		s.prune(m)
-		s.disk.Fault(failAfter(opsLeft))
-		altered := s.e.Alter(t.Context(), managerRef, imagesOn)
-		s.disk.Fault(nil)
-		if altered != nil {
-			s.crash()
-			s.removeFile("qm/queue-A.obj") // also lose the queue file
-			if _, err := s.start(); err != nil {
+		f := newInheritingFixture(t)
+		f.define("A", "B")
+		f.put("A", long, long, "1")
+		f.put("B", long, "2")
+		f.must(f.engine.Alter(t.Context(), managerRef, imagesOff))
+		f.must(f.engine.Image(t.Context(), managerRef))
+		points, err := f.engine.Checkpoint(t.Context())
+		f.must(err)
+		f.prune(points)
+		f.disk.Fault(failAfter(opsLeft))
+		alterErr := f.engine.Alter(t.Context(), managerRef, imagesOn)
+		f.disk.Fault(nil)
+		if alterErr != nil {
+			f.crash()
+			f.removeFile("qm/queue-A.obj") // also lose the queue file
+			if _, err := f.start(); err != nil {
 				t.Fatalf("%d operations: %v", opsLeft, err)
 			}
 		} else {
-			s.must(s.e.Damage(t.Context(), a))
+			f.must(f.engine.Damage(t.Context(), a))
 		}
-		after := s.e.Status().Marks
-		if after.Media.LSN < m.Media.LSN {
-			t.Fatalf("%d operations: the media recovery point goes back from %s to %s", opsLeft, m.Media.LSN, after.Media.LSN)
+		after := f.engine.Status().Marks
+		if after.Media.LSN < points.Media.LSN {
+			t.Fatalf("%d operations: the media recovery point goes back from %s to %s", opsLeft, points.Media.LSN, after.Media.LSN)
 		}
-		o, err := s.e.Object(a)
-		s.must(err)
-		recovered, err := s.e.Rebuild(t.Context(), a)
+		o, err := f.engine.Object(a)
+		f.must(err)
+		recovered, err := f.engine.Rebuild(t.Context(), a)
 		switch {
 		case o.Recoverable && (!recovered || err != nil):
 			t.Errorf("%d operations: recovered %v, %v", opsLeft, recovered, err)
 		case !o.Recoverable && !errors.Is(err, ErrNotRecoverable):
 			t.Errorf("%d operations: %v", opsLeft, err)
-		case altered == nil && !o.Recoverable:
+		case alterErr == nil && !o.Recoverable:
 			t.Error("A is not recoverable after a successful Alter")
 		case o.Recoverable:
-			s.wantMessages("A", long, long, "1")
+			f.wantMessages("A", long, long, "1")
 		}
-		s.must(s.e.Alter(t.Context(), managerRef, imagesOn))
-		s.must(s.e.Damage(t.Context(), b))
-		if recovered, err := s.e.Rebuild(t.Context(), b); !recovered || err != nil {
+		f.must(f.engine.Alter(t.Context(), managerRef, imagesOn))
+		f.must(f.engine.Damage(t.Context(), b))
+		if recovered, err := f.engine.Rebuild(t.Context(), b); !recovered || err != nil {
 			t.Errorf("%d operations: recovered %v, %v", opsLeft, recovered, err)
 		}
-		s.wantMessages("B", long, "2")
+		f.wantMessages("B", long, "2")
 	}
 }
 
 // The log is retained for early images across checkpoints until the Alter.
 func TestImageBeforeAlter(t *testing.T) {
 	a := Ref{Queue, "A"}
-	s := newInheritingFixture(t)
-	s.must(s.e.Alter(t.Context(), managerRef, imagesOff))
-	s.define("A", "FILL")
-	s.put("A", "1")
-	becoming := s.e.Becoming(managerRef, imagesOn)
+	f := newInheritingFixture(t)
+	f.must(f.engine.Alter(t.Context(), managerRef, imagesOff))
+	f.define("A", "FILL")
+	f.put("A", "1")
+	newlyRecoverable := f.engine.Becoming(managerRef, imagesOn)
 	names := []string{}
-	for _, o := range becoming {
+	for _, o := range newlyRecoverable {
 		names = append(names, o.Ref.Name)
 	}
-	if !slices.Equal(names, []string{"A", "FILL"}) || s.e.Becoming(a, imagesOff) != nil {
-		t.Fatal(names)
+	if !slices.Equal(names, []string{"A", "FILL"}) || f.engine.Becoming(a, imagesOff) != nil {
+		t.Fatalf("newly recoverable objects: %q", names)
 	}
-	s.must(s.e.ImageAhead(t.Context(), a))
+	f.must(f.engine.ImageAhead(t.Context(), a))
 	for range 6 {
-		s.put("FILL", strings.Repeat("f", 6000))
-		m, err := s.e.Checkpoint(t.Context())
-		s.must(err)
-		s.prune(m)
+		f.put("FILL", strings.Repeat("f", 6000))
+		points, err := f.engine.Checkpoint(t.Context())
+		f.must(err)
+		f.prune(points)
 	}
-	s.must(s.e.Suspend(t.Context()))
-	s.must(s.resume())
-	s.must(s.e.Alter(t.Context(), managerRef, imagesOn))
-	m, err := s.e.Checkpoint(t.Context())
-	s.must(err)
-	if o, err := s.e.Object(a); err != nil || m.Media.LSN > o.Media.LSN {
-		t.Errorf("media recovery point %s, that of A %s, %v", m.Media.LSN, o.Media.LSN, err)
+	f.must(f.engine.Suspend(t.Context()))
+	f.must(f.resume())
+	f.must(f.engine.Alter(t.Context(), managerRef, imagesOn))
+	points, err := f.engine.Checkpoint(t.Context())
+	f.must(err)
+	if o, err := f.engine.Object(a); err != nil || points.Media.LSN > o.Media.LSN {
+		t.Errorf("media recovery point %s, that of A %s, %v", points.Media.LSN, o.Media.LSN, err)
 	}
-	s.must(s.e.Damage(t.Context(), a))
-	recovered, err := s.e.Rebuild(t.Context(), a)
+	f.must(f.engine.Damage(t.Context(), a))
+	recovered, err := f.engine.Rebuild(t.Context(), a)
 	if !recovered || err != nil {
 		t.Fatalf("recovered %v, %v", recovered, err)
 	}
-	s.wantMessages("A", "1")
+	f.wantMessages("A", "1")
 
-	s.must(s.e.Alter(t.Context(), managerRef, imagesOff))
-	s.must(s.e.ImageAhead(t.Context(), a))
-	s.e.Forgo()
-	o, err := s.e.Object(a)
-	s.must(err)
-	s.must(s.e.Image(t.Context(), managerRef))
-	if m, err := s.e.Checkpoint(t.Context()); err != nil || m.Media.LSN <= o.Media.LSN {
+	f.must(f.engine.Alter(t.Context(), managerRef, imagesOff))
+	f.must(f.engine.ImageAhead(t.Context(), a))
+	f.engine.Forgo()
+	o, err := f.engine.Object(a)
+	f.must(err)
+	f.must(f.engine.Image(t.Context(), managerRef))
+	if m, err := f.engine.Checkpoint(t.Context()); err != nil || m.Media.LSN <= o.Media.LSN {
 		t.Errorf("%+v retains the log for a discarded image, %v", m, err)
 	}
 }
@@ -311,21 +311,21 @@ func TestImageBeforeAlter(t *testing.T) {
 // resume.
 func TestDamagedDoesNotBecomeRecoverable(t *testing.T) {
 	a := Ref{Queue, "A"}
-	s := newInheritingFixture(t)
-	s.must(s.e.Alter(t.Context(), managerRef, imagesOff))
-	s.define("A")
-	s.put("A", "1")
-	s.must(s.e.Damage(t.Context(), a))
-	s.must(s.e.Image(t.Context(), managerRef))
-	m, err := s.e.Checkpoint(t.Context())
-	s.must(err)
-	s.must(s.e.Alter(t.Context(), managerRef, maps.Clone(imagesOn)))
-	for _, reopen := range []func(){func() {}, func() { s.restart() }, func() { s.must(s.e.Suspend(t.Context())); s.must(s.resume()) }} {
+	f := newInheritingFixture(t)
+	f.must(f.engine.Alter(t.Context(), managerRef, imagesOff))
+	f.define("A")
+	f.put("A", "1")
+	f.must(f.engine.Damage(t.Context(), a))
+	f.must(f.engine.Image(t.Context(), managerRef))
+	points, err := f.engine.Checkpoint(t.Context())
+	f.must(err)
+	f.must(f.engine.Alter(t.Context(), managerRef, maps.Clone(imagesOn)))
+	for _, reopen := range []func(){func() {}, func() { f.restart() }, func() { f.must(f.engine.Suspend(t.Context())); f.must(f.resume()) }} {
 		reopen()
-		if _, err := s.e.Rebuild(t.Context(), a); !errors.Is(err, ErrNotRecoverable) {
-			t.Errorf("%v", err)
+		if _, err := f.engine.Rebuild(t.Context(), a); !errors.Is(err, ErrNotRecoverable) {
+			t.Errorf("media recovery: %v, want ErrNotRecoverable", err)
 		}
-		if now := s.e.Status().Marks.Media; now.LSN < m.Media.LSN {
+		if now := f.engine.Status().Marks.Media; now.LSN < points.Media.LSN {
 			t.Errorf("the media recovery point goes back to %s", now.LSN)
 		}
 	}

@@ -15,32 +15,32 @@ import (
 // and after its last checkpoint.
 func newMultiSegmentFixture(t *testing.T) *fixture {
 	t.Helper()
-	s := newFixture(t, 16<<10)
-	s.define("A", "B")
+	f := newFixture(t, 16<<10)
+	f.define("A", "B")
 	for range 3 {
-		s.put("A", strings.Repeat("a", 6000), strings.Repeat("b", 6000))
+		f.put("A", strings.Repeat("a", 6000), strings.Repeat("b", 6000))
 	}
-	_, err := s.e.Checkpoint(t.Context())
-	s.must(err)
+	_, err := f.engine.Checkpoint(t.Context())
+	f.must(err)
 	for range 3 {
-		s.put("B", strings.Repeat("c", 6000), strings.Repeat("d", 6000))
+		f.put("B", strings.Repeat("c", 6000), strings.Repeat("d", 6000))
 	}
-	return s
+	return f
 }
 
 func TestRestartOpensOnlyRequiredSegments(t *testing.T) {
-	s := newMultiSegmentFixture(t)
-	restartPoint := s.e.Status().Marks.Restart
-	first := s.segmentAt(restartPoint.LSN)
+	f := newMultiSegmentFixture(t)
+	restartPoint := f.engine.Status().Marks.Restart
+	first := f.segmentAt(restartPoint.LSN)
 	var want []string
-	for _, seg := range s.platform.segments {
+	for _, seg := range f.platform.segments {
 		if seg.Name >= first {
 			want = append(want, seg.Name)
 		}
 	}
-	report := s.restart()
-	if !slices.Equal(s.platform.opened, want) || len(want) < 2 || len(want) == len(s.platform.segments) {
-		t.Errorf("opened %q, want %q of %d", s.platform.opened, want, len(s.platform.segments))
+	report := f.restart()
+	if !slices.Equal(f.platform.opened, want) || len(want) < 2 || len(want) == len(f.platform.segments) {
+		t.Errorf("opened %q, want %q of %d", f.platform.opened, want, len(f.platform.segments))
 	}
 	if report.From != restartPoint {
 		t.Errorf("began at %v, the restart point is %v", report.From, restartPoint)
@@ -48,220 +48,220 @@ func TestRestartOpensOnlyRequiredSegments(t *testing.T) {
 }
 
 func TestOpenUnitPinsRestartPoint(t *testing.T) {
-	s := newFixture(t, 16<<10)
-	s.define("A", "B")
-	u := s.begin()
-	s.unitPut(u, "A", "long")
-	first := s.e.Units()[0].First
+	f := newFixture(t, 16<<10)
+	f.define("A", "B")
+	u := f.begin()
+	f.unitPut(u, "A", "long")
+	first := f.engine.Units()[0].First
 	for range 6 {
-		s.put("B", strings.Repeat("b", 6000))
+		f.put("B", strings.Repeat("b", 6000))
 	}
-	m, err := s.e.Checkpoint(t.Context())
-	s.must(err)
-	if m.Restart != first || m.Checkpoint.LSN <= first.LSN {
-		t.Fatalf("recovery points %+v, the unit of work began at %+v", m, first)
+	points, err := f.engine.Checkpoint(t.Context())
+	f.must(err)
+	if points.Restart != first || points.Checkpoint.LSN <= first.LSN {
+		t.Fatalf("recovery points %+v, the unit of work began at %+v", points, first)
 	}
-	s.must(u.Commit(t.Context()))
-	if now := s.e.Status().Marks.Restart; now != first {
+	f.must(u.Commit(t.Context()))
+	if now := f.engine.Status().Marks.Restart; now != first {
 		t.Errorf("the restart point moved to %v without a checkpoint", now)
 	}
-	s.restart()
-	s.wantMessages("A", "long")
-	if now := s.e.Status().Marks.Restart; now.LSN <= m.Checkpoint.LSN {
+	f.restart()
+	f.wantMessages("A", "long")
+	if now := f.engine.Status().Marks.Restart; now.LSN <= points.Checkpoint.LSN {
 		t.Errorf("the restart point is still %v", now)
 	}
 }
 
-func TestNeededSegmentMissing(t *testing.T) {
-	s := newMultiSegmentFixture(t)
-	restartPoint := s.e.Status().Marks.Restart
-	needed := s.segmentAt(restartPoint.LSN)
-	s.crash()
-	restore := s.removeFile(needed)
-	_, err := s.start()
+func TestRequiredSegmentMissing(t *testing.T) {
+	f := newMultiSegmentFixture(t)
+	restartPoint := f.engine.Status().Marks.Restart
+	required := f.segmentAt(restartPoint.LSN)
+	f.crash()
+	restore := f.removeFile(required)
+	_, err := f.start()
 	var missing *LogError
 	if !errors.As(err, &missing) || !errors.Is(err, fs.ErrNotExist) {
 		t.Fatalf("started without a needed segment: %v", err)
 	}
-	if missing.Purpose != ForRestart || missing.From != restartPoint || missing.Segment != needed || missing.Object != (Ref{}) {
-		t.Errorf("%+v, want segment %s from %v", missing, needed, restartPoint)
+	if missing.Purpose != ForRestart || missing.From != restartPoint || missing.Segment != required || missing.Object != (Ref{}) {
+		t.Errorf("%+v, want segment %s from %v", missing, required, restartPoint)
 	}
 	restore()
-	_, err = s.start()
-	s.must(err)
-	if n := len(s.bodies("A")) + len(s.bodies("B")); n != 12 {
+	_, err = f.start()
+	f.must(err)
+	if n := len(f.bodies("A")) + len(f.bodies("B")); n != 12 {
 		t.Errorf("%d messages", n)
 	}
 }
 
 func TestSegmentListStartsAfterRestartPoint(t *testing.T) {
-	s := newMultiSegmentFixture(t)
-	list := s.platform.segments
-	s.crash()
-	s.platform.segments = list[len(list)-1:]
-	_, err := s.start()
+	f := newMultiSegmentFixture(t)
+	list := f.platform.segments
+	f.crash()
+	f.platform.segments = list[len(list)-1:]
+	_, err := f.start()
 	var missing *LogError
-	if !errors.As(err, &missing) || missing.Segment != s.platform.segments[0].Name {
-		t.Fatalf("got %v", err)
+	if !errors.As(err, &missing) || missing.Segment != f.platform.segments[0].Name {
+		t.Fatalf("start: %v, want a LogError for the oldest listed segment", err)
 	}
-	s.platform.segments = list
-	_, err = s.start()
-	s.must(err)
+	f.platform.segments = list
+	_, err = f.start()
+	f.must(err)
 }
 
 // A flipped byte in a required segment stops the restart with its segment and offset. In
 // an older segment it goes unnoticed.
 func TestFlippedByte(t *testing.T) {
-	s := newMultiSegmentFixture(t)
-	restartPoint := s.e.Status().Marks.Restart
-	s.crash()
-	flip := func(name string, at int) (restore func()) {
-		content, err := s.disk.Contents(name)
-		s.must(err)
+	f := newMultiSegmentFixture(t)
+	restartPoint := f.engine.Status().Marks.Restart
+	f.crash()
+	flip := func(name string, offset int) (restore func()) {
+		content, err := f.disk.Contents(name)
+		f.must(err)
 		corrupt := slices.Clone(content)
-		corrupt[at] ^= 4
-		s.disk.Put(name, corrupt)
-		return func() { s.disk.Put(name, content) }
+		corrupt[offset] ^= 4
+		f.disk.Put(name, corrupt)
+		return func() { f.disk.Put(name, content) }
 	}
-	last := s.platform.segments[len(s.platform.segments)-2]
-	const at = 8192 + 3000 // inside its first record
-	restore := flip(last.Name, at)
-	_, err := s.start()
+	segment := f.platform.segments[len(f.platform.segments)-2]
+	const offset = recordsOffset + 3000 // inside its first record
+	restore := flip(segment.Name, offset)
+	_, err := f.start()
 	var damaged *LogError
-	if !errors.As(err, &damaged) || damaged.Segment != last.Name || damaged.Offset > at || damaged.Offset < 8192 || damaged.At != last.Start {
-		t.Fatalf("got %v", err)
+	if !errors.As(err, &damaged) || damaged.Segment != segment.Name || damaged.Offset > offset || damaged.Offset < recordsOffset || damaged.At != segment.Start {
+		t.Fatalf("start: %v, want a LogError at the flipped byte", err)
 	}
 	restore()
-	if first := s.platform.segments[0].Name; first != s.segmentAt(restartPoint.LSN) {
-		flip(first, at)
+	if first := f.platform.segments[0].Name; first != f.segmentAt(restartPoint.LSN) {
+		flip(first, offset)
 	} else {
 		t.Fatal("every segment is needed")
 	}
-	_, err = s.start()
-	s.must(err)
+	_, err = f.start()
+	f.must(err)
 }
 
 func TestMediaRecovery(t *testing.T) {
-	s := newFixture(t, 16<<10)
+	f := newFixture(t, 16<<10)
 	a := Ref{Queue, "A"}
-	s.define("A", "B")
-	s.put("A", "1", "2", "3")
-	open, prepared := s.begin(), s.begin()
-	s.unitGet(open, "A", "1")
-	s.unitPut(open, "A", "4")
-	s.unitGet(prepared, "A", "2")
-	s.must(prepared.Prepare(t.Context(), nil))
-	s.must(s.e.Image(t.Context(), a))
-	s.put("A", "5")
-	s.unitPut(open, "A", "6")
-	s.must(s.e.Damage(t.Context(), a))
-	if _, err := s.e.Get(t.Context(), "A"); !errors.Is(err, ErrDamaged) {
+	f.define("A", "B")
+	f.put("A", "1", "2", "3")
+	open, prepared := f.begin(), f.begin()
+	f.unitGet(open, "A", "1")
+	f.unitPut(open, "A", "4")
+	f.unitGet(prepared, "A", "2")
+	f.must(prepared.Prepare(t.Context(), nil))
+	f.must(f.engine.Image(t.Context(), a))
+	f.put("A", "5")
+	f.unitPut(open, "A", "6")
+	f.must(f.engine.Damage(t.Context(), a))
+	if _, err := f.engine.Get(t.Context(), "A"); !errors.Is(err, ErrDamaged) {
 		t.Fatalf("get from a damaged queue: %v", err)
 	}
 	for _, want := range []bool{true, false} {
-		if recovered, err := s.e.Rebuild(t.Context(), a); err != nil || recovered != want {
+		if recovered, err := f.engine.Rebuild(t.Context(), a); err != nil || recovered != want {
 			t.Fatalf("recovered %v, %v", recovered, err)
 		}
 	}
-	s.wantMessages("A", "3", "5")
-	s.must(open.Commit(t.Context()))
-	s.wantMessages("A", "3", "4", "5", "6")
-	s.restart()
-	s.wantMessages("A", "3", "4", "5", "6")
-	u, err := s.e.Unit(prepared.ID())
-	s.must(err)
-	s.must(u.Backout(t.Context()))
-	s.wantMessages("A", "2", "3", "4", "5", "6")
+	f.wantMessages("A", "3", "5")
+	f.must(open.Commit(t.Context()))
+	f.wantMessages("A", "3", "4", "5", "6")
+	f.restart()
+	f.wantMessages("A", "3", "4", "5", "6")
+	u, err := f.engine.Unit(prepared.ID())
+	f.must(err)
+	f.must(u.Backout(t.Context()))
+	f.wantMessages("A", "2", "3", "4", "5", "6")
 }
 
 // If the recovered file cannot be written, the object stays damaged.
 func TestMediaRecoveryDiskFull(t *testing.T) {
-	s := newFixture(t, 16<<10)
+	f := newFixture(t, 16<<10)
 	a := Ref{Queue, "A"}
-	s.define("A")
-	s.put("A", "1")
-	s.must(s.e.Damage(t.Context(), a))
-	s.disk.Limit(1)
-	if recovered, err := s.e.Rebuild(t.Context(), a); recovered || !errors.Is(err, syscall.ENOSPC) {
+	f.define("A")
+	f.put("A", "1")
+	f.must(f.engine.Damage(t.Context(), a))
+	f.disk.Limit(1)
+	if recovered, err := f.engine.Rebuild(t.Context(), a); recovered || !errors.Is(err, syscall.ENOSPC) {
 		t.Fatalf("recovered %v, %v", recovered, err)
 	}
-	if o, err := s.e.Object(a); err != nil || !o.Damaged {
-		t.Errorf("%+v, %v", o, err)
+	if o, err := f.engine.Object(a); err != nil || !o.Damaged {
+		t.Errorf("queue A after the failed recovery: %+v, %v", o, err)
 	}
-	s.disk.Limit(0)
-	if recovered, err := s.e.Rebuild(t.Context(), a); !recovered || err != nil {
+	f.disk.Limit(0)
+	if recovered, err := f.engine.Rebuild(t.Context(), a); !recovered || err != nil {
 		t.Fatalf("recovered %v, %v", recovered, err)
 	}
-	s.wantMessages("A", "1")
+	f.wantMessages("A", "1")
 }
 
 // Without the segment at the media recovery point, a restart works but media recovery
 // fails until it is restored.
 func TestImageSegmentMissing(t *testing.T) {
-	s := newMultiSegmentFixture(t)
+	f := newMultiSegmentFixture(t)
 	a := Ref{Queue, "A"}
-	s.must(s.e.Image(t.Context(), a))
-	image, err := s.e.Object(a)
-	s.must(err)
+	f.must(f.engine.Image(t.Context(), a))
+	image, err := f.engine.Object(a)
+	f.must(err)
 	for range 4 {
-		s.put("B", strings.Repeat("e", 9000))
+		f.put("B", strings.Repeat("e", 9000))
 	}
-	_, err = s.e.Checkpoint(t.Context())
-	s.must(err)
-	s.must(s.e.Damage(t.Context(), a))
-	needed := s.segmentAt(image.Media.LSN)
-	restore := s.removeFile(needed)
-	report := s.restart()
+	_, err = f.engine.Checkpoint(t.Context())
+	f.must(err)
+	f.must(f.engine.Damage(t.Context(), a))
+	required := f.segmentAt(image.Media.LSN)
+	restore := f.removeFile(required)
+	report := f.restart()
 	if !slices.Equal(report.Damaged, []Ref{a}) {
 		t.Errorf("damaged after the restart: %v", report.Damaged)
 	}
-	_, err = s.e.Rebuild(t.Context(), a)
+	_, err = f.engine.Rebuild(t.Context(), a)
 	var missing *LogError
-	if !errors.As(err, &missing) || missing.Purpose != ForRebuild || missing.Object != a || missing.Segment != needed || missing.From != image.Media {
+	if !errors.As(err, &missing) || missing.Purpose != ForRebuild || missing.Object != a || missing.Segment != required || missing.From != image.Media {
 		t.Fatalf("recovered without its image: %v", err)
 	}
 	restore()
-	if recovered, err := s.e.Rebuild(t.Context(), a); !recovered || err != nil {
+	if recovered, err := f.engine.Rebuild(t.Context(), a); !recovered || err != nil {
 		t.Fatalf("recovered %v, %v", recovered, err)
 	}
-	if n := len(s.bodies("A")); n != 6 {
+	if n := len(f.bodies("A")); n != 6 {
 		t.Errorf("%d messages", n)
 	}
 }
 
 // Restart and media recovery work without the segments before both recovery points.
 func TestUnneededSegmentsDeleted(t *testing.T) {
-	s := newMultiSegmentFixture(t)
-	s.must(s.e.Image(t.Context(), Ref{Queue, "A"}, Ref{Queue, "B"}))
+	f := newMultiSegmentFixture(t)
+	f.must(f.engine.Image(t.Context(), Ref{Queue, "A"}, Ref{Queue, "B"}))
 	for range 3 {
-		s.put("A", strings.Repeat("a", 9000))
+		f.put("A", strings.Repeat("a", 9000))
 	}
-	_, err := s.e.Checkpoint(t.Context())
-	s.must(err)
-	m := s.e.Status().Marks
-	if m.Media.LSN >= m.Restart.LSN {
-		t.Fatalf("recovery points %+v", m)
+	_, err := f.engine.Checkpoint(t.Context())
+	f.must(err)
+	points := f.engine.Status().Marks
+	if points.Media.LSN >= points.Restart.LSN {
+		t.Fatalf("recovery points %+v", points)
 	}
-	s.crash()
-	oldestNeeded, deleted := s.segmentAt(m.Media.older(m.Restart).LSN), 0
-	for _, seg := range s.platform.segments {
-		if seg.Name < oldestNeeded {
-			s.must(s.disk.Remove(seg.Name))
+	f.crash()
+	oldestRequired, deleted := f.segmentAt(points.Media.older(points.Restart).LSN), 0
+	for _, seg := range f.platform.segments {
+		if seg.Name < oldestRequired {
+			f.must(f.disk.Remove(seg.Name))
 			deleted++
 		}
 	}
-	report, err := s.start()
-	s.must(err)
-	if deleted == 0 || len(report.Damaged) != 0 || !slices.IsSorted(s.platform.opened) || s.platform.opened[0] < oldestNeeded {
-		t.Errorf("%d segments gone, opened %q, %+v", deleted, s.platform.opened, report)
+	report, err := f.start()
+	f.must(err)
+	if deleted == 0 || len(report.Damaged) != 0 || !slices.IsSorted(f.platform.opened) || f.platform.opened[0] < oldestRequired {
+		t.Errorf("%d segments deleted, opened %q, report %+v", deleted, f.platform.opened, report)
 	}
 	for _, queue := range []string{"A", "B"} {
-		before := s.bodies(queue)
-		s.must(s.e.Damage(t.Context(), Ref{Queue, queue}))
-		if recovered, err := s.e.Rebuild(t.Context(), Ref{Queue, queue}); !recovered || err != nil {
+		before := f.bodies(queue)
+		f.must(f.engine.Damage(t.Context(), Ref{Queue, queue}))
+		if recovered, err := f.engine.Rebuild(t.Context(), Ref{Queue, queue}); !recovered || err != nil {
 			t.Errorf("%s: recovered %v, %v", queue, recovered, err)
 		}
-		s.wantMessages(queue, before...)
+		f.wantMessages(queue, before...)
 	}
 }
 
@@ -269,73 +269,73 @@ func TestUnneededSegmentsDeleted(t *testing.T) {
 // queue manager object.
 func TestStartRecoversRequiredObjects(t *testing.T) {
 	for _, ref := range []Ref{{Queue, "A"}, {"queue-manager", "QM"}} {
-		s := newFixture(t, 16<<10)
-		s.must(s.e.Define(t.Context(), Ref{"queue-manager", "QM"}, map[string]string{"DEADQ": "D"}))
-		s.define("A", "B")
-		s.put("A", "1", "2")
+		f := newFixture(t, 16<<10)
+		f.must(f.engine.Define(t.Context(), Ref{"queue-manager", "QM"}, map[string]string{"DEADQ": "D"}))
+		f.define("A", "B")
+		f.put("A", "1", "2")
 		for range 4 {
-			s.put("B", strings.Repeat("b", 9000))
+			f.put("B", strings.Repeat("b", 9000))
 		}
-		u := s.begin()
-		s.unitGet(u, "A", "1")
-		_, err := s.e.Checkpoint(t.Context())
-		s.must(err)
-		s.must(s.e.Damage(t.Context(), ref))
-		o, err := s.e.Object(ref)
-		s.must(err)
-		s.crash()
-		restore := s.removeFile(s.segmentAt(o.Media.LSN))
-		_, err = s.start()
+		u := f.begin()
+		f.unitGet(u, "A", "1")
+		_, err := f.engine.Checkpoint(t.Context())
+		f.must(err)
+		f.must(f.engine.Damage(t.Context(), ref))
+		o, err := f.engine.Object(ref)
+		f.must(err)
+		f.crash()
+		restore := f.removeFile(f.segmentAt(o.Media.LSN))
+		_, err = f.start()
 		var missing *LogError
 		if !errors.As(err, &missing) || missing.Purpose != ForRebuild || missing.Object != ref {
 			t.Fatalf("started without %s: %v", ref, err)
 		}
 		restore()
-		report, err := s.start()
-		s.must(err)
+		report, err := f.start()
+		f.must(err)
 		if !slices.Equal(report.Rebuilt, []Ref{ref}) || len(report.BackedOut) != 1 {
-			t.Errorf("%+v", report)
+			t.Errorf("start report: %+v", report)
 		}
-		s.wantMessages("A", "1", "2")
+		f.wantMessages("A", "1", "2")
 	}
 }
 
 // A log that ends before an object file's hardened LSN is damaged, even if its end looks
 // clean.
-func TestLogShorterThanAFile(t *testing.T) {
-	s := newFixture(t, 64<<10)
-	s.define("A")
-	s.put("A", "1")
-	s.crash()
-	old, err := s.disk.Contents(s.platform.segments[0].Name)
-	s.must(err)
-	control, err := s.disk.Contents("qm/control")
-	s.must(err)
-	_, err = s.start()
-	s.must(err)
-	s.put("A", "2")
-	_, err = s.e.Checkpoint(t.Context())
-	s.must(err)
-	s.crash()
-	s.disk.Put(s.platform.segments[0].Name, old)
-	s.disk.Put("qm/control", control)
-	_, err = s.start()
-	var short *LogError
-	var d *wal.Damage
-	if !errors.As(err, &short) || !errors.As(err, &d) || short.Segment == "" {
-		t.Fatalf("got %v", err)
+func TestLogShorterThanObjectFile(t *testing.T) {
+	f := newFixture(t, 64<<10)
+	f.define("A")
+	f.put("A", "1")
+	f.crash()
+	old, err := f.disk.Contents(f.platform.segments[0].Name)
+	f.must(err)
+	control, err := f.disk.Contents("qm/control")
+	f.must(err)
+	_, err = f.start()
+	f.must(err)
+	f.put("A", "2")
+	_, err = f.engine.Checkpoint(t.Context())
+	f.must(err)
+	f.crash()
+	f.disk.Put(f.platform.segments[0].Name, old)
+	f.disk.Put("qm/control", control)
+	_, err = f.start()
+	var logErr *LogError
+	var damage *wal.Damage
+	if !errors.As(err, &logErr) || !errors.As(err, &damage) || logErr.Segment == "" {
+		t.Fatalf("start: %v, want a LogError that names the segment", err)
 	}
 }
 
 func TestLogFailureStopsEngine(t *testing.T) {
-	s := newFixture(t, 64<<10)
-	s.define("A")
-	s.disk.Crash() // invalidates the open files
-	_, err := s.e.Put(t.Context(), "A", Message{Persistent: true})
+	f := newFixture(t, 64<<10)
+	f.define("A")
+	f.disk.Crash() // invalidates the open files
+	_, err := f.engine.Put(t.Context(), "A", Message{Persistent: true})
 	if !errors.Is(err, ErrStopped) {
 		t.Errorf("put: %v", err)
 	}
-	if err := s.e.End(t.Context()); !errors.Is(err, ErrStopped) {
+	if err := f.engine.End(t.Context()); !errors.Is(err, ErrStopped) {
 		t.Errorf("end: %v", err)
 	}
 }

@@ -16,14 +16,14 @@ type replay struct {
 	store   *store
 	control control
 	objects map[uint64]*object
-	work    unitTracker
+	tracker unitTracker
 	records uint64
 	decoder decoder
 	values  map[string][]byte
 	deleted []Ref // deleted since the checkpoint
 
 	inCheckpoint bool // reading the checkpoint named in the control file
-	table        table
+	table        checkpointTable
 	loaded       bool // the checkpoint was complete and the objects are loaded
 
 	image      uint64 // the object whose image is being read; 0: none
@@ -33,7 +33,7 @@ type replay struct {
 func newReplay(s *store, c control) *replay {
 	p := &replay{store: s, control: c, objects: map[uint64]*object{}, values: c.values, deleted: c.deleted}
 	p.decoder.names, p.table.objects = map[string]string{}, c.objects
-	p.work = unitTracker{units: map[uint64]*logUnit{}, next: 1, wanted: func(uint64) bool { return true }, redo: p.redo}
+	p.tracker = unitTracker{units: map[uint64]*logUnit{}, nextUnitID: 1, wanted: func(uint64) bool { return true }, redo: p.redo}
 	return p
 }
 
@@ -44,15 +44,15 @@ func (p *replay) process(at wal.LSN, payload []byte) error {
 		return err
 	}
 	p.records++
-	m := Mark{LSN: at, Time: r.time}
+	point := Mark{LSN: at, Time: r.time}
 	if r.kind.isUnitRecord() {
-		return p.work.process(m, &r)
+		return p.tracker.process(point, &r)
 	}
 	switch r.kind {
 	case recCheckpoint, recCheckpointPart, recCheckpointEnd:
 		return p.checkpoint(at, &r)
 	case recImage:
-		p.image, p.imageStart = r.object, m
+		p.image, p.imageStart = r.object, point
 	case recImageEnd:
 		if o := p.objects[p.image]; o != nil && p.imageStart.LSN == r.begin {
 			o.media, o.noImage = p.imageStart, false
@@ -60,7 +60,7 @@ func (p *replay) process(at wal.LSN, payload []byte) error {
 		p.image = 0
 	case recDefine:
 		if p.loaded {
-			return p.define(m, &r)
+			return p.define(point, &r)
 		}
 	case recDelete:
 		if o := p.objects[r.object]; o != nil {
@@ -91,7 +91,7 @@ func (p *replay) checkpoint(at wal.LSN, r *record) error {
 	switch r.kind {
 	case recCheckpoint:
 		p.inCheckpoint = at == p.control.begin.LSN
-		p.work.next = max(p.work.next, r.next)
+		p.tracker.nextUnitID = max(p.tracker.nextUnitID, r.next)
 	case recCheckpointPart:
 		if p.inCheckpoint {
 			p.table.objects = append(p.table.objects, r.table.objects...)
@@ -109,24 +109,24 @@ func (p *replay) checkpoint(at wal.LSN, r *record) error {
 // load reads the files of the objects listed in the checkpoint.
 func (p *replay) load() error {
 	p.loaded = true
-	for _, e := range p.table.objects {
-		o, err := p.store.load(e.ref)
+	for _, entry := range p.table.objects {
+		o, err := p.store.load(entry.ref)
 		if err != nil && !isFileDamage(err) {
 			return err
 		}
 		// An object that was damaged at the checkpoint is valid only if it has since been
 		// recovered, which leaves a newer file.
-		minHardened := e.hardened
+		minHardened := entry.hardened
 		if minHardened == 0 {
 			minHardened = p.control.begin.LSN + 1
 		}
-		if err != nil || o.id != e.id || o.file.hardened < minHardened {
-			o = newObject(e.id, e.ref, nil, e.media)
+		if err != nil || o.id != entry.id || o.file.hardened < minHardened {
+			o = newObject(entry.id, entry.ref, nil, entry.media)
 			o.markDamaged()
-		} else if o.file.hardened != e.hardened {
+		} else if o.file.hardened != entry.hardened {
 			o.markForRewrite()
 		}
-		o.media, o.noImage = e.media, e.noImage
+		o.media, o.noImage = entry.media, entry.noImage
 		p.objects[o.id] = o
 	}
 	return p.checkUnits()
@@ -135,12 +135,12 @@ func (p *replay) load() error {
 // checkUnits verifies that the log and the checkpoint list the same units of work.
 func (p *replay) checkUnits() error {
 	for _, u := range p.table.units {
-		if got := p.work.units[u.id]; got == nil || got.first.LSN != u.first.LSN {
+		if got := p.tracker.units[u.id]; got == nil || got.first.LSN != u.first.LSN {
 			return fmt.Errorf("%w: unit of work %d of the checkpoint does not begin at %s", ErrFormat, u.id, u.first.LSN)
 		}
 	}
-	if len(p.table.units) != len(p.work.units) {
-		return fmt.Errorf("%w: the checkpoint lists %d units of work, the log has %d", ErrFormat, len(p.table.units), len(p.work.units))
+	if len(p.table.units) != len(p.tracker.units) {
+		return fmt.Errorf("%w: the checkpoint lists %d units of work, the log has %d", ErrFormat, len(p.table.units), len(p.tracker.units))
 	}
 	return nil
 }
@@ -219,6 +219,7 @@ func (e *Engine) readLog(ctx context.Context, errInfo LogError, opts wal.ReadOpt
 			return wal.Tail{}, newLogError(errInfo.Purpose, errInfo.Object, errInfo.From, err)
 		}
 		err = process(rec.LSN, rec.Payload)
+		// Check for cancellation every 1024 records.
 		if err == nil && i%1024 == 0 {
 			err = context.Cause(ctx)
 		}

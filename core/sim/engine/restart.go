@@ -68,16 +68,16 @@ func (e *Engine) recover(ctx context.Context) (Restarted, wal.Tail, error) {
 		return Restarted{}, wal.Tail{}, err
 	}
 	report := Restarted{From: c.restart}
-	p, tail, err := e.replay(ctx, c)
+	replayed, tail, err := e.replay(ctx, c)
 	if err != nil {
 		return report, tail, err
 	}
-	report.End, report.Torn, report.Unstarted, report.Records = tail.LSN, tail.Torn, tail.Unbegun, p.records
-	e.nextUnitID, e.rotationPending = max(1, p.work.next), tail.Unbegun != ""
-	e.values, e.deleted, e.needsCleanup = p.values, p.deleted, true
-	active := p.work.active()
-	for _, l := range active {
-		report.Undone += l.records
+	report.End, report.Torn, report.Unstarted, report.Records = tail.LSN, tail.Torn, tail.Unbegun, replayed.records
+	e.nextUnitID, e.rotationPending = max(1, replayed.tracker.nextUnitID), tail.Unbegun != ""
+	e.values, e.deleted, e.needsCleanup = replayed.values, replayed.deleted, true
+	active := replayed.tracker.active()
+	for _, logged := range active {
+		report.Undone += logged.records
 	}
 	e.restoreUnits(active)
 	err = e.recoverRequiredObjects(ctx, tail.LSN, &report)
@@ -89,45 +89,45 @@ func (e *Engine) recover(ctx context.Context) (Restarted, wal.Tail, error) {
 // changes. The result holds the unfinished units of work.
 func (e *Engine) replay(ctx context.Context, c control) (*replay, wal.Tail, error) {
 	e.id, e.control = c.id, c.positions()
-	p := newReplay(&e.store, c)
+	replayed := newReplay(&e.store, c)
 	errInfo := LogError{Purpose: ForRestart, From: c.restart}
-	tail, err := e.readLog(ctx, errInfo, wal.ReadOptions{Durable: c.durable}, p.process)
-	if err == nil && !p.loaded {
+	tail, err := e.readLog(ctx, errInfo, wal.ReadOptions{Durable: c.durable}, replayed.process)
+	if err == nil && !replayed.loaded {
 		err = fmt.Errorf("%w: the checkpoint at %s has no end", ErrFormat, c.begin.LSN)
 	}
 	if err != nil {
 		return nil, tail, err
 	}
-	for _, o := range p.objects {
+	for _, o := range replayed.objects {
 		e.addObject(o)
 	}
 	for _, o := range e.orderedObjects() {
 		if o.file.hardened > tail.LSN {
-			short := &wal.Damage{Segment: tail.Segment, Offset: tail.Offset, LSN: tail.LSN,
+			truncated := &wal.Damage{Segment: tail.Segment, Offset: tail.Offset, LSN: tail.LSN,
 				Reason: fmt.Sprintf("the log ends, and the file of %s was hardened up to %s", o.ref, o.file.hardened)}
-			return nil, tail, newLogError(ForRestart, Ref{}, c.restart, short)
+			return nil, tail, newLogError(ForRestart, Ref{}, c.restart, truncated)
 		}
 	}
-	return p, tail, nil
+	return replayed, tail, nil
 }
 
 // restoreUnits restores the unfinished units of work. A queue that is inconsistent with
 // one is marked as damaged.
 func (e *Engine) restoreUnits(active []*logUnit) {
-	for _, l := range active {
-		u := &Unit{engine: e, id: l.id, first: l.first, last: l.last, xid: l.xid}
-		if l.prepared {
+	for _, logged := range active {
+		u := &Unit{engine: e, id: logged.id, first: logged.first, last: logged.last, xid: logged.xid}
+		if logged.prepared {
 			u.state = unitPrepared
 		}
 		e.units[u.id] = u
-		for i := range l.ops {
-			p := &l.ops[i]
-			if o := e.byID[p.object]; o != nil && !o.damaged {
-				if err := o.restoreUncommitted(u, p); err != nil {
+		for i := range logged.ops {
+			change := &logged.ops[i]
+			if o := e.byID[change.object]; o != nil && !o.damaged {
+				if err := o.restoreUncommitted(u, change); err != nil {
 					o.markDamaged()
 				}
 			}
-			u.ops = append(u.ops, op{unit: u.id, object: p.object, get: p.get, message: Message{Sequence: p.message.Sequence}})
+			u.ops = append(u.ops, op{unit: u.id, object: change.object, get: change.get, message: Message{Sequence: change.message.Sequence}})
 		}
 	}
 }

@@ -30,18 +30,18 @@ func Resume(ctx context.Context, platform Owner, opts Options) (*Engine, error) 
 }
 
 func (e *Engine) resume(ctx context.Context) error {
-	s, err := e.store.loadSuspension()
+	state, err := e.store.loadSuspension()
 	if err != nil {
 		return err
 	}
-	tail, err := e.restore(ctx, s)
+	tail, err := e.restore(ctx, state)
 	if err != nil {
 		return err
 	}
 	if err := e.store.endSuspension(); err != nil {
 		return fmt.Errorf("ending the suspension: %w", err)
 	}
-	e.store.removeMemoryFiles(s)
+	e.store.removeMemoryFiles(state)
 	e.log, err = wal.Resume(e.opts.Disk, tail, wal.Options{NoSync: e.opts.NoSync})
 	if err != nil {
 		return err
@@ -53,22 +53,22 @@ func (e *Engine) resume(ctx context.Context) error {
 }
 
 // restore rebuilds the in-memory state from a suspension. It writes nothing.
-func (e *Engine) restore(ctx context.Context, s *suspension) (wal.Tail, error) {
+func (e *Engine) restore(ctx context.Context, state *suspension) (wal.Tail, error) {
 	c, err := e.store.loadControl()
 	if err != nil {
 		return wal.Tail{}, err
 	}
-	if c.id != s.control.id {
+	if c.id != state.control.id {
 		return wal.Tail{}, fmt.Errorf("%w: the suspension belongs to a different queue manager", ErrNotSuspended)
 	}
-	tail, err := e.findEnd(s)
+	tail, err := e.findEnd(state)
 	if err != nil {
 		return tail, err
 	}
-	e.id, e.control, e.recordsBeforeResume = s.control.id, s.control, s.records
-	e.nextUnitID, e.lastLSN, e.rotationPending = s.next, s.last, tail.Unbegun != ""
-	e.values, e.deleted = s.values, s.deleted
-	for _, u := range s.units {
+	e.id, e.control, e.recordsBeforeResume = state.control.id, state.control, state.records
+	e.nextUnitID, e.lastLSN, e.rotationPending = state.nextUnitID, state.lastLSN, tail.Unbegun != ""
+	e.values, e.deleted = state.values, state.deleted
+	for _, u := range state.units {
 		u.engine = e
 		if u.state == unitBackedOut {
 			e.backedOut[u.id] = u
@@ -76,11 +76,11 @@ func (e *Engine) restore(ctx context.Context, s *suspension) (wal.Tail, error) {
 			e.units[u.id] = u
 		}
 	}
-	for _, saved := range s.objects {
+	for _, saved := range state.objects {
 		if err := context.Cause(ctx); err != nil {
 			return tail, err
 		}
-		if err := e.restoreObject(saved, s.end); err != nil {
+		if err := e.restoreObject(saved, state.end); err != nil {
 			return tail, err
 		}
 		e.addObject(saved.object)
@@ -90,37 +90,37 @@ func (e *Engine) restore(ctx context.Context, s *suspension) (wal.Tail, error) {
 
 // findEnd checks that the log still ends where it did at suspension. It reads the last
 // record, because a truncated segment otherwise looks intact.
-func (e *Engine) findEnd(s *suspension) (wal.Tail, error) {
+func (e *Engine) findEnd(state *suspension) (wal.Tail, error) {
 	listed := e.platform.Segments()
-	i := slices.IndexFunc(listed, func(seg wal.Segment) bool { return seg.Name == s.segment.Name })
+	i := slices.IndexFunc(listed, func(seg wal.Segment) bool { return seg.Name == state.segment.Name })
 	if i < 0 {
-		missing := &wal.Damage{Segment: s.segment.Name, LSN: s.end, Reason: "it is not listed", Err: fs.ErrNotExist}
-		return wal.Tail{}, newLogError(ForRestart, Ref{}, s.control.restart, missing)
+		missing := &wal.Damage{Segment: state.segment.Name, LSN: state.end, Reason: "it is not listed", Err: fs.ErrNotExist}
+		return wal.Tail{}, newLogError(ForRestart, Ref{}, state.control.restart, missing)
 	}
-	chain := append([]wal.Segment{s.segment}, listed[i+1:]...)
-	r, err := wal.NewReader(e.platform.Open, chain, wal.ReadOptions{ID: s.control.id, Durable: s.end})
+	chain := append([]wal.Segment{state.segment}, listed[i+1:]...)
+	r, err := wal.NewReader(e.platform.Open, chain, wal.ReadOptions{ID: state.control.id, Durable: state.end})
 	if err != nil {
-		return wal.Tail{}, newLogError(ForRestart, Ref{}, s.control.restart, err)
+		return wal.Tail{}, newLogError(ForRestart, Ref{}, state.control.restart, err)
 	}
-	at := s.end
-	if s.last >= s.segment.Start {
-		at = s.last
+	lsn := state.end
+	if state.lastLSN >= state.segment.Start {
+		lsn = state.lastLSN
 	}
-	err = r.Seek(at)
-	for err == nil && at <= s.end {
+	err = r.Seek(lsn)
+	for err == nil && lsn <= state.end {
 		var rec wal.Record
 		rec, err = r.Next()
-		at = rec.Next
+		lsn = rec.Next
 	}
 	if err == nil {
-		return wal.Tail{}, errors.Join(fmt.Errorf("%w: the log continues past the suspension at %s", ErrNotSuspended, s.end), r.Close())
+		return wal.Tail{}, errors.Join(fmt.Errorf("%w: the log continues past the suspension at %s", ErrNotSuspended, state.end), r.Close())
 	}
 	tail, ended := r.Tail()
 	switch {
 	case !ended:
-		return tail, newLogError(ForRestart, Ref{}, s.control.restart, err)
-	case tail.LSN != s.end || tail.Torn:
-		return tail, fmt.Errorf("%w: the log ended at %s when suspended but now ends at %s", ErrNotSuspended, s.end, tail.LSN)
+		return tail, newLogError(ForRestart, Ref{}, state.control.restart, err)
+	case tail.LSN != state.end || tail.Torn:
+		return tail, fmt.Errorf("%w: the log ended at %s when suspended but now ends at %s", ErrNotSuspended, state.end, tail.LSN)
 	}
 	return tail, nil
 }
@@ -141,9 +141,9 @@ func (e *Engine) restoreObject(saved savedObject, end wal.LSN) error {
 	if !saved.hasMemoryFile {
 		return nil
 	}
-	m, err := e.store.loadMemory(o, end)
+	diff, err := e.store.loadMemory(o, end)
 	if err == nil && !o.damaged {
-		err = o.applyMemoryFile(m, e.units)
+		err = o.applyMemoryFile(diff, e.units)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrNotSuspended, &FileError{Name: e.store.path(e.store.memoryFileName(o.ref)), Err: err})
@@ -153,13 +153,13 @@ func (e *Engine) restoreObject(saved savedObject, end wal.LSN) error {
 
 // reload reads the messages of o from its file.
 func (s *store) reload(o *object) error {
-	read, err := s.readVerified(o)
+	loaded, err := s.readVerified(o)
 	if err != nil {
 		return err
 	}
-	next := o.next
-	o.queue = read.queue
-	o.next = next
+	next := o.nextSequence
+	o.queue = loaded.queue
+	o.nextSequence = next
 	return nil
 }
 
@@ -175,43 +175,43 @@ func (s *store) readVerified(o *object) (*object, error) {
 	if o.file.size < 0 || o.file.size > int64(len(content)) {
 		return nil, fmt.Errorf("file %s: %w: file is truncated", name, errFileChanged)
 	}
-	read, err := readObject(content[:o.file.size])
-	if err == nil && (read.file != o.file || read.id != o.id || read.ref != o.ref) {
+	loaded, err := readObject(content[:o.file.size])
+	if err == nil && (loaded.file != o.file || loaded.id != o.id || loaded.ref != o.ref) {
 		err = errFileChanged
 	}
 	if err != nil {
 		return nil, fmt.Errorf("file %s: %w", name, err)
 	}
-	return read, nil
+	return loaded, nil
 }
 
 // applyMemoryFile applies the differences saved by a suspension. After an error, which
 // wraps ErrFormat, o is unusable.
-func (o *object) applyMemoryFile(m *memoryFile, units map[uint64]*Unit) error {
-	for _, sequence := range m.removed {
+func (o *object) applyMemoryFile(diff *memoryFile, units map[uint64]*Unit) error {
+	for _, sequence := range diff.removed {
 		msg := o.find(sequence)
 		if msg == nil {
 			return fmt.Errorf("%w: removed message %d is not in the queue file", ErrFormat, sequence)
 		}
 		o.remove(msg)
 	}
-	for _, h := range m.hidden {
-		msg, got := o.find(h.sequence), units[h.got]
-		if msg == nil || got == nil || msg.gotBy != nil {
-			return fmt.Errorf("%w: invalid get of message %d by unit of work %d", ErrFormat, h.sequence, h.got)
+	for _, hidden := range diff.hidden {
+		msg, gotBy := o.find(hidden.sequence), units[hidden.gotBy]
+		if msg == nil || gotBy == nil || msg.gotBy != nil {
+			return fmt.Errorf("%w: invalid get of message %d by unit of work %d", ErrFormat, hidden.sequence, hidden.gotBy)
 		}
-		o.hide(msg, got)
+		o.hide(msg, gotBy)
 	}
-	messages := make([]*message, 0, len(m.messages))
-	for i := range m.messages {
-		saved := &m.messages[i]
-		put, got := units[saved.put], units[saved.got]
-		if put == nil && saved.put != 0 || got == nil && saved.got != 0 {
+	messages := make([]*message, 0, len(diff.messages))
+	for i := range diff.messages {
+		saved := &diff.messages[i]
+		putBy, gotBy := units[saved.putBy], units[saved.gotBy]
+		if putBy == nil && saved.putBy != 0 || gotBy == nil && saved.gotBy != 0 {
 			return fmt.Errorf("%w: message %d belongs to an unknown unit of work", ErrFormat, saved.Sequence)
 		}
-		msg := &message{Message: saved.Message, putBy: put}
-		if got != nil {
-			o.hide(msg, got)
+		msg := &message{Message: saved.Message, putBy: putBy}
+		if gotBy != nil {
+			o.hide(msg, gotBy)
 		}
 		messages = append(messages, msg)
 	}

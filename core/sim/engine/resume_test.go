@@ -21,21 +21,21 @@ import (
 // pinned in the first.
 func newPinnedFixture(t *testing.T) *fixture {
 	t.Helper()
-	s := newBusyFixture(t)
+	f := newBusyFixture(t)
 	for range 2 {
-		s.must(s.e.Rotate(t.Context()))
-		s.put("A", "4+")
+		f.must(f.engine.Rotate(t.Context()))
+		f.put("A", "4+")
 	}
-	if restartPoint := s.e.Status().Marks.Restart; s.segmentAt(restartPoint.LSN) != s.platform.segments[0].Name {
+	if restartPoint := f.engine.Status().Marks.Restart; f.segmentAt(restartPoint.LSN) != f.platform.segments[0].Name {
 		t.Fatalf("the restart point is at %s", restartPoint.LSN)
 	}
-	return s
+	return f
 }
 
-func (s *fixture) checkUnchanged(before snapshot) {
-	s.t.Helper()
-	if diff := cmp.Diff(before, s.snapshot()); diff != "" {
-		s.t.Fatal(diff)
+func (f *fixture) checkUnchanged(before snapshot) {
+	f.t.Helper()
+	if diff := cmp.Diff(before, f.snapshot()); diff != "" {
+		f.t.Fatal(diff)
 	}
 }
 
@@ -43,71 +43,71 @@ func (s *fixture) checkUnchanged(before snapshot) {
 // it was started.
 func TestResumeOpensOneSegment(t *testing.T) {
 	for _, ended := range []bool{false, true} {
-		s := newPinnedFixture(t)
-		before := s.snapshot()
-		s.must(s.e.Suspend(t.Context()))
-		want := []string{s.platform.segments[2].Name}
+		f := newPinnedFixture(t)
+		before := f.snapshot()
+		f.must(f.engine.Suspend(t.Context()))
+		want := []string{f.platform.segments[2].Name}
 		if ended {
-			_, err := s.platform.Next(t.Context())
-			s.must(err)
-			want = append(want, s.platform.segments[3].Name)
+			_, err := f.platform.Next(t.Context())
+			f.must(err)
+			want = append(want, f.platform.segments[3].Name)
 		}
-		s.platform.opened = nil
-		s.must(s.resume())
-		if got := slices.Compact(slices.Sorted(slices.Values(s.platform.opened))); !slices.Equal(got, want) {
+		f.platform.opened = nil
+		f.must(f.resume())
+		if got := slices.Compact(slices.Sorted(slices.Values(f.platform.opened))); !slices.Equal(got, want) {
 			t.Errorf("opened %q, want %q", got, want)
 		}
-		s.checkUnchanged(before)
-		s.put("A", "5")
-		if now := s.e.Status().Segment.Name; now != want[len(want)-1] {
-			t.Errorf("goes on in %s, want %q", now, want)
+		f.checkUnchanged(before)
+		f.put("A", "5")
+		if now := f.engine.Status().Segment.Name; now != want[len(want)-1] {
+			t.Errorf("current segment is %s, want the last of %q", now, want)
 		}
-		s.restart()
-		s.wantMessages("A", "1", "2", "3", "4", "4+", "4+", "5")
+		f.restart()
+		f.wantMessages("A", "1", "2", "3", "4", "4+", "4+", "5")
 	}
 }
 
 // As with a running queue manager, the loss of a required segment during a suspension is
 // noticed only at the next start.
-func TestNeededSegmentLostWhileSuspended(t *testing.T) {
-	lose := map[string]func(s *fixture, first wal.Segment, restartPoint wal.LSN) (restore func()){
-		"deleted": func(s *fixture, first wal.Segment, _ wal.LSN) func() { return s.removeFile(first.Name) },
-		"not listed": func(s *fixture, first wal.Segment, _ wal.LSN) func() {
-			s.platform.segments = slices.Delete(s.platform.segments, 0, 1)
-			return func() { s.platform.segments = slices.Insert(s.platform.segments, 0, first) }
+func TestRequiredSegmentLostWhileSuspended(t *testing.T) {
+	losses := map[string]func(f *fixture, first wal.Segment, restartPoint wal.LSN) (restore func()){
+		"deleted": func(f *fixture, first wal.Segment, _ wal.LSN) func() { return f.removeFile(first.Name) },
+		"not listed": func(f *fixture, first wal.Segment, _ wal.LSN) func() {
+			f.platform.segments = slices.Delete(f.platform.segments, 0, 1)
+			return func() { f.platform.segments = slices.Insert(f.platform.segments, 0, first) }
 		},
-		"damaged": func(s *fixture, first wal.Segment, restartPoint wal.LSN) func() {
-			flip := func() { s.modifyFile(first.Name, func(b []byte) { b[recordsOffset+restartPoint-first.Start] ^= 1 }) }
+		"damaged": func(f *fixture, first wal.Segment, restartPoint wal.LSN) func() {
+			flip := func() { f.modifyFile(first.Name, func(b []byte) { b[recordsOffset+restartPoint-first.Start] ^= 1 }) }
 			flip()
 			return flip
 		},
 	}
-	for name, lose := range lose {
+	for name, lose := range losses {
 		t.Run(name, func(t *testing.T) {
-			s := newPinnedFixture(t)
-			before := s.snapshot()
-			first, restartPoint := s.platform.segments[0], before.Marks.Restart.LSN
-			s.must(s.e.Suspend(t.Context()))
-			restore := lose(s, first, restartPoint)
-			s.must(s.resume())
-			s.checkUnchanged(before)
-			s.must(s.e.Rotate(t.Context()))
-			s.put("A", "5")
-			_, err := s.e.Checkpoint(t.Context())
-			s.must(err)
-			s.crash()
+			f := newPinnedFixture(t)
+			before := f.snapshot()
+			first, restartPoint := f.platform.segments[0], before.Marks.Restart.LSN
+			f.must(f.engine.Suspend(t.Context()))
+			restore := lose(f, first, restartPoint)
+			f.must(f.resume())
+			f.checkUnchanged(before)
+			f.must(f.engine.Rotate(t.Context()))
+			f.put("A", "5")
+			_, err := f.engine.Checkpoint(t.Context())
+			f.must(err)
+			f.crash()
 			var logErr *LogError
-			_, err = s.start()
+			_, err = f.start()
 			if !errors.As(err, &logErr) || logErr.Purpose != ForRestart || logErr.From.LSN != restartPoint {
 				t.Fatalf("started without %s: %v", first.Name, err)
 			}
 			if name != "not listed" && (logErr.Segment != first.Name || errors.Is(err, fs.ErrNotExist) != (name == "deleted")) {
-				t.Errorf("%v", err)
+				t.Errorf("start error does not describe the lost segment: %v", err)
 			}
 			restore()
-			_, err = s.start()
-			s.must(err)
-			s.wantMessages("A", "1", "2", "3", "4", "4+", "4+", "5")
+			_, err = f.start()
+			f.must(err)
+			f.wantMessages("A", "1", "2", "3", "4", "4+", "4+", "5")
 		})
 	}
 }
@@ -115,24 +115,24 @@ func TestNeededSegmentLostWhileSuspended(t *testing.T) {
 // A lost segment does not affect the restart if a checkpoint first moves the restart
 // point past it.
 func TestRestartPointMovesPastLostSegment(t *testing.T) {
-	s := newPinnedFixture(t)
-	s.must(s.e.Suspend(t.Context()))
-	for _, seg := range s.platform.segments[:2] {
-		s.removeFile(seg.Name)
+	f := newPinnedFixture(t)
+	f.must(f.engine.Suspend(t.Context()))
+	for _, seg := range f.platform.segments[:2] {
+		f.removeFile(seg.Name)
 	}
-	s.must(s.resume())
-	for _, info := range s.e.Units() {
-		u, err := s.e.Unit(info.ID)
-		s.must(err)
-		s.must(u.Commit(t.Context()))
+	f.must(f.resume())
+	for _, info := range f.engine.Units() {
+		u, err := f.engine.Unit(info.ID)
+		f.must(err)
+		f.must(u.Commit(t.Context()))
 	}
-	_, err := s.e.Checkpoint(t.Context())
-	s.must(err)
-	s.restart()
-	s.wantMessages("A", "2", "3", "4", "4+", "4+")
-	s.wantMessages("B", "5", "6", "7")
+	_, err := f.engine.Checkpoint(t.Context())
+	f.must(err)
+	f.restart()
+	f.wantMessages("A", "2", "3", "4", "4+", "4+")
+	f.wantMessages("B", "5", "6", "7")
 	var logErr *LogError
-	if _, err := s.e.Rebuild(t.Context(), Ref{Queue, "D"}); !errors.As(err, &logErr) || logErr.Purpose != ForRebuild {
+	if _, err := f.engine.Rebuild(t.Context(), Ref{Queue, "D"}); !errors.As(err, &logErr) || logErr.Purpose != ForRebuild {
 		t.Errorf("recovered without its log: %v", err)
 	}
 }
@@ -140,45 +140,45 @@ func TestRestartPointMovesPastLostSegment(t *testing.T) {
 // Resume fails if the current segment is missing, unlisted or damaged, and works once it
 // is restored.
 func TestResumeNeedsCurrentSegment(t *testing.T) {
-	s := newPinnedFixture(t)
-	before := s.snapshot()
+	f := newPinnedFixture(t)
+	before := f.snapshot()
 	for range 2 { // the second time no record has been written since
-		s.must(s.e.Suspend(t.Context()))
-		s.must(s.resume())
+		f.must(f.engine.Suspend(t.Context()))
+		f.must(f.resume())
 	}
-	end := s.e.Status().End
-	s.must(s.e.Suspend(t.Context()))
-	list, last := s.platform.segments, s.platform.segments[2].Name
-	content, err := s.disk.Contents(last)
-	s.must(err)
+	end := f.engine.Status().End
+	f.must(f.engine.Suspend(t.Context()))
+	list, last := f.platform.segments, f.platform.segments[2].Name
+	content, err := f.disk.Contents(last)
+	f.must(err)
 	damages := map[string]func(){
-		"deleted":        func() { s.removeFile(last) },
-		"not listed":     func() { s.platform.segments = list[:2] },
-		"header erased":  func() { s.modifyFile(last, func(b []byte) { copy(b, make([]byte, 512)) }) },
-		"records erased": func() { s.modifyFile(last, func(b []byte) { clear(b[recordsOffset+16:]) }) },
-		"short":          func() { s.disk.Put(last, content[:recordsOffset]) },
+		"deleted":        func() { f.removeFile(last) },
+		"not listed":     func() { f.platform.segments = list[:2] },
+		"header erased":  func() { f.modifyFile(last, func(b []byte) { copy(b, make([]byte, 512)) }) },
+		"records erased": func() { f.modifyFile(last, func(b []byte) { clear(b[recordsOffset+16:]) }) },
+		"short":          func() { f.disk.Put(last, content[:recordsOffset]) },
 	}
 	for name, damage := range damages {
 		damage()
 		var logErr *LogError
-		err := s.resume()
+		err := f.resume()
 		if !errors.As(err, &logErr) || logErr.Segment != last || errors.Is(err, ErrNotSuspended) {
 			t.Fatalf("%s: %v", name, err)
 		}
 		if gone := name == "deleted" || name == "not listed"; gone != errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("%s: %v", name, err)
 		}
-		s.platform.segments = list
-		s.disk.Put(last, slices.Clone(content))
+		f.platform.segments = list
+		f.disk.Put(last, slices.Clone(content))
 	}
 	// A log with additional data is not the suspended log.
-	s.modifyFile(last, func(b []byte) { b[recordsOffset+end-list[2].Start] = 1 })
-	if err := s.resume(); !errors.Is(err, ErrNotSuspended) {
+	f.modifyFile(last, func(b []byte) { b[recordsOffset+end-list[2].Start] = 1 })
+	if err := f.resume(); !errors.Is(err, ErrNotSuspended) {
 		t.Fatalf("resume with data after the end of the log: %v", err)
 	}
-	s.disk.Put(last, content)
-	s.must(s.resume())
-	s.checkUnchanged(before)
+	f.disk.Put(last, content)
+	f.must(f.resume())
+	f.checkUnchanged(before)
 }
 
 // Resume detects damage to the last record. Earlier damage is detected by the next start
@@ -187,12 +187,12 @@ func TestLogDamagedWhileSuspended(t *testing.T) {
 	testrun.Checks(t, 30, 300)
 	rapid.Check(t, func(rt *rapid.T) {
 		v := drawVersionedHistory(t, rt)
-		before, restartPoint, last := v.snapshot(), v.e.control.restart.LSN, v.e.Status().Segment.Name
-		v.must(v.e.Suspend(t.Context()))
+		before, restartPoint, last := v.snapshot(), v.engine.control.restart.LSN, v.engine.Status().Segment.Name
+		v.must(v.engine.Suspend(t.Context()))
 		all := v.recordLocations()
 		rec, end := rapid.SampledFrom(all).Draw(rt, "record"), all[len(all)-1]
 		cut := rapid.Bool().Draw(rt, "cut")
-		offset := rec.offset + rapid.IntRange(0, int(rec.next-rec.at)-1).Draw(rt, "byte")
+		offset := rec.offset + rapid.IntRange(0, int(rec.next-rec.lsn)-1).Draw(rt, "byte")
 		v.modifyFile(rec.segment, func(b []byte) {
 			if cut {
 				clear(b[offset:])
@@ -202,9 +202,9 @@ func TestLogDamagedWhileSuspended(t *testing.T) {
 		})
 		var damaged *LogError
 		err := v.resume()
-		if rec.segment == last && (cut || rec.at == end.at) {
-			if !errors.As(err, &damaged) || damaged.Segment != last || damaged.At != end.at {
-				v.fail("the end at %s is damaged: %v", end.at, err)
+		if rec.segment == last && (cut || rec.lsn == end.lsn) {
+			if !errors.As(err, &damaged) || damaged.Segment != last || damaged.At != end.lsn {
+				v.fail("the end at %s is damaged: %v", end.lsn, err)
 			}
 			return
 		}
@@ -213,149 +213,149 @@ func TestLogDamagedWhileSuspended(t *testing.T) {
 		v.crash()
 		report, err := v.start()
 		switch needed := cut && rec.segment == v.segmentAt(restartPoint); {
-		case rec.at < restartPoint && !needed:
+		case rec.lsn < restartPoint && !needed:
 			v.must(err)
 			v.checkRestarted(report, []model{v.model})
-		case !errors.As(err, &damaged) || damaged.Segment != rec.segment || rec.at >= restartPoint && damaged.Offset != int64(rec.offset):
-			v.fail("record at %s of %s is wrong, the restart point is %s: %v", rec.at, rec.segment, restartPoint, err)
+		case !errors.As(err, &damaged) || damaged.Segment != rec.segment || rec.lsn >= restartPoint && damaged.Offset != int64(rec.offset):
+			v.fail("corrupted record at %s in %s, restart point %s: %v", rec.lsn, rec.segment, restartPoint, err)
 		}
 	})
 }
 
-func (s *fixture) contents(name string) string {
-	s.t.Helper()
-	b, err := s.disk.Contents("qm/" + name)
-	s.must(err)
+func (f *fixture) contents(name string) string {
+	f.t.Helper()
+	b, err := f.disk.Contents("qm/" + name)
+	f.must(err)
 	return string(b)
 }
 
 // A suspension saves only the differences from the queue file, and the next checkpoint
 // hardens them.
 func TestSuspensionSavesOnlyDifferences(t *testing.T) {
-	s := newFixture(t, 1<<20)
-	s.define("A")
+	f := newFixture(t, 1<<20)
+	f.define("A")
 	const hardened, later = "hardened", "put later"
 	var want []string
 	for i := range 200 {
-		s.put("A", hardened)
-		s.putNonPersistent(nil, "A", fmt.Sprint(i))
+		f.put("A", hardened)
+		f.putNonPersistent(nil, "A", fmt.Sprint(i))
 		want = append(want, hardened, fmt.Sprint(i))
 	}
-	_, err := s.e.Checkpoint(t.Context())
-	s.must(err)
-	s.must(s.e.Alter(t.Context(), Ref{Queue, "A"}, map[string]string{"GET": "DISABLED"}))
-	_, err = s.e.Get(t.Context(), "A")
-	s.must(err)
-	u := s.begin()
+	_, err := f.engine.Checkpoint(t.Context())
+	f.must(err)
+	f.must(f.engine.Alter(t.Context(), Ref{Queue, "A"}, map[string]string{"GET": "DISABLED"}))
+	_, err = f.engine.Get(t.Context(), "A")
+	f.must(err)
+	u := f.begin()
 	for _, next := range want[1:5] {
-		s.unitGet(u, "A", next)
+		f.unitGet(u, "A", next)
 	}
-	s.put("A", later)
+	f.put("A", later)
 	want = append(want[5:], later)
-	before := s.snapshot()
+	before := f.snapshot()
 	for range 2 {
-		s.must(s.e.Suspend(t.Context()))
-		if mem := s.contents("queue-A.obj.mem"); strings.Contains(mem, hardened) || !strings.Contains(mem, later) {
-			t.Errorf("memory file has %d bytes, queue file %d", len(mem), len(s.contents("queue-A.obj")))
+		f.must(f.engine.Suspend(t.Context()))
+		if mem := f.contents("queue-A.obj.mem"); strings.Contains(mem, hardened) || !strings.Contains(mem, later) {
+			t.Errorf("memory file has %d bytes, queue file %d", len(mem), len(f.contents("queue-A.obj")))
 		}
-		s.must(s.resume())
-		s.checkUnchanged(before)
+		f.must(f.resume())
+		f.checkUnchanged(before)
 	}
-	s.wantMessages("A", want...)
-	u, err = s.e.Unit(u.ID())
-	s.must(err)
-	s.must(u.Backout(t.Context()))
-	size := len(s.contents("queue-A.obj"))
-	_, err = s.e.Checkpoint(t.Context())
-	s.must(err)
-	if more := len(s.contents("queue-A.obj")) - size; more < 1 || more > 200 {
-		t.Errorf("the file has grown by %d bytes", more)
+	f.wantMessages("A", want...)
+	u, err = f.engine.Unit(u.ID())
+	f.must(err)
+	f.must(u.Backout(t.Context()))
+	size := len(f.contents("queue-A.obj"))
+	_, err = f.engine.Checkpoint(t.Context())
+	f.must(err)
+	if growth := len(f.contents("queue-A.obj")) - size; growth < 1 || growth > 200 {
+		t.Errorf("the file has grown by %d bytes", growth)
 	}
-	report := s.restart()
-	if o, err := s.e.Object(Ref{Queue, "A"}); err != nil || o.Depth != 200 || o.Attributes["GET"] != "DISABLED" || len(report.Damaged) != 0 {
-		t.Errorf("%+v, %v", o, err)
+	report := f.restart()
+	if o, err := f.engine.Object(Ref{Queue, "A"}); err != nil || o.Depth != 200 || o.Attributes["GET"] != "DISABLED" || len(report.Damaged) != 0 {
+		t.Errorf("queue A after the restart: %+v, %v", o, err)
 	}
 }
 
 // A failed checkpoint leaves a trailing batch in a queue file, which Resume must ignore.
-func TestSuspendAfterAFailedCheckpoint(t *testing.T) {
-	s := newFixture(t, 1<<20)
-	s.define("A", "B")
-	s.put("A", "1")
-	s.must(s.e.Define(t.Context(), Ref{"channel", "TO.B"}, nil))
-	_, err := s.e.Checkpoint(t.Context())
-	s.must(err)
-	s.put("A", "2")
-	s.put("B", "3")
-	s.disk.Fault(func(op crashtest.Op) error {
+func TestSuspendAfterFailedCheckpoint(t *testing.T) {
+	f := newFixture(t, 1<<20)
+	f.define("A", "B")
+	f.put("A", "1")
+	f.must(f.engine.Define(t.Context(), Ref{"channel", "TO.B"}, nil))
+	_, err := f.engine.Checkpoint(t.Context())
+	f.must(err)
+	f.put("A", "2")
+	f.put("B", "3")
+	f.disk.Fault(func(op crashtest.Op) error {
 		if op.Kind == crashtest.Sync && op.Name == "qm/queue-B.obj" {
 			return syscall.ENOSPC
 		}
 		return nil
 	})
-	size := len(s.contents("queue-B.obj"))
-	if _, err := s.e.Checkpoint(t.Context()); !errors.Is(err, syscall.ENOSPC) || len(s.contents("queue-B.obj")) == size {
+	size := len(f.contents("queue-B.obj"))
+	if _, err := f.engine.Checkpoint(t.Context()); !errors.Is(err, syscall.ENOSPC) || len(f.contents("queue-B.obj")) == size {
 		t.Fatalf("the checkpoint: %v", err)
 	}
-	s.disk.Fault(nil)
-	before := s.snapshot()
-	s.must(s.e.Suspend(t.Context()))
-	if len(s.contents("queue-B.obj")) == size {
+	f.disk.Fault(nil)
+	before := f.snapshot()
+	f.must(f.engine.Suspend(t.Context()))
+	if len(f.contents("queue-B.obj")) == size {
 		t.Fatal("the file has no trailing batch")
 	}
-	s.must(s.resume())
-	s.checkUnchanged(before)
-	_, err = s.e.Checkpoint(t.Context())
-	s.must(err)
-	if report := s.restart(); len(report.Damaged) != 0 {
-		t.Errorf("%+v", report)
+	f.must(f.resume())
+	f.checkUnchanged(before)
+	_, err = f.engine.Checkpoint(t.Context())
+	f.must(err)
+	if report := f.restart(); len(report.Damaged) != 0 {
+		t.Errorf("restart report: %+v", report)
 	}
-	s.wantMessages("A", "1", "2")
-	s.wantMessages("B", "3")
+	f.wantMessages("A", "1", "2")
+	f.wantMessages("B", "3")
 }
 
 // Only an object whose file changed is damaged after Resume, and its uncommitted work is
 // preserved.
 func TestFileLostWhileSuspended(t *testing.T) {
-	for name, lose := range map[string]func(s *fixture, older string){
-		"deleted": func(s *fixture, _ string) { s.must(s.disk.Remove("qm/queue-B.obj")) },
-		"cut":     func(s *fixture, _ string) { s.modifyFile("qm/queue-B.obj", func(b []byte) { b[len(b)-1] ^= 1 }) },
-		"short":   func(s *fixture, older string) { s.disk.Put("qm/queue-B.obj", []byte(older[:len(older)-1])) },
-		"older":   func(s *fixture, older string) { s.disk.Put("qm/queue-B.obj", []byte(older)) },
-		"wrong object": func(s *fixture, _ string) {
-			s.disk.Put("qm/queue-B.obj", []byte(s.contents("queue-A.obj")))
+	for name, lose := range map[string]func(f *fixture, older string){
+		"deleted": func(f *fixture, _ string) { f.must(f.disk.Remove("qm/queue-B.obj")) },
+		"cut":     func(f *fixture, _ string) { f.modifyFile("qm/queue-B.obj", func(b []byte) { b[len(b)-1] ^= 1 }) },
+		"short":   func(f *fixture, older string) { f.disk.Put("qm/queue-B.obj", []byte(older[:len(older)-1])) },
+		"older":   func(f *fixture, older string) { f.disk.Put("qm/queue-B.obj", []byte(older)) },
+		"wrong object": func(f *fixture, _ string) {
+			f.disk.Put("qm/queue-B.obj", []byte(f.contents("queue-A.obj")))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newBusyFixture(t)
-			older := s.contents("queue-B.obj")
-			_, err := s.e.Checkpoint(t.Context())
-			s.must(err)
-			s.must(s.e.Damage(t.Context(), Ref{Queue, "A"}))
-			_, err = s.e.Rebuild(t.Context(), Ref{Queue, "A"}) // its file is newer than the checkpoint
-			s.must(err)
-			units := s.e.Units()
-			s.must(s.e.Suspend(t.Context()))
-			lose(s, older)
-			s.must(s.resume())
-			for _, o := range s.e.Objects() {
+			f := newBusyFixture(t)
+			older := f.contents("queue-B.obj")
+			_, err := f.engine.Checkpoint(t.Context())
+			f.must(err)
+			f.must(f.engine.Damage(t.Context(), Ref{Queue, "A"}))
+			_, err = f.engine.Rebuild(t.Context(), Ref{Queue, "A"}) // its file is newer than the checkpoint
+			f.must(err)
+			units := f.engine.Units()
+			f.must(f.engine.Suspend(t.Context()))
+			lose(f, older)
+			f.must(f.resume())
+			for _, o := range f.engine.Objects() {
 				if o.Damaged != (o.Ref.Name != "A") {
-					t.Errorf("%+v", o)
+					t.Errorf("want every object but A damaged, got %+v", o)
 				}
 			}
-			recovered, err := s.e.Rebuild(t.Context(), Ref{Queue, "B"})
+			recovered, err := f.engine.Rebuild(t.Context(), Ref{Queue, "B"})
 			if !recovered || err != nil {
 				t.Fatalf("recovered %v, %v", recovered, err)
 			}
 			for _, info := range units {
-				u, err := s.e.Unit(info.ID)
-				s.must(err)
-				s.must(u.Commit(t.Context()))
+				u, err := f.engine.Unit(info.ID)
+				f.must(err)
+				f.must(u.Commit(t.Context()))
 			}
-			s.wantMessages("A", "2", "3", "4")
-			s.wantMessages("B", "5", "6", "7")
-			s.restart()
-			s.wantMessages("B", "5", "6", "7")
+			f.wantMessages("A", "2", "3", "4")
+			f.wantMessages("B", "5", "6", "7")
+			f.restart()
+			f.wantMessages("B", "5", "6", "7")
 		})
 	}
 }

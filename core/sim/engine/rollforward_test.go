@@ -10,29 +10,29 @@ import (
 // dataBackup is a copy of a queue manager's files, without the log.
 type dataBackup map[string][]byte
 
-func (s *fixture) backUp() dataBackup {
-	s.t.Helper()
-	names, err := s.disk.List("qm")
-	s.must(err)
+func (f *fixture) backUp() dataBackup {
+	f.t.Helper()
+	names, err := f.disk.List("qm")
+	f.must(err)
 	all := dataBackup{}
 	for _, name := range names {
-		b, err := s.disk.Contents("qm/" + name)
-		s.must(err)
+		b, err := f.disk.Contents("qm/" + name)
+		f.must(err)
 		all["qm/"+name] = b
 	}
 	return all
 }
 
 // restore replaces the queue manager's files with a backup.
-func (s *fixture) restore(all dataBackup) {
-	s.t.Helper()
-	names, err := s.disk.List("qm")
-	s.must(err)
+func (f *fixture) restore(all dataBackup) {
+	f.t.Helper()
+	names, err := f.disk.List("qm")
+	f.must(err)
 	for _, name := range names {
-		s.must(s.disk.Remove("qm/" + name))
+		f.must(f.disk.Remove("qm/" + name))
 	}
 	for name, b := range all {
-		s.disk.Put(name, b)
+		f.disk.Put(name, b)
 	}
 }
 
@@ -44,118 +44,118 @@ func TestRollForwardFromBackup(t *testing.T) {
 		func(*Options) {},
 		func(o *Options) { o.Costs, o.Part, o.Detail = &multiCosts, 3000, true },
 	} {
-		s := newFixtureWith(t, 16<<10, configure)
-		s.define("A", "OLD", "AGAIN")
-		s.put("OLD", "goes")
-		s.put("AGAIN", "before")
-		prepared := s.begin()
-		s.unitPut(prepared, "A", "in doubt")
-		s.must(prepared.Prepare(ctx, []byte("xid")))
-		s.must(s.e.Keep(ctx, "first", []byte("1")))
+		f := newFixtureWith(t, 16<<10, configure)
+		f.define("A", "OLD", "AGAIN")
+		f.put("OLD", "goes")
+		f.put("AGAIN", "before")
+		prepared := f.begin()
+		f.unitPut(prepared, "A", "in doubt")
+		f.must(prepared.Prepare(ctx, []byte("xid")))
+		f.must(f.engine.Keep(ctx, "first", []byte("1")))
 		var backups []dataBackup
-		backup := func() {
-			s.must(s.e.End(ctx))
-			backups = append(backups, s.backUp())
-			_, err := s.start()
-			s.must(err)
+		takeBackup := func() {
+			f.must(f.engine.End(ctx))
+			backups = append(backups, f.backUp())
+			_, err := f.start()
+			f.must(err)
 		}
-		backup()
-		s.put("A", "1", strings.Repeat("2", 9000))
-		s.must(s.e.Delete(ctx, Ref{Queue, "OLD"}, true))
-		s.must(s.e.Delete(ctx, Ref{Queue, "AGAIN"}, true))
-		s.define("AGAIN", "NEW")
-		s.put("AGAIN", "after")
-		backup()
-		s.must(s.e.Image(ctx, Ref{Queue, "A"}))
-		s.put("NEW", strings.Repeat("3", 9000), "4")
-		_, err := s.e.Get(ctx, "A")
-		s.must(err)
-		s.must(s.e.Alter(ctx, Ref{Queue, "NEW"}, map[string]string{"DESCR": "altered"}))
-		s.must(s.e.Drop(ctx, "first"))
-		s.must(s.e.Keep(ctx, "second", []byte("2")))
-		backup()
-		prepared, err = s.e.Unit(prepared.ID())
-		s.must(err)
-		s.must(prepared.Commit(ctx))
-		s.define("LAST")
-		s.put("LAST", "5")
-		open := s.begin()
-		s.unitPut(open, "LAST", "nobody commits it")
-		s.must(s.e.End(ctx))
+		takeBackup()
+		f.put("A", "1", strings.Repeat("2", 9000))
+		f.must(f.engine.Delete(ctx, Ref{Queue, "OLD"}, true))
+		f.must(f.engine.Delete(ctx, Ref{Queue, "AGAIN"}, true))
+		f.define("AGAIN", "NEW")
+		f.put("AGAIN", "after")
+		takeBackup()
+		f.must(f.engine.Image(ctx, Ref{Queue, "A"}))
+		f.put("NEW", strings.Repeat("3", 9000), "4")
+		_, err := f.engine.Get(ctx, "A")
+		f.must(err)
+		f.must(f.engine.Alter(ctx, Ref{Queue, "NEW"}, map[string]string{"DESCR": "altered"}))
+		f.must(f.engine.Drop(ctx, "first"))
+		f.must(f.engine.Keep(ctx, "second", []byte("2")))
+		takeBackup()
+		prepared, err = f.engine.Unit(prepared.ID())
+		f.must(err)
+		f.must(prepared.Commit(ctx))
+		f.define("LAST")
+		f.put("LAST", "5")
+		open := f.begin()
+		f.unitPut(open, "LAST", "nobody commits it")
+		f.must(f.engine.End(ctx))
 		for i, b := range backups {
-			s.restore(b)
-			report, err := s.start()
+			f.restore(b)
+			report, err := f.start()
 			if err != nil || len(report.Damaged)+len(report.Rebuilt)+len(report.InDoubt) != 0 {
 				t.Fatalf("backup %d: %+v, %v", i, report, err)
 			}
-			s.wantMessages("A", "in doubt", strings.Repeat("2", 9000))
-			s.wantMessages("AGAIN", "after")
-			s.wantMessages("NEW", strings.Repeat("3", 9000), "4")
-			s.wantMessages("LAST", "5")
+			f.wantMessages("A", "in doubt", strings.Repeat("2", 9000))
+			f.wantMessages("AGAIN", "after")
+			f.wantMessages("NEW", strings.Repeat("3", 9000), "4")
+			f.wantMessages("LAST", "5")
 			var names []string
-			for _, o := range s.e.Objects() {
+			for _, o := range f.engine.Objects() {
 				names = append(names, o.Ref.Name)
 			}
 			if !slices.Equal(names, []string{"A", "AGAIN", "NEW", "LAST"}) {
 				t.Errorf("backup %d: objects %q", i, names)
 			}
-			if o, err := s.e.Object(Ref{Queue, "NEW"}); err != nil || o.Attributes["DESCR"] != "altered" {
+			if o, err := f.engine.Object(Ref{Queue, "NEW"}); err != nil || o.Attributes["DESCR"] != "altered" {
 				t.Errorf("backup %d: %+v, %v", i, o, err)
 			}
-			if values := s.e.Kept(); len(values) != 1 || string(values["second"]) != "2" {
+			if values := f.engine.Kept(); len(values) != 1 || string(values["second"]) != "2" {
 				t.Errorf("backup %d: values %q", i, values)
 			}
-			s.must(s.e.End(ctx))
+			f.must(f.engine.End(ctx))
 		}
 	}
 }
 
 // Rolling forward fails until a missing segment is restored.
 func TestRollForwardSegmentMissing(t *testing.T) {
-	s := newFixture(t, 16<<10)
-	s.define("A")
-	s.must(s.e.End(t.Context()))
-	old := s.backUp()
-	_, err := s.start()
-	s.must(err)
+	f := newFixture(t, 16<<10)
+	f.define("A")
+	f.must(f.engine.End(t.Context()))
+	old := f.backUp()
+	_, err := f.start()
+	f.must(err)
 	for range 6 {
-		s.put("A", strings.Repeat("a", 6000))
+		f.put("A", strings.Repeat("a", 6000))
 	}
-	s.must(s.e.End(t.Context()))
-	s.restore(old)
-	restore := s.removeFile(s.platform.segments[1].Name)
+	f.must(f.engine.End(t.Context()))
+	f.restore(old)
+	restore := f.removeFile(f.platform.segments[1].Name)
 	var missing *LogError
-	if _, err := s.start(); !errors.As(err, &missing) || missing.Segment != s.platform.segments[1].Name {
-		t.Errorf("%v", err)
+	if _, err := f.start(); !errors.As(err, &missing) || missing.Segment != f.platform.segments[1].Name {
+		t.Errorf("start: %v, want a LogError for the missing segment", err)
 	}
 	restore()
-	_, err = s.start()
-	s.must(err)
-	if n := len(s.bodies("A")); n != 6 {
+	_, err = f.start()
+	f.must(err)
+	if n := len(f.bodies("A")); n != 6 {
 		t.Errorf("%d messages", n)
 	}
 }
 
 // A start fails if the control file or a queue file is newer than the log.
-func TestDataNewerThanTheLog(t *testing.T) {
-	for _, control := range []bool{true, false} {
-		s := newFixture(t, 64<<10)
-		s.define("A")
-		s.must(s.e.End(t.Context()))
-		old := s.backUp()
-		log, err := s.disk.Contents(s.platform.segments[0].Name)
-		s.must(err)
-		_, err = s.start()
-		s.must(err)
-		s.put("A", "1")
-		s.must(s.e.End(t.Context()))
-		s.disk.Put(s.platform.segments[0].Name, log)
-		if !control {
-			s.disk.Put("qm/control", old["qm/control"])
+func TestDataNewerThanLog(t *testing.T) {
+	for _, newerControlFile := range []bool{true, false} {
+		f := newFixture(t, 64<<10)
+		f.define("A")
+		f.must(f.engine.End(t.Context()))
+		old := f.backUp()
+		log, err := f.disk.Contents(f.platform.segments[0].Name)
+		f.must(err)
+		_, err = f.start()
+		f.must(err)
+		f.put("A", "1")
+		f.must(f.engine.End(t.Context()))
+		f.disk.Put(f.platform.segments[0].Name, log)
+		if !newerControlFile {
+			f.disk.Put("qm/control", old["qm/control"])
 		}
-		var older *LogError
-		if _, err := s.start(); !errors.As(err, &older) || older.Purpose != ForRestart {
-			t.Errorf("%v", err)
+		var logErr *LogError
+		if _, err := f.start(); !errors.As(err, &logErr) || logErr.Purpose != ForRestart {
+			t.Errorf("start: %v, want a LogError for the restart", err)
 		}
 	}
 }

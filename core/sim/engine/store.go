@@ -41,31 +41,31 @@ func (s *store) write(o *object, upTo wal.LSN) error {
 	if err := s.probe(o); err != nil {
 		return fmt.Errorf("hardening %s: %w", o.ref, err)
 	}
-	p := batch{hardened: upTo, id: o.id, next: o.next}
-	var live int64
+	changes := batch{hardened: upTo, id: o.id, nextSequence: o.nextSequence}
+	var liveBytes int64
 	for m := range o.committed {
-		live += int64(len(m.Body)) + 16
+		liveBytes += int64(len(m.Body)) + 16 // approximate overhead per message
 		if !m.inFile {
-			p.added = append(p.added, m.Message)
+			changes.added = append(changes.added, m.Message)
 		}
 	}
-	rewrite := o.file.hardened == 0 || o.needsRewrite || o.file.size > compactThreshold && o.file.size > 2*live
+	rewrite := o.file.hardened == 0 || o.needsRewrite || o.file.size > compactThreshold && o.file.size > 2*liveBytes
 	if rewrite {
-		p.added = nil
+		changes.added = nil
 		for m := range o.committed {
-			p.added = append(p.added, m.Message)
+			changes.added = append(changes.added, m.Message)
 		}
 	} else {
-		p.removed = o.removedFromFile
+		changes.removed = o.removedFromFile
 	}
-	if p.hasDefinition = rewrite || o.attrsDirty; p.hasDefinition {
-		p.ref, p.attrs = o.ref, o.attrs
+	if changes.hasDefinition = rewrite || o.attrsDirty; changes.hasDefinition {
+		changes.ref, changes.attrs = o.ref, o.attrs
 	}
 	var err error
 	if rewrite {
-		o.file, err = s.replace(o.ref, o.file, &p)
+		o.file, err = s.replace(o.ref, o.file, &changes)
 	} else {
-		o.file, err = s.extend(o.ref, o.file, &p)
+		o.file, err = s.extend(o.ref, o.file, &changes)
 	}
 	if err != nil {
 		return fmt.Errorf("hardening %s: %w", o.ref, err)
@@ -78,8 +78,8 @@ func (s *store) write(o *object, upTo wal.LSN) error {
 }
 
 // replace replaces the file with one that has a single batch.
-func (s *store) replace(ref Ref, state fileState, p *batch) (fileState, error) {
-	b := p.encode(append([]byte(fileMagic), make([]byte, batchHeaderSize)...))
+func (s *store) replace(ref Ref, state fileState, changes *batch) (fileState, error) {
+	b := changes.encode(append([]byte(fileMagic), make([]byte, batchHeaderSize)...))
 	if len(b) > batchLimit {
 		return state, errors.New("the queue is too long for a file")
 	}
@@ -87,12 +87,12 @@ func (s *store) replace(ref Ref, state fileState, p *batch) (fileState, error) {
 	if err := s.writeFile(s.objectFileName(ref), b); err != nil {
 		return state, err
 	}
-	return fileState{hardened: p.hardened, size: int64(len(b)), sum: sum, lastOffset: int64(len(fileMagic))}, nil
+	return fileState{hardened: changes.hardened, size: int64(len(b)), sum: sum, lastOffset: int64(len(fileMagic))}, nil
 }
 
 // extend appends a batch, truncating the remains of a torn one first.
-func (s *store) extend(ref Ref, state fileState, p *batch) (fileState, error) {
-	b := p.encode(make([]byte, batchHeaderSize))
+func (s *store) extend(ref Ref, state fileState, changes *batch) (fileState, error) {
+	b := changes.encode(make([]byte, batchHeaderSize))
 	if len(b) > batchLimit {
 		return state, errors.New("the changes of the queue are too long for a file")
 	}
@@ -111,7 +111,7 @@ func (s *store) extend(ref Ref, state fileState, p *batch) (fileState, error) {
 	if err := errors.Join(err, f.Close()); err != nil {
 		return state, err
 	}
-	return fileState{hardened: p.hardened, size: state.size + int64(len(b)), sum: sum, lastOffset: state.size}, nil
+	return fileState{hardened: changes.hardened, size: state.size + int64(len(b)), sum: sum, lastOffset: state.size}, nil
 }
 
 // writeFile atomically replaces a file. The rename is durable after the next syncDirs.

@@ -61,8 +61,8 @@ func (e *Engine) suspension() *suspension {
 	segment, _ := e.log.Current()
 	return &suspension{
 		control: e.control, values: e.values, deleted: e.deleted, records: e.recordsBeforeResume + e.log.Counts().Records - e.recordsAtCheckpoint,
-		end: e.log.End(), last: e.lastLSN, segment: segment,
-		next: e.nextUnitID, units: append(e.orderedUnits(), sortedByID(e.backedOut)...),
+		end: e.log.End(), lastLSN: e.lastLSN, segment: segment,
+		nextUnitID: e.nextUnitID, units: append(e.orderedUnits(), sortedByID(e.backedOut)...),
 	}
 }
 
@@ -72,12 +72,12 @@ func (e *Engine) saveObjects(s *suspension) error {
 		if o.damaged {
 			o.noImage = !e.isRecoverable(o) // lastAttrs is not saved
 		}
-		m := o.diffFromFile(s.end)
-		s.objects = append(s.objects, savedObject{object: o, hasMemoryFile: m != nil})
-		if m == nil {
+		diff := o.diffFromFile(s.end)
+		s.objects = append(s.objects, savedObject{object: o, hasMemoryFile: diff != nil})
+		if diff == nil {
 			continue
 		}
-		if err := e.store.writeFile(e.store.memoryFileName(o.ref), m.encode()); err != nil {
+		if err := e.store.writeFile(e.store.memoryFileName(o.ref), diff.encode()); err != nil {
 			return fmt.Errorf("saving messages of %s: %w", o.ref, err)
 		}
 	}
@@ -99,16 +99,16 @@ func (s *store) removeMemoryFiles(state *suspension) {
 // suspension is the content of the file "suspended": the engine's state without the
 // messages, which are in the queue files and memory files.
 type suspension struct {
-	control control     // of the last checkpoint
-	records uint64      // written since that checkpoint
-	end     wal.LSN     // end of the log; all of it is durable
-	last    wal.LSN     // LSN of the last record
-	segment wal.Segment // the current segment
-	next    uint64      // next unit of work ID
-	values  map[string][]byte
-	deleted []Ref // deleted objects whose files may still exist
-	objects []savedObject
-	units   []*Unit // active, or backed out by the queue manager
+	control    control     // of the last checkpoint
+	records    uint64      // written since that checkpoint
+	end        wal.LSN     // end of the log; all of it is durable
+	lastLSN    wal.LSN     // LSN of the last record
+	segment    wal.Segment // the current segment
+	nextUnitID uint64      // next unit of work ID
+	values     map[string][]byte
+	deleted    []Ref // deleted objects whose files may still exist
+	objects    []savedObject
+	units      []*Unit // active, or backed out by the queue manager
 }
 
 // savedObject is a suspended object without its messages.
@@ -125,7 +125,7 @@ const (
 
 func (s *suspension) encode() []byte {
 	b := s.control.appendPositions([]byte(suspendedMagic))
-	b = appendNumbers(b, s.records, uint64(s.end), uint64(s.last), s.next)
+	b = appendNumbers(b, s.records, uint64(s.end), uint64(s.lastLSN), s.nextUnitID)
 	b = appendNumbers(appendText(b, s.segment.Name), uint64(s.segment.Start))
 	b = appendNumbers(appendRefs(appendValues(b, s.values), s.deleted), uint64(len(s.objects)))
 	for _, o := range s.objects {
@@ -140,7 +140,7 @@ func (s *suspension) encode() []byte {
 
 func (o *savedObject) append(b []byte) []byte {
 	b = appendAttributes(appendRef(appendNumbers(b, o.id), o.ref), o.attrs)
-	b = appendNumbers(appendLogPoint(b, o.media), o.next, uint64(o.file.hardened), uint64(o.file.size), uint64(o.file.sum), uint64(o.file.lastOffset))
+	b = appendNumbers(appendLogPoint(b, o.media), o.nextSequence, uint64(o.file.hardened), uint64(o.file.size), uint64(o.file.sum), uint64(o.file.lastOffset))
 	return append(b, boolByte(o.noImage), boolByte(o.hasEarlyImage), boolByte(o.damaged), boolByte(o.dirty), boolByte(o.attrsDirty), boolByte(o.needsRewrite), boolByte(o.hasMemoryFile))
 }
 
@@ -156,7 +156,7 @@ func (u *Unit) append(b []byte) []byte {
 
 func decodeSuspension(b []byte) (*suspension, error) {
 	d := newFileDecoder(b, suspendedMagic)
-	s := &suspension{control: d.control(), records: d.number(), end: wal.LSN(d.number()), last: wal.LSN(d.number()), next: d.number()}
+	s := &suspension{control: d.control(), records: d.number(), end: wal.LSN(d.number()), lastLSN: wal.LSN(d.number()), nextUnitID: d.number()}
 	s.segment = wal.Segment{Name: d.text(), Start: wal.LSN(d.number())}
 	s.values, s.deleted = d.values(), d.refs()
 	for range d.count() {
@@ -178,7 +178,7 @@ func decodeSuspension(b []byte) (*suspension, error) {
 
 func (d *decoder) savedObject() savedObject {
 	o := newObject(d.number(), d.ref(), d.attributes(), d.logPoint())
-	o.next = d.number()
+	o.nextSequence = d.number()
 	o.file = fileState{hardened: wal.LSN(d.number()), size: int64(d.number()), sum: uint32(d.number()), lastOffset: int64(d.number())}
 	o.noImage, o.hasEarlyImage = d.flag(), d.flag()
 	o.damaged, o.dirty, o.attrsDirty, o.needsRewrite = d.flag(), d.flag(), d.flag(), d.flag()
@@ -199,6 +199,7 @@ func (d *decoder) unit() *Unit {
 	}
 	u.xid = append([]byte(nil), d.bytes()...)
 	for range d.count() {
+		// Bit 0 marks a get and bit 1 a non-persistent message.
 		flags := d.byte()
 		if flags > 3 {
 			d.fail("invalid op flags")
@@ -252,14 +253,14 @@ type memoryFile struct {
 }
 
 // hiddenMessage is a message sequence and the ID of the unit of work that got it.
-type hiddenMessage struct{ sequence, got uint64 }
+type hiddenMessage struct{ sequence, gotBy uint64 }
 
 // memoryMessage is a message and the IDs of the active units of work that put and got it,
 // or 0.
 type memoryMessage struct {
 	Message
 
-	put, got uint64
+	putBy, gotBy uint64
 }
 
 const (
@@ -273,7 +274,7 @@ func (o *object) diffFromFile(end wal.LSN) *memoryFile {
 	for msg := range o.all {
 		switch {
 		case !msg.inFile:
-			m.messages = append(m.messages, memoryMessage{Message: msg.Message, put: msg.putBy.idOrZero(), got: msg.gotBy.idOrZero()})
+			m.messages = append(m.messages, memoryMessage{Message: msg.Message, putBy: msg.putBy.idOrZero(), gotBy: msg.gotBy.idOrZero()})
 		case msg.gotBy != nil:
 			m.hidden = append(m.hidden, hiddenMessage{msg.Sequence, msg.gotBy.id})
 		}
@@ -289,12 +290,12 @@ func (m *memoryFile) encode() []byte {
 	b = appendNumbers(b, m.removed...)
 	b = appendNumbers(b, uint64(len(m.hidden)))
 	for _, h := range m.hidden {
-		b = appendNumbers(b, h.sequence, h.got)
+		b = appendNumbers(b, h.sequence, h.gotBy)
 	}
 	b = appendNumbers(b, uint64(len(m.messages)))
 	for i := range m.messages {
 		msg := &m.messages[i]
-		b = appendNumbers(append(appendFileMessage(b, &msg.Message), boolByte(msg.Persistent)), msg.put, msg.got)
+		b = appendNumbers(append(appendFileMessage(b, &msg.Message), boolByte(msg.Persistent)), msg.putBy, msg.gotBy)
 	}
 	return appendSum(b)
 }
@@ -306,11 +307,11 @@ func decodeMemory(b []byte) (*memoryFile, error) {
 		m.removed = append(m.removed, d.number())
 	}
 	for range d.count() {
-		m.hidden = append(m.hidden, hiddenMessage{sequence: d.number(), got: d.number()})
+		m.hidden = append(m.hidden, hiddenMessage{sequence: d.number(), gotBy: d.number()})
 	}
 	for range d.count() {
 		msg := memoryMessage{Message: d.fileMessage()}
-		msg.Persistent, msg.put, msg.got = d.flag(), d.number(), d.number()
+		msg.Persistent, msg.putBy, msg.gotBy = d.flag(), d.number(), d.number()
 		if d.err != nil {
 			break
 		}

@@ -22,8 +22,8 @@ type logUnit struct {
 // unitTracker follows units of work through the log and applies their changes when it
 // reads their commit.
 type unitTracker struct {
-	units map[uint64]*logUnit
-	next  uint64 // greater than every unit of work ID seen
+	units      map[uint64]*logUnit
+	nextUnitID uint64 // greater than every unit of work ID seen
 	// wanted reports whether to track changes to an object.
 	wanted func(object uint64) bool
 	// redo applies a change committed at an LSN.
@@ -50,7 +50,7 @@ func (w *unitTracker) process(at Mark, r *record) error {
 }
 
 func (w *unitTracker) dispatch(at Mark, r *record) error {
-	w.next = max(w.next, r.unit+1)
+	w.nextUnitID = max(w.nextUnitID, r.unit+1)
 	switch r.kind {
 	case recPut, recGet:
 		return w.putOrGet(at, r)
@@ -111,6 +111,8 @@ func (w *unitTracker) appendPart(r *record) error {
 	return w.putOrGet(p.at, &p.record)
 }
 
+// unit returns the unit of work with an ID, adding it if it is new, and records at as its
+// latest log record.
 func (w *unitTracker) unit(id uint64, at Mark) *logUnit {
 	u := w.units[id]
 	if u == nil {

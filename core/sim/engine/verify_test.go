@@ -8,13 +8,13 @@ import (
 )
 
 // corruptions are ways to damage a file.
-var corruptions = map[string]func(s *fixture, file string){
-	"removed":    func(s *fixture, file string) { s.removeFile(file) },
-	"emptied":    func(s *fixture, file string) { s.disk.Put(file, nil) },
-	"cut":        func(s *fixture, file string) { b, _ := s.disk.Contents(file); s.disk.Put(file, b[:len(b)-1]) },
-	"last byte":  func(s *fixture, file string) { s.modifyFile(file, func(b []byte) { b[len(b)-1] ^= 1 }) },
-	"first byte": func(s *fixture, file string) { s.modifyFile(file, func(b []byte) { b[0] ^= 1 }) },
-	"nonsense":   func(s *fixture, file string) { s.disk.Put(file, []byte(strings.Repeat("nonsense", 40))) },
+var corruptions = map[string]func(f *fixture, file string){
+	"removed":    func(f *fixture, file string) { f.removeFile(file) },
+	"emptied":    func(f *fixture, file string) { f.disk.Put(file, nil) },
+	"cut":        func(f *fixture, file string) { b, _ := f.disk.Contents(file); f.disk.Put(file, b[:len(b)-1]) },
+	"last byte":  func(f *fixture, file string) { f.modifyFile(file, func(b []byte) { b[len(b)-1] ^= 1 }) },
+	"first byte": func(f *fixture, file string) { f.modifyFile(file, func(b []byte) { b[0] ^= 1 }) },
+	"nonsense":   func(f *fixture, file string) { f.disk.Put(file, []byte(strings.Repeat("nonsense", 40))) },
 }
 
 // Verify detects a file damaged at run time. Only that object is affected, and media
@@ -23,33 +23,33 @@ func TestVerify(t *testing.T) {
 	a := Ref{Queue, "A"}
 	for name, corrupt := range corruptions {
 		for _, crash := range []bool{false, true} {
-			s := newFixture(t, 1<<20)
-			s.define("A", "B")
-			s.put("A", "1")
-			s.must(s.e.Verify(t.Context(), a)) // no file yet
-			_, err := s.e.Checkpoint(t.Context())
-			s.must(err)
-			s.put("A", "2")
-			s.must(s.e.Verify(t.Context(), a))
-			corrupt(s, "qm/queue-A.obj")
-			if err := s.e.Verify(t.Context(), a); !errors.Is(err, ErrDamaged) {
+			f := newFixture(t, 1<<20)
+			f.define("A", "B")
+			f.put("A", "1")
+			f.must(f.engine.Verify(t.Context(), a)) // no file yet
+			_, err := f.engine.Checkpoint(t.Context())
+			f.must(err)
+			f.put("A", "2")
+			f.must(f.engine.Verify(t.Context(), a))
+			corrupt(f, "qm/queue-A.obj")
+			if err := f.engine.Verify(t.Context(), a); !errors.Is(err, ErrDamaged) {
 				t.Errorf("%s: %v", name, err)
 			}
-			if _, err := s.e.Get(t.Context(), "A"); !errors.Is(err, ErrDamaged) {
+			if _, err := f.engine.Get(t.Context(), "A"); !errors.Is(err, ErrDamaged) {
 				t.Errorf("%s: a get: %v", name, err)
 			}
-			s.must(s.e.Verify(t.Context(), Ref{Queue, "B"}))
+			f.must(f.engine.Verify(t.Context(), Ref{Queue, "B"}))
 			if crash {
-				s.restart()
+				f.restart()
 			}
-			recovered, err := s.e.Rebuild(t.Context(), a)
+			recovered, err := f.engine.Rebuild(t.Context(), a)
 			if !recovered || err != nil {
 				t.Errorf("%s: recovered %v, %v", name, recovered, err)
 			}
-			s.wantMessages("A", "1", "2")
-			s.must(s.e.Verify(t.Context(), a))
-			s.restart()
-			s.wantMessages("A", "1", "2")
+			f.wantMessages("A", "1", "2")
+			f.must(f.engine.Verify(t.Context(), a))
+			f.restart()
+			f.wantMessages("A", "1", "2")
 		}
 	}
 }
@@ -57,15 +57,15 @@ func TestVerify(t *testing.T) {
 // The next checkpoint replaces a missing or corrupt control file.
 func TestControlFileBroken(t *testing.T) {
 	for name, corrupt := range corruptions {
-		s := newFixture(t, 1<<20)
-		s.define("A")
-		s.put("A", "1")
-		corrupt(s, "qm/control")
-		if _, err := s.e.Checkpoint(t.Context()); err != nil {
+		f := newFixture(t, 1<<20)
+		f.define("A")
+		f.put("A", "1")
+		corrupt(f, "qm/control")
+		if _, err := f.engine.Checkpoint(t.Context()); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-		s.restart()
-		s.wantMessages("A", "1")
+		f.restart()
+		f.wantMessages("A", "1")
 	}
 }
 
@@ -76,30 +76,30 @@ func TestCheckpointFindsDamage(t *testing.T) {
 		if name == "last byte" {
 			continue // only Verify reads the content
 		}
-		s := newFixture(t, 1<<20)
-		s.define("A", "B")
-		s.put("A", "1")
-		before, err := s.e.Checkpoint(t.Context())
-		s.must(err)
-		s.put("A", "2")
-		s.put("B", "3")
-		open := s.begin()
-		s.unitPut(open, "A", "in doubt")
-		s.must(open.Prepare(t.Context(), nil))
-		corrupt(s, "qm/queue-A.obj")
-		after, err := s.e.Checkpoint(t.Context())
+		f := newFixture(t, 1<<20)
+		f.define("A", "B")
+		f.put("A", "1")
+		before, err := f.engine.Checkpoint(t.Context())
+		f.must(err)
+		f.put("A", "2")
+		f.put("B", "3")
+		open := f.begin()
+		f.unitPut(open, "A", "in doubt")
+		f.must(open.Prepare(t.Context(), nil))
+		corrupt(f, "qm/queue-A.obj")
+		after, err := f.engine.Checkpoint(t.Context())
 		if err != nil || after.Checkpoint.LSN <= before.Checkpoint.LSN {
 			t.Fatalf("%s: %+v, %v", name, after, err)
 		}
-		if o, err := s.e.Object(a); err != nil || !o.Damaged {
+		if o, err := f.engine.Object(a); err != nil || !o.Damaged {
 			t.Errorf("%s: %+v, %v", name, o, err)
 		}
-		s.wantMessages("B", "3")
-		report := s.restart() // the in-doubt unit of work requires the queue
+		f.wantMessages("B", "3")
+		report := f.restart() // the in-doubt unit of work requires the queue
 		if !slices.Equal(report.Rebuilt, []Ref{a}) {
 			t.Errorf("%s: %+v", name, report)
 		}
-		s.wantMessages("A", "1", "2")
+		f.wantMessages("A", "1", "2")
 	}
 }
 
@@ -108,26 +108,26 @@ func TestCheckpointFindsDamage(t *testing.T) {
 func TestPowerFailureWhileDetectingDamage(t *testing.T) {
 	a := Ref{Queue, "A"}
 	for opsLeft := range 30 {
-		s := newFixtureWith(t, 1<<20, func(o *Options) { o.Files, o.Costs = multiLayout{}, &multiCosts })
-		s.define("A", "B")
-		s.put("A", "1")
-		_, err := s.e.Checkpoint(t.Context())
-		s.must(err)
-		s.put("A", "2")
-		s.put("B", "3")
-		s.must(s.disk.Remove("qm/queues/A/q"))
-		s.must(s.disk.SyncDir("qm/queues/A"))
-		s.disk.Fault(failAfter(opsLeft))
-		_, checkpointErr := s.e.Checkpoint(t.Context())
-		s.disk.Fault(nil)
-		if report := s.restart(); !slices.Equal(report.Damaged, []Ref{a}) {
+		f := newFixtureWith(t, 1<<20, func(o *Options) { o.Files, o.Costs = multiLayout{}, &multiCosts })
+		f.define("A", "B")
+		f.put("A", "1")
+		_, err := f.engine.Checkpoint(t.Context())
+		f.must(err)
+		f.put("A", "2")
+		f.put("B", "3")
+		f.must(f.disk.Remove("qm/queues/A/q"))
+		f.must(f.disk.SyncDir("qm/queues/A"))
+		f.disk.Fault(failAfter(opsLeft))
+		_, checkpointErr := f.engine.Checkpoint(t.Context())
+		f.disk.Fault(nil)
+		if report := f.restart(); !slices.Equal(report.Damaged, []Ref{a}) {
 			t.Fatalf("%d operations, %v: %+v", opsLeft, checkpointErr, report)
 		}
-		recovered, err := s.e.Rebuild(t.Context(), a)
+		recovered, err := f.engine.Rebuild(t.Context(), a)
 		if !recovered || err != nil {
 			t.Fatalf("%d operations: recovered %v, %v", opsLeft, recovered, err)
 		}
-		s.wantMessages("A", "1", "2")
-		s.wantMessages("B", "3")
+		f.wantMessages("A", "1", "2")
+		f.wantMessages("B", "3")
 	}
 }

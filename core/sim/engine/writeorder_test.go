@@ -43,42 +43,42 @@ func crashModes() []crashMode {
 
 // orderTest describes an operation to interrupt.
 type orderTest struct {
-	setup func(s *fixture)
-	do    func(s *fixture) error
+	setup func(f *fixture)
+	do    func(f *fixture) error
 	// check examines the restarted queue manager. published holds the recovery points
 	// last reported to the platform; succeeded is whether do returned nil.
-	check func(s *fixture, started Restarted, published Marks, succeeded bool) error
+	check func(f *fixture, report Restarted, published Marks, succeeded bool) error
 }
 
 // run interrupts the operation before each step. The queue manager must then start, and
 // start again after a second crash.
 func (o orderTest) run(t *testing.T) {
 	t.Helper()
-	for stop, succeeded := 0, false; !succeeded; stop++ {
+	for step, succeeded := 0, false; !succeeded; step++ {
 		for _, mode := range crashModes() {
-			s := newFixture(t, 64<<10)
-			o.setup(s)
-			s.disk.Fault(crashtest.FailAfter(stop, mode.cause))
-			err := o.do(s)
-			s.disk.Fault(nil)
+			f := newFixture(t, 64<<10)
+			o.setup(f)
+			f.disk.Fault(crashtest.FailAfter(step, mode.cause))
+			err := o.do(f)
+			f.disk.Fault(nil)
 			if succeeded = err == nil; !succeeded && !errors.Is(err, mode.cause) {
-				t.Fatalf("step %d: %v", stop, err)
+				t.Fatalf("step %d: %v", step, err)
 			}
-			published := s.platform.published
-			mode.crash(s.disk)
-			_ = s.e.Crash() // its files are already invalid
+			published := f.platform.published
+			mode.crash(f.disk)
+			_ = f.engine.Crash() // its files are already invalid
 			for _, when := range []string{"first", "second"} {
-				started, err := s.start()
+				report, err := f.start()
 				if err == nil {
-					err = o.check(s, started, published, succeeded)
+					err = o.check(f, report, published, succeeded)
 				}
 				if err != nil {
-					t.Fatalf("stopped at step %d, %s; %s start: %v", stop, mode.name, when, err)
+					t.Fatalf("stopped at step %d, %s; %s start: %v", step, mode.name, when, err)
 				}
-				s.crash()
+				f.crash()
 			}
 		}
-		if stop > 200 {
+		if step > 200 {
 			t.Fatal("the operation did not complete in 200 steps")
 		}
 	}
@@ -86,20 +86,20 @@ func (o orderTest) run(t *testing.T) {
 
 // commitAsync puts a message on each queue in one unit of work and commits without a
 // force.
-func (s *fixture) commitAsync(body string, queues ...string) {
-	s.t.Helper()
-	u := s.begin()
+func (f *fixture) commitAsync(body string, queues ...string) {
+	f.t.Helper()
+	u := f.begin()
 	for _, queue := range queues {
-		s.unitPut(u, queue, body)
+		f.unitPut(u, queue, body)
 	}
-	_, err := u.CommitLater(s.t.Context())
-	s.must(err)
+	_, err := u.CommitLater(f.t.Context())
+	f.must(err)
 }
 
 // checkQueue checks that a queue has the forced messages followed by the unforced one,
 // which is optional unless required is set.
-func (s *fixture) checkQueue(queue string, forced []string, unforced string, required bool) error {
-	got := s.bodies(queue)
+func (f *fixture) checkQueue(queue string, forced []string, unforced string, required bool) error {
+	got := f.bodies(queue)
 	if slices.Equal(got, append(slices.Clone(forced), unforced)) || !required && slices.Equal(got, forced) {
 		return nil
 	}
@@ -112,38 +112,38 @@ func (s *fixture) checkQueue(queue string, forced []string, unforced string, req
 func TestCheckpointWriteOrder(t *testing.T) {
 	queues := []string{"A", "B", "C"}
 	orderTest{
-		setup: func(s *fixture) {
-			s.define("A")
-			s.put("A", "A1")
-			_, err := s.e.Checkpoint(s.t.Context())
-			s.must(err)
-			s.define("B")
-			s.put("B", "B1")
-			s.disk.Fault(func(op crashtest.Op) error {
+		setup: func(f *fixture) {
+			f.define("A")
+			f.put("A", "A1")
+			_, err := f.engine.Checkpoint(f.t.Context())
+			f.must(err)
+			f.define("B")
+			f.put("B", "B1")
+			f.disk.Fault(func(op crashtest.Op) error {
 				if op.Kind == crashtest.Create && op.Name == "qm/control.new" {
 					return syscall.ENOSPC
 				}
 				return nil
 			})
-			if _, err := s.e.Checkpoint(s.t.Context()); !errors.Is(err, syscall.ENOSPC) {
-				s.t.Fatalf("a checkpoint without a control file: %v", err)
+			if _, err := f.engine.Checkpoint(f.t.Context()); !errors.Is(err, syscall.ENOSPC) {
+				f.t.Fatalf("a checkpoint without a control file: %v", err)
 			}
-			s.disk.Fault(nil)
-			s.define("C")
-			s.put("C", "C1")
-			s.commitAsync("late", queues...)
+			f.disk.Fault(nil)
+			f.define("C")
+			f.put("C", "C1")
+			f.commitAsync("late", queues...)
 		},
-		do: func(s *fixture) error { _, err := s.e.Checkpoint(s.t.Context()); return err },
-		check: func(s *fixture, started Restarted, published Marks, succeeded bool) error {
-			if len(started.Damaged)+len(started.Rebuilt) > 0 {
-				return fmt.Errorf("damaged: %+v", started)
+		do: func(f *fixture) error { _, err := f.engine.Checkpoint(f.t.Context()); return err },
+		check: func(f *fixture, report Restarted, published Marks, succeeded bool) error {
+			if len(report.Damaged)+len(report.Rebuilt) > 0 {
+				return fmt.Errorf("damaged: %+v", report)
 			}
-			if started.From.LSN < published.Restart.LSN {
-				return fmt.Errorf("restart read from %s, published restart point is %s", started.From.LSN, published.Restart.LSN)
+			if report.From.LSN < published.Restart.LSN {
+				return fmt.Errorf("restart read from %s, published restart point is %s", report.From.LSN, published.Restart.LSN)
 			}
-			late := len(s.bodies("A")) == 2 // all of them or none
+			committed := len(f.bodies("A")) == 2 // the unforced commit applies to all queues or none
 			for _, queue := range queues {
-				if err := s.checkQueue(queue, []string{queue + "1"}, "late", succeeded || late); err != nil {
+				if err := f.checkQueue(queue, []string{queue + "1"}, "late", succeeded || committed); err != nil {
 					return err
 				}
 			}
@@ -157,37 +157,37 @@ func TestCheckpointWriteOrder(t *testing.T) {
 func TestImageWriteOrder(t *testing.T) {
 	a, b := Ref{Queue, "A"}, Ref{Queue, "B"}
 	orderTest{
-		setup: func(s *fixture) {
-			s.define("A", "B")
-			s.put("A", "A1")
-			s.put("B", "B1")
-			s.platform.published = s.e.Status().Marks
+		setup: func(f *fixture) {
+			f.define("A", "B")
+			f.put("A", "A1")
+			f.put("B", "B1")
+			f.platform.published = f.engine.Status().Marks
 		},
-		do: func(s *fixture) error {
-			before := s.e.Objects()
-			if err := s.e.Image(s.t.Context(), a, b); err != nil {
-				if diff := cmp.Diff(before, s.e.Objects()); diff != "" || len(s.platform.images) > 0 {
-					s.t.Fatalf("failed images (%v) moved recovery points or were published (%v): %s", err, s.platform.images, diff)
+		do: func(f *fixture) error {
+			before := f.engine.Objects()
+			if err := f.engine.Image(f.t.Context(), a, b); err != nil {
+				if diff := cmp.Diff(before, f.engine.Objects()); diff != "" || len(f.platform.images) > 0 {
+					f.t.Fatalf("failed images (%v) moved recovery points or were published (%v): %s", err, f.platform.images, diff)
 				}
 				return err
 			}
 			for _, ref := range []Ref{a, b} {
-				if o, err := s.e.Object(ref); err != nil || o.Media.LSN == 0 || o.Media.LSN >= s.e.Status().Durable {
-					s.t.Fatalf("the image of %s begins at %s, durable is %s; %v", ref, o.Media.LSN, s.e.Status().Durable, err)
+				if o, err := f.engine.Object(ref); err != nil || o.Media.LSN == 0 || o.Media.LSN >= f.engine.Status().Durable {
+					f.t.Fatalf("the image of %s begins at %s, durable is %s; %v", ref, o.Media.LSN, f.engine.Status().Durable, err)
 				}
 			}
 			return nil
 		},
-		check: func(s *fixture, _ Restarted, published Marks, succeeded bool) error {
+		check: func(f *fixture, _ Restarted, published Marks, succeeded bool) error {
 			for _, ref := range []Ref{a, b} {
-				o, err := s.e.Object(ref)
+				o, err := f.engine.Object(ref)
 				if err != nil {
 					return err
 				}
-				if imaged := uint64(o.Media.LSN) != s.e.objects[ref].id; succeeded && !imaged {
-					return fmt.Errorf("the image of %s was acknowledged and is gone", ref)
+				if imaged := uint64(o.Media.LSN) != f.engine.objects[ref].id; succeeded && !imaged {
+					return fmt.Errorf("the acknowledged image of %s was lost", ref)
 				}
-				if now := s.e.Status().Marks.Media.LSN; now < published.Media.LSN {
+				if now := f.engine.Status().Marks.Media.LSN; now < published.Media.LSN {
 					return fmt.Errorf("media recovery point is %s, published %s", now, published.Media.LSN)
 				}
 			}
@@ -201,31 +201,31 @@ func TestImageWriteOrder(t *testing.T) {
 func TestMediaRecoveryWriteOrder(t *testing.T) {
 	a := Ref{Queue, "A"}
 	orderTest{
-		setup: func(s *fixture) {
-			s.define("A", "B")
-			s.put("A", "A1")
-			u := s.begin()
-			s.unitPut(u, "A", "late")
-			s.must(s.e.Damage(s.t.Context(), a))
-			_, err := u.CommitLater(s.t.Context())
-			s.must(err)
-			s.commitAsync("behind", "B")
+		setup: func(f *fixture) {
+			f.define("A", "B")
+			f.put("A", "A1")
+			u := f.begin()
+			f.unitPut(u, "A", "late")
+			f.must(f.engine.Damage(f.t.Context(), a))
+			_, err := u.CommitLater(f.t.Context())
+			f.must(err)
+			f.commitAsync("behind", "B")
 		},
-		do: func(s *fixture) error {
-			recovered, err := s.e.Rebuild(s.t.Context(), a)
+		do: func(f *fixture) error {
+			recovered, err := f.engine.Rebuild(f.t.Context(), a)
 			if err == nil && !recovered {
 				err = errors.New("nothing was recovered")
 			}
 			return err
 		},
-		check: func(s *fixture, started Restarted, _ Marks, succeeded bool) error {
-			if succeeded && len(started.Damaged)+len(started.Rebuilt) > 0 {
-				return fmt.Errorf("the recovered object is damaged: %+v", started)
+		check: func(f *fixture, report Restarted, _ Marks, succeeded bool) error {
+			if succeeded && len(report.Damaged)+len(report.Rebuilt) > 0 {
+				return fmt.Errorf("the recovered object is damaged: %+v", report)
 			}
-			if _, err := s.e.Rebuild(s.t.Context(), a); err != nil {
+			if _, err := f.engine.Rebuild(f.t.Context(), a); err != nil {
 				return err
 			}
-			return s.checkQueue("A", []string{"A1"}, "late", succeeded)
+			return f.checkQueue("A", []string{"A1"}, "late", succeeded)
 		},
 	}.run(t)
 }

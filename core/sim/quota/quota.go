@@ -31,12 +31,12 @@ type usage struct {
 	root       string
 	isExcluded func(name string) bool // may be nil
 
-	mu          sync.Mutex
-	size        int64 // in bytes; 0 means unlimited
-	used        int64
-	isCounted   bool            // used is valid, unless files were changed directly in base
-	dirs        map[string]bool // known directories; some disks list only files
-	suspensions int             // number of WithoutLimit calls in progress
+	mu             sync.Mutex
+	size           int64 // in bytes; 0 means unlimited
+	used           int64
+	isCounted      bool            // used is valid, unless files were changed directly in base
+	dirs           map[string]bool // known directories; some disks list only files
+	activeBypasses int             // number of WithoutLimit calls in progress
 }
 
 // New returns a Disk that limits the files under root to size bytes, including
@@ -56,15 +56,15 @@ func (d *Disk) Privileged() *Disk { return &Disk{usage: d.usage, isPrivileged: t
 // WithoutLimit calls fn. Until fn returns, writes from all goroutines are
 // counted but not refused.
 func (d *Disk) WithoutLimit(fn func() error) error {
-	d.addSuspensions(1)
-	defer d.addSuspensions(-1)
+	d.addBypasses(1)
+	defer d.addBypasses(-1)
 	return fn()
 }
 
-func (d *Disk) addSuspensions(n int) {
+func (d *Disk) addBypasses(n int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.suspensions += n
+	d.activeBypasses += n
 }
 
 // Resize sets the limit in bytes. If it is below the current usage, no file can
@@ -140,7 +140,7 @@ func (d *Disk) CheckFree(name string, n int64) error {
 
 // checkFree requires d.mu to be held.
 func (d *Disk) checkFree(name string, n int64) error {
-	if d.size == 0 || n <= 0 || d.isPrivileged || d.suspensions > 0 {
+	if d.size == 0 || n <= 0 || d.isPrivileged || d.activeBypasses > 0 {
 		return nil
 	}
 	// Recount before refusing: files may have been removed by hand.

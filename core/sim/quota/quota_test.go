@@ -20,6 +20,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
+// write writes n zero bytes at the start of a file, creating it if necessary.
 func write(d fsys.FS, name string, n int) error {
 	f, err := d.OpenWrite(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -64,7 +65,7 @@ func TestFull(t *testing.T) {
 			must(t, write(d, "var/log/QM1/b", 300))
 			must(t, write(d, "var/log/QM1/active/a", 600)) // within the file
 			if err := write(d, "var/log/c", 1); !errors.Is(err, syscall.ENOSPC) {
-				t.Errorf("full to the last byte: %v", err)
+				t.Errorf("write to a completely full disk: %v", err)
 			}
 			must(t, d.Rename("var/log/QM1/b", "var/log/QM1/active/a"))
 			checkUsed(t, d, 400)
@@ -90,7 +91,7 @@ func TestFull(t *testing.T) {
 	}
 }
 
-// Files removed behind the quota's back free their space.
+// Files that are removed directly from the underlying disk free their space.
 func TestExternalRemovalFreesSpace(t *testing.T) {
 	root := t.TempDir()
 	d := quota.New(fsys.At(root), ".", 100)
@@ -110,8 +111,8 @@ func TestSpaceOfTwoFileSystems(t *testing.T) {
 		if size != want[0] || used != want[1] || limited != (want[0] != 0) {
 			t.Errorf("%s: %d of %d, limited %v; want %v", name, used, size, limited, want)
 		}
-		if left, limited := all.CachedFree(name); left != want[0]-want[1] || limited != (want[0] != 0) {
-			t.Errorf("%s: %d left, limited %v; want %v", name, left, limited, want)
+		if free, limited := all.CachedFree(name); free != want[0]-want[1] || limited != (want[0] != 0) {
+			t.Errorf("%s: %d left, limited %v; want %v", name, free, limited, want)
 		}
 	}
 	if err := write(all, "var/log/c", 451); !errors.Is(err, syscall.ENOSPC) {

@@ -1,0 +1,116 @@
+package engine
+
+import (
+	"bytes"
+	"errors"
+	"testing"
+	"time"
+)
+
+var testTime = time.Date(2026, 5, 28, 2, 0, 0, 1, time.UTC)
+
+// sampleRecords returns at least one record of every kind.
+func sampleRecords() []record {
+	point := Mark{LSN: 4096, Time: testTime}
+	message := Message{Sequence: 9, Persistent: true, Put: testTime, Body: []byte("body")}
+	urgent := message
+	urgent.Priority = 9
+	ref := Ref{Queue, "ORDERS.IN"}
+	attrs := map[string]string{"DESCR": "orders", "MAXDEPTH": "5000"}
+	all := []record{
+		{kind: recPut, unit: 3, object: 48, message: message},
+		{kind: recGet, unit: 3, object: 48, message: Message{Sequence: 9}},
+		{kind: recCommit, unit: 3},
+		{kind: recBackout, unit: 3},
+		{kind: recPrepare, unit: 3, xid: []byte("xid")},
+		{kind: recDefine, ref: ref, attrs: attrs},
+		{kind: recAlter, object: 48, attrs: attrs},
+		{kind: recDelete, object: 48},
+		{kind: recClear, object: 48},
+		{kind: recDamage, object: 48},
+		{kind: recCheckpoint, next: 12},
+		{kind: recCheckpointPart, table: checkpointTable{
+			objects: []objectEntry{{id: 48, ref: ref, media: point, hardened: 4080}},
+			units:   []openUnit{{id: 3, first: point}},
+		}},
+		{kind: recCheckpointEnd, begin: 4096},
+		{kind: recImage, object: 48, ref: ref, attrs: attrs, next: 10},
+		{kind: recImagePart, object: 48, ops: []op{{message: message}, {unit: 3, get: true, message: Message{Sequence: 9}}}},
+		{kind: recImageEnd, begin: 4096},
+		{kind: recPutLong, unit: 3, object: 48, message: message, total: 5},
+		{kind: recPutPart, unit: 3, object: 48, message: Message{Sequence: 9, Body: []byte("!")}},
+		{kind: recBegin, unit: 3, xid: []byte("xid")},
+		{kind: recEndUnit, unit: 3},
+		{kind: recNote, key: "started", value: []byte("text")},
+		{kind: recSetValue, key: "xid", value: []byte("participants")},
+		{kind: recDeleteValue, key: "xid"},
+		{kind: recGet, detail: true, prev: 4080, ref: ref, unit: 3, object: 48, message: Message{Sequence: 9, Priority: 4}},
+		{kind: recPut, object: 48, message: urgent},
+		{kind: recImagePart, object: 48, ops: []op{{message: urgent, total: 5}, {continuation: true, message: Message{Body: []byte("!")}}}},
+		{kind: recCheckpointPart, detail: true, table: checkpointTable{
+			units: []openUnit{{id: 3, first: point, last: 4080, prepared: true, xid: []byte("xid")}},
+		}},
+	}
+	for i := range all {
+		all[i].time = testTime
+	}
+	return all
+}
+
+// Every record kind round-trips byte for byte.
+func TestRecordRoundTrip(t *testing.T) {
+	kinds := map[recordKind]bool{}
+	for _, r := range sampleRecords() {
+		b := r.encode(nil)
+		got, err := decodeRecord(b)
+		if err != nil || !bytes.Equal(got.encode(nil), b) {
+			t.Errorf("kind %d: %+v, %v", r.kind, got, err)
+		}
+		for n := range b {
+			if _, err := decodeRecord(b[:n]); !errors.Is(err, ErrFormat) {
+				t.Errorf("kind %d cut at %d: %v", r.kind, n, err)
+			}
+		}
+		kinds[r.kind] = true
+	}
+	if len(kinds) != int(numKinds)-1 {
+		t.Errorf("%d kinds, want %d", len(kinds), numKinds-1)
+	}
+}
+
+func sampleObjectFile() []byte {
+	b := []byte(fileMagic)
+	var sum uint32
+	for _, p := range []batch{
+		{hardened: 96, id: 48, nextSequence: 3, hasDefinition: true, ref: Ref{Queue, "A"}, attrs: map[string]string{"GET": "ENABLED"},
+			added: []Message{{Sequence: 1, Put: testTime, Body: []byte("1")}, {Sequence: 2, Put: testTime, Body: []byte("2")}}},
+		{hardened: 480, id: 48, nextSequence: 4, removed: []uint64{1}, added: []Message{{Sequence: 3, Put: testTime}}},
+	} {
+		frame := p.encode(make([]byte, batchHeaderSize))
+		sum = sealBatch(frame, sum)
+		b = append(b, frame...)
+	}
+	return b
+}
+
+// A truncated or corrupt file yields the previous batch's state or an error.
+func TestObjectFileTorn(t *testing.T) {
+	intact := sampleObjectFile()
+	o, err := readObject(intact)
+	if err != nil || o.depth != 2 || o.file.hardened != 480 || o.nextSequence != 4 {
+		t.Fatalf("intact file: %+v, %v", o, err)
+	}
+	for n := range intact {
+		changed := bytes.Clone(intact)
+		changed[n] ^= 1
+		for _, b := range [][]byte{intact[:n], changed} {
+			o, err := readObject(b)
+			switch {
+			case err != nil && !errors.Is(err, ErrFormat):
+				t.Errorf("byte %d: %v", n, err)
+			case err == nil && (o.file.hardened != 96 || o.depth != 2 || o.find(1) == nil):
+				t.Errorf("byte %d: hardened to %s", n, o.file.hardened)
+			}
+		}
+	}
+}

@@ -1,0 +1,97 @@
+package engine
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// model is the expected state of a queue manager, computed without a log or files.
+type model struct {
+	queues     map[string][]modelMessage // in the order of the puts
+	isPrepared map[uint64]bool           // has an entry for each active unit of work
+	values     map[string]string
+}
+
+type modelMessage struct {
+	body         string
+	priority     int
+	persistent   bool
+	putBy, gotBy uint64 // ID of the active unit of work, or 0
+}
+
+func (m model) clone() model {
+	n := model{queues: map[string][]modelMessage{}, isPrepared: maps.Clone(m.isPrepared), values: maps.Clone(m.values)}
+	for name, q := range m.queues {
+		n.queues[name] = slices.Clone(q)
+	}
+	return n
+}
+
+// end commits or backs out a unit of work.
+func (m model) end(unit uint64, commit bool) {
+	for name, q := range m.queues {
+		var remaining []modelMessage
+		for _, msg := range q {
+			if msg.gotBy == unit && commit || msg.putBy == unit && !commit {
+				continue
+			}
+			if msg.gotBy == unit {
+				msg.gotBy = 0
+			}
+			if msg.putBy == unit {
+				msg.putBy = 0
+			}
+			remaining = append(remaining, msg)
+		}
+		m.queues[name] = remaining
+	}
+	delete(m.isPrepared, unit)
+}
+
+// stop applies the effects of a shutdown or crash.
+func (m model) stop() {
+	for _, u := range slices.Sorted(maps.Keys(m.isPrepared)) {
+		if !m.isPrepared[u] {
+			m.end(u, false)
+		}
+	}
+	for name := range m.queues {
+		m.dropNonPersistent(name)
+	}
+}
+
+func (m model) dropNonPersistent(name string) {
+	m.queues[name] = slices.DeleteFunc(m.queues[name], func(msg modelMessage) bool { return !msg.persistent })
+}
+
+// inDoubt reports whether a prepared unit of work has changes on a queue.
+func (m model) inDoubt(name string) bool {
+	return slices.ContainsFunc(m.queues[name], func(msg modelMessage) bool {
+		return msg.persistent && (m.isPrepared[msg.putBy] || m.isPrepared[msg.gotBy])
+	})
+}
+
+// visible returns the bodies that a unit of work (0: none) can get from a queue, in
+// delivery order.
+func (m model) visible(name string, unit uint64) []string {
+	var all []string
+	for p := MaxPriority; p >= 0; p-- {
+		for _, msg := range m.queues[name] {
+			if msg.priority == p && msg.gotBy == 0 && (msg.putBy == 0 || msg.putBy == unit) {
+				all = append(all, msg.body)
+			}
+		}
+	}
+	return all
+}
+
+func (m model) String() string {
+	var b strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(m.queues)) {
+		fmt.Fprintf(&b, "%s:%v ", name, m.queues[name])
+	}
+	fmt.Fprintf(&b, "units:%v", m.isPrepared)
+	return b.String()
+}
